@@ -38,6 +38,7 @@
 
 struct join {
     const char *address, *token, *kubeconfig, *config, *node_name;
+    const char *ignored_checks, *cri_socket;
     char **hashes; /* "sha256:HEX" */
     bool any_authority;
     struct command_line line; /* its settings are the agent's */
@@ -318,7 +319,9 @@ static void join_check(struct join *j, const struct config *c, struct node_facts
 {
     AUTO(free) char *joined = join_node_name(j->config);
     AUTO(free) char *server = xasprintf("https://%s", j->address), *folder = path_clean(c->root_dir);
-    const struct preflight p = { .config = c, .facts = facts, .kubeconfig = j->kubeconfig, .joins_again = joined };
+    const struct preflight p = {
+        .config = c, .facts = facts, .kubeconfig = j->kubeconfig, .ignored = j->ignored_checks, .joins_again = joined
+    };
     struct config existing = *c;
     struct err err = ERR_INIT;
 
@@ -390,6 +393,8 @@ static int join_run(struct join *j)
     struct err err = ERR_INIT;
 
     config_init(&config);
+    if (j->cri_socket)
+        (void)printf("--cri-socket: not honoured: containers are run by oarsman itself\n");
     check_arguments(j, &found);
     if (config_parse(&config, (int)strv_len(j->line.settings), j->line.settings, NULL, &err) < 0)
         complaints_add(&found, "%s", err.msg);
@@ -438,6 +443,10 @@ static const struct command_option join_options[] = {
     { '\0', "discovery-token-unsafe-skip-ca-verification", NULL, "trust any server that knows the token",
       offsetof(struct join, any_authority) },
     { '\0', "node-name", "NAME", "name of the node; the host's name if not given", offsetof(struct join, node_name) },
+    { '\0', "ignore-preflight-errors", "CHECKS",
+      "join although a check of this machine fails: all, or kubeadm's names, such as Port-10250",
+      offsetof(struct join, ignored_checks) },
+    { '\0', "cri-socket", "SOCKET", "has no effect; taken because kubeadm has it", offsetof(struct join, cri_socket) },
     { '\0', "kubeconfig", "FILE", "kubeconfig to write; /etc/kubernetes/kubelet.conf if not given",
       offsetof(struct join, kubeconfig) },
     { '\0', "config", "FILE", "configuration to write; /etc/oarsman/config.yaml if not given",

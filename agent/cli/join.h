@@ -31,7 +31,8 @@ struct preflight {
     const struct config *config;
     const struct node_facts *facts;
     const char *kubeconfig;
-    bool joins_again; /* this machine has joined before; its agent may run */
+    const char *ignored; /* "all", or names of kubeadm's checks, with commas; NULL: none */
+    bool joins_again;    /* this machine has joined before; its agent may run */
 };
 /* The name, the kubelet API's port, and whether another program made this machine a node. */
 void preflight_machine(const struct preflight *p, struct complaints *out);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -37,6 +38,19 @@ void complaints_done(struct complaints *c)
 
 /* ---- this machine ---- */
 
+/* check: as kubeadm names it. People write these names in any case. */
+static void report(const struct preflight *p, const char *check, const char *text, struct complaints *out)
+{
+    AUTO(strv_free) char **ignored = strv_split(str_or(p->ignored, ""), ',');
+
+    for (char **one = ignored; *one; one++)
+        if (!strcasecmp(*one, "all") || !strcasecmp(*one, check)) {
+            (void)printf("ignored: %s\n", text);
+            return;
+        }
+    complaints_add(out, "%s", text);
+}
+
 static bool port_is_taken(const char *ip, int64_t port)
 {
     struct sockaddr_in v4 = { .sin_family = AF_INET, .sin_port = htons((uint16_t)port) };
@@ -58,12 +72,14 @@ static void preflight_port(const struct preflight *p, struct complaints *out)
     bool any = str_eq(c->address, "0.0.0.0") || str_eq(c->address, "::");
     const char *ip = any ? p->facts->ips[0] : c->address;
 
-    if (c->enable_server && ip && port_is_taken(ip, c->port))
-        complaints_add(
-            out,
-            "port %lld is in use: does a kubelet run here? (systemctl disable --now kubelet; ss -ltnp shows the process; "
-            "--port chooses another one)",
-            (long long)c->port);
+    if (!c->enable_server || !ip || !port_is_taken(ip, c->port))
+        return;
+    AUTO(free) char *check = xasprintf("Port-%lld", (long long)c->port);
+    AUTO(free)
+    char *text = xasprintf("port %lld is in use: does a kubelet run here? (systemctl disable --now kubelet; ss -ltnp "
+                           "shows the process; --port chooses another one)",
+                           (long long)c->port);
+    report(p, check, text, out);
 }
 
 void preflight_machine(const struct preflight *p, struct complaints *out)
@@ -77,9 +93,11 @@ void preflight_machine(const struct preflight *p, struct complaints *out)
     if (p->joins_again)
         return;
     bool is_node = path_exists(p->kubeconfig) && pki_is_bootstrapped(p->kubeconfig, p->facts->name);
+    AUTO(free)
+    char *text = xasprintf("this machine is a node already, but not of oarsman: there is %s (kubeadm reset undoes it)",
+                           is_node ? p->kubeconfig : flags);
     if (is_node || path_exists(flags))
-        complaints_add(out, "this machine is a node already, but not of oarsman: there is %s (kubeadm reset undoes it)",
-                       is_node ? p->kubeconfig : flags);
+        report(p, "FileAvailable--etc-kubernetes-kubelet.conf", text, out);
     preflight_port(p, out);
 }
 

@@ -7,10 +7,12 @@
  */
 #include "k8s/kubeconfig.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/arena.h"
 #include "base/err.h"
@@ -216,7 +218,7 @@ static int read_server(const struct source *s, struct k8s_access *a, struct err 
     const char *server = s->cluster->server;
     if (str_empty(server))
         return err_set(err, -EINVAL, "clusters[%zu].cluster.server: not set", s->cluster_at);
-    bool scheme = str_has_prefix(server, "https://") || str_has_prefix(server, "http://");
+    bool scheme = !strncasecmp(server, "https://", 8) || !strncasecmp(server, "http://", 7);
     const char *host = scheme ? strstr(server, "//") + 2 : "";
     if (!*host || *host == '/' || *host == ':' || strpbrk(server, " \t\r\n?#@"))
         return err_set(err, -EINVAL, "clusters[%zu].cluster.server: \"%s\" is not a URL such as https://HOST:6443",
@@ -225,6 +227,8 @@ static int read_server(const struct source *s, struct k8s_access *a, struct err 
     while (server[len - 1] == '/')
         len--;
     a->server = xstrndup(server, len);
+    for (char *c = a->server; *c != ':'; c++)
+        *c = (char)tolower((unsigned char)*c);
     return 0;
 }
 

@@ -83,11 +83,22 @@ FACT(name_port_and_other_kubelets_are_checked)
     config.port = ntohs(any.sin_port);
     preflight_machine(&p, &found);
     expect("is in use");
+    p.ignored = "Swap,NumCPU";
+    preflight_machine(&p, &found);
+    expect("is in use");
+    AUTO(free) char *port = xasprintf("swap,port-%lld", (long long)config.port);
+    p.ignored = port;
+    preflight_machine(&p, &found);
+    expect(NULL);
+    p.ignored = NULL;
 
     config.port = 1;
     (void)fact_file("kubeadm-flags.env", "KUBELET_KUBEADM_ARGS=\n");
     preflight_machine(&p, &found);
     expect("kubeadm reset");
+    p.ignored = "all";
+    preflight_machine(&p, &found);
+    expect(NULL);
 
     config.port = ntohs(any.sin_port); /* of its own agent */
     p.joins_again = true;

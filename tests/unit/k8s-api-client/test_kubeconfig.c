@@ -95,6 +95,7 @@ FACT(unknown_and_empty_fields_are_ignored)
         CONFIG(SERVER,
                "{token: t, username: '', password: \"\", as: '', as-uid: '', as-groups: [], as-user-extra: {}}"),
         CONFIG(SERVER, "{token: t, exec: null, auth-provider: null}"),
+        CONFIG("{server: 'HTTPS://10.0.0.1:6443'}", "{token: t}"),
         CONFIG("{server: 'https://10.0.0.1:6443', provider: minikube}",
                "{token: t, colour: [red]}") "last-modified: now\n",
         CONFIG(SERVER, "{token: old, token: t}") "current-context: z\ncurrent-context: x\n",
