@@ -318,8 +318,10 @@ static int start_supervisor(struct oci *oci, const struct rt_oci_config *config,
     bool crun = false;
     size_t n = 0;
 
-    if (config->other)
-        bundlers[n++] = *config->other;
+    if (config->other) {
+        bundlers[n] = *config->other;
+        bundlers[n++].supervisor = oci->launches_by_default ? oci->programs[0].path : NULL;
+    }
     for (size_t i = 0; i < oci->programs_len; i++) {
         struct oci_program *p = &oci->programs[i];
         bool is_crun = str_eq(p->found.name, "crun");

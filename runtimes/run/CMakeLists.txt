@@ -10,7 +10,7 @@ endforeach()
 add_library(run_static STATIC ${objects}) # the linker takes only what is used
 
 oarsman_program(oarsman-run
-  SOURCES bundle.c confine.c create.c exec.c files.c first.c log.c main.c supervise.c)
+  SOURCES bundle.c confine.c create.c exec.c files.c first.c log.c main.c runtime.c supervise.c)
 foreach(part ${parts} rt_contract)
   target_include_directories(oarsman-run PRIVATE $<TARGET_PROPERTY:${part},INTERFACE_INCLUDE_DIRECTORIES>)
 endforeach()

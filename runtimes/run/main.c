@@ -2,9 +2,9 @@
 /*
  * main.c - oarsman-run makes a container from an OCI bundle and supervises it, as one process.
  *
- * It is called in two ways. In the words of conmon it makes a container, and stays as the parent of its first process.
- * In those of an OCI runtime it creates, starts, kills and deletes one, or runs a command in it. README.md shows both
- * by hand.
+ * It is called in two ways. In the words of conmon it makes a container, or has another runtime make it, and stays as
+ * the parent of its first process. In those of an OCI runtime it creates, starts, kills and deletes one, or runs a
+ * command in it. README.md shows both by hand.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -25,13 +25,13 @@
 #define NAME         "oarsman-run"
 #define DEFAULT_ROOT "/run/" NAME
 
-/* Those of conmon that the agent uses. Of the runtime only the place of its states matters. */
+/* Those of conmon that the agent uses. */
 static const struct option words[] = {
     { "api-version", required_argument, NULL, 0 },
     { "cid", required_argument, NULL, 'c' },
     { "name", required_argument, NULL, 0 },
     { "cuuid", required_argument, NULL, 0 },
-    { "runtime", required_argument, NULL, 0 },
+    { "runtime", required_argument, NULL, 'r' },
     { "runtime-arg", required_argument, NULL, 'a' },
     { "bundle", required_argument, NULL, 'b' },
     { "container-pidfile", required_argument, NULL, 'p' },
@@ -45,7 +45,7 @@ static const struct option words[] = {
     { "no-sync-log", no_argument, NULL, 0 },
     { "stdin", no_argument, NULL, 'i' },
     { "leave-stdin-open", no_argument, NULL, 'o' },
-    { "terminal", no_argument, NULL, 0 },
+    { "terminal", no_argument, NULL, 't' },
     { NULL, 0, NULL, 0 },
 };
 
@@ -59,7 +59,14 @@ static int read_conmon_words(int argc, char **argv, struct run_supervise *s)
         case 'c':
             s->options.id = optarg;
             break;
+        case 'r':
+            s->runtime = str_eq(optarg, argv[0]) ? NULL : optarg;
+            break;
+        case 't':
+            s->terminal = true;
+            break;
         case 'a':
+            strv_push(&s->runtime_args, optarg);
             if (str_has_prefix(optarg, root))
                 s->options.root = optarg + strlen(root);
             break;
@@ -97,7 +104,7 @@ static int read_conmon_words(int argc, char **argv, struct run_supervise *s)
 
 static int supervise_main(int argc, char **argv)
 {
-    struct run_supervise s = { .options = { .root = DEFAULT_ROOT }, .sync_fd = -1 };
+    struct run_supervise s = { .options = { .root = DEFAULT_ROOT }, .runtime_args = strv_new(), .sync_fd = -1 };
     const char *sync = getenv("_OCI_SYNCPIPE");
     int64_t fd;
 

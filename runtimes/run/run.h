@@ -123,7 +123,14 @@ void run_log_write(struct run_log *log, const char *stream, const char *data, si
 struct run_supervise {
     struct launch_options options;
     const char *exit_dir, *own_pid_file, *log_path;
-    bool stdin_open, leave_stdin_open;
+    const char *runtime; /* path of another program that makes the container; NULL: it is made here */
+    char **runtime_args; /* for that program */
+    bool stdin_open, leave_stdin_open, terminal;
     int sync_fd; /* one line of JSON: the pid, or why there is none; -1: nobody waits */
 };
 int run_supervise(struct run_supervise *s); /* returns the exit code */
+
+/* ---- runtime.c: in the place of launch_make(), where s->runtime makes the container ---- */
+
+/* streams: as those of a run_plan. Of ret it sets the process, its terminal, and the files of its group of memory. */
+int run_call_runtime(const struct run_supervise *s, const int streams[3], struct launch *ret, struct err *err);

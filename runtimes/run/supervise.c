@@ -340,12 +340,15 @@ static int make(struct supervisor *v, struct err *err)
     struct run_plan plan = { .bundle = &bundle };
     struct launch *l = v->launch;
 
-    if (run_bundle_read(".", arena, &bundle, err) < 0)
-        return err->code;
-    v->tty = bundle.config.process.terminal;
-    *l = run_launch(&plan, &v->s->options);
+    v->tty = v->s->terminal;
+    if (!v->s->runtime) {
+        if (run_bundle_read(".", arena, &bundle, err) < 0)
+            return err->code;
+        v->tty = bundle.config.process.terminal;
+        *l = run_launch(&plan, &v->s->options);
+    }
     if (open_pipes(v, &plan, err) < 0 || run_log_open(&v->log, err) < 0 || open_doors(v, err) < 0 ||
-        launch_make(l, err) < 0)
+        (v->s->runtime ? run_call_runtime(v->s, plan.streams, l, err) : launch_make(l, err)) < 0)
         return err->code;
     for (int i = 0; i < STREAMS; i++)
         if (plan.streams[i] >= 0)

@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Under conmon, as the agent has it and as anybody may by hand."""
+"""Under conmon, or the program that SUPERVISOR names: as the agent has it and as anybody may by hand."""
 
 import json
 import os
 import select
 import shutil
 import socket
-import struct
 import subprocess
 import time
 
@@ -14,13 +13,14 @@ import host
 from host import Case, read, wait_for
 
 GUESTS = ("core", "component")
+SUPERVISOR = os.environ.get("SUPERVISOR", "conmon")
 
 
 class Supervised(Case):
     def setUp(self):
         super().setUp()
-        if not shutil.which("conmon"):
-            self.skipTest("conmon is not installed")
+        if not shutil.which(SUPERVISOR):
+            self.skipTest(f"{SUPERVISOR} is not installed")
         self.exits, self.sockets = self.folder("exits"), self.folder("sockets")
 
     def supervise(self, bundle, name, *options):
@@ -31,7 +31,7 @@ class Supervised(Case):
         for fd in (theirs, go):
             os.set_inheritable(fd, True)
         done = subprocess.run(
-            ["conmon", "--api-version", "1", "-c", name, "-n", name, "-u", name, "-r", host.PROGRAM, "-b", bundle.folder,
+            [SUPERVISOR, "--api-version", "1", "-c", name, "-n", name, "-u", name, "-r", host.PROGRAM, "-b", bundle.folder,
              "-p", f"{bundle.folder}/pid", "-P", f"{bundle.folder}/conmon.pid", "-l", f"k8s-file:{bundle.folder}/log",
              "--exit-dir", self.exits, "--persist-dir", bundle.folder, "--socket-dir-path", self.sockets, "--full-attach",
              "--log-level", "warning", f"--runtime-arg=--root={self.root}", *options], pass_fds=(theirs, go), check=True,
@@ -119,7 +119,7 @@ class Log(Supervised):
 
     def test_a_flood_of_lines(self):
         bundle = self.bundle("flood", "20")
-        self.good(bundle, "flood", "--log-size-max", "1048576")
+        self.good(bundle, "flood", *(["--log-size-max", "1048576"] if SUPERVISOR == "conmon" else []))
         self.do("start", "flood")
         self.assertEqual(self.exit_of("flood"), 0)
 
@@ -172,6 +172,3 @@ class Attached(Supervised):
         bundle.write()
         for path in ("/nowhere", "/" + "x" * 200):
             self.assertIn("console socket", self.refused("create", "--bundle", bundle.folder, "--console-socket", path, "x"))
-
-
-assert struct
