@@ -268,6 +268,7 @@ static int open_wasm(struct host *h, struct loop *loop, const struct config *con
     AUTO(free) char *dir = xasprintf("%s/wasm", config->state_dir);
     AUTO(free) char *compile = host_program("oarsman-wasm-compile");
     AUTO(free) char *program = host_program("oarsman-wasm");
+    AUTO(free) char *unpack = host_program("oarsman-unpack");
     const struct wasm_cache_config cache = { .dir = dir,
                                              .compile = compile,
                                              .cgroups = h->cgroups,
@@ -280,6 +281,7 @@ static int open_wasm(struct host *h, struct loop *loop, const struct config *con
     if (wasm_cache_open(loop, &cache, &h->wasm_cache, err) < 0)
         return err_wrap(err, "WebAssembly");
     const struct wasm_backend_config backend = { .program = program,
+                                                 .unpack = unpack,
                                                  .state_dir = config->state_dir,
                                                  .handlers = (const char *const *)config->wasm_handlers,
                                                  .text_format = config->wasm_text_format,

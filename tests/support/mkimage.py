@@ -201,7 +201,7 @@ class Image:
             **self.platform(),
             "created": "2023-11-14T22:13:20Z",
             "config": self.config,
-            "rootfs": {"type": "layers", "diff_ids": self.diff_ids or diff_ids},
+            "rootfs": {"type": "layers", "diff_ids": diff_ids if self.diff_ids is None else self.diff_ids},
         })
         manifest = to_json({
             "schemaVersion": 2,

@@ -69,5 +69,5 @@ int application_read(const char *path, const struct rt_container_config *config,
 /* The layer with that content. NULL: the image has none. */
 const struct wasm_layer *application_layer(const struct wasm_image *image, const struct spin_content *content);
 /* Puts the files of each component into a folder of its own below dir. Blocking. */
-int application_files_make(const struct spin_application *app, const struct wasm_image *image, const char *dir,
-                           struct err *err);
+int application_files_make(const struct spin_application *app, const struct wasm_image *image, const char *unpack,
+                           const char *dir, struct err *err);

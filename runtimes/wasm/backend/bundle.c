@@ -38,7 +38,7 @@
 
 struct wasm_backend {
     struct loop *loop;
-    char *program, *state_dir;
+    char *program, *unpack, *state_dir;
     char **handlers;
     bool text_format;
     struct rt_cgroups *cgroups;
@@ -363,7 +363,7 @@ static int wasm_bundle_make(struct rt_bundle *b, struct err *err)
     if (r == 0)
         r = make_root(q, err);
     if (r == 0 && q->spec.files)
-        r = application_files_make(&q->app, &q->image, q->spec.files, err);
+        r = application_files_make(&q->app, &q->image, q->backend->unpack, q->spec.files, err);
     if (r == 0)
         r = wasm_bundle_write_config(q, err);
     q->rt_user = user_as_rt(&q->user);
@@ -462,6 +462,7 @@ int wasm_backend_new(struct loop *loop, const struct wasm_backend_config *config
 
     b->loop = loop;
     b->program = xstrdup(config->program);
+    b->unpack = xstrdup(config->unpack);
     b->state_dir = xstrdup(config->state_dir);
     b->handlers = strv_copy(config->handlers);
     b->text_format = config->text_format;
@@ -490,6 +491,7 @@ struct wasm_backend *wasm_backend_free(struct wasm_backend *b)
     if (b->mount_ns_fd >= 0)
         (void)close(b->mount_ns_fd);
     free(b->program);
+    free(b->unpack);
     free(b->state_dir);
     strv_free(b->handlers);
     free(b->mount_ns);

@@ -17,6 +17,7 @@
 #define MEMORY_MARGIN_BYTES    MIB
 #define EXIT_NOT_RUN           126 /* of a guest that the engine would not run: it has no code of its own */
 #define WASM_HTTP_PORT_DEFAULT 8080
+#define SPIN_RUNTIME_CONFIG    "/runtime-config.toml" /* where SpinKube mounts it */
 
 struct guest_part { /* who asks, when the engine calls back */
     const struct guest *guest;
@@ -114,14 +115,18 @@ static void guest_route(void *user, const char *host, const char *target, const 
 
 /* The kernel kills a guest that uses more memory than its container may, as any other process. So the engine's limit
  * lies a little above; it refuses a guest that asks for more without using it. One request shall not end an HTTP
- * handler. */
+ * handler. SpinKube may ask for less. */
 static uint64_t memory_of(const struct guest_plan *p)
 {
-    int64_t limit = p->bundle->config.linux_.resources.memory.limit;
+    const struct oci_config *c = &p->bundle->config;
+    const char *asked = wasm_env_get(c->process.env.items, c->process.env.len, "SPIN_MAX_INSTANCE_MEMORY");
+    uint64_t limit = c->linux_.resources.memory.limit > 0 ? (uint64_t)c->linux_.resources.memory.limit : 0, less;
 
-    if (limit <= 0)
-        return 0;
-    return p->kind == WASM_HTTP ? (uint64_t)limit / 4 * 3 : (uint64_t)limit + MEMORY_MARGIN_BYTES;
+    if (limit > 0)
+        limit = p->kind == WASM_HTTP ? limit / 4 * 3 : limit + MEMORY_MARGIN_BYTES;
+    if (p->bundle->application && asked && str_to_u64(asked, limit ? limit : UINT64_MAX, &less) == 0 && less > 0)
+        return less;
+    return limit;
 }
 
 static struct component_config config_of(const struct guest *g, const struct guest_part *part)
@@ -250,6 +255,9 @@ static int guest_enter(struct guest *g, struct err *err)
         r = view_enter(&g->view, c->process.cwd, err);
     if (r == 0 && g->engine.has_stores)
         guest_make_room(&c->process.user);
+    if (r == 0 && g->plan->bundle->application && path_exists(SPIN_RUNTIME_CONFIG))
+        (void)fprintf(stderr, "oarsman-wasm: " SPIN_RUNTIME_CONFIG " is not read: stores lie below " WASM_STORES
+                              ", and variables come from the environment\n");
     if (r == 0 && g->plan->tty_fd >= 0)
         r = launch_take_terminal(g->plan->tty_fd, err);
     if (r == 0)

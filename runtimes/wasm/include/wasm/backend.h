@@ -4,7 +4,7 @@
  *
  * A bundler among others (supervise/supervise.h), so a pod may hold containers of both kinds: it takes those whose
  * image or entry point is a module, has the module compiled, and writes the bundle for oarsman-wasm. From there on
- * conmon supervises the container as any other.
+ * the container is supervised as any other.
  */
 #pragma once
 
@@ -19,6 +19,7 @@ struct wasm_backend;
 
 struct wasm_backend_config {
     const char *program;         /* absolute path of oarsman-wasm */
+    const char *unpack;          /* of oarsman-unpack */
     const char *state_dir;       /* on a disk: writable layers, state_dir/containers/ID */
     const char *const *handlers; /* RuntimeClass handlers that ask for Wasm, NULL-terminated */
     bool text_format;

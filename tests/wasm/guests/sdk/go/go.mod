@@ -1,0 +1,3 @@
+module oarsman.dev/tests/wasm/guests/go
+
+go 1.26
