@@ -51,6 +51,12 @@ struct csi_method {
 void csi_call(struct csi *c, const char *driver, struct grpc_ask *ask, grpc_done_fn done,
               const struct csi_method *method, const void *request);
 uint32_t csi_can(const struct csi_capabilities *c); /* a set for csi_has() */
+/* The driver may still be at it, or have done it. */
+static inline bool csi_is_uncertain(enum grpc_code code)
+{
+    return code == GRPC_CANCELLED || code == GRPC_DEADLINE_EXCEEDED || code == GRPC_UNAVAILABLE ||
+           code == GRPC_RESOURCE_EXHAUSTED || code == GRPC_ABORTED;
+}
 static inline bool csi_has(uint32_t can, enum csi_can one)
 {
     return can & 1u << one;
@@ -137,7 +143,8 @@ struct csi_device { /* a volume on this node, for however many pods */
     struct csi_place place;
     size_t holds;        /* volumes of pods that are it */
     bool busy;           /* it is being staged, or taken away */
-    bool staged;         /* since this agent has started */
+    bool noted;          /* its note is on the disk: the driver may have staged it */
+    bool staged;         /* for certain: since this agent has started, and nobody has asked to unstage it */
     int64_t bytes;       /* as large as its file system is on this node; 0: nobody has looked yet */
     struct grpc_ask ask; /* to take it away */
     struct loop_timer retry;

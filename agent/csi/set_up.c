@@ -361,13 +361,6 @@ struct csi_volume_capability csi_use_capability(const struct csi_use *u)
 
 /* ---- staged ---- */
 
-/* The driver may still be at it, or have done it. */
-static bool is_uncertain(enum grpc_code code)
-{
-    return code == GRPC_CANCELLED || code == GRPC_DEADLINE_EXCEEDED || code == GRPC_UNAVAILABLE ||
-           code == GRPC_RESOURCE_EXHAUSTED || code == GRPC_ABORTED;
-}
-
 static void use_on_recorded(void *user, const struct err *err)
 {
     struct csi_use *u = user;
@@ -382,7 +375,8 @@ static void use_on_forgotten(void *user, const struct err *err)
 {
     struct csi_use *u = user;
 
-    (void)err; /* what is left goes with the pod */
+    if (u->stages && !err) /* else what is left goes with the pod */
+        u->device->noted = false;
     (void)use_fail(u, u->failed_doing, u->failure);
 }
 
@@ -394,7 +388,7 @@ static void use_call_failed(struct csi_use *u, const char *doing, const struct g
 
     u->failed_doing = doing;
     u->failure = arena_strdup(u->arena, why);
-    if (is_uncertain(status->code) || u->published)
+    if (csi_is_uncertain(status->code) || u->published)
         (void)use_fail(u, doing, why);
     else
         csi_places_start(u->csi, place, NULL, use_on_forgotten, u);
@@ -406,7 +400,7 @@ static enum csi_pace use_record_stage(struct csi_use *u)
         return CSI_GOES_ON;
     if (u->device->busy)
         return CSI_WAITS; /* another pod stages it, or it is being taken away */
-    u->device->busy = u->stages = true;
+    u->device->busy = u->device->noted = u->stages = true;
     csi_places_start(u->csi, &u->device->place, &u->data, use_on_recorded, u);
     return CSI_UNDER_WAY;
 }

@@ -22,6 +22,7 @@
 
 #define IN_PROGRESS   "NodeResizeInProgress"
 #define CONDITION     "FileSystemResizePending"
+#define FAILED        "NodeResizeError"
 #define NEEDS_NO_NODE "volume.kubernetes.io/node-expansion-not-required"
 
 static const struct k8s_persistent_volume_claim *claim_of(const struct csi_use *u)
@@ -136,18 +137,35 @@ static enum csi_pace expand_tell(struct csi_use *u, const struct k8s_persistent_
                                                   .body_len = patch.len });
 }
 
-static enum csi_pace expand_tell_state(struct csi_use *u, const char *state)
+/* failure: the driver's words, or NULL. The claim keeps those of the first one. */
+static enum csi_pace expand_tell_state(struct csi_use *u, const char *state, const char *failure)
 {
     struct k8s_persistent_volume_claim_status after = claim_of(u)->status;
 
     if (json_map_get(&after.allocated_resource_statuses, "storage")) /* else its resizer does not know such states */
         csi_map_set(&after.allocated_resource_statuses, "storage", state, u->arena);
+    for (size_t i = 0; i < after.conditions.len; i++)
+        if (str_eq(after.conditions.items[i].type, FAILED))
+            failure = NULL;
+    if (failure) {
+        struct k8s_persistent_volume_claim_condition *all =
+            arena_alloc(u->arena, (after.conditions.len + 1) * sizeof(*all));
+        for (size_t i = 0; i < after.conditions.len; i++)
+            all[i] = after.conditions.items[i];
+        all[after.conditions.len++] = (struct k8s_persistent_volume_claim_condition){
+            .type = FAILED,
+            .status = "True",
+            .last_transition_time = k8s_time_at(clock_wall_ns()),
+            .message = arena_printf(u->arena, "failed to expand pvc with %s", failure),
+        };
+        after.conditions.items = all;
+    }
     return expand_tell(u, &after);
 }
 
 enum csi_pace csi_expand_announce(struct csi_use *u)
 {
-    return u->claim && !u->grown_elsewhere ? expand_tell_state(u, IN_PROGRESS) : CSI_GOES_ON;
+    return u->claim && !u->grown_elsewhere ? expand_tell_state(u, IN_PROGRESS, NULL) : CSI_GOES_ON;
 }
 
 /* ---- the driver ---- */
@@ -167,8 +185,10 @@ static void expand_on_expanded(struct grpc_ask *ask, const struct grpc_status *s
         return;
     }
     AUTO(free) char *why = grpc_status_text(status);
+    /* The resizer takes up another size, which the claim's owner may ask for, only once this one is given up. */
+    const struct k8s_quantity *asked = k8s_resource_list_get(&claim_of(u)->spec.resources.requests, "storage");
     bool never = status->code == GRPC_INVALID_ARGUMENT || status->code == GRPC_OUT_OF_RANGE ||
-                 status->code == GRPC_NOT_FOUND;
+                 status->code == GRPC_NOT_FOUND || (asked && k8s_quantity_value(asked) != expansion_bytes(u));
     const struct k8s_object_reference about = { .kind = "Pod",
                                                 .namespace = k8s_object_metadata(u->pod)->namespace,
                                                 .name = k8s_object_metadata(u->pod)->name,
@@ -179,8 +199,9 @@ static void expand_on_expanded(struct grpc_ask *ask, const struct grpc_status *s
         "volume : %s",
         u->data.spec_name, why);
     u->cannot_grow = status->code == GRPC_FAILED_PRECONDITION; /* not while it is in use */
-    /* The claim's owner has to ask for another size. */
-    enum csi_pace pace = never && !u->grown_elsewhere ? expand_tell_state(u, "NodeResizeInfeasible") : CSI_GOES_ON;
+    enum csi_pace pace = CSI_GOES_ON;
+    if (!u->grown_elsewhere && !csi_is_uncertain(status->code))
+        pace = expand_tell_state(u, never ? "NodeResizeInfeasible" : IN_PROGRESS, why);
     u->claim = k8s_object_unref(u->claim);
     if (pace == CSI_GOES_ON)
         csi_use_next(u);
@@ -207,6 +228,12 @@ enum csi_pace csi_expand(struct csi_use *u)
 
 /* ---- its end ---- */
 
+static bool is_about_size(const char *condition)
+{
+    return str_eq(condition, CONDITION) || str_eq(condition, FAILED) || str_eq(condition, "Resizing") ||
+           str_eq(condition, "ControllerResizeError");
+}
+
 enum csi_pace csi_expand_finish(struct csi_use *u)
 {
     const struct k8s_persistent_volume_claim *claim = claim_of(u);
@@ -230,7 +257,7 @@ enum csi_pace csi_expand_finish(struct csi_use *u)
     size_t len = 0;
 
     for (size_t i = 0; i < after.conditions.len; i++)
-        if (!str_eq(after.conditions.items[i].type, CONDITION))
+        if (!is_about_size(after.conditions.items[i].type))
             conditions[len++] = after.conditions.items[i];
     after.conditions.items = conditions;
     after.conditions.len = len;

@@ -147,8 +147,7 @@ static void device_on_forgotten(void *user, const struct err *err)
         device_fail(d, err->msg);
         return;
     }
-    d->busy = false;
-    d->staged = false;
+    d->busy = d->noted = false;
     if (!d->holds)
         device_free(d);
     csi_wake(c);
@@ -183,6 +182,7 @@ static void device_on_capabilities(struct grpc_ask *ask, const struct grpc_statu
 static void device_unstage(struct csi_device *d)
 {
     d->busy = true;
+    d->staged = false; /* a call that fails may have done half of it */
     loop_timer_stop(&d->retry);
     csi_call(d->csi, d->driver, &d->ask, device_on_capabilities,
              &(struct csi_method){ "NodeGetCapabilities", &protobuf_nothing_message, &csi_capabilities_message },
@@ -229,8 +229,10 @@ static void csi_on_tidied(void *user, const struct err *err)
         for (size_t i = 0; i < t->found.len; i++)
             needed = needed || (str_eq(t->found.items[i].data.driver, d->driver) &&
                                 str_eq(t->found.items[i].data.volume_handle, d->handle));
-        if (!needed)
+        if (!needed && d->noted)
             device_unstage(d);
+        else if (!needed)
+            device_free(d);
     }
     csi_found_done(&t->found);
     if (TAKE(c->tidy_again, false))
@@ -387,7 +389,7 @@ void csi_devices_load(struct csi *c)
 
     csi_find_staged(c->opts.root_dir, &found);
     for (size_t i = 0; i < found.len; i++)
-        (void)device_new(c, &found.items[i].data, found.items[i].dir, found.items[i].block);
+        device_new(c, &found.items[i].data, found.items[i].dir, found.items[i].block)->noted = true;
     csi_found_done(&found);
 }
 
