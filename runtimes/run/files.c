@@ -83,8 +83,8 @@ static int set_option(const struct oci_config *c, int context, const char *optio
     return fsconfig(context, FSCONFIG_SET_STRING, key, value, 0);
 }
 
-static int new_file_system(const struct oci_config *c, const char *type, const struct mount_options *o, int *ret_fd,
-                           struct err *err)
+static int new_file_system(const struct oci_config *c, const char *type, const char *source,
+                           const struct mount_options *o, int *ret_fd, struct err *err)
 {
     const bool is_shared = str_eq(type, "proc") || str_eq(type, "sysfs") || str_eq(type, "cgroup2"); /* with the node */
     AUTO(close) int context = fsopen(type, FSOPEN_CLOEXEC);
@@ -93,7 +93,8 @@ static int new_file_system(const struct oci_config *c, const char *type, const s
     for (size_t i = 0; context >= 0 && i < o->data_len; i++)
         if (set_option(c, context, o->data[i]) < 0)
             return err_errno(err, errno, "file system %s: %s", type, o->data[i]);
-    if (context >= 0 && fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0)
+    if (context >= 0 && fsconfig(context, FSCONFIG_SET_STRING, "source", str_empty(source) ? type : source, 0) == 0 &&
+        fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0)
         fd = fsmount(context, FSMOUNT_CLOEXEC, (unsigned)(o->attributes | (o->readonly ? MOUNT_ATTR_RDONLY : 0)));
     if (fd < 0 || (!is_shared && !o->readonly && give_to_root(c, fd, "") < 0))
         return err_errno(err, errno, "file system %s", type);
@@ -234,11 +235,11 @@ static int open_of_kernel(const struct run_bundle *b, const struct launch_group 
         return err->code;
     if (str_eq(type, "cgroup") && f->groups_len > 0) {
         struct mount_options tmpfs = { .attributes = o->attributes, .data = { "mode=755" }, .data_len = 1 };
-        return new_file_system(&b->config, "tmpfs", &tmpfs, &to->tree_fd, err);
+        return new_file_system(&b->config, "tmpfs", NULL, &tmpfs, &to->tree_fd, err);
     }
     if (str_eq(type, "cgroup"))
         type = "cgroup2";
-    if (new_file_system(&b->config, type, o, &to->tree_fd, err) < 0)
+    if (new_file_system(&b->config, type, m->source, o, &to->tree_fd, err) < 0)
         return err->code;
     if (str_eq(m->destination, "/dev")) {
         f->dev_fd = to->tree_fd;
@@ -262,7 +263,7 @@ static int open_mount(const struct run_bundle *b, const struct launch_group *gro
     if (mount_options_parse(m, &o, err) < 0)
         return err->code;
     r = o.kind == MOUNT_BIND    ? open_bind_mount(m, &o, &to->tree_fd, err)
-        : o.kind == MOUNT_TMPFS ? new_file_system(&b->config, "tmpfs", &o, &to->tree_fd, err)
+        : o.kind == MOUNT_TMPFS ? new_file_system(&b->config, "tmpfs", m->source, &o, &to->tree_fd, err)
                                 : open_of_kernel(b, group, m, &o, f, err);
     if (r < 0)
         return err_wrap(err, "mount %s", m->destination);
@@ -365,7 +366,7 @@ static int mask(const struct oci_config *c, const struct run_files *f, const cha
             return err_set(err, -EOPNOTSUPP, "linux.maskedPaths: %s needs a /dev of the container's own", path);
         cover = clone_tree(f->dev_fd, "null", false, 0);
     } else if (*empty_fd < 0) {
-        if (new_file_system(c, "tmpfs", &nothing, empty_fd, err) < 0)
+        if (new_file_system(c, "tmpfs", NULL, &nothing, empty_fd, err) < 0)
             return err->code;
         return hang_tree(*empty_fd, at_fd, path, err);
     } else {
