@@ -12,6 +12,7 @@
 
 #include "base/array.h"
 #include "base/clock.h"
+#include "base/effect.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -168,6 +169,7 @@ static void devices_allocate(struct asking *a, const struct device_plugin *p)
                                            .message = &request };
     struct err err = ERR_INIT;
 
+    effect("Allocate");
     grpc_ask_init(&a->call, NULL, on_allocated);
     if (grpc_ask_start(&a->call, a->d->pool, &allocate, &err) < 0)
         refuse(a, xstrdup(err.msg));
@@ -217,6 +219,7 @@ static void ask_preferred(struct asking *a, const struct device_plugin *p, char 
                                             .response_type = &plugin_containers_ids_message,
                                             .message = &request };
 
+    effect("GetPreferredAllocation");
     grpc_ask_init(&a->call, NULL, on_preferred);
     if (grpc_ask_start(&a->call, a->d->pool, &preferred, NULL) < 0)
         devices_allocate(a, p);
@@ -506,6 +509,7 @@ static bool ask_to_start(struct start *s, struct err *err)
                                               .message = &ids,
                                               .timeout_ms = PRE_START_MS };
         strv_push(&s->asked, g->resource);
+        effect("PreStartContainer");
         grpc_ask_init(&s->call, NULL, on_start);
         return grpc_ask_start(&s->call, s->d->pool, &request, err) == 0;
     }

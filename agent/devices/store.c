@@ -9,6 +9,7 @@
 #include <fcntl.h>
 
 #include "base/clock.h"
+#include "base/effect.h"
 #include "base/file.h"
 #include "base/json_write.h"
 #include "base/limits.h"
@@ -114,6 +115,7 @@ static int saving_run(void *request, struct err *err)
 {
     const struct saving *s = request;
 
+    effect("record devices");
     return !s->text ? 0 : file_write_atomic(AT_FDCWD, s->path, s->text, s->len, 0600, 0, err);
 }
 

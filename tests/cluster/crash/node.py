@@ -20,6 +20,7 @@ CLUSTER, NODE_OARSMAN = HERE.parent / "cluster", HERE.parent / "node-oarsman"
 SUPPORT = HERE.parent.parent / "support"
 BUILD_GUESTS = HERE.parent.parent / "wasm" / "build-guests"
 BUSYBOX, OBEY = "127.0.0.1:5000/busybox:1", "127.0.0.1:5000/obey-wasm:1"
+ROOT, CDI = "/var/lib/kubelet", "/run/cdi"
 CLONE_NEWNET = 0x40000000
 
 WRAPPER = """#!/bin/sh
@@ -110,8 +111,9 @@ class Cluster:
 
 
 class Node:
-    def __init__(self, cluster, program, oci):
-        self.cluster, self.program, self.oci = cluster, program, oci
+    def __init__(self, cluster, program, oci, usual_root):
+        """usual_root: device plugins know no other."""
+        self.cluster, self.program = cluster, program
         self.dir = cluster.dir / "oarsman-n1"
         self.run_dir = pathlib.Path(run(NODE_OARSMAN, "run-dir", cluster.dir, "n1"))
         self.cgroup = self.run_dir.name
@@ -119,9 +121,14 @@ class Node:
         self.runtime_log = cluster.dir / "runtime.log"
         self.runtime_log.touch()
         self.slow = cluster.dir / "slow"
-        self.started = False
+        self.drivers = None
         self.foreign_mounts = {line.split()[4] for line in pathlib.Path("/proc/self/mountinfo").read_text().splitlines()}
         self.foreign_mounts |= {"/var/lib/cni", "/var/log/containers"}
+        flags = (["--runtime", self.write_runtime()] if oci else []) + (["--root-dir", ROOT] if usual_root else [])
+        self.root = ROOT if usual_root else self.dir / "root"
+        run(NODE_OARSMAN, "make", cluster.dir, "n1", "--v", "4", *flags,
+            env=os.environ | {"NODE_PRIVATE": f"{ROOT} {CDI}" if usual_root else ""})
+        self.holder = int((self.dir / "mounts.process").read_text().split()[0])
 
     def write_runtime(self):
         """A runtime that writes down which container it has started, takes its time when told so, and is crun."""
@@ -135,11 +142,7 @@ class Node:
         self.effects.unlink(missing_ok=True)
         environment = os.environ | {"OARSMAN": str(self.program), "CRASH_LOG": str(self.effects),
                                     "CRASH_AT": str(crash_at), "PATH": f"{self.cluster.dir}/bin:{os.environ['PATH']}"}
-        command = ["again"] if self.started else ["launch"]
-        more = [] if self.started else ["--v", "4"] + (["--runtime", self.write_runtime()] if self.oci else [])
-        run(NODE_OARSMAN, *command, self.cluster.dir, "n1", *more, env=environment)
-        self.started = True
-        self.holder = int((self.dir / "mounts.process").read_text().split()[0])
+        run(NODE_OARSMAN, "again", self.cluster.dir, "n1", env=environment)
 
     def agent_pid(self):
         """0: it does not run."""

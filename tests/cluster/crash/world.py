@@ -55,7 +55,7 @@ class World:
     def files(self):
         """Files in use right now carry the name of what they will be, or none; a leak keeps its own."""
         inner = f"/proc/{self.node.holder}/root"
-        for top in (self.node.dir / "state", self.node.dir / "root", self.node.dir / "logs",
+        for top in (self.node.dir / "state", inner + str(self.node.root), self.node.dir / "logs",
                     inner + str(self.node.run_dir), inner + "/var/log/containers"):
             for folder, folders, files in os.walk(top):
                 if folder.endswith("/images/ingest"):
@@ -113,8 +113,9 @@ class World:
                 place.pop()
 
 
-# The groups that modules are compiled in are there as long as the agent that has compiled one.
-FLEETING = re.compile(r"oarsman-compile((/|%2F)\d)?$")
+# The groups that modules are compiled in are there as long as the agent that has compiled one, and a plugin's socket as
+# long as the plugin.
+FLEETING = re.compile(r"(oarsman-compile((/|%2F)\d)?|device-plugins/test-\d+\.sock)$")
 
 
 def differences(before, after):
