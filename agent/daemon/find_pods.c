@@ -3,6 +3,7 @@
  * find_pods.c - feeds pods from their two sources, the API server and manifests on the node. A recorded pod that is in
  * neither is an orphan, but only after both sources are complete.
  */
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -55,8 +56,9 @@ static void on_pods_listed(struct k8s_watch *w, bool first)
 static void on_pods_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err, int64_t retry_ms)
 {
     (void)w;
-    log_warn(mod, "pods cannot be watched, trying again", "outcome=%s retry_ms=%lld error=" LOG_Q,
-             k8s_outcome_str(outcome), (long long)retry_ms, LOG_QUOTE(err->msg));
+    if (log_is_news(clock_boot_ms(), "watch pods %d %d", outcome, err->code))
+        log_warn(mod, "pods cannot be watched, trying again", "outcome=%s retry_ms=%lld error=" LOG_Q,
+                 k8s_outcome_str(outcome), (long long)retry_ms, LOG_QUOTE(err->msg));
 }
 
 /* ---- manifests ---- */

@@ -53,8 +53,9 @@ static void leftover_on_deleted(struct k8s_call *call, const struct k8s_result *
         leftover_free(l);
         return;
     }
-    log_warn(mod, "devices of a driver that is away are still published, trying again", "driver=%s error=" LOG_Q,
-             str_or(l->driver, "any"), LOG_QUOTE(r->err.msg));
+    if (r->outcome != K8S_UNREACHABLE) /* the watches say that */
+        log_warn(mod, "devices of a driver that is away are still published, trying again", "driver=%s error=" LOG_Q,
+                 str_or(l->driver, "any"), LOG_QUOTE(r->err.msg));
     loop_timer_start(&l->due, backoff_next_ms(&l->backoff, 0));
 }
 

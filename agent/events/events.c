@@ -214,11 +214,16 @@ static void events_enqueue(struct events *e, const struct k8s_object_reference *
                            const struct json_map *annotations, const char *type, const char *reason,
                            const char *message, const char *earlier)
 {
+    const bool news = !str_eq(type, "Warning") ||
+                      log_is_news(clock_boot_ms(), "%s %s %s %s", str_or(about->uid, str_or(about->name, "")),
+                                  str_or(about->field_path, ""), reason, message);
+
     if (e->queue_len >= LIMIT_EVENTS_QUEUE) {
         e->dropped++;
-        log_warn("events", "too many events are waiting: this one is only logged",
-                 "kind=%s object=%s/%s type=%s reason=%s message=" LOG_Q, str_or(about->kind, ""),
-                 str_or(about->namespace, ""), str_or(about->name, ""), type, reason, LOG_QUOTE(message));
+        if (news)
+            log_warn("events", "too many events are waiting: this one is only logged",
+                     "kind=%s object=%s/%s type=%s reason=%s message=" LOG_Q, str_or(about->kind, ""),
+                     str_or(about->namespace, ""), str_or(about->name, ""), type, reason, LOG_QUOTE(message));
         return;
     }
     struct queued *q = NEW(struct queued);
@@ -238,7 +243,7 @@ static void events_enqueue(struct events *e, const struct k8s_object_reference *
     q->at = clock_now();
     list_push_back(&e->queue, &q->node);
     e->queue_len++;
-    if (!earlier)
+    if (!earlier && news)
         log_info("events", "event", "kind=%s object=%s/%s type=%s reason=%s message=" LOG_Q, str_or(about->kind, ""),
                  str_or(about->namespace, ""), str_or(about->name, ""), type, reason, LOG_QUOTE(q->message));
     if (!e->current && !loop_timer_running(&e->timer))

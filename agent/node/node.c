@@ -25,7 +25,6 @@
 #define FAST_MS       100    /* between passes until the node is Ready for the first time */
 #define FAST_FOR_MS   120000 /* at most so long */
 #define READ_AGAIN_MS 1000   /* after a read that failed */
-#define REPEAT_LOG_MS 60000  /* the same trouble is not logged more often */
 
 static void node_reconcile(struct node *n);
 
@@ -218,10 +217,8 @@ static void node_on_listed(struct k8s_watch *w, bool first)
 static void node_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err, int64_t retry_ms)
 {
     struct node *n = container_of(w, struct node, watch);
-    int64_t now_ms = clock_boot_ms();
-    if (n->trouble_logged_ms && now_ms - n->trouble_logged_ms < REPEAT_LOG_MS)
+    if (!log_is_news(clock_boot_ms(), "watch node %s %d %d", n->facts->name, outcome, err->code))
         return;
-    n->trouble_logged_ms = now_ms;
     log_warn("node", "the node's object cannot be watched, trying again",
              "node=%s outcome=%s retry_ms=%lld error=" LOG_Q, n->facts->name, k8s_outcome_str(outcome),
              (long long)retry_ms, LOG_QUOTE(err->msg));

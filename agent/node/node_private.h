@@ -312,7 +312,6 @@ struct node {
     char *compiled; /* names of those of them whose WebAssembly has been compiled here; NULL: to be asked */
     uint64_t compiled_version;
     bool ready, reboot_checked, failing;
-    int64_t trouble_logged_ms;
 };
 
 /* Outlives the node, since an answer always comes. */

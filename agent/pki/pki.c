@@ -203,8 +203,9 @@ static void pki_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const 
 {
     const struct pki *p = container_of(w, struct pki, watch);
 
-    log_warn(mod, "the request for a certificate cannot be watched", "use=%s outcome=%s retry_ms=%lld error=" LOG_Q,
-             uses[p->subject.use].word, k8s_outcome_str(outcome), (long long)retry_ms, LOG_QUOTE(err->msg));
+    if (log_is_news(clock_boot_ms(), "watch request %d %d %d", p->subject.use, outcome, err->code))
+        log_warn(mod, "the request for a certificate cannot be watched", "use=%s outcome=%s retry_ms=%lld error=" LOG_Q,
+                 uses[p->subject.use].word, k8s_outcome_str(outcome), (long long)retry_ms, LOG_QUOTE(err->msg));
 }
 
 /* The key of a pending request; not that of the certificate in use, which a kill can have left there. */

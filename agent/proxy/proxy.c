@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/arena.h"
+#include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/loop.h"
@@ -156,6 +157,8 @@ static void proxy_on_listed(struct k8s_watch *w, bool first)
 static void proxy_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err, int64_t retry_ms)
 {
     (void)w;
+    if (!log_is_news(clock_boot_ms(), "watch services %d %d", outcome, err->code))
+        return;
     log_warn(
         mod,
         outcome == K8S_FORBIDDEN ? "nodes may not see services yet: kubectl apply -f manifests/cluster/services.yaml"

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/str.h"
 
 #define QUOTE_BUFFERS 8
 #define QUOTE_BYTES   1024
@@ -100,6 +101,31 @@ void log_line(enum log_level level, const char *mod, const char *msg, const char
     }
     line[len++] = '\n';
     write_line(line, len);
+}
+
+bool log_is_news(int64_t now_ms, const char *fmt, ...)
+{
+    enum { OVER_MS = 60 * 1000, AGAIN_MS = 10 * 60 * 1000 };
+    static struct trouble {
+        uint64_t hash;
+        int64_t met_ms, logged_ms;
+    } troubles[256];
+    struct trouble *t = troubles, *oldest = troubles;
+    char which[QUOTE_BYTES];
+    va_list ap;
+
+    va_start(ap, fmt);
+    (void)vsnprintf(which, sizeof(which), fmt, ap);
+    va_end(ap);
+    uint64_t hash = str_hash(which, strlen(which));
+    for (; t < troubles + ARRAY_LEN(troubles) && t->hash != hash; t++)
+        oldest = t->met_ms < oldest->met_ms ? t : oldest;
+    bool known = t < troubles + ARRAY_LEN(troubles);
+    bool news = !known || now_ms - t->met_ms >= OVER_MS || now_ms - t->logged_ms >= AGAIN_MS;
+
+    t = known ? t : oldest;
+    *t = (struct trouble){ .hash = hash, .met_ms = now_ms, .logged_ms = news ? now_ms : t->logged_ms };
+    return news;
 }
 
 /* One byte as it stands between quotes; returns its length, at most 4. */

@@ -56,6 +56,23 @@ FACT(levels_above_the_set_one_are_silent)
     assert_non_null(strstr(logged(), "level=debug"));
 }
 
+FACT(trouble_that_lasts_is_news_every_ten_minutes)
+{
+    enum { MINUTE = 60 * 1000 };
+    int64_t now = 1;
+    int lines = 0;
+
+    for (; now < 25 * MINUTE; now += 2000)
+        lines += log_is_news(now, "watch %s", "pods");
+    assert_int_equal(lines, 3);
+    assert_true(log_is_news(now, "watch %s", "nodes"));
+    assert_true(log_is_news(now + MINUTE, "watch %s", "pods"));
+    for (int i = 0; i < 1000; i++) { /* what is still met is not forgotten for others */
+        assert_true(log_is_news(now + MINUTE + i, "pod %d", i));
+        assert_false(log_is_news(now + MINUTE + i + 1, "watch %s", "pods"));
+    }
+}
+
 FACT(any_text_stays_on_one_line)
 {
     log_warn("pod", "two\nlines", "raw=%s q=" LOG_Q, "a\nlevel=error", LOG_QUOTE("b\nc"));
