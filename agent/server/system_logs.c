@@ -226,10 +226,6 @@ void serve_system_logs(struct server *s, struct httpd_request *r)
         httpd_answer_text(r, 405, "logs endpoint is disabled.\n");
         return;
     }
-    if (httpd_request_query(r, "query")) {
-        httpd_answer_text(r, 400, "query: logs of services are not searched by this node\n");
-        return;
-    }
     struct system_log_request *q = work_new(sizeof(*q));
     q->request = r;
     q->server = s;

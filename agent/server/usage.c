@@ -13,6 +13,8 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -23,6 +25,7 @@
 #include "base/str.h"
 #include "node/facts.h"
 #include "usage/usage.h"
+#include "volume/volume.h"
 
 enum usage_kind { RESOURCE, CADVISOR };
 
@@ -39,6 +42,7 @@ struct usage_row { /* whom rows are about */
     size_t io_len;
     const struct rt_usage_interface *interfaces;
     size_t interfaces_len;
+    const struct volume_room *rooms; /* of the machine: the file system on each device of io */
 };
 
 struct usage_rows {
@@ -145,6 +149,11 @@ static const struct {
     { "container_fs_reads_bytes_total", "Bytes read.", offsetof(struct rt_cgroup_io, read_bytes) },
     { "container_fs_writes_total", "Writes.", offsetof(struct rt_cgroup_io, writes) },
     { "container_fs_writes_bytes_total", "Bytes written.", offsetof(struct rt_cgroup_io, written_bytes) },
+}, of_rooms[] = {
+    { "container_fs_usage_bytes", "Bytes in use on a file system of the node.", offsetof(struct volume_room, used_bytes) },
+    { "container_fs_limit_bytes", "Its size.", offsetof(struct volume_room, bytes) },
+    { "container_fs_inodes_free", "Its free inodes.", offsetof(struct volume_room, inodes_free) },
+    { "container_fs_inodes_total", "All its inodes.", offsetof(struct volume_room, inodes) },
 }, of_interfaces[] = {
     { "container_network_receive_bytes_total", "Bytes received.", offsetof(struct rt_usage_interface, rx_bytes) },
     { "container_network_receive_packets_total", "Packets received.", offsetof(struct rt_usage_interface, rx_packets) },
@@ -231,6 +240,16 @@ static void write_devices(const struct usage_rows *q, struct buf *out)
                            device_name(&names, io->major, io->minor),
                            (unsigned long long)number_in(io, of_devices[n].value), (long long)q->rows[i].known_ms);
             }
+    }
+    for (size_t n = 0; n < ARRAY_LEN(of_rooms); n++) {
+        const struct usage_row *machine = &q->rows[0];
+        metric_head(out, of_rooms[n].name, "gauge", of_rooms[n].help);
+        for (size_t k = 0; k < machine->io_len; k++)
+            if (number_in(&machine->rooms[k], of_rooms[n].value) != UINT64_MAX) /* the file system says it */
+                buf_printf(out, "%s{%s,device=\"%s\"} %llu %lld\n", of_rooms[n].name, machine->labels,
+                           device_name(&names, machine->io[k].major, machine->io[k].minor),
+                           (unsigned long long)number_in(&machine->rooms[k], of_rooms[n].value),
+                           (long long)machine->known_ms);
     }
     for (size_t i = 0; i < names.len; i++)
         free(names.items[i].name);
@@ -351,6 +370,43 @@ size_t usage_machine_interfaces(struct arena *arena, const struct rt_usage_inter
     return rt_usage_interfaces(buf_str(&text), arena, ret);
 }
 
+/* All zero where the file system has no block device. */
+static struct rt_cgroup_io disk_io(dev_t device)
+{
+    enum { READS = 0, SECTORS_READ = 2, WRITES = 4, SECTORS_WRITTEN = 6, SECTOR_BYTES = 512 };
+    AUTO(free) char *path = xasprintf("/sys/dev/block/%u:%u/stat", major(device), minor(device));
+    AUTO(buf_done) struct buf text = BUF_INIT(4 * KIB);
+    uint64_t column[SECTORS_WRITTEN + 1] = { 0 };
+    size_t len = 0;
+
+    (void)file_read(AT_FDCWD, path, &text, NULL);
+    AUTO(strv_free) char **words = strv_split(buf_str(&text), ' ');
+    for (char **word = words; *word && len < ARRAY_LEN(column); word++)
+        len += str_to_u64(*word, UINT64_MAX, &column[len]) == 0;
+    return (struct rt_cgroup_io){ .major = major(device),
+                                  .minor = minor(device),
+                                  .reads = column[READS],
+                                  .read_bytes = column[SECTORS_READ] * SECTOR_BYTES,
+                                  .writes = column[WRITES],
+                                  .written_bytes = column[SECTORS_WRITTEN] * SECTOR_BYTES };
+}
+
+/* Those of volumes and of images. */
+static void add_disks(const struct page *p, struct usage_row *machine)
+{
+    const char *const folders[] = { p->usage.config->root_dir, p->usage.config->state_dir };
+    struct rt_cgroup_io *io = arena_alloc(p->work.arena, ARRAY_LEN(folders) * sizeof(*io));
+    struct volume_room *rooms = arena_alloc(p->work.arena, ARRAY_LEN(folders) * sizeof(*rooms));
+    struct stat st;
+
+    for (size_t i = 0; io && rooms && i < ARRAY_LEN(folders); i++)
+        if (stat(folders[i], &st) == 0 && (machine->io_len == 0 || st.st_dev != makedev(io[0].major, io[0].minor)) &&
+            volume_measure(folders[i], &rooms[machine->io_len]) == 0)
+            io[machine->io_len++] = disk_io(st.st_dev);
+    machine->io = io;
+    machine->rooms = rooms;
+}
+
 static void add_machine(struct usage_rows *q)
 {
     const struct rt_usage_group g = usage_machine(q->of);
@@ -358,8 +414,10 @@ static void add_machine(struct usage_rows *q)
 
     row->labels = q->page == RESOURCE ? NULL : usage_labels(q, NULL, NULL, "/");
     row->started_ns = (uint64_t)(clock_wall_ns() - clock_boot_ns());
-    if (q->page == CADVISOR)
-        row->interfaces_len = usage_machine_interfaces(q->of->work.arena, &row->interfaces);
+    if (q->page == RESOURCE)
+        return;
+    row->interfaces_len = usage_machine_interfaces(q->of->work.arena, &row->interfaces);
+    add_disks(q->of, row);
 }
 
 static void add_groups(struct usage_rows *q)
