@@ -68,7 +68,7 @@ static const struct unsupported table[] = {
     WARN("reservedSystemCPUs", "", "pods may run on all cpus", .flag = "reserved-cpus"),
     REFUSE("runOnce", "false", "use \"oarsman play\"", .flag = "runonce", .alone = true),
     ONE_OF("memorySwap.swapBehavior", "NoSwap|LimitedSwap"),
-    WARN("memorySwap.swapBehavior", "NoSwap", "pods use no swap"),
+    REFUSE("memorySwap.swapBehavior", "NoSwap", "pods get no swap, and those that count on it would be killed"),
     ONE_OF("imagePullCredentialsVerificationPolicy",
            "NeverVerify|NeverVerifyPreloadedImages|NeverVerifyAllowlistedImages|AlwaysVerify"),
     WARN("imagePullCredentialsVerificationPolicy", "NeverVerify",

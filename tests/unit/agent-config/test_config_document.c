@@ -269,7 +269,7 @@ FACT(files_that_tools_write)
           "streamingConnectionIdleTimeout: 4h\nsystemReserved: {cpu: \"0\", memory: \"0\"}\n",
           0 },
         { "GKE",
-          "readOnlyPort: 10255\nenableDebuggingHandlers: true\nmemorySwap: {swapBehavior: LimitedSwap}\n"
+          "readOnlyPort: 10255\nenableDebuggingHandlers: true\nmemorySwap: {}\n"
           "evictionHard: {memory.available: 100Mi, nodefs.available: 10%, pid.available: 10%}\n"
           "kubeReserved: {cpu: 60m, ephemeral-storage: 9Gi, memory: 255Mi}\n"
           "featureGates: {DynamicKubeletConfig: false}\n",

@@ -105,7 +105,7 @@ FACT(each_field_of_a_kubelet_is_known)
         "evictionMaxPodGracePeriod: -1\nevictionMinimumReclaim: {memory.available: 9Mi}\n"
         "mergeDefaultEvictionSettings: true\npodsPerCore: 9\nenableControllerAttachDetach: false\n"
         "protectKernelDefaults: false\nmakeIPTablesUtilChains: false\niptablesMasqueradeBit: 9\niptablesDropBit: 8\n"
-        "featureGates: {A: true}\nfailSwapOn: true\nmemorySwap: {swapBehavior: LimitedSwap}\n"
+        "featureGates: {A: true}\nfailSwapOn: true\nmemorySwap: {swapBehavior: NoSwap}\n"
         "containerLogMaxSize: \"-1\"\ncontainerLogMaxFiles: 2\ncontainerLogMaxWorkers: 9\n"
         "containerLogMonitorInterval: 9s\nconfigMapAndSecretChangeDetectionStrategy: Get\n"
         "systemReserved: {pid: \"9\"}\nkubeReserved: {cpu: 9m}\nreservedSystemCPUs: 0-1\n"
