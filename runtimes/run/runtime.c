@@ -34,7 +34,7 @@ static int listen_for_terminal(int *ret_fd, struct err *err)
 }
 
 /* The runtime has ended, so what it has sent is there. */
-static int receive_terminal(int listen_fd, int *ret_fd, struct err *err)
+static int accept_terminal(int listen_fd, int *ret_fd, struct err *err)
 {
     AUTO(close) int fd = accept4(listen_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
     char name[64];
@@ -46,7 +46,7 @@ static int receive_terminal(int listen_fd, int *ret_fd, struct err *err)
 
 static int call_create(const struct run_supervise *s, const int streams[3], struct err *err)
 {
-    const char *const words[] = { "--log=" COMPLAINT, "create", "--bundle", ".", "--pid-file", s->options.pid_file };
+    const char *const words[] = { "create", "--bundle", ".", "--pid-file", s->options.pid_file };
     AUTO(strv_free) char **argv = strv_new();
     AUTO(buf_done) struct buf said = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
     struct proc_fd fds[3];
@@ -56,6 +56,7 @@ static int call_create(const struct run_supervise *s, const int streams[3], stru
     strv_push(&argv, s->runtime);
     for (char **arg = s->runtime_args; *arg; arg++)
         strv_push(&argv, *arg);
+    strv_push(&argv, "--log=" COMPLAINT);
     for (size_t i = 0; i < ARRAY_LEN(words); i++)
         strv_push(&argv, words[i]);
     if (s->terminal)
@@ -106,7 +107,7 @@ int run_call_runtime(const struct run_supervise *s, const int streams[3], struct
     if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) < 0)
         return err_errno(err, errno, "become the parent of orphans");
     if ((s->terminal && listen_for_terminal(&console_fd, err) < 0) || call_create(s, streams, err) < 0 ||
-        (s->terminal && receive_terminal(console_fd, &l.terminal_fd, err) < 0) ||
+        (s->terminal && accept_terminal(console_fd, &l.terminal_fd, err) < 0) ||
         file_read(AT_FDCWD, s->options.pid_file, &text, err) < 0)
         return err->code;
     if (str_to_i64(buf_str(&text), 1, INT32_MAX, &pid) < 0)

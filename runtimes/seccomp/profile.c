@@ -117,8 +117,8 @@ static int add_call(scmp_filter_ctx ctx, const char *name, uint32_t action, cons
 static int add_calls(scmp_filter_ctx ctx, const struct profile_calls *c, uint32_t usual, struct seccomp_newest *newest,
                      struct err *err)
 {
-    struct scmp_arg_cmp conditions[2 * ARGS_MAX];
-    uint32_t action;
+    struct scmp_arg_cmp conditions[2 * ARGS_MAX] = { 0 };
+    uint32_t action = 0;
 
     if (action_of(c->action, &c->errnum, &action, err) < 0)
         return err->code;
@@ -186,7 +186,7 @@ int rt_seccomp_profile(const char *text, size_t len, struct buf *ret_program, un
     AUTO(arena_unref) struct arena *arena = arena_new(8 * LIMIT_SECCOMP_PROFILE_BYTES);
     struct seccomp_newest newest = { { 0 } };
     struct profile p;
-    uint32_t usual;
+    uint32_t usual = 0;
 
     if (json_decode(&profile_type, text, len, NULL, arena, &p, err) < 0 || flags_of(&p, ret_flags, err) < 0)
         return err->code;

@@ -21,8 +21,8 @@ bool log_enabled(enum log_level level);
 void log_set_fd(int fd); /* default 2 */
 void log_line(enum log_level level, const char *mod, const char *msg, const char *fmt, ...)
     __attribute__((format(printf, 4, 5)));
-/* For trouble that is met again at each try; fmt says which it is. True: it is worth a line, because it has just begun or
- * has had none for ten minutes. Trouble is over when it has not been met for a minute. Loop thread only. */
+/* For trouble that is met again at each try; fmt says which it is. True: it is worth a line, because it has just begun
+ * or has had none for ten minutes. Trouble is over when it has not been met for a minute. Loop thread only. */
 bool log_is_news(int64_t now_ms, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* Quotes and escapes; the result lives in one of a few rotating static buffers (loop thread only),
  * cut at 1 KiB. */

@@ -300,14 +300,14 @@ static int take_room(struct reading *r, struct err *err)
 
     for (size_t i = 0; i < app->components.len; i++)
         files += app->components.items[i].files.len;
-    if (app->components.len > LIMIT_SPIN_COMPONENTS || app->triggers.len > LIMIT_SPIN_ROUTES ||
-        files > LIMIT_SPIN_FILES)
-        return err_set(err, -E2BIG, "the application has more than %d components, %d triggers or %d files",
-                       LIMIT_SPIN_COMPONENTS, LIMIT_SPIN_ROUTES, LIMIT_SPIN_FILES);
     r->parts = arena_alloc(r->arena, (app->components.len + 1) * sizeof(*r->parts));
     r->modules = arena_alloc(r->arena, (app->components.len + 1) * sizeof(*r->modules));
     r->routes = arena_alloc(r->arena, (app->triggers.len + app->components.len + 1) * sizeof(*r->routes));
     r->files = arena_alloc(r->arena, files * sizeof(*r->files));
+    if (app->components.len > LIMIT_SPIN_COMPONENTS || app->triggers.len > LIMIT_SPIN_ROUTES ||
+        files > LIMIT_SPIN_FILES)
+        return err_set(err, -E2BIG, "the application has more than %d components, %d triggers or %d files",
+                       LIMIT_SPIN_COMPONENTS, LIMIT_SPIN_ROUTES, LIMIT_SPIN_FILES);
     return arena_failed(r->arena) ? err_set(err, -E2BIG, "the application is too large") : 0;
 }
 

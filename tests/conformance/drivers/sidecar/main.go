@@ -145,10 +145,22 @@ func tellCall(ctx context.Context, request any, info *grpc.UnaryServerInfo, hand
 	return response, err
 }
 
+// forgiveDetached makes the mock driver as lenient as the hostpath driver, which mounts what is no longer attached.
+func forgiveDetached(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+	attached := map[string]string{"device": "/dev/mock"}
+	switch r := request.(type) {
+	case *csi.NodeStageVolumeRequest:
+		r.PublishContext = attached
+	case *csi.NodePublishVolumeRequest:
+		r.PublishContext = attached
+	}
+	return handle(ctx, request)
+}
+
 func drive() {
 	service := mock.New(mock.Config{DriverName: *driverName, DisableAttach: !*attach, AttachLimit: *attachLimit,
 		EnableTopology: *topology, NodeExpansionRequired: *nodeExpands})
-	server := grpc.NewServer(grpc.UnaryInterceptor(tellCall))
+	server := grpc.NewServer(grpc.ChainUnaryInterceptor(tellCall, forgiveDetached))
 	csi.RegisterIdentityServer(server, service)
 	csi.RegisterControllerServer(server, service)
 	csi.RegisterNodeServer(server, service)
