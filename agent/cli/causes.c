@@ -45,6 +45,8 @@ static const struct cause failed[] = {
     { "NodeAffinity", NULL, "this node does not match its nodeSelector or affinity",
       "compare them with the node's labels" },
     { "DeadlineExceeded", NULL, "it ran longer than activeDeadlineSeconds", "raise it, or find out what took so long" },
+    { "VolumeAttachmentLimitExceeded", NULL, "this node takes no more disks of its storage driver",
+      "let it run on another node" },
     { "UnexpectedAdmissionError", NULL, "the node could not admit it", "see the message" },
 };
 

@@ -43,6 +43,7 @@ struct csi_driver {
 const struct csi_driver *csi_driver_find(const struct csi *c,
                                          const char *name); /* that is ready; NULL: there is none */
 const struct k8s_csi_driver *csi_driver_object(const struct csi *c, const char *name); /* NULL: there is none */
+void csi_driver_ask_again(struct csi *c, const char *name);                            /* how many volumes it takes */
 bool csi_is_attachable(const struct csi *c, const char *name);
 struct csi_method {
     const char *name; /* of the Node service */

@@ -202,6 +202,16 @@ static void driver_ask(struct csi_driver *d)
     (void)grpc_ask_start(&d->ask, d->csi->pool, &request, NULL);
 }
 
+void csi_driver_ask_again(struct csi *c, const char *name)
+{
+    struct csi_driver *d;
+
+    list_each(d, &c->drivers, struct csi_driver, node) {
+        if (d->state == CSI_DRIVER_READY && str_eq(d->plugin->name, name))
+            driver_ask(d);
+    }
+}
+
 static void driver_on_refresh(struct loop_timer *t)
 {
     driver_ask(container_of(t, struct csi_driver, refresh));

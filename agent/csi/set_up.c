@@ -146,18 +146,45 @@ static enum csi_pace use_attach(struct csi_use *u)
                : CSI_WAITS;
 }
 
-static void use_on_deadline(struct loop_timer *t)
+static void use_time_out(struct csi_use *u, bool node_is_full)
 {
-    struct csi_use *u = container_of(t, struct csi_use, deadline);
     struct err err = ERR_INIT;
 
     err_set_reason(
-        &err, -ETIMEDOUT, "FailedMount",
-        "Unable to attach or mount volumes: unmounted volumes=[%s], unattached volumes=[%s], failed to process "
-        "volumes=[]: timed out waiting for the condition",
+        &err, -ETIMEDOUT, node_is_full ? "VolumeAttachmentLimitExceeded" : "FailedMount",
+        "%s unmounted volumes=[%s], unattached volumes=[%s], failed to process volumes=[]: timed out waiting for the condition",
+        node_is_full ? "Node has reached its volume attachment limit, rejecting pod."
+                     : "Unable to attach or mount volumes:",
         u->name, u->name);
-    if (u->waits)
-        use_end(u, &err);
+    use_end(u, &err);
+}
+
+static void use_on_late_attachment(struct k8s_call *call, const struct k8s_result *r)
+{
+    struct csi_use *u = container_of(call, struct csi_use, call);
+    const struct k8s_volume_attachment *a = K8S_OBJECT_AS(r->object, k8s_volume_attachment);
+    bool node_is_full = a && a->status.attach_error &&
+                        a->status.attach_error->error_code.value == GRPC_RESOURCE_EXHAUSTED;
+
+    if (node_is_full)
+        csi_driver_ask_again(u->csi, u->data.driver);
+    use_time_out(u, node_is_full);
+}
+
+/* Where a driver's limit can change, the scheduler may have sent one pod too many. That one has to go elsewhere. */
+static void use_on_deadline(struct loop_timer *t)
+{
+    struct csi_use *u = container_of(t, struct csi_use, deadline);
+    const struct k8s_csi_driver *object = csi_driver_object(u->csi, u->data.driver);
+
+    if (!TAKE(u->waits, false))
+        return;
+    if (u->persistent && object && object->spec.node_allocatable_update_period_seconds.value > 0)
+        (void)csi_use_request(
+            u, use_on_late_attachment,
+            &(struct k8s_request){ .verb = K8S_GET, .kind = K8S_KIND_VOLUME_ATTACHMENT, .name = u->data.attachment });
+    else
+        use_time_out(u, false);
 }
 
 static void use_on_attachment(struct k8s_call *call, const struct k8s_result *r)

@@ -305,9 +305,13 @@ static void end_volumes(const struct noted *n, const struct pod_result *result)
         retry_clear(retry);
         return;
     }
+    enum word word = str_eq(result->reason, word_reason(WORD_MAP_FAILED))     ? WORD_MAP_FAILED
+                     : str_eq(result->reason, word_reason(WORD_ATTACH_LIMIT)) ? WORD_ATTACH_LIMIT
+                                                                              : WORD_MOUNT_FAILED;
     if (making && result->code != -ECANCELED)
-        SAY_POD(n, str_eq(result->reason, word_reason(WORD_MAP_FAILED)) ? WORD_MAP_FAILED : WORD_MOUNT_FAILED,
-                or_unknown(result->message));
+        SAY_POD(n, word, or_unknown(result->message));
+    if (word == WORD_ATTACH_LIMIT)
+        note_eviction(n->r, result->reason, result->message, 0, n->now);
     backoff_fail(retry, BACKOFF_STEP, n->policy, n->now, result->reason, result->message);
 }
 

@@ -293,6 +293,11 @@ static struct k8s_pod_condition conditions_condition(const struct conditions_in 
     };
 }
 
+static bool is_rejected(const struct pod_record *r)
+{
+    return r->verdict == VERDICT_REJECTED || str_eq(r->verdict_reason, word_reason(WORD_ATTACH_LIMIT));
+}
+
 static struct k8s_pod_condition disruption(const struct conditions_in *in)
 {
     bool preempted = str_eq(in->r->verdict_reason, word_reason(WORD_PREEMPTED));
@@ -357,7 +362,7 @@ static bool conditions_compute(const struct conditions_in *in, struct k8s_pod_st
     /* Others disrupt a pod; one that outgrows its own storage is "Evicted" for what it did itself. */
     bool by_others = !str_eq(in->r->verdict_reason, "Evicted") ||
                      str_has_prefix(str_or(in->r->verdict_message, ""), EVICTION_NODE_IS_SHORT);
-    if (in->r->stop == STOP_EVICTED && phase_is_terminal(in->phase) && by_others)
+    if (in->r->stop == STOP_EVICTED && phase_is_terminal(in->phase) && by_others && !is_rejected(in->r))
         list[len++] = disruption(in);
     if (restart_all_may_be(in->pod))
         list[len++] = conditions_condition(in, restarting_all, all_restarting(in));
@@ -377,7 +382,7 @@ struct ending { /* why a pod is over, when its containers alone do not say it */
 static bool ending_of(const struct pod_record *r, struct arena *arena, struct ending *ret)
 {
     struct ending e = { .phase = PHASE_FAILED, .reason = r->verdict_reason, .message = r->verdict_message };
-    if (r->verdict == VERDICT_REJECTED)
+    if (is_rejected(r))
         e.message = word_message(WORD_REJECTED, arena, str_or(r->verdict_message, ""));
     if (r->verdict != VERDICT_REJECTED && r->stop != STOP_EVICTED) {
         if (r->stop != STOP_DEADLINE)

@@ -43,6 +43,7 @@ static const struct word_text texts[WORD_NR] = {
     NORMAL(WORD_SANDBOX_CHANGED, "SandboxChanged", "Pod sandbox changed, it will be killed and re-created."),
     WARNING(WORD_MOUNT_FAILED, "FailedMount", "%s"),
     WARNING(WORD_MAP_FAILED, "FailedMapVolume", "%s"),
+    WARNING(WORD_ATTACH_LIMIT, "VolumeAttachmentLimitExceeded", "%s"),
     WARNING(WORD_NETWORK_NOT_READY, "NetworkNotReady",
             "network is not ready: container runtime network not ready: NetworkReady=false "
             "reason:NetworkPluginNotReady message:%s"),

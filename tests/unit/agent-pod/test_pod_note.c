@@ -82,6 +82,8 @@ FACT(what_each_action_says)
           "FailedCreatePodSandBox: Failed to create pod sandbox: no address" },
         { { .act = ACT_VOLUMES_PREPARE, .code = -EIO, .message = "MountVolume.SetUp failed" },
           "FailedMount: MountVolume.SetUp failed" },
+        { { .act = ACT_VOLUMES_PREPARE, .code = -EIO, .reason = "VolumeAttachmentLimitExceeded", .message = "full" },
+          "VolumeAttachmentLimitExceeded: full" },
         { { .act = ACT_VOLUMES_PREPARE, .code = -ECANCELED }, "" },
         { { .act = ACT_API_DELETE, .code = -EIO }, "" },
     };

@@ -145,14 +145,22 @@ func tellCall(ctx context.Context, request any, info *grpc.UnaryServerInfo, hand
 	return response, err
 }
 
-// forgiveDetached makes the mock driver as lenient as the hostpath driver, which mounts what is no longer attached.
-func forgiveDetached(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+// likeHostPath adds what the hostpath driver can do and the mock cannot: it has inline volumes, and mounts what is no longer attached.
+func likeHostPath(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+	const inline = "csi-" // how a node begins the ids of those
 	attached := map[string]string{"device": "/dev/mock"}
 	switch r := request.(type) {
 	case *csi.NodeStageVolumeRequest:
 		r.PublishContext = attached
 	case *csi.NodePublishVolumeRequest:
+		if strings.HasPrefix(r.VolumeId, inline) {
+			return &csi.NodePublishVolumeResponse{}, os.MkdirAll(r.TargetPath, 0o750)
+		}
 		r.PublishContext = attached
+	case *csi.NodeUnpublishVolumeRequest:
+		if strings.HasPrefix(r.VolumeId, inline) {
+			return &csi.NodeUnpublishVolumeResponse{}, os.RemoveAll(r.TargetPath)
+		}
 	}
 	return handle(ctx, request)
 }
@@ -160,7 +168,7 @@ func forgiveDetached(ctx context.Context, request any, _ *grpc.UnaryServerInfo, 
 func drive() {
 	service := mock.New(mock.Config{DriverName: *driverName, DisableAttach: !*attach, AttachLimit: *attachLimit,
 		EnableTopology: *topology, NodeExpansionRequired: *nodeExpands})
-	server := grpc.NewServer(grpc.ChainUnaryInterceptor(tellCall, forgiveDetached))
+	server := grpc.NewServer(grpc.ChainUnaryInterceptor(tellCall, likeHostPath))
 	csi.RegisterIdentityServer(server, service)
 	csi.RegisterControllerServer(server, service)
 	csi.RegisterNodeServer(server, service)

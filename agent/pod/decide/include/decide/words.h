@@ -46,6 +46,7 @@ enum word {
     WORD_SANDBOX_CHANGED,
     WORD_MOUNT_FAILED,      /* error */
     WORD_MAP_FAILED,        /* error: likewise, of a disk */
+    WORD_ATTACH_LIMIT,      /* error: the node takes no more disks, so the pod is refused after all */
     WORD_NETWORK_NOT_READY, /* message */
     WORD_UNSUPPORTED_EVENT, /* message */
     WORD_RESIZE_PENDING,    /* reason of the refusal, what is asked for as JSON */
