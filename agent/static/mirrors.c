@@ -220,6 +220,8 @@ void mirrors_seen(struct mirrors *all, const char *namespace_, const char *name,
         m->reported = m->removed = false;
         loop_timer_stop(&m->retry); /* it was for the other one */
     }
+    if (object && m->status && !pod_status_agrees(m->status, &K8S_OBJECT_AS(object, k8s_pod)->status))
+        m->reported = false; /* the node controller takes Ready from the pods of a node that is not */
     k8s_object_unref(m->object);
     m->object = object ? k8s_object_ref(object) : NULL;
     mirror_reconcile(m);

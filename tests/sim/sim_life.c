@@ -485,6 +485,21 @@ FACT(a_status_that_somebody_overwrites_is_told_again)
     assert_string_equal(condition(uid, "Ready"), "True");
 }
 
+FACT(so_is_one_that_is_overwritten_while_the_next_is_on_its_way)
+{
+    world.slower_ms[CALL_STATUS] = 500;
+    world.slower_ms[CALL_VOLUMES_PREPARE] = 400; /* so that there is a status before the pod runs */
+    for (int64_t after_ms = 0; after_ms < 3000; after_ms += 100) {
+        const char *uid = story_pod("web", "server:1", "Always");
+        sim_run_for(world.loop, after_ms);
+        world_set_condition(&world, uid, "PodScheduled", "False");
+        sim_run_for(world.loop, 10000);
+        assert_string_equal(condition(uid, "PodScheduled"), "True");
+        world_delete(&world, uid, 0);
+        sim_run_for(world.loop, 5000);
+    }
+}
+
 FACT(a_resolver_file_that_changes_holds_for_the_next_sandbox)
 {
     static const char pod_json[] = "{\"metadata\":{\"name\":\"p\"},\"spec\":{\"dnsPolicy\":\"Default\","

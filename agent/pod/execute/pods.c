@@ -43,6 +43,7 @@ static struct pod_worker *worker_with(struct pods *p, struct pod_record *record)
     list_init(&w->calls);
     list_init(&w->dirty);
     loop_timer_init(&w->wake, p->ports->loop, "pod", on_wake);
+    loop_timer_init(&w->doubt, p->ports->loop, "pod status", report_on_doubt);
     (void)map_put(&p->workers, record->uid, w);
     return w;
 }
@@ -90,6 +91,7 @@ void worker_free(struct pod_worker *w)
     (void)map_remove(&w->all->workers, w->record->uid);
     list_remove(&w->dirty);
     loop_timer_stop(&w->wake);
+    loop_timer_stop(&w->doubt);
     k8s_object_unref(w->object);
     k8s_object_unref(w->desired);
     report_done(&w->status);

@@ -14,7 +14,7 @@
 #include "record/codec.h"
 #include "worker.h"
 
-enum { HOLD_MS = 200 };
+enum { HOLD_MS = 200, DOUBT_MS = 5000 };
 
 void report_done(struct report *r)
 {
@@ -83,6 +83,8 @@ static void on_reported(void *user, const struct err *err)
         if (!err || err->code == -ENOENT) { /* its object has gone: there is nobody to report to */
             retry_clear(&w->status_retry);
             status_taken(w);
+            if (!err && !w->status_shown && !w->status_doubted && worker_cluster(w) == w->all->ports->cluster)
+                loop_timer_start(&w->doubt, DOUBT_MS);
         } else {
             log_warn("pod", "status cannot be reported, trying again", "pod=%s/%s error=" LOG_Q, w->record->namespace_,
                      w->record->name, LOG_QUOTE(err->msg));
@@ -115,7 +117,22 @@ void report_check(struct pod_worker *w)
         w->record->live.status_delivered = w->status_shown = false;
     } else if (agrees) {
         w->status_shown = true;
+        w->status_doubted = false;
+        loop_timer_stop(&w->doubt);
     }
+}
+
+/* The object has never shown the status: somebody has written over a part that our patch did not touch, or the watch has
+ * missed the moment. Once for each status, because a server may also drop a field for good. */
+void report_on_doubt(struct loop_timer *t)
+{
+    struct pod_worker *w = container_of(t, struct pod_worker, doubt);
+
+    if (!is_delivered(w) || w->status_in_flight)
+        return;
+    w->status_shown = w->status_doubted = true;
+    report_check(w);
+    worker_dirty(w);
 }
 
 static const struct metric_bound start_bounds[] = {
@@ -169,7 +186,7 @@ bool report_compute(struct pod_worker *w, const struct pod_observed *seen, const
         w->status_since_boot_ns = now->boot_ns;
     report_done(&w->status);
     w->status = fresh;
-    w->status_shown = false;
+    w->status_shown = w->status_doubted = false;
     w->record->live.status_delivered = false;
     return true;
 }

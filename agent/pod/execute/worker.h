@@ -43,7 +43,9 @@ struct pod_worker {
 
     struct report status, sent, server; /* see report.c */
     bool status_in_flight;
-    bool status_shown; /* the object has shown the status since it was computed */
+    bool status_shown;   /* the object has shown the status since it was computed */
+    bool status_doubted; /* it has not in time, and the status was sent once more for that */
+    struct loop_timer doubt;
     struct retry status_retry;
     int64_t status_since_boot_ns; /* since when the server has not had the newest */
 
@@ -193,7 +195,8 @@ void report_warnings(struct pod_worker *w, enum word word, const char *lines); /
 bool report_compute(struct pod_worker *w, const struct pod_observed *seen,
                     const struct now *now); /* true: the status has changed */
 void report_save(struct pod_worker *w, const struct now *now);
-int64_t report_save_held_until(const struct pod_worker *w);    /* as report_held_until() */
+int64_t report_save_held_until(const struct pod_worker *w); /* as report_held_until() */
+void report_on_doubt(struct loop_timer *t);
 void report_check(struct pod_worker *w);                       /* the object is a new one */
 void report_send(struct pod_worker *w, const struct now *now); /* after the save */
 int64_t report_held_until(const struct pod_worker *w);         /* boot time; 0: it is not held back */
