@@ -273,7 +273,7 @@ FACT(files_that_tools_write)
           "evictionHard: {memory.available: 100Mi, nodefs.available: 10%, pid.available: 10%}\n"
           "kubeReserved: {cpu: 60m, ephemeral-storage: 9Gi, memory: 255Mi}\n"
           "featureGates: {DynamicKubeletConfig: false}\n",
-          3 },
+          2 },
         { "k0s",
           "cgroupsPerQOS: true\nclusterDNS: [10.96.0.10]\ncontainerRuntimeEndpoint: unix:///run/k0s/containerd.sock\n"
           "failSwapOn: false\nkubeReservedCgroup: system.slice\nkubeletCgroups: /system.slice/containerd.service\n"
