@@ -142,6 +142,14 @@ static bool flag_read(int argc, char *const *argv, int *at, struct flag *ret)
     return true;
 }
 
+/* Of a flag that has been given before. */
+static bool adds_up(const struct config *c, const struct setting *s, const char *value)
+{
+    if (!s->last_counts || !str_eq(s->flag, "node-ip"))
+        return !s->last_counts;
+    return strv_len(c->node_ips) == 1 && !strchr(value, ',') && !strchr(value, ':') != !strchr(c->node_ips[0], ':');
+}
+
 static void take_flag(struct config *c, const struct flag *f, bool again, struct place at, struct findings *findings)
 {
     const struct setting *s = f->setting;
@@ -151,7 +159,7 @@ static void take_flag(struct config *c, const struct flag *f, bool again, struct
         findings->origins[s - settings] = at;
     if (s && setting_is_unset(s, f->value, true)) {
         setting_set_default(s, c);
-    } else if (s && (again && !s->last_counts ? setting_append : setting_set)(s, c, f->value, &why) < 0) {
+    } else if (s && (again && adds_up(c, s, f->value) ? setting_append : setting_set)(s, c, f->value, &why) < 0) {
         findings_refuse(findings, at, "%s", why.msg);
     } else if (f->field && (!s || s->document == DOC_KUBELET)) {
         AUTO(strv_free) char **values = strv_split(f->value, ',');

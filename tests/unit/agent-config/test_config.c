@@ -71,6 +71,9 @@ FACT(repeated_lists_add_up_except_where_a_kubelet_takes_the_last)
     assert_int_equal(c.node_labels.len, 2);
     assert_int_equal(strv_len(c.cluster_dns), 1);
     config_done(&c);
+    assert_int_equal(parse_flags(&c, &err, FLAGS("--node-ip=192.0.2.1", "--node-ip", "2001:db8::1")), 0);
+    assert_int_equal(strv_len(c.node_ips), 2);
+    config_done(&c);
 }
 
 /* /var/lib/kubelet/kubeadm-flags.env, /etc/default/kubelet, units and scripts of many years. */
