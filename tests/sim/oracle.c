@@ -134,11 +134,26 @@ static void see_images(struct life *l, const struct k8s_pod *now)
     }
 }
 
+/* What was made again, or was due, before a new agent heard of its pod waits anew. */
+static void see_first_word(struct life *l)
+{
+    for (size_t i = 0; i < l->len; i++) {
+        struct known *c = &l->containers[i];
+        const struct oracle_run *r = run_last(c);
+        if (r && (r->created_ms >= l->unheard_ms || r->again ||
+                  (r->ended_ms >= 0 && sim_now_ms() >= r->ended_ms + wait_needed_ms(&c->wait, r, r->image))))
+            c->wait = c->saving = c->saved = (struct wait){ .ms = 0 };
+    }
+    l->unheard_ms = 0;
+}
+
 void oracle_hears(struct oracle *o, struct k8s_object *object)
 {
     struct life *l = life_of(o, k8s_object_metadata(object)->uid);
     if (!l->heard)
         l->heard_ms = sim_now_ms();
+    if (l->unheard_ms)
+        see_first_word(l);
     if (l->heard)
         see_images(l, K8S_OBJECT_AS(object, k8s_pod));
     k8s_object_unref(l->heard);
@@ -202,6 +217,17 @@ static void run_forget(const struct life *l, struct oracle_run *r)
     }
 }
 
+void oracle_rebooted(struct oracle *o)
+{
+    const char *uid;
+    void *value;
+    for (size_t n = 0; map_next(&o->lives, &n, &uid, &value);) {
+        struct life *l = value;
+        for (struct known *c = l->containers; c < l->containers + l->len; c++)
+            c->wait = c->saving = c->saved = (struct wait){ .ms = 0 };
+    }
+}
+
 void oracle_agent_died(struct oracle *o)
 {
     const char *uid;
@@ -209,6 +235,7 @@ void oracle_agent_died(struct oracle *o)
     for (size_t n = 0; map_next(&o->lives, &n, &uid, &value);) {
         struct life *l = value;
         l->knows = l->saved;
+        l->unheard_ms = sim_now_ms();
         l->forgot = l->forgot || l->is_saving || l->disk_fails;
         for (size_t i = 0; i < l->len; i++) {
             struct known *c = &l->containers[i];

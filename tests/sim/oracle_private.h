@@ -40,11 +40,12 @@ struct memory {
 
 struct life { /* one pod */
     struct oracle *oracle;
-    struct k8s_object *heard;                     /* as the agent has heard last; NULL: never */
-    struct memory knows, saving, saved;           /* saved: what the next agent knows before it hears anything */
-    int64_t heard_ms;                             /* for the first time */
-    bool is_saving, disk_fails;                   /* as far as the agent knows */
-    bool forgot;                                  /* an agent has died before the disk had taken what it knew */
+    struct k8s_object *heard;           /* as the agent has heard last; NULL: never */
+    struct memory knows, saving, saved; /* saved: what the next agent knows before it hears anything */
+    int64_t heard_ms;                   /* for the first time */
+    bool is_saving, disk_fails;         /* as far as the agent knows */
+    int64_t unheard_ms;                 /* since when a new agent knows it from its disk alone; 0: it has heard of it */
+    bool forgot;                        /* an agent has died before the disk had taken what it knew */
     unsigned learnt, saving_learnt, saved_learnt; /* how much the agent knows of its runs (oracle_run.again) */
     int64_t evicted_grace_ms;                     /* -1: it is not */
     char *sandbox_id;                             /* the newest; NULL: there was none */

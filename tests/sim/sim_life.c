@@ -380,6 +380,28 @@ FACT(after_a_reboot_the_pod_runs_again_and_the_count_goes_on)
     assert_true(world_saw_event(&world, "web/ SandboxChanged"));
 }
 
+FACT(a_crash_loop_ends_with_a_reboot_and_once_more_when_the_server_answers)
+{
+    const char *uid = story_pod("loop", "crash:1", "Always");
+    sim_run_for(world.loop, 200000);
+    int32_t before = world_container(&world, uid, "c")->restart_count;
+    world_kill_agent(&world);
+    rt_fake_reboot(world.fake);
+    sim_reboot();
+    oracle_rebooted(world.oracle);
+    world_start_agent(&world);
+    sim_run_for(world.loop, 3000);
+    assert_true(world_container(&world, uid, "c")->restart_count > before);
+
+    world_kill_agent(&world);
+    world_start_agent(&world);
+    loop_timer_start(&world.hear, 200000);
+    sim_run_for(world.loop, 199000);
+    size_t made = world_count_events(&world, "loop/c Created");
+    sim_run_for(world.loop, 12000);
+    assert_true(world_count_events(&world, "loop/c Created") > made);
+}
+
 FACT(a_damaged_record_neither_stops_the_agent_nor_the_pod)
 {
     const char *uid = story_pod("web", "server:1", "Always");

@@ -145,6 +145,7 @@ static void restart_agent(struct world *w, bool reboot)
     if (reboot) {
         rt_fake_reboot(w->fake);
         sim_reboot();
+        oracle_rebooted(w->oracle);
     }
     world_start_agent(w);
 }

@@ -402,6 +402,13 @@ void note_verdict(struct pod_record *r, const char *reason, const char *message)
     record_string(&r->verdict_message, message);
 }
 
+void note_source_is_back(struct pod_record *r)
+{
+    for (size_t i = 0; i < r->containers_len; i++)
+        if (r->containers[i].live.backoff_grew)
+            restart_shorten(&r->containers[i]);
+}
+
 void note_users(struct pod_record *r, const struct rt_ids *users)
 {
     r->users = *users;

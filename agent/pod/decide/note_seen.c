@@ -146,6 +146,8 @@ static void see_moments(struct pod_record *r, const struct now *now)
         moment_set(&c->live.ended, c->current->finished_wall_ns, now);
         moment_set(&c->live.previous_ended, c->previous->finished_wall_ns, now);
         moment_set(&c->live.backoff, c->backoff_wall_ns, now);
+        if (c->live.backoff.boot_ns < 0) /* a crash loop ends with a reboot, as on a kubelet */
+            c->backoff_ms = 0;
     }
 }
 

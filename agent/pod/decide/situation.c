@@ -262,6 +262,12 @@ void restart_grow(struct container_record *c, const struct pod_policy *policy, c
     c->backoff_wall_ns = now->wall_ns;
     moment_set(&c->live.backoff, now->wall_ns, now);
     c->backoff_attempt = c->next_attempt;
+    c->live.backoff_grew = true;
+}
+
+void restart_shorten(struct container_record *c)
+{
+    c->backoff_ms = at_most(c->backoff_ms, RESTART_FIRST_MS);
 }
 
 bool restart_is_counted(const struct container_record *c)

@@ -209,6 +209,8 @@ void pods_set(struct pods *p, struct k8s_object *object)
                                               str_or(pod->metadata.name, ""));
         w = worker_with(p, r);
     }
+    if (!w->in_source)
+        note_source_is_back(w->record);
     w->in_source = true;
     w->unwanted = false;
     worker_name(w, str_or(pod->metadata.namespace, "default"), pod->metadata.name);

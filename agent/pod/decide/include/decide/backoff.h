@@ -32,3 +32,4 @@ int64_t restart_wait_ms(const struct container_record *c, const struct pod_polic
 bool restart_is_counted(const struct container_record *c);
 /* It is being started again: the next wait. */
 void restart_grow(struct container_record *c, const struct pod_policy *policy, const struct now *now);
+void restart_shorten(struct container_record *c); /* to the first wait */

@@ -60,6 +60,7 @@ struct container_live {
     struct moment previous_ended;    /* the one before */
     struct moment backoff;           /* backoff_wall_ns */
     bool waits_for_nobody;           /* the wait before the next restart is not its: it has another image */
+    bool backoff_grew;               /* while this agent has run */
     bool reported_backoff;           /* BackOff was said for the current instance */
     bool reported_pull_backoff;
     bool reported_killing; /* Killing was said for the current instance */
