@@ -16,7 +16,7 @@ machine_begin() {
 	trap 'exit 130' INT TERM
 	# shellcheck source=/dev/null # written by cluster
 	source "$S/env"
-	"$tests/support/images" --save "$S/images" busybox >/dev/null
+	BUSYBOX=$disk/busybox "$tests/support/images" --save "$S/images" busybox >/dev/null
 }
 machine_end() {
 	local status=$?
@@ -24,6 +24,7 @@ machine_end() {
 	[[ $status -eq 0 ]] || LIMIT=60 on 'journalctl --no-pager -n 60 -u oarsman -u kubelet; oarsman ps; systemctl --failed' >&2 || tail -n 20 "$S/console" >&2
 	[[ $status -eq 0 ]] || k get pods,nodes -A -o wide >&2 || :
 	process_kill "$S" box
+	at_end >/dev/null 2>&1 || :
 	"$tests/cluster/cluster" -d "$S" down || status=1
 	[[ $status -ne 0 ]] || printf '%s: %d facts hold in %d s\n' "${0##*/}" "$facts" "$SECONDS"
 	exit "$status"
@@ -55,10 +56,35 @@ make_kubeadm_package() {
 	dpkg-deb -Znone --build "$root" "$1" >/dev/null
 }
 
-# machine_start DIR PACKAGE FILE... : boots it within the cluster's network. FILEs and the package are in its /root.
+# init_configuration KUBEADM ADDRESS : of "kubeadm init", with the lines INIT_MORE and CLUSTER_MORE
+init_configuration() {
+	cat <<-END
+		apiVersion: kubeadm.k8s.io/v1beta4
+		kind: InitConfiguration
+		localAPIEndpoint: {advertiseAddress: $2}
+		${INIT_MORE-}
+		---
+		apiVersion: kubeadm.k8s.io/v1beta4
+		kind: ClusterConfiguration
+		kubernetesVersion: $("$1" version -o short)
+		networking: {podSubnet: 198.51.100.0/24}
+		${CLUSTER_MORE-}
+		---
+		apiVersion: kubeproxy.config.k8s.io/v1alpha1
+		kind: KubeProxyConfiguration
+		mode: nftables
+		conntrack: {maxPerCore: 0, min: 0} # the whole machine's
+	END
+}
+
+# pause_image KUBEADM : what it pulls, and oarsman does not need
+pause_image() { "$1" config images list --kubernetes-version "$("$1" version -o short)" | grep /pause:; }
+
+# machine_start DIR FILE... : boots it within the cluster's network, with MEMORY MiB. FILEs are in its /root.
 machine_start() {
-	local image=$1 files=() threads=multi
+	local image=$1 files=() threads=multi console=ttyS0 emulator=(qemu-system-x86_64 -M q35 -cpu max)
 	shift
+	[[ $image != *-arm64-* ]] || console=ttyAMA0 emulator=(qemu-system-aarch64 -M virt -cpu cortex-a72)
 	# Newer kernels change their own code in ways that the emulator does not follow on several threads: they panic at the boot.
 	[[ $image == */bookworm-* ]] || threads=single
 	for file; do files+=(-C "$(dirname "$(realpath "$file")")" "$(basename "$file")"); done
@@ -67,11 +93,11 @@ machine_start() {
 	ip -n "${NETNS##*/}" tuntap add box0 mode tap
 	ip -n "${NETNS##*/}" link set box0 master node0 up
 	cp --sparse=always --reflink=auto "$image/disk" "$S/disk"
-	process_start "$S" box nsenter --net="$NETNS" -- qemu-system-x86_64 -M q35 -accel tcg,thread=$threads,tb-size=512 \
-		-cpu max -smp 2 -m 2048 -nodefaults -no-user-config -display none -kernel "$image/kernel" -initrd "$image/initrd" \
-		-append "console=ttyS0 root=/dev/vda quiet net.ifnames=0" -serial "file:$S/console" -device virtio-rng-pci -rtc base=utc \
+	process_start "$S" box nsenter --net="$NETNS" -- "${emulator[@]}" -accel tcg,thread=$threads,tb-size=512 \
+		-smp 2 -m "${MEMORY:-2048}" -nodefaults -no-user-config -display none -kernel "$image/kernel" -initrd "$image/initrd" \
+		-append "console=$console root=/dev/vda quiet net.ifnames=0" -serial "file:$S/console" -device virtio-rng-pci -rtc base=utc \
 		-drive "file=$S/disk,format=raw,if=virtio,cache=unsafe" -drive "file=$S/files.tar,format=raw,if=virtio,readonly=on" \
-		-netdev tap,id=wire,ifname=box0,script=no,downscript=no -device virtio-net-pci,netdev=wire
+		-netdev tap,id=wire,ifname=box0,script=no,downscript=no -device virtio-net-pci,netdev=wire,romfile=
 	machine_wait
 	on 'tar -xf /dev/vdb'
 }
@@ -86,6 +112,15 @@ on() {
 	[[ ${reply##*$'\n'} =~ ^[0-9]+$ ]] || return 125 # it ended before the script did
 	printf '%s\n' "${reply%$'\n'*}"
 	return "${reply##*$'\n'}"
+}
+
+# calmly SECONDS COMMAND... : like eventually, with PAUSE seconds between the looks: the machine needs the processors
+calmly() {
+	local end=$((SECONDS + $1))
+	until "${@:2}" >/dev/null 2>&1; do
+		[[ $SECONDS -lt $end ]] || fail "never came true: ${*:2}"
+		sleep "${PAUSE:-3}"
+	done
 }
 
 machine_boot() { LIMIT=20 on 'cat /proc/sys/kernel/random/boot_id' 2>/dev/null; }
@@ -104,8 +139,15 @@ machine_reboot() {
 	machine_wait "$boot"
 }
 
-nothing_is_left() { # by "kubeadm reset"; what is slower than its patience goes on behind it
-	local left
-	left=$(on 'pgrep -l "conmon|oarsman-run"; pgrep -x sleep; pgrep -l kube; grep -E "/run/oarsman/|kubelet" /proc/self/mountinfo; ls -d /sys/fs/cgroup/*{kubepods,oarsman}* 2>/dev/null' || :)
+must_leave_nothing() { # must_leave_nothing SECONDS : "kubeadm reset"; what is slower than its patience goes on behind it
+	local left end=$((SECONDS + $1))
+	until nothing_is_left; do
+		[[ $SECONDS -lt $end ]] || fail "there is still: $left"$'\n'"kubeadm said: $told"
+		sleep 1
+	done
+}
+nothing_is_left() {
+	left=$(on 'for each in conmon oarsman-run sleep kube etcd coredns; do pgrep -l "^$each"; done
+		grep -E "/run/oarsman/|kubelet" /proc/self/mountinfo; ls -d /sys/fs/cgroup/*{kubepods,oarsman}* 2>/dev/null' || :)
 	[[ -z ${left//[[:space:]]/} ]]
 }
