@@ -24,6 +24,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "daemon_private.h"
+#include "k8s/interest.h"
 #include "network/services.h"
 #include "sandbox/sandbox.h"
 
@@ -58,11 +59,13 @@ static void on_refs_changed(void *user, const char *uid)
     pods_refs_changed(d->runner->pods, uid);
 }
 
-/* A burst of pods leaves holes in the heap. When it is over, the allocator returns them. */
+/* A burst of pods leaves holes in the heap. When it is over, the allocator returns them; and once more when the
+ * watches of their ConfigMaps and Secrets have ended. */
 static void on_trim(struct loop_timer *t)
 {
-    (void)t;
     (void)malloc_trim(0);
+    if (TAKE(container_of(t, struct daemon, trim)->trim_again, false))
+        loop_timer_start(t, K8S_INTEREST_LINGER_MS);
 }
 
 /* A container may have ended: its log's followers have to check again. */
@@ -71,6 +74,7 @@ static void on_status_reported(void *user, const struct k8s_pod *pod)
     struct daemon *d = user;
 
     loop_timer_start(&d->trim, TRIM_AFTER_MS);
+    d->trim_again = true;
     if (d->server)
         server_wake_logs(d->server, pod->metadata.namespace, pod->metadata.name);
 }

@@ -80,6 +80,7 @@ struct daemon {
     struct webhook *webhook;
     struct server *server;
     struct loop_timer trim;
+    bool trim_again;
     bool terminating;
     struct proc system_state; /* machine.c */
     struct pods_group *shutdown_groups;

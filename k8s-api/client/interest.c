@@ -2,7 +2,7 @@
 /*
  * interest.c - one watch per referenced object, shared.
  *
- * An entry lives LINGER_MS longer than its last interest: pods of a burst come and go, and their common objects
+ * An entry lives a while longer than its last interest: pods of a burst come and go, and their common objects
  * (kube-root-ca.crt) need not be requested each time. Owners are notified in a later round of the loop, so they may
  * start and stop interests anywhere.
  */
@@ -18,8 +18,7 @@
 #include "k8s/secret.h"
 #include "k8s/watch.h"
 
-#define LINGER_MS 30000
-#define QUIET_MS  1000 /* how long the Node authorizer may lag behind a binding */
+#define QUIET_MS 1000 /* how long the Node authorizer may lag behind a binding */
 
 struct k8s_interests {
     struct k8s_client *client;
@@ -222,7 +221,7 @@ void k8s_interest_stop(struct k8s_interest *i)
     i->entry = NULL;
     list_remove(&i->node);
     if (list_empty(&e->interests))
-        loop_timer_start(&e->linger, LINGER_MS);
+        loop_timer_start(&e->linger, K8S_INTEREST_LINGER_MS);
 }
 
 enum k8s_interest_state k8s_interest_state(const struct k8s_interest *i)

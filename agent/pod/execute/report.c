@@ -122,8 +122,8 @@ void report_check(struct pod_worker *w)
     }
 }
 
-/* The object has never shown the status: somebody has written over a part that our patch did not touch, or the watch has
- * missed the moment. Once for each status, because a server may also drop a field for good. */
+/* The object has never shown the status: somebody has written over a part that our patch did not touch, or the watch
+ * has missed the moment. Once for each status, because a server may also drop a field for good. */
 void report_on_doubt(struct loop_timer *t)
 {
     struct pod_worker *w = container_of(t, struct pod_worker, doubt);

@@ -14,6 +14,8 @@
 #include "k8s/object.h"
 #include "k8s/rest.h"
 
+enum { K8S_INTEREST_LINGER_MS = 30000 }; /* a watch goes on so long after its last interest */
+
 struct k8s_interests;
 struct k8s_interests *k8s_interests_new(struct k8s_client *client);
 struct k8s_interests *k8s_interests_free(struct k8s_interests *s); /* NULL; every interest must have been stopped */
