@@ -36,7 +36,7 @@ end() {
 }
 
 # guests : the folder with all of them, built if need be
-guests() { "$tests/wasm/build-guests" all; }
+guests() { "$tests/wasm/build-guests" all >/dev/null && "$tests/wasm/build-guests" sdk; }
 
 # compiled MODULE : path of its compiled code, in a cache that lives as long as $work
 compiled() { "$bin/oarsman" wasm compile --cache "$work/cache" "$1" | jq -r .path; }

@@ -20,9 +20,9 @@ type budget struct {
 
 // budgets are those of the project's design. Those without a share or limit are shown for what they are.
 var budgets = []budget{
-	{"ordinary pod, created -> Ready, p50", "ms", of(ordinary, func(l *lives) float64 { return l.Ready.P50 }), 1.0 / 6, 0},
+	{"ordinary pod, created -> Ready, p50", "ms", of(ordinary, func(l *lives) float64 { return l.Ready.P50 }), 1.0 / 16, 0},
 	{"ordinary pod, created -> Ready, p90", "ms", of(ordinary, func(l *lives) float64 { return l.Ready.P90 }), 1.0 / 6, 0},
-	{"bare pod, created -> Ready, p50", "ms", of(bare, func(l *lives) float64 { return l.Ready.P50 }), 1.0 / 3, 0},
+	{"bare pod, created -> Ready, p50", "ms", of(bare, func(l *lives) float64 { return l.Ready.P50 }), 1.0 / 9, 0},
 	{"bare pod, created -> Ready, p90", "ms", of(bare, func(l *lives) float64 { return l.Ready.P90 }), 1.0 / 3, 0},
 	{"deleted -> gone, p50", "ms", of(bare, func(l *lives) float64 { return l.Gone.P50 }), 1.0 / 10, 0},
 	{"deleted -> gone, p90", "ms", of(bare, func(l *lives) float64 { return l.Gone.P90 }), 1.0 / 10, 0},
@@ -32,15 +32,15 @@ var budgets = []budget{
 	{"agent CPU with 1000 idle ConfigMaps", "%", of(idleMaps, func(u *usage) float64 { return u.Agent.CPU }), 0, 0.2},
 	{"burst of 10, all Ready", "ms", of(burst10, func(b *burst) float64 { return b.AllReady }), 0, 0},
 	{"burst of 10, all gone", "ms", of(burst10, func(b *burst) float64 { return b.AllGone }), 0, 0},
-	{"burst of 50, all Ready", "ms", of(burst50, func(b *burst) float64 { return b.AllReady }), 1.0 / 4, 0},
+	{"burst of 50, all Ready", "ms", of(burst50, func(b *burst) float64 { return b.AllReady }), 1.0 / 12, 0},
 	{"burst of 50, all gone", "ms", of(burst50, func(b *burst) float64 { return b.AllGone }), 0, 0},
-	{"burst of 50, CPU seconds to start", "s", of(burst50, func(b *burst) float64 { return b.StartCPU }), 0, 0},
+	{"burst of 50, CPU seconds to start", "s", of(burst50, func(b *burst) float64 { return b.StartCPU }), 1.0 / 12, 0},
 	{"agent without pods, private", "MiB", of(idle, func(u *usage) float64 { return measure.MiB(u.Agent.Private) }), 0, 4},
-	{"agent without pods, RSS", "MiB", of(idle, func(u *usage) float64 { return measure.MiB(u.Agent.RSS) }), 0, 16},
+	{"agent without pods, RSS", "MiB", of(idle, func(u *usage) float64 { return measure.MiB(u.Agent.RSS) }), 0, 12},
 	{"agent with 50 pods, private", "MiB", of(full, func(u *usage) float64 { return measure.MiB(u.Agent.Private) }), 0, 10},
 	{"agent with 50 pods, RSS", "MiB", of(full, func(u *usage) float64 { return measure.MiB(u.Agent.RSS) }), 0, 24},
 	{"all programs without pods, PSS", "MiB", of(idle, func(u *usage) float64 { return measure.MiB(u.All.PSS) }), 0, 0},
-	{"all programs with 50 pods, PSS", "MiB", of(full, func(u *usage) float64 { return measure.MiB(u.All.PSS) }), 1.0 / 10, 0},
+	{"all programs with 50 pods, PSS", "MiB", of(full, func(u *usage) float64 { return measure.MiB(u.All.PSS) }), 1.0 / 25, 0},
 	{"agent CPU with 50 idle pods", "%", of(full, func(u *usage) float64 { return u.Agent.CPU }), 0, 0.2},
 	{"all programs' CPU with 50 idle pods", "%", of(full, func(u *usage) float64 { return u.All.CPU }), 0, 0},
 }

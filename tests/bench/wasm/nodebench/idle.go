@@ -73,7 +73,7 @@ func (n *node) measureIdle() error {
 }
 
 func (n *node) measureIdleOf(image image) error {
-	s := spec{image: image.reference, bare: n.bare}
+	s := spec{image: image.reference, bare: n.bare, sleep: n.asleep}
 	first := n.bind(s) // compiled, and what is made once is made
 	if _, err := n.lives.wait(first, running, patience); err != nil {
 		return err
@@ -102,6 +102,11 @@ func (n *node) measureIdleOf(image image) error {
 		return err
 	}
 	n.printIdle(image, starts, empty, full, later)
+	if n.asleep {
+		if err := n.measureWaking(names); err != nil {
+			return err
+		}
+	}
 	return n.endIdle(names, linksBefore, empty)
 }
 
@@ -124,10 +129,11 @@ func (n *node) printIdle(image image, starts []float64, empty, full, later look)
 	figure("agent, RSS, MiB", measure.MiB(agent.RSS), budget{most: n.promised(60)})
 	figure("agent, private, MiB", measure.MiB(agent.Private), budget{})
 	figure("agent, RSS before, MiB", measure.MiB(before.RSS), budget{})
-	figure("a guest: conmon, PSS, KiB", kib("conmon", pss), budget{})
+	supervisor := func(pick func(measure.Memory) int) float64 { return kib("conmon", pick) + kib("oarsman-run", pick) }
+	figure("a guest: its supervisor, PSS, KiB", supervisor(pss), budget{})
 	figure("a guest: oarsman-wasm, PSS, KiB", kib("oarsman-wasm", pss), budget{})
-	figure("a guest: both, PSS, MiB", (kib("conmon", pss)+kib("oarsman-wasm", pss))/1024, budget{most: image.budget})
-	figure("a guest: both, private, MiB", (kib("conmon", private)+kib("oarsman-wasm", private))/1024, budget{})
+	figure("a guest: both, PSS, MiB", (supervisor(pss)+kib("oarsman-wasm", pss))/1024, budget{most: image.budget})
+	figure("a guest: both, private, MiB", (supervisor(private)+kib("oarsman-wasm", private))/1024, budget{})
 	n.printCharge(image, (measure.MiB(later.charge-empty.charge))/count)
 	figure("agent's CPU while all are idle, %", 100*float64(later.agentCPU-full.agentCPU)/float64(elapsed), budget{})
 	figure("the whole machine's CPU meanwhile, % of a core", 100*float64(later.machine-full.machine)/float64(elapsed), budget{})

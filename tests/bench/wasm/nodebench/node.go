@@ -33,6 +33,7 @@ type spec struct {
 	args  []string
 	once  bool // never restarted
 	bare  bool // in the node's own network
+	sleep bool // after a second without requests
 }
 
 func (s spec) manifest(node, name string) object {
@@ -47,9 +48,13 @@ func (s spec) manifest(node, name string) object {
 	if s.once {
 		policy = "Never"
 	}
+	annotations := object{}
+	if s.sleep {
+		annotations["wasm.oarsman.dev/sleep-after"] = "1s"
+	}
 	return object{
 		"apiVersion": "v1", "kind": "Pod",
-		"metadata": object{"name": name, "namespace": "default", "generation": 1},
+		"metadata": object{"name": name, "namespace": "default", "generation": 1, "annotations": annotations},
 		"spec": object{
 			"hostNetwork": s.bare,
 			"nodeName":    node, "containers": []any{container}, "restartPolicy": policy, "dnsPolicy": "Default",
