@@ -466,6 +466,11 @@ int bundle_make(struct rt_bundle *b, struct err *err)
         return err->code;
     if (q->program->launches && q->spec.hooks_len > 0)
         q->beyond = "devices that bring hooks";
+    if (find_devices(q, b->arena, err) < 0)
+        return err->code;
+    for (size_t i = 0; q->program->launches && i < q->spec.devices_len; i++)
+        if (!str_has_prefix(q->spec.devices[i].path, "/dev/"))
+            q->beyond = "devices outside of /dev";
     int r = make_seccomp(q, err);
     if (q->beyond) {
         err_clear(err);
@@ -475,8 +480,6 @@ int bundle_make(struct rt_bundle *b, struct err *err)
         r = rootfs_mount(q->rootfs, &q->image.lowerdirs, q->layer_dir, users, err);
     if (r == 0)
         r = look_inside(b, q, err);
-    if (r == 0)
-        r = find_devices(q, b->arena, err);
     q->spec.config = &q->with_volumes;
     if (r == 0)
         r = make_own_group(b, q, err);
