@@ -11,7 +11,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <malloc.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -24,13 +23,12 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "daemon_private.h"
-#include "k8s/interest.h"
 #include "network/services.h"
 #include "sandbox/sandbox.h"
 
 static const char mod[] = "agent";
 
-enum { TRIM_AFTER_MS = 3000, HEAPS_MAX = 2, MMAP_FROM_BYTES = 128 * 1024, RANGE_BYTES = 256 };
+enum { RANGE_BYTES = 256 };
 
 static void on_config_warning(void *user, const char *text)
 {
@@ -59,22 +57,12 @@ static void on_refs_changed(void *user, const char *uid)
     pods_refs_changed(d->runner->pods, uid);
 }
 
-/* A burst of pods leaves holes in the heap. When it is over, the allocator returns them; and once more when the
- * watches of their ConfigMaps and Secrets have ended. */
-static void on_trim(struct loop_timer *t)
-{
-    (void)malloc_trim(0);
-    if (TAKE(container_of(t, struct daemon, trim)->trim_again, false))
-        loop_timer_start(t, K8S_INTEREST_LINGER_MS);
-}
-
 /* A container may have ended: its log's followers have to check again. */
 static void on_status_reported(void *user, const struct k8s_pod *pod)
 {
     struct daemon *d = user;
 
-    loop_timer_start(&d->trim, TRIM_AFTER_MS);
-    d->trim_again = true;
+    daemon_memory_used(&d->memory);
     if (d->server)
         server_wake_logs(d->server, pod->metadata.namespace, pod->metadata.name);
 }
@@ -413,8 +401,7 @@ static int daemon_start(struct daemon *d, struct err *err)
     if (loop_new(&d->loop, err) < 0)
         return err->code;
     loop_on_slow(d->loop, on_slow);
-    loop_timer_init(&d->trim, d->loop, "trim", on_trim);
-    loop_timer_start(&d->trim, TRIM_AFTER_MS);
+    daemon_memory_init(&d->memory, d->loop);
     if (path_mkdirs(d->config->root_dir, 0755, err) < 0)
         return err_wrap(err, "--root-dir");
     d->server_url = server_url(d->config);
@@ -450,7 +437,7 @@ static void daemon_stop(struct daemon *d)
 {
     loop_signal_stop(&d->terminate);
     loop_signal_stop(&d->interrupt);
-    loop_timer_stop(&d->trim);
+    loop_timer_stop(&d->memory.trim);
     loop_timer_stop(&d->addresses_settle);
     loop_fd_stop(&d->addresses);
     daemon_stop_finding_pods(d);
@@ -490,8 +477,6 @@ int daemon_run(const struct config *config, struct err *err)
 
     log_set_level(config->verbosity >= 4 ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO);
     (void)signal(SIGPIPE, SIG_IGN);
-    (void)mallopt(M_ARENA_MAX, HEAPS_MAX); /* one for the loop, one for all workers: each is mostly empty */
-    (void)mallopt(M_MMAP_THRESHOLD, MMAP_FROM_BYTES);
     r = daemon_start(&d, err);
     if (r < 0) {
         daemon_stop(&d);

@@ -45,6 +45,16 @@ struct trust {
     int64_t ahead_s;              /* how far our clock is ahead of the cluster's, as it was reported */
 };
 
+/* ---- memory.c ---- */
+struct daemon_memory {
+    struct loop_timer trim;
+    bool trim_again;
+    bool holds_start; /* the code that the start has run is still mapped */
+};
+void daemon_memory_init(struct daemon_memory *m, struct loop *loop);
+void daemon_memory_used(
+    struct daemon_memory *m); /* by pods: what is free again is returned when they have calmed down */
+
 struct daemon {
     const struct config *config;
     struct node_facts facts;
@@ -79,8 +89,7 @@ struct daemon {
     struct trust trust;
     struct webhook *webhook;
     struct server *server;
-    struct loop_timer trim;
-    bool trim_again;
+    struct daemon_memory memory;
     bool terminating;
     struct proc system_state; /* machine.c */
     struct pods_group *shutdown_groups;

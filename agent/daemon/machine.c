@@ -7,12 +7,10 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <linux/rtnetlink.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/socket.h>
 
 #include "base/err.h"
@@ -120,26 +118,6 @@ static int limit_reserved(struct daemon *d, const char *what, const char *words,
     return 0;
 }
 
-/* When memory is short the kernel takes the pages of programs first, and the agent would wait for a busy disk just when
- * it has to evict. So those that it has used stay. A group's memory.low would need one on each group above it. */
-static void keep_code_in_memory(void)
-{
-    AUTO(buf_done) struct buf maps = BUF_INIT(MIB);
-    uintptr_t from, to;
-
-    (void)file_read(AT_FDCWD, "/proc/self/maps", &maps, NULL);
-    for (const char *line = buf_str(&maps); *line; line += strcspn(line, "\n"), line += *line == '\n') {
-        char access[5];
-        if (sscanf(line, "%" SCNxPTR "-%" SCNxPTR " %4s", &from, &to, access) != 3 || access[1] == 'w' ||
-            !memchr(line, '/', strcspn(line, "\n")))
-            continue;
-        if (mlock2((void *)from, to - from, MLOCK_ONFAULT) < 0) {
-            log_info(mod, "the agent's code may leave the memory when that is short", "error=%s", strerror(errno));
-            return;
-        }
-    }
-}
-
 int daemon_protect_machine(struct daemon *d, struct err *err)
 {
     const struct config *c = d->config;
@@ -148,7 +126,6 @@ int daemon_protect_machine(struct daemon *d, struct err *err)
 
     if (file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", score, &refused) < 0)
         log_warn(mod, "oomScoreAdj cannot be set", "error=" LOG_Q, LOG_QUOTE(refused.msg));
-    keep_code_in_memory();
     pods_on_limited(d->runner->pods, on_pods_limited, d);
     if (limit_reserved(d, "system-reserved", "system reserved", c->system_reserved_cgroup, &c->system_reserved, err) <
         0)

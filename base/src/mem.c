@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/single_threaded.h>
 #include <unistd.h>
 
 void out_of_memory(void)
@@ -87,4 +89,23 @@ char *xasprintf(const char *fmt, ...)
     if (len < 0)
         out_of_memory();
     return (char *)checked(s);
+}
+
+void mem_return_zeroed(void)
+{
+    extern char edata[], end[]; /* end(3) */
+    const size_t page = (size_t)getpagesize();
+
+    for (char *at = edata + (page - (uintptr_t)edata % page); __libc_single_threaded && at + page <= end; at += page) {
+        const uint64_t *words = (const void *)at;
+        unsigned char resident = 0;
+        uint64_t any = 0;
+
+        if (mincore(at, page, &resident) < 0 || !(resident & 1))
+            continue;
+        for (size_t i = 0; i < page / sizeof(*words); i++)
+            any |= words[i];
+        if (!any)
+            (void)madvise(at, page, MADV_DONTNEED);
+    }
 }

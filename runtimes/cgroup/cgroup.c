@@ -3,8 +3,8 @@
  * Opening, records, and making groups.
  *
  * A group is made from the top down. Each level that is not there yet is recorded before it is made, so that what we
- * find after a crash is either recorded or somebody else's. With version 2 each level above must pass the controllers
- * on, which is a write to its cgroup.subtree_control.
+ * find after a crash is either recorded or somebody else's. With version 1 the levels above come with the last one.
+ * With version 2 each must pass the controllers on, which is a write to its cgroup.subtree_control.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -227,7 +227,8 @@ static int find_hierarchies(struct rt_cgroups *c, const char *mounts_path, struc
     const char *mounts = str_or(mounts_path, "/proc/self/mounts");
     AUTO(free) char *v2 = cgroup_files_mount(mounts, "cgroup2", NULL);
     AUTO(free) char *services = cgroup_files_mount(mounts, "cgroup", "name=systemd");
-    if (!mounts_path)
+    AUTO(free) char *any_v1 = cgroup_files_mount(mounts, "cgroup", NULL);
+    if (!mounts_path && any_v1)
         cgroup_library_find(c, v2);
     if (services)
         cgroup_add_hierarchy(c, services, "name=systemd", CGROUP_SERVICES, &cgroup_files_access);
@@ -345,8 +346,7 @@ static int make_everywhere(const struct rt_cgroups *c, const char *path, bool is
  * removed. */
 static int make_prefix(const struct rt_cgroups *c, struct err *err)
 {
-    if (c->version->number == 2)
-        pass_controllers_on(cgroup_hierarchy_of(c, CGROUP_MEMORY), "");
+    pass_controllers_on(cgroup_hierarchy_of(c, CGROUP_MEMORY), "");
     return c->prefix[0] ? make_everywhere(c, "", false, err) : 0;
 }
 
@@ -362,15 +362,16 @@ static int make_levels(const struct rt_cgroups *c, const char *path, bool is_lea
                        const struct rt_resources *limits, struct err *err)
 {
     const int64_t began_ns = clock_boot_ns();
+    const bool by_levels = c->version->number == 2;
     int r = cgroup_path_check(path, err);
-    if (r == 0)
+    if (r == 0 && by_levels)
         r = make_prefix(c, err);
     AUTO(free) char *level = xstrdup(path);
     for (char *slash = level; r == 0 && (slash = strchr(slash + 1, '/'));) {
         *slash = '\0';
         if (!rt_cgroup_exists(c, level))
             r = cgroup_record_add(c, level, err);
-        if (r == 0)
+        if (r == 0 && by_levels)
             r = make_everywhere(c, level, false, err);
         *slash = '/';
     }
@@ -604,7 +605,9 @@ void cgroup_library_find(struct rt_cgroups *c, const char *v2_mount)
     int r;
 
     cgroup_set_logger(library_quiet, CGROUP_LOG_ERROR, NULL);
-    if (cgroup_init() != 0)
+    r = cgroup_init();
+    mem_return_zeroed(); /* it has cleared a table of 800 KiB, of which it uses a tenth */
+    if (r != 0)
         return;
     for (r = cgroup_get_controller_begin(&handle, &found); r == 0; r = cgroup_get_controller_next(&handle, &found))
         if (!str_eq(found.path, v2_mount))

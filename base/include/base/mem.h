@@ -19,6 +19,9 @@ void *xgrow(void *array, size_t *cap, size_t need, size_t element_bytes);
 char *xstrdup(const char *s) __attribute__((malloc)); /* NULL stays NULL */
 char *xstrndup(const char *s, size_t len) __attribute__((malloc, returns_nonnull));
 char *xasprintf(const char *fmt, ...) __attribute__((malloc, returns_nonnull, format(printf, 1, 2)));
+/* Gives back the pages of static variables that hold nothing but zeros. Does nothing once there is a second thread.
+ * It reads across variables, which a sanitizer would take for a fault. */
+void mem_return_zeroed(void) __attribute__((no_sanitize_address));
 
 #define NEW(type)                       ((type *)xcalloc(1, sizeof(type)))
 #define ARRAY_LEN(a)                    (sizeof(a) / sizeof((a)[0]))
