@@ -44,3 +44,6 @@ void event_decision_done(struct event_decision *d);
 void correlator_decide(struct correlator *c, const struct event_occurrence *o, struct event_decision *ret);
 /* The object could not be created: the next one starts anew. */
 void correlator_forget(struct correlator *c, const char *key);
+
+/* How long the oldest of the events that are waiting still lets a burst of pods go first; 0 or less: it is sent. */
+int64_t event_wait_ms(int64_t oldest_boot_ns, int64_t newest_boot_ns, size_t waiting, int64_t now_boot_ns);

@@ -30,7 +30,8 @@
 
 #define MESSAGE_BYTES     (12 * KIB) /* the output of a probe, and some words */
 #define TRIES_MAX         12
-#define DELAY_MS          100
+#define QUIET_MS          100  /* events wait for so long a pause: pods' starts and statuses go first */
+#define LATE_MS           2000 /* but no longer than this */
 #define ANNOTATIONS_BYTES (64 * KIB)
 #define PATCH_BYTES       (96 * KIB)
 
@@ -50,6 +51,7 @@ struct events {
     struct correlator *correlator;
     struct list queue;
     size_t queue_len;
+    int64_t newest_boot_ns; /* when the last one was recorded */
     uint64_t dropped;
     struct loop_timer timer; /* the next turn */
     struct k8s_call call;
@@ -171,6 +173,14 @@ static void events_on_answer(struct k8s_call *c, const struct k8s_result *r)
     }
 }
 
+int64_t event_wait_ms(int64_t oldest_boot_ns, int64_t newest_boot_ns, size_t waiting, int64_t now_boot_ns)
+{
+    int64_t quiet_ms = QUIET_MS - (now_boot_ns - newest_boot_ns) / NS_PER_MS;
+    int64_t late_ms = LATE_MS - (now_boot_ns - oldest_boot_ns) / NS_PER_MS;
+
+    return waiting >= LIMIT_EVENTS_QUEUE / 2 ? 0 : quiet_ms < late_ms ? quiet_ms : late_ms;
+}
+
 static void events_on_turn(struct loop_timer *t)
 {
     struct events *e = container_of(t, struct events, timer);
@@ -181,6 +191,11 @@ static void events_on_turn(struct loop_timer *t)
     struct queued *q = list_first(&e->queue, struct queued, node);
     if (!q)
         return;
+    int64_t wait_ms = event_wait_ms(q->at.boot_ns, e->newest_boot_ns, e->queue_len, clock_boot_ns());
+    if (wait_ms > 0) {
+        loop_timer_start(&e->timer, wait_ms);
+        return;
+    }
     list_remove(&q->node);
     e->queue_len--;
     e->current = q;
@@ -241,13 +256,14 @@ static void events_enqueue(struct events *e, const struct k8s_object_reference *
         annotate_event(q, annotations);
     q->earlier = xstrdup(earlier);
     q->at = clock_now();
+    e->newest_boot_ns = q->at.boot_ns;
     list_push_back(&e->queue, &q->node);
     e->queue_len++;
     if (!earlier && news)
         log_info("events", "event", "kind=%s object=%s/%s type=%s reason=%s message=" LOG_Q, str_or(about->kind, ""),
                  str_or(about->namespace, ""), str_or(about->name, ""), type, reason, LOG_QUOTE(q->message));
     if (!e->current && !loop_timer_running(&e->timer))
-        loop_timer_start(&e->timer, DELAY_MS); /* a pod's status, which others wait for, goes first */
+        loop_timer_start(&e->timer, QUIET_MS);
 }
 
 void events_record(struct events *e, const struct k8s_object_reference *about, const char *type, const char *reason,

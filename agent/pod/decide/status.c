@@ -519,7 +519,7 @@ bool pod_status_agrees(const struct k8s_pod_status *reported, const struct k8s_p
  * with what comes next.
  */
 
-enum { MAKING_MS = 1000 };
+enum { MOMENT_MS = 200, MAKING_MS = 1000 };
 
 static const char *ready_status(const struct k8s_pod_status *s)
 {
@@ -563,13 +563,23 @@ static bool only_begins(const struct k8s_pod_status *a, const struct k8s_pod_sta
     return b->init_container_statuses.len == 0;
 }
 
-bool pod_status_is_news(const struct k8s_pod_status *a, const struct k8s_pod_status *b)
+static bool is_news(const struct k8s_pod_status *a, const struct k8s_pod_status *b)
 {
-    if (only_begins(a, b))
-        return false;
     return !str_eq(a->phase, b->phase) || !str_eq(a->reason, b->reason) || !str_eq(ready_status(a), ready_status(b)) ||
            LISTS_DIFFER(init_container_statuses) || LISTS_DIFFER(container_statuses) ||
            LISTS_DIFFER(ephemeral_container_statuses);
+}
+
+/* In a burst a start takes longer than a moment, and a first status for each pod would slow it further. */
+int64_t pod_status_may_wait_ms(const struct pod_record *r, const struct k8s_pod_status *a,
+                               const struct k8s_pod_status *b)
+{
+    if (!only_begins(a, b))
+        return is_news(a, b) ? 0 : MOMENT_MS;
+    for (size_t i = 0; i < r->containers_len; i++)
+        if (r->containers[i].live.in_flight == ACT_IMAGE_PULL)
+            return MOMENT_MS;
+    return MAKING_MS;
 }
 
 /* Since when one run of a container takes the place of another; 0: none does. One that ends by itself has its end

@@ -205,10 +205,10 @@ static bool shows_an_end(const struct k8s_pod_status *status)
 /* What nobody waits for is held back for a moment, for what comes with it; the end of a pod's object waits for all. */
 int64_t report_held_until(const struct pod_worker *w)
 {
-    if (!w->object || !w->status.status || is_delivered(w) || worker_pod(w)->metadata.deletion_timestamp.has ||
-        pod_status_is_news(server_status(w), w->status.status))
+    if (!w->object || !w->status.status || is_delivered(w) || worker_pod(w)->metadata.deletion_timestamp.has)
         return 0;
-    return w->status_since_boot_ns + HOLD_MS * NS_PER_MS;
+    int64_t wait_ms = pod_status_may_wait_ms(w->record, server_status(w), w->status.status);
+    return wait_ms ? w->status_since_boot_ns + wait_ms * NS_PER_MS : 0;
 }
 
 /* An end is reported only when it is remembered, so that an agent that dies in between runs nothing again that has

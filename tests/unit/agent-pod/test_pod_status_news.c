@@ -13,39 +13,39 @@ static void decode(const char *text, struct arena *arena, struct k8s_pod_status 
 static const struct {
     const char *what;
     const char *before, *after;
-    bool news;
+    int64_t may_wait_ms;
 } changes[] = {
-    { "the same", "{'phase':'Pending'}", "{'phase':'Pending'}", false },
+    { "the same", "{'phase':'Running'}", "{'phase':'Running'}", 200 },
     { "an address", "{'phase':'Pending'}", "{'phase':'Pending','podIP':'10.0.0.1','podIPs':[{'ip':'10.0.0.1'}]}",
-      false },
+      1000 },
     { "a condition of the sandbox", "{'conditions':[{'type':'PodReadyToStartContainers','status':'False'}]}",
-      "{'conditions':[{'type':'PodReadyToStartContainers','status':'True'}]}", false },
+      "{'conditions':[{'type':'PodReadyToStartContainers','status':'True'}]}", 200 },
     { "the id of a container that waits",
       "{'containerStatuses':[{'name':'c','state':{'waiting':{'reason':'ContainerCreating'}}}]}",
       "{'containerStatuses':[{'name':'c','containerID':'x://1','state':{'waiting':{'reason':'ContainerCreating'}}}]}",
-      false },
+      200 },
     { "that its containers are being made", "{'phase':'Pending'}",
       "{'phase':'Pending','conditions':[{'type':'Ready','status':'False'}],'containerStatuses':[{'name':'c','state':{"
       "'waiting':{'reason':'ContainerCreating'}}}]}",
-      false },
+      1000 },
     { "a first word that says more", "{'phase':'Pending'}",
-      "{'phase':'Pending','containerStatuses':[{'name':'c','state':{'waiting':{'reason':'ErrImagePull'}}}]}", true },
-    { "a phase", "{'phase':'Pending'}", "{'phase':'Running'}", true },
-    { "a reason", "{'phase':'Failed'}", "{'phase':'Failed','reason':'Evicted'}", true },
+      "{'phase':'Pending','containerStatuses':[{'name':'c','state':{'waiting':{'reason':'ErrImagePull'}}}]}", 0 },
+    { "a phase", "{'phase':'Pending'}", "{'phase':'Running'}", 0 },
+    { "a reason", "{'phase':'Failed'}", "{'phase':'Failed','reason':'Evicted'}", 0 },
     { "readiness", "{'conditions':[{'type':'Ready','status':'False'}]}",
-      "{'conditions':[{'type':'Ready','status':'True'}]}", true },
+      "{'conditions':[{'type':'Ready','status':'True'}]}", 0 },
     { "why a container waits",
       "{'containerStatuses':[{'name':'c','state':{'waiting':{'reason':'ContainerCreating'}}}]}",
-      "{'containerStatuses':[{'name':'c','state':{'waiting':{'reason':'ErrImagePull'}}}]}", true },
+      "{'containerStatuses':[{'name':'c','state':{'waiting':{'reason':'ErrImagePull'}}}]}", 0 },
     { "that a container runs",
       "{'containerStatuses':[{'name':'c','state':{'waiting':{'reason':'ContainerCreating'}}}]}",
-      "{'containerStatuses':[{'name':'c','state':{'running':{}}}]}", true },
+      "{'containerStatuses':[{'name':'c','state':{'running':{}}}]}", 0 },
     { "that it has ended", "{'containerStatuses':[{'name':'c','state':{'running':{}}}]}",
-      "{'containerStatuses':[{'name':'c','state':{'terminated':{'exitCode':0}}}]}", true },
+      "{'containerStatuses':[{'name':'c','state':{'terminated':{'exitCode':0}}}]}", 0 },
     { "a restart", "{'containerStatuses':[{'name':'c','restartCount':1}]}",
-      "{'containerStatuses':[{'name':'c','restartCount':2}]}", true },
+      "{'containerStatuses':[{'name':'c','restartCount':2}]}", 0 },
     { "an init container's end", "{'initContainerStatuses':[{'name':'i','state':{'running':{}}}]}",
-      "{'initContainerStatuses':[{'name':'i','state':{'terminated':{'exitCode':0}}}]}", true },
+      "{'initContainerStatuses':[{'name':'i','state':{'terminated':{'exitCode':0}}}]}", 0 },
 };
 
 FACT(what_somebody_waits_for_is_news_and_the_rest_is_not)
@@ -56,7 +56,8 @@ FACT(what_somebody_waits_for_is_news_and_the_rest_is_not)
 
         decode(changes[i].before, arena, &before);
         decode(changes[i].after, arena, &after);
-        if (pod_status_is_news(&before, &after) != changes[i].news)
+        if (pod_status_may_wait_ms(&(struct pod_record){ .containers_len = 0 }, &before, &after) !=
+            changes[i].may_wait_ms)
             fail_msg("%s", changes[i].what);
     }
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "correlate.h"
 
+#include "base/limits.h"
 #include "fact.h"
 
 static const struct k8s_object_reference pod = { .kind = "Pod", .namespace = "ns", .name = "web", .uid = "u1" };
@@ -140,4 +141,15 @@ FACT(long_names_still_make_valid_event_names)
     assert_null(strstr(d.name, ".."));
     event_decision_done(&d);
     correlator_free(c);
+}
+
+FACT(events_let_a_burst_go_first_but_not_for_long)
+{
+    const int64_t now_ns = 100 * NS_PER_S, just_ns = now_ns - 30 * NS_PER_MS;
+
+    assert_int_equal(event_wait_ms(just_ns, just_ns, 1, now_ns), 70);
+    assert_true(event_wait_ms(now_ns - NS_PER_S, now_ns - 100 * NS_PER_MS, 5, now_ns) <= 0);
+    assert_int_equal(event_wait_ms(now_ns - 1990 * NS_PER_MS, just_ns, 5, now_ns), 10);
+    assert_true(event_wait_ms(now_ns - 2 * NS_PER_S, just_ns, 5, now_ns) <= 0);
+    assert_true(event_wait_ms(just_ns, just_ns, LIMIT_EVENTS_QUEUE / 2, now_ns) <= 0); /* before any is dropped */
 }

@@ -35,7 +35,7 @@ void note_users(struct pod_record *r, const struct rt_ids *users);
 
 /* Other resources have been allocated: those of to, instead of those of from. */
 void note_resize(struct pod_record *r, const struct k8s_pod *from, const struct k8s_pod *to, struct pod_events *events);
-/* What this agent has run without the API server may have crashed for want of a token: its back-off begins anew. */
+/* What this agent has run without the API server may have crashed for want of a token: its back-off is cut to 10 s. */
 void note_source_is_back(struct pod_record *r);
 /* Other resources are desired, and cannot be had now; why NULL: none are. */
 void note_resize_waits(struct pod_record *r, const struct k8s_pod *desired, const struct refusal *why,

@@ -18,8 +18,9 @@ bool condition_is_ours(const char *type);
 const struct k8s_pod_status *pod_status_ours(const struct k8s_pod_status *s, struct arena *arena);
 /* Whether the object still says what was reported: phase and our conditions. */
 bool pod_status_agrees(const struct k8s_pod_status *reported, const struct k8s_pod_status *object);
-/* Does b say something that somebody waits for and a does not? Else it may wait for what comes next. */
-bool pod_status_is_news(const struct k8s_pod_status *a, const struct k8s_pod_status *b);
+/* How long b may wait for what comes next, when a was reported; 0: it says something that somebody waits for. */
+int64_t pod_status_may_wait_ms(const struct pod_record *r, const struct k8s_pod_status *a,
+                               const struct k8s_pod_status *b);
 /* Between two runs of a container what was reported stands until the next one runs, or has taken a second: boot
  * time; 0: it does not stand. */
 int64_t pod_status_stands_until(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_policy *policy,
