@@ -11,6 +11,8 @@
 uint64_t seccomp_key(uint64_t capabilities);
 /* 25 ms: libseccomp sorts some 400 calls into a tree, for each of the kernel's architectures. */
 int seccomp_compile(uint64_t capabilities, struct buf *ret_program, struct err *err);
+/* shorten.c: turns libseccomp's program into one with the same verdicts that the kernel loads sooner. Pure. */
+void seccomp_shorten(struct buf *program);
 
 /* ---- what the default profile and those of the node have in common; ctx: libseccomp's ---- */
 

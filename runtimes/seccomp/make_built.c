@@ -16,6 +16,7 @@ static int print_built(size_t at)
 
     if (seccomp_compile(wanted[at], &program, &err) < 0)
         return fprintf(stderr, "%s\n", err.msg);
+    seccomp_shorten(&program);
     code = (const struct sock_filter *)(const void *)program.data;
     printf("static const struct sock_filter code_%zu[] = {\n", at);
     for (size_t i = 0; i < program.len / sizeof(*code); i++)

@@ -15,8 +15,12 @@ int rt_seccomp_program(uint64_t capabilities, struct buf *ret_program, struct er
 {
     const struct seccomp_built *built = seccomp_find_built(capabilities);
 
-    if (!built)
-        return seccomp_compile(capabilities, ret_program, err);
-    buf_add(ret_program, built->code, built->size);
-    return 0;
+    if (built) {
+        buf_add(ret_program, built->code, built->size);
+        return 0;
+    }
+    int r = seccomp_compile(capabilities, ret_program, err);
+    if (r == 0)
+        seccomp_shorten(ret_program);
+    return r;
 }

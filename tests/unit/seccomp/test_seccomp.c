@@ -342,10 +342,50 @@ FACT(ordinary_containers_wait_for_no_compiler)
 
         assert_non_null(built);
         assert_int_equal(seccomp_compile(ordinary[i], &fresh, NULL), 0);
+        seccomp_shorten(&fresh);
         assert_int_equal(built->size, fresh.len);
         assert_memory_equal(built->code, fresh.data, fresh.len);
     }
     assert_null(seccomp_find_built(ADMIN));
+}
+
+/* For the numbers of one architecture from first on, with each argument that the long program compares with. */
+static void compare_calls(const struct buf *longer, const struct buf *shorter, uint32_t arch, uint32_t first)
+{
+    const struct sock_filter *f = (const struct sock_filter *)(const void *)longer->data;
+    uint64_t args[BPF_MAXINSNS] = { 0, UINT64_MAX };
+    size_t args_len = 2;
+
+    for (uint64_t small = 1; small < 64; small++) /* families of sockets, and single flags */
+        args[args_len++] = small, args[args_len++] = UINT64_C(1) << small;
+    for (size_t i = 0; i < longer->len / sizeof(*f); i++)
+        if (BPF_CLASS(f[i].code) != BPF_RET && f[i].k >= 1024 && (f[i].k & 0xfffff000) != 0x40000000)
+            args[args_len++] = f[i].k;
+    for (uint32_t nr = first; nr != first + 1024; nr++)
+        for (size_t i = 0; i < args_len; i++) {
+            const struct seccomp_data data = { .nr = (int)nr, .arch = arch, .args = { args[i], args[i], args[i] } };
+
+            if (run(longer, &data) != run(shorter, &data))
+                fail_msg("architecture %x, call %x, argument %llx", arch, nr, (unsigned long long)args[i]);
+        }
+}
+
+FACT(the_short_program_has_the_verdicts_of_the_long_one)
+{
+    static const uint64_t caps[] = { 0, RT_CAP_BIT(CAP_SYS_CHROOT), UINT64_MAX };
+    static const uint32_t arches[] = { AUDIT_ARCH_X86_64, AUDIT_ARCH_I386, AUDIT_ARCH_AARCH64, AUDIT_ARCH_ARM,
+                                       THIS_ARCH + 1 };
+    static const uint32_t firsts[] = { 0, 0x0f0000 - 512, 0x40000000 - 256, 0x80000000 - 512, UINT32_MAX - 1023 };
+
+    for (size_t i = 0; i < ARRAY_LEN(caps); i++) {
+        AUTO(buf_done) struct buf longer = BUF_INIT(RT_SECCOMP_MAX_BYTES);
+        AUTO(buf_done) struct buf shorter = compiled(caps[i]);
+
+        assert_int_equal(seccomp_compile(caps[i], &longer, NULL), 0);
+        assert_true(shorter.len < longer.len / 2);
+        for (size_t k = 0; k < ARRAY_LEN(arches) * ARRAY_LEN(firsts); k++)
+            compare_calls(&longer, &shorter, arches[k / ARRAY_LEN(firsts)], firsts[k % ARRAY_LEN(firsts)]);
+    }
 }
 
 FACT(the_program_fits_into_the_kernel)
