@@ -66,20 +66,18 @@ static int path_make_dir(const char *path, mode_t mode)
 int path_mkdirs(const char *path, mode_t mode, struct err *err)
 {
     char copy[LIMIT_PATH_BYTES];
-    const char *end = copy;
     int r = copy_path(path, copy);
 
     if (r == 0)
         r = path_make_dir(copy, mode);
-    if (r != -ENOENT)
-        return r < 0 ? err_errno(err, -r, "make folder %s", path) : 0;
-    for (r = 0; r == 0 && (end = next_component(end));) {
-        size_t len = (size_t)(end - copy);
-        char after = copy[len];
-
-        copy[len] = '\0';
+    /* Up to the first that can be made, and down again: mostly few are missing. */
+    for (char *slash; r == -ENOENT && (slash = strrchr(copy, '/')) && slash > copy;) {
+        *slash = '\0';
         r = path_make_dir(copy, mode);
-        copy[len] = after;
+    }
+    for (size_t len; r == 0 && path[len = strlen(copy)];) {
+        copy[len] = '/';
+        r = path_make_dir(copy, mode);
     }
     return r < 0 ? err_errno(err, -r, "make folder %s", path) : 0;
 }

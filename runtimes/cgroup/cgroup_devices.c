@@ -124,59 +124,63 @@ int cgroup_devices_attach(const char *dir, const struct rt_device_rule *rules, s
 
 /* ---- version 1 ---- */
 
-static int write_device_rule_v1(const struct cgroup_hierarchy *h, const char *group, const struct rt_device_rule *r,
-                                struct err *err)
+static int write_device_rules_v1(const struct cgroup_hierarchy *h, const char *group,
+                                 const struct rt_device_rule *rules, size_t len, struct err *err)
 {
-    const char *file = r->allow ? "devices.allow" : "devices.deny";
-    char text[80], major[24] = "*", minor[24] = "*";
+    AUTO(close) int fd = -1;
 
-    if (r->major >= 0)
-        (void)snprintf(major, sizeof(major), "%" PRId64, r->major);
-    if (r->minor >= 0)
-        (void)snprintf(minor, sizeof(minor), "%" PRId64, r->minor);
-    if (r->type == 'a')
-        (void)snprintf(text, sizeof(text), "a");
-    else
-        (void)snprintf(text, sizeof(text), "%c %s:%s %s", r->type, major, minor, r->access);
-    int n = cgroup_files_access.write(h, group, file, text);
-    return n < 0 ? err_errno(err, -n, "write \"%s\" to %s of cgroup %s", text, file, group) : 0;
+    for (const struct rt_device_rule *r = rules; r < rules + len; r++) {
+        AUTO(free) char *path = xasprintf("%s%s/devices.%s", h->mount, group, r->allow ? "allow" : "deny");
+        char text[80] = "a", major[24] = "*", minor[24] = "*";
+
+        if (r->major >= 0)
+            (void)snprintf(major, sizeof(major), "%" PRId64, r->major);
+        if (r->minor >= 0)
+            (void)snprintf(minor, sizeof(minor), "%" PRId64, r->minor);
+        if (r->type != 'a')
+            (void)snprintf(text, sizeof(text), "%c %s:%s %s", r->type, major, minor, r->access);
+        if (r == rules || r->allow != r[-1].allow) {
+            if (fd >= 0)
+                (void)close(fd);
+            fd = open(path, O_WRONLY | O_CLOEXEC);
+        }
+        if (fd < 0 || write(fd, text, strlen(text)) < 0)
+            return err_errno(err, errno, "write \"%s\" to %s", text, path);
+    }
+    return 0;
 }
 
-static int copy_from_parent(const struct cgroup_hierarchy *h, const char *group, const char *parent, const char *file)
-{
-    AUTO(buf_done) struct buf text = BUF_INIT(4 * KIB);
-    AUTO(buf_done) struct buf above = BUF_INIT(4 * KIB);
-    int r = cgroup_files_access.read(h, group, file, &text);
-
-    if (r < 0 || text.len > 1)
-        return r;
-    r = cgroup_files_access.read(h, parent, file, &above);
-    return r < 0 ? r : cgroup_files_access.write(h, group, file, buf_str(&above));
-}
-
-/* From the top down. A new group of cpusets has neither processors nor memory nodes, and then nobody can join it. */
-static int make_levels_in(const struct cgroup_hierarchy *h, const char *group, struct err *err)
+/* A new group of cpusets has neither processors nor memory nodes, and then nobody can join it. It gets those of the
+ * first level above that has some, as do the levels between. */
+static int inherit_set(const struct cgroup_hierarchy *h, const char *group, const char *file)
 {
     AUTO(free) char *level = xstrdup(group);
-    AUTO(free) char *parent = xstrdup("");
-    bool sets = str_eq(h->name, "cpuset");
-    int r = 0;
+    AUTO(buf_done) struct buf set = BUF_INIT(4 * KIB);
+    int r;
 
-    for (char *end = level; r == 0 && end;) {
-        end = strchr(end + 1, '/');
-        if (end)
-            *end = '\0';
-        effect("cgroup mkdir");
-        r = cgroup_files_access.make(h, level);
-        if (r == 0 && sets)
-            r = copy_from_parent(h, level, parent, "cpuset.cpus");
-        if (r == 0 && sets)
-            r = copy_from_parent(h, level, parent, "cpuset.mems");
-        free(parent);
-        parent = xstrdup(level);
-        if (end)
-            *end = '/';
+    while ((r = cgroup_files_access.read(h, level, file, &set)) == 0 && set.len <= 1 && level[0]) {
+        buf_clear(&set);
+        *strrchr(level, '/') = '\0';
     }
+    for (size_t at = strlen(level); r == 0 && group[at];) {
+        level[at] = '/';
+        at += 1 + strcspn(group + at + 1, "/");
+        r = cgroup_files_access.write(h, level, file, buf_str(&set));
+    }
+    return r;
+}
+
+static int make_group_in(const struct cgroup_hierarchy *h, const char *group, struct err *err)
+{
+    const bool sets = str_eq(h->name, "cpuset");
+    int r;
+
+    effect("cgroup mkdir");
+    r = cgroup_files_access.make(h, group);
+    if (r == 0 && sets)
+        r = inherit_set(h, group, "cpuset.cpus");
+    if (r == 0 && sets)
+        r = inherit_set(h, group, "cpuset.mems");
     return r < 0 ? err_errno(err, -r, "make cgroup %s%s", h->mount, group) : 0;
 }
 
@@ -190,9 +194,9 @@ int rt_cgroup_make_rest(const struct rt_cgroups *c, const char *path, const stru
         const struct cgroup_hierarchy *h = &c->items[i];
 
         if (h->name[0] && !(h->controllers & CGROUP_MADE))
-            r = make_levels_in(h, group, err);
-        for (size_t k = 0; r == 0 && k < len && str_eq(h->name, "devices"); k++)
-            r = write_device_rule_v1(h, group, &rules[k], err);
+            r = make_group_in(h, group, err);
+        if (r == 0 && str_eq(h->name, "devices"))
+            r = write_device_rules_v1(h, group, rules, len, err);
     }
     if (r < 0 || c->version->number == 1)
         return r;

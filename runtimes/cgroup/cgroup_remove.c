@@ -156,7 +156,10 @@ static int remove_everywhere(const struct rt_cgroups *c, const char *path, bool 
     int first = 0;
     *ret_busy = false;
     for (size_t i = 0; i < c->len; i++) {
-        int r = cgroup_walk(&c->items[i], group, remove_group, ret_busy);
+        bool has_more = false; /* members, or groups below it: mostly neither, and to list it costs more */
+        int r = remove_group(&c->items[i], group, &has_more);
+        if (r < 0 || has_more)
+            r = cgroup_walk(&c->items[i], group, remove_group, ret_busy);
         if (r < 0 && first == 0)
             first = r;
     }
