@@ -466,35 +466,6 @@ static int find_bridge(struct bridge_link *l, struct netlink *nl, int *ret_index
     return r;
 }
 
-static bool has_address(const struct ifaddrs *i, const char *address)
-{
-    unsigned char bytes[16];
-    const void *own = NULL;
-    size_t len = ip_parse(address, bytes);
-    if (len == 4 && i->ifa_addr && i->ifa_addr->sa_family == AF_INET)
-        own = &((const struct sockaddr_in *)(const void *)i->ifa_addr)->sin_addr;
-    else if (len == 16 && i->ifa_addr && i->ifa_addr->sa_family == AF_INET6)
-        own = &((const struct sockaddr_in6 *)(const void *)i->ifa_addr)->sin6_addr;
-    return own && memcmp(own, bytes, len) == 0;
-}
-
-/* Packets of pods leave by the machine's link. Too large ones are lost where firewalls drop the ICMP errors about them.
- * */
-static unsigned choose_mtu(const struct bridge_link *l, struct netlink *nl)
-{
-    struct ifaddrs *all = NULL;
-    struct netlink_link link;
-    unsigned mtu = MTU_USUAL;
-    if (l->mtu)
-        return l->mtu;
-    (void)getifaddrs(&all);
-    for (const struct ifaddrs *i = all; i; i = i->ifa_next)
-        if (has_address(i, l->host) && netlink_get_link(nl, i->ifa_name, &link, NULL) == 0 && link.mtu < mtu)
-            mtu = link.mtu;
-    freeifaddrs(all);
-    return mtu;
-}
-
 static int set_up_inside(const struct bridge_link *l, int netns, struct err *err)
 {
     AUTO(netlink_close) struct netlink *pod = NULL;
@@ -558,7 +529,10 @@ static void bridge_link_on_worker(struct worker_job *job)
     struct err err = ERR_INIT;
     int bridge = 0, r = netlink_open(&nl, &err);
     if (r == 0) {
-        l->mtu = choose_mtu(l, nl);
+        /* Packets of pods leave by the machine's link. Too large ones are lost where firewalls drop the ICMP errors
+         * about them. */
+        if (!l->mtu)
+            l->mtu = netlink_mtu_at(nl, l->host, MTU_USUAL);
         r = find_bridge(l, nl, &bridge, &err);
     }
     if (r == 0 && l->name)

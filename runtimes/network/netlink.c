@@ -22,6 +22,7 @@
 
 #include "base/cleanup.h"
 #include "base/effect.h"
+#include "base/ip.h"
 #include "base/mem.h"
 
 /* A group of links that is only used to delete many at once ("OARS"). */
@@ -235,6 +236,55 @@ int netlink_bridges(struct netlink *nl, uint32_t group, struct netlink_bridges *
     }
     *ret = search.found;
     return r < 0 ? err_errno(err, -r, "list network interfaces") : 0;
+}
+
+enum { ADDRESS_LINKS_MAX = 16 };
+struct address_search {
+    unsigned char bytes[16];
+    size_t len;
+    int links[ADDRESS_LINKS_MAX]; /* those that have it */
+    size_t links_len;
+};
+
+static int take_address_part(const struct nlattr *attr, void *user)
+{
+    const struct nlattr **own = user;
+    if (mnl_attr_get_type(attr) == IFA_LOCAL || (mnl_attr_get_type(attr) == IFA_ADDRESS && !*own))
+        *own = attr; /* beside IFA_LOCAL, IFA_ADDRESS is a peer's */
+    return MNL_CB_OK;
+}
+
+static int take_address(const struct nlmsghdr *h, void *user)
+{
+    const struct ifaddrmsg *m = mnl_nlmsg_get_payload(h);
+    struct address_search *s = user;
+    const struct nlattr *own = NULL;
+    int r = mnl_attr_parse(h, sizeof(*m), take_address_part, (void *)&own);
+    if (own && mnl_attr_get_payload_len(own) == s->len && memcmp(mnl_attr_get_payload(own), s->bytes, s->len) == 0 &&
+        s->links_len < ADDRESS_LINKS_MAX)
+        s->links[s->links_len++] = (int)m->ifa_index;
+    return r;
+}
+
+/* Not by getifaddrs(), which also lists all links: there is one for each pod. */
+unsigned netlink_mtu_at(struct netlink *nl, const char *address, unsigned most)
+{
+    struct address_search s = { .len = 0 };
+    s.len = ip_parse(address, s.bytes);
+    const struct ifaddrmsg m = { .ifa_family = s.len == 4 ? AF_INET : AF_INET6 };
+    int r = -EINTR;
+    for (int i = 0; s.len > 0 && r == -EINTR && i < LIST_TRIES; i++) {
+        s.links_len = 0;
+        r = talk(nl, netlink_begin(nl, RTM_GETADDR, NLM_F_DUMP, &m, sizeof(m)), take_address, &s);
+    }
+    for (size_t i = 0; i < s.links_len; i++) {
+        const struct ifinfomsg which = { .ifi_index = s.links[i] };
+        struct netlink_link link = { .mtu = most };
+        if (talk(nl, netlink_begin(nl, RTM_GETLINK, 0, &which, sizeof(which)), take_link, &link) == 0 &&
+            link.mtu < most)
+            most = link.mtu;
+    }
+    return most;
 }
 
 int netlink_wait_up(struct netlink *nl, const char *link, struct err *err)

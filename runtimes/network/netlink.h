@@ -31,6 +31,8 @@ struct netlink_link {
 };
 int netlink_get_link(struct netlink *nl, const char *link, struct netlink_link *ret, struct err *err); /* -ENODEV */
 int netlink_index(struct netlink *nl, const char *link, int *ret_index, struct err *err);              /* likewise */
+/* The smallest MTU of the links that have this IP address; most, if that is smaller or there is none. */
+unsigned netlink_mtu_at(struct netlink *nl, const char *address, unsigned most);
 /* Down. group: see netlink_bridges(). -EEXIST */
 int netlink_add_bridge(struct netlink *nl, const char *name, const uint8_t mac[6], unsigned mtu, uint32_t group,
                        struct err *err);
