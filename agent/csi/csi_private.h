@@ -40,8 +40,7 @@ struct csi_driver {
     int64_t max_volumes;      /* 0: not known */
     bool on_the_way;          /* the run of node_info.c that is under way has it */
 };
-const struct csi_driver *csi_driver_find(const struct csi *c,
-                                         const char *name); /* that is ready; NULL: there is none */
+struct csi_driver *csi_driver_find(const struct csi *c, const char *name); /* that is ready; NULL: there is none */
 const struct k8s_csi_driver *csi_driver_object(const struct csi *c, const char *name); /* NULL: there is none */
 void csi_driver_ask_again(struct csi *c, const char *name);                            /* how many volumes it takes */
 bool csi_is_attachable(const struct csi *c, const char *name);

@@ -15,7 +15,7 @@
 
 static const char mod[] = "csi";
 
-const struct csi_driver *csi_driver_find(const struct csi *c, const char *name)
+struct csi_driver *csi_driver_find(const struct csi *c, const char *name)
 {
     struct csi_driver *d;
 
@@ -204,12 +204,10 @@ static void driver_ask(struct csi_driver *d)
 
 void csi_driver_ask_again(struct csi *c, const char *name)
 {
-    struct csi_driver *d;
+    struct csi_driver *d = csi_driver_find(c, name);
 
-    list_each(d, &c->drivers, struct csi_driver, node) {
-        if (d->state == CSI_DRIVER_READY && str_eq(d->plugin->name, name))
-            driver_ask(d);
-    }
+    if (d)
+        driver_ask(d);
 }
 
 static void driver_on_refresh(struct loop_timer *t)
