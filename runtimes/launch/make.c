@@ -34,9 +34,7 @@ static int make_group(struct launch *l, struct err *err)
 
 static int start_process(struct launch *l, struct err *err)
 {
-    char text[ERR_MSG_MAX];
     int fds[2];
-    ssize_t n;
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
         return err_errno(err, errno, "socketpair");
@@ -53,7 +51,17 @@ static int start_process(struct launch *l, struct err *err)
     if (l->pid < 0)
         return err_errno(err, errno, "fork");
     (void)close(fds[1]);
-    n = launch_receive(l->maker_fd, text, sizeof(text) - 1, &l->terminal_fd);
+    l->state.pid = l->pid;
+    if (proc_start_time(l->pid, &l->state.start_ticks) < 0)
+        return err_set(err, -ESRCH, "the container's process has ended");
+    return launch_state_write(l->options->root, &l->state, err);
+}
+
+static int await_process(struct launch *l, struct err *err)
+{
+    char text[ERR_MSG_MAX];
+    ssize_t n = launch_receive(l->maker_fd, text, sizeof(text) - 1, &l->terminal_fd);
+
     if (l->terminal_fd >= 0) {
         int none;
         n = launch_receive(l->maker_fd, text, sizeof(text) - 1, &none);
@@ -66,17 +74,13 @@ static int start_process(struct launch *l, struct err *err)
     return err_set(err, -EIO, "%s", text); /* its own message, word for word */
 }
 
-static int record_process(struct launch *l, struct err *err)
+static int release_process(struct launch *l, struct err *err)
 {
     const char *pid_file = l->options->pid_file;
     char byte, text[16];
     int len = snprintf(text, sizeof(text), "%d", (int)l->pid);
 
-    l->state.pid = l->pid;
-    if (proc_start_time(l->pid, &l->state.start_ticks) < 0)
-        return err_set(err, -ESRCH, "the container's process has ended");
-    if (launch_state_write(l->options->root, &l->state, err) < 0 ||
-        (pid_file && file_write_atomic(AT_FDCWD, pid_file, text, (size_t)len, 0644, 0, err) < 0))
+    if (pid_file && file_write_atomic(AT_FDCWD, pid_file, text, (size_t)len, 0644, 0, err) < 0)
         return err->code;
     if (write(l->maker_fd, "K", 1) != 1 || read(l->maker_fd, &byte, 1) != 1)
         return err_set(err, -ESRCH, "the container's process has ended");
@@ -97,7 +101,9 @@ int launch_make(struct launch *l, struct err *err)
     if (r == 0)
         r = start_process(l, err);
     if (r == 0)
-        r = record_process(l, err);
+        r = await_process(l, err);
+    if (r == 0)
+        r = release_process(l, err);
     (void)close(l->start_fd);
     if (r < 0)
         launch_unmake(l);

@@ -468,9 +468,6 @@ int bundle_make(struct rt_bundle *b, struct err *err)
         q->beyond = "devices that bring hooks";
     if (find_devices(q, b->arena, err) < 0)
         return err->code;
-    for (size_t i = 0; q->program->launches && i < q->spec.devices_len; i++)
-        if (!str_has_prefix(q->spec.devices[i].path, "/dev/"))
-            q->beyond = "devices outside of /dev";
     int r = make_seccomp(q, err);
     if (q->beyond) {
         err_clear(err);

@@ -10,9 +10,10 @@ endforeach()
 add_library(run_static STATIC ${objects}) # the linker takes only what is used
 
 oarsman_program(oarsman-run
-  SOURCES bundle.c confine.c create.c exec.c files.c first.c log.c main.c runtime.c supervise.c)
+  SOURCES bundle.c confine.c create.c devices.c exec.c files.c first.c log.c main.c runtime.c supervise.c)
 foreach(part ${parts} rt_contract)
   target_include_directories(oarsman-run PRIVATE $<TARGET_PROPERTY:${part},INTERFACE_INCLUDE_DIRECTORIES>)
 endforeach()
-target_link_options(oarsman-run PRIVATE -static-pie -Wl,--gc-sections)
+# Sorted, small variables share few pages, apart from the large tables of libraries.
+target_link_options(oarsman-run PRIVATE -static-pie -Wl,--gc-sections -Wl,--sort-section=alignment)
 target_link_libraries(oarsman-run PRIVATE run_static ${YAJL_STATIC} ${UV_STATIC} ${CGROUP_STATIC} m)

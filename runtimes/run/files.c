@@ -59,14 +59,6 @@ static int open_bind_mount(const struct oci_mount *m, const struct mount_options
     return 0;
 }
 
-/* What was made here belongs to the container's root. name: "": dir_fd itself. */
-static int give_to_root(const struct oci_config *c, int dir_fd, const char *name)
-{
-    return c->linux_.uid_mappings.len == 0 ? 0
-                                           : fchownat(dir_fd, name, oci_uid_outside(c, 0), oci_gid_outside(c, 0),
-                                                      AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW);
-}
-
 /* "gid=5": ids are the container's. */
 static int set_option(const struct oci_config *c, int context, const char *option)
 {
@@ -96,70 +88,9 @@ static int new_file_system(const struct oci_config *c, const char *type, const c
     if (context >= 0 && fsconfig(context, FSCONFIG_SET_STRING, "source", str_empty(source) ? type : source, 0) == 0 &&
         fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0)
         fd = fsmount(context, FSMOUNT_CLOEXEC, (unsigned)(o->attributes | (o->readonly ? MOUNT_ATTR_RDONLY : 0)));
-    if (fd < 0 || (!is_shared && !o->readonly && give_to_root(c, fd, "") < 0))
+    if (fd < 0 || (!is_shared && !o->readonly && run_give_to_root(c, fd, "") < 0))
         return err_errno(err, errno, "file system %s", type);
     *ret_fd = TAKE_FD(fd);
-    return 0;
-}
-
-/* ---- /dev ---- */
-
-static int make_device(const struct oci_config *c, int dev_fd, const struct oci_device *d, struct err *err)
-{
-    bool block = str_eq(d->type, "b");
-    mode_t mode = (mode_t)(d->file_mode.has ? d->file_mode.value & 07777 : 0666);
-    AUTO(free) char *folder = xstrdup(d->path + strlen("/dev/"));
-    char *slash = strrchr(folder, '/');
-    const char *name = slash ? slash + 1 : folder;
-    AUTO(close) int folder_fd = -1;
-
-    if (slash) {
-        *slash = '\0';
-        if (path_mkdirs_beneath(dev_fd, folder, 0755, &folder_fd, err) < 0)
-            return err_wrap(err, "%s", d->path);
-        (void)give_to_root(c, folder_fd, "");
-    }
-    int at = slash ? folder_fd : dev_fd;
-    if (mknodat(at, name, (block ? S_IFBLK : S_IFCHR) | mode, makedev((unsigned)d->major, (unsigned)d->minor)) < 0 ||
-        fchownat(at, name, oci_uid_outside(c, d->uid), oci_gid_outside(c, d->gid), AT_SYMLINK_NOFOLLOW) < 0 ||
-        fchmodat(at, name, mode, 0) < 0)
-        return err_errno(err, errno, "make %s", d->path);
-    return 0;
-}
-
-/* Nobody sees it yet, so paths in it are ours. */
-static int fill_dev(const struct run_bundle *b, int dev_fd, struct err *err)
-{
-    static const struct oci_device usual[] = {
-        { .path = "/dev/null", .type = "c", .major = 1, .minor = 3 },
-        { .path = "/dev/zero", .type = "c", .major = 1, .minor = 5 },
-        { .path = "/dev/full", .type = "c", .major = 1, .minor = 7 },
-        { .path = "/dev/random", .type = "c", .major = 1, .minor = 8 },
-        { .path = "/dev/urandom", .type = "c", .major = 1, .minor = 9 },
-        { .path = "/dev/tty", .type = "c", .major = 5, .minor = 0 },
-    };
-    static const char *const links[][2] = {
-        { "/proc/self/fd", "fd" },       { "/proc/self/fd/0", "stdin" }, { "/proc/self/fd/1", "stdout" },
-        { "/proc/self/fd/2", "stderr" }, { "pts/ptmx", "ptmx" },         { "/proc/kcore", "core" },
-    };
-    const struct oci_linux *l = &b->config.linux_;
-
-    for (size_t i = 0; i < ARRAY_LEN(usual); i++)
-        if (make_device(&b->config, dev_fd, &usual[i], err) < 0)
-            return err->code;
-    for (size_t i = 0; i < l->devices.len; i++) {
-        const struct oci_device *d = &l->devices.items[i];
-
-        if (!path_is_below(d->path, "/dev") || strstr(d->path, "..") ||
-            (!str_eq(d->type, "b") && !str_eq(d->type, "c")))
-            return err_set(err, -EOPNOTSUPP, "linux.devices[%zu]: %s of type %s", i, d->path, d->type);
-        if (faccessat(dev_fd, d->path + strlen("/dev/"), F_OK, AT_SYMLINK_NOFOLLOW) < 0 &&
-            make_device(&b->config, dev_fd, d, err) < 0)
-            return err->code;
-    }
-    for (size_t i = 0; i < ARRAY_LEN(links); i++)
-        if (symlinkat(links[i][0], dev_fd, links[i][1]) < 0 || give_to_root(&b->config, dev_fd, links[i][1]) < 0)
-            return err_errno(err, errno, "make /dev/%s", links[i][1]);
     return 0;
 }
 
@@ -243,7 +174,7 @@ static int open_of_kernel(const struct run_bundle *b, const struct launch_group 
         return err->code;
     if (str_eq(m->destination, "/dev")) {
         f->dev_fd = to->tree_fd;
-        return fill_dev(b, to->tree_fd, err);
+        return run_fill_dev(&b->config, to->tree_fd, err);
     }
     if (str_eq(type, "devpts"))
         f->pts_fd = to->tree_fd;
@@ -483,11 +414,10 @@ int run_files_enter(const struct run_bundle *b, struct run_files *f, int termina
                     struct err *err)
 {
     const struct oci_config *c = &b->config;
-
     const char *stage = f->namespace_fd >= 0 ? LAUNCH_STAGE : b->dir;
 
     if (launch_enter_mounts(f->namespace_fd, f->user_fd, f->root_fd, stage, err) < 0 || put_mounts(b, f, err) < 0 ||
-        guard_paths(b, f, err) < 0)
+        run_make_other_devices(c, f->root_fd, err) < 0 || guard_paths(b, f, err) < 0)
         return err->code;
     if (c->process.terminal ? make_terminal(f, terminal_to, ret_terminal, err) < 0
                             : open_own_null(f, ret_null, err) < 0)

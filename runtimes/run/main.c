@@ -102,14 +102,35 @@ static int read_conmon_words(int argc, char **argv, struct run_supervise *s)
     return -1;
 }
 
-static int supervise_main(int argc, char **argv)
+/* The descriptor that a variable names; -1: none. */
+static int named_fd(const char *variable)
 {
-    struct run_supervise s = { .options = { .root = DEFAULT_ROOT }, .runtime_args = strv_new(), .sync_fd = -1 };
-    const char *sync = getenv("_OCI_SYNCPIPE");
+    const char *text = getenv(variable);
     int64_t fd;
 
-    if (sync && str_to_i64(sync, 3, INT32_MAX, &fd) == 0)
-        s.sync_fd = (int)fd;
+    return text && str_to_i64(text, 3, INT32_MAX, &fd) == 0 ? (int)fd : -1;
+}
+
+/* The caller may still be making the bundle. It sends a byte when that is there, and none when it has failed. */
+static bool await_bundle(int fd)
+{
+    char byte;
+    ssize_t n;
+
+    while ((n = read(fd, &byte, 1)) < 0 && errno == EINTR)
+        ;
+    return n == 1;
+}
+
+static int supervise_main(int argc, char **argv)
+{
+    struct run_supervise s = { .options = { .root = DEFAULT_ROOT },
+                               .runtime_args = strv_new(),
+                               .sync_fd = named_fd("_OCI_SYNCPIPE") };
+    const int start_fd = named_fd("_OCI_STARTPIPE");
+
+    if (start_fd >= 0 && start_fd != s.sync_fd && !await_bundle(start_fd)) /* one of its own is closed next */
+        return 1;
     launch_own_streams(s.sync_fd);
     if (read_conmon_words(argc, argv, &s) < 0)
         return 2;
@@ -129,7 +150,7 @@ static int supervise_main(int argc, char **argv)
     (void)setsid();
     (void)close_range(STDIN_FILENO, STDERR_FILENO, 0); /* the caller's */
     launch_own_streams(s.sync_fd);
-    return run_supervise(&s);
+    return start_fd < 0 || start_fd != s.sync_fd || await_bundle(start_fd) ? run_supervise(&s) : 1;
 }
 
 /* "join FILE:FILE PROGRAM…" becomes that program in these groups: a process that joins by itself need not wait for the

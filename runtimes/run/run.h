@@ -58,8 +58,7 @@ struct run_files {
         const char *destination;
         int tree_fd;
         bool folder;
-        bool own;  /* the kernel's or ours: no link may lead it elsewhere */
-        bool ours; /* /dev as filled here */
+        bool own; /* the kernel's or ours: no link may lead it elsewhere */
     } mounts[RUN_MOUNTS_MAX];
     size_t len;
     struct { /* of version 1: hung into the mount at groups_at */
@@ -76,6 +75,15 @@ int run_files_enter(const struct run_bundle *b, struct run_files *f, int termina
                     struct err *err);
 /* A terminal of the devpts at dir_fd; its number may be NULL. -EINVAL: it is no devpts. */
 int run_open_terminal(int dir_fd, int *ret_master, int *ret_slave, unsigned *ret_number, struct err *err);
+
+/* ---- devices.c: device nodes ---- */
+
+/* What was made here belongs to the container's root. name: "": dir_fd itself. As fchownat(2). */
+int run_give_to_root(const struct oci_config *c, int dir_fd, const char *name);
+/* The usual nodes and links, and the bundle's below /dev. Nobody sees dev_fd yet. */
+int run_fill_dev(const struct oci_config *c, int dev_fd, struct err *err);
+/* The bundle's that lie elsewhere, such as a block volume at /data/disk; when the mounts are in their places. */
+int run_make_other_devices(const struct oci_config *c, int root_fd, struct err *err);
 
 /* ---- confine.c: what is given up on the way to the program, in this order ---- */
 

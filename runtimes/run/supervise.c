@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -25,6 +26,10 @@
 #include "run.h"
 
 enum { CLIENTS_MAX = 16, CLIENT_WAIT_S = 10, CHUNK_BYTES = 8192, DRAIN_BYTES = 1 << 20, HANGUP_MS = 100 };
+enum {
+    CALL_BYTES = 512,
+    STACK_BYTES = 64 * KIB
+}; /* of the stack: what madvise() may need; what is mapped in any case */
 enum { STREAM_IN, STREAM_OUT, STREAM_ERR, STREAMS };
 
 /* What is polled, in this order; then the clients. */
@@ -44,7 +49,7 @@ struct supervisor {
         bool silent; /* it sends nothing any more */
     } clients[CLIENTS_MAX];
     size_t clients_len;
-    char input[CHUNK_BYTES]; /* from a client, as far as the container has not taken it */
+    char *input; /* CHUNK_BYTES: from a client, as far as the container has not taken it */
     size_t input_at, input_len;
 };
 
@@ -117,7 +122,7 @@ static void feed_container(struct supervisor *v)
 static void hear_client(struct supervisor *v, size_t i, short events)
 {
     struct client *c = &v->clients[i];
-    ssize_t n = c->silent ? 0 : recv(c->fd, v->input, sizeof(v->input), MSG_DONTWAIT);
+    ssize_t n = c->silent ? 0 : recv(c->fd, v->input, CHUNK_BYTES, MSG_DONTWAIT);
 
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return;
@@ -357,7 +362,6 @@ static int make(struct supervisor *v, struct err *err)
         (void)fcntl(l->terminal_fd, F_SETFL, O_NONBLOCK);
         v->ends[STREAM_IN] = v->ends[STREAM_OUT] = l->terminal_fd;
     }
-    open_counters(v);
     return 0;
 }
 
@@ -378,13 +382,28 @@ static void answer_caller(const struct run_supervise *s, int64_t pid, const char
     (void)close(s->sync_fd);
 }
 
+/* There is one of us for each container, and what making it has needed is not needed again. Its frame must be the
+ * lowest one in use, so it is never a part of its caller. */
+static void shrink(struct launch *l) __attribute__((noinline));
+static void shrink(struct launch *l)
+{
+    const uintptr_t page = (uintptr_t)getpagesize();
+    const uintptr_t unused = ((uintptr_t)__builtin_frame_address(0) - CALL_BYTES) / page * page;
+
+    strv_free(TAKE_PTR(l->group.files));
+    free(TAKE_PTR(l->group.fds));
+    (void)malloc_trim(0);
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the stack below this call */
+    (void)madvise((void *)(unused - STACK_BYTES), STACK_BYTES, MADV_DONTNEED);
+}
+
 int run_supervise(struct run_supervise *s)
 {
-    static struct supervisor v;
-    static struct launch launch;
+    static char input[CHUNK_BYTES]; /* takes no memory until somebody attaches */
+    struct launch launch = { .pid = 0 };
+    struct supervisor v = { .s = s, .launch = &launch, .log = { .path = s->log_path, .fd = -1 }, .input = input };
     struct err err = ERR_INIT;
 
-    v = (struct supervisor){ .s = s, .launch = &launch, .log = { .path = s->log_path, .fd = -1 } };
     if (make(&v, &err) < 0) {
         answer_caller(s, -1, err.msg);
         return 1;
@@ -393,7 +412,8 @@ int run_supervise(struct run_supervise *s)
     /* A machine short of memory shall not lose the exit codes of containers. */
     (void)file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", "-999", NULL);
     answer_caller(s, launch.pid, NULL);
-    (void)malloc_trim(0);
+    open_counters(&v);
+    shrink(&launch);
     supervise_until_end(&v);
     hear_the_rest(&v);
     report_exit(&v);

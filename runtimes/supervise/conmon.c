@@ -5,9 +5,9 @@
  * bundle, where conmon leaves the file "oom". It also leaves one in its working directory, which therefore is
  * the bundle too.
  *
- * No start pipe: it would hold conmon back until it is in its group. It joins that before it is executed where this
- * costs nothing (version 1), and is moved afterwards, off the path of the start, where the kernel takes 7 to 15 ms for
- * it (version 2; cgroup/cgroup.h). Until conmon has forked, it is killed when we die.
+ * conmon gets no start pipe, which would hold it back until it is in its group. It joins that before it is executed
+ * where this costs nothing (version 1), and is moved afterwards, off the path of the start, where the kernel takes 7 to
+ * 15 ms for it (version 2; cgroup/cgroup.h). Until conmon has forked, it is killed when we die.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/effect.h"
@@ -84,8 +85,10 @@ static char **conmon_command_line(const char *program, const struct container *c
     return argv;
 }
 
-static void conmon_launch_done(struct conmon_launch *l)
+void conmon_launch_done(struct conmon_launch *l)
 {
+    if (!l->pid_path)
+        return;
     loop_timer_stop(&l->deadline);
     loop_fd_stop(&l->sync);
     if (l->sync_fd >= 0)
@@ -129,7 +132,7 @@ static void conmon_finish(struct conmon_launch *l)
     struct err err = ERR_INIT;
     conmon_fn fn = l->fn;
 
-    if (!l->exited || !l->answered)
+    if (!fn || !l->exited || !l->answered)
         return;
     if (conmon_parse_line(l, a, &line, &err) == 0) {
         result.conmon_pid = read_pid(l->pid_path);
@@ -188,7 +191,9 @@ static int conmon_spawn(struct conmon_launch *l, const struct container *c, cons
     const struct rt_supervisor *s = c->s;
     const char *program = str_or(bundler->supervisor, s->conmon);
     AUTO(strv_free) char **argv = conmon_command_line(program, c, config);
+    /* The last two are for a program in conmon's place. malloc's cache would keep freed pages for good. */
     const char *const env[] = { "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "_OCI_SYNCPIPE=3",
+                                l->waits ? "_OCI_STARTPIPE=3" : NULL, "GLIBC_TUNABLES=glibc.malloc.tcache_count=0",
                                 NULL };
     struct proc_fd fd = { .fd = sync_write_fd, .child_fd = SYNC_CHILD_FD };
     struct proc_spec spec = {
@@ -212,30 +217,43 @@ static int conmon_spawn(struct conmon_launch *l, const struct container *c, cons
     return proc_start(&l->proc, &spec, &opts, err);
 }
 
-int conmon_launch_start(struct conmon_launch *l, const struct container *c, const struct rt_container_config *config,
-                        const struct rt_bundler *bundler, conmon_fn fn, struct err *err)
+int conmon_launch_spawn(struct conmon_launch *l, const struct container *c, const struct rt_container_config *config,
+                        const struct rt_bundler *bundler, struct err *err)
 {
-    int pipe_fds[2];
+    int fds[2];
     int r;
 
-    if (pipe2(pipe_fds, O_CLOEXEC) < 0)
-        return err_errno(err, errno, "pipe");
-    *l = (struct conmon_launch){ .sync_fd = pipe_fds[0], .fn = fn };
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
+        return err_errno(err, errno, "socketpair");
+    *l = (struct conmon_launch){ .sync_fd = fds[0], .waits = bundler->supervisor != NULL };
     buf_init(&l->line, SYNC_MAX_BYTES);
     l->pid_path = xasprintf("%s/conmon.pid", c->object.dir);
     proc_init(&l->proc, c->s->loop, "conmon", conmon_on_child_exit);
     loop_fd_init(&l->sync, c->s->loop, "conmon answer", conmon_on_sync);
     loop_timer_init(&l->deadline, c->s->loop, "conmon deadline", conmon_on_deadline);
     (void)fcntl(l->sync_fd, F_SETFL, O_NONBLOCK);
-    r = conmon_spawn(l, c, config, bundler, pipe_fds[1], err);
-    (void)close(pipe_fds[1]);
-    if (r == 0 && (r = loop_fd_start(&l->sync, l->sync_fd, LOOP_READ)) < 0)
-        (void)err_errno(err, -r, "watch conmon");
+    r = conmon_spawn(l, c, config, bundler, fds[1], err);
+    (void)close(fds[1]);
     if (r < 0)
         conmon_launch_done(l);
-    else
-        loop_timer_start(&l->deadline, LAUNCH_DEADLINE_MS);
     return r;
+}
+
+int conmon_launch_go(struct conmon_launch *l, conmon_fn fn, struct err *err)
+{
+    int r = loop_fd_start(&l->sync, l->sync_fd, LOOP_READ);
+
+    if (r < 0) {
+        conmon_launch_done(l);
+        return err_errno(err, -r, "watch conmon");
+    }
+    l->fn = fn;
+    loop_timer_start(&l->deadline, LAUNCH_DEADLINE_MS);
+    if (l->waits) {
+        effect("supervisor goes on");
+        (void)send(l->sync_fd, "s", 1, MSG_NOSIGNAL); /* one that has ended is noticed by the end of its socket */
+    }
+    return 0;
 }
 
 int conmon_reopen_log(const char *dir, struct err *err)

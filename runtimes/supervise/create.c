@@ -145,7 +145,8 @@ static void create_launch(struct container_operation *o)
 {
     const struct container *c = o->op.object;
 
-    if (conmon_launch_start(&o->conmon, c, o->bundle.config, o->bundler, create_on_conmon, &o->op.err) < 0)
+    if ((!o->conmon.pid_path && conmon_launch_spawn(&o->conmon, c, o->bundle.config, o->bundler, &o->op.err) < 0) ||
+        conmon_launch_go(&o->conmon, create_on_conmon, &o->op.err) < 0)
         rt_create_fail(&o->op);
 }
 
@@ -222,6 +223,8 @@ static void make_bundle_done(struct rt_operation *op)
     o->bundler->free(o->bundler->user, &o->bundle);
     if (o->op.err.code == 0 && o->op.task.reported) /* cancelled or too late: do not start it */
         (void)err_set(&o->op.err, -ECANCELED, "cancelled");
+    if (o->op.err.code < 0 || o->not_its_own)
+        conmon_launch_done(&o->conmon);
     if (o->op.err.code < 0)
         rt_create_fail(&o->op);
     else if (o->not_its_own)
@@ -238,6 +241,11 @@ static void make_bundle(struct container_operation *o)
         return;
     }
     rt_operation_worker(&o->op, WORKER_RUNTIME, make_bundle_run, make_bundle_done);
+    if (o->bundler->supervisor) { /* an error comes again in create_launch(), where it is told */
+        struct err ignored = ERR_INIT;
+
+        (void)conmon_launch_spawn(&o->conmon, o->op.object, o->bundle.config, o->bundler, &ignored);
+    }
 }
 
 /* ---- before anything is made ---- */

@@ -22,6 +22,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "launch/launch.h"
 #include "supervisor.h"
 
 /* ---- terminals: the runtime makes one inside the container, and hands our end over through a socket ---- */
@@ -42,27 +43,6 @@ static bool console_is_known_to(const char *runtime)
     return str_has_suffix(runtime, "/crun") || str_has_suffix(runtime, "/oarsman-run");
 }
 
-static int receive_terminal(int connection)
-{
-    char name[64];
-    union { /* aligned for a header */
-        struct cmsghdr header;
-        char bytes[CMSG_SPACE(sizeof(int))];
-    } control;
-    struct iovec text = { name, sizeof(name) };
-    struct msghdr message = {
-        .msg_iov = &text, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof(control)
-    };
-    int terminal = -1;
-
-    if (recvmsg(connection, &message, MSG_CMSG_CLOEXEC | MSG_DONTWAIT) < 0)
-        return -errno;
-    const struct cmsghdr *h = CMSG_FIRSTHDR(&message);
-    if (h && h->cmsg_level == SOL_SOCKET && h->cmsg_type == SCM_RIGHTS)
-        memcpy(&terminal, CMSG_DATA(h), sizeof(terminal));
-    return terminal;
-}
-
 /* Also of one that is zeroed, or done. */
 static void console_done(struct console *c)
 {
@@ -81,11 +61,13 @@ static void on_console(struct loop_fd *f, int events)
 
     (void)events;
     if (c->connected) {
-        int terminal = receive_terminal(c->fd);
-        if (terminal == -EAGAIN)
+        char name[64];
+        int terminal;
+
+        if (launch_receive(c->fd, name, sizeof(name), &terminal) < 0 && errno == EAGAIN)
             return;
         console_done(c);
-        c->fn(c, terminal < 0 ? -1 : terminal);
+        c->fn(c, terminal);
         return;
     }
     int connection = accept4(c->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);

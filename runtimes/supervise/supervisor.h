@@ -122,6 +122,9 @@ int signal_name_print(int signum, char ret[SIGNAL_NAME_BYTES]);
  * conmon forks: the process started here ends at once, having written the pid of the one that stays to
  * DIR/conmon.pid. That one calls the runtime's create and writes one line of JSON to the pipe named by
  * _OCI_SYNCPIPE: the pid of the container's first process, or -1 and what the runtime said.
+ *
+ * A program in conmon's place first waits for a byte there (_OCI_STARTPIPE), and ends if none comes. So it is spawned
+ * while its bundle is still being made.
  */
 struct conmon_launch;
 struct conmon_result {
@@ -137,14 +140,17 @@ struct conmon_launch {
     struct loop_timer deadline;
     int sync_fd;
     struct buf line;
-    bool exited, answered;
+    bool waits, exited, answered;
     struct proc_exit exit;
-    char *pid_path;
+    char *pid_path; /* NULL: nothing is spawned */
     conmon_fn fn;
 };
-/* bundler: says which program takes conmon's place, and where it lives. On an error fn does not come. */
-int conmon_launch_start(struct conmon_launch *l, const struct container *c, const struct rt_container_config *config,
-                        const struct rt_bundler *bundler, conmon_fn fn, struct err *err);
+/* bundler: says which program takes conmon's place, and where it lives. */
+int conmon_launch_spawn(struct conmon_launch *l, const struct container *c, const struct rt_container_config *config,
+                        const struct rt_bundler *bundler, struct err *err);
+/* The bundle is there. On an error the launch is done, and fn does not come. */
+int conmon_launch_go(struct conmon_launch *l, conmon_fn fn, struct err *err);
+void conmon_launch_done(struct conmon_launch *l); /* in the place of that; nothing spawned is fine */
 /* Writes one order to DIR/ctl. Does not block; -ENXIO: no conmon listens. */
 int conmon_reopen_log(const char *dir, struct err *err);
 

@@ -2,10 +2,12 @@
 /* What oarsman-run promises about the boundary of a container: one fact a rule (runtimes/run/README.md). */
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <time.h>
 
 #include "base/file.h"
+#include "base/proc.h"
 #include "fact.h"
 #include "world.h"
 
@@ -82,6 +84,53 @@ FACT(a_volume_behind_a_link_stays_within_the_root)
     assert_false(path_exists(outside));
 }
 
+FACT(a_device_outside_of_dev_is_made_within_the_root)
+{
+    AUTO(free) char *outside = xasprintf("%s/outside", w.state_dir);
+    AUTO(free) char *target = xasprintf("../../../../../..%s", outside);
+    const struct rt_device devices[] = { { "/srv/disks/zero", "/dev/zero", "rw" },
+                                         { "/dev/../top", "/dev/full", "r" } };
+    struct rt_container_config c =
+        world_shell(&w, "device", "stat -c '%F %t:%T %a' /srv/disks/zero /top; head -c 3 /srv/disks/zero | wc -c");
+
+    assert_int_equal(path_mkdirs(outside, 0755, NULL), 0);
+    c.devices = devices;
+    c.devices_len = ARRAY_LEN(devices);
+    w.warnings[0] = '\0';
+    struct answer a = create_with_link("device", "/srv", target, &c);
+    assert_string_equal(world_start(&w, a.id).message, "");
+    a = world_wait_exit(&w, a.id);
+    AUTO(free) char *text = world_log_text(a.log_path);
+    assert_string_equal(text, "character special file 1:5 666\ncharacter special file 1:7 666\n3\n");
+    assert_null(strstr(w.warnings, "not by oarsman-run"));
+    assert_int_equal(rmdir(outside), 0); /* it is empty */
+}
+
+FACT(a_supervisor_whose_bundle_never_comes_makes_nothing)
+{
+    AUTO(free) char *dir = xasprintf("%s/no-bundle", w.state_dir);
+    AUTO(free) char *program = xasprintf("%s/bin/oarsman-run", w.run_dir);
+    const char *const argv[] = { program, "--api-version", "1",          "-c", "none", "-b", dir,
+                                 "-l",    "log",           "--exit-dir", dir,  NULL };
+    const char *const env[] = { "_OCI_SYNCPIPE=3", "_OCI_STARTPIPE=3", NULL };
+    struct proc_exit exit;
+    int ends[2];
+    char byte;
+
+    assert_int_equal(path_mkdirs(dir, 0755, NULL), 0);
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
+    assert_int_equal(shutdown(ends[0], SHUT_WR), 0);
+    const struct proc_spec spec = {
+        .path = argv[0], .argv = argv, .env = env, .fds = &(struct proc_fd){ ends[1], 3 }, .fds_len = 1
+    };
+    assert_int_equal(proc_run(&spec, 10000, NULL, NULL, &exit, NULL), 0);
+    (void)close(ends[1]);
+    assert_int_equal(exit.code, 1);
+    assert_int_equal(read(ends[0], &byte, 1), 0); /* it has not missed config.json: it has not looked */
+    (void)close(ends[0]);
+    assert_int_equal(rmdir(dir), 0);
+}
+
 FACT(masked_files_are_empty_and_groups_cannot_be_changed)
 {
     AUTO(free)
@@ -123,8 +172,8 @@ static long supervisors_memory(const char *id)
     AUTO(free) char *pid = world_read(pid_path);
     AUTO(free) char *status_path = xasprintf("/proc/%s/status", pid);
     AUTO(free) char *status = world_read(status_path);
-    const char *line = strstr(status, "VmData:");
-    return line ? strtol(line + strlen("VmData:"), NULL, 10) : -1;
+    const char *line = strstr(status, "RssAnon:");
+    return line ? strtol(line + strlen("RssAnon:"), NULL, 10) : -1;
 }
 
 FACT(output_without_end_takes_no_memory)

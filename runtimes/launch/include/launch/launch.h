@@ -98,9 +98,10 @@ int launch_set_ids(const struct oci_user *u, struct err *err);       /* groups, 
  *
  *   maker                                         first process
  *     ── clone ──────────────────────────────────▶ launch_begin(), its own steps
+ *   records it meanwhile
  *     ◀── a terminal, if it has made one ───────── launch_send_terminal()
  *     ◀── "R", or why there is none ────────────── launch_ready(), launch_refuse()
- *   records it ── "K" ───────────────────────────▶ lives on without its maker
+ *     ── "K" ────────────────────────────────────▶ lives on without its maker
  *   start: a byte into the fifo ─────────────────▶ launch_await_start() returns
  */
 struct launch_options;

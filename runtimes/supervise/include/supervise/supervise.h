@@ -55,8 +55,10 @@ typedef void (*rt_bundle_ready_fn)(struct rt_bundle *b, const struct err *err);
  */
 struct rt_bundler {
     void *user;
-    const char *runtime;    /* absolute path of the program that runs what it makes; NULL: the supervisor's */
-    const char *supervisor; /* absolute path of the program in conmon's place; NULL: conmon */
+    const char *runtime; /* absolute path of the program that runs what it makes; NULL: the supervisor's */
+    /* Absolute path of the program in conmon's place, which is spawned beside make() and cannot be given joins; NULL:
+     * conmon. */
+    const char *supervisor;
     /* Loop, fast: what that program's start does, without a process. -EALREADY: it was started before. NULL: it is
      * run. */
     int (*start)(void *user, const char *state_dir, const char *id, struct err *err);
