@@ -69,13 +69,21 @@ static int make_parent(const char *path, struct err *err)
     return path_mkdirs(parent, 0755, err);
 }
 
+/* In place, as a kubelet does: another container of the pod may be mounting the file, which fails if it is replaced. */
 static int files_write_one(const struct pod_file *f, struct err *err)
 {
     if (make_parent(f->path, err) < 0)
         return err->code;
     if (f->only_if_absent && path_exists(f->path))
         return 0;
-    return file_write_atomic(AT_FDCWD, f->path, f->text, strlen(f->text), f->mode, 0, err);
+    const size_t len = strlen(f->text);
+    AUTO(close) int fd = open(f->path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, (mode_t)f->mode);
+
+    if (fd < 0 || fchmod(fd, (mode_t)f->mode) < 0)
+        return err_errno(err, errno, "write %s", f->path);
+    if (file_write_all(fd, f->text, len, err) < 0)
+        return err_wrap(err, "%s", f->path);
+    return ftruncate(fd, (off_t)len) < 0 ? err_errno(err, errno, "write %s", f->path) : 0;
 }
 
 static int files_run_write(void *request, struct err *err)
