@@ -26,10 +26,8 @@
 #include "run.h"
 
 enum { CLIENTS_MAX = 16, CLIENT_WAIT_S = 10, CHUNK_BYTES = 8192, DRAIN_BYTES = 1 << 20, HANGUP_MS = 100 };
-enum {
-    CALL_BYTES = 512,
-    STACK_BYTES = 64 * KIB
-}; /* of the stack: what madvise() may need; what is mapped in any case */
+/* Of the stack: what a call of madvise() may need, and what is mapped in any case. */
+enum { CALL_BYTES = 512, STACK_BYTES = 64 * KIB };
 enum { STREAM_IN, STREAM_OUT, STREAM_ERR, STREAMS };
 
 /* What is polled, in this order; then the clients. */
