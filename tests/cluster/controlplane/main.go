@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Command controlplane is a Kubernetes control plane in one file: etcd, the
-// API server, the controller manager, the scheduler and kubectl, built from
+// API server, the controller manager and the scheduler, built from
 // their own modules at the versions pinned in go.mod. Its first name decides
 // what it is: call it through a link of that name, or name the program as the
 // first argument.
@@ -19,8 +19,6 @@ import (
 	_ "k8s.io/component-base/logs/json/register"
 	_ "k8s.io/component-base/metrics/prometheus/clientgo"
 	_ "k8s.io/component-base/metrics/prometheus/version"
-	kubectl "k8s.io/kubectl/pkg/cmd"
-	kubectlutil "k8s.io/kubectl/pkg/cmd/util"
 	apiserver "k8s.io/kubernetes/cmd/kube-apiserver/app"
 	controllers "k8s.io/kubernetes/cmd/kube-controller-manager/app"
 	scheduler "k8s.io/kubernetes/cmd/kube-scheduler/app"
@@ -42,11 +40,6 @@ func main() {
 	switch {
 	case name == "etcd":
 		etcdmain.Main(os.Args)
-	case name == "kubectl":
-		// kubectl prints its errors itself, in words for people.
-		if err := cli.RunNoErrOutput(kubectl.NewDefaultKubectlCommand()); err != nil {
-			kubectlutil.CheckErr(err)
-		}
 	case daemons[name] != nil:
 		os.Exit(cli.Run(daemons[name]()))
 	default:
