@@ -21,9 +21,24 @@ target_compile_definitions(oarsman_flags INTERFACE _GNU_SOURCE _FILE_OFFSET_BITS
 target_compile_options(oarsman_flags INTERFACE
   -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wno-sign-conversion -Wstrict-prototypes -Wmissing-prototypes
   -Wvla -Wwrite-strings -Wundef -Wformat=2 -Wno-format-nonliteral -Wimplicit-fallthrough
-  -fno-strict-aliasing -fno-common -fstack-protector-strong -ffunction-sections -fdata-sections
+  -fno-strict-aliasing -fno-common -ffunction-sections -fdata-sections
   $<$<BOOL:${OARSMAN_WERROR}>:-Werror>)
 target_link_options(oarsman_flags INTERFACE -Wl,--gc-sections -Wl,-z,relro,-z,now)
+
+# Hardening. _FORTIFY_SOURCE needs optimization, and its wrappers would hide calls from the sanitizers.
+target_compile_options(oarsman_flags INTERFACE -fstack-protector-strong)
+if(NOT OARSMAN_SANITIZE)
+  target_compile_options(oarsman_flags INTERFACE "$<$<NOT:$<CONFIG:Debug>>:-U_FORTIFY_SOURCE;-D_FORTIFY_SOURCE=3>")
+endif()
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
+  target_compile_options(oarsman_flags INTERFACE -fcf-protection=full)
+elseif(CMAKE_SYSTEM_PROCESSOR MATCHES "^(aarch64|arm64)$")
+  target_compile_options(oarsman_flags INTERFACE -mbranch-protection=standard)
+endif()
+include(CheckCCompilerFlag)
+check_c_compiler_flag("-Werror -fstack-clash-protection" HAVE_STACK_CLASH_PROTECTION) # clang has it on arm64 since 18
+target_compile_options(oarsman_flags INTERFACE $<$<BOOL:${HAVE_STACK_CLASH_PROTECTION}>:-fstack-clash-protection>)
+
 if(OARSMAN_SANITIZE STREQUAL "address")
   target_compile_options(oarsman_flags INTERFACE -fsanitize=address,undefined -fno-omit-frame-pointer -fno-sanitize-recover=undefined)
   target_link_options(oarsman_flags INTERFACE -fsanitize=address,undefined)

@@ -122,8 +122,10 @@ void pod_files_link(const char *target, const char *path)
 
     effect("log link");
     (void)unlink(path); /* of an earlier run */
-    if (make_parent(path, &err) == 0)
-        (void)symlink(target, path); /* a convenience for log collectors: nothing depends on it */
+    /* The link serves log collectors alone, so the container starts without it. */
+    if (make_parent(path, &err) == 0 && symlink(target, path) < 0)
+        log_warn("pod", "cannot create the link for log collectors", "path=" LOG_Q " error=" LOG_Q, LOG_QUOTE(path),
+                 LOG_QUOTE(strerror(errno)));
 }
 
 static int unlink_match(int dirfd, const char *name, void *user)

@@ -402,10 +402,12 @@ static int write_file(int fd, const struct payload_file *f, struct err *err)
 {
     for (const char *slash = strchr(f->path, '/'); slash; slash = strchr(slash + 1, '/')) {
         AUTO(free) char *parent = xstrndup(f->path, (size_t)(slash - f->path));
-        if (mkdirat(fd, parent, 0755) == 0) /* umask must not take bits away */
-            (void)fchmodat(fd, parent, 0755, 0);
-        else if (errno != EEXIST)
-            return err_errno(err, errno, "mkdir %s", parent);
+        if (mkdirat(fd, parent, 0755) < 0) {
+            if (errno != EEXIST)
+                return err_errno(err, errno, "mkdir %s", parent);
+        } else if (fchmodat(fd, parent, 0755, 0) < 0) { /* The umask must not take bits away. */
+            return err_errno(err, errno, "chmod %s", parent);
+        }
     }
     AUTO(close) int out = openat(fd, f->path, O_CREAT | O_EXCL | O_WRONLY | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (out < 0)
@@ -495,7 +497,8 @@ int payload_write(const char *dir, const struct payload *p, struct err *err)
 
     if (dir_fd < 0)
         return err_errno(err, errno, "open %s", dir);
-    (void)readlinkat(dir_fd, "..data", before, sizeof(before) - 1); /* none yet */
+    if (readlinkat(dir_fd, "..data", before, sizeof(before) - 1) < 0)
+        before[0] = '\0'; /* A new volume has no link yet. */
     int r = is_current(dir_fd, dir, p) ? 0 : payload_replace(dir_fd, dir, p, err);
     if (r < 0)
         return r;

@@ -91,7 +91,8 @@ static char *without_links(int root_fd, const char *volume, const char *path)
     struct walk w = { .root_fd = root_fd, .names = { given, real } };
     char *at = xstrdup("");
 
-    (void)readlink(self, real, LIMIT_PATH_BYTES - 1);
+    if (readlink(self, real, LIMIT_PATH_BYTES - 1) < 0)
+        real[0] = '\0';
     for (char **name = names; *name; name++) {
         AUTO(free) char *from = at;
         at = walk_to(&w, from, *name);
