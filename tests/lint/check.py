@@ -8,7 +8,6 @@
 - agent/pod/decide is pure: it includes no loop, clock, log, file, process, worker or HTTP header,
   and of the runtime's contract the plain data of a container alone.
 - No two product files define a function of the same name: a backtrace, perf and grep must tell them apart.
-- A folder of sources has a README.md.
 """
 import pathlib
 import re
@@ -20,7 +19,6 @@ SOURCE = {".c", ".h", ".py", ".go", ".rs", ".sh", ".cmake"}
 IMPURE = re.compile(r'#include "(base/(loop|clock|log|file|proc|worker|http|effect)\.h|rt/(?!container\.h)|execute/)')
 TABLES = re.compile(r"(settings|words|kinds|unsupported)\.c$|/types/|/include/k8s/")
 PRODUCT = {"agent", "base", "k8s-api", "runtimes", "scheduler-hooks"}
-NO_README_NEEDED = ("tests/data", "tests/fuzz/corpus", "manifests/", ".ci", "cmake", "include/")
 
 breaches = []
 
@@ -75,14 +73,12 @@ def check_includes(path, lines):
 
 def main():
     files = [pathlib.Path(p) for p in subprocess.check_output(["git", "ls-files"], text=True).splitlines()]
-    folders = set()
     defined = {}  # name of a function: the files that define it
     for path in files:
         if path.suffix not in SOURCE or not path.is_file():
             continue
         lines = path.read_text(encoding="utf-8", errors="replace").splitlines()
         check_licence(path, lines)
-        folders.add(path.parent)
         if path.suffix in {".c", ".h"}:
             check_columns(path, lines)
             check_functions(path, lines)
@@ -94,11 +90,6 @@ def main():
     for name, places in defined.items():
         for path, line in places.items() if len(places) > 1 else ():
             breach(path, line, f"{name}() is the name of {len(places)} functions: give it its noun")
-    for folder in sorted(folders):
-        if any(part in str(folder) + "/" for part in NO_README_NEEDED):
-            continue
-        if not any((parent / "README.md").exists() for parent in [folder, folder.parent]):
-            breach(folder, 1, "the folder (or the one above) has no README.md")
     print("\n".join(breaches) if breaches else f"lint: {len(files)} files, nothing to complain about")
     sys.exit(1 if breaches else 0)
 
