@@ -16,6 +16,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/metric_labels.h"
 #include "base/str.h"
 #include "service.h"
 
@@ -86,12 +87,12 @@ static void service_metrics(struct service *s, struct httpd_request *r)
            since ? (double)(clock_boot_ms() - since) / 1000 : 0);
     buf_puts(&out, "# HELP oarsman_hooks_opinions_total nodes on which a hook had an opinion, or none\n"
                    "# TYPE oarsman_hooks_opinions_total counter\n");
-    for (unsigned h = 0; h < HOOK_NR; h++)
-        buf_printf(&out,
-                   "oarsman_hooks_opinions_total{hook=\"%s\",has=\"yes\"} %llu\n"
-                   "oarsman_hooks_opinions_total{hook=\"%s\",has=\"no\"} %llu\n",
-                   hook_names[h], (unsigned long long)s->stats.opinions[h], hook_names[h],
-                   (unsigned long long)s->stats.abstentions[h]);
+    for (unsigned h = 0; h < HOOK_NR; h++) {
+        metric_series(&out, "oarsman_hooks_opinions_total", "hook", hook_names[h], "has", "yes");
+        buf_printf(&out, " %llu\n", (unsigned long long)s->stats.opinions[h]);
+        metric_series(&out, "oarsman_hooks_opinions_total", "hook", hook_names[h], "has", "no");
+        buf_printf(&out, " %llu\n", (unsigned long long)s->stats.abstentions[h]);
+    }
     httpd_answer(r, 200, "text/plain; version=0.0.4", out.data, out.len);
 }
 

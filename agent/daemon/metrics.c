@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/metric_labels.h"
 #include "base/metrics.h"
 #include "base/str.h"
 #include "cgroup/cgroup.h"
@@ -79,8 +80,10 @@ static void put_running_containers(const struct daemon *d, struct buf *out)
     for (size_t i = 0; i < list.len; i++)
         of[list.items[i]->state]++;
     metric_head(out, "kubelet_running_containers", "gauge", "Containers, by their state.");
-    for (size_t i = 0; i < RT_CONTAINER_STATE_NR; i++)
-        buf_printf(out, "kubelet_running_containers{container_state=\"%s\"} %zu\n", states[i], of[i]);
+    for (size_t i = 0; i < RT_CONTAINER_STATE_NR; i++) {
+        metric_series(out, "kubelet_running_containers", "container_state", states[i]);
+        buf_printf(out, " %zu\n", of[i]);
+    }
 }
 
 struct plugin_count {
@@ -111,11 +114,14 @@ static void put_volume_counts(const struct daemon *d, struct buf *out)
         for (size_t k = 0; view.pod && k < view.pod->spec.volumes.len && len < ARRAY_LEN(plugins); k++)
             count_volume(plugins, &len, &view.pod->spec.volumes.items[k], view.sandbox_id);
     metric_head(out, "volume_manager_total_volumes", "gauge", "Volumes of pods: wanted, and there.");
-    for (size_t i = 0; i < len; i++)
-        buf_printf(out,
-                   "volume_manager_total_volumes{plugin_name=\"%s\",state=\"desired_state_of_world\"} %zu\n"
-                   "volume_manager_total_volumes{plugin_name=\"%s\",state=\"actual_state_of_world\"} %zu\n",
-                   plugins[i].name, plugins[i].wanted, plugins[i].name, plugins[i].there);
+    for (size_t i = 0; i < len; i++) {
+        metric_series(out, "volume_manager_total_volumes", "plugin_name", plugins[i].name, "state",
+                      "desired_state_of_world");
+        buf_printf(out, " %zu\n", plugins[i].wanted);
+        metric_series(out, "volume_manager_total_volumes", "plugin_name", plugins[i].name, "state",
+                      "actual_state_of_world");
+        buf_printf(out, " %zu\n", plugins[i].there);
+    }
 }
 
 static double seconds_left(const struct daemon *d, const char *pem)
@@ -143,13 +149,17 @@ static void certificates_left(const struct daemon *d, double *ret_client, double
 
 static void put_version(const struct daemon *d, struct buf *out)
 {
+    AUTO(free) char *platform = xasprintf("linux/%s", d->facts.architecture);
+
     metric_head(out, "kubelet_node_name", "gauge", "The node's name. The count is always 1.");
-    buf_printf(out, "kubelet_node_name{node=\"%s\"} 1\n", d->facts.name);
+    metric_series(out, "kubelet_node_name", "node", d->facts.name);
+    buf_puts(out, " 1\n");
     metric_head(out, "kubernetes_build_info", "gauge", "The version of Kubernetes. The count is always 1.");
-    buf_printf(out, "kubernetes_build_info{git_version=\"" KUBERNETES_VERSION "\",platform=\"linux/%s\"} 1\n",
-               d->facts.architecture);
+    metric_series(out, "kubernetes_build_info", "git_version", KUBERNETES_VERSION, "platform", platform);
+    buf_puts(out, " 1\n");
     metric_head(out, "oarsman_build_info", "gauge", "The version. The count is always 1.");
-    buf_printf(out, "oarsman_build_info{version=\"%s\"} 1\n", OARSMAN_VERSION);
+    metric_series(out, "oarsman_build_info", "version", OARSMAN_VERSION);
+    buf_puts(out, " 1\n");
 }
 
 void daemon_put_metrics(void *user, struct buf *out)

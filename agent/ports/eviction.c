@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
+#include "base/metric_labels.h"
 #include "base/str.h"
 #include "base/worker.h"
 #include "decide/admission.h"
@@ -350,9 +351,10 @@ void eviction_metrics(const struct eviction *e, struct buf *out)
 {
     buf_puts(out, "# HELP kubelet_evictions Pods that the node has evicted, by what was short or exceeded.\n"
                   "# TYPE kubelet_evictions counter\n");
-    for (size_t i = 0; i < ARRAY_LEN(signals); i++)
-        buf_printf(out, "kubelet_evictions{eviction_signal=\"%s\"} %llu\n", signals[i],
-                   (unsigned long long)e->counts[i]);
+    for (size_t i = 0; i < ARRAY_LEN(signals); i++) {
+        metric_series(out, "kubelet_evictions", "eviction_signal", signals[i]);
+        buf_printf(out, " %llu\n", (unsigned long long)e->counts[i]);
+    }
 }
 
 struct eviction *eviction_new(struct loop *loop, struct pods *pods, struct host *host, const struct config *config)

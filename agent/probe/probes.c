@@ -16,6 +16,7 @@
 #include "base/loop.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/metric_labels.h"
 #include "base/str.h"
 
 #define TRIES       3 /* of a question that could not be asked */
@@ -344,12 +345,12 @@ void probes_metrics(const struct probes *all, struct buf *out)
         list_each(p, &((struct probed_pod *)value)->probes, struct probe, node) {
             const struct k8s_object_meta *pod = k8s_object_metadata(p->pod->object);
             for (size_t r = 0; r < RESULT_NR; r++)
-                if (p->results[r])
-                    buf_printf(out,
-                               "prober_probe_total{container=\"%s\",namespace=\"%s\",pod=\"%s\",pod_uid=\"%s\","
-                               "probe_type=\"%s\",result=\"%s\"} %" PRIu64 "\n",
-                               p->target.spec->name, pod->namespace, pod->name, pod->uid, kind_names[p->target.kind],
-                               names[r], p->results[r]);
+                if (p->results[r]) {
+                    metric_series(out, "prober_probe_total", "container", p->target.spec->name, "namespace",
+                                  pod->namespace, "pod", pod->name, "pod_uid", pod->uid, "probe_type",
+                                  kind_names[p->target.kind], "result", names[r]);
+                    buf_printf(out, " %" PRIu64 "\n", p->results[r]);
+                }
         }
 }
 

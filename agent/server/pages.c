@@ -10,6 +10,7 @@
 #include <string.h>
 #include <zlib.h>
 
+#include "base/metric_labels.h"
 #include "base/metrics.h"
 #include "base/str.h"
 #include "volume/volume.h"
@@ -135,10 +136,12 @@ static void write_claims(struct page *p)
     for (size_t n = 0; n < ARRAY_LEN(rooms); n++) {
         metric_head(&p->out, rooms[n].name, "gauge", rooms[n].help);
         for (size_t i = 0; i < len; i++)
-            if (known[i])
-                buf_printf(&p->out, "%s{namespace=\"%s\",persistentvolumeclaim=\"%s\"} %lld\n", rooms[n].name,
-                           p->usage.volumes[i].namespace_, p->usage.volumes[i].claim,
+            if (known[i]) {
+                metric_series(&p->out, rooms[n].name, "namespace", p->usage.volumes[i].namespace_,
+                              "persistentvolumeclaim", p->usage.volumes[i].claim);
+                buf_printf(&p->out, " %lld\n",
                            (long long)*(const int64_t *)(const void *)((const char *)&found[i] + rooms[n].value));
+            }
     }
 }
 

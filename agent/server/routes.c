@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/limits.h"
+#include "base/metric_labels.h"
 #include "base/str.h"
 
 static bool check_health(struct server *s, const char **ret_why)
@@ -67,14 +68,18 @@ static void serve_slis(struct server *s, struct httpd_request *r)
     bool healthy = check_health(s, &why);
 
     buf_puts(&out, "# HELP kubernetes_healthcheck Whether the check succeeds.\n# TYPE kubernetes_healthcheck gauge\n");
-    for (size_t i = 0; i < ARRAY_LEN(checks); i++)
-        buf_printf(&out, "kubernetes_healthcheck{name=\"%s\",type=\"healthz\"} %d\n", checks[i], healthy);
+    for (size_t i = 0; i < ARRAY_LEN(checks); i++) {
+        metric_series(&out, "kubernetes_healthcheck", "name", checks[i], "type", "healthz");
+        buf_printf(&out, " %d\n", healthy);
+    }
     buf_puts(&out, "# HELP kubernetes_healthchecks_total Checks by outcome.\n"
                    "# TYPE kubernetes_healthchecks_total counter\n");
     for (size_t i = 0; i < ARRAY_LEN(checks); i++)
-        for (size_t k = 0; k < ARRAY_LEN(outcomes); k++)
-            buf_printf(&out, "kubernetes_healthchecks_total{name=\"%s\",type=\"healthz\",status=\"%s\"} %llu\n",
-                       checks[i], outcomes[k], (unsigned long long)s->health_checks[k]);
+        for (size_t k = 0; k < ARRAY_LEN(outcomes); k++) {
+            metric_series(&out, "kubernetes_healthchecks_total", "name", checks[i], "type", "healthz", "status",
+                          outcomes[k]);
+            buf_printf(&out, " %llu\n", (unsigned long long)s->health_checks[k]);
+        }
     put_process_start(s, &out);
     httpd_answer(r, 200, METRICS_TYPE, buf_str(&out), out.len);
 }

@@ -21,6 +21,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/metric_labels.h"
 #include "base/metrics.h"
 #include "base/str.h"
 #include "node/facts.h"
@@ -227,6 +228,15 @@ static const char *device_name(struct device_names *names, unsigned major, unsig
     return names->items[names->len++].name;
 }
 
+/* Writes a sample that has one label in addition to those of its row. */
+static void write_row_sample(struct buf *out, const char *name, const struct usage_row *row, const char *label,
+                             const char *value, uint64_t number)
+{
+    buf_printf(out, "%s{%s,", name, row->labels);
+    metric_labels(out, label, value);
+    buf_printf(out, "} %llu %lld\n", (unsigned long long)number, (long long)row->known_ms);
+}
+
 static void write_devices(const struct usage_rows *q, struct buf *out)
 {
     struct device_names names = { .len = 0 };
@@ -236,9 +246,8 @@ static void write_devices(const struct usage_rows *q, struct buf *out)
         for (size_t i = 0; i < q->len; i++)
             for (size_t k = 0; k < q->rows[i].io_len; k++) {
                 const struct rt_cgroup_io *io = &q->rows[i].io[k];
-                buf_printf(out, "%s{%s,device=\"%s\"} %llu %lld\n", of_devices[n].name, q->rows[i].labels,
-                           device_name(&names, io->major, io->minor),
-                           (unsigned long long)number_in(io, of_devices[n].value), (long long)q->rows[i].known_ms);
+                write_row_sample(out, of_devices[n].name, &q->rows[i], "device",
+                                 device_name(&names, io->major, io->minor), number_in(io, of_devices[n].value));
             }
     }
     for (size_t n = 0; n < ARRAY_LEN(of_rooms); n++) {
@@ -246,10 +255,9 @@ static void write_devices(const struct usage_rows *q, struct buf *out)
         metric_head(out, of_rooms[n].name, "gauge", of_rooms[n].help);
         for (size_t k = 0; k < machine->io_len; k++)
             if (number_in(&machine->rooms[k], of_rooms[n].value) != UINT64_MAX) /* the file system says it */
-                buf_printf(out, "%s{%s,device=\"%s\"} %llu %lld\n", of_rooms[n].name, machine->labels,
-                           device_name(&names, machine->io[k].major, machine->io[k].minor),
-                           (unsigned long long)number_in(&machine->rooms[k], of_rooms[n].value),
-                           (long long)machine->known_ms);
+                write_row_sample(out, of_rooms[n].name, machine, "device",
+                                 device_name(&names, machine->io[k].major, machine->io[k].minor),
+                                 number_in(&machine->rooms[k], of_rooms[n].value));
     }
     for (size_t i = 0; i < names.len; i++)
         free(names.items[i].name);
@@ -262,10 +270,8 @@ static void write_interfaces(const struct usage_rows *q, struct buf *out)
         metric_head(out, of_interfaces[n].name, "counter", of_interfaces[n].help);
         for (size_t i = 0; i < q->len; i++)
             for (size_t k = 0; k < q->rows[i].interfaces_len; k++)
-                buf_printf(out, "%s{%s,interface=\"%s\"} %llu %lld\n", of_interfaces[n].name, q->rows[i].labels,
-                           q->rows[i].interfaces[k].name,
-                           (unsigned long long)number_in(&q->rows[i].interfaces[k], of_interfaces[n].value),
-                           (long long)q->rows[i].known_ms);
+                write_row_sample(out, of_interfaces[n].name, &q->rows[i], "interface", q->rows[i].interfaces[k].name,
+                                 number_in(&q->rows[i].interfaces[k], of_interfaces[n].value));
     }
 }
 
@@ -293,13 +299,17 @@ static void write_machine(const struct usage_rows *q, struct buf *out)
 static const char *usage_labels(const struct usage_rows *q, const struct rt_usage_pod *pod,
                                 const struct rt_usage_container *c, const char *path)
 {
-    struct arena *arena = q->of->work.arena;
-    const char *own = arena_printf(arena, "container=\"%s\",namespace=\"%s\",pod=\"%s\"", c ? c->name : "",
-                                   pod ? pod->namespace_ : "", pod ? pod->name : "");
+    const char *container = c ? c->name : "", *namespace_ = pod ? pod->namespace_ : "", *name = pod ? pod->name : "";
+    AUTO(buf_done) struct buf labels = BUF_TEXT;
 
-    if (q->page == RESOURCE)
-        return c || !pod ? own : strchr(own, ',') + 1;
-    return arena_printf(arena, "%s,id=\"%s\",image=\"%s\",name=\"%s\"", own, path, c ? c->image : "", c ? c->id : "");
+    if (q->page == CADVISOR)
+        metric_labels(&labels, "container", container, "namespace", namespace_, "pod", name, "id", path, "image",
+                      c ? c->image : "", "name", c ? c->id : "");
+    else if (c)
+        metric_labels(&labels, "container", container, "namespace", namespace_, "pod", name);
+    else
+        metric_labels(&labels, "namespace", namespace_, "pod", name);
+    return arena_strdup(q->of->work.arena, buf_str(&labels));
 }
 
 static struct usage_row *add_row(struct usage_rows *q, int of, const struct rt_usage_group *g)

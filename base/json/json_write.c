@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/str.h"
+#include "base/utf8.h"
 #include "json_walk.h"
 
 /* buf_add(), but without a call if the bytes fit, as they nearly always do. */
@@ -76,23 +77,6 @@ void json_write_end(struct json_writer *w)
     json_end(w);
 }
 
-/* How many bytes of s are one UTF-8 character; 0: none (truncated, overlong, a surrogate, too
- * large). */
-static size_t utf8_length(const unsigned char *s, size_t len)
-{
-    size_t n = s[0] < 0x80 ? 1 : s[0] < 0xC2 ? 0 : s[0] < 0xE0 ? 2 : s[0] < 0xF0 ? 3 : s[0] < 0xF5 ? 4 : 0;
-
-    if (n == 0 || n > len)
-        return 0;
-    for (size_t i = 1; i < n; i++)
-        if ((s[i] & 0xC0) != 0x80)
-            return 0;
-    if ((s[0] == 0xE0 && s[1] < 0xA0) || (s[0] == 0xED && s[1] > 0x9F) || (s[0] == 0xF0 && s[1] < 0x90) ||
-        (s[0] == 0xF4 && s[1] > 0x8F))
-        return 0;
-    return n;
-}
-
 static void add_escape(struct buf *out, unsigned char c)
 {
     static const char letters[0x20] = {
@@ -140,7 +124,7 @@ WALK_INLINE void add_quoted(struct buf *out, const char *s, size_t len)
         if (u[i] < 0x80)
             add_escape(out, u[i]);
         else
-            buf_puts(out, "\xEF\xBF\xBD"); /* U+FFFD */
+            buf_puts(out, UTF8_REPLACEMENT);
         start = ++i;
     }
     json_put(out, s + start, len - start);

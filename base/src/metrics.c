@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/metric_labels.h"
 #include "base/str.h"
+#include "base/utf8.h"
 
 const struct metric_bound metric_seconds[] = { LE(0.005), LE(0.01), LE(0.025), LE(0.05), LE(0.1), LE(0.25),
                                                LE(0.5),   LE(1),    LE(2.5),   LE(5),    LE(10),  { .text = NULL } };
@@ -81,13 +83,39 @@ void metric_head(struct buf *out, const char *name, const char *type, const char
 
 void metric_label(struct buf *out, const char *value)
 {
-    for (; *value; value++)
-        if (*value == '\n')
+    for (const char *end = value + strlen(value); value < end;) {
+        size_t len = utf8_length((const unsigned char *)value, (size_t)(end - value));
+
+        if (len == 0)
+            buf_puts(out, UTF8_REPLACEMENT);
+        else if (*value == '\n')
             buf_puts(out, "\\n");
         else if (*value == '"' || *value == '\\')
             buf_printf(out, "\\%c", *value);
         else
-            buf_putc(out, *value);
+            buf_add(out, value, len);
+        value += len ? len : 1;
+    }
+}
+
+void metric_write_labels(struct buf *out, const char *const *pairs)
+{
+    for (const char *const *pair = pairs; *pair; pair += 2) {
+        if (pair != pairs)
+            buf_putc(out, ',');
+        buf_puts(out, pair[0]);
+        buf_puts(out, "=\"");
+        metric_label(out, str_or(pair[1], ""));
+        buf_putc(out, '"');
+    }
+}
+
+void metric_write_series(struct buf *out, const char *name, const char *const *pairs)
+{
+    buf_puts(out, name);
+    buf_putc(out, '{');
+    metric_write_labels(out, pairs);
+    buf_putc(out, '}');
 }
 
 /* "{code="200",le="0.1"}"; nothing where there are no labels. */

@@ -63,6 +63,12 @@ def note_functions(path, lines, defined):
             defined.setdefault(name[1], {})[path] = start + 1
 
 
+def check_metric_labels(path, lines):
+    for number, line in enumerate(lines, 1):
+        if re.search(r'[{,"]\w+=\\"%s\\"[,}]', line):
+            breach(path, number, "a metric label in a format string is not escaped: use base/metric_labels.h")
+
+
 def check_includes(path, lines):
     for number, line in enumerate(lines, 1):
         if re.match(r'\s*#\s*include\s+"\.\./', line):
@@ -85,6 +91,7 @@ def main():
             check_includes(path, lines)
             if path.parts[0] in PRODUCT and path.suffix == ".c":
                 note_functions(path, lines, defined)
+                check_metric_labels(path, lines)
             if len(lines) > FILE_LINES and not TABLES.search(str(path)):
                 breach(path, len(lines), f"file of {len(lines)} lines, at most {FILE_LINES}")
     for name, places in defined.items():

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/metric_labels.h"
 #include "base/metrics.h"
 #include "fact.h"
 
@@ -43,4 +44,13 @@ FACT(without_labels_a_histogram_has_its_bounds_alone)
 
     assert_text(&m, "# HELP m Help.\n# TYPE m histogram\nm_bucket{le=\"1\"} 0\nm_bucket{le=\"+Inf\"} 0\nm_sum 0\n"
                     "m_count 0\n");
+}
+
+FACT(label_values_are_escaped_and_valid_utf8)
+{
+    AUTO(buf_done) struct buf out = BUF_TEXT;
+
+    metric_series(&out, "m", "quote", "a\"b\\\n", "bytes", "c\xff\xc3\xa4\xc3", "none", NULL);
+    assert_string_equal(buf_str(&out),
+                        "m{quote=\"a\\\"b\\\\\\n\",bytes=\"c\xef\xbf\xbd\xc3\xa4\xef\xbf\xbd\",none=\"\"}");
 }
