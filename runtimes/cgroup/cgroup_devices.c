@@ -16,6 +16,7 @@
 
 #include "base/cleanup.h"
 #include "base/effect.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -184,6 +185,34 @@ static int make_group_in(const struct cgroup_hierarchy *h, const char *group, st
     return r < 0 ? err_errno(err, -r, "make cgroup %s%s", h->mount, group) : 0;
 }
 
+/* A hierarchy is named after one of its controllers only, so its files tell which others are mounted with it. */
+static const struct cgroup_hierarchy *find_devices_hierarchy(const struct rt_cgroups *c)
+{
+    for (size_t i = 0; i < c->len; i++)
+        if (str_eq(c->items[i].name, "devices"))
+            return &c->items[i];
+    for (size_t i = 0; i < c->len; i++) {
+        AUTO(free) char *path = xasprintf("%s/devices.deny", c->items[i].mount);
+
+        if (path_exists(path))
+            return &c->items[i];
+    }
+    return NULL;
+}
+
+static int apply_device_rules_v1(const struct rt_cgroups *c, const char *group, const struct rt_device_rule *rules,
+                                 size_t len, struct err *err)
+{
+    const struct cgroup_hierarchy *h = find_devices_hierarchy(c);
+
+    if (h)
+        return write_device_rules_v1(h, group, rules, len, err);
+    if (len > 0 && rules[len - 1].type == 'a' && rules[len - 1].allow)
+        return 0; /* A privileged container may use every device. */
+    return err_set(err, -ENOTSUP,
+                   "cannot restrict the devices of cgroup %s: the cgroup v1 devices controller is not mounted", group);
+}
+
 int rt_cgroup_make_rest(const struct rt_cgroups *c, const char *path, const struct rt_device_rule *rules, size_t len,
                         bool oom_group, struct err *err)
 {
@@ -195,11 +224,11 @@ int rt_cgroup_make_rest(const struct rt_cgroups *c, const char *path, const stru
 
         if (h->name[0] && !(h->controllers & CGROUP_MADE))
             r = make_group_in(h, group, err);
-        if (r == 0 && str_eq(h->name, "devices"))
-            r = write_device_rules_v1(h, group, rules, len, err);
     }
-    if (r < 0 || c->version->number == 1)
+    if (r < 0)
         return r;
+    if (c->version->number == 1)
+        return apply_device_rules_v1(c, group, rules, len, err);
     const struct cgroup_hierarchy *memory = cgroup_hierarchy_of(c, CGROUP_MEMORY);
     AUTO(free) char *dir = cgroup_path_in(c, memory, path, NULL);
     effect("cgroup limit");

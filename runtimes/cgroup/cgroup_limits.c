@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Limits as files and values: two pure tables, one writer. */
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <math.h>
@@ -79,6 +80,9 @@ size_t cgroup_limits_v2(const struct rt_resources *l, enum rt_cgroup_weights wei
 static int write_setting(const struct rt_cgroups *c, const char *path, const struct cgroup_setting *s, struct err *err)
 {
     const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, s->controller);
+    if (!h && s->controller == CGROUP_PIDS && isdigit((unsigned char)s->value[0]))
+        return err_set(err, -ENOTSUP, "cannot limit the processes of cgroup %s: the pids controller is not mounted",
+                       path);
     if (!h)
         return 0; /* the kernel has no such controller, and so no such limit */
     AUTO(free) char *group = rt_cgroup_name(c, path);

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <string.h>
+
 #include "cgroup_internal.h"
 #include "fact.h"
 
@@ -18,4 +21,29 @@ FACT(a_group_shows_how_it_was_reckoned)
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
         assert_int_equal(cgroup_weights_shown(cases[i].weight, cases[i].shares, cases[i].usual), cases[i].shown);
+}
+
+FACT(device_rules_fail_without_a_devices_controller)
+{
+    const struct rt_device_rule deny = { .allow = false, .type = 'a', .access = "rwm" };
+    const struct rt_device_rule allow = { .allow = true, .type = 'a', .access = "rwm" };
+    char prefix[] = "", mount[] = "/nonexistent", name[] = "memory";
+    struct cgroup_hierarchy memory = { .mount = mount, .name = name, .controllers = CGROUP_MEMORY };
+    const struct rt_cgroups cgroups = { .prefix = prefix, .version = &cgroup_version_1, .items = &memory, .len = 1 };
+    struct err err = ERR_INIT;
+
+    assert_int_equal(rt_cgroup_make_rest(&cgroups, "/pod/c", &allow, 1, false, &err), 0);
+    assert_int_equal(rt_cgroup_make_rest(&cgroups, "/pod/c", &deny, 1, false, &err), -ENOTSUP);
+    assert_non_null(strstr(err.msg, "devices controller is not mounted"));
+}
+
+FACT(a_process_limit_fails_without_a_pids_controller)
+{
+    char prefix[] = "";
+    const struct rt_cgroups cgroups = { .prefix = prefix, .version = &cgroup_version_1 };
+    struct err err = ERR_INIT;
+
+    assert_int_equal(cgroup_limits_write(&cgroups, "/pod", &(struct rt_resources){ .pids = 9 }, LINEAR, &err),
+                     -ENOTSUP);
+    assert_non_null(strstr(err.msg, "pids controller is not mounted"));
 }
