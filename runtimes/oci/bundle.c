@@ -302,10 +302,6 @@ static int find_devices(struct request *q, struct arena *a, struct err *err)
 
 /* ---- in a worker: the bundle ---- */
 
-#define SECCOMP_PROFILE_FIELDS(F) F(value, const char *, default_action, "defaultAction", 0)
-JSON_STRUCT(seccomp_profile, SECCOMP_PROFILE_FIELDS);
-JSON_TYPE(seccomp_profile, SECCOMP_PROFILE_FIELDS);
-
 static int compile_profile(struct request *q, const char *path, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_SECCOMP_PROFILE_BYTES);
@@ -321,10 +317,8 @@ static int compile_profile(struct request *q, const char *path, struct err *err)
 /* The program itself: what a container could not start with is better said in our words, and sooner. */
 static int make_seccomp(struct request *q, struct err *err)
 {
-    AUTO(arena_unref) struct arena *arena = arena_new(KIB);
     const char *path = str_or(q->config->security.seccomp_localhost_path, "");
     struct spec_seccomp *s = &q->spec.seccomp;
-    struct seccomp_profile profile;
     int r = 0;
 
     if (s->kind == SPEC_SECCOMP_PROGRAM && q->config->security.seccomp == RT_SECCOMP_LOCALHOST)
@@ -333,11 +327,10 @@ static int make_seccomp(struct request *q, struct err *err)
         r = rt_seccomp_program(q->spec.capabilities, &q->seccomp, err);
     else if (s->kind == SPEC_SECCOMP_TEXT)
         r = file_read(AT_FDCWD, path, &q->seccomp, err);
+    if (r == 0 && s->kind == SPEC_SECCOMP_TEXT && rt_seccomp_normalize(&q->seccomp, err) < 0)
+        r = err_wrap(err, "%s", path);
     s->data = buf_str(&q->seccomp);
     s->len = q->seccomp.len;
-    if (r == 0 && s->kind == SPEC_SECCOMP_TEXT &&
-        json_decode(&seccomp_profile_type, s->data, s->len, NULL, arena, &profile, err) < 0)
-        r = err_wrap(err, "%s", path);
     return r < 0 ? err_wrap(err, "seccomp profile") : 0;
 }
 

@@ -5,36 +5,47 @@
 #include <linux/seccomp.h>
 #include <seccomp.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/arena.h"
 #include "base/json.h"
 #include "base/limits.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "compile.h"
 
-#define PROFILE_ARG_FIELDS(F)              \
-    F(value, uint32_t, index, "index", 0)  \
-    F(value, uint64_t, value, "value", 0)  \
-    F(value, uint64_t, two, "valueTwo", 0) \
+#define PROFILE_ARG_FIELDS(F)                       \
+    F(value, uint32_t, index, "index", JSON_ALWAYS) \
+    F(value, uint64_t, value, "value", JSON_ALWAYS) \
+    F(value, uint64_t, two, "valueTwo", 0)          \
     F(value, const char *, op, "op", JSON_REQUIRED)
 JSON_STRUCT(profile_arg, PROFILE_ARG_FIELDS);
 JSON_TYPE(profile_arg, PROFILE_ARG_FIELDS);
 
+/* "name" is Docker's older form of "names". Docker's "includes" and "excludes" have no effect, as with containerd. */
 #define PROFILE_CALLS_FIELDS(F)                             \
-    F(values, const char *, names, "names", JSON_REQUIRED)  \
+    F(values, const char *, names, "names", JSON_ALWAYS)    \
+    F(value, const char *, name, "name", 0)                 \
+    F(value, struct json_raw, includes, "includes", 0)      \
+    F(value, struct json_raw, excludes, "excludes", 0)      \
+    F(ignored, none, comment, "comment", 0)                 \
+    F(ignored, none, errno_name, "errno", 0)                \
     F(value, const char *, action, "action", JSON_REQUIRED) \
     F(value, struct opt_i64, errnum, "errnoRet", 0)         \
     F(objects, profile_arg, args, "args", 0)
 JSON_STRUCT(profile_calls, PROFILE_CALLS_FIELDS);
 JSON_TYPE(profile_calls, PROFILE_CALLS_FIELDS);
 
-#define PROFILE_FIELDS(F)                                          \
-    F(value, const char *, action, "defaultAction", JSON_REQUIRED) \
-    F(value, struct opt_i64, errnum, "defaultErrnoRet", 0)         \
-    F(values, const char *, architectures, "architectures", 0)     \
-    F(values, const char *, flags, "flags", 0)                     \
-    F(value, const char *, listener, "listenerPath", 0)            \
+#define PROFILE_FIELDS(F)                                            \
+    F(value, const char *, action, "defaultAction", JSON_REQUIRED)   \
+    F(value, struct opt_i64, errnum, "defaultErrnoRet", 0)           \
+    F(values, const char *, architectures, "architectures", 0)       \
+    F(values, const char *, flags, "flags", 0)                       \
+    F(value, const char *, listener, "listenerPath", 0)              \
+    F(value, const char *, listener_metadata, "listenerMetadata", 0) \
+    F(ignored, none, errno_name, "defaultErrno", 0)                  \
+    F(ignored, none, arch_map, "archMap", 0)                         \
     F(objects, profile_calls, calls, "syscalls", 0)
 JSON_STRUCT(profile, PROFILE_FIELDS);
 JSON_TYPE(profile, PROFILE_FIELDS);
@@ -59,15 +70,15 @@ static int action_of(const char *name, const struct opt_i64 *errnum, uint32_t *r
     };
 
     if (errnum->has && (errnum->value < 0 || errnum->value > UINT16_MAX))
-        return err_set(err, -EINVAL, "%lld is no error of a system call", (long long)errnum->value);
+        return err_set(err, -EINVAL, "errno %lld is out of range", (long long)errnum->value);
     if (str_eq(name, "SCMP_ACT_NOTIFY"))
-        return err_set(err, -EOPNOTSUPP, "nobody listens for SCMP_ACT_NOTIFY");
+        return err_set(err, -EOPNOTSUPP, "SCMP_ACT_NOTIFY is not supported");
     for (size_t i = 0; i < ARRAY_LEN(known); i++)
         if (str_eq(known[i].name, name)) {
             *ret = known[i].action;
             return 0;
         }
-    return err_set(err, -EINVAL, "\"%s\" is no action", name);
+    return err_set(err, -EINVAL, "unknown action \"%s\"", name);
 }
 
 static int condition_of(const struct profile_arg *a, struct scmp_arg_cmp *ret, struct err *err)
@@ -90,7 +101,7 @@ static int condition_of(const struct profile_arg *a, struct scmp_arg_cmp *ret, s
             *ret = (struct scmp_arg_cmp){ a->index, known[i].op, a->value, a->two };
             return 0;
         }
-    return err_set(err, -EINVAL, "\"%s\" is no comparison", a->op);
+    return err_set(err, -EINVAL, "unknown operator \"%s\"", a->op);
 }
 
 /* All conditions hold together, but for several on one argument, of which each is enough: as runc has it. */
@@ -107,10 +118,10 @@ static int add_call(scmp_filter_ctx ctx, const char *name, uint32_t action, cons
         together = seen & (1U << conditions[i].arg) ? 1 : together;
         seen |= 1U << conditions[i].arg;
     }
-    for (unsigned i = 0; r == 0 && i < (len ? len : 1); i += together ? together : 1) {
+    for (unsigned i = 0; r == 0 && i < (len ? len : 1); i += together ? together : 1)
         r = seccomp_rule_add_array(ctx, action, number, together, conditions + i);
-        r = r == -EEXIST || r == -EDOM ? 0 : r;
-    }
+    if (r == -EEXIST)
+        return err_set(err, r, "the rule for %s conflicts with an earlier one", name);
     return r < 0 ? err_errno(err, -r, "%s", name) : 0;
 }
 
@@ -181,28 +192,156 @@ static int fill(scmp_filter_ctx ctx, const struct profile *p, uint32_t usual, st
     return 0;
 }
 
-int rt_seccomp_profile(const char *text, size_t len, struct buf *ret_program, unsigned *ret_flags, struct err *err)
+/* ---- parsing: no rule may be lost without an error ---- */
+
+static const char *const rule_keys[] = { "syscalls",      "names", "action",          "args",
+                                         "errnoRet",      "index", "value",           "valueTwo",
+                                         "architectures", "flags", "defaultErrnoRet", "listenerPath" };
+
+static const char *rule_key_at(const void *user, size_t i)
 {
-    AUTO(arena_unref) struct arena *arena = arena_new(8 * LIMIT_SECCOMP_PROFILE_BYTES);
+    (void)user;
+    return rule_keys[i];
+}
+
+/* Go matches keys in any case, and this decoder does not. Unknown keys that resemble no real one are comments. */
+static int check_unknown_keys(const struct json_paths *unknown, struct err *err)
+{
+    if (unknown->more > 0)
+        return err_set(err, -E2BIG, "more than %zu unknown keys, such as %s", unknown->len, unknown->items[0]);
+    for (size_t i = 0; i < unknown->len; i++) {
+        const char *dot = strrchr(unknown->items[i], '.'), *key = dot ? dot + 1 : unknown->items[i];
+        const char *meant = str_nearest(key, ARRAY_LEN(rule_keys), rule_key_at, NULL);
+
+        for (size_t k = 0; k < ARRAY_LEN(rule_keys); k++)
+            meant = strcasecmp(key, rule_keys[k]) == 0 ? rule_keys[k] : meant;
+        if (meant)
+            return err_set(err, -EINVAL, "unknown key %s: did you mean \"%s\"?", unknown->items[i], meant);
+    }
+    return 0;
+}
+
+static bool action_permits(const char *action)
+{
+    return str_eq(action, "SCMP_ACT_ALLOW") || str_eq(action, "SCMP_ACT_LOG");
+}
+
+static bool has_docker_conditions(const struct profile_calls *c)
+{
+    return c->includes.len > strlen("{}") || c->excludes.len > strlen("{}");
+}
+
+/* A rule without args hides all other rules for its system call, and libseccomp reports no error for that. */
+static int check_hidden_denials(const struct profile *p, struct err *err)
+{
+    struct map permitted = { .len = 0 }; /* system call → its entry */
+    int r = 0;
+
+    for (const struct profile_calls *c = p->calls.items; c < p->calls.items + p->calls.len; c++)
+        if (action_permits(c->action) && !str_eq(c->action, p->action) && !c->args.len && !has_docker_conditions(c))
+            for (size_t i = 0; i < c->names.len; i++)
+                (void)map_put(&permitted, c->names.items[i], (void *)(uintptr_t)c);
+    for (size_t n = 0; r == 0 && n < p->calls.len; n++) {
+        const struct profile_calls *c = &p->calls.items[n];
+
+        if (action_permits(c->action) || has_docker_conditions(c))
+            continue;
+        for (size_t i = 0; r == 0 && i < c->names.len; i++) {
+            const struct profile_calls *other = map_get(&permitted, c->names.items[i]);
+
+            if (other)
+                r = err_set(err, -EEXIST,
+                            "syscalls[%zu]: the rule for %s conflicts with syscalls[%td], which always allows it", n,
+                            c->names.items[i], other - p->calls.items);
+        }
+    }
+    map_done(&permitted);
+    return r;
+}
+
+/* Rewrites the entries with the keys of the OCI runtime specification. */
+static int normalize_entries(struct profile *p, bool has_unknown_keys, struct arena *arena, struct err *err)
+{
+    struct profile_calls *entries = arena_alloc(arena, (p->calls.len + 1) * sizeof(*entries));
+
+    if (!entries)
+        return err_set(err, -E2BIG, "the profile is too large");
+    for (size_t i = 0; i < p->calls.len; i++) {
+        const struct profile_calls *c = &p->calls.items[i];
+
+        if (!str_empty(c->name) && c->names.len > 0)
+            return err_set(err, -EINVAL, "syscalls[%zu]: both \"name\" and \"names\" are set", i);
+        if (str_empty(c->name) && c->names.len == 0 && has_unknown_keys)
+            return err_set(err, -EINVAL, "syscalls[%zu]: \"names\" is missing", i);
+        entries[i] = *c;
+        if (!str_empty(c->name)) {
+            entries[i].names.items = &c->name;
+            entries[i].names.len = 1;
+        }
+        entries[i].name = NULL;
+    }
+    p->calls.items = entries;
+    if (check_hidden_denials(p, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < p->calls.len; i++)
+        entries[i].includes = entries[i].excludes = (struct json_raw){ .len = 0 };
+    return 0;
+}
+
+static int profile_parse(const char *text, size_t len, struct arena *arena, struct profile *ret, struct err *err)
+{
+    struct json_paths unknown = { .len = 0 };
+    const struct json_decode_opts opts = { .unknown_below = "", .ret_unknown = &unknown };
+
+    if (json_decode(&profile_type, text, len, &opts, arena, ret, err) < 0 || check_unknown_keys(&unknown, err) < 0)
+        return err->code;
+    return normalize_entries(ret, unknown.len > 0, arena, err);
+}
+
+/* ret_program: NULL only checks that libseccomp accepts every rule. */
+static int profile_compile(const struct profile *p, struct buf *ret_program, struct err *err)
+{
     struct seccomp_newest newest = { { 0 } };
-    struct profile p;
     uint32_t usual = 0;
 
-    if (json_decode(&profile_type, text, len, NULL, arena, &p, err) < 0 || flags_of(&p, ret_flags, err) < 0)
-        return err->code;
-    if (!str_empty(p.listener))
-        return err_set(err, -EOPNOTSUPP, "listenerPath is not supported");
-    if (action_of(p.action, &p.errnum, &usual, err) < 0)
+    if (action_of(p->action, &p->errnum, &usual, err) < 0)
         return err_wrap(err, "defaultAction");
     scmp_filter_ctx ctx = seccomp_init(usual);
     if (!ctx)
-        return err_set(err, -ENOMEM, "seccomp cannot start");
-    int r = fill(ctx, &p, usual, &newest, err);
-    /* Of a profile that knows no newer calls, they are unknown to the kernel, too, so that programs fall back. */
-    if (r == 0 && usual != SCMP_ACT_ALLOW && usual != SCMP_ACT_LOG && usual != SCMP_ACT_ERRNO(ENOSYS))
-        seccomp_add_newer_calls(ctx, &newest, ret_program);
-    if (r == 0)
+        return err_set(err, -ENOMEM, "cannot initialize libseccomp");
+    int r = fill(ctx, p, usual, &newest, err);
+    if (r == 0 && ret_program) {
+        /* System calls that are newer than the profile fail with ENOSYS, so that programs fall back to older ones. */
+        if (usual != SCMP_ACT_ALLOW && usual != SCMP_ACT_LOG && usual != SCMP_ACT_ERRNO(ENOSYS))
+            seccomp_add_newer_calls(ctx, &newest, ret_program);
         r = seccomp_export(ctx, ret_program, err);
+    }
     seccomp_release(ctx);
     return r;
+}
+
+int rt_seccomp_profile(const char *text, size_t len, struct buf *ret_program, unsigned *ret_flags, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(8 * LIMIT_SECCOMP_PROFILE_BYTES);
+    struct profile p;
+
+    if (profile_parse(text, len, arena, &p, err) < 0 || flags_of(&p, ret_flags, err) < 0)
+        return err->code;
+    if (!str_empty(p.listener))
+        return err_set(err, -EOPNOTSUPP, "listenerPath is not supported");
+    return profile_compile(&p, ret_program, err);
+}
+
+int rt_seccomp_normalize(struct buf *text, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(8 * LIMIT_SECCOMP_PROFILE_BYTES);
+    struct profile p;
+
+    if (profile_parse(buf_str(text), text->len, arena, &p, err) < 0)
+        return err->code;
+    if (profile_compile(&p, NULL, err) < 0 && err->code != -EOPNOTSUPP) /* OCI runtimes support SCMP_ACT_NOTIFY. */
+        return err->code;
+    err_clear(err);
+    buf_clear(text);
+    return json_encode(&profile_type, &p, text) < 0 ? err_set(err, -E2BIG, "the profile is too large") : 0;
 }

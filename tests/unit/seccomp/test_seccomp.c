@@ -233,7 +233,7 @@ FACT(a_wrong_profile_of_the_node_is_refused_where_it_is_wrong)
         int code;
     } cases[] = {
         { "{}", "defaultAction is missing", -EINVAL },
-        { "{\"defaultAction\": \"ALLOW\"}", "defaultAction: \"ALLOW\" is no action", -EINVAL },
+        { "{\"defaultAction\": \"ALLOW\"}", "defaultAction: unknown action \"ALLOW\"", -EINVAL },
         { "{\"defaultAction\": \"SCMP_ACT_ALLOW\", \"architectures\": [\"x86\"]}",
           "architecture \"x86\": Invalid argument", -EINVAL },
         { "{\"defaultAction\": \"SCMP_ACT_ALLOW\", \"syscalls\": [{\"names\": [\"read\"], \"action\": \"SCMP_ACT_LOG\","
@@ -241,7 +241,7 @@ FACT(a_wrong_profile_of_the_node_is_refused_where_it_is_wrong)
           "syscalls[0]: args[0]: a system call has no argument 6", -EINVAL },
         { "{\"defaultAction\": \"SCMP_ACT_ALLOW\", \"syscalls\": [{\"names\": [\"read\"], \"action\":"
           "\"SCMP_ACT_NOTIFY\"}]}",
-          "syscalls[0]: nobody listens for SCMP_ACT_NOTIFY", -EOPNOTSUPP },
+          "syscalls[0]: SCMP_ACT_NOTIFY is not supported", -EOPNOTSUPP },
         { "{\"defaultAction\": \"SCMP_ACT_ALLOW\", \"flags\": [\"X\"]}", "flags[0]: \"X\" is not supported",
           -EOPNOTSUPP },
     };
@@ -252,6 +252,56 @@ FACT(a_wrong_profile_of_the_node_is_refused_where_it_is_wrong)
         assert_int_equal(profile_of(cases[i].text, &program, &err), cases[i].code);
         assert_string_equal(err.msg, cases[i].message);
     }
+}
+
+#define ALLOW_BUT(rules)     "{\"defaultAction\":\"SCMP_ACT_ALLOW\",\"syscalls\":[" rules "]}"
+#define CHROOT(action, more) "{\"names\":[\"chroot\"],\"action\":\"SCMP_ACT_" action "\"" more "}"
+#define IF_ZERO              ",\"args\":[{\"index\":0,\"value\":0,\"op\":\"SCMP_CMP_EQ\"}]"
+
+FACT(a_profile_that_would_lose_a_rule_is_refused_for_every_runtime)
+{
+    static const struct {
+        const char *text, *message;
+    } cases[] = {
+        { "{\"defaultAction\":\"SCMP_ACT_ALLOW\",\"Syscalls\":[]}",
+          "unknown key Syscalls: did you mean \"syscalls\"?" },
+        { "{\"defaultAction\":\"SCMP_ACT_ALLOW\",\"syscall\":[]}", "unknown key syscall: did you mean \"syscalls\"?" },
+        { ALLOW_BUT(CHROOT("LOG", ",\"ARGS\":[]")), "ARGS: did you mean \"args\"?" },
+        { ALLOW_BUT(CHROOT("LOG", IF_ZERO) "," CHROOT("ERRNO", IF_ZERO)),
+          "syscalls[1]: the rule for chroot conflicts" },
+        { ALLOW_BUT(CHROOT("LOG", "") "," CHROOT("ERRNO", "")), "syscalls[1]: the rule for chroot conflicts" },
+        { ALLOW_BUT(CHROOT("ERRNO", IF_ZERO) "," CHROOT("LOG", "")), "syscalls[0]: the rule for chroot conflicts" },
+        { ALLOW_BUT(CHROOT("ERRNO", ",\"name\":\"mount\"")), "syscalls[0]: both \"name\" and \"names\" are set" },
+        { ALLOW_BUT("{\"forbid\":[\"mount\"],\"action\":\"SCMP_ACT_ERRNO\"}"), "syscalls[0]: \"names\" is missing" },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(buf_done) struct buf program = BUF_INIT(RT_SECCOMP_MAX_BYTES);
+        AUTO(buf_done) struct buf text = BUF_TEXT;
+        struct err compiled = ERR_INIT, normalized = ERR_INIT;
+
+        buf_puts(&text, cases[i].text);
+        assert_true(profile_of(cases[i].text, &program, &compiled) < 0);
+        assert_true(rt_seccomp_normalize(&text, &normalized) < 0);
+        if (!strstr(compiled.msg, cases[i].message))
+            fail_msg("case %zu: %s", i, compiled.msg);
+        assert_string_equal(normalized.msg, compiled.msg);
+    }
+}
+
+FACT(an_entry_in_dockers_old_format_is_a_rule)
+{
+    static const char old[] = ALLOW_BUT(
+        "{\"name\":\"chroot\",\"action\":\"SCMP_ACT_ERRNO\",\"comment\":\"x\",\"includes\":{},\"ticket\":1" IF_ZERO
+        "}");
+    AUTO(buf_done) struct buf program = BUF_INIT(RT_SECCOMP_MAX_BYTES);
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+    struct err err = ERR_INIT;
+
+    assert_int_equal(profile_of(old, &program, &err), 0);
+    assert_int_equal(verdict_of(&program, SYS_chroot, 0), EPERM);
+    buf_puts(&text, old);
+    assert_int_equal(rt_seccomp_normalize(&text, &err), 0);
+    assert_string_equal(buf_str(&text), ALLOW_BUT(CHROOT("ERRNO", IF_ZERO)));
 }
 
 /* ---- the list of others ---- */

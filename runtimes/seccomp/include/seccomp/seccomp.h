@@ -29,3 +29,6 @@ int rt_seccomp_program(uint64_t capabilities, struct buf *ret_program, struct er
 int rt_seccomp_profile(const char *text, size_t len, struct buf *ret_program, unsigned *ret_flags, struct err *err);
 /* The linux.seccomp object, as the writer's next value. Pure. */
 void rt_seccomp_write(uint64_t capabilities, struct json_writer *w);
+/* Checks a Localhost profile as rt_seccomp_profile() does, and rewrites it as linux.seccomp for an OCI runtime, which
+ * would skip keys that it does not know. */
+int rt_seccomp_normalize(struct buf *text, struct err *err);
