@@ -226,12 +226,14 @@ static int open_network(struct host *h, struct loop *loop, const struct config *
 
 static int open_sandboxes(struct host *h, struct loop *loop, const struct config *config, struct err *err)
 {
-    AUTO(free) char *pause = host_program("oarsman-pause");
-    const struct rt_sandboxes_config c = { .name = "oarsman",
-                                           .run_dir = config->run_dir,
-                                           .pause = path_exists(pause) ? pause : NULL,
-                                           .network = h->network,
-                                           .cgroups = h->cgroups };
+    AUTO(free) char *installed = host_program("oarsman-pause");
+    AUTO(free) char *pause = NULL;
+
+    if (path_exists(installed) && rt_run_dir_pin_program(config->run_dir, NULL, installed, &pause, err) < 0)
+        return err->code;
+    const struct rt_sandboxes_config c = {
+        .name = "oarsman", .run_dir = config->run_dir, .pause = pause, .network = h->network, .cgroups = h->cgroups
+    };
 
     return rt_sandboxes_new(loop, &c, &h->sandboxes, err);
 }
@@ -267,7 +269,8 @@ static int open_wasm(struct host *h, struct loop *loop, const struct config *con
 {
     AUTO(free) char *dir = xasprintf("%s/wasm", config->state_dir);
     AUTO(free) char *compile = host_program("oarsman-wasm-compile");
-    AUTO(free) char *program = host_program("oarsman-wasm");
+    AUTO(free) char *installed = host_program("oarsman-wasm");
+    AUTO(free) char *program = NULL;
     AUTO(free) char *unpack = host_program("oarsman-unpack");
     const struct wasm_cache_config cache = { .dir = dir,
                                              .compile = compile,
@@ -278,9 +281,11 @@ static int open_wasm(struct host *h, struct loop *loop, const struct config *con
 
     if (!runs_wasm(config))
         return 0;
-    if (wasm_cache_open(loop, &cache, &h->wasm_cache, err) < 0)
+    if (rt_run_dir_pin_program(config->run_dir, NULL, installed, &program, err) < 0 ||
+        wasm_cache_open(loop, &cache, &h->wasm_cache, err) < 0)
         return err_wrap(err, "WebAssembly");
     const struct wasm_backend_config backend = { .program = program,
+                                                 .installed = installed,
                                                  .unpack = unpack,
                                                  .state_dir = config->state_dir,
                                                  .handlers = (const char *const *)config->wasm_handlers,
@@ -466,7 +471,7 @@ static int remove_cgroup_prefix(const struct host *h, struct err *err)
     return str_empty(around) ? 0 : rt_cgroup_remove_unused(all, around, 0, err);
 }
 
-/* The runtime's program is pinned there by a mount (rt_oci_new()), which outlives a run folder that was a mount
+/* Programs are pinned there by mounts (rt_run_dir_pin_program()), which outlive a run directory that was a mount
  * before. */
 static int unpin_program(int dirfd, const char *name, void *user)
 {

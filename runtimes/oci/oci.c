@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -20,6 +19,7 @@
 #include "base/proc.h"
 #include "base/str.h"
 #include "bundle/launched.h"
+#include "sandbox/run_dir.h"
 
 #define BACKEND_NAME "oarsman"
 
@@ -75,53 +75,6 @@ static void oci_free(struct rt_runtime *rt)
     if (oci->small_ns_fd >= 0)
         (void)close(oci->small_ns_fd);
     free(oci);
-}
-
-/* ---- the program, under a read-only mount ---- */
-
-/*
- * A container's root could overwrite its runtime's program through /proc/PID/exe of the process that starts it. So
- * crun makes a read-only mount of itself each time it is called, executes itself again from there and unmounts:
- * half of the time of a short command, and an unmount costs milliseconds. When it finds itself on a read-only
- * mount already it does none of that. One such mount for all calls gives the same protection.
- *
- * After an upgrade of the program the old mount still shows the old file: then it is replaced.
- */
-
-static bool is_there(const char *path, const char *program)
-{
-    struct stat a, b;
-    struct statvfs fs;
-
-    return stat(path, &a) == 0 && stat(program, &b) == 0 && file_is_same(&a, &b) && statvfs(path, &fs) == 0 &&
-           (fs.f_flag & ST_RDONLY);
-}
-
-static int pinned_program(const char *run_dir, const char *handler, const char *program, char **ret_path,
-                          struct err *err)
-{
-    const char *slash = strrchr(program, '/');
-    AUTO(free) char *dir = handler ? xasprintf("%s/bin/%s.handler", run_dir, handler) : xasprintf("%s/bin", run_dir);
-    AUTO(free) char *path = xasprintf("%s/%s", dir, slash ? slash + 1 : program);
-
-    if (path_mkdirs(dir, 0700, err) < 0)
-        return err->code;
-    if (!is_there(path, program)) {
-        /* An old one, perhaps half made. EINVAL: nothing is mounted. */
-        if (umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) < 0 && errno != EINVAL && errno != ENOENT)
-            return err_errno(err, errno, "unmount %s", path);
-        int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0500);
-        if (fd < 0)
-            return err_errno(err, errno, "make %s", path);
-        (void)close(fd);
-        effect("pin program");
-        if (mount(program, path, NULL, MS_BIND, NULL) < 0)
-            return err_errno(err, errno, "mount %s at %s", program, path);
-        if (mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NODEV, NULL) < 0)
-            return err_errno(err, errno, "make %s read-only", path);
-    }
-    *ret_path = TAKE_PTR(path);
-    return 0;
 }
 
 /* ---- a view of the mounts ---- */
@@ -264,7 +217,7 @@ static int find_program(struct oci *oci, const struct rt_oci_config *config, con
     if (discover(handler ? handler->program : config->runtime, &p->found, err) < 0)
         return handler ? err_wrap(err, "the RuntimeClass handler \"%s\"", handler->name) : err->code;
     if (str_eq(p->found.name, "crun"))
-        return pinned_program(config->run_dir, p->handler, p->found.runtime, &p->path, err);
+        return rt_run_dir_pin_program(config->run_dir, p->handler, p->found.runtime, &p->path, err);
     p->path = xstrdup(p->found.runtime);
     return 0;
 }
@@ -286,7 +239,7 @@ static int add_launcher(struct oci *oci, const struct rt_oci_config *config, str
     *p = (struct oci_program){ .oci = oci, .handler = xstrdup(RT_OCI_LAUNCHER), .launches = true };
     p->found = (struct discovered){ .name = xstrdup(RT_OCI_LAUNCHER), .seccomp_program = true };
     oci->launches_by_default = config->launches_by_default;
-    if (pinned_program(config->run_dir, NULL, config->launcher, &p->path, err) < 0 ||
+    if (rt_run_dir_pin_program(config->run_dir, NULL, config->launcher, &p->path, err) < 0 ||
         launched_namespace_new(&oci->small_ns_fd, err) < 0)
         return err->code;
     oci->small_ns = xasprintf("/proc/%d/fd/%d", (int)getpid(), oci->small_ns_fd);

@@ -6,3 +6,7 @@ oarsman_component(rt_sandbox
   LINK_PRIVATE rt_operation)
 
 oarsman_program(oarsman-pause SOURCES pause/pause.c)
+# A shared library of the node would be writable through /proc/1/map_files. Sanitizers cannot be linked statically.
+if(NOT OARSMAN_SANITIZE)
+  target_link_options(oarsman-pause PRIVATE -static-pie)
+endif()

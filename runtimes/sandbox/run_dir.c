@@ -6,7 +6,9 @@
 #include <linux/magic.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 #include "base/effect.h"
 #include "base/file.h"
@@ -126,5 +128,52 @@ int rt_run_dir_remove(const char *path, struct err *err)
         return err->code;
     if (run_dir_is_ours(buf_str(&mountinfo), st.stx_mnt_id) && umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) < 0)
         return err_errno(err, errno, "unmount %s", path);
+    return 0;
+}
+
+/* ---- the program, under a read-only mount ---- */
+
+/*
+ * A container's root could overwrite its runtime's program through /proc/PID/exe of the process that starts it. So
+ * crun makes a read-only mount of itself each time it is called, executes itself again from there and unmounts:
+ * half of the time of a short command, and an unmount costs milliseconds. When it finds itself on a read-only
+ * mount already it does none of that. One such mount for all calls gives the same protection.
+ *
+ * After an upgrade of the program the old mount still shows the old file: then it is replaced.
+ */
+
+static bool is_pinned(const char *path, const char *program)
+{
+    struct stat a, b;
+    struct statvfs fs;
+
+    return stat(path, &a) == 0 && stat(program, &b) == 0 && file_is_same(&a, &b) && statvfs(path, &fs) == 0 &&
+           (fs.f_flag & ST_RDONLY);
+}
+
+int rt_run_dir_pin_program(const char *run_dir, const char *handler, const char *program, char **ret_path,
+                           struct err *err)
+{
+    const char *slash = strrchr(program, '/');
+    AUTO(free) char *dir = handler ? xasprintf("%s/bin/%s.handler", run_dir, handler) : xasprintf("%s/bin", run_dir);
+    AUTO(free) char *path = xasprintf("%s/%s", dir, slash ? slash + 1 : program);
+
+    if (path_mkdirs(dir, 0700, err) < 0)
+        return err->code;
+    if (!is_pinned(path, program)) {
+        /* An old one, perhaps half made. EINVAL: nothing is mounted. */
+        if (umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) < 0 && errno != EINVAL && errno != ENOENT)
+            return err_errno(err, errno, "unmount %s", path);
+        int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0500);
+        if (fd < 0)
+            return err_errno(err, errno, "make %s", path);
+        (void)close(fd);
+        effect("pin program");
+        if (mount(program, path, NULL, MS_BIND, NULL) < 0)
+            return err_errno(err, errno, "mount %s at %s", program, path);
+        if (mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NODEV, NULL) < 0)
+            return err_errno(err, errno, "make %s read-only", path);
+    }
+    *ret_path = TAKE_PTR(path);
     return 0;
 }

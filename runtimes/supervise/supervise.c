@@ -26,7 +26,7 @@ struct rt_supervisor *supervisor_of(struct rt_containers *cs)
 const struct rt_bundler *supervisor_bundler(const struct rt_supervisor *s, const char *runtime)
 {
     for (size_t i = 0; i + 1 < s->bundlers_len; i++)
-        if (s->bundlers[i].runtime && str_eq(s->bundlers[i].runtime, runtime))
+        if (runtime && (str_eq(s->bundlers[i].runtime, runtime) || str_eq(s->bundlers[i].runtime_alias, runtime)))
             return &s->bundlers[i];
     return &s->bundlers[s->bundlers_len - 1];
 }

@@ -6,11 +6,14 @@
  * makes a pid and a mount namespace, and starts in them the process that stays, whose pid (outside) it prints.
  *
  * That process is PID 1 to the pod's containers, which can therefore look at /proc/1/root and /proc/1/fd: so it
- * keeps an empty read-only root, no descriptor, no capability and a user that owns nothing. It reaps orphans and
- * ends on SIGTERM.
+ * keeps an empty read-only root, no descriptor, no capability and a user that owns nothing. It is not dumpable, has an
+ * empty session keyring, and maps no file but its own program, which the agent executes from a read-only mount. It
+ * reaps orphans and ends on SIGTERM.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <linux/keyctl.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -67,7 +70,9 @@ static void leave_power(void)
     for (int cap = 0; prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) == 0; cap++)
         continue;
     if (setgroups(0, NULL) < 0 || setresgid(NOBODY, NOBODY, NOBODY) < 0 || setresuid(NOBODY, NOBODY, NOBODY) < 0)
-        die("become nobody"); /* which also drops the capabilities */
+        die("become nobody");                   /* which also drops the capabilities */
+    if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0) /* A change of user sets this flag to fs.suid_dumpable. */
+        die("clear the dumpable flag");
 }
 
 static _Noreturn void stay(void)
@@ -102,6 +107,8 @@ int main(int argc, char **argv)
                       "usage: oarsman-pause DIR net|- ipc|- uts|- user|-\nStarted by oarsman, not by people.\n");
         return 2;
     }
+    if (syscall(SYS_keyctl, KEYCTL_JOIN_SESSION_KEYRING, NULL) < 0 && errno != ENOSYS)
+        die("create a session keyring");
     for (int i = 2; i < argc; i++)
         pause_enter(argv[1], argv[i]);
     if (unshare(CLONE_NEWPID | CLONE_NEWNS) < 0 || pipe2(ready, O_CLOEXEC) < 0)

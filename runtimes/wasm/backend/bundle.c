@@ -38,7 +38,7 @@
 
 struct wasm_backend {
     struct loop *loop;
-    char *program, *unpack, *state_dir;
+    char *program, *installed, *unpack, *state_dir;
     char **handlers;
     bool text_format;
     struct rt_cgroups *cgroups;
@@ -443,6 +443,7 @@ struct rt_bundler wasm_backend_bundler(struct wasm_backend *b)
 {
     return (struct rt_bundler){ .user = b,
                                 .runtime = b->program,
+                                .runtime_alias = b->installed,
                                 .start = launched_start,
                                 .leaves_files_only = true,
                                 .no_exec = "a WebAssembly module has no other programs in it to run",
@@ -462,6 +463,7 @@ int wasm_backend_new(struct loop *loop, const struct wasm_backend_config *config
 
     b->loop = loop;
     b->program = xstrdup(config->program);
+    b->installed = xstrdup(config->installed);
     b->unpack = xstrdup(config->unpack);
     b->state_dir = xstrdup(config->state_dir);
     b->handlers = strv_copy(config->handlers);
@@ -491,6 +493,7 @@ struct wasm_backend *wasm_backend_free(struct wasm_backend *b)
     if (b->mount_ns_fd >= 0)
         (void)close(b->mount_ns_fd);
     free(b->program);
+    free(b->installed);
     free(b->unpack);
     free(b->state_dir);
     strv_free(b->handlers);

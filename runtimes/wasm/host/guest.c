@@ -10,6 +10,7 @@
 
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/mem.h"
 #include "base/str.h"
 #include "host.h"
 #include "wasm/wasm.h"
@@ -186,18 +187,41 @@ static int guest_describe(struct guest *g, struct err *err)
     return 0;
 }
 
+/* The engine keeps the files of compiled code open and mapped, and other pods execute the same files. */
+static int guest_protect_artifacts(struct guest *g, struct err *err)
+{
+    struct arena *arena = g->plan->bundle->arena;
+    const char **paths = arena_alloc(arena, g->engine.len * sizeof(*paths));
+
+    for (size_t i = 0; paths && i < g->engine.len; i++) {
+        char path[CONFINE_PATH_BYTES];
+
+        if (confine_readonly_path(g->engine.artifacts[i], path, err) < 0)
+            return err_wrap(err, "load");
+        paths[i] = arena_strdup(arena, path);
+    }
+    if (arena_failed(arena))
+        return err_set(err, -E2BIG, "the application has too many components");
+    g->engine.artifacts = paths;
+    return 0;
+}
+
 static int guest_load(struct guest *g, struct err *err)
 {
     const struct guest_plan *p = g->plan;
     const char *termination = json_map_get(&p->bundle->config.annotations, WASM_BUNDLE_TERMINATION_LOG);
     uint16_t port = p->bundle->port ? p->bundle->port : WASM_HTTP_PORT_DEFAULT;
+    const int keep[] = { g->launch->maker_fd, g->launch->start_fd, p->tty_fd };
+    const char *artifact = g->engine.artifacts[0];
 
     if (launch_group_join(&g->launch->group, err) < 0 ||
         launch_namespaces_enter(&g->launch->namespaces, &p->bundle->config, err) < 0 ||
+        confine_descriptors(keep, ARRAY_LEN(keep), err) < 0 || confine_null_streams(err) < 0 ||
+        confine_keyring(err) < 0 || guest_protect_artifacts(g, err) < 0 ||
         (p->kind == WASM_HTTP && listen_on(port, &g->engine.socket.listen_fd, err) < 0))
         return err->code;
     if (engine_for(p->kind)->load(&g->engine, &g->loaded, err) < 0)
-        return err_wrap(err, "load %s", g->engine.artifacts[0]);
+        return err_wrap(err, "load %s", artifact);
     if (view_prepare(p->bundle, &g->view, err) < 0)
         return err->code;
     if (termination)

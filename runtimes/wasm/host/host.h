@@ -87,9 +87,19 @@ int view_dirs(const struct view_dirs_input *in, struct arena *arena, const struc
 
 /* ---- confine.c: what the process gives up before a guest runs in it, in this order ---- */
 
+/* Closes every descriptor but the standard streams and those in keep, where -1 is ignored. */
+int confine_descriptors(const int *keep, size_t keep_len, struct err *err);
+/* Returns a path to the same file on a read-only mount. A file that is opened by that path cannot be changed through
+ * /proc/PID/fd or /proc/PID/map_files. The path is valid while the node's /proc is mounted. */
+enum { CONFINE_PATH_BYTES = 32 };
+int confine_readonly_path(const char *path, char ret[CONFINE_PATH_BYTES], struct err *err);
+/* Reopens the standard streams that are the node's /dev/null, so that its owner and mode cannot be changed. */
+int confine_null_streams(struct err *err);
+/* Replaces the caller's session keyring with an empty one. */
+int confine_keyring(struct err *err);
 /* rlimits and umask of the guest, after its files are made, and before the capabilities go; no core dumps. */
 int confine_limits(const struct oci_process *p, struct err *err);
-/* The container's user, no capabilities, no_new_privs. */
+/* The container's user, no capabilities, no_new_privs, not dumpable. */
 int confine_user(const struct oci_user *u, struct err *err);
 /* The system calls that a guest of this kind needs; no executable memory is made any more. The loaded code stays. */
 int confine_calls(enum wasm_kind kind, struct err *err);

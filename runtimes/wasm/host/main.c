@@ -3,6 +3,8 @@
  * main.c - oarsman-wasm runs WebAssembly and speaks the OCI runtime command line, so a supervisor of crun's or runc's
  * containers can supervise these the same way. README.md shows it by hand.
  */
+#include <sys/prctl.h>
+
 #include "base/mem.h"
 #include "engine_config.h"
 #include "host.h"
@@ -17,6 +19,8 @@ int main(int argc, char **argv)
                                                           .cache = "/var/lib/oarsman/wasm" },
                                             .create = command_create };
 
+    /* The guest's process inherits this flag, and other containers may share its PID namespace. */
+    (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
     launch_own_streams(-1); /* the guest's process is a fork of this one */
     return launch_command_line(&program, argc, argv);
 }

@@ -75,7 +75,15 @@ class Process(Case):
         self.addCleanup(c.remove)
         for path in (c.out, c.err):
             host.write(path, "")
-        self.assertEqual([os.readlink(f"/proc/{c.pid}/fd/{fd}") for fd in "012"], ["/dev/null"] * 3)
+        self.assertEqual([os.stat(f"/proc/{c.pid}/fd/{fd}").st_rdev for fd in "012"], [os.stat("/dev/null").st_rdev] * 3)
+
+    def test_a_session_keyring_of_its_own(self):
+        def keyrings():
+            return {line.split()[0] for line in host.read("/proc/keys").splitlines() if " _ses:" in line}
+
+        before = keyrings()
+        self.created("sleep")
+        self.assertTrue(keyrings() - before)
 
     def test_its_environment_and_working_directory_are_its_own(self):
         for c in self.each():

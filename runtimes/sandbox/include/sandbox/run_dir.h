@@ -19,3 +19,8 @@ void rt_run_dir_unshare(const char *path);
 /* Takes that mount away, with all below it; nothing there is fine, and a file system that was there before stays. For
  * tests and uninstalling. */
 int rt_run_dir_remove(const char *path, struct err *err);
+/* Bind-mounts program read-only below run_dir/bin, in a subdirectory for the handler unless that is NULL. Every program
+ * whose process a pod can see must be executed from *ret_path, so that /proc/PID/exe is not writable. The caller owns
+ * *ret_path. Blocking. */
+int rt_run_dir_pin_program(const char *run_dir, const char *handler, const char *program, char **ret_path,
+                           struct err *err);

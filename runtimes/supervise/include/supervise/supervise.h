@@ -55,7 +55,8 @@ typedef void (*rt_bundle_ready_fn)(struct rt_bundle *b, const struct err *err);
  */
 struct rt_bundler {
     void *user;
-    const char *runtime; /* absolute path of the program that runs what it makes; NULL: the supervisor's */
+    const char *runtime;       /* absolute path of the program that runs what it makes; NULL: the supervisor's */
+    const char *runtime_alias; /* another path of that program, in the records of older releases; NULL: none */
     /* Absolute path of the program in conmon's place, which is spawned beside make() and cannot be given joins; NULL:
      * conmon. */
     const char *supervisor;
