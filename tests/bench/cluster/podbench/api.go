@@ -17,14 +17,15 @@ import (
 // object is JSON on its way to the API server.
 type object = map[string]any
 
-// api is the API server as the administrator sees it.
+// api is a client of the API server.
 type api struct {
 	server string
 	tls    *tls.Config
 	client *http.Client
 }
 
-func newAPI(server, pki string) (*api, error) {
+// newAPI uses the certificate IDENTITY.crt in the directory pki.
+func newAPI(server, pki, identity string) (*api, error) {
 	authority, err := os.ReadFile(filepath.Join(pki, "ca.crt"))
 	if err != nil {
 		return nil, err
@@ -33,7 +34,7 @@ func newAPI(server, pki string) (*api, error) {
 	if !pool.AppendCertsFromPEM(authority) {
 		return nil, fmt.Errorf("%s/ca.crt holds no certificate", pki)
 	}
-	pair, err := tls.LoadX509KeyPair(filepath.Join(pki, "admin.crt"), filepath.Join(pki, "admin.key"))
+	pair, err := tls.LoadX509KeyPair(filepath.Join(pki, identity+".crt"), filepath.Join(pki, identity+".key"))
 	if err != nil {
 		return nil, err
 	}
@@ -70,6 +71,9 @@ func (a *api) do(method, path string, body, out any) error {
 		return err
 	}
 	request.Header.Set("Content-Type", "application/json")
+	if method == "PATCH" {
+		request.Header.Set("Content-Type", "application/strategic-merge-patch+json")
+	}
 	answer, err := a.client.Do(request)
 	if err != nil {
 		return err
@@ -90,9 +94,12 @@ func (a *api) do(method, path string, body, out any) error {
 
 // pod is as much of a Pod as is looked at.
 type pod struct {
-	Metadata struct{ Name, UID, ResourceVersion string }
-	Spec     struct{ NodeName string }
-	Status   struct {
+	Metadata struct{ Name, UID, ResourceVersion, DeletionTimestamp string }
+	Spec     struct {
+		NodeName, RestartPolicy string
+		Containers              []struct{ Name, Image string }
+	}
+	Status struct {
 		Phase             string
 		PodIP             string
 		Conditions        []struct{ Type, Status, Reason, Message string }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net/url"
 	"os"
 	"strings"
 	"sync"
@@ -19,7 +18,7 @@ import (
 const creators = 8
 
 // settle is how long a node may still be busy after it has done what was asked.
-const settle = 10 * time.Second
+var settle = 10 * time.Second
 
 // bench is one node under measurement.
 type bench struct {
@@ -32,16 +31,13 @@ type bench struct {
 }
 
 func newBench(o *options) (*bench, error) {
-	a, err := newAPI(o.server, o.pki)
+	a, err := newAPI(o.server, o.pki, "admin")
 	if err != nil {
 		return nil, err
 	}
 	b := &bench{options: o, api: a, run: fmt.Sprintf("run-%d", time.Now().UnixMilli())}
 	b.result = newResult(o)
-	b.watch, err = a.watch(b.run, nil, func(err error) {
-		progress("%v", err)
-		os.Exit(1) // whatever is going on, it will see nothing of it
-	})
+	b.watch, err = a.watch(byRun(b.run), nil)
 	return b, err
 }
 
@@ -69,7 +65,7 @@ func (b *bench) remove(name string) (time.Time, error) {
 // cleanUp removes what an error or an interruption has left.
 func (b *bench) cleanUp() {
 	for _, path := range []string{podsPath, configMapsPath, secretsPath} {
-		path += "?gracePeriodSeconds=0&labelSelector=" + url.QueryEscape("podbench="+b.run)
+		path += "?gracePeriodSeconds=0&" + byRun(b.run)
 		if err := b.api.do("DELETE", path, nil, nil); err != nil {
 			progress("clean-up: %v", err)
 		}
@@ -80,45 +76,22 @@ func (b *bench) cleanUp() {
 func (b *bench) warmUp() error {
 	progress("%s: warming up", b.name)
 	for range 2 {
-		if _, err := b.life(b.pod(true)); err != nil {
+		if _, err := b.life(b.pod(true)); err != nil && !errors.Is(err, errMissed) {
 			return fmt.Errorf("warming up: %w", err)
+		} else if err != nil {
+			b.cleanUp()
 		}
 	}
 	return nil
 }
 
-func (b *bench) step(step string) (err error) {
-	progress("%s: %s", b.name, step)
-	switch step {
-	case "idle":
-		time.Sleep(settle)
-		b.result.Idle, err = b.measureUsage()
-	case "bare":
-		b.result.Bare, err = b.oneByOne(b.pod(false))
-	case "ordinary":
-		b.result.Ordinary, err = b.oneByOne(b.pod(true))
-	case "volumes":
-		b.result.Volumes, err = b.measureVolumes()
-	case "maps":
-		b.result.Maps, err = b.measureMaps()
-	case "burst10":
-		b.result.Burst10, err = b.burst(10, nil)
-	case "full":
-		b.result.Burst50, err = b.burst(b.full, func() (err error) {
-			time.Sleep(settle)
-			b.result.Full, err = b.measureUsage()
-			return err
-		})
-	case "tasks":
-		b.result.Tasks, err = b.measureTasks()
-	case "streams":
-		b.result.Streams, err = b.measureStreams()
-	case "http":
-		b.result.Answer, err = b.measureAnswers()
-	default:
-		err = errors.New("there is no such step")
+// measureWasm measures bare Wasm pods. The first pod has the module pulled and compiled, and does not count.
+func (b *bench) measureWasm() (*lives, error) {
+	k := kind{image: b.wasmImage}
+	if _, err := b.life(k); err != nil {
+		return nil, err
 	}
-	return err
+	return b.oneByOne(k)
 }
 
 // life takes one pod from its creation to its end; the times are milliseconds.
@@ -231,6 +204,11 @@ func (b *bench) inParallel(names []string, request func(string) (time.Time, erro
 		all = max(all, measure.Milliseconds(begin, moment))
 	}
 	return measure.DistributionOf(samples), all, nil
+}
+
+func (b *bench) measureSettledUsage() (*usage, error) {
+	time.Sleep(settle)
+	return b.measureUsage()
 }
 
 // measureUsage looks at the node's programs twice.

@@ -6,7 +6,6 @@
 package main
 
 import (
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
@@ -18,7 +17,8 @@ import (
 
 const help = `usage: podbench measure [FLAG...]      measures one node; prints a table, and JSON with -json FILE
        podbench trace [FLAG...]        one pod's start, step by step
-       podbench compare [-wasm] THEIRS OURS  two JSON files: ratios, and the budgets they must keep
+       podbench compare [-wasm] [-theirs FILE] [-floor FILE] FILE
+                                       results side by side, and the budgets that the last one must keep
        podbench idle [-for 60s]        waits until the machine has nothing else to do
 
 podbench measure -h lists the flags.
@@ -36,16 +36,17 @@ func (w *words) Set(text string) error {
 
 // options are what measure and trace are told.
 type options struct {
-	server, pki, node, image string
-	netns, agent, workload   string
-	name, json, log, steps   string
-	command                  words
-	taskImage, httpImage     string
-	taskCommand, httpCommand words
-	pods, full               int
-	tasks, inflight          int
-	idle, timeout            time.Duration
-	exclude                  measure.PIDList
+	server, pki, node, image        string
+	netns, agent, workload          string
+	name, json, table, log, steps   string
+	command                         words
+	taskImage, httpImage, wasmImage string
+	floor                           bool
+	taskCommand, httpCommand        words
+	pods, full                      int
+	tasks, inflight                 int
+	idle, timeout                   time.Duration
+	exclude                         measure.PIDList
 }
 
 func (o *options) flags(command string) *flag.FlagSet {
@@ -62,6 +63,8 @@ func (o *options) flags(command string) *flag.FlagSet {
 	f.StringVar(&o.httpImage, "http-image", "127.0.0.1:5000/busybox:1", "step http: an image")
 	o.httpCommand = words{"httpd", "-f", "-p", "8080"}
 	f.Var(&o.httpCommand, "http-command", "its command, which answers requests at port 8080")
+	f.StringVar(&o.wasmImage, "wasm-image", "127.0.0.1:5000/sleep-wasm:1", "step wasm: a module that runs until SIGTERM")
+	f.BoolVar(&o.floor, "floor", false, "be the node, too: a stand-in that reports pods Ready at once (needs node-NODE.crt in -pki)")
 	f.IntVar(&o.tasks, "tasks", 200, "pods of the step tasks")
 	f.IntVar(&o.inflight, "inflight", 16, "so many of them at once")
 	f.StringVar(&o.netns, "netns", "", "network namespace of the node's programs, to find them by")
@@ -69,11 +72,12 @@ func (o *options) flags(command string) *flag.FlagSet {
 	f.StringVar(&o.agent, "agent", "", "name of the agent's process")
 	f.StringVar(&o.workload, "workload", "sh,sleep", "names of the containers' own processes, which are not the node's cost")
 	f.StringVar(&o.name, "name", "", "what to call it in the output")
-	f.StringVar(&o.json, "json", "", "file for the results")
+	f.StringVar(&o.json, "json", "", "file for the results, written after each step")
+	f.StringVar(&o.table, "table", "", "file for the results as a table, written after each step")
 	f.StringVar(&o.log, "log", "", "trace: the agent's log, shown between the steps")
-	f.StringVar(&o.steps, "steps", "idle,bare,ordinary,volumes,streams,burst10,maps,full", "what to measure; also tasks, http")
+	f.StringVar(&o.steps, "steps", "idle,bare,ordinary,volumes,streams,burst10,maps,full", "what to measure; also wasm, burst50, tasks, http")
 	f.IntVar(&o.pods, "n", 20, "pods created one by one")
-	f.IntVar(&o.full, "full", 50, "pods of the step full")
+	f.IntVar(&o.full, "full", 50, "pods of the steps full and burst50")
 	f.DurationVar(&o.idle, "idle", 60*time.Second, "how long CPU time is counted")
 	f.DurationVar(&o.timeout, "timeout", 2*time.Minute, "how long a pod may take for anything")
 	return f
@@ -111,6 +115,21 @@ func main() {
 }
 
 func measureAll(o *options) error {
+	steps, err := parseSteps(o.steps)
+	if err != nil {
+		return err
+	}
+	if o.floor {
+		a, err := newAPI(o.server, o.pki, "node-"+o.node)
+		if err != nil {
+			return err
+		}
+		f, err := startFloor(a, o.node)
+		if err != nil {
+			return fmt.Errorf("the stand-in node: %w", err)
+		}
+		defer f.stop()
+	}
 	b, err := newBench(o)
 	if err != nil {
 		return err
@@ -119,18 +138,7 @@ func measureAll(o *options) error {
 	if err := b.warmUp(); err != nil {
 		return err
 	}
-	for _, step := range strings.Split(o.steps, ",") {
-		if err := b.step(step); err != nil {
-			return fmt.Errorf("%s: %w", step, err)
-		}
-	}
+	err = b.runSteps(steps)
 	b.result.print(os.Stdout)
-	if o.json == "" {
-		return nil
-	}
-	text, err := json.MarshalIndent(b.result, "", "  ")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(o.json, append(text, '\n'), 0o644)
+	return err
 }

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -26,15 +27,30 @@ func TestUsageCountsWhatWasUsedBetweenTheLooks(t *testing.T) {
 }
 
 func TestBudgets(t *testing.T) {
-	share := budget{share: 1.0 / 4}
-	if _, kept := share.judge(100, 25); !kept {
-		t.Error("a quarter is a quarter")
-	}
-	if _, kept := share.judge(100, 26); kept {
-		t.Error("more than a quarter is too much")
-	}
-	limit := budget{limit: 4, unit: "MiB"}
-	if promise, kept := limit.judge(1000, 5); kept || promise != "4 MiB" {
-		t.Errorf("promise %q kept %v", promise, kept)
+	readyAfter := func(ms float64) *lives { return &lives{Ready: measure.Distribution{P50: ms}} }
+	theirs := &result{Ordinary: readyAfter(320), Bare: readyAfter(1000)}
+	lowest := &result{Bare: readyAfter(20), Wasm: readyAfter(20), Burst50: &burst{AllReady: 200}}
+	for _, c := range []struct {
+		name   string
+		ours   result
+		lowest *result
+		wanted string // in the output
+		fails  bool
+	}{
+		{"a sixteenth of theirs", result{Ordinary: readyAfter(20)}, lowest, "1/16", false},
+		{"more than a sixteenth", result{Ordinary: readyAfter(21)}, lowest, "1/16  MISSED", true},
+		{"1.5 floors", result{Bare: readyAfter(30)}, lowest, "1.5 x floor", false},
+		{"a slow bare pod", result{Bare: readyAfter(31)}, lowest, "1.5 x floor  MISSED", true},
+		{"a slow Wasm pod", result{Wasm: readyAfter(31)}, lowest, "1.5 x floor  MISSED", true},
+		{"a slow burst", result{Burst50: &burst{AllReady: 301}}, lowest, "1.5 x floor  MISSED", true},
+		{"no floor", result{Bare: readyAfter(31)}, &result{}, "1.5 x floor  not judged", false},
+		{"too much memory", result{Idle: &usage{Agent: cost{Memory: measure.Memory{Private: 5 << 10}}}}, lowest, "4 MiB  MISSED", true},
+		{"a failed step", result{Name: "ours", Failures: []string{"bare: why"}}, lowest, "FAILED on ours: bare: why", true},
+	} {
+		var out strings.Builder
+		err := compare(&out, theirs, &c.ours, c.lowest, false)
+		if (err != nil) != c.fails || !strings.Contains(out.String(), c.wanted) {
+			t.Errorf("%s: error %v, output %s", c.name, err, &out)
+		}
 	}
 }

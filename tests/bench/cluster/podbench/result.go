@@ -24,6 +24,7 @@ type result struct {
 	Idle     *usage                `json:",omitempty"`
 	Bare     *lives                `json:",omitempty"`
 	Ordinary *lives                `json:",omitempty"`
+	Wasm     *lives                `json:",omitempty"`
 	Volumes  *mounted              `json:",omitempty"`
 	Maps     *usage                `json:",omitempty"`
 	Burst10  *burst                `json:",omitempty"`
@@ -32,6 +33,9 @@ type result struct {
 	Tasks    *tasks                `json:",omitempty"`
 	Streams  *streams              `json:",omitempty"`
 	Answer   *measure.Distribution `json:",omitempty"` // created -> first answer over HTTP
+
+	WatchResumes int      `json:",omitempty"` // how often the server closed the watch
+	Failures     []string `json:",omitempty"` // one line for each step that failed
 }
 
 type tasks struct {
@@ -120,6 +124,7 @@ func (r *result) print(out io.Writer) {
 	}
 	life("bare pod", r.Bare)
 	life("ordinary pod", r.Ordinary)
+	life("Wasm pod", r.Wasm)
 	if r.Volumes != nil {
 		life("beside those with volumes, a bare pod", r.Volumes.Without)
 		life("pod with five volumes", r.Volumes.With)
@@ -151,6 +156,16 @@ func (r *result) print(out io.Writer) {
 	}
 	if r.Burst50 != nil {
 		r.Full.print(out, fmt.Sprintf("with %d pods", r.Burst50.Pods))
+	}
+	if r.WatchResumes > 0 {
+		fmt.Fprintf(out, "the watch was closed and opened again %d times\n", r.WatchResumes)
+	}
+	r.printFailures(out)
+}
+
+func (r *result) printFailures(out io.Writer) {
+	for _, failure := range r.Failures {
+		fmt.Fprintf(out, "FAILED on %s: %s\n", r.Name, failure)
 	}
 }
 

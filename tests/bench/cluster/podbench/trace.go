@@ -46,10 +46,10 @@ func trace(o *options) error {
 	t := &tracer{}
 	before := pod{}
 	run := b.run + "-trace"
-	w, err := b.api.watch(run, func(e event, when time.Time) {
+	w, err := b.api.watch(byRun(run), func(e event, when time.Time) {
 		t.add(when, "watch: %s", difference(&before, &e.Object))
 		before = e.Object
-	}, nil)
+	})
 	if err != nil {
 		return err
 	}

@@ -3,8 +3,11 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"sync"
@@ -25,97 +28,203 @@ const (
 
 func (s state) String() string { return [...]string{"bound", "running", "ready", "ended", "gone"}[s] }
 
-// moments says when each state was first seen.
-type moments [states]time.Time
+// errMissed means that a pod reached a state while no watch was open, so nobody knows when.
+var errMissed = errors.New("the watch missed the event")
 
-// event is one line of a watch.
+// Variables, so that tests can shorten them.
+var (
+	retryPause  = 100 * time.Millisecond
+	retryPeriod = time.Minute // The watcher gives up when it cannot list and watch for this long.
+)
+
+// arrival says whether a pod has reached a state, and when. The time is zero if the event was missed.
+type arrival struct {
+	reached bool
+	when    time.Time
+}
+
+// event is a change of a pod, or with the type "LISTED" a pod from a list.
 type event struct {
 	Type   string
 	Object pod
 }
 
-// watcher remembers when it saw what of one run's pods.
+// watcher records when each pod was first seen in each state.
 type watcher struct {
+	api      *api
+	ctx      context.Context
+	stop     context.CancelFunc
+	selector string                 // the query that selects the pods
+	hook     func(event, time.Time) // optional; the time is zero for a listed pod
+	version  string                 // the resourceVersion to resume from
+
 	mutex   sync.Mutex
 	changed *sync.Cond
-	seen    map[string]*moments
+	seen    map[string]*[states]arrival
 	last    map[string]pod
+	resumes int
 	failed  error
-	hook    func(event, time.Time) // sees every event, if there is one
-	onEnd   func(error)            // is told that nothing more will be seen, if it is there
 }
 
-// watch begins to follow the pods of one run, over a connection of its own.
-func (a *api) watch(run string, hook func(event, time.Time), onEnd func(error)) (*watcher, error) {
-	w := &watcher{seen: map[string]*moments{}, last: map[string]pod{}, hook: hook, onEnd: onEnd}
+func byRun(run string) string { return "labelSelector=" + url.QueryEscape("podbench="+run) }
+
+// watch begins to follow the selected pods, over a connection of its own.
+func (a *api) watch(selector string, hook func(event, time.Time)) (*watcher, error) {
+	own := *a
+	own.client = a.connection()
+	w := &watcher{api: &own, selector: selector, hook: hook, seen: map[string]*[states]arrival{}, last: map[string]pod{}}
 	w.changed = sync.NewCond(&w.mutex)
-	selector := "?labelSelector=" + url.QueryEscape("podbench="+run)
-	var list struct {
-		Metadata struct{ ResourceVersion string }
-	}
-	if err := a.do("GET", podsPath+selector, nil, &list); err != nil {
-		return nil, err
-	}
-	client := a.connection()
-	answer, err := client.Get(a.server + podsPath + selector + "&watch=1&timeoutSeconds=3600&resourceVersion=" +
-		list.Metadata.ResourceVersion)
+	w.ctx, w.stop = context.WithCancel(context.Background())
+	stream, err := w.listAndOpen()
 	if err != nil {
+		w.stop()
 		return nil, err
 	}
-	if answer.StatusCode != http.StatusOK {
-		answer.Body.Close()
-		return nil, fmt.Errorf("watch: %s", answer.Status)
-	}
-	go w.follow(json.NewDecoder(answer.Body))
+	go func() {
+		err := w.follow(stream)
+		w.update(func() { w.failed = fmt.Errorf("the watch ended: %w", err) })
+	}()
 	return w, nil
 }
 
-func (w *watcher) follow(stream *json.Decoder) {
+func (w *watcher) update(change func()) {
+	w.mutex.Lock()
+	change()
+	w.mutex.Unlock()
+	w.changed.Broadcast()
+}
+
+// follow resumes a closed watch at once from the last resourceVersion, which delays an event by one request at most.
+// After 410 Gone it must list again. It also does so after any other failure, because the events that it could
+// replay then would arrive too late to be measured.
+func (w *watcher) follow(stream io.ReadCloser) error {
 	for {
-		var e event
-		err := stream.Decode(&e)
-		now := time.Now()
-		if err == nil && w.hook != nil {
-			w.hook(e, now)
+		version, opened := w.version, time.Now()
+		err := w.read(stream)
+		if w.ctx.Err() != nil {
+			return w.ctx.Err()
 		}
-		w.mutex.Lock()
-		if err != nil {
-			w.failed = fmt.Errorf("the watch ended: %w", err)
-		} else {
-			w.note(e, now)
+		w.update(func() { w.resumes++ })
+		if err == nil && w.version == version && time.Since(opened) < retryPause {
+			err = errors.New("the server closed it at once")
 		}
-		w.mutex.Unlock()
-		w.changed.Broadcast()
-		if err != nil {
-			if w.onEnd != nil {
-				w.onEnd(w.failed)
+		if err == nil {
+			if stream, err = w.open(); err == nil {
+				continue
 			}
-			return
+		}
+		progress("the watch cannot be resumed (%v): listing the pods again", err)
+		for deadline := time.Now().Add(retryPeriod); err != nil; stream, err = w.listAndOpen() {
+			if w.ctx.Err() != nil || time.Now().After(deadline) {
+				return err
+			}
+			time.Sleep(retryPause)
 		}
 	}
 }
 
-func (w *watcher) note(e event, now time.Time) {
-	name := e.Object.Metadata.Name
-	m := w.seen[name]
-	if m == nil {
-		m = &moments{}
-		w.seen[name] = m
+func (w *watcher) open() (io.ReadCloser, error) {
+	path := podsPath + "?" + w.selector + "&watch=1&allowWatchBookmarks=true&resourceVersion=" + url.QueryEscape(w.version)
+	request, err := http.NewRequestWithContext(w.ctx, "GET", w.api.server+path, nil)
+	if err != nil {
+		return nil, err
 	}
-	w.last[name] = e.Object
-	mark := func(s state, is bool) {
-		if is && m[s].IsZero() {
-			m[s] = now
+	response, err := w.api.client.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode != http.StatusOK {
+		response.Body.Close()
+		return nil, &apiError{response.StatusCode, "watch", response.Status}
+	}
+	return response.Body, nil
+}
+
+// read records events until the stream ends. It returns nil if the stream can be resumed.
+func (w *watcher) read(stream io.ReadCloser) error {
+	defer stream.Close()
+	for decoder := json.NewDecoder(stream); ; {
+		var line struct {
+			Type   string
+			Object json.RawMessage
+		}
+		if decoder.Decode(&line) != nil {
+			return nil
+		}
+		now := time.Now()
+		if line.Type == "ERROR" {
+			return fmt.Errorf("the server sent %s", line.Object)
+		}
+		e := event{Type: line.Type}
+		if err := json.Unmarshal(line.Object, &e.Object); err != nil {
+			return err
+		}
+		w.version = e.Object.Metadata.ResourceVersion
+		if e.Type != "BOOKMARK" {
+			w.record(e, now)
 		}
 	}
-	mark(gone, e.Type == "DELETED")
-	if e.Type == "DELETED" {
-		return
+}
+
+// listAndOpen records the states that pods have reached unseen, without a time, and watches from there.
+func (w *watcher) listAndOpen() (io.ReadCloser, error) {
+	var list struct {
+		Metadata struct{ ResourceVersion string }
+		Items    []pod
 	}
-	mark(bound, e.Object.Spec.NodeName != "")
-	mark(running, e.Object.Status.Phase == "Running")
-	mark(ended, e.Object.Status.Phase == "Succeeded" || e.Object.Status.Phase == "Failed")
-	mark(ready, e.Object.condition("Ready") == "True")
+	if err := w.api.do("GET", podsPath+"?"+w.selector, nil, &list); err != nil {
+		return nil, err
+	}
+	listed := map[string]bool{}
+	for _, p := range list.Items {
+		listed[p.Metadata.Name] = true
+		w.record(event{"LISTED", p}, time.Time{})
+	}
+	w.update(func() {
+		for name, arrivals := range w.seen {
+			for s := range arrivals {
+				// A pod that has vanished may have passed through any state.
+				arrivals[s].reached = arrivals[s].reached || !listed[name]
+			}
+		}
+	})
+	w.version = list.Metadata.ResourceVersion
+	return w.open()
+}
+
+func (w *watcher) record(e event, when time.Time) {
+	if w.hook != nil {
+		w.hook(e, when)
+	}
+	p := &e.Object
+	in := [states]bool{gone: true}
+	if e.Type != "DELETED" {
+		in = [states]bool{
+			bound:   p.Spec.NodeName != "",
+			running: p.Status.Phase == "Running",
+			ready:   p.condition("Ready") == "True",
+			ended:   p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed",
+		}
+	}
+	w.update(func() {
+		name := p.Metadata.Name
+		if w.seen[name] == nil {
+			w.seen[name] = &[states]arrival{}
+		}
+		w.last[name] = *p
+		for s := range states {
+			if in[s] && !w.seen[name][s].reached {
+				w.seen[name][s] = arrival{true, when}
+			}
+		}
+	})
+}
+
+// resumeCount is how often the watch had to be opened again.
+func (w *watcher) resumeCount() int {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	return w.resumes
 }
 
 // address is the pod's, once it has one.
@@ -125,16 +234,19 @@ func (w *watcher) address(name string) string {
 	return w.last[name].Status.PodIP
 }
 
-// wait returns when the pod was first seen in that state.
+// wait returns when the pod was first seen in that state, or errMissed.
 func (w *watcher) wait(name string, s state, patience time.Duration) (time.Time, error) {
 	deadline := time.Now().Add(patience)
-	alarm := time.AfterFunc(patience+time.Millisecond, w.changed.Broadcast)
+	alarm := time.AfterFunc(patience+time.Millisecond, func() { w.update(func() {}) })
 	defer alarm.Stop()
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	for {
-		if m := w.seen[name]; m != nil && !m[s].IsZero() {
-			return m[s], nil
+		if arrivals := w.seen[name]; arrivals != nil && arrivals[s].reached {
+			if arrivals[s].when.IsZero() {
+				return time.Time{}, fmt.Errorf("pod %s became %s: %w", name, s, errMissed)
+			}
+			return arrivals[s].when, nil
 		}
 		if w.failed != nil {
 			return time.Time{}, w.failed
