@@ -186,7 +186,7 @@ static void print_listed(struct image_command *c, const void *result)
         const struct rt_strings *named = image->repo_tags.len ? &image->repo_tags : &image->repo_digests;
         const struct rt_strings names = named->len ? *named : (struct rt_strings){ nameless, 1 };
         AUTO(buf_done) struct buf size = BUF_TEXT;
-        terminal_print_bytes(image->disk_bytes, &size);
+        terminal_print_bytes(image->disk_bytes ? image->disk_bytes : image->size_bytes, &size);
         for (size_t k = 0; k < names.len; k++)
             (void)printf("%-60s %.19s  %s\n", names.items[k], image->id, buf_str(&size));
     }

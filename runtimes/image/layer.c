@@ -102,6 +102,11 @@ bool layer_is(const char *dir, const char *chain, int64_t *ret_bytes)
 {
     char about[DIGEST_TEXT_MAX + 32];
     ssize_t len = getxattr(dir, ABOUT_ATTRIBUTE, about, sizeof(about) - 1);
+    /* The first release did not mark its layers. It identified them by the short name alone, and did not size them. */
+    if (len < 0 && errno == ENODATA) {
+        *ret_bytes = 0;
+        return true;
+    }
     about[len > 0 ? len : 0] = '\0';
     char *space = strchr(about, ' ');
     if (space)

@@ -42,7 +42,8 @@ int layer_start(struct layer *l, const struct layer_opts *opts, layer_done_fn on
 void layer_cancel(struct layer *l);
 /* An end at once, for the end of the process: no call comes. */
 void layer_abort(struct layer *l);
-/* Is this directory of a layer that of this chain? Its name is too short to say so. ret_bytes: of all files in it. */
+/* Is this directory of a layer that of this chain? Its name is too short to say so. ret_bytes is the size of all files
+ * in it, or 0 if that is not known. */
 bool layer_is(const char *dir, const char *chain, int64_t *ret_bytes);
 /* Holds dir/fs, if that is this chain's. -ENOENT, -EBUSY: none is there; -EEXIST: another's. */
 int layer_hold(const char *dir, const char *chain, int *ret_fd, struct err *err);
