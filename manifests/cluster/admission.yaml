@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Two wishes that need no program: the API server (1.36 or newer) fills in pods as they are created. README.md tells when to
-# use which.
+# Two admission policies with which the API server (1.36 or newer) changes pods when they are created. docs/joining.md and
+# docs/scheduling.md explain when to use them.
 #
 # A pod with the label oarsman.dev/wasm=true gets the RuntimeClass "wasm", and by it the selector and the tolerations that
 # bring it to a node which runs WebAssembly.
