@@ -11,6 +11,7 @@
 
 #include "base/effect.h"
 #include "base/file.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
@@ -195,13 +196,13 @@ void mount_plan_write(const struct mount_plan *p, struct json_writer *w)
 /* ---- before a runtime is given them ---- */
 
 /*
- * crun mounts where a link leads, and a link of the image's or of a volume's may lead to "/": the volume would then be
- * the container's root, with a /dev of the pod's making. The other places that matter are covered by the order of
- * mounts.
+ * oarsman-run opens every mount point by descriptor inside the root, and checks it. Other runtimes mount where a link
+ * leads, and a link of the image or of a volume may lead to "/": the volume would then be the container's root, with a
+ * /dev that the pod controls. So they get paths without links.
  *
- * What lies in the image stays as it was looked at. What lies in a volume may be changed meanwhile by others that use
- * it, so volumes in volumes are hung into each other here, by descriptors, in a folder of the bundle. The runtime gets
- * the outermost as one tree.
+ * The image does not change after that check. A volume may be changed meanwhile by others that use it, so volumes in
+ * volumes are attached to each other here, by descriptors, in a directory of the bundle. The runtime gets the outermost
+ * as one tree.
  *
  * In a user namespace of the pod's own a runtime works with its rights alone, and no link helps anybody. There each
  * volume hangs by itself: crun before 1.9 gives such a pod no tree, but the folder at its top.
@@ -209,29 +210,9 @@ void mount_plan_write(const struct mount_plan *p, struct json_writer *w)
 
 #define VOLUMES "volumes"
 
-static int refuse_link(const char *path, const char *why, struct err *err)
+static int refuse_mount(const char *path, const char *why, struct err *err)
 {
     return err_set_reason(err, -EINVAL, "CreateContainerConfigError", "mountPath %s: %s", path, why);
-}
-
-/* A link on the way from the root of a volume to a place in it. What is not there will be made, and is no link. */
-static bool has_link(const char *volume, const char *inside)
-{
-    AUTO(close) int dir = open(volume, O_PATH | O_CLOEXEC);
-    AUTO(strv_free) char **names = strv_split(inside, '/');
-    struct stat st;
-
-    for (size_t i = 0; dir >= 0 && i < strv_len(names); i++) {
-        int next = openat(dir, str_or(names[i], "."), O_PATH | O_NOFOLLOW | O_CLOEXEC);
-
-        if (next >= 0 && fstat(next, &st) == 0 && S_ISLNK(st.st_mode)) {
-            (void)close(next);
-            return true;
-        }
-        (void)close(TAKE_FD(dir));
-        dir = next;
-    }
-    return false;
 }
 
 struct own_mount {
@@ -263,18 +244,26 @@ static bool is_folder(const char *path)
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
+/* The mount that a line stands for, in a plan without common mounts. */
+static const struct rt_mount *mount_of_line(const struct rt_container_config *config, const struct mount_plan *plan,
+                                            size_t line)
+{
+    size_t i = 0;
+
+    while (plan->paths[i] != plan->lines[line].destination)
+        i++;
+    return &config->mounts[i];
+}
+
 static void find_own_mounts(const struct rt_container_config *config, const struct mount_plan *plan,
                             struct own_mounts *ret)
 {
     ret->items = xcalloc(plan->len + 1, sizeof(*ret->items));
     for (; ret->len < plan->len; ret->len++) {
         struct own_mount *m = &ret->items[ret->len];
-        size_t which = 0;
 
         *m = (struct own_mount){ .number = ret->len, .place = plan->lines[ret->len].destination, .tree_fd = -1 };
-        while (plan->paths[which] != m->place)
-            which++;
-        m->mount = config->mounts[which];
+        m->mount = *mount_of_line(config, plan, ret->len);
         for (size_t i = 0; i < ret->len; i++)
             if (path_is_below(m->place, ret->items[i].place))
                 m->outer = &ret->items[i];
@@ -348,47 +337,54 @@ static int hang_outermost(const char *dir, struct own_mount *m, int users_fd, st
     return 0;
 }
 
+/* Opens path below tree_fd and creates what is missing. It follows no link: the path had none when it was resolved. */
+static int open_nested_mount_point(int tree_fd, const char *path, bool directory, int *ret_fd)
+{
+    AUTO(strv_free) char **names = strv_split(path + 1, '/');
+    AUTO(close) int fd = -1;
+    struct stat st;
+
+    for (char **name = names; *name; name++) {
+        const int parent_fd = fd >= 0 ? fd : tree_fd;
+        const int r = directory || name[1] ? mkdirat(parent_fd, *name, 0755)
+                                           : mknodat(parent_fd, *name, S_IFREG | 0644, 0);
+        const int create_error = r < 0 ? errno : 0;
+        const int next = openat(parent_fd, *name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+
+        if (next < 0)
+            return errno == ENOENT && create_error ? -create_error : -errno;
+        cleanup_close(&fd);
+        fd = next;
+        if (fstat(fd, &st) < 0)
+            return -errno;
+        if (S_ISLNK(st.st_mode))
+            return -ELOOP;
+    }
+    *ret_fd = TAKE_FD(fd);
+    return 0;
+}
+
+/* The mount point is created through the outer mount, so a read-only volume stays unchanged. */
 static int hang_inside(const char *dir, struct own_mount *m, struct arena *arena, struct err *err)
 {
     struct own_mount *outer = m->outer;
-    const char *inside = m->place + strlen(outer->place);
-    AUTO(close) int source = open(outer->mount.host_path, O_PATH | O_CLOEXEC);
-    AUTO(close) int place = -1;
+    AUTO(close) int fd = -1;
 
-    if (has_link(outer->mount.host_path, inside))
-        return refuse_link(m->place, "it leads through a link in another volume", err);
-    /* Made in the source: the outer one may be read-only where it hangs. */
-    if (path_mkdirs_beneath(source, inside, 0755, NULL, err) < 0)
-        return err_wrap(err, "mountPath %s", m->place);
     if (outer->tree_fd < 0 && hang_outermost(dir, outer, -1, arena, err) < 0)
         return err->code;
-    return path_open_beneath(outer->tree_fd, inside, O_PATH, 0, &place, err) < 0 ? err->code : hang(m, place, -1, err);
+    const int r =
+        open_nested_mount_point(outer->tree_fd, m->place + strlen(outer->place), is_folder(m->mount.host_path), &fd);
+    return r < 0
+               ? err_errno(err, -r, "mountPath %s: create the mount point in the volume at %s", m->place, outer->place)
+               : hang(m, fd, -1, err);
 }
 
-/* A link of the image's may lead to its root. */
-static int check_root(int root_fd, const struct own_mount *m, struct err *err)
+static int mount_prepare_one(const char *dir, struct own_mount *m, int users_fd, struct arena *arena, struct err *err)
 {
-    AUTO(close) int fd = -1;
-    struct stat root, st;
-
-    if (!is_folder(m->mount.host_path) || path_open_beneath(root_fd, m->place, O_PATH, 0, &fd, NULL) < 0)
-        return 0;
-    if (fstat(root_fd, &root) < 0 || fstat(fd, &st) < 0)
-        return err_errno(err, errno, "mountPath %s", m->place);
-    return file_is_same(&st, &root) ? refuse_link(m->place, "in this image it is a link to /", err) : 0;
-}
-
-static int mount_prepare_one(int root_fd, const char *dir, struct own_mount *m, int users_fd, struct arena *arena,
-                             struct err *err)
-{
-    if (users_fd < 0 && m->outer)
-        return hang_inside(dir, m, arena, err);
-    if (check_root(root_fd, m, err) < 0 || users_fd < 0)
-        return err->code;
+    if (users_fd < 0)
+        return m->outer ? hang_inside(dir, m, arena, err) : 0;
     if (m->mount.propagation == RT_PROPAGATION_BIDIRECTIONAL)
-        return err_set_reason(err, -EINVAL, "CreateContainerConfigError",
-                              "mountPath %s: from a user namespace of the pod's own no mount can reach the node",
-                              m->place);
+        return refuse_mount(m->place, "from a user namespace of the pod's own no mount can reach the node", err);
     m->outer = NULL;
     if (hang_outermost(dir, m, users_fd, arena, err) < 0)
         return err->code;
@@ -398,31 +394,138 @@ static int mount_prepare_one(int root_fd, const char *dir, struct own_mount *m, 
     return 0;
 }
 
-int mount_prepare(int root_fd, const char *dir, const struct rt_container_config *config, const struct rt_ids *users,
-                  struct arena *arena, struct rt_container_config *ret, struct err *err)
+/* Replaces the mounts of *config with those that remain for the runtime. */
+static int assemble_mounts(const struct mount_context *context, struct arena *arena, struct rt_container_config *config,
+                           struct err *err)
 {
     AUTO(mount_plan_done) struct mount_plan plan = { .len = 0 };
     AUTO(own_mounts_done) struct own_mounts own = { .len = 0 };
-    struct rt_mount *mounts = arena_alloc(arena, (config->mounts_len + 1) * sizeof(*mounts));
+    struct rt_mount *mounts = arena_alloc(arena, config->mounts_len * sizeof(*mounts));
+    const struct rt_ids *users = context->users;
     AUTO(close) int users_fd = -1;
-    int r = mount_plan(NULL, 0, config, &plan, err);
+    int r = 0;
 
-    *ret = *config;
-    if (r < 0 || config->mounts_len == 0 || (config->security.privileged && !users->len))
-        return r;
     if (!mounts)
         return err_set(err, -E2BIG, "the container's configuration is too large");
-    if (users->len && proc_user_ns(users->first, users->len, &users_fd, err) < 0)
+    if (mount_plan(NULL, 0, config, &plan, err) < 0 ||
+        (users->len && proc_user_ns(users->first, users->len, &users_fd, err) < 0))
         return err->code;
     find_own_mounts(config, &plan, &own);
     for (size_t i = 0; r == 0 && i < own.len; i++)
-        r = mount_prepare_one(root_fd, dir, &own.items[i], users_fd, arena, err);
-    ret->mounts = mounts;
-    ret->mounts_len = 0;
+        r = mount_prepare_one(context->dir, &own.items[i], users_fd, arena, err);
+    config->mounts = mounts;
+    config->mounts_len = 0;
     for (size_t i = 0; i < own.len; i++)
         if (!own.items[i].outer)
-            mounts[ret->mounts_len++] = own.items[i].mount;
+            mounts[config->mounts_len++] = own.items[i].mount;
     return r;
+}
+
+/* Reads the link at a clean path as the container will see it when these mounts are there. NULL: it is no link. */
+static char *read_container_link(int root_fd, const struct rt_mount *mounts, size_t len, const char *path)
+{
+    AUTO(close) int source_fd = -1;
+    AUTO(close) int fd = -1;
+    char target[LIMIT_PATH_BYTES];
+
+    while (len > 0 && !path_is_within(path, mounts[len - 1].container_path))
+        len--;
+    if (len > 0) {
+        source_fd = open(mounts[len - 1].host_path, O_PATH | O_CLOEXEC);
+        path += strlen(mounts[len - 1].container_path);
+    } else if (mount_rank(path)) {
+        return NULL; /* the image's files there are covered */
+    }
+    if (!*path || path_open_beneath(len > 0 ? source_fd : root_fd, path, O_PATH | O_NOFOLLOW, 0, &fd, NULL) < 0)
+        return NULL;
+    const ssize_t n = readlinkat(fd, "", target, sizeof(target));
+    return n > 0 ? xstrndup(target, (size_t)n) : NULL;
+}
+
+/* Returns path without symbolic links, or NULL if there are too many. The caller frees. */
+static char *resolve_container_path(int root_fd, const struct rt_mount *mounts, size_t len, const char *path)
+{
+    AUTO(free) char *resolved = xstrdup("/");
+    AUTO(free) char *pending = xstrdup(path);
+    const char *rest = pending;
+
+    for (unsigned links = 0; *(rest += strspn(rest, "/"));) {
+        const size_t name_len = strcspn(rest, "/");
+        AUTO(free) char *joined = xasprintf("%s/%.*s", resolved, (int)name_len, rest);
+        AUTO(free) char *next = path_clean(joined);
+        AUTO(free) char *target = read_container_link(root_fd, mounts, len, next);
+
+        rest += name_len;
+        if (!target) {
+            free(resolved);
+            resolved = TAKE_PTR(next);
+            continue;
+        }
+        if (++links > LIMIT_PLACE_LINKS)
+            return NULL;
+        if (target[0] == '/')
+            resolved[1] = '\0';
+        char *expanded = xasprintf("%s%s", target, rest);
+        free(pending);
+        rest = pending = expanded;
+    }
+    return TAKE_PTR(resolved);
+}
+
+/* Rewrites the mounts of *config, whose plan this is, to paths without symbolic links. */
+static int resolve_mount_paths(int root_fd, const struct mount_plan *plan, struct arena *arena,
+                               struct rt_container_config *config, struct err *err)
+{
+    struct rt_mount *mounts = arena_alloc(arena, plan->len * sizeof(*mounts));
+
+    for (size_t i = 0; mounts && i < plan->len; i++) {
+        const char *path = plan->lines[i].destination;
+        AUTO(free) char *resolved = resolve_container_path(root_fd, mounts, i, path);
+
+        if (!resolved)
+            return refuse_mount(path, "too many levels of symbolic links", err);
+        if (str_eq(resolved, "/"))
+            return refuse_mount(path, "a symbolic link leads to /, and a volume cannot replace the container's root",
+                                err);
+        mounts[i] = *mount_of_line(config, plan, i);
+        mounts[i].container_path = arena_strdup(arena, resolved);
+        if (!mounts[i].container_path)
+            mounts = NULL;
+    }
+    config->mounts = mounts;
+    return mounts ? 0 : err_set(err, -E2BIG, "the container's configuration is too large");
+}
+
+/* As the kubelet does for ConfigMaps, Secrets and the like. The runtime reports a mount point that is still missing. */
+static void create_managed_mount_points(const struct rt_container_config *config, char *const *paths)
+{
+    for (size_t outer = 0; outer < config->mounts_len; outer++)
+        for (size_t inner = 0; config->mounts[outer].managed && inner < config->mounts_len; inner++) {
+            if (!path_is_below(paths[inner], paths[outer]) || !is_folder(config->mounts[inner].host_path))
+                continue;
+            AUTO(close) int fd = open(config->mounts[outer].host_path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+
+            (void)path_mkdirs_beneath(fd, paths[inner] + strlen(paths[outer]), 0755, NULL, NULL);
+        }
+}
+
+int mount_prepare(const struct mount_context *context, const struct rt_container_config *config, struct arena *arena,
+                  struct rt_container_config *ret, struct err *err)
+{
+    AUTO(mount_plan_done) struct mount_plan plan = { .len = 0 };
+    const bool follows_links = !context->launcher;
+
+    *ret = *config;
+    if (config->mounts_len == 0)
+        return 0;
+    if (mount_plan(NULL, 0, config, &plan, err) < 0)
+        return err->code;
+    create_managed_mount_points(config, plan.paths);
+    if (follows_links && resolve_mount_paths(context->root_fd, &plan, arena, ret, err) < 0)
+        return err->code;
+    if (context->users->len || (follows_links && !config->security.privileged))
+        return assemble_mounts(context, arena, ret, err);
+    return 0;
 }
 
 static int release_one(int dir_fd, const char *name, void *user)

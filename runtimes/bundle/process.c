@@ -142,14 +142,21 @@ static bool find_user(const char *passwd, const char *name, int64_t uid, struct 
     return false;
 }
 
-static void add_group(struct user_ids *u, size_t *cap, int64_t gid)
+struct group_set {
+    struct map seen; /* by the decimal gid */
+    size_t cap;      /* of user_ids.groups */
+};
+
+static void add_group(struct user_ids *u, struct group_set *set, int64_t gid)
 {
+    char key[24];
+
     if (u->groups_len > LIMIT_CONTAINER_GROUPS) /* which is refused in the end */
         return;
-    for (size_t i = 0; i < u->groups_len; i++)
-        if (u->groups[i] == gid)
-            return;
-    u->groups = xgrow(u->groups, cap, u->groups_len + 1, sizeof(*u->groups));
+    (void)snprintf(key, sizeof(key), "%lld", (long long)gid);
+    if (map_put(&set->seen, key, set))
+        return;
+    u->groups = xgrow(u->groups, &set->cap, u->groups_len + 1, sizeof(*u->groups));
     u->groups[u->groups_len++] = gid;
 }
 
@@ -238,7 +245,7 @@ int user_resolve(const struct rt_security *security, const char *image_user, con
                                    : xstrdup(str_or(security->username, str_or(image_user, "0")));
     char *colon = strchr(user, ':');
     struct line l = { .fields = 0 }, g;
-    size_t cap = 0;
+    struct group_set set = { .seen = MAP_INIT };
 
     if (colon)
         *colon++ = '\0';
@@ -255,13 +262,14 @@ int user_resolve(const struct rt_security *security, const char *image_user, con
         return r;
     if (security->has_gid)
         u.gid = security->gid;
-    add_group(&u, &cap, u.gid);
+    add_group(&u, &set, u.gid);
     if (l.fields > 0 && !security->supplemental_groups_strict)
         for (const char *at = user_next_line(group, &g); at; at = user_next_line(at, &g))
             if (field_id(&g, GROUP_GID) >= 0 && is_member(&g, l.text[PASSWD_NAME], l.len[PASSWD_NAME]))
-                add_group(&u, &cap, field_id(&g, GROUP_GID));
+                add_group(&u, &set, field_id(&g, GROUP_GID));
     for (size_t i = 0; i < security->supplemental_groups_len; i++)
-        add_group(&u, &cap, security->supplemental_groups[i]);
+        add_group(&u, &set, security->supplemental_groups[i]);
+    map_done(&set.seen);
     if (u.groups_len > LIMIT_CONTAINER_GROUPS)
         return err_set(err, -E2BIG, "user %s is in more than %d groups", name, LIMIT_CONTAINER_GROUPS);
     if (!u.home)
@@ -373,36 +381,41 @@ const char *capability_name(int number)
     return number >= 0 && number < CAPABILITY_NR ? names[number] : NULL;
 }
 
-/* Of unknown names: none, and *cuts says so. */
-static uint64_t bits_of_all(const struct rt_strings *list, unsigned *cuts)
+struct capability_list {
+    bool all;
+    uint64_t named;
+};
+
+/* An unknown name is skipped and reported in *cuts. with_prefix: "CAP_CHOWN" is accepted for "CHOWN". */
+static struct capability_list parse_capabilities(const struct rt_strings *list, bool with_prefix, unsigned *cuts)
 {
-    uint64_t sum = 0;
+    struct capability_list parsed = { .all = false };
 
     for (size_t i = 0; i < list->len; i++) {
         const char *name = list->items[i];
-        uint64_t bits = 0;
+        int cap = 0;
 
-        if (strncasecmp(name, "CAP_", 4) == 0)
+        if (with_prefix && strncasecmp(name, "CAP_", 4) == 0)
             name += 4;
-        if (strcasecmp(name, "ALL") == 0)
-            bits = capability_all;
-        for (int cap = 0; cap < CAPABILITY_NR; cap++)
-            if (strcasecmp(names[cap] + 4, name) == 0)
-                bits = BIT(cap);
-        sum |= bits;
-        *cuts |= bits ? 0 : OWN_CUT_UNKNOWN_NAMES;
+        while (cap < CAPABILITY_NR && strcasecmp(names[cap] + 4, name) != 0)
+            cap++;
+        if (cap < CAPABILITY_NR)
+            parsed.named |= BIT(cap);
+        else if (strcasecmp(name, "ALL") == 0)
+            parsed.all = true;
+        else
+            *cuts |= OWN_CUT_UNKNOWN_NAMES;
     }
-    return sum;
+    return parsed;
 }
 
 uint64_t capability_mask(const struct rt_strings *add, const struct rt_strings *drop, unsigned *cuts)
 {
-    uint64_t added = bits_of_all(add, cuts), dropped = bits_of_all(drop, cuts);
+    const struct capability_list added = parse_capabilities(add, false, cuts);
+    const struct capability_list dropped = parse_capabilities(drop, true, cuts);
+    const uint64_t base = dropped.all ? 0 : added.all ? capability_all : capability_default;
 
-    /* What is named on both sides: all but a few dropped, or a few of all kept. The single name wins over "ALL". */
-    if (added == capability_all)
-        return capability_all & ~(dropped == capability_all ? 0 : dropped);
-    return (capability_default & ~dropped) | added;
+    return (base | added.named) & ~dropped.named;
 }
 
 /* ---- what this process may give away ---- */
@@ -493,7 +506,7 @@ const char *own_cut_text(enum own_cut cut)
     case OWN_CUT_OOM_SCORE_ADJ:
         return "without CAP_SYS_RESOURCE a container's oom_score_adj cannot be lower than that of this process";
     case OWN_CUT_UNKNOWN_NAMES:
-        return "capabilities of unknown names are left out";
+        return "capabilities of unknown names are left out; a name in \"add\" must not begin with CAP_";
     case OWN_CUT_NOFILE:
         return "containers may open fewer files than 524288: the hard limit of this process (ulimit -Hn) is lower";
     case OWN_CUT_ALL:

@@ -397,11 +397,16 @@ static bool pod_mounts_at(const struct rt_container_config *config, const char *
 static int find_place(int root_fd, const char *path, struct arena *arena, const char **ret, struct err *err)
 {
     char link[32], real[LIMIT_PATH_BYTES];
+    struct stat root, st;
     AUTO(close) int fd = -1;
     int r = folder_make(root_fd, path, &fd, err);
 
     if (r < 0)
         return r;
+    if (fstat(root_fd, &root) < 0 || fstat(fd, &st) < 0)
+        return err_errno(err, errno, "stat");
+    if (file_is_same(&st, &root))
+        return err_set(err, -EINVAL, "a symbolic link leads to /, and a volume cannot replace the container's root");
     (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
     ssize_t len = readlink(link, real, sizeof(real));
     if (len < 0)
@@ -431,7 +436,7 @@ int volumes_add(int root_fd, const struct rt_names *volumes, const struct rt_con
             continue;
         if (find_place(root_fd, path, arena, &real, err) < 0)
             return err_wrap(err, "the image's volume %s", path);
-        mounts[ret->mounts_len++] = (struct rt_mount){ .container_path = path, .host_path = real };
+        mounts[ret->mounts_len++] = (struct rt_mount){ .container_path = path, .host_path = real, .mapped = true };
     }
     return 0;
 }

@@ -140,23 +140,31 @@ _Noreturn void launch_refuse(const struct launch *l, const char *why)
     _exit(EXIT_NOT_RUN);
 }
 
-/* The maker records this process before it lives on alone. */
-void launch_ready(const struct launch *l)
+/* The process no longer needs a death signal here: if the parent dies before it has recorded the process, the read
+ * fails. */
+void launch_report_ready(const struct launch *l)
 {
     char byte;
 
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* again: a change of user resets it */
     if (write(l->maker_fd, "R", 1) != 1 || read(l->maker_fd, &byte, 1) != 1 || byte != 'K')
         _exit(EXIT_NOT_RUN);
-    (void)prctl(PR_SET_PDEATHSIG, 0);
     (void)!write(l->maker_fd, "K", 1);
+}
+
+void launch_ready(const struct launch *l)
+{
+    (void)prctl(PR_SET_PDEATHSIG, 0);
+    launch_report_ready(l);
 }
 
 void launch_await_start(struct launch *l)
 {
     char byte;
+    ssize_t n;
 
-    while (read(l->start_fd, &byte, 1) < 0 && errno == EINTR)
+    while ((n = read(l->start_fd, &byte, 1)) < 0 && errno == EINTR)
         ;
+    if (n != 1)
+        _exit(EXIT_NOT_RUN);
     (void)close(l->start_fd);
 }

@@ -2,7 +2,6 @@
 /* Where mounts go: a place in a root that is not trusted, and a mount namespace that holds nothing but that root. */
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
 #include <limits.h>
 #include <linux/nsfs.h>
 #include <sched.h>
@@ -74,6 +73,24 @@ int launch_place(int root_fd, const char *path, bool file, int *ret_fd, struct e
     return err_set(err, -ELOOP, "%s: too many symbolic links", path);
 }
 
+int launch_identify(int fd, struct statx *ret)
+{
+    return statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO | STATX_MNT_ID, ret);
+}
+
+int launch_check_mount_point(int fd, const struct statx *root, struct statx *ret, struct err *err)
+{
+    struct statx st;
+
+    if (launch_identify(fd, &st) < 0)
+        return err_errno(err, errno, "stat the mount point");
+    if (st.stx_mnt_id == root->stx_mnt_id && (st.stx_attributes & STATX_ATTR_MOUNT_ROOT))
+        return err_set(err, -EINVAL, "a symbolic link leads to /, and a volume cannot replace the container's root");
+    if (ret)
+        *ret = st;
+    return 0;
+}
+
 void launch_open_small_namespace(const char *path, int *ret_fd)
 {
     AUTO(close) int fd = path ? open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
@@ -85,10 +102,10 @@ int launch_enter_mounts(int namespace_fd, int user_fd, int root_fd, const char *
 {
     if (namespace_fd >= 0 && setns(namespace_fd, CLONE_NEWNS) < 0)
         return err_errno(err, errno, "join the small mount namespace");
-    /* As its root: who stays the node's owns nothing there. */
-    if (user_fd >= 0 && (setns(user_fd, CLONE_NEWUSER) < 0 || setgroups(0, NULL) < 0 || setresgid(0, 0, 0) < 0 ||
-                         setresuid(0, 0, 0) < 0))
+    if (user_fd >= 0 && setns(user_fd, CLONE_NEWUSER) < 0)
         return err_errno(err, errno, "join the user namespace");
+    if (user_fd >= 0 && launch_become_root(err) < 0)
+        return err->code;
     if (unshare(CLONE_NEWNS) < 0)
         return err_errno(err, errno, "a mount namespace");
     if (namespace_fd < 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)

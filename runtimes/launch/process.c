@@ -3,13 +3,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <signal.h>
 #include <stdio.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/cleanup.h"
 #include "base/file.h"
-#include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "launch/launch.h"
@@ -93,11 +95,9 @@ int launch_set_ids(const struct oci_user *u, struct err *err)
 {
     const gid_t gid = (gid_t)u->gid;
     const uid_t uid = (uid_t)u->uid;
-    gid_t groups[LIMIT_SUPPLEMENTAL_GROUPS];
-    size_t len = u->additional_gids.len;
+    const size_t len = u->additional_gids.len;
+    AUTO(free) gid_t *groups = xcalloc(len + 1, sizeof(*groups));
 
-    if (len > ARRAY_LEN(groups))
-        return err_set(err, -E2BIG, "process.user.additionalGids: more than %zu", ARRAY_LEN(groups));
     for (size_t i = 0; i < len; i++)
         groups[i] = (gid_t)u->additional_gids.items[i];
     if (setgroups(len, groups) < 0)
@@ -106,5 +106,14 @@ int launch_set_ids(const struct oci_user *u, struct err *err)
         return err_errno(err, errno, "group %lld", (long long)u->gid);
     if (setresuid(uid, uid, uid) < 0)
         return err_errno(err, errno, "user %lld", (long long)u->uid);
+    /* A change of ids resets the flag to the value of fs.suid_dumpable. */
+    return prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0 ? err_errno(err, errno, "clear the dumpable flag") : 0;
+}
+
+int launch_become_root(struct err *err)
+{
+    if (launch_set_ids(&(const struct oci_user){ .uid = 0 }, err) < 0)
+        return err_wrap(err, "become the root of the user namespace");
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the change of ids has reset it */
     return 0;
 }

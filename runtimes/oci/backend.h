@@ -47,7 +47,8 @@ bool discover_wants_id_mappings(const char *name, const char *version);
 
 #define APP_ARMOR_DEFAULT   "oarsman-default"
 #define APP_ARMOR_PARAMETER "/sys/module/apparmor/parameters/enabled"
-#define APP_ARMOR_PROFILES  "/sys/kernel/security/apparmor/profiles"
+#define APP_ARMOR_FS        "/sys/kernel/security/apparmor"
+#define APP_ARMOR_PROFILES  APP_ARMOR_FS "/profiles"
 
 extern const char app_armor_text[];
 
@@ -82,7 +83,9 @@ struct oci {
     struct own_power own;
     struct rt_cgroups *cgroups; /* NULL: none */
     bool oom_group;
-    bool app_armor; /* the default profile is loaded */
+    bool app_armor;          /* the default profile is loaded */
+    char *app_armor_failure; /* why the parser could not load it; NULL: it did, or the node has no AppArmor */
+    char **masked_paths;     /* those that depend on the machine */
     struct rt_supervisor *supervisor;
     struct rt_sandboxes *sandboxes;
     struct rt_network *network;

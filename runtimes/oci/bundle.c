@@ -93,8 +93,10 @@ static int choose_all(struct oci *oci, const struct oci_program *program, struct
         q->spec.seccomp.kind = program->launches ? SPEC_SECCOMP_PROGRAM : SPEC_SECCOMP_TEXT;
     else
         q->spec.seccomp.kind = found->seccomp_program ? SPEC_SECCOMP_PROGRAM : SPEC_SECCOMP_DEFAULT;
-    if (app_armor_choose(security, oci->app_armor, &q->spec.app_armor, err) < 0)
+    if (app_armor_choose(security, oci->app_armor || oci->app_armor_failure, &q->spec.app_armor, err) < 0)
         return err->code;
+    if (oci->app_armor_failure && str_eq(q->spec.app_armor, APP_ARMOR_DEFAULT))
+        return err_set(err, -EIO, "%s", oci->app_armor_failure);
     q->rootfs = arena_printf(b->arena, "%s/rootfs", b->dir);
     q->layer_dir = arena_printf(b->arena, "%s/" RT_OCI_LAYER, oci->state_dir, b->id);
     if (arena_failed(b->arena))
@@ -133,6 +135,8 @@ int bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
     q->spec.oom_group = oci->oom_group;
     q->spec.guards_null = program->found.gives_null_away;
     q->spec.id_mappings = program->found.id_mappings || program->launches;
+    q->spec.launcher = program->launches;
+    q->spec.masked_paths = (const char *const *)oci->masked_paths;
     q->program = program;
     r = choose_all(oci, program, q, b, err);
     if (r == 0 && (program->launches || program->joins)) {
@@ -181,6 +185,7 @@ struct search {
     struct spec_device *items;
     size_t len, cap;
     char *folder; /* being listed */
+    bool of_node; /* the devices that follow were not asked for by name */
     struct err *err;
 };
 
@@ -201,6 +206,7 @@ static int devices_add(struct search *s, const char *path, const struct stat *st
         .uid = st->st_uid,
         .gid = st->st_gid,
         .permissions = permissions,
+        .of_node = s->of_node,
     };
     return d->path ? 0 : err_set(s->err, -E2BIG, "too many devices");
 }
@@ -252,6 +258,7 @@ int devices_find(const struct rt_container_config *config, struct arena *a, cons
 
     for (size_t i = 0; r == 0 && i < config->devices_len; i++)
         r = devices_add_named(&s, &config->devices[i]);
+    s.of_node = true;
     if (r == 0 && config->security.privileged)
         r = list_folder(&s, xstrdup("/dev"));
     if (r == 0) {
@@ -365,7 +372,7 @@ static int look_inside(const struct rt_bundle *b, struct request *q, struct err 
     AUTO(close) int root_fd = open(q->rootfs, O_PATH | O_DIRECTORY | O_CLOEXEC);
     const struct rt_container_config *config = q->config;
     const struct rt_names *volumes = &q->image.run->volumes;
-    struct rt_container_config settled;
+    struct rt_container_config all;
     AUTO(close) int cwd_fd = -1;
     struct stat st;
     int r;
@@ -376,11 +383,7 @@ static int look_inside(const struct rt_bundle *b, struct request *q, struct err 
     if (q->spec.cwd[0] != '/')
         return err_set(err, -EINVAL, "working directory %s is not absolute", q->spec.cwd);
     make_mount_sources(config);
-    r = mount_prepare(root_fd, b->dir, config, &q->place.users, b->arena, &settled, err);
-    if (r == 0)
-        make_mount_parents(root_fd, &settled, &q->place.users);
-    if (r == 0)
-        r = user_resolve_in(root_fd, &config->security, q->image.run->user, &q->user, err);
+    r = user_resolve_in(root_fd, &config->security, q->image.run->user, &q->user, err);
     q->rt_user = user_as_rt(&q->user);
     if (r == 0 && folder_make(root_fd, q->spec.cwd, &cwd_fd, err) == 0 && fstat(cwd_fd, &st) == 0 &&
         !S_ISDIR(st.st_mode))
@@ -388,11 +391,18 @@ static int look_inside(const struct rt_bundle *b, struct request *q, struct err 
     if (r == 0 && err->code)
         r = err_wrap(err, "working directory %s", q->spec.cwd);
     if (r == 0)
-        r = volumes_add(root_fd, volumes, &settled, b->arena, &q->with_volumes, err);
+        r = volumes_add(root_fd, volumes, config, b->arena, &all, err);
     if (r == 0)
         r = folder_give(root_fd, q->spec.cwd, &q->place.users, err);
     for (size_t i = 0; r == 0 && i < volumes->len; i++)
         r = folder_give(root_fd, volumes->items[i], &q->place.users, err);
+    const struct mount_context context = {
+        .root_fd = root_fd, .dir = b->dir, .users = &q->place.users, .launcher = q->program->launches
+    };
+    if (r == 0)
+        r = mount_prepare(&context, &all, b->arena, &q->with_volumes, err);
+    if (r == 0)
+        make_mount_parents(root_fd, &q->with_volumes, &q->place.users);
     return r;
 }
 

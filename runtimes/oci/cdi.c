@@ -141,7 +141,8 @@ static int edit_mount(const struct cdi_mount *m, struct rt_mount *ret, struct er
         return err_set(err, -ENOTSUP, "mount %s: type \"%s\" is not supported", m->container_path, m->type);
     for (size_t i = 0; i < m->options.len; i++) {
         const char *option = m->options.items[i];
-        ret->readonly |= str_eq(option, "ro");
+        ret->readonly |= str_eq(option, "ro") || str_eq(option, "rro");
+        ret->recursive_readonly |= str_eq(option, "rro");
         ret->denied |= str_eq(option, "noexec")   ? RT_MOUNT_NOEXEC
                        : str_eq(option, "nodev")  ? RT_MOUNT_NODEV
                        : str_eq(option, "nosuid") ? RT_MOUNT_NOSUID

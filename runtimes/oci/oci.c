@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <linux/magic.h>
 #include <sched.h>
 #include <stddef.h>
@@ -37,6 +38,10 @@ static struct rt_health oci_health(struct rt_runtime *rt)
         h.runtime_ready = false;
         h.runtime_message = "conmon or the OCI runtime is not installed any more";
     }
+    if (oci->app_armor_failure) {
+        h.runtime_ready = false;
+        h.runtime_message = oci->app_armor_failure;
+    }
     if (oci->network) {
         struct rt_network_health n = rt_network_health(oci->network);
 
@@ -72,6 +77,8 @@ static void oci_free(struct rt_runtime *rt)
     free(oci->handlers);
     free(oci->state_dir);
     free(oci->small_ns);
+    free(oci->app_armor_failure);
+    strv_free(oci->masked_paths);
     if (oci->small_ns_fd >= 0)
         (void)close(oci->small_ns_fd);
     free(oci);
@@ -188,10 +195,13 @@ int app_armor_load(const char *parameter, const char *parser, const char *run_di
     struct proc_exit exit;
 
     *ret_loaded = false;
-    if (file_read(AT_FDCWD, parameter, &enabled, NULL) < 0 || buf_str(&enabled)[0] != 'Y')
+    const int r = file_read(AT_FDCWD, parameter, &enabled, NULL);
+    if (r < 0 && r != -ENOENT)
+        return err_errno(err, -r, "read %s", parameter);
+    if (buf_str(&enabled)[0] != 'Y')
         return 0;
     if (!parser)
-        return err_set(err, -ENOENT, "containers get no AppArmor profile: install the package apparmor");
+        return err_set(err, -ENOENT, "install the package apparmor");
     *ret_loaded = app_armor_is_loaded(done);
     if (*ret_loaded)
         return 0;
@@ -201,7 +211,7 @@ int app_armor_load(const char *parameter, const char *parser, const char *run_di
     if (proc_run(&spec, LOAD_DEADLINE_MS, NULL, &said, &exit, err) < 0)
         return err_wrap(err, "%s", parser);
     if (exit.code != 0)
-        return err_set(err, -EIO, "containers get no AppArmor profile: %s: %s", parser, buf_str(&said));
+        return err_set(err, -EIO, "%s: %s", parser, buf_str(&said));
     *ret_loaded = true;
     return rename(path, done) < 0 ? err_errno(err, errno, "%s", done) : 0;
 }
@@ -332,11 +342,44 @@ static bool can_map_users(void)
     return mount_fd >= 0 && mount_setattr(mount_fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) == 0;
 }
 
+/* As with containerd, a node without the parser or without securityfs, or one that is itself a container, has no
+ * AppArmor. On any other node no container runs without its profile. */
+static void load_app_armor(struct oci *oci, const char *run_dir)
+{
+    AUTO(free) char *parser = discover_find("apparmor_parser");
+    struct err err = ERR_INIT;
+
+    if (app_armor_load(APP_ARMOR_PARAMETER, parser, run_dir, &oci->app_armor, &err) == 0 || oci->app_armor)
+        return;
+    const bool required = parser && path_exists(APP_ARMOR_FS) && str_empty(getenv("container"));
+    AUTO(free)
+    char *text = xasprintf("%s: %s",
+                           required ? "cannot load the AppArmor profile " APP_ARMOR_DEFAULT
+                                      " (fix the cause and restart the agent)"
+                                    : "containers get no AppArmor profile",
+                           err.msg);
+
+    if (oci->warn)
+        oci->warn(oci->warn_user, text);
+    if (required)
+        oci->app_armor_failure = TAKE_PTR(text);
+}
+
+/* The throttling counters of the processors are a side channel. The kubelet masks them where they exist. */
+static int find_masked_paths(struct oci *oci, struct err *err)
+{
+    glob_t found;
+    const int r = glob("/sys/devices/system/cpu/cpu[0-9]*/thermal_throttle", 0, NULL, &found);
+
+    if (r == 0)
+        oci->masked_paths = strv_copy((const char *const *)found.gl_pathv);
+    globfree(&found);
+    return r == 0 || r == GLOB_NOMATCH ? 0 : err_set(err, -EIO, "cannot list /sys/devices/system/cpu");
+}
+
 static int oci_start(struct oci *oci, const struct rt_oci_config *config, struct err *err)
 {
     AUTO(free) char *layers = xasprintf("%s/containers", config->state_dir);
-    AUTO(free) char *parser = discover_find("apparmor_parser");
-    struct err no_profile = ERR_INIT;
     int r = find_programs(oci, config, err);
 
     if (r == 0)
@@ -345,12 +388,11 @@ static int oci_start(struct oci *oci, const struct rt_oci_config *config, struct
         r = path_mkdirs(layers, 0700, err);
     if (r == 0)
         r = start_supervisor(oci, config, err);
-    if (r < 0)
-        return r;
-    /* Without it containers run as on a kernel that has no AppArmor. */
-    if (app_armor_load(APP_ARMOR_PARAMETER, parser, config->run_dir, &oci->app_armor, &no_profile) < 0 && oci->warn)
-        oci->warn(oci->warn_user, no_profile.msg);
-    return 0;
+    if (r == 0)
+        r = find_masked_paths(oci, err);
+    if (r == 0)
+        load_app_armor(oci, config->run_dir);
+    return r;
 }
 
 static void list_handlers(struct oci *oci, const char *const *others)

@@ -115,13 +115,18 @@ static int spec_write_mounts(const struct spec_input *in, struct json_writer *w,
     const struct rt_sandbox_place *p = in->place;
     bool privileged = in->config->security.privileged;
     const char *file = in->config->security.readonly_rootfs ? "rbind,rprivate,ro," OF_KERNEL : "rbind,rprivate,rw";
+    /* A new cgroup2 mount in the node's cgroup namespace would reset the options of the node's own mount. oarsman-run
+     * avoids that by itself. */
+    const bool bind_cgroups = privileged && in->cgroup_version == 2 && !in->launcher;
     const struct mount_line common[] = {
         { "/proc", "proc", "proc", OF_KERNEL },
         { "/dev", "tmpfs", "tmpfs", "nosuid,strictatime,mode=755,size=65536k" },
         { "/dev/pts", "devpts", "devpts", "nosuid,noexec,newinstance,ptmxmode=0666,mode=0620,gid=5" },
         { "/dev/mqueue", "mqueue", "mqueue", OF_KERNEL },
         { "/sys", "sysfs", "sysfs", privileged ? OF_KERNEL ",rw" : OF_KERNEL ",ro" },
-        { "/sys/fs/cgroup", "cgroup", "cgroup", privileged ? OF_KERNEL ",relatime,rw" : OF_KERNEL ",relatime,ro" },
+        { "/sys/fs/cgroup", "cgroup", bind_cgroups ? NULL : "cgroup",
+          privileged ? OF_KERNEL ",relatime,rw" : OF_KERNEL ",relatime,ro" },
+        { "/sys/fs/cgroup", "bind", bind_cgroups ? "/sys/fs/cgroup" : NULL, "rbind,rprivate," OF_KERNEL ",rw" },
         { "/dev/shm", "bind", p->shm_dir, "rbind," OF_KERNEL ",rw" },
         { "/etc/resolv.conf", "bind", p->resolv_conf, file },
         { "/etc/hostname", "bind", p->hostname_file, file },
@@ -268,6 +273,39 @@ static void write_resources(const struct spec_input *in, struct json_writer *w)
     json_write_end(w);
 }
 
+static void write_masked_paths(const struct spec_input *in, struct json_writer *w)
+{
+    json_write_key_array(w, "maskedPaths");
+    for (size_t i = 0; i < ARRAY_LEN(masked_paths); i++)
+        json_write_string(w, masked_paths[i]);
+    for (const char *const *path = in->masked_paths; path && *path; path++)
+        json_write_string(w, *path);
+    json_write_end(w);
+}
+
+static void spec_write_devices(const struct spec_input *in, struct json_writer *w)
+{
+    json_write_key_array(w, "devices");
+    for (size_t i = 0; i < in->devices_len; i++) {
+        const struct spec_device *d = &in->devices[i];
+        const char type[2] = { d->type, '\0' };
+        /* The root of a user namespace must not own the node's disks. Other runtimes bind-mount the node's files.
+         * oarsman-run creates new ones, and leaves those with an unmapped owner to the node's root. */
+        const bool unmapped = d->of_node && in->place->user_ns && in->launcher;
+
+        json_write_object(w);
+        json_write_key_string(w, "path", d->path);
+        json_write_key_string(w, "type", type);
+        json_write_key_int(w, "major", d->major);
+        json_write_key_int(w, "minor", d->minor);
+        json_write_key_int(w, "fileMode", d->mode);
+        json_write_key_int(w, "uid", unmapped ? UINT32_MAX : d->uid);
+        json_write_key_int(w, "gid", unmapped ? UINT32_MAX : d->gid);
+        json_write_end(w);
+    }
+    json_write_end(w);
+}
+
 static void spec_write_linux(const struct spec_input *in, struct json_writer *w)
 {
     const struct rt_security *security = &in->config->security;
@@ -293,29 +331,13 @@ static void spec_write_linux(const struct spec_input *in, struct json_writer *w)
         }
     }
     if (!open) {
-        spec_write_strings("maskedPaths", masked_paths, ARRAY_LEN(masked_paths), w);
+        write_masked_paths(in, w);
         spec_write_strings("readonlyPaths", readonly_paths, ARRAY_LEN(readonly_paths), w);
     }
     json_write_key_string(w, "cgroupsPath", in->cgroup_path);
     write_resources(in, w);
-    if (in->devices_len > 0) {
-        json_write_key_array(w, "devices");
-        for (size_t i = 0; i < in->devices_len; i++) {
-            const struct spec_device *d = &in->devices[i];
-            const char type[2] = { d->type, '\0' };
-
-            json_write_object(w);
-            json_write_key_string(w, "path", d->path);
-            json_write_key_string(w, "type", type);
-            json_write_key_int(w, "major", d->major);
-            json_write_key_int(w, "minor", d->minor);
-            json_write_key_int(w, "fileMode", d->mode);
-            json_write_key_int(w, "uid", d->uid);
-            json_write_key_int(w, "gid", d->gid);
-            json_write_end(w);
-        }
-        json_write_end(w);
-    }
+    if (in->devices_len > 0)
+        spec_write_devices(in, w);
     if (widest != RT_PROPAGATION_PRIVATE)
         json_write_key_string(w, "rootfsPropagation", mount_propagation_option(widest));
     if (in->seccomp.kind == SPEC_SECCOMP_DEFAULT) {

@@ -27,6 +27,7 @@ struct spec_device {
     uint32_t mode;
     uint32_t uid, gid;
     const char *permissions; /* "rwm" */
+    bool of_node;            /* the container has it only because it is privileged */
 };
 
 enum spec_seccomp_kind {
@@ -70,6 +71,8 @@ struct spec_input {
     enum rt_namespace_mode pid;
     int64_t target_pid; /* whose pid namespace; 0: none */
     int cgroup_version;
+    const char *const *masked_paths;     /* NULL-terminated, beside the usual ones; may be NULL */
+    bool launcher;                       /* the runtime is oarsman-run */
     bool guards_null;                    /* /dev/null, which the runtime would give to the container's user */
     bool swap_limit;                     /* the kernel counts swap: none is given */
     bool oom_group;                      /* version 2: out of memory ends the container, not one process of it */

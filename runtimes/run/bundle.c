@@ -26,13 +26,13 @@ static int capabilities_of(const char *const *items, size_t len, uint64_t *ret, 
     return 0;
 }
 
-int run_rights_read(const struct oci_process *p, const struct run_filter *seccomp, struct run_rights *ret,
-                    struct err *err)
+int run_privileges_read(const struct oci_process *p, const struct run_filter *seccomp, struct run_privileges *ret,
+                        struct err *err)
 {
     const struct oci_capabilities *c = &p->capabilities;
-    struct run_rights r = { .no_new_privileges = p->no_new_privileges,
-                            .app_armor = str_empty(p->app_armor_profile) ? NULL : p->app_armor_profile,
-                            .seccomp = *seccomp };
+    struct run_privileges r = { .no_new_privileges = p->no_new_privileges,
+                                .app_armor = str_empty(p->app_armor_profile) ? NULL : p->app_armor_profile,
+                                .seccomp = *seccomp };
 
     if (c->inheritable.len > 0 || c->ambient.len > 0) /* they would survive a change of user */
         return err_set(err, -EOPNOTSUPP, "process.capabilities: inheritable and ambient ones are not given");
@@ -130,7 +130,7 @@ static int check_all(struct run_bundle *b, struct err *err)
         c->root.path = arena_printf(b->arena, "%s/%s", b->dir, c->root.path);
     if (!c->root.path)
         return err_set(err, -E2BIG, "root.path: too long");
-    return run_rights_read(&c->process, &seccomp, &b->rights, err);
+    return run_privileges_read(&c->process, &seccomp, &b->privileges, err);
 }
 
 int run_bundle_decode(const char *text, size_t len, const char *dir, struct arena *arena, struct run_bundle *ret,
@@ -165,7 +165,7 @@ int run_bundle_read(const char *dir, struct arena *arena, struct run_bundle *ret
                : run_bundle_decode(buf_str(&text), text.len, real, arena, ret, err);
 }
 
-bool run_makes(const struct oci_config *c, const char *type)
+bool run_creates_namespace(const struct oci_config *c, const char *type)
 {
     const struct oci_namespace *n = oci_namespace_of(c, type);
 

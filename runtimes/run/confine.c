@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* confine.c - the steps from the launcher's privileges to those of the container, for the first process and exec. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/capability.h>
+#include <linux/keyctl.h>
 #include <linux/seccomp.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -10,14 +13,17 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "bundle/process.h"
 #include "run.h"
 
-#define PATH_DEFAULT "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+/* Key permissions, see keyrings(7). The kernel's public headers do not define them. */
+enum { KEY_POSSESSOR_ALL = 0x3f000000, KEY_OWNER_SEARCH = 0x00080000 };
 
-/* While the node's /proc is in sight: what the container has there may be anything. */
-static int set_profile(const char *profile, struct err *err)
+/* The profile is set through the node's /proc, because the container can have anything at that path. */
+static int set_app_armor_profile(const char *profile, struct err *err)
 {
     AUTO(close) int file = open("/proc/thread-self/attr/apparmor/exec", O_WRONLY | O_CLOEXEC);
     AUTO(free) char *text = xasprintf("exec %s", profile);
@@ -27,30 +33,68 @@ static int set_profile(const char *profile, struct err *err)
     return file < 0 || write(file, text, strlen(text)) < 0 ? err_errno(err, errno, "AppArmor profile %s", profile) : 0;
 }
 
-int run_give(const struct oci_config *c, const struct oci_process *p, const struct run_rights *r, const int streams[3],
-             struct err *err)
+int run_prepare_on_node(const struct oci_config *c, const struct oci_process *p, const struct run_privileges *r,
+                        const int streams[3], struct err *err)
 {
     struct stat st;
 
-    if (launch_raise_limits(p, err) < 0 || (r->app_armor && set_profile(r->app_armor, err) < 0))
+    if (launch_raise_limits(p, err) < 0 || (r->app_armor && set_app_armor_profile(r->app_armor, err) < 0))
         return err->code;
     for (int i = 0; i < 3; i++)
         if (streams[i] >= 0 && fstat(streams[i], &st) == 0 && S_ISFIFO(st.st_mode) &&
             fchown(streams[i], oci_uid_outside(c, p->user.uid), oci_gid_outside(c, p->user.gid)) < 0)
-            return err_errno(err, errno, "standard streams");
+            return err_errno(err, errno, "chown the standard streams");
     return 0;
 }
 
-int run_enter_cwd(const char *cwd, struct err *err)
+int run_join_keyring(const char *id, bool create, struct err *err)
 {
-    AUTO(free) char *where = NULL;
+    AUTO(free) char *name = id ? xasprintf("_ses.%s", id) : NULL; /* runc's name */
+    const long keyring = syscall(SYS_keyctl, KEYCTL_JOIN_SESSION_KEYRING, name);
 
-    if (chdir(cwd) < 0)
-        return err_errno(err, errno, "working directory %s", cwd);
-    where = getcwd(NULL, 0); /* "(unreachable)/…": a descriptor led out of the root */
-    return where && where[0] == '/' ? 0 : err_errno(err, ENOENT, "working directory %s", cwd);
+    if (keyring < 0)
+        return errno == ENOSYS ? 0 : err_errno(err, errno, "join a session keyring");
+    /* An exec can join the keyring by its name only with the search permission. */
+    if (create && syscall(SYS_keyctl, KEYCTL_SETPERM, keyring, KEY_POSSESSOR_ALL | KEY_OWNER_SEARCH) < 0)
+        return err_errno(err, errno, "set the permissions of the session keyring");
+    return 0;
 }
 
+/* ---- the working directory ---- */
+
+/* Magic links such as /proc/PID/root and /proc/self/fd/N lead out of the container, so they are not followed. */
+static int enter_cwd(const char *cwd, struct err *err)
+{
+    AUTO(close) int root_fd = -1;
+    AUTO(close) int fd = -1;
+    char path[PATH_MAX];
+
+    if (str_eq(cwd, "/")) /* pivot_root and setns have left the process there */
+        return 0;
+    root_fd = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (root_fd < 0)
+        return err_errno(err, errno, "working directory %s", cwd);
+    const int r = path_open_beneath(root_fd, cwd, O_PATH, 0, &fd, NULL);
+    /* The system call reports a directory outside the root as "(unreachable)". glibc's getcwd() hides that. */
+    if (r < 0 || fchdir(fd) < 0 || syscall(SYS_getcwd, path, sizeof(path)) < 0)
+        return err_errno(err, r < 0 ? -r : errno, "working directory %s", cwd);
+    return path[0] == '/' ? 0 : err_set(err, -ENOENT, "working directory %s is outside the container's root", cwd);
+}
+
+/* ---- capabilities and user ---- */
+
+static int get_permitted_capabilities(uint64_t *ret, struct err *err)
+{
+    struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
+    struct __user_cap_data_struct data[2];
+
+    if (syscall(SYS_capget, &header, data) < 0)
+        return err_errno(err, errno, "read the capabilities");
+    *ret = data[0].permitted | (uint64_t)data[1].permitted << 32;
+    return 0;
+}
+
+/* The inheritable set becomes empty, and with it the ambient set. */
 static int set_capabilities(uint64_t effective, uint64_t permitted, struct err *err)
 {
     struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
@@ -59,22 +103,64 @@ static int set_capabilities(uint64_t effective, uint64_t permitted, struct err *
         { .effective = (uint32_t)(effective >> 32), .permitted = (uint32_t)(permitted >> 32) },
     };
 
-    return syscall(SYS_capset, &header, data) < 0 ? err_errno(err, errno, "capabilities") : 0;
+    return syscall(SYS_capset, &header, data) < 0 ? err_errno(err, errno, "set the capabilities") : 0;
 }
 
-int run_become(const struct oci_process *p, const struct run_rights *r, struct err *err)
+static int set_bounding_set(uint64_t keep, struct err *err)
 {
-    if (launch_set_limits(p, err) < 0)
+    for (unsigned cap = 0; cap < 64; cap++) {
+        if (keep >> cap & 1 || prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) == 0)
+            continue;
+        /* EINVAL marks the end of the kernel's list, which has had CAP_CHECKPOINT_RESTORE since Linux 5.9. */
+        return errno == EINVAL && cap > CAP_CHECKPOINT_RESTORE ? 0 : err_errno(err, errno, "drop capability %u", cap);
+    }
+    return 0;
+}
+
+/* The permitted capabilities survive this step. execve clears the keep-capabilities flag. */
+static int switch_user(const struct oci_process *p, const struct run_privileges *r, struct err *err)
+{
+    if (launch_set_limits(p, err) < 0 || set_bounding_set(r->bounding, err) < 0)
         return err->code;
-    for (unsigned cap = 0; prctl(PR_CAPBSET_READ, cap, 0, 0, 0) >= 0; cap++)
-        if ((cap >= 64 || !(r->bounding >> cap & 1)) && prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) < 0)
-            return err_errno(err, errno, "dropping capability %u", cap);
-    if (prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) < 0 || launch_set_ids(&p->user, err) < 0)
-        return err_wrap(err, "process.user");
-    return prctl(PR_SET_KEEPCAPS, 0, 0, 0, 0) < 0 ? err_errno(err, errno, "keepcaps") : 0;
+    if (prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) < 0)
+        return err_errno(err, errno, "keep the capabilities over the change of user");
+    return launch_set_ids(&p->user, err) < 0 ? err_wrap(err, "process.user") : 0;
+}
+
+static int load_seccomp_filter(const struct run_filter *f, struct err *err)
+{
+    if (f->program.len == 0)
+        return 0;
+    /* With SECCOMP_FILTER_FLAG_TSYNC a positive result is a failure, too. */
+    return syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, f->flags, &f->program) != 0
+               ? err_errno(err, errno, "load the seccomp filter")
+               : 0;
+}
+
+/* Without no_new_privs, loading a filter needs CAP_SYS_ADMIN. With it, the filter comes last and can forbid capset. */
+static int drop_privileges(const struct run_privileges *r, uint64_t permitted, struct err *err)
+{
+    if (!r->no_new_privileges && r->seccomp.program.len > 0 &&
+        (set_capabilities(permitted, permitted, err) < 0 || load_seccomp_filter(&r->seccomp, err) < 0))
+        return err->code;
+    if (set_capabilities(r->effective & permitted, r->permitted & permitted, err) < 0)
+        return err->code;
+    if (!r->no_new_privileges)
+        return 0;
+    return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ? err_errno(err, errno, "set no_new_privs")
+                                                      : load_seccomp_filter(&r->seccomp, err);
 }
 
 /* ---- the program ---- */
+
+/* Returns the value of the last variable with this prefix ("PATH="), or NULL. */
+static const char *env_value(const struct oci_process *p, const char *prefix)
+{
+    for (size_t i = p->env.len; i > 0; i--)
+        if (str_has_prefix(p->env.items[i - 1], prefix))
+            return p->env.items[i - 1] + strlen(prefix);
+    return NULL;
+}
 
 static int check_program(const char *path)
 {
@@ -87,45 +173,32 @@ static int check_program(const char *path)
     return S_ISREG(st.st_mode) && faccessat(AT_FDCWD, path, X_OK, AT_EACCESS) == 0 ? 0 : -EACCES;
 }
 
-int run_find_program(const struct oci_process *p, char **ret, struct err *err)
+/* Searches as execvp() does. The messages are runc's. */
+static int search_program(const struct oci_process *p, char **ret, struct err *err)
 {
-    const char *name = p->args.items[0], *path = PATH_DEFAULT;
-    AUTO(strv_free) char **folders = NULL;
-    int refused = -ENOENT;
+    const char *name = p->args.items[0], *path = env_value(p, "PATH=");
+    AUTO(strv_free) char **dirs = NULL;
+    bool denied = false;
 
-    for (size_t i = 0; i < p->env.len; i++)
-        if (str_has_prefix(p->env.items[i], "PATH="))
-            path = p->env.items[i] + strlen("PATH=");
     if (strchr(name, '/')) {
         int r = check_program(name);
 
         *ret = xstrdup(name);
         return r < 0 ? err_errno(err, -r, "exec: \"%s\"", name) : 0;
     }
-    folders = strv_split(path, ':');
-    for (char **folder = folders; *folder && name[0]; folder++) {
-        AUTO(free) char *found = xasprintf("%s/%s", str_or(*folder, "."), name);
-        int r = check_program(found);
+    dirs = strv_split(path ? path : PROCESS_DEFAULT_PATH, ':');
+    for (char **dir = dirs; *dir && name[0]; dir++) {
+        AUTO(free) char *candidate = xasprintf("%s/%s", str_or(*dir, "."), name);
+        int r = check_program(candidate);
 
         if (r == 0) {
-            *ret = TAKE_PTR(found);
+            *ret = TAKE_PTR(candidate);
             return 0;
         }
-        refused = r == -EACCES ? r : refused;
+        denied = denied || r == -EACCES;
     }
-    return refused == -EACCES ? err_errno(err, EACCES, "exec: \"%s\"", name)
-                              : err_set(err, -ENOENT, "exec: \"%s\": executable file not found in $PATH", name);
-}
-
-/* ---- the last steps ---- */
-
-static int load_filter(const struct run_rights *r, struct err *err)
-{
-    if (r->seccomp.program.len == 0)
-        return 0;
-    return syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, r->seccomp.flags, &r->seccomp.program) < 0
-               ? err_errno(err, errno, "system call filter")
-               : 0;
+    return denied ? err_errno(err, EACCES, "exec: \"%s\"", name)
+                  : err_set(err, -ENOENT, "exec: \"%s\": executable file not found in $PATH", name);
 }
 
 static char **null_terminated(const char *const *items, size_t len)
@@ -137,22 +210,24 @@ static char **null_terminated(const char *const *items, size_t len)
     return all;
 }
 
-int run_execute(const char *path, const struct oci_process *p, const struct run_rights *r, struct err *err)
+int run_confine(const struct oci_process *p, const struct run_privileges *r, int death_signal, struct run_program *ret,
+                struct err *err)
 {
-    char **args = null_terminated(p->args.items, p->args.len), **env = null_terminated(p->env.items, p->env.len);
-    struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
-    struct __user_cap_data_struct now[2];
-    uint64_t all = 0;
+    uint64_t permitted = 0;
 
-    /* A change of user has emptied the effective set. Without no_new_privs a filter needs CAP_SYS_ADMIN. */
-    if (syscall(SYS_capget, &header, now) == 0)
-        all = now[0].permitted | (uint64_t)now[1].permitted << 32;
-    if (set_capabilities(all, all, err) < 0 || (!r->no_new_privileges && load_filter(r, err) < 0))
+    if (enter_cwd(p->cwd, err) < 0 || switch_user(p, r, err) < 0 || get_permitted_capabilities(&permitted, err) < 0 ||
+        search_program(p, &ret->path, err) < 0)
         return err->code;
-    if (set_capabilities(r->effective & all, r->permitted & all, err) < 0)
-        return err->code;
-    if (r->no_new_privileges && (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || load_filter(r, err) < 0))
-        return err->code ? err->code : err_errno(err, errno, "no_new_privs");
-    (void)execve(path, args, env);
-    return err_errno(err, errno, "exec %s", path);
+    ret->args = null_terminated(p->args.items, p->args.len);
+    ret->env = null_terminated(p->env.items, p->env.len);
+    /* The change of user has reset the signal, and the filter may forbid prctl. */
+    if (prctl(PR_SET_PDEATHSIG, death_signal, 0, 0, 0) < 0)
+        return err_errno(err, errno, "set the parent death signal");
+    return drop_privileges(r, permitted, err);
+}
+
+int run_execute(const struct run_program *program, struct err *err)
+{
+    (void)execve(program->path, program->args, program->env);
+    return err_errno(err, errno, "exec %s", program->path);
 }

@@ -12,7 +12,7 @@
 #include "base/str.h"
 #include "run.h"
 
-int run_give_to_root(const struct oci_config *c, int dir_fd, const char *name)
+int run_chown_to_root(const struct oci_config *c, int dir_fd, const char *name)
 {
     return c->linux_.uid_mappings.len == 0 ? 0
                                            : fchownat(dir_fd, name, oci_uid_outside(c, 0), oci_gid_outside(c, 0),
@@ -50,7 +50,7 @@ static int make_device(const struct oci_config *c, int root_fd, const char *path
     if (make_folder_of(root_fd, path, &folder_fd, err) < 0)
         return err_wrap(err, "%s", d->path);
     if (folder_fd >= 0 && of_dev)
-        (void)run_give_to_root(c, folder_fd, "");
+        (void)run_chown_to_root(c, folder_fd, "");
     const int at = folder_fd >= 0 ? folder_fd : root_fd;
     const mode_t mask = umask(0);
     int r = mknodat(at, name, (str_eq(d->type, "b") ? S_IFBLK : S_IFCHR) | mode,
@@ -95,7 +95,7 @@ int run_fill_dev(const struct oci_config *c, int dev_fd, struct err *err)
         make_devices(c, c->linux_.devices.items, c->linux_.devices.len, dev_fd, true, err) < 0)
         return err->code;
     for (size_t i = 0; i < ARRAY_LEN(links); i++)
-        if (symlinkat(links[i][0], dev_fd, links[i][1]) < 0 || run_give_to_root(c, dev_fd, links[i][1]) < 0)
+        if (symlinkat(links[i][0], dev_fd, links[i][1]) < 0 || run_chown_to_root(c, dev_fd, links[i][1]) < 0)
             return err_errno(err, errno, "make /dev/%s", links[i][1]);
     return 0;
 }

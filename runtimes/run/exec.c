@@ -23,9 +23,10 @@
 enum { EXIT_NOT_RUN = 127, MAKER_FD = 3 };
 
 struct command {
+    const char *id;
     struct run_bundle bundle; /* the container's */
     struct oci_process process;
-    struct run_rights rights;
+    struct run_privileges privileges;
     struct launch_group group;
     int pidfd;      /* of the container's first process */
     int console_fd; /* where a terminal is wanted; -1: the streams have all of it */
@@ -54,7 +55,7 @@ static int read_command(const struct launch_options *o, struct arena *arena, str
     if (launch_state_read(o->root, o->id, arena, &state, err) < 0 ||
         run_bundle_read(state.bundle, arena, &c->bundle, err) < 0 ||
         read_process(o->process, arena, &c->process, err) < 0 ||
-        run_rights_read(&c->process, &c->bundle.rights.seccomp, &c->rights, err) < 0)
+        run_privileges_read(&c->process, &c->bundle.privileges.seccomp, &c->privileges, err) < 0)
         return err->code;
     if (launch_state_status(o->root, &state) != LAUNCH_RUNNING ||
         proc_open((pid_t)state.pid, state.start_ticks, &c->pidfd) < 0)
@@ -68,7 +69,7 @@ static int read_command(const struct launch_options *o, struct arena *arena, str
 
 static int take_terminal(const struct command *c, struct err *err)
 {
-    AUTO(close) int dir = open("/dev/pts", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    AUTO(close) int dir = run_open_devpts(AT_FDCWD);
     AUTO(close) int master = -1;
     int slave;
 
@@ -82,22 +83,36 @@ static int take_terminal(const struct command *c, struct err *err)
 static int become_command(struct command *c, struct err *err)
 {
     const struct oci_process *p = &c->process;
-    char *program = NULL;
+    struct run_program program;
 
     if (launch_group_join(&c->group, err) < 0)
         return err->code;
     /* From within it nobody could have come into the group. */
-    if (run_makes(&c->bundle.config, "cgroup") && setns(c->pidfd, CLONE_NEWCGROUP) < 0)
+    if (run_creates_namespace(&c->bundle.config, "cgroup") && setns(c->pidfd, CLONE_NEWCGROUP) < 0)
         return err_errno(err, errno, "join the cgroup namespace");
-    if (c->console_fd >= 0 && take_terminal(c, err) < 0)
+    (void)close(c->pidfd);
+    if (oci_namespace_of(&c->bundle.config, "user") && launch_become_root(err) < 0)
+        return err->code;
+    if (run_join_keyring(c->id, false, err) < 0 || (c->console_fd >= 0 && take_terminal(c, err) < 0))
         return err->code;
     if (c->maker_fd != MAKER_FD && dup3(c->maker_fd, MAKER_FD, O_CLOEXEC) < 0)
-        return err_errno(err, errno, "descriptors");
-    (void)close_range(MAKER_FD + 1, UINT_MAX, 0); /* before a working directory is entered that may be one of them */
-    if (run_enter_cwd(p->cwd, err) < 0 || run_become(p, &c->rights, err) < 0 || run_find_program(p, &program, err) < 0)
-        return err->code;
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* again: a change of user resets it */
-    return run_execute(program, p, &c->rights, err);
+        return err_errno(err, errno, "move a descriptor");
+    c->maker_fd = MAKER_FD;
+    if (close_range(MAKER_FD + 1, UINT_MAX, 0) < 0)
+        return err_errno(err, errno, "close the launcher's descriptors");
+    return run_confine(p, &c->privileges, SIGKILL, &program, err) < 0 ? err->code : run_execute(&program, err);
+}
+
+/* The launcher opens everything with O_CLOEXEC, so a descriptor without that flag comes from the caller. */
+static int close_if_inherited(int dir_fd, const char *name, void *user)
+{
+    int64_t fd;
+
+    (void)dir_fd;
+    (void)user;
+    if (str_to_i64(name, STDERR_FILENO + 1, INT32_MAX, &fd) == 0 && fcntl((int)fd, F_GETFD) == 0)
+        (void)close((int)fd);
+    return 0;
 }
 
 static pid_t command_pid;
@@ -132,11 +147,12 @@ int run_exec_command(const struct launch_options *o, struct err *err)
     AUTO(arena_unref) struct arena *arena = arena_new(8 * LIMIT_CONTAINER_SPEC_BYTES);
     const int all = CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS;
     static const int streams[] = { 0, 1, 2 };
-    struct command c = { .maker_fd = -1, .pidfd = -1 };
+    struct command c = { .id = o->id, .maker_fd = -1, .pidfd = -1 };
     int fds[2], unused;
 
     if (read_command(o, arena, &c, err) < 0 || launch_set_score(&c.process, err) < 0 ||
-        run_give(&c.bundle.config, &c.process, &c.rights, streams, err) < 0)
+        run_prepare_on_node(&c.bundle.config, &c.process, &c.privileges, streams, err) < 0 ||
+        path_each("/proc/self/fd", close_if_inherited, NULL, err) < 0)
         return err->code;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
         return err_errno(err, errno, "socketpair");
@@ -149,7 +165,7 @@ int run_exec_command(const struct launch_options *o, struct err *err)
         c.maker_fd = fds[1];
         launch_begin();
         (void)become_command(&c, err);
-        (void)!write(MAKER_FD, err->msg, strlen(err->msg));
+        (void)!write(c.maker_fd, err->msg, strlen(err->msg));
         _exit(EXIT_NOT_RUN);
     }
     (void)close(fds[1]);

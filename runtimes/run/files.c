@@ -19,7 +19,7 @@
 #include "base/str.h"
 #include "run.h"
 
-#define OF_KERNEL (MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC)
+#define KERNEL_FS_ATTRIBUTES (MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC)
 
 /* As openat2(2): links may lead nowhere, or are no way at all. */
 static int open_strictly(int dir_fd, const char *path, int flags, uint64_t resolve)
@@ -88,7 +88,7 @@ static int new_file_system(const struct oci_config *c, const char *type, const c
     if (context >= 0 && fsconfig(context, FSCONFIG_SET_STRING, "source", str_empty(source) ? type : source, 0) == 0 &&
         fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0)
         fd = fsmount(context, FSMOUNT_CLOEXEC, (unsigned)(o->attributes | (o->readonly ? MOUNT_ATTR_RDONLY : 0)));
-    if (fd < 0 || (!is_shared && !o->readonly && run_give_to_root(c, fd, "") < 0))
+    if (fd < 0 || (!is_shared && !o->readonly && run_chown_to_root(c, fd, "") < 0))
         return err_errno(err, errno, "file system %s", type);
     *ret_fd = TAKE_FD(fd);
     return 0;
@@ -109,8 +109,8 @@ static int open_groups(const struct launch_group *group, bool readonly, struct r
         if (f->groups_len == RUN_GROUPS_MAX)
             return err_set(err, -E2BIG, "more than %d hierarchies of control groups", RUN_GROUPS_MAX);
         f->groups[f->groups_len].name = xstrndup(name, strcspn(name, "/"));
-        f->groups[f->groups_len].tree_fd =
-            clone_tree(AT_FDCWD, dir, false, readonly ? OF_KERNEL | MOUNT_ATTR_RDONLY : OF_KERNEL);
+        f->groups[f->groups_len].tree_fd = clone_tree(
+            AT_FDCWD, dir, false, readonly ? KERNEL_FS_ATTRIBUTES | MOUNT_ATTR_RDONLY : KERNEL_FS_ATTRIBUTES);
         if (f->groups[f->groups_len++].tree_fd < 0)
             return err_errno(err, errno, "mount %s", dir);
     }
@@ -154,6 +154,22 @@ static int hang_groups(struct run_files *f, int tree_fd, bool readonly, struct e
                : 0;
 }
 
+/* A new cgroup2 mount in the node's cgroup namespace would reset nsdelegate and other options for the whole node. */
+static int clone_cgroup2(const struct mount_options *o, int *ret_fd, struct err *err)
+{
+    static const char *const paths[] = { "/sys/fs/cgroup", "/sys/fs/cgroup/unified" };
+    struct statfs fs;
+
+    for (size_t i = 0; i < ARRAY_LEN(paths); i++) {
+        if (statfs(paths[i], &fs) < 0 || fs.f_type != CGROUP2_SUPER_MAGIC)
+            continue;
+        *ret_fd = clone_tree(AT_FDCWD, paths[i], false,
+                             (o->attributes & KERNEL_FS_ATTRIBUTES) | (o->readonly ? MOUNT_ATTR_RDONLY : 0));
+        return *ret_fd < 0 ? err_errno(err, errno, "clone %s", paths[i]) : 0;
+    }
+    return err_set(err, -ENOENT, "the node has no cgroup2 mount");
+}
+
 /* ---- while the node is in sight ---- */
 
 static int open_of_kernel(const struct run_bundle *b, const struct launch_group *group, const struct oci_mount *m,
@@ -170,6 +186,8 @@ static int open_of_kernel(const struct run_bundle *b, const struct launch_group 
     }
     if (str_eq(type, "cgroup"))
         type = "cgroup2";
+    if (str_eq(type, "cgroup2") && !run_creates_namespace(&b->config, "cgroup"))
+        return clone_cgroup2(o, &to->tree_fd, err);
     if (new_file_system(&b->config, type, m->source, o, &to->tree_fd, err) < 0)
         return err->code;
     if (str_eq(m->destination, "/dev")) {
@@ -214,7 +232,7 @@ int run_files_open(const struct run_bundle *b, const struct launch *l, struct ru
     *ret = (struct run_files){ .user_fd = l->namespaces.user_fd, .dev_fd = -1, .pts_fd = -1 };
     launch_open_small_namespace(json_map_get(&c->annotations, RUN_BUNDLE_MOUNT_NS), &ret->namespace_fd);
     ret->root_fd = clone_tree(AT_FDCWD, c->root.path, true, 0);
-    if (ret->root_fd < 0)
+    if (ret->root_fd < 0 || launch_identify(ret->root_fd, &ret->root) < 0)
         return err_errno(err, errno, "root %s", c->root.path);
     for (size_t i = 0; i < c->mounts.len; i++)
         if (open_mount(b, &l->group, &c->mounts.items[i], ret, err) < 0)
@@ -224,8 +242,9 @@ int run_files_open(const struct run_bundle *b, const struct launch *l, struct ru
 
 /* ---- in the new namespace ---- */
 
-static int place_mount(int root_fd, const struct run_mount *m, int *ret_fd, struct err *err)
+static int place_mount(const struct run_files *f, const struct run_mount *m, int *ret_fd, struct err *err)
 {
+    const int root_fd = f->root_fd;
     int r;
 
     if (m->own) { /* what is masked later is looked for there */
@@ -236,6 +255,8 @@ static int place_mount(int root_fd, const struct run_mount *m, int *ret_fd, stru
             return err_errno(err, errno, "mount %s: the image has something else there", m->destination);
     }
     r = launch_place(root_fd, m->destination, !m->folder, ret_fd, err);
+    if (r == 0)
+        r = launch_check_mount_point(*ret_fd, &f->root, NULL, err);
     return r < 0 ? err_wrap(err, "mount %s", m->destination) : 0;
 }
 
@@ -245,7 +266,7 @@ static int put_mounts(const struct run_bundle *b, struct run_files *f, struct er
         const struct run_mount *m = &f->mounts[i];
         AUTO(close) int place = -1;
 
-        if (place_mount(f->root_fd, m, &place, err) < 0 || hang_tree(m->tree_fd, place, m->destination, err) < 0)
+        if (place_mount(f, m, &place, err) < 0 || hang_tree(m->tree_fd, place, m->destination, err) < 0)
             return err->code;
         if (f->groups_len > 0 && f->groups_at == i) {
             struct mount_options o;
@@ -281,9 +302,10 @@ static int find_in_mounts(const struct run_files *f, const char *path, int *ret_
 /* All masked folders share one file system: each new one costs as much as all else, and there may be hundreds. */
 static int mask(const struct oci_config *c, const struct run_files *f, const char *path, int *empty_fd, struct err *err)
 {
-    static const struct mount_options nothing = {
-        .attributes = OF_KERNEL, .readonly = true, .data = { "mode=755", "size=4k", "nr_inodes=2" }, .data_len = 3
-    };
+    static const struct mount_options nothing = { .attributes = KERNEL_FS_ATTRIBUTES,
+                                                  .readonly = true,
+                                                  .data = { "mode=755", "size=4k", "nr_inodes=2" },
+                                                  .data_len = 3 };
     AUTO(close) int at_fd = -1;
     AUTO(close) int cover = -1;
     struct stat st;
@@ -343,7 +365,7 @@ int run_open_terminal(int dir_fd, int *ret_master, int *ret_slave, unsigned *ret
 
     if (fstatfs(dir_fd, &fs) < 0 || fs.f_type != DEVPTS_SUPER_MAGIC)
         return err_set(err, -EINVAL, "a terminal: /dev/pts is none of the kernel's");
-    master = openat(dir_fd, "ptmx", O_RDWR | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC);
+    master = open_strictly(dir_fd, "ptmx", O_RDWR | O_NOCTTY, RESOLVE_NO_XDEV);
     if (master < 0 || ioctl(master, TIOCSPTLCK, &unlock) < 0 || (ret_number && ioctl(master, TIOCGPTN, ret_number) < 0))
         return err_errno(err, errno, "a terminal");
     *ret_slave = ioctl(master, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
@@ -353,12 +375,16 @@ int run_open_terminal(int dir_fd, int *ret_master, int *ret_slave, unsigned *ret
     return 0;
 }
 
+int run_open_devpts(int root_fd)
+{
+    return open_strictly(root_fd, "/dev/pts", O_PATH | O_DIRECTORY, root_fd == AT_FDCWD ? 0 : RESOLVE_IN_ROOT);
+}
+
 /* Also as /dev/console, where that is ours to make. */
 static int make_terminal(const struct run_files *f, int to_fd, int *ret_slave, struct err *err)
 {
     AUTO(close)
-    int pts_fd = f->pts_fd >= 0 ? fcntl(f->pts_fd, F_DUPFD_CLOEXEC, 0)
-                                : open_strictly(f->root_fd, "/dev/pts", O_RDONLY, RESOLVE_IN_ROOT);
+    int pts_fd = f->pts_fd >= 0 ? fcntl(f->pts_fd, F_DUPFD_CLOEXEC, 0) : run_open_devpts(f->root_fd);
     AUTO(close) int master = -1;
     AUTO(close) int console = -1;
     AUTO(close) int cover = -1;

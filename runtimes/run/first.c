@@ -38,7 +38,7 @@ static int keep_two(struct launch *l, struct err *err)
     return close_range(START_FD + 1, UINT_MAX, 0) < 0 ? err_errno(err, errno, "close_range") : 0;
 }
 
-static int prepare(struct launch *l, char **ret_program, struct err *err)
+static int prepare(struct launch *l, struct run_program *ret, struct err *err)
 {
     static struct run_files files; /* too large for the stack */
     const struct run_plan *plan = l->user;
@@ -49,34 +49,33 @@ static int prepare(struct launch *l, char **ret_program, struct err *err)
     if (launch_set_score(p, err) < 0 || launch_group_join(&l->group, err) < 0 ||
         launch_namespaces_enter(&l->namespaces, &b->config, err) < 0)
         return err->code;
-    if (run_makes(&b->config, "cgroup") && unshare(CLONE_NEWCGROUP) < 0)
+    if (run_creates_namespace(&b->config, "cgroup") && unshare(CLONE_NEWCGROUP) < 0)
         return err_errno(err, errno, "make a cgroup namespace");
-    if (run_give(&b->config, p, &b->rights, plan->streams, err) < 0 || run_files_open(b, l, &files, err) < 0 ||
-        run_files_enter(b, &files, l->maker_fd, &terminal, &null_fd, err) < 0)
+    if (run_prepare_on_node(&b->config, p, &b->privileges, plan->streams, err) < 0 ||
+        run_files_open(b, l, &files, err) < 0 || run_files_enter(b, &files, l->maker_fd, &terminal, &null_fd, err) < 0)
         return err->code;
     /* Again, and the same: so that it belongs to the container's users, who may mount what it shows. */
-    if (files.user_fd >= 0 && run_makes(&b->config, "cgroup") && unshare(CLONE_NEWCGROUP) < 0)
+    if (files.user_fd >= 0 && run_creates_namespace(&b->config, "cgroup") && unshare(CLONE_NEWCGROUP) < 0)
         return err_errno(err, errno, "make a cgroup namespace");
     if (terminal >= 0 && fchown(terminal, (uid_t)p->user.uid, (gid_t)-1) < 0)
         return err_errno(err, errno, "the terminal");
     if ((terminal >= 0 ? launch_take_terminal(terminal, err) : take_streams(plan, null_fd, err)) < 0 ||
-        keep_two(l, err) < 0 || run_enter_cwd(p->cwd, err) < 0 || run_become(p, &b->rights, err) < 0)
+        keep_two(l, err) < 0 || run_join_keyring(l->options->id, true, err) < 0)
         return err->code;
-    return run_find_program(p, ret_program, err);
+    return run_confine(p, &b->privileges, 0, ret, err);
 }
 
 static void be_first(struct launch *l)
 {
-    const struct run_plan *plan = l->user;
     struct err err = ERR_INIT;
-    char *program = NULL;
+    struct run_program program;
 
     launch_begin();
     if (prepare(l, &program, &err) < 0)
         launch_refuse(l, err.msg);
-    launch_ready(l);
+    launch_report_ready(l);
     launch_await_start(l);
-    (void)run_execute(program, &plan->bundle->config.process, &plan->bundle->rights, &err);
+    (void)run_execute(&program, &err);
     if (send(l->maker_fd, err.msg, strlen(err.msg), MSG_NOSIGNAL) < 0) /* nobody supervises it */
         (void)dprintf(STDERR_FILENO, "%s\n", err.msg);
     _exit(EXIT_NOT_RUN);
@@ -90,7 +89,7 @@ struct launch run_launch(struct run_plan *plan, const struct launch_options *o)
                             .config = &b->config,
                             .bundle = b->dir,
                             .group_files = json_map_get(&b->config.annotations, RUN_BUNDLE_CGROUP_PROCS),
-                            .clone_flags = run_makes(&b->config, "pid") ? CLONE_NEWPID : 0,
+                            .clone_flags = run_creates_namespace(&b->config, "pid") ? CLONE_NEWPID : 0,
                             .arena = b->arena,
                             .first = be_first,
                             .user = plan };

@@ -153,14 +153,16 @@ static int supervise_main(int argc, char **argv)
     return start_fd < 0 || start_fd != s.sync_fd || await_bundle(start_fd) ? run_supervise(&s) : 1;
 }
 
-/* "join FILE:FILE PROGRAM…" becomes that program in these groups: a process that joins by itself need not wait for the
- * kernel. */
+/* "join FILE:FILE PROGRAM…" executes another OCI runtime in these cgroups (there may be none) and with a new session
+ * keyring. A process that joins a cgroup by itself does not wait for an RCU grace period. The exec of crun would pass
+ * the agent's keyring on to the command. */
 static int join_main(char **argv)
 {
     struct launch_group group;
     struct err err = ERR_INIT;
 
-    if (launch_group_make(NULL, argv[0], NULL, &group, &err) == 0 && launch_group_join(&group, &err) == 0) {
+    if (launch_group_make(NULL, str_or(argv[0], NULL), NULL, &group, &err) == 0 &&
+        launch_group_join(&group, &err) == 0 && run_join_keyring(NULL, false, &err) == 0) {
         (void)execv(argv[1], argv + 1);
         (void)err_errno(&err, errno, "%s", argv[1]);
     }
@@ -177,7 +179,10 @@ int main(int argc, char **argv)
                                                    .exec = run_exec_command };
 
     /* While it is root in a container's pid namespace, nobody there may look into it or hold on to its files. */
-    (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
+    if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0) {
+        perror(NAME ": clear the dumpable flag");
+        return 1;
+    }
     if (argc > 1 && str_eq(argv[1], "--api-version"))
         return supervise_main(argc, argv);
     if (argc > 3 && str_eq(argv[1], "join"))

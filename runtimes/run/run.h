@@ -5,6 +5,7 @@
 #include <linux/filter.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/stat.h>
 
 #include "launch/launch.h"
 
@@ -16,7 +17,7 @@
 #define RUN_BUNDLE_SECCOMP       "run.oci.seccomp_bpf_data"        /* crun's: the filter, compiled, as base64 */
 #define RUN_BUNDLE_SECCOMP_FLAGS "dev.oarsman.run.seccomp-flags"   /* number: how it is loaded */
 
-struct run_rights {
+struct run_privileges {
     uint64_t bounding, effective, permitted; /* capabilities */
     bool no_new_privileges;
     const char *app_armor; /* profile; NULL: none */
@@ -29,16 +30,16 @@ struct run_bundle {
     struct arena *arena; /* everything lies in it */
     const char *dir;     /* absolute; borrowed */
     struct oci_config config;
-    struct run_rights rights;
+    struct run_privileges privileges;
 };
 /* -EOPNOTSUPP names the first field that cannot be honoured. */
 int run_bundle_read(const char *dir, struct arena *arena, struct run_bundle *ret, struct err *err);
 int run_bundle_decode(const char *text, size_t len, const char *dir, struct arena *arena, struct run_bundle *ret,
                       struct err *err); /* the same of a text. Pure, but for the arena */
 /* The same for a process of exec: its own rights, and the container's filter. */
-int run_rights_read(const struct oci_process *p, const struct run_filter *seccomp, struct run_rights *ret,
-                    struct err *err);
-bool run_makes(const struct oci_config *c, const char *type); /* a new namespace of this type. Pure */
+int run_privileges_read(const struct oci_process *p, const struct run_filter *seccomp, struct run_privileges *ret,
+                        struct err *err);
+bool run_creates_namespace(const struct oci_config *c, const char *type); /* a new namespace of this type. Pure */
 
 /*
  * ---- files.c: the files of a container ----
@@ -52,8 +53,9 @@ struct run_files {
     int namespace_fd; /* a small one; -1: the node's mounts are copied */
     int user_fd;      /* of the user namespace whose root the files are for; -1: the node's */
     int root_fd;
-    int dev_fd; /* of /dev; -1: the bundle has none */
-    int pts_fd; /* of /dev/pts; -1: the bundle has none */
+    struct statx root; /* identifies the root directory */
+    int dev_fd;        /* of /dev; -1: the bundle has none */
+    int pts_fd;        /* of /dev/pts; -1: the bundle has none */
     struct run_mount {
         const char *destination;
         int tree_fd;
@@ -73,31 +75,40 @@ int run_files_open(const struct run_bundle *b, const struct launch *l, struct ru
  * that it has asked for, whose other end goes to terminal_to; -1 else. ret_null: /dev/null of its own. */
 int run_files_enter(const struct run_bundle *b, struct run_files *f, int terminal_to, int *ret_terminal, int *ret_null,
                     struct err *err);
+/* Opens /dev/pts below root_fd (AT_FDCWD: the caller's root) and follows no symbolic link. Returns as open(2). */
+int run_open_devpts(int root_fd);
 /* A terminal of the devpts at dir_fd; its number may be NULL. -EINVAL: it is no devpts. */
 int run_open_terminal(int dir_fd, int *ret_master, int *ret_slave, unsigned *ret_number, struct err *err);
 
 /* ---- devices.c: device nodes ---- */
 
 /* What was made here belongs to the container's root. name: "": dir_fd itself. As fchownat(2). */
-int run_give_to_root(const struct oci_config *c, int dir_fd, const char *name);
+int run_chown_to_root(const struct oci_config *c, int dir_fd, const char *name);
 /* The usual nodes and links, and the bundle's below /dev. Nobody sees dev_fd yet. */
 int run_fill_dev(const struct oci_config *c, int dev_fd, struct err *err);
 /* The bundle's that lie elsewhere, such as a block volume at /data/disk; when the mounts are in their places. */
 int run_make_other_devices(const struct oci_config *c, int root_fd, struct err *err);
 
-/* ---- confine.c: what is given up on the way to the program, in this order ---- */
+/* ---- confine.c: the steps from the launcher's privileges to those of the container, in this order ---- */
 
-/* What the node alone can give: the AppArmor profile of the next program, limits beyond the present ones, and the pipes
- * among the streams (-1: none), because a program that opens /dev/stdout needs to have them. */
-int run_give(const struct oci_config *c, const struct oci_process *p, const struct run_rights *r, const int streams[3],
-             struct err *err);
-int run_enter_cwd(const char *cwd, struct err *err); /* -ENOENT also of one that lies outside of the root */
-/* Limits, bounding set, user. The rest of the capabilities stay until run_confine(). */
-int run_become(const struct oci_process *p, const struct run_rights *r, struct err *err);
-/* With the user's rights, as execvp() would find it. The messages are runc's. Caller owns. */
-int run_find_program(const struct oci_process *p, char **ret, struct err *err);
-/* The last capabilities and the filter; then the program. Returns an error alone. */
-int run_execute(const char *path, const struct oci_process *p, const struct run_rights *r, struct err *err);
+/* Does what needs the node's root and the node's /proc: selects the AppArmor profile for the next execve, raises the
+ * hard rlimits, and gives the pipes among the streams (-1: none) to the user, so that it can open /dev/stdout. */
+int run_prepare_on_node(const struct oci_config *c, const struct oci_process *p, const struct run_privileges *r,
+                        const int streams[3], struct err *err);
+/* Replaces the inherited session keyring with that of container id, or with an anonymous one if id is NULL. The caller
+ * is the root of the container's user namespace. create: the caller is the first process. */
+int run_join_keyring(const char *id, bool create, struct err *err);
+
+struct run_program { /* the arguments of execve; never freed */
+    char *path;
+    char **args, **env;
+};
+/* Enters the working directory, becomes the user, finds the program, drops the capabilities and loads the seccomp
+ * filter. The caller is in the container's root directory and has closed the node's descriptors. death_signal is for
+ * PR_SET_PDEATHSIG; 0: none. */
+int run_confine(const struct oci_process *p, const struct run_privileges *r, int death_signal, struct run_program *ret,
+                struct err *err);
+int run_execute(const struct run_program *program, struct err *err); /* returns only on failure */
 
 /* ---- first.c: the first process of a container ---- */
 struct run_plan {

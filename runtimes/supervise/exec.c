@@ -243,6 +243,19 @@ static size_t add_null(struct rt_supervisor *s, const struct proc_opts *opts, st
     return len;
 }
 
+/* Another runtime is called through oarsman-run, which gives it a session keyring of its own. Takes argv. */
+static char **through_joiner(const struct rt_supervisor *s, char **argv)
+{
+    if (!s->joiner || str_eq(argv[0], s->joiner))
+        return argv;
+    char **all = strv_copy((const char *const[]){ s->joiner, "join", "", NULL });
+
+    for (char **arg = argv; *arg; arg++)
+        strv_push(&all, *arg);
+    strv_free(argv);
+    return all;
+}
+
 static int exec_launch(struct exec_command *x, const struct container *c, const struct proc_fd *fds, size_t fds_len,
                        bool terminal, const struct proc_opts *opts, struct err *err)
 {
@@ -250,9 +263,10 @@ static int exec_launch(struct exec_command *x, const struct container *c, const 
     AUTO(free) char *socket = x->console ? xasprintf("--console-socket=/proc/self/fd/5/%s", x->console->name) : NULL;
     const char *const words[] = { "--log-format=json",   "exec", "--process=/proc/self/fd/4", str_or(socket, x->id),
                                   socket ? x->id : NULL, NULL };
-    AUTO(strv_free) char **argv = runtime_command_line(x->s, c->record.runtime, "--log=/proc/self/fd/3", words);
+    AUTO(strv_free)
+    char **argv = through_joiner(x->s, runtime_command_line(x->s, c->record.runtime, "--log=/proc/self/fd/3", words));
     AUTO(strv_free) char **groups = c->record.joins ? strv_split(c->record.joins, ':') : NULL;
-    struct proc_spec spec = { .path = c->record.runtime,
+    struct proc_spec spec = { .path = argv[0],
                               .cgroup_procs = (const char *const *)groups,
                               .argv = (const char *const *)argv,
                               .fds = all,

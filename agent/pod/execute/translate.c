@@ -351,13 +351,15 @@ static int translate_mount(const struct translate_container_in *in, const struct
         };
         path = target;
     }
-    *ret = (struct rt_mount){ .container_path = m->mount_path,
-                              .host_path = path,
-                              .readonly = m->read_only || is_readonly(volume),
-                              .recursive_readonly = deep,
-                              .denied = volume->image ? RT_MOUNT_DATA : denied,
-                              .mapped = volume->image,
-                              .propagation = propagation_of(m->mount_propagation) };
+    *ret =
+        (struct rt_mount){ .container_path = m->mount_path,
+                           .host_path = path,
+                           .readonly = m->read_only || is_readonly(volume),
+                           .recursive_readonly = deep,
+                           .denied = volume->image ? RT_MOUNT_DATA : denied,
+                           .mapped = volume->image,
+                           .managed = volume->config_map || volume->secret || volume->downward_api || volume->projected,
+                           .propagation = propagation_of(m->mount_propagation) };
     return 0;
 }
 
@@ -595,16 +597,6 @@ static int check_non_root(const struct translate_container_in *in, struct err *e
     return 0;
 }
 
-static struct rt_strings capabilities(const char *const *items, size_t len, struct arena *arena)
-{
-    const char **names = arena_alloc(arena, (len + 1) * sizeof(*names));
-    if (!names)
-        return (struct rt_strings){ .len = 0 };
-    for (size_t i = 0; i < len; i++)
-        names[i] = str_has_prefix(items[i], "CAP_") ? items[i] + 4 : items[i];
-    return (struct rt_strings){ names, len };
-}
-
 static int groups(const struct translate_container_in *in, struct arena *arena, struct rt_security *ret)
 {
     const struct k8s_pod_security_context *pod = shared(in->pod);
@@ -682,8 +674,8 @@ int translate_security(const struct translate_container_in *in, struct arena *ar
         return REFUSE(err, "unable to find target container %s", in->ref.target);
     if (c->capabilities) {
         const struct k8s_capabilities *caps = c->capabilities;
-        ret->add_capabilities = capabilities(caps->add.items, caps->add.len, arena);
-        ret->drop_capabilities = capabilities(caps->drop.items, caps->drop.len, arena);
+        ret->add_capabilities = (struct rt_strings){ caps->add.items, caps->add.len };
+        ret->drop_capabilities = (struct rt_strings){ caps->drop.items, caps->drop.len };
     }
     seccomp(in, arena, ret);
     choose_app_armor(in, ret);

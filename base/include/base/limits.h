@@ -159,7 +159,7 @@
 
 /* containers (runtimes/oci, runtimes/sandbox) */
 #define LIMIT_CONTAINER_SPEC_BYTES      (8 * MIB)  /* config.json: creation fails */
-#define LIMIT_CONTAINER_GROUPS          4096       /* of a user: creation fails */
+#define LIMIT_CONTAINER_GROUPS          65536      /* of a user, as in the kernel: creation fails */
 #define LIMIT_CONTAINER_USER_FILE_BYTES (1 * MIB)  /* an image's /etc/passwd and /etc/group: creation fails */
 #define LIMIT_CONTAINER_DEVICES         4096       /* of one container: creation fails */
 #define LIMIT_SECCOMP_PROFILE_BYTES     (1 * MIB)  /* a localhost profile: creation fails */
@@ -168,7 +168,6 @@
 #define LIMIT_PLACE_LINKS 40 /* on the way to a mount point, as in the kernel: creation fails */
 
 /* Wasm guests */
-#define LIMIT_SUPPLEMENTAL_GROUPS   1024  /* of one process: creation fails */
 #define LIMIT_WASM_DIRS             1024  /* preopened directories of one guest: creation fails */
 #define LIMIT_WASM_FILES            65536 /* open in one guest */
 #define LIMIT_WASM_HTTP_REQUESTS    128   /* handled at a time: others wait */

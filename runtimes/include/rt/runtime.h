@@ -214,7 +214,9 @@ struct rt_mount {
     bool recursive_readonly;
     unsigned denied; /* RT_MOUNT_NOEXEC | … */
     enum rt_mount_propagation propagation;
-    bool mapped; /* its files belong to the pod's own users already */
+    bool mapped;      /* its files belong to the pod's own users already */
+    bool managed;     /* the agent writes its files, so mount points are created in it even if it is read-only */
+    unsigned allowed; /* RT_MOUNT_NOEXEC | …: flags of the node's mount that the container's does not inherit */
 };
 struct rt_device {
     const char *container_path, *host_path;

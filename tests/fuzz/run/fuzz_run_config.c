@@ -19,9 +19,9 @@ static void must(bool fact)
         abort();
 }
 
-static void check_rights(const struct run_bundle *b)
+static void check_privileges(const struct run_bundle *b)
 {
-    const struct run_rights *r = &b->rights;
+    const struct run_privileges *r = &b->privileges;
 
     must(b->config.process.args.len > 0 && b->config.process.args.items[0] && b->config.process.cwd[0] == '/');
     must(b->config.process.capabilities.ambient.len == 0 && b->config.process.capabilities.inheritable.len == 0);
@@ -71,7 +71,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         must(err.code < 0 && str_has_prefix(err.msg, "config.json"));
         return 0;
     }
-    check_rights(&b);
+    check_privileges(&b);
     check_users(&b.config);
     check_sysctls_are_own(&b.config);
     check_mounts(&b.config);

@@ -258,7 +258,7 @@ FACT(what_it_cannot_do_others_do_and_it_is_said_once)
     char *file =
         xasprintf("{\"cdiVersion\": \"0.6.0\", \"kind\": \"example.com/thing\", \"devices\": [{\"name\": \"one\","
                   "\"containerEdits\": {\"hooks\": [{\"hookName\": \"createContainer\","
-                  "\"path\": \"/bin/busybox\", \"args\": [\"touch\", \"%s\"]}]}}]}",
+                  "\"path\": \"/bin/busybox\", \"args\": [\"sh\", \"-c\", \"cat >%s\"]}]}}]}",
                   hooked);
     static const char *const devices[] = { "example.com/thing=one" };
 

@@ -197,7 +197,7 @@ FACT(mounts_travel_as_their_propagation_says)
 FACT(readonly_is_recursive_on_request_and_data_does_not_run)
 {
     AUTO(free) char *volume = xasprintf("%s/nested", w.volumes_dir), *own = xasprintf("%s/own", w.volumes_dir);
-    AUTO(free) char *inner = xasprintf("%s/inner", volume);
+    AUTO(free) char *inner = xasprintf("%s/inner", volume), *mount_point = xasprintf("%s/own", volume);
     struct rt_mount mounts[] = {
         { .container_path = "/plain", .host_path = volume, .readonly = true },
         { .container_path = "/deep", .host_path = volume, .readonly = true, .recursive_readonly = true },
@@ -214,6 +214,7 @@ FACT(readonly_is_recursive_on_request_and_data_does_not_run)
 
     assert_int_equal(path_mkdirs(inner, 0755, NULL), 0);
     assert_int_equal(path_mkdirs(own, 0755, NULL), 0);
+    assert_int_equal(path_mkdirs(mount_point, 0755, NULL), 0);
     assert_int_equal(mount("inner", inner, "tmpfs", 0, NULL), 0);
     c.mounts = mounts;
     c.mounts_len = ARRAY_LEN(mounts);

@@ -80,7 +80,7 @@ static void link_applets(const char *bin)
     for (size_t i = 0; i < ARRAY_LEN(applets); i++) {
         AUTO(free) char *path = xasprintf("%s/%s", bin, applets[i]);
 
-        (void)symlink("busybox", path);
+        (void)!symlink("busybox", path);
     }
 }
 

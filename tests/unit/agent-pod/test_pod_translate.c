@@ -239,7 +239,7 @@ FACT(the_container_wins_over_the_pod)
     assert_true(s.has_uid && s.uid == 7 && s.has_gid && s.gid == 2000);
     assert_int_equal(s.supplemental_groups_len, 2);
     assert_true(s.readonly_rootfs && s.no_new_privs && !s.privileged);
-    assert_string_equal(join(&s.add_capabilities), "NET_ADMIN SYS_TIME");
+    assert_string_equal(join(&s.add_capabilities), "NET_ADMIN CAP_SYS_TIME");
     assert_string_equal(join(&s.drop_capabilities), "ALL");
     assert_int_equal(s.seccomp, RT_SECCOMP_RUNTIME_DEFAULT);
 }

@@ -27,11 +27,14 @@ FACT(wishes_become_masks)
         { "one more", LIST("NET_ADMIN"), NONE, DEFAULT | BIT(CAP_NET_ADMIN) },
         { "one less", NONE, LIST("MKNOD"), DEFAULT & ~BIT(CAP_MKNOD) },
         { "none", NONE, LIST("ALL"), 0 },
-        { "none but one", LIST("CAP_CHOWN"), LIST("all"), BIT(CAP_CHOWN) },
+        { "none but one", LIST("CHOWN"), LIST("all"), BIT(CAP_CHOWN) },
         { "all", LIST("ALL"), NONE, ALL },
         { "all but one", LIST("ALL"), LIST("SYS_ADMIN"), ALL & ~BIT(CAP_SYS_ADMIN) },
         { "lower case", LIST("net_admin"), LIST("ALL"), BIT(CAP_NET_ADMIN) },
-        { "both sides", LIST("CHOWN"), LIST("CHOWN"), DEFAULT },
+        { "both sides", LIST("CHOWN"), LIST("CHOWN"), DEFAULT & ~BIT(CAP_CHOWN) },
+        { "all on both sides", LIST("ALL"), LIST("ALL"), 0 },
+        { "all on both sides, and one", LIST("ALL", "KILL"), LIST("ALL"), BIT(CAP_KILL) },
+        { "dropped with the prefix", NONE, LIST("CAP_MKNOD"), DEFAULT & ~BIT(CAP_MKNOD) },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         unsigned cuts = 0;
@@ -51,6 +54,15 @@ FACT(an_unknown_name_is_left_out_and_told)
     assert_int_equal(capability_mask(&some, &all, &cuts), BIT(CAP_CHOWN));
     assert_int_equal(cuts, OWN_CUT_UNKNOWN_NAMES);
     assert_int_equal(capability_mask(&none, &some, &cuts), DEFAULT & ~BIT(CAP_CHOWN));
+}
+
+FACT(a_name_with_the_prefix_adds_nothing)
+{
+    const struct rt_strings add = LIST("CAP_SYS_ADMIN", "CAP_ALL"), none = NONE;
+    unsigned cuts = 0;
+
+    assert_int_equal(capability_mask(&add, &none, &cuts), DEFAULT);
+    assert_int_equal(cuts, OWN_CUT_UNKNOWN_NAMES);
 }
 
 FACT(every_capability_has_a_name)

@@ -111,10 +111,12 @@ FACT(no_link_leads_a_volume_over_the_root)
     struct rt_container_config settled;
     struct err err = ERR_INIT;
     AUTO(close) int root = open(fact_folder(), O_PATH | O_DIRECTORY | O_CLOEXEC);
+    const struct mount_context context = { .root_fd = root, .dir = fact_folder(), .users = &nobody };
     mounts[0].host_path = mounts[1].host_path = fact_folder();
-    assert_int_equal(mount_prepare(root, fact_folder(), &config, &nobody, arena, &settled, &err), 0);
+    assert_int_equal(mount_prepare(&context, &config, arena, &settled, &err), 0);
     assert_int_equal(settled.mounts_len, 2);
     assert_int_equal(symlinkat("/", root, "link"), 0);
-    assert_int_equal(mount_prepare(root, fact_folder(), &config, &nobody, arena, &settled, &err), -EINVAL);
-    assert_string_equal(err.msg, "mountPath /link: in this image it is a link to /");
+    assert_int_equal(mount_prepare(&context, &config, arena, &settled, &err), -EINVAL);
+    assert_string_equal(
+        err.msg, "mountPath /link: a symbolic link leads to /, and a volume cannot replace the container's root");
 }

@@ -77,9 +77,9 @@ static void compare(const struct fixture *f, const char *name)
 FACT(an_ordinary_container)
 {
     const struct rt_mount mounts[] = {
-        { "/data/inner", "/host/inner", true, false, false, RT_PROPAGATION_PRIVATE, false },
-        { "/data", "/host/data", false, false, false, RT_PROPAGATION_HOST_TO_CONTAINER, false },
-        { "/etc/hostname", "/host/name", true, true, false, RT_PROPAGATION_PRIVATE, false },
+        { .container_path = "/data/inner", .host_path = "/host/inner", .readonly = true },
+        { .container_path = "/data", .host_path = "/host/data", .propagation = RT_PROPAGATION_HOST_TO_CONTAINER },
+        { .container_path = "/etc/hostname", .host_path = "/host/name", .readonly = true, .recursive_readonly = true },
     };
     struct fixture f;
     fill(&f);
@@ -98,7 +98,7 @@ FACT(an_ordinary_container)
 
 FACT(a_privileged_container)
 {
-    const struct spec_device devices[] = { { "/dev/vda", 'b', 254, 0, 0660, 0, 6, "rwm" } };
+    const struct spec_device devices[] = { { "/dev/vda", 'b', 254, 0, 0660, 0, 6, "rwm", true } };
     struct fixture f;
     fill(&f);
     f.config.security.privileged = true;
@@ -110,7 +110,7 @@ FACT(a_privileged_container)
 
 FACT(a_container_of_the_node)
 {
-    const struct spec_device devices[] = { { "/dev/kvm", 'c', 10, 232, 0660, 0, 0, "rw" } };
+    const struct spec_device devices[] = { { "/dev/kvm", 'c', 10, 232, 0660, 0, 0, "rw", false } };
     struct fixture f;
     fill(&f);
     f.place.net_ns = f.place.ipc_ns = f.place.uts_ns = NULL;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * capability.h - capabilities as bits, by the names that the API uses ("NET_ADMIN"; "CAP_NET_ADMIN" is the same), and
+ * capability.h - capabilities as bits, by the names that the API uses ("NET_ADMIN"), and
  * what this process may give away: not every root is a whole one.
  *
  * In a container of its own, or under a hardened unit, the agent's root lacks capabilities, and the kernel then
@@ -21,8 +21,9 @@ extern const uint64_t capability_default; /* of a container that asks for no oth
 extern const uint64_t capability_all;
 
 const char *capability_name(int number); /* "CAP_CHOWN"; NULL beyond the last */
-/* drop "ALL", then the defaults less drop, plus add; "ALL" in add is all of them. Unknown names are no reason not to
- * run a container: OWN_CUT_UNKNOWN_NAMES is added to *cuts. */
+/* Applies to the defaults, in containerd's order: add "ALL", drop "ALL", add, drop. The prefix "CAP_" is accepted only
+ * in drop, because admission policies look for the names without it. Unknown names are no reason not to run a
+ * container: OWN_CUT_UNKNOWN_NAMES is added to *cuts. */
 uint64_t capability_mask(const struct rt_strings *add, const struct rt_strings *drop, unsigned *cuts);
 
 struct own_power {

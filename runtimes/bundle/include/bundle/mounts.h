@@ -40,16 +40,21 @@ DEFINE_CLEANUP_DONE(struct mount_plan, mount_plan_done)
  */
 int mount_plan(const struct mount_line *common, size_t common_len, const struct rt_container_config *config,
                struct mount_plan *ret, struct err *err);
+
+struct mount_context {
+    int root_fd;                /* the container's root file system, mounted and not in use yet */
+    const char *dir;            /* the bundle; mount_release() unmounts what is mounted in it */
+    const struct rt_ids *users; /* of the pod's user namespace: each volume gets an idmapped mount in dir */
+    bool launcher;              /* the runtime is oarsman-run */
+};
 /*
- * mount_prepare() - config as a runtime can be given it, in the arena: no link leads a volume over the container's
- * root, and what lies in another volume hangs there already, in a folder of dir.
+ * mount_prepare() - config as the runtime can be given it, in the arena.
  *
- * root_fd: that root, mounted and not running yet. dir: the bundle's, which mount_release() frees of mounts before it
- * is removed. users: of a user namespace of the pod's own; each mount is made theirs then, in a folder of dir, too.
- * Blocking: workers.
+ * For another runtime than oarsman-run, the paths have no symbolic links, and a volume in another volume is attached
+ * there already, in a directory of the bundle. Blocking: workers.
  */
-int mount_prepare(int root_fd, const char *dir, const struct rt_container_config *config, const struct rt_ids *users,
-                  struct arena *arena, struct rt_container_config *ret, struct err *err);
+int mount_prepare(const struct mount_context *context, const struct rt_container_config *config, struct arena *arena,
+                  struct rt_container_config *ret, struct err *err);
 int mount_release(const char *dir, struct err *err);
 /* The "mounts" of a runtime specification, as the writer's next value. */
 void mount_plan_write(const struct mount_plan *p, struct json_writer *w);

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 
 #include "launch/oci_config.h"
@@ -34,6 +35,10 @@ void launch_open_small_namespace(const char *path, int *ret_fd);
 /* Joins it (-1: copies the node's) and puts the detached mount on stage, a folder there. user_fd: of a user namespace
  * whose root we become and who owns the copy; -1: none. */
 int launch_enter_mounts(int namespace_fd, int user_fd, int root_fd, const char *stage, struct err *err);
+/* Refuses a mount point that is the root directory itself: an exec would get that mount as its root. root: the result
+ * of launch_identify() for that directory. ret may be NULL. */
+int launch_check_mount_point(int fd, const struct statx *root, struct statx *ret, struct err *err);
+int launch_identify(int fd, struct statx *ret); /* statx(2) for type, inode and mount id */
 /* "/" is the mount that root_fd leads to, and nothing else is left. */
 int launch_change_root(int root_fd, struct err *err);
 
@@ -90,6 +95,9 @@ int launch_raise_limits(const struct oci_process *p, struct err *err);
 int launch_set_limits(const struct oci_process *p, struct err *err); /* rlimits, umask: before the capabilities go */
 int launch_set_ids(const struct oci_user *u, struct err *err);       /* groups, group, user */
 
+/* Becomes uid 0 of the user namespace that the caller has joined. The node's root owns no files in it. */
+int launch_become_root(struct err *err);
+
 /*
  * ---- make.c: makes the process of a container, and waits until it is ready to be started ----
  *
@@ -133,6 +141,9 @@ void launch_unmake(struct launch *l);
 void launch_begin(void); /* the first step: dies with its maker, has a session and usual signals */
 _Noreturn void launch_refuse(const struct launch *l, const char *why);
 void launch_ready(const struct launch *l); /* is recorded, and lives on without its maker */
+/* The same for a process that has cleared its death signal. It calls only read and write, as a seccomp filter may be
+ * loaded. */
+void launch_report_ready(const struct launch *l);
 void launch_await_start(struct launch *l);
 
 /* ---- terminal.c: the caller's end of a terminal goes to its socket as a descriptor ---- */
