@@ -196,7 +196,7 @@ static int answer_find_target(void *user, const struct server_container *c, stru
     else if (!id)
         err_set(err, -EINVAL, "pod not found (\"%s_%s\")", c->pod, c->namespace_);
     *ret = (struct server_target){
-        .containers = r->ports.runtime->containers, .id = id, .pod = c->pod, .uid = view.uid, .tty = tty
+        .containers = r->ports.runtime->containers, .id = id, .pod = view.name, .uid = view.uid, .tty = tty
     };
     return id ? 0 : SERVER_BAD_REQUEST;
 }

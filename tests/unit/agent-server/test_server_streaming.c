@@ -14,8 +14,9 @@ static struct rt_containers *const nobody = NULL; /* no such request may reach a
 static int find_web(void *user, const struct server_container *c, struct server_target *ret, struct err *err)
 {
     (void)user;
+    (void)c;
     (void)err;
-    *ret = (struct server_target){ .containers = nobody, .id = "sandbox", .pod = c->pod, .uid = "1" };
+    *ret = (struct server_target){ .containers = nobody, .id = "sandbox", .pod = "web", .uid = "1" };
     return 0;
 }
 

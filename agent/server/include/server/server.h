@@ -57,7 +57,8 @@ struct server_container {
     const char *container; /* NULL: the pod itself */
 };
 
-/* What a stream goes to. Strings are borrowed until the loop turns. */
+/* What a stream goes to. Strings are borrowed until the loop turns, so they must not point into the
+ * server_container, which is freed earlier. */
 struct server_target {
     struct rt_containers *containers;
     const char *id; /* the runtime's, of the running container; of the sandbox for the pod itself */
