@@ -230,7 +230,7 @@ static void check_class_handlers(const struct check *k)
     char **handlers = k->c->wasm_handlers;
     const struct config_map *runtimes = &k->c->runtime_handlers;
 
-    for (const struct config_pair *p = runtimes->items; p < runtimes->items + runtimes->len; p++)
+    for (const struct config_pair *p = runtimes->items; p && p < runtimes->items + runtimes->len; p++)
         if (!is_handler(p->key))
             REFUSE(k, runtime_handlers, "expected up to %d lower-case letters, digits and '-', got \"%s\"",
                    HANDLER_NAME_MAX, p->key);

@@ -213,7 +213,7 @@ void server_put_paths(const struct server *s, struct buf *out)
 static const struct server_route *routes_find_in(const struct server_route *routes, size_t len, unsigned listener,
                                                  const char *method, const char *path, bool *ret_other_method)
 {
-    for (const struct server_route *r = routes; r < routes + len; r++) {
+    for (const struct server_route *r = routes; r && r < routes + len; r++) {
         bool matches = str_has_suffix(r->path, "/") ? str_has_prefix(path, r->path) : str_eq(path, r->path);
         if (!matches || !(r->listeners & (1 << listener)))
             continue;

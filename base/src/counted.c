@@ -40,7 +40,7 @@ static bool is_empty(int fd)
 static int project_use(int fd, uint32_t project, struct dqblk *ret)
 {
     *ret = (struct dqblk){ .dqb_valid = 0 };
-    return (int)syscall(SYS_quotactl_fd, fd, QCMD(Q_GETQUOTA, PROJECTS), project, ret);
+    return (int)syscall(SYS_quotactl_fd, fd, QCMD((unsigned)Q_GETQUOTA, PROJECTS), project, ret);
 }
 
 void path_count(const char *path)

@@ -130,7 +130,7 @@ static int write_device_rules_v1(const struct cgroup_hierarchy *h, const char *g
 {
     AUTO(close) int fd = -1;
 
-    for (const struct rt_device_rule *r = rules; r < rules + len; r++) {
+    for (const struct rt_device_rule *r = rules; r && r < rules + len; r++) {
         AUTO(free) char *path = xasprintf("%s%s/devices.%s", h->mount, group, r->allow ? "allow" : "deny");
         char text[80] = "a", major[24] = "*", minor[24] = "*";
 

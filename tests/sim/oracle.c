@@ -223,7 +223,7 @@ void oracle_rebooted(struct oracle *o)
     void *value;
     for (size_t n = 0; map_next(&o->lives, &n, &uid, &value);) {
         struct life *l = value;
-        for (struct known *c = l->containers; c < l->containers + l->len; c++)
+        for (struct known *c = l->containers; c && c < l->containers + l->len; c++)
             c->wait = c->saving = c->saved = (struct wait){ .ms = 0 };
     }
 }
