@@ -89,7 +89,9 @@ void grpc_answer(struct grpc_call *c, const void *response)
     const nghttp2_nv headers[] = { HEADER(":status", "200"), HEADER("content-type", "application/grpc") };
     const nghttp2_data_provider data = { .source.ptr = c, .read_callback = grpc_call_on_read };
 
-    if (grpc_call_may_answer(c)) {
+    if (arena_failed(c->arena)) { /* A list without the items that did not fit would look complete. */
+        grpc_call_send_error(c, GRPC_RESOURCE_EXHAUSTED, "the response is too large");
+    } else if (grpc_call_may_answer(c)) {
         grpc_frame_write(c->method->response, response, &c->body);
         (void)nghttp2_submit_response(c->connection->session, c->stream, headers, ARRAY_LEN(headers), &data);
     }

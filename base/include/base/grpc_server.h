@@ -45,7 +45,8 @@ struct grpc_server *grpc_server_free(struct grpc_server *s);
 DEFINE_CLEANUP(struct grpc_server *, grpc_server_free)
 bool grpc_server_is_idle(const struct grpc_server *s); /* nobody is connected */
 
-/* For whatever the answer is made of; it ends with the call. */
+/* For whatever the answer is made of; it ends with the call. If an allocation from it has failed,
+ * grpc_answer() sends RESOURCE_EXHAUSTED instead of the response. */
 struct arena *grpc_call_arena(struct grpc_call *c);
 /* fn is called at most once, before the answer: nobody waits for it any more. */
 void grpc_call_on_cancel(struct grpc_call *c, void (*fn)(void *user), void *user);

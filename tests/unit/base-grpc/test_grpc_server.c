@@ -35,6 +35,9 @@ static void echo(void *user, struct grpc_call *c, const void *request)
     if (str_eq(order->customer, "later")) {
         grpc_call_on_cancel(c, on_cancel, NULL);
         waiting = c;
+    } else if (str_eq(order->customer, "greedy")) {
+        assert_null(arena_alloc(grpc_call_arena(c), LIMIT_GRPC_ARENA_BYTES));
+        grpc_answer(c, order);
     } else if (str_eq(order->customer, "nobody")) {
         grpc_fail(c, GRPC_NOT_FOUND, "there is no %s", order->customer);
     } else {
@@ -209,6 +212,11 @@ FACT(an_answer_may_be_larger_than_the_window)
     assert_non_null(strstr(buf_str(&a.trailers), "grpc-status: 0"));
     free(large);
     ask_done(&a);
+}
+
+FACT(a_response_that_did_not_fit_into_its_arena_is_an_error)
+{
+    check_ask(ask_for("greedy"), ECHO, "8", "the response is too large");
 }
 
 FACT(an_answer_may_come_later)
