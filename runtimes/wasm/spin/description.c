@@ -212,7 +212,7 @@ static int read_component(struct reading *r, const struct spin_component *c, str
 {
     struct wasm_part *part = &r->parts[r->parts_len];
 
-    if (!is_path_inside(c->id) || strchr(c->id, '/'))
+    if (!is_path_inside(c->id) || strchr(c->id, '/') || str_eq(c->id, "."))
         return err_set(err, -EINVAL, "its id is no name");
     if (c->dependencies.text && !str_eq(c->dependencies.text, "{}"))
         return err_set(err, -EOPNOTSUPP, "it has dependencies that are not composed: push it with Spin 3.2 or newer");

@@ -84,6 +84,7 @@ FACT(what_cannot_be_run_is_refused_in_words)
           "component hello: it has dependencies that are not composed: push it with Spin 3.2 or newer" },
         { WITH("{'id':'hello','source':{'content_type':'x'}}", ""), "component hello: it has no source" },
         { WITH("{'id':'../x','source':{'digest':'sha256:1'}}", ""), "component ../x: its id is no name" },
+        { WITH("{'id':'.','source':{'digest':'sha256:1'}}", ""), "component .: its id is no name" },
         { WITH(HELLO ",'files':[{'path':'a/../../b','digest':'sha256:1'}]}", ""),
           "component hello: file \"a/../../b\" has no content, or no place in the component's folder" },
         { WITH(HELLO ",'metadata':{'allowed_outbound_hosts':['https://{{ no }}']}}", ""),
