@@ -48,6 +48,19 @@ int provider_config_read(const char *path, struct arena *arena,
                          int (*each)(void *user, const struct provider_spec *spec, struct err *err), void *user,
                          struct err *err);
 
+/* ---- provider_response.c: kind CredentialProviderResponse ---- */
+
+/* The values of cacheKeyType, the most specific one first. */
+enum provider_cache_key { PROVIDER_CACHE_IMAGE, PROVIDER_CACHE_REGISTRY, PROVIDER_CACHE_GLOBAL, PROVIDER_CACHE_NR };
+struct provider_caching {
+    enum provider_cache_key key;
+    int64_t duration_ns;
+};
+/* Appends the credentials to ret_auths in the format of a .dockercfg. token is the service account token that the
+ * plugin was given, or "". Returns 0, -EINVAL or -E2BIG. Error messages contain no credentials. */
+int provider_response_read(const struct provider_spec *spec, const char *token, const char *text, size_t len,
+                           struct buf *ret_auths, struct provider_caching *ret_caching, struct err *err);
+
 /* ---- provider.c: a plugin that returns credentials for images ----
  *
  * It reads a CredentialProviderRequest from standard input and writes a CredentialProviderResponse. The response is

@@ -16,26 +16,8 @@
 #include "base/proc.h"
 #include "base/str.h"
 #include "image/keyring.h"
-#include "k8s/duration.h"
 
 #define RUN_DEADLINE_MS (60 * 1000)
-
-#define PROVIDER_AUTH_FIELDS(F)                     \
-    F(value, const char *, username, "username", 0) \
-    F(value, const char *, password, "password", 0)
-JSON_STRUCT(provider_auth, PROVIDER_AUTH_FIELDS);
-JSON_TYPE(provider_auth, PROVIDER_AUTH_FIELDS);
-JSON_DICT(provider_auth);
-JSON_DICT_TYPE(provider_auth);
-
-#define PROVIDER_RESPONSE_FIELDS(F)                            \
-    F(value, const char *, api_version, "apiVersion", 0)       \
-    F(value, const char *, kind, "kind", 0)                    \
-    F(value, const char *, cache_key_type, "cacheKeyType", 0)  \
-    F(value, const char *, cache_duration, "cacheDuration", 0) \
-    F(dict, provider_auth, auth, "auth", 0)
-JSON_STRUCT(provider_response, PROVIDER_RESPONSE_FIELDS);
-JSON_TYPE(provider_response, PROVIDER_RESPONSE_FIELDS);
 
 struct provider {
     struct loop *loop;
@@ -70,25 +52,23 @@ static void kept_answer_free(struct provider_kept *k)
     free(k);
 }
 
-/* By the answer's cacheKeyType: for this image, its registry, or all. NULL: invalid type. */
-static char *key_for(const char *type, const char *image, const char *account)
+static char *key_for(enum provider_cache_key type, const char *image, const char *account)
 {
-    if (str_eq(type, "Image"))
+    if (type == PROVIDER_CACHE_IMAGE)
         return xasprintf("image %s\n%s", image, account);
-    if (str_eq(type, "Registry"))
+    if (type == PROVIDER_CACHE_REGISTRY)
         return xasprintf("registry %.*s\n%s", (int)strcspn(image, "/"), image, account);
-    return str_eq(type, "Global") ? xasprintf("\n%s", account) : NULL;
+    return xasprintf("\n%s", account);
 }
 
 static const char *find_kept(struct provider *p, const char *image, const char *account)
 {
-    static const char *const types[] = { "Image", "Registry", "Global" };
     const int64_t now_ms = clock_boot_ms();
     const char *found = NULL;
     struct provider_kept *k;
 
-    for (size_t i = 0; !found && i < ARRAY_LEN(types); i++) {
-        AUTO(free) char *key = key_for(types[i], image, account);
+    for (enum provider_cache_key type = 0; !found && type < PROVIDER_CACHE_NR; type++) {
+        AUTO(free) char *key = key_for(type, image, account);
         list_each(k, &p->kept, struct provider_kept, node) {
             if (k->until_boot_ms <= now_ms)
                 kept_answer_free(k);
@@ -126,49 +106,15 @@ static void provider_run_free(struct provider_run *r)
     free(r);
 }
 
-/* The plugin's output must not be logged: it may hold credentials. */
-static int read_response(struct provider_run *r, struct arena *arena, struct provider_response *ret, struct err *err)
-{
-    const struct provider_token *token = r->provider->spec->token;
-
-    if (json_decode(&provider_response_type, buf_str(&r->proc.out), r->proc.out.len, NULL, arena, ret, NULL) < 0)
-        return err_set(err, -EINVAL, "error decoding credential provider plugin response from stdout");
-    if (!str_eq(ret->api_version, r->provider->spec->api_version))
-        return err_set(err, -EINVAL,
-                       "apiVersion from credential plugin response did not match expected apiVersion:%s, actual "
-                       "apiVersion:%s",
-                       r->provider->spec->api_version, str_or(ret->api_version, ""));
-    for (size_t i = 0; token && *r->token && !str_eq(token->cache_type, "Token") && i < ret->auth.len; i++)
-        if (str_eq(ret->auth.items[i].value.password, r->token))
-            return err_set(err, -EINVAL,
-                           "credential provider plugin returned the service account token as the password which is not "
-                           "allowed when service account cache type is not set to 'Token'");
-    return 0;
-}
-
 static int take_response(struct provider_run *r, struct buf *auths, struct err *err)
 {
-    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_IMAGE_AUTH_BYTES);
-    struct provider_response response = { .kind = NULL };
-    int64_t for_ns = 0;
+    struct provider_caching caching;
 
-    if (read_response(r, arena, &response, err) < 0)
+    if (provider_response_read(r->provider->spec, r->token, buf_str(&r->proc.out), r->proc.out.len, auths, &caching,
+                               err) < 0)
         return err->code;
-    const char *duration = str_or(response.cache_duration, r->provider->spec->default_cache_duration);
-    if (k8s_duration_parse(duration, &for_ns) < 0)
-        return err_set(err, -EINVAL, "cacheDuration: expected a duration such as 12h, got \"%s\"", duration);
-    char *key = key_for(response.cache_key_type, r->image, r->account);
-    if (!key)
-        return err_set(err, -EINVAL, "credential provider plugin did not return a valid cacheKeyType: %s",
-                       str_or(response.cache_key_type, ""));
-    if (json_encode(&provider_auth_dict_type, &response.auth, auths) < 0) {
-        free(key);
-        return err_set(err, -E2BIG, "too many credentials");
-    }
-    if (for_ns >= NS_PER_MS)
-        keep(r->provider, key, buf_str(auths), for_ns / NS_PER_MS);
-    else
-        free(key);
+    if (caching.duration_ns >= NS_PER_MS)
+        keep(r->provider, key_for(caching.key, r->image, r->account), buf_str(auths), caching.duration_ns / NS_PER_MS);
     return 0;
 }
 
