@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/sanitizer.h"
 
 #define CHUNK_MIN_BYTES 512u
 #define CHUNK_MAX_BYTES 65536u
@@ -33,6 +34,9 @@ struct arena {
     size_t bytes;         /* in chunks, headers included */
     struct chunk *chunks; /* the first one is being filled; NULL at first */
     bool failed;
+#if ADDRESS_SANITIZED
+    struct chunk *blocks; /* see hand_out() */
+#endif
 };
 
 struct arena *arena_new(size_t max_bytes)
@@ -50,6 +54,16 @@ struct arena *arena_ref(struct arena *a)
     return a;
 }
 
+static void free_chunks(struct chunk *c)
+{
+    while (c) {
+        struct chunk *next = c->next;
+
+        free(c);
+        c = next;
+    }
+}
+
 struct arena *arena_unref(struct arena *a)
 {
     if (!a)
@@ -57,12 +71,10 @@ struct arena *arena_unref(struct arena *a)
     assert(a->refs > 0);
     if (--a->refs > 0)
         return NULL;
-    while (a->chunks) {
-        struct chunk *next = a->chunks->next;
-
-        free(a->chunks);
-        a->chunks = next;
-    }
+    free_chunks(a->chunks);
+#if ADDRESS_SANITIZED
+    free_chunks(a->blocks);
+#endif
     free(a);
     return NULL;
 }
@@ -114,6 +126,23 @@ static struct chunk *chunk_with(struct arena *a, size_t bytes)
     return c;
 }
 
+/* AddressSanitizer cannot see an overflow within a chunk, so it gets a heap block for each allocation. The space in the
+ * chunk is used up all the same, so an arena reaches its maximum at the same point in every build. */
+static void *hand_out(struct arena *a, void *in_chunk, size_t bytes)
+{
+#if ADDRESS_SANITIZED
+    struct chunk *block = (struct chunk *)xcalloc(1, sizeof(*block) + bytes);
+
+    (void)in_chunk;
+    block->next = a->blocks;
+    a->blocks = block;
+    return block->data;
+#else
+    (void)a, (void)bytes;
+    return in_chunk;
+#endif
+}
+
 void *arena_alloc(struct arena *a, size_t bytes)
 {
     const size_t align = _Alignof(max_align_t);
@@ -125,7 +154,7 @@ void *arena_alloc(struct arena *a, size_t bytes)
         return NULL;
     p = c->data + c->front;
     c->front += size;
-    return p;
+    return hand_out(a, p, bytes);
 }
 
 /* Unaligned, from the back. */
@@ -136,7 +165,7 @@ static char *alloc_text(struct arena *a, size_t bytes)
     if (!c)
         return NULL;
     c->back -= bytes;
-    return c->data + c->back;
+    return hand_out(a, c->data + c->back, bytes);
 }
 
 char *arena_strndup(struct arena *a, const char *s, size_t len)

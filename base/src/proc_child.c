@@ -32,8 +32,13 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/sanitizer.h"
 #include "base/str.h"
 #include "loop_impl.h"
+
+#if ADDRESS_SANITIZED
+#include <sanitizer/asan_interface.h>
+#endif
 
 #define STACK_BYTES 65536u
 #define STAND_IN_S  10 /* it ends by itself if it is not killed */
@@ -63,6 +68,15 @@ static char *stack_new(void)
     return stack == (char *)MAP_FAILED ? NULL : stack;
 }
 
+static void stack_free(char *stack)
+{
+#if ADDRESS_SANITIZED
+    /* A child that executes a program never unwinds. Its red zones would hit the next mapping at this address. */
+    __asan_unpoison_memory_region(stack, STACK_BYTES);
+#endif
+    (void)munmap(stack, STACK_BYTES);
+}
+
 static pid_t proc_clone(int (*entry)(void *arg), void *arg, int more_flags, int *ret_pidfd)
 {
     char *stack = stack_new();
@@ -73,7 +87,7 @@ static pid_t proc_clone(int (*entry)(void *arg), void *arg, int more_flags, int 
         return -1;
     pid = clone_on(stack, entry, arg, CLONE_VFORK | more_flags, ret_pidfd);
     errnum = errno;
-    (void)munmap(stack, STACK_BYTES);
+    stack_free(stack);
     errno = errnum;
     return pid;
 }
@@ -112,7 +126,7 @@ static int proc_stand_in(int flags, int (*fn)(pid_t pid, void *arg), void *arg, 
         proc_wait_gone(pidfd);
     }
     if (stack)
-        (void)munmap(stack, STACK_BYTES);
+        stack_free(stack);
     return r;
 }
 
@@ -519,7 +533,7 @@ static int child_main(void *arg)
             break;
         }
     }
-    _exit(127);
+    return 127; /* clone() ends the child with this exit status. */
 }
 
 static int proc_child_report(const struct proc_plan *plan, struct err *err)

@@ -15,5 +15,5 @@ foreach(part ${parts} rt_contract)
   target_include_directories(oarsman-run PRIVATE $<TARGET_PROPERTY:${part},INTERFACE_INCLUDE_DIRECTORIES>)
 endforeach()
 # Sorted, small variables share few pages, apart from the large tables of libraries.
-target_link_options(oarsman-run PRIVATE -static-pie -Wl,--gc-sections -Wl,--sort-section=alignment)
+target_link_options(oarsman-run PRIVATE ${OARSMAN_LINK_STATIC} -Wl,--gc-sections -Wl,--sort-section=alignment)
 target_link_libraries(oarsman-run PRIVATE run_static ${YAJL_STATIC} ${UV_STATIC} ${CGROUP_STATIC} m)

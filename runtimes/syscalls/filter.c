@@ -5,6 +5,7 @@
 #include <seccomp.h>
 
 #include "base/err.h"
+#include "base/sanitizer.h"
 
 #if SANITIZED
 const char *__asan_default_options(void); /* looking for leaks takes /proc, which is not there any more */
@@ -35,7 +36,7 @@ static int syscalls_filter_add_rule(scmp_filter_ctx filter, const struct syscall
 int syscalls_allow_only(const char *const *names, size_t names_len, const struct syscall_rule *rules, size_t rules_len,
                         struct err *err)
 {
-    if (SANITIZED)
+    if (SANITIZED) /* The sanitizers make system calls of their own. */
         return 0;
     scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ERRNO(ENOSYS));
     if (!filter)

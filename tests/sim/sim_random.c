@@ -15,10 +15,12 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/sanitizer.h"
 #include "base/str.h"
 #include "world.h"
 
 enum { PODS = 6, EVENTS = 60, LIVES = 1500, CI_LIVES = 20000, JOBS_MAX = 64 };
+enum { SANITIZED_LIVES = 180 }; /* A sanitized build is too slow for more. */
 
 struct totals {
     uint64_t worlds, lives, containers, failed, first_failed;
@@ -290,7 +292,7 @@ static int start_share(uint64_t first, uint64_t jobs, uint64_t end)
     if (fork() == 0) {
         struct totals t = run_share(first, jobs, end);
         t.faults = fault_counts;
-        _exit(write(fds[1], &t, sizeof(t)) == (ssize_t)sizeof(t) ? 0 : 1);
+        exit(write(fds[1], &t, sizeof(t)) == (ssize_t)sizeof(t) ? 0 : 1); /* _exit() would skip LeakSanitizer. */
     }
     (void)close(fds[1]);
     return fds[0];
@@ -333,7 +335,7 @@ static bool to_number(const char *text, uint64_t *ret)
 int main(int argc, char **argv)
 {
     struct totals t = { .worlds = 0 };
-    uint64_t lives = getenv("CI") ? CI_LIVES : LIVES, first = 1;
+    uint64_t lives = SANITIZED ? SANITIZED_LIVES : getenv("CI") ? CI_LIVES : LIVES, first = 1;
     bool one = argc == 3 && str_eq(argv[1], "--seed");
     if (argc > 3 || (argc > 1 && !one && !to_number(argv[1], &lives)) || (argc > 2 && !to_number(argv[2], &first))) {
         (void)fprintf(stderr, "usage: %s [LIVES [SEED] | --seed SEED]\n", argv[0]);

@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/sanitizer.h"
 #include "syscalls/filter.h"
 
 /* ---- system calls ---- */

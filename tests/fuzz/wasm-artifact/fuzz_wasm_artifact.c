@@ -119,6 +119,10 @@ static void check_choice(const struct wasm_image *image, const struct wasm_ask *
     }
     if (!choice.wasm)
         return;
+    if (choice.spin) { /* A Spin application has a description instead of a module. */
+        must(str_has_prefix(choice.spin, home) && !choice.path && !choice.rootfs);
+        return;
+    }
     AUTO(free) char *real = realpath(choice.path, NULL);
     must(str_eq(real, choice.path) && str_has_prefix(real, home) && lstat(real, &st) == 0 && S_ISREG(st.st_mode));
     must(!str_empty(choice.identity) && (!choice.function || choice.function[0]));

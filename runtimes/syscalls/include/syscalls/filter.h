@@ -22,14 +22,3 @@ struct syscall_rule { /* allowed where the first argument … */
  * sanitizers, whose own calls would not be among them. */
 int syscalls_allow_only(const char *const *names, size_t names_len, const struct syscall_rule *rules, size_t rules_len,
                         struct err *err);
-
-/* Is this a build with sanitizers? Their own system calls and memory are beyond what is allowed here. */
-#ifndef __has_feature
-#define __has_feature(x) 0
-#endif
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__) || __has_feature(address_sanitizer) || \
-    __has_feature(thread_sanitizer)
-#define SANITIZED 1
-#else
-#define SANITIZED 0
-#endif
