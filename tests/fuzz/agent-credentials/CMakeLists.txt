@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+oarsman_fuzzer(fuzz_provider_response LINK agent_credentials rt_image INCLUDE ${PROJECT_SOURCE_DIR}/agent/credentials)

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * fuzz_spin_description.c - the description of a Spin application, with its templates and routes.
+ *
+ * The first line of an input is the target of a request, the second one an environment variable of the container, and
+ * the rest is the description.
+ */
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "fuzz.h"
+#include "wasm/spin.h"
+
+static char *take_line(const char **text, size_t *len)
+{
+    const char *line = *text, *end = memchr(line, '\n', *len);
+    size_t line_len = end ? (size_t)(end - line) : *len, used = line_len + (end != NULL);
+
+    *text += used;
+    *len -= used;
+    return xstrndup(line, line_len);
+}
+
+/* The agent creates the file WASM_FILES/ID/PATH, which must lie inside the component's own directory. */
+static void check_file(const char *id, const char *path)
+{
+    AUTO(free) char *wrapped = xasprintf("/%s/", path);
+
+    assert(*id && !strchr(id, '/') && !str_eq(id, ".") && !str_eq(id, ".."));
+    assert(!strstr(wrapped, "/../"));
+}
+
+static void check_application(const struct spin_application *a)
+{
+    assert(a->port > 0 && a->app.parts.len <= LIMIT_SPIN_COMPONENTS && a->files_len <= LIMIT_SPIN_FILES);
+    assert(a->app.routes.len > a->app.parts.len && a->app.routes.len <= LIMIT_SPIN_ROUTES + a->app.parts.len);
+    for (size_t i = 0; i < a->app.parts.len; i++)
+        assert(a->modules[i].digest || a->modules[i].inline_.data);
+    for (size_t i = 0; i < a->files_len; i++) {
+        assert(a->files[i].part < a->app.parts.len && a->app.parts.items[a->files[i].part].has_files);
+        check_file(a->app.parts.items[a->files[i].part].id, a->files[i].path);
+    }
+    for (size_t i = 0; i < a->app.routes.len; i++) {
+        const struct wasm_route *route = &a->app.routes.items[i];
+
+        assert(route->pattern && (route->status || route->part < a->app.parts.len));
+    }
+}
+
+/* A client outside never reaches a private route. Headers that do not fit are left out as whole lines. */
+static void check_request(const struct wasm_application *app, const struct wasm_request_line *request)
+{
+    char headers[256];
+    const struct wasm_route *route = wasm_route_find(app, request, headers, sizeof(headers));
+
+    assert(!headers[0] || (route && str_has_suffix(headers, "\n")));
+    assert(!route || !route->host || !request->client[0]);
+}
+
+/* oarsman-wasm must be able to read the application that the agent writes into the bundle. */
+static void check_bundle(const struct wasm_application *app, struct arena *arena)
+{
+    AUTO(buf_done) struct buf json = BUF_TEXT;
+    struct wasm_application decoded;
+
+    assert(json_encode(&wasm_application_type, app, &json) == 0);
+    if (json.len > MIB) /* Templates have expanded beyond the decoder's limits. */
+        return;
+    assert(json_decode(&wasm_application_type, json.data, json.len, NULL, arena, &decoded, NULL) == 0);
+    assert(decoded.parts.len == app->parts.len && decoded.routes.len == app->routes.len);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
+    const char *text = (const char *)data;
+    AUTO(free) char *target = take_line(&text, &len);
+    AUTO(free) char *variable = take_line(&text, &len);
+    const char *const env[] = { variable };
+    struct spin_application a;
+    struct err err = ERR_INIT;
+
+    if (spin_read(text, len, &(struct rt_strings){ env, 1 }, arena, &a, &err) < 0) {
+        assert(err.code < 0 && err.msg[0]);
+        return 0;
+    }
+    check_application(&a);
+    check_request(&a.app, &(struct wasm_request_line){ "inner.spin.internal", target, "192.0.2.1:4000" });
+    check_request(&a.app, &(struct wasm_request_line){ "inner.spin.internal:80", target, "" });
+    check_bundle(&a.app, arena);
+    return 0;
+}
