@@ -87,15 +87,18 @@ remove_cgroups() {
 
 # ---------------------------------------------------------------- mounts
 
+# Removing a directory detaches the mounts on it in all other mount namespaces. So this file lists the mount points that were
+# created for nodes, each holder has a shared lock on it, and only the last node on the machine removes them.
+shared_mount_points=/run/lock/oarsman-test-mount-points
+
 # hold_mounts PATH... : a mount namespace that lives as long as its holder, in which
 # each PATH is an empty file system of its own. Mounts go no further than its members.
 hold_mounts() {
-	local path deadline=$((SECONDS + 10))
+	local path deadline=$((SECONDS + 30))
 	for path in "$@"; do
-		[[ -d $path ]] && continue
-		printf '%s\n' "$path" >>"$dir/made"
-		mkdir -p -- "$path"
+		[[ ${path##*/} != "$cgroup" || -d $path ]] || { printf '%s\n' "$path" >>"$dir/made" && mkdir -- "$path"; }
 	done
+	mkdir -p -- "${shared_mount_points%/*}"
 	process_start "$dir" mounts unshare --mount --propagation private -- \
 		"$0" become_holder "$dir" "$(own_hierarchy)/$cgroup/daemons" "$@"
 	until [[ -f $dir/mounts.ready ]]; do
@@ -120,6 +123,11 @@ become_holder() {
 	local state=$1 path
 	echo "$BASHPID" >"$2/cgroup.procs"
 	shift 2
+	exec 9>>"$shared_mount_points"
+	flock --shared 9
+	for path in "$@"; do
+		[[ -d $path ]] || { printf '%s\n' "$path" >&9 && mkdir -p -- "$path"; }
+	done
 	mount --make-rshared /
 	[[ -z ${NODE_DISK-} ]] || mount_disk "$state"
 	for path in "$@"; do
@@ -142,12 +150,16 @@ start_daemon() {
 	process_start "$dir" "$name" "$0" enter "$cluster" "$node" "$@"
 }
 
+remove_listed_directories() { xargs -r -d '\n' rmdir -- <"$1" 2>/dev/null || :; }
+
 remove_made_paths() {
-	local path
-	[[ -f $dir/made ]] || return 0
-	while IFS= read -r path; do
-		rmdir -- "$path" 2>/dev/null || :
-	done <"$dir/made"
+	[[ ! -f $dir/made ]] || remove_listed_directories "$dir/made"
+	[[ -f $shared_mount_points ]] || return 0
+	{
+		flock --nonblock 9 || return 0
+		remove_listed_directories "$shared_mount_points"
+		: >"$shared_mount_points"
+	} 9>>"$shared_mount_points"
 }
 
 # ---------------------------------------------------------------- settings of the machine
@@ -176,20 +188,42 @@ restore_sysctls() {
 
 # ---------------------------------------------------------------- life
 
-# wait_for PROCESS CONDITION... : while the process lives, for a minute
+# note_unexpected_exit NAME : call it before a daemon is ended or started again. One that is still recorded but no longer runs has
+# exited by itself, and behaviour/lib.sh fails a test for that.
+note_unexpected_exit() {
+	[[ -f $dir/$1.process ]] && ! process_alive "$dir" "$1" || return 0
+	{
+		echo "the $1 process of $node exited although the test did not end it. Its log ends with:"
+		tail -n 20 -- "$dir/$1.log"
+	} >>"$cluster/unexpected-exits"
+	rm -f -- "$dir/$1.process"
+}
+
+kill_daemon() { # kill_daemon NAME
+	note_unexpected_exit "$1"
+	process_kill "$dir" "$1"
+}
+
+terminate_daemon() { # terminate_daemon NAME : fails unless it runs, and exits after SIGTERM
+	process_signal "$dir" "$1" TERM && process_wait_end "$dir" "$1" 30 && rm -f -- "$dir/$1.process"
+}
+
+# wait_for PROCESS CONDITION... : while the process lives, for two minutes
 wait_for() {
-	local name=$1 deadline=$((SECONDS + 60))
+	local name=$1 deadline=$((SECONDS + 120)) pause=100
 	shift
 	until "$@" >/dev/null 2>&1; do
 		if ! process_alive "$dir" "$name" || ((SECONDS > deadline)); then
 			tail -n 5 -- "$dir/$name.log" >&2
 			die "$name does not come up (its log is above)"
 		fi
-		sleep 0.1
+		sleep "${pause}e-3"
+		pause=$((pause < 500 ? pause + 100 : pause))
 	done
 }
 
 node_ready() {
+	local -x GOGC=off KUBECACHEDIR=$cluster/kubectl-cache
 	[[ $(inside kubectl get node "$node" -o "jsonpath={.status.conditions[?(@.type=='Ready')].status}") == True ]]
 }
 

@@ -117,10 +117,11 @@ on() {
 # calmly SECONDS COMMAND... : like eventually, with PAUSE seconds between the looks: the machine needs the processors
 calmly() {
 	local end=$((SECONDS + $1))
-	until "${@:2}" >/dev/null 2>&1; do
-		[[ $SECONDS -lt $end ]] || fail "never came true: ${*:2}"
+	while ((SECONDS < end)); do
+		if "${@:2}" >/dev/null 2>&1; then return 0; fi
 		sleep "${PAUSE:-3}"
 	done
+	eventually 0 "${@:2}"
 }
 
 machine_boot() { LIMIT=20 on 'cat /proc/sys/kernel/random/boot_id' 2>/dev/null; }
@@ -148,6 +149,7 @@ must_leave_nothing() { # must_leave_nothing SECONDS : "kubeadm reset"; what is s
 }
 nothing_is_left() {
 	left=$(on 'for each in conmon oarsman-run sleep kube etcd coredns; do pgrep -l "^$each"; done
-		grep -E "/run/oarsman/|kubelet" /proc/self/mountinfo; ls -d /sys/fs/cgroup/*{kubepods,oarsman}* 2>/dev/null' || :)
+		grep -E "/run/oarsman/|kubelet" /proc/self/mountinfo; ls -d /sys/fs/cgroup/*{kubepods,oarsman}* 2>/dev/null; :') ||
+		{ left="no response from the machine" && return 1; }
 	[[ -z ${left//[[:space:]]/} ]]
 }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154 # lib.sh sets the variables.
 # What the Wasm tests share beside lib.sh; to be sourced after it.
 
 begin_wasm() { # as begin; the guests are there, and the runtime classes are there

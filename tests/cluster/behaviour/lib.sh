@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
 # What the behaviour tests share; to be sourced. A test is a list of facts, each checked on the real control plane
-# with kubectl, as a person would. The first broken fact ends the test and shows what the agent said.
+# with kubectl, as a person would. The first broken fact ends the test and shows the agent's log.
+#
+# lib-checks.sh has the checks and waits. lib-oracle.sh has the marks for runs against the real kubelet (OARSMAN_NODE=kubelet).
 
 set -euo pipefail
 behaviour=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -9,47 +11,80 @@ tests=$(cd "$behaviour/../.." && pwd)
 node_oarsman=$tests/cluster/node-oarsman
 export OARSMAN=${OARSMAN:-$tests/../build/bin/oarsman}
 image=127.0.0.1:5000/busybox:1
-facts=0
 
-k() { "$tests/cluster/cluster" -d "$S" kubectl "$@"; }
-inside() { "$tests/cluster/cluster" -d "$S" exec "$@"; }
+node_kind=${OARSMAN_NODE:-oarsman}
+[[ $node_kind == @(oarsman|kubelet) ]] || { echo "OARSMAN_NODE is \"$node_kind\", but must be oarsman or kubelet" >&2; exit 2; }
+node_tool=$tests/cluster/node-$node_kind
 
-fact() { # fact WORDS... : what is checked from here on
-	facts=$((facts + 1))
-	current=$*
-	printf '%s: %s\n' "${0##*/}" "$current"
+# shellcheck source-path=SCRIPTDIR source=../../support/processes.sh
+source "$tests/support/processes.sh"
+# shellcheck source-path=SCRIPTDIR source=lib-checks.sh
+source "$behaviour/lib-checks.sh"
+# shellcheck source-path=SCRIPTDIR source=lib-oracle.sh
+source "$behaviour/lib-oracle.sh"
+
+inside() ( # inside COMMAND... : in the cluster's network namespace, with its environment
+	# shellcheck source=/dev/null # written by cluster
+	source "$S/env" && exec nsenter --net="$NETNS" -- "$@"
+)
+
+# Most of a test's CPU time goes into starting kubectl. Without garbage collection and on one thread that takes less.
+k() {
+	local argument arguments=() limit
+	for argument; do
+		if [[ $argument =~ ^--timeout=([0-9]+)s$ ]]; then
+			time_limit limit "${BASH_REMATCH[1]}"
+			argument=--timeout=${limit}s
+		fi
+		arguments+=("$argument")
+	done
+	GOGC=off GOMEMLIMIT=256MiB GOMAXPROCS=1 KUBECACHEDIR=$S/kubectl-cache inside kubectl "${arguments[@]}"
 }
 
-fail() {
-	printf 'BROKEN: %s: %s\n' "${current:-set-up}" "$*" >&2
-	exit 1
+agent() { "$node_tool" "$1" "$S" n1 "${@:2}"; } # agent COMMAND [ARGUMENT...] : a command of node-oarsman or node-kubelet for n1
+on_node() { agent exec "$@"; }                  # on_node COMMAND... : in the namespaces of n1
+
+if is_kubelet; then agent_name=kubelet; else agent_name=agent; fi
+agent_pid() { process_pid "$S/$node_kind-${1:-n1}" "$agent_name"; } # agent_pid [NODE] : fails if it does not run
+
+# agent_exits SECONDS [NODE] : waits for the agent to exit by itself. Without this call such an exit fails the test.
+agent_exits() {
+	local limit dir=$S/$node_kind-${2:-n1}
+	time_limit limit "$1"
+	process_wait_end "$dir" "$agent_name" "$limit" || fail "the agent of ${2:-n1} is still running"
+	process_kill "$dir" "$agent_name"
 }
 
-eventually() { # eventually SECONDS COMMAND... : until it succeeds
-	local end=$((SECONDS + $1))
-	shift
-	until "$@" >/dev/null 2>&1; do
-		[[ $SECONDS -lt $end ]] || fail "never came true: $*"
-		sleep 0.1
+# The Node stays Ready while its agent restarts. A new pod that has run proves that the agent has its list of pods again.
+agent_has_synced() {
+	pod synced <<<"nodeName: n1"$'\n'"restartPolicy: Never"$'\n'"containers: [{name: c, image: $image, command: ['true']}]"
+	eventually 30 is pod synced '{.status.phase}' Succeeded
+	k delete pod synced --timeout=30s >/dev/null
+}
+
+pids_of() { # pids_of REGEX : the processes of n1 whose whole command line matches
+	local own pid
+	own=$'\n'$(agent processes) || return
+	for pid in $(pgrep -fx -- "$1"); do
+		[[ $own != *$'\n'"$pid "* ]] || echo "$pid"
 	done
 }
 
-field() { k get "$1" "$2" -o "jsonpath=$3"; } # field KIND NAME JSONPATH
-
-is() { # is KIND NAME JSONPATH WANTED
-	[[ $(field "$1" "$2" "$3") == "$4" ]]
+load_image() { # load_image ARCHIVE : into the image store of n1
+	if is_kubelet; then
+		agent ctr images import "$1" >/dev/null
+	else
+		on_node "$OARSMAN" image load --config "$node_dir/config.yaml" "$1" >/dev/null
+	fi
 }
 
-must_be() { # like is, at once
-	local got
-	got=$(field "$1" "$2" "$3")
-	[[ $got == "$4" ]] || fail "$1 $2 $3 is \"$got\", not \"$4\""
+has_no_sandboxes() {
+	if is_kubelet; then
+		prints_nothing agent ctr tasks list --quiet
+	else
+		prints_nothing on_node ls "$(agent run-dir)/sandboxes"
+	fi
 }
-
-event_of() { # event_of POD REASON : the message of such an event, if there is one
-	k get events --field-selector "involvedObject.name=$1,reason=$2" -o jsonpath='{.items[*].message}'
-}
-has_event() { [[ $(event_of "$1" "$2") == *"$3"* ]]; } # has_event POD REASON PART-OF-MESSAGE
 
 pod() { # pod NAME SPEC-LINES : a pod that tolerates everything; YAML on standard input goes below spec
 	{
@@ -66,35 +101,26 @@ submit() {
 }
 apply() { if [[ -f $S/together ]]; then cat >>"$S/together"; else k apply -f - >/dev/null; fi; }
 
-is_over() { [[ $(field pod "$1" '{.status.phase}') == @(Succeeded|Failed) ]]; }
-
-says() { # says POD WANTED : what it has printed when it is over
-	eventually 60 is_over "$1"
-	[[ $(k logs "$1") == "$2" ]] || fail "$1 says: $(k logs "$1")"
-}
-
-waits() { # waits POD REASON MESSAGE : how its first container waits; MESSAGE is a pattern
-	eventually 20 waits_with "$@"
-}
-waits_with() { # both at once: reasons take turns
-	# shellcheck disable=SC2053 # a pattern
-	[[ $(field pod "$1" '{.status.containerStatuses[0].state.waiting.reason} {.status.containerStatuses[0].state.waiting.message}') == "$2 "$3 ]]
-}
-
 prepare() { :; } # what a test needs of the cluster before the agent starts
 at_end() { :; } # a test that has more to take away says how
 
 end() {
 	local status=$?
-	trap - EXIT
-	if [[ $status -ne 0 ]]; then
-		echo "--- the agent's last words" >&2
-		tail -n 60 "$S/oarsman-n1/agent.log" >&2 || true
-		k get pods -A -o wide >&2 || true
-		k get events -A --sort-by=.lastTimestamp 2>/dev/null | tail -n 20 >&2 || true
+	trap - EXIT ERR
+	[[ $broken_facts -eq 0 ]] || status=1
+	if [[ $status -ne 0 && $status -ne 77 ]]; then
+		echo "--- the end of the agent's log" >&2
+		tail -n 60 "$agent_log" >&2 || true
+		k get pods -A -o wide --request-timeout=10s >&2 || true
+		k get events -A --sort-by=.lastTimestamp --request-timeout=10s 2>/dev/null | tail -n 20 >&2 || true
 	fi
-	"$node_oarsman" stop "$S" n1 >"$S/stop.log" 2>&1 || { status=1; cat "$S/stop.log" >&2; }
+	agent stop >"$S/stop.log" 2>&1 || { status=1; cat "$S/stop.log" >&2; }
 	at_end >/dev/null 2>&1 || true
+	if [[ -f $S/unexpected-exits ]]; then # written by node.sh
+		sed '1s/^/BROKEN: /' "$S/unexpected-exits" >&2
+		status=1
+	fi
+	if [[ $status -eq 0 ]] && is_kubelet; then oracle_report_pass; fi
 	"$tests/support/registry" remove "$S/registry" >/dev/null 2>&1 || true
 	"$tests/cluster/cluster" -d "$S" down || status=1
 	[[ $status -ne 0 ]] || printf '%s: %d facts hold\n' "${0##*/}" "$facts"
@@ -103,6 +129,7 @@ end() {
 
 allow_joining() { # what kubeadm leaves in a cluster for nodes to come: sets token and hash; $S/kubelet are the nodes' settings
 	local signed="jsonpath={.data.jws-kubeconfig-abcdef}"
+	# shellcheck disable=SC2034 # for the test
 	token=abcdef.0123456789abcdef
 	k apply -f "$tests/../manifests/cluster/joining.yaml" >/dev/null
 	k create secret generic bootstrap-token-abcdef -n kube-system --type bootstrap.kubernetes.io/token \
@@ -120,6 +147,10 @@ allow_joining() { # what kubeadm leaves in a cluster for nodes to come: sets tok
 
 power_off() { # all of the node ends but the holder of its mount namespace, which is the machine here
 	local holder run pid
+	if is_kubelet; then
+		agent power-off
+		return
+	fi
 	read -r holder _ <"$S/oarsman-n1/mounts.process"
 	run=$("$node_oarsman" run-dir "$S" n1)
 	"$node_oarsman" kill "$S" n1
@@ -135,16 +166,24 @@ power_off() { # all of the node ends but the holder of its mount namespace, whic
 }
 reboot() {
 	power_off
-	"$node_oarsman" again "$S" n1
+	agent again
 }
 
 begin() { # a cluster, a registry with images, the agent as node n1
 	[[ $(id -u) -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
 	S=$("$tests/cluster/cluster" up --nodes "n1 n2" 2>/dev/null)
+	node_dir=$S/$node_kind-n1
+	agent_log=$node_dir/$agent_name.log
+	# shellcheck disable=SC2034 # for the tests: the directory of --root-dir
+	if is_kubelet; then node_root=$node_dir/kubelet; else node_root=$node_dir/root; fi
 	trap end EXIT
 	trap 'exit 130' INT TERM
 	inside "$tests/support/registry" start "$S/registry" >/dev/null
 	inside "$tests/support/images" --push 127.0.0.1:5000 busybox pause web >/dev/null
 	prepare
-	"$node_oarsman" start "$S" n1 "$@" >/dev/null
+	agent start "$@" >/dev/null
+	if is_kubelet; then
+		must prints 'containerd://*' field node n1 '{.status.nodeInfo.containerRuntimeVersion}'
+		kubelet_version=$(field node n1 '{.status.nodeInfo.kubeletVersion}')
+	fi
 }

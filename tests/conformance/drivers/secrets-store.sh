@@ -33,6 +33,6 @@ eventually 90 is pod reader '{.status.phase}' Running
 
 fact "its volume goes with the pod, and the driver leaves the node with its DaemonSet"
 k delete pod reader provider --timeout=60s >/dev/null
-! "$node_oarsman" exec "$S" n1 grep kubernetes.io~csi /proc/self/mounts || fail "the volume is still mounted"
+must prints_no 'kubernetes.io~csi' on_node cat /proc/self/mounts
 installed | k delete -f - --timeout=60s >/dev/null
 eventually 30 is csinode n1 '{.spec.drivers[*].name}' ""
