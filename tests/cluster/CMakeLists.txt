@@ -26,11 +26,18 @@ set_tests_properties(cluster_wasm-attack cluster_wasm-sdks PROPERTIES TIMEOUT 60
 set_tests_properties(cluster_wasm cluster_wasm-exit cluster_wasm-formats cluster_wasm-mixed cluster_wasm-http cluster_wasm-sdks
   cluster_wasm-attack PROPERTIES RESOURCE_LOCK compiler) # some count the machine's compilations
 
-# A sample of the deaths; by hand `crash` goes through all of them.
-add_test(NAME cluster_crash COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/crash/crash --step 5 --doubles 8 --kills 8)
-add_test(NAME cluster_crash-wasm COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/crash/crash --wasm --step 6 --doubles 8 --kills 8)
-add_test(NAME cluster_crash-oci COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/crash/crash --oci --step 16 --doubles 3 --kills 3)
-add_test(NAME cluster_crash-drivers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/crash/crash --drivers --step 8 --doubles 3 --kills 3)
-set_tests_properties(cluster_crash cluster_crash-wasm cluster_crash-oci cluster_crash-drivers PROPERTIES LABELS cluster TIMEOUT 1500 SKIP_RETURN_CODE 77
-  RUN_SERIAL ON # they look for what is left on the whole machine
-  ENVIRONMENT OARSMAN_CRASH=${CMAKE_BINARY_DIR}-crash/bin/oarsman)
+# crash_test(NAME SAMPLE-STEP OPTION...): a sweep over all effects, and a sample of it.
+function(crash_test name step)
+  set(crash ${CMAKE_CURRENT_SOURCE_DIR}/crash/crash ${ARGN})
+  add_test(NAME cluster_${name} COMMAND ${crash})
+  add_test(NAME cluster_${name}_sample COMMAND ${crash} --step ${step} --doubles 2 --kills 2)
+  set_tests_properties(cluster_${name} cluster_${name}_sample PROPERTIES LABELS cluster TIMEOUT 3000 SKIP_RETURN_CODE 77
+    RUN_SERIAL ON # they look for what is left on the whole machine
+    ENVIRONMENT OARSMAN_CRASH=${CMAKE_BINARY_DIR}-crash/bin/oarsman)
+  set_tests_properties(cluster_${name}_sample PROPERTIES TIMEOUT 600)
+endfunction()
+crash_test(crash 20)
+crash_test(crash-wasm 40 --wasm)
+crash_test(crash-oci 40 --oci)
+crash_test(crash-drivers 30 --drivers)
+crash_test(crash-users 40 --users)

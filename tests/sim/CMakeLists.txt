@@ -28,3 +28,6 @@ target_sources(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/ports/token.c ${PRO
   ${PROJECT_SOURCE_DIR}/k8s-api/client/backoff.c)
 target_include_directories(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/ports
   $<TARGET_PROPERTY:k8s_client,INTERFACE_INCLUDE_DIRECTORIES>)
+
+add_test(NAME sim_planted_bugs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted/check)
+set_tests_properties(sim_planted_bugs PROPERTIES LABELS planted TIMEOUT 3000 ENVIRONMENT OARSMAN_BUILD=${CMAKE_BINARY_DIR})

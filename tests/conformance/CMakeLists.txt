@@ -1,0 +1,13 @@
+# SPDX-License-Identifier: Apache-2.0
+# conformance_test(NAME ARGUMENT...): one run of upstream's specs.
+function(conformance_test name)
+  add_test(NAME conformance_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${ARGN})
+  set_tests_properties(conformance_${name} PROPERTIES LABELS conformance TIMEOUT 4000 SKIP_RETURN_CODE 77
+    ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
+endfunction()
+conformance_test(quick quick)
+conformance_test(all)
+foreach(suite volumes node drivers e2e-node oci)
+  conformance_test(${suite} ${suite})
+endforeach()
+set_tests_properties(conformance_quick PROPERTIES TIMEOUT 900)

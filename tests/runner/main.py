@@ -1,0 +1,174 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Builds what the selected tests need, runs them, and ends with one table. "./dev test" calls this."""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import dataclasses
+import itertools
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import tomllib
+from collections.abc import Iterator, Sequence
+
+import crashes
+import results
+from execute import Executor
+from journal import Journal, source_id
+from plan import Plan, PlanError, Test, select
+from prerequisites import Builder, say
+from results import FAILED, NOT_RUN, PASSED, Result
+
+HERE = pathlib.Path(__file__).resolve().parent
+ROOT = HERE.parent.parent
+LOG_TAIL_LINES = 300
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="./dev test", description=__doc__)
+    parser.add_argument("words", nargs="*", default=["quick"], metavar="TIER|KIND|NAME",
+                        help="a tier (quick, the default; ci; release), a kind such as unit, or a pattern for test names")
+    parser.add_argument("--list", action="store_true", help="print the selected tests instead of running them")
+    parser.add_argument("--restart", action="store_true", help="forget the results of an earlier release run")
+    parser.add_argument("--failed", action="store_true", help="also run the tests that failed in an earlier release run")
+    parser.add_argument("--build", default="build", help=argparse.SUPPRESS)
+    parser.add_argument("--root", type=pathlib.Path, default=ROOT, help=argparse.SUPPRESS)
+    parser.add_argument("--plan", type=pathlib.Path, default=HERE / "plan.toml", help=argparse.SUPPRESS)
+    arguments = parser.parse_intermixed_args()
+    if (arguments.restart or arguments.failed) and "release" not in arguments.words:
+        parser.error("--restart and --failed apply to the tier release, which is the only one that resumes")
+    return arguments
+
+
+def registered_tests(plan: Plan, build: pathlib.Path) -> list[Test]:
+    """ctest lists the command of a test only after its program has been built."""
+    return plan.tests({
+        suffix: json.loads(subprocess.check_output(["ctest", "--test-dir", f"{build}{suffix}", "--show-only=json-v1"]))["tests"]
+        for suffix in plan.builds()})
+
+
+@contextlib.contextmanager
+def control_plane_pool() -> Iterator[pathlib.Path]:
+    with tempfile.TemporaryDirectory(prefix="oarsman-pool.") as name:
+        try:
+            yield pathlib.Path(name)
+        finally:
+            drain_pool(pathlib.Path(name))
+
+
+def drain_pool(pool: pathlib.Path) -> None:
+    if any(pool.iterdir()):
+        subprocess.run([ROOT / "tests/cluster/cluster", "drain", pool], check=False, start_new_session=True)
+
+
+def crash_monitor(tests: Sequence[Test]) -> crashes.Monitor | None:
+    try:
+        return crashes.Monitor()
+    except OSError as error:
+        if any(test.kind.root for test in tests):
+            say(f"crashes of oarsman's programs cannot be monitored here ({error}), so no test is retried")
+        return None
+
+
+class Run:
+    """The results so far, and the tests that add to them."""
+
+    def __init__(self, executor: Executor, journal: Journal | None, earlier: dict[str, Result]) -> None:
+        self.executor, self.journal, self.results = executor, journal, earlier
+        self.in_ci = os.environ.get("CI") == "true"
+
+    def run_kind(self, tests: Sequence[Test]) -> None:
+        say(f"tests: {tests[0].kind.name} ({len(tests)})")
+        retries = []
+        # A test with a long time limit is a long one, and the kind ends soonest when those start first.
+        for test, attempt in self.executor.run(sorted(tests, key=lambda test: (test.serial, -test.timeout_s))):
+            if self._record(test, attempt).status == FAILED and results.may_retry(test, attempt):
+                retries.append(test)
+        for test in retries:
+            say(f"retrying {test.name} alone, because it is listed as flaky: {test.flaky}")
+            for _, attempt in self.executor.run([test]):
+                self._record(test, attempt)
+        drain_pool(self.executor.pool)
+
+    def _record(self, test: Test, attempt: results.Attempt) -> Result:
+        result = results.evaluate(test, attempt, self.in_ci)
+        before = self.results.get(test.name)
+        if result.status == PASSED and before and before.status == FAILED:
+            result = dataclasses.replace(result, remark="only after it had failed")
+        self.results[test.name] = result
+        if self.journal:
+            self.journal.save(self.results)
+        print(f"{result.status:<8}{test.name:<44}{results.duration(result.seconds):>9}  {result.remark}".rstrip(), flush=True)
+        if result.status != PASSED:
+            log = self.executor.log_of(test)
+            lines = log.read_text(errors="replace").splitlines()[-LOG_TAIL_LINES:]
+            print("".join(f"    {line}\n" for line in lines) + f"    (the whole output is in {log})", flush=True)
+        return result
+
+
+def build_and_run(plan: Plan, pending: Sequence[Test], run: Run, arguments: argparse.Namespace) -> None:
+    root, executor = arguments.root, run.executor
+    steps = plan.steps_for(pending)
+    if any(step.wasm for step in steps) and subprocess.run([root / "runtimes/wasm/engine/build", "check"], check=False).returncode:
+        steps = [step for step in steps if not step.wasm]  # The Wasm tests will skip themselves, and say why.
+    broken = Builder(root, arguments.build, lambda: executor.interrupted).run(steps)
+    if executor.interrupted:
+        return
+    names, runnable = {test.name for test in pending}, []
+    for test in registered_tests(plan, root / arguments.build):
+        if test.name not in names:
+            continue
+        if missing := sorted(broken.intersection(test.needs)):
+            run.results.setdefault(test.name, Result(NOT_RUN, f"the build of {', '.join(missing)} failed"))
+        else:
+            runnable.append(test)
+    for _, tests in itertools.groupby(runnable, key=lambda test: test.kind.name):
+        if not executor.interrupted:
+            run.run_kind(list(tests))
+
+
+def main() -> int:
+    started, arguments = time.monotonic(), parse_arguments()
+    build = arguments.root / arguments.build
+    plan = Plan(tomllib.loads(arguments.plan.read_text()))
+    tests = select(registered_tests(plan, build), arguments.words)
+    if arguments.list:
+        print("".join(f"{test.tier:<9}{test.kind.name:<13}{test.name}\n" for test in tests), end="")
+        return 0
+    if os.geteuid() != 0 and any(test.kind.root for test in tests):
+        raise PlanError('these tests need root for namespaces, mounts and cgroups; "./dev test unit sim fuzz" does not')
+
+    journal = Journal(build / "release-results.json", source_id(arguments.root)) if "release" in arguments.words else None
+    earlier = journal.load() if journal and not arguments.restart else {}
+    finished = (PASSED,) if arguments.failed else (PASSED, FAILED)
+    earlier = {name: result for name, result in earlier.items() if result.status in (PASSED, FAILED)}
+    pending = [test for test in tests if test.name not in earlier or earlier[test.name].status not in finished]
+    if len(pending) < len(tests):
+        say(f"resuming: {len(tests) - len(pending)} of {len(tests)} tests have a result for these sources")
+
+    with control_plane_pool() as pool:
+        executor = Executor(build / "test-logs", crash_monitor(pending), pool)
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+            signal.signal(number, lambda *_: setattr(executor, "interrupted", True))
+        run = Run(executor, journal, earlier)
+        build_and_run(plan, pending, run, arguments)
+
+    resume = "; the same command resumes" if journal else ""
+    say(f"{'interrupted' if executor.interrupted else 'finished'} after {results.duration(time.monotonic() - started)}"
+        f"{resume if executor.interrupted else ''}")
+    print("\n".join(results.table(tests, run.results)))
+    return 130 if executor.interrupted else 0 if results.succeeded(tests, run.results) else 1
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except PlanError as error:
+        sys.exit(f"dev: {error}")

@@ -1,0 +1,172 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Decides which tests a command runs and what they need. Everything here is pure; plan.toml holds the data."""
+
+from __future__ import annotations
+
+import dataclasses
+import fnmatch
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+TIERS = ("quick", "ci", "release")
+# The runner applies these ctest properties. Any other one is an error, so that none is ignored.
+PROPERTIES = {"LABELS", "TIMEOUT", "WORKING_DIRECTORY", "ENVIRONMENT", "SKIP_RETURN_CODE", "RUN_SERIAL", "RESOURCE_LOCK"}
+DEFAULT_TIMEOUT_S = 600
+
+
+class PlanError(Exception):
+    """The plan, the tests that CMake registered and the command line do not fit together."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Step:
+    """Something that is built before the tests that need it."""
+
+    name: str
+    title: str
+    command: list[str]
+    lane: str
+    minutes: int
+    built: str = ""
+    wasm: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
+class Kind:
+    """The tests with some ctest labels in one build directory."""
+
+    name: str
+    labels: list[str]
+    tier: str
+    needs: list[str]
+    build: str = ""
+    suffix: str = ""
+    per_core: int = 0
+    root: bool = True
+    retry: bool = True
+
+
+@dataclasses.dataclass(frozen=True)
+class Rule:
+    """What holds for the tests whose names match one of the patterns."""
+
+    names: list[str]
+    tier: str = ""
+    needs: list[str] = dataclasses.field(default_factory=list)
+    flaky: str = ""
+    crashes: list[str] = dataclasses.field(default_factory=list)
+    own_control_plane: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
+class Test:
+    name: str
+    kind: Kind
+    tier: str
+    needs: list[str]
+    flaky: str
+    crashes: list[str]
+    own_control_plane: bool
+    command: list[str]
+    directory: str
+    environment: dict[str, str]
+    timeout_s: float
+    skip_code: int | None
+    serial: bool
+    locks: frozenset[str]
+
+
+def matches(name: str, patterns: Iterable[str]) -> bool:
+    return any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns)
+
+
+class Plan:
+    def __init__(self, document: Mapping[str, Any]) -> None:
+        try:
+            self.steps = [Step(name, **fields) for name, fields in document["step"].items()]
+            self.kinds = [Kind(name, **fields) for name, fields in document["kind"].items()]
+            self.rules = [Rule(**fields) for fields in document.get("tests", [])]
+        except (KeyError, TypeError) as error:
+            raise PlanError(f"the test plan is malformed: {error}") from error
+        users: list[Kind | Rule] = [*self.kinds, *self.rules]
+        for user in users:
+            if user.tier and user.tier not in TIERS:
+                raise PlanError(f'the test plan names the unknown tier "{user.tier}"')
+            for need in set(user.needs) - {step.name for step in self.steps}:
+                raise PlanError(f'the test plan names the unknown step "{need}"')
+
+    def builds(self) -> list[str]:
+        """Returns the suffixes of the build directories that have tests."""
+        return sorted({kind.build for kind in self.kinds})
+
+    def tests(self, registered: Mapping[str, Sequence[Mapping[str, Any]]]) -> list[Test]:
+        """Joins the plan with ctest's listing of each build directory, in the order of the kinds."""
+        known = {label for kind in self.kinds for label in kind.labels}
+        tests = []
+        for build, entries in registered.items():
+            for entry in entries:
+                properties = {each["name"]: each["value"] for each in entry.get("properties", [])}
+                labels = set(properties.get("LABELS", []))
+                if not labels & known:
+                    raise PlanError(f"the test {entry['name']} has no label that the test plan knows, so it would never run")
+                for name in properties.keys() - PROPERTIES:
+                    raise PlanError(f"the test {entry['name']} has the property {name}, which the runner does not support")
+                tests += [self._test(entry, properties, kind) for kind in self.kinds
+                          if kind.build == build and labels & set(kind.labels)]
+        return sorted(tests, key=lambda test: self.kinds.index(test.kind))
+
+    def _test(self, entry: Mapping[str, Any], properties: Mapping[str, Any], kind: Kind) -> Test:
+        name = entry["name"] + kind.suffix
+        rules = [rule for rule in self.rules if matches(name, rule.names)]
+        flaky = next((rule.flaky for rule in rules if rule.flaky), "")
+        if flaky and not kind.retry:
+            raise PlanError(f"the test {name} is listed as flaky, but {kind.name} tests are never retried")
+        return Test(
+            name=name,
+            kind=kind,
+            tier=next((rule.tier for rule in rules if rule.tier), kind.tier),
+            needs=[*kind.needs, *(need for rule in rules for need in rule.needs)],
+            flaky=flaky,
+            crashes=[crash for rule in rules for crash in rule.crashes],
+            own_control_plane=any(rule.own_control_plane for rule in rules),
+            command=entry.get("command", []),
+            directory=properties["WORKING_DIRECTORY"],
+            environment=dict(each.split("=", 1) for each in properties.get("ENVIRONMENT", [])),
+            timeout_s=properties.get("TIMEOUT", DEFAULT_TIMEOUT_S),
+            skip_code=properties.get("SKIP_RETURN_CODE"),
+            serial=properties.get("RUN_SERIAL", False),
+            locks=frozenset(properties.get("RESOURCE_LOCK", [])),
+        )
+
+    def unused_patterns(self, tests: Sequence[Test]) -> list[str]:
+        """Returns the patterns that match no test. After a rename they would move a test to another tier unnoticed."""
+        return [pattern for rule in self.rules for pattern in rule.names
+                if not any(matches(test.name, [pattern]) for test in tests)]
+
+    def steps_for(self, tests: Iterable[Test]) -> list[Step]:
+        needed = {need for test in tests for need in test.needs}
+        return [step for step in self.steps if step.name in needed]
+
+
+def select(tests: Sequence[Test], words: Sequence[str]) -> list[Test]:
+    """Returns the tests that any of the words names. A word is a tier, a kind, or a pattern for test names."""
+
+    def names(word: str, test: Test) -> bool:
+        if word == "ci":
+            return test.tier in ("quick", "ci")
+        return word in (test.tier, test.kind.name) or matches(test.name, [word])
+
+    for word in words:
+        if not any(names(word, test) for test in tests):
+            kinds = ", ".join(dict.fromkeys(test.kind.name for test in tests))
+            raise PlanError(f'"{word}" is no tier ({", ".join(TIERS)}), no kind ({kinds}), and matches no test name')
+    return [test for test in tests if any(names(word, test) for word in words)]
+
+
+def may_start(test: Test, running: Sequence[Test], cores: int) -> bool:
+    """Decides whether a test can run beside the running ones, which are of the same kind."""
+    if not running:
+        return True
+    if test.serial or any(other.serial or other.locks & test.locks for other in running):
+        return False
+    return len(running) < test.kind.per_core * cores

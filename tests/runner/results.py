@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Decides what an attempt at a test means, and formats the results. Everything here is pure."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import signal
+from collections.abc import Mapping, Sequence
+
+from plan import Test
+
+PASSED, FAILED, SKIPPED, NOT_RUN = "passed", "failed", "skipped", "did not run"
+
+
+@dataclasses.dataclass(frozen=True)
+class Attempt:
+    """One execution of a test."""
+
+    code: int  # This is the exit code, or minus the number of the signal that ended the test.
+    seconds: float
+    cpu_seconds: float
+    timed_out: bool
+    crashes: list[str]  # These programs died by a signal meanwhile, each as "PROGRAM SIGNAL".
+    watched: bool  # The crash monitor has seen every process exit.
+
+
+@dataclasses.dataclass(frozen=True)
+class Result:
+    status: str
+    remark: str = ""
+    seconds: float = 0
+
+
+def evaluate(test: Test, attempt: Attempt, skips_fail: bool) -> Result:
+    status, remark = FAILED, ""
+    if attempt.crashes:
+        remark = "crashed while it ran: " + ", ".join(attempt.crashes)
+    elif attempt.timed_out:
+        remark = f"timed out after {test.timeout_s:.0f} s"
+    elif attempt.code == 0:
+        status = PASSED
+    elif attempt.code < 0:
+        remark = f"died by {signal.Signals(-attempt.code).name}"
+    elif attempt.code != test.skip_code:
+        remark = f"exit code {attempt.code}"
+    elif skips_fail:
+        remark = "skipped itself, and CI must run every test"
+    else:
+        status = SKIPPED
+    return Result(status, remark, attempt.seconds)
+
+
+def may_retry(test: Test, attempt: Attempt) -> bool:
+    """A failed test gets a second attempt only if it is listed as flaky and it is certain that nothing crashed."""
+    died = attempt.code < 0 and not attempt.timed_out
+    return bool(test.flaky) and attempt.watched and not attempt.crashes and not died and attempt.code != test.skip_code
+
+
+def duration(seconds: float) -> str:
+    return f"{seconds:.1f} s" if seconds < 120 else f"{seconds / 60:.1f} min"
+
+
+def table(tests: Sequence[Test], results: Mapping[str, Result]) -> list[str]:
+    """Returns one row for each kind, then each test that did not simply pass, then the totals."""
+    statuses = (PASSED, FAILED, SKIPPED, NOT_RUN)
+    outcome = [(test, results.get(test.name, Result(NOT_RUN))) for test in tests]
+    lines = [f"{'kind':<14}" + "".join(f"{status:>13}" for status in (*statuses, "test time"))]
+    for kind in dict.fromkeys(test.kind.name for test in tests):
+        own = [result for test, result in outcome if test.kind.name == kind]
+        counts = "".join(f"{sum(result.status == status for result in own):>13}" for status in statuses)
+        lines.append(f"{kind:<14}{counts}{duration(sum(result.seconds for result in own)):>13}")
+
+    groups = collections.defaultdict(list)
+    for test, result in outcome:
+        if result.status != PASSED or result.remark:
+            groups[result.status, result.remark].append(test.name)
+    for (status, remark), names in sorted(groups.items(), key=lambda group: statuses.index(group[0][0])):
+        shown = ", ".join(names[:12]) + (f" and {len(names) - 12} more" if len(names) > 12 else "")
+        lines.append(f"{status}: {shown}" + (f" ({remark})" if remark else ""))
+
+    total = collections.Counter(result.status for _, result in outcome)
+    lines.append(f"{total[PASSED]} passed, {total[FAILED] + total[NOT_RUN]} failed, {total[SKIPPED]} skipped")
+    return lines
+
+
+def succeeded(tests: Sequence[Test], results: Mapping[str, Result]) -> bool:
+    return all(test.name in results and results[test.name].status in (PASSED, SKIPPED) for test in tests)

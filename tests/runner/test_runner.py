@@ -1,0 +1,166 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the test runner on small projects of shell commands. Usage: test_runner.py BUILD. The crash tests need root."""
+
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import tomllib
+import unittest
+
+import main
+import plan
+
+BUILD = pathlib.Path(sys.argv.pop(1))
+PLAN = """
+[step.tool]
+title = "the tool"
+command = ["sh", "-c", "touch tool-built"]
+lane = "a"
+minutes = 7
+built = "{build}/../tool-built"
+
+[step.broken]
+title = "the broken tool"
+command = ["false"]
+lane = "b"
+minutes = 1
+
+[kind.unit]
+labels = ["unit"]
+tier = "quick"
+needs = []
+retry = false
+root = false
+
+[kind.long]
+labels = ["long"]
+tier = "release"
+needs = ["tool"]
+root = false
+
+[[tests]]
+names = ["flaky*"]
+flaky = "a race"
+
+[[tests]]
+names = ["unbuilt"]
+needs = ["broken"]
+
+[[tests]]
+names = ["traps"]
+crashes = ["oarsman-probe SIGSEGV"]
+"""
+FAILS_ONCE = "test -e once || { touch once; exit 1; }"
+CRASH = "(ulimit -c 0; ./oarsman-probe -c 'kill -SEGV $$'); "
+
+
+class Runner(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.work = self.root / "build"
+        self.work.mkdir()
+        (self.root / "plan.toml").write_text(PLAN)
+        (self.root / "tool-built").touch()
+        shutil.copy("/bin/sh", self.work / "oarsman-probe")
+
+    def register(self, name, label, script, properties=""):
+        with (self.work / "CTestTestfile.cmake").open("a") as file:
+            file.write(f"add_test({name} sh -c [=[{script}]=])\n"
+                       f"set_tests_properties({name} PROPERTIES LABELS {label} SKIP_RETURN_CODE 77 {properties})\n")
+
+    def start(self, *words, ci="false"):
+        return subprocess.Popen([sys.executable, main.__file__, "--root", self.root, "--plan", self.root / "plan.toml", *words],
+                                env=os.environ | {"CI": ci}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+    def expect(self, code, words, *texts, **options):
+        process = self.start(*words.split(), **options)
+        output = process.communicate()[0]
+        self.assertEqual(process.returncode, code, output)
+        for text in texts:
+            self.assertIn(text, output)
+
+    def test_a_failure_is_not_retried(self):
+        self.register("steady", "long", FAILS_ONCE + "; echo why")
+        self.register("good", "long", "true")
+        self.expect(1, "long", "failed: steady (exit code 1)", "1 passed, 1 failed, 0 skipped")
+
+    def test_a_listed_test_is_retried_and_named(self):
+        self.register("flaky", "long", FAILS_ONCE)
+        self.expect(0, "long", "listed as flaky: a race", "passed: flaky (only after it had failed)")
+
+    def test_a_unit_test_cannot_be_listed(self):
+        self.register("flaky", "unit", FAILS_ONCE)
+        self.expect(1, "", "unit tests are never retried")
+
+    def test_a_crash_is_never_retried(self):
+        self.register("flaky", "long", "test -e once || { touch once; " + CRASH + "exit 1; }")
+        self.expect(1, "long", "failed: flaky (crashed while it ran: oarsman-probe SIGSEGV)")
+
+    def test_a_test_that_dies_is_never_retried(self):
+        self.register("flaky", "long", "test -e once || { touch once; ulimit -c 0; kill -ABRT $$; }")
+        self.expect(1, "long", "failed: flaky (died by SIGABRT)")
+
+    def test_a_crash_fails_a_test_that_does_not_notice(self):
+        self.register("blind", "long", CRASH + "true")
+        self.register("traps", "long", CRASH + "true")
+        self.expect(1, "long", "failed: blind (crashed while it ran", "1 passed, 1 failed")
+
+    def test_a_skip_fails_only_in_ci(self):
+        self.register("skips", "unit", "echo needs a GPU; exit 77")
+        self.expect(0, "", "needs a GPU", "0 passed, 0 failed, 1 skipped")
+        self.expect(1, "", "CI must run every test", ci="true")
+
+    def test_a_test_can_clean_up_after_its_timeout(self):
+        self.register("hangs", "unit", "trap 'touch cleaned; exit 0' TERM; sleep 1000 & wait", "TIMEOUT 2")
+        self.expect(1, "", "failed: hangs (timed out after 2 s)")
+        self.assertTrue((self.work / "cleaned").exists())
+
+    def test_only_what_the_selected_tests_need_is_built(self):
+        (self.root / "tool-built").unlink()
+        self.register("small", "unit", "test ! -e ../tool-built")
+        self.register("large", "long", "test -e ../tool-built")
+        self.register("unbuilt", "long", "true")
+        self.expect(0, "", "1 passed")
+        self.expect(1, "long", "7 min  the tool", "did not run: unbuilt (the build of broken failed)", "1 passed, 1 failed")
+
+    def test_no_test_or_word_is_ignored(self):
+        self.register("small", "unit", "true")
+        self.expect(1, "smal", '"smal" is no tier')
+        self.register("lost", "other", "true")
+        self.expect(1, "", "the test lost has no label that the test plan knows")
+
+    def test_a_release_run_resumes(self):
+        self.register("first", "long", "echo >>runs")
+        self.register("second", "long", FAILS_ONCE)
+        self.register("third", "long", "test -e waiting || { touch waiting; sleep 1000; }")
+        process = self.start("release")
+        while not (self.work / "waiting").exists():
+            self.assertIsNone(process.poll())
+            time.sleep(0.05)
+        process.send_signal(signal.SIGINT)
+        self.assertIn("did not run: third", process.communicate()[0])
+        self.expect(1, "release", "resuming: 2 of 3", "failed: second", "2 passed, 1 failed")
+        self.expect(0, "release --failed", "passed: second (only after it had failed)")
+        self.assertEqual((self.work / "runs").read_text(), "\n")
+        (self.root / "source.c").touch()
+        self.expect(0, "release", "3 passed")
+        self.assertEqual((self.work / "runs").read_text(), "\n\n")
+
+    def test_every_pattern_of_the_real_plan_matches_a_test(self):
+        real = plan.Plan(tomllib.loads((main.HERE / "plan.toml").read_text()))
+        unused = real.unused_patterns(main.registered_tests(real, BUILD))
+        if not (BUILD / "bin/oarsman-wasm").exists():
+            unused = [pattern for pattern in unused if "wasm" not in pattern]
+        self.assertEqual(unused, [])
+
+
+if __name__ == "__main__":
+    if os.geteuid() != 0:
+        print("skipped: needs root")
+        sys.exit(77)
+    unittest.main()
