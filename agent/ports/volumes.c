@@ -613,9 +613,12 @@ static int run_reading(void *request, struct err *err)
     struct reading *r = request;
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_ENV_VALUE_BYTES);
 
-    if (volume_file_read(r->folder, r->path, &text, err) == 0)
-        r->text = arena_strdup(r->work.arena, buf_str(&text));
-    return err->code;
+    if (volume_file_read(r->folder, r->path, &text, err) < 0)
+        return err->code;
+    if (strlen(buf_str(&text)) != text.len)
+        return err_set(err, -EINVAL, "%s contains a NUL byte", r->path);
+    r->text = arena_strdup(r->work.arena, buf_str(&text));
+    return 0;
 }
 
 static void volumes_on_read(void *request, const struct err *err)

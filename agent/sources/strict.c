@@ -230,6 +230,15 @@ static void check_leaf(struct strict *s, const struct place *at, const struct js
     faults_take(s->faults, path, xasprintf("%s: %s", path, why), n);
 }
 
+/* The decoder would replace a NUL, and a container would get another value than the manifest has. */
+static void refuse_nul(struct strict *s, const struct place *at, const struct yaml_node *n)
+{
+    AUTO(free) char *path = place_path(at);
+
+    if (!strstr(path, "metadata."))
+        faults_take(s->faults, path, xasprintf("%s: the string contains a NUL byte", path), n);
+}
+
 static void check_value(struct strict *s, const struct place *at, const struct json_type *type,
                         enum json_storage storage, const struct yaml_node *n);
 
@@ -289,6 +298,8 @@ static void check_value(struct strict *s, const struct place *at, const struct j
         wrong_kind(s, at, type, expected, n);
     else if (type->shape != JSON_STRING && type->shape != JSON_RAW)
         check_leaf(s, at, type, n);
+    else if (n->kind == YAML_STRING && strlen(n->text) != n->len)
+        refuse_nul(s, at, n);
 }
 
 void strict_check(const struct yaml_node *root, const struct json_type *type, struct faults *faults)

@@ -67,11 +67,31 @@ int env_set(struct env *e, const char *name, const char *value, struct err *err)
     return 0;
 }
 
-static int environment_set(struct build *b, const char *name, const char *value)
+static int environment_set(struct build *b, const char *name, const char *value, bool has_nul)
 {
-    if (env_set(b->env, name, value, b->err) < 0)
+    if (env_set(b->env, name, value, b->err) < 0 || env_set(&b->visible, name, value, b->err) < 0)
         return b->err->code;
-    return env_set(&b->visible, name, value, b->err);
+    environment_find(b->env, name)->has_nul = environment_find(&b->visible, name)->has_nul = has_nul;
+    return 0;
+}
+
+static bool bytes_have_nul(const struct json_bytes *bytes)
+{
+    return bytes->len > 0 && memchr(bytes->data, '\0', bytes->len);
+}
+
+/* The decoder has replaced the NUL in such a string, and has noted its path. */
+static bool config_map_value_has_nul(const struct build *b, const char *name, const char *key)
+{
+    const struct k8s_object *object = fetched_get(b->fetched, REFERENCE_CONFIG_MAP, name);
+    const struct json_paths *noted = k8s_object_unknown(object);
+    AUTO(free) char *plain = xasprintf("data.%s", key);
+    AUTO(free) char *quoted = xasprintf("data[%s]", key);
+
+    for (size_t i = 0; i < noted->len; i++)
+        if (str_eq(noted->items[i], plain) || str_eq(noted->items[i], quoted))
+            return true;
+    return noted->more > 0;
 }
 
 static bool is_env_name(const char *s)
@@ -82,12 +102,13 @@ static bool is_env_name(const char *s)
     return *s != '\0';
 }
 
-static int set_from(struct build *b, const char *prefix, const char *key, const char *value, struct buf *skipped)
+static int set_from(struct build *b, const char *prefix, const char *key, const char *value, bool has_nul,
+                    struct buf *skipped)
 {
     AUTO(free) char *name = xasprintf("%s%s", str_or(prefix, ""), key);
 
     if (is_env_name(name))
-        return environment_set(b, name, value);
+        return environment_set(b, name, value, has_nul);
     buf_printf(skipped, "%s%s", skipped->len ? ", " : "", name);
     return 0;
 }
@@ -95,7 +116,7 @@ static int set_from(struct build *b, const char *prefix, const char *key, const 
 static int set_bytes_from(struct build *b, const char *prefix, const struct json_bytes_pair *pair, struct buf *skipped)
 {
     AUTO(free) char *value = xstrndup((const char *)pair->value.data, pair->value.len);
-    return set_from(b, prefix, pair->key, value, skipped);
+    return set_from(b, prefix, pair->key, value, bytes_have_nul(&pair->value), skipped);
 }
 
 static int not_found(struct build *b, const char *what, const char *name)
@@ -121,7 +142,8 @@ static int from_config_map(struct build *b, const char *prefix, const struct k8s
     if (!map)
         return ref->optional.has && ref->optional.value ? 0 : not_found(b, "configmap", ref->name);
     for (size_t i = 0; i < map->data.len; i++)
-        if (set_from(b, prefix, map->data.items[i].key, map->data.items[i].value, &skipped) < 0)
+        if (set_from(b, prefix, map->data.items[i].key, map->data.items[i].value,
+                     config_map_value_has_nul(b, ref->name, map->data.items[i].key), &skipped) < 0)
             return b->err->code;
     tell_skipped(b, &skipped, "configMap", ref->name);
     return 0;
@@ -138,7 +160,8 @@ static int from_secret(struct build *b, const char *prefix, const struct k8s_sec
         if (set_bytes_from(b, prefix, &secret->data.items[i], &skipped) < 0)
             return b->err->code;
     for (size_t i = 0; i < secret->string_data.len; i++)
-        if (set_from(b, prefix, secret->string_data.items[i].key, secret->string_data.items[i].value, &skipped) < 0)
+        if (set_from(b, prefix, secret->string_data.items[i].key, secret->string_data.items[i].value, false, &skipped) <
+            0)
             return b->err->code;
     tell_skipped(b, &skipped, "secret", ref->name);
     return 0;
@@ -170,23 +193,27 @@ static int missing(struct build *b, bool has_object, struct opt_bool optional, c
                           b->pod->metadata.namespace, name);
 }
 
-static int config_map_key(struct build *b, const struct k8s_config_map_key_selector *ref, const char **ret)
+static int config_map_key(struct build *b, const struct k8s_config_map_key_selector *ref, const char **ret,
+                          bool *ret_has_nul)
 {
     const struct k8s_config_map *map =
         K8S_OBJECT_AS(fetched_get(b->fetched, REFERENCE_CONFIG_MAP, ref->name), k8s_config_map);
 
     *ret = map ? json_map_get(&map->data, ref->key) : NULL;
+    *ret_has_nul = *ret && config_map_value_has_nul(b, ref->name, ref->key);
     return *ret ? 0 : missing(b, map, ref->optional, "ConfigMap", ref->name, ref->key);
 }
 
-static int secret_key(struct build *b, const struct k8s_secret_key_selector *ref, const char **ret)
+static int secret_key(struct build *b, const struct k8s_secret_key_selector *ref, const char **ret, bool *ret_has_nul)
 {
     const struct k8s_secret *secret = K8S_OBJECT_AS(fetched_get(b->fetched, REFERENCE_SECRET, ref->name), k8s_secret);
     const struct json_bytes *bytes = secret ? json_bytes_map_get(&secret->data, ref->key) : NULL;
 
     *ret = secret ? json_map_get(&secret->string_data, ref->key) : NULL;
-    if (!*ret && bytes)
+    if (!*ret && bytes) {
         *ret = arena_strndup(b->env->arena, (const char *)bytes->data, bytes->len);
+        *ret_has_nul = bytes_have_nul(bytes);
+    }
     return *ret ? 0 : missing(b, secret, ref->optional, "Secret", ref->name, ref->key);
 }
 
@@ -204,7 +231,7 @@ static int file_key(struct build *b, const struct k8s_file_key_selector *ref, co
 }
 
 /* Of the i-th variable. *ret NULL: it is left out. */
-static int value_from(struct build *b, size_t i, const char **ret)
+static int value_from(struct build *b, size_t i, const char **ret, bool *ret_has_nul)
 {
     const struct k8s_env_var_source *from = b->container->env.items[i].value_from;
     int r = 0;
@@ -215,9 +242,9 @@ static int value_from(struct build *b, size_t i, const char **ret)
     else if (from->resource_field_ref)
         r = resource_value(b->pod, b->container, b->facts, from->resource_field_ref, b->env->arena, ret, b->err);
     else if (from->config_map_key_ref)
-        r = config_map_key(b, from->config_map_key_ref, ret);
+        r = config_map_key(b, from->config_map_key_ref, ret, ret_has_nul);
     else if (from->secret_key_ref)
-        r = secret_key(b, from->secret_key_ref, ret);
+        r = secret_key(b, from->secret_key_ref, ret, ret_has_nul);
     else if (from->file_key_ref)
         r = file_key(b, from->file_key_ref, b->facts->env_files ? b->facts->env_files[i] : NULL, ret);
     if (r < 0)
@@ -225,22 +252,26 @@ static int value_from(struct build *b, size_t i, const char **ret)
     return r;
 }
 
+static const char *expand_text(const struct env *e, const char *text, struct arena *arena, struct buf *missing,
+                               bool *ret_has_nul);
+
 static int add_env(struct build *b)
 {
     for (size_t i = 0; i < b->container->env.len; i++) {
         const struct k8s_env_var *v = &b->container->env.items[i];
         const char *value = NULL;
+        bool has_nul = false;
         if (v->value_from && str_empty(v->value)) {
-            if (value_from(b, i, &value) < 0)
+            if (value_from(b, i, &value, &has_nul) < 0)
                 return b->err->code;
             if (!value)
                 continue;
         } else {
-            value = env_expand(&b->visible, str_or(v->value, ""), b->env->arena);
+            value = expand_text(&b->visible, str_or(v->value, ""), b->env->arena, NULL, &has_nul);
             if (!value)
                 return err_set_reason(b->err, -E2BIG, reason, "the value of %s is too long", v->name);
         }
-        if (environment_set(b, v->name, value) < 0)
+        if (environment_set(b, v->name, value, has_nul) < 0)
             return b->err->code;
     }
     return 0;
@@ -256,6 +287,11 @@ static int build_all(struct build *b)
     }
     if (add_env_from(b) < 0 || add_env(b) < 0)
         return b->err->code;
+    for (size_t i = 0; i < b->env->len; i++)
+        if (b->env->items[i].has_nul)
+            return err_set_reason(b->err, -EINVAL, reason,
+                                  "invalid environment variable \"%s\": its value contains a NUL byte",
+                                  b->env->items[i].name);
     for (size_t i = 0; i < b->visible.len; i++) /* the services that nothing has overridden */
         if (!env_get(b->env, b->visible.items[i].name) &&
             env_set(b->env, b->visible.items[i].name, b->visible.items[i].value, b->err) < 0)
@@ -293,7 +329,8 @@ int env_build(struct env *e, const struct k8s_pod *pod, const struct k8s_contain
 
 /* What stands at text, which begins with '$'; returns how much of it was read. missing: NULL, or takes the names
  * without a value. */
-static size_t expand_dollar(const struct env *e, const char *text, struct buf *out, struct buf *missing)
+static size_t expand_dollar(const struct env *e, const char *text, struct buf *out, struct buf *missing,
+                            bool *ret_has_nul)
 {
     size_t name_len = text[1] == '(' ? strcspn(text + 2, ")") : 0;
 
@@ -307,6 +344,8 @@ static size_t expand_dollar(const struct env *e, const char *text, struct buf *o
     }
     AUTO(free) char *name = xstrndup(text + 2, name_len);
     const char *value = env_get(e, name);
+    if (value && ret_has_nul && environment_find(e, name)->has_nul)
+        *ret_has_nul = true;
     if (missing && str_empty(value))
         buf_printf(missing, "%s%s", missing->len ? ", " : "", name);
     if (value)
@@ -316,7 +355,8 @@ static size_t expand_dollar(const struct env *e, const char *text, struct buf *o
     return name_len + 3;
 }
 
-static const char *expand_text(const struct env *e, const char *text, struct arena *arena, struct buf *missing)
+static const char *expand_text(const struct env *e, const char *text, struct arena *arena, struct buf *missing,
+                               bool *ret_has_nul)
 {
     AUTO(buf_done) struct buf out = BUF_INIT(LIMIT_ENV_VALUE_BYTES);
 
@@ -327,20 +367,20 @@ static const char *expand_text(const struct env *e, const char *text, struct are
         buf_add(&out, text, plain);
         text += plain;
         if (*text)
-            text += expand_dollar(e, text, &out, missing);
+            text += expand_dollar(e, text, &out, missing, ret_has_nul);
     }
     return buf_too_large(&out) ? NULL : arena_strndup(arena, buf_str(&out), out.len);
 }
 
 const char *env_expand(const struct env *e, const char *text, struct arena *arena)
 {
-    return expand_text(e, text, arena, NULL);
+    return expand_text(e, text, arena, NULL, NULL);
 }
 
 const char *env_expand_all(const struct env *e, const char *text, struct arena *arena, struct err *err)
 {
     AUTO(buf_done) struct buf missing = BUF_TEXT;
-    const char *expanded = expand_text(e, text, arena, &missing);
+    const char *expanded = expand_text(e, text, arena, &missing, NULL);
 
     if (missing.len || !expanded) {
         err_set(err, -EINVAL, "%s%s", missing.len ? "missing value for " : "too long", buf_str(&missing));

@@ -17,6 +17,12 @@ from typing import Any
 OARSMAN = pathlib.Path(sys.argv.pop(1)).resolve()
 IMAGES = pathlib.Path(__file__).resolve().parents[2] / "support/images"
 TIMEOUT_S = 60
+SLEEPING_MODULE = """(module
+  (import "wasi_snapshot_preview1" "poll_oneoff" (func $poll (param i32 i32 i32 i32) (result i32)))
+  (memory (export "memory") 1)
+  (func (export "_start") (i32.store (i32.const 16) (i32.const 1)) (i64.store (i32.const 24) (i64.const 600000000000))
+    (drop (call $poll (i32.const 0) (i32.const 64) (i32.const 1) (i32.const 128)))))"""
+HAS_WASM = OARSMAN.with_name("oarsman-wasm").exists()
 Object = dict[str, Any]
 
 

@@ -9,14 +9,7 @@ import stat
 import subprocess
 import unittest
 
-from play_case import OARSMAN, PlayCase, container, main, pod
-
-SLEEPER = """(module
-  (import "wasi_snapshot_preview1" "poll_oneoff" (func $poll (param i32 i32 i32 i32) (result i32)))
-  (memory (export "memory") 1)
-  (func (export "_start") (i32.store (i32.const 16) (i32.const 1)) (i64.store (i32.const 24) (i64.const 600000000000))
-    (drop (call $poll (i32.const 0) (i32.const 64) (i32.const 1) (i32.const 128)))))"""
-HAS_WASM = OARSMAN.with_name("oarsman-wasm").exists()
+from play_case import HAS_WASM, OARSMAN, SLEEPING_MODULE, PlayCase, container, main, pod
 
 
 def session_keyrings():
@@ -50,7 +43,7 @@ class NodeFiles(PlayCase):
 
     @unittest.skipUnless(HAS_WASM, "this build has no oarsman-wasm")
     def test_a_wasm_guest_exposes_nothing_writable_and_is_not_dumpable(self):
-        (self.dir / "sleep.wat").write_text(SLEEPER)
+        (self.dir / "sleep.wat").write_text(SLEEPING_MODULE)
         guest = {"name": "guest", "image": f"file:{self.dir}/sleep.wat"}
         self.play(
             pod("p", container("sleep 600"), guest, shareProcessNamespace=True),

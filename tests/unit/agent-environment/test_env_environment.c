@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "fact_object.h"
 #include "fixture.h"
+#include "k8s/config_map.h"
+#include "k8s/secret.h"
 
 /* Builds the environment of the container with these fields; fails the test on an error unless message is given. */
 static void build(struct env *e, const char *container, const char **ret_skipped, const char *message)
@@ -156,4 +159,42 @@ FACT(an_environment_has_a_limit)
     assert_string_equal(err.reason, "CreateContainerConfigError");
     assert_null(env_get(&e, "B"));
     env_done(&e);
+}
+
+FACT(a_value_with_a_nul_is_refused_by_the_name_of_its_variable)
+{
+    static const char *const cases[][2] = {
+        { "'env':[{'name':'V','valueFrom':{'secretKeyRef':{'name':'nul','key':'K'}}}],", "V" },
+        { "'env':[{'name':'V','valueFrom':{'configMapKeyRef':{'name':'nul','key':'a.b'}}}],", "V" },
+        { "'envFrom':[{'prefix':'P_','secretRef':{'name':'nul'}}],", "P_K" },
+        { "'envFrom':[{'configMapRef':{'name':'nul'}}],", "K" },
+        { "'envFrom':[{'secretRef':{'name':'nul'}}],'env':[{'name':'V','value':'$(K)'},{'name':'K','value':''}],",
+          "V" },
+        { "'envFrom':[{'secretRef':{'name':'nul'}}],'env':[{'name':'K','value':'replaced'}],", NULL },
+        { "'env':[{'name':'V','valueFrom':{'configMapKeyRef':{'name':'nul','key':'FINE'}}}],", NULL },
+    };
+    AUTO(k8s_object_unref) struct k8s_object *secret = fact_object(&k8s_secret_type, "{'data':{'K':'YQBi'}}");
+    AUTO(k8s_object_unref)
+    struct k8s_object *map = fact_object(
+        &k8s_config_map_type, "{'data':{'FINE':'x','K':'a\\u0000b','a.b':'\\u0000'},'binaryData':{'B':'AA=='}}");
+    struct fetched items[] = { { .kind = REFERENCE_SECRET, .name = "nul", .object = secret },
+                               { .kind = REFERENCE_CONFIG_MAP, .name = "nul", .object = map } };
+    const struct fetched_set before = fetched;
+    const char *skipped = NULL;
+    struct env e;
+
+    fetched = (struct fetched_set){ .items = items, .len = ARRAY_LEN(items) };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(free)
+        char *message =
+            xasprintf("invalid environment variable \"%s\": its value contains a NUL byte", str_or(cases[i][1], ""));
+
+        build(&e, cases[i][0], &skipped, cases[i][1] ? message : NULL);
+        env_done(&e);
+    }
+    /* As with a kubelet, binaryData never becomes a variable. */
+    build(&e, "'env':[{'name':'V','valueFrom':{'configMapKeyRef':{'name':'nul','key':'B'}}}],", &skipped,
+          "couldn't find key B in ConfigMap ns/nul");
+    env_done(&e);
+    fetched = before;
 }

@@ -11,6 +11,7 @@
 
 struct env_var {
     const char *name, *value;
+    bool has_nul; /* The real value has a NUL byte, at which value ends. env_build() refuses such a variable. */
 };
 struct env {
     struct env_var *items; /* heap; strings in the arena. Each name once */
