@@ -18,6 +18,7 @@
 #include "base/ip.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/rlimits.h"
 #include "base/str.h"
 #include "k8s/quantity.h"
 
@@ -208,6 +209,31 @@ static void check_labels(const struct check *k)
         else if (!is_label_key(t->key) || !is_label_value(t->value))
             REFUSE(k, register_with_taints, "\"%s=%s\" is not a taint", t->key, str_or(t->value, ""));
     }
+}
+
+/* ---- rlimits ---- */
+
+int config_rlimits(const struct config_map *setting, struct rlimits *ret, struct err *err)
+{
+    *ret = (struct rlimits){ 0 };
+    for (size_t i = 0; i < setting->len; i++)
+        if (rlimits_add_text(ret, setting->items[i].key, setting->items[i].value, err) < 0)
+            return err->code;
+    return 0;
+}
+
+static void check_rlimits(const struct check *k)
+{
+    struct err defaults = ERR_INIT, maximums = ERR_INIT;
+    struct rlimits parsed;
+
+    if (config_rlimits(&k->c->rlimits, &parsed, &defaults) < 0)
+        REFUSE(k, rlimits, "%s", defaults.msg);
+    if (config_rlimits(&k->c->max_rlimits, &parsed, &maximums) < 0)
+        REFUSE(k, max_rlimits, "%s", maximums.msg);
+    for (int i = 0; !maximums.code && i < RLIMITS_COUNT; i++)
+        if (parsed.of[i].soft != parsed.of[i].hard)
+            REFUSE(k, max_rlimits, "%s: expected one value, the highest hard limit", rlimits_name(i));
 }
 
 /* ---- handlers of runtime classes ---- */
@@ -568,6 +594,7 @@ void config_check(const struct config *c, struct findings *findings)
     if (c->image_gc_max_age_ms > 0 && c->image_gc_max_age_ms <= c->image_gc_min_age_ms)
         REFUSE(&k, image_gc_max_age_ms, "expected more than imageMinimumGCAge");
     check_class_handlers(&k);
+    check_rlimits(&k);
     check_allowed_sysctls(&k);
     check_reserved(&k, &c->kube_reserved);
     check_reserved(&k, &c->system_reserved);

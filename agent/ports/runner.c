@@ -2,7 +2,10 @@
 #include "ports/runner.h"
 
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -82,6 +85,26 @@ static void fill_settings(struct runner *r, const struct runner_opts *o)
     };
 }
 
+static int fill_rlimit_policy(const struct config *c, struct rlimit_policy *ret, struct err *err)
+{
+    AUTO(free) char *nr_open = files_of_node("/proc/sys/fs/nr_open", KIB);
+    struct rlimit_facts facts = { .may_raise = prctl(PR_CAPBSET_READ, CAP_SYS_RESOURCE, 0, 0, 0) == 1 };
+    struct rlimits defaults, maximums;
+
+    for (int i = 0; i < RLIMITS_COUNT; i++) {
+        struct rlimit own;
+
+        facts.own_hard[i] = getrlimit(i, &own) == 0 ? own.rlim_max : 0;
+    }
+    if (nr_open)
+        nr_open[strcspn(nr_open, "\n")] = '\0';
+    if (!nr_open || str_to_u64(nr_open, UINT64_MAX, &facts.nr_open) < 0)
+        facts.nr_open = facts.own_hard[RLIMIT_NOFILE];
+    if (config_rlimits(&c->rlimits, &defaults, err) < 0 || config_rlimits(&c->max_rlimits, &maximums, err) < 0)
+        return err->code;
+    return rlimit_policy_init(ret, &defaults, &maximums, &facts, err);
+}
+
 int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **ret, struct err *err)
 {
     AUTO(runner_free) struct runner *r = NEW(struct runner);
@@ -101,7 +124,8 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         .hooks = hooks_new(loop, r->checks, o->cluster),
         .devices = o->devices,
     };
-    if (pod_store_new(loop, o->record_dir, &r->ports.store, err) < 0)
+    if (fill_rlimit_policy(o->config, &r->settings.rlimits, err) < 0 ||
+        pod_store_new(loop, o->record_dir, &r->ports.store, err) < 0)
         return err->code;
     if (pods_new(&r->settings, &r->ports, &r->pods, err) < 0)
         return err->code;

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
@@ -26,8 +27,6 @@
 
 /* Open files, as services of the machine have them: programs that know select() or try each number begin with few,
  * and those that need more raise the soft limit themselves. */
-#define NOFILE_SOFT 1024
-#define NOFILE_HARD 524288
 
 struct request {
     const struct oci_program *program; /* the worker reads what never changes */
@@ -62,8 +61,10 @@ static void choose_power(struct oci *oci, struct request *q)
         mask = capability_mask(&security->add_capabilities, &security->drop_capabilities, &cuts);
     q->spec.capabilities = own_clamp_capabilities(&oci->own, mask, &cuts);
     q->spec.oom_score_adj = own_clamp_oom_score_adj(&oci->own, q->config->resources.oom_score_adj, &cuts);
-    q->spec.nofile_hard = own_clamp_nofile(&oci->own, NOFILE_HARD, &cuts);
-    q->spec.nofile_soft = q->spec.nofile_hard < NOFILE_SOFT ? q->spec.nofile_hard : NOFILE_SOFT;
+    if (!q->config->rlimits.of[RLIMIT_NOFILE].set)
+        q->spec.nofile_hard = own_clamp_nofile(&oci->own, LIMIT_CONTAINER_FILES_HARD, &cuts);
+    q->spec.nofile_soft = q->spec.nofile_hard < LIMIT_CONTAINER_FILES_SOFT ? q->spec.nofile_hard
+                                                                           : LIMIT_CONTAINER_FILES_SOFT;
     for (unsigned bit = 1; bit < OWN_CUT_ALL; bit <<= 1)
         if ((cuts & bit & ~oci->warned) && oci->warn)
             oci->warn(oci->warn_user, own_cut_text((enum own_cut)bit));

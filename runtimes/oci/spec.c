@@ -8,6 +8,7 @@
 #include "base/str.h"
 #include "bundle/capability.h"
 #include "bundle/mounts.h"
+#include "bundle/rlimits.h"
 #include "seccomp/seccomp.h"
 #include "spec.h"
 
@@ -74,15 +75,7 @@ static void spec_write_process(const struct spec_input *in, struct json_writer *
     spec_write_strings("env", (const char *const *)in->env, strv_len(in->env), w);
     json_write_key_string(w, "cwd", in->cwd);
     write_capabilities(in->capabilities, w);
-    if (in->nofile_hard > 0) {
-        json_write_key_array(w, "rlimits");
-        json_write_object(w);
-        json_write_key_string(w, "type", "RLIMIT_NOFILE");
-        json_write_key_int(w, "hard", (int64_t)in->nofile_hard);
-        json_write_key_int(w, "soft", (int64_t)in->nofile_soft);
-        json_write_end(w);
-        json_write_end(w);
-    }
+    bundle_write_rlimits(w, &in->config->rlimits, in->nofile_soft, in->nofile_hard);
     if (in->app_armor)
         json_write_key_string(w, "apparmorProfile", in->app_armor);
     json_write_key_bool(w, "noNewPrivileges", in->config->security.no_new_privs);

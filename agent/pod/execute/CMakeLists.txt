@@ -6,10 +6,10 @@ target_include_directories(agent_pod_headers INTERFACE ${CMAKE_CURRENT_SOURCE_DI
 target_link_libraries(agent_pod_headers INTERFACE agent_decide agent_environment rt_contract)
 
 oarsman_component(agent_translate
-  SOURCES dns.c translate.c
+  SOURCES dns.c rlimit_policy.c translate.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/../include
   LINK base agent_pod_headers
-  LINK_PRIVATE rt_wasm_words)
+  LINK_PRIVATE base_yaml rt_wasm_words)
 
 oarsman_component(agent_pod
   SOURCES act.c create.c hook.c log_rotate.c pods.c reconcile.c report.c resources.c shutdown.c

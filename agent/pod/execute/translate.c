@@ -516,6 +516,9 @@ int translate_container(const struct translate_container_in *in, struct arena *a
     if (r == 0)
         r = translate_sleep(in, &ret->config.idle_ms, &ours);
     if (r == 0)
+        r = rlimit_policy_decide(&in->settings->rlimits, &in->pod->metadata.annotations, c->name, &ret->config.rlimits,
+                                 &ours);
+    if (r == 0)
         r = environment(in, &env, ret, &ours);
     if (r == 0)
         r = translate_mounts(in, &env, ret, &ours);

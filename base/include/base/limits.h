@@ -13,6 +13,8 @@
 #define LIMIT_LOOP_CALLBACK_MS   50         /* reported as slow */
 #define LIMIT_PROC_CAPTURE_BYTES (64 * KIB) /* a child's captured output: the rest is dropped */
 #define LIMIT_PROC_DRAIN_BYTES   (1 * MIB)  /* read of a pipe that outlives the child which it was made for */
+#define LIMIT_PROC_DISCARDS      1024       /* pipes whose data is read and discarded: further ones are closed */
+#define LIMIT_PROC_DISCARDS_EACH 64         /* the same for one container */
 #define LIMIT_PATH_BYTES         4096
 #define LIMIT_LOG_LINE_BYTES     (8 * KIB) /* cut */
 #define LIMIT_WORKER_RUNTIME     4         /* jobs of a class that run at once: the rest waits */
@@ -93,7 +95,12 @@
 #define LIMIT_EVENTS_QUEUE   1000 /* waiting to be sent: further ones stand in the log alone */
 #define LIMIT_EVENTS_KNOWN   1024 /* remembered for counting up: the oldest is forgotten */
 
+/* RLIMIT_NOFILE of a container, unless the node or the pod sets it */
+#define LIMIT_CONTAINER_FILES_SOFT 1024
+#define LIMIT_CONTAINER_FILES_HARD 524288
+
 /* logs */
+#define LIMIT_CONTAINER_LOG_RECORD_BYTES (16 * KIB) /* oarsman-run writes a longer line as several records */
 #define LIMIT_CONTAINER_LOG_LINE_BYTES \
     (1 * MIB) /* a longer record is dropped when read; a longer line comes in parts */
 
@@ -156,6 +163,8 @@
 #define LIMIT_STREAM_CREATION_S    30         /* for a client to open the streams that it has announced: closed */
 #define LIMIT_STREAM_SILENCE_S     14400      /* nothing goes either way: closed */
 #define LIMIT_STREAM_FAREWELL_S    900        /* once a side has ended: for the other to take what is left */
+#define LIMIT_ATTACH_CLIENTS       16         /* of one container: further ones get an error */
+#define LIMIT_ATTACH_STALL_S       600        /* a container waits so long for a client that reads nothing */
 
 /* containers (runtimes/oci, runtimes/sandbox) */
 #define LIMIT_CONTAINER_SPEC_BYTES      (8 * MIB)  /* config.json: creation fails */

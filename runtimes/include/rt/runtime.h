@@ -26,6 +26,7 @@
 
 #include "base/err.h"
 #include "base/metrics.h"
+#include "base/rlimits.h"
 #include "rt/container.h"
 
 struct loop;
@@ -283,6 +284,7 @@ struct rt_container_config {
     uint32_t idle_ms; /* without a request, then such a container may sleep until the next one; 0: it never does */
     bool stdin_open, stdin_once, tty;
     struct rt_resources resources;
+    struct rlimits rlimits;
     struct rt_security security;
     const char *stop_signal; /* "SIGTERM"; NULL: the image's, else SIGTERM */
 };

@@ -12,6 +12,7 @@
 #include "base/str.h"
 #include "bundle/mounts.h"
 #include "bundle/process.h"
+#include "bundle/rlimits.h"
 #include "wasm/wasm.h"
 
 #define TERMINATION_PATH "io.kubernetes.container.terminationMessagePath"
@@ -66,13 +67,7 @@ static void wasm_write_process(const struct wasm_spec_input *in, struct json_wri
     wasm_write_strings("args", in->args, w);
     wasm_write_strings("env", in->env, w);
     json_write_key_string(w, "cwd", in->cwd);
-    json_write_key_array(w, "rlimits");
-    json_write_object(w);
-    json_write_key_string(w, "type", "RLIMIT_NOFILE");
-    json_write_key_int(w, "hard", (int64_t)in->nofile);
-    json_write_key_int(w, "soft", (int64_t)in->nofile);
-    json_write_end(w);
-    json_write_end(w);
+    bundle_write_rlimits(w, &in->config->rlimits, in->nofile, in->nofile);
     json_write_key_bool(w, "noNewPrivileges", true);
     json_write_key_int(w, "oomScoreAdj", in->oom_score_adj);
     json_write_end(w);

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/str.h"
 #include "filters.h"
 #include "host.h"
 
@@ -77,8 +78,12 @@ int confine_keyring(struct err *err)
 int confine_limits(const struct oci_process *p, struct err *err)
 {
     const struct rlimit none = { 0, 0 };
+    bool sets_core = false;
 
-    (void)setrlimit(RLIMIT_CORE, &none); /* a lower hard limit is as good */
+    for (size_t i = 0; i < p->rlimits.len; i++)
+        sets_core = sets_core || str_eq(p->rlimits.items[i].type, "RLIMIT_CORE");
+    if (!sets_core)
+        (void)setrlimit(RLIMIT_CORE, &none); /* Lowering a limit cannot fail. */
     return launch_set_limits(p, err);
 }
 

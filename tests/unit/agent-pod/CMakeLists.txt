@@ -9,4 +9,5 @@ foreach(stem addresses admission backoff containers eviction health note plan qo
 endforeach()
 oarsman_unit_test(test_record_codec LINK agent_pod_fixture agent_record_codec)
 oarsman_unit_test(test_pod_translate LINK agent_pod_fixture agent_translate INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/../../../agent/pod/execute)
+oarsman_unit_test(test_rlimit_policy LINK agent_translate base_json)
 oarsman_unit_test(test_record_store LINK agent_ports base_io INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/../../../agent/ports)

@@ -122,6 +122,7 @@ struct config {
     char *runtime_handler, *runtime_path, *conmon_path;
     bool keep_secrets;
     struct config_map runtime_handlers;
+    struct config_map rlimits, max_rlimits; /* see config_rlimits() */
     char **cdi_dirs;
     char **wasm_handlers;
     bool wasm_text_format, wasm_local_modules, wasm_krustlet;
@@ -177,6 +178,10 @@ int config_translate(const char *name, const char *text, size_t len, const char 
 
 /* Checks what a single value's type cannot express. Names the setting in the error. */
 int config_validate(const struct config *c, struct err *err);
+
+/* Parses the setting rlimits or max_rlimits. Pure. */
+struct rlimits;
+int config_rlimits(const struct config_map *setting, struct rlimits *ret, struct err *err);
 
 char *config_cert_dir(const struct config *c);                  /* caller owns */
 bool config_enforces(const struct config *c, const char *what); /* enforceNodeAllocatable has it. Pure */

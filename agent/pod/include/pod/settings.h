@@ -12,6 +12,7 @@
 #include "decide/observed.h"
 #include "decide/resources.h"
 #include "environment/field.h"
+#include "pod/rlimit_policy.h"
 
 struct pod_settings {
     const char *root_dir;              /* "/var/lib/kubelet": ROOT/pods/UID/ holds a pod's small files and volumes */
@@ -34,6 +35,7 @@ struct pod_settings {
     int64_t log_max_files;             /* of one container, the current one included */
     int64_t log_check_ms;
     int64_t old_logs_bytes; /* of one container's runs before the previous one; 0: none are kept */
+    struct rlimit_policy rlimits;
     struct compute_facts compute;
     struct pod_policy policy;
     struct pod_facts facts;     /* pod_ips are filled in per pod */
