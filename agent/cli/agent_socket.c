@@ -104,7 +104,6 @@ struct running_stream {
     struct websocket *socket;
     struct buf out;
     int channel; /* of the message being read; -1: its number comes next */
-    bool broken; /* a channel's fd takes no more data */
 };
 
 static volatile sig_atomic_t resized = 1;
@@ -133,8 +132,8 @@ static void stream_on_part(void *user, const void *data, size_t len, bool first,
     struct buf *text = r->stream->channels[r->channel].text;
     int fd = r->stream->channels[r->channel].fd;
     *skip -= skipped;
-    if (fd >= 0)
-        r->broken = r->broken || file_write_all(fd, at + skipped, len - skipped, NULL) < 0;
+    if (fd >= 0 && !r->stream->write_error)
+        r->stream->write_error = file_write_all(fd, at + skipped, len - skipped, NULL);
     else if (text)
         buf_fill(text, at + skipped, len - skipped);
 }
@@ -185,7 +184,7 @@ static int exchange(struct running_stream *r, struct err *err)
     char data[PIECE_BYTES];
     bool in = r->stream->in >= 0;
 
-    while (!websocket_is_closed(r->socket) && !r->broken) {
+    while (!websocket_is_closed(r->socket) && !r->stream->write_error) {
         if (r->stream->tty && resized)
             send_size(r);
         struct pollfd fds[2] = {

@@ -35,6 +35,7 @@ struct agent_stream {
         size_t skip;      /* bytes at the beginning that are no data */
         struct buf *text; /* NULL: the data is dropped */
     } channels[STREAM_CHANNELS];
+    int write_error; /* a result: the -errno of a failed write to a channel's fd, which ends the stream */
 };
 
 /* Returns when the other side has closed the stream. < 0: it was cut, or never opened. */

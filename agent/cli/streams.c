@@ -72,7 +72,9 @@ static int exec_container(const char *verb, const struct pod_arguments *a)
         .tty = a->in && a->tty,
         .channels = { { .fd = -1 }, { .fd = STDOUT_FILENO }, { .fd = STDERR_FILENO }, { .fd = -1, .text = &status } },
     };
-    return agent_stream_run(&stream, &err) < 0 ? command_fail(verb, "%s", err.msg) : exit_code_of(verb, &status);
+    if (agent_stream_run(&stream, &err) == 0 && stream.write_error)
+        (void)err_errno(&err, -stream.write_error, "write the output");
+    return err.code ? command_fail(verb, "%s", err.msg) : exit_code_of(verb, &status);
 }
 
 static int run_exec(int argc, char **argv)

@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/proc.h"
 #include "cri_private.h"
 #include "server/server.h"
 
@@ -28,15 +29,17 @@ struct sync_output {
 struct cri_sync {
     struct cri *cri;
     struct grpc_call *call;
+    char *container_id;
     struct rt_op *op; /* NULL: the command runs */
     struct sync_output out, error_out;
 };
 
+/* The command, or a job that it has left, may go on writing. */
 static void sync_output_close(struct sync_output *o)
 {
     loop_fd_stop(&o->source);
     if (o->fd >= 0)
-        (void)close(TAKE_FD(o->fd));
+        proc_discard(o->sync->cri->loop, TAKE_FD(o->fd), o->sync->container_id);
 }
 
 static void cri_sync_free(struct cri_sync *s)
@@ -45,16 +48,17 @@ static void cri_sync_free(struct cri_sync *s)
     sync_output_close(&s->error_out);
     buf_done(&s->out.text);
     buf_done(&s->error_out.text);
+    free(s->container_id);
     free(s);
 }
 
-/* All that is there. */
+/* Reads what the pipe holds. The bound keeps a fast writer from blocking the loop. */
 static void sync_output_read(struct sync_output *o)
 {
     char data[16 * 1024];
     ssize_t n = 1;
 
-    while (o->fd >= 0 && n > 0) {
+    for (size_t total = 0; o->fd >= 0 && n > 0 && total < LIMIT_PROC_DRAIN_BYTES; total += (size_t)n) {
         n = read(o->fd, data, sizeof(data));
         if (n > 0)
             buf_fill(&o->text, data, (size_t)n);
@@ -113,7 +117,7 @@ static void cri_sync_on_begun(void *user, const struct err *err, const void *res
     (void)loop_fd_start(&s->error_out.source, s->error_out.fd, LOOP_READ);
 }
 
-/* A command that writes learns from its pipes that nobody reads any more. */
+/* The command runs on, and its output is discarded. */
 static void cri_sync_on_cancel(void *user)
 {
     struct cri_sync *s = user;
@@ -151,6 +155,7 @@ void cri_exec_sync(void *user, struct grpc_call *call, const void *request)
     struct cri_sync *s = NEW(struct cri_sync);
     s->cri = c;
     s->call = call;
+    s->container_id = xstrdup(x->id);
     sync_output_open(&s->out, s);
     sync_output_open(&s->error_out, s);
     grpc_call_on_cancel(call, cri_sync_on_cancel, s);

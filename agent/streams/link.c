@@ -535,3 +535,11 @@ void link_finish(struct link *l)
         websocket_close(l->websocket);
     link_touch(l);
 }
+
+void link_flush(struct link *l)
+{
+    ssize_t n = l->out.len ? send(l->fd, buf_str(&l->out), l->out.len, MSG_NOSIGNAL | MSG_DONTWAIT) : 0;
+
+    if (n > 0)
+        buf_consume(&l->out, (size_t)n);
+}

@@ -58,6 +58,7 @@ void link_drop(struct link *l, struct link_channel *c);
 /* Everything is written. The client reads what is left, in its own time, and then closes: gone() comes then, or after
  * LIMIT_STREAM_FAREWELL_S. Closing at once could cost it the end of what it has not read yet. */
 void link_finish(struct link *l);
+void link_flush(struct link *l); /* Sends as much as the socket takes now, before link_free(). */
 
 /* ---- Sessions: one for each upgraded connection, until its client has gone ---- */
 

@@ -7,12 +7,20 @@
  * Spec: the streaming protocol of the kubelet: channels 0 stdin, 1 stdout, 2 stderr, 3 error, 4 resize; over SPDY they
  * are streams whose header streamType says which. From version 3 on there is resize, from 4 on the error is a Status.
  *
- * When a client leaves, its channels close, but the command runs on: it reads the end of its input, and a terminal
- * hangs up.
+ * A session ends with the same event as under containerd:
+ *
+ *   exec                 the command has exited, and every process has closed its output
+ *   exec, terminal       the command has exited, and what the terminal held has been read
+ *   attach               the container has exited; or the client's input has ended (rt_attach_result)
+ *
+ * A session that ends earlier reports an error. When a client leaves, its command runs on: it reads the end of its
+ * input, and its output is discarded. A terminal hangs up.
  */
 #include <errno.h>
+#include <linux/sockios.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -23,6 +31,7 @@
 #include "base/limits.h"
 #include "base/loop.h"
 #include "base/mem.h"
+#include "base/proc.h"
 #include "base/str.h"
 #include "link.h"
 #include "spdy.h"
@@ -30,7 +39,7 @@
 enum role { ROLE_STDIN, ROLE_STDOUT, ROLE_STDERR, ROLE_ERROR, ROLE_RESIZE, ROLE_NR };
 static const char *const role_names[ROLE_NR] = { "stdin", "stdout", "stderr", "error", "resize" };
 
-enum { OUTPUT_BYTES = 16 * 1024 };
+enum { OUTPUT_BYTES = 16 * 1024, DETACH_POLL_MS = 50 };
 
 struct remote {
     struct session session;
@@ -54,6 +63,11 @@ struct remote {
     bool exited;
     int exit_code;
     struct err exit_err;
+    bool finished;            /* the status has been written */
+    size_t read_after_exit;   /* bytes from a terminal */
+    bool ends_with_input;     /* see struct rt_attach_result */
+    bool output_complete;     /* attach: nothing is added to what the socket holds */
+    struct loop_timer detach; /* attach: polls until the supervisor has read all input */
 };
 
 static void close_stream(struct remote *r, enum role role)
@@ -63,6 +77,15 @@ static void close_stream(struct remote *r, enum role role)
         (void)shutdown(r->fds[role], SHUT_WR); /* of a socket that others hold, too */
     if (r->fds[role] >= 0)
         (void)close(TAKE_FD(r->fds[role]));
+}
+
+/* Closes a stream whose client has gone. A command must not die of SIGPIPE because of that. */
+static void release_stream(struct remote *r, enum role role)
+{
+    loop_fd_stop(&r->sources[role]);
+    if (role != ROLE_STDIN && r->fds[role] >= 0 && *r->command && !r->tty)
+        proc_discard(r->streams->loop, TAKE_FD(r->fds[role]), r->container_id);
+    close_stream(r, role);
 }
 
 static void remote_destroy(struct remote *r)
@@ -77,10 +100,11 @@ static void remote_free(struct session *s)
     struct remote *r = container_of(s, struct remote, session);
 
     for (enum role role = 0; role < ROLE_ERROR; role++)
-        close_stream(r, role);
+        release_stream(r, role);
     if (r->terminal_fd >= 0)
         (void)close(TAKE_FD(r->terminal_fd));
     loop_timer_stop(&r->patience);
+    loop_timer_stop(&r->detach);
     r->link = link_free(r->link);
     list_remove(&s->node);
     r->gone = true;
@@ -123,6 +147,8 @@ static void remote_finish(struct remote *r, const char *reason, int exit_code, c
 {
     AUTO(buf_done) struct buf status = BUF_TEXT;
 
+    r->finished = true;
+    loop_timer_stop(&r->detach);
     if (r->version >= 4)
         write_status(&status, reason, exit_code, message);
     else if (reason)
@@ -155,7 +181,7 @@ static void finish_if_ended(struct remote *r)
 {
     AUTO(free) char *message = NULL;
 
-    if (r->fds[ROLE_STDOUT] >= 0 || r->fds[ROLE_STDERR] >= 0 || !r->exited)
+    if (r->finished || r->fds[ROLE_STDOUT] >= 0 || r->fds[ROLE_STDERR] >= 0 || !r->exited)
         return;
     if (r->exit_err.code) {
         fail_remote(r, &r->exit_err);
@@ -165,7 +191,36 @@ static void finish_if_ended(struct remote *r)
     remote_finish(r, r->exit_code ? "NonZeroExitCode" : NULL, r->exit_code, message);
 }
 
+/* Clients take a connection that closes without a status for a success. */
+static void remote_abort(struct session *s)
+{
+    struct remote *r = container_of(s, struct remote, session);
+    struct err err = ERR_INIT;
+
+    if (r->started && !r->finished) {
+        (void)err_set(&err, -ECANCELED, "the node's agent is stopping");
+        fail_remote(r, &err);
+    }
+    link_flush(r->link);
+    remote_free(s);
+}
+
 /* ---- from the client ---- */
+
+/* Ends an attach session whose input has ended. Supervisors drop the input that is still queued when a client
+ * disconnects, so this waits for an empty queue. Output that is queued then is still read. */
+static void remote_on_detach(struct loop_timer *t)
+{
+    struct remote *r = container_of(t, struct remote, detach);
+    int queued = 0;
+
+    if (ioctl(r->fds[ROLE_STDOUT], SIOCOUTQ, &queued) == 0 && queued > 0) {
+        loop_timer_start(t, DETACH_POLL_MS);
+        return;
+    }
+    r->output_complete = true;
+    (void)shutdown(r->fds[ROLE_STDOUT], SHUT_RD);
+}
 
 /* As much as the command takes now. < 0: it reads no more. */
 static ssize_t write_input(const struct remote *r, const char *data, size_t len)
@@ -203,8 +258,11 @@ static void pass_input(struct remote *r)
     loop_fd_stop(&r->sources[ROLE_STDIN]);
     if (r->fds[ROLE_STDIN] < 0 && c->in.len)
         link_take(r->link, c, c->in.len);
-    if (c->in_ended)
-        close_stream(r, ROLE_STDIN);
+    if (!c->in_ended)
+        return;
+    if (r->ends_with_input && r->fds[ROLE_STDIN] >= 0)
+        loop_timer_start(&r->detach, DETACH_POLL_MS);
+    close_stream(r, ROLE_STDIN);
 }
 
 enum { SIZE_BYTES = 1024 }; /* a longer one is none */
@@ -262,34 +320,82 @@ static void remote_on_readable(void *user, struct link_channel *c)
 
 /* ---- to the client ---- */
 
+/* A hang-up of the attach socket is watched for also while the client is slow: see attach_on_hangup(). */
 static void watch_output(struct remote *r, enum role role)
 {
+    const int hangup = r->packets && !r->output_complete ? LOOP_HANGUP : 0;
+
     if (r->fds[role] >= 0)
-        (void)loop_fd_start(&r->sources[role], r->fds[role], link_room(r->link) ? LOOP_READ : 0);
+        (void)loop_fd_start(&r->sources[role], r->fds[role], hangup | (link_room(r->link) ? LOOP_READ : 0));
 }
 
-static void pass_output(struct remote *r, enum role role)
+/* The supervisor has closed its socket. If the container runs at this moment, the supervisor has died or has dropped
+ * this client, for which older ones send no RT_PACKET_ERROR. By the time that a slow client has read the rest, the
+ * container may have exited. */
+static void attach_on_hangup(struct remote *r)
+{
+    if (!r->output_complete && r->containers->ops->is_running(r->containers, r->container_id))
+        (void)err_set(&r->exit_err, -ECONNRESET,
+                      "the container's supervisor closed the connection while the container was running");
+    r->output_complete = true;
+}
+
+static void pass_packet(struct remote *r, const char *packet, size_t len)
+{
+    struct link_channel *c = packet[0] == RT_PACKET_STDOUT   ? r->channels[ROLE_STDOUT]
+                             : packet[0] == RT_PACKET_STDERR ? r->channels[ROLE_STDERR]
+                                                             : NULL;
+
+    if (packet[0] == RT_PACKET_ERROR) {
+        err_clear(&r->exit_err);
+        (void)err_set(&r->exit_err, -ECONNRESET, "%.*s", (int)len - 1, packet + 1);
+        r->output_complete = true;
+    } else if (c && len > 1) {
+        link_write(r->link, c, packet + 1, len - 1);
+    }
+}
+
+static void end_output(struct remote *r, enum role role)
+{
+    if (r->packets)
+        attach_on_hangup(r);
+    close_stream(r, role);
+    r->exited = r->exited || !*r->command;
+    finish_if_ended(r);
+}
+
+/* Returns the number of bytes that it has read. */
+static size_t pass_output(struct remote *r, enum role role)
 {
     char data[OUTPUT_BYTES];
     size_t room = link_room(r->link);
     ssize_t n = room ? read(r->fds[role], data, r->packets || room > sizeof(data) ? sizeof(data) : room) : 0;
 
-    if (n < 0 && (errno == EAGAIN || errno == EINTR))
-        return;
+    /* ECONNRESET: the supervisor has left input unread. The kernel reports that before the queued output. */
+    if (n < 0 && (errno == EAGAIN || errno == EINTR || errno == ECONNRESET))
+        return 0;
     if (room && n <= 0) { /* EIO: a terminal whose other side is closed */
-        close_stream(r, role);
-        r->exited = r->exited || !*r->command;
-        finish_if_ended(r);
-        return;
+        end_output(r, role);
+        return 0;
     }
-    if (n > 0 && r->packets) { /* the first byte is the supervisor's number of the output: one more than ours */
-        enum role of = (enum role)(data[0] - 1);
-        if ((of == ROLE_STDOUT || of == ROLE_STDERR) && r->channels[of] && n > 1)
-            link_write(r->link, r->channels[of], data + 1, (size_t)n - 1);
-    } else if (n > 0 && r->channels[role]) {
+    if (n > 0 && r->packets)
+        pass_packet(r, data, (size_t)n);
+    else if (n > 0 && r->channels[role])
         link_write(r->link, r->channels[role], data, (size_t)n);
-    }
     watch_output(r, role);
+    return (size_t)n;
+}
+
+/* A background job may keep the terminal open after the command has exited, and may write without end. */
+static void drain_terminal(struct remote *r)
+{
+    while (r->tty && r->exited && r->fds[ROLE_STDOUT] >= 0 && link_room(r->link)) {
+        size_t n = pass_output(r, ROLE_STDOUT);
+
+        r->read_after_exit += n;
+        if (n == 0 || r->read_after_exit >= LIMIT_PROC_DRAIN_BYTES)
+            end_output(r, ROLE_STDOUT);
+    }
 }
 
 static void remote_on_writable(void *user)
@@ -298,6 +404,7 @@ static void remote_on_writable(void *user)
 
     watch_output(r, ROLE_STDOUT);
     watch_output(r, ROLE_STDERR);
+    drain_terminal(r);
 }
 
 static void remote_on_stdin(struct loop_fd *f, int events)
@@ -308,14 +415,18 @@ static void remote_on_stdin(struct loop_fd *f, int events)
 
 static void remote_on_stdout(struct loop_fd *f, int events)
 {
-    (void)events;
-    pass_output(container_of(f, struct remote, sources[ROLE_STDOUT]), ROLE_STDOUT);
+    struct remote *r = container_of(f, struct remote, sources[ROLE_STDOUT]);
+
+    if (r->packets && (events & LOOP_HANGUP))
+        attach_on_hangup(r);
+    (void)pass_output(r, ROLE_STDOUT);
+    drain_terminal(r);
 }
 
 static void remote_on_stderr(struct loop_fd *f, int events)
 {
     (void)events;
-    pass_output(container_of(f, struct remote, sources[ROLE_STDERR]), ROLE_STDERR);
+    (void)pass_output(container_of(f, struct remote, sources[ROLE_STDERR]), ROLE_STDERR);
 }
 
 /* ---- the start ---- */
@@ -333,6 +444,7 @@ static void remote_on_exit(void *user, int exit_code, const struct err *err)
     r->exit_code = exit_code;
     if (err)
         err_copy(&r->exit_err, err);
+    drain_terminal(r);
     finish_if_ended(r);
 }
 
@@ -364,9 +476,18 @@ static void remote_on_started(void *user, const struct err *err, const void *res
     pass_input(r);
 }
 
+static void remote_on_attached(void *user, const struct err *err, const void *result)
+{
+    const struct rt_attach_result *attached = err ? NULL : result;
+    struct remote *r = user;
+
+    r->ends_with_input = attached && attached->ends_with_input;
+    remote_on_started(r, err, attached ? &attached->streams : NULL);
+}
+
 static void remote_begin(struct remote *r)
 {
-    const struct rt_call call = { .done = remote_on_started, .user = r };
+    const struct rt_call call = { .done = *r->command ? remote_on_started : remote_on_attached, .user = r };
     const struct rt_exec_request exec = {
         .container_id = r->container_id,
         .command = { (const char *const *)r->command, strv_len(r->command) },
@@ -380,7 +501,8 @@ static void remote_begin(struct remote *r)
 
     loop_timer_stop(&r->patience);
     r->awaited = true;
-    r->op = *r->command ? ops->exec(r->containers, &exec, &call) : ops->attach(r->containers, r->container_id, &call);
+    r->op = *r->command ? ops->exec(r->containers, &exec, &call)
+                        : ops->attach(r->containers, r->container_id, r->wanted[ROLE_STDIN], &call);
 }
 
 static bool remote_on_open(void *user, struct link_channel *c)
@@ -424,7 +546,7 @@ void remote_command_start(struct streams *s, const struct remote_command *c, con
     struct remote *r = NEW(struct remote);
 
     *r = (struct remote){
-        .session.free = remote_free,
+        .session.free = remote_abort,
         .streams = s,
         .containers = c->containers,
         .container_id = xstrdup(c->container_id),
@@ -440,6 +562,7 @@ void remote_command_start(struct streams *s, const struct remote_command *c, con
     for (enum role role = 0; role < ROLE_ERROR; role++)
         loop_fd_init(&r->sources[role], s->loop, "stream", fns[role]);
     loop_timer_init(&r->patience, s->loop, "stream", remote_on_patience);
+    loop_timer_init(&r->detach, s->loop, "stream", remote_on_detach);
     list_push_back(&s->sessions, &r->session.node);
     r->link = link_open(s->loop, connection, &events, r);
     if (connection->transport == STREAM_SPDY) {

@@ -465,8 +465,9 @@ static void refresh_time(uv_prepare_t *prepare)
 int loop_new(struct loop **ret_loop, struct err *err)
 {
     struct loop *loop = NEW(struct loop);
-    struct list *lists[] = { &loop->timers,      &loop->timers_free, &loop->fds,         &loop->fds_free,
-                             &loop->fds_stopped, &loop->defers_due,  &loop->defers_free, &loop->proc_reapers };
+    struct list *lists[] = { &loop->timers,      &loop->timers_free,  &loop->fds,
+                             &loop->fds_free,    &loop->fds_stopped,  &loop->defers_due,
+                             &loop->defers_free, &loop->proc_reapers, &loop->proc_discards };
     int r;
 
     for (size_t i = 0; i < ARRAY_LEN(lists); i++)
@@ -511,6 +512,7 @@ struct loop *loop_free(struct loop *loop)
         return NULL;
     worker_drain(loop);
     proc_reapers_free(loop);
+    proc_discards_free(loop);
     uv_walk(&loop->uv, close_handle, NULL);
     (void)uv_run(&loop->uv, UV_RUN_DEFAULT);
     (void)uv_loop_close(&loop->uv);

@@ -36,7 +36,7 @@ struct loop {
     struct list defers_due, defers_free;
 
     struct worker_pool *workers;
-    struct list proc_reapers;
+    struct list proc_reapers, proc_discards;
 };
 
 /* Around every callback into an owner: reports the slow ones. The owner may be gone at the end. */
@@ -46,6 +46,7 @@ void loop_leave(struct loop *loop, const char *name, uint64_t entered_ns);
 struct worker_pool *worker_pool_new(void);
 struct worker_pool *worker_pool_free(struct worker_pool *pool);
 void proc_reapers_free(struct loop *loop);
+void proc_discards_free(struct loop *loop);
 
 /* Starts a child and waits until it has executed its program or failed. std: descriptors for 0..2 in the parent, -1:
  * by spec->fds, else /dev/null. */

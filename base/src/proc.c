@@ -112,6 +112,98 @@ void proc_reapers_free(struct loop *loop)
         reaper_free(reaper);
 }
 
+/* ---- pipes that nobody wants to read any more ---- */
+
+/* A pause after each burst bounds the CPU time that one writer can cost. */
+enum { DISCARD_BURST_BYTES = 512 * KIB, DISCARD_PAUSE_MS = 20 };
+
+struct discard {
+    struct list node; /* in loop->proc_discards */
+    struct loop_fd source;
+    struct loop_timer pause;
+    int fd;
+    size_t burst_bytes;
+    char *owner;
+};
+
+static void discard_free(struct discard *d)
+{
+    loop_fd_stop(&d->source);
+    loop_timer_stop(&d->pause);
+    list_remove(&d->node);
+    (void)close(d->fd);
+    free(d->owner);
+    free(d);
+}
+
+static void discard_on_readable(struct loop_fd *f, int events)
+{
+    struct discard *d = container_of(f, struct discard, source);
+    char data[16 * KIB];
+    ssize_t n = read(d->fd, data, sizeof(data));
+
+    (void)events;
+    if (n < 0 && (errno == EAGAIN || errno == EINTR))
+        return;
+    if (n <= 0) {
+        discard_free(d);
+        return;
+    }
+    d->burst_bytes += (size_t)n > 1 * KIB ? (size_t)n : 1 * KIB; /* A small read costs as much as this. */
+    if (d->burst_bytes >= DISCARD_BURST_BYTES) {
+        loop_fd_stop(&d->source);
+        loop_timer_start(&d->pause, DISCARD_PAUSE_MS);
+    }
+}
+
+static void discard_resume(struct loop_timer *t)
+{
+    struct discard *d = container_of(t, struct discard, pause);
+
+    d->burst_bytes = 0;
+    if (loop_fd_start(&d->source, d->fd, LOOP_READ) < 0)
+        discard_free(d);
+}
+
+static bool discard_is_allowed(struct loop *loop, const char *owner)
+{
+    size_t all = 0, own = 0;
+    struct discard *d;
+
+    list_each(d, &loop->proc_discards, struct discard, node) {
+        all++;
+        own += str_eq(d->owner, owner);
+    }
+    return all < LIMIT_PROC_DISCARDS && own < LIMIT_PROC_DISCARDS_EACH;
+}
+
+void proc_discard(struct loop *loop, int fd, const char *owner)
+{
+    struct pollfd p = { .fd = fd };
+    const bool has_no_writer = poll(&p, 1, 0) == 1 && (p.revents & POLLHUP);
+    struct discard *d;
+
+    if (has_no_writer || !discard_is_allowed(loop, owner)) {
+        (void)close(fd);
+        return;
+    }
+    d = NEW(struct discard);
+    d->fd = fd;
+    d->owner = xstrdup(owner);
+    list_push_back(&loop->proc_discards, &d->node);
+    loop_fd_init(&d->source, loop, "discard", discard_on_readable);
+    loop_timer_init(&d->pause, loop, "discard", discard_resume);
+    discard_resume(&d->pause);
+}
+
+void proc_discards_free(struct loop *loop)
+{
+    struct discard *d;
+
+    list_each(d, &loop->proc_discards, struct discard, node)
+        discard_free(d);
+}
+
 /* ---- the start, with pipes ---- */
 
 /* A started child with the parent's ends of its pipes; -1: none. */
@@ -219,6 +311,7 @@ struct proc_impl {
     const char *input;
     size_t input_len;
     bool timed_out, outlives_owner;
+    char *discard_for;
 };
 
 static void close_pipe(struct loop_fd *source, int *fd)
@@ -229,13 +322,22 @@ static void close_pipe(struct loop_fd *source, int *fd)
     *fd = -1;
 }
 
+static void release_output(struct proc_impl *impl, struct loop_fd *source, int *fd)
+{
+    loop_fd_stop(source);
+    if (*fd >= 0 && impl->discard_for)
+        proc_discard(source->loop, TAKE_FD(*fd), impl->discard_for);
+    close_pipe(source, fd);
+}
+
 static void impl_free(struct proc_impl *impl)
 {
     loop_timer_stop(&impl->deadline);
     loop_fd_stop(&impl->exit);
     close_pipe(&impl->in, &impl->in_fd);
-    close_pipe(&impl->out, &impl->out_fd);
-    close_pipe(&impl->error_out, &impl->error_fd);
+    release_output(impl, &impl->out, &impl->out_fd);
+    release_output(impl, &impl->error_out, &impl->error_fd);
+    free(impl->discard_for);
     free(impl);
 }
 
@@ -322,6 +424,7 @@ static struct proc_impl *impl_new(struct proc *p, const struct proc_launched *ch
     impl->input = (const char *)opts->input;
     impl->input_len = opts->input_len;
     impl->outlives_owner = opts->outlives_owner;
+    impl->discard_for = opts->discard_for ? xstrdup(opts->discard_for) : NULL;
     loop_fd_init(&impl->exit, p->loop, p->name, proc_on_exit_event);
     loop_fd_init(&impl->in, p->loop, p->name, on_in);
     loop_fd_init(&impl->out, p->loop, p->name, on_out);

@@ -10,9 +10,14 @@
 
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/mem.h"
 #include "run.h"
 
 enum { HEAD_BYTES = 64, LINES_AT_ONCE = 64 };
+
+static const char *const stream_names[RUN_LOG_STREAMS] = { "stdout", "stderr" };
+/* These pages take no memory until a read ends within a line. */
+static char pending[RUN_LOG_STREAMS][LIMIT_CONTAINER_LOG_RECORD_BYTES];
 
 int run_log_open(struct run_log *log, struct err *err)
 {
@@ -26,7 +31,7 @@ int run_log_open(struct run_log *log, struct err *err)
     return 0;
 }
 
-/* All or nothing: half a line would spoil the next one as well. */
+/* A short write is undone, because half a record would corrupt the next one as well. */
 static void write_lines(struct run_log *log, struct iovec *parts, int len)
 {
     size_t want = 0;
@@ -58,7 +63,7 @@ static size_t write_line_head(char *to, const char *stream, char tag)
     return (size_t)snprintf(to, HEAD_BYTES, "%s.%09dZ %s %c ", date, (int)(now_ns % NS_PER_S), stream, tag);
 }
 
-static void say_what_is_lost(struct run_log *log)
+static void report_lost_bytes(struct run_log *log)
 {
     char line[160];
     size_t len = write_line_head(line, "stderr", 'F');
@@ -72,32 +77,67 @@ static void say_what_is_lost(struct run_log *log)
         log->lost = lost;
 }
 
-void run_log_write(struct run_log *log, const char *stream, const char *data, size_t len)
+/* Writes the pending bytes and then data as one record. The data of a full record ends with its newline. */
+static void write_pending(struct run_log *log, enum run_log_stream stream, char tag, const char *data, size_t len)
 {
-    struct iovec parts[2 * LINES_AT_ONCE + 3];
-    char full[HEAD_BYTES], part[HEAD_BYTES];
-    size_t full_len = write_line_head(full, stream, 'F');
+    char head[HEAD_BYTES];
+    struct iovec parts[] = {
+        { head, write_line_head(head, stream_names[stream], tag) },
+        { pending[stream], log->pending_len[stream] },
+        { (char *)(uintptr_t)data, len },
+        { (char *)(uintptr_t) "\n", tag == 'P' },
+    };
+
+    write_lines(log, parts, (int)ARRAY_LEN(parts));
+    log->pending_len[stream] = 0;
+}
+
+/* Writes the lines at the start of data that fit into one record each, and returns their length. */
+static size_t write_short_lines(struct run_log *log, enum run_log_stream stream, const char *data, size_t len)
+{
+    struct iovec parts[2 * LINES_AT_ONCE];
+    char head[HEAD_BYTES];
+    const size_t head_len = write_line_head(head, stream_names[stream], 'F');
+    const char *at = data, *end;
     int n = 0;
 
-    if (log->lost > 0)
-        say_what_is_lost(log);
-    while (len > 0) {
-        const char *end = memchr(data, '\n', len);
-        size_t line = end ? (size_t)(end - data) + 1 : len;
+    while (n < 2 * LINES_AT_ONCE && (end = memchr(at, '\n', len - (size_t)(at - data))) &&
+           (size_t)(end - at) <= LIMIT_CONTAINER_LOG_RECORD_BYTES) {
+        parts[n++] = (struct iovec){ head, head_len };
+        parts[n++] = (struct iovec){ (char *)(uintptr_t)at, (size_t)(end - at) + 1 };
+        at = end + 1;
+    }
+    write_lines(log, parts, n);
+    return (size_t)(at - data);
+}
 
-        if (end) {
-            parts[n++] = (struct iovec){ full, full_len };
-            parts[n++] = (struct iovec){ (char *)(uintptr_t)data, line };
+void run_log_write(struct run_log *log, enum run_log_stream stream, const char *data, size_t len)
+{
+    if (log->lost > 0)
+        report_lost_bytes(log);
+    for (size_t used; len > 0; data += used, len -= used) {
+        const size_t space = LIMIT_CONTAINER_LOG_RECORD_BYTES - log->pending_len[stream];
+        const char *end = memchr(data, '\n', len);
+        const size_t line = end ? (size_t)(end - data) : len;
+
+        if (line > space) {
+            used = space;
+            write_pending(log, stream, 'P', data, used);
+        } else if (!end) {
+            used = len;
+            memcpy(pending[stream] + log->pending_len[stream], data, used);
+            log->pending_len[stream] += used;
+        } else if (log->pending_len[stream] > 0) {
+            used = line + 1;
+            write_pending(log, stream, 'F', data, used);
         } else {
-            parts[n++] = (struct iovec){ part, write_line_head(part, stream, 'P') };
-            parts[n++] = (struct iovec){ (char *)(uintptr_t)data, line };
-            parts[n++] = (struct iovec){ (char *)(uintptr_t) "\n", 1 };
-        }
-        data += line;
-        len -= line;
-        if (n >= 2 * LINES_AT_ONCE || len == 0) {
-            write_lines(log, parts, n);
-            n = 0;
+            used = write_short_lines(log, stream, data, len);
         }
     }
+}
+
+void run_log_flush(struct run_log *log, enum run_log_stream stream)
+{
+    if (log->pending_len[stream] > 0)
+        write_pending(log, stream, 'P', "", 0);
 }

@@ -123,15 +123,20 @@ int run_create_command(const struct launch_options *o, struct err *err);
 /* ---- exec.c ---- */
 int run_exec_command(const struct launch_options *o, struct err *err);
 
-/* ---- log.c: the container's log, as the CRI has it ---- */
+/* ---- log.c: the container's log, in the format of the CRI ---- */
+enum run_log_stream { RUN_LOG_STDOUT, RUN_LOG_STDERR, RUN_LOG_STREAMS };
 struct run_log {
     const char *path;
     int fd;
-    uint64_t lost; /* bytes that could not be written; the log says so as soon as it can */
+    uint64_t lost;                       /* bytes that could not be written; the log reports them as soon as it can */
+    size_t pending_len[RUN_LOG_STREAMS]; /* bytes of a line that has no end yet; a process has one log */
 };
-int run_log_open(struct run_log *log, struct err *err); /* anew, when the old file was moved away */
-/* One read of a stream ("stdout"). A line that has no end yet is written as a part ("P"). */
-void run_log_write(struct run_log *log, const char *stream, const char *data, size_t len);
+int run_log_open(struct run_log *log, struct err *err); /* Also reopens the log after a rotation. */
+/* Writes the complete lines, and keeps the rest for the next call. Only a line of more than
+ * LIMIT_CONTAINER_LOG_RECORD_BYTES is split into partial records ("P"). */
+void run_log_write(struct run_log *log, enum run_log_stream stream, const char *data, size_t len);
+/* Writes the rest as a partial record, at the end of the stream. */
+void run_log_flush(struct run_log *log, enum run_log_stream stream);
 
 /*
  * ---- supervise.c ----

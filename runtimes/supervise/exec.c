@@ -383,9 +383,9 @@ static void exec_sync_abandon(struct rt_task *t)
 static void exec_sync_run(struct rt_task *t)
 {
     struct exec_sync *e = container_of(t, struct exec_sync, task);
-    const struct proc_opts opts = { .capture_out = true,
-                                    .capture_error = true,
-                                    .capture_max_bytes = RT_EXEC_OUTPUT_BYTES };
+    const struct proc_opts opts = {
+        .capture_out = true, .capture_error = true, .capture_max_bytes = RT_EXEC_OUTPUT_BYTES, .discard_for = e->x.id
+    };
     struct err err = ERR_INIT;
 
     if (exec_command_start(&e->x, NULL, 0, false, &opts, &err) < 0)

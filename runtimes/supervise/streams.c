@@ -11,6 +11,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/file.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "base/proc.h"
 #include "supervisor.h"
@@ -21,12 +23,15 @@
  */
 
 /* A bundle's path may be longer than a socket's address: its folder is named by a descriptor. */
-static int attach_connect(const char *dir, int *ret_fd, struct err *err)
+static int attach_connect(const char *dir, bool with_input, int *ret_fd, struct err *err)
 {
     AUTO(close) int dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
     AUTO(close) int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     struct sockaddr_un address = { .sun_family = AF_UNIX };
 
+    /* The kernel picks an abstract address, which marks a client without input. */
+    if (fd >= 0 && !with_input && bind(fd, (struct sockaddr *)&address, sizeof(address.sun_family)) < 0)
+        return err_errno(err, errno, "bind the attach socket");
     (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/attach", dir_fd);
     if (dir_fd < 0 || fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0)
         return err_errno(err, errno, "the container's supervisor does not answer");
@@ -34,25 +39,71 @@ static int attach_connect(const char *dir, int *ret_fd, struct err *err)
     return 0;
 }
 
-static void attach_run(struct rt_operation *o)
+static bool has_argument(const struct buf *command_line, const char *argument)
 {
-    struct rt_streams streams = { .stderr_fd = -1, .terminal_fd = -1, .packets = true };
-    const struct container *c = o->object;
-
-    if (!c || container_state(c) != RT_CONTAINER_RUNNING)
-        (void)err_set(&o->err, -ENOENT, "container is not running");
-    else if (attach_connect(c->object.dir, &streams.stdout_fd, &o->err) == 0)
-        streams.stdin_fd = fcntl(streams.stdout_fd, F_DUPFD_CLOEXEC, 3);
-    if (!o->err.code) {
-        AUTO(free) char *control = xasprintf("%s/ctl", c->object.dir);
-        streams.terminal_fd = open(control, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
-    }
-    rt_task_end(&o->task, &o->err, &streams);
+    for (size_t at = 0; at < command_line->len; at += strlen(command_line->data + at) + 1)
+        if (strcmp(command_line->data + at, argument) == 0)
+            return true;
+    return false;
 }
 
-struct rt_op *attach_call(struct rt_containers *cs, const char *id, const struct rt_call *call)
+/* As with containerd, a session outlasts its input only if the container has no stdin, or has stdinOnce and no
+ * terminal. The supervisor's command line has these facts for the containers of every release. */
+static bool attach_ends_with_input(const struct container *c)
 {
-    return rt_operation_start_beside(&supervisor_of(cs)->objects, id, call, attach_run);
+    AUTO(free) char *path = xasprintf("/proc/%lld/cmdline", (long long)c->record.conmon_pid);
+    AUTO(buf_done) struct buf line = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
+
+    (void)file_read(AT_FDCWD, path, &line, NULL); /* Without a supervisor, the connection ends anyway. */
+    return has_argument(&line, "-i") && (has_argument(&line, "--leave-stdin-open") || has_argument(&line, "-t"));
+}
+
+static void attach_run(struct rt_operation *o, bool with_input)
+{
+    struct rt_attach_result result = { .streams = {
+                                           .stdin_fd = -1, .stderr_fd = -1, .terminal_fd = -1, .packets = true } };
+    struct rt_streams *streams = &result.streams;
+    const struct container *c = o->object;
+
+    if (!c || container_state(c) != RT_CONTAINER_RUNNING) {
+        (void)err_set(&o->err, -ENOENT, "container is not running");
+    } else if (attach_connect(c->object.dir, with_input, &streams->stdout_fd, &o->err) == 0) {
+        AUTO(free) char *control = xasprintf("%s/ctl", c->object.dir);
+
+        streams->stdin_fd = with_input ? fcntl(streams->stdout_fd, F_DUPFD_CLOEXEC, 3) : -1;
+        if (with_input && streams->stdin_fd < 0) {
+            (void)err_errno(&o->err, errno, "duplicate the attach socket");
+            (void)close(streams->stdout_fd);
+        } else {
+            streams->terminal_fd = open(control, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+            result.ends_with_input = with_input && attach_ends_with_input(c);
+        }
+    }
+    rt_task_end(&o->task, &o->err, &result);
+}
+
+static void attach_run_with_input(struct rt_operation *o)
+{
+    attach_run(o, true);
+}
+
+static void attach_run_without_input(struct rt_operation *o)
+{
+    attach_run(o, false);
+}
+
+struct rt_op *attach_call(struct rt_containers *cs, const char *id, bool with_input, const struct rt_call *call)
+{
+    return rt_operation_start_beside(&supervisor_of(cs)->objects, id, call,
+                                     with_input ? attach_run_with_input : attach_run_without_input);
+}
+
+/* A supervisor reaps the container's process before it closes its attach sockets. */
+bool container_is_running(struct rt_containers *cs, const char *id)
+{
+    const struct container *c = map_get(&supervisor_of(cs)->objects.by_id, id);
+
+    return c && container_is_alive(c) && container_signal(c, 0) == 0;
 }
 
 /*

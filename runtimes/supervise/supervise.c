@@ -186,6 +186,7 @@ static const struct rt_containers_ops ops = {
     .exec_sync = exec_sync_call,
     .exec = exec_call,
     .attach = attach_call,
+    .is_running = container_is_running,
     .port_forward = port_forward_call,
 };
 

@@ -221,7 +221,8 @@ struct rt_op *container_stop_call(struct rt_containers *cs, const char *id, int6
 struct rt_op *exec_sync_call(struct rt_containers *cs, const char *id, const struct rt_strings *command,
                              const struct rt_call *call);
 struct rt_op *exec_call(struct rt_containers *cs, const struct rt_exec_request *req, const struct rt_call *call);
-struct rt_op *attach_call(struct rt_containers *cs, const char *id, const struct rt_call *call);
+struct rt_op *attach_call(struct rt_containers *cs, const char *id, bool with_input, const struct rt_call *call);
+bool container_is_running(struct rt_containers *cs, const char *id);
 struct rt_op *port_forward_call(struct rt_containers *cs, const char *sandbox_id, uint16_t port,
                                 const struct rt_call *call);
 void exec_end_all(struct rt_supervisor *s); /* kills them, and says so */

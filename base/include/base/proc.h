@@ -78,6 +78,9 @@ struct proc_opts {
     const void *input;        /* written to the child's stdin, then closed; borrowed until fn */
     size_t input_len;
     bool outlives_owner; /* proc_done() leaves it alone: it should not write to our pipes then */
+    /* If set, pipes that descendants still hold at the end go to proc_discard() with this owner. Otherwise they are
+     * closed. Borrowed during the call. */
+    const char *discard_for;
 };
 
 void proc_init(struct proc *p, struct loop *loop, const char *name, proc_exit_fn fn);
@@ -86,6 +89,11 @@ void proc_init(struct proc *p, struct loop *loop, const char *name, proc_exit_fn
 int proc_start(struct proc *p, const struct proc_spec *spec, const struct proc_opts *opts, struct err *err);
 void proc_kill(struct proc *p, int signum); /* no effect once ended */
 void proc_done(struct proc *p);             /* frees; a running child is killed, and reaped without a call */
+
+/* Takes the non-blocking read end of a pipe, and discards its data until the last writer has closed it or the loop is
+ * freed, so that the writers get no SIGPIPE. Beyond LIMIT_PROC_DISCARDS_EACH pipes of one owner, or LIMIT_PROC_DISCARDS
+ * in all, the pipe is closed instead. */
+void proc_discard(struct loop *loop, int fd, const char *owner);
 
 /* Blocking twin for workers, helpers and tests: 0 and the exit, or -errno. out and error_out (may
  * be NULL) take as much as their maximum; more is dropped. deadline_ms 0: none. */

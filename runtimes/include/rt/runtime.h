@@ -27,6 +27,7 @@
 #include "base/err.h"
 #include "base/metrics.h"
 #include "base/rlimits.h"
+#include "rt/attach.h"
 #include "rt/container.h"
 
 struct loop;
@@ -284,7 +285,7 @@ struct rt_container_config {
     uint32_t idle_ms; /* without a request, then such a container may sleep until the next one; 0: it never does */
     bool stdin_open, stdin_once, tty;
     struct rt_resources resources;
-    struct rlimits rlimits;
+    struct rlimits rlimits; /* of the first process and of exec; the backend's default for those that are not set */
     struct rt_security security;
     const char *stop_signal; /* "SIGTERM"; NULL: the image's, else SIGTERM */
 };
@@ -304,12 +305,17 @@ struct rt_streams {
     int stdin_fd, stdout_fd,
         stderr_fd;   /* -1: not asked for. stdin ends with shutdown(), where it is a socket, and close() */
     int terminal_fd; /* for rt_terminal_resize(); -1: there is no terminal */
-    /* stdout_fd gives packets whose first byte says which output they are of (2 stdout, 3 stderr), and stdin_fd takes
-     * packets of up to RT_PACKET_BYTES. */
+    /* stdout_fd gives the packets of rt/attach.h, and stdin_fd takes packets of up to RT_PACKET_BYTES. */
     bool packets;
 };
-enum { RT_PACKET_BYTES = 8192 };
 void rt_terminal_resize(int terminal_fd, uint16_t rows, uint16_t columns);
+
+struct rt_attach_result {
+    struct rt_streams streams;
+    /* The session ends with the client's input, and the container's stdin stays open. Otherwise it ends with the
+     * container. */
+    bool ends_with_input;
+};
 
 struct rt_exec_request {
     const char *container_id;
@@ -359,8 +365,12 @@ struct rt_containers_ops {
     /* Runs a command with streams. It ends by itself, with the container, or with the agent. When its output is read
      * no more, it learns that as from any pipe or terminal. */
     struct rt_op *(*exec)(struct rt_containers *s, const struct rt_exec_request *req,
-                          const struct rt_call *call);                                            /* rt_streams */
-    struct rt_op *(*attach)(struct rt_containers *s, const char *id, const struct rt_call *call); /* rt_streams */
+                          const struct rt_call *call); /* rt_streams */
+    /* Without with_input, stdin_fd is -1, and the end of the session does not close the container's stdin. */
+    struct rt_op *(*attach)(struct rt_containers *s, const char *id, bool with_input,
+                            const struct rt_call *call); /* rt_attach_result */
+    /* Whether the container's first process exists now. list() learns of an exit later. Required with attach. */
+    bool (*is_running)(struct rt_containers *s, const char *id);
     struct rt_op *(*port_forward)(
         struct rt_containers *s, const char *sandbox_id, uint16_t port,
         const struct rt_call *call); /* rt_streams: stdin_fd == stdout_fd, a connected socket */

@@ -52,7 +52,8 @@ class NodeFiles(PlayCase):
         self.started()
         self.assertEqual(writable_files(self.started("guest")["pid"]), [])
         script = "p=$(pidof oarsman-wasm) && echo found && readlink /proc/$p/exe"
-        done = subprocess.run(self.cli("exec", "-c", "c", "p", "--", "sh", "-c", script), capture_output=True)
+        command = self.cli("exec", "-c", "c", "p", "--", "sh", "-c", script)
+        done = subprocess.run(command, check=False, capture_output=True)
         self.assertEqual((done.stdout, done.returncode), (b"found\n", 1))
 
     def test_pause_creates_a_session_keyring(self):

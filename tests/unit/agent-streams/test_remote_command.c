@@ -23,6 +23,7 @@ static struct {
     void *user;
     unsigned starts;
     bool running; /* its end is not reported yet */
+    bool tty, ends_with_input, container_runs;
 } runtime;
 
 static void ignore(struct rt_task *t)
@@ -40,6 +41,8 @@ static void give_streams(struct rt_task *t)
         *ours[i] = ends[i == 0];
         runtime.fds[i] = ends[i != 0];
     }
+    if (runtime.tty)
+        (void)close(TAKE_FD(s.stderr_fd));
     runtime.starts++;
     runtime.running = !runtime.err.code;
     rt_task_end(t, &runtime.err, runtime.err.code ? NULL : &s);
@@ -66,19 +69,28 @@ static void give_socket(struct rt_task *t)
     s.stdout_fd = fcntl(pair[0], F_DUPFD_CLOEXEC, 3);
     runtime.fds[STDIN] = pair[1];
     runtime.starts++;
-    rt_task_end(t, NULL, &s);
+    rt_task_end(t, NULL, &(struct rt_attach_result){ s, runtime.ends_with_input });
 }
 
-static struct rt_op *fake_attach(struct rt_containers *cs, const char *id, const struct rt_call *call)
+static struct rt_op *fake_attach(struct rt_containers *cs, const char *id, bool with_input, const struct rt_call *call)
 {
     (void)cs;
+    assert_true(with_input);
     assert_string_equal(id, "c1");
     struct rt_op *op = rt_task_init(&runtime.task, loop, call, 0, ignore);
     rt_task_start(&runtime.task, NULL, give_socket);
     return op;
 }
 
-static const struct rt_containers_ops ops = { .name = "test", .exec = fake_exec, .attach = fake_attach };
+static bool fake_is_running(struct rt_containers *cs, const char *id)
+{
+    (void)cs, (void)id;
+    return runtime.container_runs;
+}
+
+static const struct rt_containers_ops ops = {
+    .name = "test", .exec = fake_exec, .attach = fake_attach, .is_running = fake_is_running
+};
 static struct rt_containers containers = { .ops = &ops };
 
 static void begin(size_t words)
@@ -89,7 +101,8 @@ static void begin(size_t words)
                                       .command = { command, words },
                                       .in = true,
                                       .out = true,
-                                      .error_out = true };
+                                      .error_out = true,
+                                      .tty = runtime.tty };
     const struct stream_connection connection = { .transport = STREAM_WEBSOCKET,
                                                   .version = 5,
                                                   .fd = client_open(&client, loop) };
@@ -266,16 +279,17 @@ FACT(a_slow_reader_holds_up_the_command_and_loses_nothing)
     assert_int_equal(client.got[STDOUT].len, written);
 }
 
-FACT(a_client_that_leaves_takes_its_ends_along)
+FACT(the_output_of_a_command_whose_client_has_left_is_discarded)
 {
+    static const char piece[4096];
+    size_t written = 0;
     char byte;
     start();
     (void)close(TAKE_FD(client.fd));
     loop_fd_stop(&client.source);
     DRIVE(loop, list_empty(&streams.sessions));
     assert_int_equal(read(runtime.fds[STDIN], &byte, 1), 0);
-    assert_int_equal(write(runtime.fds[STDOUT], "x", 1), -1);
-    assert_int_equal(errno, EPIPE);
+    DRIVE(loop, (written += write(runtime.fds[STDOUT], piece, sizeof(piece)) > 0 ? sizeof(piece) : 0) > 1 << 20);
     end_command(0); /* long after the client has gone */
 }
 
@@ -287,4 +301,99 @@ FACT(a_failed_start_is_reported)
     assert_string_equal(buf_str(&client.got[ERROR]),
                         "{\"status\":\"Failure\",\"message\":\"Internal error occurred: error executing command in "
                         "container: a module has no other programs\",\"reason\":\"InternalError\",\"code\":500}");
+}
+
+static bool status_has(const char *text)
+{
+    return strstr(buf_str(&client.got[ERROR]), text);
+}
+
+/* Sends output until the agent reads no more, and returns its length. */
+static size_t fill_attach_socket(void)
+{
+    static const char packet[1 + RT_PACKET_BYTES] = { RT_PACKET_STDOUT };
+    size_t total = 0;
+
+    client_read(&client, false);
+    for (int failures = 0; failures < 50; (void)loop_once(loop, 0))
+        if (send(runtime.fds[STDIN], packet, sizeof(packet), 0) > 0)
+            total += RT_PACKET_BYTES;
+        else
+            failures++;
+    return total;
+}
+
+FACT(a_terminal_session_ends_with_its_command_although_a_job_keeps_the_terminal)
+{
+    runtime.tty = true;
+    start();
+    say(STDOUT, "bye");
+    tell_exit(3);
+    DRIVE(loop, client.closed);
+    assert_true(heard(STDOUT, "bye"));
+    assert_true(status_has("exit code: 3"));
+}
+
+FACT(a_client_that_an_old_supervisor_drops_gets_an_error_although_the_container_exits_later)
+{
+    runtime.container_runs = true;
+    begin(0);
+    size_t total = fill_attach_socket();
+    (void)close(TAKE_FD(runtime.fds[STDIN]));
+    (void)loop_once(loop, 0);
+    runtime.container_runs = false;
+    client_read(&client, true);
+    DRIVE(loop, client.closed);
+    assert_int_equal(client.got[STDOUT].len, total);
+    assert_true(status_has("closed the connection while the container was running"));
+}
+
+FACT(an_error_packet_becomes_the_status)
+{
+    begin(0);
+    say(STDIN, "Etoo slow");
+    (void)close(TAKE_FD(runtime.fds[STDIN]));
+    DRIVE(loop, client.closed);
+    assert_true(status_has("error attaching to container: too slow"));
+}
+
+FACT(output_arrives_when_the_container_exits_without_reading_its_input)
+{
+    char byte;
+
+    begin(0);
+    client_send(&client, STDIN, "unread", 6);
+    DRIVE(loop, recv(runtime.fds[STDIN], &byte, 1, MSG_PEEK) == 1);
+    size_t total = fill_attach_socket();
+    (void)close(TAKE_FD(runtime.fds[STDIN]));
+    client_read(&client, true);
+    DRIVE(loop, client.closed);
+    assert_int_equal(client.got[STDOUT].len, total);
+    assert_true(status_has("Success"));
+}
+
+FACT(an_attach_session_ends_once_the_supervisor_has_read_its_input)
+{
+    char packet[8];
+
+    runtime.ends_with_input = runtime.container_runs = true;
+    begin(0);
+    client_send(&client, STDIN, "one", 3);
+    client_end(&client, STDIN);
+    for (int i = 0; i < 30; i++)
+        (void)loop_once(loop, 5);
+    assert_false(client.closed);
+    assert_int_equal(recv(runtime.fds[STDIN], packet, sizeof(packet), 0), 3);
+    DRIVE(loop, client.closed);
+    assert_true(status_has("Success"));
+}
+
+FACT(a_session_that_the_agent_cuts_reports_an_error)
+{
+    start();
+    say(STDOUT, "out");
+    DRIVE(loop, heard(STDOUT, "out"));
+    streams_done(&streams);
+    DRIVE(loop, client.closed);
+    assert_true(status_has("the node's agent is stopping"));
 }

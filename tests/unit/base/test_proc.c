@@ -560,3 +560,19 @@ FACT(running_out_of_descriptors_leaves_nothing_behind)
     }
     assert_int_equal(successes, 3);
 }
+
+FACT(discarded_pipes_are_limited_for_each_owner)
+{
+    AUTO(loop_free) struct loop *own = NULL;
+    int ends[LIMIT_PROC_DISCARDS_EACH + 2][2];
+
+    assert_int_equal(loop_new(&own, NULL), 0);
+    for (size_t i = 0; i < ARRAY_LEN(ends); i++) {
+        assert_int_equal(pipe2(ends[i], O_CLOEXEC | O_NONBLOCK), 0);
+        proc_discard(own, ends[i][0], i <= LIMIT_PROC_DISCARDS_EACH ? "greedy" : "other");
+        assert_int_equal(write(ends[i][1], "x", 1), i == LIMIT_PROC_DISCARDS_EACH ? -1 : 1);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(ends); i++)
+        (void)close(ends[i][1]);
+    loop_run(own); /* It returns when every pipe has been read to its end. */
+}
