@@ -160,6 +160,13 @@ static void add_group(struct user_ids *u, struct group_set *set, int64_t gid)
     u->groups[u->groups_len++] = gid;
 }
 
+static int compare_gids(const void *a, const void *b)
+{
+    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+
+    return (x > y) - (x < y);
+}
+
 static bool is_member(const struct line *l, const char *name, size_t name_len)
 {
     const char *at, *end;
@@ -272,6 +279,7 @@ int user_resolve(const struct rt_security *security, const char *image_user, con
     map_done(&set.seen);
     if (u.groups_len > LIMIT_CONTAINER_GROUPS)
         return err_set(err, -E2BIG, "user %s is in more than %d groups", name, LIMIT_CONTAINER_GROUPS);
+    qsort(u.groups, u.groups_len, sizeof(*u.groups), compare_gids);
     if (!u.home)
         u.home = xstrdup("/");
     *ret = TAKE(u, (struct user_ids){ 0 });

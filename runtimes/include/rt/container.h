@@ -26,7 +26,7 @@ JSON_WORDS(rt_container_state);
 #define RT_USER_FIELDS(F) /* what a container's first process got */ \
     F(value, int64_t, uid, "uid", JSON_ALWAYS)                       \
     F(value, int64_t, gid, "gid", JSON_ALWAYS)                       \
-    F(values, int64_t, groups, "groups", 0) /* gid first */
+    F(values, int64_t, groups, "groups", 0) /* includes gid */
 JSON_STRUCT(rt_user, RT_USER_FIELDS);
 
 /* 0 means: not set. -1: unlimited, of cpu_quota_us and memory_bytes; none at all, of huge pages, which a group alone

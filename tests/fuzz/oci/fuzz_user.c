@@ -14,15 +14,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void check(const struct user_ids *u)
 {
-    if (u->uid < 0 || u->gid < 0 || !u->home || !u->groups_len || u->groups[0] != u->gid)
-        abort();
+    bool has_gid = false;
+
     for (size_t i = 0; i < u->groups_len; i++) {
-        if (u->groups[i] < 0)
+        if (u->groups[i] < 0 || (i > 0 && u->groups[i] <= u->groups[i - 1]))
             abort();
-        for (size_t j = 0; j < i; j++)
-            if (u->groups[i] == u->groups[j])
-                abort();
+        has_gid |= u->groups[i] == u->gid;
     }
+    if (u->uid < 0 || !has_gid || !u->home)
+        abort();
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

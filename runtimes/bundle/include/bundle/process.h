@@ -32,8 +32,8 @@ char **process_env(const struct process_env_input *in);
  * and /etc/group of the image, which anybody may have written. */
 struct user_ids {
     int64_t uid, gid;
-    /* gid first, so that a program which gives up its group (setgid) is not suddenly rid of what was kept from it; then
-     * the image's, then the security context's. Caller frees */
+    /* The groups of the image and of the security context are sorted, as containerd reports them. They include gid, so
+     * that a setgid program cannot shed a restriction on that group. Caller frees */
     int64_t *groups;
     size_t groups_len;
     char *home; /* caller frees; "/" when passwd has none */
