@@ -25,8 +25,8 @@ class Stores(Case):
     def test_a_key_has_a_value_until_it_is_deleted(self):
         long = "/ö " * 200
         self.assertEqual(
-            self.keep("get", "a", "set", "a", "1", "set", "a", "2", "get", "a", "set", "..", "x", "set", long, "y", "get", long,
-                      "keys", "delete", "a", "delete", "a", "get", "a"),
+            self.keep("get", "a", "set", "a", "1", "set", "a", "2", "get", "a", "set", "..", "x", "set", long, "y",
+                      "get", long, "keys", "delete", "a", "delete", "a", "get", "a"),
             ["(none)", "done", "done", "2", "done", "done", "y", f".. {long} a", "done", "done", "(none)"])
 
     def test_a_volume_keeps_the_stores_and_shows_them_as_files(self):
@@ -39,7 +39,8 @@ class Stores(Case):
         ends = [self.started("keep", *["add", "n", "1"] * 50, **self.volume()) for _ in range(4)]
         for container in ends:
             self.assertEqual(container.wait().code, 0)
-        self.assertEqual(self.keep("get", "n", "set", "n", "x", "add", "n", "1", **self.volume()), ["200", "done", "no number"])
+        self.assertEqual(self.keep("get", "n", "set", "n", "x", "add", "n", "1", **self.volume()),
+                         ["200", "done", "no number"])
 
     def test_what_is_too_large_is_refused(self):
         self.assertIn("a key has at most 1024 bytes, this one has 2000", self.keep("set", "k" * 2000, "v")[0])
@@ -53,14 +54,15 @@ class Stores(Case):
 
     def test_a_database(self):
         self.assertEqual(
-            self.keep("sql", "create table t(a, b)", "sql", "insert into t values (1, 'one'), (2, null)", "sql", "select * from t",
-                      "sql", "select", "sql", "attach 'x' as y", **self.volume()),
+            self.keep("sql", "create table t(a, b)", "sql", "insert into t values (1, 'one'), (2, null)",
+                      "sql", "select * from t", "sql", "select", "sql", "attach 'x' as y", **self.volume()),
             ["rows:", "rows:", "rows: 1 one 2 (4)", "refused", "refused"])
         self.assertEqual(self.keep("sql", "select count(*) from t", **self.volume()), ["rows: 2"])
 
     def test_variables_come_from_the_environment(self):
         env = ["SPIN_VARIABLE_GREETING=hello", "PLAIN=x"]
-        self.assertEqual(self.keep("variable", "greeting", "variable", "plain", "variable", "no", env=env), ["hello", "x", "(none)"])
+        self.assertEqual(self.keep("variable", "greeting", "variable", "plain", "variable", "no", env=env),
+                         ["hello", "x", "(none)"])
 
     def test_what_is_not_to_be_had_ends_the_guest_when_it_is_called(self):
         end = self.run_guest("keep", "set", "a", "1", "llm")

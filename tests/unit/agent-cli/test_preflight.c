@@ -31,7 +31,7 @@ static void expect(const char *reported)
 {
     size_t len = found.texts ? strv_len(found.texts) : 0;
     assert_int_equal(len, reported ? 1 : 0);
-    if (reported && !strstr(found.texts[0], reported))
+    if (reported && found.texts && !strstr(found.texts[0], reported))
         fail_msg("%s", found.texts[0]);
     complaints_done(&found);
 }

@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: Apache-2.0
+"""cargo fmt on the crates that have new files, and clippy on the Wasm engine."""
+
+import functools
+import os
+import subprocess
+
+from jobs import CACHE, Job, command_job, key_of, locked, run_command
+from tree import Tree, nearest
+
+ENGINE = "runtimes/wasm/engine"
+WRAPPER = "tests/lint/clippy-wrapper"
+
+
+def format_jobs(tree: Tree) -> list[Job]:
+    run_command(["cargo", "fmt", "--version"])
+    workspaces = sorted({nearest(path, "Cargo.lock") for path in tree.new if path.endswith(".rs")})
+    return [command_job(f"cargo fmt {workspace}", None,
+                        ["cargo", "fmt", "--check", "--all", "--manifest-path", f"{workspace}/Cargo.toml"])
+            for workspace in workspaces]
+
+
+def clippy(name: str) -> None:
+    """Repeats the command of runtimes/wasm/engine/build with clippy as the compiler of our own crate.
+
+    "cargo clippy" would check all dependencies again, which takes minutes. This way reuses their compiled libraries.
+    """
+    target = CACHE / "wasm-engine" / "target"
+    environment = {"CARGO_TARGET_DIR": str(target), "OARSMAN_HEADERS": str(target / f"headers-{name}"),
+                   "RUSTC_WORKSPACE_WRAPPER": os.path.abspath(WRAPPER)}
+    if name == "host":
+        environment["RUSTFLAGS"] = f'{os.environ.get("RUSTFLAGS", "")} --cfg getrandom_backend="linux_raw"'.lstrip()
+        environment["LIBSQLITE3_FLAGS"] = "-DSQLITE_OMIT_LOAD_EXTENSION"
+    with locked(CACHE / "wasm-engine" / "lock"):
+        run_command(["cargo", "build", "--quiet", "--manifest-path", f"{ENGINE}/Cargo.toml", "--locked",
+                     "--profile", "small" if name == "host" else "release", "-p", f"oarsman-wasm-engine-{name}"],
+                    environment=environment)
+
+
+def report_newer_engine() -> None:
+    """This is only a notice, so a registry that does not respond is no error."""
+    subprocess.run(["timeout", "15", "tests/lint/engine"], check=False)
+
+
+def clippy_jobs(tree: Tree) -> list[Job]:
+    version = run_command(["clippy-driver", "--version"])
+    inputs = [__file__, WRAPPER, *tree.below(ENGINE)]
+    return [Job("newer releases of the engine", None, report_newer_engine),
+            *(Job(f"clippy {ENGINE}/{name}", key_of([version, name], inputs), functools.partial(clippy, name))
+              for name in ("compiler", "host"))]

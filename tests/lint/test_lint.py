@@ -1,0 +1,120 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Tests which files and lines the linters see, and when a cached result is used."""
+
+import contextlib
+import io
+import os
+import pathlib
+import tempfile
+import unittest
+from unittest import mock
+
+import c_linters
+import jobs
+import script_linters
+import tree
+import words
+
+
+def git(*arguments):
+    isolated = {"GIT_CONFIG_GLOBAL": "/dev/null", "GIT_CONFIG_NOSYSTEM": "1"}
+    identity = ["-c", "user.name=test", "-c", "user.email=test@example.com"]
+    return jobs.run_command(["git", *identity, *arguments], environment=isolated).strip()
+
+
+def write(path, text):
+    pathlib.Path(path).write_text(text)
+    tree.text_of.cache_clear()
+    jobs.file_hash.cache_clear()
+
+
+class InScratchDirectory(unittest.TestCase):
+    def setUp(self):
+        scratch = self.enterContext(tempfile.TemporaryDirectory())
+        self.enterContext(contextlib.chdir(scratch))
+        self.enterContext(mock.patch.object(jobs, "CACHE", pathlib.Path(scratch, "cache")))
+        outside_git = {name: value for name, value in os.environ.items() if not name.startswith("GIT_")}
+        self.enterContext(mock.patch.dict(os.environ, outside_git, clear=True))
+
+
+class NewFiles(InScratchDirectory):
+    def commit(self, path):
+        write(path, f"{path}\n" * 20)
+        git("add", path)
+        git("commit", "-m", path)
+        return git("rev-parse", "HEAD")
+
+    def test_a_rename_changes_neither_old_nor_new(self):
+        git("init")
+        base = self.commit("old.c")
+        self.commit("new.c")
+        git("mv", "old.c", "moved.c")
+        git("mv", "new.c", "renamed.c")
+        self.assertEqual(tree.added_since(base), ["renamed.c"])
+
+    def test_a_missing_base_commit_is_an_error(self):
+        git("init")
+        self.commit("a.c")
+        with self.assertRaisesRegex(jobs.LintError, "f569de0a .* not in this repository"):
+            tree.Tree()
+
+    def test_scripts_are_found_by_suffix_or_interpreter(self):
+        files = {"lib.sh": "x=1\n", "tool": "#!/usr/bin/env bash\n", "other": "#!/usr/bin/env python3\n# sh\n"}
+        for path, text in files.items():
+            write(path, text)
+        self.assertEqual(tree.scripts(files, ".sh", "(ba)?sh"), ["lib.sh", "tool"])
+
+    def test_a_script_depends_on_what_it_sources(self):
+        files = {"test": '. "$here/lib.sh"\n', "lib.sh": "source node.sh\n", "node.sh": "", "unused.sh": ""}
+        for path, text in files.items():
+            write(path, text)
+        self.assertEqual(script_linters.with_sourced("test", list(files)), ["test", "lib.sh", "node.sh"])
+
+    def test_a_file_that_no_target_compiles_is_an_error(self):
+        write("compile_commands.json", "[]")
+        with self.assertRaisesRegex(jobs.LintError, "no target compiles it"):
+            c_linters.Database(pathlib.Path()).flags("forgotten.c")
+
+
+class Results(InScratchDirectory):
+    def run_job(self, command):
+        with contextlib.redirect_stdout(io.StringIO()):
+            return jobs.Runner().run([jobs.command_job("job", jobs.key_of([], ["input"]), command)])
+
+    def test_only_a_pass_with_the_same_input_is_reused(self):
+        write("input", "1")
+        self.assertFalse(self.run_job(["false"]))
+        self.assertFalse(self.run_job(["false"]))
+        self.assertTrue(self.run_job(["true"]))
+        self.assertTrue(self.run_job(["false"]))
+        write("input", "2")
+        self.assertFalse(self.run_job(["false"]))
+
+    def test_a_missing_linter_is_a_failure(self):
+        write("input", "1")
+        self.assertFalse(self.run_job(["./no-such-linter"]))
+
+
+class Words(unittest.TestCase):
+    def test_lines(self):
+        exempt = words.Exemptions(["/* the folder */", "x = fact_folder() + s->folder;"])
+        for path, line, is_rejected in [
+            ("a.c", "/* Folders are created. */", True),
+            ("a.c", "static void open_doors(void)", True),
+            ("a.go", "func openDoor() {", True),
+            ("a.c", "print_last_words();", True),
+            ("a.c", "static void obey(void)", True),
+            ("a.md", "The value cannot be had.", True),
+            ("a.c", "        /* the  folder */", False),
+            ("a.c", "open(fact_folder(), t->folder);", False),
+            ("a.c", "/* The heartbeat is recommended indoors. */", False),
+            ("tests/cluster/a", "push cncf obey", False),
+            ("a.md", "The guest `obey` runs commands.", False),
+        ]:
+            with self.subTest(line):
+                self.assertEqual(bool(words.findings_in(path, line, exempt)), is_rejected)
+
+
+if __name__ == "__main__":
+    unittest.main()

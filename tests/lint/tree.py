@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The tracked files of the checkout, and which of them are new."""
+
+import functools
+import os
+import re
+from collections.abc import Iterable
+
+from jobs import LintError, run_command
+
+LINTED_SINCE = "f569de0a4be4c70a09fcbae26dcce70a287a53b5"
+WORDS_SINCE = "a8190a4ebfe272c2603a34fb78ff0a36f6d61072"
+DATA = re.compile(r"^tests/(.*/)?(data|corpus|golden)/(?!generate/)")
+
+
+def git_paths(*arguments: str) -> list[str]:
+    paths = run_command(["git", *arguments]).split("\0")
+    return [path for path in paths if os.path.isfile(path) and not os.path.islink(path) and not DATA.match(path)]
+
+
+def added_since(commit: str) -> list[str]:
+    """A renamed new file stays new. A moved old file stays old, unless half of it is rewritten."""
+    try:
+        run_command(["git", "cat-file", "-e", f"{commit}^{{commit}}"])
+    except LintError as error:
+        raise LintError(f"the commit {commit[:8]} defines which files are new, but it is not in this repository; "
+                        f'in a shallow clone, run "git fetch --unshallow" ({error})') from error
+    return git_paths("diff", "-z", "--name-only", "--diff-filter=A", "--find-renames=50%", "-l0", commit, "--")
+
+
+@functools.cache
+def text_of(path: str) -> str:
+    with open(path, encoding="utf-8", errors="replace") as file:
+        return file.read()
+
+
+def scripts(paths: Iterable[str], suffix: str, interpreter: str) -> list[str]:
+    """Selects the files with this suffix, and those whose "#!" line matches the regular expression interpreter."""
+    return [path for path in paths if path.endswith(suffix) or re.match(rf"#!.*\b{interpreter}\b", text_of(path))]
+
+
+def nearest(path: str, name: str) -> str:
+    """Returns the closest directory above path that has a file with this name."""
+    directory = os.path.dirname(path)
+    while not os.path.exists(os.path.join(directory, name)):
+        if not directory:
+            raise LintError(f"there is no {name} above {path}")
+        directory = os.path.dirname(directory)
+    return directory or "."
+
+
+class Tree:
+    def __init__(self) -> None:
+        self.new = added_since(LINTED_SINCE)
+        self.new_for_words = added_since(WORDS_SINCE)
+        self.files = git_paths("ls-files", "-z")
+
+    def below(self, directory: str) -> list[str]:
+        return [path for path in self.files if path.startswith(directory + "/") and not path.endswith(".md")]
