@@ -72,6 +72,30 @@ JSON_TYPE(record_container, RECORD_CONTAINER_FIELDS);
 JSON_TYPE(record_condition, RECORD_CONDITION_FIELDS);
 JSON_TYPE(record_file, RECORD_FILE_FIELDS);
 
+/* The first release wrote these facts about a container's runs under other keys, with the same format version. */
+#define LEGACY_RUN_FIELDS(F)                           \
+    F(value, const char *, sandbox_id, "sandboxId", 0) \
+    F(value, const char *, image_id, "imageId", 0)     \
+    F(value, const char *, image_ref, "imageRef", 0)   \
+    F(value, int64_t, created_wall_ns, "created", 0)   \
+    F(value, int64_t, started_wall_ns, "started", 0)   \
+    F(value, int64_t, finished_wall_ns, "finished", 0)
+JSON_STRUCT(legacy_run, LEGACY_RUN_FIELDS);
+
+#define LEGACY_CONTAINER_FIELDS(F)                      \
+    F(value, const char *, name, "name", JSON_REQUIRED) \
+    F(embed, legacy_run, current, "current", 0)         \
+    F(embed, legacy_run, previous, "previous", 0)       \
+    F(value, const char *, image, "image", 0)
+JSON_STRUCT(legacy_container, LEGACY_CONTAINER_FIELDS);
+
+#define LEGACY_FILE_FIELDS(F) F(objects, legacy_container, containers, "containers", 0)
+JSON_STRUCT(legacy_file, LEGACY_FILE_FIELDS);
+
+JSON_TYPE(legacy_run, LEGACY_RUN_FIELDS);
+JSON_TYPE(legacy_container, LEGACY_CONTAINER_FIELDS);
+JSON_TYPE(legacy_file, LEGACY_FILE_FIELDS);
+
 /* ---- words for enums; the first is what is left out ---- */
 
 static const char *const kind_words[CONTAINER_KIND_NR] = { "init", "sidecar", "main", "ephemeral" };
@@ -248,6 +272,38 @@ static void record_from_file(struct pod_record *r, const struct record_file *fil
     conditions_from_file(r, file);
 }
 
+static void run_add_legacy(const struct rt_container **known, const struct legacy_run *from, const char *name,
+                           const char *image)
+{
+    if ((*known)->state == RT_CONTAINER_NONE ||
+        (!from->sandbox_id && !from->started_wall_ns && !from->finished_wall_ns))
+        return;
+    struct rt_container run = **known;
+    run.name = name;
+    run.image = image;
+    run.sandbox_id = from->sandbox_id;
+    run.image_id = from->image_id;
+    run.created_wall_ns = from->created_wall_ns;
+    run.started_wall_ns = from->started_wall_ns;
+    run.finished_wall_ns = from->finished_wall_ns;
+    record_run(known, rt_container_keep(&run));
+}
+
+/* Changes nothing in a record of a later release, because that has none of these keys. */
+static void record_add_legacy(struct pod_record *r, const struct legacy_file *file)
+{
+    for (size_t i = 0; i < file->containers.len; i++) {
+        const struct legacy_container *from = &file->containers.items[i];
+        struct container_record *c = pod_record_container(r, from->name);
+        if (!c)
+            continue;
+        run_add_legacy(&c->current, &from->current, from->name, from->image);
+        run_add_legacy(&c->previous, &from->previous, from->name, NULL);
+        if (!c->image_ref)
+            c->image_ref = xstrdup(from->current.image_ref);
+    }
+}
+
 int pod_record_decode(const char *text, size_t len, struct pod_record **ret, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
@@ -260,8 +316,13 @@ int pod_record_decode(const char *text, size_t len, struct pod_record **ret, str
                        "record format %lld is not one that this version of oarsman reads (up to %d): "
                        "it was written by a newer one",
                        (long long)file.version, POD_RECORD_VERSION);
+    struct legacy_file legacy;
+    r = json_decode(&legacy_file_type, text, len, NULL, arena, &legacy, err);
+    if (r < 0)
+        return r;
     struct pod_record *record = pod_record_new(file.uid, str_or(file.namespace_, ""), str_or(file.name, ""));
     record_from_file(record, &file);
+    record_add_legacy(record, &legacy);
     *ret = record;
     return 0;
 }
