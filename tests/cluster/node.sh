@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# shellcheck disable=SC2034,SC2154 # The scripts that source this file share variables with it.
 # shellcheck shell=bash
 #
 # What node-oarsman and node-kubelet have in common: a node's programs live in

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# shellcheck disable=SC2154 # The scripts that source this file set some of its variables.
 # shellcheck shell=bash
 # A stock Debian machine as node "box" of a test cluster, in emulation; to be sourced after cluster/behaviour/lib.sh.
 
