@@ -33,17 +33,17 @@ def attributes(data: bytes) -> Iterator[tuple[int, bytes]]:
     while len(data) >= 4:
         length, kind = struct.unpack_from("HH", data)
         yield kind, data[4:length]
-        data = data[max(4, (length + 3) & ~3):]
+        data = data[max(4, (length + 3) & ~3) :]
 
 
 def crash_in(message: bytes) -> str | None:
     """Returns "PROGRAM SIGNAL" if this exit notification is that of a crash."""
-    aggregate = dict(attributes(message[HEADERS.size:])).get(TASKSTATS_TYPE_AGGR_PID, b"")
+    aggregate = dict(attributes(message[HEADERS.size :])).get(TASKSTATS_TYPE_AGGR_PID, b"")
     stats = dict(attributes(aggregate)).get(TASKSTATS_TYPE_STATS)
     if not stats:
         return None
     number = struct.unpack_from("I", stats, AC_EXITCODE)[0] & 0x7F
-    program = stats[AC_COMM:AC_COMM + TS_COMM_LEN].split(b"\0")[0]
+    program = stats[AC_COMM : AC_COMM + TS_COMM_LEN].split(b"\0")[0]
     if number not in SIGNALS or not program.startswith(PROGRAM_PREFIX):
         return None
     return f"{program.decode(errors='replace')} {signal.Signals(number).name}"
@@ -56,7 +56,7 @@ class Monitor:
         try:
             self.socket.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, RECEIVE_BUFFER_BYTES)
             response = self._request(GENL_ID_CTRL, CTRL_CMD_GETFAMILY, CTRL_ATTR_FAMILY_NAME, b"TASKSTATS", 0)
-            family = struct.unpack_from("H", dict(attributes(response[HEADERS.size:]))[CTRL_ATTR_FAMILY_ID])[0]
+            family = struct.unpack_from("H", dict(attributes(response[HEADERS.size :]))[CTRL_ATTR_FAMILY_ID])[0]
             cpus = pathlib.Path("/sys/devices/system/cpu/possible").read_bytes().strip()
             self._request(family, TASKSTATS_CMD_GET, TASKSTATS_CMD_ATTR_REGISTER_CPUMASK, cpus, NLM_F_ACK)
         except OSError:
@@ -66,7 +66,9 @@ class Monitor:
 
     def _request(self, family: int, command: int, attribute: int, text: bytes, flags: int) -> bytes:
         body = struct.pack("HH", 5 + len(text), attribute) + text + bytes(4 - len(text) % 4)
-        self.socket.send(HEADERS.pack(HEADERS.size + len(body), family, NLM_F_REQUEST | flags, 1, 0, command, 1, 0) + body)
+        self.socket.send(
+            HEADERS.pack(HEADERS.size + len(body), family, NLM_F_REQUEST | flags, 1, 0, command, 1, 0) + body
+        )
         response = self.socket.recv(65536)
         if struct.unpack_from("IH", response)[1] == NLMSG_ERROR and (code := -struct.unpack_from("i", response, 16)[0]):
             raise OSError(code, f"taskstats: {errno.errorcode[code]}")

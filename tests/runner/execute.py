@@ -32,9 +32,15 @@ class Process:
         self.started = time.monotonic()
         with log.open("wb") as output:
             # A test whose program does not exist has no command, and env reports one that cannot be executed.
-            self.child = subprocess.Popen(["env", "--", *(test.command or [f"./{test.name}-was-not-built"])],
-                                          cwd=test.directory, env={**environment, **test.environment},
-                                          stdin=subprocess.DEVNULL, stdout=output, stderr=output, process_group=0)
+            self.child = subprocess.Popen(
+                ["env", "--", *(test.command or [f"./{test.name}-was-not-built"])],
+                cwd=test.directory,
+                env={**environment, **test.environment},
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=output,
+                process_group=0,
+            )
         self.pidfd = os.pidfd_open(self.child.pid)
 
     def terminate(self) -> None:
@@ -51,8 +57,14 @@ class Process:
         _, status, usage = os.wait4(self.child.pid, 0)
         os.close(self.pidfd)
         self.child.returncode = os.waitstatus_to_exitcode(status)
-        return Attempt(self.child.returncode, time.monotonic() - self.started, usage.ru_utime + usage.ru_stime,
-                       self.terminated_at is not None, sorted(self.crashes), self.watched)
+        return Attempt(
+            self.child.returncode,
+            time.monotonic() - self.started,
+            usage.ru_utime + usage.ru_stime,
+            self.terminated_at is not None,
+            sorted(self.crashes),
+            self.watched,
+        )
 
 
 class Executor:

@@ -15,8 +15,12 @@ from results import Result
 
 def source_id(root: pathlib.Path) -> str:
     """Returns a hash of all source files as they are now. Results of other sources do not count."""
-    listing = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=root,
-                             capture_output=True, check=False)
+    listing = subprocess.run(
+        ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
+        cwd=root,
+        capture_output=True,
+        check=False,
+    )
     if listing.returncode == 0:
         paths = [root / os.fsdecode(name) for name in listing.stdout.split(b"\0") if name]
     else:  # This is a source archive.
@@ -45,8 +49,14 @@ class Journal:
     def save(self, results: dict[str, Result]) -> None:
         temporary = self.path.with_suffix(".new")
         with temporary.open("w") as output:
-            json.dump({"source": self.source, "results": {name: dataclasses.asdict(result) for name, result in results.items()}},
-                      output, indent=1)
+            json.dump(
+                {
+                    "source": self.source,
+                    "results": {name: dataclasses.asdict(result) for name, result in results.items()},
+                },
+                output,
+                indent=1,
+            )
             output.flush()
             os.fsync(output.fileno())
         temporary.replace(self.path)

@@ -33,11 +33,16 @@ LOG_TAIL_LINES = 300
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="./dev test", description=__doc__)
-    parser.add_argument("words", nargs="*", default=["quick"], metavar="TIER|KIND|NAME",
-                        help="a tier (quick, the default; ci; release), a kind such as unit, or a pattern for test names")
+    parser.add_argument(
+        "words",
+        nargs="*",
+        default=["quick"],
+        metavar="TIER|KIND|NAME",
+        help="a tier (quick, the default; ci; release), a kind such as unit, or a pattern for names",
+    )
     parser.add_argument("--list", action="store_true", help="print the selected tests instead of running them")
     parser.add_argument("--restart", action="store_true", help="forget the results of an earlier release run")
-    parser.add_argument("--failed", action="store_true", help="also run the tests that failed in an earlier release run")
+    parser.add_argument("--failed", action="store_true", help="repeat the failed tests of an earlier release run")
     parser.add_argument("--build", default="build", help=argparse.SUPPRESS)
     parser.add_argument("--root", type=pathlib.Path, default=ROOT, help=argparse.SUPPRESS)
     parser.add_argument("--plan", type=pathlib.Path, default=HERE / "plan.toml", help=argparse.SUPPRESS)
@@ -49,9 +54,14 @@ def parse_arguments() -> argparse.Namespace:
 
 def registered_tests(plan: Plan, build: pathlib.Path) -> list[Test]:
     """ctest lists the command of a test only after its program has been built."""
-    return plan.tests({
-        suffix: json.loads(subprocess.check_output(["ctest", "--test-dir", f"{build}{suffix}", "--show-only=json-v1"]))["tests"]
-        for suffix in plan.builds()})
+    return plan.tests(
+        {
+            suffix: json.loads(
+                subprocess.check_output(["ctest", "--test-dir", f"{build}{suffix}", "--show-only=json-v1"])
+            )["tests"]
+            for suffix in plan.builds()
+        }
+    )
 
 
 @contextlib.contextmanager
@@ -105,7 +115,10 @@ class Run:
         self.results[test.name] = result
         if self.journal:
             self.journal.save(self.results)
-        print(f"{result.status:<8}{test.name:<44}{results.duration(result.seconds):>9}  {result.remark}".rstrip(), flush=True)
+        print(
+            f"{result.status:<8}{test.name:<44}{results.duration(result.seconds):>9}  {result.remark}".rstrip(),
+            flush=True,
+        )
         if result.status != PASSED:
             log = self.executor.log_of(test)
             lines = log.read_text(errors="replace").splitlines()[-LOG_TAIL_LINES:]
@@ -116,7 +129,10 @@ class Run:
 def build_and_run(plan: Plan, pending: Sequence[Test], run: Run, arguments: argparse.Namespace) -> None:
     root, executor = arguments.root, run.executor
     steps = plan.steps_for(pending)
-    if any(step.wasm for step in steps) and subprocess.run([root / "runtimes/wasm/engine/build", "check"], check=False).returncode:
+    if (
+        any(step.wasm for step in steps)
+        and subprocess.run([root / "runtimes/wasm/engine/build", "check"], check=False).returncode
+    ):
         steps = [step for step in steps if not step.wasm]  # The Wasm tests will skip themselves, and say why.
     broken = Builder(root, arguments.build, lambda: executor.interrupted).run(steps)
     if executor.interrupted:
@@ -145,7 +161,9 @@ def main() -> int:
     if os.geteuid() != 0 and any(test.kind.root for test in tests):
         raise PlanError('these tests need root for namespaces, mounts and cgroups; "./dev test unit sim fuzz" does not')
 
-    journal = Journal(build / "release-results.json", source_id(arguments.root)) if "release" in arguments.words else None
+    journal = (
+        Journal(build / "release-results.json", source_id(arguments.root)) if "release" in arguments.words else None
+    )
     earlier = journal.load() if journal and not arguments.restart else {}
     finished = (PASSED,) if arguments.failed else (PASSED, FAILED)
     earlier = {name: result for name, result in earlier.items() if result.status in (PASSED, FAILED)}
@@ -161,8 +179,10 @@ def main() -> int:
         build_and_run(plan, pending, run, arguments)
 
     resume = "; the same command resumes" if journal else ""
-    say(f"{'interrupted' if executor.interrupted else 'finished'} after {results.duration(time.monotonic() - started)}"
-        f"{resume if executor.interrupted else ''}")
+    say(
+        f"{'interrupted' if executor.interrupted else 'finished'} after {results.duration(time.monotonic() - started)}"
+        f"{resume if executor.interrupted else ''}"
+    )
     print("\n".join(results.table(tests, run.results)))
     return 130 if executor.interrupted else 0 if results.succeeded(tests, run.results) else 1
 

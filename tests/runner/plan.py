@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import fnmatch
 from collections.abc import Iterable, Mapping, Sequence
@@ -10,7 +11,15 @@ from typing import Any
 
 TIERS = ("quick", "ci", "release")
 # The runner applies these ctest properties. Any other one is an error, so that none is ignored.
-PROPERTIES = {"LABELS", "TIMEOUT", "WORKING_DIRECTORY", "ENVIRONMENT", "SKIP_RETURN_CODE", "RUN_SERIAL", "RESOURCE_LOCK"}
+PROPERTIES = {
+    "LABELS",
+    "TIMEOUT",
+    "WORKING_DIRECTORY",
+    "ENVIRONMENT",
+    "SKIP_RETURN_CODE",
+    "RUN_SERIAL",
+    "RESOURCE_LOCK",
+}
 DEFAULT_TIMEOUT_S = 600
 
 
@@ -108,11 +117,17 @@ class Plan:
                 properties = {each["name"]: each["value"] for each in entry.get("properties", [])}
                 labels = set(properties.get("LABELS", []))
                 if not labels & known:
-                    raise PlanError(f"the test {entry['name']} has no label that the test plan knows, so it would never run")
+                    raise PlanError(f"the test {entry['name']} has no label that the test plan knows")
                 for name in properties.keys() - PROPERTIES:
-                    raise PlanError(f"the test {entry['name']} has the property {name}, which the runner does not support")
-                tests += [self._test(entry, properties, kind) for kind in self.kinds
-                          if kind.build == build and labels & set(kind.labels)]
+                    raise PlanError(f"the test {entry['name']} has the unsupported property {name}")
+                tests += [
+                    self._test(entry, properties, kind)
+                    for kind in self.kinds
+                    if kind.build == build and labels & set(kind.labels)
+                ]
+        for name, count in collections.Counter(test.name for test in tests).items():
+            if count > 1:
+                raise PlanError(f"{count} tests have the name {name}, so their results would overwrite each other")
         return sorted(tests, key=lambda test: self.kinds.index(test.kind))
 
     def _test(self, entry: Mapping[str, Any], properties: Mapping[str, Any], kind: Kind) -> Test:
@@ -140,8 +155,12 @@ class Plan:
 
     def unused_patterns(self, tests: Sequence[Test]) -> list[str]:
         """Returns the patterns that match no test. After a rename they would move a test to another tier unnoticed."""
-        return [pattern for rule in self.rules for pattern in rule.names
-                if not any(matches(test.name, [pattern]) for test in tests)]
+        return [
+            pattern
+            for rule in self.rules
+            for pattern in rule.names
+            if not any(matches(test.name, [pattern]) for test in tests)
+        ]
 
     def steps_for(self, tests: Iterable[Test]) -> list[Step]:
         needed = {need for test in tests for need in test.needs}

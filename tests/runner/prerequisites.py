@@ -41,8 +41,10 @@ class Builder:
         The steps of a lane run in order. Lanes run side by side, so that one has the processors while another downloads.
         """
         if new := [step for step in steps if self._is_new(step)]:
-            say(f"building for the first time, in about {sum(step.minutes for step in new)} minutes on two cores "
-                "(less with a warm compiler cache):")
+            say(
+                f"building for the first time, in about {sum(step.minutes for step in new)} minutes "
+                "on two cores (less with a warm compiler cache):"
+            )
             print("".join(f"  {step.minutes:>3} min  {step.title}\n" for step in new), end="", flush=True)
         lanes = [[step for step in steps if step.lane == lane] for lane in dict.fromkeys(step.lane for step in steps)]
         with concurrent.futures.ThreadPoolExecutor() as threads:
@@ -52,8 +54,16 @@ class Builder:
         failed = []
         for step in steps:
             started = time.monotonic()
-            if self.interrupted() or subprocess.run([self._expand(word) for word in step.command], cwd=self.root,
-                                                    stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, check=False).returncode:
+            if (
+                self.interrupted()
+                or subprocess.run(
+                    [self._expand(word) for word in step.command],
+                    cwd=self.root,
+                    stdin=subprocess.DEVNULL,
+                    stdout=subprocess.DEVNULL,
+                    check=False,
+                ).returncode
+            ):
                 failed.append(step.name)
                 if not self.interrupted():
                     say(f"FAILED to build {step.title}")

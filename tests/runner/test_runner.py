@@ -70,12 +70,19 @@ class Runner(unittest.TestCase):
 
     def register(self, name, label, script, properties=""):
         with (self.work / "CTestTestfile.cmake").open("a") as file:
-            file.write(f"add_test({name} sh -c [=[{script}]=])\n"
-                       f"set_tests_properties({name} PROPERTIES LABELS {label} SKIP_RETURN_CODE 77 {properties})\n")
+            file.write(
+                f"add_test({name} sh -c [=[{script}]=])\n"
+                f"set_tests_properties({name} PROPERTIES LABELS {label} SKIP_RETURN_CODE 77 {properties})\n"
+            )
 
     def start(self, *words, ci="false"):
-        return subprocess.Popen([sys.executable, main.__file__, "--root", self.root, "--plan", self.root / "plan.toml", *words],
-                                env=os.environ | {"CI": ci}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        return subprocess.Popen(
+            [sys.executable, main.__file__, "--root", self.root, "--plan", self.root / "plan.toml", *words],
+            env=os.environ | {"CI": ci},
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
 
     def expect(self, code, words, *texts, **options):
         process = self.start(*words.split(), **options)
@@ -126,11 +133,15 @@ class Runner(unittest.TestCase):
         self.register("large", "long", "test -e ../tool-built")
         self.register("unbuilt", "long", "true")
         self.expect(0, "", "1 passed")
-        self.expect(1, "long", "7 min  the tool", "did not run: unbuilt (the build of broken failed)", "1 passed, 1 failed")
+        self.expect(
+            1, "long", "7 min  the tool", "did not run: unbuilt (the build of broken failed)", "1 passed, 1 failed"
+        )
 
     def test_no_test_or_word_is_ignored(self):
         self.register("small", "unit", "true")
         self.expect(1, "smal", '"smal" is no tier')
+        self.register("small", "unit", "false")
+        self.expect(1, "", "2 tests have the name small")
         self.register("lost", "other", "true")
         self.expect(1, "", "the test lost has no label that the test plan knows")
 
