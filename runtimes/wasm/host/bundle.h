@@ -45,8 +45,8 @@ const char *variable_find(const struct rt_strings *env, const char *name);
  *
  * Patterns, as a JSON array or separated by commas: "api.example.com" (any port), "api.example.com:8443",
  * "*.example.com" (any name below it), "*", "10.0.0.0/8"; for ports also "8000..8100", without the last, and "*".
- * "http://" and "https://" in front stand for their ports, "*://" for any. An IPv6 address stands alone or in brackets.
- * Upper and lower case are the same. -EINVAL names the pattern.
+ * "http://" and "https://" in front allow only that scheme, and only its port unless one is given; "*://" allows both.
+ * An IPv6 address stands alone or in brackets. Upper and lower case are the same. -EINVAL names the pattern.
  */
 int outbound_parse(const char *text, struct arena *arena, struct rt_strings *ret, struct err *err);
-bool outbound_allows(const struct rt_strings *patterns, const char *host, uint16_t port);
+bool outbound_allows(const struct rt_strings *patterns, const char *host, uint16_t port, bool https);

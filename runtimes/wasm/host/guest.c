@@ -65,13 +65,13 @@ static int before_first_instruction(void *user)
 
 /* ---- while the node is in sight ---- */
 
-static bool guest_may_send(void *user, const char *host, uint16_t port)
+static bool guest_may_send(void *user, const char *host, uint16_t port, bool https)
 {
     const struct guest_part *p = user;
     const struct bundle *b = p->guest->plan->bundle;
 
-    return (!b->hosts_limited || outbound_allows(&b->allowed_hosts, host, port)) &&
-           (!p->part || outbound_allows(&p->hosts, host, port));
+    return (!b->hosts_limited || outbound_allows(&b->allowed_hosts, host, port, https)) &&
+           (!p->part || outbound_allows(&p->hosts, host, port, https));
 }
 
 static bool guest_is_given(const char *const *names, size_t len, const char *name)

@@ -13,7 +13,10 @@
 JSON_STRUCT(host_list, HOST_LIST_FIELDS);
 JSON_TYPE(host_list, HOST_LIST_FIELDS);
 
+enum scheme { SCHEME_ANY, SCHEME_HTTP, SCHEME_HTTPS };
+
 struct pattern {
+    enum scheme scheme;
     const char *host;
     size_t host_len;
     int64_t port, port_end; /* the first, and behind the last; 0: any */
@@ -50,8 +53,9 @@ static int outbound_split(const char *text, struct pattern *ret)
     const char *begin = text;
     static const struct {
         const char *prefix;
+        enum scheme scheme;
         int64_t port;
-    } schemes[] = { { "https://", 443 }, { "http://", 80 }, { "*://", 0 } };
+    } schemes[] = { { "https://", SCHEME_HTTPS, 443 }, { "http://", SCHEME_HTTP, 80 }, { "*://", SCHEME_ANY, 0 } };
     const char *colon;
     size_t len;
 
@@ -59,6 +63,7 @@ static int outbound_split(const char *text, struct pattern *ret)
     for (size_t i = 0; i < ARRAY_LEN(schemes); i++)
         if (str_has_prefix(text, schemes[i].prefix)) {
             text += strlen(schemes[i].prefix);
+            ret->scheme = schemes[i].scheme;
             ret->port = schemes[i].port;
             ret->port_end = ret->port + 1;
             break;
@@ -168,12 +173,14 @@ int outbound_parse(const char *text, struct arena *arena, struct rt_strings *ret
     return r;
 }
 
-static bool outbound_matches(const char *text, const char *host, uint16_t port)
+static bool outbound_matches(const char *text, const char *host, uint16_t port, bool https)
 {
     struct pattern p;
     size_t len = strlen(host);
 
     if (outbound_split(text, &p) < 0 || (p.port && (port < p.port || port >= p.port_end)))
+        return false;
+    if (p.scheme != SCHEME_ANY && p.scheme != (https ? SCHEME_HTTPS : SCHEME_HTTP))
         return false;
     if (p.host[0] != '*')
         return (len == p.host_len && strncasecmp(host, p.host, len) == 0) || is_in_network(p.host, p.host_len, host);
@@ -181,10 +188,10 @@ static bool outbound_matches(const char *text, const char *host, uint16_t port)
            (len > p.host_len - 1 && strncasecmp(host + len - (p.host_len - 1), p.host + 1, p.host_len - 1) == 0);
 }
 
-bool outbound_allows(const struct rt_strings *patterns, const char *host, uint16_t port)
+bool outbound_allows(const struct rt_strings *patterns, const char *host, uint16_t port, bool https)
 {
     for (size_t i = 0; i < patterns->len; i++)
-        if (outbound_matches(patterns->items[i], host, port))
+        if (outbound_matches(patterns->items[i], host, port, https))
             return true;
     return false;
 }

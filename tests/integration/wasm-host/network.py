@@ -66,7 +66,8 @@ class Outbound(Net):
         server, port = self.server()
         for hosts in (f"127.0.0.1:{port}", f'["http://127.0.0.1:{port}"]', "127.0.0.1", "*", "example.com, 127.0.0.1"):
             self.fetch(f"http://127.0.0.1:{port}/yes", 0, "status 200", allowed_hosts=hosts)
-        for hosts in ("example.com", "*.example.com", f"127.0.0.1:{port + 1}", "http://127.0.0.1", "[]", "", "localhost"):
+        for hosts in ("example.com", "*.example.com", f"127.0.0.1:{port + 1}", "http://127.0.0.1", "[]", "", "localhost",
+                      f"https://127.0.0.1:{port}", "https://*:*"):
             self.fetch(f"http://127.0.0.1:{port}/no", 1, "error", allowed_hosts=hosts)
         self.assertNotIn("/no", server.seen)
         self.assertIn("is no host", self.refused_bundle(self.bundle("fetch", allowed_hosts="a b/c")))
@@ -108,11 +109,11 @@ class Sockets(Net):
         self.assertEqual(end.code, 1, end)
         self.assertIn("error", end.err)
         self.assertEqual(server.seen, [])
-        c = self.started("tcp", "serve", "7002", "1", allowed_hosts="").says("listening on 7002")
-        with socket.create_connection(("127.0.0.1", 7002)) as client:
-            client.sendall(b"x")
-            self.assertEqual(client.recv(100), b"x")
-        self.assertEqual(c.wait().code, 0)
+
+    def test_listening_is_refused_where_a_list_is_set(self):
+        end = self.run_guest("tcp", "serve", "7002", "1", allowed_hosts="example.com")
+        self.assertEqual(end.code, 1, end)
+        self.assertNotIn("listening", end.out)
 
     def test_sockets_are_bounded_by_the_files_it_may_open(self):
         bundle = self.bundle("tcp", "hoard")

@@ -27,7 +27,7 @@ pub struct Config {
     pub may_connect: bool,
     pub outbound_max: u32,
     user: *mut c_void,
-    may_send: Option<unsafe extern "C" fn(*mut c_void, *const c_char, u16) -> bool>,
+    may_send: Option<unsafe extern "C" fn(*mut c_void, *const c_char, u16, bool) -> bool>,
     may_open: Option<unsafe extern "C" fn(*mut c_void, c_int, *const c_char) -> bool>,
     variable: Option<unsafe extern "C" fn(*mut c_void, *const c_char) -> *const c_char>,
     before: Option<unsafe extern "C" fn(*mut c_void) -> c_int>,
@@ -110,8 +110,9 @@ impl Config {
     pub fn cwd(&self) -> Option<String> {
         (!self.cwd.is_null()).then(|| text(self.cwd))
     }
-    pub fn may_send(&self, host: &str, port: u16) -> bool {
-        self.may_send.is_none_or(|f| CString::new(host).is_ok_and(|host| unsafe { f(self.user, host.as_ptr(), port) }))
+    pub fn may_send(&self, host: &str, port: u16, https: bool) -> bool {
+        self.may_send
+            .is_none_or(|f| CString::new(host).is_ok_and(|host| unsafe { f(self.user, host.as_ptr(), port, https) }))
     }
     fn may(&self, kind: c_int, label: &str) -> bool {
         self.may_open

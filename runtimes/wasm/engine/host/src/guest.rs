@@ -8,7 +8,6 @@ use std::sync::{Arc, OnceLock, Weak};
 use tokio::sync::Semaphore;
 use wasmtime::component::{Component, InstancePre, Linker, ResourceTable};
 use wasmtime::{Engine, Result, Store, StoreLimits, StoreLimitsBuilder};
-use wasmtime_wasi::sockets::SocketAddrUse;
 use wasmtime_wasi::{FsPerms, WasiCtx, WasiCtxBuilder, WasiCtxView, WasiView};
 use wasmtime_wasi_http::{Error, RequestOptions, WasiBody, WasiHttpCtx, WasiHttpCtxView, WasiHttpHooks, WasiHttpView};
 
@@ -76,8 +75,9 @@ impl Outbound {
     }
 
     fn allows(&self, uri: &http::Uri) -> bool {
-        let port = uri.port_u16().unwrap_or(if uri.scheme() == Some(&http::uri::Scheme::HTTPS) { 443 } else { 80 });
-        uri.host().is_some_and(|host| self.config.may_send(host.trim_matches(['[', ']']), port))
+        let https = uri.scheme() == Some(&http::uri::Scheme::HTTPS);
+        let port = uri.port_u16().unwrap_or(if https { 443 } else { 80 });
+        uri.host().is_some_and(|host| self.config.may_send(host.trim_matches(['[', ']']), port, https))
     }
 }
 
@@ -123,12 +123,10 @@ pub fn store(engine: &Engine, outbound: &Outbound, stdin: bool) -> Result<Store<
     if let Some(cwd) = config.cwd() {
         builder.initial_cwd(cwd);
     }
-    // Who may not speak to everybody may not ask for names either: a name tells whoever answers for it something.
+    // A guest with a list of hosts gets no name lookups and no sockets. A query carries data to a name server, and an
+    // accepted connection carries data to any peer.
     builder.allow_ip_name_lookup(config.may_connect).allow_tcp(true).allow_udp(true);
-    builder.socket_addr_check(move |_, reason| {
-        let speaks_first = matches!(reason, SocketAddrUse::TcpConnect | SocketAddrUse::UdpSend);
-        Box::pin(async move { config.may_connect || !speaks_first })
-    });
+    builder.socket_addr_check(move |_, _| Box::pin(async move { config.may_connect }));
     let memory_bytes = if config.memory_bytes > 0 { config.memory_bytes as usize } else { usize::MAX };
     let guest = Guest {
         wasi: builder.build(),

@@ -32,11 +32,11 @@ struct component_config {    /* all borrowed for good: a thread may read it unti
     size_t dirs_len;
     const char *cwd;       /* the guest's working directory; NULL: none is set */
     uint64_t memory_bytes; /* of linear memory, of one instance; 0: no limit but the engine's */
-    bool may_connect;      /* wasi:sockets may connect, send, and ask for names; listening is always allowed */
+    bool may_connect;      /* wasi:sockets may bind, listen, connect, send, and look up names */
     uint32_t outbound_max; /* outbound HTTP requests at a time, others wait; 0: no limit */
     void *user;
     /* May a request go to this host? Called on the thread that serves. NULL: to any. */
-    bool (*may_send)(void *user, const char *host, uint16_t port);
+    bool (*may_send)(void *user, const char *host, uint16_t port, bool https);
     /* May it open this store? NULL: any. */
     bool (*may_open)(void *user, enum component_store kind, const char *label);
     /* The value of a variable, borrowed for good. NULL: there is none of that name. */
