@@ -243,7 +243,7 @@ or_undo() {
 print_processes() {
 	local pid name
 	for pid in $(own_pids); do
-		{ name=$(<"/proc/$pid/comm") && printf '%s %s\n' "$pid" "$name"; } 2>/dev/null || :
+		{ read -r name <"/proc/$pid/comm" && printf '%s %s\n' "$pid" "$name"; } 2>/dev/null || :
 	done
 }
 
