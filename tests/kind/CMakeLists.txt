@@ -6,3 +6,5 @@ add_test(NAME kind_kubeadm_init COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubeadm-init
 set_tests_properties(kind_kubeadm_init PROPERTIES LABELS kind TIMEOUT 900 SKIP_RETURN_CODE 77)
 add_test(NAME kind_node COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/node ${CMAKE_BINARY_DIR})
 set_tests_properties(kind_node PROPERTIES LABELS kind TIMEOUT 1800 SKIP_RETURN_CODE 77)
+add_test(NAME kind_quick_start COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/quick-start ${CMAKE_BINARY_DIR}-package)
+set_tests_properties(kind_quick_start PROPERTIES LABELS kind TIMEOUT 900 SKIP_RETURN_CODE 77)
