@@ -146,8 +146,8 @@ static void eviction_add_pod(struct eviction *e, const struct pod_view *pod, boo
         if (layers)
             eviction_add(e, pod,
                          (struct storage_use){ .container = name,
-                                               .path = arena_printf(e->arena, "%s/" RT_OCI_LAYER "/upper",
-                                                                    e->config->state_dir, log.container_id) });
+                                               .path = arena_printf(e->arena, "%s/" RT_OCI_LAYER, e->config->state_dir,
+                                                                    log.container_id) });
     }
 }
 

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -26,8 +27,16 @@ static const char *const of_runtime[] = {
 
 /* Files of /proc that are commonly replaced, so that a program sees its container's limits (lxcfs). */
 static const char *const replaceable[] = {
-    "/proc/cpuinfo",  "/proc/diskstats", "/proc/loadavg", "/proc/meminfo",
-    "/proc/slabinfo", "/proc/stat",      "/proc/swaps",   "/proc/uptime",
+    "/proc/cpuinfo",
+    "/proc/diskstats",
+    "/proc/loadavg",
+    "/proc/meminfo",
+    "/proc/slabinfo",
+    "/proc/stat",
+    "/proc/swaps",
+    "/proc/uptime",
+    "/proc/sys/crypto/fips_enabled",
+    "/proc/sys/kernel/ns_last_pid",
 };
 
 bool mount_is_of_runtime(const char *path)
@@ -71,52 +80,68 @@ static void put_in_order(struct mount_plan *p, const struct mount_line *line)
     p->lines[at] = *line;
 }
 
-/* ---- what a container may not have ---- */
+/* ---- refusals ---- */
 
-/* What the pod can write below /dev may hold a link back to /dev, and nothing comes later that would cover what is
- * mounted through it. What would hang in a volume below /sys beforehand, the true /sys covers. */
-static bool is_inside_another(const char *path, char *const *paths)
+static int refuse_mount(const char *path, const char *why, struct err *err)
 {
-    if (path_is_below(path, "/dev/shm"))
-        return true;
-    for (; mount_rank(path) && *paths; paths++)
-        if (path_is_below(path, *paths) && mount_rank(*paths) && mount_depth(*paths) > 1)
-            return true;
-    return false;
+    return err_set_reason(err, -EINVAL, "CreateContainerConfigError", "mountPath %s: %s", path, why);
 }
 
-static int mount_check(const char *path, char *const *paths, bool privileged, struct err *err)
+/* Whether the mount gives the container the node's directory dir at the same path. */
+static bool is_nodes_own(const struct rt_mount *m, const char *path, const char *dir)
 {
-    bool of_kernel = path_is_within(path, "/proc");
-    const char *objection = NULL;
+    AUTO(free) char *source = str_eq(path, dir) ? path_clean(m->host_path) : NULL;
+
+    return str_eq(source, dir);
+}
+
+/* The refusals of every runtime, which are also runc's. path is the mount's clean path. */
+static int mount_check(const struct rt_mount *m, const char *path, bool privileged, struct err *err)
+{
+    bool in_proc = path_is_within(path, "/proc") && !is_nodes_own(m, path, "/proc");
 
     for (size_t i = 0; i < ARRAY_LEN(replaceable); i++)
-        of_kernel = of_kernel && !str_eq(path, replaceable[i]);
+        in_proc = in_proc && !str_eq(path, replaceable[i]);
     if (str_eq(path, "/"))
-        objection = "a volume cannot take the place of the image";
-    else if (privileged)
-        return 0;
-    else if (str_eq(path, "/dev") || mount_is_of_runtime(path))
-        objection = "the devices of a container that is not privileged are the runtime's own";
-    else if (of_kernel)
-        objection = "in a container that is not privileged /proc is the kernel's own";
-    else if (is_inside_another(path, paths))
-        objection = "a volume in /dev or /sys can hold no other, unless the container is privileged";
-    return objection ? err_set_reason(err, -EINVAL, "CreateContainerConfigError", "mountPath %s: %s", path, objection)
-                     : 0;
+        return refuse_mount(path, "a volume cannot take the place of the image", err);
+    if (in_proc && !privileged)
+        return refuse_mount(path, "in a container that is not privileged /proc is the kernel's own", err);
+    return 0;
+}
+
+/* crun opens and chowns files in /dev as root and by path, so the pod must not control them. The path is resolved. */
+static int check_for_other_runtime(const struct rt_mount *m, struct err *err)
+{
+    static const char *const never_opened[] = { "/dev/full", "/dev/random", "/dev/tty", "/dev/urandom", "/dev/zero" };
+    const char *path = m->container_path;
+    bool opened = mount_is_of_runtime(path) || (str_eq(path, "/dev") && !is_nodes_own(m, path, "/dev"));
+
+    for (size_t i = 0; i < ARRAY_LEN(never_opened); i++)
+        opened = opened && !str_eq(path, never_opened[i]);
+    return opened ? refuse_mount(
+                        path, "under another runtime than oarsman-run, only a privileged container can replace it", err)
+                  : 0;
 }
 
 /* ---- the plan ---- */
 
-/* A /dev of the container's own replaces what is mounted in the usual one, but for what guards a device in either. */
-static bool is_replaced(const char *destination, char *const *paths)
+/* A volume replaces the common mount at its path, and hides the kernel file systems below it. It replaces all common
+ * mounts below it if they would propagate to the node. */
+static bool is_replaced(const struct mount_line *common, const struct rt_container_config *config, char *const *paths)
 {
-    bool in_dev = path_is_below(destination, "/dev") && !str_eq(destination, "/dev/null");
+    for (size_t i = 0; i < config->mounts_len; i++) {
+        const bool propagates = config->mounts[i].propagation == RT_PROPAGATION_BIDIRECTIONAL;
 
-    for (; *paths; paths++)
-        if (str_eq(*paths, destination) || (in_dev && str_eq(*paths, "/dev")))
+        if (str_eq(common->destination, paths[i]) ||
+            (path_is_below(common->destination, paths[i]) && (propagates || !str_eq(common->type, "bind"))))
             return true;
+    }
     return false;
+}
+
+static const char *flag_option(const struct rt_mount *m, unsigned flag, const char *denied, const char *allowed)
+{
+    return m->denied & flag ? denied : m->allowed & flag ? allowed : "";
 }
 
 const char *mount_propagation_option(enum rt_mount_propagation propagation)
@@ -143,19 +168,23 @@ int mount_plan(const struct mount_line *common, size_t common_len, const struct 
     paths = p.paths;
     p.lines = xcalloc(common_len + config->mounts_len + 1, sizeof(*p.lines));
     for (size_t i = 0; i < common_len; i++)
-        if (common[i].source && !is_replaced(common[i].destination, paths))
+        if (common[i].source && !is_replaced(&common[i], config, paths))
             put_in_order(&p, &common[i]);
     for (size_t i = 0; i < config->mounts_len; i++) {
         const struct rt_mount *m = &config->mounts[i];
 
-        if (mount_check(paths[i], paths, config->security.privileged, err) < 0)
+        if (mount_check(m, paths[i], config->security.privileged, err) < 0)
             return err->code;
-        strv_pushf(&p.options, "rbind,%s,%s%s%s%s", mount_propagation_option(m->propagation),
-                   !m->readonly            ? "rw"
-                   : m->recursive_readonly ? "rro"
-                                           : "ro",
-                   m->denied & RT_MOUNT_NOEXEC ? ",noexec" : "", m->denied & RT_MOUNT_NOSUID ? ",nosuid" : "",
-                   m->denied & RT_MOUNT_NODEV ? ",nodev" : "");
+        /* runc takes "rw" as a request to clear the flag, which fails for a locked mount in a user namespace. */
+        const char *writable = m->mapped ? "" : ",rw";
+
+        strv_pushf(&p.options, "rbind,%s%s%s%s%s", mount_propagation_option(m->propagation),
+                   !m->readonly            ? writable
+                   : m->recursive_readonly ? ",rro"
+                                           : ",ro",
+                   flag_option(m, RT_MOUNT_NOEXEC, ",noexec", ",exec"),
+                   flag_option(m, RT_MOUNT_NOSUID, ",nosuid", ",suid"),
+                   flag_option(m, RT_MOUNT_NODEV, ",nodev", ",dev"));
         put_in_order(&p, &(struct mount_line){ paths[i], "bind", m->host_path, p.options[i] });
     }
     *ret = TAKE(p, (struct mount_plan){ .len = 0 });
@@ -210,16 +239,11 @@ void mount_plan_write(const struct mount_plan *p, struct json_writer *w)
 
 #define VOLUMES "volumes"
 
-static int refuse_mount(const char *path, const char *why, struct err *err)
-{
-    return err_set_reason(err, -EINVAL, "CreateContainerConfigError", "mountPath %s: %s", path, why);
-}
-
 struct own_mount {
     size_t number;
     const char *place; /* in the container */
     struct rt_mount mount;
-    struct own_mount *outer; /* NULL: it lies in the image, or is a file, which covers no folder */
+    struct own_mount *outer; /* NULL: it lies in the image, or is a file outside /dev, /proc and /sys */
     int tree_fd;             /* hung into another, or others into it; -1: the runtime mounts it */
 };
 
@@ -267,9 +291,15 @@ static void find_own_mounts(const struct rt_container_config *config, const stru
         for (size_t i = 0; i < ret->len; i++)
             if (path_is_below(m->place, ret->items[i].place))
                 m->outer = &ret->items[i];
-        if (m->outer && !is_folder(m->mount.host_path))
+        if (m->outer && !is_folder(m->mount.host_path) && !mount_rank(m->place))
             m->outer = NULL;
     }
+}
+
+static uint64_t mount_attributes(unsigned flags)
+{
+    return (flags & RT_MOUNT_NOEXEC ? MOUNT_ATTR_NOEXEC : 0) | (flags & RT_MOUNT_NOSUID ? MOUNT_ATTR_NOSUID : 0) |
+           (flags & RT_MOUNT_NODEV ? MOUNT_ATTR_NODEV : 0);
 }
 
 /* Before it hangs: other mount namespaces get their copy as it is then. */
@@ -277,13 +307,16 @@ static int set_access(const struct own_mount *m)
 {
     bool follows = m->mount.propagation == RT_PROPAGATION_HOST_TO_CONTAINER;
     struct mount_attr propagation = { .propagation = follows ? MS_SLAVE : MS_PRIVATE };
-    struct mount_attr access = { .attr_set = (m->mount.denied & RT_MOUNT_NOEXEC ? MOUNT_ATTR_NOEXEC : 0) |
-                                             (m->mount.denied & RT_MOUNT_NOSUID ? MOUNT_ATTR_NOSUID : 0) |
-                                             (m->mount.denied & RT_MOUNT_NODEV ? MOUNT_ATTR_NODEV : 0) |
+    struct mount_attr allowed = { .attr_clr = mount_attributes(m->mount.allowed) };
+    struct mount_attr access = { .attr_set = mount_attributes(m->mount.denied) |
                                              (m->mount.readonly ? MOUNT_ATTR_RDONLY : 0) };
     unsigned deep = m->mount.recursive_readonly ? AT_RECURSIVE : 0;
 
     if (mount_setattr(m->tree_fd, "", AT_EMPTY_PATH | AT_RECURSIVE, &propagation, sizeof(propagation)) < 0)
+        return -1;
+    /* On a node in a user namespace the flags may be locked. */
+    if (allowed.attr_clr && mount_setattr(m->tree_fd, "", AT_EMPTY_PATH, &allowed, sizeof(allowed)) < 0 &&
+        errno != EPERM)
         return -1;
     return mount_setattr(m->tree_fd, "", AT_EMPTY_PATH | deep, &access, sizeof(access));
 }
@@ -390,7 +423,8 @@ static int mount_prepare_one(const char *dir, struct own_mount *m, int users_fd,
         return err->code;
     /* It has them: who has no rights outside may not even say them again, unless with all that the mount has beside. */
     m->mount.readonly = false;
-    m->mount.denied = 0;
+    m->mount.denied = m->mount.allowed = 0;
+    m->mount.mapped = true;
     return 0;
 }
 
@@ -509,6 +543,51 @@ static void create_managed_mount_points(const struct rt_container_config *config
         }
 }
 
+/* Mounts in a volume reach the node only if its source is on a shared mount. */
+static int check_shared(const struct rt_mount *m, struct err *err)
+{
+    AUTO(buf_done) struct buf mountinfo = BUF_INIT(LIMIT_IMAGE_MOUNTS_BYTES);
+    struct statx st;
+
+    if (statx(AT_FDCWD, m->host_path, AT_STATX_DONT_SYNC, STATX_MNT_ID, &st) < 0)
+        return err_errno(err, errno, "mountPath %s: %s", m->container_path, m->host_path);
+    if (file_read(AT_FDCWD, "/proc/self/mountinfo", &mountinfo, err) < 0)
+        return err->code;
+    AUTO(free) char *id = xasprintf("%llu ", (unsigned long long)st.stx_mnt_id);
+    AUTO(strv_free) char **lines = strv_split(buf_str(&mountinfo), '\n');
+    for (char **line = lines; *line; line++) {
+        AUTO(strv_free) char **fields = str_has_prefix(*line, id) ? strv_split(*line, ' ') : NULL;
+        enum { MOUNT_POINT = 4, FIRST_OPTIONAL = 6 }; /* "shared:N" is the first of the optional fields */
+
+        if (strv_len(fields) > FIRST_OPTIONAL && !str_has_prefix(fields[FIRST_OPTIONAL], "shared:"))
+            return err_set(err, -EINVAL, "path \"%s\" is mounted on \"%s\" but it is not a shared mount", m->host_path,
+                           fields[MOUNT_POINT]);
+    }
+    return 0;
+}
+
+/* The pod can put links into its /dev/shm, so a volume below it is treated as a volume in a volume. */
+static int add_shm_if_outer(const char *shm_dir, struct arena *arena, struct rt_container_config *config,
+                            struct err *err)
+{
+    const struct rt_mount shm = { .container_path = "/dev/shm",
+                                  .host_path = shm_dir,
+                                  .denied = RT_MOUNT_NOSUID | RT_MOUNT_NODEV,
+                                  .allowed = RT_MOUNT_NOEXEC };
+    bool is_outer = false;
+
+    for (size_t i = 0; i < config->mounts_len; i++) {
+        if (str_eq(config->mounts[i].container_path, shm.container_path))
+            return 0;
+        is_outer = is_outer || path_is_below(config->mounts[i].container_path, shm.container_path);
+    }
+    if (!is_outer || !shm_dir)
+        return 0;
+    config->mounts = array_join(arena, config->mounts, config->mounts_len, &shm, 1, sizeof(shm));
+    config->mounts_len++;
+    return config->mounts ? 0 : err_set(err, -E2BIG, "the container's configuration is too large");
+}
+
 int mount_prepare(const struct mount_context *context, const struct rt_container_config *config, struct arena *arena,
                   struct rt_container_config *ret, struct err *err)
 {
@@ -520,12 +599,19 @@ int mount_prepare(const struct mount_context *context, const struct rt_container
         return 0;
     if (mount_plan(NULL, 0, config, &plan, err) < 0)
         return err->code;
+    for (size_t i = 0; i < config->mounts_len && !context->users->len; i++)
+        if (config->mounts[i].propagation == RT_PROPAGATION_BIDIRECTIONAL && check_shared(&config->mounts[i], err) < 0)
+            return err->code;
     create_managed_mount_points(config, plan.paths);
     if (follows_links && resolve_mount_paths(context->root_fd, &plan, arena, ret, err) < 0)
         return err->code;
-    if (context->users->len || (follows_links && !config->security.privileged))
-        return assemble_mounts(context, arena, ret, err);
-    return 0;
+    const bool needs_guard = follows_links && !config->security.privileged;
+    for (size_t i = 0; needs_guard && i < ret->mounts_len; i++)
+        if (check_for_other_runtime(&ret->mounts[i], err) < 0)
+            return err->code;
+    if (needs_guard && !context->users->len && add_shm_if_outer(context->shm_dir, arena, ret, err) < 0)
+        return err->code;
+    return needs_guard || context->users->len ? assemble_mounts(context, arena, ret, err) : 0;
 }
 
 static int release_one(int dir_fd, const char *name, void *user)

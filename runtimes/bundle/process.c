@@ -72,6 +72,8 @@ char **process_env(const struct process_env_input *in)
     }
     for (size_t i = 0; i < in->container_len; i++)
         process_put(&env, in->container[i].key, in->container[i].value);
+    if (str_eq(map_get(&env, "HOME"), ""))
+        free(map_remove(&env, "HOME"));
     put_default(&env, "HOME", in->home);
     put_default(&env, "TERM", in->tty ? "xterm" : NULL);
     for (size_t i = 0; map_next(&env, &i, &name, &value);) {
@@ -140,6 +142,15 @@ static bool find_user(const char *passwd, const char *name, int64_t uid, struct 
             (name ? field_is(ret, PASSWD_NAME, name) : field_id(ret, PASSWD_UID) == uid))
             return true;
     return false;
+}
+
+char *user_home(const char *passwd, int64_t uid)
+{
+    struct line l;
+
+    if (find_user(passwd, NULL, uid, &l) && l.fields > PASSWD_HOME && l.len[PASSWD_HOME] > 0)
+        return xstrndup(l.text[PASSWD_HOME], l.len[PASSWD_HOME]);
+    return xstrdup("/");
 }
 
 struct group_set {

@@ -11,12 +11,14 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/file.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "cgroup/cgroup.h"
 #include "launch/launch.h"
 
-enum { REMOVE_MS = 2000 };
+enum { REMOVE_MS = 2000, CPUS_MAX = 8192 /* the largest CONFIG_NR_CPUS */ };
 
 int launch_group_path(const struct oci_config *c, const char *given, struct arena *arena, const char **ret,
                       struct err *err)
@@ -124,6 +126,16 @@ pid_t launch_group_fork(struct launch_group *g, uint64_t flags, int *ret_pidfd)
     return (pid_t)syscall(SYS_clone3, &args, sizeof(args));
 }
 
+/* The agent may be confined to some processors (CPUAffinity= of systemd), and a container would inherit that. The
+ * kernel cuts this mask to the cgroup's cpuset. As with runc, a failure is no reason not to start. */
+static void reset_cpu_affinity(void)
+{
+    cpu_set_t all[CPUS_MAX / CPU_SETSIZE];
+
+    memset(all, 0xff, sizeof(all));
+    (void)sched_setaffinity(0, sizeof(all), all);
+}
+
 int launch_group_join(const struct launch_group *g, struct err *err)
 {
     for (size_t i = 0; g->files[i]; i++) {
@@ -133,6 +145,56 @@ int launch_group_join(const struct launch_group *g, struct err *err)
     }
     if (g->v2_fd >= 0)
         (void)close(g->v2_fd);
+    reset_cpu_affinity();
+    return 0;
+}
+
+bool launch_cgroup_has_controllers_enabled(const struct launch_group *g)
+{
+    AUTO(close) int fd = g->v2_fd >= 0 ? openat(g->v2_fd, "cgroup.subtree_control", O_RDONLY | O_CLOEXEC) : -1;
+    char first;
+
+    return fd >= 0 && read(fd, &first, 1) == 1 && first != '\n';
+}
+
+/* file is "MOUNT/a/b/cgroup.procs", and path is "/a/b/c". Returns "/c", or NULL if path is not below that cgroup. */
+static const char *path_below_cgroup(const char *file, const char *path)
+{
+    for (size_t len = strlen(path); len-- > 1;) {
+        AUTO(free) char *suffix = path[len] == '/' ? xasprintf("%.*s/cgroup.procs", (int)len, path) : NULL;
+
+        if (suffix && str_has_suffix(file, suffix))
+            return path + len;
+    }
+    return NULL;
+}
+
+int launch_cgroup_follow(struct launch_group *g, pid_t pid, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("/proc/%d/cgroup", (int)pid);
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
+    AUTO(close) int dir_fd = -1;
+    const char *below = NULL;
+    size_t index = 0;
+    int procs_fd;
+
+    if (file_read(AT_FDCWD, path, &text, err) < 0)
+        return err->code;
+    AUTO(strv_free) char **lines = strv_split(buf_str(&text), '\n');
+    for (char **line = lines; *line && g->born_in; line++)
+        if (str_has_prefix(*line, "0::"))
+            below = path_below_cgroup(g->born_in, *line + strlen("0::"));
+    if (!below)
+        return 0;
+    if (path_open_beneath(g->v2_fd, below, O_RDONLY | O_DIRECTORY, 0, &dir_fd, err) < 0 ||
+        path_open_beneath(dir_fd, "cgroup.procs", O_WRONLY, 0, &procs_fd, err) < 0)
+        return err_wrap(err, "join the cgroup of the container's first process");
+    while (g->files[index] != g->born_in)
+        index++;
+    (void)close(g->fds[index]);
+    (void)close(g->v2_fd);
+    g->fds[index] = procs_fd;
+    g->v2_fd = TAKE_FD(dir_fd);
     return 0;
 }
 

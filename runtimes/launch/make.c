@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/sched.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -15,6 +17,14 @@
 #include "launch/launch.h"
 
 enum { EXIT_NOT_RUN = 126 };
+
+/* The messages of the first process. Any other one is a terminal or the text of an error. */
+#define READY "R"
+#define RETRY "A"
+struct handover {
+    int32_t zero; /* no text begins so */
+    pid_t pid;
+};
 
 /* Recorded before it is made: without a process yet. */
 static int make_group(struct launch *l, struct err *err)
@@ -32,13 +42,21 @@ static int make_group(struct launch *l, struct err *err)
     return r;
 }
 
+static int record_process(struct launch *l, struct err *err)
+{
+    l->state.pid = l->pid;
+    if (proc_start_time(l->pid, &l->state.start_ticks) < 0)
+        return err_set(err, -ESRCH, "the container's process has ended");
+    return launch_state_write(l->options->root, &l->state, err);
+}
+
 static int start_process(struct launch *l, struct err *err)
 {
     int fds[2];
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
         return err_errno(err, errno, "socketpair");
-    if (launch_namespaces_join_pid(&l->namespaces, err) < 0) /* for children: this process stays where it is */
+    if (launch_namespaces_join_pid(&l->namespaces, err) < 0) /* this affects only the children */
         return err->code;
     l->maker_fd = fds[0];
     l->pid = launch_group_fork(&l->group, l->clone_flags, &l->pidfd);
@@ -51,27 +69,59 @@ static int start_process(struct launch *l, struct err *err)
     if (l->pid < 0)
         return err_errno(err, errno, "fork");
     (void)close(fds[1]);
-    l->state.pid = l->pid;
-    if (proc_start_time(l->pid, &l->state.start_ticks) < 0)
-        return err_set(err, -ESRCH, "the container's process has ended");
-    return launch_state_write(l->options->root, &l->state, err);
+    return record_process(l, err);
+}
+
+/* The process has announced that it exits. */
+static void reap_process(struct launch *l)
+{
+    while (waitpid(l->pid, NULL, 0) < 0 && errno == EINTR)
+        ;
+    l->pid = 0;
+    cleanup_close(&l->pidfd);
+}
+
+static int adopt_successor(struct launch *l, const char *message, struct err *err)
+{
+    struct handover handover;
+
+    memcpy(&handover, message, sizeof(handover));
+    reap_process(l);
+    l->pid = handover.pid; /* it is a child of this process, so the pid cannot be reused */
+    l->pidfd = (int)syscall(SYS_pidfd_open, l->pid, 0);
+    return l->pidfd < 0 ? err_errno(err, errno, "open the container's process") : record_process(l, err);
+}
+
+static int restart_process(struct launch *l, struct err *err)
+{
+    reap_process(l);
+    cleanup_close(&l->maker_fd);
+    l->retried = true;
+    return start_process(l, err);
 }
 
 static int await_process(struct launch *l, struct err *err)
 {
-    char text[ERR_MSG_MAX];
-    ssize_t n = launch_receive(l->maker_fd, text, sizeof(text) - 1, &l->terminal_fd);
+    for (int r = 0; r == 0;) {
+        char text[ERR_MSG_MAX];
+        int fd;
+        const ssize_t n = launch_receive(l->maker_fd, text, sizeof(text) - 1, &fd);
 
-    if (l->terminal_fd >= 0) {
-        int none;
-        n = launch_receive(l->maker_fd, text, sizeof(text) - 1, &none);
+        if (n <= 0)
+            return err_set(err, -EIO, "the container's process ended before it was ready");
+        text[n] = '\0';
+        if (fd >= 0)
+            l->terminal_fd = fd;
+        else if (str_eq(text, READY))
+            return 0;
+        else if (str_eq(text, RETRY) && !l->retried)
+            r = restart_process(l, err);
+        else if (n == sizeof(struct handover) && text[0] == '\0')
+            r = adopt_successor(l, text, err);
+        else
+            r = err_set(err, -EIO, "%s", text);
     }
-    if (n == 1 && text[0] == 'R')
-        return 0;
-    if (n <= 0)
-        return err_set(err, -EIO, "the container's process ended before it was ready");
-    text[n] = '\0';
-    return err_set(err, -EIO, "%s", text); /* its own message, word for word */
+    return err->code;
 }
 
 static int release_process(struct launch *l, struct err *err)
@@ -140,13 +190,40 @@ _Noreturn void launch_refuse(const struct launch *l, const char *why)
     _exit(EXIT_NOT_RUN);
 }
 
+_Noreturn void launch_retry(const struct launch *l)
+{
+    launch_refuse(l, RETRY);
+}
+
+int launch_continue_in_pid_namespace(const struct launch *l, struct err *err)
+{
+    struct clone_args args = { .flags = CLONE_NEWPID | CLONE_PARENT };
+    int announced[2];
+    char byte = 0;
+
+    if (pipe2(announced, O_CLOEXEC) < 0)
+        return err_errno(err, errno, "pipe");
+    const struct handover handover = { .pid = (pid_t)syscall(SYS_clone3, &args, sizeof(args)) };
+    if (handover.pid < 0)
+        return err_errno(err, errno, "create a pid namespace");
+    if (handover.pid > 0)
+        _exit(write(l->maker_fd, &handover, sizeof(handover)) < 0 || write(announced[1], &byte, 1) < 0);
+    /* The parent must learn the new pid before any other message. */
+    (void)close(announced[1]);
+    if (read(announced[0], &byte, 1) != 1)
+        _exit(EXIT_NOT_RUN);
+    (void)close(announced[0]);
+    launch_begin();
+    return 0;
+}
+
 /* The process no longer needs a death signal here: if the parent dies before it has recorded the process, the read
  * fails. */
 void launch_report_ready(const struct launch *l)
 {
     char byte;
 
-    if (write(l->maker_fd, "R", 1) != 1 || read(l->maker_fd, &byte, 1) != 1 || byte != 'K')
+    if (write(l->maker_fd, READY, 1) != 1 || read(l->maker_fd, &byte, 1) != 1 || byte != 'K')
         _exit(EXIT_NOT_RUN);
     (void)!write(l->maker_fd, "K", 1);
 }

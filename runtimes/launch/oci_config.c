@@ -106,7 +106,7 @@ gid_t oci_gid_outside(const struct oci_config *c, int64_t gid)
 static const struct mount_option {
     const char *name;
     size_t flag;
-    uint64_t propagation, attribute;
+    uint64_t propagation, attribute, cleared;
     bool data;   /* with a text behind "=" if the name ends so */
     size_t text; /* where that is wanted by itself; offsets in struct mount_options; 0: none */
 } mount_option_table[] = {
@@ -121,11 +121,11 @@ static const struct mount_option {
     { .name = "rslave", .propagation = MS_SLAVE },
     { .name = "shared", .propagation = MS_SHARED },
     { .name = "rshared", .propagation = MS_SHARED },
-    { .name = "suid" },
+    { .name = "suid", .cleared = MOUNT_ATTR_NOSUID },
     { .name = "nosuid", .attribute = MOUNT_ATTR_NOSUID },
-    { .name = "dev" },
+    { .name = "dev", .cleared = MOUNT_ATTR_NODEV },
     { .name = "nodev", .attribute = MOUNT_ATTR_NODEV },
-    { .name = "exec" },
+    { .name = "exec", .cleared = MOUNT_ATTR_NOEXEC },
     { .name = "noexec", .attribute = MOUNT_ATTR_NOEXEC },
     { .name = "atime" },
     { .name = "noatime", .attribute = MOUNT_ATTR_NOATIME },
@@ -161,7 +161,8 @@ static int mount_option_apply(const char *text, struct mount_options *to)
             to->propagation = o->propagation;
         if (o->data)
             to->data[to->data_len++] = text;
-        to->attributes |= o->attribute;
+        to->attributes = (to->attributes | o->attribute) & ~o->cleared;
+        to->cleared = (to->cleared | o->cleared) & ~o->attribute;
         return 0;
     }
     return -EOPNOTSUPP;

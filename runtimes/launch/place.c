@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <linux/nsfs.h>
 #include <sched.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -15,60 +16,81 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/str.h"
 #include "launch/launch.h"
 
-/* Makes the last component of *path, or, where a dangling link stands, puts its target for the path. */
-static int place_make_or_follow(int root_fd, char **path, bool file, struct err *err)
+/* Opens the deepest ancestor of path that exists. *ret_rest is the part of path below it. */
+static int open_existing_ancestor(int root_fd, const char *path, int *ret_fd, const char **ret_rest)
 {
-    AUTO(free) char *parent = NULL;
-    AUTO(free) char *name = NULL;
-    AUTO(close) int parent_fd = -1;
-    char target[PATH_MAX];
-    size_t end = strlen(*path), start;
-    ssize_t len;
-    int r;
+    for (size_t end = strlen(path);;) {
+        while (end > 0 && path[end - 1] == '/')
+            end--;
+        while (end > 0 && path[end - 1] != '/')
+            end--;
+        AUTO(free) char *ancestor = xasprintf("/%.*s", (int)end, path);
+        const int r = path_open_beneath(root_fd, ancestor, O_PATH | O_DIRECTORY, 0, ret_fd, NULL);
 
-    while (end > 0 && (*path)[end - 1] == '/') /* "/a/b/" is "/a" and "b" */
-        end--;
-    for (start = end; start > 0 && (*path)[start - 1] != '/';)
-        start--;
-    parent = start > 0 ? xstrndup(*path, start) : xstrdup("/");
-    name = xstrndup(*path + start, end - start);
-    r = path_mkdirs_beneath(root_fd, parent, 0755, &parent_fd, err);
+        *ret_rest = path + end;
+        if (r != -ENOENT || end == 0)
+            return r;
+    }
+}
+
+enum { LOOK_UP_AGAIN = 1 };
+
+/* Creates the missing components of *path, each relative to the one before. LOOK_UP_AGAIN: it met ".." or a link, which
+ * only a lookup from the root can follow. The target of a link has replaced it in *path. */
+static int create_missing(int root_fd, char **path, bool file, int *ret_fd)
+{
+    AUTO(close) int fd = -1;
+    const char *rest;
+    char target[PATH_MAX];
+    const int r = open_existing_ancestor(root_fd, *path, &fd, &rest);
+
     if (r < 0)
         return r;
-    len = readlinkat(parent_fd, name, target, sizeof(target) - 1);
-    if (len < 0) {
-        AUTO(close) int file_fd = -1;
+    while (*rest) {
+        AUTO(free) char *name = xstrndup(rest, strcspn(rest, "/"));
+        const char *after = rest + strlen(name), *next = after + strspn(after, "/");
 
-        if (file)
-            file_fd = openat(parent_fd, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644);
-        r = file ? file_fd : mkdirat(parent_fd, name, 0755);
-        return r < 0 ? err_errno(err, errno, "make %s", *path) : 0;
+        if (str_eq(name, ".."))
+            return LOOK_UP_AGAIN;
+        if ((file && !*next ? mknodat(fd, name, S_IFREG | 0644, 0) : mkdirat(fd, name, 0755)) < 0) {
+            if (errno != EEXIST)
+                return -errno;
+            const ssize_t len = readlinkat(fd, name, target, sizeof(target));
+            if (len > 0) {
+                char *followed =
+                    xasprintf("%.*s%.*s%s", target[0] == '/' ? 0 : (int)(rest - *path), *path, (int)len, target, after);
+                free(*path);
+                *path = followed;
+            }
+            if (!str_eq(name, "."))
+                return LOOK_UP_AGAIN;
+        }
+        const int child = openat(fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC | (file && !*next ? 0 : O_DIRECTORY));
+        if (child < 0)
+            return -errno;
+        cleanup_close(&fd);
+        fd = child;
+        rest = next;
     }
-    target[len] = '\0';
-    free(*path);
-    *path = target[0] == '/' ? xstrdup(target) : xasprintf("%s/%s", parent, target);
+    *ret_fd = TAKE_FD(fd);
     return 0;
 }
 
 int launch_place(int root_fd, const char *path, bool file, int *ret_fd, struct err *err)
 {
-    AUTO(free) char *at = xstrdup(path);
-    struct err own = ERR_INIT;
+    AUTO(free) char *current = xstrdup(path);
 
     for (int i = 0; i < LIMIT_PLACE_LINKS; i++) {
-        int r = path_open_beneath(root_fd, at, O_PATH | O_CLOEXEC, 0, ret_fd, &own);
+        int r = path_open_beneath(root_fd, current, O_PATH, 0, ret_fd, NULL);
 
-        if (r == -ENOENT) {
-            err_clear(&own);
-            r = place_make_or_follow(root_fd, &at, file, &own);
-            if (r == 0)
-                continue;
-        }
-        if (r < 0 && err)
-            err_copy(err, &own);
-        return r;
+        if (r != -ENOENT)
+            return r < 0 ? err_errno(err, -r, "open %s", current) : 0;
+        r = create_missing(root_fd, &current, file, ret_fd);
+        if (r != LOOK_UP_AGAIN)
+            return r < 0 ? err_errno(err, -r, "create %s", current) : 0;
     }
     return err_set(err, -ELOOP, "%s: too many symbolic links", path);
 }
@@ -84,6 +106,8 @@ int launch_check_mount_point(int fd, const struct statx *root, struct statx *ret
 
     if (launch_identify(fd, &st) < 0)
         return err_errno(err, errno, "stat the mount point");
+    if (S_ISLNK(st.stx_mode)) /* another container has replaced the file that was just created */
+        return err_errno(err, ELOOP, "open the mount point");
     if (st.stx_mnt_id == root->stx_mnt_id && (st.stx_attributes & STATX_ATTR_MOUNT_ROOT))
         return err_set(err, -EINVAL, "a symbolic link leads to /, and a volume cannot replace the container's root");
     if (ret)

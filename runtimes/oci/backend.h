@@ -78,6 +78,7 @@ struct oci {
     struct oci_program *programs; /* the node's own is the last */
     size_t programs_len;
     bool launches_by_default; /* oarsman-run runs what asks for none */
+    bool runc_is_default;     /* no runtime has the handler "runc", so that name means the default runtime */
     int small_ns_fd;          /* for oarsman-run; -1: there is none */
     char *small_ns;           /* path by which it finds that */
     struct own_power own;

@@ -111,9 +111,9 @@ static int choose_all(struct oci *oci, const struct oci_program *program, struct
 static bool runs_this(const struct oci_program *p, const struct rt_bundle *b)
 {
     const char *handler = str_or(b->place->runtime_handler, "");
+    const bool is_default = str_empty(handler) || (p->oci->runc_is_default && str_eq(handler, "runc"));
 
-    return !p->handler || str_eq(p->handler, handler) ||
-           (p->launches && p->oci->launches_by_default && str_empty(handler));
+    return !p->handler || str_eq(p->handler, handler) || (p->launches && p->oci->launches_by_default && is_default);
 }
 
 int bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
@@ -368,15 +368,57 @@ static void make_mount_parents(int root_fd, const struct rt_container_config *co
     }
 }
 
+/* Each directory that the image declares as a VOLUME is copied to the node's disk, beside the writable layer. */
+static int add_image_volumes(int root_fd, const struct request *q, struct arena *arena, struct rt_container_config *ret,
+                             struct err *err)
+{
+    if (volumes_add(root_fd, &q->image.run->volumes, q->config, arena, ret, err) < 0)
+        return err->code;
+    for (size_t i = q->config->mounts_len; i < ret->mounts_len; i++) {
+        struct rt_mount *m = (struct rt_mount *)(uintptr_t)&ret->mounts[i]; /* volumes_add() has allocated them */
+        const char *copy = arena_printf(arena, "%s/volumes/%zu", q->layer_dir, i);
+        struct stat st;
+
+        if (!copy)
+            return err_set(err, -E2BIG, "the container's configuration is too large");
+        if (stat(m->host_path, &st) == 0 && !S_ISDIR(st.st_mode))
+            continue;
+        if (folder_give(root_fd, m->container_path, &q->place.users, err) < 0 ||
+            volume_copy(m->host_path, copy, err) < 0)
+            return err_wrap(err, "the image's volume %s", m->container_path);
+        m->host_path = copy;
+        m->allowed = RT_MOUNT_DATA; /* as in the container's root, whatever the options of that disk are */
+    }
+    return 0;
+}
+
+/* For another runtime than oarsman-run. In a volume, the runtime creates the directory after the mounts. */
+static int create_cwd_in_image(int root_fd, const struct request *q, struct err *err)
+{
+    AUTO(free) char *cwd = path_clean(q->spec.cwd);
+    AUTO(close) int fd = -1;
+    struct stat st;
+
+    for (size_t i = 0; i < q->with_volumes.mounts_len; i++)
+        if (path_is_within(cwd, q->with_volumes.mounts[i].container_path))
+            return 0;
+    if (folder_make(root_fd, q->spec.cwd, &fd, err) < 0)
+        return err_wrap(err, "working directory %s", q->spec.cwd);
+    if (fstat(fd, &st) == 0 && !S_ISDIR(st.st_mode))
+        return err_errno(err, ENOTDIR, "working directory %s", q->spec.cwd);
+    return folder_give(root_fd, q->spec.cwd, &q->place.users, err);
+}
+
 static int look_inside(const struct rt_bundle *b, struct request *q, struct err *err)
 {
     AUTO(close) int root_fd = open(q->rootfs, O_PATH | O_DIRECTORY | O_CLOEXEC);
     const struct rt_container_config *config = q->config;
-    const struct rt_names *volumes = &q->image.run->volumes;
+    const struct mount_context context = { .root_fd = root_fd,
+                                           .dir = b->dir,
+                                           .users = &q->place.users,
+                                           .shm_dir = q->place.shm_dir,
+                                           .launcher = q->program->launches };
     struct rt_container_config all;
-    AUTO(close) int cwd_fd = -1;
-    struct stat st;
-    int r;
 
     if (root_fd < 0)
         return err_errno(err, errno, "%s", q->rootfs);
@@ -384,27 +426,16 @@ static int look_inside(const struct rt_bundle *b, struct request *q, struct err 
     if (q->spec.cwd[0] != '/')
         return err_set(err, -EINVAL, "working directory %s is not absolute", q->spec.cwd);
     make_mount_sources(config);
-    r = user_resolve_in(root_fd, &config->security, q->image.run->user, &q->user, err);
+    if (user_resolve_in(root_fd, &config->security, q->image.run->user, &q->user, err) < 0)
+        return err->code;
     q->rt_user = user_as_rt(&q->user);
-    if (r == 0 && folder_make(root_fd, q->spec.cwd, &cwd_fd, err) == 0 && fstat(cwd_fd, &st) == 0 &&
-        !S_ISDIR(st.st_mode))
-        (void)err_errno(err, ENOTDIR, "open %s", q->spec.cwd);
-    if (r == 0 && err->code)
-        r = err_wrap(err, "working directory %s", q->spec.cwd);
-    if (r == 0)
-        r = volumes_add(root_fd, volumes, config, b->arena, &all, err);
-    if (r == 0)
-        r = folder_give(root_fd, q->spec.cwd, &q->place.users, err);
-    for (size_t i = 0; r == 0 && i < volumes->len; i++)
-        r = folder_give(root_fd, volumes->items[i], &q->place.users, err);
-    const struct mount_context context = {
-        .root_fd = root_fd, .dir = b->dir, .users = &q->place.users, .launcher = q->program->launches
-    };
-    if (r == 0)
-        r = mount_prepare(&context, &all, b->arena, &q->with_volumes, err);
-    if (r == 0)
-        make_mount_parents(root_fd, &q->with_volumes, &q->place.users);
-    return r;
+    if (add_image_volumes(root_fd, q, b->arena, &all, err) < 0 ||
+        mount_prepare(&context, &all, b->arena, &q->with_volumes, err) < 0)
+        return err->code;
+    if (context.launcher) /* it creates directories itself, in the container's final view */
+        return 0;
+    make_mount_parents(root_fd, &q->with_volumes, &q->place.users);
+    return create_cwd_in_image(root_fd, q, err);
 }
 
 /* With version 2 out of memory may end the container as a whole. */
@@ -426,6 +457,16 @@ static int make_own_group(struct rt_bundle *b, struct request *q, struct err *er
     return q->group ? launched_group_make(&group, b->arena, launches ? &q->spec.cgroup_procs : &b->joins, err) : 0;
 }
 
+/* Runtimes look HOME up in the container. crun leaves it unset for a user without an entry, so it gets the "/" of the
+ * others here, unless a volume can provide the entry. */
+static const char *fallback_home(const struct request *q)
+{
+    for (size_t i = 0; i < q->with_volumes.mounts_len; i++)
+        if (path_is_within("/etc/passwd", q->with_volumes.mounts[i].container_path))
+            return NULL;
+    return str_eq(q->program->found.name, "crun") && str_eq(q->user.home, "/") ? "/" : NULL;
+}
+
 static int oci_bundle_write_config(const struct rt_bundle *b, struct request *q, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
@@ -435,7 +476,7 @@ static int oci_bundle_write_config(const struct rt_bundle *b, struct request *q,
         .container = q->config->envs,
         .container_len = q->config->envs_len,
         .hostname = q->place.hostname,
-        .home = q->user.home,
+        .home = fallback_home(q),
         .tty = q->config->tty,
     };
     AUTO(strv_free) char **env = process_env(&env_input);

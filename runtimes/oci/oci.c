@@ -402,7 +402,7 @@ static void list_handlers(struct oci *oci, const char *const *others)
     bool users = can_map_users();
     struct rt_handler *h;
 
-    oci->handlers = h = xcalloc(2 + oci->programs_len + strv_len((char *const *)(uintptr_t)others), sizeof(*h));
+    oci->handlers = h = xcalloc(3 + oci->programs_len + strv_len((char *const *)(uintptr_t)others), sizeof(*h));
     *h++ = (struct rt_handler){ .name = xstrdup(""), .recursive_readonly_mounts = true, .user_namespaces = users };
     *h++ = (struct rt_handler){ .name = xstrdup(first), .recursive_readonly_mounts = true, .user_namespaces = users };
     if (first != own)
@@ -418,6 +418,11 @@ static void list_handlers(struct oci *oci, const char *const *others)
     }
     for (size_t i = 0; others && others[i]; i++)
         *h++ = (struct rt_handler){ .name = xstrdup(others[i]), .recursive_readonly_mounts = true, .wasm = true };
+    /* With containerd, "runc" is the handler of the default runtime, whatever program that is. */
+    oci->runc_is_default = !rt_handlers_have(oci->handlers, (size_t)(h - oci->handlers), "runc");
+    if (oci->runc_is_default)
+        *h++ =
+            (struct rt_handler){ .name = xstrdup("runc"), .recursive_readonly_mounts = true, .user_namespaces = users };
     oci->handlers_len = (size_t)(h - oci->handlers);
 }
 

@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -88,17 +87,9 @@ static void spec_write_process(const struct spec_input *in, struct json_writer *
 #define OF_KERNEL "nosuid,noexec,nodev"
 
 /* A device works as well behind a mount that is read-only, where its owner cannot be changed: the container's own, or
- * the machine's where its /dev is mounted. Not in what is shared with the machine, which would get the mount, too. */
+ * the machine's where its /dev is mounted. mount_plan() omits it below a Bidirectional volume. */
 static bool guards_null(const struct spec_input *in)
 {
-    const struct rt_container_config *config = in->config;
-
-    for (size_t i = 0; i < config->mounts_len; i++) {
-        AUTO(free) char *path = path_clean(config->mounts[i].container_path);
-
-        if (str_eq(path, "/dev") && config->mounts[i].propagation == RT_PROPAGATION_BIDIRECTIONAL)
-            return false;
-    }
     /* In a user namespace of the pod it is not the runtime's to give. */
     return in->guards_null && !in->place->user_ns && (in->user->uid || in->user->gid);
 }
@@ -111,6 +102,9 @@ static int spec_write_mounts(const struct spec_input *in, struct json_writer *w,
     /* A new cgroup2 mount in the node's cgroup namespace would reset the options of the node's own mount. oarsman-run
      * avoids that by itself. */
     const bool bind_cgroups = privileged && in->cgroup_version == 2 && !in->launcher;
+    /* Programs map shared memory as executable, which containerd allows. Another runtime cannot clear the flag from
+     * inside a user namespace. */
+    const char *shm = p->user_ns && !in->launcher ? "rbind," OF_KERNEL ",rw" : "rbind,nosuid,exec,nodev,rw";
     const struct mount_line common[] = {
         { "/proc", "proc", "proc", OF_KERNEL },
         { "/dev", "tmpfs", "tmpfs", "nosuid,strictatime,mode=755,size=65536k" },
@@ -120,7 +114,7 @@ static int spec_write_mounts(const struct spec_input *in, struct json_writer *w,
         { "/sys/fs/cgroup", "cgroup", bind_cgroups ? NULL : "cgroup",
           privileged ? OF_KERNEL ",relatime,rw" : OF_KERNEL ",relatime,ro" },
         { "/sys/fs/cgroup", "bind", bind_cgroups ? "/sys/fs/cgroup" : NULL, "rbind,rprivate," OF_KERNEL ",rw" },
-        { "/dev/shm", "bind", p->shm_dir, "rbind," OF_KERNEL ",rw" },
+        { "/dev/shm", "bind", p->shm_dir, shm },
         { "/etc/resolv.conf", "bind", p->resolv_conf, file },
         { "/etc/hostname", "bind", p->hostname_file, file },
         { "/dev/null", "bind", guards_null(in) ? "/dev/null" : NULL, "bind,rprivate,ro,nosuid,noexec" },

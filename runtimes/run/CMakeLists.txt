@@ -2,7 +2,7 @@
 # oarsman-run is linked statically: it starts in a tenth of the time, and there is one for each container.
 find_library(YAJL_STATIC yajl_s REQUIRED)
 find_library(UV_STATIC NAMES uv_a libuv.a REQUIRED)
-set(parts base base_io base_json rt_bundle rt_cgroup rt_launch)
+set(parts base base_io base_json rt_bundle rt_cgroup rt_contract rt_launch)
 set(objects)
 foreach(part ${parts})
   list(APPEND objects $<TARGET_OBJECTS:${part}>)
@@ -11,7 +11,7 @@ add_library(run_static STATIC ${objects}) # the linker takes only what is used
 
 oarsman_program(oarsman-run
   SOURCES bundle.c confine.c create.c devices.c exec.c files.c first.c log.c main.c runtime.c supervise.c)
-foreach(part ${parts} rt_contract)
+foreach(part ${parts})
   target_include_directories(oarsman-run PRIVATE $<TARGET_PROPERTY:${part},INTERFACE_INCLUDE_DIRECTORIES>)
 endforeach()
 # Sorted, small variables share few pages, apart from the large tables of libraries.

@@ -6,6 +6,7 @@
 #include <linux/capability.h>
 #include <linux/keyctl.h>
 #include <linux/seccomp.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
@@ -14,6 +15,7 @@
 
 #include "base/cleanup.h"
 #include "base/file.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "bundle/process.h"
@@ -21,6 +23,7 @@
 
 /* Key permissions, see keyrings(7). The kernel's public headers do not define them. */
 enum { KEY_POSSESSOR_ALL = 0x3f000000, KEY_OWNER_SEARCH = 0x00080000 };
+#define PASSWD_BYTES_MAX (16 * MIB) /* users beyond it have no home directory */
 
 /* The profile is set through the node's /proc, because the container can have anything at that path. */
 static int set_app_armor_profile(const char *profile, struct err *err)
@@ -63,18 +66,15 @@ int run_join_keyring(const char *id, bool create, struct err *err)
 /* ---- the working directory ---- */
 
 /* Magic links such as /proc/PID/root and /proc/self/fd/N lead out of the container, so they are not followed. */
-static int enter_cwd(const char *cwd, struct err *err)
+static int enter_cwd(int root_fd, const char *cwd, bool create, struct err *err)
 {
-    AUTO(close) int root_fd = -1;
     AUTO(close) int fd = -1;
     char path[PATH_MAX];
 
     if (str_eq(cwd, "/")) /* pivot_root and setns have left the process there */
         return 0;
-    root_fd = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (root_fd < 0)
-        return err_errno(err, errno, "working directory %s", cwd);
-    const int r = path_open_beneath(root_fd, cwd, O_PATH, 0, &fd, NULL);
+    const int r = create ? launch_place(root_fd, cwd, false, &fd, NULL)
+                         : path_open_beneath(root_fd, cwd, O_PATH, 0, &fd, NULL);
     /* The system call reports a directory outside the root as "(unreachable)". glibc's getcwd() hides that. */
     if (r < 0 || fchdir(fd) < 0 || syscall(SYS_getcwd, path, sizeof(path)) < 0)
         return err_errno(err, r < 0 ? -r : errno, "working directory %s", cwd);
@@ -201,27 +201,74 @@ static int search_program(const struct oci_process *p, char **ret, struct err *e
                   : err_set(err, -ENOENT, "exec: \"%s\": executable file not found in $PATH", name);
 }
 
-static char **null_terminated(const char *const *items, size_t len)
-{
-    char **all = xcalloc(len + 1, sizeof(*all));
+/* ---- the environment ---- */
 
-    for (size_t i = 0; i < len; i++)
-        all[i] = (char *)(uintptr_t)items[i];
-    return all;
+/* Reads the container's /etc/passwd as it is now: it may be a volume, or the entrypoint may have added the user. The
+ * read is bounded by the file's size, so a link to a fifo, a device or a file of /proc yields nothing. */
+static char *find_home(int root_fd, int64_t uid)
+{
+    AUTO(close) int fd = -1;
+    struct stat st;
+
+    if (path_open_beneath(root_fd, "/etc/passwd", O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, &fd, NULL) < 0 ||
+        fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
+        return user_home("", uid);
+    const size_t size = (size_t)st.st_size < PASSWD_BYTES_MAX ? (size_t)st.st_size : PASSWD_BYTES_MAX;
+    AUTO(free) char *text = xcalloc(size + 1, 1);
+
+    return user_home(read(fd, text, size) > 0 ? text : "", uid);
 }
 
-int run_confine(const struct oci_process *p, const struct run_privileges *r, int death_signal, struct run_program *ret,
-                struct err *err)
+/* An unset or empty HOME becomes the user's home directory, as with runc. */
+static char **final_environment(int root_fd, const struct oci_process *p)
 {
+    char **env = xcalloc(p->env.len + 2, sizeof(*env));
+    const bool has_home = !str_empty(env_value(p, "HOME="));
+    size_t len = 0;
+
+    for (size_t i = 0; i < p->env.len; i++)
+        if (has_home || !str_has_prefix(p->env.items[i], "HOME="))
+            env[len++] = (char *)(uintptr_t)p->env.items[i];
+    if (!has_home) {
+        AUTO(free) char *home = find_home(root_fd, p->user.uid);
+
+        env[len] = xasprintf("HOME=%s", home);
+    }
+    return env;
+}
+
+/* Everything here is looked up as the user, with the capabilities that execve will have. */
+static int resolve_as_user(int root_fd, const struct oci_process *p, struct run_program *ret, struct err *err)
+{
+    ret->env = final_environment(root_fd, p);
+    ret->args = xcalloc(p->args.len + 1, sizeof(*ret->args));
+    for (size_t i = 0; i < p->args.len; i++)
+        ret->args[i] = (char *)(uintptr_t)p->args.items[i];
+    return search_program(p, &ret->path, err);
+}
+
+int run_confine(const struct oci_process *p, const struct run_privileges *r, enum run_role role,
+                struct run_program *ret, struct err *err)
+{
+    AUTO(close) int root_fd = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
     uint64_t permitted = 0;
 
-    if (enter_cwd(p->cwd, err) < 0 || switch_user(p, r, err) < 0 || get_permitted_capabilities(&permitted, err) < 0 ||
-        search_program(p, &ret->path, err) < 0)
+    if (root_fd < 0)
+        return err_errno(err, errno, "open the container's root");
+    /* Root can enter most directories that the user cannot. On NFS with root_squash it is the other way round. */
+    const int as_root = enter_cwd(root_fd, p->cwd, false, err);
+    if (as_root < 0 && as_root != -EACCES && as_root != -EPERM && as_root != -ENOENT)
+        return as_root;
+    err_clear(err);
+    if (switch_user(p, r, err) < 0 || get_permitted_capabilities(&permitted, err) < 0 ||
+        set_capabilities(r->effective & permitted, permitted, err) < 0)
         return err->code;
-    ret->args = null_terminated(p->args.items, p->args.len);
-    ret->env = null_terminated(p->env.items, p->env.len);
+    if ((as_root < 0 && enter_cwd(root_fd, p->cwd, role == RUN_FIRST_PROCESS, err) < 0) ||
+        resolve_as_user(root_fd, p, ret, err) < 0)
+        return err->code;
+    cleanup_close(&root_fd);
     /* The change of user has reset the signal, and the filter may forbid prctl. */
-    if (prctl(PR_SET_PDEATHSIG, death_signal, 0, 0, 0) < 0)
+    if (prctl(PR_SET_PDEATHSIG, role == RUN_EXEC ? SIGKILL : 0, 0, 0, 0) < 0)
         return err_errno(err, errno, "set the parent death signal");
     return drop_privileges(r, permitted, err);
 }

@@ -19,58 +19,45 @@ int run_chown_to_root(const struct oci_config *c, int dir_fd, const char *name)
                                                       AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW);
 }
 
-/* One name after the other: each may be a link that leads nowhere yet. path: a clean one. */
-static int make_folder_of(int root_fd, const char *path, int *ret_fd, struct err *err)
-{
-    for (const char *slash = path; (slash = strchr(slash + 1, '/'));) {
-        AUTO(free) char *folder = xstrndup(path, (size_t)(slash - path));
-
-        if (*ret_fd >= 0)
-            (void)close(TAKE_FD(*ret_fd));
-        if (launch_place(root_fd, folder, false, ret_fd, err) < 0)
-            return err->code;
-    }
-    return 0;
-}
-
 /*
- * path: clean, as seen from root_fd, which is /dev (of_dev) or the root. What is there already stays, as with runc. The
- * folder may lie in a volume, where another container can put a link in the node's place at any time: so the node is
- * born with its mode, because chmod follows links.
+ * path is clean and relative to root_fd, which is /dev (in_dev) or the root. An existing file stays, as with runc. The
+ * directory may be in a volume, where another container can replace the node with a link at any time. So the node is
+ * created with its final mode, because chmod follows links.
  */
-static int make_device(const struct oci_config *c, int root_fd, const char *path, const struct oci_device *d,
-                       bool of_dev, struct err *err)
+static int create_device(const struct oci_config *c, int root_fd, const char *path, const struct oci_device *d,
+                         bool in_dev, struct err *err)
 {
     const mode_t mode = (mode_t)(d->file_mode.has ? d->file_mode.value & 07777 : 0666);
     const char *name = strrchr(path, '/') + 1;
-    AUTO(close) int folder_fd = -1; /* -1: it lies in root_fd itself */
+    AUTO(free) char *dir = xstrndup(path, (size_t)(name - 1 - path));
+    AUTO(close) int dir_fd = -1; /* -1: the node is in root_fd itself */
 
     if (!str_eq(d->type, "b") && !str_eq(d->type, "c"))
-        return err_set(err, -EOPNOTSUPP, "linux.devices: %s of type %s", d->path, d->type);
-    if (make_folder_of(root_fd, path, &folder_fd, err) < 0)
+        return err_set(err, -EOPNOTSUPP, "linux.devices: %s has the unsupported type %s", d->path, d->type);
+    if (*dir && launch_place(root_fd, dir, false, &dir_fd, err) < 0)
         return err_wrap(err, "%s", d->path);
-    if (folder_fd >= 0 && of_dev)
-        (void)run_chown_to_root(c, folder_fd, "");
-    const int at = folder_fd >= 0 ? folder_fd : root_fd;
+    if (dir_fd >= 0 && in_dev && run_chown_to_root(c, dir_fd, "") < 0)
+        return err_errno(err, errno, "chown the directory of %s", d->path);
+    const int at = dir_fd >= 0 ? dir_fd : root_fd;
     const mode_t mask = umask(0);
     int r = mknodat(at, name, (str_eq(d->type, "b") ? S_IFBLK : S_IFCHR) | mode,
                     makedev((unsigned)d->major, (unsigned)d->minor));
 
     (void)umask(mask);
-    if (r == 0)
+    if (r == 0) /* an id without a mapping becomes -1, which leaves the node's root as the owner */
         r = fchownat(at, name, oci_uid_outside(c, d->uid), oci_gid_outside(c, d->gid), AT_SYMLINK_NOFOLLOW);
-    return r < 0 && errno != EEXIST ? err_errno(err, errno, "make %s", d->path) : 0;
+    return r < 0 && errno != EEXIST ? err_errno(err, errno, "create %s", d->path) : 0;
 }
 
-/* Those below /dev, with root_fd as that; or the others, with root_fd as "/". */
-static int make_devices(const struct oci_config *c, const struct oci_device *all, size_t len, int root_fd, bool of_dev,
-                        struct err *err)
+/* in_dev: creates the devices below /dev, which root_fd is. Else it creates the others, and root_fd is the root. */
+static int create_devices(const struct oci_config *c, const struct oci_device *all, size_t len, int root_fd,
+                          bool in_dev, struct err *err)
 {
     for (size_t i = 0; i < len; i++) {
         AUTO(free) char *path = path_clean(all[i].path);
 
-        if (path_is_below(path, "/dev") == of_dev &&
-            make_device(c, root_fd, of_dev ? path + strlen("/dev") : path, &all[i], of_dev, err) < 0)
+        if (path_is_below(path, "/dev") == in_dev &&
+            create_device(c, root_fd, in_dev ? path + strlen("/dev") : path, &all[i], in_dev, err) < 0)
             return err->code;
     }
     return 0;
@@ -78,7 +65,7 @@ static int make_devices(const struct oci_config *c, const struct oci_device *all
 
 int run_fill_dev(const struct oci_config *c, int dev_fd, struct err *err)
 {
-    static const struct oci_device usual[] = {
+    static const struct oci_device defaults[] = {
         { .path = "/dev/null", .type = "c", .major = 1, .minor = 3 },
         { .path = "/dev/zero", .type = "c", .major = 1, .minor = 5 },
         { .path = "/dev/full", .type = "c", .major = 1, .minor = 7 },
@@ -91,16 +78,17 @@ int run_fill_dev(const struct oci_config *c, int dev_fd, struct err *err)
         { "/proc/self/fd/2", "stderr" }, { "pts/ptmx", "ptmx" },         { "/proc/kcore", "core" },
     };
 
-    if (make_devices(c, usual, ARRAY_LEN(usual), dev_fd, true, err) < 0 ||
-        make_devices(c, c->linux_.devices.items, c->linux_.devices.len, dev_fd, true, err) < 0)
+    if (create_devices(c, defaults, ARRAY_LEN(defaults), dev_fd, true, err) < 0 ||
+        create_devices(c, c->linux_.devices.items, c->linux_.devices.len, dev_fd, true, err) < 0)
         return err->code;
     for (size_t i = 0; i < ARRAY_LEN(links); i++)
-        if (symlinkat(links[i][0], dev_fd, links[i][1]) < 0 || run_chown_to_root(c, dev_fd, links[i][1]) < 0)
-            return err_errno(err, errno, "make /dev/%s", links[i][1]);
+        if (symlinkat(links[i][0], dev_fd, links[i][1]) < 0 ? errno != EEXIST
+                                                            : run_chown_to_root(c, dev_fd, links[i][1]) < 0)
+            return err_errno(err, errno, "create /dev/%s", links[i][1]);
     return 0;
 }
 
-int run_make_other_devices(const struct oci_config *c, int root_fd, struct err *err)
+int run_create_other_devices(const struct oci_config *c, int root_fd, struct err *err)
 {
-    return make_devices(c, c->linux_.devices.items, c->linux_.devices.len, root_fd, false, err);
+    return create_devices(c, c->linux_.devices.items, c->linux_.devices.len, root_fd, false, err);
 }

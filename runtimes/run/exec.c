@@ -63,6 +63,8 @@ static int read_command(const struct launch_options *o, struct arena *arena, str
     files = json_map_get(&c->bundle.config.annotations, RUN_BUNDLE_CGROUP_PROCS);
     if (launch_group_make(&c->bundle.config, files, NULL, &c->group, err) < 0)
         return err->code;
+    if (launch_cgroup_has_controllers_enabled(&c->group) && launch_cgroup_follow(&c->group, (pid_t)state.pid, err) < 0)
+        return err->code;
     c->console_fd = -1;
     return o->console_socket ? launch_connect_console(o->console_socket, &c->console_fd, err) : 0;
 }
@@ -73,7 +75,7 @@ static int take_terminal(const struct command *c, struct err *err)
     AUTO(close) int master = -1;
     int slave;
 
-    if (run_open_terminal(dir, &master, &slave, NULL, err) < 0 || launch_send_terminal(c->console_fd, master, err) < 0)
+    if (run_open_terminal(dir, &master, &slave, err) < 0 || launch_send_terminal(c->console_fd, master, err) < 0)
         return err->code;
     if (fchown(slave, (uid_t)c->process.user.uid, (gid_t)-1) < 0)
         return err_errno(err, errno, "the terminal");
@@ -100,7 +102,7 @@ static int become_command(struct command *c, struct err *err)
     c->maker_fd = MAKER_FD;
     if (close_range(MAKER_FD + 1, UINT_MAX, 0) < 0)
         return err_errno(err, errno, "close the launcher's descriptors");
-    return run_confine(p, &c->privileges, SIGKILL, &program, err) < 0 ? err->code : run_execute(&program, err);
+    return run_confine(p, &c->privileges, RUN_EXEC, &program, err) < 0 ? err->code : run_execute(&program, err);
 }
 
 /* The launcher opens everything with O_CLOEXEC, so a descriptor without that flag comes from the caller. */

@@ -21,8 +21,8 @@
 
 #define KERNEL_FS_ATTRIBUTES (MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC)
 
-/* As openat2(2): links may lead nowhere, or are no way at all. */
-static int open_strictly(int dir_fd, const char *path, int flags, uint64_t resolve)
+/* Returns as openat2(2). */
+static int open_no_symlinks(int dir_fd, const char *path, int flags, uint64_t resolve)
 {
     struct open_how how = { .flags = (uint64_t)flags | O_CLOEXEC, .resolve = resolve | RESOLVE_NO_SYMLINKS };
 
@@ -33,33 +33,51 @@ static int open_strictly(int dir_fd, const char *path, int flags, uint64_t resol
 
 static int clone_tree(int dir_fd, const char *path, bool recursive, uint64_t attributes)
 {
-    unsigned deep = recursive ? AT_RECURSIVE : 0;
-    AUTO(close) int fd = open_tree(dir_fd, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH | deep);
+    const unsigned flags = AT_EMPTY_PATH | (recursive ? AT_RECURSIVE : 0);
+    AUTO(close) int fd = open_tree(dir_fd, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | flags);
     struct mount_attr attr = { .attr_set = attributes, .propagation = MS_PRIVATE };
 
-    if (fd < 0 || mount_setattr(fd, "", AT_EMPTY_PATH | deep, &attr, sizeof(attr)) < 0)
+    if (fd < 0 || mount_setattr(fd, "", flags, &attr, sizeof(attr)) < 0)
         return -1;
     return TAKE_FD(fd);
 }
 
+static int attach_tree(int tree_fd, int at_fd)
+{
+    return move_mount(tree_fd, "", at_fd, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH);
+}
+
+static int set_bind_attributes(int fd, const struct mount_options *o)
+{
+    const unsigned flags = AT_EMPTY_PATH | (o->recursive_readonly ? AT_RECURSIVE : 0);
+    struct mount_attr attr = { .attr_set = o->attributes | (o->readonly ? MOUNT_ATTR_RDONLY : 0),
+                               .attr_clr = o->cleared | (o->attributes & MOUNT_ATTR__ATIME ? MOUNT_ATTR__ATIME : 0) };
+
+    if (!attr.attr_set && !attr.attr_clr)
+        return 0;
+    const int r = mount_setattr(fd, "", flags, &attr, sizeof(attr));
+    if (r == 0 || errno != EPERM || !o->cleared)
+        return r;
+    attr.attr_clr &= ~o->cleared; /* on a node in a user namespace the flags may be locked */
+    return mount_setattr(fd, "", flags, &attr, sizeof(attr));
+}
+
 static int open_bind_mount(const struct oci_mount *m, const struct mount_options *o, int *ret_fd, struct err *err)
 {
-    unsigned deep = o->recursive ? AT_RECURSIVE : 0;
-    AUTO(close) int fd = open_tree(AT_FDCWD, m->source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | deep);
+    const unsigned recursive = o->recursive ? AT_RECURSIVE : 0;
+    AUTO(close) int fd = open_tree(AT_FDCWD, m->source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | recursive);
     struct mount_attr propagation = { .propagation = o->propagation };
-    struct mount_attr access = { .attr_set = o->attributes | (o->readonly ? MOUNT_ATTR_RDONLY : 0),
-                                 .attr_clr = o->attributes & MOUNT_ATTR__ATIME ? MOUNT_ATTR__ATIME : 0 };
 
     if (fd < 0)
-        return err_errno(err, errno, "mount %s: %s", m->destination, m->source);
-    if (mount_setattr(fd, "", AT_EMPTY_PATH | deep, &propagation, sizeof(propagation)) < 0 ||
-        mount_setattr(fd, "", AT_EMPTY_PATH | (o->recursive_readonly ? AT_RECURSIVE : 0), &access, sizeof(access)) < 0)
-        return err_errno(err, errno, "options of mount %s", m->destination);
+        return err_errno(err, errno, "%s", m->source);
+    if (mount_setattr(fd, "", AT_EMPTY_PATH | recursive, &propagation, sizeof(propagation)) < 0 ||
+        set_bind_attributes(fd, o) < 0)
+        return err_errno(err, errno, "set the options");
     *ret_fd = TAKE_FD(fd);
     return 0;
 }
 
-/* "gid=5": ids are the container's. */
+/* The ids in options such as "gid=5" are the container's. */
 static int set_option(const struct oci_config *c, int context, const char *option)
 {
     const char *value = strchr(option, '=') + 1;
@@ -78,7 +96,7 @@ static int set_option(const struct oci_config *c, int context, const char *optio
 static int new_file_system(const struct oci_config *c, const char *type, const char *source,
                            const struct mount_options *o, int *ret_fd, struct err *err)
 {
-    const bool is_shared = str_eq(type, "proc") || str_eq(type, "sysfs") || str_eq(type, "cgroup2"); /* with the node */
+    const bool shared_with_node = str_eq(type, "proc") || str_eq(type, "sysfs") || str_eq(type, "cgroup2");
     AUTO(close) int context = fsopen(type, FSOPEN_CLOEXEC);
     AUTO(close) int fd = -1;
 
@@ -88,7 +106,7 @@ static int new_file_system(const struct oci_config *c, const char *type, const c
     if (context >= 0 && fsconfig(context, FSCONFIG_SET_STRING, "source", str_empty(source) ? type : source, 0) == 0 &&
         fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0)
         fd = fsmount(context, FSMOUNT_CLOEXEC, (unsigned)(o->attributes | (o->readonly ? MOUNT_ATTR_RDONLY : 0)));
-    if (fd < 0 || (!is_shared && !o->readonly && run_chown_to_root(c, fd, "") < 0))
+    if (fd < 0 || (!shared_with_node && !o->readonly && run_chown_to_root(c, fd, "") < 0))
         return err_errno(err, errno, "file system %s", type);
     *ret_fd = TAKE_FD(fd);
     return 0;
@@ -96,32 +114,24 @@ static int new_file_system(const struct oci_config *c, const char *type, const c
 
 /* ---- /sys/fs/cgroup ---- */
 
-/* Of version 1: the container's own group of each hierarchy, under the hierarchy's name. */
-static int open_groups(const struct launch_group *group, bool readonly, struct run_files *f, struct err *err)
+/* With cgroup v1 the container sees its own cgroup of each hierarchy, under the name of the hierarchy. */
+static int open_v1_cgroups(const struct launch_group *cgroup, bool readonly, struct run_files *f, struct err *err)
 {
-    for (char **file = group->files; *file; file++) {
+    for (char **file = cgroup->files; *file; file++) {
         const char *end = strrchr(*file, '/');
         AUTO(free) char *dir = xstrndup(*file, (size_t)(end - *file));
-        const char *name = dir + strlen("/sys/fs/cgroup/");
 
         if (!str_eq(end, "/tasks") || !str_has_prefix(dir, "/sys/fs/cgroup/"))
             continue;
-        if (f->groups_len == RUN_GROUPS_MAX)
-            return err_set(err, -E2BIG, "more than %d hierarchies of control groups", RUN_GROUPS_MAX);
-        f->groups[f->groups_len].name = xstrndup(name, strcspn(name, "/"));
-        f->groups[f->groups_len].tree_fd = clone_tree(
-            AT_FDCWD, dir, false, readonly ? KERNEL_FS_ATTRIBUTES | MOUNT_ATTR_RDONLY : KERNEL_FS_ATTRIBUTES);
-        if (f->groups[f->groups_len++].tree_fd < 0)
-            return err_errno(err, errno, "mount %s", dir);
+        if (f->cgroups_len == RUN_HIERARCHIES_MAX)
+            return err_set(err, -E2BIG, "more than %d cgroup hierarchies", RUN_HIERARCHIES_MAX);
+        const char *name = dir + strlen("/sys/fs/cgroup/");
+        f->cgroups[f->cgroups_len].name = xstrndup(name, strcspn(name, "/"));
+        f->cgroups[f->cgroups_len].tree_fd =
+            clone_tree(AT_FDCWD, dir, false, KERNEL_FS_ATTRIBUTES | (readonly ? MOUNT_ATTR_RDONLY : 0));
+        if (f->cgroups[f->cgroups_len++].tree_fd < 0)
+            return err_errno(err, errno, "clone %s", dir);
     }
-    f->groups_at = f->len;
-    return 0;
-}
-
-static int hang_tree(int tree_fd, int at_fd, const char *what, struct err *err)
-{
-    if (at_fd < 0 || move_mount(tree_fd, "", at_fd, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) < 0)
-        return err_errno(err, errno, "mount %s", what);
     return 0;
 }
 
@@ -136,21 +146,21 @@ static int link_controllers(int dir_fd, const char *name)
     return 0;
 }
 
-static int hang_groups(struct run_files *f, int tree_fd, bool readonly, struct err *err)
+static int attach_v1_cgroups(const struct run_files *f, const struct run_mount *m, struct err *err)
 {
     struct mount_attr attr = { .attr_set = MOUNT_ATTR_RDONLY };
 
-    for (size_t i = 0; i < f->groups_len; i++) {
-        const char *name = f->groups[i].name;
+    for (size_t i = 0; i < f->cgroups_len; i++) {
+        const char *name = f->cgroups[i].name;
 
-        if (mkdirat(tree_fd, name, 0755) < 0 || link_controllers(tree_fd, name) < 0)
-            return err_errno(err, errno, "make /sys/fs/cgroup/%s", name);
-        AUTO(close) int at_fd = openat(tree_fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-        if (hang_tree(f->groups[i].tree_fd, at_fd, name, err) < 0)
-            return err->code;
+        if (mkdirat(m->tree_fd, name, 0755) < 0 || link_controllers(m->tree_fd, name) < 0)
+            return err_errno(err, errno, "create %s", name);
+        AUTO(close) int at_fd = openat(m->tree_fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+        if (at_fd < 0 || attach_tree(f->cgroups[i].tree_fd, at_fd) < 0)
+            return err_errno(err, errno, "attach %s", name);
     }
-    return readonly && mount_setattr(tree_fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0
-               ? err_errno(err, errno, "/sys/fs/cgroup")
+    return m->readonly && mount_setattr(m->tree_fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0
+               ? err_errno(err, errno, "set it read-only")
                : 0;
 }
 
@@ -170,58 +180,69 @@ static int clone_cgroup2(const struct mount_options *o, int *ret_fd, struct err 
     return err_set(err, -ENOENT, "the node has no cgroup2 mount");
 }
 
-/* ---- while the node is in sight ---- */
+/* ---- in the node's mount namespace ---- */
 
-static int open_of_kernel(const struct run_bundle *b, const struct launch_group *group, const struct oci_mount *m,
-                          struct mount_options *o, struct run_files *f, struct err *err)
+/* Sets f->null_fd. dir_fd is the container's /dev or its root. */
+static int open_null_device(struct run_files *f, int dir_fd, const char *path, struct err *err)
 {
-    struct run_mount *to = &f->mounts[f->len];
-    const char *type = m->type;
+    AUTO(close) int fd = open_no_symlinks(dir_fd, path, O_RDWR | O_NOCTTY, RESOLVE_IN_ROOT);
+    struct stat st;
 
-    if (str_eq(type, "cgroup") && open_groups(group, o->readonly, f, err) < 0)
-        return err->code;
-    if (str_eq(type, "cgroup") && f->groups_len > 0) {
-        struct mount_options tmpfs = { .attributes = o->attributes, .data = { "mode=755" }, .data_len = 1 };
-        return new_file_system(&b->config, "tmpfs", NULL, &tmpfs, &to->tree_fd, err);
-    }
-    if (str_eq(type, "cgroup"))
-        type = "cgroup2";
-    if (str_eq(type, "cgroup2") && !run_creates_namespace(&b->config, "cgroup"))
-        return clone_cgroup2(o, &to->tree_fd, err);
-    if (new_file_system(&b->config, type, m->source, o, &to->tree_fd, err) < 0)
-        return err->code;
-    if (str_eq(m->destination, "/dev")) {
-        f->dev_fd = to->tree_fd;
-        return run_fill_dev(&b->config, to->tree_fd, err);
-    }
-    if (str_eq(type, "devpts"))
-        f->pts_fd = to->tree_fd;
+    if (fd < 0 || fstat(fd, &st) < 0)
+        return err_errno(err, errno, "open /dev/null");
+    if (!S_ISCHR(st.st_mode) || st.st_rdev != makedev(1, 3))
+        return err_set(err, -EINVAL, "/dev/null is another device");
+    f->null_fd = TAKE_FD(fd);
     return 0;
 }
 
-static int open_mount(const struct run_bundle *b, const struct launch_group *group, const struct oci_mount *m,
+static int open_kernel_mount(const struct oci_config *c, const struct launch_group *cgroup, struct run_mount *m,
+                             const struct mount_options *o, struct run_files *f, struct err *err)
+{
+    const char *type = m->spec->type;
+
+    if (str_eq(type, "cgroup") && open_v1_cgroups(cgroup, o->readonly, f, err) < 0)
+        return err->code;
+    if (str_eq(type, "cgroup") && f->cgroups_len > 0) {
+        const struct mount_options tmpfs = { .attributes = o->attributes, .data = { "mode=755" }, .data_len = 1 };
+
+        f->cgroups_mount = m;
+        return new_file_system(c, "tmpfs", NULL, &tmpfs, &m->tree_fd, err);
+    }
+    if (str_eq(type, "cgroup"))
+        type = "cgroup2";
+    if (str_eq(type, "cgroup2") && !run_creates_namespace(c, "cgroup"))
+        return clone_cgroup2(o, &m->tree_fd, err);
+    if (new_file_system(c, type, m->spec->source, o, &m->tree_fd, err) < 0)
+        return err->code;
+    if (str_eq(type, "devpts"))
+        f->pts_fd = m->tree_fd;
+    if (!str_eq(m->spec->destination, "/dev"))
+        return 0;
+    f->dev_fd = m->tree_fd;
+    return run_fill_dev(c, f->dev_fd, err) < 0 ? err->code : open_null_device(f, f->dev_fd, "null", err);
+}
+
+static int open_mount(const struct oci_config *c, const struct launch_group *cgroup, struct run_mount *m,
                       struct run_files *f, struct err *err)
 {
-    struct run_mount *to = &f->mounts[f->len];
     struct mount_options o;
-    struct stat st;
-    int r;
+    struct statx st;
 
-    if (f->len == RUN_MOUNTS_MAX)
-        return err_set(err, -E2BIG, "more than %d mounts", RUN_MOUNTS_MAX);
-    if (mount_options_parse(m, &o, err) < 0)
+    if (mount_options_parse(m->spec, &o, err) < 0)
         return err->code;
-    r = o.kind == MOUNT_BIND    ? open_bind_mount(m, &o, &to->tree_fd, err)
-        : o.kind == MOUNT_TMPFS ? new_file_system(&b->config, "tmpfs", m->source, &o, &to->tree_fd, err)
-                                : open_of_kernel(b, group, m, &o, f, err);
+    const int r = o.kind == MOUNT_BIND    ? open_bind_mount(m->spec, &o, &m->tree_fd, err)
+                  : o.kind == MOUNT_TMPFS ? new_file_system(c, "tmpfs", m->spec->source, &o, &m->tree_fd, err)
+                                          : open_kernel_mount(c, cgroup, m, &o, f, err);
     if (r < 0)
-        return err_wrap(err, "mount %s", m->destination);
-    if (fstat(to->tree_fd, &st) < 0)
-        return err_errno(err, errno, "mount %s", m->destination);
-    to->destination = m->destination;
-    to->folder = S_ISDIR(st.st_mode);
-    to->own = o.kind == MOUNT_OF_KERNEL;
-    f->len++;
+        return err_wrap(err, "mount %s", m->spec->destination);
+    if (launch_identify(m->tree_fd, &st) < 0)
+        return err_errno(err, errno, "mount %s", m->spec->destination);
+    m->directory = S_ISDIR(st.stx_mode);
+    m->kernel = o.kind == MOUNT_OF_KERNEL;
+    m->readonly = o.readonly;
+    if (str_eq(m->spec->destination, "/proc"))
+        f->proc_mount_id = st.stx_mnt_id;
     return 0;
 }
 
@@ -229,224 +250,274 @@ int run_files_open(const struct run_bundle *b, const struct launch *l, struct ru
 {
     const struct oci_config *c = &b->config;
 
-    *ret = (struct run_files){ .user_fd = l->namespaces.user_fd, .dev_fd = -1, .pts_fd = -1 };
+    *ret = (struct run_files){ .mounts = xcalloc(c->mounts.len + 1, sizeof(*ret->mounts)),
+                               .len = c->mounts.len,
+                               .dev_fd = -1,
+                               .pts_fd = -1,
+                               .null_fd = -1 };
     launch_open_small_namespace(json_map_get(&c->annotations, RUN_BUNDLE_MOUNT_NS), &ret->namespace_fd);
     ret->root_fd = clone_tree(AT_FDCWD, c->root.path, true, 0);
     if (ret->root_fd < 0 || launch_identify(ret->root_fd, &ret->root) < 0)
         return err_errno(err, errno, "root %s", c->root.path);
-    for (size_t i = 0; i < c->mounts.len; i++)
-        if (open_mount(b, &l->group, &c->mounts.items[i], ret, err) < 0)
+    for (size_t i = 0; i < ret->len; i++) {
+        ret->mounts[i].spec = &c->mounts.items[i];
+        if (open_mount(c, &l->group, &ret->mounts[i], ret, err) < 0)
             return err->code;
+    }
     return 0;
 }
 
-/* ---- in the new namespace ---- */
+/* ---- the container's mount namespace ---- */
 
-static int place_mount(const struct run_files *f, const struct run_mount *m, int *ret_fd, struct err *err)
+static bool is_procfs(const struct run_mount *m)
 {
-    const int root_fd = f->root_fd;
-    int r;
+    return m->kernel && str_eq(m->spec->type, "proc");
+}
 
-    if (m->own) { /* what is masked later is looked for there */
-        *ret_fd = open_strictly(root_fd, m->destination, O_PATH | O_DIRECTORY, RESOLVE_IN_ROOT);
+/* A procfs shows the pid namespace of the process that created it. */
+static int reopen_procfs(const struct run_bundle *b, const struct launch *l, struct run_files *f, struct err *err)
+{
+    for (size_t i = 0; i < f->len; i++) {
+        if (!is_procfs(&f->mounts[i]))
+            continue;
+        cleanup_close(&f->mounts[i].tree_fd);
+        if (open_mount(&b->config, &l->group, &f->mounts[i], f, err) < 0)
+            return err->code;
+    }
+    return 0;
+}
+
+int run_files_unshare(const struct run_bundle *b, struct launch *l, struct run_files *f, struct err *err)
+{
+    const char *stage = f->namespace_fd >= 0 ? LAUNCH_STAGE : b->dir;
+    const int user_fd = l->namespaces.user_fd;
+    int first_fd = f->root_fd;
+
+    if (user_fd < 0 || !run_creates_namespace(&b->config, "pid"))
+        return launch_enter_mounts(f->namespace_fd, user_fd, f->root_fd, stage, err);
+    /* In a user namespace the kernel allows a new procfs only if one is visible already. That one lies below the root
+     * on the staging directory, and disappears with the old root. */
+    for (size_t i = 0; i < f->len; i++)
+        if (is_procfs(&f->mounts[i]))
+            first_fd = f->mounts[i].tree_fd;
+    const bool root_attached = first_fd == f->root_fd;
+    if (launch_enter_mounts(f->namespace_fd, user_fd, first_fd, stage, err) < 0 ||
+        launch_continue_in_pid_namespace(l, err) < 0 || reopen_procfs(b, l, f, err) < 0)
+        return err->code;
+    if (!root_attached && move_mount(f->root_fd, "", AT_FDCWD, stage, MOVE_MOUNT_F_EMPTY_PATH) < 0)
+        return err_errno(err, errno, "mount the root on %s", stage);
+    return 0;
+}
+
+static int open_mount_point(const struct run_files *f, const struct run_mount *m, int *ret_fd, struct err *err)
+{
+    const char *path = m->spec->destination;
+    struct statx st;
+
+    if (m->kernel) { /* the masks rely on this mount being at its path */
+        *ret_fd = open_no_symlinks(f->root_fd, path, O_PATH | O_DIRECTORY, RESOLVE_IN_ROOT);
         if (*ret_fd >= 0)
             return 0;
         if (errno != ENOENT)
-            return err_errno(err, errno, "mount %s: the image has something else there", m->destination);
+            return err_errno(err, errno, "the image has something else there");
     }
-    r = launch_place(root_fd, m->destination, !m->folder, ret_fd, err);
-    if (r == 0)
-        r = launch_check_mount_point(*ret_fd, &f->root, NULL, err);
-    return r < 0 ? err_wrap(err, "mount %s", m->destination) : 0;
-}
-
-static int put_mounts(const struct run_bundle *b, struct run_files *f, struct err *err)
-{
-    for (size_t i = 0; i < f->len; i++) {
-        const struct run_mount *m = &f->mounts[i];
-        AUTO(close) int place = -1;
-
-        if (place_mount(f, m, &place, err) < 0 || hang_tree(m->tree_fd, place, m->destination, err) < 0)
-            return err->code;
-        if (f->groups_len > 0 && f->groups_at == i) {
-            struct mount_options o;
-            if (mount_options_parse(&b->config.mounts.items[i], &o, err) < 0 ||
-                hang_groups(f, m->tree_fd, o.readonly, err) < 0)
-                return err->code;
-        }
-    }
+    if (launch_place(f->root_fd, path, !m->directory, ret_fd, err) < 0 ||
+        launch_check_mount_point(*ret_fd, &f->root, &st, err) < 0)
+        return err->code;
+    if (f->proc_mount_id && st.stx_mnt_id == f->proc_mount_id && !path_is_within(path, "/proc"))
+        return err_set(err, -EINVAL, "a symbolic link leads into /proc");
     return 0;
 }
 
-/* A path as the container will see it, in the very mount that it belongs to: no link leads past it. *ret_fd is -1 where
- * there is nothing. */
-static int find_in_mounts(const struct run_files *f, const char *path, int *ret_fd, struct err *err)
+static int attach_mount(struct run_files *f, const struct run_mount *m, struct err *err)
+{
+    AUTO(close) int fd = -1;
+
+    if (open_mount_point(f, m, &fd, err) < 0)
+        return err->code;
+    if (attach_tree(m->tree_fd, fd) < 0) {
+        f->has_pinned_namespace = errno == ELOOP;
+        return err_errno(err, errno, "attach %s", str_or(m->spec->source, "it"));
+    }
+    return m == f->cgroups_mount ? attach_v1_cgroups(f, m, err) : 0;
+}
+
+/* Opens a path of the container inside the mount that it belongs to, so that no link can redirect it. *ret_fd is -1 if
+ * the path does not exist. */
+static int open_in_mounts(const struct run_files *f, const char *path, int *ret_fd, struct err *err)
 {
     const char *inside = path;
     int from = f->root_fd;
 
     for (size_t i = 0, longest = 0; i < f->len; i++) {
-        size_t len = strlen(f->mounts[i].destination);
+        const char *destination = f->mounts[i].spec->destination;
+        const size_t len = strlen(destination);
 
-        if (len >= longest && path_is_within(path, f->mounts[i].destination)) {
+        if (len >= longest && path_is_within(path, destination)) {
             longest = len;
             from = f->mounts[i].tree_fd;
             inside = path + len;
         }
     }
     inside += strspn(inside, "/");
-    *ret_fd = *inside ? open_strictly(from, inside, O_PATH, RESOLVE_BENEATH) : fcntl(from, F_DUPFD_CLOEXEC, 0);
-    return *ret_fd < 0 && errno != ENOENT && errno != ENOTDIR ? err_errno(err, errno, "%s", path) : 0;
+    *ret_fd = *inside ? open_no_symlinks(from, inside, O_PATH, RESOLVE_BENEATH) : fcntl(from, F_DUPFD_CLOEXEC, 0);
+    return *ret_fd < 0 && errno != ENOENT && errno != ENOTDIR ? err_errno(err, errno, "open %s", path) : 0;
 }
 
-/* All masked folders share one file system: each new one costs as much as all else, and there may be hundreds. */
-static int mask(const struct oci_config *c, const struct run_files *f, const char *path, int *empty_fd, struct err *err)
+/* If /dev is a volume, its null device is used, after a check. */
+static int need_null_device(struct run_files *f, struct err *err)
 {
-    static const struct mount_options nothing = { .attributes = KERNEL_FS_ATTRIBUTES,
-                                                  .readonly = true,
-                                                  .data = { "mode=755", "size=4k", "nr_inodes=2" },
-                                                  .data_len = 3 };
+    return f->null_fd >= 0 ? 0 : open_null_device(f, f->root_fd, "/dev/null", err);
+}
+
+/* All masked directories share one tmpfs, because a new one is expensive and there may be hundreds. */
+static int mask_path(const struct oci_config *c, struct run_files *f, const char *path, int *empty_fd, struct err *err)
+{
+    static const struct mount_options empty = { .attributes = KERNEL_FS_ATTRIBUTES,
+                                                .readonly = true,
+                                                .data = { "mode=755", "size=4k", "nr_inodes=2" },
+                                                .data_len = 3 };
     AUTO(close) int at_fd = -1;
     AUTO(close) int cover = -1;
     struct stat st;
 
-    if (find_in_mounts(f, path, &at_fd, err) < 0)
+    if (open_in_mounts(f, path, &at_fd, err) < 0)
         return err->code;
     if (at_fd < 0)
         return 0;
-    if (fstat(at_fd, &st) == 0 && !S_ISDIR(st.st_mode)) {
-        if (f->dev_fd < 0)
-            return err_set(err, -EOPNOTSUPP, "linux.maskedPaths: %s needs a /dev of the container's own", path);
-        cover = clone_tree(f->dev_fd, "null", false, 0);
+    if (fstat(at_fd, &st) < 0)
+        return err_errno(err, errno, "mask %s", path);
+    if (!S_ISDIR(st.st_mode)) {
+        if (need_null_device(f, err) < 0)
+            return err_wrap(err, "mask %s", path);
+        cover = clone_tree(f->null_fd, "", false, 0);
     } else if (*empty_fd < 0) {
-        if (new_file_system(c, "tmpfs", NULL, &nothing, empty_fd, err) < 0)
+        if (new_file_system(c, "tmpfs", NULL, &empty, empty_fd, err) < 0)
             return err->code;
-        return hang_tree(*empty_fd, at_fd, path, err);
+        return attach_tree(*empty_fd, at_fd) < 0 ? err_errno(err, errno, "mask %s", path) : 0;
     } else {
         cover = clone_tree(*empty_fd, "", false, 0);
     }
-    return cover < 0 ? err_errno(err, errno, "mask %s", path) : hang_tree(cover, at_fd, path, err);
+    return cover < 0 || attach_tree(cover, at_fd) < 0 ? err_errno(err, errno, "mask %s", path) : 0;
 }
 
-static int make_readonly(const struct run_files *f, const char *path, struct err *err)
+static int set_path_readonly(const struct run_files *f, const char *path, struct err *err)
 {
     AUTO(close) int at_fd = -1;
     AUTO(close) int cover = -1;
 
-    if (find_in_mounts(f, path, &at_fd, err) < 0)
+    if (open_in_mounts(f, path, &at_fd, err) < 0)
         return err->code;
     if (at_fd < 0)
         return 0;
     cover = clone_tree(at_fd, "", true, MOUNT_ATTR_RDONLY);
-    return cover < 0 ? err_errno(err, errno, "make %s read-only", path) : hang_tree(cover, at_fd, path, err);
+    return cover < 0 || attach_tree(cover, at_fd) < 0 ? err_errno(err, errno, "set %s read-only", path) : 0;
 }
 
-static int guard_paths(const struct run_bundle *b, const struct run_files *f, struct err *err)
+static int protect_paths(const struct oci_config *c, struct run_files *f, struct err *err)
 {
-    const struct oci_linux *l = &b->config.linux_;
+    const struct oci_linux *l = &c->linux_;
     AUTO(close) int empty_fd = -1;
 
     for (size_t i = 0; i < l->masked_paths.len; i++)
-        if (mask(&b->config, f, l->masked_paths.items[i], &empty_fd, err) < 0)
+        if (mask_path(c, f, l->masked_paths.items[i], &empty_fd, err) < 0)
             return err->code;
     for (size_t i = 0; i < l->readonly_paths.len; i++)
-        if (make_readonly(f, l->readonly_paths.items[i], err) < 0)
+        if (set_path_readonly(f, l->readonly_paths.items[i], err) < 0)
             return err->code;
     return 0;
 }
 
 /* ---- the terminal ---- */
 
-int run_open_terminal(int dir_fd, int *ret_master, int *ret_slave, unsigned *ret_number, struct err *err)
+int run_open_terminal(int dir_fd, int *ret_master, int *ret_slave, struct err *err)
 {
     AUTO(close) int master = -1;
     const int unlock = 0;
     struct statfs fs;
 
     if (fstatfs(dir_fd, &fs) < 0 || fs.f_type != DEVPTS_SUPER_MAGIC)
-        return err_set(err, -EINVAL, "a terminal: /dev/pts is none of the kernel's");
-    master = open_strictly(dir_fd, "ptmx", O_RDWR | O_NOCTTY, RESOLVE_NO_XDEV);
-    if (master < 0 || ioctl(master, TIOCSPTLCK, &unlock) < 0 || (ret_number && ioctl(master, TIOCGPTN, ret_number) < 0))
-        return err_errno(err, errno, "a terminal");
+        return err_set(err, -EINVAL, "open a terminal: /dev/pts is not a devpts file system");
+    master = open_no_symlinks(dir_fd, "ptmx", O_RDWR | O_NOCTTY, RESOLVE_NO_XDEV);
+    if (master < 0 || ioctl(master, TIOCSPTLCK, &unlock) < 0)
+        return err_errno(err, errno, "open a terminal: /dev/pts/ptmx");
     *ret_slave = ioctl(master, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
     if (*ret_slave < 0)
-        return err_errno(err, errno, "a terminal");
+        return err_errno(err, errno, "open a terminal");
     *ret_master = TAKE_FD(master);
     return 0;
 }
 
 int run_open_devpts(int root_fd)
 {
-    return open_strictly(root_fd, "/dev/pts", O_PATH | O_DIRECTORY, root_fd == AT_FDCWD ? 0 : RESOLVE_IN_ROOT);
+    return open_no_symlinks(root_fd, "/dev/pts", O_PATH | O_DIRECTORY, root_fd == AT_FDCWD ? 0 : RESOLVE_IN_ROOT);
 }
 
-/* Also as /dev/console, where that is ours to make. */
-static int make_terminal(const struct run_files *f, int to_fd, int *ret_slave, struct err *err)
+/* The terminal also becomes /dev/console, unless /dev is a volume. */
+static int create_terminal(const struct run_files *f, int socket_fd, int *ret_slave, struct err *err)
 {
-    AUTO(close)
-    int pts_fd = f->pts_fd >= 0 ? fcntl(f->pts_fd, F_DUPFD_CLOEXEC, 0) : run_open_devpts(f->root_fd);
+    AUTO(close) int pts_fd = f->pts_fd >= 0 ? fcntl(f->pts_fd, F_DUPFD_CLOEXEC, 0) : run_open_devpts(f->root_fd);
     AUTO(close) int master = -1;
     AUTO(close) int console = -1;
     AUTO(close) int cover = -1;
-    unsigned number = 0;
-    char name[16];
 
-    if (run_open_terminal(pts_fd, &master, ret_slave, &number, err) < 0 || launch_send_terminal(to_fd, master, err) < 0)
+    if (run_open_terminal(pts_fd, &master, ret_slave, err) < 0 || launch_send_terminal(socket_fd, master, err) < 0)
         return err->code;
-    if (f->dev_fd < 0 || f->pts_fd < 0)
+    if (f->dev_fd < 0)
         return 0;
-    (void)snprintf(name, sizeof(name), "%u", number);
-    console = openat(f->dev_fd, "console", O_RDONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-    cover = clone_tree(f->pts_fd, name, false, 0);
-    return cover < 0 ? err_errno(err, errno, "mount /dev/console") : hang_tree(cover, console, "/dev/console", err);
+    if (mknodat(f->dev_fd, "console", S_IFREG | 0600, 0) == 0 || errno == EEXIST)
+        console = open_no_symlinks(f->dev_fd, "console", O_PATH, RESOLVE_BENEATH);
+    if (console >= 0)
+        cover = clone_tree(*ret_slave, "", false, 0);
+    return cover < 0 || attach_tree(cover, console) < 0 ? err_errno(err, errno, "mount /dev/console") : 0;
 }
 
-/* Its own, or that of the node's /dev where a container has that. */
-static int open_own_null(const struct run_files *f, int *ret_fd, struct err *err)
-{
-    AUTO(close)
-    int fd = f->dev_fd >= 0 ? openat(f->dev_fd, "null", O_RDONLY | O_NOFOLLOW | O_CLOEXEC)
-                            : open_strictly(f->root_fd, "/dev/null", O_RDONLY, RESOLVE_IN_ROOT);
-    struct stat st;
+/* ---- the root ---- */
 
-    if (fd < 0 || fstat(fd, &st) < 0)
-        return err_errno(err, errno, "/dev/null");
-    if (!S_ISCHR(st.st_mode) || st.st_rdev != makedev(1, 3))
-        return err_set(err, -EINVAL, "/dev/null is another device");
-    *ret_fd = TAKE_FD(fd);
+/* This runs after the mounts, because the directory may be in a volume. run_confine() retries as the user where root
+ * has no access. */
+static int create_cwd(const struct run_files *f, const char *cwd, struct err *err)
+{
+    AUTO(close) int fd = -1;
+    const int r = str_eq(cwd, "/") ? 0 : launch_place(f->root_fd, cwd, false, &fd, err);
+
+    if (r < 0 && r != -EACCES && r != -EPERM)
+        return err_wrap(err, "working directory %s", cwd);
+    err_clear(err);
     return 0;
 }
 
-static int settle_root(const struct oci_config *c, struct err *err)
+static int set_root_options(const struct oci_config *c, struct err *err)
 {
-    static const struct {
-        const char *name;
-        uint64_t propagation;
-    } known[] = { { "private", MS_PRIVATE }, { "rprivate", MS_PRIVATE }, { "slave", MS_SLAVE },
-                  { "rslave", MS_SLAVE },    { "shared", MS_SHARED },    { "rshared", MS_SHARED } };
+    /* The root is a private mount already, which stays private when it is made a slave. */
+    static const char *const unchanged[] = { "private", "rprivate", "slave", "rslave" };
     const char *name = str_or(c->linux_.rootfs_propagation, "private");
-    struct mount_attr attr = { .attr_set = c->root.readonly ? MOUNT_ATTR_RDONLY : 0 };
-    size_t i = 0;
+    struct mount_attr readonly = { .attr_set = MOUNT_ATTR_RDONLY }, shared = { .propagation = MS_SHARED };
 
-    while (i < ARRAY_LEN(known) && !str_eq(known[i].name, name))
-        i++;
-    if (i == ARRAY_LEN(known))
-        return err_set(err, -EOPNOTSUPP, "linux.rootfsPropagation: \"%s\"", name);
-    attr.propagation = known[i].propagation == MS_PRIVATE ? 0 : known[i].propagation;
-    return mount_setattr(AT_FDCWD, "/", 0, &attr, sizeof(attr)) < 0 ? err_errno(err, errno, "options of the root") : 0;
+    if (c->root.readonly && mount_setattr(AT_FDCWD, "/", 0, &readonly, sizeof(readonly)) < 0)
+        return err_errno(err, errno, "set the root read-only");
+    for (size_t i = 0; i < ARRAY_LEN(unchanged); i++)
+        if (str_eq(unchanged[i], name))
+            return 0;
+    if (!str_eq(name, "shared") && !str_eq(name, "rshared"))
+        return err_set(err, -EOPNOTSUPP, "linux.rootfsPropagation: \"%s\" is not supported", name);
+    /* Private mounts get new peer groups, so this connects nothing more to the node. */
+    return mount_setattr(AT_FDCWD, "/", name[0] == 'r' ? AT_RECURSIVE : 0, &shared, sizeof(shared)) < 0
+               ? err_errno(err, errno, "set the propagation of the root")
+               : 0;
 }
 
-int run_files_enter(const struct run_bundle *b, struct run_files *f, int terminal_to, int *ret_terminal, int *ret_null,
-                    struct err *err)
+int run_files_enter(const struct run_bundle *b, struct run_files *f, int socket_fd, int *ret_terminal, struct err *err)
 {
     const struct oci_config *c = &b->config;
-    const char *stage = f->namespace_fd >= 0 ? LAUNCH_STAGE : b->dir;
 
-    if (launch_enter_mounts(f->namespace_fd, f->user_fd, f->root_fd, stage, err) < 0 || put_mounts(b, f, err) < 0 ||
-        run_make_other_devices(c, f->root_fd, err) < 0 || guard_paths(b, f, err) < 0)
+    for (size_t i = 0; i < f->len; i++)
+        if (attach_mount(f, &f->mounts[i], err) < 0)
+            return err_wrap(err, "mount %s", f->mounts[i].spec->destination);
+    if (run_create_other_devices(c, f->root_fd, err) < 0 || protect_paths(c, f, err) < 0 ||
+        create_cwd(f, c->process.cwd, err) < 0)
         return err->code;
-    if (c->process.terminal ? make_terminal(f, terminal_to, ret_terminal, err) < 0
-                            : open_own_null(f, ret_null, err) < 0)
+    if ((c->process.terminal ? create_terminal(f, socket_fd, ret_terminal, err) : need_null_device(f, err)) < 0)
         return err->code;
-    return launch_change_root(f->root_fd, err) < 0 ? err->code : settle_root(c, err);
+    return launch_change_root(f->root_fd, err) < 0 ? err->code : set_root_options(c, err);
 }

@@ -42,52 +42,56 @@ int run_privileges_read(const struct oci_process *p, const struct run_filter *se
 bool run_creates_namespace(const struct oci_config *c, const char *type); /* a new namespace of this type. Pure */
 
 /*
- * ---- files.c: the files of a container ----
+ * ---- files.c: the mounts of a container, in the order of the calls ----
  *
- * Each mount is made detached; its descriptor is used from then on. So no path that an image, a volume or another
- * container has arranged is ever followed out of the container's root, and masks are looked for in the very mount that
- * they belong to.
+ * Each mount is created detached and used by its descriptor. So no path that an image, a volume or another container
+ * controls is followed out of the container's root, and a masked path is looked up in the mount that it belongs to.
+ * The descriptors and the memory last until the process closes all descriptors and calls execve.
  */
-enum { RUN_MOUNTS_MAX = 1024, RUN_GROUPS_MAX = 32 };
+enum { RUN_HIERARCHIES_MAX = 32 };
 struct run_files {
-    int namespace_fd; /* a small one; -1: the node's mounts are copied */
-    int user_fd;      /* of the user namespace whose root the files are for; -1: the node's */
+    int namespace_fd; /* the small mount namespace; -1: the node's is copied */
     int root_fd;
-    struct statx root; /* identifies the root directory */
-    int dev_fd;        /* of /dev; -1: the bundle has none */
-    int pts_fd;        /* of /dev/pts; -1: the bundle has none */
+    struct statx root;      /* identifies the root directory */
+    int dev_fd, pts_fd;     /* /dev and /dev/pts, if they are new file systems; else -1 */
+    int null_fd;            /* the verified /dev/null, for masks and streams; -1: not opened yet */
+    uint64_t proc_mount_id; /* 0: there is no /proc */
     struct run_mount {
-        const char *destination;
+        const struct oci_mount *spec;
         int tree_fd;
-        bool folder;
-        bool own; /* the kernel's or ours: no link may lead it elsewhere */
-    } mounts[RUN_MOUNTS_MAX];
+        bool directory, readonly;
+        bool kernel; /* a kernel file system or /dev: its path may not contain a link */
+    } * mounts;
     size_t len;
-    struct { /* of version 1: hung into the mount at groups_at */
+    struct { /* cgroup v1: attached inside cgroups_mount */
         char *name;
         int tree_fd;
-    } groups[RUN_GROUPS_MAX];
-    size_t groups_len, groups_at;
+    } cgroups[RUN_HIERARCHIES_MAX];
+    size_t cgroups_len;
+    const struct run_mount *cgroups_mount;
+    bool has_pinned_namespace; /* run_files_enter() failed because a volume contains a mount namespace file */
 };
-/* While the node is in sight, in the container's other namespaces but that of its users. */
+/* Creates the detached mounts. The caller is in the node's mount and user namespaces, and in the container's others. */
 int run_files_open(const struct run_bundle *b, const struct launch *l, struct run_files *ret, struct err *err);
-/* Afterwards "/" is the container's, and nothing of the node's can be reached. ret_terminal: the container's end of one
- * that it has asked for, whose other end goes to terminal_to; -1 else. ret_null: /dev/null of its own. */
-int run_files_enter(const struct run_bundle *b, struct run_files *f, int terminal_to, int *ret_terminal, int *ret_null,
-                    struct err *err);
+/* Joins the user namespace and creates the mount namespace. If the container has a user namespace and a new pid
+ * namespace, this returns in another process: see launch_continue_in_pid_namespace(). */
+int run_files_unshare(const struct run_bundle *b, struct launch *l, struct run_files *f, struct err *err);
+/* Attaches the mounts and changes the root. If the container has a terminal, its master is sent to socket_fd and
+ * *ret_terminal is its slave; else f->null_fd is open. */
+int run_files_enter(const struct run_bundle *b, struct run_files *f, int socket_fd, int *ret_terminal, struct err *err);
 /* Opens /dev/pts below root_fd (AT_FDCWD: the caller's root) and follows no symbolic link. Returns as open(2). */
 int run_open_devpts(int root_fd);
-/* A terminal of the devpts at dir_fd; its number may be NULL. -EINVAL: it is no devpts. */
-int run_open_terminal(int dir_fd, int *ret_master, int *ret_slave, unsigned *ret_number, struct err *err);
+/* Opens a new terminal of the devpts at dir_fd. -EINVAL: it is no devpts. */
+int run_open_terminal(int dir_fd, int *ret_master, int *ret_slave, struct err *err);
 
 /* ---- devices.c: device nodes ---- */
 
-/* What was made here belongs to the container's root. name: "": dir_fd itself. As fchownat(2). */
+/* Gives a new file to the container's root. name "" means dir_fd itself. Returns as fchownat(2). */
 int run_chown_to_root(const struct oci_config *c, int dir_fd, const char *name);
-/* The usual nodes and links, and the bundle's below /dev. Nobody sees dev_fd yet. */
+/* Creates the default nodes and links, and the bundle's devices below /dev. dev_fd is still detached. */
 int run_fill_dev(const struct oci_config *c, int dev_fd, struct err *err);
-/* The bundle's that lie elsewhere, such as a block volume at /data/disk; when the mounts are in their places. */
-int run_make_other_devices(const struct oci_config *c, int root_fd, struct err *err);
+/* Creates the bundle's other devices, such as a block volume at /data/disk, after the mounts are attached. */
+int run_create_other_devices(const struct oci_config *c, int root_fd, struct err *err);
 
 /* ---- confine.c: the steps from the launcher's privileges to those of the container, in this order ---- */
 
@@ -103,11 +107,11 @@ struct run_program { /* the arguments of execve; never freed */
     char *path;
     char **args, **env;
 };
-/* Enters the working directory, becomes the user, finds the program, drops the capabilities and loads the seccomp
- * filter. The caller is in the container's root directory and has closed the node's descriptors. death_signal is for
- * PR_SET_PDEATHSIG; 0: none. */
-int run_confine(const struct oci_process *p, const struct run_privileges *r, int death_signal, struct run_program *ret,
-                struct err *err);
+enum run_role { RUN_FIRST_PROCESS, RUN_EXEC }; /* an exec creates no working directory, and dies with its parent */
+/* Enters the working directory, becomes the user, finds HOME and the program, drops the capabilities and loads the
+ * seccomp filter. The caller is in the container's root directory and has closed the node's descriptors. */
+int run_confine(const struct oci_process *p, const struct run_privileges *r, enum run_role role,
+                struct run_program *ret, struct err *err);
 int run_execute(const struct run_program *program, struct err *err); /* returns only on failure */
 
 /* ---- first.c: the first process of a container ---- */

@@ -357,6 +357,8 @@ static int translate_mount(const struct translate_container_in *in, const struct
                            .readonly = m->read_only || is_readonly(volume),
                            .recursive_readonly = deep,
                            .denied = volume->image ? RT_MOUNT_DATA : denied,
+                           .allowed = volume->empty_dir && str_eq(volume->empty_dir->medium, "Memory") ? RT_MOUNT_DATA
+                                                                                                       : 0,
                            .mapped = volume->image,
                            .managed = volume->config_map || volume->secret || volume->downward_api || volume->projected,
                            .propagation = propagation_of(m->mount_propagation) };

@@ -51,30 +51,22 @@ FACT(the_trees_of_the_runtime_cover_all_that_came_before)
             "/dev/shm", "/v", "/v/link/null", "/dev/kvm", "/proc/cpuinfo", "/sys/x");
 }
 
-FACT(what_a_runtime_opens_as_root_is_never_the_pods)
+FACT(no_volume_replaces_the_root_or_proc)
 {
-    static const char *const refused[] = {
-        "/",           "/dev",          "/dev/",       "//dev",      "/tmp/../dev",  "dev",
-        "/dev/null",   "/dev//null",    "/dev/./null", "/dev/zero",  "/dev/full",    "/dev/tty",
-        "/dev/random", "/dev/urandom",  "/dev/ptmx",   "/dev/pts/0", "/dev/console", "/dev/stdin",
-        "/dev/fd",     "/dev/shm/null", "/proc",       "/proc/self", "/proc/sys",    "/x/../proc/cpuinfo/..",
-    };
+    static const char *const refused[] = { "/", "/..", "/proc", "/proc/self", "/proc/sys", "/x/../proc/cpuinfo/.." };
+
     for (size_t i = 0; i < ARRAY_LEN(refused); i++) {
         AUTO(free) char *got = planned(&refused[i], 1, false);
         if (!str_has_prefix(got, "mountPath /"))
             fail_msg("%s: %s", refused[i], got);
     }
-    PLANNED("mountPath /dev/null: the devices of a container that is not privileged are the runtime's own", false,
-            "/data", "/dev//null");
-    PLANNED("mountPath /dev/v/l: a volume in /dev or /sys can hold no other, unless the container is privileged", false,
-            "/dev/v", "/dev/v/l");
-    PLANNED("/etc/name /sys* /sys/x* /proc /dev /dev/shm /dev/pts", false, "/sys", "/sys/x");
+    PLANNED("mountPath /: a volume cannot take the place of the image", true, "/..");
 }
 
-FACT(a_privileged_container_may_bring_its_own_dev)
+FACT(a_volume_hides_the_kernel_file_systems_below_it)
 {
-    PLANNED("/etc/name /sys /proc /dev*", true, "/dev");
-    PLANNED("mountPath /: a volume cannot take the place of the image", true, "/..");
+    PLANNED("/etc/name /sys /proc /dev* /dev/shm", false, "/dev");
+    PLANNED("/etc/name /sys* /sys/x* /proc /dev /dev/shm /dev/pts", false, "/sys", "/sys/x");
 }
 
 FACT(options_say_propagation_and_access)
@@ -119,4 +111,27 @@ FACT(no_link_leads_a_volume_over_the_root)
     assert_int_equal(mount_prepare(&context, &config, arena, &settled, &err), -EINVAL);
     assert_string_equal(
         err.msg, "mountPath /link: a symbolic link leads to /, and a volume cannot replace the container's root");
+}
+
+FACT(what_another_runtime_opens_as_root_is_never_the_pods)
+{
+    static const char *const refused[] = {
+        "/dev",        "/dev/",     "//dev",      "/tmp/../dev",  "dev",        "/dev/null", "/dev//null",
+        "/dev/./null", "/dev/ptmx", "/dev/pts/0", "/dev/console", "/dev/stdin", "/dev/fd",   "/link-to-dev/null",
+    };
+    AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
+    AUTO(close) int root = open(fact_folder(), O_PATH | O_DIRECTORY | O_CLOEXEC);
+
+    assert_int_equal(symlinkat("/dev", root, "link-to-dev"), 0);
+    for (size_t i = 0; i < 2 * ARRAY_LEN(refused); i++) {
+        const struct mount_context context = {
+            .root_fd = root, .dir = fact_folder(), .users = &nobody, .launcher = i % 2
+        };
+        const struct rt_mount mount = { .container_path = refused[i / 2], .host_path = fact_folder() };
+        const struct rt_container_config config = { .mounts = &mount, .mounts_len = 1 };
+        struct rt_container_config prepared;
+        struct err err = ERR_INIT;
+
+        assert_int_equal(mount_prepare(&context, &config, arena, &prepared, &err), context.launcher ? 0 : -EINVAL);
+    }
 }

@@ -35,8 +35,7 @@ DEFINE_CLEANUP_DONE(struct mount_plan, mount_plan_done)
 /*
  * mount_plan() - common, which are borrowed, and the container's own mounts, which take the place of common ones.
  *
- * Returns 0; -EINVAL for a mount that would put the container's files where a runtime works as root: only a privileged
- * container may do that.
+ * Returns 0; -EINVAL for a mount over the root or, unless the container is privileged, in /proc.
  */
 int mount_plan(const struct mount_line *common, size_t common_len, const struct rt_container_config *config,
                struct mount_plan *ret, struct err *err);
@@ -45,13 +44,15 @@ struct mount_context {
     int root_fd;                /* the container's root file system, mounted and not in use yet */
     const char *dir;            /* the bundle; mount_release() unmounts what is mounted in it */
     const struct rt_ids *users; /* of the pod's user namespace: each volume gets an idmapped mount in dir */
+    const char *shm_dir;        /* the pod's /dev/shm on the node */
     bool launcher;              /* the runtime is oarsman-run */
 };
 /*
  * mount_prepare() - config as the runtime can be given it, in the arena.
  *
  * For another runtime than oarsman-run, the paths have no symbolic links, and a volume in another volume is attached
- * there already, in a directory of the bundle. Blocking: workers.
+ * there already, in a directory of the bundle. -EINVAL: a mount is not safe with this runtime, or a Bidirectional
+ * one is not shared. Blocking: workers.
  */
 int mount_prepare(const struct mount_context *context, const struct rt_container_config *config, struct arena *arena,
                   struct rt_container_config *ret, struct err *err);

@@ -22,7 +22,7 @@ struct process_env_input {
     const struct json_pair *container; /* wins */
     size_t container_len;
     const char *hostname; /* HOSTNAME, unless the container says otherwise */
-    const char *home;     /* HOME, unless the image or the container sets it */
+    const char *home;     /* HOME, if it is unset or empty; NULL: the runtime looks it up */
     bool tty;             /* sets TERM, unless the image or the container does */
 };
 /* "K=V" each name once, in order of first appearance; PATH is always there. Caller owns. Pure. */
@@ -49,6 +49,8 @@ DEFINE_CLEANUP_DONE(struct user_ids, user_ids_done)
  */
 int user_resolve(const struct rt_security *security, const char *image_user, const char *passwd, const char *group,
                  struct user_ids *ret, struct err *err);
-/* The same with the files below root_fd. Blocking. */
+/* The home directory of a user in the text of a passwd file, or "/". Caller frees. Pure. */
+char *user_home(const char *passwd, int64_t uid);
+/* user_resolve() with the files below root_fd. Blocking. */
 int user_resolve_in(int root_fd, const struct rt_security *security, const char *image_user, struct user_ids *ret,
                     struct err *err);

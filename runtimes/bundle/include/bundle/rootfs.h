@@ -41,3 +41,9 @@ int folder_give(int root_fd, const char *path, const struct rt_ids *users, struc
  */
 int volumes_add(int root_fd, const struct rt_names *volumes, const struct rt_container_config *config,
                 struct arena *arena, struct rt_container_config *ret, struct err *err);
+/*
+ * Creates target as a copy of the directory source, with owners, modes, times, hard links and extended attributes. No
+ * container uses either yet. A VOLUME needs this to be on the node's disk: container engines declare one for their
+ * store, because an overlay cannot be the writable layer of another.
+ */
+int volume_copy(const char *source, const char *target, struct err *err);

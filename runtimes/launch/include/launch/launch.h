@@ -68,6 +68,10 @@ int launch_group_make(const struct oci_config *c, const char *given, const char 
 pid_t launch_group_fork(struct launch_group *g, uint64_t flags, int *ret_pidfd);
 /* For the process itself, while it has but one thread: the rest of the groups. */
 int launch_group_join(const struct launch_group *g, struct err *err);
+/* cgroup v2 takes no process into a cgroup that enables controllers for its children, as systemd and dockerd do in a
+ * container. launch_cgroup_follow() then selects the cgroup of process pid, if that is below the container's. */
+bool launch_cgroup_has_controllers_enabled(const struct launch_group *g);
+int launch_cgroup_follow(struct launch_group *g, pid_t pid, struct err *err);
 void launch_group_remove(const char *made); /* NULL is fine */
 
 /*
@@ -128,6 +132,7 @@ struct launch {
     struct launch_group group;
     int maker_fd; /* socket between the two; either has its own end */
     int start_fd; /* fifo: one byte starts it */
+    bool retried; /* an earlier process has called launch_retry() */
     /* for the maker */
     struct launch_state state;
     pid_t pid;
@@ -140,6 +145,11 @@ void launch_unmake(struct launch *l);
 
 void launch_begin(void); /* the first step: dies with its maker, has a session and usual signals */
 _Noreturn void launch_refuse(const struct launch *l, const char *why);
+/* Exits, and has the parent create the process once more. This works once, and only before a terminal is sent. */
+_Noreturn void launch_retry(const struct launch *l);
+/* Returns in a new process, which is pid 1 of a new pid namespace and takes the caller's role; the caller exits. The
+ * namespace belongs to the caller's user namespace, which the parent is not in. */
+int launch_continue_in_pid_namespace(const struct launch *l, struct err *err);
 void launch_ready(const struct launch *l); /* is recorded, and lives on without its maker */
 /* The same for a process that has cleared its death signal. It calls only read and write, as a seccomp filter may be
  * loaded. */

@@ -168,6 +168,7 @@ struct mount_options {
     const char *data[MOUNT_DATA_MAX]; /* all that the file system takes itself, those two as well: "gid=5" */
     size_t data_len;
     uint64_t attributes; /* the MOUNT_ATTR_… that are set, but for the read-only one */
+    uint64_t cleared;    /* those that a bind mount does not inherit from its source */
 };
 enum mount_kind mount_kind_of(const struct oci_mount *m);
 /* -EOPNOTSUPP: an unsupported file system or option. -EINVAL: something is missing. err names the mount. */

@@ -33,7 +33,7 @@ struct rt_oci_handler { /* another OCI runtime program, for the pods of a Runtim
 };
 
 #define RT_OCI_LAYER \
-    "containers/%s" /* below state_dir: the writable layer of a container, by its id; what it has written is in upper/ */
+    "containers/%s" /* below state_dir: the writable layer of a container, by its id; what it has written is in upper/ and volumes/ */
 #define RT_OCI_LAUNCHER "oarsman"
 struct rt_oci_config {
     const char *run_dir;                   /* tmpfs; prepared by rt_run_dir_prepare() */
