@@ -143,11 +143,12 @@ int view_open_mounted(const struct view *v, const char *destination, const struc
 
 /* ---- in the new namespace ---- */
 
-static int put_mount(int root_fd, const struct view_mount *m, struct err *err)
+static int put_mount(int root_fd, const struct statx *root, const struct view_mount *m, struct err *err)
 {
     AUTO(close) int place = -1;
 
-    if (launch_place(root_fd, m->destination, m->file, &place, err) < 0)
+    if (launch_place(root_fd, m->destination, m->file, &place, err) < 0 ||
+        launch_check_mount_point(place, root, NULL, err) < 0)
         return err_wrap(err, "mount %s", m->destination);
     if (move_mount(m->tree_fd, "", place, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) < 0)
         return err_errno(err, errno, "mount %s", m->destination);
@@ -159,11 +160,14 @@ static int enter_files(const struct view *v, const char *cwd, struct err *err)
 {
     struct mount_attr readonly = { .attr_set = MOUNT_ATTR_RDONLY };
     AUTO(close) int cwd_fd = -1;
+    struct statx root;
 
+    if (launch_identify(v->root_fd, &root) < 0)
+        return err_errno(err, errno, "stat the root");
     if (launch_enter_mounts(v->namespace_fd, -1, v->root_fd, v->stage, err) < 0)
         return err->code;
     for (size_t i = 0; i < v->mounts_len; i++)
-        if (put_mount(v->root_fd, &v->mounts[i], err) < 0)
+        if (put_mount(v->root_fd, &root, &v->mounts[i], err) < 0)
             return err->code;
     if (launch_place(v->root_fd, cwd, false, &cwd_fd, err) < 0)
         return err_wrap(err, "working directory %s", cwd);

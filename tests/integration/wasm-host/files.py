@@ -112,6 +112,12 @@ class Links(Case):
         self.assertEqual(read(f"{rootfs}/run/there/resolv.conf"), "")
         self.assertEqual(sorted(os.listdir("/etc")), self.etc)
 
+    def test_no_link_leads_a_volume_over_the_root(self):
+        rootfs = self.folder("rootfs")
+        os.symlink("/", f"{rootfs}/v")
+        bundle = self.bundle("sleep", rootfs=rootfs, mounts=[bind(self.folder("data"), "/v")])
+        self.assertIn("a volume cannot replace the container's root", self.refused_bundle(bundle))
+
     def test_a_link_without_end(self):
         rootfs = self.folder("rootfs")
         os.symlink("b", f"{rootfs}/a")
