@@ -39,7 +39,7 @@ static int attach_connect(const char *dir, bool with_input, int *ret_fd, struct 
     return 0;
 }
 
-static bool has_argument(const struct buf *command_line, const char *argument)
+static bool command_line_contains(const struct buf *command_line, const char *argument)
 {
     for (size_t at = 0; at < command_line->len; at += strlen(command_line->data + at) + 1)
         if (strcmp(command_line->data + at, argument) == 0)
@@ -55,7 +55,8 @@ static bool attach_ends_with_input(const struct container *c)
     AUTO(buf_done) struct buf line = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
 
     (void)file_read(AT_FDCWD, path, &line, NULL); /* Without a supervisor, the connection ends anyway. */
-    return has_argument(&line, "-i") && (has_argument(&line, "--leave-stdin-open") || has_argument(&line, "-t"));
+    return command_line_contains(&line, "-i") &&
+           (command_line_contains(&line, "--leave-stdin-open") || command_line_contains(&line, "-t"));
 }
 
 static void attach_run(struct rt_operation *o, bool with_input)
