@@ -75,6 +75,20 @@ pool_return() {
 	printf '%s\n' "$nodes" >"$(pool_name "$(<"$baseline/pool")").idle"
 }
 
+# Ends the nodes and the helpers, such as a registry, that a killed test has left in the state directory.
+end_leftovers() {
+	local kind node record status=0
+	for kind in oarsman kubelet; do
+		for node in $nodes; do
+			[[ ! -d $state/$kind-$node ]] || "$here/node-$kind" stop "$state" "$node" || status=1
+		done
+	done
+	for record in "$state"/*.process "$state"/*/*.process; do
+		[[ ! -f $record ]] || process_kill "${record%/*}" "$(basename -- "$record" .process)"
+	done
+	return "$status"
+}
+
 # drain DIR : removes all clusters of a pool, also those of tests that were killed
 drain() {
 	local link status=0
@@ -82,7 +96,7 @@ drain() {
 		[[ -L $link ]] || continue
 		state=$(readlink -- "$link")
 		rm -f -- "$link" "${link%.cluster}.idle"
-		[[ ! -d $state ]] || (load_state && destroy) || status=1
+		[[ ! -d $state ]] || (load_state && { end_leftovers || say "a node in $state was not removed"; } && destroy) || status=1
 	done
 	return "$status"
 }
