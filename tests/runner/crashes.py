@@ -15,7 +15,7 @@ import socket
 import struct
 from collections.abc import Iterator
 
-PROGRAM_PREFIX = b"oarsman"
+PROGRAM_PREFIXES = (b"oarsman", b"kubelet")  # The package oarsman-kubelet starts the agent through a link of that name.
 SIGNALS = {signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGABRT, signal.SIGTRAP, signal.SIGSYS}
 
 # These constants are from <linux/netlink.h>, <linux/genetlink.h> and <linux/taskstats.h>.
@@ -44,7 +44,7 @@ def crash_in(message: bytes) -> str | None:
         return None
     number = struct.unpack_from("I", stats, AC_EXITCODE)[0] & 0x7F
     program = stats[AC_COMM : AC_COMM + TS_COMM_LEN].split(b"\0")[0]
-    if number not in SIGNALS or not program.startswith(PROGRAM_PREFIX):
+    if number not in SIGNALS or not program.startswith(PROGRAM_PREFIXES):
         return None
     return f"{program.decode(errors='replace')} {signal.Signals(number).name}"
 
