@@ -14,21 +14,43 @@ import select
 import signal
 import subprocess
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 import crashes
 from plan import Test, matches, may_start
 from results import Attempt
 
 CLEANUP_S = 60  # A test has this long between SIGTERM and SIGKILL to remove what it created.
-POLL_S = 0.5
+LINGER_S = 1  # The children of a test have this long after its exit to end by themselves.
+POLL_S, LINGER_POLL_S = 0.5, 0.05
+# Left in a developer's shell, these would make a test use another cluster, or check the kubelet instead of oarsman.
+OUTER_VARIABLES = ("CLUSTER", "CLUSTER_POOL", "OARSMAN_NODE")
+
+
+def group_is_alive(group: int) -> bool:
+    """Zombies do not count, because in a container there may be no init process that reaps them."""
+    try:
+        os.killpg(group, 0)
+    except (ProcessLookupError, PermissionError):
+        return False
+    for path in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            state, _, member_of = (path / "stat").read_bytes().rpartition(b") ")[2].split()[:3]
+            if int(member_of) == group and state != b"Z":
+                return True
+    return False
 
 
 class Process:
+    """A test and its process group. A wrapper may exit at SIGTERM while its child still cleans up, so both must end."""
+
     def __init__(self, test: Test, log: pathlib.Path, environment: Mapping[str, str], watched: bool) -> None:
         self.test, self.watched = test, watched
         self.crashes: set[str] = set()
         self.terminated_at: float | None = None
+        self.exited_at: float | None = None
+        self.timed_out = self.killed = False
+        self.cpu_seconds = 0.0
         self.started = time.monotonic()
         with log.open("wb") as output:
             # A test whose program does not exist has no command, and env reports one that cannot be executed.
@@ -43,25 +65,43 @@ class Process:
             )
         self.pidfd = os.pidfd_open(self.child.pid)
 
-    def terminate(self) -> None:
+    def _terminate(self, now: float) -> None:
         """Sends SIGTERM to the test's process group at the first call, and SIGKILL at calls after the cleanup time."""
-        now = time.monotonic()
         with contextlib.suppress(ProcessLookupError):
             if self.terminated_at is None:
                 self.terminated_at = now
                 os.killpg(self.child.pid, signal.SIGTERM)
             elif now > self.terminated_at + CLEANUP_S:
+                self.killed = True
                 os.killpg(self.child.pid, signal.SIGKILL)
 
-    def reap(self) -> Attempt:
-        _, status, usage = os.wait4(self.child.pid, 0)
-        os.close(self.pidfd)
-        self.child.returncode = os.waitstatus_to_exitcode(status)
+    def _reap(self, now: float) -> None:
+        pid, status, usage = os.wait4(self.child.pid, os.WNOHANG)
+        if pid:
+            os.close(self.pidfd)
+            self.child.returncode = os.waitstatus_to_exitcode(status)
+            self.exited_at, self.cpu_seconds = now, usage.ru_utime + usage.ru_stime
+
+    def poll(self, interrupted: bool) -> bool:
+        """Returns whether the test and its children have ended, and signals them if they should have."""
+        now = time.monotonic()
+        if self.exited_at is None:
+            self._reap(now)
+        if self.exited_at is None:
+            self.timed_out |= now > self.started + self.test.timeout_s
+        elif self.killed or not group_is_alive(self.child.pid):
+            return True
+        if interrupted or self.timed_out or (self.exited_at is not None and now > self.exited_at + LINGER_S):
+            self._terminate(now)
+        return False
+
+    def attempt(self) -> Attempt:
+        assert self.exited_at is not None
         return Attempt(
             self.child.returncode,
-            time.monotonic() - self.started,
-            usage.ru_utime + usage.ru_stime,
-            self.terminated_at is not None,
+            self.exited_at - self.started,
+            self.cpu_seconds,
+            self.timed_out,
             sorted(self.crashes),
             self.watched,
         )
@@ -76,29 +116,34 @@ class Executor:
     def log_of(self, test: Test) -> pathlib.Path:
         return self.logs / f"{test.name}.log"
 
-    def run(self, tests: Sequence[Test]) -> Iterator[tuple[Test, Attempt]]:
-        """Yields each test when it has ended. After an interrupt the running tests clean up, and yield nothing."""
+    def run(self, tests: Sequence[Test], record: Callable[[Test, Attempt], object]) -> None:
+        """Records each test when it has ended. After an interrupt or an error the running tests only clean up."""
         waiting, running = list(tests), list[Process]()
         cores = len(os.sched_getaffinity(0))
         self._attribute_crashes(running)
-        while running or (waiting and not self.interrupted):
-            for test in list(waiting):
-                if not self.interrupted and may_start(test, [each.test for each in running], cores):
-                    waiting.remove(test)
-                    running.append(self._start(test))
-            ended = select.select([each.pidfd for each in running], [], [], POLL_S)[0]
-            self._attribute_crashes(running)
-            for process in list(running):
-                if process.pidfd in ended:
-                    running.remove(process)
-                    attempt = process.reap()
+        try:
+            while not self.interrupted and (running or waiting):
+                for test in list(waiting):
+                    if not self.interrupted and may_start(test, [each.test for each in running], cores):
+                        waiting.remove(test)
+                        running.append(self._start(test))
+                for process in self._remove_ended(running, False):
                     if not self.interrupted:
-                        yield process.test, attempt
-                elif self.interrupted or time.monotonic() > process.started + process.test.timeout_s:
-                    process.terminate()
+                        record(process.test, process.attempt())
+        finally:
+            while running:
+                self._remove_ended(running, True)
+
+    def _remove_ended(self, running: list[Process], interrupted: bool) -> list[Process]:
+        pidfds = [each.pidfd for each in running if each.exited_at is None]
+        select.select(pidfds, [], [], POLL_S if len(pidfds) == len(running) else LINGER_POLL_S)
+        ended = [each for each in running if each.poll(interrupted)]
+        self._attribute_crashes(running)
+        running[:] = [each for each in running if each not in ended]
+        return ended
 
     def _start(self, test: Test) -> Process:
-        environment = dict(os.environ)
+        environment = {name: value for name, value in os.environ.items() if name not in OUTER_VARIABLES}
         if not test.own_control_plane:
             environment["CLUSTER_POOL"] = str(self.pool)
         return Process(test, self.log_of(test), environment, self.monitor is not None)

@@ -97,18 +97,22 @@ class Run:
     def run_kind(self, tests: Sequence[Test]) -> None:
         say(f"tests: {tests[0].kind.name} ({len(tests)})")
         retries = []
-        # A test with a long time limit is a long one, and the kind ends soonest when those start first.
-        for test, attempt in self.executor.run(sorted(tests, key=lambda test: (test.serial, -test.timeout_s))):
+
+        def record_first(test: Test, attempt: results.Attempt) -> None:
             if self._record(test, attempt).status == FAILED and results.may_retry(test, attempt):
                 retries.append(test)
+
+        # A test with a long time limit is a long one, and the kind ends soonest when those start first.
+        self.executor.run(sorted(tests, key=lambda test: (test.serial, -test.timeout_s)), record_first)
         for test in retries:
             say(f"retrying {test.name} alone, because it is listed as flaky: {test.flaky}")
-            for _, attempt in self.executor.run([test]):
-                self._record(test, attempt)
+            self.executor.run([test], self._record)
         drain_pool(self.executor.pool)
 
     def _record(self, test: Test, attempt: results.Attempt) -> Result:
-        result = results.evaluate(test, attempt, self.in_ci)
+        log = self.executor.log_of(test)
+        output = log.read_text(errors="replace")
+        result = results.evaluate(test, attempt, output, self.in_ci)
         before = self.results.get(test.name)
         if result.status == PASSED and before and before.status == FAILED:
             result = dataclasses.replace(result, remark="only after it had failed")
@@ -120,8 +124,7 @@ class Run:
             flush=True,
         )
         if result.status != PASSED:
-            log = self.executor.log_of(test)
-            lines = log.read_text(errors="replace").splitlines()[-LOG_TAIL_LINES:]
+            lines = output.splitlines()[-LOG_TAIL_LINES:]
             print("".join(f"    {line}\n" for line in lines) + f"    (the whole output is in {log})", flush=True)
         return result
 

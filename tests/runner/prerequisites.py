@@ -38,7 +38,7 @@ class Builder:
     def run(self, steps: Sequence[Step]) -> set[str]:
         """Returns the names of the steps that failed.
 
-        The steps of a lane run in order. Lanes run side by side, so that one has the processors while another downloads.
+        The steps of a lane run in order. Lanes run side by side, so that one compiles while another downloads.
         """
         if new := [step for step in steps if self._is_new(step)]:
             say(

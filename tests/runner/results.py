@@ -5,12 +5,17 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import re
 import signal
 from collections.abc import Mapping, Sequence
 
 from plan import Test
 
 PASSED, FAILED, SKIPPED, NOT_RUN = "passed", "failed", "skipped", "did not run"
+# cmocka 1.1.5 exits with 0 after a failed group teardown. A shell test loses the status of "fail" in some subshells.
+FAILURE_LINE = re.compile(r"^(\[  FAILED  \] GROUP TEARDOWN|BROKEN: ).*", re.MULTILINE)
+# With these lines cmocka, unittest and the shell tests report the cases that they left out.
+SKIPPED_CASE_LINE = re.compile(r"^(\[  SKIPPED \] |OK \(skipped=|not checked: )", re.MULTILINE)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -32,14 +37,20 @@ class Result:
     seconds: float = 0
 
 
-def evaluate(test: Test, attempt: Attempt, skips_fail: bool) -> Result:
+def evaluate(test: Test, attempt: Attempt, output: str, skips_fail: bool) -> Result:
     status, remark = FAILED, ""
     if attempt.crashes:
         remark = "crashed while it ran: " + ", ".join(attempt.crashes)
     elif attempt.timed_out:
         remark = f"timed out after {test.timeout_s:.0f} s"
+    elif attempt.code in (0, test.skip_code) and (line := FAILURE_LINE.search(output)):
+        remark = f'exit code {attempt.code} after "{line[0][:200]}"'
     elif attempt.code == 0:
         status = PASSED
+        if test.kind.root and not attempt.watched:
+            remark = "a crash could have gone unnoticed"
+        elif SKIPPED_CASE_LINE.search(output):
+            remark = "without some of its cases"
     elif attempt.code < 0:
         remark = f"died by {signal.Signals(-attempt.code).name}"
     elif attempt.code != test.skip_code:

@@ -127,6 +127,45 @@ class Runner(unittest.TestCase):
         self.expect(1, "", "failed: hangs (timed out after 2 s)")
         self.assertTrue((self.work / "cleaned").exists())
 
+    def test_the_children_of_a_test_can_clean_up_too(self):
+        child = "trap 'sleep 1; touch cleaned; exit' TERM; sleep 1000 & wait"
+        self.register("wrapper", "unit", f"({child}) & wait", "TIMEOUT 2")
+        self.expect(1, "", "failed: wrapper (timed out after 2 s)")
+        self.assertTrue((self.work / "cleaned").exists())
+
+    def test_the_processes_that_a_test_leaves_are_ended(self):
+        child = "trap 'touch cleaned; exit' TERM; touch ready; sleep 30 & wait"
+        self.register("leaves", "unit", f"({child}) & until test -e ready; do sleep 0.1; done")
+        self.expect(0, "", "1 passed")
+        self.assertTrue((self.work / "cleaned").exists())
+
+    def test_running_tests_are_ended_when_the_runner_fails(self):
+        with (self.root / "plan.toml").open("a") as file:
+            file.write('[kind.pair]\nlabels = ["pair"]\ntier = "quick"\nneeds = []\nroot = false\nper_core = 2\n')
+        self.register("short", "pair", "until test -e ready && test -e closed; do sleep 0.1; done")
+        self.register("slow", "pair", "trap 'touch cleaned; exit' TERM; touch ready; sleep 30 & wait")
+        process = self.start("pair")
+        process.stdout.readline()
+        while not (self.work / "ready").exists():
+            self.assertIsNone(process.poll())
+            time.sleep(0.05)
+        process.stdout.close()
+        (self.work / "closed").touch()
+        self.assertNotEqual(process.wait(), 0)
+        self.assertTrue((self.work / "cleaned").exists())
+
+    def test_a_failure_in_the_output_counts_although_the_exit_code_is_0(self):
+        self.register("teardown", "unit", "echo '[  FAILED  ] GROUP TEARDOWN'")
+        self.register("subshell", "unit", "echo 'BROKEN: a fact' | cat")
+        self.register("quotes", "unit", "echo 'it printed BROKEN: a fact'")
+        self.expect(1, "", 'teardown (exit code 0 after "[  FAILED  ] GROUP TEARDOWN")', "1 passed, 2 failed")
+
+    def test_skipped_cases_are_named(self):
+        self.register("cmocka", "unit", "echo '[  SKIPPED ] a_case'")
+        self.register("python", "unit", "echo 'OK (skipped=2)'")
+        self.register("whole", "unit", "echo OK")
+        self.expect(0, "", "passed: cmocka, python (without some of its cases)")
+
     def test_only_what_the_selected_tests_need_is_built(self):
         (self.root / "tool-built").unlink()
         self.register("small", "unit", "test ! -e ../tool-built")
