@@ -8,7 +8,8 @@ import pathlib
 import shlex
 from collections.abc import Sequence
 
-from jobs import Job, LintError, Runner, command_job, file_hash, in_parallel, key_of, relative, run_command
+from jobs import Job, LintError, NotRun, Runner, command_job, file_hash, in_parallel, key_of, relative, run_command
+from rust_linters import has_rust
 from tree import Tree, text_of
 
 FORMAT_BATCH = 64
@@ -54,6 +55,10 @@ def inputs_of(path: str, flags: Sequence[str]) -> list[str]:
     return [os.path.normpath(word) for word in shlex.split(rule.replace("\\\n", " "))[1:]]
 
 
+def not_compiled(path: str, message: str) -> LintError:
+    return NotRun("without Rust it is not built") if "wasm" in path and not has_rust() else LintError(message)
+
+
 class Database:
     """The flags of each file, from a build's compile_commands.json."""
 
@@ -72,7 +77,7 @@ class Database:
         if path.endswith(".h"):
             return self._header_flags(path)
         if path not in self.commands:
-            raise LintError(f"{path} is not in {self.path}, so no target compiles it")
+            raise not_compiled(path, f"{path} is not in {self.path}, so no target compiles it")
         return flags_of(self.commands[path])
 
     def _header_flags(self, header: str) -> tuple[str, ...]:
@@ -84,7 +89,7 @@ class Database:
             flags = flags_of(self.commands[source])
             if header in inputs_of(source, flags):
                 return flags
-        raise LintError(f"no file in {self.path} includes {header}")
+        raise not_compiled(header, f"no file in {self.path} includes {header}")
 
 
 def tidy_jobs(tree: Tree, build: pathlib.Path) -> list[Job]:

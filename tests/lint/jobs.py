@@ -30,6 +30,16 @@ class LintError(Exception):
     """A linter has findings or cannot run. The message is its output."""
 
 
+class NotRun(LintError):
+    """A check does not apply to this machine. That is a failure only in CI, which must run every check."""
+
+    def report(self, name: str) -> bool:
+        """Returns whether the run may still pass."""
+        in_ci = os.environ.get("CI") == "true"
+        print(f"lint: {name} did not run: {self}{', and CI must run every check' if in_ci else ''}", flush=True)
+        return not in_ci
+
+
 @dataclasses.dataclass(frozen=True)
 class Job:
     name: str
@@ -105,6 +115,8 @@ class Runner:
     def _run_one(self, job: Job) -> bool:
         try:
             job.check()
+        except NotRun as reason:
+            return reason.report(job.name)
         except LintError as error:
             print(f"--- {job.name}\n{error}\n", end="", flush=True)
             return False

@@ -5,14 +5,26 @@ import functools
 import os
 import subprocess
 
-from jobs import CACHE, Job, command_job, key_of, locked, run_command
+from jobs import CACHE, Job, NotRun, command_job, key_of, locked, run_command
 from tree import Tree, nearest
 
 ENGINE = "runtimes/wasm/engine"
 WRAPPER = "tests/lint/clippy-wrapper"
 
 
+@functools.cache
+def has_rust() -> bool:
+    """Without a Rust that is new enough, the build leaves Wasm out."""
+    return subprocess.run([f"{ENGINE}/build", "check"], stdout=subprocess.DEVNULL, check=False).returncode != 77
+
+
+def require_rust() -> None:
+    if not has_rust():
+        raise NotRun("this machine has no Rust that can build the Wasm engine")
+
+
 def format_jobs(tree: Tree) -> list[Job]:
+    require_rust()
     run_command(["cargo", "fmt", "--version"])
     workspaces = sorted({nearest(path, "Cargo.lock") for path in tree.new if path.endswith(".rs")})
     return [command_job(f"cargo fmt {workspace}", None,
@@ -43,6 +55,7 @@ def report_newer_engine() -> None:
 
 
 def clippy_jobs(tree: Tree) -> list[Job]:
+    require_rust()
     version = run_command(["clippy-driver", "--version"])
     inputs = [__file__, WRAPPER, *tree.below(ENGINE)]
     return [Job("newer releases of the engine", None, report_newer_engine),

@@ -91,6 +91,14 @@ class Results(InScratchDirectory):
         write("input", "2")
         self.assertFalse(self.run_job(["false"]))
 
+    def test_a_wasm_file_is_left_out_only_without_rust_and_outside_ci(self):
+        write("compile_commands.json", "[]")
+        job = jobs.Job("job", "key", lambda: c_linters.Database(pathlib.Path()).flags("runtimes/wasm/host/main.c"))
+        for has_rust, ci, passes in [(False, "", True), (False, "true", False), (True, "", False)]:
+            with (mock.patch.object(c_linters, "has_rust", return_value=has_rust), mock.patch.dict(os.environ, CI=ci),
+                  contextlib.redirect_stdout(io.StringIO())):
+                self.assertEqual(jobs.Runner().run([job]), passes)
+
     def test_a_missing_linter_is_a_failure(self):
         write("input", "1")
         self.assertFalse(self.run_job(["./no-such-linter"]))
