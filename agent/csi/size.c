@@ -156,7 +156,8 @@ static enum csi_pace expand_tell_state(struct csi_use *u, const char *state, con
             .type = FAILED,
             .status = "True",
             .last_transition_time = k8s_time_at(clock_wall_ns()),
-            .message = arena_printf(u->arena, "failed to expand pvc with %s", failure),
+            .message = arena_printf(
+                u->arena, "failed to expand pvc with Expander.NodeExpand failed to expand the volume : %s", failure),
         };
         after.conditions.items = all;
     }
