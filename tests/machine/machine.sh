@@ -22,6 +22,7 @@ machine_begin() {
 machine_end() {
 	local status=$?
 	trap - EXIT
+	trap '' INT TERM
 	[[ $status -eq 0 ]] || LIMIT=60 on 'journalctl --no-pager -n 60 -u oarsman -u kubelet; oarsman ps; systemctl --failed' >&2 || tail -n 20 "$S/console" >&2
 	[[ $status -eq 0 ]] || k get pods,nodes -A -o wide >&2 || :
 	process_kill "$S" box

@@ -194,5 +194,6 @@ int main(int argc, char **argv)
         tests[len++] = (struct CMUnitTest){ f->name, run, before_each, after_each, f };
     }
     cmocka_set_test_filter(argc > 1 ? argv[1] : NULL);
-    return _cmocka_run_group_tests(program_invocation_short_name, tests, len, before_all, after_all);
+    /* cmocka returns the number of failures. As an exit code, 77 would mean "skipped" and 256 would mean "passed". */
+    return _cmocka_run_group_tests(program_invocation_short_name, tests, len, before_all, after_all) != 0;
 }
