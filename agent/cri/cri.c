@@ -13,7 +13,6 @@
 #include "host/place.h"
 #include "image/image.h"
 #include "network/network.h"
-#include "oci/oci.h"
 
 enum { IDLE_MS = 30000 };
 
@@ -91,14 +90,8 @@ static int cri_view_open(struct cri *c, struct err *err)
     const struct rt_sandboxes_config sandboxes = { .name = "oarsman", .run_dir = config->run_dir, .observes = true };
     struct cri_view *v = NEW(struct cri_view);
 
-    *v = (struct cri_view){ .before = c->view,
-                            .cgroup_root = xstrdup(config->cgroup_root),
-                            .wasm = host_program("oarsman-wasm") };
+    *v = (struct cri_view){ .before = c->view, .cgroup_root = xstrdup(config->cgroup_root) };
     c->view = v;
-    /* Nothing is made with them: they say in what commands can be run. */
-    const struct rt_bundler bundlers[] = {
-        { .runtime = v->wasm, .no_exec = "a WebAssembly module has no other programs in it to run" }, { .user = NULL }
-    };
     if (rt_cgroups_open(&cgroups, &v->cgroups, err) < 0 ||
         rt_sandboxes_new(c->loop, &sandboxes, &v->sandboxes, err) < 0)
         return err->code;
@@ -106,8 +99,6 @@ static int cri_view_open(struct cri *c, struct err *err)
                                                    .run_dir = config->run_dir,
                                                    .cgroups = v->cgroups,
                                                    .sandboxes = v->sandboxes,
-                                                   .bundlers = bundlers,
-                                                   .bundlers_len = ARRAY_LEN(bundlers),
                                                    .observes = true };
     if (rt_supervisor_new(c->loop, &supervise, &v->supervisor, err) < 0)
         return err->code;
@@ -124,7 +115,6 @@ static void cri_views_free(struct cri_view *v)
         rt_sandboxes_free(v->sandboxes);
         rt_cgroups_free(v->cgroups);
         free(v->cgroup_root);
-        free(v->wasm);
         free(v);
         v = before;
     }
@@ -263,11 +253,6 @@ static void cri_status(void *user, struct grpc_call *call, const void *request)
         cri_fail(call, &err);
         return;
     }
-    if (!c->programs_run) /* asked until they do: kubeadm waits for two seconds alone */
-        c->programs_run = rt_oci_check_programs(config->conmon_path, config->runtime_path, &err) == 0;
-    if (!c->programs_run)
-        conditions[0] =
-            (struct cri_runtime_condition){ .type = "RuntimeReady", .reason = "ProgramMissing", .message = err.msg };
     if (!network.ready)
         conditions[1] = (struct cri_runtime_condition){ .type = "NetworkReady",
                                                         .reason = "NetworkPluginNotReady",

@@ -24,7 +24,6 @@ struct server;
 struct cri_view {
     struct cri_view *before;
     char *cgroup_root;
-    char *wasm; /* the program that runs WebAssembly */
     struct rt_cgroups *cgroups;
     struct rt_sandboxes *sandboxes;
     struct rt_supervisor *supervisor;
@@ -35,7 +34,6 @@ struct cri {
     struct cri_opts opts;
     struct grpc_server *grpc;
     bool agent_runs;
-    bool programs_run;                /* conmon and the OCI runtime have answered */
     struct cri_view *view;            /* the last one */
     struct rt_sandboxes *sandboxes;   /* its */
     struct rt_containers *containers; /* likewise */

@@ -27,7 +27,7 @@ int launched_group_make(const struct launched_group *g, struct arena *arena, con
     AUTO(free) char *path = xasprintf("%s/" GROUP_FILE, g->dir);
     AUTO(strv_free) char **procs = NULL;
     AUTO(buf_done) struct buf joined = BUF_TEXT;
-    unsigned which = (g->v1_only ? RT_CGROUP_JOIN_V1 : RT_CGROUP_JOIN_ALL) | (g->rules ? RT_CGROUP_JOIN_REST : 0);
+    unsigned which = RT_CGROUP_JOIN_ALL | (g->rules ? RT_CGROUP_JOIN_REST : 0);
     int r;
 
     effect("name of the group");
@@ -104,15 +104,4 @@ int launched_namespace_new(int *ret_fd, struct err *err)
         return err_errno(err, -result, "make a small mount namespace");
     *ret_fd = fd;
     return 0;
-}
-
-int launched_start(void *user, const char *state_dir, const char *id, struct err *err)
-{
-    AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
-    struct launch_state state;
-    int r = launch_state_read(state_dir, id, arena, &state, err);
-
-    (void)user;
-    effect("start");
-    return r < 0 ? r : launch_state_start(state_dir, &state, err);
 }

@@ -126,14 +126,12 @@ pid_t launch_group_fork(struct launch_group *g, uint64_t flags, int *ret_pidfd)
     return (pid_t)syscall(SYS_clone3, &args, sizeof(args));
 }
 
-/* The agent may be confined to some processors (CPUAffinity= of systemd), and a container would inherit that. The
- * kernel cuts this mask to the cgroup's cpuset. As with runc, a failure is no reason not to start. */
-static void reset_cpu_affinity(void)
+void launch_reset_cpu_affinity(pid_t pid)
 {
     cpu_set_t all[CPUS_MAX / CPU_SETSIZE];
 
     memset(all, 0xff, sizeof(all));
-    (void)sched_setaffinity(0, sizeof(all), all);
+    (void)sched_setaffinity(pid, sizeof(all), all);
 }
 
 int launch_group_join(const struct launch_group *g, struct err *err)
@@ -145,7 +143,7 @@ int launch_group_join(const struct launch_group *g, struct err *err)
     }
     if (g->v2_fd >= 0)
         (void)close(g->v2_fd);
-    reset_cpu_affinity();
+    launch_reset_cpu_affinity(0);
     return 0;
 }
 

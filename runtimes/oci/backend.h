@@ -2,6 +2,7 @@
 /* backend.h - the backend as its parts see it. */
 #pragma once
 
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -14,7 +15,7 @@
 #include "spec.h"
 #include "supervise/supervise.h"
 
-/* ---- discover.c: finds conmon and OCI runtimes, and what they are. Blocking, at start ---- */
+/* ---- discover.c: finds an OCI runtime and reads its version. Blocking ---- */
 
 struct discovered {
     char *runtime;        /* absolute path */
@@ -28,9 +29,7 @@ struct discovered {
 void discovered_done(struct discovered *d);
 DEFINE_CLEANUP_DONE(struct discovered, discovered_done)
 
-char *discover_find(const char *name); /* NULL: not installed. Caller frees */
-/* conmon, runtime: paths or names; NULL: the usual ones. -ENOENT: the message says what to install. */
-int discover_conmon(const char *conmon, char **ret_path, struct err *err); /* caller frees */
+/* runtime: a path or a name; NULL: crun, or else runc. -ENOENT: the message says what to install. */
 int discover(const char *runtime, struct discovered *ret, struct err *err);
 /* The version in what `PROGRAM --version` prints, "" when there is none. Caller frees. Pure. */
 char *discover_version(const char *text);
@@ -42,7 +41,7 @@ enum rt_cgroup_weights discover_weights(const char *name, const char *version);
 /* A runc before 1.2 refuses to join a user namespace without. Pure. */
 bool discover_wants_id_mappings(const char *name, const char *version);
 
-/* ---- oci.c: the AppArmor profile of containers that ask for none of their own ----
+/* ---- apparmor.c: the AppArmor profile of containers that ask for none of their own ----
  * It allows what containerd's default allows. Loaded once, at the start. */
 
 #define APP_ARMOR_DEFAULT   "oarsman-default"
@@ -59,28 +58,38 @@ int app_armor_load(const char *parameter, const char *parser, const char *run_di
 
 /* ---- the backend ---- */
 
-/* An OCI runtime of this node, and the RuntimeClass handler that asks for it. */
-struct oci_program {
-    struct oci *oci;
-    char *handler;           /* NULL: the node's own runtime, which also runs what asks for none */
-    char *path;              /* what is called */
-    struct discovered found; /* what it is */
-    bool launches;           /* oarsman-run, which takes conmon's place as well */
-    bool joins;              /* it is called in the container's groups, which are made here; see start_supervisor() */
+/* An OCI runtime of this node. The fields from path on are set once, by handlers_require_runtime(). */
+struct oci_runtime {
+    char *handler; /* NULL: this is the node's runtime */
+    char *program; /* a name or a path; NULL: crun, or else runc */
+    char *path;    /* the file that is executed; NULL: the runtime has not been probed yet */
+    struct discovered found;
+    int mount_ns_fd; /* as in struct rt_bundle */
+};
+
+/* What a RuntimeClass handler selects. */
+struct oci_target {
+    enum rt_handler_kind kind;
+    struct oci_runtime *runtime; /* It is used if the chosen method needs an OCI runtime. */
+};
+
+struct oci_hybrid { /* See handlers.c. Both descriptors are -1 until crun needs them. */
+    int mount_ns_fd, tmpfs_fd;
 };
 
 struct oci {
     struct rt_runtime runtime; /* first */
     struct loop *loop;
-    char *state_dir;
-    char *conmon;
+    char *run_dir, *state_dir;
     char **cdi_dirs;
-    struct oci_program *programs; /* the node's own is the last */
-    size_t programs_len;
-    bool launches_by_default; /* oarsman-run runs what asks for none */
-    bool runc_is_default;     /* no runtime has the handler "runc", so that name means the default runtime */
-    int small_ns_fd;          /* for oarsman-run; -1: there is none */
-    char *small_ns;           /* path by which it finds that */
+    char *launcher; /* the read-only mount of oarsman-run; NULL: the node cannot run it */
+    bool launcher_is_default;
+    int small_ns_fd;                             /* for oarsman-run; -1: there is none */
+    char *small_ns;                              /* path by which it finds that */
+    struct oci_runtime *runtimes, *node_runtime; /* node_runtime is the last of runtimes */
+    size_t runtimes_len;
+    struct oci_hybrid hybrid;
+    pthread_mutex_t probe_lock; /* Workers hold it while they probe a runtime or use hybrid. */
     struct own_power own;
     struct rt_cgroups *cgroups; /* NULL: none */
     bool oom_group;
@@ -96,15 +105,29 @@ struct oci {
     unsigned warned; /* enum own_cut bits */
     bool warned_of_launcher;
     struct rt_handler *handlers;
+    struct oci_target *targets; /* one for each handler */
     size_t handlers_len;
 };
 
+__attribute__((format(printf, 2, 3))) void oci_warn(const struct oci *oci, const char *format, ...);
+
+/* ---- handlers.c ---- */
+
+int handlers_init(struct oci *oci, const struct rt_oci_config *config, struct err *err); /* Blocking */
+void handlers_done(struct oci *oci); /* It must also be called after handlers_init() has failed. */
+const struct oci_target *handlers_find(const struct oci *oci, const char *handler); /* NULL: there is no such handler */
+/* Finds and probes the runtime at its first use. -ENOENT names the missing program. Blocking, thread-safe. */
+int handlers_require_runtime(struct oci *oci, struct oci_runtime *runtime, struct err *err);
+/* Removes the directory that crun has created in place of a v2 cgroup on a hybrid node. Blocking, thread-safe. */
+void handlers_remove_hidden_cgroup(struct oci *oci, const char *cgroup_path);
+
+/* ---- bundle.c: the functions of struct rt_bundler ---- */
+
 int bundle_prepare(void *user, struct rt_bundle *b, struct err *err);
-/* Of oarsman-run. */
-int bundle_unmake_launched(void *user, const char *id, const char *dir, struct err *err);
+int bundle_inspect(struct rt_bundle *b, struct err *err);
 int bundle_make(struct rt_bundle *b, struct err *err);
 void bundle_free(void *user, struct rt_bundle *b);
-int bundle_unmake(void *user, const char *id, const char *dir, struct err *err);
+int bundle_unmake(void *user, const struct rt_bundle *b, struct err *err);
 
 /* ---- cdi.c ---- */
 

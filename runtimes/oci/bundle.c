@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A bundle: what the loop knows is put together by bundle_prepare(), what has to be looked up on disk or compiled
- * is done by bundle_make() in a worker, which sees nothing but the request.
+ * bundle_prepare() collects what the event loop knows. bundle_inspect() reads the files that the choice of the method
+ * depends on, if there are any. bundle_make() then writes the bundle. Those two run on a worker.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -25,28 +25,22 @@
 #include "bundle/rootfs.h"
 #include "seccomp/seccomp.h"
 
-/* Open files, as services of the machine have them: programs that know select() or try each number begin with few,
- * and those that need more raise the soft limit themselves. */
-
 struct request {
-    const struct oci_program *program; /* the worker reads what never changes */
+    struct oci *oci;             /* A worker reads only the fields that never change. */
+    struct oci_runtime *runtime; /* It is used if the method needs an OCI runtime. */
+    struct rt_method_input choice;
     const struct rt_container_config *config;
     struct rt_container_config with_devices; /* the same, and what devices bring */
     struct rt_container_config with_volumes; /* the same, and the image's volumes */
-    const char *const *cdi_dirs;
     struct cdi_parts cdi;
     struct rt_oci_image image;
     struct rt_sandbox_place place; /* strings in the bundle's arena */
-    struct rt_cgroups *cgroups;
-    enum rt_cgroup_weights weights;
-    const char *group; /* path of one that is made here; NULL: the runtime makes it */
     const char *rootfs, *layer_dir;
     char **args;
     struct spec_input spec;
     struct user_ids user;
     struct rt_user rt_user; /* the same, for the supervisor */
     struct buf seccomp;     /* the program, or the text of a localhost profile */
-    const char *beyond;     /* what oarsman-run cannot do; static. NULL: nothing */
 };
 
 /* ---- on the loop ---- */
@@ -71,11 +65,9 @@ static void choose_power(struct oci *oci, struct request *q)
     oci->warned |= cuts;
 }
 
-static int choose_all(struct oci *oci, const struct oci_program *program, struct request *q, struct rt_bundle *b,
-                      struct err *err)
+static int choose_all(struct oci *oci, struct request *q, struct rt_bundle *b, struct err *err)
 {
     const struct rt_security *security = &q->config->security;
-    const struct discovered *found = &program->found;
     int r = oci->source.find(oci->source.user, b->config->image_id, b->arena, &q->image, err);
 
     if (r < 0)
@@ -88,12 +80,6 @@ static int choose_all(struct oci *oci, const struct oci_program *program, struct
         return r;
     choose_power(oci, q);
     b->program = arena_strdup(b->arena, q->args[0]);
-    if (security->privileged || security->seccomp == RT_SECCOMP_UNCONFINED)
-        q->spec.seccomp.kind = SPEC_SECCOMP_NONE;
-    else if (security->seccomp == RT_SECCOMP_LOCALHOST)
-        q->spec.seccomp.kind = program->launches ? SPEC_SECCOMP_PROGRAM : SPEC_SECCOMP_TEXT;
-    else
-        q->spec.seccomp.kind = found->seccomp_program ? SPEC_SECCOMP_PROGRAM : SPEC_SECCOMP_DEFAULT;
     if (app_armor_choose(security, oci->app_armor || oci->app_armor_failure, &q->spec.app_armor, err) < 0)
         return err->code;
     if (oci->app_armor_failure && str_eq(q->spec.app_armor, APP_ARMOR_DEFAULT))
@@ -108,69 +94,67 @@ static int choose_all(struct oci *oci, const struct oci_program *program, struct
     return 0;
 }
 
-static bool runs_this(const struct oci_program *p, const struct rt_bundle *b)
+static bool has_localhost_seccomp(const struct rt_container_config *config)
 {
-    const char *handler = str_or(b->place->runtime_handler, "");
-    const bool is_default = str_empty(handler) || (p->oci->runc_is_default && str_eq(handler, "runc"));
+    return !config->security.privileged && config->security.seccomp == RT_SECCOMP_LOCALHOST;
+}
 
-    return !p->handler || str_eq(p->handler, handler) || (p->launches && p->oci->launches_by_default && is_default);
+/* An OCI runtime's path is left for bundle_inspect(), because probing it blocks. */
+static void choose_method(const struct request *q, struct rt_bundle *b)
+{
+    b->method = rt_method_choose(&q->choice);
+    if (b->method->runtime == RT_RUNTIME_LAUNCHER)
+        b->runtime = q->oci->launcher;
 }
 
 int bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
 {
-    const struct oci_program *program = user;
-    struct oci *oci = program->oci;
+    struct oci *oci = user;
+    const char *handler = str_or(b->place->runtime_handler, "");
+    const struct oci_target *target = handlers_find(oci, handler);
 
-    if (!runs_this(program, b))
-        return RT_BUNDLE_NOT_MINE;
+    if (!target) /* The configuration has changed since the sandbox was created. */
+        return err_set(err, -ENOENT, "no runtime for \"%s\" is configured", handler);
 
     struct request *q = NEW(struct request);
-    int r;
 
     b->data = q;
+    q->oci = oci;
+    q->runtime = target->runtime;
+    q->choice = (struct rt_method_input){ .launcher_is_default = b->launcher_is_default, .handler = target->kind };
     q->config = b->config;
     buf_init(&q->seccomp, LIMIT_SECCOMP_PROFILE_BYTES);
-    q->cgroups = oci->cgroups;
-    q->cdi_dirs = (const char *const *)oci->cdi_dirs;
     q->spec.cgroup_version = oci->cgroups ? rt_cgroups_version(oci->cgroups) : 1;
     q->spec.oom_group = oci->oom_group;
-    q->spec.guards_null = program->found.gives_null_away;
-    q->spec.id_mappings = program->found.id_mappings || program->launches;
-    q->spec.launcher = program->launches;
     q->spec.masked_paths = (const char *const *)oci->masked_paths;
-    q->program = program;
-    r = choose_all(oci, program, q, b, err);
-    if (r == 0 && (program->launches || program->joins)) {
-        q->group = arena_printf(b->arena, "%s/%s", str_or(q->place.cgroup_parent, ""), b->id);
-        q->weights = b->weights;
-    }
-    if (program->launches)
-        q->spec.mount_ns = oci->small_ns;
+    const int r = choose_all(oci, q, b, err);
     if (r < 0)
         bundle_free(user, b);
+    else if (q->config->cdi_devices.len == 0 && !has_localhost_seccomp(q->config))
+        choose_method(q, b);
     return r;
 }
 
-/* What oarsman-run cannot do falls to the node's OCI runtime, which is said once. */
-static void say_beyond(struct oci *oci, const char *beyond)
+/* Returns the feature for which an OCI runtime replaces oarsman-run, or NULL. */
+static const char *fallback_reason(const struct request *q)
 {
-    AUTO(free)
-    char *text = xasprintf("containers with %s are run by conmon and %s, not by oarsman-run", beyond,
-                           oci->programs[oci->programs_len - 1].found.name);
-
-    if (!oci->warned_of_launcher && oci->warn)
-        oci->warn(oci->warn_user, text);
-    oci->warned_of_launcher = true;
+    if (!rt_method_prefers_launcher(&q->choice) || q->choice.needs == 0)
+        return NULL;
+    return q->choice.needs & RT_FEATURE_HOOKS ? "CDI hooks" : "SCMP_ACT_NOTIFY in their seccomp profile";
 }
 
 void bundle_free(void *user, struct rt_bundle *b)
 {
+    struct oci *oci = user;
     struct request *q = b->data;
 
     if (!q)
         return;
-    if (q->beyond)
-        say_beyond(((const struct oci_program *)user)->oci, q->beyond);
+    if (b->runtime && fallback_reason(q) && !oci->warned_of_launcher) {
+        oci_warn(oci, "containers with %s are run by conmon and %s, not by oarsman-run", fallback_reason(q),
+                 q->runtime->found.name);
+        oci->warned_of_launcher = true;
+    }
     b->data = NULL;
     strv_free(q->args);
     user_ids_done(&q->user);
@@ -278,7 +262,7 @@ static int add_cdi_devices(struct request *q, struct arena *a, struct err *err)
     struct rt_container_config *c = &q->with_devices;
     struct rt_security *security = &c->security;
 
-    if (cdi_find(q->cdi_dirs, &q->config->cdi_devices, a, &q->cdi, err) < 0)
+    if (cdi_find((const char *const *)q->oci->cdi_dirs, &q->config->cdi_devices, a, &q->cdi, err) < 0)
         return err->code;
     *c = *q->config;
     q->config = c;
@@ -308,30 +292,84 @@ static int find_devices(struct request *q, struct arena *a, struct err *err)
     return q->spec.devices ? 0 : err_set(err, -E2BIG, "too many devices");
 }
 
-/* ---- in a worker: the bundle ---- */
+/* ---- in a worker: the method ---- */
 
-static int compile_profile(struct request *q, const char *path, struct err *err)
+/* Compiles a Localhost profile for oarsman-run, which also shows whether it needs an OCI runtime. */
+static int compile_profile(struct request *q, struct err *err)
 {
+    const char *path = str_or(q->config->security.seccomp_localhost_path, "");
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_SECCOMP_PROFILE_BYTES);
     int r = file_read(AT_FDCWD, path, &text, err);
 
     if (r == 0)
         r = rt_seccomp_profile(text.data, text.len, &q->seccomp, &q->spec.seccomp.flags, err);
-    if (r == -EOPNOTSUPP)
-        q->beyond = "seccomp profiles that ask somebody";
-    return r < 0 ? err_wrap(err, "%s", path) : 0;
+    if (r != -EOPNOTSUPP)
+        return r < 0 ? err_wrap(err, "seccomp profile: %s", path) : 0;
+    q->choice.needs |= RT_FEATURE_SECCOMP_NOTIFY;
+    q->spec.seccomp.flags = 0;
+    buf_clear(&q->seccomp);
+    err_clear(err);
+    return 0;
 }
 
-/* The program itself: what a container could not start with is better said in our words, and sooner. */
+static int find_needs(struct request *q, struct arena *arena, struct err *err)
+{
+    if (q->config->cdi_devices.len > 0 && add_cdi_devices(q, arena, err) < 0)
+        return err->code;
+    if (q->spec.hooks_len > 0)
+        q->choice.needs |= RT_FEATURE_HOOKS;
+    else if (has_localhost_seccomp(q->config) && rt_method_prefers_launcher(&q->choice))
+        return compile_profile(q, err);
+    return 0;
+}
+
+int bundle_inspect(struct rt_bundle *b, struct err *err)
+{
+    struct request *q = b->data;
+
+    if (!b->method) {
+        if (find_needs(q, b->arena, err) < 0)
+            return err->code;
+        choose_method(q, b);
+    }
+    if (b->runtime)
+        return 0;
+    if (handlers_require_runtime(q->oci, q->runtime, err) < 0)
+        return fallback_reason(q) ? err_wrap(err, "containers with %s need an OCI runtime", fallback_reason(q))
+                                  : err->code;
+    b->runtime = q->runtime->path;
+    b->mount_ns_fd = q->runtime->mount_ns_fd;
+    return 0;
+}
+
+/* ---- in a worker: the bundle ---- */
+
+static void adapt_spec_to_runtime(const struct rt_bundle *b, struct request *q)
+{
+    static const struct discovered launcher = { .seccomp_program = true, .id_mappings = true };
+    const struct rt_security *security = &q->config->security;
+
+    q->spec.launcher = b->method->runtime == RT_RUNTIME_LAUNCHER;
+    const struct discovered *found = q->spec.launcher ? &launcher : &q->runtime->found;
+    q->spec.mount_ns = q->spec.launcher ? q->oci->small_ns : NULL;
+    q->spec.guards_null = found->gives_null_away;
+    q->spec.id_mappings = found->id_mappings;
+    if (security->privileged || security->seccomp == RT_SECCOMP_UNCONFINED)
+        q->spec.seccomp.kind = SPEC_SECCOMP_NONE;
+    else if (security->seccomp == RT_SECCOMP_LOCALHOST)
+        q->spec.seccomp.kind = q->spec.launcher ? SPEC_SECCOMP_PROGRAM : SPEC_SECCOMP_TEXT;
+    else
+        q->spec.seccomp.kind = found->seccomp_program ? SPEC_SECCOMP_PROGRAM : SPEC_SECCOMP_DEFAULT;
+}
+
+/* A Localhost profile for oarsman-run has been compiled by bundle_inspect(). */
 static int make_seccomp(struct request *q, struct err *err)
 {
     const char *path = str_or(q->config->security.seccomp_localhost_path, "");
     struct spec_seccomp *s = &q->spec.seccomp;
     int r = 0;
 
-    if (s->kind == SPEC_SECCOMP_PROGRAM && q->config->security.seccomp == RT_SECCOMP_LOCALHOST)
-        r = compile_profile(q, path, err);
-    else if (s->kind == SPEC_SECCOMP_PROGRAM)
+    if (s->kind == SPEC_SECCOMP_PROGRAM && !has_localhost_seccomp(q->config))
         r = rt_seccomp_program(q->spec.capabilities, &q->seccomp, err);
     else if (s->kind == SPEC_SECCOMP_TEXT)
         r = file_read(AT_FDCWD, path, &q->seccomp, err);
@@ -417,7 +455,7 @@ static int look_inside(const struct rt_bundle *b, struct request *q, struct err 
                                            .dir = b->dir,
                                            .users = &q->place.users,
                                            .shm_dir = q->place.shm_dir,
-                                           .launcher = q->program->launches };
+                                           .launcher = q->spec.launcher };
     struct rt_container_config all;
 
     if (root_fd < 0)
@@ -438,23 +476,21 @@ static int look_inside(const struct rt_bundle *b, struct request *q, struct err 
     return create_cwd_in_image(root_fd, q, err);
 }
 
-/* With version 2 out of memory may end the container as a whole. */
-static int make_own_group(struct rt_bundle *b, struct request *q, struct err *err)
+static int create_cgroup(struct rt_bundle *b, struct request *q, struct err *err)
 {
     AUTO(free)
     struct rt_device_rule *rules = xcalloc(SPEC_DEVICE_RULES + q->spec.devices_len, sizeof(*rules));
-    const bool launches = q->program->launches;
-    const struct launched_group group = { .cgroups = q->cgroups,
-                                          .v1_only = !launches,
+    AUTO(free) char *path = xasprintf("%s/%s", str_or(q->place.cgroup_parent, ""), b->id);
+    const struct launched_group group = { .cgroups = q->oci->cgroups,
                                           .dir = b->dir,
-                                          .path = q->group,
+                                          .path = path,
                                           .limits = &q->config->resources,
-                                          .weights = q->weights,
+                                          .weights = b->weights,
                                           .rules = rules,
                                           .rules_len = spec_device_rules(&q->spec, rules),
                                           .oom_group = q->spec.oom_group };
 
-    return q->group ? launched_group_make(&group, b->arena, launches ? &q->spec.cgroup_procs : &b->joins, err) : 0;
+    return launched_group_make(&group, b->arena, &q->spec.cgroup_procs, err);
 }
 
 /* Runtimes look HOME up in the container. crun leaves it unset for a user without an entry, so it gets the "/" of the
@@ -464,7 +500,7 @@ static const char *fallback_home(const struct request *q)
     for (size_t i = 0; i < q->with_volumes.mounts_len; i++)
         if (path_is_within("/etc/passwd", q->with_volumes.mounts[i].container_path))
             return NULL;
-    return str_eq(q->program->found.name, "crun") && str_eq(q->user.home, "/") ? "/" : NULL;
+    return !q->spec.launcher && str_eq(q->runtime->found.name, "crun") && str_eq(q->user.home, "/") ? "/" : NULL;
 }
 
 static int oci_bundle_write_config(const struct rt_bundle *b, struct request *q, struct err *err)
@@ -490,7 +526,7 @@ static int oci_bundle_write_config(const struct rt_bundle *b, struct request *q,
     q->spec.user = &q->user;
     q->spec.pid = b->pid;
     q->spec.target_pid = b->target_pid;
-    q->spec.swap_limit = q->cgroups && rt_cgroup_counts_swap(q->cgroups, q->place.cgroup_parent);
+    q->spec.swap_limit = q->oci->cgroups && rt_cgroup_counts_swap(q->oci->cgroups, q->place.cgroup_parent);
     r = spec_write(&q->spec, &text, err);
     if (r < 0)
         return r;
@@ -507,45 +543,34 @@ int bundle_make(struct rt_bundle *b, struct err *err)
      * the image may have programs with set-id bits or capabilities. */
     if (users->len && (chown(b->dir, 0, users->first) < 0 || chmod(b->dir, 0710) < 0))
         return err_errno(err, errno, "open %s to the pod's root", b->dir);
-    if (q->config->cdi_devices.len && add_cdi_devices(q, b->arena, err) < 0)
-        return err->code;
-    if (q->program->launches && q->spec.hooks_len > 0)
-        q->beyond = "devices that bring hooks";
+    adapt_spec_to_runtime(b, q);
     if (find_devices(q, b->arena, err) < 0)
         return err->code;
     int r = make_seccomp(q, err);
-    if (q->beyond) {
-        err_clear(err);
-        return RT_BUNDLE_NOT_MINE;
-    }
     if (r == 0)
         r = rootfs_mount(q->rootfs, &q->image.lowerdirs, q->layer_dir, users, err);
     if (r == 0)
         r = look_inside(b, q, err);
     q->spec.config = &q->with_volumes;
-    if (r == 0)
-        r = make_own_group(b, q, err);
+    if (r == 0 && b->method->cgroup == RT_CGROUP_BY_AGENT)
+        r = create_cgroup(b, q, err);
     if (r == 0)
         r = oci_bundle_write_config(b, q, err);
     b->user = r == 0 ? &q->rt_user : NULL;
     return r;
 }
 
-int bundle_unmake(void *user, const char *id, const char *dir, struct err *err)
+/* The bundle names its cgroup if the agent created that, which older releases also did for crun. */
+int bundle_unmake(void *user, const struct rt_bundle *b, struct err *err)
 {
-    const struct oci *oci = ((const struct oci_program *)user)->oci; /* its state_dir never changes */
-    AUTO(free) char *rootfs = xasprintf("%s/rootfs", dir);
-    AUTO(free) char *layer_dir = xasprintf("%s/" RT_OCI_LAYER, oci->state_dir, id);
+    struct oci *oci = user;
+    AUTO(free) char *rootfs = xasprintf("%s/rootfs", b->dir);
+    AUTO(free) char *layer_dir = xasprintf("%s/" RT_OCI_LAYER, oci->state_dir, b->id);
+    bool has_cgroup;
 
-    return mount_release(dir, err) < 0 ? err->code : rootfs_unmount(rootfs, layer_dir, err);
-}
-
-int bundle_unmake_launched(void *user, const char *id, const char *dir, struct err *err)
-{
-    const struct oci_program *program = user;
-    bool ours;
-    int r = launched_group_remove(program->oci->cgroups, dir, &ours, err);
-
-    (void)id;
-    return r < 0 || !ours ? r : launched_group_forget(dir, err);
+    if (launched_group_remove(oci->cgroups, b->dir, &has_cgroup, err) < 0 ||
+        (has_cgroup && launched_group_forget(b->dir, err) < 0) || mount_release(b->dir, err) < 0)
+        return err->code;
+    handlers_remove_hidden_cgroup(oci, b->cgroup_path);
+    return rootfs_unmount(rootfs, layer_dir, err);
 }

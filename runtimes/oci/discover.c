@@ -13,40 +13,6 @@
 
 #define VERSION_DEADLINE_MS 5000
 
-/* Beside PATH, which a service may have short. */
-static const char *const folders[] = {
-    "/usr/local/bin",      "/usr/local/sbin",         "/usr/bin", "/usr/sbin", "/sbin",
-    "/usr/libexec/podman", "/usr/lib/cri-o-runc/sbin"
-};
-
-static char *in_folder(const char *folder, size_t folder_len, const char *name)
-{
-    char *path = xasprintf("%.*s/%s", (int)folder_len, folder, name);
-
-    if (folder_len > 0 && folder[0] == '/' && access(path, X_OK) == 0)
-        return path;
-    free(path);
-    return NULL;
-}
-
-char *discover_find(const char *name)
-{
-    const char *path = str_or(getenv("PATH"), "");
-    char *found = NULL;
-
-    if (strchr(name, '/'))
-        return access(name, X_OK) == 0 ? xstrdup(name) : NULL;
-    while (*path && !found) {
-        size_t len = strcspn(path, ":");
-
-        found = in_folder(path, len, name);
-        path += len + (path[len] == ':');
-    }
-    for (size_t i = 0; !found && i < ARRAY_LEN(folders); i++)
-        found = in_folder(folders[i], strlen(folders[i]), name);
-    return found;
-}
-
 char *discover_version(const char *text)
 {
     const char *at = strstr(text, "version ");
@@ -115,27 +81,14 @@ static int discover_ask(const char *program, struct buf *out, struct err *err)
     return 0;
 }
 
-int discover_conmon(const char *conmon, char **ret_path, struct err *err)
-{
-    AUTO(buf_done) struct buf says = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
-    AUTO(free) char *path = discover_find(str_or(conmon, "conmon"));
-
-    if (!path)
-        return err_set(err, -ENOENT, "%s is not installed: install the package conmon", str_or(conmon, "conmon"));
-    if (discover_ask(path, &says, err) < 0)
-        return err->code;
-    *ret_path = TAKE_PTR(path);
-    return 0;
-}
-
 int discover(const char *runtime, struct discovered *ret, struct err *err)
 {
     AUTO(discovered_done) struct discovered d = { 0 };
     AUTO(buf_done) struct buf says = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
 
-    d.runtime = discover_find(runtime ? runtime : "crun");
+    d.runtime = rt_find_program(runtime ? runtime : "crun");
     if (!d.runtime && !runtime)
-        d.runtime = discover_find("runc");
+        d.runtime = rt_find_program("runc");
     if (!d.runtime && runtime)
         return err_set(err, -ENOENT, "the OCI runtime %s is not installed", runtime);
     if (!d.runtime)

@@ -154,8 +154,7 @@ static int supervise_main(int argc, char **argv)
 }
 
 /* "join FILE:FILE PROGRAM…" executes another OCI runtime in these cgroups (there may be none) and with a new session
- * keyring. A process that joins a cgroup by itself does not wait for an RCU grace period. The exec of crun would pass
- * the agent's keyring on to the command. */
+ * keyring. The agent uses it for exec, because crun would pass the agent's keyring on to the command. */
 static int join_main(char **argv)
 {
     struct launch_group group;

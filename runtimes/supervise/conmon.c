@@ -44,12 +44,11 @@ static char **conmon_command_line(const char *program, const struct container *c
     char **argv = strv_new();
     const char *const pairs[][2] = {
         { "-c", c->record.id },         { "-n", c->record.id },
-        { "-u", c->record.id },         { "-r", c->record.joins ? s->joiner : c->record.runtime },
+        { "-u", c->record.id },         { "-r", c->record.runtime },
         { "-b", c->object.dir },        { "--persist-dir", c->object.dir },
         { "--exit-dir", s->exits_dir }, { "--socket-dir-path", s->run_dir },
         { "--log-level", "warning" },
     };
-    const char *const joining[] = { "join", c->record.joins, c->record.runtime, "--cgroup-manager=disabled" };
 
     strv_push(&argv, program);
     strv_push(&argv, "--api-version");
@@ -66,16 +65,8 @@ static char **conmon_command_line(const char *program, const struct container *c
     strv_pushf(&argv, "k8s-file:%s", c->record.log_path);
     strv_push(&argv, "--full-attach");
     strv_push(&argv, "--no-sync-log");
-    for (size_t i = 0; c->record.joins && i < ARRAY_LEN(joining); i++) {
-        strv_push(&argv, "--runtime-arg");
-        strv_push(&argv, joining[i]);
-    }
     strv_push(&argv, "--runtime-arg");
     strv_pushf(&argv, "--root=%s", s->state_dir);
-    for (size_t i = 0; i < strv_len(s->runtime_args); i++) {
-        strv_push(&argv, "--runtime-arg");
-        strv_push(&argv, s->runtime_args[i]);
-    }
     if (config->stdin_open)
         strv_push(&argv, "-i");
     if (config->stdin_open && !config->stdin_once)
@@ -185,12 +176,11 @@ static void conmon_on_deadline(struct loop_timer *t)
     fn(l, NULL, &err);
 }
 
-static int conmon_spawn(struct conmon_launch *l, const struct container *c, const struct rt_container_config *config,
-                        const struct rt_bundler *bundler, int sync_write_fd, struct err *err)
+static int conmon_spawn(struct conmon_launch *l, const struct container *c, const struct rt_bundle *b,
+                        const char *program, int sync_write_fd, struct err *err)
 {
     const struct rt_supervisor *s = c->s;
-    const char *program = str_or(bundler->supervisor, s->conmon);
-    AUTO(strv_free) char **argv = conmon_command_line(program, c, config);
+    AUTO(strv_free) char **argv = conmon_command_line(program, c, b->config);
     /* The last two are for a program in conmon's place. malloc's cache would keep freed pages for good. */
     const char *const env[] = { "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "_OCI_SYNCPIPE=3",
                                 l->waits ? "_OCI_STARTPIPE=3" : NULL, "GLIBC_TUNABLES=glibc.malloc.tcache_count=0",
@@ -204,7 +194,7 @@ static int conmon_spawn(struct conmon_launch *l, const struct container *c, cons
         .fds = &fd,
         .fds_len = 1,
         .death_signal = SIGKILL,
-        .mount_ns_fd = bundler->in_mount_ns ? s->mount_ns_fd : 0,
+        .mount_ns_fd = b->mount_ns_fd,
         .cgroup_procs = (const char *const *)s->conmon_joins,
     };
     struct proc_opts opts = { .capture_error = true };
@@ -217,22 +207,22 @@ static int conmon_spawn(struct conmon_launch *l, const struct container *c, cons
     return proc_start(&l->proc, &spec, &opts, err);
 }
 
-int conmon_launch_spawn(struct conmon_launch *l, const struct container *c, const struct rt_container_config *config,
-                        const struct rt_bundler *bundler, struct err *err)
+int conmon_launch_spawn(struct conmon_launch *l, const struct container *c, const struct rt_bundle *b,
+                        const char *program, struct err *err)
 {
     int fds[2];
     int r;
 
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
         return err_errno(err, errno, "socketpair");
-    *l = (struct conmon_launch){ .sync_fd = fds[0], .waits = bundler->supervisor != NULL };
+    *l = (struct conmon_launch){ .sync_fd = fds[0], .waits = b->method->monitor == RT_MONITOR_LAUNCHER };
     buf_init(&l->line, SYNC_MAX_BYTES);
     l->pid_path = xasprintf("%s/conmon.pid", c->object.dir);
     proc_init(&l->proc, c->s->loop, "conmon", conmon_on_child_exit);
     loop_fd_init(&l->sync, c->s->loop, "conmon answer", conmon_on_sync);
     loop_timer_init(&l->deadline, c->s->loop, "conmon deadline", conmon_on_deadline);
     (void)fcntl(l->sync_fd, F_SETFL, O_NONBLOCK);
-    r = conmon_spawn(l, c, config, bundler, fds[1], err);
+    r = conmon_spawn(l, c, b, program, fds[1], err);
     (void)close(fds[1]);
     if (r < 0)
         conmon_launch_done(l);
@@ -323,8 +313,6 @@ char **runtime_command_line(const struct rt_supervisor *s, const char *runtime, 
 
     strv_push(&argv, runtime);
     strv_pushf(&argv, "--root=%s", s->state_dir);
-    for (size_t i = 0; i < strv_len(s->runtime_args); i++)
-        strv_push(&argv, s->runtime_args[i]);
     strv_push(&argv, verb);
     for (; args && *args; args++)
         strv_push(&argv, *args);

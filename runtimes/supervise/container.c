@@ -11,8 +11,10 @@
 #include "base/clock.h"
 #include "base/effect.h"
 #include "base/file.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "launch/state.h"
 #include "supervisor.h"
 
 #define EXIT_START_ERROR 128
@@ -37,6 +39,11 @@ enum rt_container_state container_state(const struct container *c)
 bool container_is_alive(const struct container *c)
 {
     return c->record.made && !c->record.refused && !c->exited;
+}
+
+const struct rt_method *container_method(const struct container *c)
+{
+    return rt_method_of_record(c->record.method, c->record.runtime);
 }
 
 /* How it ended, in the words that the API has for it. */
@@ -388,10 +395,20 @@ static void start_on_command(struct runtime_command *command, const struct err *
     start_done(container_of(command, struct container_operation, command), err);
 }
 
+/* Returns -EALREADY if the container was started before. */
+static int start_through_fifo(const struct container *c, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
+    struct launch_state state;
+    int r = launch_state_read(c->s->state_dir, c->record.id, arena, &state, err);
+
+    effect("start");
+    return r < 0 ? r : launch_state_start(c->s->state_dir, &state, err);
+}
+
 static int start_begin(struct container_operation *o)
 {
     struct container *c = o->op.object;
-    const struct rt_bundler *bundler = supervisor_bundler(c->s, c->record.runtime);
     const char *args[] = { c->record.id, NULL };
     struct err err = ERR_INIT;
 
@@ -399,9 +416,9 @@ static int start_begin(struct container_operation *o)
     c->record.starting_wall_ns = clock_wall_ns();
     if (rt_object_save(c, &o->op.err) < 0)
         return o->op.err.code;
-    if (!bundler->start)
+    if (container_method(c)->start == RT_START_COMMAND)
         return runtime_command_start(&o->command, c->s, c->record.runtime, "start", args, start_on_command, &o->op.err);
-    int r = bundler->start(bundler->user, c->s->state_dir, c->record.id, &err);
+    int r = start_through_fifo(c, &err);
     start_done(o, r < 0 && !(r == -EALREADY && o->begun_before) ? &err : NULL);
     return 0;
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Makes a container: the bundler prepares, the record, the bundle (a worker), conmon with the runtime's create in it,
- * the record again with the pids. A failure before conmon is CreateContainerError and leaves nothing; what the runtime
- * itself refuses is kept for start to report (container.c).
+ * Creates a container in these steps: the backend prepares it and chooses the method, the monitor is looked up, the
+ * record is written, a worker writes the bundle, the monitor creates the process, and the pids are recorded. A failure
+ * before the monitor runs is a CreateContainerError and leaves nothing. A refusal by the runtime is stored, and start
+ * reports it (container.c).
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -16,6 +17,7 @@
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "launch/launch.h"
 #include "supervisor.h"
 
 /* ---- the configuration ---- */
@@ -85,6 +87,7 @@ void container_describe(struct rt_objects *all, const void *config, struct arena
     const struct rt_container_config *c = config;
     struct container_record *r = record;
 
+    (void)all;
     r->sandbox_id = arena_strdup(a, c->sandbox_id);
     r->name = arena_strdup(a, c->name);
     r->attempt = c->attempt;
@@ -93,7 +96,6 @@ void container_describe(struct rt_objects *all, const void *config, struct arena
     r->labels = rt_labels_copy(a, &c->labels);
     r->annotations = rt_labels_copy(a, &c->annotations);
     r->resources = c->resources;
-    r->runtime = arena_strdup(a, container_of(all, struct rt_supervisor, objects)->runtime);
     r->created_wall_ns = clock_wall_ns();
 }
 
@@ -112,6 +114,8 @@ static void keep_result(struct container *c, const char *program, const struct c
     r->pid = result->pid;
     r->conmon_pid = result->conmon_pid;
     container_give_pipes(c, (pid_t)r->pid);
+    if (container_method(c)->runtime == RT_RUNTIME_OCI) /* Older releases of crun and runc do not do this. */
+        launch_reset_cpu_affinity((pid_t)r->pid);
     /* One that has ended already has no start time; the watch notices. */
     (void)proc_start_time((pid_t)r->pid, &r->pid_start_ticks);
     if (r->conmon_pid > 0)
@@ -145,47 +149,9 @@ static void create_launch(struct container_operation *o)
 {
     const struct container *c = o->op.object;
 
-    if ((!o->conmon.pid_path && conmon_launch_spawn(&o->conmon, c, o->bundle.config, o->bundler, &o->op.err) < 0) ||
+    if ((!o->conmon.pid_path && conmon_launch_spawn(&o->conmon, c, &o->bundle, o->monitor, &o->op.err) < 0) ||
         conmon_launch_go(&o->conmon, create_on_conmon, &o->op.err) < 0)
         rt_create_fail(&o->op);
-}
-
-/* ---- the bundler ---- */
-
-/* The first that takes the container, of those from this one on. */
-static int choose_bundler(struct container_operation *o, const struct rt_bundler *from)
-{
-    struct container *c = o->op.object;
-    int r = RT_BUNDLE_NOT_MINE;
-
-    for (; r == RT_BUNDLE_NOT_MINE && from < c->s->bundlers + c->s->bundlers_len; from++) {
-        o->bundler = from;
-        r = from->prepare(from->user, &o->bundle, &o->op.err);
-    }
-    if (r == 0 && o->bundler->runtime)
-        c->record.runtime = arena_strdup(c->object.arena, o->bundler->runtime);
-    return r;
-}
-
-static void make_bundle_run(struct rt_operation *op);
-static void make_bundle_done(struct rt_operation *op);
-
-/* From one that has found out that it cannot make the container, to the next. */
-static void hand_on(struct container_operation *o)
-{
-    struct container *c = o->op.object;
-    int r;
-
-    o->bundle.place = rt_sandboxes_place(c->s->sandboxes, c->record.sandbox_id);
-    r = o->bundle.place ? choose_bundler(o, o->bundler + 1)
-                        : err_set(&o->op.err, -ENOENT, "sandbox %s is not ready", c->record.sandbox_id);
-    o->bundle.place = NULL;
-    if (r == 0 && rt_object_save(c, &o->op.err) < 0)
-        o->bundler->free(o->bundler->user, &o->bundle);
-    if (o->op.err.code < 0)
-        rt_create_fail(&o->op);
-    else
-        rt_operation_worker(&o->op, WORKER_RUNTIME, make_bundle_run, make_bundle_done);
 }
 
 /* ---- the bundle ---- */
@@ -208,7 +174,7 @@ static void make_bundle_run(struct rt_operation *op)
     const struct container *c = o->op.object;
 
     if (make_log_dir(c->record.log_path, &o->op.err) == 0)
-        o->not_its_own = o->bundler->make(&o->bundle, &o->op.err) == RT_BUNDLE_NOT_MINE;
+        (void)o->bundler->make(&o->bundle, &o->op.err);
 }
 
 static void make_bundle_done(struct rt_operation *op)
@@ -219,33 +185,66 @@ static void make_bundle_done(struct rt_operation *op)
 
     if (o->bundle.user && json_copy(&rt_user_type, o->bundle.user, 0, c->object.arena, &user) == 0)
         c->record.user = user; /* for its status alone: without it the container runs as well */
-    c->record.joins = arena_strdup(c->object.arena, o->bundle.joins);
     o->bundler->free(o->bundler->user, &o->bundle);
     if (o->op.err.code == 0 && o->op.task.reported) /* cancelled or too late: do not start it */
         (void)err_set(&o->op.err, -ECANCELED, "cancelled");
-    if (o->op.err.code < 0 || o->not_its_own)
+    if (o->op.err.code < 0) {
         conmon_launch_done(&o->conmon);
-    if (o->op.err.code < 0)
         rt_create_fail(&o->op);
-    else if (o->not_its_own)
-        hand_on(o);
-    else
+    } else {
         create_launch(o);
+    }
 }
 
-static void make_bundle(struct container_operation *o)
+static void create_abandon(struct container_operation *o)
 {
-    if (rt_object_begin(&o->op) < 0) {
-        o->bundler->free(o->bundler->user, &o->bundle);
-        rt_create_fail(&o->op);
+    o->bundler->free(o->bundler->user, &o->bundle);
+    rt_create_fail(&o->op);
+}
+
+/* If the runtime is missing as well, the error names both programs. */
+static void find_monitor(struct container_operation *o, const struct rt_supervisor *s)
+{
+    if (o->bundle.method->monitor == RT_MONITOR_LAUNCHER) {
+        o->monitor = s->launcher;
         return;
     }
-    rt_operation_worker(&o->op, WORKER_RUNTIME, make_bundle_run, make_bundle_done);
-    if (o->bundler->supervisor) { /* an error comes again in create_launch(), where it is told */
-        struct err ignored = ERR_INIT;
-
-        (void)conmon_launch_spawn(&o->conmon, o->op.object, o->bundle.config, o->bundler, &ignored);
+    AUTO(free) char *path = rt_find_program(s->conmon);
+    if (path) {
+        o->monitor = arena_strdup(o->op.arena, path);
+        return;
     }
+    AUTO(free) char *earlier = o->op.err.code ? xasprintf("%s; ", o->op.err.msg) : xstrdup("");
+    err_clear(&o->op.err);
+    (void)err_set(&o->op.err, -ENOENT, "%s%s is not installed: install the package conmon", earlier, s->conmon);
+}
+
+static int record_method(struct container_operation *o, struct container *c)
+{
+    if (o->bundle.method)
+        find_monitor(o, c->s);
+    if (o->op.err.code < 0)
+        return o->op.err.code;
+    if (o->op.task.reported)
+        return err_set(&o->op.err, -ECANCELED, "cancelled");
+    if (!o->bundle.method || !o->monitor || !(c->record.runtime = arena_strdup(c->object.arena, o->bundle.runtime)))
+        return err_set(&o->op.err, -E2BIG, "the container's configuration is too large");
+    c->record.method = o->bundle.method->name;
+    return rt_object_begin(&o->op);
+}
+
+static void make_bundle(struct rt_operation *op)
+{
+    struct container_operation *o = container_of(op, struct container_operation, op);
+    struct err ignored = ERR_INIT;
+
+    if (record_method(o, op->object) < 0) {
+        create_abandon(o);
+        return;
+    }
+    rt_operation_worker(op, WORKER_RUNTIME, make_bundle_run, make_bundle_done);
+    if (o->bundle.method->monitor == RT_MONITOR_LAUNCHER) /* create_launch() retries a failed spawn and reports it. */
+        (void)conmon_launch_spawn(&o->conmon, op->object, &o->bundle, o->monitor, &ignored);
 }
 
 /* ---- before anything is made ---- */
@@ -272,6 +271,7 @@ static int create_prepare(struct container_operation *o)
         .dir = c->object.dir,
         .cgroup_path = arena_printf(a, "%s%s", c->s->cgroup_prefix, str_or(r->cgroup_path, "")),
         .weights = c->s->weights,
+        .launcher_is_default = c->s->launcher_is_default,
         .config = config,
         .place = place,
         .pid = config->security.pid == RT_NS_TARGET ? RT_NS_TARGET : place->pid,
@@ -280,7 +280,11 @@ static int create_prepare(struct container_operation *o)
     r->shares_pids = o->bundle.pid != RT_NS_CONTAINER;
     if (arena_failed(a))
         return err_set(&o->op.err, -E2BIG, "the container's configuration is too large");
-    int code = choose_bundler(o, c->s->bundlers);
+    int code = RT_BUNDLE_NOT_MINE;
+    for (size_t i = 0; code == RT_BUNDLE_NOT_MINE && i < c->s->bundlers_len; i++) {
+        o->bundler = &c->s->bundlers[i];
+        code = o->bundler->prepare(o->bundler->user, &o->bundle, &o->op.err);
+    }
     o->bundle.place = NULL;
     if (code < 0)
         return code;
@@ -291,10 +295,11 @@ static int create_prepare(struct container_operation *o)
     return 0;
 }
 
-static void create_leave(struct container_operation *o)
+static void inspect_run(struct rt_operation *op)
 {
-    o->bundler->free(o->bundler->user, &o->bundle);
-    rt_create_fail(&o->op);
+    struct container_operation *o = container_of(op, struct container_operation, op);
+
+    (void)o->bundler->inspect(&o->bundle, &op->err);
 }
 
 static void create_on_ready(struct rt_bundle *b, const struct err *err)
@@ -303,11 +308,11 @@ static void create_on_ready(struct rt_bundle *b, const struct err *err)
 
     o->op.task.early = NULL;
     if (!err) {
-        make_bundle(o);
+        make_bundle(&o->op);
         return;
     }
     err_copy(&o->op.err, err);
-    create_leave(o);
+    create_abandon(o);
 }
 
 static void create_give_up(struct rt_task *t)
@@ -317,7 +322,7 @@ static void create_give_up(struct rt_task *t)
     t->early = NULL;
     o->bundler->unawait(o->bundler->user, &o->bundle);
     (void)err_set(&o->op.err, -ECANCELED, "cancelled");
-    create_leave(o);
+    create_abandon(o);
 }
 
 void container_build(struct rt_operation *op)
@@ -326,10 +331,12 @@ void container_build(struct rt_operation *op)
 
     if (create_prepare(o) < 0) {
         rt_create_fail(op);
+    } else if (!o->bundle.runtime) {
+        rt_operation_worker(op, WORKER_RUNTIME, inspect_run, make_bundle);
     } else if (o->bundler->await) {
         op->task.early = create_give_up;
         o->bundler->await(o->bundler->user, &o->bundle, create_on_ready);
     } else {
-        make_bundle(o);
+        make_bundle(&o->op);
     }
 }

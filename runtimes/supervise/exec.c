@@ -244,11 +244,11 @@ static size_t add_null(struct rt_supervisor *s, const struct proc_opts *opts, st
 }
 
 /* Another runtime is called through oarsman-run, which gives it a session keyring of its own. Takes argv. */
-static char **through_joiner(const struct rt_supervisor *s, char **argv)
+static char **through_launcher(const struct rt_supervisor *s, char **argv)
 {
-    if (!s->joiner || str_eq(argv[0], s->joiner))
+    if (!s->launcher || str_eq(argv[0], s->launcher))
         return argv;
-    char **all = strv_copy((const char *const[]){ s->joiner, "join", "", NULL });
+    char **all = strv_copy((const char *const[]){ s->launcher, "join", "", NULL });
 
     for (char **arg = argv; *arg; arg++)
         strv_push(&all, *arg);
@@ -264,7 +264,8 @@ static int exec_launch(struct exec_command *x, const struct container *c, const 
     const char *const words[] = { "--log-format=json",   "exec", "--process=/proc/self/fd/4", str_or(socket, x->id),
                                   socket ? x->id : NULL, NULL };
     AUTO(strv_free)
-    char **argv = through_joiner(x->s, runtime_command_line(x->s, c->record.runtime, "--log=/proc/self/fd/3", words));
+    char **argv = through_launcher(x->s, runtime_command_line(x->s, c->record.runtime, "--log=/proc/self/fd/3", words));
+    /* Older releases ran crun without a cgroup manager, so its exec has to start in the container's cgroups. */
     AUTO(strv_free) char **groups = c->record.joins ? strv_split(c->record.joins, ':') : NULL;
     struct proc_spec spec = { .path = argv[0],
                               .cgroup_procs = (const char *const *)groups,
@@ -291,12 +292,11 @@ static int exec_command_start(struct exec_command *x, const struct proc_fd *fds,
                               const struct proc_opts *opts, struct err *err)
 {
     const struct container *c = map_get(&x->s->objects.by_id, x->id);
-    const char *no_exec = c ? supervisor_bundler(x->s, c->record.runtime)->no_exec : NULL;
 
     if (!c || container_state(c) != RT_CONTAINER_RUNNING)
         return err_set(err, -ENOENT, "container not running (%s)", x->id);
-    if (no_exec)
-        return err_set(err, -ENOTSUP, "%s", no_exec);
+    if (!(container_method(c)->features & RT_FEATURE_EXEC))
+        return err_set(err, -ENOTSUP, "a WebAssembly module has no other programs in it to run");
     int r = exec_describe(x, c, terminal, err);
     return r < 0 ? r : exec_launch(x, c, fds, fds_len, terminal, opts, err);
 }

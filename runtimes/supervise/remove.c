@@ -8,6 +8,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/effect.h"
@@ -16,13 +17,16 @@
 #include "base/mem.h"
 #include "supervisor.h"
 
-static int unmake_bundle(const struct rt_supervisor *s, const char *id, const char *dir, struct err *err)
+static int unmake_bundle(const struct rt_supervisor *s, const char *id, const char *dir, const char *cgroup_path,
+                         struct err *err)
 {
+    AUTO(free) char *full_path = cgroup_path ? xasprintf("%s%s", s->cgroup_prefix, cgroup_path) : NULL;
+    const struct rt_bundle b = { .id = id, .dir = dir, .cgroup_path = full_path };
     int r = 0;
 
     effect("unmake bundle");
     for (size_t i = 0; r == 0 && i < s->bundlers_len; i++) /* its bundler is not recorded: nothing there is fine */
-        r = s->bundlers[i].unmake(s->bundlers[i].user, id, dir, err);
+        r = s->bundlers[i].unmake(s->bundlers[i].user, &b, err);
     return r;
 }
 
@@ -64,7 +68,7 @@ int container_clean(struct rt_objects *all, const char *id, struct err *err)
 {
     const struct rt_supervisor *s = container_of(all, struct rt_supervisor, objects);
     AUTO(free) char *dir = xasprintf("%s/%s", all->dir, id);
-    int r = unmake_bundle(s, id, dir, err);
+    int r = unmake_bundle(s, id, dir, NULL, err);
 
     return r < 0 ? r : remove_files(s, id, dir, err);
 }
@@ -111,7 +115,7 @@ static void remove_state(struct container_operation *o)
     char path[LIMIT_PATH_BYTES];
 
     (void)snprintf(path, sizeof(path), "%s/%s", c->s->state_dir, c->record.id);
-    if (!path_exists(path) || supervisor_bundler(c->s, c->record.runtime)->leaves_files_only)
+    if (!path_exists(path) || container_method(c)->cgroup == RT_CGROUP_BY_AGENT)
         return;
     if (runtime_command_start(&o->command, c->s, c->record.runtime, "delete", args, remove_on_deleted,
                               &o->command_err) == 0)
@@ -122,7 +126,7 @@ static void unmake_bundle_run(struct rt_operation *o)
 {
     const struct container *c = o->object;
 
-    if (unmake_bundle(c->s, c->record.id, c->object.dir, &o->err) < 0)
+    if (unmake_bundle(c->s, c->record.id, c->object.dir, c->record.cgroup_path, &o->err) < 0)
         (void)err_wrap(&o->err, "remove container %s", c->record.id);
 }
 

@@ -23,14 +23,6 @@ struct rt_supervisor *supervisor_of(struct rt_containers *cs)
     return container_of(cs, struct rt_supervisor, containers);
 }
 
-const struct rt_bundler *supervisor_bundler(const struct rt_supervisor *s, const char *runtime)
-{
-    for (size_t i = 0; i + 1 < s->bundlers_len; i++)
-        if (runtime && (str_eq(s->bundlers[i].runtime, runtime) || str_eq(s->bundlers[i].runtime_alias, runtime)))
-            return &s->bundlers[i];
-    return &s->bundlers[s->bundlers_len - 1];
-}
-
 /* ---- what there is ---- */
 
 static void containers_put(void *user, void *thing)
@@ -218,12 +210,10 @@ static struct rt_supervisor *copy_config(struct loop *loop, const struct rt_supe
     s->run_dir = arena_strdup(s->arena, config->run_dir);
     s->exits_dir = arena_printf(s->arena, "%s/exits", config->run_dir);
     s->state_dir = arena_printf(s->arena, "%s/state", config->run_dir);
-    s->conmon = arena_strdup(s->arena, config->conmon);
-    s->runtime = arena_strdup(s->arena, config->runtime);
-    s->joiner = arena_strdup(s->arena, config->joiner);
+    s->conmon = arena_strdup(s->arena, str_or(config->conmon, "conmon"));
+    s->launcher = arena_strdup(s->arena, config->launcher);
+    s->launcher_is_default = config->launcher_is_default;
     s->cgroup_prefix = arena_strdup(s->arena, str_or(config->cgroup_prefix, ""));
-    s->runtime_args = config->runtime_args ? strv_copy(config->runtime_args) : strv_new();
-    s->mount_ns_fd = config->mount_ns_fd;
     s->cgroups = config->cgroups;
     s->weights = config->weights;
     s->sandboxes = config->sandboxes;
@@ -275,12 +265,9 @@ struct rt_supervisor *rt_supervisor_free(struct rt_supervisor *s)
     exits_unwatch(s);
     rt_objects_done(&s->objects);
     free(s->listed);
-    if (s->mount_ns_fd > 0)
-        (void)close(s->mount_ns_fd);
     if (s->null_fd >= 0)
         (void)close(s->null_fd);
     arena_unref(s->arena);
-    strv_free(s->runtime_args);
     strv_free(s->conmon_joins);
     strv_free(s->conmon_moves);
     free(s);

@@ -29,9 +29,10 @@
     RT_RECORD_FIELDS(F)                                                                                     \
     RT_CONTAINER_FIELDS(F)                                                                                  \
     F(value, const char *, cgroup_path, "cgroupPath", 0)                                                    \
+    F(value, const char *, method, "method", 0) /* struct rt_method; NULL in older records */               \
     F(value, const char *, runtime, "runtime", 0)                                                           \
     F(value, bool, shares_pids, "sharesPIDs", 0)                                                            \
-    F(value, const char *, joins, "joins", 0)                /* struct rt_bundle */                         \
+    F(value, const char *, joins, "joins", 0)                /* older records: cgroup files for exec */     \
     F(value, int64_t, starting_wall_ns, "startingWallNs", 0) /* start was about to be called */             \
     F(value, const char *, refused, "refused", 0)            /* the runtime would not create or start it */ \
     F(value, uint64_t, pid_start_ticks, "pidStartTicks", 0)                                                 \
@@ -48,12 +49,11 @@ struct rt_supervisor {
     struct rt_objects objects;
     struct arena *arena; /* of the strings that follow */
     const char *run_dir, *exits_dir, *state_dir;
-    const char *conmon, *runtime, *joiner, *cgroup_prefix, *conmon_group; /* conmon_group: NULL: none of its own */
+    const char *conmon, *launcher, *cgroup_prefix, *conmon_group; /* conmon_group: NULL: none of its own */
     enum rt_cgroup_weights weights;
-    char **runtime_args;
+    bool launcher_is_default;
     char **conmon_joins; /* files of its group, version 1: joined before it is executed; NULL: it stays with us */
     char **conmon_moves; /* version 2: it is moved afterwards, off the path of the start */
-    int mount_ns_fd;
     struct rt_cgroups *cgroups;
     struct rt_sandboxes *sandboxes;
     struct rt_bundler *bundlers;
@@ -145,9 +145,9 @@ struct conmon_launch {
     char *pid_path; /* NULL: nothing is spawned */
     conmon_fn fn;
 };
-/* bundler: says which program takes conmon's place, and where it lives. */
-int conmon_launch_spawn(struct conmon_launch *l, const struct container *c, const struct rt_container_config *config,
-                        const struct rt_bundler *bundler, struct err *err);
+/* program: the absolute path of the monitor of the bundle's method. */
+int conmon_launch_spawn(struct conmon_launch *l, const struct container *c, const struct rt_bundle *b,
+                        const char *program, struct err *err);
 /* The bundle is there. On an error the launch is done, and fn does not come. */
 int conmon_launch_go(struct conmon_launch *l, conmon_fn fn, struct err *err);
 void conmon_launch_done(struct conmon_launch *l); /* in the place of that; nothing spawned is fine */
@@ -163,7 +163,7 @@ struct container_operation {
     /* create */
     struct rt_bundle bundle;
     const struct rt_bundler *bundler; /* the one that makes it */
-    bool not_its_own;                 /* it has found out: the next one does */
+    const char *monitor;              /* absolute path */
     /* unmake */
     struct err command_err;
     unsigned pending; /* steps that run side by side */
@@ -179,9 +179,10 @@ struct container_operation {
 
 /* ---- container.c ---- */
 extern const struct rt_kind container_kind;
-enum rt_container_state container_state(const struct container *c); /* Pure */
-bool container_is_alive(const struct container *c);                 /* made, and it has not ended. Pure */
-struct rt_container container_show(const struct container *c);      /* strings are c's */
+enum rt_container_state container_state(const struct container *c);  /* Pure */
+bool container_is_alive(const struct container *c);                  /* made, and it has not ended. Pure */
+struct rt_container container_show(const struct container *c);       /* strings are c's */
+const struct rt_method *container_method(const struct container *c); /* Pure */
 /* Waits beside the other operations, and comes back with next() when the container has exited. */
 void container_wait_for_exit(struct rt_operation *o, rt_operation_fn next);
 /* To the container's first process, if it is still that. 0; -ESRCH: it has ended. */
@@ -211,8 +212,6 @@ int container_clean(struct rt_objects *all, const char *id, struct err *err);
 
 /* ---- supervise.c ---- */
 struct rt_supervisor *supervisor_of(struct rt_containers *cs);
-/* The one that made a container; of one that a predecessor has made: by the program that runs it. */
-const struct rt_bundler *supervisor_bundler(const struct rt_supervisor *s, const char *runtime);
 
 /* ---- the entries of struct rt_containers_ops. Their contract is rt/runtime.h's ---- */
 struct rt_op *container_start_call(struct rt_containers *cs, const char *id, const struct rt_call *call);

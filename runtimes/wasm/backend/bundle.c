@@ -38,7 +38,7 @@
 
 struct wasm_backend {
     struct loop *loop;
-    char *program, *installed, *unpack, *state_dir;
+    char *program, *unpack, *state_dir;
     char **handlers;
     bool text_format;
     struct rt_cgroups *cgroups;
@@ -213,8 +213,13 @@ static int wasm_bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
         r = wasm_request_fill(q, err);
     if (r == 0)
         r = want_modules(q, err);
-    if (r == 0)
+    if (r == 0) {
+        const struct rt_method_input choice = { .wasm = true, .launcher_is_default = b->launcher_is_default };
+
+        b->method = rt_method_choose(&choice);
+        b->runtime = backend->program;
         b->data = TAKE_PTR(q);
+    }
     return r < 0 ? err_wrap(err, "image %s", str_or(b->config->image, str_or(b->config->image_id, "?"))) : r;
 }
 
@@ -371,11 +376,12 @@ static int wasm_bundle_make(struct rt_bundle *b, struct err *err)
     return r;
 }
 
-static int wasm_bundle_unmake(void *user, const char *id, const char *dir, struct err *err)
+static int wasm_bundle_unmake(void *user, const struct rt_bundle *bundle, struct err *err)
 {
+    const char *dir = bundle->dir;
     const struct wasm_backend *b = user; /* the fields that it reads never change */
     AUTO(free) char *rootfs = xasprintf("%s/rootfs", dir);
-    AUTO(free) char *layer_dir = xasprintf("%s/containers/%s", b->state_dir, id);
+    AUTO(free) char *layer_dir = xasprintf("%s/containers/%s", b->state_dir, bundle->id);
     bool ours;
     int r = launched_group_remove(b->cgroups, dir, &ours, err);
 
@@ -442,11 +448,6 @@ void wasm_backend_renew(struct wasm_backend *b)
 struct rt_bundler wasm_backend_bundler(struct wasm_backend *b)
 {
     return (struct rt_bundler){ .user = b,
-                                .runtime = b->program,
-                                .runtime_alias = b->installed,
-                                .start = launched_start,
-                                .leaves_files_only = true,
-                                .no_exec = "a WebAssembly module has no other programs in it to run",
                                 .prepare = wasm_bundle_prepare,
                                 .await = await,
                                 .unawait = unawait,
@@ -463,7 +464,6 @@ int wasm_backend_new(struct loop *loop, const struct wasm_backend_config *config
 
     b->loop = loop;
     b->program = xstrdup(config->program);
-    b->installed = xstrdup(config->installed);
     b->unpack = xstrdup(config->unpack);
     b->state_dir = xstrdup(config->state_dir);
     b->handlers = strv_copy(config->handlers);
@@ -493,7 +493,6 @@ struct wasm_backend *wasm_backend_free(struct wasm_backend *b)
     if (b->mount_ns_fd >= 0)
         (void)close(b->mount_ns_fd);
     free(b->program);
-    free(b->installed);
     free(b->unpack);
     free(b->state_dir);
     strv_free(b->handlers);

@@ -179,19 +179,3 @@ FACT(a_record_of_the_future_is_refused)
     assert_non_null(strstr(err.msg, "newer"));
     assert_int_equal(path_remove_tree(dir, NULL), 0);
 }
-
-FACT(a_missing_program_is_named)
-{
-    struct rt_oci_config config = { .run_dir = w.run_dir, .state_dir = w.state_dir, .sandboxes = w.sandboxes };
-    struct rt_runtime *rt = NULL;
-    struct err err = ERR_INIT;
-
-    config.conmon = "conmon-that-is-not-there";
-    assert_true(rt_oci_new(w.loop, &config, &rt, &err) < 0);
-    assert_non_null(strstr(err.msg, "install the package conmon"));
-    config.conmon = NULL;
-    config.runtime = "/usr/bin/crunch";
-    err_clear(&err);
-    assert_true(rt_oci_new(w.loop, &config, &rt, &err) < 0);
-    assert_string_equal(err.msg, "the OCI runtime /usr/bin/crunch is not installed");
-}

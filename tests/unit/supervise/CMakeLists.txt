@@ -5,3 +5,4 @@ oarsman_unit_test(test_runtime_command LINK rt_supervise rt_operation INCLUDE ${
 oarsman_unit_test(test_record LINK rt_supervise rt_operation INCLUDE ${private})
 oarsman_unit_test(test_container LINK rt_supervise rt_operation INCLUDE ${private})
 oarsman_unit_test(test_config_copy LINK rt_supervise rt_operation INCLUDE ${private})
+oarsman_unit_test(test_method LINK rt_supervise rt_operation)

@@ -22,7 +22,6 @@ struct launched_group {
     const struct rt_device_rule *rules;
     size_t rules_len;
     bool oom_group; /* version 2: out of memory ends all of it */
-    bool v1_only;   /* ret_files: without that of version 2, where who joins has to wait */
 };
 int launched_group_make(const struct launched_group *g, struct arena *arena, const char **ret_files, struct err *err);
 /* Worker: the group of a bundle, if one was written down; *ret_is_ours says so. Forget it when the rest is gone. */
@@ -32,5 +31,3 @@ int launched_group_forget(const char *dir, struct err *err);
 /* A mount namespace with one folder in it, LAUNCH_STAGE. Kept by its descriptor: a tree with a mounted one in it
  * cannot be mounted elsewhere. */
 int launched_namespace_new(int *ret_fd, struct err *err);
-/* As "start" of those programs would, without a process. For struct rt_bundler. */
-int launched_start(void *user, const char *state_dir, const char *id, struct err *err);

@@ -68,6 +68,9 @@ int launch_group_make(const struct oci_config *c, const char *given, const char 
 pid_t launch_group_fork(struct launch_group *g, uint64_t flags, int *ret_pidfd);
 /* For the process itself, while it has but one thread: the rest of the groups. */
 int launch_group_join(const struct launch_group *g, struct err *err);
+/* The agent may be confined to some processors (CPUAffinity= of systemd), and a container would inherit that. This
+ * allows process pid (0: the caller) all processors of its cpuset. As with runc, a failure is ignored. */
+void launch_reset_cpu_affinity(pid_t pid);
 /* cgroup v2 takes no process into a cgroup that enables controllers for its children, as systemd and dockerd do in a
  * container. launch_cgroup_follow() then selects the cgroup of process pid, if that is below the container's. */
 bool launch_cgroup_has_controllers_enabled(const struct launch_group *g);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * oci.h - containers run by an OCI runtime (crun or runc) under conmon, on overlayfs.
+ * oci.h - Linux containers on overlayfs, run by oarsman-run or by conmon and an OCI runtime.
  *
  * Images and sandboxes are others' (image/image.h, sandbox/sandbox.h), because backends share them; this is the struct
  * rt_runtime that holds them together with containers of its own.
@@ -66,15 +66,11 @@ struct rt_oci_config {
     void *warn_user;
 };
 
-/* Whether conmon and an OCI runtime are installed, as rt_oci_new() looks for them; err says what to install. Blocks for
- * some milliseconds. */
-int rt_oci_check_programs(const char *conmon, const char *runtime, struct err *err);
-
 /*
  * A container may be created in a mount namespace that is as old as the backend: a folder below which mounts for
  * containers are made later (volumes) needs rt_run_dir_share() before.
  *
- * Finds the programs, adopts the containers of a predecessor (blocking) and watches them.
- * -ENOENT with a line that says what to install: a program is missing. Caller owns *ret: (*ret)->free().
+ * Adopts the containers of a predecessor (blocking) and watches them. conmon and the OCI runtimes may be missing; only
+ * the creation of a container that needs them fails then. Caller owns *ret: (*ret)->free().
  */
 int rt_oci_new(struct loop *loop, const struct rt_oci_config *config, struct rt_runtime **ret, struct err *err);

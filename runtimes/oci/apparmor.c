@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* apparmor.c - the default AppArmor profile of containers. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backend.h"
+#include "base/effect.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/proc.h"
+#include "base/str.h"
+
+#define LOAD_DEADLINE_MS 30000
+
+/* An allow rule cannot override a deny rule. A writable path is therefore expressed by denying all names that differ
+ * from it. */
+const char app_armor_text[] = "profile " APP_ARMOR_DEFAULT " flags=(attach_disconnected,mediate_deleted) {\n"
+                              "  file,\n  network,\n  capability,\n  umount,\n"
+                              "  deny mount,\n"
+                              "  signal (send,receive) peer=" APP_ARMOR_DEFAULT ",\n"
+                              "  signal (receive) peer=unconfined,\n"
+                              "  signal (receive) peer=crun,\n"
+                              "  signal (receive) peer=runc,\n"
+                              "  ptrace (trace,tracedby,read,readby) peer=" APP_ARMOR_DEFAULT ",\n"
+                              /* In /proc, only processes and sys/kernel/shm* are writable. */
+                              "  deny /proc/* w,\n"
+                              "  deny /proc/[^1-9s]*/** w,\n"
+                              "  deny /proc/s[^y]*/** w,\n"
+                              "  deny /proc/sy[^s]*/** w,\n"
+                              "  deny /proc/sys/[^k]** w,\n"
+                              "  deny /proc/sys/k[^e]** w,\n"
+                              "  deny /proc/sys/kernel/[^s]** w,\n"
+                              "  deny /proc/sys/kernel/s[^h]** w,\n"
+                              "  deny /proc/{kcore,sysrq-trigger} rwklx,\n"
+                              /* In /sys, only fs/cgroup is writable. */
+                              "  deny /sys/[^f]*/** wklx,\n"
+                              "  deny /sys/f[^s]*/** wklx,\n"
+                              "  deny /sys/fs/[^c]*/** wklx,\n"
+                              "  deny /sys/fs/c[^g]*/** wklx,\n"
+                              "  deny /sys/{firmware,kernel/security,devices/virtual/powercap}/** rwklx,\n"
+                              "}\n";
+
+int app_armor_choose(const struct rt_security *security, bool loaded, const char **ret, struct err *err)
+{
+    enum rt_app_armor kind = security->app_armor;
+
+    *ret = NULL;
+    if (!loaded && (kind == RT_APP_ARMOR_RUNTIME_DEFAULT || kind == RT_APP_ARMOR_LOCALHOST))
+        return err_set(err, -ENOTSUP, "apparmor is not supported");
+    if (kind == RT_APP_ARMOR_LOCALHOST)
+        *ret = security->app_armor_profile;
+    else if (kind != RT_APP_ARMOR_UNCONFINED && loaded && !security->privileged)
+        *ret = APP_ARMOR_DEFAULT;
+    return 0;
+}
+
+/* The parser is slow, so it is skipped if the same text was loaded since the boot and the profile still exists. */
+static bool app_armor_is_loaded(const char *path)
+{
+    AUTO(buf_done) struct buf loaded = BUF_INIT(sizeof(app_armor_text)), profiles = BUF_INIT(MIB);
+
+    return file_read(AT_FDCWD, path, &loaded, NULL) == 0 && str_eq(buf_str(&loaded), app_armor_text) &&
+           file_read(AT_FDCWD, APP_ARMOR_PROFILES, &profiles, NULL) == 0 &&
+           strstr(buf_str(&profiles), APP_ARMOR_DEFAULT " (");
+}
+
+int app_armor_load(const char *parameter, const char *parser, const char *run_dir, bool *ret_loaded, struct err *err)
+{
+    AUTO(free) char *done = xasprintf("%s/apparmor", run_dir), *path = xasprintf("%s.new", done);
+    AUTO(buf_done) struct buf output = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
+    const char *argv[] = { "apparmor_parser", "--replace", "--skip-cache", path, NULL };
+    struct proc_spec spec = { .path = parser, .argv = argv };
+    AUTO(buf_done) struct buf enabled = BUF_INIT(16);
+    struct proc_exit exit;
+
+    *ret_loaded = false;
+    const int r = file_read(AT_FDCWD, parameter, &enabled, NULL);
+    if (r < 0 && r != -ENOENT)
+        return err_errno(err, -r, "read %s", parameter);
+    if (buf_str(&enabled)[0] != 'Y')
+        return 0;
+    if (!parser)
+        return err_set(err, -ENOENT, "install the package apparmor");
+    *ret_loaded = app_armor_is_loaded(done);
+    if (*ret_loaded)
+        return 0;
+    if (file_write_atomic(AT_FDCWD, path, app_armor_text, strlen(app_armor_text), 0600, 0, err) < 0)
+        return err->code;
+    effect("load profile");
+    if (proc_run(&spec, LOAD_DEADLINE_MS, NULL, &output, &exit, err) < 0)
+        return err_wrap(err, "%s", parser);
+    if (exit.code != 0)
+        return err_set(err, -EIO, "%s: %s", parser, buf_str(&output));
+    *ret_loaded = true;
+    return rename(path, done) < 0 ? err_errno(err, errno, "%s", done) : 0;
+}

@@ -1,0 +1,297 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * handlers.c - the node's RuntimeClass handlers, and the OCI runtimes behind them.
+ *
+ * A missing OCI runtime never stops the agent. As with containerd, its handler is offered anyway, and the creation of a
+ * container that needs it fails until it is installed.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <sched.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "backend.h"
+#include "base/effect.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/proc.h"
+#include "base/str.h"
+#include "bundle/launched.h"
+#include "sandbox/run_dir.h"
+
+/*
+ * ---- crun on a hybrid cgroup hierarchy ----
+ *
+ * crun refuses such a node ("cgroups in hybrid mode not supported"), although it needs no controller of the v2
+ * hierarchy. Its "create" therefore runs in a mount namespace in which /sys/fs/cgroup/unified is a tmpfs. crun creates
+ * the container's directory there as if it were a cgroup, so the tmpfs must be writable.
+ *
+ * Only /sys/fs/cgroup is made private. All other mounts stay in their peer groups, so later mounts propagate both ways.
+ */
+
+#define CGROUP_ROOT "/sys/fs/cgroup"
+#define UNIFIED     CGROUP_ROOT "/unified"
+
+static int hide_unified_in_child(void *arg)
+{
+    struct oci_hybrid *hybrid = arg;
+
+    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, CGROUP_ROOT, NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
+        umount2(UNIFIED, MNT_DETACH) < 0 ||
+        mount("tmpfs", UNIFIED, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=755") < 0)
+        return -errno;
+    cleanup_close(&hybrid->tmpfs_fd); /* An earlier attempt may have failed after this step. */
+    hybrid->tmpfs_fd = open(UNIFIED, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (hybrid->tmpfs_fd < 0)
+        return -errno;
+    hybrid->mount_ns_fd = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
+    return hybrid->mount_ns_fd < 0 ? -errno : 0;
+}
+
+static int hide_unified(struct oci_hybrid *hybrid, struct err *err)
+{
+    struct statfs root, unified;
+    int result = 0;
+
+    if (hybrid->mount_ns_fd >= 0 || statfs(CGROUP_ROOT, &root) < 0 || root.f_type != TMPFS_MAGIC ||
+        statfs(UNIFIED, &unified) < 0 || unified.f_type != CGROUP2_SUPER_MAGIC)
+        return 0;
+    effect("mount view");
+    if (proc_call(hide_unified_in_child, hybrid, &result, err) < 0)
+        return err->code;
+    return result < 0 ? err_errno(err, -result, "create a mount namespace without " UNIFIED) : 0;
+}
+
+void handlers_remove_hidden_cgroup(struct oci *oci, const char *cgroup_path)
+{
+    (void)pthread_mutex_lock(&oci->probe_lock);
+    const int fd = oci->hybrid.tmpfs_fd;
+    (void)pthread_mutex_unlock(&oci->probe_lock);
+
+    if (fd < 0 || str_empty(cgroup_path))
+        return;
+    AUTO(free) char *path = xasprintf("/proc/self/fd/%d/%s", fd, cgroup_path + (cgroup_path[0] == '/'));
+    (void)path_remove_tree(path, NULL); /* The tmpfs ends with the agent in any case. */
+}
+
+/* ---- OCI runtimes ---- */
+
+static int probe_runtime(struct oci *oci, struct oci_runtime *runtime, struct err *err)
+{
+    AUTO(discovered_done) struct discovered found = { .runtime = NULL };
+
+    if (discover(runtime->program, &found, err) < 0)
+        return err->code;
+    if (str_eq(found.name, "crun")) {
+        AUTO(free) char *pinned = NULL;
+
+        /* The mount comes first, because its read-only flag would not propagate into the new namespace. */
+        if (rt_run_dir_pin_program(oci->run_dir, runtime->handler, found.runtime, &pinned, err) < 0 ||
+            hide_unified(&oci->hybrid, err) < 0)
+            return err->code;
+        runtime->path = TAKE_PTR(pinned);
+        runtime->mount_ns_fd = oci->hybrid.mount_ns_fd >= 0 ? oci->hybrid.mount_ns_fd : 0;
+    } else {
+        runtime->path = xstrdup(found.runtime);
+    }
+    runtime->found = TAKE(found, (struct discovered){ 0 });
+    return 0;
+}
+
+int handlers_require_runtime(struct oci *oci, struct oci_runtime *runtime, struct err *err)
+{
+    int r = 0;
+
+    (void)pthread_mutex_lock(&oci->probe_lock);
+    if (!runtime->path)
+        r = probe_runtime(oci, runtime, err);
+    else if (access(runtime->path, X_OK) < 0)
+        r = err_set(err, -ENOENT, "the OCI runtime %s is not installed", runtime->found.runtime);
+    (void)pthread_mutex_unlock(&oci->probe_lock);
+    return r < 0 && runtime->handler ? err_wrap(err, "RuntimeClass handler \"%s\"", runtime->handler) : r;
+}
+
+static struct oci_runtime *add_runtime(struct oci *oci, const char *handler, const char *program)
+{
+    struct oci_runtime *runtime = &oci->runtimes[oci->runtimes_len++];
+
+    *runtime = (struct oci_runtime){ .handler = handler ? xstrdup(handler) : NULL,
+                                     .program = program ? xstrdup(program) : NULL };
+    return runtime;
+}
+
+static void probe_or_warn(struct oci *oci, struct oci_runtime *runtime)
+{
+    struct err err = ERR_INIT;
+
+    if (handlers_require_runtime(oci, runtime, &err) < 0)
+        oci_warn(oci, "%s; containers that need it will wait", err.msg);
+}
+
+static bool is_installed(const char *program)
+{
+    AUTO(free) char *path = rt_find_program(program);
+
+    return path != NULL;
+}
+
+/* Returns the name that a runtime reports or, before it has been probed, the name of its file. */
+static const char *runtime_name(const struct oci_runtime *runtime)
+{
+    if (runtime->path)
+        return runtime->found.name;
+    if (!runtime->program)
+        return is_installed("crun") || !is_installed("runc") ? "crun" : "runc";
+    const char *slash = strrchr(runtime->program, '/');
+    return slash ? slash + 1 : runtime->program;
+}
+
+/* A runtime that the configuration selects is probed at the start, because the Node reports its name and features. So
+ * is a crun that adopted containers may use, because that renews its read-only mount after an upgrade of crun. */
+static void add_runtimes(struct oci *oci, const struct rt_oci_config *config)
+{
+    AUTO(free) char *pinned = xasprintf("%s/bin/crun", config->run_dir);
+
+    oci->runtimes = xcalloc(config->handlers_len + 1, sizeof(*oci->runtimes));
+    for (size_t i = 0; i < config->handlers_len; i++)
+        probe_or_warn(oci, add_runtime(oci, config->handlers[i].name, config->handlers[i].program));
+    oci->node_runtime = add_runtime(oci, NULL, config->runtime);
+    if (config->runtime || !oci->launcher_is_default || path_exists(pinned))
+        probe_or_warn(oci, oci->node_runtime);
+}
+
+/* ---- oarsman-run ---- */
+
+static int check_launcher(const char *program, struct err *err)
+{
+    if (access(program, X_OK) < 0)
+        return err_errno(err, errno, "%s", program);
+    if (mount_setattr(-1, "", 0, NULL, 0) < 0 && errno == ENOSYS)
+        return err_set(err, -ENOSYS, "it needs Linux 5.12");
+    return 0;
+}
+
+static int add_launcher(struct oci *oci, const struct rt_oci_config *config, struct err *err)
+{
+    struct err unusable = ERR_INIT;
+
+    if (!config->launcher)
+        return 0;
+    if (check_launcher(config->launcher, &unusable) < 0) {
+        if (config->launches_by_default)
+            oci_warn(oci, "conmon and an OCI runtime run containers, not oarsman-run: %s", unusable.msg);
+        return 0;
+    }
+    if (rt_run_dir_pin_program(config->run_dir, NULL, config->launcher, &oci->launcher, err) < 0 ||
+        launched_namespace_new(&oci->small_ns_fd, err) < 0)
+        return err->code;
+    oci->small_ns = xasprintf("/proc/%d/fd/%d", (int)getpid(), oci->small_ns_fd);
+    oci->launcher_is_default = config->launches_by_default;
+    return 0;
+}
+
+/* ---- handlers ---- */
+
+/* On Linux 6.3 a tmpfs, which holds a pod's secrets, can be idmapped. Earlier kernels support only disks. */
+static bool can_idmap_tmpfs(void)
+{
+    AUTO(close) int users_fd = -1;
+    AUTO(close) int context_fd = fsopen("tmpfs", FSOPEN_CLOEXEC);
+    AUTO(close) int mount_fd = -1;
+
+    if (context_fd < 0 || proc_user_ns(65536, 65536, &users_fd, NULL) < 0 ||
+        fsconfig(context_fd, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
+        return false;
+    mount_fd = fsmount(context_fd, FSMOUNT_CLOEXEC, 0);
+    struct mount_attr attr = { .attr_set = MOUNT_ATTR_IDMAP, .userns_fd = (uint64_t)users_fd };
+    return mount_fd >= 0 && mount_setattr(mount_fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) == 0;
+}
+
+/* The first handler of a name wins. */
+static void add_handler(struct oci *oci, const char *name, struct rt_handler features, struct oci_target target)
+{
+    for (size_t i = 0; i < oci->handlers_len; i++)
+        if (str_eq(oci->handlers[i].name, name))
+            return;
+    features.name = xstrdup(name);
+    oci->targets[oci->handlers_len] = target;
+    oci->handlers[oci->handlers_len++] = features;
+}
+
+/* The first handler after "" is the one that the Node reports as its engine. */
+static void add_handlers(struct oci *oci, const char *const *wasm_handlers)
+{
+    const struct rt_handler all = { .recursive_readonly_mounts = true, .user_namespaces = can_idmap_tmpfs() };
+    const struct rt_handler wasm = { .recursive_readonly_mounts = true, .wasm = true }, none = { .wasm = false };
+    const struct oci_target by_default = { RT_HANDLER_DEFAULT, oci->node_runtime };
+    const struct oci_target launcher = { RT_HANDLER_LAUNCHER, oci->node_runtime };
+    const char *node_name = runtime_name(oci->node_runtime);
+    struct oci_target named_like_node = { RT_HANDLER_OCI, oci->node_runtime };
+    const size_t capacity = 3 + oci->runtimes_len + strv_len((char *const *)(uintptr_t)wasm_handlers);
+
+    oci->handlers = xcalloc(capacity, sizeof(*oci->handlers));
+    oci->targets = xcalloc(capacity, sizeof(*oci->targets));
+    for (struct oci_runtime *runtime = oci->runtimes; runtime != oci->node_runtime; runtime++)
+        if (str_eq(runtime->handler, node_name))
+            named_like_node.runtime = runtime;
+    add_handler(oci, "", all, by_default);
+    if (oci->launcher_is_default)
+        add_handler(oci, RT_OCI_LAUNCHER, all, launcher);
+    add_handler(oci, node_name, all, named_like_node);
+    if (oci->launcher)
+        add_handler(oci, RT_OCI_LAUNCHER, all, launcher);
+    for (struct oci_runtime *runtime = oci->runtimes; runtime != oci->node_runtime; runtime++) {
+        const bool known = str_eq(runtime_name(runtime), "crun") || str_eq(runtime_name(runtime), "runc");
+
+        add_handler(oci, runtime->handler, known ? all : none, (struct oci_target){ RT_HANDLER_OCI, runtime });
+    }
+    for (size_t i = 0; wasm_handlers && wasm_handlers[i]; i++)
+        add_handler(oci, wasm_handlers[i], wasm, by_default);
+    /* With containerd, "runc" is the handler of the default runtime, whatever program that is. */
+    add_handler(oci, "runc", all, by_default);
+}
+
+const struct oci_target *handlers_find(const struct oci *oci, const char *handler)
+{
+    for (size_t i = 0; i < oci->handlers_len; i++)
+        if (str_eq(oci->handlers[i].name, handler))
+            return &oci->targets[i];
+    return NULL;
+}
+
+int handlers_init(struct oci *oci, const struct rt_oci_config *config, struct err *err)
+{
+    oci->small_ns_fd = oci->hybrid.mount_ns_fd = oci->hybrid.tmpfs_fd = -1;
+    (void)pthread_mutex_init(&oci->probe_lock, NULL);
+    if (add_launcher(oci, config, err) < 0)
+        return err->code;
+    add_runtimes(oci, config);
+    add_handlers(oci, config->other ? config->other_handlers : NULL);
+    return 0;
+}
+
+void handlers_done(struct oci *oci)
+{
+    for (size_t i = 0; i < oci->runtimes_len; i++) {
+        discovered_done(&oci->runtimes[i].found);
+        free(oci->runtimes[i].handler);
+        free(oci->runtimes[i].program);
+        free(oci->runtimes[i].path);
+    }
+    for (size_t i = 0; i < oci->handlers_len; i++)
+        free((char *)(uintptr_t)oci->handlers[i].name);
+    free(oci->runtimes);
+    free(oci->handlers);
+    free(oci->targets);
+    free(oci->launcher);
+    free(oci->small_ns);
+    cleanup_close(&oci->small_ns_fd);
+    cleanup_close(&oci->hybrid.mount_ns_fd);
+    cleanup_close(&oci->hybrid.tmpfs_fd);
+    (void)pthread_mutex_destroy(&oci->probe_lock);
+}

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * method.h - the methods by which a container is run. Pure.
+ *
+ * A method is one row of a table. It is chosen once, before anything is created, and the container's record names it.
+ * All other code reads the columns of that row.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+/* The monitor is the parent of the container's init process. It writes the log and the exit code. */
+enum rt_monitor {
+    RT_MONITOR_LAUNCHER, /* oarsman-run, which is spawned while the bundle is still being written */
+    RT_MONITOR_CONMON,
+};
+enum rt_runtime_kind {
+    RT_RUNTIME_LAUNCHER, /* oarsman-run, in the monitor's own process */
+    RT_RUNTIME_OCI,      /* crun, runc or the program of a RuntimeClass handler */
+    RT_RUNTIME_WASM,     /* oarsman-wasm */
+};
+enum rt_cgroup_owner {
+    RT_CGROUP_BY_AGENT,   /* The agent creates and removes the cgroup, so the runtime's "delete" is not needed. */
+    RT_CGROUP_BY_RUNTIME, /* The runtime's "create" and "delete" do that. */
+};
+enum rt_start {
+    RT_START_FIFO,    /* The agent writes one byte to the container's FIFO. */
+    RT_START_COMMAND, /* The agent runs the runtime's "start". */
+};
+enum rt_feature {
+    RT_FEATURE_EXEC = 1 << 0,
+    RT_FEATURE_HOOKS = 1 << 1,
+    RT_FEATURE_SECCOMP_NOTIFY = 1 << 2,
+};
+
+struct rt_method {
+    const char *name; /* It is stored in container records. */
+    enum rt_monitor monitor;
+    enum rt_runtime_kind runtime;
+    enum rt_cgroup_owner cgroup;
+    enum rt_start start;
+    unsigned features; /* enum rt_feature */
+};
+
+/* What a pod's RuntimeClass handler selects for its Linux containers. */
+enum rt_handler_kind { RT_HANDLER_DEFAULT, RT_HANDLER_LAUNCHER, RT_HANDLER_OCI };
+
+struct rt_method_input {
+    bool launcher_is_default; /* The node can run oarsman-run, and its configuration selects nothing else. */
+    bool wasm;
+    enum rt_handler_kind handler;
+    unsigned needs; /* enum rt_feature */
+};
+
+const struct rt_method *rt_method_choose(const struct rt_method_input *in);
+/* Returns false if the node or the handler rules oarsman-run out. The choice does not depend on in->needs then. */
+bool rt_method_prefers_launcher(const struct rt_method_input *in);
+/* Returns the method of a recorded container. Records of older releases have no name, only the runtime's path. */
+const struct rt_method *rt_method_of_record(const char *name, const char *runtime);
