@@ -45,7 +45,7 @@ int run_prepare_on_node(const struct oci_config *c, const struct oci_process *p,
         return err->code;
     for (int i = 0; i < 3; i++)
         if (streams[i] >= 0 && fstat(streams[i], &st) == 0 && S_ISFIFO(st.st_mode) &&
-            fchown(streams[i], oci_uid_outside(c, p->user.uid), oci_gid_outside(c, p->user.gid)) < 0)
+            fchown(streams[i], oci_uid_outside(c, p->user.uid), oci_gid_outside(c, 0)) < 0)
             return err_errno(err, errno, "chown the standard streams");
     return 0;
 }

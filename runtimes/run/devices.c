@@ -81,10 +81,13 @@ int run_fill_dev(const struct oci_config *c, int dev_fd, struct err *err)
     if (create_devices(c, defaults, ARRAY_LEN(defaults), dev_fd, true, err) < 0 ||
         create_devices(c, c->linux_.devices.items, c->linux_.devices.len, dev_fd, true, err) < 0)
         return err->code;
-    for (size_t i = 0; i < ARRAY_LEN(links); i++)
+    for (size_t i = 0; i < ARRAY_LEN(links); i++) {
+        if (str_eq(links[i][1], "core") && access(links[i][0], F_OK) < 0) /* not every kernel has that file */
+            continue;
         if (symlinkat(links[i][0], dev_fd, links[i][1]) < 0 ? errno != EEXIST
                                                             : run_chown_to_root(c, dev_fd, links[i][1]) < 0)
             return err_errno(err, errno, "create /dev/%s", links[i][1]);
+    }
     return 0;
 }
 

@@ -215,8 +215,11 @@ static int open_kernel_mount(const struct oci_config *c, const struct launch_gro
         return clone_cgroup2(o, &m->tree_fd, err);
     if (new_file_system(c, type, m->spec->source, o, &m->tree_fd, err) < 0)
         return err->code;
-    if (str_eq(type, "devpts"))
+    if (str_eq(type, "devpts")) {
         f->pts_fd = m->tree_fd;
+        if (!o->readonly && run_chown_to_root(c, f->pts_fd, "ptmx") < 0)
+            return err_errno(err, errno, "chown ptmx");
+    }
     if (!str_eq(m->spec->destination, "/dev"))
         return 0;
     f->dev_fd = m->tree_fd;
