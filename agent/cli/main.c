@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -194,6 +195,7 @@ int main(int argc, char **argv)
 {
     const char *name = argc > 1 ? argv[1] : "help";
 
+    (void)umask(022); /* Containers of every user must be able to enter the directories that are created for them. */
     if (argc > 0 && str_eq(basename(argv[0]), "kubelet"))
         return run_as_kubelet(argc, argv);
     if (str_eq(name, "--help") || str_eq(name, "-h"))

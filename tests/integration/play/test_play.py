@@ -37,10 +37,10 @@ class Charts(unittest.TestCase):
         subprocess.run([OARSMAN, "image", "load", f"--state-dir={self.dir}/state", f"{self.dir}/images"],
                        check=True, capture_output=True)
 
-    def play(self, files):
+    def play(self, files, umask=-1):
         with open(f"{self.dir}/said", "w", encoding="utf-8") as said:
             play = subprocess.Popen([OARSMAN, "play", f"--state-dir={self.dir}/state", f"--run-dir={self.dir}/run", files],
-                                    stdout=said, stderr=subprocess.STDOUT)
+                                    stdout=said, stderr=subprocess.STDOUT, umask=umask)
         self.addCleanup(self.stop, play)
         return play
 
@@ -84,6 +84,14 @@ class Charts(unittest.TestCase):
             seen |= {subprocess.run(["curl", "-s", "-m", "2", "http://127.0.0.1:30080/"], capture_output=True, text=True).stdout.strip()}
             seen.discard("")
         self.assertEqual(seen, {"one", "two"}, pathlib.Path(f"{self.dir}/said").read_text())
+
+    def test_the_umask_of_the_shell_does_not_reach_containers(self):
+        pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": {
+            "restartPolicy": "Never", "securityContext": {"runAsUser": 1000},
+            "containers": [{"name": "c", "image": "busybox:1", "command": ["cat", "/etc/passwd", "/etc/hosts"]}]}}
+        pathlib.Path(f"{self.dir}/pod.json").write_text(json.dumps(pod))
+        code = self.play(f"{self.dir}/pod.json", umask=0o077).wait(PATIENCE_S)
+        self.assertEqual(code, 0, pathlib.Path(f"{self.dir}/said").read_text())
 
     def test_what_a_chart_lacks_is_named(self):
         for path in sorted((HERE / "missing").iterdir()):
