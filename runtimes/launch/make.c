@@ -72,13 +72,29 @@ static int start_process(struct launch *l, struct err *err)
     return record_process(l, err);
 }
 
-/* The process has announced that it exits. */
-static void reap_process(struct launch *l)
+/* The process is exiting. Returns its wait status. */
+static int reap_process(struct launch *l)
 {
-    while (waitpid(l->pid, NULL, 0) < 0 && errno == EINTR)
+    int status = 0;
+
+    while (waitpid(l->pid, &status, 0) < 0 && errno == EINTR)
         ;
     l->pid = 0;
     cleanup_close(&l->pidfd);
+    return status;
+}
+
+/* The process has closed its socket without a message, which it does only by exiting. */
+static int explain_early_exit(struct launch *l, struct err *err)
+{
+    const int status = reap_process(l);
+
+    if (!WIFSIGNALED(status))
+        return err_set(err, -EIO, "the container's process ended before it was ready");
+    return err_set(err, -EIO, "the container's process was killed by signal %d before it was ready%s", WTERMSIG(status),
+                   WTERMSIG(status) == SIGKILL  ? ": its memory limit may be too low"
+                   : WTERMSIG(status) == SIGSYS ? ": its seccomp profile forbids a necessary system call"
+                                                : "");
 }
 
 static int adopt_successor(struct launch *l, const char *message, struct err *err)
@@ -86,7 +102,7 @@ static int adopt_successor(struct launch *l, const char *message, struct err *er
     struct handover handover;
 
     memcpy(&handover, message, sizeof(handover));
-    reap_process(l);
+    (void)reap_process(l);
     l->pid = handover.pid; /* it is a child of this process, so the pid cannot be reused */
     l->pidfd = (int)syscall(SYS_pidfd_open, l->pid, 0);
     return l->pidfd < 0 ? err_errno(err, errno, "open the container's process") : record_process(l, err);
@@ -94,7 +110,7 @@ static int adopt_successor(struct launch *l, const char *message, struct err *er
 
 static int restart_process(struct launch *l, struct err *err)
 {
-    reap_process(l);
+    (void)reap_process(l);
     cleanup_close(&l->maker_fd);
     l->retried = true;
     return start_process(l, err);
@@ -107,8 +123,10 @@ static int await_process(struct launch *l, struct err *err)
         int fd;
         const ssize_t n = launch_receive(l->maker_fd, text, sizeof(text) - 1, &fd);
 
-        if (n <= 0)
-            return err_set(err, -EIO, "the container's process ended before it was ready");
+        if (n < 0)
+            return err_errno(err, errno, "wait for the container's process");
+        if (n == 0)
+            return explain_early_exit(l, err);
         text[n] = '\0';
         if (fd >= 0)
             l->terminal_fd = fd;

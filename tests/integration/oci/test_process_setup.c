@@ -195,6 +195,16 @@ FACT(a_failed_execve_is_in_the_containers_log)
     assert_contains(log, "xec format error");
 }
 
+FACT(a_memory_limit_that_is_too_low_to_start_is_named)
+{
+    struct rt_container_config c = script_in(w.pod_id, "echo it runs");
+
+    if (!uses_launcher())
+        skip();
+    c.resources.memory_bytes = 16 * KIB;
+    assert_contains(result_of(&c), "memory");
+}
+
 FACT(the_processors_of_the_agent_are_not_inherited)
 {
     struct rt_container_config c = script_in(w.pod_id, "exec sleep 1000");
