@@ -4,6 +4,9 @@ foreach(test debian kubeadm)
   add_test(NAME machine_${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${test} ${CMAKE_BINARY_DIR}-package)
   set_tests_properties(machine_${test} PROPERTIES LABELS machine TIMEOUT 1200 SKIP_RETURN_CODE 77)
 endforeach()
+add_test(NAME machine_containers
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/containers ${CMAKE_BINARY_DIR}-package)
+set_tests_properties(machine_containers PROPERTIES LABELS machine TIMEOUT 3000 SKIP_RETURN_CODE 77)
 add_test(NAME machine_kubeadm_init COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubeadm-init ${CMAKE_BINARY_DIR}-package)
 set_tests_properties(machine_kubeadm_init PROPERTIES LABELS machine TIMEOUT 3000 SKIP_RETURN_CODE 77
   ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
