@@ -12,7 +12,7 @@ address=10.77.0.2
 machine_begin() {
 	[[ $(id -u) -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
 	disk=$("$machine/build-image" "$1" "$2")
-	S=$("$tests/cluster/cluster" up --nodes "n1 box" 2>/dev/null)
+	S=$("$tests/cluster/cluster" up --nodes "n1 box")
 	trap machine_end EXIT
 	trap 'exit 130' INT TERM
 	# shellcheck source=/dev/null # written by cluster

@@ -107,6 +107,7 @@ at_end() { :; } # a test that has more to take away says how
 end() {
 	local status=$?
 	trap - EXIT ERR
+	trap '' INT TERM
 	[[ $broken_facts -eq 0 ]] || status=1
 	if [[ $status -ne 0 && $status -ne 77 ]]; then
 		echo "--- the end of the agent's log" >&2
@@ -171,7 +172,7 @@ reboot() {
 
 begin() { # a cluster, a registry with images, the agent as node n1
 	[[ $(id -u) -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
-	S=$("$tests/cluster/cluster" up --nodes "n1 n2" 2>/dev/null)
+	S=$("$tests/cluster/cluster" up --nodes "n1 n2")
 	node_dir=$S/$node_kind-n1
 	agent_log=$node_dir/$agent_name.log
 	# shellcheck disable=SC2034 # for the tests: the directory of --root-dir
