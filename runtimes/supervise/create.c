@@ -286,8 +286,8 @@ static int create_prepare(struct container_operation *o)
         code = o->bundler->prepare(o->bundler->user, &o->bundle, &o->op.err);
     }
     o->bundle.place = NULL;
-    if (code < 0)
-        return code;
+    if (code != 0)
+        return code < 0 ? code : err_set(&o->op.err, -ENOTSUP, "no backend accepts the container");
     /* In the API's spelling; a name that is none is none. */
     const char *name = str_or(config->stop_signal, o->bundle.image->stop_signal);
     if (name && signal_name_parse(name, &signum) == 0 && signal_name_print(signum, signal_name) == 0)

@@ -195,7 +195,7 @@ static int exec_describe(struct exec_command *x, const struct container *c, bool
 
     if (r == 0)
         r = json_decode(&exec_bundle_type, text.data, text.len, NULL, arena, &bundle, err);
-    if (r < 0)
+    if (r != 0)
         return err_wrap(err, "config.json");
     bundle.process.args.items = (const char *const *)x->command;
     bundle.process.args.len = strv_len(x->command);

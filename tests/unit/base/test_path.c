@@ -212,7 +212,7 @@ FACT(wide_trees_and_closed_folders_go_too)
     assert_int_equal(fchmodat(root_fd, "tree/7", 0500, 0), 0);
     if (geteuid() == 0)
         assert_int_equal(path_remove_tree(fact_path("tree"), NULL), 0);
-    (void)fchmodat(root_fd, "tree/7", 0700, 0);
+    (void)!fchmodat(root_fd, "tree/7", 0700, 0);
     assert_int_equal(path_remove_tree(fact_path("tree"), NULL), 0);
     assert_false(there("tree"));
 }
