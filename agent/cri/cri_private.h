@@ -10,11 +10,11 @@
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/str.h"
+#include "container/supervise.h"
 #include "cri/cri.h"
 #include "cri_messages.h"
 #include "rt/runtime.h"
 #include "sandbox/sandbox.h"
-#include "supervise/supervise.h"
 
 struct credentials;
 struct server;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cri_stats.c - what containers, pods and images use: one look at the machine (usage/usage.h) for each answer. */
+/* cri_stats.c - what containers, pods and images use: one look at the machine (sandbox/usage.h) for each answer. */
 #include <stdlib.h>
 
 #include "base/clock.h"
@@ -9,7 +9,7 @@
 #include "base/work.h"
 #include "cri_private.h"
 #include "oci/oci.h"
-#include "usage/usage.h"
+#include "sandbox/usage.h"
 
 struct cri_use {
     const struct rt_container *container; /* counted */

@@ -22,7 +22,7 @@
 #include "oci/oci.h"
 #include "sandbox/run_dir.h"
 #include "sandbox/sandbox.h"
-#include "usage/usage.h"
+#include "sandbox/usage.h"
 #include "wasm/backend.h"
 #include "wasm/cache.h"
 

@@ -34,7 +34,7 @@
 #include "pod/pods.h"
 #include "ports/runner.h"
 #include "ports_private.h"
-#include "usage/usage.h"
+#include "sandbox/usage.h"
 #include "volume/volume.h"
 
 enum {

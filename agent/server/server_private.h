@@ -11,9 +11,9 @@
 #include "base/loop.h"
 #include "base/map.h"
 #include "base/work.h"
+#include "sandbox/usage.h"
 #include "server/server.h"
 #include "streams/streams.h"
-#include "usage/usage.h"
 
 /* ---- auth.c: client certificates, tokens and reviews, with caches ---- */
 

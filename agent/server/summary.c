@@ -27,7 +27,7 @@
 #include "k8s/time.h"
 #include "node/facts.h"
 #include "oci/oci.h"
-#include "usage/usage.h"
+#include "sandbox/usage.h"
 #include "volume/volume.h"
 
 enum { RATE_NS = 1000000000, FORGET_MS = 600000, WALK_AGAIN_MS = 60000, WALK_SHARE = 100, WALKS_MS = 1000 };

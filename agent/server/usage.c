@@ -25,7 +25,7 @@
 #include "base/metrics.h"
 #include "base/str.h"
 #include "node/facts.h"
-#include "usage/usage.h"
+#include "sandbox/usage.h"
 #include "volume/volume.h"
 
 enum usage_kind { RESOURCE, CADVISOR };

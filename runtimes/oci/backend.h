@@ -11,9 +11,9 @@
 #include "base/err.h"
 #include "bundle/capability.h"
 #include "cgroup/cgroup.h"
+#include "container/supervise.h"
 #include "oci/oci.h"
 #include "spec.h"
-#include "supervise/supervise.h"
 
 /* ---- discover.c: finds an OCI runtime and reads its version. Blocking ---- */
 

@@ -21,7 +21,7 @@
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
-#include "bundle/launched.h"
+#include "bundle/precreate.h"
 #include "sandbox/run_dir.h"
 
 /*

@@ -77,7 +77,7 @@ struct spec_input {
     bool swap_limit;                     /* the kernel counts swap: none is given */
     bool oom_group;                      /* version 2: out of memory ends the container, not one process of it */
     bool id_mappings;                    /* the runtime does not see by itself which users a namespace has */
-    const char *cgroup_procs, *mount_ns; /* for oarsman-run: see bundle/launched.h; NULL: not for it */
+    const char *cgroup_procs, *mount_ns; /* for oarsman-run: see bundle/precreate.h; NULL: not for it */
 };
 
 /* What a container may do with devices. ret: room for SPEC_DEVICE_RULES and one for each device. Their number. Pure. */

@@ -9,4 +9,4 @@ oarsman_component(rt_unpack
 
 oarsman_program(oarsman-unpack
   SOURCES main.c confine.c
-  LINK rt_unpack rt_syscalls)
+  LINK rt_unpack rt_seccomp_self)

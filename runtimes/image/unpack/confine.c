@@ -18,7 +18,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
-#include "syscalls/filter.h"
+#include "seccomp/self.h"
 
 /* ---- system calls ---- */
 

@@ -27,7 +27,7 @@
 #include "base/proc.h"
 #include "base/str.h"
 #include "bundle/capability.h"
-#include "bundle/launched.h"
+#include "bundle/precreate.h"
 #include "bundle/process.h"
 #include "bundle/rootfs.h"
 #include "wasm/backend.h"

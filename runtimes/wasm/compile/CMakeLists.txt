@@ -9,5 +9,5 @@ include(${CMAKE_CURRENT_SOURCE_DIR}/../engine/engine.cmake)
 if(TARGET wasm_engine_compiler)
   oarsman_program(oarsman-wasm-compile
     SOURCES main.c confine.c
-    LINK rt_wasm_description rt_wasm_scan wasm_engine_config wasm_engine_compiler rt_syscalls)
+    LINK rt_wasm_description rt_wasm_scan wasm_engine_config wasm_engine_compiler rt_seccomp_self)
 endif()

@@ -20,7 +20,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/sanitizer.h"
-#include "syscalls/filter.h"
+#include "seccomp/self.h"
 
 /* ---- system calls ---- */
 

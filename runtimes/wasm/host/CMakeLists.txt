@@ -7,7 +7,7 @@ include(${CMAKE_CURRENT_SOURCE_DIR}/../engine/engine.cmake)
 oarsman_component(wasm_host_parts
   SOURCES bundle.c listen.c outbound.c view.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
-  LINK base base_io base_json rt_contract rt_launch rt_wasm_application rt_wasm_scan)
+  LINK base base_io base_json rt_contract rt_init rt_wasm_application rt_wasm_scan)
 target_include_directories(wasm_host_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/../engine/include)
 
 pkg_check_modules(WASM_SECCOMP REQUIRED IMPORTED_TARGET libseccomp)
@@ -26,7 +26,7 @@ endif()
 
 find_library(YAJL_STATIC yajl_s REQUIRED)
 find_library(UV_STATIC NAMES uv_a libuv.a REQUIRED)
-set(parts base base_io base_json rt_cgroup rt_contract rt_wasm_application rt_wasm_scan rt_launch wasm_host_filters wasm_host_parts)
+set(parts base base_io base_json rt_cgroup rt_contract rt_wasm_application rt_wasm_scan rt_init wasm_host_filters wasm_host_parts)
 set(objects)
 foreach(part ${parts})
   list(APPEND objects $<TARGET_OBJECTS:${part}>)

@@ -12,7 +12,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "launch/oci_config.h"
+#include "init/oci_config.h"
 #include "rt/runtime.h"
 #include "wasm/application.h"
 #include "wasm/wasm.h"

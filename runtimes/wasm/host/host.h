@@ -8,9 +8,9 @@
 #include "base/err.h"
 #include "bundle.h"
 #include "engine/component.h"
-#include "launch/launch.h"
+#include "init/init.h"
 
-/* ---- create.c: the command; the others are launch/launch.h's ---- */
+/* ---- create.c: the command; the others are init/init.h's ---- */
 int command_create(const struct launch_options *o, struct err *err);
 
 /*

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-oarsman_fuzzer(fuzz_net_dev LINK rt_usage)
+oarsman_fuzzer(fuzz_net_dev LINK rt_sandbox)

@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "fuzz.h"
-#include "usage/usage.h"
+#include "sandbox/usage.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {

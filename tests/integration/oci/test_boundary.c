@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What oarsman-run promises about the boundary of a container: one fact a rule (runtimes/run/README.md). */
+/* What oarsman-run promises about the boundary of a container: one fact a rule (runtimes/oarsman-run/README.md). */
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/socket.h>

@@ -10,7 +10,7 @@
 
 #include "base/file.h"
 #include "fact.h"
-#include "launch/launch.h"
+#include "init/init.h"
 #include "steps.h"
 
 ALL_FACTS(steps_begin, steps_end);

@@ -6,7 +6,7 @@
 #include "base/file.h"
 #include "config/config.h"
 #include "fixture.h"
-#include "usage/usage.h"
+#include "sandbox/usage.h"
 
 static struct rt_cgroups *cgroups;
 

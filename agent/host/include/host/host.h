@@ -52,7 +52,7 @@ char *host_program(const char *name);
 
 struct rt_runtime *host_runtime(struct host *h); /* borrowed, as all here */
 struct rt_usage *host_usage(const struct host *h,
-                            struct arena *arena); /* of all pods, to be measured (usage/usage.h) */
+                            struct arena *arena); /* of all pods, to be measured (sandbox/usage.h) */
 struct rt_network *host_network(struct host *h);
 bool host_has_image(struct host *h, const char *image);
 bool host_has_compiled(struct host *h, const char *image); /* the WebAssembly in it */

@@ -10,10 +10,10 @@
 #include "base/arena.h"
 #include "base/err.h"
 #include "cgroup/cgroup.h"
+#include "container/supervise.h"
 #include "network/network.h"
 #include "rt/runtime.h"
 #include "sandbox/sandbox.h"
-#include "supervise/supervise.h"
 
 struct loop;
 

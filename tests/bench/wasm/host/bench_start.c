@@ -26,7 +26,7 @@
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
-#include "bundle/launched.h"
+#include "bundle/precreate.h"
 #include "cgroup/cgroup.h"
 #include "life.h"
 

@@ -1,0 +1,498 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/effect.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "init/state.h"
+#include "supervisor.h"
+
+#define EXIT_START_ERROR 128
+#define EXIT_UNKNOWN     137
+#define KILL_TIMEOUT_MS  10000
+
+/* ---- state ---- */
+
+enum rt_container_state container_state(const struct container *c)
+{
+    const struct container_record *r = &c->record;
+
+    if (!r->made)
+        return RT_CONTAINER_NONE;
+    if (r->refused)
+        return c->start_asked || r->starting_wall_ns ? RT_CONTAINER_EXITED : RT_CONTAINER_CREATED;
+    if (c->exited)
+        return RT_CONTAINER_EXITED;
+    return r->started_wall_ns ? RT_CONTAINER_RUNNING : RT_CONTAINER_CREATED;
+}
+
+bool container_is_alive(const struct container *c)
+{
+    return c->record.made && !c->record.refused && !c->exited;
+}
+
+const struct rt_method *container_method(const struct container *c)
+{
+    return rt_method_of_record(c->record.method, c->record.runtime);
+}
+
+/* How it ended, in the words that the API has for it. */
+static void container_show_end(const struct container *c, struct rt_container *v)
+{
+    if (!v->started_wall_ns && !c->record.refused) /* it was over before the runtime said that it had started */
+        v->started_wall_ns = c->record.starting_wall_ns;
+    /* A file's time is that of the last clock tick, which may be before the start. */
+    v->finished_wall_ns = c->finished_wall_ns > v->started_wall_ns ? c->finished_wall_ns : v->started_wall_ns;
+    v->exit_code = c->exit_code;
+    v->oom_killed = c->oom_killed;
+    if (c->record.refused) {
+        v->exit_code = EXIT_START_ERROR;
+        v->oom_killed = false;
+        v->reason = "StartError";
+        v->message = c->record.refused;
+        v->finished_wall_ns = c->record.starting_wall_ns;
+    } else if (c->ended_unseen) {
+        v->exit_code = EXIT_UNKNOWN;
+        v->reason = "ContainerStatusUnknown";
+        v->message = "The container ended while its supervisor was dead: its exit code is not known";
+    } else if (c->oom_killed) {
+        v->reason = "OOMKilled";
+    } else {
+        v->reason = c->exit_code == 0 ? "Completed" : "Error";
+    }
+}
+
+struct rt_container container_show(const struct container *c)
+{
+    _Static_assert(offsetof(struct container_record, annotations) - offsetof(struct container_record, id) ==
+                       offsetof(struct rt_container, annotations),
+                   "a record holds a container");
+    struct rt_container v = *(const struct rt_container *)(const void *)&c->record.id;
+
+    v.state = container_state(c);
+    v.unsupervised = v.state == RT_CONTAINER_RUNNING && c->supervisor_lost;
+    if (c->exited)
+        v.pid = 0;
+    if (v.state == RT_CONTAINER_EXITED)
+        container_show_end(c, &v);
+    return v;
+}
+
+static void container_view(struct rt_operation *o)
+{
+    const struct rt_container view = container_show(o->object);
+
+    rt_task_end(&o->task, NULL, &view);
+}
+
+void container_wait_for_exit(struct rt_operation *o, rt_operation_fn next)
+{
+    struct container *c = o->object;
+
+    o->next = next;
+    list_push_back(&c->for_exit, &o->task.node);
+}
+
+/* ---- signals ---- */
+
+int container_signal(const struct container *c, int signum)
+{
+    AUTO(close) int fd = -1;
+    int r = proc_open((pid_t)c->record.pid, c->record.pid_start_ticks, &fd);
+
+    if (r < 0)
+        return r;
+    return syscall(SYS_pidfd_send_signal, fd, signum, NULL, 0) < 0 ? -errno : 0;
+}
+
+struct background { /* a step that nothing waits for, with copies of what it needs */
+    struct worker_job job;
+    struct rt_cgroups *cgroups;
+    char *group, **files;
+    pid_t pid;
+};
+
+static void background_done(struct worker_job *job)
+{
+    struct background *b = container_of(job, struct background, job);
+
+    strv_free(b->files);
+    free(b->group);
+    free(b);
+}
+
+static void kill_group(struct worker_job *job)
+{
+    const struct background *b = container_of(job, struct background, job);
+
+    effect("kill group");
+    (void)rt_cgroup_kill(b->cgroups, b->group, KILL_TIMEOUT_MS, NULL); /* the pod's end does it again */
+}
+
+void container_kill_group(const struct container *c)
+{
+    struct background *b;
+
+    if (!c->s->cgroups || str_empty(c->record.cgroup_path))
+        return;
+    b = NEW(struct background);
+    b->cgroups = c->s->cgroups;
+    b->group = xstrdup(c->record.cgroup_path);
+    worker_submit(c->s->loop, WORKER_RUNTIME, &b->job, kill_group, background_done);
+}
+
+static void move_process(struct worker_job *job)
+{
+    const struct background *b = container_of(job, struct background, job);
+    char pid[16];
+
+    (void)snprintf(pid, sizeof(pid), "%d", (int)b->pid);
+    effect("move conmon");
+    for (size_t i = 0; i < strv_len(b->files); i++)
+        (void)file_write_value(AT_FDCWD, b->files[i], pid, NULL); /* it may have ended: then there is nothing to move */
+}
+
+void container_move_conmon(const struct container *c)
+{
+    struct background *b;
+
+    if (strv_len(c->s->conmon_moves) == 0 || c->record.conmon_pid <= 0)
+        return;
+    b = NEW(struct background);
+    b->files = strv_copy((const char *const *)c->s->conmon_moves);
+    b->pid = (pid_t)c->record.conmon_pid;
+    worker_submit(c->s->loop, WORKER_RUNTIME, &b->job, move_process, background_done);
+}
+
+void container_kill(struct container *c)
+{
+    effect("kill container");
+    (void)container_signal(c, SIGKILL); /* gone already is what we want */
+    if (c->record.shares_pids)
+        container_kill_group(c);
+}
+
+static void container_on_kill_timer(struct loop_timer *t)
+{
+    container_kill(container_of(t, struct container, kill_timer));
+}
+
+void container_give_pipes(const struct container *c, pid_t pid)
+{
+    const struct rt_sandbox_place *place = rt_sandboxes_place(c->s->sandboxes, c->record.sandbox_id);
+    const struct rt_user *user = c->record.user;
+
+    for (int fd = 0; fd < 3 && place && place->users.len && user; fd++) {
+        char path[64];
+        struct stat st;
+
+        (void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int)pid, fd);
+        if (stat(path, &st) == 0 && S_ISFIFO(st.st_mode))
+            (void)!chown(path, place->users.first + (uid_t)user->uid, place->users.first + (gid_t)user->gid);
+    }
+}
+
+/* ---- the kind ---- */
+
+JSON_TYPE(container_record, CONTAINER_RECORD_FIELDS);
+
+static char *container_identity(const void *record)
+{
+    const struct container_record *r = record;
+
+    return r->sandbox_id && r->name ? xasprintf("%s/%s#%u", r->sandbox_id, r->name, r->attempt) : NULL;
+}
+
+static const char *container_pod_uid(const void *record)
+{
+    return json_map_get(&((const struct container_record *)record)->labels, RT_LABEL_POD_UID);
+}
+
+static bool container_comes_before(const void *a, const void *b)
+{
+    const struct container_record *x = &((const struct container *)a)->record,
+                                  *y = &((const struct container *)b)->record;
+    int order = strcmp(x->name, y->name);
+
+    return order < 0 || (order == 0 && x->attempt > y->attempt);
+}
+
+static void container_init(void *object)
+{
+    struct container *c = object;
+
+    c->s = container_of(c->object.all, struct rt_supervisor, objects);
+    c->watch_fd = -1;
+    list_init(&c->for_exit);
+    loop_timer_init(&c->kill_timer, c->s->loop, "container kill", container_on_kill_timer);
+}
+
+static void container_leave(void *object)
+{
+    struct container *c = object;
+
+    exits_unwatch_container(c);
+    loop_timer_stop(&c->kill_timer);
+}
+
+static void container_done(void *object)
+{
+    rt_container_unref(((struct container *)object)->seen);
+}
+
+/* Nothing is assumed: pids are checked against start times, and the runtime is asked about a container that was about
+ * to be started, because only that knows. */
+static int container_adopt(void *object, struct err *err)
+{
+    struct container *c = object;
+    struct container_record *r = &c->record;
+
+    (void)err;
+    if (!str_eq(r->boot_id, clock_boot_id())) { /* not on a tmpfs, and the machine has been restarted */
+        c->exited = c->ended_unseen = r->made && !r->refused;
+        c->finished_wall_ns = r->lost_wall_ns ? r->lost_wall_ns : r->started_wall_ns;
+        return 0;
+    }
+    if (!r->made || r->refused)
+        return 0;
+    if (r->starting_wall_ns && !r->started_wall_ns && runtime_command_has_started(c->s, r->runtime, r->id)) {
+        r->started_wall_ns = r->starting_wall_ns;
+        (void)rt_object_save(c, NULL); /* the next start asks again */
+    }
+    if (r->lost_wall_ns) {
+        c->exited = c->ended_unseen = true;
+        c->finished_wall_ns = r->lost_wall_ns;
+        return 0;
+    }
+    exits_watch_container(c, true);
+    return 0;
+}
+
+const struct rt_kind container_kind = {
+    .name = "container",
+    .folder_effect = "bundle folder",
+    .record_effect = "container record",
+    .create_reason = "CreateContainerError",
+    .object_bytes = sizeof(struct container),
+    .record_offset = offsetof(struct container, record),
+    .operation_bytes = sizeof(struct container_operation),
+    .record_type = &container_record_type,
+    .record_version = 1,
+    .folder_mode = 0700,
+    .identity = container_identity,
+    .pod_uid = container_pod_uid,
+    .before = container_comes_before,
+    .init = container_init,
+    .leave = container_leave,
+    .done = container_done,
+    .adopt = container_adopt,
+    .clean = container_clean,
+    .copy = container_copy_config,
+    .describe = container_describe,
+    .make = container_build,
+    .unmake = container_unmake,
+    .view = container_view,
+};
+
+/* ---- start and stop ---- */
+
+/*
+ * Lets a created container go. That it is about to be is recorded first, so that a successor asks the runtime
+ * whether it was, and starts nothing twice. What the runtime refuses, now or when it was created, counts as a
+ * failed start: the container is EXITED with 128 (StartError), as it is with other runtimes.
+ *
+ * Stop holds the container only to send its signal, and then waits for the exit beside other operations. A second
+ * stop sends nothing but can bring the kill nearer. A container that has not been started is killed at once:
+ * what runs in it is the runtime's, which waits to be let go.
+ */
+
+/* ---- start ---- */
+
+static void start_end(struct rt_operation *o)
+{
+    (void)err_reason_default(&o->err, "RunContainerError");
+    rt_operation_end(o);
+}
+
+static void start_refuse(struct rt_operation *o)
+{
+    const struct container *c = o->object;
+
+    err_clear(&o->err);
+    (void)err_set(&o->err, -EIO, "%s", c->record.refused);
+    start_end(o);
+}
+
+static void start_succeeded(struct rt_operation *o)
+{
+    struct container *c = o->object;
+
+    c->record.started_wall_ns = clock_wall_ns();
+    if (c->exited && c->finished_wall_ns < c->record.started_wall_ns)
+        c->record.started_wall_ns = c->record.starting_wall_ns;
+    err_clear(&o->err);
+    (void)rt_object_save(c, &o->err);
+    start_end(o);
+}
+
+static void start_failed(struct rt_operation *o)
+{
+    struct container *c = o->object;
+
+    c->record.refused = str_or(arena_strdup(c->object.arena, o->err.msg), "the runtime would not start it");
+    container_kill(c);
+    (void)rt_object_save(c, NULL); /* without it a successor finds a container that was not started */
+    start_refuse(o);
+}
+
+static void start_ask_run(struct rt_operation *op)
+{
+    struct container_operation *o = container_of(op, struct container_operation, op);
+    const struct container *c = o->op.object;
+
+    o->has_started = runtime_command_has_started(c->s, c->record.runtime, c->record.id);
+}
+
+static void start_ask_done(struct rt_operation *op)
+{
+    struct container_operation *o = container_of(op, struct container_operation, op);
+    struct container *c = o->op.object;
+
+    if (o->has_started || c->exited || exits_collect(c))
+        start_succeeded(&o->op);
+    else
+        start_failed(&o->op);
+}
+
+static void start_done(struct container_operation *o, const struct err *err)
+{
+    struct container *c = o->op.object;
+
+    /* A process that has already run and ended makes some runtimes complain. */
+    if (!err || c->exited || exits_collect(c)) {
+        start_succeeded(&o->op);
+        return;
+    }
+    err_copy(&o->op.err, err);
+    if (o->begun_before)
+        rt_operation_worker(&o->op, WORKER_RUNTIME, start_ask_run, start_ask_done);
+    else
+        start_failed(&o->op);
+}
+
+static void start_on_command(struct runtime_command *command, const struct err *err)
+{
+    start_done(container_of(command, struct container_operation, command), err);
+}
+
+/* Returns -EALREADY if the container was started before. */
+static int start_through_fifo(const struct container *c, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
+    struct launch_state state;
+    int r = launch_state_read(c->s->state_dir, c->record.id, arena, &state, err);
+
+    effect("start");
+    return r < 0 ? r : launch_state_start(c->s->state_dir, &state, err);
+}
+
+static int start_begin(struct container_operation *o)
+{
+    struct container *c = o->op.object;
+    const char *args[] = { c->record.id, NULL };
+    struct err err = ERR_INIT;
+
+    o->begun_before = c->record.starting_wall_ns;
+    c->record.starting_wall_ns = clock_wall_ns();
+    if (rt_object_save(c, &o->op.err) < 0)
+        return o->op.err.code;
+    if (container_method(c)->start == RT_START_COMMAND)
+        return runtime_command_start(&o->command, c->s, c->record.runtime, "start", args, start_on_command, &o->op.err);
+    int r = start_through_fifo(c, &err);
+    start_done(o, r < 0 && !(r == -EALREADY && o->begun_before) ? &err : NULL);
+    return 0;
+}
+
+static void start_run(struct rt_operation *o)
+{
+    struct container *c = o->object;
+
+    if (!c || !c->record.made) {
+        (void)err_set(&o->err, -ENOENT, "no such container");
+        start_end(o);
+    } else if (c->record.refused) {
+        c->start_asked = true;
+        if (!c->record.starting_wall_ns) {
+            c->record.starting_wall_ns = clock_wall_ns();
+            (void)rt_object_save(c, NULL); /* a successor would say CREATED, and be asked to start it again */
+        }
+        start_refuse(o);
+    } else if (c->record.started_wall_ns) {
+        rt_operation_end(o);
+    } else if (c->exited) {
+        (void)err_set(&o->err, -ESRCH, "the container has ended before it was started");
+        start_end(o);
+    } else if (start_begin(container_of(o, struct container_operation, op)) < 0) {
+        start_end(o);
+    }
+}
+
+struct rt_op *container_start_call(struct rt_containers *cs, const char *id, const struct rt_call *call)
+{
+    return rt_operation_start(&supervisor_of(cs)->objects, id, call, start_run);
+}
+
+/* ---- stop ---- */
+
+static void stop_ask(struct container *c, int64_t grace_ms)
+{
+    int64_t now_ms = clock_boot_ms();
+    int signum = SIGTERM;
+
+    if (c->kill_at_ms == 0 && grace_ms > 0) {
+        (void)signal_name_parse(str_or(c->record.stop_signal, "SIGTERM"), &signum); /* an unknown name: SIGTERM */
+        effect("stop container");
+        (void)container_signal(c, signum);
+    }
+    if (c->kill_at_ms != 0 && c->kill_at_ms <= now_ms + grace_ms)
+        return;
+    c->kill_at_ms = now_ms + grace_ms;
+    if (grace_ms > 0)
+        loop_timer_start(&c->kill_timer, grace_ms);
+    else
+        container_kill(c);
+}
+
+static void stop_run(struct rt_operation *o)
+{
+    struct container *c = o->object;
+
+    if (!c || !container_is_alive(c)) {
+        rt_operation_end(o);
+        return;
+    }
+    stop_ask(c, c->record.started_wall_ns ? container_of(o, struct container_operation, op)->grace_ms : 0);
+    container_wait_for_exit(o, rt_operation_end);
+    rt_task_give_turn(&o->task);
+}
+
+struct rt_op *container_stop_call(struct rt_containers *cs, const char *id, int64_t grace_ms,
+                                  const struct rt_call *call)
+{
+    struct container_operation *o;
+
+    grace_ms = grace_ms < 0 ? 0 : grace_ms;
+    o = rt_operation_new(&supervisor_of(cs)->objects, id, call, grace_ms + RT_OPERATION_BOUND_MS, stop_run);
+    o->grace_ms = grace_ms;
+    return &o->op.task.op;
+}

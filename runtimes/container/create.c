@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Creates a container in these steps: the backend prepares it and chooses the method, the monitor is looked up, the
+ * record is written, a worker writes the bundle, the monitor creates the process, and the pids are recorded. A failure
+ * before the monitor runs is a CreateContainerError and leaves nothing. A refusal by the runtime is stored, and start
+ * reports it (container.c).
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/effect.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/proc.h"
+#include "base/str.h"
+#include "init/init.h"
+#include "supervisor.h"
+
+/* ---- the configuration ---- */
+
+static const struct rt_mount *copy_mounts(struct arena *a, const struct rt_mount *from, size_t len)
+{
+    struct rt_mount *items = arena_copy(a, from, len * sizeof(*items));
+
+    for (size_t i = 0; items && i < len; i++) {
+        items[i].container_path = arena_strdup(a, items[i].container_path);
+        items[i].host_path = arena_strdup(a, items[i].host_path);
+    }
+    return items;
+}
+
+static const struct rt_device *copy_devices(struct arena *a, const struct rt_device *from, size_t len)
+{
+    struct rt_device *items = arena_copy(a, from, len * sizeof(*items));
+
+    for (size_t i = 0; items && i < len; i++) {
+        items[i].container_path = arena_strdup(a, items[i].container_path);
+        items[i].host_path = arena_strdup(a, items[i].host_path);
+        items[i].permissions = arena_strdup(a, items[i].permissions);
+    }
+    return items;
+}
+
+static void copy_security(struct arena *a, struct rt_security *s)
+{
+    s->add_capabilities = rt_strings_copy(a, &s->add_capabilities);
+    s->drop_capabilities = rt_strings_copy(a, &s->drop_capabilities);
+    s->username = arena_strdup(a, s->username);
+    s->supplemental_groups =
+        arena_copy(a, s->supplemental_groups, s->supplemental_groups_len * sizeof(*s->supplemental_groups));
+    s->app_armor_profile = arena_strdup(a, s->app_armor_profile);
+    s->seccomp_localhost_path = arena_strdup(a, s->seccomp_localhost_path);
+    s->target_container_id = arena_strdup(a, s->target_container_id);
+}
+
+const void *container_copy_config(struct arena *a, const void *config)
+{
+    struct rt_container_config *to = arena_copy(a, config, sizeof(*to));
+
+    if (!to)
+        return NULL;
+    to->sandbox_id = arena_strdup(a, to->sandbox_id);
+    to->name = arena_strdup(a, to->name);
+    to->image = arena_strdup(a, to->image);
+    to->image_id = arena_strdup(a, to->image_id);
+    to->command = rt_strings_copy(a, &to->command);
+    to->args = rt_strings_copy(a, &to->args);
+    to->working_dir = arena_strdup(a, to->working_dir);
+    to->envs = rt_labels_copy(a, &(struct json_map){ to->envs, to->envs_len }).items;
+    to->mounts = copy_mounts(a, to->mounts, to->mounts_len);
+    to->devices = copy_devices(a, to->devices, to->devices_len);
+    to->labels = rt_labels_copy(a, &to->labels);
+    to->cdi_devices = rt_strings_copy(a, &to->cdi_devices);
+    to->annotations = rt_labels_copy(a, &to->annotations);
+    to->log_path = arena_strdup(a, to->log_path);
+    copy_security(a, &to->security);
+    to->stop_signal = arena_strdup(a, to->stop_signal);
+    return to;
+}
+
+void container_describe(struct rt_objects *all, const void *config, struct arena *a, void *record)
+{
+    const struct rt_container_config *c = config;
+    struct container_record *r = record;
+
+    (void)all;
+    r->sandbox_id = arena_strdup(a, c->sandbox_id);
+    r->name = arena_strdup(a, c->name);
+    r->attempt = c->attempt;
+    r->image = arena_strdup(a, c->image);
+    r->image_id = arena_strdup(a, c->image_id);
+    r->labels = rt_labels_copy(a, &c->labels);
+    r->annotations = rt_labels_copy(a, &c->annotations);
+    r->resources = c->resources;
+    r->created_wall_ns = clock_wall_ns();
+}
+
+/* ---- conmon ---- */
+
+static void keep_result(struct container *c, const char *program, const struct conmon_result *result)
+{
+    struct container_record *r = &c->record;
+
+    r->made = true;
+    if (result->pid < 0) {
+        r->refused =
+            str_or(runtime_command_refusal(c->object.arena, program, result->message), "the runtime refused it");
+        return;
+    }
+    r->pid = result->pid;
+    r->conmon_pid = result->conmon_pid;
+    container_give_pipes(c, (pid_t)r->pid);
+    if (container_method(c)->runtime == RT_RUNTIME_OCI) /* Older releases of crun and runc do not do this. */
+        launch_reset_cpu_affinity((pid_t)r->pid);
+    /* One that has ended already has no start time; the watch notices. */
+    (void)proc_start_time((pid_t)r->pid, &r->pid_start_ticks);
+    if (r->conmon_pid > 0)
+        (void)proc_start_time((pid_t)r->conmon_pid, &r->conmon_start_ticks);
+}
+
+static void create_on_conmon(struct conmon_launch *l, const struct conmon_result *result, const struct err *err)
+{
+    struct container_operation *o = container_of(l, struct container_operation, conmon);
+    struct container *c = o->op.object;
+
+    if (err) {
+        err_copy(&o->op.err, err);
+        rt_create_fail(&o->op);
+        return;
+    }
+    keep_result(c, o->bundle.program, result);
+    if (rt_object_save(c, &o->op.err) < 0) {
+        c->record.made = false;
+        rt_create_fail(&o->op);
+        return;
+    }
+    if (!c->record.refused) {
+        exits_watch_container(c, false);
+        container_move_conmon(c);
+    }
+    container_kind.view(&o->op);
+}
+
+static void create_launch(struct container_operation *o)
+{
+    const struct container *c = o->op.object;
+
+    if ((!o->conmon.pid_path && conmon_launch_spawn(&o->conmon, c, &o->bundle, o->monitor, &o->op.err) < 0) ||
+        conmon_launch_go(&o->conmon, create_on_conmon, &o->op.err) < 0)
+        rt_create_fail(&o->op);
+}
+
+/* ---- the bundle ---- */
+
+static int make_log_dir(const char *log_path, struct err *err)
+{
+    AUTO(free) char *dir = xstrdup(log_path);
+    char *slash = strrchr(dir, '/');
+
+    if (!slash || slash == dir)
+        return 0;
+    *slash = '\0';
+    effect("log folder");
+    return path_mkdirs(dir, 0755, err);
+}
+
+static void make_bundle_run(struct rt_operation *op)
+{
+    struct container_operation *o = container_of(op, struct container_operation, op);
+    const struct container *c = o->op.object;
+
+    if (make_log_dir(c->record.log_path, &o->op.err) == 0)
+        (void)o->bundler->make(&o->bundle, &o->op.err);
+}
+
+static void make_bundle_done(struct rt_operation *op)
+{
+    struct container_operation *o = container_of(op, struct container_operation, op);
+    struct container *c = o->op.object;
+    void *user;
+
+    if (o->bundle.user && json_copy(&rt_user_type, o->bundle.user, 0, c->object.arena, &user) == 0)
+        c->record.user = user; /* for its status alone: without it the container runs as well */
+    o->bundler->free(o->bundler->user, &o->bundle);
+    if (o->op.err.code == 0 && o->op.task.reported) /* cancelled or too late: do not start it */
+        (void)err_set(&o->op.err, -ECANCELED, "cancelled");
+    if (o->op.err.code < 0) {
+        conmon_launch_done(&o->conmon);
+        rt_create_fail(&o->op);
+    } else {
+        create_launch(o);
+    }
+}
+
+static void create_abandon(struct container_operation *o)
+{
+    o->bundler->free(o->bundler->user, &o->bundle);
+    rt_create_fail(&o->op);
+}
+
+/* If the runtime is missing as well, the error names both programs. */
+static void find_monitor(struct container_operation *o, const struct rt_supervisor *s)
+{
+    if (o->bundle.method->monitor == RT_MONITOR_LAUNCHER) {
+        o->monitor = s->launcher;
+        return;
+    }
+    AUTO(free) char *path = rt_find_program(s->conmon);
+    if (path) {
+        o->monitor = arena_strdup(o->op.arena, path);
+        return;
+    }
+    AUTO(free) char *earlier = o->op.err.code ? xasprintf("%s; ", o->op.err.msg) : xstrdup("");
+    err_clear(&o->op.err);
+    (void)err_set(&o->op.err, -ENOENT, "%s%s is not installed: install the package conmon", earlier, s->conmon);
+}
+
+static int record_method(struct container_operation *o, struct container *c)
+{
+    if (o->bundle.method)
+        find_monitor(o, c->s);
+    if (o->op.err.code < 0)
+        return o->op.err.code;
+    if (o->op.task.reported)
+        return err_set(&o->op.err, -ECANCELED, "cancelled");
+    if (!o->bundle.method || !o->monitor || !(c->record.runtime = arena_strdup(c->object.arena, o->bundle.runtime)))
+        return err_set(&o->op.err, -E2BIG, "the container's configuration is too large");
+    c->record.method = o->bundle.method->name;
+    return rt_object_begin(&o->op);
+}
+
+static void make_bundle(struct rt_operation *op)
+{
+    struct container_operation *o = container_of(op, struct container_operation, op);
+    struct err ignored = ERR_INIT;
+
+    if (record_method(o, op->object) < 0) {
+        create_abandon(o);
+        return;
+    }
+    rt_operation_worker(op, WORKER_RUNTIME, make_bundle_run, make_bundle_done);
+    if (o->bundle.method->monitor == RT_MONITOR_LAUNCHER) /* create_launch() retries a failed spawn and reports it. */
+        (void)conmon_launch_spawn(&o->conmon, op->object, &o->bundle, o->monitor, &ignored);
+}
+
+/* ---- before anything is made ---- */
+
+static int create_prepare(struct container_operation *o)
+{
+    struct container *c = o->op.object;
+    struct container_record *r = &c->record;
+    struct arena *a = c->object.arena;
+    const struct rt_container_config *config = o->op.config;
+    const struct rt_sandbox_place *place = rt_sandboxes_place(c->s->sandboxes, r->sandbox_id);
+    const char *target_id = config->security.target_container_id;
+    const struct container *target = target_id ? map_get(&c->s->objects.by_id, target_id) : NULL;
+    char signal_name[SIGNAL_NAME_BYTES];
+    int signum;
+
+    if (!place || place->state != RT_SANDBOX_READY)
+        return err_set(&o->op.err, -ENOENT, "sandbox %s is not ready", r->sandbox_id);
+    r->log_path = arena_printf(a, "%s/%s", place->log_directory, config->log_path);
+    r->cgroup_path = arena_printf(a, "%s/%s", place->cgroup_parent, r->id);
+    o->bundle = (struct rt_bundle){
+        .arena = o->op.arena,
+        .id = r->id,
+        .dir = c->object.dir,
+        .cgroup_path = arena_printf(a, "%s%s", c->s->cgroup_prefix, str_or(r->cgroup_path, "")),
+        .weights = c->s->weights,
+        .launcher_is_default = c->s->launcher_is_default,
+        .config = config,
+        .place = place,
+        .pid = config->security.pid == RT_NS_TARGET ? RT_NS_TARGET : place->pid,
+        .target_pid = target && !target->exited ? target->record.pid : 0,
+    };
+    r->shares_pids = o->bundle.pid != RT_NS_CONTAINER;
+    if (arena_failed(a))
+        return err_set(&o->op.err, -E2BIG, "the container's configuration is too large");
+    int code = RT_BUNDLE_NOT_MINE;
+    for (size_t i = 0; code == RT_BUNDLE_NOT_MINE && i < c->s->bundlers_len; i++) {
+        o->bundler = &c->s->bundlers[i];
+        code = o->bundler->prepare(o->bundler->user, &o->bundle, &o->op.err);
+    }
+    o->bundle.place = NULL;
+    if (code != 0)
+        return code < 0 ? code : err_set(&o->op.err, -ENOTSUP, "no backend accepts the container");
+    /* In the API's spelling; a name that is none is none. */
+    const char *name = str_or(config->stop_signal, o->bundle.image->stop_signal);
+    if (name && signal_name_parse(name, &signum) == 0 && signal_name_print(signum, signal_name) == 0)
+        r->stop_signal = arena_strdup(a, signal_name);
+    return 0;
+}
+
+static void inspect_run(struct rt_operation *op)
+{
+    struct container_operation *o = container_of(op, struct container_operation, op);
+
+    (void)o->bundler->inspect(&o->bundle, &op->err);
+}
+
+static void create_on_ready(struct rt_bundle *b, const struct err *err)
+{
+    struct container_operation *o = container_of(b, struct container_operation, bundle);
+
+    o->op.task.early = NULL;
+    if (!err) {
+        make_bundle(&o->op);
+        return;
+    }
+    err_copy(&o->op.err, err);
+    create_abandon(o);
+}
+
+static void create_give_up(struct rt_task *t)
+{
+    struct container_operation *o = container_of(t, struct container_operation, op.task);
+
+    t->early = NULL;
+    o->bundler->unawait(o->bundler->user, &o->bundle);
+    (void)err_set(&o->op.err, -ECANCELED, "cancelled");
+    create_abandon(o);
+}
+
+void container_build(struct rt_operation *op)
+{
+    struct container_operation *o = container_of(op, struct container_operation, op);
+
+    if (create_prepare(o) < 0) {
+        rt_create_fail(op);
+    } else if (!o->bundle.runtime) {
+        rt_operation_worker(op, WORKER_RUNTIME, inspect_run, make_bundle);
+    } else if (o->bundler->await) {
+        op->task.early = create_give_up;
+        o->bundler->await(o->bundler->user, &o->bundle, create_on_ready);
+    } else {
+        make_bundle(&o->op);
+    }
+}

@@ -1,0 +1,613 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A command in a running container: one call of the runtime's exec, with no process between it and us. The runtime logs
+ * what it could not do (no such program, no such folder), which tells a command that was not run from one that failed.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/mount.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "base/effect.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "init/init.h"
+#include "supervisor.h"
+
+/* ---- terminals: the runtime makes one inside the container, and hands our end over through a socket ---- */
+
+struct console;
+typedef void (*console_fn)(struct console *c, int terminal); /* taken; -1: none has come */
+struct console {
+    struct loop_fd source;
+    int dir_fd, fd; /* fd listens first, then it is the connection; -1 */
+    char name[32];  /* of the socket in dir_fd */
+    bool connected;
+    console_fn fn;
+};
+
+/* Whether this runtime hands terminals over without leaving the command alone: runc does not. Pure. */
+static bool console_is_known_to(const char *runtime)
+{
+    return str_has_suffix(runtime, "/crun") || str_has_suffix(runtime, "/oarsman-run");
+}
+
+/* Also of one that is zeroed, or done. */
+static void console_done(struct console *c)
+{
+    if (!c->fn || c->dir_fd < 0)
+        return;
+    loop_fd_stop(&c->source);
+    (void)unlinkat(c->dir_fd, c->name, 0);
+    if (c->fd >= 0)
+        (void)close(TAKE_FD(c->fd));
+    (void)close(TAKE_FD(c->dir_fd));
+}
+
+static void on_console(struct loop_fd *f, int events)
+{
+    struct console *c = container_of(f, struct console, source);
+
+    (void)events;
+    if (c->connected) {
+        char name[64];
+        int terminal;
+
+        if (launch_receive(c->fd, name, sizeof(name), &terminal) < 0 && errno == EAGAIN)
+            return;
+        console_done(c);
+        c->fn(c, terminal);
+        return;
+    }
+    int connection = accept4(c->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    if (connection < 0)
+        return;
+    loop_fd_stop(&c->source);
+    (void)close(c->fd);
+    c->fd = connection;
+    c->connected = true;
+    (void)loop_fd_start(&c->source, c->fd, LOOP_READ);
+}
+
+/* dir: where the socket lies for a moment. */
+static int console_listen(struct console *c, struct loop *loop, const char *dir, console_fn fn, struct err *err)
+{
+    static unsigned count;
+    struct sockaddr_un address = { .sun_family = AF_UNIX };
+
+    *c = (struct console){ .fn = fn, .fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0) };
+    c->dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    (void)snprintf(c->name, sizeof(c->name), "console.%u", count++);
+    (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/%s", c->dir_fd, c->name);
+    loop_fd_init(&c->source, loop, "console", on_console);
+    (void)unlinkat(c->dir_fd, c->name, 0); /* of a predecessor */
+    if (c->fd < 0 || c->dir_fd < 0 || bind(c->fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
+        listen(c->fd, 1) < 0 || loop_fd_start(&c->source, c->fd, LOOP_READ) < 0) {
+        (void)err_errno(err, errno, "a socket for the terminal in %s", dir);
+        console_done(c);
+        return err ? err->code : -EIO;
+    }
+    return 0;
+}
+
+/* The runtime has ended: what it has sent is taken, and fn called, now. Nothing if it was called before. */
+static void console_finish(struct console *c)
+{
+    for (int i = 0; i < 2 && c->fn && c->dir_fd >= 0; i++) /* the connection, and what came by it */
+        on_console(&c->source, 0);
+    if (!c->fn || c->dir_fd < 0)
+        return;
+    console_done(c);
+    c->fn(c, -1);
+}
+
+/* ---- the command ---- */
+
+#define MESSAGE_BYTES 4096
+
+#define RUNTIME_LOG_LINE_FIELDS(F)            \
+    F(value, const char *, message, "msg", 0) \
+    F(value, const char *, level, "level", 0)
+JSON_STRUCT(runtime_log_line, RUNTIME_LOG_LINE_FIELDS);
+JSON_TYPE(runtime_log_line, RUNTIME_LOG_LINE_FIELDS);
+
+/* What the container's own process is, the command has too: all but its arguments. */
+#define EXEC_PROCESS_FIELDS(F)                                      \
+    F(value, struct json_raw, user, "user", 0)                      \
+    F(values, const char *, args, "args", 0)                        \
+    F(value, bool, terminal, "terminal", 0)                         \
+    F(values, const char *, env, "env", 0)                          \
+    F(value, const char *, cwd, "cwd", 0)                           \
+    F(value, struct json_raw, capabilities, "capabilities", 0)      \
+    F(value, struct json_raw, rlimits, "rlimits", 0)                \
+    F(value, bool, no_new_privileges, "noNewPrivileges", 0)         \
+    F(value, int64_t, oom_score_adj, "oomScoreAdj", 0)              \
+    F(value, const char *, app_armor_profile, "apparmorProfile", 0) \
+    F(value, const char *, selinux_label, "selinuxLabel", 0)
+JSON_STRUCT(exec_process, EXEC_PROCESS_FIELDS);
+JSON_TYPE(exec_process, EXEC_PROCESS_FIELDS);
+#define EXEC_BUNDLE_FIELDS(F) F(embed, exec_process, process, "process", JSON_REQUIRED)
+JSON_STRUCT(exec_bundle, EXEC_BUNDLE_FIELDS);
+JSON_TYPE(exec_bundle, EXEC_BUNDLE_FIELDS);
+
+struct exec_command {
+    struct rt_supervisor *s;
+    char *id;
+    char **command;
+    int log_fd, process_fd;
+    const struct console
+        *console; /* where its terminal is wanted; borrowed until the start. NULL: fds have all of it */
+    struct proc proc;
+};
+
+static void exec_command_init(struct exec_command *x, struct rt_supervisor *s, const char *id,
+                              const struct rt_strings *command, proc_exit_fn fn)
+{
+    *x = (struct exec_command){ .s = s, .id = xstrdup(id), .command = strv_new(), .log_fd = -1, .process_fd = -1 };
+    for (size_t i = 0; i < command->len; i++)
+        strv_push(&x->command, command->items[i]);
+    proc_init(&x->proc, s->loop, "exec", fn);
+}
+
+static void exec_command_done(struct exec_command *x)
+{
+    proc_done(&x->proc);
+    cleanup_close(&x->log_fd);
+    cleanup_close(&x->process_fd);
+    strv_free(x->command);
+    free(x->id);
+}
+
+/* With a terminal, TERM names its kind, whatever the container's own process has there. */
+static void name_terminal(struct exec_process *p, struct arena *arena)
+{
+    const char **env = arena_alloc(arena, (p->env.len + 1) * sizeof(*env));
+    size_t len = 0;
+
+    for (size_t i = 0; env && i < p->env.len; i++)
+        if (!str_has_prefix(p->env.items[i], "TERM="))
+            env[len++] = p->env.items[i];
+    if (env)
+        env[len++] = "TERM=xterm";
+    p->terminal = true;
+    p->env.items = env;
+    p->env.len = len;
+}
+
+static int exec_describe(struct exec_command *x, const struct container *c, bool terminal, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("%s/config.json", c->object.dir);
+    AUTO(arena_unref) struct arena *arena = arena_new(2 * LIMIT_CONTAINER_SPEC_BYTES);
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
+    struct exec_bundle bundle;
+    int r = file_read(AT_FDCWD, path, &text, err);
+
+    if (r == 0)
+        r = json_decode(&exec_bundle_type, text.data, text.len, NULL, arena, &bundle, err);
+    if (r != 0)
+        return err_wrap(err, "config.json");
+    bundle.process.args.items = (const char *const *)x->command;
+    bundle.process.args.len = strv_len(x->command);
+    bundle.process.terminal = false;
+    if (terminal)
+        name_terminal(&bundle.process, arena);
+    buf_clear(&text);
+    r = json_encode(&exec_process_type, &bundle.process, &text);
+    x->log_fd = memfd_create("log", MFD_CLOEXEC);
+    x->process_fd = memfd_create("process", MFD_CLOEXEC);
+    if (r == 0 && (x->log_fd < 0 || x->process_fd < 0))
+        return err_errno(err, errno, "memfd");
+    return r < 0 ? err_set(err, r, "the command is too long") : file_write_all(x->process_fd, text.data, text.len, err);
+}
+
+/*
+ * crun gives what it has as 0 to 2 to the container's user, and until 1.24 also a device: this machine's /dev/null.
+ * Opened through a mount that is read-only, and lies nowhere, the device works and its owner cannot be changed.
+ */
+static int open_null(void)
+{
+    AUTO(close) int tree = open_tree(AT_FDCWD, "/dev/null", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    struct mount_attr readonly = { .attr_set = MOUNT_ATTR_RDONLY };
+    char path[32];
+
+    if (tree < 0 || mount_setattr(tree, "", AT_EMPTY_PATH, &readonly, sizeof(readonly)) < 0)
+        return -1;
+    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", tree);
+    return open(path, O_RDWR | O_CLOEXEC);
+}
+
+/* Those of 0 to 2 that neither fds nor opts give are /dev/null. An older kernel's is the machine's own. */
+static size_t add_null(struct rt_supervisor *s, const struct proc_opts *opts, struct proc_fd *fds, size_t len)
+{
+    bool given[3] = { false, opts->capture_out, opts->capture_error };
+
+    for (size_t i = 0; i < len; i++)
+        if (fds[i].child_fd < 3)
+            given[fds[i].child_fd] = true;
+    if (s->null_fd < 0)
+        s->null_fd = open_null();
+    for (int fd = 0; fd < 3 && s->null_fd >= 0; fd++)
+        if (!given[fd])
+            fds[len++] = (struct proc_fd){ s->null_fd, fd };
+    return len;
+}
+
+/* Another runtime is called through oarsman-run, which gives it a session keyring of its own. Takes argv. */
+static char **through_launcher(const struct rt_supervisor *s, char **argv)
+{
+    if (!s->launcher || str_eq(argv[0], s->launcher))
+        return argv;
+    char **all = strv_copy((const char *const[]){ s->launcher, "join", "", NULL });
+
+    for (char **arg = argv; *arg; arg++)
+        strv_push(&all, *arg);
+    strv_free(argv);
+    return all;
+}
+
+static int exec_launch(struct exec_command *x, const struct container *c, const struct proc_fd *fds, size_t fds_len,
+                       bool terminal, const struct proc_opts *opts, struct err *err)
+{
+    struct proc_fd all[8] = { { x->log_fd, 3 }, { x->process_fd, 4 } }; /* the runtime passes on 0 to 2 alone */
+    AUTO(free) char *socket = x->console ? xasprintf("--console-socket=/proc/self/fd/5/%s", x->console->name) : NULL;
+    const char *const words[] = { "--log-format=json",   "exec", "--process=/proc/self/fd/4", str_or(socket, x->id),
+                                  socket ? x->id : NULL, NULL };
+    AUTO(strv_free)
+    char **argv = through_launcher(x->s, runtime_command_line(x->s, c->record.runtime, "--log=/proc/self/fd/3", words));
+    /* Older releases ran crun without a cgroup manager, so its exec has to start in the container's cgroups. */
+    AUTO(strv_free) char **groups = c->record.joins ? strv_split(c->record.joins, ':') : NULL;
+    struct proc_spec spec = { .path = argv[0],
+                              .cgroup_procs = (const char *const *)groups,
+                              .argv = (const char *const *)argv,
+                              .fds = all,
+                              .fds_len = 2 + fds_len + (x->console != NULL),
+                              .new_session = terminal,
+                              .terminal = terminal && !x->console,
+                              .death_signal = SIGTERM }; /* which the runtime does pass on */
+
+    if (x->console)
+        all[2] = (struct proc_fd){ x->console->dir_fd, 5 };
+    for (size_t i = 0; i < fds_len; i++)
+        all[2 + i] = fds[i];
+    spec.fds_len = add_null(x->s, opts, all, spec.fds_len);
+    effect("exec");
+    int r = proc_start(&x->proc, &spec, opts, err);
+    if (r == 0)
+        container_give_pipes(c, x->proc.pid);
+    return r;
+}
+
+static int exec_command_start(struct exec_command *x, const struct proc_fd *fds, size_t fds_len, bool terminal,
+                              const struct proc_opts *opts, struct err *err)
+{
+    const struct container *c = map_get(&x->s->objects.by_id, x->id);
+
+    if (!c || container_state(c) != RT_CONTAINER_RUNNING)
+        return err_set(err, -ENOENT, "container not running (%s)", x->id);
+    if (!(container_method(c)->features & RT_FEATURE_EXEC))
+        return err_set(err, -ENOTSUP, "a WebAssembly module has no other programs in it to run");
+    int r = exec_describe(x, c, terminal, err);
+    return r < 0 ? r : exec_launch(x, c, fds, fds_len, terminal, opts, err);
+}
+
+static int exec_command_verdict(const struct exec_command *x, const struct proc_exit *exit, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(4 * MESSAGE_BYTES);
+    struct runtime_log_line line;
+    const char *message = NULL;
+    char log[MESSAGE_BYTES];
+    ssize_t len = exit->code ? pread(x->log_fd, log, sizeof(log) - 1, 0) : 0;
+
+    log[len > 0 ? len : 0] = '\0';
+    AUTO(strv_free) char **lines = strv_split(log, '\n');
+    for (char **l = lines; *l; l++)
+        if (json_decode(&runtime_log_line_type, *l, strlen(*l), NULL, arena, &line, NULL) == 0 &&
+            str_eq(line.level, "error"))
+            message = line.message;
+    return message ? err_set(err, -EIO, "%s", runtime_command_refusal(arena, x->command[0], message)) : 0;
+}
+
+/* The runtime cannot pass SIGKILL on to the command, which is its child: while it is stopped it collects none, and so
+ * their pids are theirs. */
+static void exec_command_kill(struct exec_command *x)
+{
+    AUTO(free) char *path = xasprintf("/proc/%d/task/%d/children", (int)x->proc.pid, (int)x->proc.pid);
+    AUTO(buf_done) struct buf text = BUF_INIT(MESSAGE_BYTES);
+    AUTO(strv_free) char **children = NULL;
+    int64_t pid;
+
+    if (!x->proc.impl)
+        return;
+    effect("kill exec");
+    proc_kill(&x->proc, SIGSTOP);
+    (void)file_read(AT_FDCWD, path, &text, NULL);
+    children = strv_split(buf_str(&text), ' ');
+    for (char **child = children; *child; child++)
+        if (str_to_i64(*child, 1, INT32_MAX, &pid) == 0)
+            (void)kill((pid_t)pid, SIGKILL);
+    proc_kill(&x->proc, SIGKILL);
+}
+
+/*
+ * ---- exec_sync: to its end, for probes and hooks. It takes no turn: a stop overtakes it, and the end of the container
+ * is its end. ----
+ */
+
+struct exec_sync {
+    struct rt_task task; /* first */
+    struct exec_command x;
+};
+
+static void exec_sync_free(struct rt_task *t)
+{
+    struct exec_sync *e = container_of(t, struct exec_sync, task);
+
+    exec_command_done(&e->x);
+    free(e);
+}
+
+static void exec_sync_on_exit(struct proc *p, const struct proc_exit *exit)
+{
+    struct exec_sync *e = container_of(p, struct exec_sync, x.proc);
+    AUTO(buf_done) struct buf output = BUF_TEXT;
+    struct err err = ERR_INIT;
+
+    (void)exec_command_verdict(&e->x, exit, &err);
+    buf_add(&output, p->out.data, p->out.len);
+    buf_add(&output, p->error_out.data, p->error_out.len);
+    rt_task_end(&e->task, &err,
+                &(struct rt_exec_result){
+                    .exit_code = exit->code,
+                    .output = buf_str(&output),
+                    .output_len = output.len < RT_EXEC_OUTPUT_BYTES ? output.len : RT_EXEC_OUTPUT_BYTES,
+                });
+}
+
+/* Cancelled or too late. */
+static void exec_sync_abandon(struct rt_task *t)
+{
+    exec_command_kill(&container_of(t, struct exec_sync, task)->x);
+}
+
+static void exec_sync_run(struct rt_task *t)
+{
+    struct exec_sync *e = container_of(t, struct exec_sync, task);
+    const struct proc_opts opts = {
+        .capture_out = true, .capture_error = true, .capture_max_bytes = RT_EXEC_OUTPUT_BYTES, .discard_for = e->x.id
+    };
+    struct err err = ERR_INIT;
+
+    if (exec_command_start(&e->x, NULL, 0, false, &opts, &err) < 0)
+        rt_task_end(&e->task, &err, NULL);
+}
+
+struct rt_op *exec_sync_call(struct rt_containers *cs, const char *id, const struct rt_strings *command,
+                             const struct rt_call *call)
+{
+    struct exec_sync *e = NEW(struct exec_sync);
+    struct rt_supervisor *s = supervisor_of(cs);
+
+    exec_command_init(&e->x, s, id, command, exec_sync_on_exit);
+    (void)rt_task_init(&e->task, s->loop, call, 0, exec_sync_free);
+    e->task.early = exec_sync_abandon;
+    rt_task_start(&e->task, NULL, exec_sync_run);
+    return &e->task.op;
+}
+
+/*
+ * ---- exec: with streams. Its descriptors are pipes, or the terminal that the runtime makes inside the container
+ * (see above), or one of ours that a runtime joins with it which cannot hand it over. It ends with us, as its other end
+ * does. ----
+ */
+
+struct exec {
+    struct rt_task task; /* the start alone */
+    struct list node;    /* of the supervisor's, while it runs */
+    struct exec_command x;
+    bool wants[3], tty;
+    struct console console; /* its start ends when the terminal has come */
+    struct loop_timer deadline;
+    int64_t timeout_ms; /* 0: none */
+    void (*exited)(void *user, int exit_code, const struct err *err);
+    void *user;
+    bool timed_out;
+    bool running, reported; /* the command; its start */
+};
+
+static void exec_free_if_over(struct exec *e)
+{
+    if (e->running || !e->reported)
+        return;
+    exec_command_done(&e->x);
+    console_done(&e->console);
+    free(e);
+}
+
+static void exec_on_reported(struct rt_task *t)
+{
+    struct exec *e = container_of(t, struct exec, task);
+
+    e->reported = true;
+    exec_free_if_over(e);
+}
+
+/* The terminal with which a start ends; -1: the command has ended before it had one: its exit comes next. */
+static void exec_on_terminal(struct console *c, int terminal)
+{
+    struct exec *e = container_of(c, struct exec, console);
+    struct rt_streams s = { -1, -1, -1, terminal, false };
+
+    if (terminal >= 0) {
+        (void)fcntl(terminal, F_SETFL, O_NONBLOCK);
+        s.stdin_fd = fcntl(terminal, F_DUPFD_CLOEXEC, 3);
+        s.stdout_fd = fcntl(terminal, F_DUPFD_CLOEXEC, 3);
+    }
+    rt_task_end(&e->task, NULL, &s);
+}
+
+static void exec_end(struct exec *e, int exit_code, const struct err *err)
+{
+    console_finish(&e->console);
+    loop_timer_stop(&e->deadline);
+    list_remove(&e->node);
+    e->running = false;
+    if (e->exited)
+        e->exited(e->user, exit_code, err->code ? err : NULL);
+    exec_free_if_over(e);
+}
+
+/* The inner terminal echoes and edits; this one passes all on as it is. */
+static int make_raw(int terminal)
+{
+    struct termios raw;
+
+    if (tcgetattr(terminal, &raw) < 0)
+        return -errno;
+    cfmakeraw(&raw);
+    return tcsetattr(terminal, TCSANOW, &raw) < 0 ? -errno : 0;
+}
+
+static void exec_on_exit(struct proc *p, const struct proc_exit *exit)
+{
+    struct exec *e = container_of(p, struct exec, x.proc);
+    struct err err = ERR_INIT;
+
+    if (e->timed_out)
+        (void)err_set(&err, -ETIMEDOUT, "command timed out");
+    else
+        (void)exec_command_verdict(&e->x, exit, &err);
+    exec_end(e, exit->code, &err);
+}
+
+static void exec_on_deadline(struct loop_timer *t)
+{
+    struct exec *e = container_of(t, struct exec, deadline);
+
+    e->timed_out = true;
+    exec_command_kill(&e->x);
+}
+
+void exec_end_all(struct rt_supervisor *s)
+{
+    struct err err = ERR_INIT;
+    struct exec *e;
+
+    (void)err_set(&err, -ECANCELED, "the runtime is stopping");
+    while ((e = list_first(&s->execs, struct exec, node)) != NULL)
+        exec_end(e, 0, &err);
+}
+
+/* The two ends of a stream: ours does not block. */
+static int open_pipe(bool input, int *ret_ours, int *ret_theirs, struct err *err)
+{
+    int ends[2];
+
+    if (pipe2(ends, O_CLOEXEC) < 0)
+        return err_errno(err, errno, "pipe");
+    *ret_ours = ends[input];
+    *ret_theirs = ends[!input];
+    (void)fcntl(*ret_ours, F_SETFL, O_NONBLOCK);
+    return 0;
+}
+
+static int open_terminal(int *ret_ours, int *ret_theirs, struct err *err)
+{
+    AUTO(close) int ours = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC | O_NONBLOCK);
+
+    if (ours < 0 || unlockpt(ours) < 0)
+        return err_errno(err, errno, "open a terminal");
+    AUTO(close) int theirs = ioctl(ours, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
+    if (theirs < 0 || make_raw(theirs) < 0)
+        return err_errno(err, errno, "open a terminal");
+    *ret_ours = TAKE_FD(ours);
+    *ret_theirs = TAKE_FD(theirs);
+    return 0;
+}
+
+static int open_streams(const struct exec *e, struct rt_streams *s, int theirs[3], struct err *err)
+{
+    int *const ours[3] = { &s->stdin_fd, &s->stdout_fd, &s->stderr_fd };
+    int r = 0;
+
+    if (e->tty) {
+        r = open_terminal(&s->terminal_fd, &theirs[0], err);
+        for (int i = 0; r == 0 && i < 2; i++)
+            *ours[i] = fcntl(s->terminal_fd, F_DUPFD_CLOEXEC, 3);
+        for (int i = 1; r == 0 && i < 3; i++)
+            theirs[i] = fcntl(theirs[0], F_DUPFD_CLOEXEC, 3);
+        return r;
+    }
+    for (int i = 0; r == 0 && i < 3; i++)
+        if (e->wants[i])
+            r = open_pipe(i == 0, ours[i], &theirs[i], err);
+    return r;
+}
+
+static void close_fds(const int *fds, size_t len)
+{
+    for (size_t i = 0; i < len; i++)
+        if (fds[i] >= 0)
+            (void)close(fds[i]);
+}
+
+static void exec_run(struct rt_task *t)
+{
+    struct exec *e = container_of(t, struct exec, task);
+    struct rt_streams s = { -1, -1, -1, -1, false };
+    int theirs[3] = { -1, -1, -1 };
+    struct proc_fd fds[3];
+    size_t fds_len = 0;
+    const struct proc_opts opts = { .deadline_ms = 0 }; /* it would end the runtime alone, and not the command */
+    struct err err = ERR_INIT;
+    const struct container *c = map_get(&e->x.s->objects.by_id, e->x.id);
+    bool console = e->tty && c && console_is_known_to(c->record.runtime);
+    int r = console ? console_listen(&e->console, e->x.s->loop, c->object.dir, exec_on_terminal, &err)
+                    : open_streams(e, &s, theirs, &err);
+
+    e->x.console = console ? &e->console : NULL;
+    for (int i = 0; i < 3; i++)
+        if (theirs[i] >= 0)
+            fds[fds_len++] = (struct proc_fd){ theirs[i], i };
+    if (r == 0)
+        r = exec_command_start(&e->x, fds, fds_len, e->tty, &opts, &err);
+    close_fds(theirs, 3);
+    e->running = r == 0;
+    if (r == 0)
+        list_push_back(&e->x.s->execs, &e->node);
+    if (r == 0 && e->timeout_ms)
+        loop_timer_start(&e->deadline, e->timeout_ms);
+    if (r < 0)
+        close_fds((const int[]){ s.stdin_fd, s.stdout_fd, s.stderr_fd, s.terminal_fd }, 4);
+    if (r < 0 || !console)
+        rt_task_end(t, &err, r < 0 ? NULL : &s);
+}
+
+struct rt_op *exec_call(struct rt_containers *cs, const struct rt_exec_request *req, const struct rt_call *call)
+{
+    struct exec *e = NEW(struct exec);
+    struct rt_supervisor *s = supervisor_of(cs);
+
+    exec_command_init(&e->x, s, req->container_id, &req->command, exec_on_exit);
+    e->wants[0] = req->stdin_open;
+    e->wants[1] = req->stdout_open;
+    e->wants[2] = req->stderr_open;
+    e->tty = req->tty;
+    e->timeout_ms = req->timeout_ms;
+    loop_timer_init(&e->deadline, s->loop, "exec", exec_on_deadline);
+    e->exited = req->exited;
+    e->user = call->user;
+    (void)rt_task_init(&e->task, s->loop, call, 0, exec_on_reported);
+    rt_task_start(&e->task, NULL, exec_run);
+    return &e->task.op;
+}

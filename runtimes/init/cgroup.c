@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <linux/sched.h>
+#include <sched.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "cgroup/cgroup.h"
+#include "init/init.h"
+
+enum { REMOVE_MS = 2000, CPUS_MAX = 8192 /* the largest CONFIG_NR_CPUS */ };
+
+int launch_group_path(const struct oci_config *c, const char *given, struct arena *arena, const char **ret,
+                      struct err *err)
+{
+    const char *path = c->linux_.cgroups_path;
+
+    *ret = NULL;
+    if (given || str_empty(path))
+        return 0;
+    if (strchr(path, ':'))
+        return err_set(err, -EOPNOTSUPP, "linux.cgroupsPath: \"%s\" is systemd's, which is not supported", path);
+    *ret = path[0] == '/' ? path : arena_printf(arena, "/%s", path);
+    return *ret ? 0 : err_set(err, -E2BIG, "linux.cgroupsPath: too long");
+}
+
+static int read_rules(const struct oci_resources *r, struct rt_device_rule *ret, struct err *err)
+{
+    for (size_t i = 0; i < r->devices.len; i++) {
+        const struct oci_device_rule *d = &r->devices.items[i];
+        const char *type = str_or(d->type, "a"), *access = str_or(d->access, "rwm");
+
+        if (!strchr("abc", type[0]) || type[1] || access[strspn(access, "rwm")])
+            return err_set(err, -EINVAL, "linux.resources.devices[%zu]: type \"%s\", access \"%s\"", i, type, access);
+        ret[i] = (struct rt_device_rule){ .allow = d->allow,
+                                          .type = type[0],
+                                          .major = d->major.has ? d->major.value : -1,
+                                          .minor = d->minor.has ? d->minor.value : -1,
+                                          .access = access };
+    }
+    return 0;
+}
+
+static int make_limited(const struct oci_resources *r, const char *path, char ***ret_files, struct err *err)
+{
+    AUTO(rt_cgroups_free) struct rt_cgroups *all = NULL;
+    AUTO(free) struct rt_device_rule *rules = xcalloc(r->devices.len + 1, sizeof(*rules));
+    const struct rt_cgroups_config config = { .prefix = NULL };
+    const struct rt_resources limits = { .cpu_shares = r->cpu.shares,
+                                         .cpu_quota_us = r->cpu.quota,
+                                         .cpu_period_us = r->cpu.period,
+                                         .memory_bytes = r->memory.limit,
+                                         .pids = r->pids.limit };
+    struct rt_cgroup_usage usage;
+
+    if (read_rules(r, rules, err) < 0 || rt_cgroups_open(&config, &all, err) < 0)
+        return err->code;
+    /* All processes of a group end with the container, so a group with foreign processes is refused. */
+    if (rt_cgroup_exists(all, path) && rt_cgroup_usage(all, path, &usage, NULL) == 0 && usage.pids > 0)
+        return err_set(err, -EEXIST, "linux.cgroupsPath: there are processes in %s", path);
+    if (rt_cgroup_make(all, path, &limits, err) < 0 ||
+        rt_cgroup_make_rest(all, path, rules, r->devices.len, false, err) < 0)
+        return err->code;
+    *ret_files = rt_cgroup_join_files(all, path, RT_CGROUP_JOIN_ALL | RT_CGROUP_JOIN_REST);
+    return 0;
+}
+
+/* The folder of that file, if it is one of version 2. */
+static int open_v2(const char *file)
+{
+    const char *slash = str_has_suffix(file, "/cgroup.procs") ? strrchr(file, '/') : NULL;
+    AUTO(free) char *dir = slash ? xstrndup(file, (size_t)(slash - file)) : NULL;
+    AUTO(close) int fd = dir ? open(dir, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC) : -1;
+    struct statfs fs;
+
+    return fd >= 0 && fstatfs(fd, &fs) == 0 && fs.f_type == CGROUP2_SUPER_MAGIC ? TAKE_FD(fd) : -1;
+}
+
+int launch_group_make(const struct oci_config *c, const char *given, const char *path, struct launch_group *ret,
+                      struct err *err)
+{
+    struct launch_group g = { .files = given ? strv_split(given, ':') : strv_new(), .v2_fd = -1 };
+    struct statfs fs;
+
+    if (path && make_limited(&c->linux_.resources, path, &g.files, err) < 0)
+        return err->code;
+    g.fds = xcalloc(strv_len(g.files) + 1, sizeof(*g.fds));
+    for (size_t i = 0; g.files[i]; i++) {
+        g.fds[i] = open(g.files[i], O_WRONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+        if (g.fds[i] < 0 || fstatfs(g.fds[i], &fs) < 0)
+            return err_errno(err, errno, "join the group: %s", g.files[i]);
+        if (fs.f_type != CGROUP_SUPER_MAGIC && fs.f_type != CGROUP2_SUPER_MAGIC)
+            return err_set(err, -EINVAL, "join the group: %s is no file of a control group", g.files[i]);
+        if (g.v2_fd < 0 && (g.v2_fd = open_v2(g.files[i])) >= 0)
+            g.born_in = g.files[i];
+    }
+    *ret = g;
+    return 0;
+}
+
+/* clone3() does not tell libc about the child: libc then keeps the parent's thread number, and asks the kernel where it
+ * needs the right one. */
+pid_t launch_group_fork(struct launch_group *g, uint64_t flags, int *ret_pidfd)
+{
+    struct clone_args args = { .flags = flags | CLONE_PIDFD | (g->v2_fd >= 0 ? CLONE_INTO_CGROUP : 0),
+                               .pidfd = (uint64_t)(uintptr_t)ret_pidfd,
+                               .exit_signal = SIGCHLD,
+                               .cgroup = (uint64_t)(g->v2_fd >= 0 ? g->v2_fd : 0) };
+    pid_t pid = (pid_t)syscall(SYS_clone3, &args, sizeof(args));
+
+    if (pid >= 0 || g->v2_fd < 0)
+        return pid;
+    g->born_in = NULL; /* a kernel that cannot do that: joined as the others are */
+    args.flags &= ~(uint64_t)CLONE_INTO_CGROUP;
+    args.cgroup = 0;
+    return (pid_t)syscall(SYS_clone3, &args, sizeof(args));
+}
+
+void launch_reset_cpu_affinity(pid_t pid)
+{
+    cpu_set_t all[CPUS_MAX / CPU_SETSIZE];
+
+    memset(all, 0xff, sizeof(all));
+    (void)sched_setaffinity(pid, sizeof(all), all);
+}
+
+int launch_group_join(const struct launch_group *g, struct err *err)
+{
+    for (size_t i = 0; g->files[i]; i++) {
+        if (g->files[i] != g->born_in && write(g->fds[i], "0", 1) != 1)
+            return err_errno(err, errno, "join the group: %s", g->files[i]);
+        (void)close(g->fds[i]);
+    }
+    if (g->v2_fd >= 0)
+        (void)close(g->v2_fd);
+    launch_reset_cpu_affinity(0);
+    return 0;
+}
+
+bool launch_cgroup_has_controllers_enabled(const struct launch_group *g)
+{
+    AUTO(close) int fd = g->v2_fd >= 0 ? openat(g->v2_fd, "cgroup.subtree_control", O_RDONLY | O_CLOEXEC) : -1;
+    char first;
+
+    return fd >= 0 && read(fd, &first, 1) == 1 && first != '\n';
+}
+
+/* file is "MOUNT/a/b/cgroup.procs", and path is "/a/b/c". Returns "/c", or NULL if path is not below that cgroup. */
+static const char *path_below_cgroup(const char *file, const char *path)
+{
+    for (size_t len = strlen(path); len-- > 1;) {
+        AUTO(free) char *suffix = path[len] == '/' ? xasprintf("%.*s/cgroup.procs", (int)len, path) : NULL;
+
+        if (suffix && str_has_suffix(file, suffix))
+            return path + len;
+    }
+    return NULL;
+}
+
+int launch_cgroup_follow(struct launch_group *g, pid_t pid, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("/proc/%d/cgroup", (int)pid);
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
+    AUTO(close) int dir_fd = -1;
+    const char *below = NULL;
+    size_t index = 0;
+    int procs_fd;
+
+    if (file_read(AT_FDCWD, path, &text, err) < 0)
+        return err->code;
+    AUTO(strv_free) char **lines = strv_split(buf_str(&text), '\n');
+    for (char **line = lines; *line && g->born_in; line++)
+        if (str_has_prefix(*line, "0::"))
+            below = path_below_cgroup(g->born_in, *line + strlen("0::"));
+    if (!below)
+        return 0;
+    if (path_open_beneath(g->v2_fd, below, O_RDONLY | O_DIRECTORY, 0, &dir_fd, err) < 0 ||
+        path_open_beneath(dir_fd, "cgroup.procs", O_WRONLY, 0, &procs_fd, err) < 0)
+        return err_wrap(err, "join the cgroup of the container's first process");
+    while (g->files[index] != g->born_in)
+        index++;
+    (void)close(g->fds[index]);
+    (void)close(g->v2_fd);
+    g->fds[index] = procs_fd;
+    g->v2_fd = TAKE_FD(dir_fd);
+    return 0;
+}
+
+void launch_group_remove(const char *made)
+{
+    AUTO(rt_cgroups_free) struct rt_cgroups *all = NULL;
+    const struct rt_cgroups_config config = { .prefix = NULL };
+
+    if (!str_empty(made) && rt_cgroups_open(&config, &all, NULL) == 0)
+        (void)rt_cgroup_remove(all, made, REMOVE_MS, NULL); /* a group that stays is empty, and does no harm */
+}

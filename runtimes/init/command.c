@@ -1,0 +1,277 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <getopt.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/cleanup.h"
+#include "base/file.h"
+#include "base/json_write.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "init/init.h"
+
+#define DELETE_WAIT_MS 10000
+
+/* ---- commands on a container that exists ---- */
+
+static int read_state(const struct launch_options *o, struct arena **arena, struct launch_state *ret, struct err *err)
+{
+    *arena = arena_new(64 * KIB);
+    return launch_state_read(o->root, o->id, *arena, ret, err);
+}
+
+static int command_start(const struct launch_options *o, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = NULL;
+    struct launch_state s;
+    int r = read_state(o, &arena, &s, err);
+
+    return r < 0 ? r : launch_state_start(o->root, &s, err);
+}
+
+static int command_state(const struct launch_options *o, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = NULL;
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+    struct json_writer w = JSON_WRITER(&text);
+    struct launch_state s;
+    enum launch_status status;
+
+    if (read_state(o, &arena, &s, err) < 0)
+        return err->code;
+    status = launch_state_status(o->root, &s);
+    json_write_object(&w);
+    json_write_key_string(&w, "ociVersion", "1.0.2");
+    json_write_key_string(&w, "id", s.id);
+    json_write_key_string(&w, "status", launch_status_name(status));
+    json_write_key_int(&w, "pid", status == LAUNCH_STOPPED ? 0 : s.pid);
+    json_write_key_string(&w, "bundle", s.bundle);
+    json_write_end(&w);
+    return puts(buf_str(&text)) < 0 ? err_errno(err, errno, "write") : 0;
+}
+
+/* "TERM", "SIGTERM", "15". */
+static int signal_of(const char *text, struct err *err)
+{
+    int64_t number;
+
+    if (isdigit((unsigned char)text[0])) {
+        if (str_to_i64(text, 1, SIGRTMAX, &number) == 0)
+            return (int)number;
+    } else {
+        const char *name = strncasecmp(text, "SIG", 3) == 0 ? text + 3 : text;
+
+        for (int i = 1; i < NSIG; i++)
+            if (sigabbrev_np(i) && strcasecmp(sigabbrev_np(i), name) == 0)
+                return i;
+    }
+    return err_set(err, -EINVAL, "\"%s\" is no signal", text);
+}
+
+static int command_kill(const struct launch_options *o, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = NULL;
+    struct launch_state s;
+    int signum = signal_of(str_or(o->argument, "TERM"), err);
+
+    if (signum < 0 || read_state(o, &arena, &s, err) < 0)
+        return err->code;
+    return launch_state_signal(&s, signum, err);
+}
+
+static int command_delete(const struct launch_options *o, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = NULL;
+    enum launch_status status = LAUNCH_STOPPED;
+    struct launch_state s;
+    int r = read_state(o, &arena, &s, err);
+
+    if (r == -ENOENT && o->force) {
+        err_clear(err);
+        return launch_state_remove(o->root, o->id, err); /* half made: its process ended with "create" */
+    }
+    if (r == 0 && !o->force)
+        status = launch_state_status(o->root, &s);
+    if (status != LAUNCH_STOPPED)
+        return err_set(err, -EBUSY, "container %s is %s: --force ends it", o->id, launch_status_name(status));
+    if (r < 0)
+        return r;
+    if (launch_state_signal(&s, SIGKILL, NULL) == 0 && !launch_state_wait(&s, DELETE_WAIT_MS))
+        return err_set(err, -ETIMEDOUT, "container %s does not end", o->id);
+    launch_group_remove(s.cgroup);
+    return launch_state_remove(o->root, o->id, err);
+}
+
+/* ---- the command line ---- */
+
+static const struct command {
+    const char *name;
+    int (*run)(const struct launch_options *o, struct err *err); /* NULL: the program's own */
+    const char *help;
+} commands[] = {
+    { "create", NULL, "[--bundle DIR] [--pid-file FILE] [--console-socket SOCKET] ID" },
+    { "start", command_start, "ID" },
+    { "state", command_state, "ID" },
+    { "kill", command_kill, "ID [SIGNAL]" },
+    { "delete", command_delete, "[--force] ID" },
+    { "exec", NULL, "--process FILE [--console-socket SOCKET] ID" },
+};
+
+/* The last one there is the program's own exec, which not every program has. */
+static size_t commands_len(const struct launch_program *p)
+{
+    return ARRAY_LEN(commands) - !p->exec;
+}
+
+static const struct option long_options[] = {
+    { "root", required_argument, NULL, 'r' },
+    { "log", required_argument, NULL, 'l' },
+    { "log-format", required_argument, NULL, 'F' },
+    { "cache", required_argument, NULL, 'c' },
+    { "bundle", required_argument, NULL, 'b' },
+    { "pid-file", required_argument, NULL, 'p' },
+    { "console-socket", required_argument, NULL, 's' },
+    { "process", required_argument, NULL, 'P' },
+    { "force", no_argument, NULL, 'f' },
+    { "all", no_argument, NULL, 'a' },
+    { "help", no_argument, NULL, 'h' },
+    { "version", no_argument, NULL, 'v' },
+    { NULL, 0, NULL, 0 },
+};
+
+static int usage(const struct launch_program *p, FILE *to)
+{
+    (void)fprintf(to, "usage: %s [--root DIR] %s[--log FILE] [--log-format text|json] COMMAND\n\n", p->name,
+                  p->defaults.cache ? "[--cache DIR] " : "");
+    for (size_t i = 0; i < commands_len(p); i++)
+        (void)fprintf(to, "  %-8s %s\n", commands[i].name, commands[i].help);
+    return to == stdout ? 0 : 2;
+}
+
+/* Callers read the last line of their log; people read standard error. */
+static void report_error(const struct launch_options *o, int log_fd, const char *message)
+{
+    AUTO(buf_done) struct buf line = BUF_TEXT;
+    struct json_writer w = JSON_WRITER(&line);
+
+    (void)fprintf(stderr, "%s\n", message);
+    if (o->log_json) {
+        json_write_object(&w);
+        json_write_key_string(&w, "level", "error");
+        json_write_key_string(&w, "msg", message);
+        json_write_end(&w);
+    } else {
+        buf_puts(&line, message);
+    }
+    buf_putc(&line, '\n');
+    if (log_fd >= 0)
+        (void)file_write_all(log_fd, line.data, line.len, NULL); /* it stands on standard error, too */
+}
+
+static const char *absolute(const char *path) /* lives as long as the process */
+{
+    AUTO(free) char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);
+
+    return here ? xasprintf("%s/%s", here, path) : path;
+}
+
+static int run_command(const struct launch_program *p, struct launch_options *o, const char *name, char **rest,
+                       int rest_len)
+{
+    /* Now: a command may leave the place where that path means something. */
+    AUTO(close) int log_fd = o->log ? open(o->log, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600) : -1;
+    struct err err = ERR_INIT;
+    size_t i = 0;
+    int r = 0;
+
+    while (i < commands_len(p) && !str_eq(commands[i].name, name))
+        i++;
+    if (i == commands_len(p))
+        (void)err_set(&err, -EINVAL, "\"%s\" is no command: see --help", name);
+    else if (rest_len < 1 || rest_len > (commands[i].run == command_kill ? 2 : 1))
+        (void)err_set(&err, -EINVAL, "usage: %s %s %s", p->name, name, commands[i].help);
+    if (err.code == 0) {
+        o->id = rest[0];
+        o->argument = rest_len > 1 ? rest[1] : NULL;
+        r = (commands[i].run ? commands[i].run : str_eq(name, "exec") ? p->exec : p->create)(o, &err);
+    }
+    if (err.code == 0)
+        return r;
+    report_error(o, log_fd, err.msg);
+    return 1;
+}
+
+int launch_command_line(const struct launch_program *p, int argc, char **argv)
+{
+    struct launch_options o = p->defaults;
+    int option;
+
+    while ((option = getopt_long(argc, argv, "b:fhv", long_options, NULL)) != -1)
+        switch (option) {
+        case 'r':
+            o.root = optarg;
+            break;
+        case 'l':
+            o.log = optarg;
+            break;
+        case 'F':
+            o.log_json = str_eq(optarg, "json");
+            break;
+        case 'c':
+            o.cache = optarg;
+            break;
+        case 'b':
+            o.bundle = optarg;
+            break;
+        case 'p':
+            o.pid_file = optarg;
+            break;
+        case 's':
+            o.console_socket = optarg;
+            break;
+        case 'P':
+            o.process = optarg;
+            break;
+        case 'f':
+            o.force = true;
+            break;
+        case 'a':
+            break; /* --all: there is one process */
+        case 'h':
+            return usage(p, stdout);
+        case 'v':
+            return puts(p->version) < 0;
+        default:
+            return usage(p, stderr);
+        }
+    if (optind >= argc)
+        return usage(p, stderr);
+    o.root = absolute(o.root);
+    o.cache = o.cache ? absolute(o.cache) : NULL;
+    return run_command(p, &o, argv[optind], argv + optind + 1, argc - optind - 1);
+}
+
+void launch_own_streams(int keep_fd)
+{
+    int fd;
+
+    do
+        fd = open("/dev/null", O_RDWR);
+    while (fd >= 0 && fd <= STDERR_FILENO);
+    (void)close(fd);
+    if (keep_fd > STDERR_FILENO + 1)
+        (void)close_range(STDERR_FILENO + 1, (unsigned)keep_fd - 1, 0);
+    (void)close_range((unsigned)(keep_fd > STDERR_FILENO ? keep_fd : STDERR_FILENO) + 1, UINT_MAX, 0);
+    (void)umask(022);
+}

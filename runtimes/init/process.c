@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What a container's process may use, and who it is. */
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "init/init.h"
+
+static const struct {
+    const char *name;
+    int what;
+} rlimit_names[] = {
+    { "RLIMIT_AS", RLIMIT_AS },
+    { "RLIMIT_CORE", RLIMIT_CORE },
+    { "RLIMIT_CPU", RLIMIT_CPU },
+    { "RLIMIT_DATA", RLIMIT_DATA },
+    { "RLIMIT_FSIZE", RLIMIT_FSIZE },
+    { "RLIMIT_LOCKS", RLIMIT_LOCKS },
+    { "RLIMIT_MEMLOCK", RLIMIT_MEMLOCK },
+    { "RLIMIT_MSGQUEUE", RLIMIT_MSGQUEUE },
+    { "RLIMIT_NICE", RLIMIT_NICE },
+    { "RLIMIT_NOFILE", RLIMIT_NOFILE },
+    { "RLIMIT_NPROC", RLIMIT_NPROC },
+    { "RLIMIT_RSS", RLIMIT_RSS },
+    { "RLIMIT_RTPRIO", RLIMIT_RTPRIO },
+    { "RLIMIT_RTTIME", RLIMIT_RTTIME },
+    { "RLIMIT_SIGPENDING", RLIMIT_SIGPENDING },
+    { "RLIMIT_STACK", RLIMIT_STACK },
+};
+
+static int rlimit_of(const struct oci_rlimit *l, struct err *err)
+{
+    for (size_t i = 0; i < ARRAY_LEN(rlimit_names); i++)
+        if (str_eq(l->type, rlimit_names[i].name))
+            return rlimit_names[i].what;
+    return err_set(err, -EINVAL, "process.rlimits: \"%s\" is no limit", l->type);
+}
+
+int launch_raise_limits(const struct oci_process *p, struct err *err)
+{
+    for (size_t i = 0; i < p->rlimits.len; i++) {
+        const struct oci_rlimit *l = &p->rlimits.items[i];
+        int what = rlimit_of(l, err);
+        struct rlimit now;
+
+        if (what < 0)
+            return err->code;
+        if (getrlimit(what, &now) < 0 || now.rlim_max >= l->hard)
+            continue;
+        now.rlim_max = l->hard;
+        if (setrlimit(what, &now) < 0)
+            return err_errno(err, errno, "%s", l->type);
+    }
+    return 0;
+}
+
+int launch_set_score(const struct oci_process *p, struct err *err)
+{
+    char text[16];
+
+    if (!p->oom_score_adj.has)
+        return 0;
+    (void)snprintf(text, sizeof(text), "%d", (int)p->oom_score_adj.value);
+    return file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", text, err);
+}
+
+int launch_set_limits(const struct oci_process *p, struct err *err)
+{
+    if (p->user.umask.has)
+        (void)umask((mode_t)p->user.umask.value);
+    for (size_t i = 0; i < p->rlimits.len; i++) {
+        const struct oci_rlimit *l = &p->rlimits.items[i];
+        const struct rlimit r = { .rlim_cur = l->soft, .rlim_max = l->hard };
+        int what = rlimit_of(l, err);
+
+        if (what < 0)
+            return err->code;
+        if (setrlimit(what, &r) < 0)
+            return err_errno(err, errno, "%s", l->type);
+    }
+    return 0;
+}
+
+int launch_set_ids(const struct oci_user *u, struct err *err)
+{
+    const gid_t gid = (gid_t)u->gid;
+    const uid_t uid = (uid_t)u->uid;
+    const size_t len = u->additional_gids.len;
+    AUTO(free) gid_t *groups = xcalloc(len + 1, sizeof(*groups));
+
+    for (size_t i = 0; i < len; i++)
+        groups[i] = (gid_t)u->additional_gids.items[i];
+    if (setgroups(len, groups) < 0)
+        return err_errno(err, errno, "setgroups");
+    if (setresgid(gid, gid, gid) < 0)
+        return err_errno(err, errno, "group %lld", (long long)u->gid);
+    if (setresuid(uid, uid, uid) < 0)
+        return err_errno(err, errno, "user %lld", (long long)u->uid);
+    /* A change of ids resets the flag to the value of fs.suid_dumpable. */
+    return prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0 ? err_errno(err, errno, "clear the dumpable flag") : 0;
+}
+
+int launch_become_root(struct err *err)
+{
+    if (launch_set_ids(&(const struct oci_user){ .uid = 0 }, err) < 0)
+        return err_wrap(err, "become the root of the user namespace");
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the change of ids has reset it */
+    return 0;
+}

@@ -1,6 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-# What programs share that make a container's first process; the agent takes the state.
-oarsman_component(rt_launch
-  SOURCES command.c group.c make.c namespaces.c oci_config.c place.c process.c state.c terminal.c
-  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  LINK base base_io base_json rt_cgroup)

@@ -1,0 +1,516 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * monitor_loop.c - the parent of a container's first process: it writes the log, serves attach, and records the exit code.
+ *
+ * Output is read only while every attached client can take it, so a slow client loses nothing and slows the container
+ * down. A client that stalls the container for LIMIT_ATTACH_STALL_S is disconnected with an error. No call blocks on a
+ * client: input, log rotation and the container's exit are handled during a stall.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <malloc.h>
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/json_write.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "rt/attach.h"
+#include "run.h"
+
+enum { CLIENTS_MAX = LIMIT_ATTACH_CLIENTS, CHUNK_BYTES = RT_PACKET_BYTES, HANGUP_MS = 100 };
+/* The stack that a call of madvise() may need, and the stack that is always mapped. */
+enum { CALL_BYTES = 512, STACK_BYTES = 64 * KIB };
+enum { STREAM_IN, STREAM_OUT, STREAM_ERR, STREAMS };
+
+/* Indexes into the array for poll(). The clients come last. */
+enum { AT_EXIT, AT_OUT, AT_ERR, AT_IN, AT_CONTROL, AT_ATTACH, AT_START, AT_CLIENTS };
+
+struct client {
+    int fd;
+    bool sends_input;  /* It may send more input. */
+    bool takes_output; /* It has not stopped reading for good. */
+    bool full;         /* Its socket takes no output now. */
+};
+
+struct supervisor {
+    const struct run_supervise *s;
+    struct launch *launch;
+    struct run_log log;
+    int ends[STREAMS]; /* our ends of the container's pipes, or the terminal for stdin and stdout; -1: closed */
+    bool tty;
+    bool tty_hung_up; /* No process has the terminal open. It is polled again after HANGUP_MS. */
+    int oom_fd;       /* the cgroup file that counts OOM kills; -1: none */
+    int control_fd, attach_fd;
+    struct client clients[CLIENTS_MAX];
+    size_t clients_len;
+    int64_t stall_deadline_ms; /* boot time at which full clients are disconnected; 0: output is not stalled */
+    char *input;               /* CHUNK_BYTES: input that the container has not read yet */
+    size_t input_at, input_len;
+};
+
+/* ---- clients ---- */
+
+static void remove_client(struct supervisor *v, size_t i)
+{
+    (void)close(v->clients[i].fd);
+    v->clients[i] = v->clients[--v->clients_len];
+}
+
+/* poll() reports a Unix socket as full at a quarter of its buffer, so this packet has room even then. */
+static void send_error(int fd, const char *message)
+{
+    char packet[128];
+    int len = snprintf(packet, sizeof(packet), "%c%s", RT_PACKET_ERROR, message);
+
+    (void)send(fd, packet, (size_t)len, MSG_NOSIGNAL);
+}
+
+static void disconnect_client(struct supervisor *v, size_t i, const char *reason)
+{
+    send_error(v->clients[i].fd, reason);
+    remove_client(v, i);
+}
+
+/* A client that has closed its socket stays while its last input is queued, unless another client needs the slot. */
+static void accept_client(struct supervisor *v)
+{
+    struct sockaddr_un peer;
+    socklen_t peer_len = sizeof(peer);
+    int fd = accept4(v->attach_fd, (struct sockaddr *)&peer, &peer_len, SOCK_CLOEXEC | SOCK_NONBLOCK);
+
+    if (fd < 0)
+        return;
+    for (size_t i = 0; v->clients_len == CLIENTS_MAX && i < CLIENTS_MAX; i++)
+        if (!v->clients[i].takes_output)
+            remove_client(v, i);
+    if (v->clients_len == CLIENTS_MAX) {
+        send_error(fd, "too many clients are attached to the container");
+        (void)close(fd);
+        return;
+    }
+    v->clients[v->clients_len++] =
+        (struct client){ .fd = fd, .sends_input = peer_len <= sizeof(peer.sun_family), .takes_output = true };
+}
+
+/* ---- the container's output ---- */
+
+static void send_to_clients(struct supervisor *v, const char *packet, size_t len)
+{
+    for (size_t i = v->clients_len; i-- > 0;) {
+        struct client *c = &v->clients[i];
+
+        if (!c->takes_output || send(c->fd, packet, len, MSG_NOSIGNAL) >= 0)
+            continue;
+        if (errno == EPIPE || errno == ECONNRESET)
+            c->takes_output = false;
+        else
+            disconnect_client(v, i, "the container's output could not be queued for this client");
+    }
+}
+
+/* Returns the number of bytes, or 0 if there is nothing to read now or the stream has ended. */
+static size_t read_stream(struct supervisor *v, int stream)
+{
+    const enum run_log_stream log_stream = stream == STREAM_OUT ? RUN_LOG_STDOUT : RUN_LOG_STDERR;
+    char packet[1 + CHUNK_BYTES];
+    ssize_t n = v->ends[stream] < 0 ? 0 : read(v->ends[stream], packet + 1, CHUNK_BYTES);
+
+    if (n > 0) {
+        packet[0] = stream == STREAM_OUT ? RT_PACKET_STDOUT : RT_PACKET_STDERR;
+        run_log_write(&v->log, log_stream, packet + 1, (size_t)n);
+        send_to_clients(v, packet, (size_t)n + 1);
+        return (size_t)n;
+    }
+    if (n < 0 && (errno == EAGAIN || errno == EINTR))
+        return 0;
+    if (v->tty) {
+        v->tty_hung_up = true;
+    } else if (v->ends[stream] >= 0) {
+        run_log_flush(&v->log, log_stream);
+        (void)close(TAKE_FD(v->ends[stream]));
+    }
+    return 0;
+}
+
+/* Marks the clients that cannot take another packet, and returns whether there is one. */
+static bool find_full_clients(struct supervisor *v)
+{
+    bool found = false;
+
+    for (struct client *c = v->clients; c < v->clients + v->clients_len; c++) {
+        c->full = c->takes_output && poll(&(struct pollfd){ .fd = c->fd, .events = POLLOUT }, 1, 0) == 0;
+        found = found || c->full;
+    }
+    return found;
+}
+
+static void handle_output(struct supervisor *v, const struct pollfd *p)
+{
+    if (!p[AT_OUT].revents && !p[AT_ERR].revents && !v->stall_deadline_ms)
+        return;
+    if (!find_full_clients(v)) {
+        v->stall_deadline_ms = 0;
+        if (p[AT_OUT].revents)
+            (void)read_stream(v, STREAM_OUT);
+        if (p[AT_ERR].revents)
+            (void)read_stream(v, STREAM_ERR);
+    } else if (!v->stall_deadline_ms) {
+        v->stall_deadline_ms = clock_boot_ms() + (int64_t)LIMIT_ATTACH_STALL_S * 1000;
+    } else if (clock_boot_ms() >= v->stall_deadline_ms) {
+        for (size_t i = v->clients_len; i-- > 0;)
+            if (v->clients[i].full)
+                disconnect_client(v, i,
+                                  "this client stopped reading and was disconnected, because it blocked the container");
+        v->stall_deadline_ms = 0;
+    }
+}
+
+/* ---- the container's input ---- */
+
+static void write_stdin(struct supervisor *v)
+{
+    ssize_t n = write(v->ends[STREAM_IN], v->input + v->input_at, v->input_len);
+
+    if (n < 0 && (errno == EAGAIN || errno == EINTR))
+        return;
+    v->input_at += (size_t)(n > 0 ? n : 0);
+    v->input_len = n < 0 ? 0 : v->input_len - (size_t)n; /* After an error the input has no reader. */
+}
+
+/* The input buffer must be empty. */
+static void read_client(struct supervisor *v, struct client *c)
+{
+    ssize_t n = recv(c->fd, v->input, CHUNK_BYTES, 0);
+
+    /* ECONNRESET: the client has left output unread. The kernel reports that before the queued input. */
+    if (n < 0 && (errno == EAGAIN || errno == EINTR || errno == ECONNRESET))
+        return;
+    if (n > 0 && v->ends[STREAM_IN] >= 0) {
+        v->input_at = 0;
+        v->input_len = (size_t)n;
+        write_stdin(v);
+    } else if (n <= 0) {
+        c->sends_input = false;
+        if (!v->tty && v->ends[STREAM_IN] >= 0 && !v->s->leave_stdin_open)
+            (void)close(TAKE_FD(v->ends[STREAM_IN]));
+    }
+}
+
+static void handle_client(struct supervisor *v, size_t i, short events)
+{
+    struct client *c = &v->clients[i];
+
+    if (events & POLLHUP)
+        c->takes_output = false;
+    if ((events & (POLLIN | POLLHUP | POLLERR)) && c->sends_input && v->input_len == 0)
+        read_client(v, c);
+    if (!c->takes_output && !c->sends_input)
+        remove_client(v, i);
+}
+
+/* ---- control messages ---- */
+
+/* "1 ROWS COLUMNS" resizes the terminal, and "2 0 0" reopens the log. */
+static void handle_ctl(struct supervisor *v)
+{
+    char text[256];
+    ssize_t n = read(v->control_fd, text, sizeof(text) - 1);
+
+    text[n > 0 ? n : 0] = '\0';
+    AUTO(strv_free) char **lines = strv_split(text, '\n');
+    for (char **line = lines; *line; line++) {
+        AUTO(strv_free) char **fields = strv_split(*line, ' ');
+        int64_t type, rows, columns;
+
+        if (strv_len(fields) != 3 || str_to_i64(fields[0], 1, 2, &type) < 0 ||
+            str_to_i64(fields[1], 0, UINT16_MAX, &rows) < 0 || str_to_i64(fields[2], 0, UINT16_MAX, &columns) < 0)
+            continue;
+        const struct winsize size = { .ws_row = (unsigned short)rows, .ws_col = (unsigned short)columns };
+        if (type == 2)
+            (void)run_log_open(&v->log, NULL); /* After an error the old file stays in use. */
+        else if (v->tty)
+            (void)ioctl(v->ends[STREAM_OUT], TIOCSWINSZ, &size);
+    }
+}
+
+/* The first process has executed its program, or has reported why it could not. */
+static void handle_start_result(struct supervisor *v)
+{
+    char text[ERR_MSG_MAX];
+    ssize_t n = read(v->launch->maker_fd, text, sizeof(text));
+
+    if (n > 0)
+        (void)file_write_atomic(AT_FDCWD, "refused", text, (size_t)n, 0600, 0, NULL);
+    (void)close(v->launch->maker_fd);
+    v->launch->maker_fd = -1;
+}
+
+/* ---- the loop ---- */
+
+static int poll_timeout_ms(const struct supervisor *v)
+{
+    if (v->stall_deadline_ms) {
+        int64_t left_ms = v->stall_deadline_ms - clock_boot_ms();
+
+        return left_ms > 0 ? (int)left_ms : 0;
+    }
+    return v->tty_hung_up ? HANGUP_MS : -1;
+}
+
+static int poll_events(struct supervisor *v, struct pollfd *p)
+{
+    const bool input_pending = v->input_len > 0, stalled = v->stall_deadline_ms != 0;
+
+    p[AT_EXIT] = (struct pollfd){ .fd = v->launch->pidfd, .events = POLLIN };
+    p[AT_OUT] = (struct pollfd){ .fd = stalled || v->tty_hung_up ? -1 : v->ends[STREAM_OUT], .events = POLLIN };
+    p[AT_ERR] = (struct pollfd){ .fd = stalled ? -1 : v->ends[STREAM_ERR], .events = POLLIN };
+    p[AT_IN] = (struct pollfd){ .fd = input_pending && !v->tty_hung_up ? v->ends[STREAM_IN] : -1, .events = POLLOUT };
+    p[AT_CONTROL] = (struct pollfd){ .fd = v->control_fd, .events = POLLIN };
+    p[AT_ATTACH] = (struct pollfd){ .fd = v->attach_fd, .events = POLLIN };
+    p[AT_START] = (struct pollfd){ .fd = v->launch->maker_fd, .events = POLLIN };
+    for (size_t i = 0; i < v->clients_len; i++) {
+        const struct client *c = &v->clients[i];
+        const int events = (c->sends_input && !input_pending ? POLLIN : 0) | (stalled && c->full ? POLLOUT : 0);
+        /* A closed socket would report POLLHUP without pause while its input has to wait. */
+        const bool skip = !c->takes_output && c->sends_input && input_pending;
+
+        p[AT_CLIENTS + i] = (struct pollfd){ .fd = skip ? -1 : c->fd, .events = (short)events };
+    }
+    return poll(p, AT_CLIENTS + v->clients_len, poll_timeout_ms(v));
+}
+
+static void supervise_until_exit(struct supervisor *v)
+{
+    struct pollfd p[AT_CLIENTS + CLIENTS_MAX];
+
+    do {
+        int n = poll_events(v, p);
+
+        v->tty_hung_up = false;
+        if (n < 0) {
+            p[AT_EXIT].revents = 0;
+            continue;
+        }
+        for (size_t i = v->clients_len; i-- > 0;)
+            handle_client(v, i, p[AT_CLIENTS + i].revents);
+        if (p[AT_IN].revents)
+            write_stdin(v);
+        if (p[AT_START].revents)
+            handle_start_result(v);
+        if (p[AT_ATTACH].revents)
+            accept_client(v);
+        handle_output(v, p);
+        if (p[AT_CONTROL].revents)
+            handle_ctl(v);
+    } while (!p[AT_EXIT].revents);
+}
+
+/* ---- the exit ---- */
+
+/* The exit code must not wait for a slow client, so the rest of the output is queued in its socket, where it outlives
+ * this process. The rest is bounded, because processes in a shared PID namespace may go on writing. */
+static void drain_output(struct supervisor *v)
+{
+    const int buffer_bytes = 4 * LIMIT_PROC_DRAIN_BYTES;
+
+    for (const struct client *c = v->clients; c < v->clients + v->clients_len; c++)
+        if (setsockopt(c->fd, SOL_SOCKET, SO_SNDBUFFORCE, &buffer_bytes, sizeof(buffer_bytes)) < 0)
+            (void)setsockopt(c->fd, SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof(buffer_bytes));
+    for (int stream = STREAM_OUT; stream <= STREAM_ERR; stream++)
+        for (size_t n, total = 0; total < LIMIT_PROC_DRAIN_BYTES && (n = read_stream(v, stream)) > 0;)
+            total += n;
+    run_log_flush(&v->log, RUN_LOG_STDOUT);
+    run_log_flush(&v->log, RUN_LOG_STDERR);
+}
+
+static bool was_oom_killed(const struct supervisor *v)
+{
+    char text[1024];
+    ssize_t n = v->oom_fd >= 0 ? pread(v->oom_fd, text, sizeof(text) - 1, 0) : 0;
+    const char *at;
+
+    text[n > 0 ? n : 0] = '\0';
+    at = strstr(text, "oom_kill ");
+    return at && at[strlen("oom_kill ")] != '0';
+}
+
+static volatile sig_atomic_t signal_target; /* our child until it is reaped, so that the pid is not reused; then 0 */
+
+static void report_exit(const struct supervisor *v)
+{
+    AUTO(free) char *path = xasprintf("%s/%s", v->s->exit_dir, v->s->options.id);
+    siginfo_t end = { .si_pid = 0 };
+    char code[16];
+    int len;
+
+    signal_target = 0;
+    while (waitid(P_PIDFD, (id_t)v->launch->pidfd, &end, WEXITED) < 0 && errno == EINTR)
+        ;
+    len = snprintf(code, sizeof(code), "%d", end.si_code == CLD_EXITED ? end.si_status : 128 + end.si_status);
+    if (was_oom_killed(v))
+        (void)file_write_atomic(AT_FDCWD, "oom", "", 0, 0600, 0, NULL);
+    (void)file_write_atomic(AT_FDCWD, path, code, (size_t)len, 0600, 0, NULL);
+}
+
+/* ---- startup ---- */
+
+static void forward_signal(int signum)
+{
+    if (signal_target > 0)
+        (void)kill(signal_target, signum);
+}
+
+/* A signal that would terminate the supervisor goes to the container, whose exit then ends the supervisor. */
+static void forward_signals(pid_t pid)
+{
+    static const int forwarded[] = { SIGTERM, SIGINT, SIGQUIT, SIGHUP };
+
+    signal_target = pid;
+    for (size_t i = 0; i < ARRAY_LEN(forwarded); i++)
+        (void)signal(forwarded[i], forward_signal);
+    (void)signal(SIGPIPE, SIG_IGN);
+}
+
+static void open_oom_counter(struct supervisor *v)
+{
+    static const char *const files[] = { "memory.oom_control", "memory.events" };
+
+    v->oom_fd = -1;
+    for (char **join = v->launch->group.files; *join; join++)
+        for (size_t i = 0; i < ARRAY_LEN(files) && v->oom_fd < 0; i++) {
+            AUTO(free) char *path = xasprintf("%.*s/%s", (int)(strrchr(*join, '/') - *join), *join, files[i]);
+            v->oom_fd = open(path, O_RDONLY | O_CLOEXEC);
+        }
+}
+
+/* Creates ctl and attach in the bundle, which is the working directory. */
+static int open_sockets(struct supervisor *v, struct err *err)
+{
+    const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = "attach" };
+
+    if (mkfifo("ctl", 0600) < 0 && errno != EEXIST)
+        return err_errno(err, errno, "create the FIFO ctl");
+    v->control_fd = open("ctl", O_RDWR | O_NONBLOCK | O_CLOEXEC); /* O_RDWR avoids an EOF after each writer. */
+    v->attach_fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (v->control_fd < 0 || v->attach_fd < 0 ||
+        bind(v->attach_fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
+        listen(v->attach_fd, CLIENTS_MAX) < 0)
+        return err_errno(err, errno, "open ctl and attach");
+    return 0;
+}
+
+static int open_pipes(struct supervisor *v, struct run_plan *plan, struct err *err)
+{
+    for (int i = 0; i < STREAMS; i++) {
+        int ends[2];
+
+        plan->streams[i] = v->ends[i] = -1;
+        if (v->tty || (i == STREAM_IN && !v->s->stdin_open))
+            continue;
+        if (pipe2(ends, O_CLOEXEC) < 0)
+            return err_errno(err, errno, "pipe");
+        v->ends[i] = ends[i == STREAM_IN];
+        plan->streams[i] = ends[i != STREAM_IN];
+        (void)fcntl(v->ends[i], F_SETFL, O_NONBLOCK);
+    }
+    return 0;
+}
+
+static int create_container_process(struct supervisor *v, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(4 * LIMIT_CONTAINER_SPEC_BYTES);
+    struct run_bundle bundle;
+    struct run_plan plan = { .bundle = &bundle };
+    struct launch *l = v->launch;
+
+    v->tty = v->s->terminal;
+    if (!v->s->runtime) {
+        if (run_bundle_read(".", arena, &bundle, err) < 0)
+            return err->code;
+        v->tty = bundle.config.process.terminal;
+        *l = run_launch(&plan, &v->s->options);
+    }
+    if (open_pipes(v, &plan, err) < 0 || run_log_open(&v->log, err) < 0 || open_sockets(v, err) < 0 ||
+        (v->s->runtime ? run_call_runtime(v->s, plan.streams, l, err) : launch_make(l, err)) < 0)
+        return err->code;
+    for (int i = 0; i < STREAMS; i++)
+        if (plan.streams[i] >= 0)
+            (void)close(plan.streams[i]);
+    if (v->tty) {
+        (void)fcntl(l->terminal_fd, F_SETFL, O_NONBLOCK);
+        v->ends[STREAM_IN] = v->ends[STREAM_OUT] = l->terminal_fd;
+    }
+    return 0;
+}
+
+static void report_to_caller(const struct run_supervise *s, int64_t pid, const char *message)
+{
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+    struct json_writer w = JSON_WRITER(&text);
+
+    json_write_object(&w);
+    json_write_key_int(&w, "data", pid);
+    if (message)
+        json_write_key_string(&w, "message", message);
+    json_write_end(&w);
+    buf_putc(&text, '\n');
+    if (s->sync_fd < 0)
+        return;
+    (void)file_write_all(s->sync_fd, text.data, text.len, NULL); /* The caller may have gone. */
+    (void)close(s->sync_fd);
+}
+
+/* Every container has a supervisor, so the heap and stack that the creation used are returned to the kernel. This
+ * function's frame must be the lowest one in use, so it is never inlined. */
+static void release_startup_memory(struct launch *l) __attribute__((noinline));
+static void release_startup_memory(struct launch *l)
+{
+    const uintptr_t page = (uintptr_t)getpagesize();
+    const uintptr_t unused = ((uintptr_t)__builtin_frame_address(0) - CALL_BYTES) / page * page;
+
+    strv_free(TAKE_PTR(l->group.files));
+    free(TAKE_PTR(l->group.fds));
+    (void)malloc_trim(0);
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the stack below this call */
+    (void)madvise((void *)(unused - STACK_BYTES), STACK_BYTES, MADV_DONTNEED);
+}
+
+int run_supervise(struct run_supervise *s)
+{
+    static char input[CHUNK_BYTES]; /* It takes no memory until a client sends input. */
+    struct launch launch = { .pid = 0 };
+    struct supervisor v = { .s = s, .launch = &launch, .log = { .path = s->log_path, .fd = -1 }, .input = input };
+    struct err err = ERR_INIT;
+
+    if (create_container_process(&v, &err) < 0) {
+        report_to_caller(s, -1, err.msg);
+        return 1;
+    }
+    forward_signals(launch.pid);
+    /* The OOM killer must not cost the exit codes of containers. */
+    (void)file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", "-999", NULL);
+    report_to_caller(s, launch.pid, NULL);
+    open_oom_counter(&v);
+    release_startup_memory(&launch);
+    supervise_until_exit(&v);
+    drain_output(&v);
+    report_exit(&v);
+    return 0;
+}

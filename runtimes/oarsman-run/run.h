@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* run.h - the parts of oarsman-run. */
+#pragma once
+
+#include <linux/filter.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/stat.h>
+
+#include "init/init.h"
+
+/* ---- config.c: what config.json asks for, as this program can give it ---- */
+
+/* Annotations of a bundle that are orders; never copied from a pod. */
+#define RUN_BUNDLE_CGROUP_PROCS  "dev.oarsman.run.cgroup-procs"    /* files of a group that is made, separated by ':' */
+#define RUN_BUNDLE_MOUNT_NS      "dev.oarsman.run.mount-namespace" /* path of a small one, to begin from */
+#define RUN_BUNDLE_SECCOMP       "run.oci.seccomp_bpf_data"        /* crun's: the filter, compiled, as base64 */
+#define RUN_BUNDLE_SECCOMP_FLAGS "dev.oarsman.run.seccomp-flags"   /* number: how it is loaded */
+
+struct run_privileges {
+    uint64_t bounding, effective, permitted; /* capabilities */
+    bool no_new_privileges;
+    const char *app_armor; /* profile; NULL: none */
+    struct run_filter {
+        struct sock_fprog program; /* len 0: none */
+        unsigned flags;
+    } seccomp;
+};
+struct run_bundle {
+    struct arena *arena; /* everything lies in it */
+    const char *dir;     /* absolute; borrowed */
+    struct oci_config config;
+    struct run_privileges privileges;
+};
+/* -EOPNOTSUPP names the first field that cannot be honoured. */
+int run_bundle_read(const char *dir, struct arena *arena, struct run_bundle *ret, struct err *err);
+int run_bundle_decode(const char *text, size_t len, const char *dir, struct arena *arena, struct run_bundle *ret,
+                      struct err *err); /* the same of a text. Pure, but for the arena */
+/* The same for a process of exec: its own rights, and the container's filter. */
+int run_privileges_read(const struct oci_process *p, const struct run_filter *seccomp, struct run_privileges *ret,
+                        struct err *err);
+bool run_creates_namespace(const struct oci_config *c, const char *type); /* a new namespace of this type. Pure */
+
+/*
+ * ---- rootfs.c: the mounts of a container, in the order of the calls ----
+ *
+ * Each mount is created detached and used by its descriptor. So no path that an image, a volume or another container
+ * controls is followed out of the container's root, and a masked path is looked up in the mount that it belongs to.
+ * The descriptors and the memory last until the process closes all descriptors and calls execve.
+ */
+enum { RUN_HIERARCHIES_MAX = 32 };
+struct run_files {
+    int namespace_fd; /* the small mount namespace; -1: the node's is copied */
+    int root_fd;
+    struct statx root;      /* identifies the root directory */
+    int dev_fd, pts_fd;     /* /dev and /dev/pts, if they are new file systems; else -1 */
+    int null_fd;            /* the verified /dev/null, for masks and streams; -1: not opened yet */
+    uint64_t proc_mount_id; /* 0: there is no /proc */
+    struct run_mount {
+        const struct oci_mount *spec;
+        int tree_fd;
+        bool directory, readonly;
+        bool kernel; /* a kernel file system or /dev: its path may not contain a link */
+    } * mounts;
+    size_t len;
+    struct { /* cgroup v1: attached inside cgroups_mount */
+        char *name;
+        int tree_fd;
+    } cgroups[RUN_HIERARCHIES_MAX];
+    size_t cgroups_len;
+    const struct run_mount *cgroups_mount;
+    bool has_pinned_namespace; /* run_files_enter() failed because a volume contains a mount namespace file */
+};
+/* Creates the detached mounts. The caller is in the node's mount and user namespaces, and in the container's others. */
+int run_files_open(const struct run_bundle *b, const struct launch *l, struct run_files *ret, struct err *err);
+/* Joins the user namespace and creates the mount namespace. If the container has a user namespace and a new pid
+ * namespace, this returns in another process: see launch_continue_in_pid_namespace(). */
+int run_files_unshare(const struct run_bundle *b, struct launch *l, struct run_files *f, struct err *err);
+/* Attaches the mounts and changes the root. If the container has a terminal, its master is sent to socket_fd and
+ * *ret_terminal is its slave; else f->null_fd is open. */
+int run_files_enter(const struct run_bundle *b, struct run_files *f, int socket_fd, int *ret_terminal, struct err *err);
+/* Opens /dev/pts below root_fd (AT_FDCWD: the caller's root) and follows no symbolic link. Returns as open(2). */
+int run_open_devpts(int root_fd);
+/* Opens a new terminal of the devpts at dir_fd. -EINVAL: it is no devpts. */
+int run_open_terminal(int dir_fd, int *ret_master, int *ret_slave, struct err *err);
+
+/* ---- devices.c: device nodes ---- */
+
+/* Gives a new file to the container's root. name "" means dir_fd itself. Returns as fchownat(2). */
+int run_chown_to_root(const struct oci_config *c, int dir_fd, const char *name);
+/* Creates the default nodes and links, and the bundle's devices below /dev. dev_fd is still detached. */
+int run_fill_dev(const struct oci_config *c, int dev_fd, struct err *err);
+/* Creates the bundle's other devices, such as a block volume at /data/disk, after the mounts are attached. */
+int run_create_other_devices(const struct oci_config *c, int root_fd, struct err *err);
+
+/* ---- confine.c: the steps from the launcher's privileges to those of the container, in this order ---- */
+
+/* Does what needs the node's root and the node's /proc: selects the AppArmor profile for the next execve, raises the
+ * hard rlimits, and gives the pipes among the streams (-1: none) to the user, so that it can open /dev/stdout. */
+int run_prepare_on_node(const struct oci_config *c, const struct oci_process *p, const struct run_privileges *r,
+                        const int streams[3], struct err *err);
+/* Replaces the inherited session keyring with that of container id, or with an anonymous one if id is NULL. The caller
+ * is the root of the container's user namespace. create: the caller is the first process. */
+int run_join_keyring(const char *id, bool create, struct err *err);
+
+struct run_program { /* the arguments of execve; never freed */
+    char *path;
+    char **args, **env;
+};
+enum run_role { RUN_FIRST_PROCESS, RUN_EXEC }; /* an exec creates no working directory, and dies with its parent */
+/* Enters the working directory, becomes the user, finds HOME and the program, drops the capabilities and loads the
+ * seccomp filter. The caller is in the container's root directory and has closed the node's descriptors. */
+int run_confine(const struct oci_process *p, const struct run_privileges *r, enum run_role role,
+                struct run_program *ret, struct err *err);
+int run_execute(const struct run_program *program, struct err *err); /* returns only on failure */
+
+/* ---- init.c: the first process of a container ---- */
+struct run_plan {
+    const struct run_bundle *bundle;
+    int streams[3]; /* becomes its own; -1: /dev/null. Of none with a terminal */
+};
+struct launch run_launch(struct run_plan *plan, const struct launch_options *o); /* for launch_make() */
+
+/* ---- create.c ---- */
+int run_create_command(const struct launch_options *o, struct err *err);
+
+/* ---- exec.c ---- */
+int run_exec_command(const struct launch_options *o, struct err *err);
+
+/* ---- log.c: the container's log, in the format of the CRI ---- */
+enum run_log_stream { RUN_LOG_STDOUT, RUN_LOG_STDERR, RUN_LOG_STREAMS };
+struct run_log {
+    const char *path;
+    int fd;
+    uint64_t lost;                       /* bytes that could not be written; the log reports them as soon as it can */
+    size_t pending_len[RUN_LOG_STREAMS]; /* bytes of a line that has no end yet; a process has one log */
+};
+int run_log_open(struct run_log *log, struct err *err); /* Also reopens the log after a rotation. */
+/* Writes the complete lines, and keeps the rest for the next call. Only a line of more than
+ * LIMIT_CONTAINER_LOG_RECORD_BYTES is split into partial records ("P"). */
+void run_log_write(struct run_log *log, enum run_log_stream stream, const char *data, size_t len);
+/* Writes the rest as a partial record, at the end of the stream. */
+void run_log_flush(struct run_log *log, enum run_log_stream stream);
+
+/*
+ * ---- monitor_loop.c ----
+ *
+ * As conmon: the parent of a container's first process. It writes the log and the exit code, and serves attach and ctl
+ * in the bundle.
+ */
+struct run_supervise {
+    struct launch_options options;
+    const char *exit_dir, *own_pid_file, *log_path;
+    const char *runtime; /* path of another program that makes the container; NULL: it is made here */
+    char **runtime_args; /* for that program */
+    bool stdin_open, leave_stdin_open, terminal;
+    int sync_fd; /* one line of JSON: the pid, or why there is none; -1: nobody waits */
+};
+int run_supervise(struct run_supervise *s); /* returns the exit code */
+
+/* ---- delegate.c: in the place of launch_make(), where s->runtime makes the container ---- */
+
+/* streams: as those of a run_plan. Of ret it sets the process, its terminal, and the files of its group of memory. */
+int run_call_runtime(const struct run_supervise *s, const int streams[3], struct launch *ret, struct err *err);

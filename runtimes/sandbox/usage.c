@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sandbox/usage.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/arena.h"
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "sandbox/sandbox.h"
+
+enum { INTERFACES_MAX = 64 }; /* of one pod: a plugin makes one, rarely a few */
+
+/* ---- on the loop ---- */
+
+static void list_containers(struct rt_usage_pod *pod, const struct rt_container_list *list, struct arena *arena)
+{
+    pod->containers = arena_alloc(arena, (list->len + 1) * sizeof(*pod->containers));
+    for (size_t i = 0; pod->containers && i < list->len; i++) {
+        const struct rt_container *c = list->items[i];
+        if (c->state != RT_CONTAINER_RUNNING || !str_eq(c->sandbox_id, pod->sandbox_id))
+            continue;
+        const char *id = arena_strdup(arena, c->id);
+        pod->containers[pod->containers_len++] = (struct rt_usage_container){
+            .id = id,
+            .name = arena_strdup(arena, c->name),
+            .image = arena_strdup(arena, str_or(c->image, "")),
+            .log_path = arena_strdup(arena, str_or(c->log_path, "")),
+            .attempt = c->attempt,
+            .started_wall_ns = c->started_wall_ns,
+            .pid = c->pid,
+            .resources = c->resources,
+            .group.path = arena_printf(arena, "%s/%s", pod->group.path, id),
+        };
+    }
+}
+
+struct rt_usage *rt_usage_list(struct arena *arena, const struct rt_cgroups *cgroups, struct rt_sandboxes *sandboxes,
+                               struct rt_containers *containers, const char *pod_uid)
+{
+    struct rt_sandbox_list list = sandboxes->ops->list(sandboxes, pod_uid);
+    struct rt_usage *u = ARENA_NEW(arena, struct rt_usage);
+
+    u->arena = arena;
+    u->cgroups = cgroups;
+    u->pods = arena_alloc(arena, (list.len + 1) * sizeof(*u->pods));
+    for (size_t i = 0; i < list.len; i++) {
+        const struct rt_sandbox *s = &list.items[i];
+        const struct rt_sandbox_place *place = rt_sandboxes_place(sandboxes, s->id);
+        if (s->state != RT_SANDBOX_READY || !place)
+            continue;
+        struct rt_usage_pod *pod = &u->pods[u->len++];
+        *pod = (struct rt_usage_pod){
+            .uid = arena_strdup(arena, s->uid),
+            .name = arena_strdup(arena, s->name),
+            .namespace_ = arena_strdup(arena, s->namespace_),
+            .sandbox_id = arena_strdup(arena, s->id),
+            .created_wall_ns = s->created_wall_ns,
+            .own_network = place->net_ns != NULL,
+            .resources = s->resources,
+            .group.path = arena_strdup(arena, place->cgroup_parent),
+        };
+        const struct rt_container_list own = containers->ops->list(containers, pod->uid);
+        list_containers(pod, &own, arena);
+    }
+    return u;
+}
+
+/* ---- on a worker ---- */
+
+struct rt_usage_group rt_usage_group(const struct rt_cgroups *cgroups, const char *path, struct arena *arena, bool io)
+{
+    AUTO(free) char *name = rt_cgroup_name(cgroups, path);
+    struct rt_usage_group g = { .path = arena_strdup(arena, name), .wall_ns = clock_wall_ns() };
+
+    g.known = rt_cgroup_usage(cgroups, path, &g.used, NULL) == 0;
+    if (g.known && io)
+        g.io_len = rt_cgroup_io(cgroups, path, arena, &g.io);
+    return g;
+}
+
+size_t rt_usage_interfaces(const char *text, struct arena *arena, const struct rt_usage_interface **ret)
+{
+    struct rt_usage_interface items[INTERFACES_MAX];
+    size_t len = 0;
+
+    for (const char *line = text; *line && len < INTERFACES_MAX; line += strcspn(line, "\n"), line += *line == '\n') {
+        struct rt_usage_interface now;
+        char name[32];
+        if (sscanf(line,
+                   " %31[^: ]: %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %*u %*u %*u %*u %" SCNu64 " %" SCNu64
+                   " %" SCNu64 " %" SCNu64,
+                   name, &now.rx_bytes, &now.rx_packets, &now.rx_errors, &now.rx_dropped, &now.tx_bytes,
+                   &now.tx_packets, &now.tx_errors, &now.tx_dropped) != 9 ||
+            str_eq(name, "lo") || str_has_prefix(name, "veth") || str_has_prefix(name, RT_NETWORK_LINK_PREFIX))
+            continue;
+        now.name = arena_strdup(arena, name);
+        items[len++] = now;
+    }
+    *ret = arena_copy(arena, items, len * sizeof(*items));
+    return *ret ? len : 0;
+}
+
+/* A namespace without a process is not entered for this: nobody in it speaks. */
+static void measure_network(struct rt_usage_pod *pod, struct arena *arena)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(64 * KIB);
+
+    for (size_t i = 0; i < pod->containers_len && pod->own_network; i++) {
+        AUTO(free) char *path = xasprintf("/proc/%lld/net/dev", (long long)pod->containers[i].pid);
+        if (file_read(AT_FDCWD, path, &text, NULL) < 0)
+            continue;
+        pod->interfaces_len = rt_usage_interfaces(buf_str(&text), arena, &pod->interfaces);
+        return;
+    }
+}
+
+void rt_usage_measure(struct rt_usage *u, unsigned what)
+{
+    const bool io = what & RT_USAGE_IO;
+
+    for (size_t i = 0; i < u->len; i++) {
+        struct rt_usage_pod *pod = &u->pods[i];
+        if (what & RT_USAGE_PODS)
+            pod->group = rt_usage_group(u->cgroups, pod->group.path, u->arena, io);
+        if (what & RT_USAGE_NETWORK)
+            measure_network(pod, u->arena);
+        for (size_t k = 0; (what & RT_USAGE_CONTAINERS) && k < pod->containers_len; k++)
+            pod->containers[k].group = rt_usage_group(u->cgroups, pod->containers[k].group.path, u->arena, io);
+    }
+}

@@ -1,6 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-oarsman_component(rt_supervise
-  SOURCES conmon.c container.c create.c exec.c method.c programs.c remove.c streams.c supervise.c
-  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  LINK rt_contract rt_sandbox rt_cgroup base_json base_io
-  LINK_PRIVATE rt_launch rt_operation)
