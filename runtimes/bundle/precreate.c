@@ -19,12 +19,12 @@
 #include "base/str.h"
 #include "init/init.h"
 
-#define GROUP_FILE "group"
-enum { GROUP_REMOVE_MS = 5000 };
+#define CGROUP_RECORD "group"
+enum { CGROUP_REMOVE_MS = 5000 };
 
-int launched_group_make(const struct launched_group *g, struct arena *arena, const char **ret_files, struct err *err)
+int bundle_cgroup_create(const struct bundle_cgroup *g, struct arena *arena, const char **ret_files, struct err *err)
 {
-    AUTO(free) char *path = xasprintf("%s/" GROUP_FILE, g->dir);
+    AUTO(free) char *path = xasprintf("%s/" CGROUP_RECORD, g->dir);
     AUTO(strv_free) char **procs = NULL;
     AUTO(buf_done) struct buf joined = BUF_TEXT;
     unsigned which = RT_CGROUP_JOIN_ALL | (g->rules ? RT_CGROUP_JOIN_REST : 0);
@@ -44,46 +44,46 @@ int launched_group_make(const struct launched_group *g, struct arena *arena, con
     for (char **file = procs; *file; file++)
         buf_printf(&joined, "%s%s", file == procs ? "" : ":", *file);
     *ret_files = arena_strdup(arena, buf_str(&joined));
-    return *ret_files ? 0 : err_set(err, -E2BIG, "the paths of the groups are too long");
+    return *ret_files ? 0 : err_set(err, -E2BIG, "the paths of the cgroups are too long");
 }
 
-/* A bundle is ours if it has the name of the group, which is written first and goes last. */
-int launched_group_remove(struct rt_cgroups *cgroups, const char *dir, bool *ret_is_ours, struct err *err)
+/* The record is written before the cgroup is created, and removed after it. */
+int bundle_cgroup_remove(struct rt_cgroups *cgroups, const char *dir, bool *ret_recorded, struct err *err)
 {
-    AUTO(free) char *path = xasprintf("%s/" GROUP_FILE, dir);
-    AUTO(buf_done) struct buf group = BUF_INIT(LIMIT_PATH_BYTES);
+    AUTO(free) char *path = xasprintf("%s/" CGROUP_RECORD, dir);
+    AUTO(buf_done) struct buf cgroup = BUF_INIT(LIMIT_PATH_BYTES);
     struct err own = ERR_INIT;
-    int r = file_read(AT_FDCWD, path, &group, &own);
+    int r = file_read(AT_FDCWD, path, &cgroup, &own);
 
-    *ret_is_ours = r != -ENOENT;
+    *ret_recorded = r != -ENOENT;
     if (r == -ENOENT)
         return 0;
     if (r == 0)
-        r = rt_cgroup_remove(cgroups, buf_str(&group), GROUP_REMOVE_MS, &own);
+        r = rt_cgroup_remove(cgroups, buf_str(&cgroup), CGROUP_REMOVE_MS, &own);
     if (r < 0 && err)
         err_copy(err, &own);
     return r;
 }
 
-int launched_group_forget(const char *dir, struct err *err)
+int bundle_cgroup_forget(const char *dir, struct err *err)
 {
-    AUTO(free) char *path = xasprintf("%s/" GROUP_FILE, dir);
+    AUTO(free) char *path = xasprintf("%s/" CGROUP_RECORD, dir);
 
     effect("forget the group");
     return unlink(path) < 0 ? err_errno(err, errno, "%s", path) : 0;
 }
 
-/* Mounted over a folder that every node has; the child alone sees it. */
-#define PLACE "/tmp"
+/* Every node has this directory. Only the child sees the mount on it. */
+#define NEW_ROOT "/tmp"
 
-static int small_namespace_in_child(void *arg)
+static int create_empty_mount_ns_in_child(void *arg)
 {
     int *ret_fd = arg;
     int fd = open("/proc/self/ns", O_PATH | O_DIRECTORY | O_CLOEXEC);
 
     if (fd < 0 || unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
-        mount("tmpfs", PLACE, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "size=4k,mode=0711") < 0 ||
-        mkdir(PLACE LAUNCH_STAGE, 0711) < 0 || chdir(PLACE) < 0)
+        mount("tmpfs", NEW_ROOT, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "size=4k,mode=0711") < 0 ||
+        mkdir(NEW_ROOT INIT_STAGING_DIR, 0711) < 0 || chdir(NEW_ROOT) < 0)
         return -errno;
     *ret_fd = openat(fd, "mnt", O_RDONLY | O_CLOEXEC);
     if (*ret_fd < 0 || syscall(SYS_pivot_root, ".", ".") < 0 || umount2(".", MNT_DETACH) < 0)
@@ -91,17 +91,17 @@ static int small_namespace_in_child(void *arg)
     return 0;
 }
 
-int launched_namespace_new(int *ret_fd, struct err *err)
+int bundle_empty_mount_ns_new(int *ret_fd, struct err *err)
 {
     int fd = -1, result = 0;
     int r;
 
     effect("small mount namespace");
-    r = proc_call(small_namespace_in_child, &fd, &result, err);
+    r = proc_call(create_empty_mount_ns_in_child, &fd, &result, err);
     if (r < 0)
         return r;
     if (result < 0)
-        return err_errno(err, -result, "make a small mount namespace");
+        return err_errno(err, -result, "create an empty mount namespace");
     *ret_fd = fd;
     return 0;
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What OCI runtimes make for a container beside limits: groups in the other hierarchies, and rules for devices.
+ * cgroup_devices.c - a container's device rules, and its cgroups in the v1 hierarchies that have no limits.
  *
- * Version 1 has a hierarchy for devices, whose files take the rules one by one. With version 2 they are a small program
- * that the kernel asks about each device that a process of the group opens or makes.
+ * On cgroup v1 the rules are written to the devices hierarchy one by one. On cgroup v2 they become a BPF program, which
+ * the kernel runs whenever a process opens or creates a device node.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -22,7 +22,7 @@
 #include "base/str.h"
 #include "cgroup_internal.h"
 
-/* ---- version 2 ---- */
+/* ---- cgroup v2 ---- */
 
 enum { INSNS_PER_RULE = 12, INSNS_AROUND = 16 };
 
@@ -44,9 +44,9 @@ static int32_t access_bits(const char *access)
            (strchr(access, 'm') ? BPF_DEVCG_ACC_MKNOD : 0);
 }
 
-/* Whether it leaves something for others to say: the kernel refuses what cannot be reached. A rule that allows fits
- * when it has all that is asked for, one that denies when it has some of it.
- * Registers: 2 the type, 3 the access asked for, 4 major, 5 minor. */
+/* Returns false if the rule matches everything; the verifier would reject further instructions as unreachable. An allow
+ * rule matches if it covers all of the requested access, and a deny rule if it covers any of it. Register 2 holds the
+ * device type, 3 the requested access, 4 the major and 5 the minor number. */
 static bool program_add_rule(struct device_program *p, const struct rt_device_rule *r)
 {
     const int32_t all = BPF_DEVCG_ACC_READ | BPF_DEVCG_ACC_WRITE | BPF_DEVCG_ACC_MKNOD;
@@ -79,8 +79,8 @@ static bool program_add_rule(struct device_program *p, const struct rt_device_ru
     return jumps_len > 0;
 }
 
-/* The last rule that fits counts, so it is asked first. */
-static struct device_program program_of(const struct rt_device_rule *rules, size_t len)
+/* The last matching rule wins, so the rules are tested in reverse order. */
+static struct device_program compile_device_rules(const struct rt_device_rule *rules, size_t len)
 {
     struct device_program p = { .insns = xcalloc(len * INSNS_PER_RULE + INSNS_AROUND, sizeof(*p.insns)) };
 
@@ -101,8 +101,8 @@ static struct device_program program_of(const struct rt_device_rule *rules, size
 
 int cgroup_devices_attach(const char *dir, const struct rt_device_rule *rules, size_t len, struct err *err)
 {
-    AUTO(close) int group = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    struct device_program p = program_of(rules, len);
+    AUTO(close) int cgroup_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct device_program p = compile_device_rules(rules, len);
     AUTO(free) void *insns = p.insns;
     static const char license[] = "Apache-2.0";
     union bpf_attr load = { .prog_type = BPF_PROG_TYPE_CGROUP_DEVICE,
@@ -111,27 +111,27 @@ int cgroup_devices_attach(const char *dir, const struct rt_device_rule *rules, s
                             .license = (uint64_t)(uintptr_t)license };
     AUTO(close) int program = (int)syscall(SYS_bpf, BPF_PROG_LOAD, &load, sizeof(load));
 
-    if (group < 0 || program < 0)
-        return err_errno(err, errno, "rules for devices of cgroup %s", dir);
-    union bpf_attr attach = { .target_fd = (uint32_t)group,
+    if (cgroup_fd < 0 || program < 0)
+        return err_errno(err, errno, "apply the device rules of cgroup %s", dir);
+    union bpf_attr attach = { .target_fd = (uint32_t)cgroup_fd,
                               .attach_bpf_fd = (uint32_t)program,
                               .attach_type = BPF_CGROUP_DEVICE,
                               .attach_flags = BPF_F_ALLOW_MULTI };
     effect("device program");
     if (syscall(SYS_bpf, BPF_PROG_ATTACH, &attach, sizeof(attach)) < 0)
-        return err_errno(err, errno, "rules for devices of cgroup %s", dir);
+        return err_errno(err, errno, "apply the device rules of cgroup %s", dir);
     return 0;
 }
 
-/* ---- version 1 ---- */
+/* ---- cgroup v1 ---- */
 
-static int write_device_rules_v1(const struct cgroup_hierarchy *h, const char *group,
+static int write_device_rules_v1(const struct cgroup_hierarchy *h, const char *cgroup,
                                  const struct rt_device_rule *rules, size_t len, struct err *err)
 {
     AUTO(close) int fd = -1;
 
     for (const struct rt_device_rule *r = rules; r && r < rules + len; r++) {
-        AUTO(free) char *path = xasprintf("%s%s/devices.%s", h->mount, group, r->allow ? "allow" : "deny");
+        AUTO(free) char *path = xasprintf("%s%s/devices.%s", h->mount, cgroup, r->allow ? "allow" : "deny");
         char text[80] = "a", major[24] = "*", minor[24] = "*";
 
         if (r->major >= 0)
@@ -151,11 +151,11 @@ static int write_device_rules_v1(const struct cgroup_hierarchy *h, const char *g
     return 0;
 }
 
-/* A new group of cpusets has neither processors nor memory nodes, and then nobody can join it. It gets those of the
- * first level above that has some, as do the levels between. */
-static int inherit_set(const struct cgroup_hierarchy *h, const char *group, const char *file)
+/* A new cpuset cgroup has no CPUs and no memory nodes, so no process can join it. It inherits those of the nearest
+ * ancestor that has some, and so do the cgroups in between. */
+static int inherit_cpuset(const struct cgroup_hierarchy *h, const char *cgroup, const char *file)
 {
-    AUTO(free) char *level = xstrdup(group);
+    AUTO(free) char *level = xstrdup(cgroup);
     AUTO(buf_done) struct buf set = BUF_INIT(4 * KIB);
     int r;
 
@@ -163,26 +163,26 @@ static int inherit_set(const struct cgroup_hierarchy *h, const char *group, cons
         buf_clear(&set);
         *strrchr(level, '/') = '\0';
     }
-    for (size_t at = strlen(level); r == 0 && group[at];) {
+    for (size_t at = strlen(level); r == 0 && cgroup[at];) {
         level[at] = '/';
-        at += 1 + strcspn(group + at + 1, "/");
+        at += 1 + strcspn(cgroup + at + 1, "/");
         r = cgroup_files_access.write(h, level, file, buf_str(&set));
     }
     return r;
 }
 
-static int make_group_in(const struct cgroup_hierarchy *h, const char *group, struct err *err)
+static int create_in_hierarchy(const struct cgroup_hierarchy *h, const char *cgroup, struct err *err)
 {
     const bool sets = str_eq(h->name, "cpuset");
     int r;
 
     effect("cgroup mkdir");
-    r = cgroup_files_access.make(h, group);
+    r = cgroup_files_access.make(h, cgroup);
     if (r == 0 && sets)
-        r = inherit_set(h, group, "cpuset.cpus");
+        r = inherit_cpuset(h, cgroup, "cpuset.cpus");
     if (r == 0 && sets)
-        r = inherit_set(h, group, "cpuset.mems");
-    return r < 0 ? err_errno(err, -r, "make cgroup %s%s", h->mount, group) : 0;
+        r = inherit_cpuset(h, cgroup, "cpuset.mems");
+    return r < 0 ? err_errno(err, -r, "create cgroup %s%s", h->mount, cgroup) : 0;
 }
 
 /* A hierarchy is named after one of its controllers only, so its files tell which others are mounted with it. */
@@ -200,39 +200,39 @@ static const struct cgroup_hierarchy *find_devices_hierarchy(const struct rt_cgr
     return NULL;
 }
 
-static int apply_device_rules_v1(const struct rt_cgroups *c, const char *group, const struct rt_device_rule *rules,
+static int apply_device_rules_v1(const struct rt_cgroups *c, const char *cgroup, const struct rt_device_rule *rules,
                                  size_t len, struct err *err)
 {
     const struct cgroup_hierarchy *h = find_devices_hierarchy(c);
 
     if (h)
-        return write_device_rules_v1(h, group, rules, len, err);
+        return write_device_rules_v1(h, cgroup, rules, len, err);
     if (len > 0 && rules[len - 1].type == 'a' && rules[len - 1].allow)
         return 0; /* A privileged container may use every device. */
     return err_set(err, -ENOTSUP,
-                   "cannot restrict the devices of cgroup %s: the cgroup v1 devices controller is not mounted", group);
+                   "cannot restrict the devices of cgroup %s: the cgroup v1 devices controller is not mounted", cgroup);
 }
 
 int rt_cgroup_make_rest(const struct rt_cgroups *c, const char *path, const struct rt_device_rule *rules, size_t len,
                         bool oom_group, struct err *err)
 {
-    AUTO(free) char *group = rt_cgroup_name(c, path);
+    AUTO(free) char *cgroup = rt_cgroup_name(c, path);
     int r = cgroup_path_check(path, err);
 
     for (size_t i = 0; r == 0 && i < c->len; i++) {
         const struct cgroup_hierarchy *h = &c->items[i];
 
         if (h->name[0] && !(h->controllers & CGROUP_MADE))
-            r = make_group_in(h, group, err);
+            r = create_in_hierarchy(h, cgroup, err);
     }
     if (r < 0)
         return r;
     if (c->version->number == 1)
-        return apply_device_rules_v1(c, group, rules, len, err);
+        return apply_device_rules_v1(c, cgroup, rules, len, err);
     const struct cgroup_hierarchy *memory = cgroup_hierarchy_of(c, CGROUP_MEMORY);
     AUTO(free) char *dir = cgroup_path_in(c, memory, path, NULL);
     effect("cgroup limit");
-    if (oom_group && (r = memory->access->write(memory, group, "memory.oom.group", "1")) < 0)
+    if (oom_group && (r = memory->access->write(memory, cgroup, "memory.oom.group", "1")) < 0)
         return err_errno(err, -r, "set memory.oom.group of cgroup %s", path);
     return cgroup_devices_attach(dir, rules, len, err);
 }

@@ -139,7 +139,7 @@ static void kill_group(struct worker_job *job)
     (void)rt_cgroup_kill(b->cgroups, b->group, KILL_TIMEOUT_MS, NULL); /* the pod's end does it again */
 }
 
-void container_kill_group(const struct container *c)
+void container_kill_cgroup(const struct container *c)
 {
     struct background *b;
 
@@ -162,14 +162,14 @@ static void move_process(struct worker_job *job)
         (void)file_write_value(AT_FDCWD, b->files[i], pid, NULL); /* it may have ended: then there is nothing to move */
 }
 
-void container_move_conmon(const struct container *c)
+void container_move_monitor(const struct container *c)
 {
     struct background *b;
 
-    if (strv_len(c->s->conmon_moves) == 0 || c->record.conmon_pid <= 0)
+    if (strv_len(c->s->monitor_v2_files) == 0 || c->record.conmon_pid <= 0)
         return;
     b = NEW(struct background);
-    b->files = strv_copy((const char *const *)c->s->conmon_moves);
+    b->files = strv_copy((const char *const *)c->s->monitor_v2_files);
     b->pid = (pid_t)c->record.conmon_pid;
     worker_submit(c->s->loop, WORKER_RUNTIME, &b->job, move_process, background_done);
 }
@@ -179,7 +179,7 @@ void container_kill(struct container *c)
     effect("kill container");
     (void)container_signal(c, SIGKILL); /* gone already is what we want */
     if (c->record.shares_pids)
-        container_kill_group(c);
+        container_kill_cgroup(c);
 }
 
 static void container_on_kill_timer(struct loop_timer *t)
@@ -187,7 +187,7 @@ static void container_on_kill_timer(struct loop_timer *t)
     container_kill(container_of(t, struct container, kill_timer));
 }
 
-void container_give_pipes(const struct container *c, pid_t pid)
+void container_chown_pipes(const struct container *c, pid_t pid)
 {
     const struct rt_sandbox_place *place = rt_sandboxes_place(c->s->sandboxes, c->record.sandbox_id);
     const struct rt_user *user = c->record.user;
@@ -399,11 +399,11 @@ static void start_on_command(struct runtime_command *command, const struct err *
 static int start_through_fifo(const struct container *c, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
-    struct launch_state state;
-    int r = launch_state_read(c->s->state_dir, c->record.id, arena, &state, err);
+    struct init_state state;
+    int r = init_state_read(c->s->state_dir, c->record.id, arena, &state, err);
 
     effect("start");
-    return r < 0 ? r : launch_state_start(c->s->state_dir, &state, err);
+    return r < 0 ? r : init_state_start(c->s->state_dir, &state, err);
 }
 
 static int start_begin(struct container_operation *o)

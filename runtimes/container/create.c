@@ -99,9 +99,9 @@ void container_describe(struct rt_objects *all, const void *config, struct arena
     r->created_wall_ns = clock_wall_ns();
 }
 
-/* ---- conmon ---- */
+/* ---- the monitor ---- */
 
-static void keep_result(struct container *c, const char *program, const struct conmon_result *result)
+static void keep_result(struct container *c, const char *program, const struct monitor_result *result)
 {
     struct container_record *r = &c->record;
 
@@ -113,18 +113,18 @@ static void keep_result(struct container *c, const char *program, const struct c
     }
     r->pid = result->pid;
     r->conmon_pid = result->conmon_pid;
-    container_give_pipes(c, (pid_t)r->pid);
+    container_chown_pipes(c, (pid_t)r->pid);
     if (container_method(c)->runtime == RT_RUNTIME_OCI) /* Older releases of crun and runc do not do this. */
-        launch_reset_cpu_affinity((pid_t)r->pid);
+        init_reset_cpu_affinity((pid_t)r->pid);
     /* One that has ended already has no start time; the watch notices. */
     (void)proc_start_time((pid_t)r->pid, &r->pid_start_ticks);
     if (r->conmon_pid > 0)
         (void)proc_start_time((pid_t)r->conmon_pid, &r->conmon_start_ticks);
 }
 
-static void create_on_conmon(struct conmon_launch *l, const struct conmon_result *result, const struct err *err)
+static void create_on_monitor(struct monitor_launch *l, const struct monitor_result *result, const struct err *err)
 {
-    struct container_operation *o = container_of(l, struct container_operation, conmon);
+    struct container_operation *o = container_of(l, struct container_operation, launch);
     struct container *c = o->op.object;
 
     if (err) {
@@ -140,7 +140,7 @@ static void create_on_conmon(struct conmon_launch *l, const struct conmon_result
     }
     if (!c->record.refused) {
         exits_watch_container(c, false);
-        container_move_conmon(c);
+        container_move_monitor(c);
     }
     container_kind.view(&o->op);
 }
@@ -149,8 +149,8 @@ static void create_launch(struct container_operation *o)
 {
     const struct container *c = o->op.object;
 
-    if ((!o->conmon.pid_path && conmon_launch_spawn(&o->conmon, c, &o->bundle, o->monitor, &o->op.err) < 0) ||
-        conmon_launch_go(&o->conmon, create_on_conmon, &o->op.err) < 0)
+    if ((!o->launch.pid_path && monitor_spawn(&o->launch, c, &o->bundle, o->monitor, &o->op.err) < 0) ||
+        monitor_proceed(&o->launch, create_on_monitor, &o->op.err) < 0)
         rt_create_fail(&o->op);
 }
 
@@ -189,7 +189,7 @@ static void make_bundle_done(struct rt_operation *op)
     if (o->op.err.code == 0 && o->op.task.reported) /* cancelled or too late: do not start it */
         (void)err_set(&o->op.err, -ECANCELED, "cancelled");
     if (o->op.err.code < 0) {
-        conmon_launch_done(&o->conmon);
+        monitor_launch_done(&o->launch);
         rt_create_fail(&o->op);
     } else {
         create_launch(o);
@@ -244,7 +244,7 @@ static void make_bundle(struct rt_operation *op)
     }
     rt_operation_worker(op, WORKER_RUNTIME, make_bundle_run, make_bundle_done);
     if (o->bundle.method->monitor == RT_MONITOR_LAUNCHER) /* create_launch() retries a failed spawn and reports it. */
-        (void)conmon_launch_spawn(&o->conmon, op->object, &o->bundle, o->monitor, &ignored);
+        (void)monitor_spawn(&o->launch, op->object, &o->bundle, o->monitor, &ignored);
 }
 
 /* ---- before anything is made ---- */

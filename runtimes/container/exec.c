@@ -64,7 +64,7 @@ static void on_console(struct loop_fd *f, int events)
         char name[64];
         int terminal;
 
-        if (launch_receive(c->fd, name, sizeof(name), &terminal) < 0 && errno == EAGAIN)
+        if (init_receive_message(c->fd, name, sizeof(name), &terminal) < 0 && errno == EAGAIN)
             return;
         console_done(c);
         c->fn(c, terminal);
@@ -284,7 +284,7 @@ static int exec_launch(struct exec_command *x, const struct container *c, const 
     effect("exec");
     int r = proc_start(&x->proc, &spec, opts, err);
     if (r == 0)
-        container_give_pipes(c, x->proc.pid);
+        container_chown_pipes(c, x->proc.pid);
     return r;
 }
 

@@ -31,14 +31,14 @@
 #define SYNC_MAX_BYTES     (64 * KIB)
 #define LAUNCH_DEADLINE_MS (60 * 1000)
 
-#define CONMON_LINE_FIELDS(F)                      \
+#define MONITOR_LINE_FIELDS(F)                     \
     F(value, int64_t, data, "data", JSON_REQUIRED) \
     F(value, const char *, message, "message", 0)
-JSON_STRUCT(conmon_line, CONMON_LINE_FIELDS);
-JSON_TYPE(conmon_line, CONMON_LINE_FIELDS);
+JSON_STRUCT(monitor_line, MONITOR_LINE_FIELDS);
+JSON_TYPE(monitor_line, MONITOR_LINE_FIELDS);
 
-static char **conmon_command_line(const char *program, const struct container *c,
-                                  const struct rt_container_config *config)
+static char **monitor_command_line(const char *program, const struct container *c,
+                                   const struct rt_container_config *config)
 {
     const struct rt_supervisor *s = c->s;
     char **argv = strv_new();
@@ -76,7 +76,7 @@ static char **conmon_command_line(const char *program, const struct container *c
     return argv;
 }
 
-void conmon_launch_done(struct conmon_launch *l)
+void monitor_launch_done(struct monitor_launch *l)
 {
     if (!l->pid_path)
         return;
@@ -103,42 +103,42 @@ static pid_t read_pid(const char *path)
     return str_to_i64(buf_str(&text), 1, INT32_MAX, &pid) < 0 ? 0 : (pid_t)pid;
 }
 
-static int conmon_parse_line(struct conmon_launch *l, struct arena *a, struct conmon_line *ret, struct err *err)
+static int monitor_parse_line(struct monitor_launch *l, struct arena *a, struct monitor_line *ret, struct err *err)
 {
     if (l->exit.code != 0)
         return err_set(err, -EIO, "the container's supervisor failed with exit code %d: %s", l->exit.code,
                        l->proc.error_out.len > 0 ? runtime_command_message(l->proc.error_out.data) : "no message");
     if (l->line.len == 0)
         return err_set(err, -EIO, "the container's supervisor ended without a message");
-    if (json_decode(&conmon_line_type, l->line.data, l->line.len, NULL, a, ret, err) < 0)
+    if (json_decode(&monitor_line_type, l->line.data, l->line.len, NULL, a, ret, err) < 0)
         return err_wrap(err, "conmon's answer");
     return 0;
 }
 
-static void conmon_finish(struct conmon_launch *l)
+static void monitor_finish(struct monitor_launch *l)
 {
     AUTO(arena_unref) struct arena *a = arena_new(2 * SYNC_MAX_BYTES);
-    struct conmon_line line = { .data = -1 };
-    struct conmon_result result = { .pid = -1 };
+    struct monitor_line line = { .data = -1 };
+    struct monitor_result result = { .pid = -1 };
     struct err err = ERR_INIT;
-    conmon_fn fn = l->fn;
+    monitor_fn fn = l->fn;
 
     if (!fn || !l->exited || !l->answered)
         return;
-    if (conmon_parse_line(l, a, &line, &err) == 0) {
+    if (monitor_parse_line(l, a, &line, &err) == 0) {
         result.conmon_pid = read_pid(l->pid_path);
         result.pid = line.data > 0 ? line.data : -1;
         if (result.pid < 0)
             result.message = str_empty(line.message) ? "the runtime gave no reason"
                                                      : runtime_command_message((char *)(uintptr_t)line.message);
     }
-    conmon_launch_done(l);
+    monitor_launch_done(l);
     fn(l, err.code ? NULL : &result, err.code ? &err : NULL);
 }
 
-static void conmon_on_sync(struct loop_fd *f, int events)
+static void monitor_on_sync(struct loop_fd *f, int events)
 {
-    struct conmon_launch *l = container_of(f, struct conmon_launch, sync);
+    struct monitor_launch *l = container_of(f, struct monitor_launch, sync);
     char *room = buf_reserve(&l->line, 4096);
     ssize_t n = room ? read(l->sync_fd, room, 4096) : 0;
 
@@ -151,36 +151,36 @@ static void conmon_on_sync(struct loop_fd *f, int events)
         return;
     loop_fd_stop(&l->sync);
     l->answered = true;
-    conmon_finish(l);
+    monitor_finish(l);
 }
 
-static void conmon_on_child_exit(struct proc *p, const struct proc_exit *exit)
+static void monitor_on_child_exit(struct proc *p, const struct proc_exit *exit)
 {
-    struct conmon_launch *l = container_of(p, struct conmon_launch, proc);
+    struct monitor_launch *l = container_of(p, struct monitor_launch, proc);
 
     l->exited = true;
     l->exit = *exit;
     if (exit->code != 0)
         l->answered = true; /* no answer comes */
-    conmon_finish(l);
+    monitor_finish(l);
 }
 
-static void conmon_on_deadline(struct loop_timer *t)
+static void monitor_on_deadline(struct loop_timer *t)
 {
-    struct conmon_launch *l = container_of(t, struct conmon_launch, deadline);
+    struct monitor_launch *l = container_of(t, struct monitor_launch, deadline);
     struct err err = ERR_INIT;
-    conmon_fn fn = l->fn;
+    monitor_fn fn = l->fn;
 
     (void)err_set(&err, -ETIMEDOUT, "the runtime's create took longer than %d s", LAUNCH_DEADLINE_MS / 1000);
-    conmon_launch_done(l);
+    monitor_launch_done(l);
     fn(l, NULL, &err);
 }
 
-static int conmon_spawn(struct conmon_launch *l, const struct container *c, const struct rt_bundle *b,
-                        const char *program, int sync_write_fd, struct err *err)
+static int monitor_start_process(struct monitor_launch *l, const struct container *c, const struct rt_bundle *b,
+                                 const char *program, int sync_write_fd, struct err *err)
 {
     const struct rt_supervisor *s = c->s;
-    AUTO(strv_free) char **argv = conmon_command_line(program, c, b->config);
+    AUTO(strv_free) char **argv = monitor_command_line(program, c, b->config);
     /* The last two are for a program in conmon's place. malloc's cache would keep freed pages for good. */
     const char *const env[] = { "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "_OCI_SYNCPIPE=3",
                                 l->waits ? "_OCI_STARTPIPE=3" : NULL, "GLIBC_TUNABLES=glibc.malloc.tcache_count=0",
@@ -195,46 +195,46 @@ static int conmon_spawn(struct conmon_launch *l, const struct container *c, cons
         .fds_len = 1,
         .death_signal = SIGKILL,
         .mount_ns_fd = b->mount_ns_fd,
-        .cgroup_procs = (const char *const *)s->conmon_joins,
+        .cgroup_procs = (const char *const *)s->monitor_v1_files,
     };
     struct proc_opts opts = { .capture_error = true };
 
     effect("conmon");
     int r = proc_start(&l->proc, &spec, &opts, err);
-    if (r != -ENOENT || !s->conmon_group || rt_cgroup_make(s->cgroups, s->conmon_group, NULL, NULL) < 0)
+    if (r != -ENOENT || !s->monitor_cgroup || rt_cgroup_make(s->cgroups, s->monitor_cgroup, NULL, NULL) < 0)
         return r;
     err_clear(err); /* the empty group had been removed: it is there again */
     return proc_start(&l->proc, &spec, &opts, err);
 }
 
-int conmon_launch_spawn(struct conmon_launch *l, const struct container *c, const struct rt_bundle *b,
-                        const char *program, struct err *err)
+int monitor_spawn(struct monitor_launch *l, const struct container *c, const struct rt_bundle *b, const char *program,
+                  struct err *err)
 {
     int fds[2];
     int r;
 
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
         return err_errno(err, errno, "socketpair");
-    *l = (struct conmon_launch){ .sync_fd = fds[0], .waits = b->method->monitor == RT_MONITOR_LAUNCHER };
+    *l = (struct monitor_launch){ .sync_fd = fds[0], .waits = b->method->monitor == RT_MONITOR_LAUNCHER };
     buf_init(&l->line, SYNC_MAX_BYTES);
     l->pid_path = xasprintf("%s/conmon.pid", c->object.dir);
-    proc_init(&l->proc, c->s->loop, "conmon", conmon_on_child_exit);
-    loop_fd_init(&l->sync, c->s->loop, "conmon answer", conmon_on_sync);
-    loop_timer_init(&l->deadline, c->s->loop, "conmon deadline", conmon_on_deadline);
+    proc_init(&l->proc, c->s->loop, "conmon", monitor_on_child_exit);
+    loop_fd_init(&l->sync, c->s->loop, "conmon answer", monitor_on_sync);
+    loop_timer_init(&l->deadline, c->s->loop, "conmon deadline", monitor_on_deadline);
     (void)fcntl(l->sync_fd, F_SETFL, O_NONBLOCK);
-    r = conmon_spawn(l, c, b, program, fds[1], err);
+    r = monitor_start_process(l, c, b, program, fds[1], err);
     (void)close(fds[1]);
     if (r < 0)
-        conmon_launch_done(l);
+        monitor_launch_done(l);
     return r;
 }
 
-int conmon_launch_go(struct conmon_launch *l, conmon_fn fn, struct err *err)
+int monitor_proceed(struct monitor_launch *l, monitor_fn fn, struct err *err)
 {
     int r = loop_fd_start(&l->sync, l->sync_fd, LOOP_READ);
 
     if (r < 0) {
-        conmon_launch_done(l);
+        monitor_launch_done(l);
         return err_errno(err, -r, "watch conmon");
     }
     l->fn = fn;
@@ -246,7 +246,7 @@ int conmon_launch_go(struct conmon_launch *l, conmon_fn fn, struct err *err)
     return 0;
 }
 
-int conmon_reopen_log(const char *dir, struct err *err)
+int monitor_reopen_log(const char *dir, struct err *err)
 {
     AUTO(free) char *path = xasprintf("%s/ctl", dir);
     AUTO(close) int fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);

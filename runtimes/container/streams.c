@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Streams of a container's own process, and connections to ports inside a sandbox. */
+/* streams.c - attach to a container's init process, and port-forward into a sandbox. */
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -18,11 +18,13 @@
 #include "supervisor.h"
 
 /*
- * ---- attach: conmon serves the process's stdin and outputs on a socket in the bundle, in packets whose first byte
- * says which output they are of; what is sent to it goes to stdin. Terminal sizes are lines to the pipe "ctl". ----
+ * ---- attach ----
+ *
+ * The monitor serves the process's streams on a socket in the bundle. The first byte of each packet names the output
+ * stream, and received packets go to stdin. The terminal is resized through the FIFO "ctl".
  */
 
-/* A bundle's path may be longer than a socket's address: its folder is named by a descriptor. */
+/* The bundle's path may not fit into a socket address, so the directory is named through a descriptor. */
 static int attach_connect(const char *dir, bool with_input, int *ret_fd, struct err *err)
 {
     AUTO(close) int dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -108,8 +110,10 @@ bool container_is_running(struct rt_containers *cs, const char *id)
 }
 
 /*
- * ---- port-forward: to the sandbox's localhost, as IPv4 and then, where nobody listens, as IPv6. A socket stays in the
- * namespace where it was made; connecting it is this loop's business. ----
+ * ---- port-forward ----
+ *
+ * The connection goes to the sandbox's localhost, over IPv4 and then over IPv6. A child creates the socket in the
+ * sandbox's network namespace, and the event loop connects it.
  */
 
 enum { CONNECT_BOUND_MS = 30 * 1000 };
@@ -152,7 +156,7 @@ static void dial_end(struct dial *d)
     const struct rt_streams streams = { .stdin_fd = d->fd, .stdout_fd = d->fd, .stderr_fd = -1, .terminal_fd = -1 };
 
     loop_fd_stop(&d->source);
-    if (!d->task.reported) /* else it is closed with the rest */
+    if (!d->task.reported) /* Otherwise dial_free() closes it. */
         d->fd = -1;
     rt_task_end(&d->task, NULL, &streams);
 }

@@ -143,7 +143,7 @@ static void container_reopen_log(struct rt_operation *o)
     if (refuse_unless_alive(o))
         return;
     effect("reopen log");
-    (void)conmon_reopen_log(((const struct container *)o->object)->object.dir, &o->err);
+    (void)monitor_reopen_log(((const struct container *)o->object)->object.dir, &o->err);
     rt_operation_end(o);
 }
 
@@ -182,19 +182,19 @@ static const struct rt_containers_ops ops = {
     .port_forward = port_forward_call,
 };
 
-static int make_conmon_group(struct rt_supervisor *s, const char *path, struct err *err)
+static int create_monitor_cgroup(struct rt_supervisor *s, const char *path, struct err *err)
 {
     int r;
 
     if (!path || !s->cgroups)
         return 0;
-    s->conmon_group = arena_strdup(s->arena, path);
+    s->monitor_cgroup = arena_strdup(s->arena, path);
     effect("conmon group");
     r = rt_cgroup_make(s->cgroups, path, NULL, err);
     if (r == 0)
-        s->conmon_joins = rt_cgroup_join_files(s->cgroups, path, RT_CGROUP_JOIN_V1);
+        s->monitor_v1_files = rt_cgroup_join_files(s->cgroups, path, RT_CGROUP_JOIN_V1);
     if (r == 0)
-        s->conmon_moves = rt_cgroup_join_files(s->cgroups, path, RT_CGROUP_JOIN_V2);
+        s->monitor_v2_files = rt_cgroup_join_files(s->cgroups, path, RT_CGROUP_JOIN_V2);
     return r;
 }
 
@@ -238,7 +238,7 @@ int rt_supervisor_new(struct loop *loop, const struct rt_supervise_config *confi
     if (r == 0)
         r = path_mkdirs(s->state_dir, 0700, err);
     if (r == 0)
-        r = make_conmon_group(s, config->conmon_cgroup, err);
+        r = create_monitor_cgroup(s, config->conmon_cgroup, err);
     if (r == 0)
         r = exits_watch(s, err); /* before the adoption, so that no exit falls between */
     s->objects.observed = config->observes;
@@ -268,8 +268,8 @@ struct rt_supervisor *rt_supervisor_free(struct rt_supervisor *s)
     if (s->null_fd >= 0)
         (void)close(s->null_fd);
     arena_unref(s->arena);
-    strv_free(s->conmon_joins);
-    strv_free(s->conmon_moves);
+    strv_free(s->monitor_v1_files);
+    strv_free(s->monitor_v2_files);
     free(s);
     return NULL;
 }
@@ -328,7 +328,7 @@ static void exits_ended(struct container *c, bool quiet)
     exits_unwatch_container(c);
     /* In a pid namespace of its own nothing survives the first process. In a shared one it may. */
     if (c->record.shares_pids)
-        container_kill_group(c);
+        container_kill_cgroup(c);
     if (!quiet) {
         if (c->oom_killed)
             exits_report(c, RT_EVENT_CONTAINER_OOM);

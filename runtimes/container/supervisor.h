@@ -23,8 +23,8 @@
 #include "container/supervise.h"
 #include "operation/object.h"
 
-/* The record is rewritten before each step that makes something (the bundle, the start) and after those whose result a
- * successor could not find out again (pids). A process is named by pid and start time. */
+/* The record is rewritten before each step that creates something (the bundle, the start), and after each step whose
+ * result a restarted agent could not recover (the pids). A process is identified by its pid and start time. */
 #define CONTAINER_RECORD_FIELDS(F)                                                                          \
     RT_RECORD_FIELDS(F)                                                                                     \
     RT_CONTAINER_FIELDS(F)                                                                                  \
@@ -49,11 +49,11 @@ struct rt_supervisor {
     struct rt_objects objects;
     struct arena *arena; /* of the strings that follow */
     const char *run_dir, *exits_dir, *state_dir;
-    const char *conmon, *launcher, *cgroup_prefix, *conmon_group; /* conmon_group: NULL: none of its own */
+    const char *conmon, *launcher, *cgroup_prefix, *monitor_cgroup; /* monitor_cgroup may be NULL */
     enum rt_cgroup_weights weights;
     bool launcher_is_default;
-    char **conmon_joins; /* files of its group, version 1: joined before it is executed; NULL: it stays with us */
-    char **conmon_moves; /* version 2: it is moved afterwards, off the path of the start */
+    char **monitor_v1_files; /* the v1 cgroup files that a monitor joins before execve; may be NULL */
+    char **monitor_v2_files; /* A monitor is moved to these v2 cgroups after the container is created. */
     struct rt_cgroups *cgroups;
     struct rt_sandboxes *sandboxes;
     struct rt_bundler *bundlers;
@@ -80,61 +80,62 @@ struct container {
     bool supervisor_lost;
     bool ended_unseen; /* exited, but its exit code is lost */
     bool start_asked;  /* makes a refused container EXITED */
-    int watch_fd;      /* pidfd of conmon, or of the container when conmon is lost; -1 */
+    int watch_fd;      /* pidfd of the monitor, or of the container if the monitor has died; -1: none */
     struct loop_fd watch;
-    struct list for_exit; /* struct rt_operation.task: those that wait for the exit */
+    struct list for_exit; /* the operations that wait for the exit */
     struct loop_timer kill_timer;
     int64_t kill_at_ms; /* boot time; 0: no stop under way */
 };
 
-/* ---- monitor.c: one call of the OCI runtime's command line, outside of conmon ---- */
+/* ---- monitor.c: one command of the OCI runtime, called without a monitor ---- */
 struct runtime_command;
-/* err: filled when the command could not be run, ran too long or failed; its message is the runtime's own. */
+/* err is set if the command could not be run, timed out or failed. It holds the runtime's own message. */
 typedef void (*runtime_command_fn)(struct runtime_command *c, const struct err *err);
 struct runtime_command {
     struct proc proc;
     runtime_command_fn fn;
     const char *verb;
 };
-/* The runtime with its options, the verb and args, which may be NULL. Caller owns. Pure */
+/* Builds the command line from the runtime, its options, the verb and args, which may be NULL. The caller owns it.
+ * Pure. */
 char **runtime_command_line(const struct rt_supervisor *s, const char *runtime, const char *verb,
                             const char *const *args);
-/* args: NULL-terminated, after the verb. On an error fn does not come. */
+/* args is NULL-terminated and follows the verb. fn is not called if this returns an error. */
 int runtime_command_start(struct runtime_command *c, const struct rt_supervisor *s, const char *runtime,
                           const char *verb, const char *const *args, runtime_command_fn fn, struct err *err);
-/* Whether the runtime has started the container, or reports its end. Not known: it has not, and start will say so.
- * Blocking. */
+/* Asks the runtime whether the container has been started or has exited. Returns false if that is unknown. Blocking. */
 bool runtime_command_has_started(const struct rt_supervisor *s, const char *runtime, const char *id);
-/* The text that a runtime printed, made fit for one line: the message of its last line of log, without colours,
- * "time=… level=…" and the like. text is changed in place; the result points into it. Pure. */
+/* Extracts the message from the last line of a runtime's log, without fields such as "time=" and "level=". It changes
+ * text, and the result points into it. Pure. */
 const char *runtime_command_message(char *text);
-/* Why a program was not run, naming it also where the runtime does not; in the arena. program may be NULL. Pure. */
+/* Copies the runtime's error into the arena, and adds the program's name if it is missing. program may be NULL.
+ * Pure. */
 const char *runtime_command_refusal(struct arena *a, const char *program, const char *message);
 
 enum { SIGNAL_NAME_BYTES = 24 };
-/* "SIGTERM", "term", "15", "SIGRTMIN+3" as a number. 0; -EINVAL. Pure. */
+/* Parses a signal such as "SIGTERM", "term", "15" or "SIGRTMIN+3". Returns -EINVAL if it is unknown. Pure. */
 int signal_name_parse(const char *name, int *ret_signal);
-/* As the API writes it: "SIGTERM", "SIGRTMIN+3". 0; -EINVAL: there is none of this number. Pure. */
+/* Prints a signal in the API's spelling, such as "SIGRTMIN+3". Returns -EINVAL if it is unknown. Pure. */
 int signal_name_print(int signum, char ret[SIGNAL_NAME_BYTES]);
 
 /* ---- monitor.c ---- */
 /*
- * conmon forks: the process started here ends at once, having written the pid of the one that stays to
- * DIR/conmon.pid. That one calls the runtime's create and writes one line of JSON to the pipe named by
- * _OCI_SYNCPIPE: the pid of the container's first process, or -1 and what the runtime said.
+ * A monitor forks. The spawned process writes its child's pid to DIR/conmon.pid and exits. The child creates the
+ * container, and writes one line of JSON to the descriptor in _OCI_SYNCPIPE: the pid of the init process, or -1 and the
+ * runtime's error.
  *
- * A program in conmon's place first waits for a byte there (_OCI_STARTPIPE), and ends if none comes. So it is spawned
- * while its bundle is still being made.
+ * oarsman-run first waits for one byte on _OCI_STARTPIPE, and exits if none comes. It can therefore be spawned while
+ * the bundle is still being written.
  */
-struct conmon_launch;
-struct conmon_result {
+struct monitor_launch;
+struct monitor_result {
     int64_t pid;         /* of the container; -1: refused */
-    const char *message; /* what the runtime said then */
-    pid_t conmon_pid;    /* 0: not known (it has gone) */
+    const char *message; /* the runtime's error if pid is -1 */
+    pid_t conmon_pid;    /* 0: the monitor has already exited */
 };
-/* Exactly one of result and err. Borrowed. */
-typedef void (*conmon_fn)(struct conmon_launch *l, const struct conmon_result *result, const struct err *err);
-struct conmon_launch {
+/* Exactly one of result and err is set. Both are borrowed. */
+typedef void (*monitor_fn)(struct monitor_launch *l, const struct monitor_result *result, const struct err *err);
+struct monitor_launch {
     struct proc proc;
     struct loop_fd sync;
     struct loop_timer deadline;
@@ -143,32 +144,33 @@ struct conmon_launch {
     bool waits, exited, answered;
     struct proc_exit exit;
     char *pid_path; /* NULL: nothing is spawned */
-    conmon_fn fn;
+    monitor_fn fn;
 };
 /* program: the absolute path of the monitor of the bundle's method. */
-int conmon_launch_spawn(struct conmon_launch *l, const struct container *c, const struct rt_bundle *b,
-                        const char *program, struct err *err);
-/* The bundle is there. On an error the launch is done, and fn does not come. */
-int conmon_launch_go(struct conmon_launch *l, conmon_fn fn, struct err *err);
-void conmon_launch_done(struct conmon_launch *l); /* in the place of that; nothing spawned is fine */
-/* Writes one order to DIR/ctl. Does not block; -ENXIO: no conmon listens. */
-int conmon_reopen_log(const char *dir, struct err *err);
+int monitor_spawn(struct monitor_launch *l, const struct container *c, const struct rt_bundle *b, const char *program,
+                  struct err *err);
+/* Call this when the bundle is complete. After an error, l has been released and fn is not called. */
+int monitor_proceed(struct monitor_launch *l, monitor_fn fn, struct err *err);
+/* Releases l instead. It does nothing if no monitor was spawned. */
+void monitor_launch_done(struct monitor_launch *l);
+/* Writes the request to DIR/ctl without blocking. Returns -ENXIO if no monitor is reading. */
+int monitor_reopen_log(const char *dir, struct err *err);
 
 /* ---- operations ---- */
 
 struct container_operation {
     struct rt_operation op; /* first */
     struct runtime_command command;
-    struct conmon_launch conmon;
+    struct monitor_launch launch;
     /* create */
     struct rt_bundle bundle;
-    const struct rt_bundler *bundler; /* the one that makes it */
+    const struct rt_bundler *bundler; /* the backend that has accepted the container */
     const char *monitor;              /* absolute path */
     /* unmake */
     struct err command_err;
     unsigned pending; /* steps that run side by side */
     /* start */
-    bool begun_before; /* by a predecessor, whose start may still run */
+    bool begun_before; /* An earlier agent has called start, which may still be running. */
     bool has_started;
     /* stop */
     int64_t grace_ms;
@@ -180,28 +182,29 @@ struct container_operation {
 /* ---- container.c ---- */
 extern const struct rt_kind container_kind;
 enum rt_container_state container_state(const struct container *c);  /* Pure */
-bool container_is_alive(const struct container *c);                  /* made, and it has not ended. Pure */
+bool container_is_alive(const struct container *c);                  /* It was created and has not exited. Pure. */
 struct rt_container container_show(const struct container *c);       /* strings are c's */
 const struct rt_method *container_method(const struct container *c); /* Pure */
-/* Waits beside the other operations, and comes back with next() when the container has exited. */
+/* Calls next() when the container has exited. */
 void container_wait_for_exit(struct rt_operation *o, rt_operation_fn next);
-/* To the container's first process, if it is still that. 0; -ESRCH: it has ended. */
+/* Sends a signal to the init process. Returns -ESRCH if it has exited. */
 int container_signal(const struct container *c, int signum);
 void container_kill(struct container *c); /* SIGKILL, now */
-/* The pipes that process pid has for its input and outputs become the container's user's, who may open them once more
- * (/dev/stderr). Of a pod with a user namespace of its own: elsewhere the runtime does it. */
-void container_give_pipes(const struct container *c, pid_t pid);
-/* Kills whatever is left in its group, in a worker. */
-void container_kill_group(const struct container *c);
-void container_move_conmon(const struct container *c); /* into its group, with version 2; likewise */
+/* Gives the pipes among the standard streams of process pid to the container's user, so that it can open /dev/stderr.
+ * This is needed only in a user namespace; elsewhere the runtime does it. */
+void container_chown_pipes(const struct container *c, pid_t pid);
+/* Kills all remaining processes of the container's cgroup, on a worker. */
+void container_kill_cgroup(const struct container *c);
+void container_move_monitor(const struct container *c); /* Moves the monitor into its v2 cgroup, on a worker. */
 
-/* ---- supervise.c: how the end of a container or of its supervisor becomes known ---- */
+/* ---- supervise.c: detects the exit of a container or of its monitor ---- */
 int exits_watch(struct rt_supervisor *s, struct err *err);
 void exits_unwatch(struct rt_supervisor *s);
-/* Watches the supervisor of a made container; notices at once what has happened already, with events or without. */
+/* Watches the monitor of a created container, and handles an exit that has already happened. quiet suppresses
+ * events. */
 void exits_watch_container(struct container *c, bool quiet);
 void exits_unwatch_container(struct container *c);
-bool exits_collect(struct container *c); /* reads exits/ID; false: there is none */
+bool exits_collect(struct container *c); /* Reads exits/ID, and returns false if that does not exist. */
 
 /* ---- create.c, remove.c: struct rt_kind says what they are for ---- */
 const void *container_copy_config(struct arena *a, const void *config);
@@ -224,4 +227,4 @@ struct rt_op *attach_call(struct rt_containers *cs, const char *id, bool with_in
 bool container_is_running(struct rt_containers *cs, const char *id);
 struct rt_op *port_forward_call(struct rt_containers *cs, const char *sandbox_id, uint16_t port,
                                 const struct rt_call *call);
-void exec_end_all(struct rt_supervisor *s); /* kills them, and says so */
+void exec_end_all(struct rt_supervisor *s); /* Kills all streaming execs, and reports their end. */

@@ -20,8 +20,8 @@
 
 enum { REMOVE_MS = 2000, CPUS_MAX = 8192 /* the largest CONFIG_NR_CPUS */ };
 
-int launch_group_path(const struct oci_config *c, const char *given, struct arena *arena, const char **ret,
-                      struct err *err)
+int init_cgroup_path(const struct oci_config *c, const char *given, struct arena *arena, const char **ret,
+                     struct err *err)
 {
     const char *path = c->linux_.cgroups_path;
 
@@ -29,12 +29,12 @@ int launch_group_path(const struct oci_config *c, const char *given, struct aren
     if (given || str_empty(path))
         return 0;
     if (strchr(path, ':'))
-        return err_set(err, -EOPNOTSUPP, "linux.cgroupsPath: \"%s\" is systemd's, which is not supported", path);
+        return err_set(err, -EOPNOTSUPP, "linux.cgroupsPath: the systemd notation \"%s\" is not supported", path);
     *ret = path[0] == '/' ? path : arena_printf(arena, "/%s", path);
     return *ret ? 0 : err_set(err, -E2BIG, "linux.cgroupsPath: too long");
 }
 
-static int read_rules(const struct oci_resources *r, struct rt_device_rule *ret, struct err *err)
+static int read_device_rules(const struct oci_resources *r, struct rt_device_rule *ret, struct err *err)
 {
     for (size_t i = 0; i < r->devices.len; i++) {
         const struct oci_device_rule *d = &r->devices.items[i];
@@ -51,7 +51,7 @@ static int read_rules(const struct oci_resources *r, struct rt_device_rule *ret,
     return 0;
 }
 
-static int make_limited(const struct oci_resources *r, const char *path, char ***ret_files, struct err *err)
+static int create_with_limits(const struct oci_resources *r, const char *path, char ***ret_files, struct err *err)
 {
     AUTO(rt_cgroups_free) struct rt_cgroups *all = NULL;
     AUTO(free) struct rt_device_rule *rules = xcalloc(r->devices.len + 1, sizeof(*rules));
@@ -63,11 +63,11 @@ static int make_limited(const struct oci_resources *r, const char *path, char **
                                          .pids = r->pids.limit };
     struct rt_cgroup_usage usage;
 
-    if (read_rules(r, rules, err) < 0 || rt_cgroups_open(&config, &all, err) < 0)
+    if (read_device_rules(r, rules, err) < 0 || rt_cgroups_open(&config, &all, err) < 0)
         return err->code;
-    /* All processes of a group end with the container, so a group with foreign processes is refused. */
+    /* All processes of the cgroup are killed with the container, so a cgroup that is in use is refused. */
     if (rt_cgroup_exists(all, path) && rt_cgroup_usage(all, path, &usage, NULL) == 0 && usage.pids > 0)
-        return err_set(err, -EEXIST, "linux.cgroupsPath: there are processes in %s", path);
+        return err_set(err, -EEXIST, "linux.cgroupsPath: the cgroup %s already has processes", path);
     if (rt_cgroup_make(all, path, &limits, err) < 0 ||
         rt_cgroup_make_rest(all, path, rules, r->devices.len, false, err) < 0)
         return err->code;
@@ -75,8 +75,8 @@ static int make_limited(const struct oci_resources *r, const char *path, char **
     return 0;
 }
 
-/* The folder of that file, if it is one of version 2. */
-static int open_v2(const char *file)
+/* Opens the directory of file if that is a v2 cgroup, or returns -1. */
+static int open_v2_directory(const char *file)
 {
     const char *slash = str_has_suffix(file, "/cgroup.procs") ? strrchr(file, '/') : NULL;
     AUTO(free) char *dir = slash ? xstrndup(file, (size_t)(slash - file)) : NULL;
@@ -86,31 +86,30 @@ static int open_v2(const char *file)
     return fd >= 0 && fstatfs(fd, &fs) == 0 && fs.f_type == CGROUP2_SUPER_MAGIC ? TAKE_FD(fd) : -1;
 }
 
-int launch_group_make(const struct oci_config *c, const char *given, const char *path, struct launch_group *ret,
-                      struct err *err)
+int init_cgroup_open(const struct oci_config *c, const char *given, const char *path, struct init_cgroup *ret,
+                     struct err *err)
 {
-    struct launch_group g = { .files = given ? strv_split(given, ':') : strv_new(), .v2_fd = -1 };
+    struct init_cgroup g = { .files = given ? strv_split(given, ':') : strv_new(), .v2_fd = -1 };
     struct statfs fs;
 
-    if (path && make_limited(&c->linux_.resources, path, &g.files, err) < 0)
+    if (path && create_with_limits(&c->linux_.resources, path, &g.files, err) < 0)
         return err->code;
     g.fds = xcalloc(strv_len(g.files) + 1, sizeof(*g.fds));
     for (size_t i = 0; g.files[i]; i++) {
         g.fds[i] = open(g.files[i], O_WRONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
         if (g.fds[i] < 0 || fstatfs(g.fds[i], &fs) < 0)
-            return err_errno(err, errno, "join the group: %s", g.files[i]);
+            return err_errno(err, errno, "join the cgroup: %s", g.files[i]);
         if (fs.f_type != CGROUP_SUPER_MAGIC && fs.f_type != CGROUP2_SUPER_MAGIC)
-            return err_set(err, -EINVAL, "join the group: %s is no file of a control group", g.files[i]);
-        if (g.v2_fd < 0 && (g.v2_fd = open_v2(g.files[i])) >= 0)
-            g.born_in = g.files[i];
+            return err_set(err, -EINVAL, "join the cgroup: %s is not in a cgroup file system", g.files[i]);
+        if (g.v2_fd < 0 && (g.v2_fd = open_v2_directory(g.files[i])) >= 0)
+            g.clone_into = g.files[i];
     }
     *ret = g;
     return 0;
 }
 
-/* clone3() does not tell libc about the child: libc then keeps the parent's thread number, and asks the kernel where it
- * needs the right one. */
-pid_t launch_group_fork(struct launch_group *g, uint64_t flags, int *ret_pidfd)
+/* libc does not know about this child and keeps the parent's thread id. It asks the kernel where the id matters. */
+pid_t init_cgroup_fork(struct init_cgroup *g, uint64_t flags, int *ret_pidfd)
 {
     struct clone_args args = { .flags = flags | CLONE_PIDFD | (g->v2_fd >= 0 ? CLONE_INTO_CGROUP : 0),
                                .pidfd = (uint64_t)(uintptr_t)ret_pidfd,
@@ -120,13 +119,13 @@ pid_t launch_group_fork(struct launch_group *g, uint64_t flags, int *ret_pidfd)
 
     if (pid >= 0 || g->v2_fd < 0)
         return pid;
-    g->born_in = NULL; /* a kernel that cannot do that: joined as the others are */
+    g->clone_into = NULL; /* The kernel lacks CLONE_INTO_CGROUP, so the child joins this cgroup like the others. */
     args.flags &= ~(uint64_t)CLONE_INTO_CGROUP;
     args.cgroup = 0;
     return (pid_t)syscall(SYS_clone3, &args, sizeof(args));
 }
 
-void launch_reset_cpu_affinity(pid_t pid)
+void init_reset_cpu_affinity(pid_t pid)
 {
     cpu_set_t all[CPUS_MAX / CPU_SETSIZE];
 
@@ -134,20 +133,20 @@ void launch_reset_cpu_affinity(pid_t pid)
     (void)sched_setaffinity(pid, sizeof(all), all);
 }
 
-int launch_group_join(const struct launch_group *g, struct err *err)
+int init_cgroup_join(const struct init_cgroup *g, struct err *err)
 {
     for (size_t i = 0; g->files[i]; i++) {
-        if (g->files[i] != g->born_in && write(g->fds[i], "0", 1) != 1)
-            return err_errno(err, errno, "join the group: %s", g->files[i]);
+        if (g->files[i] != g->clone_into && write(g->fds[i], "0", 1) != 1)
+            return err_errno(err, errno, "join the cgroup: %s", g->files[i]);
         (void)close(g->fds[i]);
     }
     if (g->v2_fd >= 0)
         (void)close(g->v2_fd);
-    launch_reset_cpu_affinity(0);
+    init_reset_cpu_affinity(0);
     return 0;
 }
 
-bool launch_cgroup_has_controllers_enabled(const struct launch_group *g)
+bool init_cgroup_has_controllers_enabled(const struct init_cgroup *g)
 {
     AUTO(close) int fd = g->v2_fd >= 0 ? openat(g->v2_fd, "cgroup.subtree_control", O_RDONLY | O_CLOEXEC) : -1;
     char first;
@@ -167,7 +166,7 @@ static const char *path_below_cgroup(const char *file, const char *path)
     return NULL;
 }
 
-int launch_cgroup_follow(struct launch_group *g, pid_t pid, struct err *err)
+int init_cgroup_follow(struct init_cgroup *g, pid_t pid, struct err *err)
 {
     AUTO(free) char *path = xasprintf("/proc/%d/cgroup", (int)pid);
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
@@ -179,15 +178,15 @@ int launch_cgroup_follow(struct launch_group *g, pid_t pid, struct err *err)
     if (file_read(AT_FDCWD, path, &text, err) < 0)
         return err->code;
     AUTO(strv_free) char **lines = strv_split(buf_str(&text), '\n');
-    for (char **line = lines; *line && g->born_in; line++)
+    for (char **line = lines; *line && g->clone_into; line++)
         if (str_has_prefix(*line, "0::"))
-            below = path_below_cgroup(g->born_in, *line + strlen("0::"));
+            below = path_below_cgroup(g->clone_into, *line + strlen("0::"));
     if (!below)
         return 0;
     if (path_open_beneath(g->v2_fd, below, O_RDONLY | O_DIRECTORY, 0, &dir_fd, err) < 0 ||
         path_open_beneath(dir_fd, "cgroup.procs", O_WRONLY, 0, &procs_fd, err) < 0)
-        return err_wrap(err, "join the cgroup of the container's first process");
-    while (g->files[index] != g->born_in)
+        return err_wrap(err, "join the cgroup of the container's init process");
+    while (g->files[index] != g->clone_into)
         index++;
     (void)close(g->fds[index]);
     (void)close(g->v2_fd);
@@ -196,11 +195,11 @@ int launch_cgroup_follow(struct launch_group *g, pid_t pid, struct err *err)
     return 0;
 }
 
-void launch_group_remove(const char *made)
+void init_cgroup_remove(const char *path)
 {
     AUTO(rt_cgroups_free) struct rt_cgroups *all = NULL;
     const struct rt_cgroups_config config = { .prefix = NULL };
 
-    if (!str_empty(made) && rt_cgroups_open(&config, &all, NULL) == 0)
-        (void)rt_cgroup_remove(all, made, REMOVE_MS, NULL); /* a group that stays is empty, and does no harm */
+    if (!str_empty(path) && rt_cgroups_open(&config, &all, NULL) == 0)
+        (void)rt_cgroup_remove(all, path, REMOVE_MS, NULL); /* A cgroup that remains is empty and harmless. */
 }

@@ -23,46 +23,46 @@
 
 #define DELETE_WAIT_MS 10000
 
-/* ---- commands on a container that exists ---- */
+/* ---- commands for an existing container ---- */
 
-static int read_state(const struct launch_options *o, struct arena **arena, struct launch_state *ret, struct err *err)
+static int read_state(const struct init_options *o, struct arena **arena, struct init_state *ret, struct err *err)
 {
     *arena = arena_new(64 * KIB);
-    return launch_state_read(o->root, o->id, *arena, ret, err);
+    return init_state_read(o->root, o->id, *arena, ret, err);
 }
 
-static int command_start(const struct launch_options *o, struct err *err)
+static int command_start(const struct init_options *o, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = NULL;
-    struct launch_state s;
+    struct init_state s;
     int r = read_state(o, &arena, &s, err);
 
-    return r < 0 ? r : launch_state_start(o->root, &s, err);
+    return r < 0 ? r : init_state_start(o->root, &s, err);
 }
 
-static int command_state(const struct launch_options *o, struct err *err)
+static int command_state(const struct init_options *o, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = NULL;
     AUTO(buf_done) struct buf text = BUF_TEXT;
     struct json_writer w = JSON_WRITER(&text);
-    struct launch_state s;
-    enum launch_status status;
+    struct init_state s;
+    enum init_status status;
 
     if (read_state(o, &arena, &s, err) < 0)
         return err->code;
-    status = launch_state_status(o->root, &s);
+    status = init_state_status(o->root, &s);
     json_write_object(&w);
     json_write_key_string(&w, "ociVersion", "1.0.2");
     json_write_key_string(&w, "id", s.id);
-    json_write_key_string(&w, "status", launch_status_name(status));
-    json_write_key_int(&w, "pid", status == LAUNCH_STOPPED ? 0 : s.pid);
+    json_write_key_string(&w, "status", init_status_name(status));
+    json_write_key_int(&w, "pid", status == INIT_STOPPED ? 0 : s.pid);
     json_write_key_string(&w, "bundle", s.bundle);
     json_write_end(&w);
     return puts(buf_str(&text)) < 0 ? err_errno(err, errno, "write") : 0;
 }
 
-/* "TERM", "SIGTERM", "15". */
-static int signal_of(const char *text, struct err *err)
+/* Accepts "TERM", "SIGTERM" and "15". */
+static int parse_signal_argument(const char *text, struct err *err)
 {
     int64_t number;
 
@@ -76,48 +76,49 @@ static int signal_of(const char *text, struct err *err)
             if (sigabbrev_np(i) && strcasecmp(sigabbrev_np(i), name) == 0)
                 return i;
     }
-    return err_set(err, -EINVAL, "\"%s\" is no signal", text);
+    return err_set(err, -EINVAL, "unknown signal \"%s\"", text);
 }
 
-static int command_kill(const struct launch_options *o, struct err *err)
+static int command_kill(const struct init_options *o, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = NULL;
-    struct launch_state s;
-    int signum = signal_of(str_or(o->argument, "TERM"), err);
+    struct init_state s;
+    int signum = parse_signal_argument(str_or(o->argument, "TERM"), err);
 
     if (signum < 0 || read_state(o, &arena, &s, err) < 0)
         return err->code;
-    return launch_state_signal(&s, signum, err);
+    return init_state_signal(&s, signum, err);
 }
 
-static int command_delete(const struct launch_options *o, struct err *err)
+static int command_delete(const struct init_options *o, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = NULL;
-    enum launch_status status = LAUNCH_STOPPED;
-    struct launch_state s;
+    enum init_status status = INIT_STOPPED;
+    struct init_state s;
     int r = read_state(o, &arena, &s, err);
 
     if (r == -ENOENT && o->force) {
         err_clear(err);
-        return launch_state_remove(o->root, o->id, err); /* half made: its process ended with "create" */
+        /* An interrupted "create" has taken the process with it. */
+        return init_state_remove(o->root, o->id, err);
     }
     if (r == 0 && !o->force)
-        status = launch_state_status(o->root, &s);
-    if (status != LAUNCH_STOPPED)
-        return err_set(err, -EBUSY, "container %s is %s: --force ends it", o->id, launch_status_name(status));
+        status = init_state_status(o->root, &s);
+    if (status != INIT_STOPPED)
+        return err_set(err, -EBUSY, "container %s is %s: use --force to kill it", o->id, init_status_name(status));
     if (r < 0)
         return r;
-    if (launch_state_signal(&s, SIGKILL, NULL) == 0 && !launch_state_wait(&s, DELETE_WAIT_MS))
-        return err_set(err, -ETIMEDOUT, "container %s does not end", o->id);
-    launch_group_remove(s.cgroup);
-    return launch_state_remove(o->root, o->id, err);
+    if (init_state_signal(&s, SIGKILL, NULL) == 0 && !init_state_wait(&s, DELETE_WAIT_MS))
+        return err_set(err, -ETIMEDOUT, "container %s did not exit after SIGKILL", o->id);
+    init_cgroup_remove(s.cgroup);
+    return init_state_remove(o->root, o->id, err);
 }
 
 /* ---- the command line ---- */
 
 static const struct command {
     const char *name;
-    int (*run)(const struct launch_options *o, struct err *err); /* NULL: the program's own */
+    int (*run)(const struct init_options *o, struct err *err); /* NULL: the program supplies it */
     const char *help;
 } commands[] = {
     { "create", NULL, "[--bundle DIR] [--pid-file FILE] [--console-socket SOCKET] ID" },
@@ -128,8 +129,8 @@ static const struct command {
     { "exec", NULL, "--process FILE [--console-socket SOCKET] ID" },
 };
 
-/* The last one there is the program's own exec, which not every program has. */
-static size_t commands_len(const struct launch_program *p)
+/* The last command is exec, which not every program has. */
+static size_t commands_len(const struct init_program *p)
 {
     return ARRAY_LEN(commands) - !p->exec;
 }
@@ -150,7 +151,7 @@ static const struct option long_options[] = {
     { NULL, 0, NULL, 0 },
 };
 
-static int usage(const struct launch_program *p, FILE *to)
+static int usage(const struct init_program *p, FILE *to)
 {
     (void)fprintf(to, "usage: %s [--root DIR] %s[--log FILE] [--log-format text|json] COMMAND\n\n", p->name,
                   p->defaults.cache ? "[--cache DIR] " : "");
@@ -159,8 +160,8 @@ static int usage(const struct launch_program *p, FILE *to)
     return to == stdout ? 0 : 2;
 }
 
-/* Callers read the last line of their log; people read standard error. */
-static void report_error(const struct launch_options *o, int log_fd, const char *message)
+/* The error goes to the log for the calling program, and to standard error for people. */
+static void report_error(const struct init_options *o, int log_fd, const char *message)
 {
     AUTO(buf_done) struct buf line = BUF_TEXT;
     struct json_writer w = JSON_WRITER(&line);
@@ -176,20 +177,20 @@ static void report_error(const struct launch_options *o, int log_fd, const char 
     }
     buf_putc(&line, '\n');
     if (log_fd >= 0)
-        (void)file_write_all(log_fd, line.data, line.len, NULL); /* it stands on standard error, too */
+        (void)file_write_all(log_fd, line.data, line.len, NULL); /* The message is on standard error as well. */
 }
 
-static const char *absolute(const char *path) /* lives as long as the process */
+static const char *to_absolute_path(const char *path) /* The result is never freed. */
 {
     AUTO(free) char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);
 
     return here ? xasprintf("%s/%s", here, path) : path;
 }
 
-static int run_command(const struct launch_program *p, struct launch_options *o, const char *name, char **rest,
+static int run_command(const struct init_program *p, struct init_options *o, const char *name, char **rest,
                        int rest_len)
 {
-    /* Now: a command may leave the place where that path means something. */
+    /* The log is opened first, because a command may enter another mount namespace. */
     AUTO(close) int log_fd = o->log ? open(o->log, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600) : -1;
     struct err err = ERR_INIT;
     size_t i = 0;
@@ -198,7 +199,7 @@ static int run_command(const struct launch_program *p, struct launch_options *o,
     while (i < commands_len(p) && !str_eq(commands[i].name, name))
         i++;
     if (i == commands_len(p))
-        (void)err_set(&err, -EINVAL, "\"%s\" is no command: see --help", name);
+        (void)err_set(&err, -EINVAL, "unknown command \"%s\": see --help", name);
     else if (rest_len < 1 || rest_len > (commands[i].run == command_kill ? 2 : 1))
         (void)err_set(&err, -EINVAL, "usage: %s %s %s", p->name, name, commands[i].help);
     if (err.code == 0) {
@@ -212,9 +213,9 @@ static int run_command(const struct launch_program *p, struct launch_options *o,
     return 1;
 }
 
-int launch_command_line(const struct launch_program *p, int argc, char **argv)
+int init_run_command_line(const struct init_program *p, int argc, char **argv)
 {
-    struct launch_options o = p->defaults;
+    struct init_options o = p->defaults;
     int option;
 
     while ((option = getopt_long(argc, argv, "b:fhv", long_options, NULL)) != -1)
@@ -247,7 +248,7 @@ int launch_command_line(const struct launch_program *p, int argc, char **argv)
             o.force = true;
             break;
         case 'a':
-            break; /* --all: there is one process */
+            break; /* --all is accepted, and only the init process gets the signal. */
         case 'h':
             return usage(p, stdout);
         case 'v':
@@ -257,12 +258,12 @@ int launch_command_line(const struct launch_program *p, int argc, char **argv)
         }
     if (optind >= argc)
         return usage(p, stderr);
-    o.root = absolute(o.root);
-    o.cache = o.cache ? absolute(o.cache) : NULL;
+    o.root = to_absolute_path(o.root);
+    o.cache = o.cache ? to_absolute_path(o.cache) : NULL;
     return run_command(p, &o, argv[optind], argv + optind + 1, argc - optind - 1);
 }
 
-void launch_own_streams(int keep_fd)
+void init_reset_fds(int keep_fd)
 {
     int fd;
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Where mounts go: a place in a root that is not trusted, and a mount namespace that holds nothing but that root. */
+/* mount.c - resolves mount points in an untrusted root, and creates a mount namespace that holds only that root. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -36,9 +36,9 @@ static int open_existing_ancestor(int root_fd, const char *path, int *ret_fd, co
     }
 }
 
-enum { LOOK_UP_AGAIN = 1 };
+enum { RETRY_LOOKUP = 1 };
 
-/* Creates the missing components of *path, each relative to the one before. LOOK_UP_AGAIN: it met ".." or a link, which
+/* Creates the missing components of *path, each relative to the one before. RETRY_LOOKUP: it met ".." or a link, which
  * only a lookup from the root can follow. The target of a link has replaced it in *path. */
 static int create_missing(int root_fd, char **path, bool file, int *ret_fd)
 {
@@ -54,7 +54,7 @@ static int create_missing(int root_fd, char **path, bool file, int *ret_fd)
         const char *after = rest + strlen(name), *next = after + strspn(after, "/");
 
         if (str_eq(name, ".."))
-            return LOOK_UP_AGAIN;
+            return RETRY_LOOKUP;
         if ((file && !*next ? mknodat(fd, name, S_IFREG | 0644, 0) : mkdirat(fd, name, 0755)) < 0) {
             if (errno != EEXIST)
                 return -errno;
@@ -66,7 +66,7 @@ static int create_missing(int root_fd, char **path, bool file, int *ret_fd)
                 *path = followed;
             }
             if (!str_eq(name, "."))
-                return LOOK_UP_AGAIN;
+                return RETRY_LOOKUP;
         }
         const int child = openat(fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC | (file && !*next ? 0 : O_DIRECTORY));
         if (child < 0)
@@ -79,7 +79,7 @@ static int create_missing(int root_fd, char **path, bool file, int *ret_fd)
     return 0;
 }
 
-int launch_place(int root_fd, const char *path, bool file, int *ret_fd, struct err *err)
+int init_open_or_create(int root_fd, const char *path, bool file, int *ret_fd, struct err *err)
 {
     AUTO(free) char *current = xstrdup(path);
 
@@ -89,24 +89,24 @@ int launch_place(int root_fd, const char *path, bool file, int *ret_fd, struct e
         if (r != -ENOENT)
             return r < 0 ? err_errno(err, -r, "open %s", current) : 0;
         r = create_missing(root_fd, &current, file, ret_fd);
-        if (r != LOOK_UP_AGAIN)
+        if (r != RETRY_LOOKUP)
             return r < 0 ? err_errno(err, -r, "create %s", current) : 0;
     }
     return err_set(err, -ELOOP, "%s: too many symbolic links", path);
 }
 
-int launch_identify(int fd, struct statx *ret)
+int init_stat_mount(int fd, struct statx *ret)
 {
     return statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO | STATX_MNT_ID, ret);
 }
 
-int launch_check_mount_point(int fd, const struct statx *root, struct statx *ret, struct err *err)
+int init_check_mount_point(int fd, const struct statx *root, struct statx *ret, struct err *err)
 {
     struct statx st;
 
-    if (launch_identify(fd, &st) < 0)
+    if (init_stat_mount(fd, &st) < 0)
         return err_errno(err, errno, "stat the mount point");
-    if (S_ISLNK(st.stx_mode)) /* another container has replaced the file that was just created */
+    if (S_ISLNK(st.stx_mode)) /* Another container has replaced the file that was just created. */
         return err_errno(err, ELOOP, "open the mount point");
     if (st.stx_mnt_id == root->stx_mnt_id && (st.stx_attributes & STATX_ATTR_MOUNT_ROOT))
         return err_set(err, -EINVAL, "a symbolic link leads to /, and a volume cannot replace the container's root");
@@ -115,23 +115,23 @@ int launch_check_mount_point(int fd, const struct statx *root, struct statx *ret
     return 0;
 }
 
-void launch_open_small_namespace(const char *path, int *ret_fd)
+void init_open_empty_mount_ns(const char *path, int *ret_fd)
 {
     AUTO(close) int fd = path ? open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
 
     *ret_fd = fd >= 0 && ioctl(fd, NS_GET_NSTYPE) == CLONE_NEWNS ? TAKE_FD(fd) : -1;
 }
 
-int launch_enter_mounts(int namespace_fd, int user_fd, int root_fd, const char *stage, struct err *err)
+int init_enter_mount_ns(int namespace_fd, int user_fd, int root_fd, const char *stage, struct err *err)
 {
     if (namespace_fd >= 0 && setns(namespace_fd, CLONE_NEWNS) < 0)
-        return err_errno(err, errno, "join the small mount namespace");
+        return err_errno(err, errno, "join the empty mount namespace");
     if (user_fd >= 0 && setns(user_fd, CLONE_NEWUSER) < 0)
         return err_errno(err, errno, "join the user namespace");
-    if (user_fd >= 0 && launch_become_root(err) < 0)
+    if (user_fd >= 0 && init_become_userns_root(err) < 0)
         return err->code;
     if (unshare(CLONE_NEWNS) < 0)
-        return err_errno(err, errno, "a mount namespace");
+        return err_errno(err, errno, "create a mount namespace");
     if (namespace_fd < 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
         return err_errno(err, errno, "make mounts private");
     if (move_mount(root_fd, "", AT_FDCWD, stage, MOVE_MOUNT_F_EMPTY_PATH) < 0)
@@ -139,10 +139,10 @@ int launch_enter_mounts(int namespace_fd, int user_fd, int root_fd, const char *
     return 0;
 }
 
-/* The new root over the old, then the old one away: no place for the old one is needed. */
-int launch_change_root(int root_fd, struct err *err)
+/* The old root is stacked on the new one and then detached, so it needs no mount point of its own. */
+int init_pivot_root(int root_fd, struct err *err)
 {
     if (fchdir(root_fd) < 0 || syscall(SYS_pivot_root, ".", ".") < 0 || umount2(".", MNT_DETACH) < 0 || chdir("/") < 0)
-        return err_errno(err, errno, "change the root");
+        return err_errno(err, errno, "pivot_root");
     return 0;
 }

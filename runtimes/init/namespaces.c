@@ -13,24 +13,24 @@
 #include "base/mem.h"
 #include "init/init.h"
 
-static int open_one(const struct oci_config *c, const char *type, int *ret_fd, struct err *err)
+static int open_namespace_path(const struct oci_config *c, const char *type, int *ret_fd, struct err *err)
 {
-    const struct oci_namespace *n = oci_namespace_of(c, type);
+    const struct oci_namespace *n = oci_find_namespace(c, type);
 
     *ret_fd = n && n->path ? open(n->path, O_RDONLY | O_CLOEXEC) : -1;
     return n && n->path && *ret_fd < 0 ? err_errno(err, errno, "%s namespace %s", type, n->path) : 0;
 }
 
-int launch_namespaces_open(const struct oci_config *c, struct launch_namespaces *ret, struct err *err)
+int init_namespaces_open(const struct oci_config *c, struct init_namespaces *ret, struct err *err)
 {
-    if (open_one(c, "network", &ret->net_fd, err) < 0 || open_one(c, "ipc", &ret->ipc_fd, err) < 0 ||
-        open_one(c, "uts", &ret->uts_fd, err) < 0 || open_one(c, "pid", &ret->pid_fd, err) < 0 ||
-        open_one(c, "user", &ret->user_fd, err) < 0)
+    if (open_namespace_path(c, "network", &ret->net_fd, err) < 0 ||
+        open_namespace_path(c, "ipc", &ret->ipc_fd, err) < 0 || open_namespace_path(c, "uts", &ret->uts_fd, err) < 0 ||
+        open_namespace_path(c, "pid", &ret->pid_fd, err) < 0 || open_namespace_path(c, "user", &ret->user_fd, err) < 0)
         return err->code;
     return 0;
 }
 
-int launch_namespaces_join_pid(const struct launch_namespaces *n, struct err *err)
+int init_namespaces_join_pid(const struct init_namespaces *n, struct err *err)
 {
     return n->pid_fd >= 0 && setns(n->pid_fd, CLONE_NEWPID) < 0 ? err_errno(err, errno, "join the pid namespace") : 0;
 }
@@ -41,25 +41,25 @@ static int start_loopback(const struct oci_config *c, struct err *err)
     struct ifreq lo = { .ifr_name = "lo", .ifr_flags = IFF_UP | IFF_RUNNING };
 
     (void)c;
-    return fd < 0 || ioctl(fd, SIOCSIFFLAGS, &lo) < 0 ? err_errno(err, errno, "start the loopback interface") : 0;
+    return fd < 0 || ioctl(fd, SIOCSIFFLAGS, &lo) < 0 ? err_errno(err, errno, "bring up the loopback interface") : 0;
 }
 
-static int name_host(const struct oci_config *c, struct err *err)
+static int set_uts_hostname(const struct oci_config *c, struct err *err)
 {
     const char *name = c->hostname;
 
-    return name && sethostname(name, strlen(name)) < 0 ? err_errno(err, errno, "hostname") : 0;
+    return name && sethostname(name, strlen(name)) < 0 ? err_errno(err, errno, "set the hostname") : 0;
 }
 
 static const struct kind {
     const char *type;
     int flag;
-    int (*set_up)(const struct oci_config *c, struct err *err); /* what has just been made; NULL: nothing to do */
+    int (*set_up)(const struct oci_config *c, struct err *err); /* configures a new namespace; may be NULL */
 } kinds[] = { { "network", CLONE_NEWNET, start_loopback },
               { "ipc", CLONE_NEWIPC, NULL },
-              { "uts", CLONE_NEWUTS, name_host } };
+              { "uts", CLONE_NEWUTS, set_uts_hostname } };
 
-static int enter_one(const struct kind *k, int fd, const struct oci_config *c, struct err *err)
+static int join_or_unshare(const struct kind *k, int fd, const struct oci_config *c, struct err *err)
 {
     if (fd >= 0) {
         int r = setns(fd, k->flag) < 0 ? err_errno(err, errno, "join the %s namespace", k->type) : 0;
@@ -67,14 +67,14 @@ static int enter_one(const struct kind *k, int fd, const struct oci_config *c, s
         (void)close(fd);
         return r;
     }
-    if (!oci_namespace_of(c, k->type))
+    if (!oci_find_namespace(c, k->type))
         return 0;
     if (unshare(k->flag) < 0)
-        return err_errno(err, errno, "make a %s namespace", k->type);
+        return err_errno(err, errno, "create a %s namespace", k->type);
     return k->set_up ? k->set_up(c, err) : 0;
 }
 
-/* They belong to the network, and the network not to the caller. */
+/* The parser of config.json has checked that each sysctl belongs to a namespace of the container. */
 static int set_sysctls(const struct oci_config *c, struct err *err)
 {
     const struct json_map *all = &c->linux_.sysctl;
@@ -90,13 +90,13 @@ static int set_sysctls(const struct oci_config *c, struct err *err)
     return 0;
 }
 
-int launch_namespaces_enter(const struct launch_namespaces *n, const struct oci_config *c, struct err *err)
+int init_namespaces_enter(const struct init_namespaces *n, const struct oci_config *c, struct err *err)
 {
     const int fds[ARRAY_LEN(kinds)] = { n->net_fd, n->ipc_fd, n->uts_fd };
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < ARRAY_LEN(kinds); i++)
-        r = enter_one(&kinds[i], fds[i], c, err);
+        r = join_or_unshare(&kinds[i], fds[i], c, err);
     if (n->pid_fd >= 0)
         (void)close(n->pid_fd);
     return r < 0 ? r : set_sysctls(c, err);

@@ -39,17 +39,18 @@ int oci_process_check(struct oci_process *p, struct err *err)
         return err_set(err, -EINVAL, "process.cwd: \"%s\" is not absolute", p->cwd);
     for (size_t i = 0; i < p->env.len; i++)
         if (!strchr(p->env.items[i], '='))
-            return err_set(err, -EINVAL, "process.env[%zu]: no \"=\" in it", i);
+            return err_set(err, -EINVAL, "process.env[%zu]: \"=\" is missing", i);
     if (p->oom_score_adj.has && (p->oom_score_adj.value < -1000 || p->oom_score_adj.value > 1000))
-        return err_set(err, -EINVAL, "process.oomScoreAdj: %lld is not within -1000 and 1000",
+        return err_set(err, -EINVAL, "process.oomScoreAdj: %lld is not between -1000 and 1000",
                        (long long)p->oom_score_adj.value);
     if (u->uid < 0 || u->uid >= UINT32_MAX || u->gid < 0 || u->gid >= UINT32_MAX)
-        return err_set(err, -EINVAL, "process.user: %lld:%lld is not a user", (long long)u->uid, (long long)u->gid);
+        return err_set(err, -EINVAL, "process.user: %lld:%lld is not a valid uid and gid", (long long)u->uid,
+                       (long long)u->gid);
     for (size_t i = 0; i < u->additional_gids.len; i++)
         if (u->additional_gids.items[i] < 0 || u->additional_gids.items[i] >= UINT32_MAX)
-            return err_set(err, -EINVAL, "process.user.additionalGids[%zu]: not a group", i);
+            return err_set(err, -EINVAL, "process.user.additionalGids[%zu]: invalid gid", i);
     if (u->umask.has && (u->umask.value < 0 || u->umask.value > 0777))
-        return err_set(err, -EINVAL, "process.user.umask: %lld is no mask", (long long)u->umask.value);
+        return err_set(err, -EINVAL, "process.user.umask: %lld is not between 0 and 0777", (long long)u->umask.value);
     return 0;
 }
 
@@ -74,7 +75,7 @@ bool oci_has_hooks(const struct oci_config *c)
            h->poststart.len + h->poststop.len;
 }
 
-const struct oci_namespace *oci_namespace_of(const struct oci_config *c, const char *type)
+const struct oci_namespace *oci_find_namespace(const struct oci_config *c, const char *type)
 {
     for (size_t i = 0; i < c->linux_.namespaces.len; i++)
         if (str_eq(c->linux_.namespaces.items[i].type, type))
@@ -82,7 +83,7 @@ const struct oci_namespace *oci_namespace_of(const struct oci_config *c, const c
     return NULL;
 }
 
-static uint32_t id_outside(const struct oci_id_mapping *items, size_t len, int64_t id)
+static uint32_t map_id_to_host(const struct oci_id_mapping *items, size_t len, int64_t id)
 {
     for (size_t i = 0; i < len; i++)
         if (id >= items[i].container_id && id - items[i].container_id < items[i].size)
@@ -90,25 +91,25 @@ static uint32_t id_outside(const struct oci_id_mapping *items, size_t len, int64
     return len > 0 ? UINT32_MAX : (uint32_t)id;
 }
 
-uid_t oci_uid_outside(const struct oci_config *c, int64_t uid)
+uid_t oci_host_uid(const struct oci_config *c, int64_t uid)
 {
-    return id_outside(c->linux_.uid_mappings.items, c->linux_.uid_mappings.len, uid);
+    return map_id_to_host(c->linux_.uid_mappings.items, c->linux_.uid_mappings.len, uid);
 }
 
-gid_t oci_gid_outside(const struct oci_config *c, int64_t gid)
+gid_t oci_host_gid(const struct oci_config *c, int64_t gid)
 {
-    return id_outside(c->linux_.gid_mappings.items, c->linux_.gid_mappings.len, gid);
+    return map_id_to_host(c->linux_.gid_mappings.items, c->linux_.gid_mappings.len, gid);
 }
 
 /* ---- mounts ---- */
 
-/* What an option changes: a flag, the propagation, an attribute of the mount, or what the file system is given. */
+/* An option sets a flag, the propagation or a mount attribute, or is passed to the file system. */
 static const struct mount_option {
     const char *name;
     size_t flag;
     uint64_t propagation, attribute, cleared;
-    bool data;   /* with a text behind "=" if the name ends so */
-    size_t text; /* where that is wanted by itself; offsets in struct mount_options; 0: none */
+    bool data;   /* The option has a value and goes to the file system. */
+    size_t text; /* flag and text are offsets in struct mount_options; 0: none */
 } mount_option_table[] = {
     { .name = "bind" },
     { .name = "rbind", .flag = offsetof(struct mount_options, recursive) },
@@ -141,7 +142,7 @@ static const struct mount_option {
     { .name = "ptmxmode=", .data = true },
     { .name = "nr_inodes=", .data = true },
     { .name = "hidepid=", .data = true },
-    { .name = "newinstance" }, /* as each one is since Linux 4.7 */
+    { .name = "newinstance" }, /* Every devpts is a new instance since Linux 4.7. */
 };
 
 static int mount_option_apply(const char *text, struct mount_options *to)
@@ -182,7 +183,7 @@ static bool is_bind(const struct oci_mount *m)
            ((str_empty(m->type) || str_eq(m->type, "none")) && (has_option(m, "bind") || has_option(m, "rbind")));
 }
 
-static bool is_of_kernel(const struct oci_mount *m)
+static bool is_kernel_fs(const struct oci_mount *m)
 {
     static const char *const types[] = { "proc", "sysfs", "devpts", "mqueue", "cgroup", "cgroup2" };
 
@@ -194,7 +195,7 @@ static bool is_of_kernel(const struct oci_mount *m)
 
 enum mount_kind mount_kind_of(const struct oci_mount *m)
 {
-    return is_bind(m) ? MOUNT_BIND : is_of_kernel(m) ? MOUNT_OF_KERNEL : MOUNT_TMPFS;
+    return is_bind(m) ? MOUNT_BIND : is_kernel_fs(m) ? MOUNT_KERNEL_FS : MOUNT_TMPFS;
 }
 
 int mount_options_parse(const struct oci_mount *m, struct mount_options *ret, struct err *err)
@@ -202,13 +203,13 @@ int mount_options_parse(const struct oci_mount *m, struct mount_options *ret, st
     struct mount_options w = { .kind = mount_kind_of(m), .propagation = MS_PRIVATE };
 
     if (w.kind == MOUNT_TMPFS && !str_eq(m->type, "tmpfs"))
-        return err_set(err, -EOPNOTSUPP, "mount %s: a file system of type \"%s\" cannot be had", m->destination,
+        return err_set(err, -EOPNOTSUPP, "mount %s: unsupported file system type \"%s\"", m->destination,
                        str_or(m->type, ""));
     if (w.kind == MOUNT_BIND && str_empty(m->source))
         return err_set(err, -EINVAL, "mount %s: no source", m->destination);
     for (size_t i = 0; i < m->options.len; i++)
         if (mount_option_apply(m->options.items[i], &w) < 0)
-            return err_set(err, -EOPNOTSUPP, "mount %s: the option \"%s\" cannot be had", m->destination,
+            return err_set(err, -EOPNOTSUPP, "mount %s: unsupported mount option \"%s\"", m->destination,
                            m->options.items[i]);
     w.readonly |= w.recursive_readonly;
     *ret = w;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a container's process may use, and who it is. */
+/* process.c - sets the limits and credentials of a container's process. */
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -18,7 +18,7 @@
 
 static const struct {
     const char *name;
-    int what;
+    int resource;
 } rlimit_names[] = {
     { "RLIMIT_AS", RLIMIT_AS },
     { "RLIMIT_CORE", RLIMIT_CORE },
@@ -38,33 +38,33 @@ static const struct {
     { "RLIMIT_STACK", RLIMIT_STACK },
 };
 
-static int rlimit_of(const struct oci_rlimit *l, struct err *err)
+static int rlimit_resource(const struct oci_rlimit *l, struct err *err)
 {
     for (size_t i = 0; i < ARRAY_LEN(rlimit_names); i++)
         if (str_eq(l->type, rlimit_names[i].name))
-            return rlimit_names[i].what;
-    return err_set(err, -EINVAL, "process.rlimits: \"%s\" is no limit", l->type);
+            return rlimit_names[i].resource;
+    return err_set(err, -EINVAL, "process.rlimits: unknown type \"%s\"", l->type);
 }
 
-int launch_raise_limits(const struct oci_process *p, struct err *err)
+int init_raise_rlimits(const struct oci_process *p, struct err *err)
 {
     for (size_t i = 0; i < p->rlimits.len; i++) {
         const struct oci_rlimit *l = &p->rlimits.items[i];
-        int what = rlimit_of(l, err);
+        int resource = rlimit_resource(l, err);
         struct rlimit now;
 
-        if (what < 0)
+        if (resource < 0)
             return err->code;
-        if (getrlimit(what, &now) < 0 || now.rlim_max >= l->hard)
+        if (getrlimit(resource, &now) < 0 || now.rlim_max >= l->hard)
             continue;
         now.rlim_max = l->hard;
-        if (setrlimit(what, &now) < 0)
-            return err_errno(err, errno, "%s", l->type);
+        if (setrlimit(resource, &now) < 0)
+            return err_errno(err, errno, "set %s", l->type);
     }
     return 0;
 }
 
-int launch_set_score(const struct oci_process *p, struct err *err)
+int init_set_oom_score_adj(const struct oci_process *p, struct err *err)
 {
     char text[16];
 
@@ -74,24 +74,24 @@ int launch_set_score(const struct oci_process *p, struct err *err)
     return file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", text, err);
 }
 
-int launch_set_limits(const struct oci_process *p, struct err *err)
+int init_set_rlimits(const struct oci_process *p, struct err *err)
 {
     if (p->user.umask.has)
         (void)umask((mode_t)p->user.umask.value);
     for (size_t i = 0; i < p->rlimits.len; i++) {
         const struct oci_rlimit *l = &p->rlimits.items[i];
         const struct rlimit r = { .rlim_cur = l->soft, .rlim_max = l->hard };
-        int what = rlimit_of(l, err);
+        int resource = rlimit_resource(l, err);
 
-        if (what < 0)
+        if (resource < 0)
             return err->code;
-        if (setrlimit(what, &r) < 0)
-            return err_errno(err, errno, "%s", l->type);
+        if (setrlimit(resource, &r) < 0)
+            return err_errno(err, errno, "set %s", l->type);
     }
     return 0;
 }
 
-int launch_set_ids(const struct oci_user *u, struct err *err)
+int init_set_credentials(const struct oci_user *u, struct err *err)
 {
     const gid_t gid = (gid_t)u->gid;
     const uid_t uid = (uid_t)u->uid;
@@ -103,17 +103,17 @@ int launch_set_ids(const struct oci_user *u, struct err *err)
     if (setgroups(len, groups) < 0)
         return err_errno(err, errno, "setgroups");
     if (setresgid(gid, gid, gid) < 0)
-        return err_errno(err, errno, "group %lld", (long long)u->gid);
+        return err_errno(err, errno, "set the gid %lld", (long long)u->gid);
     if (setresuid(uid, uid, uid) < 0)
-        return err_errno(err, errno, "user %lld", (long long)u->uid);
+        return err_errno(err, errno, "set the uid %lld", (long long)u->uid);
     /* A change of ids resets the flag to the value of fs.suid_dumpable. */
     return prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0 ? err_errno(err, errno, "clear the dumpable flag") : 0;
 }
 
-int launch_become_root(struct err *err)
+int init_become_userns_root(struct err *err)
 {
-    if (launch_set_ids(&(const struct oci_user){ .uid = 0 }, err) < 0)
+    if (init_set_credentials(&(const struct oci_user){ .uid = 0 }, err) < 0)
         return err_wrap(err, "become the root of the user namespace");
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the change of ids has reset it */
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* The change of ids has reset it. */
     return 0;
 }

@@ -18,179 +18,180 @@
 
 enum { EXIT_NOT_RUN = 126 };
 
-/* The messages of the first process. Any other one is a terminal or the text of an error. */
+/* These are the messages of the init process. Any other message is a terminal or the text of an error. */
 #define READY "R"
 #define RETRY "A"
 struct handover {
-    int32_t zero; /* no text begins so */
+    int32_t zero; /* No text message starts with a zero byte. */
     pid_t pid;
 };
 
-/* Recorded before it is made: without a process yet. */
-static int make_group(struct launch *l, struct err *err)
+/* The cgroup is recorded before it is created. */
+static int set_up_cgroup(struct init_process *init, struct err *err)
 {
     const char *path;
-    int r = launch_group_path(l->config, l->group_files, l->arena, &path, err);
+    int r = init_cgroup_path(init->config, init->cgroup_files, init->arena, &path, err);
 
-    l->state.cgroup = path;
+    init->state.cgroup = path;
     if (r == 0 && path)
-        r = launch_state_write(l->options->root, &l->state, err);
+        r = init_state_write(init->options->root, &init->state, err);
     if (r == 0)
-        r = launch_group_make(l->config, l->group_files, path, &l->group, err);
+        r = init_cgroup_open(init->config, init->cgroup_files, path, &init->cgroup, err);
     if (r == -EEXIST)
-        l->state.cgroup = NULL; /* somebody else's */
+        init->state.cgroup = NULL; /* The cgroup belongs to another container. */
     return r;
 }
 
-static int record_process(struct launch *l, struct err *err)
+static int record_process(struct init_process *init, struct err *err)
 {
-    l->state.pid = l->pid;
-    if (proc_start_time(l->pid, &l->state.start_ticks) < 0)
-        return err_set(err, -ESRCH, "the container's process has ended");
-    return launch_state_write(l->options->root, &l->state, err);
+    init->state.pid = init->pid;
+    if (proc_start_time(init->pid, &init->state.start_ticks) < 0)
+        return err_set(err, -ESRCH, "the container's process has exited");
+    return init_state_write(init->options->root, &init->state, err);
 }
 
-static int start_process(struct launch *l, struct err *err)
+static int start_process(struct init_process *init, struct err *err)
 {
     int fds[2];
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
         return err_errno(err, errno, "socketpair");
-    if (launch_namespaces_join_pid(&l->namespaces, err) < 0) /* this affects only the children */
+    if (init_namespaces_join_pid(&init->namespaces, err) < 0) /* This affects only the children. */
         return err->code;
-    l->maker_fd = fds[0];
-    l->pid = launch_group_fork(&l->group, l->clone_flags, &l->pidfd);
-    if (l->pid == 0) {
+    init->sync_fd = fds[0];
+    init->pid = init_cgroup_fork(&init->cgroup, init->clone_flags, &init->pidfd);
+    if (init->pid == 0) {
         (void)close(fds[0]);
-        l->maker_fd = fds[1];
-        l->first(l);
+        init->sync_fd = fds[1];
+        init->child_main(init);
         _exit(EXIT_NOT_RUN);
     }
-    if (l->pid < 0)
+    if (init->pid < 0)
         return err_errno(err, errno, "fork");
     (void)close(fds[1]);
-    return record_process(l, err);
+    return record_process(init, err);
 }
 
 /* The process is exiting. Returns its wait status. */
-static int reap_process(struct launch *l)
+static int reap_process(struct init_process *init)
 {
     int status = 0;
 
-    while (waitpid(l->pid, &status, 0) < 0 && errno == EINTR)
+    while (waitpid(init->pid, &status, 0) < 0 && errno == EINTR)
         ;
-    l->pid = 0;
-    cleanup_close(&l->pidfd);
+    init->pid = 0;
+    cleanup_close(&init->pidfd);
     return status;
 }
 
 /* The process has closed its socket without a message, which it does only by exiting. */
-static int explain_early_exit(struct launch *l, struct err *err)
+static int explain_early_exit(struct init_process *init, struct err *err)
 {
-    const int status = reap_process(l);
+    const int status = reap_process(init);
 
     if (!WIFSIGNALED(status))
-        return err_set(err, -EIO, "the container's process ended before it was ready");
+        return err_set(err, -EIO, "the container's process exited before it was ready");
     return err_set(err, -EIO, "the container's process was killed by signal %d before it was ready%s", WTERMSIG(status),
                    WTERMSIG(status) == SIGKILL  ? ": its memory limit may be too low"
                    : WTERMSIG(status) == SIGSYS ? ": its seccomp profile forbids a necessary system call"
                                                 : "");
 }
 
-static int adopt_successor(struct launch *l, const char *message, struct err *err)
+static int adopt_successor(struct init_process *init, const char *message, struct err *err)
 {
     struct handover handover;
 
     memcpy(&handover, message, sizeof(handover));
-    (void)reap_process(l);
-    l->pid = handover.pid; /* it is a child of this process, so the pid cannot be reused */
-    l->pidfd = (int)syscall(SYS_pidfd_open, l->pid, 0);
-    return l->pidfd < 0 ? err_errno(err, errno, "open the container's process") : record_process(l, err);
+    (void)reap_process(init);
+    init->pid = handover.pid; /* It is a child of this process, so the pid cannot be reused. */
+    init->pidfd = (int)syscall(SYS_pidfd_open, init->pid, 0);
+    return init->pidfd < 0 ? err_errno(err, errno, "open the container's process") : record_process(init, err);
 }
 
-static int restart_process(struct launch *l, struct err *err)
+static int restart_process(struct init_process *init, struct err *err)
 {
-    (void)reap_process(l);
-    cleanup_close(&l->maker_fd);
-    l->retried = true;
-    return start_process(l, err);
+    (void)reap_process(init);
+    cleanup_close(&init->sync_fd);
+    init->retried = true;
+    return start_process(init, err);
 }
 
-static int await_process(struct launch *l, struct err *err)
+static int await_process(struct init_process *init, struct err *err)
 {
     for (int r = 0; r == 0;) {
         char text[ERR_MSG_MAX];
         int fd;
-        const ssize_t n = launch_receive(l->maker_fd, text, sizeof(text) - 1, &fd);
+        const ssize_t n = init_receive_message(init->sync_fd, text, sizeof(text) - 1, &fd);
 
         if (n < 0)
             return err_errno(err, errno, "wait for the container's process");
         if (n == 0)
-            return explain_early_exit(l, err);
+            return explain_early_exit(init, err);
         text[n] = '\0';
         if (fd >= 0)
-            l->terminal_fd = fd;
+            init->terminal_fd = fd;
         else if (str_eq(text, READY))
             return 0;
-        else if (str_eq(text, RETRY) && !l->retried)
-            r = restart_process(l, err);
+        else if (str_eq(text, RETRY) && !init->retried)
+            r = restart_process(init, err);
         else if (n == sizeof(struct handover) && text[0] == '\0')
-            r = adopt_successor(l, text, err);
+            r = adopt_successor(init, text, err);
         else
             r = err_set(err, -EIO, "%s", text);
     }
     return err->code;
 }
 
-static int release_process(struct launch *l, struct err *err)
+static int release_process(struct init_process *init, struct err *err)
 {
-    const char *pid_file = l->options->pid_file;
+    const char *pid_file = init->options->pid_file;
     char byte, text[16];
-    int len = snprintf(text, sizeof(text), "%d", (int)l->pid);
+    int len = snprintf(text, sizeof(text), "%d", (int)init->pid);
 
     if (pid_file && file_write_atomic(AT_FDCWD, pid_file, text, (size_t)len, 0644, 0, err) < 0)
         return err->code;
-    if (write(l->maker_fd, "K", 1) != 1 || read(l->maker_fd, &byte, 1) != 1)
-        return err_set(err, -ESRCH, "the container's process has ended");
+    if (write(init->sync_fd, "K", 1) != 1 || read(init->sync_fd, &byte, 1) != 1)
+        return err_set(err, -ESRCH, "the container's process has exited");
     return 0;
 }
 
-int launch_make(struct launch *l, struct err *err)
+int init_spawn(struct init_process *init, struct err *err)
 {
-    int r = launch_namespaces_open(l->config, &l->namespaces, err);
+    int r = init_namespaces_open(init->config, &init->namespaces, err);
 
-    l->pidfd = l->terminal_fd = l->maker_fd = -1;
-    l->state = (struct launch_state){ .version = STATE_VERSION, .id = l->options->id, .bundle = l->bundle };
+    init->pidfd = init->terminal_fd = init->sync_fd = -1;
+    init->state = (struct init_state){ .version = STATE_VERSION, .id = init->options->id, .bundle = init->bundle };
     if (r == 0)
-        r = launch_state_new(l->options->root, l->options->id, &l->start_fd, err);
+        r = init_state_create(init->options->root, init->options->id, &init->start_fd, err);
     if (r < 0)
         return r;
-    r = make_group(l, err);
+    r = set_up_cgroup(init, err);
     if (r == 0)
-        r = start_process(l, err);
+        r = start_process(init, err);
     if (r == 0)
-        r = await_process(l, err);
+        r = await_process(init, err);
     if (r == 0)
-        r = release_process(l, err);
-    (void)close(l->start_fd);
+        r = release_process(init, err);
+    (void)close(init->start_fd);
     if (r < 0)
-        launch_unmake(l);
+        init_destroy(init);
     return r;
 }
 
-void launch_unmake(struct launch *l)
+void init_destroy(struct init_process *init)
 {
-    if (l->pid > 0) {
-        (void)kill(l->pid, SIGKILL);
-        (void)waitpid(l->pid, NULL, 0);
+    if (init->pid > 0) {
+        (void)kill(init->pid, SIGKILL);
+        (void)waitpid(init->pid, NULL, 0);
     }
-    launch_group_remove(l->state.cgroup);
-    (void)launch_state_remove(l->options->root, l->options->id, NULL); /* one that stays is never reused */
+    init_cgroup_remove(init->state.cgroup);
+    /* A directory that remains is never reused. */
+    (void)init_state_remove(init->options->root, init->options->id, NULL);
 }
 
-/* ---- in the process ---- */
+/* ---- in the child ---- */
 
-void launch_begin(void)
+void init_child_begin(void)
 {
     sigset_t none;
 
@@ -202,18 +203,19 @@ void launch_begin(void)
     (void)setsid();
 }
 
-_Noreturn void launch_refuse(const struct launch *l, const char *why)
+_Noreturn void init_child_fail(const struct init_process *init, const char *message)
 {
-    (void)!write(l->maker_fd, why, strlen(why)); /* without a reader, the signal of its death is on its way */
+    (void)!write(init->sync_fd, message,
+                 strlen(message)); /* If the parent is gone, the death signal ends this process. */
     _exit(EXIT_NOT_RUN);
 }
 
-_Noreturn void launch_retry(const struct launch *l)
+_Noreturn void init_child_retry(const struct init_process *init)
 {
-    launch_refuse(l, RETRY);
+    init_child_fail(init, RETRY);
 }
 
-int launch_continue_in_pid_namespace(const struct launch *l, struct err *err)
+int init_child_enter_new_pid_ns(const struct init_process *init, struct err *err)
 {
     struct clone_args args = { .flags = CLONE_NEWPID | CLONE_PARENT };
     int announced[2];
@@ -225,41 +227,41 @@ int launch_continue_in_pid_namespace(const struct launch *l, struct err *err)
     if (handover.pid < 0)
         return err_errno(err, errno, "create a pid namespace");
     if (handover.pid > 0)
-        _exit(write(l->maker_fd, &handover, sizeof(handover)) < 0 || write(announced[1], &byte, 1) < 0);
+        _exit(write(init->sync_fd, &handover, sizeof(handover)) < 0 || write(announced[1], &byte, 1) < 0);
     /* The parent must learn the new pid before any other message. */
     (void)close(announced[1]);
     if (read(announced[0], &byte, 1) != 1)
         _exit(EXIT_NOT_RUN);
     (void)close(announced[0]);
-    launch_begin();
+    init_child_begin();
     return 0;
 }
 
 /* The process no longer needs a death signal here: if the parent dies before it has recorded the process, the read
  * fails. */
-void launch_report_ready(const struct launch *l)
+void init_child_report_ready(const struct init_process *init)
 {
     char byte;
 
-    if (write(l->maker_fd, READY, 1) != 1 || read(l->maker_fd, &byte, 1) != 1 || byte != 'K')
+    if (write(init->sync_fd, READY, 1) != 1 || read(init->sync_fd, &byte, 1) != 1 || byte != 'K')
         _exit(EXIT_NOT_RUN);
-    (void)!write(l->maker_fd, "K", 1);
+    (void)!write(init->sync_fd, "K", 1);
 }
 
-void launch_ready(const struct launch *l)
+void init_child_ready(const struct init_process *init)
 {
     (void)prctl(PR_SET_PDEATHSIG, 0);
-    launch_report_ready(l);
+    init_child_report_ready(init);
 }
 
-void launch_await_start(struct launch *l)
+void init_child_await_start(struct init_process *init)
 {
     char byte;
     ssize_t n;
 
-    while ((n = read(l->start_fd, &byte, 1)) < 0 && errno == EINTR)
+    while ((n = read(init->start_fd, &byte, 1)) < 0 && errno == EINTR)
         ;
     if (n != 1)
         _exit(EXIT_NOT_RUN);
-    (void)close(l->start_fd);
+    (void)close(init->start_fd);
 }

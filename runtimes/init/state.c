@@ -17,9 +17,9 @@
 #include "base/mem.h"
 #include "base/proc.h"
 
-JSON_TYPE(launch_state, STATE_FIELDS);
+JSON_TYPE(init_state, STATE_FIELDS);
 
-const char *launch_status_name(enum launch_status status)
+const char *init_status_name(enum init_status status)
 {
     static const char *const names[] = { "creating", "created", "running", "stopped" };
 
@@ -33,10 +33,10 @@ static char *path_in(const char *root, const char *id, const char *name)
 
 static int check_id(const char *id, struct err *err)
 {
-    return path_is_name(id) ? 0 : err_set(err, -EINVAL, "\"%s\" is no container id", id);
+    return path_is_name(id) ? 0 : err_set(err, -EINVAL, "invalid container id \"%s\"", id);
 }
 
-int launch_state_new(const char *root, const char *id, int *ret_fifo_fd, struct err *err)
+int init_state_create(const char *root, const char *id, int *ret_fifo_fd, struct err *err)
 {
     AUTO(free) char *dir = xasprintf("%s/%s", root, id);
     AUTO(free) char *fifo = path_in(root, id, "start");
@@ -44,28 +44,29 @@ int launch_state_new(const char *root, const char *id, int *ret_fifo_fd, struct 
     if (check_id(id, err) < 0 || path_mkdirs(root, 0700, err) < 0)
         return err->code;
     if (mkdir(dir, 0700) < 0)
-        return err_errno(err, errno, errno == EEXIST ? "container %s" : "make the state of container %s", id);
+        return err_errno(err, errno, errno == EEXIST ? "container %s" : "create the state directory of container %s",
+                         id);
     *ret_fifo_fd = -1;
     if (mkfifo(fifo, 0600) == 0)
-        *ret_fifo_fd = open(fifo, O_RDWR | O_CLOEXEC); /* both ways: else it would end when a writer goes */
+        *ret_fifo_fd = open(fifo, O_RDWR | O_CLOEXEC); /* O_RDWR avoids an EOF when a writer closes the FIFO. */
     if (*ret_fifo_fd >= 0)
         return 0;
     (void)err_errno(err, errno, "%s", fifo);
-    (void)launch_state_remove(root, id, NULL); /* the first error counts */
+    (void)init_state_remove(root, id, NULL); /* The first error is reported. */
     return err->code;
 }
 
-int launch_state_write(const char *root, const struct launch_state *s, struct err *err)
+int init_state_write(const char *root, const struct init_state *s, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_PATH_BYTES * 4);
     AUTO(free) char *path = path_in(root, s->id, "state.json");
-    int r = json_encode(&launch_state_type, s, &text);
+    int r = json_encode(&init_state_type, s, &text);
 
     return r < 0 ? err_set(err, r, "%s: too long", path)
                  : file_write_atomic(AT_FDCWD, path, text.data, text.len, 0600, 0, err);
 }
 
-int launch_state_read(const char *root, const char *id, struct arena *arena, struct launch_state *ret, struct err *err)
+int init_state_read(const char *root, const char *id, struct arena *arena, struct init_state *ret, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_PATH_BYTES * 4);
     AUTO(free) char *path = path_in(root, id, "state.json");
@@ -76,14 +77,14 @@ int launch_state_read(const char *root, const char *id, struct arena *arena, str
     if (r == -ENOENT)
         return err_set(err, -ENOENT, "container %s does not exist", id);
     if (r == 0)
-        r = json_decode(&launch_state_type, buf_str(&text), text.len, NULL, arena, ret, err);
+        r = json_decode(&init_state_type, buf_str(&text), text.len, NULL, arena, ret, err);
     if (r < 0)
         return err_wrap(err, "%s", path);
     return ret->version > STATE_VERSION ? err_set(err, -EPROTO, "%s: written by a newer version", path) : 0;
 }
 
-/* -ESRCH also of a process that has ended and is not collected yet. */
-static int open_process(const struct launch_state *s, int *ret_fd)
+/* Returns -ESRCH also for a process that has exited and has not been reaped. */
+static int open_process(const struct init_state *s, int *ret_fd)
 {
     AUTO(close) int fd = -1;
     struct pollfd end = { .events = POLLIN };
@@ -98,7 +99,7 @@ static int open_process(const struct launch_state *s, int *ret_fd)
     return 0;
 }
 
-/* For writing. *ret_waiting: it is empty. -ENXIO: it has no reader. */
+/* Opens the FIFO for writing, and sets *ret_waiting if it is empty. Returns -ENXIO if it has no reader. */
 static int open_fifo(const char *root, const char *id, int *ret_fd, bool *ret_waiting)
 {
     AUTO(free) char *path = path_in(root, id, "start");
@@ -112,44 +113,44 @@ static int open_fifo(const char *root, const char *id, int *ret_fd, bool *ret_wa
     return 0;
 }
 
-enum launch_status launch_state_status(const char *root, const struct launch_state *s)
+enum init_status init_state_status(const char *root, const struct init_state *s)
 {
     AUTO(close) int process = -1;
     AUTO(close) int fifo = -1;
     bool waiting = false;
 
     if (s->pid == 0)
-        return LAUNCH_CREATING;
+        return INIT_CREATING;
     if (open_process(s, &process) < 0)
-        return LAUNCH_STOPPED;
-    return open_fifo(root, s->id, &fifo, &waiting) == 0 && waiting ? LAUNCH_CREATED : LAUNCH_RUNNING;
+        return INIT_STOPPED;
+    return open_fifo(root, s->id, &fifo, &waiting) == 0 && waiting ? INIT_CREATED : INIT_RUNNING;
 }
 
-int launch_state_start(const char *root, const struct launch_state *s, struct err *err)
+int init_state_start(const char *root, const struct init_state *s, struct err *err)
 {
     AUTO(close) int process = -1;
     AUTO(close) int fifo = -1;
     bool waiting = false;
 
     if (open_process(s, &process) < 0)
-        return err_set(err, -ESRCH, "container %s has ended", s->id);
+        return err_set(err, -ESRCH, "container %s has exited", s->id);
     if (open_fifo(root, s->id, &fifo, &waiting) < 0 || !waiting)
-        return err_set(err, -EALREADY, "container %s runs already", s->id);
+        return err_set(err, -EALREADY, "container %s is already running", s->id);
     if (write(fifo, "s", 1) != 1)
         return err_errno(err, errno, "start container %s", s->id);
     return 0;
 }
 
-int launch_state_signal(const struct launch_state *s, int signum, struct err *err)
+int init_state_signal(const struct init_state *s, int signum, struct err *err)
 {
     AUTO(close) int process = -1;
 
     if (open_process(s, &process) < 0 || syscall(SYS_pidfd_send_signal, process, signum, NULL, 0) < 0)
-        return err_set(err, -ESRCH, "container %s does not run", s->id);
+        return err_set(err, -ESRCH, "container %s is not running", s->id);
     return 0;
 }
 
-bool launch_state_wait(const struct launch_state *s, int timeout_ms)
+bool init_state_wait(const struct init_state *s, int timeout_ms)
 {
     AUTO(close) int process = -1;
     struct pollfd end = { .events = POLLIN };
@@ -160,7 +161,7 @@ bool launch_state_wait(const struct launch_state *s, int timeout_ms)
     return poll(&end, 1, timeout_ms) > 0;
 }
 
-int launch_state_remove(const char *root, const char *id, struct err *err)
+int init_state_remove(const char *root, const char *id, struct err *err)
 {
     AUTO(free) char *dir = xasprintf("%s/%s", root, id);
     int r = check_id(id, err);

@@ -9,7 +9,7 @@
 #include "base/cleanup.h"
 #include "init/init.h"
 
-int launch_connect_console(const char *path, int *ret_fd, struct err *err)
+int init_connect_console(const char *path, int *ret_fd, struct err *err)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -23,16 +23,16 @@ int launch_connect_console(const char *path, int *ret_fd, struct err *err)
     return 0;
 }
 
-int launch_send_terminal(int socket_fd, int fd, struct err *err)
+int init_send_terminal(int socket_fd, int fd, struct err *err)
 {
     union {
         struct cmsghdr header;
-        char room[CMSG_SPACE(sizeof(int))];
-    } control = { .room = { 0 } };
+        char bytes[CMSG_SPACE(sizeof(int))];
+    } control = { .bytes = { 0 } };
     char name[] = "/dev/ptmx";
     struct iovec text = { .iov_base = name, .iov_len = sizeof(name) };
     struct msghdr m = {
-        .msg_iov = &text, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof(control.room)
+        .msg_iov = &text, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof(control.bytes)
     };
     struct cmsghdr *c = CMSG_FIRSTHDR(&m);
 
@@ -43,15 +43,15 @@ int launch_send_terminal(int socket_fd, int fd, struct err *err)
     return sendmsg(socket_fd, &m, 0) < 0 ? err_errno(err, errno, "console socket") : 0;
 }
 
-ssize_t launch_receive(int socket_fd, char *text, size_t room, int *ret_fd)
+ssize_t init_receive_message(int socket_fd, char *text, size_t capacity, int *ret_fd)
 {
     union {
         struct cmsghdr header;
-        char room[CMSG_SPACE(sizeof(int))];
-    } control = { .room = { 0 } };
-    struct iovec to = { .iov_base = text, .iov_len = room };
+        char bytes[CMSG_SPACE(sizeof(int))];
+    } control = { .bytes = { 0 } };
+    struct iovec to = { .iov_base = text, .iov_len = capacity };
     struct msghdr m = {
-        .msg_iov = &to, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof(control.room)
+        .msg_iov = &to, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof(control.bytes)
     };
     ssize_t n = recvmsg(socket_fd, &m, MSG_CMSG_CLOEXEC);
     const struct cmsghdr *c = n > 0 ? CMSG_FIRSTHDR(&m) : NULL;
@@ -62,10 +62,10 @@ ssize_t launch_receive(int socket_fd, char *text, size_t room, int *ret_fd)
     return n;
 }
 
-int launch_take_terminal(int fd, struct err *err)
+int init_set_controlling_terminal(int fd, struct err *err)
 {
     if (ioctl(fd, TIOCSCTTY, 0) < 0 || dup2(fd, 0) < 0 || dup2(fd, 1) < 0 || dup2(fd, 2) < 0)
-        return err_errno(err, errno, "the terminal");
+        return err_errno(err, errno, "set the controlling terminal");
     if (fd > 2)
         (void)close(fd);
     return 0;

@@ -12,7 +12,7 @@
 #include "bundle/capability.h"
 #include "run.h"
 
-static int capabilities_of(const char *const *items, size_t len, uint64_t *ret, struct err *err)
+static int parse_capability_set(const char *const *items, size_t len, uint64_t *ret, struct err *err)
 {
     for (size_t i = 0; i < len; i++) {
         int cap = 0;
@@ -20,7 +20,7 @@ static int capabilities_of(const char *const *items, size_t len, uint64_t *ret, 
         while (cap < CAPABILITY_NR && !str_eq(capability_name(cap), items[i]))
             cap++;
         if (cap == CAPABILITY_NR)
-            return err_set(err, -EINVAL, "process.capabilities: \"%s\" is none", items[i]);
+            return err_set(err, -EINVAL, "process.capabilities: unknown capability \"%s\"", items[i]);
         *ret |= UINT64_C(1) << cap;
     }
     return 0;
@@ -34,13 +34,13 @@ int run_privileges_read(const struct oci_process *p, const struct run_filter *se
                                 .app_armor = str_empty(p->app_armor_profile) ? NULL : p->app_armor_profile,
                                 .seccomp = *seccomp };
 
-    if (c->inheritable.len > 0 || c->ambient.len > 0) /* they would survive a change of user */
-        return err_set(err, -EOPNOTSUPP, "process.capabilities: inheritable and ambient ones are not given");
+    if (c->inheritable.len > 0 || c->ambient.len > 0) /* They would survive a change of user. */
+        return err_set(err, -EOPNOTSUPP, "process.capabilities: the inheritable and ambient sets are not supported");
     if (!str_empty(p->selinux_label))
         return err_set(err, -EOPNOTSUPP, "process.selinuxLabel is not supported");
-    if (capabilities_of(c->bounding.items, c->bounding.len, &r.bounding, err) < 0 ||
-        capabilities_of(c->effective.items, c->effective.len, &r.effective, err) < 0 ||
-        capabilities_of(c->permitted.items, c->permitted.len, &r.permitted, err) < 0)
+    if (parse_capability_set(c->bounding.items, c->bounding.len, &r.bounding, err) < 0 ||
+        parse_capability_set(c->effective.items, c->effective.len, &r.effective, err) < 0 ||
+        parse_capability_set(c->permitted.items, c->permitted.len, &r.permitted, err) < 0)
         return err->code;
     *ret = r;
     return 0;
@@ -55,12 +55,12 @@ static int read_seccomp(const struct oci_config *c, struct arena *arena, struct 
     int64_t number;
 
     if (str_to_i64(flags, 0, UINT32_MAX, &number) < 0)
-        return err_set(err, -EINVAL, "annotation " RUN_BUNDLE_SECCOMP_FLAGS ": no number");
+        return err_set(err, -EINVAL, "annotation " RUN_BUNDLE_SECCOMP_FLAGS ": not a number");
     if (!text && c->linux_.seccomp.text)
-        return err_set(err, -EOPNOTSUPP, "linux.seccomp: only a compiled filter is taken (" RUN_BUNDLE_SECCOMP ")");
+        return err_set(err, -EOPNOTSUPP, "linux.seccomp: only a compiled filter is supported (" RUN_BUNDLE_SECCOMP ")");
     if (text && (str_base64_decode(text, strlen(text), &data, &len) < 0 || len % sizeof(struct sock_filter) ||
                  len / sizeof(struct sock_filter) > USHRT_MAX))
-        return err_set(err, -EINVAL, "annotation " RUN_BUNDLE_SECCOMP ": no filter");
+        return err_set(err, -EINVAL, "annotation " RUN_BUNDLE_SECCOMP ": not a BPF program in base64");
     *ret = (struct run_filter){ .program = { .len = (unsigned short)(len / sizeof(struct sock_filter)),
                                              .filter = len ? arena_copy(arena, data, len) : NULL },
                                 .flags = (unsigned)number };
@@ -80,16 +80,17 @@ static int check_namespace_types(const struct oci_config *c, struct err *err)
         if (k == ARRAY_LEN(known) || (n->path && (str_eq(n->type, "mount") || str_eq(n->type, "cgroup"))) ||
             (!n->path && str_eq(n->type, "user")))
             return err_set(err, -EOPNOTSUPP, "linux.namespaces[%zu]: a namespace of type %s cannot be %s", i, n->type,
-                           n->path ? "joined" : "made");
+                           n->path ? "joined" : "created");
     }
-    /* What is made for the container before it is joined has to belong to its users. */
-    if (!oci_namespace_of(c, "user") != (c->linux_.uid_mappings.len == 0) ||
+    /* Files are created before the user namespace is joined, so their owners must be mapped here. */
+    if (!oci_find_namespace(c, "user") != (c->linux_.uid_mappings.len == 0) ||
         !c->linux_.uid_mappings.len != !c->linux_.gid_mappings.len)
-        return err_set(err, -EINVAL, "linux.uidMappings, linux.gidMappings: both go with a user namespace");
-    return oci_namespace_of(c, "mount") ? 0 : err_set(err, -EOPNOTSUPP, "linux.namespaces: no mount namespace");
+        return err_set(err, -EINVAL,
+                       "a user namespace, linux.uidMappings and linux.gidMappings must be given together");
+    return oci_find_namespace(c, "mount") ? 0 : err_set(err, -EOPNOTSUPP, "linux.namespaces: no mount namespace");
 }
 
-/* Each belongs to a namespace that the container has; those of the node are left alone. */
+/* A sysctl must belong to a namespace of the container, so that it cannot change the node. */
 static int check_sysctls(const struct oci_config *c, struct err *err)
 {
     static const char *const owned[][2] = { { "net.", "network" },   { "fs.mqueue.", "ipc" },
@@ -101,15 +102,16 @@ static int check_sysctls(const struct oci_config *c, struct err *err)
         const char *name = all->items[i].key;
         size_t k = 0;
 
-        while (k < ARRAY_LEN(owned) && !(str_has_prefix(name, owned[k][0]) && oci_namespace_of(c, owned[k][1])))
+        while (k < ARRAY_LEN(owned) && !(str_has_prefix(name, owned[k][0]) && oci_find_namespace(c, owned[k][1])))
             k++;
         if (k == ARRAY_LEN(owned) || strchr(name, '/'))
-            return err_set(err, -EOPNOTSUPP, "linux.sysctl: \"%s\" is none of the container's namespaces", name);
+            return err_set(err, -EOPNOTSUPP, "linux.sysctl: \"%s\" does not belong to a namespace of the container",
+                           name);
     }
     return 0;
 }
 
-static int check_all(struct run_bundle *b, struct err *err)
+static int check_bundle_config(struct run_bundle *b, struct err *err)
 {
     struct oci_config *c = &b->config;
     const struct oci_resources *r = &c->linux_.resources;
@@ -120,7 +122,7 @@ static int check_all(struct run_bundle *b, struct err *err)
         return err->code;
     if (oci_has_hooks(c))
         return err_set(err, -EOPNOTSUPP, "hooks are not supported");
-    /* Those of a group that the caller has made are its own matter. */
+    /* If the caller has created the cgroup, it has also applied the resources. */
     if (!json_map_get(&c->annotations, RUN_BUNDLE_CGROUP_PROCS) &&
         (r->unified.len > 0 || !str_empty(r->cpu.cpus) || !str_empty(r->cpu.mems)))
         return err_set(err, -EOPNOTSUPP, "linux.resources: cpusets and \"unified\" are not supported");
@@ -146,7 +148,7 @@ int run_bundle_decode(const char *text, size_t len, const char *dir, struct aren
         return err_wrap(err, "config.json");
     if (unknown.len > 0)
         return err_set(err, -EOPNOTSUPP, "config.json: %s is not supported", unknown.items[0]);
-    if (check_all(&b, err) < 0)
+    if (check_bundle_config(&b, err) < 0)
         return err_wrap(err, "config.json");
     *ret = b;
     return 0;
@@ -155,7 +157,7 @@ int run_bundle_decode(const char *text, size_t len, const char *dir, struct aren
 int run_bundle_read(const char *dir, struct arena *arena, struct run_bundle *ret, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
-    char *real = realpath(dir, NULL); /* kept with the bundle */
+    char *real = realpath(dir, NULL); /* The bundle keeps it. */
     AUTO(free) char *path = xasprintf("%s/config.json", str_or(real, dir));
 
     if (!real)
@@ -167,7 +169,7 @@ int run_bundle_read(const char *dir, struct arena *arena, struct run_bundle *ret
 
 bool run_creates_namespace(const struct oci_config *c, const char *type)
 {
-    const struct oci_namespace *n = oci_namespace_of(c, type);
+    const struct oci_namespace *n = oci_find_namespace(c, type);
 
     return n && !n->path;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* confine.c - the steps from the launcher's privileges to those of the container, for the first process and exec. */
+/* confine.c - the steps from the launcher's privileges to those of the container, for the init process and exec. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -41,11 +41,11 @@ int run_prepare_on_node(const struct oci_config *c, const struct oci_process *p,
 {
     struct stat st;
 
-    if (launch_raise_limits(p, err) < 0 || (r->app_armor && set_app_armor_profile(r->app_armor, err) < 0))
+    if (init_raise_rlimits(p, err) < 0 || (r->app_armor && set_app_armor_profile(r->app_armor, err) < 0))
         return err->code;
     for (int i = 0; i < 3; i++)
         if (streams[i] >= 0 && fstat(streams[i], &st) == 0 && S_ISFIFO(st.st_mode) &&
-            fchown(streams[i], oci_uid_outside(c, p->user.uid), oci_gid_outside(c, 0)) < 0)
+            fchown(streams[i], oci_host_uid(c, p->user.uid), oci_host_gid(c, 0)) < 0)
             return err_errno(err, errno, "chown the standard streams");
     return 0;
 }
@@ -73,7 +73,7 @@ static int enter_cwd(int root_fd, const char *cwd, bool create, struct err *err)
 
     if (str_eq(cwd, "/")) /* pivot_root and setns have left the process there */
         return 0;
-    const int r = create ? launch_place(root_fd, cwd, false, &fd, NULL)
+    const int r = create ? init_open_or_create(root_fd, cwd, false, &fd, NULL)
                          : path_open_beneath(root_fd, cwd, O_PATH, 0, &fd, NULL);
     /* The system call reports a directory outside the root as "(unreachable)". glibc's getcwd() hides that. */
     if (r < 0 || fchdir(fd) < 0 || syscall(SYS_getcwd, path, sizeof(path)) < 0)
@@ -120,11 +120,11 @@ static int set_bounding_set(uint64_t keep, struct err *err)
 /* The permitted capabilities survive this step. execve clears the keep-capabilities flag. */
 static int switch_user(const struct oci_process *p, const struct run_privileges *r, struct err *err)
 {
-    if (launch_set_limits(p, err) < 0 || set_bounding_set(r->bounding, err) < 0)
+    if (init_set_rlimits(p, err) < 0 || set_bounding_set(r->bounding, err) < 0)
         return err->code;
     if (prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) < 0)
         return err_errno(err, errno, "keep the capabilities over the change of user");
-    return launch_set_ids(&p->user, err) < 0 ? err_wrap(err, "process.user") : 0;
+    return init_set_credentials(&p->user, err) < 0 ? err_wrap(err, "process.user") : 0;
 }
 
 static int load_seccomp_filter(const struct run_filter *f, struct err *err)
@@ -263,7 +263,7 @@ int run_confine(const struct oci_process *p, const struct run_privileges *r, enu
     if (switch_user(p, r, err) < 0 || get_permitted_capabilities(&permitted, err) < 0 ||
         set_capabilities(r->effective & permitted, permitted, err) < 0)
         return err->code;
-    if ((as_root < 0 && enter_cwd(root_fd, p->cwd, role == RUN_FIRST_PROCESS, err) < 0) ||
+    if ((as_root < 0 && enter_cwd(root_fd, p->cwd, role == RUN_INIT, err) < 0) ||
         resolve_as_user(root_fd, p, ret, err) < 0)
         return err->code;
     cleanup_close(&root_fd);

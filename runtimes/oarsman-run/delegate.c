@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* delegate.c - another OCI runtime makes the container, and its first process becomes our child. */
+/* delegate.c - another OCI runtime creates the container, and its init process becomes the monitor's child. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -19,9 +19,9 @@
 #include "base/str.h"
 #include "run.h"
 
-/* In the bundle, which is the working directory. */
-#define CONSOLE   "console"
-#define COMPLAINT "runtime.log"
+/* These files are in the bundle, which is the working directory. */
+#define CONSOLE     "console"
+#define RUNTIME_LOG "runtime.log"
 
 static int listen_for_terminal(int *ret_fd, struct err *err)
 {
@@ -33,22 +33,22 @@ static int listen_for_terminal(int *ret_fd, struct err *err)
     return 0;
 }
 
-/* The runtime has ended, so what it has sent is there. */
+/* The runtime has exited, so its message is already queued. */
 static int accept_terminal(int listen_fd, int *ret_fd, struct err *err)
 {
     AUTO(close) int fd = accept4(listen_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
     char name[64];
 
-    if (fd < 0 || launch_receive(fd, name, sizeof(name), ret_fd) < 0 || *ret_fd < 0)
+    if (fd < 0 || init_receive_message(fd, name, sizeof(name), ret_fd) < 0 || *ret_fd < 0)
         return err_set(err, -EIO, "the runtime has sent no terminal");
     return 0;
 }
 
-static int call_create(const struct run_supervise *s, const int streams[3], struct err *err)
+static int call_create(const struct run_monitor *s, const int streams[3], struct err *err)
 {
-    const char *const words[] = { "create", "--bundle", ".", "--pid-file", s->options.pid_file };
+    const char *const args[] = { "create", "--bundle", ".", "--pid-file", s->options.pid_file };
     AUTO(strv_free) char **argv = strv_new();
-    AUTO(buf_done) struct buf said = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
+    AUTO(buf_done) struct buf log = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
     struct proc_fd fds[3];
     struct proc_spec spec = { .path = s->runtime, .cwd = ".", .fds = fds, .death_signal = SIGKILL };
     struct proc_exit exit;
@@ -56,9 +56,9 @@ static int call_create(const struct run_supervise *s, const int streams[3], stru
     strv_push(&argv, s->runtime);
     for (char **arg = s->runtime_args; *arg; arg++)
         strv_push(&argv, *arg);
-    strv_push(&argv, "--log=" COMPLAINT);
-    for (size_t i = 0; i < ARRAY_LEN(words); i++)
-        strv_push(&argv, words[i]);
+    strv_push(&argv, "--log=" RUNTIME_LOG);
+    for (size_t i = 0; i < ARRAY_LEN(args); i++)
+        strv_push(&argv, args[i]);
     if (s->terminal)
         strv_push(&argv, "--console-socket=" CONSOLE);
     strv_push(&argv, s->options.id);
@@ -70,13 +70,13 @@ static int call_create(const struct run_supervise *s, const int streams[3], stru
         return err->code;
     if (exit.code == 0)
         return 0;
-    if (file_read(AT_FDCWD, COMPLAINT, &said, NULL) == 0 && said.len > 0)
-        return err_set(err, -EIO, "%s", buf_str(&said));
+    if (file_read(AT_FDCWD, RUNTIME_LOG, &log, NULL) == 0 && log.len > 0)
+        return err_set(err, -EIO, "%s", buf_str(&log));
     return err_set(err, -EIO, "the runtime's create failed with exit code %d", exit.code);
 }
 
-/* The file that lists the processes of its group of memory, where machines mount that. */
-static char **memory_group_of(pid_t pid)
+/* Returns the cgroup.procs files of the process's memory cgroup, at the usual mount points. */
+static char **memory_cgroup_files(pid_t pid)
 {
     AUTO(free) char *path = xasprintf("/proc/%d/cgroup", (int)pid);
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
@@ -95,28 +95,28 @@ static char **memory_group_of(pid_t pid)
     return files;
 }
 
-int run_call_runtime(const struct run_supervise *s, const int streams[3], struct launch *ret, struct err *err)
+int run_call_runtime(const struct run_monitor *s, const int streams[3], struct init_process *ret, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(32);
     AUTO(close) int console_fd = -1;
-    struct launch l = { .maker_fd = -1, .terminal_fd = -1 };
+    struct init_process init = { .sync_fd = -1, .terminal_fd = -1 };
     int64_t pid;
 
     if (!s->options.pid_file)
-        return err_set(err, -EINVAL, "--container-pidfile is needed with the runtime %s", s->runtime);
+        return err_set(err, -EINVAL, "--container-pidfile is required with the runtime %s", s->runtime);
     if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) < 0)
-        return err_errno(err, errno, "become the parent of orphans");
+        return err_errno(err, errno, "become a child subreaper");
     if ((s->terminal && listen_for_terminal(&console_fd, err) < 0) || call_create(s, streams, err) < 0 ||
-        (s->terminal && accept_terminal(console_fd, &l.terminal_fd, err) < 0) ||
+        (s->terminal && accept_terminal(console_fd, &init.terminal_fd, err) < 0) ||
         file_read(AT_FDCWD, s->options.pid_file, &text, err) < 0)
         return err->code;
     if (str_to_i64(buf_str(&text), 1, INT32_MAX, &pid) < 0)
         return err_set(err, -EIO, "%s: the runtime has written no pid", s->options.pid_file);
-    l.pid = (pid_t)pid; /* nobody else's, until we collect it */
-    l.pidfd = (int)syscall(SYS_pidfd_open, l.pid, 0);
-    if (l.pidfd < 0)
-        return err_errno(err, errno, "the container's process");
-    l.group.files = memory_group_of(l.pid);
-    *ret = l;
+    init.pid = (pid_t)pid; /* The pid cannot be reused until this process reaps it. */
+    init.pidfd = (int)syscall(SYS_pidfd_open, init.pid, 0);
+    if (init.pidfd < 0)
+        return err_errno(err, errno, "open the container's process");
+    init.cgroup.files = memory_cgroup_files(init.pid);
+    *ret = init;
     return 0;
 }

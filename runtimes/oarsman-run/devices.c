@@ -14,9 +14,9 @@
 
 int run_chown_to_root(const struct oci_config *c, int dir_fd, const char *name)
 {
-    return c->linux_.uid_mappings.len == 0 ? 0
-                                           : fchownat(dir_fd, name, oci_uid_outside(c, 0), oci_gid_outside(c, 0),
-                                                      AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW);
+    return c->linux_.uid_mappings.len == 0
+               ? 0
+               : fchownat(dir_fd, name, oci_host_uid(c, 0), oci_host_gid(c, 0), AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW);
 }
 
 /*
@@ -34,7 +34,7 @@ static int create_device(const struct oci_config *c, int root_fd, const char *pa
 
     if (!str_eq(d->type, "b") && !str_eq(d->type, "c"))
         return err_set(err, -EOPNOTSUPP, "linux.devices: %s has the unsupported type %s", d->path, d->type);
-    if (*dir && launch_place(root_fd, dir, false, &dir_fd, err) < 0)
+    if (*dir && init_open_or_create(root_fd, dir, false, &dir_fd, err) < 0)
         return err_wrap(err, "%s", d->path);
     if (dir_fd >= 0 && in_dev && run_chown_to_root(c, dir_fd, "") < 0)
         return err_errno(err, errno, "chown the directory of %s", d->path);
@@ -45,7 +45,7 @@ static int create_device(const struct oci_config *c, int root_fd, const char *pa
 
     (void)umask(mask);
     if (r == 0) /* an id without a mapping becomes -1, which leaves the node's root as the owner */
-        r = fchownat(at, name, oci_uid_outside(c, d->uid), oci_gid_outside(c, d->gid), AT_SYMLINK_NOFOLLOW);
+        r = fchownat(at, name, oci_host_uid(c, d->uid), oci_host_gid(c, d->gid), AT_SYMLINK_NOFOLLOW);
     return r < 0 && errno != EEXIST ? err_errno(err, errno, "create %s", d->path) : 0;
 }
 

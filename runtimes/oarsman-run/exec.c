@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* exec.c - a command in a running container, with the rights that the caller says and the container's filter. */
+/* exec.c - runs a command in a container, with the privileges that the caller gives and the container's seccomp
+ * filter. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -20,17 +21,17 @@
 #include "base/str.h"
 #include "run.h"
 
-enum { EXIT_NOT_RUN = 127, MAKER_FD = 3 };
+enum { EXIT_NOT_RUN = 127, SYNC_FD = 3 };
 
 struct command {
     const char *id;
     struct run_bundle bundle; /* the container's */
     struct oci_process process;
     struct run_privileges privileges;
-    struct launch_group group;
-    int pidfd;      /* of the container's first process */
-    int console_fd; /* where a terminal is wanted; -1: the streams have all of it */
-    int maker_fd;   /* ends without a word when the command is executed */
+    struct init_cgroup cgroup;
+    int pidfd;      /* of the container's init process */
+    int console_fd; /* the socket that receives the terminal; -1: there is no terminal */
+    int sync_fd;    /* carries an error message, or is closed by execve */
 };
 
 static int read_process(const char *path, struct arena *arena, struct oci_process *ret, struct err *err)
@@ -38,7 +39,7 @@ static int read_process(const char *path, struct arena *arena, struct oci_proces
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
 
     if (!path)
-        return err_set(err, -EINVAL, "--process is needed");
+        return err_set(err, -EINVAL, "--process is required");
     if (file_read(AT_FDCWD, path, &text, err) < 0 ||
         json_decode(&oci_process_type, text.data, text.len, NULL, arena, ret, err) < 0 ||
         oci_process_check(ret, err) < 0)
@@ -46,61 +47,61 @@ static int read_process(const char *path, struct arena *arena, struct oci_proces
     return 0;
 }
 
-/* While the node is in sight. */
-static int read_command(const struct launch_options *o, struct arena *arena, struct command *c, struct err *err)
+/* This needs the node's mount namespace. */
+static int read_command(const struct init_options *o, struct arena *arena, struct command *c, struct err *err)
 {
-    struct launch_state state;
+    struct init_state state;
     const char *files;
 
-    if (launch_state_read(o->root, o->id, arena, &state, err) < 0 ||
+    if (init_state_read(o->root, o->id, arena, &state, err) < 0 ||
         run_bundle_read(state.bundle, arena, &c->bundle, err) < 0 ||
         read_process(o->process, arena, &c->process, err) < 0 ||
         run_privileges_read(&c->process, &c->bundle.privileges.seccomp, &c->privileges, err) < 0)
         return err->code;
-    if (launch_state_status(o->root, &state) != LAUNCH_RUNNING ||
+    if (init_state_status(o->root, &state) != INIT_RUNNING ||
         proc_open((pid_t)state.pid, state.start_ticks, &c->pidfd) < 0)
-        return err_set(err, -ESRCH, "container %s does not run", o->id);
+        return err_set(err, -ESRCH, "container %s is not running", o->id);
     files = json_map_get(&c->bundle.config.annotations, RUN_BUNDLE_CGROUP_PROCS);
-    if (launch_group_make(&c->bundle.config, files, NULL, &c->group, err) < 0)
+    if (init_cgroup_open(&c->bundle.config, files, NULL, &c->cgroup, err) < 0)
         return err->code;
-    if (launch_cgroup_has_controllers_enabled(&c->group) && launch_cgroup_follow(&c->group, (pid_t)state.pid, err) < 0)
+    if (init_cgroup_has_controllers_enabled(&c->cgroup) && init_cgroup_follow(&c->cgroup, (pid_t)state.pid, err) < 0)
         return err->code;
     c->console_fd = -1;
-    return o->console_socket ? launch_connect_console(o->console_socket, &c->console_fd, err) : 0;
+    return o->console_socket ? init_connect_console(o->console_socket, &c->console_fd, err) : 0;
 }
 
-static int take_terminal(const struct command *c, struct err *err)
+static int create_exec_terminal(const struct command *c, struct err *err)
 {
     AUTO(close) int dir = run_open_devpts(AT_FDCWD);
     AUTO(close) int master = -1;
     int slave;
 
-    if (run_open_terminal(dir, &master, &slave, err) < 0 || launch_send_terminal(c->console_fd, master, err) < 0)
+    if (run_open_terminal(dir, &master, &slave, err) < 0 || init_send_terminal(c->console_fd, master, err) < 0)
         return err->code;
     if (fchown(slave, (uid_t)c->process.user.uid, (gid_t)-1) < 0)
-        return err_errno(err, errno, "the terminal");
-    return launch_take_terminal(slave, err);
+        return err_errno(err, errno, "chown the terminal");
+    return init_set_controlling_terminal(slave, err);
 }
 
-static int become_command(struct command *c, struct err *err)
+static int enter_and_execute(struct command *c, struct err *err)
 {
     const struct oci_process *p = &c->process;
     struct run_program program;
 
-    if (launch_group_join(&c->group, err) < 0)
+    if (init_cgroup_join(&c->cgroup, err) < 0)
         return err->code;
-    /* From within it nobody could have come into the group. */
+    /* The cgroup is joined first, because that is not possible from inside the cgroup namespace. */
     if (run_creates_namespace(&c->bundle.config, "cgroup") && setns(c->pidfd, CLONE_NEWCGROUP) < 0)
         return err_errno(err, errno, "join the cgroup namespace");
     (void)close(c->pidfd);
-    if (oci_namespace_of(&c->bundle.config, "user") && launch_become_root(err) < 0)
+    if (oci_find_namespace(&c->bundle.config, "user") && init_become_userns_root(err) < 0)
         return err->code;
-    if (run_join_keyring(c->id, false, err) < 0 || (c->console_fd >= 0 && take_terminal(c, err) < 0))
+    if (run_join_keyring(c->id, false, err) < 0 || (c->console_fd >= 0 && create_exec_terminal(c, err) < 0))
         return err->code;
-    if (c->maker_fd != MAKER_FD && dup3(c->maker_fd, MAKER_FD, O_CLOEXEC) < 0)
+    if (c->sync_fd != SYNC_FD && dup3(c->sync_fd, SYNC_FD, O_CLOEXEC) < 0)
         return err_errno(err, errno, "move a descriptor");
-    c->maker_fd = MAKER_FD;
-    if (close_range(MAKER_FD + 1, UINT_MAX, 0) < 0)
+    c->sync_fd = SYNC_FD;
+    if (close_range(SYNC_FD + 1, UINT_MAX, 0) < 0)
         return err_errno(err, errno, "close the launcher's descriptors");
     return run_confine(p, &c->privileges, RUN_EXEC, &program, err) < 0 ? err->code : run_execute(&program, err);
 }
@@ -119,22 +120,22 @@ static int close_if_inherited(int dir_fd, const char *name, void *user)
 
 static pid_t command_pid;
 
-static void pass_to_command(int signum)
+static void forward_to_command(int signum)
 {
     (void)kill(command_pid, signum);
 }
 
-/* Its exit code. */
-static int await_command(int maker_fd, struct err *err)
+/* Returns the command's exit code. */
+static int await_command(int sync_fd, struct err *err)
 {
     char text[ERR_MSG_MAX];
     ssize_t n;
     int status = 0;
 
-    (void)signal(SIGTERM, pass_to_command);
-    (void)signal(SIGINT, pass_to_command);
-    (void)signal(SIGHUP, pass_to_command);
-    while ((n = read(maker_fd, text, sizeof(text) - 1)) < 0 && errno == EINTR)
+    (void)signal(SIGTERM, forward_to_command);
+    (void)signal(SIGINT, forward_to_command);
+    (void)signal(SIGHUP, forward_to_command);
+    while ((n = read(sync_fd, text, sizeof(text) - 1)) < 0 && errno == EINTR)
         ;
     while (waitpid(command_pid, &status, 0) < 0 && errno == EINTR)
         ;
@@ -144,30 +145,30 @@ static int await_command(int maker_fd, struct err *err)
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-int run_exec_command(const struct launch_options *o, struct err *err)
+int run_exec_command(const struct init_options *o, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(8 * LIMIT_CONTAINER_SPEC_BYTES);
     const int all = CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS;
     static const int streams[] = { 0, 1, 2 };
-    struct command c = { .id = o->id, .maker_fd = -1, .pidfd = -1 };
+    struct command c = { .id = o->id, .sync_fd = -1, .pidfd = -1 };
     int fds[2], unused;
 
-    if (read_command(o, arena, &c, err) < 0 || launch_set_score(&c.process, err) < 0 ||
+    if (read_command(o, arena, &c, err) < 0 || init_set_oom_score_adj(&c.process, err) < 0 ||
         run_prepare_on_node(&c.bundle.config, &c.process, &c.privileges, streams, err) < 0 ||
         path_each("/proc/self/fd", close_if_inherited, NULL, err) < 0)
         return err->code;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
         return err_errno(err, errno, "socketpair");
-    if (setns(c.pidfd, oci_namespace_of(&c.bundle.config, "user") ? all | CLONE_NEWUSER : all) < 0)
+    if (setns(c.pidfd, oci_find_namespace(&c.bundle.config, "user") ? all | CLONE_NEWUSER : all) < 0)
         return err_errno(err, errno, "join the container %s", o->id);
-    command_pid = launch_group_fork(&c.group, 0, &unused);
+    command_pid = init_cgroup_fork(&c.cgroup, 0, &unused);
     if (command_pid < 0)
         return err_errno(err, errno, "fork");
     if (command_pid == 0) {
-        c.maker_fd = fds[1];
-        launch_begin();
-        (void)become_command(&c, err);
-        (void)!write(c.maker_fd, err->msg, strlen(err->msg));
+        c.sync_fd = fds[1];
+        init_child_begin();
+        (void)enter_and_execute(&c, err);
+        (void)!write(c.sync_fd, err->msg, strlen(err->msg));
         _exit(EXIT_NOT_RUN);
     }
     (void)close(fds[1]);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* init.c - the first process of a container, from the clone to execve. */
+/* init.c - the init process of a container, from the clone to execve. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -17,12 +17,12 @@
 enum { PARENT_FD = 3, START_FD = 4, EXIT_NOT_RUN = 127 };
 enum { MANY_MOUNTS = 256 }; /* each needs a descriptor, and the usual soft limit is 1024 */
 
-static int set_streams(const struct run_plan *plan, int terminal, int null_fd, struct err *err)
+static int set_streams(const struct run_init_args *plan, int terminal, int null_fd, struct err *err)
 {
     if (terminal >= 0)
         return fchown(terminal, (uid_t)plan->bundle->config.process.user.uid, (gid_t)-1) < 0
                    ? err_errno(err, errno, "chown the terminal")
-                   : launch_take_terminal(terminal, err);
+                   : init_set_controlling_terminal(terminal, err);
     for (int i = 0; i < 3; i++) {
         int fd = plan->streams[i] >= 0 ? plan->streams[i] : null_fd;
 
@@ -32,16 +32,16 @@ static int set_streams(const struct run_plan *plan, int terminal, int null_fd, s
     return 0;
 }
 
-/* Keeps the standard streams, the socket to the parent and the start fifo. */
-static int close_other_fds(struct launch *l, struct err *err)
+/* Keeps the standard streams, the socket to the parent and the start FIFO. */
+static int close_other_fds(struct init_process *init, struct err *err)
 {
-    int parent = fcntl(l->maker_fd, F_DUPFD_CLOEXEC, START_FD + 1);
-    int start = fcntl(l->start_fd, F_DUPFD_CLOEXEC, START_FD + 1);
+    int parent = fcntl(init->sync_fd, F_DUPFD_CLOEXEC, START_FD + 1);
+    int start = fcntl(init->start_fd, F_DUPFD_CLOEXEC, START_FD + 1);
 
     if (parent < 0 || start < 0 || dup3(parent, PARENT_FD, O_CLOEXEC) < 0 || dup3(start, START_FD, O_CLOEXEC) < 0)
         return err_errno(err, errno, "move a descriptor");
-    l->maker_fd = PARENT_FD;
-    l->start_fd = START_FD;
+    init->sync_fd = PARENT_FD;
+    init->start_fd = START_FD;
     return close_range(START_FD + 1, UINT_MAX, 0) < 0 ? err_errno(err, errno, "close the launcher's descriptors") : 0;
 }
 
@@ -53,88 +53,88 @@ static int unshare_cgroup_namespace(const struct oci_config *c, struct err *err)
 }
 
 /* Afterwards the process is in the container's root, and has no descriptor of the node's files. */
-static int enter_container(struct launch *l, struct err *err)
+static int enter_container(struct init_process *init, struct err *err)
 {
-    const struct run_plan *plan = l->user;
+    const struct run_init_args *plan = init->user;
     const struct run_bundle *b = plan->bundle;
-    struct run_files files;
+    struct run_rootfs files;
     int terminal = -1;
 
     /* A tree with a pinned mount namespace in it (snapd has some below /run) cannot be attached. A copy of the node's
      * mount namespace has no such files, but it is too slow for every start. */
-    if (l->retried && unshare(CLONE_NEWNS) < 0)
+    if (init->retried && unshare(CLONE_NEWNS) < 0)
         return err_errno(err, errno, "copy the node's mount namespace");
-    if (run_files_open(b, l, &files, err) < 0 || run_files_unshare(b, l, &files, err) < 0)
+    if (run_rootfs_open(b, init, &files, err) < 0 || run_rootfs_unshare(b, init, &files, err) < 0)
         return err->code;
-    if (run_files_enter(b, &files, l->maker_fd, &terminal, err) < 0) {
-        if (files.has_pinned_namespace && !l->retried)
-            launch_retry(l);
+    if (run_rootfs_enter(b, &files, init->sync_fd, &terminal, err) < 0) {
+        if (files.has_pinned_namespace && !init->retried)
+            init_child_retry(init);
         return err->code;
     }
     /* The second cgroup namespace belongs to the user namespace, whose root may then mount cgroup2. */
-    if (l->namespaces.user_fd >= 0 && unshare_cgroup_namespace(&b->config, err) < 0)
+    if (init->namespaces.user_fd >= 0 && unshare_cgroup_namespace(&b->config, err) < 0)
         return err->code;
-    return set_streams(plan, terminal, files.null_fd, err) < 0 ? err->code : close_other_fds(l, err);
+    return set_streams(plan, terminal, files.null_fd, err) < 0 ? err->code : close_other_fds(init, err);
 }
 
-static int enter_container_with_many_mounts(struct launch *l, struct err *err)
+static int enter_container_with_many_mounts(struct init_process *init, struct err *err)
 {
     struct rlimit before;
 
     if (getrlimit(RLIMIT_NOFILE, &before) < 0 ||
         setrlimit(RLIMIT_NOFILE, &(const struct rlimit){ before.rlim_max, before.rlim_max }) < 0)
         return err_errno(err, errno, "raise RLIMIT_NOFILE");
-    if (enter_container(l, err) < 0)
+    if (enter_container(init, err) < 0)
         return err->code;
     return setrlimit(RLIMIT_NOFILE, &before) < 0 ? err_errno(err, errno, "restore RLIMIT_NOFILE") : 0;
 }
 
-static int prepare_first_process(struct launch *l, struct run_program *ret, struct err *err)
+static int prepare_init_process(struct init_process *init, struct run_program *ret, struct err *err)
 {
-    const struct run_plan *plan = l->user;
+    const struct run_init_args *plan = init->user;
     const struct run_bundle *b = plan->bundle;
     const struct oci_config *c = &b->config;
 
-    if (launch_set_score(&c->process, err) < 0 || launch_group_join(&l->group, err) < 0 ||
-        launch_namespaces_enter(&l->namespaces, c, err) < 0 || unshare_cgroup_namespace(c, err) < 0 ||
+    if (init_set_oom_score_adj(&c->process, err) < 0 || init_cgroup_join(&init->cgroup, err) < 0 ||
+        init_namespaces_enter(&init->namespaces, c, err) < 0 || unshare_cgroup_namespace(c, err) < 0 ||
         run_prepare_on_node(c, &c->process, &b->privileges, plan->streams, err) < 0)
         return err->code;
-    if ((c->mounts.len > MANY_MOUNTS ? enter_container_with_many_mounts(l, err) : enter_container(l, err)) < 0 ||
-        run_join_keyring(l->options->id, true, err) < 0)
+    if ((c->mounts.len > MANY_MOUNTS ? enter_container_with_many_mounts(init, err) : enter_container(init, err)) < 0 ||
+        run_join_keyring(init->options->id, true, err) < 0)
         return err->code;
-    return run_confine(&c->process, &b->privileges, RUN_FIRST_PROCESS, ret, err);
+    return run_confine(&c->process, &b->privileges, RUN_INIT, ret, err);
 }
 
-static void first_process_main(struct launch *l)
+static void init_process_main(struct init_process *init)
 {
     struct err err = ERR_INIT;
     struct run_program program;
 
-    launch_begin();
-    if (prepare_first_process(l, &program, &err) < 0)
-        launch_refuse(l, err.msg);
-    launch_report_ready(l);
-    launch_await_start(l);
+    init_child_begin();
+    if (prepare_init_process(init, &program, &err) < 0)
+        init_child_fail(init, err.msg);
+    init_child_report_ready(init);
+    init_child_await_start(init);
     (void)run_execute(&program, &err);
     /* The reason goes to the container's status and to its log. The seccomp filter may forbid send. */
-    if (send(l->maker_fd, err.msg, strlen(err.msg), MSG_NOSIGNAL) < 0 && errno != EPIPE)
-        (void)!write(l->maker_fd, err.msg, strlen(err.msg));
+    if (send(init->sync_fd, err.msg, strlen(err.msg), MSG_NOSIGNAL) < 0 && errno != EPIPE)
+        (void)!write(init->sync_fd, err.msg, strlen(err.msg));
     (void)dprintf(STDERR_FILENO, "%s\n", err.msg);
     _exit(EXIT_NOT_RUN);
 }
 
-struct launch run_launch(struct run_plan *plan, const struct launch_options *o)
+struct init_process run_init_process(struct run_init_args *plan, const struct init_options *o)
 {
     const struct run_bundle *b = plan->bundle;
-    /* A pid namespace must belong to the container's user namespace, so run_files_unshare() creates it then. */
-    const bool new_pid = run_creates_namespace(&b->config, "pid") && !oci_namespace_of(&b->config, "user");
+    /* A pid namespace must belong to the container's user namespace, so run_rootfs_unshare() creates it then. */
+    const bool new_pid = run_creates_namespace(&b->config, "pid") && !oci_find_namespace(&b->config, "user");
 
-    return (struct launch){ .options = o,
-                            .config = &b->config,
-                            .bundle = b->dir,
-                            .group_files = json_map_get(&b->config.annotations, RUN_BUNDLE_CGROUP_PROCS),
-                            .clone_flags = new_pid ? CLONE_NEWPID : 0,
-                            .arena = b->arena,
-                            .first = first_process_main,
-                            .user = plan };
+    return (struct init_process){ .options = o,
+                                  .config = &b->config,
+                                  .bundle = b->dir,
+                                  .cgroup_files = json_map_get(&b->config.annotations, RUN_BUNDLE_CGROUP_PROCS),
+                                  .clone_flags = new_pid ? CLONE_NEWPID : 0,
+                                  .arena = b->arena,
+                                  .child_main = init_process_main,
+                                  .user = plan };
 }

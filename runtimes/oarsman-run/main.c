@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * main.c - oarsman-run makes a container from an OCI bundle and supervises it, as one process.
+ * main.c - oarsman-run creates a container from an OCI bundle and monitors it, in one process.
  *
- * It is called in two ways. In the words of conmon it makes a container, or has another runtime make it, and stays as
- * the parent of its first process. In those of an OCI runtime it creates, starts, kills and deletes one, or runs a
- * command in it. README.md shows both by hand.
+ * It has two command lines. With conmon's, it creates a container or lets another runtime do so, and stays as the
+ * parent of the init process. With that of an OCI runtime, it creates, starts, kills or deletes a container, or runs a
+ * command in it. README.md has an example.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -20,13 +20,13 @@
 #include "base/str.h"
 #include "run.h"
 
-#undef fork /* the child goes on in this very program, while the caller waits for the end of what it has started */
+#undef fork /* The child continues in this program, while the caller waits for the parent to exit. */
 
 #define NAME         "oarsman-run"
 #define DEFAULT_ROOT "/run/" NAME
 
-/* Those of conmon that the agent uses. */
-static const struct option words[] = {
+/* These are the options of conmon that the agent uses. */
+static const struct option conmon_options[] = {
     { "api-version", required_argument, NULL, 0 },
     { "cid", required_argument, NULL, 'c' },
     { "name", required_argument, NULL, 0 },
@@ -49,12 +49,12 @@ static const struct option words[] = {
     { NULL, 0, NULL, 0 },
 };
 
-static int read_conmon_words(int argc, char **argv, struct run_supervise *s)
+static int parse_conmon_options(int argc, char **argv, struct run_monitor *s)
 {
     static const char root[] = "--root=", log[] = "k8s-file:";
     int option;
 
-    while ((option = getopt_long(argc, argv, "c:n:u:r:b:p:P:l:it", words, NULL)) != -1)
+    while ((option = getopt_long(argc, argv, "c:n:u:r:b:p:P:l:it", conmon_options, NULL)) != -1)
         switch (option) {
         case 'c':
             s->options.id = optarg;
@@ -77,7 +77,7 @@ static int read_conmon_words(int argc, char **argv, struct run_supervise *s)
             s->options.pid_file = optarg;
             break;
         case 'P':
-            s->own_pid_file = optarg;
+            s->monitor_pid_file = optarg;
             break;
         case 'l':
             s->log_path = str_has_prefix(optarg, log) ? optarg + strlen(log) : optarg;
@@ -98,12 +98,12 @@ static int read_conmon_words(int argc, char **argv, struct run_supervise *s)
         }
     if (s->options.id && s->options.bundle && s->log_path && s->exit_dir)
         return 0;
-    (void)fprintf(stderr, NAME ": --cid, --bundle, --log-path and --exit-dir are needed\n");
+    (void)fprintf(stderr, NAME ": --cid, --bundle, --log-path and --exit-dir are required\n");
     return -1;
 }
 
-/* The descriptor that a variable names; -1: none. */
-static int named_fd(const char *variable)
+/* Returns the descriptor that an environment variable names, or -1. */
+static int fd_from_environment(const char *variable)
 {
     const char *text = getenv(variable);
     int64_t fd;
@@ -111,7 +111,7 @@ static int named_fd(const char *variable)
     return text && str_to_i64(text, 3, INT32_MAX, &fd) == 0 ? (int)fd : -1;
 }
 
-/* The caller may still be making the bundle. It sends a byte when that is there, and none when it has failed. */
+/* The caller may still be writing the bundle. It sends one byte on success, and closes the socket on failure. */
 static bool await_bundle(int fd)
 {
     char byte;
@@ -122,17 +122,18 @@ static bool await_bundle(int fd)
     return n == 1;
 }
 
-static int supervise_main(int argc, char **argv)
+static int monitor_main(int argc, char **argv)
 {
-    struct run_supervise s = { .options = { .root = DEFAULT_ROOT },
-                               .runtime_args = strv_new(),
-                               .sync_fd = named_fd("_OCI_SYNCPIPE") };
-    const int start_fd = named_fd("_OCI_STARTPIPE");
+    struct run_monitor s = { .options = { .root = DEFAULT_ROOT },
+                             .runtime_args = strv_new(),
+                             .sync_fd = fd_from_environment("_OCI_SYNCPIPE") };
+    const int start_fd = fd_from_environment("_OCI_STARTPIPE");
 
-    if (start_fd >= 0 && start_fd != s.sync_fd && !await_bundle(start_fd)) /* one of its own is closed next */
+    /* A separate start pipe is read now, because the next call closes it. */
+    if (start_fd >= 0 && start_fd != s.sync_fd && !await_bundle(start_fd))
         return 1;
-    launch_own_streams(s.sync_fd);
-    if (read_conmon_words(argc, argv, &s) < 0)
+    init_reset_fds(s.sync_fd);
+    if (parse_conmon_options(argc, argv, &s) < 0)
         return 2;
     if (s.sync_fd >= 0)
         (void)fcntl(s.sync_fd, F_SETFD, FD_CLOEXEC);
@@ -140,28 +141,28 @@ static int supervise_main(int argc, char **argv)
         perror(s.options.bundle);
         return 1;
     }
-    pid_t pid = s.own_pid_file ? fork() : 0;
+    pid_t pid = s.monitor_pid_file ? fork() : 0;
     if (pid != 0) {
         char text[16];
         int len = snprintf(text, sizeof(text), "%d", (int)pid);
 
-        return pid < 0 || file_write_atomic(AT_FDCWD, s.own_pid_file, text, (size_t)len, 0644, 0, NULL) < 0;
+        return pid < 0 || file_write_atomic(AT_FDCWD, s.monitor_pid_file, text, (size_t)len, 0644, 0, NULL) < 0;
     }
     (void)setsid();
-    (void)close_range(STDIN_FILENO, STDERR_FILENO, 0); /* the caller's */
-    launch_own_streams(s.sync_fd);
-    return start_fd < 0 || start_fd != s.sync_fd || await_bundle(start_fd) ? run_supervise(&s) : 1;
+    (void)close_range(STDIN_FILENO, STDERR_FILENO, 0); /* These are the caller's streams. */
+    init_reset_fds(s.sync_fd);
+    return start_fd < 0 || start_fd != s.sync_fd || await_bundle(start_fd) ? run_monitor(&s) : 1;
 }
 
 /* "join FILE:FILE PROGRAM…" executes another OCI runtime in these cgroups (there may be none) and with a new session
  * keyring. The agent uses it for exec, because crun would pass the agent's keyring on to the command. */
 static int join_main(char **argv)
 {
-    struct launch_group group;
+    struct init_cgroup cgroup;
     struct err err = ERR_INIT;
 
-    if (launch_group_make(NULL, str_or(argv[0], NULL), NULL, &group, &err) == 0 &&
-        launch_group_join(&group, &err) == 0 && run_join_keyring(NULL, false, &err) == 0) {
+    if (init_cgroup_open(NULL, str_or(argv[0], NULL), NULL, &cgroup, &err) == 0 &&
+        init_cgroup_join(&cgroup, &err) == 0 && run_join_keyring(NULL, false, &err) == 0) {
         (void)execv(argv[1], argv + 1);
         (void)err_errno(&err, errno, "%s", argv[1]);
     }
@@ -171,20 +172,20 @@ static int join_main(char **argv)
 
 int main(int argc, char **argv)
 {
-    static const struct launch_program program = { .name = NAME,
-                                                   .version = NAME " version " OARSMAN_VERSION "\nspec: 1.0.2",
-                                                   .defaults = { .root = DEFAULT_ROOT },
-                                                   .create = run_create_command,
-                                                   .exec = run_exec_command };
+    static const struct init_program program = { .name = NAME,
+                                                 .version = NAME " version " OARSMAN_VERSION "\nspec: 1.0.2",
+                                                 .defaults = { .root = DEFAULT_ROOT },
+                                                 .create = run_create_command,
+                                                 .exec = run_exec_command };
 
-    /* While it is root in a container's pid namespace, nobody there may look into it or hold on to its files. */
+    /* Processes in the container's pid namespace must not be able to trace this one or open its files. */
     if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0) {
         perror(NAME ": clear the dumpable flag");
         return 1;
     }
     if (argc > 1 && str_eq(argv[1], "--api-version"))
-        return supervise_main(argc, argv);
+        return monitor_main(argc, argv);
     if (argc > 3 && str_eq(argv[1], "join"))
         return join_main(argv + 2);
-    return launch_command_line(&program, argc, argv);
+    return init_run_command_line(&program, argc, argv);
 }

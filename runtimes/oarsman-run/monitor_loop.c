@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * monitor_loop.c - the parent of a container's first process: it writes the log, serves attach, and records the exit code.
+ * monitor_loop.c - the parent of a container's init process. It writes the log, serves attach and records the exit
+ * code.
  *
  * Output is read only while every attached client can take it, so a slow client loses nothing and slows the container
  * down. A client that stalls the container for LIMIT_ATTACH_STALL_S is disconnected with an error. No call blocks on a
@@ -49,9 +50,9 @@ struct client {
     bool full;         /* Its socket takes no output now. */
 };
 
-struct supervisor {
-    const struct run_supervise *s;
-    struct launch *launch;
+struct monitor {
+    const struct run_monitor *s;
+    struct init_process *init;
     struct run_log log;
     int ends[STREAMS]; /* our ends of the container's pipes, or the terminal for stdin and stdout; -1: closed */
     bool tty;
@@ -67,7 +68,7 @@ struct supervisor {
 
 /* ---- clients ---- */
 
-static void remove_client(struct supervisor *v, size_t i)
+static void remove_client(struct monitor *v, size_t i)
 {
     (void)close(v->clients[i].fd);
     v->clients[i] = v->clients[--v->clients_len];
@@ -82,14 +83,14 @@ static void send_error(int fd, const char *message)
     (void)send(fd, packet, (size_t)len, MSG_NOSIGNAL);
 }
 
-static void disconnect_client(struct supervisor *v, size_t i, const char *reason)
+static void disconnect_client(struct monitor *v, size_t i, const char *reason)
 {
     send_error(v->clients[i].fd, reason);
     remove_client(v, i);
 }
 
 /* A client that has closed its socket stays while its last input is queued, unless another client needs the slot. */
-static void accept_client(struct supervisor *v)
+static void accept_client(struct monitor *v)
 {
     struct sockaddr_un peer;
     socklen_t peer_len = sizeof(peer);
@@ -111,7 +112,7 @@ static void accept_client(struct supervisor *v)
 
 /* ---- the container's output ---- */
 
-static void send_to_clients(struct supervisor *v, const char *packet, size_t len)
+static void send_to_clients(struct monitor *v, const char *packet, size_t len)
 {
     for (size_t i = v->clients_len; i-- > 0;) {
         struct client *c = &v->clients[i];
@@ -126,7 +127,7 @@ static void send_to_clients(struct supervisor *v, const char *packet, size_t len
 }
 
 /* Returns the number of bytes, or 0 if there is nothing to read now or the stream has ended. */
-static size_t read_stream(struct supervisor *v, int stream)
+static size_t read_stream(struct monitor *v, int stream)
 {
     const enum run_log_stream log_stream = stream == STREAM_OUT ? RUN_LOG_STDOUT : RUN_LOG_STDERR;
     char packet[1 + CHUNK_BYTES];
@@ -150,7 +151,7 @@ static size_t read_stream(struct supervisor *v, int stream)
 }
 
 /* Marks the clients that cannot take another packet, and returns whether there is one. */
-static bool find_full_clients(struct supervisor *v)
+static bool find_full_clients(struct monitor *v)
 {
     bool found = false;
 
@@ -161,7 +162,7 @@ static bool find_full_clients(struct supervisor *v)
     return found;
 }
 
-static void handle_output(struct supervisor *v, const struct pollfd *p)
+static void handle_output(struct monitor *v, const struct pollfd *p)
 {
     if (!p[AT_OUT].revents && !p[AT_ERR].revents && !v->stall_deadline_ms)
         return;
@@ -184,7 +185,7 @@ static void handle_output(struct supervisor *v, const struct pollfd *p)
 
 /* ---- the container's input ---- */
 
-static void write_stdin(struct supervisor *v)
+static void write_stdin(struct monitor *v)
 {
     ssize_t n = write(v->ends[STREAM_IN], v->input + v->input_at, v->input_len);
 
@@ -195,7 +196,7 @@ static void write_stdin(struct supervisor *v)
 }
 
 /* The input buffer must be empty. */
-static void read_client(struct supervisor *v, struct client *c)
+static void read_client(struct monitor *v, struct client *c)
 {
     ssize_t n = recv(c->fd, v->input, CHUNK_BYTES, 0);
 
@@ -213,7 +214,7 @@ static void read_client(struct supervisor *v, struct client *c)
     }
 }
 
-static void handle_client(struct supervisor *v, size_t i, short events)
+static void handle_client(struct monitor *v, size_t i, short events)
 {
     struct client *c = &v->clients[i];
 
@@ -228,7 +229,7 @@ static void handle_client(struct supervisor *v, size_t i, short events)
 /* ---- control messages ---- */
 
 /* "1 ROWS COLUMNS" resizes the terminal, and "2 0 0" reopens the log. */
-static void handle_ctl(struct supervisor *v)
+static void handle_ctl(struct monitor *v)
 {
     char text[256];
     ssize_t n = read(v->control_fd, text, sizeof(text) - 1);
@@ -250,21 +251,21 @@ static void handle_ctl(struct supervisor *v)
     }
 }
 
-/* The first process has executed its program, or has reported why it could not. */
-static void handle_start_result(struct supervisor *v)
+/* The init process has executed its program, or has reported why it could not. */
+static void handle_start_result(struct monitor *v)
 {
     char text[ERR_MSG_MAX];
-    ssize_t n = read(v->launch->maker_fd, text, sizeof(text));
+    ssize_t n = read(v->init->sync_fd, text, sizeof(text));
 
     if (n > 0)
         (void)file_write_atomic(AT_FDCWD, "refused", text, (size_t)n, 0600, 0, NULL);
-    (void)close(v->launch->maker_fd);
-    v->launch->maker_fd = -1;
+    (void)close(v->init->sync_fd);
+    v->init->sync_fd = -1;
 }
 
 /* ---- the loop ---- */
 
-static int poll_timeout_ms(const struct supervisor *v)
+static int poll_timeout_ms(const struct monitor *v)
 {
     if (v->stall_deadline_ms) {
         int64_t left_ms = v->stall_deadline_ms - clock_boot_ms();
@@ -274,17 +275,17 @@ static int poll_timeout_ms(const struct supervisor *v)
     return v->tty_hung_up ? HANGUP_MS : -1;
 }
 
-static int poll_events(struct supervisor *v, struct pollfd *p)
+static int poll_events(struct monitor *v, struct pollfd *p)
 {
     const bool input_pending = v->input_len > 0, stalled = v->stall_deadline_ms != 0;
 
-    p[AT_EXIT] = (struct pollfd){ .fd = v->launch->pidfd, .events = POLLIN };
+    p[AT_EXIT] = (struct pollfd){ .fd = v->init->pidfd, .events = POLLIN };
     p[AT_OUT] = (struct pollfd){ .fd = stalled || v->tty_hung_up ? -1 : v->ends[STREAM_OUT], .events = POLLIN };
     p[AT_ERR] = (struct pollfd){ .fd = stalled ? -1 : v->ends[STREAM_ERR], .events = POLLIN };
     p[AT_IN] = (struct pollfd){ .fd = input_pending && !v->tty_hung_up ? v->ends[STREAM_IN] : -1, .events = POLLOUT };
     p[AT_CONTROL] = (struct pollfd){ .fd = v->control_fd, .events = POLLIN };
     p[AT_ATTACH] = (struct pollfd){ .fd = v->attach_fd, .events = POLLIN };
-    p[AT_START] = (struct pollfd){ .fd = v->launch->maker_fd, .events = POLLIN };
+    p[AT_START] = (struct pollfd){ .fd = v->init->sync_fd, .events = POLLIN };
     for (size_t i = 0; i < v->clients_len; i++) {
         const struct client *c = &v->clients[i];
         const int events = (c->sends_input && !input_pending ? POLLIN : 0) | (stalled && c->full ? POLLOUT : 0);
@@ -296,7 +297,7 @@ static int poll_events(struct supervisor *v, struct pollfd *p)
     return poll(p, AT_CLIENTS + v->clients_len, poll_timeout_ms(v));
 }
 
-static void supervise_until_exit(struct supervisor *v)
+static void monitor_until_exit(struct monitor *v)
 {
     struct pollfd p[AT_CLIENTS + CLIENTS_MAX];
 
@@ -326,7 +327,7 @@ static void supervise_until_exit(struct supervisor *v)
 
 /* The exit code must not wait for a slow client, so the rest of the output is queued in its socket, where it outlives
  * this process. The rest is bounded, because processes in a shared PID namespace may go on writing. */
-static void drain_output(struct supervisor *v)
+static void drain_output(struct monitor *v)
 {
     const int buffer_bytes = 4 * LIMIT_PROC_DRAIN_BYTES;
 
@@ -340,7 +341,7 @@ static void drain_output(struct supervisor *v)
     run_log_flush(&v->log, RUN_LOG_STDERR);
 }
 
-static bool was_oom_killed(const struct supervisor *v)
+static bool was_oom_killed(const struct monitor *v)
 {
     char text[1024];
     ssize_t n = v->oom_fd >= 0 ? pread(v->oom_fd, text, sizeof(text) - 1, 0) : 0;
@@ -353,7 +354,7 @@ static bool was_oom_killed(const struct supervisor *v)
 
 static volatile sig_atomic_t signal_target; /* our child until it is reaped, so that the pid is not reused; then 0 */
 
-static void report_exit(const struct supervisor *v)
+static void report_exit(const struct monitor *v)
 {
     AUTO(free) char *path = xasprintf("%s/%s", v->s->exit_dir, v->s->options.id);
     siginfo_t end = { .si_pid = 0 };
@@ -361,7 +362,7 @@ static void report_exit(const struct supervisor *v)
     int len;
 
     signal_target = 0;
-    while (waitid(P_PIDFD, (id_t)v->launch->pidfd, &end, WEXITED) < 0 && errno == EINTR)
+    while (waitid(P_PIDFD, (id_t)v->init->pidfd, &end, WEXITED) < 0 && errno == EINTR)
         ;
     len = snprintf(code, sizeof(code), "%d", end.si_code == CLD_EXITED ? end.si_status : 128 + end.si_status);
     if (was_oom_killed(v))
@@ -377,7 +378,7 @@ static void forward_signal(int signum)
         (void)kill(signal_target, signum);
 }
 
-/* A signal that would terminate the supervisor goes to the container, whose exit then ends the supervisor. */
+/* A signal that would terminate the monitor goes to the container, whose exit then ends the monitor. */
 static void forward_signals(pid_t pid)
 {
     static const int forwarded[] = { SIGTERM, SIGINT, SIGQUIT, SIGHUP };
@@ -388,12 +389,12 @@ static void forward_signals(pid_t pid)
     (void)signal(SIGPIPE, SIG_IGN);
 }
 
-static void open_oom_counter(struct supervisor *v)
+static void open_oom_counter(struct monitor *v)
 {
     static const char *const files[] = { "memory.oom_control", "memory.events" };
 
     v->oom_fd = -1;
-    for (char **join = v->launch->group.files; *join; join++)
+    for (char **join = v->init->cgroup.files; *join; join++)
         for (size_t i = 0; i < ARRAY_LEN(files) && v->oom_fd < 0; i++) {
             AUTO(free) char *path = xasprintf("%.*s/%s", (int)(strrchr(*join, '/') - *join), *join, files[i]);
             v->oom_fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -401,7 +402,7 @@ static void open_oom_counter(struct supervisor *v)
 }
 
 /* Creates ctl and attach in the bundle, which is the working directory. */
-static int open_sockets(struct supervisor *v, struct err *err)
+static int open_sockets(struct monitor *v, struct err *err)
 {
     const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = "attach" };
 
@@ -416,7 +417,7 @@ static int open_sockets(struct supervisor *v, struct err *err)
     return 0;
 }
 
-static int open_pipes(struct supervisor *v, struct run_plan *plan, struct err *err)
+static int open_pipes(struct monitor *v, struct run_init_args *plan, struct err *err)
 {
     for (int i = 0; i < STREAMS; i++) {
         int ends[2];
@@ -433,34 +434,34 @@ static int open_pipes(struct supervisor *v, struct run_plan *plan, struct err *e
     return 0;
 }
 
-static int create_container_process(struct supervisor *v, struct err *err)
+static int create_container_process(struct monitor *v, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(4 * LIMIT_CONTAINER_SPEC_BYTES);
     struct run_bundle bundle;
-    struct run_plan plan = { .bundle = &bundle };
-    struct launch *l = v->launch;
+    struct run_init_args plan = { .bundle = &bundle };
+    struct init_process *init = v->init;
 
     v->tty = v->s->terminal;
     if (!v->s->runtime) {
         if (run_bundle_read(".", arena, &bundle, err) < 0)
             return err->code;
         v->tty = bundle.config.process.terminal;
-        *l = run_launch(&plan, &v->s->options);
+        *init = run_init_process(&plan, &v->s->options);
     }
     if (open_pipes(v, &plan, err) < 0 || run_log_open(&v->log, err) < 0 || open_sockets(v, err) < 0 ||
-        (v->s->runtime ? run_call_runtime(v->s, plan.streams, l, err) : launch_make(l, err)) < 0)
+        (v->s->runtime ? run_call_runtime(v->s, plan.streams, init, err) : init_spawn(init, err)) < 0)
         return err->code;
     for (int i = 0; i < STREAMS; i++)
         if (plan.streams[i] >= 0)
             (void)close(plan.streams[i]);
     if (v->tty) {
-        (void)fcntl(l->terminal_fd, F_SETFL, O_NONBLOCK);
-        v->ends[STREAM_IN] = v->ends[STREAM_OUT] = l->terminal_fd;
+        (void)fcntl(init->terminal_fd, F_SETFL, O_NONBLOCK);
+        v->ends[STREAM_IN] = v->ends[STREAM_OUT] = init->terminal_fd;
     }
     return 0;
 }
 
-static void report_to_caller(const struct run_supervise *s, int64_t pid, const char *message)
+static void report_to_caller(const struct run_monitor *s, int64_t pid, const char *message)
 {
     AUTO(buf_done) struct buf text = BUF_TEXT;
     struct json_writer w = JSON_WRITER(&text);
@@ -477,39 +478,39 @@ static void report_to_caller(const struct run_supervise *s, int64_t pid, const c
     (void)close(s->sync_fd);
 }
 
-/* Every container has a supervisor, so the heap and stack that the creation used are returned to the kernel. This
+/* Every container has a monitor, so the heap and stack that the creation used are returned to the kernel. This
  * function's frame must be the lowest one in use, so it is never inlined. */
-static void release_startup_memory(struct launch *l) __attribute__((noinline));
-static void release_startup_memory(struct launch *l)
+static void release_startup_memory(struct init_process *init) __attribute__((noinline));
+static void release_startup_memory(struct init_process *init)
 {
     const uintptr_t page = (uintptr_t)getpagesize();
     const uintptr_t unused = ((uintptr_t)__builtin_frame_address(0) - CALL_BYTES) / page * page;
 
-    strv_free(TAKE_PTR(l->group.files));
-    free(TAKE_PTR(l->group.fds));
+    strv_free(TAKE_PTR(init->cgroup.files));
+    free(TAKE_PTR(init->cgroup.fds));
     (void)malloc_trim(0);
     /* NOLINTNEXTLINE(performance-no-int-to-ptr): the stack below this call */
     (void)madvise((void *)(unused - STACK_BYTES), STACK_BYTES, MADV_DONTNEED);
 }
 
-int run_supervise(struct run_supervise *s)
+int run_monitor(struct run_monitor *s)
 {
     static char input[CHUNK_BYTES]; /* It takes no memory until a client sends input. */
-    struct launch launch = { .pid = 0 };
-    struct supervisor v = { .s = s, .launch = &launch, .log = { .path = s->log_path, .fd = -1 }, .input = input };
+    struct init_process init = { .pid = 0 };
+    struct monitor v = { .s = s, .init = &init, .log = { .path = s->log_path, .fd = -1 }, .input = input };
     struct err err = ERR_INIT;
 
     if (create_container_process(&v, &err) < 0) {
         report_to_caller(s, -1, err.msg);
         return 1;
     }
-    forward_signals(launch.pid);
+    forward_signals(init.pid);
     /* The OOM killer must not cost the exit codes of containers. */
     (void)file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", "-999", NULL);
-    report_to_caller(s, launch.pid, NULL);
+    report_to_caller(s, init.pid, NULL);
     open_oom_counter(&v);
-    release_startup_memory(&launch);
-    supervise_until_exit(&v);
+    release_startup_memory(&init);
+    monitor_until_exit(&v);
     drain_output(&v);
     report_exit(&v);
     return 0;

@@ -87,7 +87,7 @@ static int set_option(const struct oci_config *c, int context, const char *optio
     int64_t id;
 
     if ((is_user || str_eq(key, "gid")) && str_to_i64(value, 0, UINT32_MAX - 1, &id) == 0) {
-        (void)snprintf(number, sizeof(number), "%u", is_user ? oci_uid_outside(c, id) : oci_gid_outside(c, id));
+        (void)snprintf(number, sizeof(number), "%u", is_user ? oci_host_uid(c, id) : oci_host_gid(c, id));
         value = number;
     }
     return fsconfig(context, FSCONFIG_SET_STRING, key, value, 0);
@@ -115,7 +115,7 @@ static int new_file_system(const struct oci_config *c, const char *type, const c
 /* ---- /sys/fs/cgroup ---- */
 
 /* With cgroup v1 the container sees its own cgroup of each hierarchy, under the name of the hierarchy. */
-static int open_v1_cgroups(const struct launch_group *cgroup, bool readonly, struct run_files *f, struct err *err)
+static int open_v1_cgroups(const struct init_cgroup *cgroup, bool readonly, struct run_rootfs *f, struct err *err)
 {
     for (char **file = cgroup->files; *file; file++) {
         const char *end = strrchr(*file, '/');
@@ -146,7 +146,7 @@ static int link_controllers(int dir_fd, const char *name)
     return 0;
 }
 
-static int attach_v1_cgroups(const struct run_files *f, const struct run_mount *m, struct err *err)
+static int attach_v1_cgroups(const struct run_rootfs *f, const struct run_mount *m, struct err *err)
 {
     struct mount_attr attr = { .attr_set = MOUNT_ATTR_RDONLY };
 
@@ -183,7 +183,7 @@ static int clone_cgroup2(const struct mount_options *o, int *ret_fd, struct err 
 /* ---- in the node's mount namespace ---- */
 
 /* Sets f->null_fd. dir_fd is the container's /dev or its root. */
-static int open_null_device(struct run_files *f, int dir_fd, const char *path, struct err *err)
+static int open_null_device(struct run_rootfs *f, int dir_fd, const char *path, struct err *err)
 {
     AUTO(close) int fd = open_no_symlinks(dir_fd, path, O_RDWR | O_NOCTTY, RESOLVE_IN_ROOT);
     struct stat st;
@@ -196,8 +196,8 @@ static int open_null_device(struct run_files *f, int dir_fd, const char *path, s
     return 0;
 }
 
-static int open_kernel_mount(const struct oci_config *c, const struct launch_group *cgroup, struct run_mount *m,
-                             const struct mount_options *o, struct run_files *f, struct err *err)
+static int open_kernel_mount(const struct oci_config *c, const struct init_cgroup *cgroup, struct run_mount *m,
+                             const struct mount_options *o, struct run_rootfs *f, struct err *err)
 {
     const char *type = m->spec->type;
 
@@ -226,8 +226,8 @@ static int open_kernel_mount(const struct oci_config *c, const struct launch_gro
     return run_fill_dev(c, f->dev_fd, err) < 0 ? err->code : open_null_device(f, f->dev_fd, "null", err);
 }
 
-static int open_mount(const struct oci_config *c, const struct launch_group *cgroup, struct run_mount *m,
-                      struct run_files *f, struct err *err)
+static int open_mount(const struct oci_config *c, const struct init_cgroup *cgroup, struct run_mount *m,
+                      struct run_rootfs *f, struct err *err)
 {
     struct mount_options o;
     struct statx st;
@@ -239,32 +239,33 @@ static int open_mount(const struct oci_config *c, const struct launch_group *cgr
                                           : open_kernel_mount(c, cgroup, m, &o, f, err);
     if (r < 0)
         return err_wrap(err, "mount %s", m->spec->destination);
-    if (launch_identify(m->tree_fd, &st) < 0)
+    if (init_stat_mount(m->tree_fd, &st) < 0)
         return err_errno(err, errno, "mount %s", m->spec->destination);
     m->directory = S_ISDIR(st.stx_mode);
-    m->kernel = o.kind == MOUNT_OF_KERNEL;
+    m->kernel = o.kind == MOUNT_KERNEL_FS;
     m->readonly = o.readonly;
     if (str_eq(m->spec->destination, "/proc"))
         f->proc_mount_id = st.stx_mnt_id;
     return 0;
 }
 
-int run_files_open(const struct run_bundle *b, const struct launch *l, struct run_files *ret, struct err *err)
+int run_rootfs_open(const struct run_bundle *b, const struct init_process *init, struct run_rootfs *ret,
+                    struct err *err)
 {
     const struct oci_config *c = &b->config;
 
-    *ret = (struct run_files){ .mounts = xcalloc(c->mounts.len + 1, sizeof(*ret->mounts)),
-                               .len = c->mounts.len,
-                               .dev_fd = -1,
-                               .pts_fd = -1,
-                               .null_fd = -1 };
-    launch_open_small_namespace(json_map_get(&c->annotations, RUN_BUNDLE_MOUNT_NS), &ret->namespace_fd);
+    *ret = (struct run_rootfs){ .mounts = xcalloc(c->mounts.len + 1, sizeof(*ret->mounts)),
+                                .len = c->mounts.len,
+                                .dev_fd = -1,
+                                .pts_fd = -1,
+                                .null_fd = -1 };
+    init_open_empty_mount_ns(json_map_get(&c->annotations, RUN_BUNDLE_MOUNT_NS), &ret->namespace_fd);
     ret->root_fd = clone_tree(AT_FDCWD, c->root.path, true, 0);
-    if (ret->root_fd < 0 || launch_identify(ret->root_fd, &ret->root) < 0)
+    if (ret->root_fd < 0 || init_stat_mount(ret->root_fd, &ret->root) < 0)
         return err_errno(err, errno, "root %s", c->root.path);
     for (size_t i = 0; i < ret->len; i++) {
         ret->mounts[i].spec = &c->mounts.items[i];
-        if (open_mount(c, &l->group, &ret->mounts[i], ret, err) < 0)
+        if (open_mount(c, &init->cgroup, &ret->mounts[i], ret, err) < 0)
             return err->code;
     }
     return 0;
@@ -278,41 +279,42 @@ static bool is_procfs(const struct run_mount *m)
 }
 
 /* A procfs shows the pid namespace of the process that created it. */
-static int reopen_procfs(const struct run_bundle *b, const struct launch *l, struct run_files *f, struct err *err)
+static int reopen_procfs(const struct run_bundle *b, const struct init_process *init, struct run_rootfs *f,
+                         struct err *err)
 {
     for (size_t i = 0; i < f->len; i++) {
         if (!is_procfs(&f->mounts[i]))
             continue;
         cleanup_close(&f->mounts[i].tree_fd);
-        if (open_mount(&b->config, &l->group, &f->mounts[i], f, err) < 0)
+        if (open_mount(&b->config, &init->cgroup, &f->mounts[i], f, err) < 0)
             return err->code;
     }
     return 0;
 }
 
-int run_files_unshare(const struct run_bundle *b, struct launch *l, struct run_files *f, struct err *err)
+int run_rootfs_unshare(const struct run_bundle *b, struct init_process *init, struct run_rootfs *f, struct err *err)
 {
-    const char *stage = f->namespace_fd >= 0 ? LAUNCH_STAGE : b->dir;
-    const int user_fd = l->namespaces.user_fd;
+    const char *stage = f->namespace_fd >= 0 ? INIT_STAGING_DIR : b->dir;
+    const int user_fd = init->namespaces.user_fd;
     int first_fd = f->root_fd;
 
     if (user_fd < 0 || !run_creates_namespace(&b->config, "pid"))
-        return launch_enter_mounts(f->namespace_fd, user_fd, f->root_fd, stage, err);
+        return init_enter_mount_ns(f->namespace_fd, user_fd, f->root_fd, stage, err);
     /* In a user namespace the kernel allows a new procfs only if one is visible already. That one lies below the root
      * on the staging directory, and disappears with the old root. */
     for (size_t i = 0; i < f->len; i++)
         if (is_procfs(&f->mounts[i]))
             first_fd = f->mounts[i].tree_fd;
     const bool root_attached = first_fd == f->root_fd;
-    if (launch_enter_mounts(f->namespace_fd, user_fd, first_fd, stage, err) < 0 ||
-        launch_continue_in_pid_namespace(l, err) < 0 || reopen_procfs(b, l, f, err) < 0)
+    if (init_enter_mount_ns(f->namespace_fd, user_fd, first_fd, stage, err) < 0 ||
+        init_child_enter_new_pid_ns(init, err) < 0 || reopen_procfs(b, init, f, err) < 0)
         return err->code;
     if (!root_attached && move_mount(f->root_fd, "", AT_FDCWD, stage, MOVE_MOUNT_F_EMPTY_PATH) < 0)
         return err_errno(err, errno, "mount the root on %s", stage);
     return 0;
 }
 
-static int open_mount_point(const struct run_files *f, const struct run_mount *m, int *ret_fd, struct err *err)
+static int open_mount_point(const struct run_rootfs *f, const struct run_mount *m, int *ret_fd, struct err *err)
 {
     const char *path = m->spec->destination;
     struct statx st;
@@ -322,17 +324,17 @@ static int open_mount_point(const struct run_files *f, const struct run_mount *m
         if (*ret_fd >= 0)
             return 0;
         if (errno != ENOENT)
-            return err_errno(err, errno, "the image has something else there");
+            return err_errno(err, errno, "the mount point in the image is not a directory");
     }
-    if (launch_place(f->root_fd, path, !m->directory, ret_fd, err) < 0 ||
-        launch_check_mount_point(*ret_fd, &f->root, &st, err) < 0)
+    if (init_open_or_create(f->root_fd, path, !m->directory, ret_fd, err) < 0 ||
+        init_check_mount_point(*ret_fd, &f->root, &st, err) < 0)
         return err->code;
     if (f->proc_mount_id && st.stx_mnt_id == f->proc_mount_id && !path_is_within(path, "/proc"))
         return err_set(err, -EINVAL, "a symbolic link leads into /proc");
     return 0;
 }
 
-static int attach_mount(struct run_files *f, const struct run_mount *m, struct err *err)
+static int attach_mount(struct run_rootfs *f, const struct run_mount *m, struct err *err)
 {
     AUTO(close) int fd = -1;
 
@@ -347,7 +349,7 @@ static int attach_mount(struct run_files *f, const struct run_mount *m, struct e
 
 /* Opens a path of the container inside the mount that it belongs to, so that no link can redirect it. *ret_fd is -1 if
  * the path does not exist. */
-static int open_in_mounts(const struct run_files *f, const char *path, int *ret_fd, struct err *err)
+static int open_in_mounts(const struct run_rootfs *f, const char *path, int *ret_fd, struct err *err)
 {
     const char *inside = path;
     int from = f->root_fd;
@@ -368,13 +370,13 @@ static int open_in_mounts(const struct run_files *f, const char *path, int *ret_
 }
 
 /* If /dev is a volume, its null device is used, after a check. */
-static int need_null_device(struct run_files *f, struct err *err)
+static int need_null_device(struct run_rootfs *f, struct err *err)
 {
     return f->null_fd >= 0 ? 0 : open_null_device(f, f->root_fd, "/dev/null", err);
 }
 
 /* All masked directories share one tmpfs, because a new one is expensive and there may be hundreds. */
-static int mask_path(const struct oci_config *c, struct run_files *f, const char *path, int *empty_fd, struct err *err)
+static int mask_path(const struct oci_config *c, struct run_rootfs *f, const char *path, int *empty_fd, struct err *err)
 {
     static const struct mount_options empty = { .attributes = KERNEL_FS_ATTRIBUTES,
                                                 .readonly = true,
@@ -404,7 +406,7 @@ static int mask_path(const struct oci_config *c, struct run_files *f, const char
     return cover < 0 || attach_tree(cover, at_fd) < 0 ? err_errno(err, errno, "mask %s", path) : 0;
 }
 
-static int set_path_readonly(const struct run_files *f, const char *path, struct err *err)
+static int set_path_readonly(const struct run_rootfs *f, const char *path, struct err *err)
 {
     AUTO(close) int at_fd = -1;
     AUTO(close) int cover = -1;
@@ -417,16 +419,16 @@ static int set_path_readonly(const struct run_files *f, const char *path, struct
     return cover < 0 || attach_tree(cover, at_fd) < 0 ? err_errno(err, errno, "set %s read-only", path) : 0;
 }
 
-static int protect_paths(const struct oci_config *c, struct run_files *f, struct err *err)
+static int protect_paths(const struct oci_config *c, struct run_rootfs *f, struct err *err)
 {
-    const struct oci_linux *l = &c->linux_;
+    const struct oci_linux *linux_ = &c->linux_;
     AUTO(close) int empty_fd = -1;
 
-    for (size_t i = 0; i < l->masked_paths.len; i++)
-        if (mask_path(c, f, l->masked_paths.items[i], &empty_fd, err) < 0)
+    for (size_t i = 0; i < linux_->masked_paths.len; i++)
+        if (mask_path(c, f, linux_->masked_paths.items[i], &empty_fd, err) < 0)
             return err->code;
-    for (size_t i = 0; i < l->readonly_paths.len; i++)
-        if (set_path_readonly(f, l->readonly_paths.items[i], err) < 0)
+    for (size_t i = 0; i < linux_->readonly_paths.len; i++)
+        if (set_path_readonly(f, linux_->readonly_paths.items[i], err) < 0)
             return err->code;
     return 0;
 }
@@ -457,14 +459,14 @@ int run_open_devpts(int root_fd)
 }
 
 /* The terminal also becomes /dev/console, unless /dev is a volume. */
-static int create_terminal(const struct run_files *f, int socket_fd, int *ret_slave, struct err *err)
+static int create_terminal(const struct run_rootfs *f, int socket_fd, int *ret_slave, struct err *err)
 {
     AUTO(close) int pts_fd = f->pts_fd >= 0 ? fcntl(f->pts_fd, F_DUPFD_CLOEXEC, 0) : run_open_devpts(f->root_fd);
     AUTO(close) int master = -1;
     AUTO(close) int console = -1;
     AUTO(close) int cover = -1;
 
-    if (run_open_terminal(pts_fd, &master, ret_slave, err) < 0 || launch_send_terminal(socket_fd, master, err) < 0)
+    if (run_open_terminal(pts_fd, &master, ret_slave, err) < 0 || init_send_terminal(socket_fd, master, err) < 0)
         return err->code;
     if (f->dev_fd < 0)
         return 0;
@@ -479,10 +481,10 @@ static int create_terminal(const struct run_files *f, int socket_fd, int *ret_sl
 
 /* This runs after the mounts, because the directory may be in a volume. run_confine() retries as the user where root
  * has no access. */
-static int create_cwd(const struct run_files *f, const char *cwd, struct err *err)
+static int create_cwd(const struct run_rootfs *f, const char *cwd, struct err *err)
 {
     AUTO(close) int fd = -1;
-    const int r = str_eq(cwd, "/") ? 0 : launch_place(f->root_fd, cwd, false, &fd, err);
+    const int r = str_eq(cwd, "/") ? 0 : init_open_or_create(f->root_fd, cwd, false, &fd, err);
 
     if (r < 0 && r != -EACCES && r != -EPERM)
         return err_wrap(err, "working directory %s", cwd);
@@ -510,7 +512,8 @@ static int set_root_options(const struct oci_config *c, struct err *err)
                : 0;
 }
 
-int run_files_enter(const struct run_bundle *b, struct run_files *f, int socket_fd, int *ret_terminal, struct err *err)
+int run_rootfs_enter(const struct run_bundle *b, struct run_rootfs *f, int socket_fd, int *ret_terminal,
+                     struct err *err)
 {
     const struct oci_config *c = &b->config;
 
@@ -522,5 +525,5 @@ int run_files_enter(const struct run_bundle *b, struct run_files *f, int socket_
         return err->code;
     if ((c->process.terminal ? create_terminal(f, socket_fd, ret_terminal, err) : need_null_device(f, err)) < 0)
         return err->code;
-    return launch_change_root(f->root_fd, err) < 0 ? err->code : set_root_options(c, err);
+    return init_pivot_root(f->root_fd, err) < 0 ? err->code : set_root_options(c, err);
 }

@@ -9,13 +9,13 @@
 
 #include "init/init.h"
 
-/* ---- config.c: what config.json asks for, as this program can give it ---- */
+/* ---- config.c: reads config.json, and rejects what this program does not support ---- */
 
-/* Annotations of a bundle that are orders; never copied from a pod. */
-#define RUN_BUNDLE_CGROUP_PROCS  "dev.oarsman.run.cgroup-procs"    /* files of a group that is made, separated by ':' */
-#define RUN_BUNDLE_MOUNT_NS      "dev.oarsman.run.mount-namespace" /* path of a small one, to begin from */
-#define RUN_BUNDLE_SECCOMP       "run.oci.seccomp_bpf_data"        /* crun's: the filter, compiled, as base64 */
-#define RUN_BUNDLE_SECCOMP_FLAGS "dev.oarsman.run.seccomp-flags"   /* number: how it is loaded */
+/* These annotations control the runtime. They are never copied from a pod. */
+#define RUN_BUNDLE_CGROUP_PROCS  "dev.oarsman.run.cgroup-procs"    /* cgroup files, separated by ':' */
+#define RUN_BUNDLE_MOUNT_NS      "dev.oarsman.run.mount-namespace" /* path of the empty mount namespace */
+#define RUN_BUNDLE_SECCOMP       "run.oci.seccomp_bpf_data"        /* the compiled filter in base64 */
+#define RUN_BUNDLE_SECCOMP_FLAGS "dev.oarsman.run.seccomp-flags"   /* the flags of seccomp(2) */
 
 struct run_privileges {
     uint64_t bounding, effective, permitted; /* capabilities */
@@ -27,19 +27,20 @@ struct run_privileges {
     } seccomp;
 };
 struct run_bundle {
-    struct arena *arena; /* everything lies in it */
+    struct arena *arena; /* holds all allocations */
     const char *dir;     /* absolute; borrowed */
     struct oci_config config;
     struct run_privileges privileges;
 };
-/* -EOPNOTSUPP names the first field that cannot be honoured. */
+/* Returns -EOPNOTSUPP and names the first unsupported field. */
 int run_bundle_read(const char *dir, struct arena *arena, struct run_bundle *ret, struct err *err);
+/* Does the same with the text of config.json. Pure, except for the arena. */
 int run_bundle_decode(const char *text, size_t len, const char *dir, struct arena *arena, struct run_bundle *ret,
-                      struct err *err); /* the same of a text. Pure, but for the arena */
-/* The same for a process of exec: its own rights, and the container's filter. */
+                      struct err *err);
+/* Combines the privileges of a process with the container's seccomp filter. */
 int run_privileges_read(const struct oci_process *p, const struct run_filter *seccomp, struct run_privileges *ret,
                         struct err *err);
-bool run_creates_namespace(const struct oci_config *c, const char *type); /* a new namespace of this type. Pure */
+bool run_creates_namespace(const struct oci_config *c, const char *type); /* Pure */
 
 /*
  * ---- rootfs.c: the mounts of a container, in the order of the calls ----
@@ -49,8 +50,8 @@ bool run_creates_namespace(const struct oci_config *c, const char *type); /* a n
  * The descriptors and the memory last until the process closes all descriptors and calls execve.
  */
 enum { RUN_HIERARCHIES_MAX = 32 };
-struct run_files {
-    int namespace_fd; /* the small mount namespace; -1: the node's is copied */
+struct run_rootfs {
+    int namespace_fd; /* the empty mount namespace; -1: the node's is copied */
     int root_fd;
     struct statx root;      /* identifies the root directory */
     int dev_fd, pts_fd;     /* /dev and /dev/pts, if they are new file systems; else -1 */
@@ -69,16 +70,18 @@ struct run_files {
     } cgroups[RUN_HIERARCHIES_MAX];
     size_t cgroups_len;
     const struct run_mount *cgroups_mount;
-    bool has_pinned_namespace; /* run_files_enter() failed because a volume contains a mount namespace file */
+    bool has_pinned_namespace; /* run_rootfs_enter() failed because a volume contains a mount namespace file */
 };
 /* Creates the detached mounts. The caller is in the node's mount and user namespaces, and in the container's others. */
-int run_files_open(const struct run_bundle *b, const struct launch *l, struct run_files *ret, struct err *err);
+int run_rootfs_open(const struct run_bundle *b, const struct init_process *init, struct run_rootfs *ret,
+                    struct err *err);
 /* Joins the user namespace and creates the mount namespace. If the container has a user namespace and a new pid
- * namespace, this returns in another process: see launch_continue_in_pid_namespace(). */
-int run_files_unshare(const struct run_bundle *b, struct launch *l, struct run_files *f, struct err *err);
+ * namespace, this returns in another process: see init_child_enter_new_pid_ns(). */
+int run_rootfs_unshare(const struct run_bundle *b, struct init_process *init, struct run_rootfs *f, struct err *err);
 /* Attaches the mounts and changes the root. If the container has a terminal, its master is sent to socket_fd and
  * *ret_terminal is its slave; else f->null_fd is open. */
-int run_files_enter(const struct run_bundle *b, struct run_files *f, int socket_fd, int *ret_terminal, struct err *err);
+int run_rootfs_enter(const struct run_bundle *b, struct run_rootfs *f, int socket_fd, int *ret_terminal,
+                     struct err *err);
 /* Opens /dev/pts below root_fd (AT_FDCWD: the caller's root) and follows no symbolic link. Returns as open(2). */
 int run_open_devpts(int root_fd);
 /* Opens a new terminal of the devpts at dir_fd. -EINVAL: it is no devpts. */
@@ -100,32 +103,32 @@ int run_create_other_devices(const struct oci_config *c, int root_fd, struct err
 int run_prepare_on_node(const struct oci_config *c, const struct oci_process *p, const struct run_privileges *r,
                         const int streams[3], struct err *err);
 /* Replaces the inherited session keyring with that of container id, or with an anonymous one if id is NULL. The caller
- * is the root of the container's user namespace. create: the caller is the first process. */
+ * is the root of the container's user namespace. create: the caller is the init process. */
 int run_join_keyring(const char *id, bool create, struct err *err);
 
 struct run_program { /* the arguments of execve; never freed */
     char *path;
     char **args, **env;
 };
-enum run_role { RUN_FIRST_PROCESS, RUN_EXEC }; /* an exec creates no working directory, and dies with its parent */
+enum run_role { RUN_INIT, RUN_EXEC }; /* an exec creates no working directory, and dies with its parent */
 /* Enters the working directory, becomes the user, finds HOME and the program, drops the capabilities and loads the
  * seccomp filter. The caller is in the container's root directory and has closed the node's descriptors. */
 int run_confine(const struct oci_process *p, const struct run_privileges *r, enum run_role role,
                 struct run_program *ret, struct err *err);
 int run_execute(const struct run_program *program, struct err *err); /* returns only on failure */
 
-/* ---- init.c: the first process of a container ---- */
-struct run_plan {
+/* ---- init.c: the container's init process ---- */
+struct run_init_args {
     const struct run_bundle *bundle;
-    int streams[3]; /* becomes its own; -1: /dev/null. Of none with a terminal */
+    int streams[3]; /* the standard streams; -1: /dev/null. They are unused with a terminal. */
 };
-struct launch run_launch(struct run_plan *plan, const struct launch_options *o); /* for launch_make() */
+struct init_process run_init_process(struct run_init_args *plan, const struct init_options *o); /* for init_spawn() */
 
 /* ---- create.c ---- */
-int run_create_command(const struct launch_options *o, struct err *err);
+int run_create_command(const struct init_options *o, struct err *err);
 
 /* ---- exec.c ---- */
-int run_exec_command(const struct launch_options *o, struct err *err);
+int run_exec_command(const struct init_options *o, struct err *err);
 
 /* ---- log.c: the container's log, in the format of the CRI ---- */
 enum run_log_stream { RUN_LOG_STDOUT, RUN_LOG_STDERR, RUN_LOG_STREAMS };
@@ -145,20 +148,21 @@ void run_log_flush(struct run_log *log, enum run_log_stream stream);
 /*
  * ---- monitor_loop.c ----
  *
- * As conmon: the parent of a container's first process. It writes the log and the exit code, and serves attach and ctl
- * in the bundle.
+ * The monitor does conmon's job as the parent of the container's init process. It writes the log and the exit code, and
+ * serves attach and ctl in the bundle.
  */
-struct run_supervise {
-    struct launch_options options;
-    const char *exit_dir, *own_pid_file, *log_path;
-    const char *runtime; /* path of another program that makes the container; NULL: it is made here */
-    char **runtime_args; /* for that program */
+struct run_monitor {
+    struct init_options options;
+    const char *exit_dir, *monitor_pid_file, *log_path;
+    const char *runtime; /* the program that creates the container; NULL: this one */
+    char **runtime_args; /* the arguments of that program */
     bool stdin_open, leave_stdin_open, terminal;
-    int sync_fd; /* one line of JSON: the pid, or why there is none; -1: nobody waits */
+    int sync_fd; /* receives one line of JSON with the pid or an error; -1: none */
 };
-int run_supervise(struct run_supervise *s); /* returns the exit code */
+int run_monitor(struct run_monitor *s); /* returns the exit code */
 
-/* ---- delegate.c: in the place of launch_make(), where s->runtime makes the container ---- */
+/* ---- delegate.c: replaces init_spawn() if s->runtime creates the container ---- */
 
-/* streams: as those of a run_plan. Of ret it sets the process, its terminal, and the files of its group of memory. */
-int run_call_runtime(const struct run_supervise *s, const int streams[3], struct launch *ret, struct err *err);
+/* streams are as in struct run_init_args. It sets the process, its terminal and the files of its memory cgroup in
+ * *ret. */
+int run_call_runtime(const struct run_monitor *s, const int streams[3], struct init_process *ret, struct err *err);

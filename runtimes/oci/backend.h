@@ -84,8 +84,8 @@ struct oci {
     char **cdi_dirs;
     char *launcher; /* the read-only mount of oarsman-run; NULL: the node cannot run it */
     bool launcher_is_default;
-    int small_ns_fd;                             /* for oarsman-run; -1: there is none */
-    char *small_ns;                              /* path by which it finds that */
+    int empty_ns_fd;                             /* for oarsman-run; -1: there is none */
+    char *empty_ns;                              /* path by which it finds that */
     struct oci_runtime *runtimes, *node_runtime; /* node_runtime is the last of runtimes */
     size_t runtimes_len;
     struct oci_hybrid hybrid;

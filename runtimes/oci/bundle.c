@@ -351,7 +351,7 @@ static void adapt_spec_to_runtime(const struct rt_bundle *b, struct request *q)
 
     q->spec.launcher = b->method->runtime == RT_RUNTIME_LAUNCHER;
     const struct discovered *found = q->spec.launcher ? &launcher : &q->runtime->found;
-    q->spec.mount_ns = q->spec.launcher ? q->oci->small_ns : NULL;
+    q->spec.mount_ns = q->spec.launcher ? q->oci->empty_ns : NULL;
     q->spec.guards_null = found->gives_null_away;
     q->spec.id_mappings = found->id_mappings;
     if (security->privileged || security->seccomp == RT_SECCOMP_UNCONFINED)
@@ -481,16 +481,16 @@ static int create_cgroup(struct rt_bundle *b, struct request *q, struct err *err
     AUTO(free)
     struct rt_device_rule *rules = xcalloc(SPEC_DEVICE_RULES + q->spec.devices_len, sizeof(*rules));
     AUTO(free) char *path = xasprintf("%s/%s", str_or(q->place.cgroup_parent, ""), b->id);
-    const struct launched_group group = { .cgroups = q->oci->cgroups,
-                                          .dir = b->dir,
-                                          .path = path,
-                                          .limits = &q->config->resources,
-                                          .weights = b->weights,
-                                          .rules = rules,
-                                          .rules_len = spec_device_rules(&q->spec, rules),
-                                          .oom_group = q->spec.oom_group };
+    const struct bundle_cgroup group = { .cgroups = q->oci->cgroups,
+                                         .dir = b->dir,
+                                         .path = path,
+                                         .limits = &q->config->resources,
+                                         .weights = b->weights,
+                                         .rules = rules,
+                                         .rules_len = spec_device_rules(&q->spec, rules),
+                                         .oom_group = q->spec.oom_group };
 
-    return launched_group_make(&group, b->arena, &q->spec.cgroup_procs, err);
+    return bundle_cgroup_create(&group, b->arena, &q->spec.cgroup_procs, err);
 }
 
 /* Runtimes look HOME up in the container. crun leaves it unset for a user without an entry, so it gets the "/" of the
@@ -568,8 +568,8 @@ int bundle_unmake(void *user, const struct rt_bundle *b, struct err *err)
     AUTO(free) char *layer_dir = xasprintf("%s/" RT_OCI_LAYER, oci->state_dir, b->id);
     bool has_cgroup;
 
-    if (launched_group_remove(oci->cgroups, b->dir, &has_cgroup, err) < 0 ||
-        (has_cgroup && launched_group_forget(b->dir, err) < 0) || mount_release(b->dir, err) < 0)
+    if (bundle_cgroup_remove(oci->cgroups, b->dir, &has_cgroup, err) < 0 ||
+        (has_cgroup && bundle_cgroup_forget(b->dir, err) < 0) || mount_release(b->dir, err) < 0)
         return err->code;
     handlers_remove_hidden_cgroup(oci, b->cgroup_path);
     return rootfs_unmount(rootfs, layer_dir, err);

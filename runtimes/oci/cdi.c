@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * cdi.c - devices that files of the node describe (Container Device Interface): what a container gets with one.
+ * cdi.c - resolves Container Device Interface (CDI) devices to the edits of a container.
  *
- * Spec: github.com/cncf-tags/container-device-interface, SPEC.md 1.1.0
+ * See SPEC.md 1.1.0 of github.com/cncf-tags/container-device-interface.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -72,9 +72,9 @@ enum { FILES_MAX = 1024 };
 
 struct files {
     struct arena *arena;
-    const struct cdi_file *items[FILES_MAX]; /* the later one wins */
+    const struct cdi_file *items[FILES_MAX]; /* a later file overrides an earlier one */
     size_t len;
-    char *wrong; /* of files that cannot be read: the reason of the first, for devices that are not found */
+    char *first_error; /* the first error of an unreadable file; it is reported if a device is not found */
 };
 
 static int cdi_read_file(struct files *f, const char *path, struct err *err)
@@ -92,7 +92,7 @@ static int cdi_read_file(struct files *f, const char *path, struct err *err)
     return 0;
 }
 
-static void cdi_read_folder(struct files *f, const char *dir)
+static void cdi_read_directory(struct files *f, const char *dir)
 {
     struct dirent **names = NULL;
     int len = scandir(dir, &names, NULL, alphasort);
@@ -102,8 +102,8 @@ static void cdi_read_folder(struct files *f, const char *dir)
         AUTO(free) char *path = xasprintf("%s/%s", dir, names[i]->d_name);
         struct err err = ERR_INIT;
 
-        if ((str_eq(end, ".json") || str_eq(end, ".yaml")) && cdi_read_file(f, path, &err) < 0 && !f->wrong)
-            f->wrong = xstrdup(err.msg);
+        if ((str_eq(end, ".json") || str_eq(end, ".yaml")) && cdi_read_file(f, path, &err) < 0 && !f->first_error)
+            f->first_error = xstrdup(err.msg);
         free(names[i]);
     }
     free(names);
@@ -151,7 +151,7 @@ static int edit_mount(const struct cdi_mount *m, struct rt_mount *ret, struct er
     return 0;
 }
 
-/* What the file leaves out is the host's. */
+/* Fields that the CDI file omits are taken from the node's device. */
 static int edit_node(const struct cdi_node *n, struct spec_device *ret, struct err *err)
 {
     const char *host_path = str_or(n->host_path, n->path);
@@ -215,7 +215,7 @@ int cdi_find(const char *const *dirs, const struct rt_strings *names, struct are
 
     f->arena = arena;
     for (; names->len && dirs && *dirs; dirs++)
-        cdi_read_folder(f, *dirs);
+        cdi_read_directory(f, *dirs);
     for (size_t i = 0; r == 0 && i < names->len; i++) {
         const struct cdi_file *file = NULL;
         const struct cdi_device *device = cdi_find_device(f, names->items[i], &file);
@@ -223,7 +223,7 @@ int cdi_find(const char *const *dirs, const struct rt_strings *names, struct are
 
         if (!device) {
             r = err_set(err, -ENOENT, "CDI device injection failed: unresolvable CDI devices %s%s%s", names->items[i],
-                        f->wrong ? "; " : "", str_or(f->wrong, ""));
+                        f->first_error ? "; " : "", str_or(f->first_error, ""));
             break;
         }
         for (size_t k = 0; k < edited_len; k++)
@@ -236,7 +236,7 @@ int cdi_find(const char *const *dirs, const struct rt_strings *names, struct are
         if (r < 0)
             r = err_wrap(err, "CDI device %s", names->items[i]);
     }
-    free(f->wrong);
+    free(f->first_error);
     return r;
 }
 

@@ -188,9 +188,9 @@ static int add_launcher(struct oci *oci, const struct rt_oci_config *config, str
         return 0;
     }
     if (rt_run_dir_pin_program(config->run_dir, NULL, config->launcher, &oci->launcher, err) < 0 ||
-        launched_namespace_new(&oci->small_ns_fd, err) < 0)
+        bundle_empty_mount_ns_new(&oci->empty_ns_fd, err) < 0)
         return err->code;
-    oci->small_ns = xasprintf("/proc/%d/fd/%d", (int)getpid(), oci->small_ns_fd);
+    oci->empty_ns = xasprintf("/proc/%d/fd/%d", (int)getpid(), oci->empty_ns_fd);
     oci->launcher_is_default = config->launches_by_default;
     return 0;
 }
@@ -266,7 +266,7 @@ const struct oci_target *handlers_find(const struct oci *oci, const char *handle
 
 int handlers_init(struct oci *oci, const struct rt_oci_config *config, struct err *err)
 {
-    oci->small_ns_fd = oci->hybrid.mount_ns_fd = oci->hybrid.tmpfs_fd = -1;
+    oci->empty_ns_fd = oci->hybrid.mount_ns_fd = oci->hybrid.tmpfs_fd = -1;
     (void)pthread_mutex_init(&oci->probe_lock, NULL);
     if (add_launcher(oci, config, err) < 0)
         return err->code;
@@ -289,8 +289,8 @@ void handlers_done(struct oci *oci)
     free(oci->handlers);
     free(oci->targets);
     free(oci->launcher);
-    free(oci->small_ns);
-    cleanup_close(&oci->small_ns_fd);
+    free(oci->empty_ns);
+    cleanup_close(&oci->empty_ns_fd);
     cleanup_close(&oci->hybrid.mount_ns_fd);
     cleanup_close(&oci->hybrid.tmpfs_fd);
     (void)pthread_mutex_destroy(&oci->probe_lock);

@@ -14,7 +14,7 @@
 #include "base/str.h"
 #include "sandbox/sandbox.h"
 
-enum { INTERFACES_MAX = 64 }; /* of one pod: a plugin makes one, rarely a few */
+enum { INTERFACES_MAX = 64 }; /* per pod; a CNI plugin rarely creates more than one */
 
 /* ---- on the loop ---- */
 
@@ -106,7 +106,7 @@ size_t rt_usage_interfaces(const char *text, struct arena *arena, const struct r
     return *ret ? len : 0;
 }
 
-/* A namespace without a process is not entered for this: nobody in it speaks. */
+/* The counters are read through a container's process. A pod without one has no traffic to report. */
 static void measure_network(struct rt_usage_pod *pod, struct arena *arena)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(64 * KIB);

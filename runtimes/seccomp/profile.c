@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* profile.c - profiles of the node ("Localhost"), which have the form of linux.seccomp in a runtime specification. */
+/* profile.c - Localhost profiles, which have the format of linux.seccomp in the OCI runtime specification. */
 #include <ctype.h>
 #include <errno.h>
 #include <linux/seccomp.h>
@@ -104,7 +104,7 @@ static int condition_of(const struct profile_arg *a, struct scmp_arg_cmp *ret, s
     return err_set(err, -EINVAL, "unknown operator \"%s\"", a->op);
 }
 
-/* All conditions hold together, but for several on one argument, of which each is enough: as runc has it. */
+/* As with runc, all conditions must hold, unless several test the same argument. Then any one of them is enough. */
 static int add_call(scmp_filter_ctx ctx, const char *name, uint32_t action, const struct scmp_arg_cmp *conditions,
                     unsigned len, struct err *err)
 {
@@ -113,7 +113,7 @@ static int add_call(scmp_filter_ctx ctx, const char *name, uint32_t action, cons
     int r = 0;
 
     if (number == __NR_SCMP_ERROR)
-        return 0; /* of another machine, or newer than libseccomp */
+        return 0; /* The system call belongs to another architecture, or is newer than libseccomp. */
     for (unsigned i = 0; i < len; i++) {
         together = seen & (1U << conditions[i].arg) ? 1 : together;
         seen |= 1U << conditions[i].arg;
@@ -163,7 +163,7 @@ static int flags_of(const struct profile *p, unsigned *ret, struct err *err)
     static const struct {
         const char *name;
         unsigned flag;
-    } known[] = { { "SECCOMP_FILTER_FLAG_TSYNC", 0 }, /* there is one thread */
+    } known[] = { { "SECCOMP_FILTER_FLAG_TSYNC", 0 }, /* The process has only one thread. */
                   { "SECCOMP_FILTER_FLAG_LOG", SECCOMP_FILTER_FLAG_LOG },
                   { "SECCOMP_FILTER_FLAG_SPEC_ALLOW", SECCOMP_FILTER_FLAG_SPEC_ALLOW } };
 

@@ -303,13 +303,13 @@ static void wasm_bundle_free(void *user, struct rt_bundle *b)
 
 static int wasm_bundle_make_group(struct wasm_request *q, struct err *err)
 {
-    const struct launched_group group = { .cgroups = q->backend->cgroups,
-                                          .dir = q->bundle->dir,
-                                          .path = q->group,
-                                          .limits = &q->bundle->config->resources,
-                                          .weights = q->bundle->weights };
+    const struct bundle_cgroup group = { .cgroups = q->backend->cgroups,
+                                         .dir = q->bundle->dir,
+                                         .path = q->group,
+                                         .limits = &q->bundle->config->resources,
+                                         .weights = q->bundle->weights };
 
-    return launched_group_make(&group, q->bundle->arena, &q->spec.cgroup_procs, err);
+    return bundle_cgroup_create(&group, q->bundle->arena, &q->spec.cgroup_procs, err);
 }
 
 /* User names are looked up in the image's files; an artifact has none, so its user is a number or root. */
@@ -383,12 +383,12 @@ static int wasm_bundle_unmake(void *user, const struct rt_bundle *bundle, struct
     AUTO(free) char *rootfs = xasprintf("%s/rootfs", dir);
     AUTO(free) char *layer_dir = xasprintf("%s/containers/%s", b->state_dir, bundle->id);
     bool ours;
-    int r = launched_group_remove(b->cgroups, dir, &ours, err);
+    int r = bundle_cgroup_remove(b->cgroups, dir, &ours, err);
 
     if (r < 0 || !ours)
         return r;
     r = rootfs_unmount(rootfs, layer_dir, err);
-    return r < 0 ? r : launched_group_forget(dir, err);
+    return r < 0 ? r : bundle_cgroup_forget(dir, err);
 }
 
 /* ---- after an upgrade of the engine ---- */
@@ -474,7 +474,7 @@ int wasm_backend_new(struct loop *loop, const struct wasm_backend_config *config
     b->mount_ns_fd = -1;
     r = own_power_read(&b->own, err);
     if (r == 0)
-        r = launched_namespace_new(&b->mount_ns_fd, err);
+        r = bundle_empty_mount_ns_new(&b->mount_ns_fd, err);
     if (r < 0) {
         wasm_backend_free(b);
         return r;

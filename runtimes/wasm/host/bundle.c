@@ -62,7 +62,7 @@ static int check_linux(const struct bundle *b, struct err *err)
         const char *name = l->sysctl.items[i].key;
 
         /* A kernel setting is made in a namespace of the container's, never in the caller's. */
-        if (!str_has_prefix(name, "net.") || strchr(name, '/') || !oci_namespace_of(&b->config, "network"))
+        if (!str_has_prefix(name, "net.") || strchr(name, '/') || !oci_find_namespace(&b->config, "network"))
             return err_set(err, -EOPNOTSUPP, "linux.sysctl: %s cannot be set for a guest", name);
     }
     return 0;

@@ -84,7 +84,7 @@ int confine_limits(const struct oci_process *p, struct err *err)
         sets_core = sets_core || str_eq(p->rlimits.items[i].type, "RLIMIT_CORE");
     if (!sets_core)
         (void)setrlimit(RLIMIT_CORE, &none); /* Lowering a limit cannot fail. */
-    return launch_set_limits(p, err);
+    return init_set_rlimits(p, err);
 }
 
 int confine_user(const struct oci_user *u, struct err *err)
@@ -96,7 +96,7 @@ int confine_user(const struct oci_user *u, struct err *err)
     for (unsigned cap = 0; prctl(PR_CAPBSET_READ, cap, 0, 0, 0) >= 0; cap++)
         if (prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) < 0)
             return err_errno(err, errno, "dropping capability %u", cap);
-    if (launch_set_ids(u, err) < 0)
+    if (init_set_credentials(u, err) < 0)
         return err->code;
     if (syscall(SYS_capset, &header, none) < 0)
         return err_errno(err, errno, "dropping capabilities");

@@ -29,7 +29,7 @@ static int console_open(const struct bundle *b, const char *socket_path, int *re
         return socket_path ? err_set(err, -EINVAL, "--console-socket: the container has no terminal") : 0;
     if (!socket_path)
         return err_set(err, -EINVAL, "the container wants a terminal: --console-socket is needed");
-    if (launch_connect_console(socket_path, &socket_fd, err) < 0)
+    if (init_connect_console(socket_path, &socket_fd, err) < 0)
         return err->code;
     ours = open("/dev/ptmx", O_RDWR | O_NOCTTY | O_CLOEXEC);
     if (ours < 0 || ioctl(ours, TIOCSPTLCK, &unlock) < 0)
@@ -37,7 +37,7 @@ static int console_open(const struct bundle *b, const char *socket_path, int *re
     theirs = ioctl(ours, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
     if (theirs < 0)
         return err_errno(err, errno, "a terminal");
-    if (launch_send_terminal(socket_fd, ours, err) < 0)
+    if (init_send_terminal(socket_fd, ours, err) < 0)
         return err->code;
     *ret_fd = TAKE_FD(theirs);
     return 0;
@@ -45,14 +45,16 @@ static int console_open(const struct bundle *b, const char *socket_path, int *re
 
 /* ---- the process ---- */
 
-int command_create(const struct launch_options *o, struct err *err)
+int command_create(const struct init_options *o, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(4 * LIMIT_CONTAINER_SPEC_BYTES);
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
     AUTO(free) char *config = NULL;
     struct bundle bundle;
     struct guest_plan plan = { .bundle = &bundle };
-    struct launch l = { .options = o, .config = &bundle.config, .arena = arena, .first = guest_main, .user = &plan };
+    struct init_process l = {
+        .options = o, .config = &bundle.config, .arena = arena, .child_main = guest_main, .user = &plan
+    };
     char dir[PATH_MAX];
 
     if (!realpath(str_or(o->bundle, "."), dir))
@@ -64,6 +66,6 @@ int command_create(const struct launch_options *o, struct err *err)
         console_open(&bundle, o->console_socket, &plan.tty_fd, err) < 0)
         return err->code;
     l.bundle = bundle.dir;
-    l.group_files = json_map_get(&bundle.config.annotations, WASM_BUNDLE_CGROUP_PROCS);
-    return launch_make(&l, err);
+    l.cgroup_files = json_map_get(&bundle.config.annotations, WASM_BUNDLE_CGROUP_PROCS);
+    return init_spawn(&l, err);
 }

@@ -27,7 +27,7 @@ struct guest_part { /* who asks, when the engine calls back */
 };
 
 struct guest {
-    struct launch *launch;
+    struct init_process *init;
     const struct guest_plan *plan;
     struct engine_guest engine;
     struct component_config *configs;
@@ -43,7 +43,7 @@ static void wait_for_start(struct guest *g)
 {
     if (g->started)
         return;
-    launch_await_start(g->launch);
+    init_child_await_start(g->init);
     g->started = true;
 }
 
@@ -211,11 +211,11 @@ static int guest_load(struct guest *g, struct err *err)
     const struct guest_plan *p = g->plan;
     const char *termination = json_map_get(&p->bundle->config.annotations, WASM_BUNDLE_TERMINATION_LOG);
     uint16_t port = p->bundle->port ? p->bundle->port : WASM_HTTP_PORT_DEFAULT;
-    const int keep[] = { g->launch->maker_fd, g->launch->start_fd, p->tty_fd };
+    const int keep[] = { g->init->sync_fd, g->init->start_fd, p->tty_fd };
     const char *artifact = g->engine.artifacts[0];
 
-    if (launch_group_join(&g->launch->group, err) < 0 ||
-        launch_namespaces_enter(&g->launch->namespaces, &p->bundle->config, err) < 0 ||
+    if (init_cgroup_join(&g->init->cgroup, err) < 0 ||
+        init_namespaces_enter(&g->init->namespaces, &p->bundle->config, err) < 0 ||
         confine_descriptors(keep, ARRAY_LEN(keep), err) < 0 || confine_null_streams(err) < 0 ||
         confine_keyring(err) < 0 || guest_protect_artifacts(g, err) < 0 ||
         (p->kind == WASM_HTTP && listen_on(port, &g->engine.socket.listen_fd, err) < 0))
@@ -273,7 +273,7 @@ static int guest_enter(struct guest *g, struct err *err)
                                           .mounts_len = g->view.mounts_len };
     const struct component_dir *all = NULL;
     size_t all_len = 0;
-    int r = launch_set_score(&c->process, err);
+    int r = init_set_oom_score_adj(&c->process, err);
 
     if (r == 0)
         r = view_enter(&g->view, c->process.cwd, err);
@@ -283,7 +283,7 @@ static int guest_enter(struct guest *g, struct err *err)
         (void)fprintf(stderr, "oarsman-wasm: " SPIN_RUNTIME_CONFIG " is not read: stores lie below " WASM_STORES
                               ", and variables come from the environment\n");
     if (r == 0 && g->plan->tty_fd >= 0)
-        r = launch_take_terminal(g->plan->tty_fd, err);
+        r = init_set_controlling_terminal(g->plan->tty_fd, err);
     if (r == 0)
         r = confine_limits(&c->process, err);
     if (r == 0)
@@ -304,24 +304,24 @@ static void guest_report_end(const struct guest *g, const char *message)
         (void)!write(g->termination_fd, message, len);
 }
 
-void guest_main(struct launch *l)
+void guest_main(struct init_process *l)
 {
     static struct guest g; /* as large as its view, and as long-lived as the process */
     const struct guest_plan *plan = l->user;
     struct component_end end = { .code = 0 };
     struct err err = ERR_INIT;
 
-    g = (struct guest){ .launch = l, .plan = plan, .termination_fd = -1 };
-    launch_begin();
+    g = (struct guest){ .init = l, .plan = plan, .termination_fd = -1 };
+    init_child_begin();
     (void)signal(SIGPIPE, SIG_IGN); /* a client that leaves is no reason to end */
     /* Not the environment of "create", which parts of the engine would read. */
     (void)clearenv();
     (void)setenv("TOKIO_WORKER_THREADS", "1", 1); /* one thread to wait beside the guest's own is enough */
 
     if (guest_describe(&g, &err) < 0 || guest_load(&g, &err) < 0 || guest_enter(&g, &err) < 0)
-        launch_refuse(l, err.msg);
-    launch_ready(l);
-    (void)close(l->maker_fd);
+        init_child_fail(l, err.msg);
+    init_child_ready(l);
+    (void)close(l->sync_fd);
 
     if (g.engine.idle_ms > 0) {
         wait_for_start(&g);

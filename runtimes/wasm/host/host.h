@@ -10,43 +10,43 @@
 #include "engine/component.h"
 #include "init/init.h"
 
-/* ---- create.c: the command; the others are init/init.h's ---- */
-int command_create(const struct launch_options *o, struct err *err);
+/* ---- create.c: the command "create"; init/init.h has the others ---- */
+int command_create(const struct init_options *o, struct err *err);
 
 /*
- * module_find() - the compiled code of a bundle (module.c): named by its annotation, or compiled by "oarsman wasm
- * compile" (which stands beside this program) into a cache, from the file in the root file system that its first
- * argument names.
+ * ---- module.c ----
  *
- * b->function is filled from an argument of the form "module.wasm#function".
+ * Finds the bundle's compiled code. An annotation may name it. Otherwise "oarsman wasm compile", which is installed
+ * beside this program, compiles the file that the first argument names into the cache. An argument of the form
+ * "module.wasm#function" also sets b->function.
  */
 int module_find(struct bundle *b, const char *cache_dir, const char **ret_artifact, enum wasm_kind *ret_kind,
                 struct err *err);
 
 /* ---- listen.c ---- */
-/* The socket of an HTTP handler: all addresses of its network namespace, of both families. */
+/* Opens an HTTP handler's listening socket on all IPv4 and IPv6 addresses of the network namespace. */
 int listen_on(uint16_t port, int *ret_fd, struct err *err);
 
 /*
- * ---- view.c: the files that a guest sees, as a mount namespace that holds nothing else ----
+ * ---- view.c: the guest's mount namespace ----
  *
- * view_prepare() opens all mounts while the node's are in sight, view_enter() puts them in place in a namespace of the
- * guest's own. That one is made from a small namespace where the caller has one (struct rt_wasm pins one), because a
- * copy of all mounts of a node with a thousand pods takes as long as the rest of a start.
+ * view_prepare() opens all mounts in the node's mount namespace, and view_enter() attaches them in a new one. That is a
+ * copy of the agent's empty mount namespace if there is one, because copying the mounts of a node with a thousand pods
+ * would double the start time.
  */
 enum { VIEW_MOUNTS_MAX = 256 };
 
 struct view {
-    int namespace_fd; /* a mount namespace with next to nothing in it; -1: the node's is copied */
+    int namespace_fd; /* the empty mount namespace; -1: the node's is copied */
     int root_fd;      /* detached mount */
     bool readonly;
-    const char *stage; /* folder of that namespace that the root is put on, for a moment */
+    const char *stage; /* the directory to which the root is attached until pivot_root */
     struct view_mount {
         const char *destination;
         int tree_fd; /* detached mount */
         bool file;
         bool readonly;
-        bool system; /* not asked for by name: no preopened directory of its own */
+        bool system; /* The pod has not requested it, so it is not preopened. */
     } mounts[VIEW_MOUNTS_MAX];
     size_t mounts_len;
 };
@@ -54,11 +54,11 @@ struct view {
 /* Opens the bundle's mounts; view_enter(), or the end of the process, closes them. -EINVAL, -ENOENT:
  * err names the mount. */
 int view_prepare(const struct bundle *b, struct view *ret, struct err *err);
-/* For the one thread of a process: afterwards "/" is the guest's, and nothing of the node's can be reached. cwd: made
- * if it is missing. */
+/* Makes the view the root directory of a single-threaded process, which then cannot reach the node's files. cwd is
+ * created if it is missing. */
 int view_enter(struct view *v, const char *cwd, struct err *err);
-/* Of a prepared view: the file mounted at that path, opened for appending with the rights of that user; -1: no file is
- * mounted there. So no other file of that name is ever written to. */
+/* Opens the file that is mounted at destination for appending, with the permissions of user u. Returns -1 if no file is
+ * mounted there, so no other file of that name is ever written to. */
 int view_open_mounted(const struct view *v, const char *destination, const struct oci_user *u);
 
 /*
@@ -85,7 +85,7 @@ struct view_dirs_input {
 int view_dirs(const struct view_dirs_input *in, struct arena *arena, const struct component_dir **ret, size_t *ret_len,
               struct err *err);
 
-/* ---- confine.c: what the process gives up before a guest runs in it, in this order ---- */
+/* ---- confine.c: the steps that drop privileges before a guest runs, in this order ---- */
 
 /* Closes every descriptor but the standard streams and those in keep, where -1 is ignored. */
 int confine_descriptors(const int *keep, size_t keep_len, struct err *err);
@@ -97,11 +97,12 @@ int confine_readonly_path(const char *path, char ret[CONFINE_PATH_BYTES], struct
 int confine_null_streams(struct err *err);
 /* Replaces the caller's session keyring with an empty one. */
 int confine_keyring(struct err *err);
-/* rlimits and umask of the guest, after its files are made, and before the capabilities go; no core dumps. */
+/* Sets the rlimits and the umask, and disables core dumps. Call it after creating files and before dropping
+ * capabilities. */
 int confine_limits(const struct oci_process *p, struct err *err);
-/* The container's user, no capabilities, no_new_privs, not dumpable. */
+/* Becomes the container's user, drops all capabilities, sets no_new_privs and clears the dumpable flag. */
 int confine_user(const struct oci_user *u, struct err *err);
-/* The system calls that a guest of this kind needs; no executable memory is made any more. The loaded code stays. */
+/* Loads the seccomp filter for this kind of guest. It forbids new executable memory; loaded code stays executable. */
 int confine_calls(enum wasm_kind kind, struct err *err);
 
 /*
@@ -131,30 +132,30 @@ struct engine {
 const struct engine *engine_for(enum wasm_kind kind);
 
 /*
- * ---- doorkeeper.c: a handler that sleeps ----
+ * ---- doorkeeper.c: an HTTP handler that sleeps while it is idle ----
  *
- * The process of the container keeps the listening socket, loaded code and files, and runs no guest. For whoever
- * connects it forks a child that serves until there was no request for a while. Who only connects, or asks as a
- * kubelet's probe does, is answered here: the child has fallen asleep healthy.
+ * The init process holds the listening socket, the loaded code and the files, and runs no guest. When a client sends a
+ * request, it forks a child that serves until it has been idle for a while. The init process itself answers TCP probes
+ * and the kubelet's HTTP probes, because the child was healthy when it exited.
  *
- * Returns in each child, with the connections that woke it in socket; the process itself ends by SIGTERM, or as a
- * child that did not fall asleep. One thread, before the filter of system calls.
+ * The function returns in each child, with the pending connections in socket. The init process exits on SIGTERM, or
+ * when a child exits for another reason than being idle. Call it with one thread, before the seccomp filter is loaded.
  */
 void doorkeeper(struct component_socket *socket);
 
 /*
- * ---- guest.c: the process of a container, from its birth in "create" to the guest's exit code ----
+ * ---- guest.c: the init process, from "create" to the guest's exit ----
  *
- * In stages, each of which gives up what the next does not need (see README): it joins its group and namespaces and
- * loads the compiled code while it still sees the node; then its own view of the files, its user, no capabilities;
- * there it waits to be started; then the system call filter, and the guest's first instruction.
+ * The process drops privileges in stages (see README.md). It joins its cgroup and namespaces, and loads the compiled
+ * code while it can still see the node's files. It then enters its own mount namespace, becomes the user, drops its
+ * capabilities and waits for the start. Finally it loads the seccomp filter and runs the guest.
  */
 struct guest_plan { /* all borrowed */
     const struct bundle *bundle;
     const char *artifact;
     enum wasm_kind kind;
-    int tty_fd; /* becomes its terminal; -1: standard streams as they are */
+    int tty_fd; /* the controlling terminal; -1: keep the standard streams */
 };
 
-/* Of a launch whose user is a plan. Does not return. */
-void guest_main(struct launch *l);
+/* Runs in the init process, whose user field points to a plan. Does not return. */
+void guest_main(struct init_process *l);

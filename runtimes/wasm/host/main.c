@@ -13,14 +13,13 @@ int main(int argc, char **argv)
 {
     AUTO(free)
     char *version = xasprintf("oarsman-wasm version " OARSMAN_VERSION "\nspec: 1.0.2\nengine: %s", engine_config_key());
-    const struct launch_program program = { .name = "oarsman-wasm",
-                                            .version = version,
-                                            .defaults = { .root = "/run/oarsman-wasm",
-                                                          .cache = "/var/lib/oarsman/wasm" },
-                                            .create = command_create };
+    const struct init_program program = { .name = "oarsman-wasm",
+                                          .version = version,
+                                          .defaults = { .root = "/run/oarsman-wasm", .cache = "/var/lib/oarsman/wasm" },
+                                          .create = command_create };
 
     /* The guest's process inherits this flag, and other containers may share its PID namespace. */
     (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
-    launch_own_streams(-1); /* the guest's process is a fork of this one */
-    return launch_command_line(&program, argc, argv);
+    init_reset_fds(-1); /* the guest's process is a fork of this one */
+    return init_run_command_line(&program, argc, argv);
 }

@@ -80,7 +80,7 @@ static int prepare_mount(const struct oci_mount *m, struct view *v, struct err *
     struct stat st;
     int r = 0;
 
-    if (mount_kind_of(m) == MOUNT_OF_KERNEL)
+    if (mount_kind_of(m) == MOUNT_KERNEL_FS)
         return 0;
     if (mount_options_parse(m, &o, err) < 0)
         return err->code;
@@ -114,8 +114,8 @@ int view_prepare(const struct bundle *b, struct view *ret, struct err *err)
     int r;
 
     *ret = (struct view){ .root_fd = -1, .readonly = root->readonly };
-    launch_open_small_namespace(small, &ret->namespace_fd);
-    ret->stage = ret->namespace_fd >= 0 ? LAUNCH_STAGE : b->dir;
+    init_open_empty_mount_ns(small, &ret->namespace_fd);
+    ret->stage = ret->namespace_fd >= 0 ? INIT_STAGING_DIR : b->dir;
     r = root->path ? open_bind(root->path, &whole, &ret->root_fd, err) : new_tmpfs(&whole, &ret->root_fd, err);
     for (size_t i = 0; r == 0 && i < b->config.mounts.len; i++)
         r = prepare_mount(&b->config.mounts.items[i], ret, err);
@@ -147,8 +147,8 @@ static int put_mount(int root_fd, const struct statx *root, const struct view_mo
 {
     AUTO(close) int place = -1;
 
-    if (launch_place(root_fd, m->destination, m->file, &place, err) < 0 ||
-        launch_check_mount_point(place, root, NULL, err) < 0)
+    if (init_open_or_create(root_fd, m->destination, m->file, &place, err) < 0 ||
+        init_check_mount_point(place, root, NULL, err) < 0)
         return err_wrap(err, "mount %s", m->destination);
     if (move_mount(m->tree_fd, "", place, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) < 0)
         return err_errno(err, errno, "mount %s", m->destination);
@@ -162,16 +162,16 @@ static int enter_files(const struct view *v, const char *cwd, struct err *err)
     AUTO(close) int cwd_fd = -1;
     struct statx root;
 
-    if (launch_identify(v->root_fd, &root) < 0)
+    if (init_stat_mount(v->root_fd, &root) < 0)
         return err_errno(err, errno, "stat the root");
-    if (launch_enter_mounts(v->namespace_fd, -1, v->root_fd, v->stage, err) < 0)
+    if (init_enter_mount_ns(v->namespace_fd, -1, v->root_fd, v->stage, err) < 0)
         return err->code;
     for (size_t i = 0; i < v->mounts_len; i++)
         if (put_mount(v->root_fd, &root, &v->mounts[i], err) < 0)
             return err->code;
-    if (launch_place(v->root_fd, cwd, false, &cwd_fd, err) < 0)
+    if (init_open_or_create(v->root_fd, cwd, false, &cwd_fd, err) < 0)
         return err_wrap(err, "working directory %s", cwd);
-    if (launch_change_root(v->root_fd, err) < 0)
+    if (init_pivot_root(v->root_fd, err) < 0)
         return err->code;
     if (v->readonly && mount_setattr(AT_FDCWD, "/", 0, &readonly, sizeof(readonly)) < 0)
         return err_errno(err, errno, "make the root read-only");

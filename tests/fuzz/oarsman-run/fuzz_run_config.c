@@ -32,10 +32,10 @@ static void check_privileges(const struct run_bundle *b)
 
 static void check_users(const struct oci_config *c)
 {
-    const struct oci_namespace *user = oci_namespace_of(c, "user");
+    const struct oci_namespace *user = oci_find_namespace(c, "user");
 
     must(!user || !str_empty(user->path));
-    must(user || (oci_uid_outside(c, 0) == 0 && oci_gid_outside(c, 5) == 5));
+    must(user || (oci_host_uid(c, 0) == 0 && oci_host_gid(c, 5) == 5));
 }
 
 static void check_sysctls_are_own(const struct oci_config *c)
@@ -44,7 +44,7 @@ static void check_sysctls_are_own(const struct oci_config *c)
         const char *name = c->linux_.sysctl.items[i].key;
 
         must(!strchr(name, '/') && !str_has_prefix(name, "vm.") && !str_has_prefix(name, "kernel.core"));
-        must(!str_has_prefix(name, "net.") || oci_namespace_of(c, "network"));
+        must(!str_has_prefix(name, "net.") || oci_find_namespace(c, "network"));
     }
 }
 

@@ -65,9 +65,9 @@ static void check_linux(const struct bundle *b)
     const struct oci_linux *l = &b->config.linux_;
 
     for (size_t i = 0; i < l->sysctl.len; i++)
-        must(oci_namespace_of(&b->config, "network") && str_has_prefix(l->sysctl.items[i].key, "net.") &&
+        must(oci_find_namespace(&b->config, "network") && str_has_prefix(l->sysctl.items[i].key, "net.") &&
              !strchr(l->sysctl.items[i].key, '/'));
-    must(!oci_namespace_of(&b->config, "user"));
+    must(!oci_find_namespace(&b->config, "user"));
     must(!b->config.root.path || b->config.root.path[0] == '/');
 }
 

@@ -229,7 +229,7 @@ FACT(an_exec_can_follow_the_first_process_into_a_child_cgroup)
 {
     const char *mount = path_exists("/sys/fs/cgroup/unified") ? "/sys/fs/cgroup/unified" : "/sys/fs/cgroup";
     struct rt_container_config c = script_in(w.pod_id, "exec sleep 1000");
-    static struct launch_group cgroup;
+    static struct init_cgroup cgroup;
     struct err err = ERR_INIT;
     int pidfd;
 
@@ -241,10 +241,10 @@ FACT(an_exec_can_follow_the_first_process_into_a_child_cgroup)
         skip();
     assert_int_equal(mkdir(child, 0755), 0);
     assert_int_equal(file_write_value(AT_FDCWD, child_procs, pid, NULL), 0);
-    assert_int_equal(launch_group_make(NULL, procs, NULL, &cgroup, &err), 0);
-    assert_false(launch_cgroup_has_controllers_enabled(&cgroup));
-    assert_int_equal(launch_cgroup_follow(&cgroup, (pid_t)a.pid, &err), 0);
-    const pid_t command = launch_group_fork(&cgroup, 0, &pidfd);
+    assert_int_equal(init_cgroup_open(NULL, procs, NULL, &cgroup, &err), 0);
+    assert_false(init_cgroup_has_controllers_enabled(&cgroup));
+    assert_int_equal(init_cgroup_follow(&cgroup, (pid_t)a.pid, &err), 0);
+    const pid_t command = init_cgroup_fork(&cgroup, 0, &pidfd);
     if (command == 0)
         _exit(pause());
     AUTO(free) char *path = xasprintf("/proc/%d/cgroup", (int)command);

@@ -41,16 +41,16 @@ class Life(Case):
         self.assertIn(c.id, read(again.err))
         self.assertEqual(c.status(), "created")
         c.start()
-        self.assertIn("runs already", self.refused("start", c.id))
+        self.assertIn("is already running", self.refused("start", c.id))
 
     def test_ids_that_are_no_names(self):
         for name in ("..", ".", "a/b", "", "x" * 256):
             c = self.container(self.bundle("sleep"), "proper")
             c.id = name
             self.assertEqual(c.create(), 1, name)
-            self.assertIn("is no container id", read(c.err))
+            self.assertIn("invalid container id", read(c.err))
             for command in ("state", "start", "kill", "delete"):
-                self.assertIn("is no container id", self.refused(command, name))
+                self.assertIn("invalid container id", self.refused(command, name))
 
     def test_signals_by_name_and_number(self):
         for word, code in (("TERM", 143), ("SIGKILL", 137), ("9", 137), ("int", 130), ("", 143)):
@@ -59,14 +59,14 @@ class Life(Case):
             self.assertEqual(c.wait().code, code, word)
         c = self.started("spin")
         for word in ("NONE", "0", "65", "9x", "SIG"):
-            self.assertIn("is no signal", self.refused("kill", c.id, word))
+            self.assertIn("unknown signal", self.refused("kill", c.id, word))
 
     def test_an_unstarted_container_is_killed_and_deleted_by_force(self):
         c = self.created("sleep")
         c.kill("KILL")
         self.assertEqual(c.wait().code, host.KILLED)
         self.assertEqual(c.status(), "stopped")
-        self.assertIn("has ended", self.refused("start", c.id))
+        self.assertIn("has exited", self.refused("start", c.id))
         c = self.created("sleep")
         self.do("delete", "--force", c.id)
         self.assertEqual(c.wait().code, host.KILLED)
@@ -77,7 +77,7 @@ class Life(Case):
         state = json.loads(read(path))
         host.write(path, json.dumps({**state, "startTicks": state["startTicks"] + 1}))
         self.assertEqual(c.status(), "stopped")
-        self.assertIn("does not run", self.refused("kill", c.id))
+        self.assertIn("is not running", self.refused("kill", c.id))
         host.write(path, json.dumps(state))
         host.write(path, json.dumps({**state, "version": 99}))
         self.assertIn("newer version", self.refused("state", c.id))

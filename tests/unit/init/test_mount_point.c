@@ -37,7 +37,7 @@ static char *found(const char *path, bool file)
     char proc[32], where[4096];
     struct err err = ERR_INIT;
     ssize_t len;
-    if (launch_place(w->root_fd, path, file, &fd, &err) < 0)
+    if (init_open_or_create(w->root_fd, path, file, &fd, &err) < 0)
         fail_msg("%s: %s", path, err.msg);
     (void)snprintf(proc, sizeof(proc), "/proc/self/fd/%d", fd);
     len = readlink(proc, where, sizeof(where) - 1);
@@ -107,10 +107,10 @@ FACT(links_without_end_are_refused)
     int fd = -1;
     link_to("a", "b");
     link_to("b", "a");
-    assert_int_equal(launch_place(w->root_fd, "/a", false, &fd, &err), -ELOOP);
+    assert_int_equal(init_open_or_create(w->root_fd, "/a", false, &fd, &err), -ELOOP);
     link_to("grows", "grows/x");
     err_clear(&err);
-    assert_true(launch_place(w->root_fd, "/grows", false, &fd, &err) < 0);
+    assert_true(init_open_or_create(w->root_fd, "/grows", false, &fd, &err) < 0);
     assert_int_equal(fd, -1);
 }
 
@@ -119,7 +119,7 @@ FACT(a_file_as_parent_is_an_error)
     struct err err = ERR_INIT;
     int fd = -1;
     check("/file", true, "/file");
-    assert_int_equal(launch_place(w->root_fd, "/file/below", false, &fd, &err), -ENOTDIR);
+    assert_int_equal(init_open_or_create(w->root_fd, "/file/below", false, &fd, &err), -ENOTDIR);
     assert_true(err.msg[0] != '\0');
 }
 

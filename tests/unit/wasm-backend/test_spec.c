@@ -81,8 +81,8 @@ FACT(an_artifact)
     assert_string_equal(b.artifact, "/cache/x.cwasm");
     assert_int_equal(b.kind, WASM_CORE);
     assert_string_equal(b.config.process.args.items[1], "\"quoted\" ü\n");
-    assert_string_equal(oci_namespace_of(&b.config, "network")->path, "/run/s/ns/net");
-    assert_null(oci_namespace_of(&b.config, "pid"));
+    assert_string_equal(oci_find_namespace(&b.config, "network")->path, "/run/s/ns/net");
+    assert_null(oci_find_namespace(&b.config, "pid"));
     assert_false(b.hosts_limited);
     assert_string_equal(json_map_get(&b.config.annotations, WASM_BUNDLE_CGROUP_PROCS),
                         "/sys/fs/cgroup/pids/g/cgroup.procs");
@@ -146,7 +146,7 @@ FACT(a_handler_with_the_pods_annotations)
     assert_true(b.hosts_limited);
     assert_string_equal(b.allowed_hosts.items[0], "https://old.example.com");
     assert_int_equal(b.max_outbound, 5); /* ours wins */
-    assert_string_equal(oci_namespace_of(&b.config, "pid")->path, "/run/s/ns/pid");
+    assert_string_equal(oci_find_namespace(&b.config, "pid")->path, "/run/s/ns/pid");
 }
 
 FACT(an_application_of_two_components)
@@ -184,8 +184,8 @@ FACT(the_nodes_namespaces_and_another_containers_processes)
     f.in.target_pid = 4711;
     f.in.mount_ns = f.in.cgroup_procs = NULL;
     compare(&f, "node", arena, &b);
-    assert_null(oci_namespace_of(&b.config, "network"));
-    assert_string_equal(oci_namespace_of(&b.config, "pid")->path, "/proc/4711/ns/pid");
+    assert_null(oci_find_namespace(&b.config, "network"));
+    assert_string_equal(oci_find_namespace(&b.config, "pid")->path, "/proc/4711/ns/pid");
     assert_int_equal(b.config.mounts.len, 0);
 }
 

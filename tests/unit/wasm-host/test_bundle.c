@@ -33,7 +33,7 @@ FACT(a_minimal_bundle_has_defaults)
     assert_int_equal(b.port, 0);
     assert_int_equal(b.max_outbound, 0);
     assert_false(b.hosts_limited);
-    assert_null(oci_namespace_of(&b.config, "network"));
+    assert_null(oci_find_namespace(&b.config, "network"));
 }
 
 FACT(every_annotation_is_read)
@@ -97,9 +97,9 @@ FACT(namespaces_are_found_by_type)
     AUTO(arena_unref) struct arena *arena = arena_new(1 * MIB);
     struct bundle b;
     good(WITH("'linux':{'namespaces':[{'type':'network','path':'/n'},{'type':'ipc'},{'type':'mount'}]}"), arena, &b);
-    assert_string_equal(oci_namespace_of(&b.config, "network")->path, "/n");
-    assert_null(oci_namespace_of(&b.config, "ipc")->path);
-    assert_null(oci_namespace_of(&b.config, "uts"));
+    assert_string_equal(oci_find_namespace(&b.config, "network")->path, "/n");
+    assert_null(oci_find_namespace(&b.config, "ipc")->path);
+    assert_null(oci_find_namespace(&b.config, "uts"));
 }
 
 FACT(sysctls_need_a_network_namespace)

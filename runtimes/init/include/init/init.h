@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * init.h - how a container's first process is made: what the programs share that make one (oarsman-run,
- * oarsman-wasm).
+ * init.h - creates a container's init process. oarsman-run and oarsman-wasm share this code.
  *
- * Rule zero: nothing is opened as root by a path that an image, a volume or another container has arranged.
+ * Nothing is opened as root through a path that an image, a volume or another container controls.
  */
 #pragma once
 
@@ -16,164 +15,163 @@
 
 /* ---- mount.c ---- */
 
-/*
- * launch_place() - opens (O_PATH) a path as seen with root_fd as "/", and makes it if it is missing.
- *
- * file: an empty file is made, else a folder; missing parents as well. The root file system is not trusted: symbolic
- * links are followed within the root, and the target of a dangling link is made. An existing file is found, not
- * opened, and not changed. -ELOOP.
- */
-int launch_place(int root_fd, const char *path, bool file, int *ret_fd, struct err *err);
+/* Opens path with O_PATH, resolved as if root_fd were "/". If it is missing, it is created with its parents, as an
+ * empty file or as a directory. The root is untrusted: symbolic links are followed inside it, and the target of a
+ * dangling link is created. An existing file is not changed. Returns -ELOOP after too many links. */
+int init_open_or_create(int root_fd, const char *path, bool file, int *ret_fd, struct err *err);
 
-/*
- * A mount namespace with next to nothing in it, to be joined and copied: a copy of all mounts of a node with a thousand
- * pods takes as long as the rest of a start. path: the caller's; NULL, or one that is none: *ret_fd is -1. Its root is
- * put on the folder LAUNCH_STAGE there, for a moment.
- */
-#define LAUNCH_STAGE "/guest"
-void launch_open_small_namespace(const char *path, int *ret_fd);
-/* Joins it (-1: copies the node's) and puts the detached mount on stage, a folder there. user_fd: of a user namespace
- * whose root we become and who owns the copy; -1: none. */
-int launch_enter_mounts(int namespace_fd, int user_fd, int root_fd, const char *stage, struct err *err);
+/* Opens the agent's nearly empty mount namespace. A container starts from a copy of it, because copying the mounts of a
+ * node with a thousand pods would double its start time. *ret_fd is -1 if path is NULL or no mount namespace. The
+ * container's root is attached to INIT_STAGING_DIR there until pivot_root. */
+#define INIT_STAGING_DIR "/guest"
+void init_open_empty_mount_ns(const char *path, int *ret_fd);
+/* Creates the container's mount namespace as a copy of namespace_fd (-1: of the node's), and attaches the detached
+ * mount root_fd to the directory stage. If user_fd is not -1, the caller first becomes the root of that user namespace,
+ * which then owns the copy. */
+int init_enter_mount_ns(int namespace_fd, int user_fd, int root_fd, const char *stage, struct err *err);
 /* Refuses a mount point that is the root directory itself: an exec would get that mount as its root. root: the result
- * of launch_identify() for that directory. ret may be NULL. */
-int launch_check_mount_point(int fd, const struct statx *root, struct statx *ret, struct err *err);
-int launch_identify(int fd, struct statx *ret); /* statx(2) for type, inode and mount id */
-/* "/" is the mount that root_fd leads to, and nothing else is left. */
-int launch_change_root(int root_fd, struct err *err);
+ * of init_stat_mount() for that directory. ret may be NULL. */
+int init_check_mount_point(int fd, const struct statx *root, struct statx *ret, struct err *err);
+int init_stat_mount(int fd, struct statx *ret); /* Reads the type, inode and mount id. Returns as statx(2). */
+/* Makes root_fd the root directory, and detaches all other mounts. */
+int init_pivot_root(int root_fd, struct err *err);
 
 /*
- * ---- cgroup.c: the control group of a container ----
+ * ---- cgroup.c: the container's cgroup ----
  *
- * The caller's, which it has made and limited and names by its files, or one that is made here at linux.cgroupsPath.
+ * Either the caller has created the cgroup and passes its files, or it is created here at linux.cgroupsPath.
  */
-struct launch_group {
-    char **files;        /* to join it by, NULL-terminated; NULL: none to join. Lives as long as the process */
-    int *fds;            /* the same, opened */
-    int v2_fd;           /* folder of one of version 2; -1: there is none */
-    const char *born_in; /* one of them, whose group the process is in from the first */
+struct init_cgroup {
+    char **files;           /* the "tasks" and "cgroup.procs" files to write to; NULL-terminated */
+    int *fds;               /* one descriptor for each file */
+    int v2_fd;              /* the directory of the v2 cgroup; -1: there is none */
+    const char *clone_into; /* the file of the cgroup that clone3() puts the process into; may be NULL */
 };
 
-/* Path of the group that is to be made here, and removed with the container, in the arena; NULL: none is. given: the
- * caller's files, separated by ':'; NULL: none. Pure. -EOPNOTSUPP: one that only systemd can make. */
-int launch_group_path(const struct oci_config *c, const char *given, struct arena *arena, const char **ret,
-                      struct err *err);
-/* path: of launch_group_path(), recorded before. Makes it, or takes the given one, and opens its files, while the
- * node's can be reached. -EEXIST: it is there, with processes in it. -EINVAL: one of the files is none of a control
- * group. */
-int launch_group_make(const struct oci_config *c, const char *given, const char *path, struct launch_group *ret,
-                      struct err *err);
-/* As fork(2), with flags of clone3() and a pidfd if one is asked for. A group of version 2 has the child in it from the
- * first where the kernel can do that: joining one makes the kernel wait for 7 to 15 ms. */
-pid_t launch_group_fork(struct launch_group *g, uint64_t flags, int *ret_pidfd);
-/* For the process itself, while it has but one thread: the rest of the groups. */
-int launch_group_join(const struct launch_group *g, struct err *err);
+/* Sets *ret to the path of the cgroup that must be created here and removed with the container, or to NULL. given holds
+ * the caller's files, separated by ':', or is NULL. Returns -EOPNOTSUPP for a path in systemd's notation. Pure. */
+int init_cgroup_path(const struct oci_config *c, const char *given, struct arena *arena, const char **ret,
+                     struct err *err);
+/* Opens the cgroup's files, which needs the node's mount namespace. If path is not NULL, that cgroup is created first;
+ * the caller must have recorded it. Returns -EEXIST if it already has processes, and -EINVAL if a file is not in a
+ * cgroup file system. */
+int init_cgroup_open(const struct oci_config *c, const char *given, const char *path, struct init_cgroup *ret,
+                     struct err *err);
+/* Works like fork(2), with the flags of clone3() and a pidfd. If the kernel can, it creates the child inside the v2
+ * cgroup, because moving a process there takes 7 to 15 ms. */
+pid_t init_cgroup_fork(struct init_cgroup *g, uint64_t flags, int *ret_pidfd);
+/* Joins the remaining cgroups. The child calls this while it has only one thread. */
+int init_cgroup_join(const struct init_cgroup *g, struct err *err);
 /* The agent may be confined to some processors (CPUAffinity= of systemd), and a container would inherit that. This
  * allows process pid (0: the caller) all processors of its cpuset. As with runc, a failure is ignored. */
-void launch_reset_cpu_affinity(pid_t pid);
+void init_reset_cpu_affinity(pid_t pid);
 /* cgroup v2 takes no process into a cgroup that enables controllers for its children, as systemd and dockerd do in a
- * container. launch_cgroup_follow() then selects the cgroup of process pid, if that is below the container's. */
-bool launch_cgroup_has_controllers_enabled(const struct launch_group *g);
-int launch_cgroup_follow(struct launch_group *g, pid_t pid, struct err *err);
-void launch_group_remove(const char *made); /* NULL is fine */
+ * container. init_cgroup_follow() then selects the cgroup of process pid, if that is below the container's. */
+bool init_cgroup_has_controllers_enabled(const struct init_cgroup *g);
+int init_cgroup_follow(struct init_cgroup *g, pid_t pid, struct err *err);
+void init_cgroup_remove(const char *path); /* path may be NULL. */
 
 /*
- * ---- namespaces.c: the namespaces of the process, but for its mounts ----
+ * ---- namespaces.c: all namespaces except the mount namespace ----
  *
- * Namespaces that the bundle names are joined, those without a path are made.
+ * A namespace that has a path in config.json is joined, and one without a path is created.
  */
-struct launch_namespaces {
-    int net_fd, ipc_fd, uts_fd, pid_fd; /* to be joined; -1: made, or the caller's */
-    int user_fd;                        /* the last one: launch_enter_mounts() */
+struct init_namespaces {
+    int net_fd, ipc_fd, uts_fd, pid_fd; /* -1: the namespace is created or inherited */
+    int user_fd;                        /* init_enter_mount_ns() joins it, after the others. */
 };
 
-/* Opens them while the caller's files can be reached. They are closed by the end of the process. */
-int launch_namespaces_open(const struct oci_config *c, struct launch_namespaces *ret, struct err *err);
-/* For the parent: its children are born there. */
-int launch_namespaces_join_pid(const struct launch_namespaces *n, struct err *err);
-/* For the process itself: joins and makes them, sets up new ones, and closes their descriptors. */
-int launch_namespaces_enter(const struct launch_namespaces *n, const struct oci_config *c, struct err *err);
+/* Opens the namespaces to join, which needs the node's mount namespace. */
+int init_namespaces_open(const struct oci_config *c, struct init_namespaces *ret, struct err *err);
+/* The parent calls this, so that its children are created in the pid namespace. */
+int init_namespaces_join_pid(const struct init_namespaces *n, struct err *err);
+/* The child calls this. It joins or creates the namespaces, configures new ones, and closes the descriptors. */
+int init_namespaces_enter(const struct init_namespaces *n, const struct oci_config *c, struct err *err);
 
-/* ---- process.c: what the process is allowed to use ---- */
+/* ---- process.c: limits and credentials ---- */
 
-int launch_set_score(const struct oci_process *p, struct err *err); /* oom_score_adj: while /proc is there */
-/* As far up as they will be wanted: a user namespace takes the right to do so. */
-int launch_raise_limits(const struct oci_process *p, struct err *err);
-int launch_set_limits(const struct oci_process *p, struct err *err); /* rlimits, umask: before the capabilities go */
-int launch_set_ids(const struct oci_user *u, struct err *err);       /* groups, group, user */
+int init_set_oom_score_adj(const struct oci_process *p, struct err *err); /* It needs the node's /proc. */
+/* Raises the hard rlimits. This is not allowed after joining a user namespace. */
+int init_raise_rlimits(const struct oci_process *p, struct err *err);
+/* Sets the rlimits and the umask. Call it before dropping the capabilities. */
+int init_set_rlimits(const struct oci_process *p, struct err *err);
+/* Sets the supplementary groups, the gid and the uid. */
+int init_set_credentials(const struct oci_user *u, struct err *err);
 
 /* Becomes uid 0 of the user namespace that the caller has joined. The node's root owns no files in it. */
-int launch_become_root(struct err *err);
+int init_become_userns_root(struct err *err);
 
 /*
- * ---- spawn.c: makes the process of a container, and waits until it is ready to be started ----
+ * ---- spawn.c: creates the init process, and waits until it is ready to be started ----
  *
- * The order against a kill at any point: the folder of the state, the state without a process, the group; the process
- * (which dies with its maker until it is recorded), the state with it, the pid file; only then it lives on alone.
+ * The order is safe against a kill at any point. The state directory comes first, then the state without a pid, the
+ * cgroup, the process, the state with its pid, and the pid file. Until then the process dies with its parent.
  *
- *   maker                                         first process
- *     ── clone ──────────────────────────────────▶ launch_begin(), its own steps
- *   records it meanwhile
- *     ◀── a terminal, if it has made one ───────── launch_send_terminal()
- *     ◀── "R", or why there is none ────────────── launch_ready(), launch_refuse()
- *     ── "K" ────────────────────────────────────▶ lives on without its maker
- *   start: a byte into the fifo ─────────────────▶ launch_await_start() returns
+ *    parent                                        init process
+ *      ── clone ──────────────────────────────────▶ init_child_begin(), then the program's own steps
+ *    records the pid
+ *      ◀── the terminal, if there is one ────────── init_send_terminal()
+ *      ◀── "R", or an error message ─────────────── init_child_ready(), init_child_fail()
+ *      ── "K" ────────────────────────────────────▶ no longer dies with its parent
+ *    start: one byte to the FIFO ─────────────────▶ init_child_await_start() returns
  */
-struct launch_options;
-struct launch {
-    const struct launch_options *options;
+struct init_options;
+struct init_process {
+    const struct init_options *options;
     const struct oci_config *config;
-    const char *bundle;              /* its folder, absolute */
-    const char *group_files;         /* of the caller's group; NULL: linux.cgroupsPath is made here */
-    uint64_t clone_flags;            /* namespaces that it is born in */
-    struct arena *arena;             /* everything lies in it */
-    void (*first)(struct launch *l); /* in the process; does not return */
+    const char *bundle;       /* the absolute path of the bundle */
+    const char *cgroup_files; /* the files of the caller's cgroup; NULL: create linux.cgroupsPath */
+    uint64_t clone_flags;     /* the namespaces that clone3() creates */
+    struct arena *arena;      /* holds all allocations */
+    void (*child_main)(struct init_process *init); /* runs in the child and does not return */
     void *user;
 
-    /* for the process */
-    struct launch_namespaces namespaces;
-    struct launch_group group;
-    int maker_fd; /* socket between the two; either has its own end */
-    int start_fd; /* fifo: one byte starts it */
-    bool retried; /* an earlier process has called launch_retry() */
-    /* for the maker */
-    struct launch_state state;
+    /* The child uses these fields. */
+    struct init_namespaces namespaces;
+    struct init_cgroup cgroup;
+    int sync_fd;  /* this side's end of the socket between parent and child */
+    int start_fd; /* the FIFO from which the child reads one byte to start */
+    bool retried; /* an earlier process has called init_child_retry() */
+    /* The parent uses these fields. */
+    struct init_state state;
     pid_t pid;
     int pidfd;
     int terminal_fd; /* -1: none */
 };
-int launch_make(struct launch *l, struct err *err);
-/* A process that was made and is not wanted: kills it, and takes away what launch_make() made. */
-void launch_unmake(struct launch *l);
+int init_spawn(struct init_process *init, struct err *err);
+/* Kills the process, and removes what init_spawn() has created. */
+void init_destroy(struct init_process *init);
 
-void launch_begin(void); /* the first step: dies with its maker, has a session and usual signals */
-_Noreturn void launch_refuse(const struct launch *l, const char *why);
+/* The child calls this first. It sets the parent death signal, starts a session and resets all signals. */
+void init_child_begin(void);
+_Noreturn void init_child_fail(const struct init_process *init, const char *message);
 /* Exits, and has the parent create the process once more. This works once, and only before a terminal is sent. */
-_Noreturn void launch_retry(const struct launch *l);
+_Noreturn void init_child_retry(const struct init_process *init);
 /* Returns in a new process, which is pid 1 of a new pid namespace and takes the caller's role; the caller exits. The
  * namespace belongs to the caller's user namespace, which the parent is not in. */
-int launch_continue_in_pid_namespace(const struct launch *l, struct err *err);
-void launch_ready(const struct launch *l); /* is recorded, and lives on without its maker */
-/* The same for a process that has cleared its death signal. It calls only read and write, as a seccomp filter may be
- * loaded. */
-void launch_report_ready(const struct launch *l);
-void launch_await_start(struct launch *l);
+int init_child_enter_new_pid_ns(const struct init_process *init, struct err *err);
+/* Clears the parent death signal, reports readiness, and waits until the parent has recorded the process. */
+void init_child_ready(const struct init_process *init);
+/* Does the same in a process that has already cleared its death signal. It calls only read and write, because a seccomp
+ * filter may be loaded. */
+void init_child_report_ready(const struct init_process *init);
+void init_child_await_start(struct init_process *init);
 
-/* ---- terminal.c: the caller's end of a terminal goes to its socket as a descriptor ---- */
+/* ---- terminal.c: passes the master of a terminal through a Unix socket ---- */
 
-int launch_connect_console(const char *path, int *ret_fd, struct err *err);
-int launch_send_terminal(int socket_fd, int terminal_fd, struct err *err);
-/* A text and perhaps a terminal with it, else *ret_fd is -1. As recv(2). */
-ssize_t launch_receive(int socket_fd, char *text, size_t room, int *ret_fd);
-/* Makes the caller's terminal, the process's own, its three standard streams. */
-int launch_take_terminal(int fd, struct err *err);
+int init_connect_console(const char *path, int *ret_fd, struct err *err);
+int init_send_terminal(int socket_fd, int terminal_fd, struct err *err);
+/* Receives a message and the descriptor that came with it (-1: none). Returns as recv(2). */
+ssize_t init_receive_message(int socket_fd, char *text, size_t capacity, int *ret_fd);
+/* Makes fd the controlling terminal and the three standard streams. */
+int init_set_controlling_terminal(int fd, struct err *err);
 
 /*
  * ---- command.c: the OCI runtime's command line ----
  */
-struct launch_options {
-    const char *root;           /* --root: where states are */
-    const char *log;            /* --log: errors go there, too; NULL: nowhere else */
+struct init_options {
+    const char *root;           /* --root: the state directory */
+    const char *log;            /* --log: a file that also receives errors; may be NULL */
     bool log_json;              /* --log-format=json */
     const char *cache;          /* --cache */
     const char *bundle;         /* --bundle; NULL: the working directory */
@@ -182,17 +180,18 @@ struct launch_options {
     const char *process;        /* --process; NULL: none */
     bool force;                 /* --force */
     const char *id;
-    const char *argument; /* after the id: a signal; NULL: none */
+    const char *argument; /* the signal that follows the id; may be NULL */
 };
-struct launch_program {
+struct init_program {
     const char *name;
     const char *version; /* text of --version */
-    struct launch_options defaults;
-    int (*create)(const struct launch_options *o, struct err *err);
-    /* Its result is the program's exit code; below 0: err says why the command was not run. NULL: it has none. */
-    int (*exec)(const struct launch_options *o, struct err *err);
+    struct init_options defaults;
+    int (*create)(const struct init_options *o, struct err *err);
+    /* Returns the command's exit code, or an error if it was not run. It is NULL in a program without exec. */
+    int (*exec)(const struct init_options *o, struct err *err);
 };
-/* The three standard streams are there, and no other descriptor but keep_fd (-1: none); the umask is 022. */
-void launch_own_streams(int keep_fd);
-/* start, state, kill and delete are the same for all. Returns the exit code. */
-int launch_command_line(const struct launch_program *p, int argc, char **argv);
+/* Opens /dev/null for missing standard streams, closes all other descriptors except keep_fd (-1: none), and sets the
+ * umask to 022. */
+void init_reset_fds(int keep_fd);
+/* Runs the command in argv, and returns the exit code. All programs share start, state, kill and delete. */
+int init_run_command_line(const struct init_program *p, int argc, char **argv);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * oci_config.h - a bundle's config.json, as far as programs of ours honour it. Pure, but for the arena.
- * Spec: OCI runtime specification 1.0, config.md, config-linux.md.
+ * oci_config.h - the fields of config.json that oarsman-run and oarsman-wasm support. Pure, except for the arena.
+ * See config.md and config-linux.md of the OCI runtime specification 1.0.
  */
 #pragma once
 
@@ -143,33 +143,35 @@ JSON_STRUCT(oci_hooks, OCI_HOOKS_FIELDS);
     F(value, struct json_map, annotations, "annotations", 0)
 JSON_STRUCT(oci_config, OCI_CONFIG_FIELDS);
 
-/* ids, numbers and names that are none: -EINVAL names the field. An absent working directory becomes "/". */
+/* Returns -EINVAL and names the field if a value is invalid. An absent working directory becomes "/". */
 int oci_process_check(struct oci_process *p, struct err *err);
-int oci_mounts_check(const struct oci_config *c, struct err *err); /* destinations are absolute, and not the root */
+/* Checks that every destination is absolute and is not the root. */
+int oci_mounts_check(const struct oci_config *c, struct err *err);
 bool oci_has_hooks(const struct oci_config *c);
-/* The namespace of that type ("network"): its path, NULL of a new one. NULL: the caller's is kept. */
-const struct oci_namespace *oci_namespace_of(const struct oci_config *c, const char *type);
-/* A user and a group of the container, as the node has them: the same without mappings. -1: there is none. */
-uid_t oci_uid_outside(const struct oci_config *c, int64_t uid);
-gid_t oci_gid_outside(const struct oci_config *c, int64_t gid);
+/* Returns the entry of this type ("network"), or NULL if the namespace is inherited. A new namespace has no path. */
+const struct oci_namespace *oci_find_namespace(const struct oci_config *c, const char *type);
+/* Map a uid or gid of the container to the host's. Without mappings the id is unchanged. An unmapped id becomes -1. */
+uid_t oci_host_uid(const struct oci_config *c, int64_t uid);
+gid_t oci_host_gid(const struct oci_config *c, int64_t gid);
 
 enum mount_kind {
     MOUNT_BIND,
     MOUNT_TMPFS,
-    MOUNT_OF_KERNEL, /* /proc, /sys, /dev, … */
+    MOUNT_KERNEL_FS, /* /proc, /sys, /dev, … */
 };
 enum { MOUNT_DATA_MAX = 8 };
 struct mount_options {
     enum mount_kind kind;
     bool recursive;
     bool readonly, recursive_readonly;
-    uint64_t propagation;    /* MS_PRIVATE, MS_SLAVE, MS_SHARED */
-    const char *size, *mode; /* of a tmpfs, as the kernel takes them; NULL: not given. Borrowed from the mount */
-    const char *data[MOUNT_DATA_MAX]; /* all that the file system takes itself, those two as well: "gid=5" */
+    uint64_t propagation;             /* MS_PRIVATE, MS_SLAVE, MS_SHARED */
+    const char *size, *mode;          /* the tmpfs options, borrowed from the mount; NULL: not given */
+    const char *data[MOUNT_DATA_MAX]; /* all file system options, such as "gid=5" */
     size_t data_len;
-    uint64_t attributes; /* the MOUNT_ATTR_… that are set, but for the read-only one */
-    uint64_t cleared;    /* those that a bind mount does not inherit from its source */
+    uint64_t attributes; /* the MOUNT_ATTR_* flags to set, except MOUNT_ATTR_RDONLY */
+    uint64_t cleared;    /* the flags that a bind mount must not inherit from its source */
 };
 enum mount_kind mount_kind_of(const struct oci_mount *m);
-/* -EOPNOTSUPP: an unsupported file system or option. -EINVAL: something is missing. err names the mount. */
+/* Returns -EOPNOTSUPP for an unsupported file system or option, and -EINVAL if the source is missing. err names the
+ * mount. */
 int mount_options_parse(const struct oci_mount *m, struct mount_options *ret, struct err *err);

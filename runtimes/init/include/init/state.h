@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * launch_state.h - the state of a container between two commands: ROOT/ID/state.json, and a fifo.
+ * state.h - a container's state between two commands: ROOT/ID/state.json and a FIFO.
  *
- * The folder is made before anything else, and goes last. The guest holds the only reading end of the fifo: it waits
- * there for one byte, and closes it. So a container waits for its start while its fifo has a reader and is empty. No
- * file records the start, which a kill could leave wrong.
+ * The directory is created first and removed last. The init process holds the only read end of the FIFO. It waits there
+ * for one byte, and then closes it. A container is therefore waiting for its start while its FIFO has a reader and is
+ * empty. No file records the start, because a kill could leave such a file wrong.
  */
 #pragma once
 
@@ -16,27 +16,28 @@
 #include "base/json.h"
 
 #define STATE_VERSION 1
-#define STATE_FIELDS(F)                                         \
-    F(value, int64_t, version, "version", JSON_REQUIRED)        \
-    F(value, const char *, id, "id", JSON_REQUIRED)             \
-    F(value, const char *, bundle, "bundle", JSON_REQUIRED)     \
-    F(value, int64_t, pid, "pid", 0) /* 0: there is none yet */ \
-    F(value, uint64_t, start_ticks, "startTicks", 0)            \
-    F(value, const char *, cgroup, "cgroup", 0) /* made here; NULL: the caller's */
-JSON_STRUCT(launch_state, STATE_FIELDS);
+#define STATE_FIELDS(F)                                             \
+    F(value, int64_t, version, "version", JSON_REQUIRED)            \
+    F(value, const char *, id, "id", JSON_REQUIRED)                 \
+    F(value, const char *, bundle, "bundle", JSON_REQUIRED)         \
+    F(value, int64_t, pid, "pid", 0) /* 0: no process exists yet */ \
+    F(value, uint64_t, start_ticks, "startTicks", 0)                \
+    F(value, const char *, cgroup, "cgroup", 0) /* the cgroup that was created here; NULL: the caller owns it */
+JSON_STRUCT(init_state, STATE_FIELDS);
 
-enum launch_status { LAUNCH_CREATING, LAUNCH_CREATED, LAUNCH_RUNNING, LAUNCH_STOPPED };
-const char *launch_status_name(enum launch_status status); /* "created", … Pure */
+enum init_status { INIT_CREATING, INIT_CREATED, INIT_RUNNING, INIT_STOPPED };
+const char *init_status_name(enum init_status status); /* Returns the OCI name, such as "created". Pure. */
 
-/* Makes ROOT/ID with its fifo, opened for the guest. -EEXIST: there is such a container. */
-int launch_state_new(const char *root, const char *id, int *ret_fifo_fd, struct err *err);
-int launch_state_write(const char *root, const struct launch_state *s, struct err *err);
-/* -ENOENT: no such container, or one that is only half made. */
-int launch_state_read(const char *root, const char *id, struct arena *arena, struct launch_state *ret, struct err *err);
-enum launch_status launch_state_status(const char *root, const struct launch_state *s);
-/* Lets it run. -ESRCH: it has ended. -EALREADY: it runs. */
-int launch_state_start(const char *root, const struct launch_state *s, struct err *err);
-/* -ESRCH: it has ended. */
-int launch_state_signal(const struct launch_state *s, int signum, struct err *err);
-bool launch_state_wait(const struct launch_state *s, int timeout_ms); /* blocks. Has it ended? */
-int launch_state_remove(const char *root, const char *id, struct err *err);
+/* Creates ROOT/ID and the FIFO, and opens that for the init process. Returns -EEXIST if the container exists. */
+int init_state_create(const char *root, const char *id, int *ret_fifo_fd, struct err *err);
+int init_state_write(const char *root, const struct init_state *s, struct err *err);
+/* Returns -ENOENT if the container does not exist or has no state file yet. */
+int init_state_read(const char *root, const char *id, struct arena *arena, struct init_state *ret, struct err *err);
+enum init_status init_state_status(const char *root, const struct init_state *s);
+/* Starts the container. Returns -ESRCH if it has exited, and -EALREADY if it is running. */
+int init_state_start(const char *root, const struct init_state *s, struct err *err);
+/* Returns -ESRCH if the container has exited. */
+int init_state_signal(const struct init_state *s, int signum, struct err *err);
+/* Blocks until the container exits or the time is up, and returns whether it has exited. */
+bool init_state_wait(const struct init_state *s, int timeout_ms);
+int init_state_remove(const char *root, const char *id, struct err *err);

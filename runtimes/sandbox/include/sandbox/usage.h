@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * usage.h - what pods use: the one reading that metrics, statistics and eviction are made of.
+ * usage.h - measures the resource usage of pods, for metrics, statistics and eviction.
  *
- * Nothing is measured before somebody asks. The loop lists what there is, a worker measures it and goes on with the
- * result, so that hundreds of small files hold up nobody:
+ * Nothing is measured without a request. The event loop lists the pods, and a worker reads their many small files:
  *
  *     u = rt_usage_list(arena, cgroups, sandboxes, containers, NULL);       on the loop
- *     rt_usage_measure(u, RT_USAGE_GROUPS | RT_USAGE_NETWORK);              on a worker; then it is as immutable
+ *     rt_usage_measure(u, RT_USAGE_PODS | RT_USAGE_NETWORK);                on a worker; u is immutable afterwards
  */
 #pragma once
 
@@ -15,7 +14,7 @@
 
 struct arena;
 
-struct rt_usage_interface { /* as the pod sees it */
+struct rt_usage_interface { /* The counters are seen from inside the pod. */
     const char *name;
     uint64_t rx_bytes, rx_packets, rx_errors, rx_dropped;
     uint64_t tx_bytes, tx_packets, tx_errors, tx_dropped;
@@ -23,14 +22,14 @@ struct rt_usage_interface { /* as the pod sees it */
 
 struct rt_usage_group {
     const char *path; /* below each hierarchy, with the prefix: "/kubepods/burstable/podUID" */
-    bool known;       /* false: it has gone meanwhile, and nothing of it was measured */
+    bool known;       /* false: the cgroup was removed before it could be measured */
     int64_t wall_ns;  /* when it was measured */
     struct rt_cgroup_usage used;
     const struct rt_cgroup_io *io;
     size_t io_len;
 };
 
-struct rt_usage_container {                   /* one that runs */
+struct rt_usage_container {                   /* a running container */
     const char *id, *name, *image, *log_path; /* log_path: absolute */
     uint32_t attempt;
     int64_t started_wall_ns, pid;
@@ -38,7 +37,7 @@ struct rt_usage_container {                   /* one that runs */
     struct rt_usage_group group;
 };
 
-struct rt_usage_pod { /* one with a sandbox that is ready */
+struct rt_usage_pod { /* a pod whose sandbox is ready */
     const char *uid, *name, *namespace_, *sandbox_id;
     int64_t created_wall_ns;
     bool own_network;
@@ -57,18 +56,18 @@ struct rt_usage {
     size_t len;
 };
 
-/* pod_uid: of one pod; NULL: of all. cgroups: borrowed until it is measured. */
+/* Lists one pod, or all if pod_uid is NULL. cgroups is borrowed until the measurement has ended. */
 struct rt_usage *rt_usage_list(struct arena *arena, const struct rt_cgroups *cgroups, struct rt_sandboxes *sandboxes,
                                struct rt_containers *containers, const char *pod_uid);
 
 enum {
-    RT_USAGE_CONTAINERS = 1, /* their groups */
-    RT_USAGE_PODS = 2,       /* the pods' own groups */
+    RT_USAGE_CONTAINERS = 1, /* the containers' cgroups */
+    RT_USAGE_PODS = 2,       /* the pods' cgroups */
     RT_USAGE_NETWORK = 4,
-    RT_USAGE_IO = 8, /* of those groups that are measured */
+    RT_USAGE_IO = 8, /* the I/O of the measured cgroups */
 };
 void rt_usage_measure(struct rt_usage *u, unsigned what);
-/* A group by its path without the prefix, "/kubepods". */
+/* Measures one cgroup. path has no prefix, as in "/kubepods". */
 struct rt_usage_group rt_usage_group(const struct rt_cgroups *cgroups, const char *path, struct arena *arena, bool io);
-/* The text of /proc/PID/net/dev, without lo and the node's ends of pods' links; in the arena. Pure */
+/* Parses /proc/PID/net/dev into the arena. It omits lo and the node's ends of pods' veth pairs. Pure. */
 size_t rt_usage_interfaces(const char *text, struct arena *arena, const struct rt_usage_interface **ret);

@@ -212,7 +212,7 @@ static void make_world(struct bench *b)
     must(proc_call(in_pod, b->namespaces, &result, &err), &err);
     if (result < 0)
         must(err_errno(&err, -result, "namespaces"), &err);
-    must(launched_namespace_new(&b->mount_ns, &err), &err);
+    must(bundle_empty_mount_ns_new(&b->mount_ns, &err), &err);
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     b->life = (struct life_config){ .program = b->program,
                                     .root = xasprintf("%s/state", b->dir),
