@@ -229,7 +229,7 @@ FACT(the_same_event_counts_up)
                     "-o jsonpath='{.items[-1:].count} {.items[-1:].message} {.items[-1:].reportingComponent}'",
                     "r");
     char line[256] = "";
-    (void)fgets(line, sizeof line, f);
+    assert_non_null(fgets(line, sizeof line, f));
     (void)pclose(f);
     assert_string_equal(line, "3 for the nth time kubelet");
     assert_int_equal(events_dropped(events), 0);
