@@ -44,21 +44,23 @@ int confine_readonly_path(const char *path, char ret[CONFINE_PATH_BYTES], struct
 
     if (tree < 0 || mount_setattr(tree, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0)
         return err_errno(err, errno, "%s", path);
-    (void)snprintf(ret, CONFINE_PATH_BYTES, "/proc/self/fd/%d", TAKE_FD(tree));
-    return 0;
+    (void)snprintf(ret, CONFINE_PATH_BYTES, "/proc/self/fd/%d", tree);
+    return TAKE_FD(tree);
 }
 
-int confine_null_streams(struct err *err)
+int confine_null_streams(int *ret_mount_fd, struct err *err)
 {
     AUTO(close) int null_fd = -1;
     char path[CONFINE_PATH_BYTES];
     struct stat st;
 
+    *ret_mount_fd = -1;
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
         if (fstat(fd, &st) < 0 || !S_ISCHR(st.st_mode) || st.st_rdev != makedev(1, 3))
             continue;
         if (null_fd < 0) {
-            if (confine_readonly_path("/dev/null", path, err) < 0)
+            *ret_mount_fd = confine_readonly_path("/dev/null", path, err);
+            if (*ret_mount_fd < 0)
                 return err->code;
             null_fd = open(path, O_RDWR | O_CLOEXEC);
         }

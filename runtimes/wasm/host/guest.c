@@ -211,13 +211,13 @@ static int guest_load(struct guest *g, struct err *err)
     const struct guest_plan *p = g->plan;
     const char *termination = json_map_get(&p->bundle->config.annotations, WASM_BUNDLE_TERMINATION_LOG);
     uint16_t port = p->bundle->port ? p->bundle->port : WASM_HTTP_PORT_DEFAULT;
-    const int keep[] = { g->init->sync_fd, g->init->start_fd, p->tty_fd };
+    const int keep[] = { g->init->sync_fd, g->init->start_fd, p->tty_fd, p->null_mount_fd };
     const char *artifact = g->engine.artifacts[0];
 
     if (init_cgroup_join(&g->init->cgroup, err) < 0 ||
         init_namespaces_enter(&g->init->namespaces, &p->bundle->config, err) < 0 ||
-        confine_descriptors(keep, ARRAY_LEN(keep), err) < 0 || confine_null_streams(err) < 0 ||
-        confine_keyring(err) < 0 || guest_protect_artifacts(g, err) < 0 ||
+        confine_descriptors(keep, ARRAY_LEN(keep), err) < 0 || confine_keyring(err) < 0 ||
+        guest_protect_artifacts(g, err) < 0 ||
         (p->kind == WASM_HTTP && listen_on(port, &g->engine.socket.listen_fd, err) < 0))
         return err->code;
     if (engine_for(p->kind)->load(&g->engine, &g->loaded, err) < 0)

@@ -89,12 +89,14 @@ int view_dirs(const struct view_dirs_input *in, struct arena *arena, const struc
 
 /* Closes every descriptor but the standard streams and those in keep, where -1 is ignored. */
 int confine_descriptors(const int *keep, size_t keep_len, struct err *err);
-/* Returns a path to the same file on a read-only mount. A file that is opened by that path cannot be changed through
- * /proc/PID/fd or /proc/PID/map_files. The path is valid while the node's /proc is mounted. */
+/* Sets ret to a path to the same file on a read-only mount, and returns the mount's descriptor. A file that is opened
+ * by that path cannot be changed through /proc/PID/fd or /proc/PID/map_files. The path needs the node's /proc. */
 enum { CONFINE_PATH_BYTES = 32 };
 int confine_readonly_path(const char *path, char ret[CONFINE_PATH_BYTES], struct err *err);
-/* Reopens the standard streams that are the node's /dev/null, so that its owner and mode cannot be changed. */
-int confine_null_streams(struct err *err);
+/* Reopens the standard streams that are the node's /dev/null on a read-only mount, so that its owner and mode cannot be
+ * changed. The caller must not be in the container's cgroup yet, whose device rules may deny /dev/null.
+ * *ret_mount_fd is the descriptor of that mount, or -1 if no stream is /dev/null. */
+int confine_null_streams(int *ret_mount_fd, struct err *err);
 /* Replaces the caller's session keyring with an empty one. */
 int confine_keyring(struct err *err);
 /* Sets the rlimits and the umask, and disables core dumps. Call it after creating files and before dropping
@@ -154,7 +156,8 @@ struct guest_plan { /* all borrowed */
     const struct bundle *bundle;
     const char *artifact;
     enum wasm_kind kind;
-    int tty_fd; /* the controlling terminal; -1: keep the standard streams */
+    int tty_fd;        /* the controlling terminal; -1: keep the standard streams */
+    int null_mount_fd; /* from confine_null_streams() */
 };
 
 /* Runs in the init process, whose user field points to a plan. Does not return. */
