@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* volume_copy.c - fills the directory of an image's VOLUME with what the image has at that path. */
+/* volume_copy.c - copies the image's files at the path of a VOLUME into that volume's directory. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -20,7 +20,7 @@
 #include "base/str.h"
 #include "bundle/rootfs.h"
 
-enum { DEPTH_MAX = 256 }; /* each level holds two descriptors and a stack frame */
+enum { DEPTH_MAX = 256 }; /* Each level holds two descriptors and a stack frame. */
 
 struct tree_copy {
     struct map hard_links; /* "device:inode" of a file with several names → the path of its copy */
@@ -94,7 +94,7 @@ static int copy_special_file(const struct tree_copy *t, const struct stat *st, i
     return utimensat(to_dir, name, times, AT_SYMLINK_NOFOLLOW);
 }
 
-/* Takes from. path is that of the copy. */
+/* The function owns the descriptor from. path is the path of the copy. */
 static int copy_directory(struct tree_copy *t, int from, int to, const char *path, unsigned depth)
 {
     AUTO(closedir) DIR *dir = fdopendir(from);

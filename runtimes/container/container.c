@@ -46,12 +46,12 @@ const struct rt_method *container_method(const struct container *c)
     return rt_method_of_record(c->record.method, c->record.runtime);
 }
 
-/* How it ended, in the words that the API has for it. */
+/* Fills in the exit status, with the reasons that the Kubernetes API uses. */
 static void container_show_end(const struct container *c, struct rt_container *v)
 {
-    if (!v->started_wall_ns && !c->record.refused) /* it was over before the runtime said that it had started */
+    if (!v->started_wall_ns && !c->record.refused) /* The container exited before the runtime reported its start. */
         v->started_wall_ns = c->record.starting_wall_ns;
-    /* A file's time is that of the last clock tick, which may be before the start. */
+    /* The exit file's mtime is that of the last clock tick, which can be earlier than the start. */
     v->finished_wall_ns = c->finished_wall_ns > v->started_wall_ns ? c->finished_wall_ns : v->started_wall_ns;
     v->exit_code = c->exit_code;
     v->oom_killed = c->oom_killed;
@@ -115,7 +115,7 @@ int container_signal(const struct container *c, int signum)
     return syscall(SYS_pidfd_send_signal, fd, signum, NULL, 0) < 0 ? -errno : 0;
 }
 
-struct background { /* a step that nothing waits for, with copies of what it needs */
+struct background { /* This job owns copies of its inputs, because nothing waits for it. */
     struct worker_job job;
     struct rt_cgroups *cgroups;
     char *group, **files;
@@ -136,7 +136,7 @@ static void kill_group(struct worker_job *job)
     const struct background *b = container_of(job, struct background, job);
 
     effect("kill group");
-    (void)rt_cgroup_kill(b->cgroups, b->group, KILL_TIMEOUT_MS, NULL); /* the pod's end does it again */
+    (void)rt_cgroup_kill(b->cgroups, b->group, KILL_TIMEOUT_MS, NULL); /* The pod's removal retries the kill. */
 }
 
 void container_kill_cgroup(const struct container *c)
@@ -159,7 +159,7 @@ static void move_process(struct worker_job *job)
     (void)snprintf(pid, sizeof(pid), "%d", (int)b->pid);
     effect("move conmon");
     for (size_t i = 0; i < strv_len(b->files); i++)
-        (void)file_write_value(AT_FDCWD, b->files[i], pid, NULL); /* it may have ended: then there is nothing to move */
+        (void)file_write_value(AT_FDCWD, b->files[i], pid, NULL); /* A monitor that has exited need not be moved. */
 }
 
 void container_move_monitor(const struct container *c)
@@ -177,7 +177,7 @@ void container_move_monitor(const struct container *c)
 void container_kill(struct container *c)
 {
     effect("kill container");
-    (void)container_signal(c, SIGKILL); /* gone already is what we want */
+    (void)container_signal(c, SIGKILL); /* A process that has already exited is no error. */
     if (c->record.shares_pids)
         container_kill_cgroup(c);
 }
@@ -202,7 +202,7 @@ void container_chown_pipes(const struct container *c, pid_t pid)
     }
 }
 
-/* ---- the kind ---- */
+/* ---- the callbacks of struct rt_kind ---- */
 
 JSON_TYPE(container_record, CONTAINER_RECORD_FIELDS);
 
@@ -250,15 +250,15 @@ static void container_done(void *object)
     rt_container_unref(((struct container *)object)->seen);
 }
 
-/* Nothing is assumed: pids are checked against start times, and the runtime is asked about a container that was about
- * to be started, because only that knows. */
+/* Adoption verifies the record. Pids are checked against their start times. If a start was in progress, the runtime is
+ * queried, because only the runtime knows whether it took place. */
 static int container_adopt(void *object, struct err *err)
 {
     struct container *c = object;
     struct container_record *r = &c->record;
 
     (void)err;
-    if (!str_eq(r->boot_id, clock_boot_id())) { /* not on a tmpfs, and the machine has been restarted */
+    if (!str_eq(r->boot_id, clock_boot_id())) { /* The record is not on a tmpfs, and has survived a reboot. */
         c->exited = c->ended_unseen = r->made && !r->refused;
         c->finished_wall_ns = r->lost_wall_ns ? r->lost_wall_ns : r->started_wall_ns;
         return 0;
@@ -267,7 +267,7 @@ static int container_adopt(void *object, struct err *err)
         return 0;
     if (r->starting_wall_ns && !r->started_wall_ns && runtime_command_has_started(c->s, r->runtime, r->id)) {
         r->started_wall_ns = r->starting_wall_ns;
-        (void)rt_object_save(c, NULL); /* the next start asks again */
+        (void)rt_object_save(c, NULL); /* If this fails, the next agent repeats the query. */
     }
     if (r->lost_wall_ns) {
         c->exited = c->ended_unseen = true;
@@ -307,13 +307,13 @@ const struct rt_kind container_kind = {
 /* ---- start and stop ---- */
 
 /*
- * Lets a created container go. That it is about to be is recorded first, so that a successor asks the runtime
- * whether it was, and starts nothing twice. What the runtime refuses, now or when it was created, counts as a
- * failed start: the container is EXITED with 128 (StartError), as it is with other runtimes.
+ * Start releases a created container. The attempt is recorded first, so that a restarted agent queries the runtime and
+ * starts nothing twice. A runtime error during create or start counts as a failed start: the container is EXITED with
+ * code 128 (StartError), as with other runtimes.
  *
- * Stop holds the container only to send its signal, and then waits for the exit beside other operations. A second
- * stop sends nothing but can bring the kill nearer. A container that has not been started is killed at once:
- * what runs in it is the runtime's, which waits to be let go.
+ * Stop blocks other operations only while it sends its signal, and then waits for the exit. A second stop sends no
+ * signal, but can shorten the time until SIGKILL. A container that has not been started is killed immediately, because
+ * its only process is the runtime's init, which waits for the start.
  */
 
 /* ---- start ---- */
@@ -351,7 +351,7 @@ static void start_failed(struct rt_operation *o)
 
     c->record.refused = str_or(arena_strdup(c->object.arena, o->err.msg), "the runtime would not start it");
     container_kill(c);
-    (void)rt_object_save(c, NULL); /* without it a successor finds a container that was not started */
+    (void)rt_object_save(c, NULL); /* If this fails, a restarted agent finds a container that was not started. */
     start_refuse(o);
 }
 
@@ -378,7 +378,7 @@ static void start_done(struct container_operation *o, const struct err *err)
 {
     struct container *c = o->op.object;
 
-    /* A process that has already run and ended makes some runtimes complain. */
+    /* Some runtimes report an error if the process has already run and exited. */
     if (!err || c->exited || exits_collect(c)) {
         start_succeeded(&o->op);
         return;
@@ -434,7 +434,8 @@ static void start_run(struct rt_operation *o)
         c->start_asked = true;
         if (!c->record.starting_wall_ns) {
             c->record.starting_wall_ns = clock_wall_ns();
-            (void)rt_object_save(c, NULL); /* a successor would say CREATED, and be asked to start it again */
+            /* If this fails, a restarted agent reports CREATED, and start is called again. */
+            (void)rt_object_save(c, NULL);
         }
         start_refuse(o);
     } else if (c->record.started_wall_ns) {
@@ -460,7 +461,8 @@ static void stop_ask(struct container *c, int64_t grace_ms)
     int signum = SIGTERM;
 
     if (c->kill_at_ms == 0 && grace_ms > 0) {
-        (void)signal_name_parse(str_or(c->record.stop_signal, "SIGTERM"), &signum); /* an unknown name: SIGTERM */
+        /* An unknown signal name leaves the default, SIGTERM. */
+        (void)signal_name_parse(str_or(c->record.stop_signal, "SIGTERM"), &signum);
         effect("stop container");
         (void)container_signal(c, signum);
     }

@@ -116,7 +116,7 @@ static void keep_result(struct container *c, const char *program, const struct m
     container_chown_pipes(c, (pid_t)r->pid);
     if (container_method(c)->runtime == RT_RUNTIME_OCI) /* Older releases of crun and runc do not do this. */
         init_reset_cpu_affinity((pid_t)r->pid);
-    /* One that has ended already has no start time; the watch notices. */
+    /* A process that has already exited has no start time. The exit watch detects that. */
     (void)proc_start_time((pid_t)r->pid, &r->pid_start_ticks);
     if (r->conmon_pid > 0)
         (void)proc_start_time((pid_t)r->conmon_pid, &r->conmon_start_ticks);
@@ -184,9 +184,10 @@ static void make_bundle_done(struct rt_operation *op)
     void *user;
 
     if (o->bundle.user && json_copy(&rt_user_type, o->bundle.user, 0, c->object.arena, &user) == 0)
-        c->record.user = user; /* for its status alone: without it the container runs as well */
+        c->record.user = user; /* Only the status needs the user, so a failed copy is no error. */
     o->bundler->free(o->bundler->user, &o->bundle);
-    if (o->op.err.code == 0 && o->op.task.reported) /* cancelled or too late: do not start it */
+    /* The call was cancelled or has timed out, so the container is not launched. */
+    if (o->op.err.code == 0 && o->op.task.reported)
         (void)err_set(&o->op.err, -ECANCELED, "cancelled");
     if (o->op.err.code < 0) {
         monitor_launch_done(&o->launch);
@@ -247,7 +248,7 @@ static void make_bundle(struct rt_operation *op)
         (void)monitor_spawn(&o->launch, op->object, &o->bundle, o->monitor, &ignored);
 }
 
-/* ---- before anything is made ---- */
+/* ---- preparation, before anything is created ---- */
 
 static int create_prepare(struct container_operation *o)
 {
@@ -288,7 +289,7 @@ static int create_prepare(struct container_operation *o)
     o->bundle.place = NULL;
     if (code != 0)
         return code < 0 ? code : err_set(&o->op.err, -ENOTSUP, "no backend accepts the container");
-    /* In the API's spelling; a name that is none is none. */
+    /* The stop signal is recorded in the API's spelling. An unknown name counts as no stop signal. */
     const char *name = str_or(config->stop_signal, o->bundle.image->stop_signal);
     if (name && signal_name_parse(name, &signum) == 0 && signal_name_print(signum, signal_name) == 0)
         r->stop_signal = arena_strdup(a, signal_name);

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A command in a running container: one call of the runtime's exec, with no process between it and us. The runtime logs
- * what it could not do (no such program, no such folder), which tells a command that was not run from one that failed.
+ * exec.c - runs a command in a running container.
+ *
+ * The agent calls the runtime's exec directly, without a monitor. The runtime logs its own errors, such as a missing
+ * program or directory. That log distinguishes a command that could not be run from one that failed.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -25,25 +27,26 @@
 #include "init/init.h"
 #include "supervisor.h"
 
-/* ---- terminals: the runtime makes one inside the container, and hands our end over through a socket ---- */
+/* ---- terminals: the runtime creates one in the container, and sends its master over a socket ---- */
 
 struct console;
-typedef void (*console_fn)(struct console *c, int terminal); /* taken; -1: none has come */
+/* The callback owns terminal, which is -1 if none was received. */
+typedef void (*console_fn)(struct console *c, int terminal);
 struct console {
     struct loop_fd source;
-    int dir_fd, fd; /* fd listens first, then it is the connection; -1 */
-    char name[32];  /* of the socket in dir_fd */
+    int dir_fd, fd; /* fd is the listener, and then the connection; -1: closed */
+    char name[32];  /* the name of the socket in dir_fd */
     bool connected;
     console_fn fn;
 };
 
-/* Whether this runtime hands terminals over without leaving the command alone: runc does not. Pure. */
+/* Returns true if the runtime can send the terminal without detaching from the command. runc cannot. Pure. */
 static bool console_is_known_to(const char *runtime)
 {
     return str_has_suffix(runtime, "/crun") || str_has_suffix(runtime, "/oarsman-run");
 }
 
-/* Also of one that is zeroed, or done. */
+/* The console may be zeroed or already released. */
 static void console_done(struct console *c)
 {
     if (!c->fn || c->dir_fd < 0)
@@ -80,7 +83,7 @@ static void on_console(struct loop_fd *f, int events)
     (void)loop_fd_start(&c->source, c->fd, LOOP_READ);
 }
 
-/* dir: where the socket lies for a moment. */
+/* The socket is created in dir, and is removed when the terminal has been received. */
 static int console_listen(struct console *c, struct loop *loop, const char *dir, console_fn fn, struct err *err)
 {
     static unsigned count;
@@ -91,7 +94,7 @@ static int console_listen(struct console *c, struct loop *loop, const char *dir,
     (void)snprintf(c->name, sizeof(c->name), "console.%u", count++);
     (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/%s", c->dir_fd, c->name);
     loop_fd_init(&c->source, loop, "console", on_console);
-    (void)unlinkat(c->dir_fd, c->name, 0); /* of a predecessor */
+    (void)unlinkat(c->dir_fd, c->name, 0); /* An earlier agent may have left a socket of this name. */
     if (c->fd < 0 || c->dir_fd < 0 || bind(c->fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
         listen(c->fd, 1) < 0 || loop_fd_start(&c->source, c->fd, LOOP_READ) < 0) {
         (void)err_errno(err, errno, "a socket for the terminal in %s", dir);
@@ -101,10 +104,12 @@ static int console_listen(struct console *c, struct loop *loop, const char *dir,
     return 0;
 }
 
-/* The runtime has ended: what it has sent is taken, and fn called, now. Nothing if it was called before. */
+/* Call this after the runtime has exited. It receives what the runtime has sent, and calls fn immediately. It does
+ * nothing if fn was already called. */
 static void console_finish(struct console *c)
 {
-    for (int i = 0; i < 2 && c->fn && c->dir_fd >= 0; i++) /* the connection, and what came by it */
+    /* The first iteration accepts the connection, and the second reads from it. */
+    for (int i = 0; i < 2 && c->fn && c->dir_fd >= 0; i++)
         on_console(&c->source, 0);
     if (!c->fn || c->dir_fd < 0)
         return;
@@ -122,7 +127,7 @@ static void console_finish(struct console *c)
 JSON_STRUCT(runtime_log_line, RUNTIME_LOG_LINE_FIELDS);
 JSON_TYPE(runtime_log_line, RUNTIME_LOG_LINE_FIELDS);
 
-/* What the container's own process is, the command has too: all but its arguments. */
+/* The command inherits all process settings of the container's init process, except the arguments. */
 #define EXEC_PROCESS_FIELDS(F)                                      \
     F(value, struct json_raw, user, "user", 0)                      \
     F(values, const char *, args, "args", 0)                        \
@@ -146,8 +151,8 @@ struct exec_command {
     char *id;
     char **command;
     int log_fd, process_fd;
-    const struct console
-        *console; /* where its terminal is wanted; borrowed until the start. NULL: fds have all of it */
+    /* The console receives the terminal, and is borrowed until the start. If it is NULL, fds holds all streams. */
+    const struct console *console;
     struct proc proc;
 };
 
@@ -169,7 +174,7 @@ static void exec_command_done(struct exec_command *x)
     free(x->id);
 }
 
-/* With a terminal, TERM names its kind, whatever the container's own process has there. */
+/* A command with a terminal gets TERM=xterm, which replaces the container's own value. */
 static void name_terminal(struct exec_process *p, struct arena *arena)
 {
     const char **env = arena_alloc(arena, (p->env.len + 1) * sizeof(*env));
@@ -212,8 +217,9 @@ static int exec_describe(struct exec_command *x, const struct container *c, bool
 }
 
 /*
- * crun gives what it has as 0 to 2 to the container's user, and until 1.24 also a device: this machine's /dev/null.
- * Opened through a mount that is read-only, and lies nowhere, the device works and its owner cannot be changed.
+ * crun changes the owner of its descriptors 0 to 2 to the container's user. Until 1.24 that includes devices, such as
+ * the node's /dev/null. A device that is opened through a detached read-only mount works, but its owner cannot be
+ * changed.
  */
 static int open_null(void)
 {
@@ -227,7 +233,8 @@ static int open_null(void)
     return open(path, O_RDWR | O_CLOEXEC);
 }
 
-/* Those of 0 to 2 that neither fds nor opts give are /dev/null. An older kernel's is the machine's own. */
+/* Descriptors 0 to 2 default to /dev/null if neither fds nor opts sets them. If the kernel is too old for open_null(),
+ * they get the node's own /dev/null. */
 static size_t add_null(struct rt_supervisor *s, const struct proc_opts *opts, struct proc_fd *fds, size_t len)
 {
     bool given[3] = { false, opts->capture_out, opts->capture_error };
@@ -243,7 +250,7 @@ static size_t add_null(struct rt_supervisor *s, const struct proc_opts *opts, st
     return len;
 }
 
-/* Another runtime is called through oarsman-run, which gives it a session keyring of its own. Takes argv. */
+/* Other runtimes are called through oarsman-run, which gives them a new session keyring. The function owns argv. */
 static char **through_launcher(const struct rt_supervisor *s, char **argv)
 {
     if (!s->launcher || str_eq(argv[0], s->launcher))
@@ -259,7 +266,8 @@ static char **through_launcher(const struct rt_supervisor *s, char **argv)
 static int exec_launch(struct exec_command *x, const struct container *c, const struct proc_fd *fds, size_t fds_len,
                        bool terminal, const struct proc_opts *opts, struct err *err)
 {
-    struct proc_fd all[8] = { { x->log_fd, 3 }, { x->process_fd, 4 } }; /* the runtime passes on 0 to 2 alone */
+    /* The runtime passes only descriptors 0 to 2 to the command. */
+    struct proc_fd all[8] = { { x->log_fd, 3 }, { x->process_fd, 4 } };
     AUTO(free) char *socket = x->console ? xasprintf("--console-socket=/proc/self/fd/5/%s", x->console->name) : NULL;
     const char *const words[] = { "--log-format=json",   "exec", "--process=/proc/self/fd/4", str_or(socket, x->id),
                                   socket ? x->id : NULL, NULL };
@@ -274,7 +282,7 @@ static int exec_launch(struct exec_command *x, const struct container *c, const 
                               .fds_len = 2 + fds_len + (x->console != NULL),
                               .new_session = terminal,
                               .terminal = terminal && !x->console,
-                              .death_signal = SIGTERM }; /* which the runtime does pass on */
+                              .death_signal = SIGTERM }; /* The runtime forwards this signal to the command. */
 
     if (x->console)
         all[2] = (struct proc_fd){ x->console->dir_fd, 5 };
@@ -318,8 +326,8 @@ static int exec_command_verdict(const struct exec_command *x, const struct proc_
     return message ? err_set(err, -EIO, "%s", runtime_command_refusal(arena, x->command[0], message)) : 0;
 }
 
-/* The runtime cannot pass SIGKILL on to the command, which is its child: while it is stopped it collects none, and so
- * their pids are theirs. */
+/* The runtime cannot forward SIGKILL to the command, which is its child. A stopped runtime reaps no children, so their
+ * pids cannot be reused while they are killed. */
 static void exec_command_kill(struct exec_command *x)
 {
     AUTO(free) char *path = xasprintf("/proc/%d/task/%d/children", (int)x->proc.pid, (int)x->proc.pid);
@@ -340,8 +348,10 @@ static void exec_command_kill(struct exec_command *x)
 }
 
 /*
- * ---- exec_sync: to its end, for probes and hooks. It takes no turn: a stop overtakes it, and the end of the container
- * is its end. ----
+ * ---- exec_sync: runs the command of a probe or hook to completion ----
+ *
+ * The call is not queued with the container's other operations. A stop does not wait for it, and it ends when the
+ * container exits.
  */
 
 struct exec_sync {
@@ -374,7 +384,7 @@ static void exec_sync_on_exit(struct proc *p, const struct proc_exit *exit)
                 });
 }
 
-/* Cancelled or too late. */
+/* Kills the command if the call is cancelled or times out. */
 static void exec_sync_abandon(struct rt_task *t)
 {
     exec_command_kill(&container_of(t, struct exec_sync, task)->x);
@@ -406,23 +416,25 @@ struct rt_op *exec_sync_call(struct rt_containers *cs, const char *id, const str
 }
 
 /*
- * ---- exec: with streams. Its descriptors are pipes, or the terminal that the runtime makes inside the container
- * (see above), or one of ours that a runtime joins with it which cannot hand it over. It ends with us, as its other end
- * does. ----
+ * ---- exec: runs a command with streams ----
+ *
+ * The streams are pipes, or the terminal that the runtime creates in the container (see above). If the runtime cannot
+ * send that terminal, the agent opens one of its own, and the runtime relays between the two. The exec ends with the
+ * agent, as the client's connection does.
  */
 
 struct exec {
-    struct rt_task task; /* the start alone */
-    struct list node;    /* of the supervisor's, while it runs */
+    struct rt_task task; /* The task covers only the start. */
+    struct list node;    /* The exec is in the supervisor's list while it runs. */
     struct exec_command x;
     bool wants[3], tty;
-    struct console console; /* its start ends when the terminal has come */
+    struct console console; /* The start completes when the terminal has been received. */
     struct loop_timer deadline;
     int64_t timeout_ms; /* 0: none */
     void (*exited)(void *user, int exit_code, const struct err *err);
     void *user;
     bool timed_out;
-    bool running, reported; /* the command; its start */
+    bool running, reported; /* The command is running; its start has been reported. */
 };
 
 static void exec_free_if_over(struct exec *e)
@@ -442,7 +454,7 @@ static void exec_on_reported(struct rt_task *t)
     exec_free_if_over(e);
 }
 
-/* The terminal with which a start ends; -1: the command has ended before it had one: its exit comes next. */
+/* Completes the start. terminal is -1 if the command exited before it had a terminal; its exit is reported next. */
 static void exec_on_terminal(struct console *c, int terminal)
 {
     struct exec *e = container_of(c, struct exec, console);
@@ -467,7 +479,7 @@ static void exec_end(struct exec *e, int exit_code, const struct err *err)
     exec_free_if_over(e);
 }
 
-/* The inner terminal echoes and edits; this one passes all on as it is. */
+/* The terminal in the container echoes and edits lines, so the agent's terminal must pass all bytes unchanged. */
 static int make_raw(int terminal)
 {
     struct termios raw;
@@ -508,7 +520,7 @@ void exec_end_all(struct rt_supervisor *s)
         exec_end(e, 0, &err);
 }
 
-/* The two ends of a stream: ours does not block. */
+/* Creates the pipe of one stream. The agent's end is non-blocking. */
 static int open_pipe(bool input, int *ret_ours, int *ret_theirs, struct err *err)
 {
     int ends[2];
@@ -568,7 +580,8 @@ static void exec_run(struct rt_task *t)
     int theirs[3] = { -1, -1, -1 };
     struct proc_fd fds[3];
     size_t fds_len = 0;
-    const struct proc_opts opts = { .deadline_ms = 0 }; /* it would end the runtime alone, and not the command */
+    /* This deadline would kill only the runtime, and not the command. */
+    const struct proc_opts opts = { .deadline_ms = 0 };
     struct err err = ERR_INIT;
     const struct container *c = map_get(&e->x.s->objects.by_id, e->x.id);
     bool console = e->tty && c && console_is_known_to(c->record.runtime);

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Of the options: --full-attach puts the attach socket into the bundle; --no-sync-log spares an fsync of the log
- * between a container's end and its exit file (10 ms, and logs are not worth it); the persist directory is the
- * bundle, where conmon leaves the file "oom". It also leaves one in its working directory, which therefore is
- * the bundle too.
+ * monitor.c - spawns a container's monitor, and calls the commands of the OCI runtime.
  *
- * conmon gets no start pipe, which would hold it back until it is in its group. It joins that before it is executed
- * where this costs nothing (version 1), and is moved afterwards, off the path of the start, where the kernel takes 7 to
- * 15 ms for it (version 2; cgroup/cgroup.h). Until conmon has forked, it is killed when we die.
+ * The option --full-attach puts the attach socket into the bundle. --no-sync-log skips an fsync of the log between the
+ * container's exit and its exit file, because logs are not worth those 10 ms. conmon creates the file "oom" in its
+ * persist directory and in its working directory, so both are the bundle.
+ *
+ * conmon gets no start pipe, which would block it until it is in its cgroup. On cgroup v1 it joins the cgroup before
+ * execve, which costs nothing. On cgroup v2 a move takes 7 to 15 ms (cgroup/cgroup.h), so conmon is moved later,
+ * outside the critical path of the start. Until conmon has forked, it is killed if the agent dies.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -161,7 +162,7 @@ static void monitor_on_child_exit(struct proc *p, const struct proc_exit *exit)
     l->exited = true;
     l->exit = *exit;
     if (exit->code != 0)
-        l->answered = true; /* no answer comes */
+        l->answered = true; /* A monitor that has failed sends no response. */
     monitor_finish(l);
 }
 
@@ -181,7 +182,7 @@ static int monitor_start_process(struct monitor_launch *l, const struct containe
 {
     const struct rt_supervisor *s = c->s;
     AUTO(strv_free) char **argv = monitor_command_line(program, c, b->config);
-    /* The last two are for a program in conmon's place. malloc's cache would keep freed pages for good. */
+    /* The last two variables are for oarsman-run. malloc's thread cache would never release freed pages. */
     const char *const env[] = { "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "_OCI_SYNCPIPE=3",
                                 l->waits ? "_OCI_STARTPIPE=3" : NULL, "GLIBC_TUNABLES=glibc.malloc.tcache_count=0",
                                 NULL };
@@ -203,7 +204,7 @@ static int monitor_start_process(struct monitor_launch *l, const struct containe
     int r = proc_start(&l->proc, &spec, &opts, err);
     if (r != -ENOENT || !s->monitor_cgroup || rt_cgroup_make(s->cgroups, s->monitor_cgroup, NULL, NULL) < 0)
         return r;
-    err_clear(err); /* the empty group had been removed: it is there again */
+    err_clear(err); /* The empty cgroup had been removed, and has now been recreated. */
     return proc_start(&l->proc, &spec, &opts, err);
 }
 
@@ -241,7 +242,8 @@ int monitor_proceed(struct monitor_launch *l, monitor_fn fn, struct err *err)
     loop_timer_start(&l->deadline, LAUNCH_DEADLINE_MS);
     if (l->waits) {
         effect("supervisor goes on");
-        (void)send(l->sync_fd, "s", 1, MSG_NOSIGNAL); /* one that has ended is noticed by the end of its socket */
+        /* If the monitor has exited, the end of file on its socket shows that. */
+        (void)send(l->sync_fd, "s", 1, MSG_NOSIGNAL);
     }
     return 0;
 }
@@ -287,7 +289,8 @@ const char *runtime_command_message(char *text)
 
 const char *runtime_command_refusal(struct arena *a, const char *program, const char *message)
 {
-    static const char nameless[] = "open executable: "; /* crun, of a file that is there and cannot be executed */
+    /* crun reports this for a file that exists but cannot be executed. */
+    static const char nameless[] = "open executable: ";
 
     if (!program || !str_has_prefix(message, nameless))
         return arena_strdup(a, message);
@@ -333,8 +336,9 @@ int runtime_command_start(struct runtime_command *c, const struct rt_supervisor 
                           const char *verb, const char *const *args, runtime_command_fn fn, struct err *err)
 {
     AUTO(strv_free) char **argv = runtime_command_line(s, runtime, verb, args);
-    /* A command that outlives the agent would work behind its successor's back. A start is the exception: killed
-     * halfway it would leave an unknown state, so it goes on, and a successor's start asks the runtime about it. */
+    /* A command is killed with the agent, because it would otherwise race with the restarted agent. "start" is the
+     * exception, because killing it halfway would leave an unknown state. It continues, and the restarted agent queries
+     * the runtime for the result. */
     const struct proc_spec spec = { .path = runtime,
                                     .argv = (const char *const *)argv,
                                     .death_signal = str_eq(verb, "start") ? 0 : SIGKILL };
@@ -372,7 +376,7 @@ bool runtime_command_has_started(const struct rt_supervisor *s, const char *runt
            !str_eq(state.status, "created") && !str_eq(state.status, "creating");
 }
 
-/* ---- names of signals ---- */
+/* ---- signal names ---- */
 
 static int parse_realtime(const char *name, int *ret)
 {

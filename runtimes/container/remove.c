@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Takes away everything that a container is made of, whatever state its making or removal was left in.
+ * remove.c - removes all resources of a container, from any state in which its creation or removal was interrupted.
  *
- * First a conmon that a killed agent had just started (found by its command line, which names the bundle). Then,
- * side by side, what the runtime keeps (its delete) and what the bundler made (a worker). Last the record, the exit
- * file and the rest of the bundle.
+ * The first step kills a monitor that a crashed agent had just spawned. It is found by its command line, which names
+ * the bundle. Then the runtime's delete removes the runtime's state, while a worker removes what the bundler created.
+ * The last step removes the record, the exit file and the rest of the bundle.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -25,7 +25,8 @@ static int unmake_bundle(const struct rt_supervisor *s, const char *id, const ch
     int r = 0;
 
     effect("unmake bundle");
-    for (size_t i = 0; r == 0 && i < s->bundlers_len; i++) /* its bundler is not recorded: nothing there is fine */
+    /* The record does not name the bundler, so all are called. A bundler that finds nothing succeeds. */
+    for (size_t i = 0; r == 0 && i < s->bundlers_len; i++)
         r = s->bundlers[i].unmake(s->bundlers[i].user, &b, err);
     return r;
 }
@@ -40,7 +41,8 @@ static int remove_file(const char *dir, const char *name, struct err *err)
     return 0;
 }
 
-/* The record goes before the exit file: a successor that found it alone would take the end for one unseen. */
+/* The record is removed before the exit file. A restarted agent that found only the record would report the exit code
+ * as lost. */
 static int remove_files(const struct rt_supervisor *s, const char *id, const char *dir, struct err *err)
 {
     char path[LIMIT_PATH_BYTES];
@@ -56,14 +58,14 @@ static int remove_files(const struct rt_supervisor *s, const char *id, const cha
         return r;
     (void)snprintf(path, sizeof(path), "%s/%s", s->state_dir, id);
     effect("remove runtime state");
-    r = path_remove_tree(path, err); /* of what the runtime left behind */
+    r = path_remove_tree(path, err); /* The runtime may have left files behind. */
     if (r < 0)
         return r;
     effect("remove bundle");
     return path_remove_tree(dir, err);
 }
 
-/* A bundle without a record: its making had just begun, or its removal was nearly through. */
+/* Removes a bundle that has no record, because its creation had just begun or its removal had nearly finished. */
 int container_clean(struct rt_objects *all, const char *id, struct err *err)
 {
     const struct rt_supervisor *s = container_of(all, struct rt_supervisor, objects);
@@ -73,7 +75,7 @@ int container_clean(struct rt_objects *all, const char *id, struct err *err)
     return r < 0 ? r : remove_files(s, id, dir, err);
 }
 
-/* ---- last ---- */
+/* ---- last step: the files ---- */
 
 static void remove_files_run(struct rt_operation *o)
 {
@@ -95,14 +97,15 @@ static void remove_one_done(struct container_operation *o)
         rt_operation_worker(&o->op, WORKER_RUNTIME, remove_files_run, o->op.unmade);
 }
 
-/* ---- side by side ---- */
+/* ---- second step: the runtime's state and the bundle, in parallel ---- */
 
 static void remove_on_deleted(struct runtime_command *command, const struct err *err)
 {
     struct container_operation *o = container_of(command, struct container_operation, command);
 
-    /* The runtime fails on a half-made state that has nothing behind it, whose folder goes with the rest. But what
-     * it did not come round to (processes, groups) must not be forgotten. */
+    /* The runtime's delete fails on incomplete state that has no resources behind it. That is ignored, because the
+     * state directory is removed with the other files. A timeout is an error, because processes and cgroups may
+     * remain. */
     if (err && err->code == -ETIMEDOUT)
         err_copy(&o->command_err, err);
     remove_one_done(o);
@@ -147,7 +150,7 @@ static void remove_parts(struct rt_operation *op)
     rt_operation_worker(op, WORKER_DISK, unmake_bundle_run, unmake_bundle_done);
 }
 
-/* ---- first ---- */
+/* ---- first step: the processes ---- */
 
 void container_unmake(struct rt_operation *o)
 {
@@ -155,7 +158,8 @@ void container_unmake(struct rt_operation *o)
 
     if (container_is_alive(c)) {
         container_kill(c);
-        container_wait_for_exit(o, remove_parts); /* in its turn: it is not started meanwhile */
+        /* The removal blocks other operations while it waits, so no start can run. */
+        container_wait_for_exit(o, remove_parts);
     } else if (c->record.made) {
         remove_parts(o);
     } else {

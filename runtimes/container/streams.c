@@ -123,10 +123,10 @@ struct dial {
     struct rt_supervisor *s;
     char *sandbox_id;
     uint16_t port;
-    int netns_fd;   /* -1: the node's */
-    int family, fd; /* of the attempt under way */
+    int netns_fd;   /* -1: the node's network namespace */
+    int family, fd; /* the address family and the socket of the current attempt */
     struct loop_fd source;
-    int refused_v4; /* errno of the first attempt; 0: it is under way */
+    int refused_v4; /* the errno of the IPv4 attempt; 0: that attempt is in progress */
 };
 
 static void dial_free(struct rt_task *t)
@@ -140,7 +140,7 @@ static void dial_free(struct rt_task *t)
     free(d);
 }
 
-/* In a child (proc_call). */
+/* This function runs in a child process (proc_call). */
 static int dial_socket(void *arg)
 {
     const struct dial *d = arg;
@@ -163,7 +163,7 @@ static void dial_end(struct dial *d)
 
 static void dial_begin(struct dial *d);
 
-/* error: an errno. */
+/* Handles a failed attempt; error is an errno value. */
 static void dial_refused(struct dial *d, int error)
 {
     struct err err = ERR_INIT;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* All containers: the start and the end of the component, list, and calls that tune or measure one. */
+/* supervise.c - sets up and frees the supervisor, lists, resizes and measures containers, and detects their exits. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -23,7 +23,7 @@ struct rt_supervisor *supervisor_of(struct rt_containers *cs)
     return container_of(cs, struct rt_supervisor, containers);
 }
 
-/* ---- what there is ---- */
+/* ---- listing ---- */
 
 static void containers_put(void *user, void *thing)
 {
@@ -54,7 +54,7 @@ static const char *containers_next_pod(struct rt_containers *cs, size_t *i)
     return map_next(&supervisor_of(cs)->objects.by_pod.pods, i, &uid, &value) ? uid : NULL;
 }
 
-/* ---- calls that take a turn, so that the container does not vanish below a worker ---- */
+/* ---- calls that are serialized, so that the container is not removed while a worker uses it ---- */
 
 static bool refuse_unless_alive(struct rt_operation *o)
 {
@@ -152,7 +152,7 @@ static struct rt_op *container_reopen_log_call(struct rt_containers *cs, const c
     return rt_operation_start(&supervisor_of(cs)->objects, id, call, container_reopen_log);
 }
 
-/* ---- beginning and end ---- */
+/* ---- creation, removal and setup ---- */
 
 static struct rt_op *container_create_call(struct rt_containers *cs, const struct rt_container_config *config,
                                            const struct rt_call *call)
@@ -231,7 +231,7 @@ int rt_supervisor_new(struct loop *loop, const struct rt_supervise_config *confi
     struct rt_supervisor *s = copy_config(loop, config);
     int r = rt_objects_init(&s->objects, &container_kind, loop, xasprintf("%s/containers", s->run_dir), err);
 
-    if (r == 0 && chmod(s->objects.dir, 0711) < 0) /* a bundle's own mode guards it */
+    if (r == 0 && chmod(s->objects.dir, 0711) < 0) /* Each bundle is protected by its own mode. */
         r = err_errno(err, errno, "chmod %s", s->objects.dir);
     if (r == 0)
         r = path_mkdirs(s->exits_dir, 0700, err);
@@ -240,7 +240,7 @@ int rt_supervisor_new(struct loop *loop, const struct rt_supervise_config *confi
     if (r == 0)
         r = create_monitor_cgroup(s, config->conmon_cgroup, err);
     if (r == 0)
-        r = exits_watch(s, err); /* before the adoption, so that no exit falls between */
+        r = exits_watch(s, err); /* The watch starts before the adoption, so that no exit is missed. */
     s->objects.observed = config->observes;
     if (r == 0)
         r = rt_objects_adopt(&s->objects, err);
@@ -285,17 +285,17 @@ void rt_supervisor_set_events(struct rt_supervisor *s, rt_event_fn fn, void *use
     s->event_user = user;
 }
 
-/* ---- ends ---- */
+/* ---- exits ---- */
 
 /*
- * How an end becomes known. conmon renames exits/ID into place (inotify), then ends (pidfd). A pidfd that fires
- * with no exit file means that conmon was killed: the exit code will never be known. If the container's first
- * process is alive it is watched from then on, so that at least its end is noticed.
+ * When a container exits, its monitor renames a file to exits/ID (inotify) and then exits itself (pidfd). If the pidfd
+ * fires and there is no exit file, the monitor was killed, and the exit code is lost. If the container's init process
+ * is still alive, it is watched from then on, so that at least its exit is detected.
  *
- *   exits/ID appears ──────────────▶ exited, with a code
- *   conmon gone ─┬─ exits/ID there ─▶ exited, with a code
- *                ├─ process alive ──▶ SUPERVISOR_LOST, watch the process ─▶ exited, unseen
- *                └─ process gone ───▶ exited, unseen
+ *   exits/ID appears ────────────────▶ exited, with a code
+ *   monitor gone ─┬─ exits/ID exists ▶ exited, with a code
+ *                 ├─ process alive ──▶ SUPERVISOR_LOST, watch the process ─▶ exited, code unknown
+ *                 └─ process gone ───▶ exited, code unknown
  */
 
 static void exits_report(const struct container *c, enum rt_event_kind kind)
@@ -309,7 +309,7 @@ static void exits_report(const struct container *c, enum rt_event_kind kind)
         c->s->event_fn(c->s->event_user, &event);
 }
 
-/* An operation that has waited for the exit. */
+/* Resumes an operation that has waited for the exit. */
 static void exits_go_on(struct rt_task *t)
 {
     struct rt_operation *o = container_of(t, struct rt_operation, task);
@@ -326,7 +326,7 @@ static void exits_ended(struct container *c, bool quiet)
     c->kill_at_ms = 0;
     loop_timer_stop(&c->kill_timer);
     exits_unwatch_container(c);
-    /* In a pid namespace of its own nothing survives the first process. In a shared one it may. */
+    /* In a private PID namespace, all processes die with the init process. In a shared one, they can survive it. */
     if (c->record.shares_pids)
         container_kill_cgroup(c);
     if (!quiet) {
@@ -342,14 +342,14 @@ static void ended_unseen(struct container *c, bool quiet)
 {
     if (!c->record.lost_wall_ns) {
         c->record.lost_wall_ns = clock_wall_ns();
-        (void)rt_object_save(c, NULL); /* without it the next start says a later time */
+        (void)rt_object_save(c, NULL); /* If this fails, a restarted agent reports a later finish time. */
     }
     c->ended_unseen = true;
     c->finished_wall_ns = c->record.lost_wall_ns;
     exits_ended(c, quiet);
 }
 
-/* Its program could not be executed after all, which only the start itself shows. */
+/* Reads the error of a program that could not be executed. Such an error appears only at the start. */
 static void collect_refusal(struct container *c)
 {
     AUTO(free) char *path = xasprintf("%s/refused", c->object.dir);
@@ -375,7 +375,8 @@ bool exits_collect(struct container *c)
     collect_refusal(c);
     c->finished_wall_ns = (int64_t)st.st_mtim.tv_sec * NS_PER_S + st.st_mtim.tv_nsec;
     (void)snprintf(path, sizeof(path), "%s/oom", c->object.dir);
-    c->oom_killed = path_exists(path); /* of any of its processes, however the first one ended */
+    /* An OOM kill of any process counts, regardless of how the init process exited. */
+    c->oom_killed = path_exists(path);
     return true;
 }
 
@@ -395,7 +396,7 @@ static void watch_process(struct container *c, int pidfd)
     (void)loop_fd_start(&c->watch, pidfd, LOOP_READ);
 }
 
-/* Something that was watched has ended, or it is not known what lives. */
+/* Updates the container's state after a watched process has exited, or if it is unknown which processes are alive. */
 static void exits_observe(struct container *c, bool quiet)
 {
     int fd = -1;
@@ -469,7 +470,7 @@ static void exits_on_inotify(struct loop_fd *f, int events)
             on_exit_file(s, e->name);
         at += (ssize_t)(sizeof(*e) + e->len);
     }
-    /* An overflow (IN_Q_OVERFLOW) loses names, not ends: the pidfd of each conmon fires, too. */
+    /* A queue overflow (IN_Q_OVERFLOW) loses file names but no exits, because the pidfd of each monitor also fires. */
 }
 
 int exits_watch(struct rt_supervisor *s, struct err *err)

@@ -2,14 +2,14 @@
 /*
  * supervisor.h - a container, its record, and the supervisor that holds them all.
  *
- * Operations that change a container take turns; stop gives its turn on once it has sent its signal, and then waits
- * beside the others. A container's state is derived (container_view()):
+ * Operations that change a container run one at a time. A stop sends its signal, and then waits for the exit without
+ * blocking later operations. container_state() derives a container's state:
  *
  *   record.made   refused  started  exited    state
  *   no            -        -        -         NONE     (remains of an unfinished creation)
- *   yes           yes      -        -         CREATED until start is asked for, then EXITED 128 StartError
+ *   yes           yes      -        -         CREATED until start is called, then EXITED 128 StartError
  *   yes           no       no       no        CREATED
- *   yes           no       yes      no        RUNNING, unsupervised when conmon is lost
+ *   yes           no       yes      no        RUNNING, unsupervised if the monitor has died
  *   yes           no       -        yes       EXITED
  */
 #pragma once
@@ -25,20 +25,20 @@
 
 /* The record is rewritten before each step that creates something (the bundle, the start), and after each step whose
  * result a restarted agent could not recover (the pids). A process is identified by its pid and start time. */
-#define CONTAINER_RECORD_FIELDS(F)                                                                          \
-    RT_RECORD_FIELDS(F)                                                                                     \
-    RT_CONTAINER_FIELDS(F)                                                                                  \
-    F(value, const char *, cgroup_path, "cgroupPath", 0)                                                    \
-    F(value, const char *, method, "method", 0) /* struct rt_method; NULL in older records */               \
-    F(value, const char *, runtime, "runtime", 0)                                                           \
-    F(value, bool, shares_pids, "sharesPIDs", 0)                                                            \
-    F(value, const char *, joins, "joins", 0)                /* older records: cgroup files for exec */     \
-    F(value, int64_t, starting_wall_ns, "startingWallNs", 0) /* start was about to be called */             \
-    F(value, const char *, refused, "refused", 0)            /* the runtime would not create or start it */ \
-    F(value, uint64_t, pid_start_ticks, "pidStartTicks", 0)                                                 \
-    F(value, int64_t, conmon_pid, "conmonPID", 0)                                                           \
-    F(value, uint64_t, conmon_start_ticks, "conmonStartTicks", 0)                                           \
-    F(value, int64_t, lost_wall_ns, "lostWallNs", 0) /* it ended unseen: the supervisor was dead */
+#define CONTAINER_RECORD_FIELDS(F)                                                                      \
+    RT_RECORD_FIELDS(F)                                                                                 \
+    RT_CONTAINER_FIELDS(F)                                                                              \
+    F(value, const char *, cgroup_path, "cgroupPath", 0)                                                \
+    F(value, const char *, method, "method", 0) /* struct rt_method; NULL in older records */           \
+    F(value, const char *, runtime, "runtime", 0)                                                       \
+    F(value, bool, shares_pids, "sharesPIDs", 0)                                                        \
+    F(value, const char *, joins, "joins", 0)                /* older records: cgroup files for exec */ \
+    F(value, int64_t, starting_wall_ns, "startingWallNs", 0) /* set just before start is called */      \
+    F(value, const char *, refused, "refused", 0)            /* the runtime's create or start error */  \
+    F(value, uint64_t, pid_start_ticks, "pidStartTicks", 0)                                             \
+    F(value, int64_t, conmon_pid, "conmonPID", 0)                                                       \
+    F(value, uint64_t, conmon_start_ticks, "conmonStartTicks", 0)                                       \
+    F(value, int64_t, lost_wall_ns, "lostWallNs", 0) /* It exited while its monitor was dead. */
 JSON_STRUCT(container_record, CONTAINER_RECORD_FIELDS);
 RT_RECORD_CHECK(container_record);
 
@@ -47,7 +47,7 @@ struct rt_supervisor {
     struct rt_containers containers;
     struct rt_containers_ops ops;
     struct rt_objects objects;
-    struct arena *arena; /* of the strings that follow */
+    struct arena *arena; /* The arena owns the strings that follow. */
     const char *run_dir, *exits_dir, *state_dir;
     const char *conmon, *launcher, *cgroup_prefix, *monitor_cgroup; /* monitor_cgroup may be NULL */
     enum rt_cgroup_weights weights;
@@ -64,27 +64,27 @@ struct rt_supervisor {
     struct loop_fd exits_watch;
     rt_event_fn event_fn;
     void *event_user;
-    struct list execs; /* exec.c: commands with streams */
-    int null_fd;       /* exec.c; -1: not needed yet */
+    struct list execs; /* exec.c: the running streaming execs */
+    int null_fd;       /* exec.c: /dev/null on a read-only mount; -1 until it is needed */
 };
 
 struct container {
     struct rt_object object; /* first */
     struct container_record record;
     struct rt_supervisor *s;
-    const struct rt_container *seen; /* as list() has shown it last; counted */
+    const struct rt_container *seen; /* the last view that list() returned; reference-counted */
     bool exited;
     int exit_code;
     int64_t finished_wall_ns;
     bool oom_killed;
     bool supervisor_lost;
-    bool ended_unseen; /* exited, but its exit code is lost */
-    bool start_asked;  /* makes a refused container EXITED */
+    bool ended_unseen; /* The container has exited, but its exit code is lost. */
+    bool start_asked;  /* Start was called, so a refused container is EXITED. */
     int watch_fd;      /* pidfd of the monitor, or of the container if the monitor has died; -1: none */
     struct loop_fd watch;
     struct list for_exit; /* the operations that wait for the exit */
     struct loop_timer kill_timer;
-    int64_t kill_at_ms; /* boot time; 0: no stop under way */
+    int64_t kill_at_ms; /* the time of the SIGKILL on the boot clock; 0: no stop is in progress */
 };
 
 /* ---- monitor.c: one command of the OCI runtime, called without a monitor ---- */
@@ -103,7 +103,7 @@ char **runtime_command_line(const struct rt_supervisor *s, const char *runtime, 
 /* args is NULL-terminated and follows the verb. fn is not called if this returns an error. */
 int runtime_command_start(struct runtime_command *c, const struct rt_supervisor *s, const char *runtime,
                           const char *verb, const char *const *args, runtime_command_fn fn, struct err *err);
-/* Asks the runtime whether the container has been started or has exited. Returns false if that is unknown. Blocking. */
+/* Returns true if the runtime reports the container as started or exited, and false if that is unknown. Blocking. */
 bool runtime_command_has_started(const struct rt_supervisor *s, const char *runtime, const char *id);
 /* Extracts the message from the last line of a runtime's log, without fields such as "time=" and "level=". It changes
  * text, and the result points into it. Pure. */
@@ -129,7 +129,7 @@ int signal_name_print(int signum, char ret[SIGNAL_NAME_BYTES]);
  */
 struct monitor_launch;
 struct monitor_result {
-    int64_t pid;         /* of the container; -1: refused */
+    int64_t pid;         /* the container's pid; -1: the runtime refused it */
     const char *message; /* the runtime's error if pid is -1 */
     pid_t conmon_pid;    /* 0: the monitor has already exited */
 };
@@ -151,7 +151,7 @@ int monitor_spawn(struct monitor_launch *l, const struct container *c, const str
                   struct err *err);
 /* Call this when the bundle is complete. After an error, l has been released and fn is not called. */
 int monitor_proceed(struct monitor_launch *l, monitor_fn fn, struct err *err);
-/* Releases l instead. It does nothing if no monitor was spawned. */
+/* Releases l instead of proceeding. It does nothing if no monitor was spawned. */
 void monitor_launch_done(struct monitor_launch *l);
 /* Writes the request to DIR/ctl without blocking. Returns -ENXIO if no monitor is reading. */
 int monitor_reopen_log(const char *dir, struct err *err);
@@ -166,9 +166,9 @@ struct container_operation {
     struct rt_bundle bundle;
     const struct rt_bundler *bundler; /* the backend that has accepted the container */
     const char *monitor;              /* absolute path */
-    /* unmake */
+    /* remove */
     struct err command_err;
-    unsigned pending; /* steps that run side by side */
+    unsigned pending; /* the number of parallel steps that have not finished */
     /* start */
     bool begun_before; /* An earlier agent has called start, which may still be running. */
     bool has_started;
@@ -183,13 +183,13 @@ struct container_operation {
 extern const struct rt_kind container_kind;
 enum rt_container_state container_state(const struct container *c);  /* Pure */
 bool container_is_alive(const struct container *c);                  /* It was created and has not exited. Pure. */
-struct rt_container container_show(const struct container *c);       /* strings are c's */
+struct rt_container container_show(const struct container *c);       /* The strings are borrowed from c. */
 const struct rt_method *container_method(const struct container *c); /* Pure */
 /* Calls next() when the container has exited. */
 void container_wait_for_exit(struct rt_operation *o, rt_operation_fn next);
 /* Sends a signal to the init process. Returns -ESRCH if it has exited. */
 int container_signal(const struct container *c, int signum);
-void container_kill(struct container *c); /* SIGKILL, now */
+void container_kill(struct container *c); /* Sends SIGKILL immediately. */
 /* Gives the pipes among the standard streams of process pid to the container's user, so that it can open /dev/stderr.
  * This is needed only in a user namespace; elsewhere the runtime does it. */
 void container_chown_pipes(const struct container *c, pid_t pid);
@@ -206,7 +206,7 @@ void exits_watch_container(struct container *c, bool quiet);
 void exits_unwatch_container(struct container *c);
 bool exits_collect(struct container *c); /* Reads exits/ID, and returns false if that does not exist. */
 
-/* ---- create.c, remove.c: struct rt_kind says what they are for ---- */
+/* ---- create.c, remove.c: the callbacks that struct rt_kind documents ---- */
 const void *container_copy_config(struct arena *a, const void *config);
 void container_describe(struct rt_objects *all, const void *config, struct arena *a, void *record);
 void container_build(struct rt_operation *o);
@@ -216,7 +216,7 @@ int container_clean(struct rt_objects *all, const char *id, struct err *err);
 /* ---- supervise.c ---- */
 struct rt_supervisor *supervisor_of(struct rt_containers *cs);
 
-/* ---- the entries of struct rt_containers_ops. Their contract is rt/runtime.h's ---- */
+/* ---- the entries of struct rt_containers_ops, which rt/runtime.h documents ---- */
 struct rt_op *container_start_call(struct rt_containers *cs, const char *id, const struct rt_call *call);
 struct rt_op *container_stop_call(struct rt_containers *cs, const char *id, int64_t grace_ms,
                                   const struct rt_call *call);

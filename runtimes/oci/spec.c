@@ -11,7 +11,7 @@
 #include "seccomp/seccomp.h"
 #include "spec.h"
 
-/* Files of the kernel that show or change too much of the node. */
+/* These kernel files reveal too much about the node, or allow changes to it. */
 static const char *const masked_paths[] = {
     "/proc/acpi",
     "/proc/asound",
@@ -42,7 +42,7 @@ static void spec_write_strings(const char *key, const char *const *items, size_t
 
 static void write_capabilities(uint64_t mask, struct json_writer *w)
 {
-    /* Not inheritable and not ambient: a program that is not root's gets none by executing another. */
+    /* The inheritable and ambient sets stay empty, so that a non-root process gets no capabilities through execve. */
     static const char *const sets[] = { "bounding", "effective", "permitted" };
 
     json_write_key_object(w, "capabilities");
@@ -86,11 +86,12 @@ static void spec_write_process(const struct spec_input *in, struct json_writer *
 
 #define OF_KERNEL "nosuid,noexec,nodev"
 
-/* A device works as well behind a mount that is read-only, where its owner cannot be changed: the container's own, or
- * the machine's where its /dev is mounted. mount_plan() omits it below a Bidirectional volume. */
+/* A device still works through a read-only mount, but its owner cannot be changed there. This protects the container's
+ * own /dev/null, or the node's if the node's /dev is mounted. mount_plan() omits the mount below a Bidirectional
+ * volume. */
 static bool guards_null(const struct spec_input *in)
 {
-    /* In a user namespace of the pod it is not the runtime's to give. */
+    /* In a pod's user namespace, the runtime has no permission to change the device's owner. */
     return in->guards_null && !in->place->user_ns && (in->user->uid || in->user->gid);
 }
 
@@ -161,10 +162,10 @@ static void spec_write_namespaces(const struct spec_input *in, struct json_write
     json_write_end(w);
 }
 
-/* Runtimes add such rules themselves, but not all the same: crun before 1.20 and runc 1.2.0 leave out the last one, and
- * with it what makes tunnels. */
+/* OCI runtimes add default device rules themselves, but their lists differ. crun before 1.20 and runc 1.2.0 omit the
+ * last rule, which tunnel interfaces need. */
 static const struct rt_device_rule default_devices[] = {
-    { true, 'c', -1, -1, "m" },    { true, 'b', -1, -1, "m" },    /* making a node opens nothing */
+    { true, 'c', -1, -1, "m" },    { true, 'b', -1, -1, "m" },    /* mknod does not open the device. */
     { true, 'c', 1, 3, "rwm" },                                   /* /dev/null */
     { true, 'c', 1, 5, "rwm" },                                   /* zero */
     { true, 'c', 1, 7, "rwm" },                                   /* full */
@@ -225,7 +226,8 @@ static void write_resources(const struct spec_input *in, struct json_writer *w)
 
     json_write_key_object(w, "resources");
     write_device_rules(in, w);
-    /* "Unlimited" is what a new group is: it is left out, because crun before 1.9 writes -1 as a huge number. */
+    /* An unlimited value is omitted, because it is the default of a new cgroup, and crun before 1.9 writes -1 as a huge
+     * number. */
     if (r->cpu_shares || r->cpu_quota_us > 0 || r->cpu_period_us) {
         json_write_key_object(w, "cpu");
         if (r->cpu_shares)
@@ -236,7 +238,7 @@ static void write_resources(const struct spec_input *in, struct json_writer *w)
             json_write_key_int(w, "period", (int64_t)r->cpu_period_us);
         json_write_end(w);
     }
-    /* Version 1 limits memory and swap together, and only where memory is limited; version 2 swap by itself. */
+    /* cgroup v1 limits memory and swap together, and only if memory is limited. cgroup v2 limits swap separately. */
     if (r->memory_bytes > 0) {
         json_write_key_object(w, "memory");
         json_write_key_int(w, "limit", r->memory_bytes);

@@ -8,7 +8,7 @@
 #include "base/sanitizer.h"
 
 #if SANITIZED
-const char *__asan_default_options(void); /* looking for leaks takes /proc, which is not there any more */
+const char *__asan_default_options(void); /* Leak detection needs /proc, which a confined process cannot see. */
 const char *__asan_default_options(void)
 {
     return "detect_leaks=0";

@@ -62,23 +62,23 @@ int view_enter(struct view *v, const char *cwd, struct err *err);
 int view_open_mounted(const struct view *v, const char *destination, const struct oci_user *u);
 
 /*
- * view_dirs() - chooses the directories that a guest has open from its start (preopened directories).
+ * view_dirs() - chooses the guest's preopened directories.
  *
- * A guest finds its way by the longest name that fits. With "/" as working directory it gets "/", and each volume under
- * its own name. With another one, "." is that one, and since libraries take "/" and "." for the same, "/" is replaced
- * by each directory in it.
+ * A guest resolves a path through the preopened directory with the longest matching name. If the working directory is
+ * "/", the guest gets "/" and each volume under its own name. Otherwise "." is the working directory. Libraries treat
+ * "/" and "." as the same name, so "/" is then replaced by each top-level directory.
  *
- * The kernel enforces read-only mounts. But the engine has no error for a read-only file system and reports an
- * input/output error; so the engine is told to refuse writes to directories in which nothing can be written ("operation
+ * The kernel enforces read-only mounts, but the engine has no error for a read-only file system and reports an I/O
+ * error. The engine is therefore configured to refuse writes to directories in which nothing can be written ("operation
  * not permitted").
  *
- * For a process with the guest's user. -ENOTDIR, -EACCES: the working directory cannot be entered. ret lies in the
- * arena.
+ * Call the function as the guest's user. It returns -ENOTDIR or -EACCES if the working directory cannot be entered. ret
+ * is allocated in the arena.
  */
 struct view_dirs_input {
-    const char *root; /* the guest's "/", as this process calls it, without "/" at its end: "" */
+    const char *root; /* this process's path to the guest's "/", without a trailing slash, so it can be "" */
     const char *cwd;
-    bool readonly; /* the root is */
+    bool readonly; /* The root is read-only. */
     const struct view_mount *mounts;
     size_t mounts_len;
 };
@@ -108,27 +108,28 @@ int confine_user(const struct oci_user *u, struct err *err);
 int confine_calls(enum wasm_kind kind, struct err *err);
 
 /*
- * ---- engine.c: runs a guest. One row a kind of engine ----
+ * ---- engine.c: runs a guest; its table has one row for each kind of engine ----
  *
- * load() maps compiled code and whatever else needs the node's files or executable memory. run() is called in the
- * guest's own confinement, and calls config->before right before the first instruction: the last step of confinement.
+ * load() maps the compiled code, and does all other work that needs the node's files or executable memory. run() is
+ * called after the guest's process has been confined. It calls config->before, the last step of the confinement, just
+ * before the guest's first instruction.
  */
 struct engine_guest {
     enum wasm_kind kind;
-    const char *function;             /* export to call; NULL: the usual one */
-    const char *const *artifacts;     /* paths: one, or those of the components that are served together */
-    struct component_config *configs; /* of each */
+    const char *function;             /* the export to call; NULL: the default entry point */
+    const char *const *artifacts;     /* one path, or one for each component that is served */
+    struct component_config *configs; /* one for each artifact */
     size_t len;
-    component_route_fn route;       /* NULL: to the first */
-    struct component_socket socket; /* of an http handler */
+    component_route_fn route;       /* NULL: all requests go to the first component */
+    struct component_socket socket; /* the socket of an HTTP handler */
     uint32_t idle_ms;               /* see struct component_serve_limits */
-    bool has_stores;                /* load() tells: it wants files below "/.spin" */
+    bool has_stores;                /* load() sets this if the guest needs files below "/.spin". */
 };
 
 struct engine {
     /* *ret lives as long as the process. */
     int (*load)(struct engine_guest *g, void **ret, struct err *err);
-    /* 0 and how it ended; below 0: it was not run. */
+    /* Returns 0 and the guest's exit status, or a negative error if the guest was not run. */
     int (*run)(void *loaded, const struct engine_guest *g, struct component_end *end, struct err *err);
 };
 const struct engine *engine_for(enum wasm_kind kind);

@@ -7,7 +7,7 @@
 #include "base/str.h"
 #include "spin_private.h"
 
-/* ---- the description, as "spin registry push" writes it: Spin calls it a locked application ---- */
+/* ---- the locked application: the description that "spin registry push" writes ---- */
 
 #define SPIN_SOURCE_FIELDS(F)                   \
     F(value, const char *, digest, "digest", 0) \
@@ -84,7 +84,7 @@ enum { VERSION_MAX = 1, PORT_DEFAULT = 80 };
 struct reading {
     const struct spin_app *from;
     struct spin_variables variables;
-    const char *retained; /* NULL: all */
+    const char *retained; /* the components to run; NULL: all of them */
     struct arena *arena;
     struct wasm_part *parts;
     struct spin_content *modules;
@@ -93,7 +93,7 @@ struct reading {
     size_t parts_len, files_len, routes_len;
 };
 
-/* ---- what it asks of the host ---- */
+/* ---- host requirements ---- */
 
 static int check_requirements(const struct json_map *required, const char *of, struct err *err)
 {
@@ -137,7 +137,7 @@ static bool is_retained(const struct reading *r, const char *id)
     return !r->retained;
 }
 
-/* A file below the component's folder, whatever the path says. */
+/* Returns true if the path names a file below the component's directory and cannot escape from it. */
 static bool is_path_inside(const char *path)
 {
     for (const char *at = path; *at; at += strcspn(at, "/")) {
@@ -178,7 +178,7 @@ static int expand_hosts(struct reading *r, const struct spin_component *c, struc
     return hosts ? 0 : err_set(err, -E2BIG, "too large");
 }
 
-/* A variable without a value is missed when it is asked for, as with Spin. */
+/* As with Spin, a variable without a value causes an error only when the component reads it. */
 static int expand_variables(struct reading *r, const struct spin_component *c, struct wasm_part *part, struct err *err)
 {
     struct json_pair *pairs = arena_alloc(r->arena, (c->config.len + 1) * sizeof(*pairs));
@@ -242,7 +242,7 @@ static size_t part_named(const struct reading *r, const char *id)
     return i;
 }
 
-/* NULL: the route is private, so only other components ask for it. */
+/* Returns NULL for a private route, which only other components can call. */
 static const char *pattern_of(const struct json_raw *route, struct arena *arena)
 {
     bool text = route->text && route->len >= 2 && route->text[0] == '"';
@@ -282,7 +282,7 @@ static int read_trigger(struct reading *r, const struct spin_trigger *t, struct 
     return 0;
 }
 
-/* ---- all of it ---- */
+/* ---- the application ---- */
 
 static uint16_t spin_port_of(const struct rt_strings *env)
 {
@@ -333,7 +333,7 @@ int spin_read(const char *text, size_t len, const struct rt_strings *env, struct
             return err_wrap(err, "trigger %s", str_or(app.triggers.items[i].id, "without a name"));
     if (r.routes_len == 0)
         return err_set(err, -EINVAL, "the application has no route that anybody could ask for");
-    for (size_t i = 0; i < r.parts_len; i++) /* what Spin calls local service chaining */
+    for (size_t i = 0; i < r.parts_len; i++) /* These routes implement Spin's local service chaining. */
         r.routes[r.routes_len++] = (struct wasm_route){ .pattern = "/...",
                                                         .host = arena_printf(arena, "%s.spin.internal", r.parts[i].id),
                                                         .part = (uint32_t)i };
