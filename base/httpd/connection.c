@@ -20,7 +20,7 @@
 #include "base/str.h"
 #include "httpd_private.h"
 
-enum { RELAY_AT_ONCE = 8, DRAIN_MS = 2000 };
+enum { RELAY_AT_ONCE = 8, DRAIN_MS = 2000, CLOSE_STEPS = 64 };
 
 void httpd_connection_carry(struct httpd_connection *c, struct httpd_request *r)
 {
@@ -253,6 +253,20 @@ static void advance_drain(struct httpd_connection *c)
     }
     if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
         httpd_connection_cut(c);
+}
+
+/* The last output may be the status of an exec session, without which a client assumes success. Unread input is
+ * discarded, because it would turn the close into a reset. */
+void httpd_connection_close(struct httpd_connection *c)
+{
+    for (int i = 0; c->stage == HTTPD_OPEN && i < CLOSE_STEPS; i++) {
+        (void)fill_out(c);
+        if (empty_out(c) <= 0)
+            break;
+    }
+    for (int i = 0; i < CLOSE_STEPS && recv(c->net_fd, c->in.data, sizeof(c->in.data), MSG_DONTWAIT) > 0; i++)
+        ;
+    httpd_connection_cut(c);
 }
 
 static void open_connection(struct httpd_connection *c)

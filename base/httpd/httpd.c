@@ -152,10 +152,8 @@ struct httpd *httpd_free(struct httpd *h)
         h->listeners[i] = httpd_listener_free(h->listeners[i]);
     list_each(r, &h->requests, struct httpd_request, node)
         httpd_request_leave(r);
-    if (h->daemon) {
-        (void)MHD_run(h->daemon); /* It relays the last data of upgraded TLS connections, and serves no request. */
+    if (h->daemon)
         MHD_stop_daemon(h->daemon);
-    }
     free(h);
     return NULL;
 }

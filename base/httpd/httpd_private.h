@@ -82,6 +82,8 @@ struct httpd_connection {
 /* fd: taken. peer: as httpd_request_peer() returns it. */
 void httpd_connection_start(struct httpd_listener *l, int fd, const char *peer);
 void httpd_connection_cut(struct httpd_connection *c);
+/* Sends as much of the queued output as the network takes now, and then cuts the connection. */
+void httpd_connection_close(struct httpd_connection *c);
 /* Whether the HTTP library holds it, too: then it outlives its network. */
 void httpd_connection_share(struct httpd_connection *c, bool shared);
 /* The request that it carries now. NULL: none. The first one ends the time that a stranger has. */

@@ -228,7 +228,7 @@ struct httpd_listener *httpd_listener_free(struct httpd_listener *l)
     if (!l)
         return NULL;
     while ((c = list_first(&l->connections, struct httpd_connection, node)) != NULL)
-        httpd_connection_cut(c);
+        httpd_connection_close(c);
     loop_fd_stop(&l->source);
     loop_timer_stop(&l->pause);
     if (l->fd >= 0)

@@ -308,7 +308,7 @@ enum MHD_Result httpd_request_advance(struct httpd_request *r, const char *uploa
 {
     size_t body_max_bytes = r->httpd->opts.body_max_bytes;
 
-    if (r->gone || r->httpd->stopped)
+    if (r->gone)
         return MHD_NO;
     if (*upload_len) {
         r->too_large = r->too_large || (body_max_bytes && buf_receive(&r->body, upload, *upload_len) < 0);

@@ -3,6 +3,7 @@
 #include "base/httpd.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <sys/socket.h>
 
 #include "base/clock.h"
@@ -12,11 +13,20 @@
 static struct loop *loop;
 static struct httpd *httpd;
 static unsigned served, ended;
+static int upgraded_fd;
 
 static void on_end(void *user)
 {
     (void)user;
     ended++;
+}
+
+static void on_upgrade(void *user, int fd, const void *more, size_t more_len)
+{
+    (void)user;
+    (void)more;
+    (void)more_len;
+    upgraded_fd = fd;
 }
 
 static void serve(void *user, struct httpd_request *r)
@@ -29,6 +39,10 @@ static void serve(void *user, struct httpd_request *r)
         httpd_request_vouch(r);
     if (str_eq(httpd_request_path(r), "/never"))
         return;
+    if (str_eq(httpd_request_path(r), "/upgrade")) {
+        httpd_answer_upgrade(r, "test", on_upgrade, NULL);
+        return;
+    }
     if (str_eq(httpd_request_path(r), "/all")) {
         AUTO(strv_free) char **values = httpd_request_queries(r, "c");
         AUTO(buf_done) struct buf all = BUF_INIT(1000);
@@ -49,6 +63,7 @@ static void open_httpd(unsigned connections_max)
     const struct httpd_listen listen = { .address = "0.0.0.0", .connections_max = connections_max };
     assert_int_equal(httpd_listen(httpd, &listen, &err), 0);
     served = ended = 0;
+    upgraded_fd = -1;
 }
 
 static void close_httpd(void)
@@ -198,6 +213,31 @@ FACT(repeated_parameters_come_in_order)
     assert_non_null(text);
     assert_true(str_has_suffix(text, "\r\n\r\nls,-l,a b,,"));
     (void)close(fd);
+}
+
+FACT(an_upgraded_connection_delivers_its_last_data_when_the_server_stops)
+{
+    static char sent[40000], received[sizeof(sent) + 1];
+    size_t len = 0;
+    ssize_t n;
+
+    open_httpd(10);
+    AUTO(close)
+    int fd =
+        connect_from("127.0.0.1", "GET /upgrade HTTP/1.1\r\nHost: n\r\nConnection: Upgrade\r\nUpgrade: test\r\n\r\n");
+    assert_true(str_has_prefix(str_or(answer_of(fd, 10000), ""), "HTTP/1.1 101 "));
+    for (int64_t end_ms = clock_boot_ms() + 10000; upgraded_fd < 0 && clock_boot_ms() < end_ms;)
+        (void)loop_once(loop, 5);
+    memset(sent, 'x', sizeof(sent));
+    assert_int_equal(send(upgraded_fd, sent, sizeof(sent), MSG_NOSIGNAL), sizeof(sent));
+    (void)close(upgraded_fd);
+    assert_int_equal(send(fd, "unread", 6, MSG_NOSIGNAL), 6);
+    httpd = httpd_free(httpd);
+    assert_int_equal(fcntl(fd, F_SETFL, 0), 0);
+    while ((n = recv(fd, received + len, sizeof(received) - len, 0)) > 0)
+        len += (size_t)n;
+    assert_int_equal(len, sizeof(sent));
+    assert_int_equal(n, 0); /* A reset would discard data that is still on its way. */
 }
 
 FACT(a_client_that_leaves_ends_its_request)
