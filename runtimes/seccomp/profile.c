@@ -194,9 +194,11 @@ static int fill(scmp_filter_ctx ctx, const struct profile *p, uint32_t usual, st
 
 /* ---- parsing: no rule may be lost without an error ---- */
 
-static const char *const rule_keys[] = { "syscalls",      "names", "action",          "args",
-                                         "errnoRet",      "index", "value",           "valueTwo",
-                                         "architectures", "flags", "defaultErrnoRet", "listenerPath" };
+/* The keys of the top level come first. */
+enum { TOP_LEVEL_KEYS = 5 };
+static const char *const rule_keys[] = { "syscalls",     "architectures", "flags",  "defaultErrnoRet",
+                                         "listenerPath", "names",         "action", "args",
+                                         "errnoRet",     "index",         "value",  "valueTwo" };
 
 static const char *rule_key_at(const void *user, size_t i)
 {
@@ -211,7 +213,7 @@ static int check_unknown_keys(const struct json_paths *unknown, struct err *err)
         return err_set(err, -E2BIG, "more than %zu unknown keys, such as %s", unknown->len, unknown->items[0]);
     for (size_t i = 0; i < unknown->len; i++) {
         const char *dot = strrchr(unknown->items[i], '.'), *key = dot ? dot + 1 : unknown->items[i];
-        const char *meant = str_nearest(key, ARRAY_LEN(rule_keys), rule_key_at, NULL);
+        const char *meant = str_nearest(key, dot ? ARRAY_LEN(rule_keys) : TOP_LEVEL_KEYS, rule_key_at, NULL);
 
         for (size_t k = 0; k < ARRAY_LEN(rule_keys); k++)
             meant = strcasecmp(key, rule_keys[k]) == 0 ? rule_keys[k] : meant;

@@ -288,6 +288,17 @@ FACT(a_profile_that_would_lose_a_rule_is_refused_for_every_runtime)
     }
 }
 
+FACT(a_profile_may_have_a_name)
+{
+    static const char named[] =
+        "{\"name\":\"web\",\"defaultAction\":\"SCMP_ACT_ALLOW\",\"syscalls\":[" CHROOT("ERRNO", "") "]}";
+    AUTO(buf_done) struct buf program = BUF_INIT(RT_SECCOMP_MAX_BYTES);
+    struct err err = ERR_INIT;
+
+    assert_int_equal(profile_of(named, &program, &err), 0);
+    assert_int_equal(verdict_of(&program, SYS_chroot, 0), EPERM);
+}
+
 FACT(an_entry_in_dockers_old_format_is_a_rule)
 {
     static const char old[] = ALLOW_BUT(
