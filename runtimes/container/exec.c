@@ -326,24 +326,33 @@ static int exec_command_verdict(const struct exec_command *x, const struct proc_
     return message ? err_set(err, -EIO, "%s", runtime_command_refusal(arena, x->command[0], message)) : 0;
 }
 
-/* The runtime cannot forward SIGKILL to the command, which is its child. A stopped runtime reaps no children, so their
- * pids cannot be reused while they are killed. */
-static void exec_command_kill(struct exec_command *x)
+static int kill_children_of_thread(int tasks_fd, const char *thread, void *user)
 {
-    AUTO(free) char *path = xasprintf("/proc/%d/task/%d/children", (int)x->proc.pid, (int)x->proc.pid);
+    AUTO(free) char *path = xasprintf("%s/children", thread);
     AUTO(buf_done) struct buf text = BUF_INIT(MESSAGE_BYTES);
     AUTO(strv_free) char **children = NULL;
     int64_t pid;
+
+    (void)user;
+    (void)file_read(tasks_fd, path, &text, NULL);
+    children = strv_split(buf_str(&text), ' ');
+    for (char **child = children; *child; child++)
+        if (str_to_i64(*child, 1, INT32_MAX, &pid) == 0)
+            (void)kill((pid_t)pid, SIGKILL);
+    return 0;
+}
+
+/* The runtime cannot pass SIGKILL on to the command, which is the child of one of its threads. A stopped runtime reaps
+ * no child, so their pids cannot be reused. */
+static void exec_command_kill(struct exec_command *x)
+{
+    AUTO(free) char *tasks = xasprintf("/proc/%d/task", (int)x->proc.pid);
 
     if (!x->proc.impl)
         return;
     effect("kill exec");
     proc_kill(&x->proc, SIGSTOP);
-    (void)file_read(AT_FDCWD, path, &text, NULL);
-    children = strv_split(buf_str(&text), ' ');
-    for (char **child = children; *child; child++)
-        if (str_to_i64(*child, 1, INT32_MAX, &pid) == 0)
-            (void)kill((pid_t)pid, SIGKILL);
+    (void)path_each(tasks, kill_children_of_thread, NULL, NULL);
     proc_kill(&x->proc, SIGKILL);
 }
 

@@ -104,6 +104,23 @@ class Sessions:
         self.assertIn(b"No space left on device", done.stderr)
 
 
+class Runc(PlayCase):
+    flags = ("--runtime=runc",)
+
+    def test_a_probe_that_times_out_is_killed(self):
+        script = "echo $$$$ >>/probes; exec sleep 777"  # Kubernetes reduces $$ to $.
+        probe = {"exec": {"command": ["sh", "-c", script]}, "timeoutSeconds": 1, "periodSeconds": 1}
+        self.play(pod("p", container("while :; do sleep 1; done", readinessProbe=probe)))
+        root = pathlib.Path(f"/proc/{self.started()['pid']}/root")
+
+        def probes():
+            return (root / "probes").read_text().split() if (root / "probes").exists() else []
+
+        self.wait_for(lambda: len(probes()) > 4, "five probes")
+        first = [root / f"proc/{int(pid)}" for pid in probes()[:4]]
+        self.wait_for(lambda: not any(process.exists() for process in first), "the end of the probes")
+
+
 class Conmon(Sessions, PlayCase):
     flags = ("--default-runtime-handler=oci",)
 
