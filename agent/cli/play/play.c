@@ -344,8 +344,10 @@ static void play_finish(struct play *p)
 {
     bool clean = p->runner && pods_len(p->runner->pods) == 0;
 
-    for (size_t i = 0; i < ARRAY_LEN(p->signals); i++)
+    for (size_t i = 0; i < ARRAY_LEN(p->signals); i++) {
         loop_signal_stop(&p->signals[i].signal);
+        (void)signal(play_signals[i], SIG_IGN); /* A late Ctrl-C must not leave mounts and cgroups behind. */
+    }
     loop_timer_stop(&p->check);
     loop_timer_stop(&p->job_wait);
     loop_timer_stop(&p->patience);
