@@ -486,9 +486,11 @@ static int create_cwd(const struct run_rootfs *f, const char *cwd, struct err *e
     AUTO(close) int fd = -1;
     const int r = str_eq(cwd, "/") ? 0 : init_open_or_create(f->root_fd, cwd, false, &fd, err);
 
-    if (r < 0 && r != -EACCES && r != -EPERM)
+    if (r < 0 && r != -EACCES && r != -EPERM && r != -ELOOP)
         return err_wrap(err, "working directory %s", cwd);
     err_clear(err);
+    if (r == -ELOOP)
+        return err_set(err, r, "working directory %s: magic link or symlink loop", cwd);
     return 0;
 }
 
