@@ -50,7 +50,6 @@ class Process:
         self.terminated_at: float | None = None
         self.exited_at: float | None = None
         self.timed_out = self.killed = False
-        self.cpu_seconds = 0.0
         self.started = time.monotonic()
         with log.open("wb") as output:
             # A test whose program does not exist has no command, and env reports one that cannot be executed.
@@ -76,11 +75,11 @@ class Process:
                 os.killpg(self.child.pid, signal.SIGKILL)
 
     def _reap(self, now: float) -> None:
-        pid, status, usage = os.wait4(self.child.pid, os.WNOHANG)
+        pid, status = os.waitpid(self.child.pid, os.WNOHANG)
         if pid:
             os.close(self.pidfd)
             self.child.returncode = os.waitstatus_to_exitcode(status)
-            self.exited_at, self.cpu_seconds = now, usage.ru_utime + usage.ru_stime
+            self.exited_at = now
 
     def poll(self, interrupted: bool) -> bool:
         """Returns whether the test and its children have ended, and signals them if they should have."""
@@ -100,7 +99,6 @@ class Process:
         return Attempt(
             self.child.returncode,
             self.exited_at - self.started,
-            self.cpu_seconds,
             self.timed_out,
             sorted(self.crashes),
             self.watched,

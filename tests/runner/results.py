@@ -24,7 +24,6 @@ class Attempt:
 
     code: int  # This is the exit code, or minus the number of the signal that ended the test.
     seconds: float
-    cpu_seconds: float
     timed_out: bool
     crashes: list[str]  # These programs died by a signal meanwhile, each as "PROGRAM SIGNAL".
     watched: bool  # The crash monitor has seen every process exit.
