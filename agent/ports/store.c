@@ -6,6 +6,9 @@
  * A save is a rename on a worker: what it reported is not lost when the agent dies. fsync comes later, for all
  * folders that were written in the meantime together, so that no start waits for a disk: a power cut may cost the last
  * seconds of a record.
+ *
+ * The operations on one pod's directory run in order, one at a time. Each pod has its own queue, so the cost of an
+ * operation does not depend on how many others are waiting.
  */
 #include "ports_private.h"
 
@@ -19,12 +22,15 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "base/loop.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/work.h"
 #include "ports/runner.h"
 
 #define SYNC_DELAY_MS 2000
+/* From this many directories on, one syncfs() replaces four fsync() calls for each, which commit the journal in turn. */
+#define SYNCFS_FROM_DIRECTORIES 512
 
 static const char object_name[] = "pod.json";
 static const char record_name[] = "record.json";
@@ -33,8 +39,8 @@ static const char refs_name[] = "objects.json";
 struct pod_store {
     struct loop *loop;
     char *dir;
-    struct list works; /* of one pod the first is under way, the others wait */
-    char **unsynced;   /* folders written since the last fsync */
+    struct map queues;   /* UID → struct list of struct store_work. The first is running. No queue is empty. */
+    struct map unsynced; /* The keys are the directories that were written since the last sync. */
     bool syncing;
     struct loop_timer sync;
 };
@@ -44,7 +50,7 @@ struct store_work { /* strings lie in its arena */
     struct pod_store *store;
     const char *uid, *folder;
     const char *object, *record, *refs;
-    char **folders; /* of a sync; owned */
+    struct map directories; /* The keys are the directories to sync. The work owns the map. */
     work_run_fn run;
     pod_done_fn done; /* of a save */
     pod_store_refs_fn read;
@@ -102,12 +108,18 @@ static void sync_path(const char *folder, const char *name)
 static int run_sync(void *request, struct err *err)
 {
     const struct store_work *w = request;
+    const char *directory;
     (void)err;
-    for (size_t i = 0; w->folders[i]; i++) {
-        sync_path(w->folders[i], object_name);
-        sync_path(w->folders[i], record_name);
-        sync_path(w->folders[i], refs_name);
-        sync_path(w->folders[i], NULL);
+    if (map_len(&w->directories) >= SYNCFS_FROM_DIRECTORIES) {
+        AUTO(close) int fd = open(w->store->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (fd >= 0 && syncfs(fd) == 0)
+            return 0;
+    }
+    for (size_t i = 0; map_next(&w->directories, &i, &directory, NULL);) {
+        sync_path(directory, object_name);
+        sync_path(directory, record_name);
+        sync_path(directory, refs_name);
+        sync_path(directory, NULL);
     }
     sync_path(w->store->dir, NULL);
     return 0;
@@ -117,25 +129,22 @@ static int run_sync(void *request, struct err *err)
 
 static void remember_unsynced(struct pod_store *s, const char *folder)
 {
-    for (size_t i = 0; s->unsynced[i]; i++)
-        if (str_eq(s->unsynced[i], folder))
-            return;
-    strv_push(&s->unsynced, folder);
+    (void)map_put(&s->unsynced, folder, s);
     if (!loop_timer_running(&s->sync))
         loop_timer_start(&s->sync, SYNC_DELAY_MS);
 }
 
 static void store_on_done(void *request, const struct err *err);
 
+/* Starts the operation at the head of the pod's queue, or frees the queue if it is empty. */
 static void store_start_first(struct pod_store *s, const char *uid)
 {
-    struct store_work *w;
-    list_each(w, &s->works, struct store_work, work.node) {
-        if (str_eq(w->uid, uid)) {
-            work_start(&w->work, s->loop, WORKER_DISK, w->run, store_on_done, w);
-            return;
-        }
-    }
+    struct list *queue = map_get(&s->queues, uid);
+    struct store_work *w = list_first(queue, struct store_work, work.node);
+    if (w)
+        work_start(&w->work, s->loop, WORKER_DISK, w->run, store_on_done, w);
+    else
+        free(map_remove(&s->queues, uid));
 }
 
 static void store_on_done(void *request, const struct err *err)
@@ -166,11 +175,14 @@ static struct store_work *store_work_new(struct pod_store *s, const char *uid, w
 
 static void store_queue(struct store_work *w)
 {
-    struct store_work *other;
-    bool busy = false;
-    list_each(other, &w->store->works, struct store_work, work.node)
-        busy = busy || str_eq(other->uid, w->uid);
-    list_push_back(&w->store->works, &w->work.node);
+    struct list *queue = map_get(&w->store->queues, w->uid);
+    const bool busy = queue;
+    if (!queue) {
+        queue = NEW(struct list);
+        list_init(queue);
+        (void)map_put(&w->store->queues, w->uid, queue);
+    }
+    list_push_back(queue, &w->work.node);
     if (!busy)
         store_start_first(w->store, w->uid);
 }
@@ -208,12 +220,12 @@ void pod_store_read_refs(struct pod_store *s, const char *uid, pod_store_refs_fn
 
 static void store_on_synced(void *request, const struct err *err)
 {
-    const struct store_work *w = request;
+    struct store_work *w = request;
     struct pod_store *s = w->store;
     (void)err;
-    strv_free(w->folders);
+    map_done(&w->directories);
     s->syncing = false;
-    if (s->unsynced[0] && !loop_timer_running(&s->sync))
+    if (map_len(&s->unsynced) && !loop_timer_running(&s->sync))
         loop_timer_start(&s->sync, SYNC_DELAY_MS);
 }
 
@@ -224,7 +236,7 @@ static void store_on_sync(struct loop_timer *t)
         return; /* its end starts the timer again */
     struct store_work *w = work_new(sizeof(*w));
     w->store = s;
-    w->folders = TAKE(s->unsynced, strv_new());
+    w->directories = TAKE(s->unsynced, (struct map)MAP_INIT);
     s->syncing = true;
     work_start(&w->work, s->loop, WORKER_DISK, run_sync, store_on_synced, w);
 }
@@ -296,8 +308,6 @@ int pod_store_new(struct loop *loop, const char *dir, struct pod_store **ret, st
     struct pod_store *s = NEW(struct pod_store);
     s->loop = loop;
     s->dir = xstrdup(dir);
-    s->unsynced = strv_new();
-    list_init(&s->works);
     loop_timer_init(&s->sync, loop, "fsync of records", store_on_sync);
     *ret = s;
     return 0;
@@ -309,7 +319,8 @@ struct pod_store *pod_store_free(struct pod_store *s)
         return NULL;
     worker_drain(s->loop);
     loop_timer_stop(&s->sync);
-    strv_free(s->unsynced);
+    map_done(&s->unsynced);
+    map_done(&s->queues);
     free(s->dir);
     free(s);
     return NULL;
