@@ -23,7 +23,7 @@
 #include "host/end_sandbox.h"
 #include "host/host.h"
 #include "host/place.h"
-#include "ports/runner.h"
+#include "io/runner.h"
 
 struct cri_arguments {
     const char *socket; /* NULL: RUN-DIR/cri.sock */

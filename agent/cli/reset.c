@@ -23,9 +23,9 @@
 #include "command.h"
 #include "host/host.h"
 #include "host/place.h"
+#include "io/runner.h"
 #include "join.h"
-#include "ports/refs.h"
-#include "ports/runner.h"
+#include "refs/refs.h"
 
 #define DEFAULT_STATE_DIR "/var/lib/oarsman"
 #define LINKS_DIR         "/var/log/containers"

@@ -11,9 +11,9 @@
 #include "base/str.h"
 #include "daemon_private.h"
 #include "host/end_sandbox.h"
+#include "io/answers.h"
 #include "k8s/time.h"
 #include "pod/pods.h"
-#include "ports/answers.h"
 
 #define STOP_SANDBOX "/sandboxes/stop/"
 

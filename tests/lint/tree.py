@@ -11,6 +11,12 @@ from jobs import LintError, run_command
 LINTED_SINCE = "f569de0a4be4c70a09fcbae26dcce70a287a53b5"
 WORDS_SINCE = "a8190a4ebfe272c2603a34fb78ff0a36f6d61072"
 DATA = re.compile(r"^tests/(.*/)?(data|corpus|golden)/(?!generate/)")
+# These files predate both commits. They had changed too much before they moved for git to recognize them.
+MOVED_OLD_FILES = {
+    "agent/pod/io/answers.c", "agent/pod/io/files.c", "agent/pod/io/include/io/runner.h", "agent/pod/io/runner.c",
+    "agent/pod/io/store.c", "agent/refs/refs_api.c", "agent/refs/refs_static.c", "agent/refs/token.c",
+    "agent/volume/manager.c",
+}
 
 
 def git_paths(*arguments: str) -> list[str]:
@@ -25,7 +31,8 @@ def added_since(commit: str) -> list[str]:
     except LintError as error:
         raise LintError(f"the commit {commit[:8]} defines which files are new, but it is not in this repository; "
                         f'in a shallow clone, run "git fetch --unshallow" ({error})') from error
-    return git_paths("diff", "-z", "--name-only", "--diff-filter=A", "--find-renames=50%", "-l0", commit, "--")
+    added = git_paths("diff", "-z", "--name-only", "--diff-filter=A", "--find-renames=50%", "-l0", commit, "--")
+    return [path for path in added if path not in MOVED_OLD_FILES]
 
 
 @functools.cache

@@ -24,9 +24,9 @@ endforeach()
 oarsman_sim(sim_crash sim_world)
 oarsman_sim(sim_random sim_world)
 oarsman_sim(sim_token sim_story) # which stands in for the client of the API server
-target_sources(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/ports/token.c ${PROJECT_SOURCE_DIR}/k8s-api/client/token.c
+target_sources(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/refs/token.c ${PROJECT_SOURCE_DIR}/k8s-api/client/token.c
   ${PROJECT_SOURCE_DIR}/k8s-api/client/backoff.c)
-target_include_directories(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/ports
+target_include_directories(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/refs
   $<TARGET_PROPERTY:k8s_client,INTERFACE_INCLUDE_DIRECTORIES>)
 
 add_test(NAME sim_planted_bugs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted/check)

@@ -22,7 +22,7 @@
 #include "probe/probes.h"
 #include "sim.h"
 
-/* These stand in for agent/ports (world_ports.c). */
+/* These stand in for agent/pod/io (world_ports.c). */
 struct pod_volumes {
     char none;
 };

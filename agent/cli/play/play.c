@@ -2,7 +2,7 @@
 /*
  * play.c - "oarsman play": runs the pods of some files on this machine, without a cluster.
  *
- * It runs them as an agent does (ports/runner.h), and reports to a person instead of an API server. It ends when every
+ * It runs them as an agent does (io/runner.h), and reports to a person instead of an API server. It ends when every
  * pod has ended, with an exit code for all, or as soon as one of them can no longer succeed. It also ends the pods that
  * a killed play has left.
  */
@@ -22,12 +22,12 @@
 #include "config/config.h"
 #include "host/host.h"
 #include "host/place.h"
+#include "io/answers.h"
+#include "io/runner.h"
 #include "k8s/object.h"
 #include "k8s/pod.h"
 #include "network/network.h"
-#include "ports/answers.h"
-#include "ports/refs.h"
-#include "ports/runner.h"
+#include "refs/refs.h"
 #include "sources/manifest.h"
 #include "terminal.h"
 

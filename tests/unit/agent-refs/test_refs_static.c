@@ -4,7 +4,7 @@
 #include "k8s/config_map.h"
 #include "k8s/pod.h"
 #include "k8s/runtime_class.h"
-#include "ports/refs.h"
+#include "refs/refs.h"
 
 static struct loop *loop;
 static struct k8s_object *objects[2];

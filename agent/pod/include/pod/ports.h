@@ -70,7 +70,7 @@ struct pod_refs_ops {
                            void (*done)(void *user, const struct err *err, const struct rt_auths *auths), void *user);
 };
 
-/* ---- volumes (ports/volumes.c) ---- */
+/* ---- volumes (volume/manager.c) ---- */
 
 struct pod_volumes;
 struct pod_volume_part { /* of a volume, for one mount of one container (subPath) */
@@ -136,7 +136,7 @@ const struct seen_devices *pod_devices_seen(const struct devices *d, const struc
 /* Tells those plugins that want to know before each start. false: there is none, and done() does not come. */
 bool pod_devices_start(struct devices *d, const char *uid, const char *container, pod_done_fn done, void *user);
 
-/* ---- small files of the pod: hosts, resolv.conf, termination logs, links to logs (ports/files.c) ---- */
+/* ---- small files of the pod: hosts, resolv.conf, termination logs, links to logs (io/files.c) ---- */
 
 struct pod_files;
 struct pod_file { /* to be written: parents are made */
@@ -197,7 +197,7 @@ void hooks_run(struct hooks *h, struct k8s_object *pod, const struct pod_hook *h
 /* The one that was begun with user: done() still comes, with -ECANCELED unless it had ended. */
 void hooks_cancel(struct hooks *h, void *user);
 
-/* ---- records on disk (ports/store.c) ---- */
+/* ---- records on disk (io/store.c) ---- */
 
 struct pod_store;
 typedef void (*pod_store_load_fn)(void *user, const char *uid, const char *pod_json, const char *record_json);

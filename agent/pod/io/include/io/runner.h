@@ -31,13 +31,6 @@ struct runner {
     "InPlacePodLevelResourcesVerticalScaling", "InPlacePodVerticalScalingInitContainers", \
         "RestartAllContainersOnContainerExits", "VolumeBindMountOptions"
 
-/* Evicts one pod, the one that should go first when the node is short of this. done: when it has gone, or its time is
- * over; any: false: none may go. One at a time. */
-typedef void (*eviction_done_fn)(void *user, bool any);
-struct node_shortage;
-void eviction_relieve(struct eviction *e, const struct node_shortage *s, eviction_done_fn done, void *user);
-void eviction_metrics(const struct eviction *e, struct buf *out); /* Prometheus text */
-
 struct runner_opts {
     const struct config *config; /* borrowed until runner_free(), as all pointers here */
     struct host *host;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "ports/runner.h"
+#include "io/runner.h"
 
 #include <fcntl.h>
 #include <linux/capability.h>
@@ -14,10 +14,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "eviction/eviction.h"
 #include "host/host.h"
 #include "host/users.h"
-#include "ports_private.h"
+#include "io_private.h"
 #include "probe/probes.h"
+#include "volume/manager.h"
 
 /* A machine that is no node may do without. */
 static bool has_resolver(const struct config *c)

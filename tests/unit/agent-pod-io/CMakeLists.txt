@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-set(private ${PROJECT_SOURCE_DIR}/agent/ports)
+set(private ${PROJECT_SOURCE_DIR}/agent/pod/io)
 oarsman_unit_test(test_log_files SOURCES ${private}/files.c LINK base_io z agent_logs agent_pod_headers INCLUDE ${private})
 oarsman_unit_test(test_file_port SOURCES ${private}/files.c LINK base_io z agent_logs agent_pod_headers INCLUDE ${private})
-oarsman_unit_test(test_programs SOURCES ${private}/programs.c LINK base_io agent_volume agent_pod_headers INCLUDE ${private} ${PROJECT_SOURCE_DIR}/agent/volume)
+oarsman_unit_test(test_record_store LINK agent_pod_io base_io INCLUDE ${private})

@@ -10,7 +10,7 @@
  * The operations on one pod's directory run in order, one at a time. Each pod has its own queue, so the cost of an
  * operation does not depend on how many others are waiting.
  */
-#include "ports_private.h"
+#include "io_private.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -26,7 +26,8 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/work.h"
-#include "ports/runner.h"
+#include "io/runner.h"
+#include "io/store.h"
 
 #define SYNC_DELAY_MS 2000
 /* From this many directories on, one syncfs() replaces four fsync() calls for each, which commit the journal in turn. */

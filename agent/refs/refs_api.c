@@ -22,12 +22,12 @@
 #include "base/str.h"
 #include "credentials/credentials.h"
 #include "decide/containers.h"
+#include "io/store.h"
 #include "k8s/client.h"
 #include "k8s/interest.h"
 #include "k8s/token_request.h"
 #include "k8s/watch.h"
-#include "ports/refs.h"
-#include "ports_private.h"
+#include "refs/refs.h"
 #include "refs_private.h"
 
 enum { ANSWER_TIMEOUT_MS = 10000, KEEP_DELAY_MS = 2000 };

@@ -4,7 +4,7 @@
  * life. Right after a binding the server may not know yet that the pod is ours: 403 and 404 are tried again for a
  * second.
  */
-#include "ports/accounts.h"
+#include "refs/accounts.h"
 
 #include <stdlib.h>
 

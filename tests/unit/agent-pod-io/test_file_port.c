@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "ports_private.h"
+#include "io_private.h"
 
 #include <fcntl.h>
 

@@ -9,7 +9,7 @@
 #include "k8s/persistent_volume.h"
 #include "k8s/runtime_class.h"
 #include "k8s/secret.h"
-#include "ports/refs.h"
+#include "refs/refs.h"
 
 struct refs_static {
     struct pod_refs port;

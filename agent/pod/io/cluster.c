@@ -5,7 +5,7 @@
  * A patch is the difference between what the object last said and what is so now, on the status subresource, for
  * this UID alone: fields of others stay. It is not repeated here; whoever decides tries again.
  */
-#include "ports/cluster.h"
+#include "io/cluster.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -27,8 +27,9 @@
 #include "k8s/object.h"
 #include "k8s/persistent_volume.h"
 #include "k8s/token_request.h"
-#include "ports_private.h"
+#include "pod/settings.h"
 #include "programs.h"
+#include "volume/manager.h"
 #include "volume/volume.h"
 
 static const char mod[] = "volumes";

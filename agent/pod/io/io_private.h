@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ports_private.h - what runner.c puts together. Everything is borrowed until the part is freed; NULL may be freed. */
+/* io_private.h - what runner.c puts together. Everything is borrowed until the part is freed; NULL may be freed. */
 #pragma once
 
 #include "base/cleanup.h"
@@ -27,20 +27,3 @@ void log_files_prune(const char *path, int64_t max_bytes);
 
 int pod_store_new(struct loop *loop, const char *dir, struct pod_store **ret, struct err *err);
 struct pod_store *pod_store_free(struct pod_store *s); /* waits for what is being written */
-/* The objects that a pod refers to, as text. Dropped if the pod has no record any more. */
-void pod_store_keep_refs(struct pod_store *s, const char *uid, const char *text);
-typedef void (*pod_store_refs_fn)(void *user, const char *uid, const char *text); /* NULL: there are none */
-void pod_store_read_refs(struct pod_store *s, const char *uid, pod_store_refs_fn done, void *user);
-
-struct csi;
-/* csi NULL: no driver brings anything. */
-struct pod_volumes *pod_volumes_new(struct loop *loop, const struct pod_settings *settings, struct csi *csi);
-struct pod_volumes *pod_volumes_free(struct pod_volumes *v); /* waits for workers; nobody is answered any more */
-
-/* eviction.c: evicts pods that exceed their limits of local storage, and those that the node is too small for. Pods
- * without a limit cost nothing while there is room. */
-struct eviction;
-struct config;
-struct host;
-struct eviction *eviction_new(struct loop *loop, struct pods *pods, struct host *host, const struct config *config);
-struct eviction *eviction_free(struct eviction *e); /* may wait for a worker */

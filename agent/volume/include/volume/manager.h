@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* manager.h - implements pod_volumes with the built-in volume types and CSI. Link agent_volume_manager. */
+#pragma once
+
+struct csi;
+struct loop;
+struct pod_settings;
+struct pod_volumes;
+
+/* The arguments are borrowed until pod_volumes_free(). csi is NULL if the node has no CSI support. */
+struct pod_volumes *pod_volumes_new(struct loop *loop, const struct pod_settings *settings, struct csi *csi);
+/* Waits for the workers. No callback runs afterwards. v may be NULL. */
+struct pod_volumes *pod_volumes_free(struct pod_volumes *v);
