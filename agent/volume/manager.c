@@ -631,11 +631,12 @@ static void volumes_on_read(void *request, const struct err *err)
     r->done(r->user, err ? NULL : r->text);
 }
 
-void pod_volumes_read(struct pod_volumes *v, const char *folder, const char *path,
+void pod_volumes_read(struct pod_volumes *v, const char *folder, bool external, const char *path,
                       void (*done)(void *user, const char *text), void *user)
 {
     struct reading *r = work_new(sizeof(*r));
 
+    (void)external;
     r->folder = arena_strdup(r->work.arena, folder);
     r->path = arena_strdup(r->work.arena, path);
     r->done = done;

@@ -136,7 +136,7 @@ struct editing {
 
 static int edit_mount(const struct cdi_mount *m, struct rt_mount *ret, struct err *err)
 {
-    *ret = (struct rt_mount){ .host_path = m->host_path, .container_path = m->container_path };
+    *ret = (struct rt_mount){ .host_path = m->host_path, .container_path = m->container_path, .external = true };
     if (!str_empty(m->type) && !str_eq(m->type, "bind") && !str_eq(m->type, "none"))
         return err_set(err, -ENOTSUP, "mount %s: type \"%s\" is not supported", m->container_path, m->type);
     for (size_t i = 0; i < m->options.len; i++) {

@@ -537,6 +537,25 @@ bool pod_has_device(const struct k8s_pod *pod, const char *volume)
     return false;
 }
 
+bool pod_volume_is_external(const struct k8s_pod *pod, const char *volume)
+{
+    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
+        const struct k8s_volume *v = &pod->spec.volumes.items[i];
+        if (str_eq(v->name, volume) &&
+            !(v->empty_dir || v->config_map || v->secret || v->downward_api || v->projected || v->image))
+            return true;
+    }
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct k8s_container *c = containers_at(pod, i).spec;
+        for (size_t k = 0; k < c->volume_mounts.len; k++) {
+            const struct k8s_volume_mount *m = &c->volume_mounts.items[k];
+            if (str_eq(m->name, volume) && str_eq(m->mount_propagation, "Bidirectional"))
+                return true;
+        }
+    }
+    return false;
+}
+
 const char *pod_volume_to_own(const struct k8s_pod *pod)
 {
     bool has_group = pod->spec.security_context && pod->spec.security_context->fs_group.has;

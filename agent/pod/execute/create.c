@@ -258,8 +258,8 @@ static void create_read_env_files(struct pod_call *call)
             (void)create_has_failed(call, &call->err);
             return;
         }
-        pod_volumes_read(call->all->ports->volumes, path_of_volume(call, file->volume_name), file->path,
-                         create_on_env_file, call);
+        pod_volumes_read(call->all->ports->volumes, path_of_volume(call, file->volume_name),
+                         pod_volume_is_external(pod, file->volume_name), file->path, create_on_env_file, call);
         return;
     }
     create_translated(call, &ref);

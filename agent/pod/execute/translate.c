@@ -335,6 +335,7 @@ static int translate_mount(const struct translate_container_in *in, const struct
     struct arena *arena = env->arena;
     unsigned denied;
     bool deep;
+    const bool external = pod_volume_is_external(in->pod, m->name);
     const char *path = pod_volume_path(in->settings->root_dir, in->pod, m->name, arena), *part;
     if (!path)
         return err_set_reason(err, -ENOENT, word_reason(WORD_CONFIG_ERROR),
@@ -347,7 +348,12 @@ static int translate_mount(const struct translate_container_in *in, const struct
         const char *target = arena_printf(arena, "%s/pods/%s/volume-subpaths/%s/%s/%zu", in->settings->root_dir,
                                           in->pod->metadata.uid, m->name, in->ref.spec->name, index);
         ((struct pod_volume_part *)out->parts)[out->parts_len++] = (struct pod_volume_part){
-            .volume = path, .path = part, .target = target, .mount = m->name, .container = in->ref.spec->name
+            .volume = path,
+            .path = part,
+            .target = target,
+            .mount = m->name,
+            .container = in->ref.spec->name,
+            .external = external,
         };
         path = target;
     }
@@ -361,6 +367,7 @@ static int translate_mount(const struct translate_container_in *in, const struct
                                                                                                        : 0,
                            .mapped = volume->image,
                            .managed = volume->config_map || volume->secret || volume->downward_api || volume->projected,
+                           .external = external,
                            .propagation = propagation_of(m->mount_propagation) };
     return 0;
 }
@@ -382,8 +389,10 @@ static int translate_mounts(const struct translate_container_in *in, const struc
         items[len++] = (struct rt_mount){ .container_path = "/etc/hosts", .host_path = in->hosts_path };
     items[len++] = (struct rt_mount){ .container_path = str_or(c->termination_message_path, TERMINATION_PATH),
                                       .host_path = in->termination_log };
-    for (size_t i = 0; i < in->plugged.mounts_len; i++)
-        items[len++] = in->plugged.mounts[i];
+    for (size_t i = 0; i < in->plugged.mounts_len; i++) {
+        items[len] = in->plugged.mounts[i];
+        items[len++].external = true;
+    }
     out->config.mounts = items;
     out->config.mounts_len = len;
     return 0;

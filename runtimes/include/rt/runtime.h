@@ -218,6 +218,7 @@ struct rt_mount {
     enum rt_mount_propagation propagation;
     bool mapped;      /* its files belong to the pod's own users already */
     bool managed;     /* the agent writes its files, so mount points are created in it even if it is read-only */
+    bool external;    /* its file system can hang, so only child processes access host_path */
     unsigned allowed; /* RT_MOUNT_NOEXEC | …: flags of the node's mount that the container's does not inherit */
 };
 struct rt_device {

@@ -119,6 +119,7 @@ struct config {
     /* OarsmanConfiguration */
     char *state_dir, *run_dir;
     int64_t old_logs_bytes;
+    int64_t stall_timeout_ms;
     char *runtime_handler, *runtime_path, *conmon_path;
     bool keep_secrets;
     struct config_map runtime_handlers;

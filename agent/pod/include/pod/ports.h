@@ -79,6 +79,7 @@ struct pod_volume_part { /* of a volume, for one mount of one container (subPath
     const char *target;  /* where the part is to be found, below the pod's folder */
     const char *mount;   /* name of the volume mount, for people */
     const char *container;
+    bool external; /* see pod_volume_is_external() */
 };
 /* Makes the pod's volumes of the objects that they refer to, or brings them up to date. err->reason FailedMount. A
  * teardown or pod_volumes_cancel() ends it early with -ECANCELED. objects: taken over. tokens_follow: they are not
@@ -96,7 +97,7 @@ void pod_volumes_check(struct pod_volumes *v, const struct k8s_pod *pod, pod_don
 void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part *parts, size_t len, pod_done_fn done,
                              void *user);
 /* A file that a container has left in a volume, which lies at folder. text: borrowed; NULL: it cannot be read. */
-void pod_volumes_read(struct pod_volumes *v, const char *folder, const char *path,
+void pod_volumes_read(struct pod_volumes *v, const char *folder, bool external, const char *path,
                       void (*done)(void *user, const char *text), void *user);
 /* Where a prepared volume is on the host, in the arena; NULL: the pod has no such volume. Pure. */
 const char *pod_volume_path(const char *root_dir, const struct k8s_pod *pod, const char *volume, struct arena *arena);
