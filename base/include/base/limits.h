@@ -20,8 +20,8 @@
 #define LIMIT_WORKER_RUNTIME     4         /* jobs of a class that run at once: the rest waits */
 #define LIMIT_WORKER_DISK        4
 #define LIMIT_WORKER_READ        2
-#define LIMIT_STUCK_CHILDREN     256 /* killed children that a hung mount keeps alive: the node is not ready */
-#define LIMIT_TREE_OPEN_DIRS     64  /* folders held open while a tree is removed, however deep it is */
+#define LIMIT_STUCK_CHILDREN     1024 /* killed, but blocked on a hung mount: the node is not ready */
+#define LIMIT_TREE_OPEN_DIRS     64   /* folders held open while a tree is removed, however deep it is */
 
 /* yaml: a document is refused beyond */
 #define LIMIT_YAML_VALUES     1000000     /* in one document, what aliases stand for counted each time */
