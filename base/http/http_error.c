@@ -47,7 +47,11 @@ static int code_of(const struct transfer *t, CURLcode result)
     case ETIMEDOUT:
         return -ETIMEDOUT;
     case ENOENT:
-        return -ENOENT;
+    case EMFILE:
+    case ENFILE:
+    case ENOBUFS:
+    case ENOMEM:
+        return -(int)system;
     case EHOSTUNREACH:
     case ENETUNREACH:
         return -EHOSTUNREACH;

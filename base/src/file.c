@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 
 #define READ_BYTES   4096
 #define OPEN_RETRIES 1000 /* each one is another writer that was faster */
@@ -62,6 +63,18 @@ int file_read(int dirfd, const char *path, struct buf *ret, struct err *err)
     if (r == -E2BIG)
         return err_set(err, r, "read %s: larger than %zu bytes", path, ret->max_bytes - before);
     return err_errno(err, -r, "read %s", path);
+}
+
+int file_read_optional(int dirfd, const char *path, struct buf *ret, struct err *err)
+{
+    struct err cause = ERR_INIT;
+    const int r = file_read(dirfd, path, ret, &cause);
+
+    if (r == -ENOENT || r == -ENOTDIR)
+        return PATH_ABSENT;
+    if (r < 0)
+        err_copy(err, &cause);
+    return r;
 }
 
 int file_write_all(int fd, const void *data, size_t len, struct err *err)

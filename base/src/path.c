@@ -16,12 +16,25 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 
 #define RACE_RETRIES 64
 
 bool path_exists(const char *path)
 {
     return faccessat(AT_FDCWD, path, F_OK, AT_EACCESS) == 0;
+}
+
+int path_presence(const char *path, struct err *err)
+{
+    if (faccessat(AT_FDCWD, path, F_OK, AT_EACCESS) == 0)
+        return PATH_PRESENT;
+    return errno == ENOENT || errno == ENOTDIR ? PATH_ABSENT : err_errno(err, errno, "look up %s", path);
+}
+
+int path_unlink(const char *path, struct err *err)
+{
+    return unlink(path) == 0 || errno == ENOENT || errno == ENOTDIR ? 0 : err_errno(err, errno, "remove %s", path);
 }
 
 bool path_is_name(const char *name)

@@ -56,8 +56,8 @@ int proc_open(pid_t pid, uint64_t start_ticks, int *ret_pidfd)
     uint64_t ticks;
     int r;
 
-    if (pidfd < 0)
-        return -errno;
+    if (pidfd < 0) /* With EINVAL and ENOENT the number names no process, but for example a thread. */
+        return errno == EINVAL || errno == ENOENT ? -ESRCH : -errno;
     r = proc_start_time(pid, &ticks); /* after opening: now the pid cannot come to mean another */
     if (r < 0)
         return r;

@@ -17,6 +17,7 @@
 #include "base/limits.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "bundle/capability.h"
 
@@ -468,8 +469,10 @@ static int read_nofile_hard(uint64_t capabilities, uint64_t *ret, struct err *er
     if (getrlimit(RLIMIT_NOFILE, &nofile) < 0)
         return err_errno(err, errno, "getrlimit");
     *ret = nofile.rlim_max;
-    if (!(capabilities & BIT(CAP_SYS_RESOURCE)) || file_read(AT_FDCWD, NR_OPEN, &text, NULL) < 0)
-        return 0;
+    const int r = capabilities & BIT(CAP_SYS_RESOURCE) ? file_read_optional(AT_FDCWD, NR_OPEN, &text, err)
+                                                       : PATH_ABSENT;
+    if (r != PATH_PRESENT)
+        return r < 0 ? r : 0;
     text.data[strcspn(buf_str(&text), "\n")] = '\0';
     if (str_to_i64(text.data, 1, INT64_MAX, &most) == 0)
         *ret = (uint64_t)most;

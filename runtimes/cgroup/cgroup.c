@@ -20,6 +20,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "cgroup/cgroup.h"
 #include "cgroup_internal.h"
@@ -98,24 +99,34 @@ static char *record_file(const struct rt_cgroups *c, const char *path)
     return xasprintf("%s/%s", c->record_dir, name);
 }
 
-bool cgroup_record_has(const struct rt_cgroups *c, const char *path)
+int cgroup_record_presence(const struct rt_cgroups *c, const char *path, struct err *err)
 {
     if (!c->record_dir)
-        return true;
+        return PATH_PRESENT;
     AUTO(free) char *file = record_file(c, path);
-    return path_exists(file);
+    return path_presence(file, err);
 }
 
 static int cgroup_record_add(const struct rt_cgroups *c, const char *path, struct err *err)
 {
-    if (!c->record_dir || cgroup_record_has(c, path))
-        return 0;
+    int r = cgroup_record_presence(c, path, err);
+    if (r != PATH_ABSENT)
+        return r;
     AUTO(free) char *file = record_file(c, path);
     effect("cgroup record");
-    int r = path_mkdirs(c->record_dir, 0700, err);
+    r = path_mkdirs(c->record_dir, 0700, err);
     if (r == 0)
         r = file_write_atomic(AT_FDCWD, file, record, sizeof(record) - 1, 0600, 0, err);
     return r < 0 ? err_wrap(err, "record cgroup %s", path) : 0;
+}
+
+/* A cgroup that exists already may belong to another program. */
+static int cgroup_record_add_if_new(const struct rt_cgroups *c, const char *path, struct err *err)
+{
+    const int r = rt_cgroup_check(c, path, NULL);
+    if (r == -ENOENT)
+        return cgroup_record_add(c, path, err);
+    return r < 0 ? err_errno(err, -r, "look up cgroup %s", path) : 0;
 }
 
 struct each {
@@ -225,9 +236,14 @@ void cgroup_add_hierarchy(struct rt_cgroups *c, const char *mount, const char *n
 static int find_hierarchies(struct rt_cgroups *c, const char *mounts_path, struct err *err)
 {
     const char *mounts = str_or(mounts_path, "/proc/self/mounts");
-    AUTO(free) char *v2 = cgroup_files_mount(mounts, "cgroup2", NULL);
-    AUTO(free) char *services = cgroup_files_mount(mounts, "cgroup", "name=systemd");
-    AUTO(free) char *any_v1 = cgroup_files_mount(mounts, "cgroup", NULL);
+    AUTO(free) char *v2 = NULL, *services = NULL, *any_v1 = NULL;
+    int r = cgroup_files_mount(mounts, "cgroup2", NULL, &v2, err);
+    if (r == 0)
+        r = cgroup_files_mount(mounts, "cgroup", "name=systemd", &services, err);
+    if (r == 0)
+        r = cgroup_files_mount(mounts, "cgroup", NULL, &any_v1, err);
+    if (r < 0)
+        return r;
     if (!mounts_path && any_v1)
         cgroup_library_find(c, v2);
     if (services)
@@ -278,14 +294,15 @@ int rt_cgroups_version(const struct rt_cgroups *c)
     return c->version->number;
 }
 
-bool rt_cgroup_exists(const struct rt_cgroups *c, const char *path)
+int rt_cgroup_check(const struct rt_cgroups *c, const char *path, struct err *err)
 {
     for (size_t i = 0; i < c->len; i++) {
         AUTO(free) char *dir = cgroup_path_in(c, &c->items[i], path, NULL);
-        if (path_exists(dir))
-            return true;
+        const int r = path_presence(dir, err);
+        if (r != PATH_ABSENT)
+            return r;
     }
-    return false;
+    return err_set(err, -ENOENT, "cgroup %s does not exist", path);
 }
 
 char **rt_cgroup_join_files(const struct rt_cgroups *c, const char *path, unsigned which)
@@ -330,7 +347,7 @@ static int make_everywhere(const struct rt_cgroups *c, const char *path, bool is
         AUTO(free) char *dir = cgroup_path_in(c, h, path, NULL);
         if (!(h->controllers & CGROUP_MADE))
             continue;
-        if (!path_exists(dir)) {
+        if (path_presence(dir, NULL) != PATH_PRESENT) {
             effect("cgroup mkdir");
             int r = h->access->make(h, group);
             if (r < 0)
@@ -369,14 +386,13 @@ static int make_levels(const struct rt_cgroups *c, const char *path, bool is_lea
     AUTO(free) char *level = xstrdup(path);
     for (char *slash = level; r == 0 && (slash = strchr(slash + 1, '/'));) {
         *slash = '\0';
-        if (!rt_cgroup_exists(c, level))
-            r = cgroup_record_add(c, level, err);
+        r = cgroup_record_add_if_new(c, level, err);
         if (r == 0 && by_levels)
             r = make_everywhere(c, level, false, err);
         *slash = '/';
     }
-    if (r == 0 && !is_recorded && (is_leaf || !rt_cgroup_exists(c, path)))
-        r = cgroup_record_add(c, path, err);
+    if (r == 0 && !is_recorded)
+        r = is_leaf ? cgroup_record_add(c, path, err) : cgroup_record_add_if_new(c, path, err);
     if (r == 0)
         r = make_everywhere(c, path, is_leaf, err);
     if (r == 0 && limits)
@@ -401,8 +417,10 @@ int rt_cgroup_make_recorded(const struct rt_cgroups *c, const char *path, const 
 static int check_room(const struct rt_cgroups *c, const char *path, int64_t memory_bytes, struct err *err)
 {
     struct rt_cgroup_usage used;
-    if (c->version->number == 1 || memory_bytes <= 0 || rt_cgroup_usage(c, path, &used, NULL) < 0 ||
-        used.memory_working_set_bytes < (uint64_t)memory_bytes)
+    const int r = c->version->number == 1 || memory_bytes <= 0 ? -ENOENT : rt_cgroup_usage(c, path, &used, NULL);
+    if (r < 0)
+        return r == -ENOENT ? 0 : err_errno(err, -r, "read the memory usage of cgroup %s", path);
+    if (used.memory_working_set_bytes < (uint64_t)memory_bytes)
         return 0;
     return err_set(err, -EBUSY, "cgroup %s uses %llu bytes of memory, more than the new limit of %lld", path,
                    (unsigned long long)used.memory_working_set_bytes, (long long)memory_bytes);
@@ -418,11 +436,9 @@ int rt_cgroup_make_parent(const struct rt_cgroups *c, const char *path, const st
 int rt_cgroup_update(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits, struct err *err)
 {
     int r = cgroup_path_check(path, err);
-    if (r < 0)
-        return r;
-    if (!rt_cgroup_exists(c, path))
-        return err_set(err, -ENOENT, "cgroup %s does not exist", path);
-    return cgroup_limits_write(c, path, limits, RT_CGROUP_WEIGHTS_LINEAR, err);
+    if (r == 0)
+        r = rt_cgroup_check(c, path, err);
+    return r < 0 ? r : cgroup_limits_write(c, path, limits, RT_CGROUP_WEIGHTS_LINEAR, err);
 }
 
 /* ---- the hierarchies ---- */
@@ -477,19 +493,24 @@ const struct cgroup_access cgroup_files_access = {
     .make = plain_group_make, .write = plain_group_write, .read = plain_group_read, .remove = plain_group_remove
 };
 
-char *cgroup_files_mount(const char *mounts_path, const char *type, const char *option)
+int cgroup_files_mount(const char *mounts_path, const char *type, const char *option, char **ret, struct err *err)
 {
     FILE *mounts = setmntent(mounts_path, "re");
     struct mntent m = { .mnt_type = NULL };
     char text[4 * LIMIT_PATH_BYTES];
     char *found = NULL;
 
-    while (mounts && !found && getmntent_r(mounts, &m, text, sizeof(text)))
+    if (!mounts)
+        return err_errno(err, errno, "open %s", mounts_path);
+    while (!found && getmntent_r(mounts, &m, text, sizeof(text)))
         if (str_eq(m.mnt_type, type) && (!option || hasmntopt(&m, option)))
             found = xstrdup(m.mnt_dir);
-    if (mounts)
-        (void)endmntent(mounts);
-    return found;
+    const bool failed = !found && ferror(mounts);
+    (void)endmntent(mounts);
+    if (failed)
+        return err_set(err, -EIO, "cannot read %s", mounts_path);
+    *ret = found;
+    return 0;
 }
 
 /* ---- libcgroup ---- */
@@ -569,7 +590,9 @@ static int library_remove(const struct cgroup_hierarchy *h, const char *group)
     int r = controller ? library_errno(cgroup_delete_cgroup_ext(g, CGFLAG_DELETE_EMPTY_ONLY)) : -ENOMEM;
 
     cgroup_free(&g);
-    return r == 0 && path_exists(dir) ? -EBUSY : r;
+    if (r == 0)
+        r = path_presence(dir, NULL);
+    return r < 0 ? r : r == PATH_PRESENT ? -EBUSY : 0;
 }
 
 static const struct cgroup_access library_access = {

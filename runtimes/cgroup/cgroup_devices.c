@@ -19,6 +19,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "cgroup_internal.h"
 
@@ -194,7 +195,7 @@ static const struct cgroup_hierarchy *find_devices_hierarchy(const struct rt_cgr
     for (size_t i = 0; i < c->len; i++) {
         AUTO(free) char *path = xasprintf("%s/devices.deny", c->items[i].mount);
 
-        if (path_exists(path))
+        if (path_presence(path, NULL) != PATH_ABSENT) /* If this is the wrong one, writing the rules fails. */
             return &c->items[i];
     }
     return NULL;

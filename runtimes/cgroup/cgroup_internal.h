@@ -55,8 +55,8 @@ struct rt_cgroups {
 /* Adds the hierarchies of version 1 that are mounted, but for v2_mount (NULL: none). */
 void cgroup_library_find(struct rt_cgroups *c, const char *v2_mount);
 extern const struct cgroup_access cgroup_files_access;
-/* Where the first one of this type is mounted, with this option if one is named; caller owns. NULL: nowhere */
-char *cgroup_files_mount(const char *mounts_path, const char *type, const char *option);
+/* Finds the first mount of this type, with this option if one is named. The caller owns *ret; NULL: there is none. */
+int cgroup_files_mount(const char *mounts_path, const char *type, const char *option, char **ret, struct err *err);
 
 /* ---- cgroup.c ---- */
 /* Controllers that are mounted together are one hierarchy. */
@@ -69,7 +69,8 @@ char *cgroup_path_in(const struct rt_cgroups *c, const struct cgroup_hierarchy *
 char *cgroup_path_encode(const char *path); /* as a file name; caller owns */
 char *cgroup_path_decode(const char *name); /* NULL: not one of ours */
 const struct cgroup_hierarchy *cgroup_hierarchy_of(const struct rt_cgroups *c, unsigned controller); /* NULL: none */
-bool cgroup_record_has(const struct rt_cgroups *c, const char *path); /* true when nothing is recorded at all */
+/* Returns as path_presence(). Without a record directory, every cgroup counts as recorded. */
+int cgroup_record_presence(const struct rt_cgroups *c, const char *path, struct err *err);
 int cgroup_record_drop(const struct rt_cgroups *c, const char *path, struct err *err);
 
 /* ---- cgroup_alarm.c ---- */

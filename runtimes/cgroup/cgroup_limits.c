@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "cgroup_internal.h"
 
@@ -171,7 +172,7 @@ bool rt_cgroup_counts_swap(const struct rt_cgroups *c, const char *path)
 {
     const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, CGROUP_MEMORY);
     AUTO(free) char *file = h ? cgroup_path_in(c, h, path, c->version->swap_file) : NULL;
-    return file && path_exists(file);
+    return file && path_presence(file, NULL) != PATH_ABSENT;
 }
 
 /* Version 1 limits memory and swap together: where it is the same as for memory alone, nothing is left for swap. */
@@ -224,10 +225,10 @@ int rt_cgroup_update_container(const struct rt_cgroups *c, const char *path, con
                                const struct rt_resources *limits, enum rt_cgroup_weights weights, struct err *err)
 {
     int r = cgroup_path_check(path, err);
+    if (r == 0)
+        r = rt_cgroup_check(c, path, err);
     if (r < 0)
         return r;
-    if (!rt_cgroup_exists(c, path))
-        return err_set(err, -ENOENT, "cgroup %s does not exist", path);
     r = cgroup_limits_write(c, path, limits, weights_of(c, path, before->cpu_shares, weights), err);
     return r < 0 ? r : forbid_swap(c, path, limits->memory_bytes, err);
 }

@@ -25,7 +25,9 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "cgroup_internal.h"
 
 #define PROCS_BYTES (1 * MIB) /* some 130,000 pids; the next round takes the rest */
@@ -40,12 +42,14 @@ static int walk(const struct cgroup_hierarchy *h, const char *group, int depth, 
         return errno == ENOENT ? 0 : -errno;
     if (depth >= DEPTH_MAX)
         return -ELOOP;
-    for (struct dirent *e; r == 0 && (e = readdir(dir));) {
+    for (struct dirent *e; r == 0 && (errno = 0, e = readdir(dir));) {
         if (e->d_type != DT_DIR || !path_is_name(e->d_name))
             continue;
         AUTO(free) char *child = xasprintf("%s/%s", group, e->d_name);
         r = walk(h, child, depth + 1, fn, user);
     }
+    if (r == 0 && errno_is_transient(-errno)) /* readdir() has failed. */
+        r = -errno;
     return r == 0 ? fn(h, group, user) : r;
 }
 
@@ -83,7 +87,7 @@ static int kill_members(const struct cgroup_hierarchy *h, const char *group, voi
     AUTO(buf_done) struct buf again = BUF_INIT(PROCS_BYTES);
     int r = h->access->read(h, group, "cgroup.procs", &procs);
     if (r < 0 && r != -E2BIG)
-        return 0; /* gone, or not a group */
+        return errno_is_transient(r) ? r : 0; /* The cgroup is gone, or has only threads. */
     AUTO(strv_free) char **pids = strv_split(buf_str(&procs), '\n');
     for (size_t i = 0; i < strv_len(pids); i++) {
         if (str_empty(pids[i]))
@@ -107,19 +111,25 @@ int cgroup_kill_v1(const struct rt_cgroups *c, const char *path)
 {
     AUTO(free) char *group = rt_cgroup_name(c, path);
     size_t found = 0;
+    int failure = 0;
     for (size_t i = 0; i < c->len; i++) {
         if (c->items[i].controllers & CGROUP_FREEZER)
             (void)cgroup_walk(&c->items[i], group, thaw, NULL);
-        (void)cgroup_walk(&c->items[i], group, kill_members, &found);
+        const int r = cgroup_walk(&c->items[i], group, kill_members, &found);
+        failure = errno_is_transient(r) ? r : failure;
     }
-    return found > 0;
+    return found > 0 ? 1 : failure;
 }
 
-static bool is_populated(const struct cgroup_hierarchy *h, const char *group)
+/* Returns 1, 0 or an error. */
+static int is_populated(const struct cgroup_hierarchy *h, const char *group)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(4 * KIB);
     uint64_t populated = 0;
-    if (h->access->read(h, group, "cgroup.events", &text) == 0)
+    const int r = h->access->read(h, group, "cgroup.events", &text);
+    if (errno_is_transient(r))
+        return r;
+    if (r == 0)
         (void)cgroup_usage_number(buf_str(&text), "populated", &populated);
     return populated > 0;
 }
@@ -129,8 +139,9 @@ int cgroup_kill_v2(const struct rt_cgroups *c, const char *path)
     const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, CGROUP_MEMORY);
     AUTO(free) char *group = rt_cgroup_name(c, path);
     size_t found = 0;
-    if (!is_populated(h, group))
-        return 0;
+    const int populated = is_populated(h, group);
+    if (populated <= 0)
+        return populated;
     effect("cgroup kill");
     if (h->access->write(h, group, "cgroup.kill", "1") < 0) /* kernels before 5.14 */
         (void)cgroup_walk(h, group, kill_members, &found);
@@ -219,11 +230,14 @@ int rt_cgroup_remove_recorded(const struct rt_cgroups *c, const char *path, int6
 int rt_cgroup_remove(const struct rt_cgroups *c, const char *path, int64_t timeout_ms, struct err *err)
 {
     int r = cgroup_path_check(path, err);
+    if (r == 0)
+        r = cgroup_record_presence(c, path, err);
     if (r < 0)
         return r;
-    if (!cgroup_record_has(c, path)) {
-        if (!rt_cgroup_exists(c, path))
-            return 0;
+    if (r == PATH_ABSENT) {
+        r = rt_cgroup_check(c, path, NULL);
+        if (r < 0)
+            return r == -ENOENT ? 0 : err_errno(err, -r, "look up cgroup %s", path);
         return err_set(err, -EPERM, "cgroup %s was not made by this node agent: it is left alone", path);
     }
     return rt_cgroup_remove_recorded(c, path, timeout_ms, err);
@@ -235,7 +249,7 @@ static int step_remove_unused(const struct rt_cgroups *c, const char *path)
     for (size_t i = 0; i < c->len; i++) {
         AUTO(free) char *dir = cgroup_path_in(c, &c->items[i], path, NULL);
         effect("cgroup rmdir");
-        if (rmdir(dir) < 0 && (errno == EBUSY || errno == ENOTEMPTY))
+        if (rmdir(dir) < 0 && (errno == EBUSY || errno == ENOTEMPTY || errno_is_transient(-errno)))
             busy = 1;
     }
     return busy;

@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "cgroup_internal.h"
 
 #define FILE_BYTES (64 * KIB) /* memory.stat has 2 to 5 KiB */
@@ -97,24 +98,29 @@ int cgroup_usage_number(const char *text, const char *key, uint64_t *ret)
     return -ENOENT;
 }
 
-static void read_counter(const struct rt_cgroups *c, const char *path, const struct cgroup_counter *counter,
-                         struct buf *text, bool *same_file, struct cgroup_raw *raw)
+/* A counter that the kernel does not have stays 0. */
+static int read_counter(const struct rt_cgroups *c, const char *path, const struct cgroup_counter *counter,
+                        struct buf *text, bool *same_file, struct cgroup_raw *raw)
 {
     const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, counter->controller);
     uint64_t value;
     if (!h)
-        return;
+        return 0;
     if (!*same_file) {
         AUTO(free) char *group = rt_cgroup_name(c, path);
         buf_clear(text);
-        if (h->access->read(h, group, counter->file, text) < 0)
+        const int r = h->access->read(h, group, counter->file, text);
+        if (errno_is_transient(r))
+            return r;
+        if (r < 0)
             buf_clear(text);
     }
     if (cgroup_usage_number(buf_str(text), counter->key, &value) < 0)
-        return;
+        return 0;
     if (value != UINT64_MAX)
         value *= counter->scale;
     *(uint64_t *)(void *)((char *)raw + counter->offset) = value;
+    return 0;
 }
 
 struct rt_pressures cgroup_pressures(const char *text)
@@ -155,13 +161,15 @@ int rt_cgroup_usage(const struct rt_cgroups *c, const char *path, struct rt_cgro
     struct cgroup_raw raw = { .usage = { .cpu_usage_ns = 0 } };
     AUTO(buf_done) struct buf text = BUF_INIT(FILE_BYTES);
     int r = cgroup_path_check(path, err);
+    if (r == 0)
+        r = rt_cgroup_check(c, path, err);
     if (r < 0)
         return r;
-    if (!rt_cgroup_exists(c, path))
-        return err_set(err, -ENOENT, "cgroup %s does not exist", path);
     for (const struct cgroup_counter *k = c->version->counters, *last = NULL; k->file; last = k++) {
         bool same_file = last && str_eq(last->file, k->file);
-        read_counter(c, path, k, &text, &same_file, &raw);
+        r = read_counter(c, path, k, &text, &same_file, &raw);
+        if (r < 0)
+            return err_errno(err, -r, "read %s of cgroup %s", k->file, path);
     }
     struct rt_cgroup_usage *u = &raw.usage;
     if (c->version->number == 2)

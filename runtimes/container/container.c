@@ -13,13 +13,16 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "init/state.h"
 #include "supervisor.h"
 
 #define EXIT_START_ERROR 128
 #define EXIT_UNKNOWN     137
 #define KILL_TIMEOUT_MS  10000
+#define RETRY_MS         1000
 
 /* ---- state ---- */
 
@@ -115,37 +118,67 @@ int container_signal(const struct container *c, int signum)
     return syscall(SYS_pidfd_send_signal, fd, signum, NULL, 0) < 0 ? -errno : 0;
 }
 
+/* A signal that could not be sent is retried, unless a later one replaces it. */
+static void container_send_signal(struct container *c, int signum)
+{
+    const int r = container_signal(c, signum);
+
+    c->retries.signal = r < 0 && r != -ESRCH ? signum : 0;
+    if (c->retries.signal)
+        container_retry_later(c);
+}
+
 struct background { /* This job owns copies of its inputs, because nothing waits for it. */
     struct worker_job job;
+    struct list node;
+    struct container *container; /* NULL: it has been removed */
+    bool *retry;                 /* the step's flag in container->retries */
+    int result;
     struct rt_cgroups *cgroups;
     char *group, **files;
     pid_t pid;
 };
 
+static struct background *background_new(struct container *c, bool *retry)
+{
+    struct background *b = NEW(struct background);
+
+    b->container = c;
+    b->retry = retry;
+    list_push_back(&c->jobs, &b->node);
+    return b;
+}
+
 static void background_done(struct worker_job *job)
 {
     struct background *b = container_of(job, struct background, job);
 
+    if (b->container && errno_is_transient(b->result)) {
+        *b->retry = true;
+        container_retry_later(b->container);
+    }
+    list_remove(&b->node);
     strv_free(b->files);
     free(b->group);
     free(b);
 }
 
+/* After a timeout, the container's removal repeats the kill. */
 static void kill_group(struct worker_job *job)
 {
-    const struct background *b = container_of(job, struct background, job);
+    struct background *b = container_of(job, struct background, job);
 
     effect("kill group");
-    (void)rt_cgroup_kill(b->cgroups, b->group, KILL_TIMEOUT_MS, NULL); /* The pod's removal retries the kill. */
+    b->result = rt_cgroup_kill(b->cgroups, b->group, KILL_TIMEOUT_MS, NULL);
 }
 
-void container_kill_cgroup(const struct container *c)
+void container_kill_cgroup(struct container *c)
 {
     struct background *b;
 
     if (!c->s->cgroups || str_empty(c->record.cgroup_path))
         return;
-    b = NEW(struct background);
+    b = background_new(c, &c->retries.kill_cgroup);
     b->cgroups = c->s->cgroups;
     b->group = xstrdup(c->record.cgroup_path);
     worker_submit(c->s->loop, WORKER_RUNTIME, &b->job, kill_group, background_done);
@@ -153,22 +186,22 @@ void container_kill_cgroup(const struct container *c)
 
 static void move_process(struct worker_job *job)
 {
-    const struct background *b = container_of(job, struct background, job);
+    struct background *b = container_of(job, struct background, job);
     char pid[16];
 
     (void)snprintf(pid, sizeof(pid), "%d", (int)b->pid);
     effect("move conmon");
-    for (size_t i = 0; i < strv_len(b->files); i++)
-        (void)file_write_value(AT_FDCWD, b->files[i], pid, NULL); /* A monitor that has exited need not be moved. */
+    for (size_t i = 0; i < strv_len(b->files) && !errno_is_transient(b->result); i++)
+        b->result = file_write_value(AT_FDCWD, b->files[i], pid, NULL);
 }
 
-void container_move_monitor(const struct container *c)
+void container_move_monitor(struct container *c)
 {
     struct background *b;
 
-    if (strv_len(c->s->monitor_v2_files) == 0 || c->record.conmon_pid <= 0)
+    if (strv_len(c->s->monitor_v2_files) == 0 || c->record.conmon_pid <= 0 || c->exited || c->supervisor_lost)
         return;
-    b = NEW(struct background);
+    b = background_new(c, &c->retries.move_monitor);
     b->files = strv_copy((const char *const *)c->s->monitor_v2_files);
     b->pid = (pid_t)c->record.conmon_pid;
     worker_submit(c->s->loop, WORKER_RUNTIME, &b->job, move_process, background_done);
@@ -177,7 +210,7 @@ void container_move_monitor(const struct container *c)
 void container_kill(struct container *c)
 {
     effect("kill container");
-    (void)container_signal(c, SIGKILL); /* A process that has already exited is no error. */
+    container_send_signal(c, SIGKILL);
     if (c->record.shares_pids)
         container_kill_cgroup(c);
 }
@@ -200,6 +233,42 @@ void container_chown_pipes(const struct container *c, pid_t pid)
         if (stat(path, &st) == 0 && S_ISFIFO(st.st_mode))
             (void)!chown(path, place->users.first + (uid_t)user->uid, place->users.first + (gid_t)user->gid);
     }
+}
+
+/* ---- retries ---- */
+
+void container_retry_later(struct container *c)
+{
+    if (!c->object.gone && !loop_timer_running(&c->retry_timer))
+        loop_timer_start(&c->retry_timer, RETRY_MS);
+}
+
+void container_save(struct container *c)
+{
+    c->retries.save = rt_object_save(c, NULL) < 0;
+    if (c->retries.save)
+        container_retry_later(c);
+}
+
+static void container_on_retry_timer(struct loop_timer *t)
+{
+    struct container *c = container_of(t, struct container, retry_timer);
+    const struct container_retries due = TAKE(c->retries, (struct container_retries){ .signal = 0 });
+
+    if (due.signal)
+        container_send_signal(c, due.signal);
+    if (due.save)
+        container_save(c);
+    if (due.kill_cgroup)
+        container_kill_cgroup(c);
+    if (due.move_monitor)
+        container_move_monitor(c);
+    if (due.report_log_error)
+        exits_report_log_error(c);
+    if (due.write_exit_file)
+        exits_write_file(c);
+    if (due.watch)
+        exits_watch_container(c, false);
 }
 
 /* ---- the callbacks of struct rt_kind ---- */
@@ -232,17 +301,27 @@ static void container_init(void *object)
     struct container *c = object;
 
     c->s = container_of(c->object.all, struct rt_supervisor, objects);
-    c->watch_fd = -1;
+    c->watch_fd = c->init_fd = -1;
     list_init(&c->for_exit);
+    list_init(&c->jobs);
+    loop_timer_init(&c->retry_timer, c->s->loop, "container retry", container_on_retry_timer);
     loop_timer_init(&c->kill_timer, c->s->loop, "container kill", container_on_kill_timer);
 }
 
 static void container_leave(void *object)
 {
     struct container *c = object;
+    struct background *b;
 
     exits_unwatch_container(c);
+    if (c->init_fd >= 0)
+        (void)close(TAKE_FD(c->init_fd));
     loop_timer_stop(&c->kill_timer);
+    loop_timer_stop(&c->retry_timer);
+    list_each(b, &c->jobs, struct background, node) {
+        b->container = NULL;
+        list_remove(&b->node);
+    }
 }
 
 static void container_done(void *object)
@@ -251,7 +330,7 @@ static void container_done(void *object)
 }
 
 /* Adoption verifies the record. Pids are checked against their start times. If a start was in progress, the runtime is
- * queried, because only the runtime knows whether it took place. */
+ * queried, because only the runtime knows whether it took place. If that fails, the next start repeats the query. */
 static int container_adopt(void *object, struct err *err)
 {
     struct container *c = object;
@@ -265,10 +344,13 @@ static int container_adopt(void *object, struct err *err)
     }
     if (!r->made || r->refused)
         return 0;
-    if (r->starting_wall_ns && !r->started_wall_ns && runtime_command_has_started(c->s, r->runtime, r->id)) {
+    if (r->starting_wall_ns && !r->started_wall_ns && runtime_command_has_started(c->s, r->runtime, r->id) > 0) {
         r->started_wall_ns = r->starting_wall_ns;
-        (void)rt_object_save(c, NULL); /* If this fails, the next agent repeats the query. */
+        container_save(c);
     }
+    c->retries.report_log_error = !c->s->objects.observed; /* Events have no receiver yet. */
+    if (c->retries.report_log_error)
+        container_retry_later(c);
     if (r->lost_wall_ns) {
         c->exited = c->ended_unseen = true;
         c->finished_wall_ns = r->lost_wall_ns;
@@ -309,11 +391,12 @@ const struct rt_kind container_kind = {
 /*
  * Start releases a created container. The attempt is recorded first, so that a restarted agent queries the runtime and
  * starts nothing twice. A runtime error during create or start counts as a failed start: the container is EXITED with
- * code 128 (StartError), as with other runtimes.
+ * code 128 (StartError), as with other runtimes. An error of the agent's own, such as a lack of descriptors, fails only
+ * the call: the container stays CREATED, and can be started again.
  *
- * Stop blocks other operations only while it sends its signal, and then waits for the exit. A second stop sends no
- * signal, but can shorten the time until SIGKILL. A container that has not been started is killed immediately, because
- * its only process is the runtime's init, which waits for the start.
+ * Stop blocks other operations only while it sends its signal, and then waits for the exit. A second stop does not
+ * repeat the stop signal. It can shorten the time until SIGKILL, and repeats that once it is due. A container that has
+ * not been started is killed immediately, because its only process is the runtime's init, which waits for the start.
  */
 
 /* ---- start ---- */
@@ -341,7 +424,7 @@ static void start_succeeded(struct rt_operation *o)
     if (c->exited && c->finished_wall_ns < c->record.started_wall_ns)
         c->record.started_wall_ns = c->record.starting_wall_ns;
     err_clear(&o->err);
-    (void)rt_object_save(c, &o->err);
+    container_save(c);
     start_end(o);
 }
 
@@ -351,7 +434,7 @@ static void start_failed(struct rt_operation *o)
 
     c->record.refused = str_or(arena_strdup(c->object.arena, o->err.msg), "the runtime would not start it");
     container_kill(c);
-    (void)rt_object_save(c, NULL); /* If this fails, a restarted agent finds a container that was not started. */
+    container_save(c);
     start_refuse(o);
 }
 
@@ -363,31 +446,33 @@ static void start_ask_run(struct rt_operation *op)
     o->has_started = runtime_command_has_started(c->s, c->record.runtime, c->record.id);
 }
 
-static void start_ask_done(struct rt_operation *op)
+/* Decides whether a start that has reported an error has really failed. */
+static void start_evaluate(struct rt_operation *op)
 {
     struct container_operation *o = container_of(op, struct container_operation, op);
     struct container *c = o->op.object;
+    const int exit_file = c->exited ? PATH_PRESENT : exits_collect(c);
 
-    if (o->has_started || c->exited || exits_collect(c))
+    /* Some runtimes report an error if the process has already run and exited. */
+    if (o->has_started > 0 || exit_file == PATH_PRESENT)
         start_succeeded(&o->op);
+    else if (o->has_started < 0 || exit_file < 0)
+        start_end(&o->op);
     else
         start_failed(&o->op);
 }
 
 static void start_done(struct container_operation *o, const struct err *err)
 {
-    struct container *c = o->op.object;
-
-    /* Some runtimes report an error if the process has already run and exited. */
-    if (!err || c->exited || exits_collect(c)) {
+    if (!err) {
         start_succeeded(&o->op);
         return;
     }
     err_copy(&o->op.err, err);
     if (o->begun_before)
-        rt_operation_worker(&o->op, WORKER_RUNTIME, start_ask_run, start_ask_done);
+        rt_operation_worker(&o->op, WORKER_RUNTIME, start_ask_run, start_evaluate);
     else
-        start_failed(&o->op);
+        start_evaluate(&o->op);
 }
 
 static void start_on_command(struct runtime_command *command, const struct err *err)
@@ -410,15 +495,22 @@ static int start_begin(struct container_operation *o)
 {
     struct container *c = o->op.object;
     const char *args[] = { c->record.id, NULL };
+    const int64_t earlier_wall_ns = c->record.starting_wall_ns;
     struct err err = ERR_INIT;
 
-    o->begun_before = c->record.starting_wall_ns;
+    o->begun_before = earlier_wall_ns;
     c->record.starting_wall_ns = clock_wall_ns();
-    if (rt_object_save(c, &o->op.err) < 0)
+    if (rt_object_save(c, &o->op.err) < 0) {
+        c->record.starting_wall_ns = earlier_wall_ns;
         return o->op.err.code;
+    }
     if (container_method(c)->start == RT_START_COMMAND)
         return runtime_command_start(&o->command, c->s, c->record.runtime, "start", args, start_on_command, &o->op.err);
     int r = start_through_fifo(c, &err);
+    if (errno_is_transient(r)) {
+        err_copy(&o->op.err, &err);
+        return r;
+    }
     start_done(o, r < 0 && !(r == -EALREADY && o->begun_before) ? &err : NULL);
     return 0;
 }
@@ -434,8 +526,7 @@ static void start_run(struct rt_operation *o)
         c->start_asked = true;
         if (!c->record.starting_wall_ns) {
             c->record.starting_wall_ns = clock_wall_ns();
-            /* If this fails, a restarted agent reports CREATED, and start is called again. */
-            (void)rt_object_save(c, NULL);
+            container_save(c);
         }
         start_refuse(o);
     } else if (c->record.started_wall_ns) {
@@ -464,7 +555,11 @@ static void stop_ask(struct container *c, int64_t grace_ms)
         /* An unknown signal name leaves the default, SIGTERM. */
         (void)signal_name_parse(str_or(c->record.stop_signal, "SIGTERM"), &signum);
         effect("stop container");
-        (void)container_signal(c, signum);
+        container_send_signal(c, signum);
+    }
+    if (c->kill_at_ms != 0 && c->kill_at_ms <= now_ms) {
+        container_kill(c);
+        return;
     }
     if (c->kill_at_ms != 0 && c->kill_at_ms <= now_ms + grace_ms)
         return;

@@ -101,7 +101,16 @@ void container_describe(struct rt_objects *all, const void *config, struct arena
 
 /* ---- the monitor ---- */
 
-static void keep_result(struct container *c, const char *program, const struct monitor_result *result)
+/* A process that has already exited has no start time, which the exit watch detects. After any other error, the watch
+ * would take a running process for one that has exited. */
+static int read_start_time(int64_t pid, uint64_t *ret_ticks, struct err *err)
+{
+    const int r = pid > 0 ? proc_start_time((pid_t)pid, ret_ticks) : 0;
+
+    return r < 0 && r != -ESRCH ? err_errno(err, -r, "read the start time of process %lld", (long long)pid) : 0;
+}
+
+static int keep_result(struct container *c, const char *program, const struct monitor_result *result, struct err *err)
 {
     struct container_record *r = &c->record;
 
@@ -109,17 +118,15 @@ static void keep_result(struct container *c, const char *program, const struct m
     if (result->pid < 0) {
         r->refused =
             str_or(runtime_command_refusal(c->object.arena, program, result->message), "the runtime refused it");
-        return;
+        return 0;
     }
     r->pid = result->pid;
     r->conmon_pid = result->conmon_pid;
     container_chown_pipes(c, (pid_t)r->pid);
     if (container_method(c)->runtime == RT_RUNTIME_OCI) /* Older releases of crun and runc do not do this. */
         init_reset_cpu_affinity((pid_t)r->pid);
-    /* A process that has already exited has no start time. The exit watch detects that. */
-    (void)proc_start_time((pid_t)r->pid, &r->pid_start_ticks);
-    if (r->conmon_pid > 0)
-        (void)proc_start_time((pid_t)r->conmon_pid, &r->conmon_start_ticks);
+    const int code = read_start_time(r->pid, &r->pid_start_ticks, err);
+    return code < 0 ? code : read_start_time(r->conmon_pid, &r->conmon_start_ticks, err);
 }
 
 static void create_on_monitor(struct monitor_launch *l, const struct monitor_result *result, const struct err *err)
@@ -132,8 +139,7 @@ static void create_on_monitor(struct monitor_launch *l, const struct monitor_res
         rt_create_fail(&o->op);
         return;
     }
-    keep_result(c, o->bundle.program, result);
-    if (rt_object_save(c, &o->op.err) < 0) {
+    if (keep_result(c, o->bundle.program, result, &o->op.err) < 0 || rt_object_save(c, &o->op.err) < 0) {
         c->record.made = false;
         rt_create_fail(&o->op);
         return;

@@ -24,6 +24,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "init/init.h"
 #include "supervisor.h"
 
@@ -120,6 +121,7 @@ static void console_finish(struct console *c)
 /* ---- the command ---- */
 
 #define MESSAGE_BYTES 4096
+#define KILL_RETRY_MS 1000
 
 #define RUNTIME_LOG_LINE_FIELDS(F)            \
     F(value, const char *, message, "msg", 0) \
@@ -154,7 +156,10 @@ struct exec_command {
     /* The console receives the terminal, and is borrowed until the start. If it is NULL, fds holds all streams. */
     const struct console *console;
     struct proc proc;
+    struct loop_timer kill_retry;
 };
+
+static void exec_command_on_kill_retry(struct loop_timer *t);
 
 static void exec_command_init(struct exec_command *x, struct rt_supervisor *s, const char *id,
                               const struct rt_strings *command, proc_exit_fn fn)
@@ -163,10 +168,12 @@ static void exec_command_init(struct exec_command *x, struct rt_supervisor *s, c
     for (size_t i = 0; i < command->len; i++)
         strv_push(&x->command, command->items[i]);
     proc_init(&x->proc, s->loop, "exec", fn);
+    loop_timer_init(&x->kill_retry, s->loop, "exec kill", exec_command_on_kill_retry);
 }
 
 static void exec_command_done(struct exec_command *x)
 {
+    loop_timer_stop(&x->kill_retry);
     proc_done(&x->proc);
     cleanup_close(&x->log_fd);
     cleanup_close(&x->process_fd);
@@ -334,7 +341,9 @@ static int kill_children_of_thread(int tasks_fd, const char *thread, void *user)
     int64_t pid;
 
     (void)user;
-    (void)file_read(tasks_fd, path, &text, NULL);
+    const int r = file_read(tasks_fd, path, &text, NULL);
+    if (errno_is_transient(r))
+        return r;
     children = strv_split(buf_str(&text), ' ');
     for (char **child = children; *child; child++)
         if (str_to_i64(*child, 1, INT32_MAX, &pid) == 0)
@@ -352,8 +361,15 @@ static void exec_command_kill(struct exec_command *x)
         return;
     effect("kill exec");
     proc_kill(&x->proc, SIGSTOP);
-    (void)path_each(tasks, kill_children_of_thread, NULL, NULL);
-    proc_kill(&x->proc, SIGKILL);
+    if (errno_is_transient(path_each(tasks, kill_children_of_thread, NULL, NULL)))
+        loop_timer_start(&x->kill_retry, KILL_RETRY_MS);
+    else
+        proc_kill(&x->proc, SIGKILL);
+}
+
+static void exec_command_on_kill_retry(struct loop_timer *t)
+{
+    exec_command_kill(container_of(t, struct exec_command, kill_retry));
 }
 
 /*
@@ -525,8 +541,10 @@ void exec_end_all(struct rt_supervisor *s)
     struct exec *e;
 
     (void)err_set(&err, -ECANCELED, "the runtime is stopping");
-    while ((e = list_first(&s->execs, struct exec, node)) != NULL)
+    while ((e = list_first(&s->execs, struct exec, node)) != NULL) {
+        exec_command_kill(&e->x);
         exec_end(e, 0, &err);
+    }
 }
 
 /* Creates the pipe of one stream. The agent's end is non-blocking. */

@@ -25,6 +25,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "supervisor.h"
 
@@ -34,7 +35,8 @@
 
 #define MONITOR_LINE_FIELDS(F)                     \
     F(value, int64_t, data, "data", JSON_REQUIRED) \
-    F(value, const char *, message, "message", 0)
+    F(value, const char *, message, "message", 0)  \
+    F(value, bool, retry, "retry", 0)
 JSON_STRUCT(monitor_line, MONITOR_LINE_FIELDS);
 JSON_TYPE(monitor_line, MONITOR_LINE_FIELDS);
 
@@ -92,16 +94,20 @@ void monitor_launch_done(struct monitor_launch *l)
     l->pid_path = NULL;
 }
 
-static pid_t read_pid(const char *path)
+/* Leaves *ret unchanged if the monitor has written no pid. */
+static int read_pid(const char *path, pid_t *ret, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(32);
+    const int r = file_read_optional(AT_FDCWD, path, &text, err);
     int64_t pid;
 
-    if (file_read(AT_FDCWD, path, &text, NULL) < 0)
-        return 0;
+    if (r < 0)
+        return r;
     while (text.len > 0 && text.data[text.len - 1] == '\n')
         text.data[--text.len] = '\0';
-    return str_to_i64(buf_str(&text), 1, INT32_MAX, &pid) < 0 ? 0 : (pid_t)pid;
+    if (str_to_i64(buf_str(&text), 1, INT32_MAX, &pid) == 0)
+        *ret = (pid_t)pid;
+    return 0;
 }
 
 static int monitor_parse_line(struct monitor_launch *l, struct arena *a, struct monitor_line *ret, struct err *err)
@@ -113,7 +119,8 @@ static int monitor_parse_line(struct monitor_launch *l, struct arena *a, struct 
         return err_set(err, -EIO, "the container's supervisor ended without a message");
     if (json_decode(&monitor_line_type, l->line.data, l->line.len, NULL, a, ret, err) < 0)
         return err_wrap(err, "conmon's answer");
-    return 0;
+    /* A shortage on the machine fails only this attempt, whereas a refusal is the container's result. */
+    return ret->retry ? err_set(err, -EAGAIN, "%s", str_or(ret->message, "the runtime gave no reason")) : 0;
 }
 
 static void monitor_finish(struct monitor_launch *l)
@@ -126,8 +133,7 @@ static void monitor_finish(struct monitor_launch *l)
 
     if (!fn || !l->exited || !l->answered)
         return;
-    if (monitor_parse_line(l, a, &line, &err) == 0) {
-        result.conmon_pid = read_pid(l->pid_path);
+    if (monitor_parse_line(l, a, &line, &err) == 0 && read_pid(l->pid_path, &result.conmon_pid, &err) == 0) {
         result.pid = line.data > 0 ? line.data : -1;
         if (result.pid < 0)
             result.message = str_empty(line.message) ? "the runtime gave no reason"
@@ -359,7 +365,7 @@ int runtime_command_start(struct runtime_command *c, const struct rt_supervisor 
 JSON_STRUCT(runtime_state, STATE_FIELDS);
 JSON_TYPE(runtime_state, STATE_FIELDS);
 
-bool runtime_command_has_started(const struct rt_supervisor *s, const char *runtime, const char *id)
+int runtime_command_has_started(const struct rt_supervisor *s, const char *runtime, const char *id)
 {
     AUTO(arena_unref) struct arena *a = arena_new(LIMIT_POD_MANIFEST_BYTES);
     AUTO(buf_done) struct buf out = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
@@ -371,8 +377,10 @@ bool runtime_command_has_started(const struct rt_supervisor *s, const char *runt
     struct proc_exit exit;
 
     effect("state");
-    return proc_run(&spec, COMMAND_DEADLINE_MS, &out, &text, &exit, NULL) == 0 && !exit.timed_out && exit.code == 0 &&
-           json_decode(&runtime_state_type, out.data, out.len, NULL, a, &state, NULL) == 0 &&
+    const int r = proc_run(&spec, COMMAND_DEADLINE_MS, &out, &text, &exit, NULL);
+    if (r < 0 || exit.timed_out)
+        return r < 0 ? r : -ETIMEDOUT;
+    return exit.code == 0 && json_decode(&runtime_state_type, out.data, out.len, NULL, a, &state, NULL) == 0 &&
            !str_eq(state.status, "created") && !str_eq(state.status, "creating");
 }
 

@@ -15,6 +15,8 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
+#include "rt/log_error.h"
 #include "supervisor.h"
 
 static int unmake_bundle(const struct rt_supervisor *s, const char *id, const char *dir, const char *cgroup_path,
@@ -31,14 +33,11 @@ static int unmake_bundle(const struct rt_supervisor *s, const char *id, const ch
     return r;
 }
 
-static int remove_file(const char *dir, const char *name, struct err *err)
+static int remove_file(const char *dir, const char *name, const char *suffix, struct err *err)
 {
-    char path[LIMIT_PATH_BYTES];
+    AUTO(free) char *path = xasprintf("%s/%s%s", dir, name, suffix);
 
-    (void)snprintf(path, sizeof(path), "%s/%s", dir, name);
-    if (unlink(path) < 0 && errno != ENOENT)
-        return err_errno(err, errno, "remove %s", path);
-    return 0;
+    return path_unlink(path, err);
 }
 
 /* The record is removed before the exit file. A restarted agent that found only the record would report the exit code
@@ -49,11 +48,13 @@ static int remove_files(const struct rt_supervisor *s, const char *id, const cha
     int r;
 
     effect("remove container record");
-    r = remove_file(dir, "record.json", err);
+    r = remove_file(dir, "record.json", "", err);
     if (r < 0)
         return r;
     effect("remove exit file");
-    r = remove_file(s->exits_dir, id, err);
+    r = remove_file(s->exits_dir, id, "", err);
+    if (r == 0)
+        r = remove_file(s->exits_dir, id, RT_LOG_ERROR_SUFFIX, err);
     if (r < 0)
         return r;
     (void)snprintf(path, sizeof(path), "%s/%s", s->state_dir, id);
@@ -118,7 +119,7 @@ static void remove_state(struct container_operation *o)
     char path[LIMIT_PATH_BYTES];
 
     (void)snprintf(path, sizeof(path), "%s/%s", c->s->state_dir, c->record.id);
-    if (!path_exists(path) || container_method(c)->cgroup == RT_CGROUP_BY_AGENT)
+    if (container_method(c)->cgroup == RT_CGROUP_BY_AGENT || path_presence(path, &o->command_err) != PATH_PRESENT)
         return;
     if (runtime_command_start(&o->command, c->s, c->record.runtime, "delete", args, remove_on_deleted,
                               &o->command_err) == 0)
@@ -143,7 +144,13 @@ static void unmake_bundle_done(struct rt_operation *op)
 static void remove_parts(struct rt_operation *op)
 {
     struct container_operation *o = container_of(op, struct container_operation, op);
+    struct container *c = op->object;
 
+    if (op->err.code < 0) {
+        op->unmade(op);
+        return;
+    }
+    c->retries.save = c->retries.write_exit_file = false; /* A retry would recreate a file that is being removed. */
     err_clear(&o->command_err);
     o->pending = 1;
     remove_state(o);

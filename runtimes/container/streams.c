@@ -106,7 +106,7 @@ bool container_is_running(struct rt_containers *cs, const char *id)
 {
     const struct container *c = map_get(&supervisor_of(cs)->objects.by_id, id);
 
-    return c && container_is_alive(c) && container_signal(c, 0) == 0;
+    return c && container_is_alive(c) && container_signal(c, 0) != -ESRCH;
 }
 
 /*
@@ -214,8 +214,8 @@ static void dial_begin(struct dial *d)
                              : connect(d->fd, (const struct sockaddr *)&v6, sizeof(v6));
     if (r < 0 && errno != EINPROGRESS)
         dial_refused(d, errno);
-    else
-        (void)loop_fd_start(&d->source, d->fd, LOOP_WRITE);
+    else if ((r = loop_fd_start(&d->source, d->fd, LOOP_WRITE)) < 0)
+        dial_refused(d, -r);
 }
 
 static void dial_run(struct rt_task *t)

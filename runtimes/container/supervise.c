@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/inotify.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -14,8 +16,11 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "base/transient.h"
+#include "rt/log_error.h"
 #include "supervisor.h"
 
 struct rt_supervisor *supervisor_of(struct rt_containers *cs)
@@ -289,24 +294,43 @@ void rt_supervisor_set_events(struct rt_supervisor *s, rt_event_fn fn, void *use
 
 /*
  * When a container exits, its monitor renames a file to exits/ID (inotify) and then exits itself (pidfd). If the pidfd
- * fires and there is no exit file, the monitor was killed, and the exit code is lost. If the container's init process
- * is still alive, it is watched from then on, so that at least its exit is detected.
+ * fires and there is no exit file, the monitor was killed, or conmon could not write the file. If the container's init
+ * process is still alive, it is watched from then on, so that at least its exit is detected.
  *
  *   exits/ID appears ────────────────▶ exited, with a code
  *   monitor gone ─┬─ exits/ID exists ▶ exited, with a code
  *                 ├─ process alive ──▶ SUPERVISOR_LOST, watch the process ─▶ exited, code unknown
- *                 └─ process gone ───▶ exited, code unknown
+ *                 └─ process gone ───▶ exited, code unknown unless exits_recover() finds it
+ *
+ * Only ENOENT proves that the file is absent, and only ESRCH that a process is gone. After any other error the state
+ * stays as it is, and the whole check is retried.
  */
 
-static void exits_report(const struct container *c, enum rt_event_kind kind)
+static void exits_report(const struct container *c, enum rt_event_kind kind, const char *message)
 {
     const struct rt_event event = { .kind = kind,
                                     .pod_uid = json_map_get(&c->record.labels, RT_LABEL_POD_UID),
                                     .sandbox_id = c->record.sandbox_id,
-                                    .container_id = c->record.id };
+                                    .container_id = c->record.id,
+                                    .message = message };
 
     if (c->s->event_fn)
         c->s->event_fn(c->s->event_user, &event);
+}
+
+void exits_report_log_error(struct container *c)
+{
+    AUTO(free) char *path = xasprintf("%s/%s" RT_LOG_ERROR_SUFFIX, c->s->exits_dir, c->record.id);
+    AUTO(buf_done) struct buf text = BUF_INIT(ERR_MSG_MAX);
+    int r = c->s->objects.observed ? PATH_ABSENT : file_read_optional(AT_FDCWD, path, &text, NULL);
+
+    if (r == PATH_PRESENT)
+        r = path_unlink(path, NULL);
+    if (r == 0)
+        exits_report(c, RT_EVENT_LOG_ERROR, buf_str(&text));
+    c->retries.report_log_error = errno_is_transient(r);
+    if (c->retries.report_log_error)
+        container_retry_later(c);
 }
 
 /* Resumes an operation that has waited for the exit. */
@@ -324,15 +348,18 @@ static void exits_ended(struct container *c, bool quiet)
 
     c->exited = true;
     c->kill_at_ms = 0;
+    c->retries.signal = 0;
     loop_timer_stop(&c->kill_timer);
     exits_unwatch_container(c);
+    if (c->init_fd >= 0)
+        (void)close(TAKE_FD(c->init_fd));
     /* In a private PID namespace, all processes die with the init process. In a shared one, they can survive it. */
     if (c->record.shares_pids)
         container_kill_cgroup(c);
     if (!quiet) {
         if (c->oom_killed)
-            exits_report(c, RT_EVENT_CONTAINER_OOM);
-        exits_report(c, RT_EVENT_CONTAINER_EXITED);
+            exits_report(c, RT_EVENT_CONTAINER_OOM, NULL);
+        exits_report(c, RT_EVENT_CONTAINER_EXITED, NULL);
     }
     list_each(t, &c->for_exit, struct rt_task, node)
         rt_task_later(t, exits_go_on);
@@ -342,101 +369,188 @@ static void ended_unseen(struct container *c, bool quiet)
 {
     if (!c->record.lost_wall_ns) {
         c->record.lost_wall_ns = clock_wall_ns();
-        (void)rt_object_save(c, NULL); /* If this fails, a restarted agent reports a later finish time. */
+        container_save(c);
     }
     c->ended_unseen = true;
     c->finished_wall_ns = c->record.lost_wall_ns;
     exits_ended(c, quiet);
 }
 
-/* Reads the error of a program that could not be executed. Such an error appears only at the start. */
-static void collect_refusal(struct container *c)
+/* Reads the files in the bundle that qualify an exit code. */
+static int collect_reason(struct container *c)
 {
-    AUTO(free) char *path = xasprintf("%s/refused", c->object.dir);
+    AUTO(free) char *refused = xasprintf("%s/refused", c->object.dir), *oom = xasprintf("%s/oom", c->object.dir);
     AUTO(buf_done) struct buf text = BUF_INIT(ERR_MSG_MAX);
+    /* An OOM kill of any process counts, regardless of how the init process exited. */
+    const int oom_file = path_presence(oom, NULL);
+    /* The error of a program that could not be executed appears only at the start. */
+    const int refusal = c->record.refused ? PATH_ABSENT : file_read_optional(AT_FDCWD, refused, &text, NULL);
 
-    if (!c->record.refused && file_read(AT_FDCWD, path, &text, NULL) == 0)
+    if (oom_file < 0 || refusal < 0)
+        return oom_file < 0 ? oom_file : refusal;
+    c->oom_killed = oom_file == PATH_PRESENT;
+    if (refusal == PATH_PRESENT)
         c->record.refused = arena_strdup(c->object.arena, buf_str(&text));
+    return 0;
 }
 
-bool exits_collect(struct container *c)
+/* A file without a valid exit code counts as absent. */
+static int collect_exit_file(struct container *c, const char *dir, const char *name)
 {
+    AUTO(free) char *path = xasprintf("%s/%s", dir, name);
     AUTO(buf_done) struct buf text = BUF_INIT(32);
-    char path[LIMIT_PATH_BYTES];
     struct stat st;
     int64_t code;
+    int r = stat(path, &st) < 0 ? -errno : file_read(AT_FDCWD, path, &text, NULL);
 
-    (void)snprintf(path, sizeof(path), "%s/%s", c->s->exits_dir, c->record.id);
-    if (stat(path, &st) < 0 || file_read(AT_FDCWD, path, &text, NULL) < 0)
-        return false;
+    if (r < 0)
+        return r == -ENOENT || r == -E2BIG ? PATH_ABSENT : r;
     if (str_to_i64(buf_str(&text), 0, 255, &code) < 0)
-        return false;
+        return PATH_ABSENT;
+    r = collect_reason(c);
+    if (r < 0)
+        return r;
     c->exit_code = (int)code;
-    collect_refusal(c);
     c->finished_wall_ns = (int64_t)st.st_mtim.tv_sec * NS_PER_S + st.st_mtim.tv_nsec;
-    (void)snprintf(path, sizeof(path), "%s/oom", c->object.dir);
-    /* An OOM kill of any process counts, regardless of how the init process exited. */
-    c->oom_killed = path_exists(path);
+    return PATH_PRESENT;
+}
+
+int exits_collect(struct container *c)
+{
+    return collect_exit_file(c, c->s->exits_dir, c->record.id);
+}
+
+void exits_write_file(struct container *c)
+{
+    AUTO(free) char *path = xasprintf("%s/%s", c->s->exits_dir, c->record.id), *text = xasprintf("%d", c->exit_code);
+
+    if (c->s->objects.observed)
+        return;
+    effect("exit file");
+    c->retries.write_exit_file = file_write_atomic(AT_FDCWD, path, text, strlen(text), 0600, 0, NULL) < 0;
+    if (c->retries.write_exit_file)
+        container_retry_later(c);
+}
+
+/* Since Linux 6.15, a pidfd keeps the exit status of a process that another one has reaped (PIDFD_GET_INFO). */
+static bool pidfd_exit_code(int pidfd, int *ret)
+{
+    enum { PIDFS_MAGIC = 0xff, GET_INFO = 11, INFO_EXIT = 1 << 3 };
+    struct {
+        uint64_t mask, cgroup_id;
+        uint32_t ids[11];
+        int32_t status;
+    } info = { .mask = INFO_EXIT };
+
+    if (ioctl(pidfd, _IOWR(PIDFS_MAGIC, GET_INFO, info), &info) < 0 || !(info.mask & INFO_EXIT))
+        return false;
+    *ret = WIFEXITED(info.status) ? WEXITSTATUS(info.status) : 128 + WTERMSIG(info.status);
     return true;
 }
 
-static void exits_observe(struct container *c, bool quiet);
+/* conmon exits if it cannot write an exit file. It writes a copy to the bundle first, and the kernel may know the code
+ * as well. The result is that of exits_collect(). */
+static int exits_recover(struct container *c)
+{
+    int r = collect_exit_file(c, c->object.dir, "exit");
+
+    if (r != PATH_ABSENT || c->init_fd < 0 || !pidfd_exit_code(c->init_fd, &c->exit_code))
+        return r;
+    c->finished_wall_ns = clock_wall_ns();
+    r = collect_reason(c);
+    if (r == 0)
+        exits_write_file(c);
+    return r;
+}
+
+static void exits_on_end(struct loop_fd *f, int events);
+
+static int watch_process(struct container *c, int64_t pid, uint64_t start_ticks)
+{
+    const int r = pid > 0 ? proc_open((pid_t)pid, start_ticks, &c->watch_fd) : -ESRCH;
+
+    if (r < 0)
+        return r;
+    loop_fd_init(&c->watch, c->s->loop, "container supervisor", exits_on_end);
+    return loop_fd_start(&c->watch, c->watch_fd, LOOP_READ);
+}
+
+/* Returns -ESRCH if the monitor is gone. */
+static int watch_monitor(struct container *c)
+{
+    if (container_method(c)->monitor == RT_MONITOR_CONMON && c->init_fd < 0) {
+        const int r = proc_open((pid_t)c->record.pid, c->record.pid_start_ticks, &c->init_fd);
+
+        if (r < 0 && r != -ESRCH)
+            return r;
+    }
+    return watch_process(c, c->record.conmon_pid, c->record.conmon_start_ticks);
+}
+
+/* Handles a container that has neither a monitor nor an exit file. */
+static int watch_unsupervised(struct container *c, bool quiet)
+{
+    int r = watch_process(c, c->record.pid, c->record.pid_start_ticks);
+
+    if (r == 0 && !c->supervisor_lost) {
+        c->supervisor_lost = true;
+        if (!quiet)
+            exits_report(c, RT_EVENT_SUPERVISOR_LOST, NULL);
+    }
+    if (r != -ESRCH)
+        return r;
+    r = c->supervisor_lost ? PATH_ABSENT : exits_recover(c);
+    if (r == PATH_PRESENT)
+        exits_ended(c, quiet);
+    else if (r == PATH_ABSENT)
+        ended_unseen(c, quiet);
+    return r < 0 ? r : 0;
+}
+
+/* The monitor is checked before the exit file, because it writes that file just before it exits. */
+static int exits_check(struct container *c, bool monitor_gone, bool quiet)
+{
+    const int monitor = monitor_gone ? -ESRCH : watch_monitor(c);
+    const int exit_file = exits_collect(c);
+
+    if (exit_file == PATH_PRESENT) {
+        exits_ended(c, quiet);
+        return 0;
+    }
+    if (exit_file < 0)
+        return exit_file;
+    if (monitor != -ESRCH)
+        return monitor;
+    return c->record.refused ? 0 : watch_unsupervised(c, quiet);
+}
+
+static void exits_observe(struct container *c, bool monitor_gone, bool quiet)
+{
+    if (c->exited || !c->record.made)
+        return;
+    exits_unwatch_container(c);
+    c->retries.watch = exits_check(c, monitor_gone || c->supervisor_lost, quiet) < 0;
+    if (!c->retries.watch)
+        return;
+    exits_unwatch_container(c);
+    container_retry_later(c);
+}
 
 static void exits_on_end(struct loop_fd *f, int events)
 {
+    struct container *c = container_of(f, struct container, watch);
+
     (void)events;
-    exits_observe(container_of(f, struct container, watch), false);
-}
-
-static void watch_process(struct container *c, int pidfd)
-{
-    exits_unwatch_container(c);
-    c->watch_fd = pidfd;
-    loop_fd_init(&c->watch, c->s->loop, "container supervisor", exits_on_end);
-    (void)loop_fd_start(&c->watch, pidfd, LOOP_READ);
-}
-
-/* Updates the container's state after a watched process has exited, or if it is unknown which processes are alive. */
-static void exits_observe(struct container *c, bool quiet)
-{
-    int fd = -1;
-
-    if (c->exited)
-        return;
-    if (exits_collect(c)) {
-        exits_ended(c, quiet);
-        return;
-    }
-    if (c->record.refused) {
-        exits_unwatch_container(c);
-        return;
-    }
-    if (proc_open((pid_t)c->record.pid, c->record.pid_start_ticks, &fd) < 0) {
-        ended_unseen(c, quiet);
-        return;
-    }
-    watch_process(c, fd);
+    /* A process that nobody reaps stays a zombie, and its pidfd would fire again at once. */
     if (c->supervisor_lost)
-        return;
-    c->supervisor_lost = true;
-    if (!quiet)
-        exits_report(c, RT_EVENT_SUPERVISOR_LOST);
+        ended_unseen(c, false);
+    else
+        exits_observe(c, true, false);
 }
 
 void exits_watch_container(struct container *c, bool quiet)
 {
-    int fd = -1;
-
-    if (c->exited || !c->record.made)
-        return;
-    if (exits_collect(c)) {
-        exits_ended(c, quiet);
-        return;
-    }
-    if (c->record.conmon_pid > 0 && proc_open((pid_t)c->record.conmon_pid, c->record.conmon_start_ticks, &fd) == 0)
-        watch_process(c, fd);
-    else
-        exits_observe(c, quiet);
+    exits_observe(c, false, quiet);
 }
 
 void exits_unwatch_container(struct container *c)
@@ -448,11 +562,16 @@ void exits_unwatch_container(struct container *c)
     c->watch_fd = -1;
 }
 
+/* After an error, the monitor's pidfd triggers the next attempt. */
 static void on_exit_file(struct rt_supervisor *s, const char *name)
 {
-    struct container *c = map_get(&s->objects.by_id, name);
+    const bool log_error = str_has_suffix(name, RT_LOG_ERROR_SUFFIX);
+    AUTO(free) char *id = xstrndup(name, strlen(name) - (log_error ? strlen(RT_LOG_ERROR_SUFFIX) : 0));
+    struct container *c = map_get(&s->objects.by_id, id);
 
-    if (c && c->record.made && !c->exited && exits_collect(c))
+    if (c && log_error)
+        exits_report_log_error(c);
+    else if (c && c->record.made && !c->exited && exits_collect(c) == PATH_PRESENT)
         exits_ended(c, false);
 }
 

@@ -68,6 +68,12 @@ struct rt_supervisor {
     int null_fd;       /* exec.c: /dev/null on a read-only mount; -1 until it is needed */
 };
 
+/* The steps that have failed and are retried, because no caller would repeat them. */
+struct container_retries {
+    int signal; /* 0: none */
+    bool save, kill_cgroup, move_monitor, watch, write_exit_file, report_log_error;
+};
+
 struct container {
     struct rt_object object; /* first */
     struct container_record record;
@@ -82,9 +88,13 @@ struct container {
     bool start_asked;  /* Start was called, so a refused container is EXITED. */
     int watch_fd;      /* pidfd of the monitor, or of the container if the monitor has died; -1: none */
     struct loop_fd watch;
+    int init_fd;          /* pidfd of the container under conmon, which may lose the exit code; -1: none */
     struct list for_exit; /* the operations that wait for the exit */
     struct loop_timer kill_timer;
     int64_t kill_at_ms; /* the time of the SIGKILL on the boot clock; 0: no stop is in progress */
+    struct container_retries retries;
+    struct loop_timer retry_timer;
+    struct list jobs; /* container.c: the background jobs that are in progress */
 };
 
 /* ---- monitor.c: one command of the OCI runtime, called without a monitor ---- */
@@ -103,8 +113,9 @@ char **runtime_command_line(const struct rt_supervisor *s, const char *runtime, 
 /* args is NULL-terminated and follows the verb. fn is not called if this returns an error. */
 int runtime_command_start(struct runtime_command *c, const struct rt_supervisor *s, const char *runtime,
                           const char *verb, const char *const *args, runtime_command_fn fn, struct err *err);
-/* Returns true if the runtime reports the container as started or exited, and false if that is unknown. Blocking. */
-bool runtime_command_has_started(const struct rt_supervisor *s, const char *runtime, const char *id);
+/* Returns 1 if the runtime reports the container as started or exited, 0 if it does not, and an error if it could not
+ * be queried. Blocking. */
+int runtime_command_has_started(const struct rt_supervisor *s, const char *runtime, const char *id);
 /* Extracts the message from the last line of a runtime's log, without fields such as "time=" and "level=". It changes
  * text, and the result points into it. Pure. */
 const char *runtime_command_message(char *text);
@@ -171,7 +182,7 @@ struct container_operation {
     unsigned pending; /* the number of parallel steps that have not finished */
     /* start */
     bool begun_before; /* An earlier agent has called start, which may still be running. */
-    bool has_started;
+    int has_started;   /* the result of runtime_command_has_started() */
     /* stop */
     int64_t grace_ms;
     /* update, stats */
@@ -189,13 +200,16 @@ const struct rt_method *container_method(const struct container *c); /* Pure */
 void container_wait_for_exit(struct rt_operation *o, rt_operation_fn next);
 /* Sends a signal to the init process. Returns -ESRCH if it has exited. */
 int container_signal(const struct container *c, int signum);
-void container_kill(struct container *c); /* Sends SIGKILL immediately. */
+void container_kill(struct container *c); /* Sends SIGKILL immediately, and retries that until it succeeds. */
+/* Runs the steps in c->retries after a pause. */
+void container_retry_later(struct container *c);
+void container_save(struct container *c); /* Writes the record, and retries that until it succeeds. */
 /* Gives the pipes among the standard streams of process pid to the container's user, so that it can open /dev/stderr.
  * This is needed only in a user namespace; elsewhere the runtime does it. */
 void container_chown_pipes(const struct container *c, pid_t pid);
 /* Kills all remaining processes of the container's cgroup, on a worker. */
-void container_kill_cgroup(const struct container *c);
-void container_move_monitor(const struct container *c); /* Moves the monitor into its v2 cgroup, on a worker. */
+void container_kill_cgroup(struct container *c);
+void container_move_monitor(struct container *c); /* Moves the monitor into its v2 cgroup, on a worker. */
 
 /* ---- supervise.c: detects the exit of a container or of its monitor ---- */
 int exits_watch(struct rt_supervisor *s, struct err *err);
@@ -204,7 +218,10 @@ void exits_unwatch(struct rt_supervisor *s);
  * events. */
 void exits_watch_container(struct container *c, bool quiet);
 void exits_unwatch_container(struct container *c);
-bool exits_collect(struct container *c); /* Reads exits/ID, and returns false if that does not exist. */
+/* Reads exits/ID into c. Returns PATH_PRESENT, PATH_ABSENT or an error. */
+int exits_collect(struct container *c);
+void exits_write_file(struct container *c);       /* Stores an exit code that the monitor has failed to store. */
+void exits_report_log_error(struct container *c); /* Reports the monitor's log error, if there is one. */
 
 /* ---- create.c, remove.c: the callbacks that struct rt_kind documents ---- */
 const void *container_copy_config(struct arena *a, const void *config);

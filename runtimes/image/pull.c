@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "base/work.h"
 #include "local.h"
@@ -210,7 +211,7 @@ static int write_blobs(struct pull *p, struct err *err)
             continue;
         AUTO(free) char *path = blob_file_path(p->opts.store->root, l->record.digest);
         effect("image.blob");
-        if (!path_exists(path) && rename(l->blob_path, path) < 0)
+        if (path_presence(path, NULL) != PATH_PRESENT && rename(l->blob_path, path) < 0)
             return err_errno(err, errno, "rename to %s", path);
         rc = hold_written(p, TAKE_PTR(path), err);
     }

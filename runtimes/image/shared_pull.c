@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "images.h"
 
@@ -118,7 +119,7 @@ static int trust_of(const struct images *m, const char *domain, struct http_tls 
     AUTO(buf_done) struct buf pem = BUF_INIT(LIMIT_IMAGE_CA_BYTES);
     AUTO(free) char *path = xasprintf("%s/%s/ca.crt", str_or(m->certs_dir, ""), domain);
     *ret_tls = NULL;
-    if (!m->certs_dir || !path_exists(path))
+    if (!m->certs_dir || path_presence(path, NULL) == PATH_ABSENT)
         return 0;
     int rc = file_read(AT_FDCWD, path, &pem, err);
     struct http_tls_opts opts = { .ca = pem.data, .ca_len = pem.len };

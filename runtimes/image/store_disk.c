@@ -17,7 +17,9 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "store.h"
 
 #define TURN_WAIT_MS   30000
@@ -89,36 +91,47 @@ bool store_record_lost(const struct image_record *r)
     return !whole;
 }
 
-static bool read_blob(const char *root, const char *digest, struct buf *ret)
+/* Returns -ENOENT also for a blob that does not match its digest. */
+static int read_blob(const char *root, const char *digest, struct buf *ret)
 {
     AUTO(free) char *path = blob_file_path(root, digest);
-    return file_read(AT_FDCWD, path, ret, NULL) == 0 && digest_matches(digest, buf_str(ret), ret->len);
+    const int rc = file_read(AT_FDCWD, path, ret, NULL);
+    return rc == 0 && !digest_matches(digest, buf_str(ret), ret->len) ? -ENOENT : rc;
 }
 
-/* NULL: something of it is missing, or the disk may not have kept it. It will be pulled again. */
-static struct snapshot *read_image(const char *root, const struct image_record *r)
+static int check_layers(const char *root, const struct image_record *r)
+{
+    for (size_t i = 0; i < r->layers.len; i++) {
+        const struct image_layer_record *l = &r->layers.items[i];
+        if (!l->chain && !l->digest)
+            return -ENOENT;
+        AUTO(free) char *path = l->chain ? layer_dir_path(root, l->chain) : blob_file_path(root, l->digest);
+        const int rc = path_presence(path, NULL);
+        if (rc != PATH_PRESENT)
+            return rc < 0 ? rc : -ENOENT;
+    }
+    return 0;
+}
+
+/* NULL: something of it is missing, or the disk may not have kept it. It will be pulled again. *ret_code has the error
+ * of a read that failed. */
+static struct snapshot *read_image(const char *root, const struct image_record *r, int *ret_code)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     AUTO(buf_done) struct buf config = BUF_INIT(LIMIT_IMAGE_CONFIG_BYTES);
     AUTO(buf_done) struct buf document = BUF_INIT(LIMIT_IMAGE_MANIFEST_BYTES);
     struct image_document manifest = { .config = NULL };
     struct image_spec spec = { .os = NULL };
-    if (store_record_lost(r))
-        return NULL;
-    for (size_t i = 0; i < r->layers.len; i++) {
-        const struct image_layer_record *l = &r->layers.items[i];
-        if (!l->chain && !l->digest)
-            return NULL;
-        AUTO(free) char *path = l->chain ? layer_dir_path(root, l->chain) : blob_file_path(root, l->digest);
-        if (!path_exists(path))
-            return NULL;
-    }
-    if (!read_blob(root, r->config_digest, &config) ||
-        (!r->artifact_type && manifest_decode_spec(buf_str(&config), config.len, arena, &spec, NULL) < 0))
+    int rc = store_record_lost(r) ? -ENOENT : check_layers(root, r);
+    if (rc == 0)
+        rc = read_blob(root, r->config_digest, &config);
+    if (rc == 0 && r->manifest_digest)
+        rc = read_blob(root, r->manifest_digest, &document);
+    *ret_code = rc;
+    if (rc < 0 || (!r->artifact_type && manifest_decode_spec(buf_str(&config), config.len, arena, &spec, NULL) < 0))
         return NULL;
     if (r->manifest_digest &&
-        (!read_blob(root, r->manifest_digest, &document) ||
-         manifest_decode(buf_str(&document), document.len, arena, &manifest, NULL) < 0 || manifest_is_index(&manifest)))
+        (manifest_decode(buf_str(&document), document.len, arena, &manifest, NULL) < 0 || manifest_is_index(&manifest)))
         return NULL;
     return snapshot_new(root, r, r->manifest_digest ? &manifest : NULL, r->artifact_type ? NULL : &spec);
 }
@@ -133,9 +146,15 @@ int store_read_images(const char *root, int root_fd, struct image_set *ret_set, 
         if (rc < 0)
             return rc;
         set.items = xcalloc(index.images.len + 1, sizeof(struct snapshot *));
-        for (size_t i = 0; i < index.images.len; i++)
-            if ((set.items[set.len] = read_image(root, &index.images.items[i])))
+        /* An image with a bad disk block is pulled again, but a shortage says nothing about any image. */
+        for (size_t i = 0; i < index.images.len && !errno_is_shortage(rc); i++)
+            if ((set.items[set.len] = read_image(root, &index.images.items[i], &rc)))
                 set.len++;
+        if (errno_is_shortage(rc)) {
+            image_set_done(&set);
+            (void)close(TAKE_FD(*ret_fd));
+            return err_errno(err, -rc, "read the images");
+        }
         /* What is missing may have been taken away while we read: then there is a newer index. */
         if (set.len == index.images.len || tries == READ_TRIES_MAX || store_is_index(root_fd, *ret_fd)) {
             *ret_set = set;

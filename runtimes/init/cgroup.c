@@ -66,7 +66,11 @@ static int create_with_limits(const struct oci_resources *r, const char *path, c
     if (read_device_rules(r, rules, err) < 0 || rt_cgroups_open(&config, &all, err) < 0)
         return err->code;
     /* All processes of the cgroup are killed with the container, so a cgroup that is in use is refused. */
-    if (rt_cgroup_exists(all, path) && rt_cgroup_usage(all, path, &usage, NULL) == 0 && usage.pids > 0)
+    const int code = rt_cgroup_usage(all, path, &usage, err);
+    if (code < 0 && code != -ENOENT)
+        return code;
+    err_clear(err);
+    if (code == 0 && usage.pids > 0)
         return err_set(err, -EEXIST, "linux.cgroupsPath: the cgroup %s already has processes", path);
     if (rt_cgroup_make(all, path, &limits, err) < 0 ||
         rt_cgroup_make_rest(all, path, rules, r->devices.len, false, err) < 0)

@@ -46,15 +46,16 @@ static int command_state(const struct init_options *o, struct err *err)
     AUTO(buf_done) struct buf text = BUF_TEXT;
     struct json_writer w = JSON_WRITER(&text);
     struct init_state s;
-    enum init_status status;
 
     if (read_state(o, &arena, &s, err) < 0)
         return err->code;
-    status = init_state_status(o->root, &s);
+    const int status = init_state_status(o->root, &s, err);
+    if (status < 0)
+        return status;
     json_write_object(&w);
     json_write_key_string(&w, "ociVersion", "1.0.2");
     json_write_key_string(&w, "id", s.id);
-    json_write_key_string(&w, "status", init_status_name(status));
+    json_write_key_string(&w, "status", init_status_name((enum init_status)status));
     json_write_key_int(&w, "pid", status == INIT_STOPPED ? 0 : s.pid);
     json_write_key_string(&w, "bundle", s.bundle);
     json_write_end(&w);
@@ -93,7 +94,6 @@ static int command_kill(const struct init_options *o, struct err *err)
 static int command_delete(const struct init_options *o, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = NULL;
-    enum init_status status = INIT_STOPPED;
     struct init_state s;
     int r = read_state(o, &arena, &s, err);
 
@@ -102,13 +102,19 @@ static int command_delete(const struct init_options *o, struct err *err)
         /* An interrupted "create" has taken the process with it. */
         return init_state_remove(o->root, o->id, err);
     }
-    if (r == 0 && !o->force)
-        status = init_state_status(o->root, &s);
-    if (status != INIT_STOPPED)
-        return err_set(err, -EBUSY, "container %s is %s: use --force to kill it", o->id, init_status_name(status));
     if (r < 0)
         return r;
-    if (init_state_signal(&s, SIGKILL, NULL) == 0 && !init_state_wait(&s, DELETE_WAIT_MS))
+    const int status = o->force ? INIT_STOPPED : init_state_status(o->root, &s, err);
+    if (status < 0)
+        return status;
+    if (status != INIT_STOPPED)
+        return err_set(err, -EBUSY, "container %s is %s: use --force to kill it", o->id,
+                       init_status_name((enum init_status)status));
+    r = init_state_signal(&s, SIGKILL, err);
+    if (r < 0 && r != -ESRCH)
+        return r;
+    err_clear(err);
+    if (r == 0 && !init_state_wait(&s, DELETE_WAIT_MS))
         return err_set(err, -ETIMEDOUT, "container %s did not exit after SIGKILL", o->id);
     init_cgroup_remove(s.cgroup);
     return init_state_remove(o->root, o->id, err);

@@ -45,8 +45,11 @@ static int set_up_cgroup(struct init_process *init, struct err *err)
 static int record_process(struct init_process *init, struct err *err)
 {
     init->state.pid = init->pid;
-    if (proc_start_time(init->pid, &init->state.start_ticks) < 0)
-        return err_set(err, -ESRCH, "the container's process has exited");
+    const int r = proc_start_time(init->pid, &init->state.start_ticks);
+    if (r == -ESRCH)
+        return err_set(err, r, "the container's process has exited");
+    if (r < 0)
+        return err_errno(err, -r, "read the start time of the container's process");
     return init_state_write(init->options->root, &init->state, err);
 }
 

@@ -93,70 +93,81 @@ static int open_process(const struct init_state *s, int *ret_fd)
     if (r < 0)
         return r;
     end.fd = fd;
-    if (poll(&end, 1, 0) != 0)
-        return -ESRCH;
+    r = poll(&end, 1, 0);
+    if (r != 0)
+        return r < 0 ? -errno : -ESRCH;
     *ret_fd = TAKE_FD(fd);
     return 0;
 }
 
-/* Opens the FIFO for writing, and sets *ret_waiting if it is empty. Returns -ENXIO if it has no reader. */
-static int open_fifo(const char *root, const char *id, int *ret_fd, bool *ret_waiting)
+/* Opens the FIFO on which the init process waits for its start. Returns -ESRCH if the process has exited, and -EALREADY
+ * if it has been started: then the FIFO has no reader, or holds a byte. */
+static int open_fifo(const char *root, const struct init_state *s, int *ret_fd)
 {
-    AUTO(free) char *path = path_in(root, id, "start");
-    AUTO(close) int fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+    AUTO(free) char *path = path_in(root, s->id, "start");
+    AUTO(close) int process = -1;
+    const int r = open_process(s, &process);
     int unread = 0;
 
+    if (r < 0)
+        return r;
+    AUTO(close) int fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0 || ioctl(fd, FIONREAD, &unread) < 0)
-        return -errno;
-    *ret_waiting = unread == 0;
+        return errno == ENXIO || errno == ENOENT ? -EALREADY : -errno;
+    if (unread > 0)
+        return -EALREADY;
     *ret_fd = TAKE_FD(fd);
     return 0;
 }
 
-enum init_status init_state_status(const char *root, const struct init_state *s)
+int init_state_status(const char *root, const struct init_state *s, struct err *err)
 {
-    AUTO(close) int process = -1;
     AUTO(close) int fifo = -1;
-    bool waiting = false;
 
     if (s->pid == 0)
         return INIT_CREATING;
-    if (open_process(s, &process) < 0)
+    const int r = open_fifo(root, s, &fifo);
+    if (r == -ESRCH)
         return INIT_STOPPED;
-    return open_fifo(root, s->id, &fifo, &waiting) == 0 && waiting ? INIT_CREATED : INIT_RUNNING;
+    if (r == -EALREADY)
+        return INIT_RUNNING;
+    return r < 0 ? err_errno(err, -r, "read the status of container %s", s->id) : INIT_CREATED;
 }
 
 int init_state_start(const char *root, const struct init_state *s, struct err *err)
 {
-    AUTO(close) int process = -1;
     AUTO(close) int fifo = -1;
-    bool waiting = false;
+    int r = open_fifo(root, s, &fifo);
 
-    if (open_process(s, &process) < 0)
-        return err_set(err, -ESRCH, "container %s has exited", s->id);
-    if (open_fifo(root, s->id, &fifo, &waiting) < 0 || !waiting)
-        return err_set(err, -EALREADY, "container %s is already running", s->id);
-    if (write(fifo, "s", 1) != 1)
-        return err_errno(err, errno, "start container %s", s->id);
-    return 0;
+    if (r == -ESRCH)
+        return err_set(err, r, "container %s has exited", s->id);
+    if (r == -EALREADY)
+        return err_set(err, r, "container %s is already running", s->id);
+    if (r == 0 && write(fifo, "s", 1) != 1)
+        r = -errno;
+    return r < 0 ? err_errno(err, -r, "start container %s", s->id) : 0;
 }
 
 int init_state_signal(const struct init_state *s, int signum, struct err *err)
 {
     AUTO(close) int process = -1;
+    int r = open_process(s, &process);
 
-    if (open_process(s, &process) < 0 || syscall(SYS_pidfd_send_signal, process, signum, NULL, 0) < 0)
-        return err_set(err, -ESRCH, "container %s is not running", s->id);
-    return 0;
+    if (r == 0 && syscall(SYS_pidfd_send_signal, process, signum, NULL, 0) < 0)
+        r = -errno;
+    if (r == -ESRCH)
+        return err_set(err, r, "container %s is not running", s->id);
+    return r < 0 ? err_errno(err, -r, "signal container %s", s->id) : 0;
 }
 
 bool init_state_wait(const struct init_state *s, int timeout_ms)
 {
     AUTO(close) int process = -1;
     struct pollfd end = { .events = POLLIN };
+    const int r = open_process(s, &process);
 
-    if (open_process(s, &process) < 0)
-        return true;
+    if (r < 0)
+        return r == -ESRCH;
     end.fd = process;
     return poll(&end, 1, timeout_ms) > 0;
 }

@@ -23,6 +23,7 @@
 #include "base/file.h"
 #include "base/ip.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "netlink.h"
 #include "network/services.h"
@@ -365,7 +366,7 @@ static void mac_of(uint32_t address, uint8_t mac[6])
 static int set_ipv6(const char *link, const char *name, const char *value, struct err *err)
 {
     AUTO(free) char *path = xasprintf("/proc/sys/net/ipv6/conf/%s/%s", link, name);
-    return path_exists(path) ? file_write_value(AT_FDCWD, path, value, err) : 0;
+    return path_presence(path, NULL) != PATH_ABSENT ? file_write_value(AT_FDCWD, path, value, err) : 0;
 }
 
 static int is_forwarding(bool *ret, struct err *err)

@@ -18,6 +18,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "netlink.h"
 #include "network_internal.h"
@@ -265,7 +266,7 @@ static int delete_by(struct net_op *op, const struct json_raw *text, struct err 
         return rc;
     fill_chain(op, CNI_DEL, config);
     op->chain.fn = deleted;
-    op->chain.request.netns_path = netns_path && path_exists(netns_path) ? netns_path : "";
+    op->chain.request.netns_path = netns_path && path_presence(netns_path, NULL) != PATH_ABSENT ? netns_path : "";
     if (cni_version_compare(config->version, "0.4.0") >= 0)
         op->chain.request.prev_result = r->cni_result;
     cni_chain_start(&op->chain);

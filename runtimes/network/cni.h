@@ -99,6 +99,7 @@ struct cni_found {       /* immutable */
     struct arena *arena; /* NULL: nothing */
     struct cni_config *config;
     char message[ERR_MSG_MAX]; /* "" or why there is none */
+    bool incomplete;           /* A transient error has prevented a result. */
 };
 
 /* Blocking. Files are *.conflist, *.conf and *.json. */

@@ -10,11 +10,14 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "cni.h"
 
 enum { SETTLE_MS = 50, FILES_MAX = 1000 };
 
 /* ---- finding ---- */
+
+enum { RETRY_MS = 1000 };
 
 static int cni_watch_collect(int dirfd, const char *name, void *user)
 {
@@ -47,14 +50,15 @@ void cni_find(const char *dir, struct cni_found *ret)
 {
     AUTO(strv_free) char **names = strv_new();
     struct cni_found found = { .config = NULL };
-    (void)path_each(dir, cni_watch_collect, &names, NULL); /* unreadable is as good as empty */
+    found.incomplete = errno_is_transient(path_each(dir, cni_watch_collect, &names, NULL));
     (void)snprintf(found.message, sizeof(found.message), "no configuration in %s", dir);
     strv_sort(names);
-    for (size_t i = 0; i < strv_len(names) && !found.arena; i++) {
+    for (size_t i = 0; i < strv_len(names) && !found.arena && !found.incomplete; i++) {
         AUTO(free) char *path = xasprintf("%s/%s", dir, names[i]);
         struct err err = ERR_INIT;
         if (read_config(path, &found, &err) < 0 && i == 0)
             (void)snprintf(found.message, sizeof(found.message), "%.300s: %.600s", path, err.msg);
+        found.incomplete = errno_is_transient(err.code); /* The next file would be another network. */
     }
     if (found.arena)
         found.message[0] = '\0';
@@ -79,6 +83,11 @@ static void cni_watch_on_read(struct worker_job *job)
     bool changed = both ? !str_eq(old.config->text.text, w->next.config->text.text)
                         : one || !str_eq(old.message, w->next.message);
     w->reading = false;
+    if (w->next.incomplete) { /* The previous configuration stays in use. */
+        if (!w->stopped)
+            loop_timer_start(&w->settle, RETRY_MS);
+        return;
+    }
     w->found = w->next;
     arena_unref(old.arena);
     if (w->again && !w->stopped)
@@ -145,6 +154,8 @@ int cni_watch_start(struct cni_watch *w, struct loop *loop, const char *dir, cni
     if (r < 0)
         return r;
     cni_find(dir, &w->found); /* after watching: no gap */
+    if (w->found.incomplete)
+        loop_timer_start(&w->settle, RETRY_MS);
     return 0;
 }
 

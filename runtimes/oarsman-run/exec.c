@@ -58,9 +58,14 @@ static int read_command(const struct init_options *o, struct arena *arena, struc
         read_process(o->process, arena, &c->process, err) < 0 ||
         run_privileges_read(&c->process, &c->bundle.privileges.seccomp, &c->privileges, err) < 0)
         return err->code;
-    if (init_state_status(o->root, &state) != INIT_RUNNING ||
-        proc_open((pid_t)state.pid, state.start_ticks, &c->pidfd) < 0)
-        return err_set(err, -ESRCH, "container %s is not running", o->id);
+    const int status = init_state_status(o->root, &state, err);
+    if (status < 0)
+        return status;
+    const int r = status == INIT_RUNNING ? proc_open((pid_t)state.pid, state.start_ticks, &c->pidfd) : -ESRCH;
+    if (r == -ESRCH)
+        return err_set(err, r, "container %s is not running", o->id);
+    if (r < 0)
+        return err_errno(err, -r, "open the process of container %s", o->id);
     files = json_map_get(&c->bundle.config.annotations, RUN_BUNDLE_CGROUP_PROCS);
     if (init_cgroup_open(&c->bundle.config, files, NULL, &c->cgroup, err) < 0)
         return err->code;

@@ -46,6 +46,7 @@ static void write_lines(struct run_log *log, struct iovec *parts, int len)
     if (n == (ssize_t)want)
         return;
     log->lost += want;
+    log->error = n < 0 ? errno : ENOSPC;
     if (n > 0 && fstat(log->fd, &st) == 0)
         (void)!ftruncate(log->fd, st.st_size - n);
 }
@@ -138,6 +139,8 @@ void run_log_write(struct run_log *log, enum run_log_stream stream, const char *
 
 void run_log_flush(struct run_log *log, enum run_log_stream stream)
 {
+    if (log->lost > 0)
+        report_lost_bytes(log);
     if (log->pending_len[stream] > 0)
         write_pending(log, stream, 'P', "", 0);
 }

@@ -32,7 +32,9 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "rt/attach.h"
+#include "rt/log_error.h"
 #include "run.h"
 
 enum { CLIENTS_MAX = LIMIT_ATTACH_CLIENTS, CHUNK_BYTES = RT_PACKET_BYTES, HANGUP_MS = 100 };
@@ -58,6 +60,8 @@ struct monitor {
     bool tty;
     bool tty_hung_up; /* No process has the terminal open. It is polled again after HANGUP_MS. */
     int oom_fd;       /* the cgroup file that counts OOM kills; -1: none */
+    int exit_fd;      /* the reserved exit file */
+    bool log_error_reported;
     int control_fd, attach_fd;
     struct client clients[CLIENTS_MAX];
     size_t clients_len;
@@ -112,6 +116,17 @@ static void accept_client(struct monitor *v)
 
 /* ---- the container's output ---- */
 
+/* Notifies the agent of the first output that was lost. A notification that fails is retried with the next output. */
+static void report_log_error(struct monitor *v)
+{
+    if (!v->log.error || v->log_error_reported)
+        return;
+    AUTO(free) char *path = xasprintf("%s/%s" RT_LOG_ERROR_SUFFIX, v->s->exit_dir, v->s->options.id);
+    const char *text = strerror(v->log.error);
+
+    v->log_error_reported = file_write_atomic(AT_FDCWD, path, text, strlen(text), 0600, 0, NULL) == 0;
+}
+
 static void send_to_clients(struct monitor *v, const char *packet, size_t len)
 {
     for (size_t i = v->clients_len; i-- > 0;) {
@@ -136,6 +151,7 @@ static size_t read_stream(struct monitor *v, int stream)
     if (n > 0) {
         packet[0] = stream == STREAM_OUT ? RT_PACKET_STDOUT : RT_PACKET_STDERR;
         run_log_write(&v->log, log_stream, packet + 1, (size_t)n);
+        report_log_error(v);
         send_to_clients(v, packet, (size_t)n + 1);
         return (size_t)n;
     }
@@ -257,8 +273,9 @@ static void handle_start_result(struct monitor *v)
     char text[ERR_MSG_MAX];
     ssize_t n = read(v->init->sync_fd, text, sizeof(text));
 
-    if (n > 0)
-        (void)file_write_atomic(AT_FDCWD, "refused", text, (size_t)n, 0600, 0, NULL);
+    /* Without the file, the container is reported as an ordinary failure, and its log has the reason. */
+    if (n > 0 && file_write_atomic(AT_FDCWD, "refused", text, (size_t)n, 0600, 0, NULL) < 0)
+        run_log_write(&v->log, RUN_LOG_STDERR, text, (size_t)n);
     (void)close(v->init->sync_fd);
     v->init->sync_fd = -1;
 }
@@ -339,6 +356,7 @@ static void drain_output(struct monitor *v)
             total += n;
     run_log_flush(&v->log, RUN_LOG_STDOUT);
     run_log_flush(&v->log, RUN_LOG_STDERR);
+    report_log_error(v);
 }
 
 static bool was_oom_killed(const struct monitor *v)
@@ -358,16 +376,12 @@ static void report_exit(const struct monitor *v)
 {
     AUTO(free) char *path = xasprintf("%s/%s", v->s->exit_dir, v->s->options.id);
     siginfo_t end = { .si_pid = 0 };
-    char code[16];
-    int len;
 
     signal_target = 0;
     while (waitid(P_PIDFD, (id_t)v->init->pidfd, &end, WEXITED) < 0 && errno == EINTR)
         ;
-    len = snprintf(code, sizeof(code), "%d", end.si_code == CLD_EXITED ? end.si_status : 128 + end.si_status);
-    if (was_oom_killed(v))
-        (void)file_write_atomic(AT_FDCWD, "oom", "", 0, 0600, 0, NULL);
-    (void)file_write_atomic(AT_FDCWD, path, code, (size_t)len, 0600, 0, NULL);
+    run_exit_file_write(v->exit_fd, path, end.si_code == CLD_EXITED ? end.si_status : 128 + end.si_status,
+                        was_oom_killed(v));
 }
 
 /* ---- startup ---- */
@@ -449,6 +463,7 @@ static int create_container_process(struct monitor *v, struct err *err)
         *init = run_init_process(&plan, &v->s->options);
     }
     if (open_pipes(v, &plan, err) < 0 || run_log_open(&v->log, err) < 0 || open_sockets(v, err) < 0 ||
+        run_exit_file_reserve(&v->exit_fd, err) < 0 ||
         (v->s->runtime ? run_call_runtime(v->s, plan.streams, init, err) : init_spawn(init, err)) < 0)
         return err->code;
     for (int i = 0; i < STREAMS; i++)
@@ -461,15 +476,18 @@ static int create_container_process(struct monitor *v, struct err *err)
     return 0;
 }
 
-static void report_to_caller(const struct run_monitor *s, int64_t pid, const char *message)
+/* err is NULL on success. "retry" marks an error that is caused by the machine and not by the container. */
+static void report_to_caller(const struct run_monitor *s, int64_t pid, const struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_TEXT;
     struct json_writer w = JSON_WRITER(&text);
 
     json_write_object(&w);
     json_write_key_int(&w, "data", pid);
-    if (message)
-        json_write_key_string(&w, "message", message);
+    if (err)
+        json_write_key_string(&w, "message", err->msg);
+    if (err && errno_is_shortage(err->code))
+        json_write_key_bool(&w, "retry", true);
     json_write_end(&w);
     buf_putc(&text, '\n');
     if (s->sync_fd < 0)
@@ -501,7 +519,7 @@ int run_monitor(struct run_monitor *s)
     struct err err = ERR_INIT;
 
     if (create_container_process(&v, &err) < 0) {
-        report_to_caller(s, -1, err.msg);
+        report_to_caller(s, -1, &err);
         return 1;
     }
     forward_signals(init.pid);

@@ -130,19 +130,25 @@ int run_create_command(const struct init_options *o, struct err *err);
 /* ---- exec.c ---- */
 int run_exec_command(const struct init_options *o, struct err *err);
 
+/* ---- exit_file.c ---- */
+int run_exit_file_reserve(int *ret_fd, struct err *err);
+/* Publishes the exit code at path. It blocks until that has succeeded or cannot succeed. fd is the reserved file. */
+void run_exit_file_write(int fd, const char *path, int exit_code, bool oom_killed);
+
 /* ---- log.c: the container's log, in the format of the CRI ---- */
 enum run_log_stream { RUN_LOG_STDOUT, RUN_LOG_STDERR, RUN_LOG_STREAMS };
 struct run_log {
     const char *path;
     int fd;
     uint64_t lost;                       /* bytes that could not be written; the log reports them as soon as it can */
+    int error;                           /* the errno of the last failed write; 0: none has failed */
     size_t pending_len[RUN_LOG_STREAMS]; /* bytes of a line that has no end yet; a process has one log */
 };
 int run_log_open(struct run_log *log, struct err *err); /* Also reopens the log after a rotation. */
 /* Writes the complete lines, and keeps the rest for the next call. Only a line of more than
  * LIMIT_CONTAINER_LOG_RECORD_BYTES is split into partial records ("P"). */
 void run_log_write(struct run_log *log, enum run_log_stream stream, const char *data, size_t len);
-/* Writes the rest as a partial record, at the end of the stream. */
+/* Writes the rest as a partial record, and reports lost bytes, at the end of the stream. */
 void run_log_flush(struct run_log *log, enum run_log_stream stream);
 
 /*

@@ -19,6 +19,7 @@
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/proc.h"
 #include "base/str.h"
 #include "bundle/precreate.h"
@@ -161,7 +162,7 @@ static void add_runtimes(struct oci *oci, const struct rt_oci_config *config)
     for (size_t i = 0; i < config->handlers_len; i++)
         probe_or_warn(oci, add_runtime(oci, config->handlers[i].name, config->handlers[i].program));
     oci->node_runtime = add_runtime(oci, NULL, config->runtime);
-    if (config->runtime || !oci->launcher_is_default || path_exists(pinned))
+    if (config->runtime || !oci->launcher_is_default || path_presence(pinned, NULL) != PATH_ABSENT)
         probe_or_warn(oci, oci->node_runtime);
 }
 

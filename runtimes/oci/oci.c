@@ -9,6 +9,7 @@
 #include "backend.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 
 #define BACKEND_NAME "oarsman"
@@ -112,7 +113,7 @@ static void load_app_armor(struct oci *oci, const char *run_dir)
 
     if (app_armor_load(APP_ARMOR_PARAMETER, parser, run_dir, &oci->app_armor, &err) == 0 || oci->app_armor)
         return;
-    const bool required = parser && path_exists(APP_ARMOR_FS) && str_empty(getenv("container"));
+    const bool required = parser && path_presence(APP_ARMOR_FS, NULL) != PATH_ABSENT && str_empty(getenv("container"));
     AUTO(free)
     char *text = xasprintf("%s: %s",
                            required ? "cannot load the AppArmor profile " APP_ARMOR_DEFAULT

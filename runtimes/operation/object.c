@@ -19,6 +19,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "operation/task.h"
 
 #define ID_BYTES     32
@@ -104,7 +105,7 @@ static void object_on_unused(struct rt_lane *lane)
 
     if (x->gone)
         object_free(x);
-    else if (!x->record->made && !path_exists(x->dir)) /* its creation was cancelled before its turn */
+    else if (!x->record->made && !x->has_dir) /* its creation was cancelled before its turn */
         object_drop(x);
 }
 
@@ -171,7 +172,11 @@ static int object_adopt(int dirfd, const char *id, void *user)
     }
     if (r == 0 && !str_eq(record->id, id))
         r = err_set(adoption->err, -EINVAL, "%s/record.json is of %s %s", dir, all->kind->name, record->id);
-    return r < 0 ? r : all->kind->adopt(object_new(all, TAKE_PTR(arena), record), adoption->err);
+    if (r < 0)
+        return r;
+    struct rt_object *x = object_new(all, TAKE_PTR(arena), record);
+    x->has_dir = true;
+    return all->kind->adopt(x, adoption->err);
 }
 
 int rt_objects_adopt(struct rt_objects *all, struct err *err)
@@ -190,41 +195,43 @@ int rt_objects_look(struct rt_objects *all, struct err *err)
 
 /* ---- strays ---- */
 
-static bool has_argument(const char *pid, const char *argument)
+/* Returns -ESRCH if the process does not have the argument. */
+static int kill_if_has_argument(pid_t pid, const char *argument)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(COMMAND_LINE_BYTES);
+    AUTO(close) int fd = (int)syscall(SYS_pidfd_open, pid, 0); /* first, so that the process read is the one killed */
     char path[64];
 
-    (void)snprintf(path, sizeof(path), "/proc/%s/cmdline", pid);
-    if (file_read(AT_FDCWD, path, &text, NULL) < 0)
-        return false;
+    if (fd < 0)
+        return -errno;
+    (void)snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
+    const int r = file_read(AT_FDCWD, path, &text, NULL);
+    if (r < 0)
+        return r;
     for (size_t at = 0; at < text.len; at += strlen(text.data + at) + 1)
-        if (str_eq(text.data + at, argument))
-            return true;
-    return false;
+        if (str_eq(text.data + at, argument)) {
+            effect("kill stray");
+            return syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0) < 0 ? -errno : 0;
+        }
+    return -ESRCH;
 }
 
 static int kill_if_stray(int dirfd, const char *name, void *user)
 {
+    struct rt_operation *o = user;
     int64_t pid;
-    int fd;
 
     (void)dirfd;
     if (str_to_i64(name, 2, INT32_MAX, &pid) < 0 || pid == getpid())
         return 0;
-    fd = (int)syscall(SYS_pidfd_open, (pid_t)pid, 0); /* first, so that what is read is of what will be killed */
-    if (fd >= 0 && has_argument(name, user)) {
-        effect("kill stray");
-        (void)syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0);
-    }
-    if (fd >= 0)
-        (void)close(fd);
-    return 0;
+    /* Any other error is about a process that has exited or is not the agent's. */
+    const int r = kill_if_has_argument((pid_t)pid, ((const struct rt_object *)o->object)->dir);
+    return errno_is_transient(r) ? err_errno(&o->err, -r, "check process %s", name) : 0;
 }
 
 void rt_object_kill_strays(struct rt_operation *o)
 {
-    (void)path_each("/proc", kill_if_stray, ((struct rt_object *)o->object)->dir, NULL);
+    (void)path_each("/proc", kill_if_stray, o, &o->err);
 }
 
 /* ---- operations ---- */
@@ -362,7 +369,7 @@ void rt_create_fail(struct rt_operation *o)
     const struct rt_object *x = o->object;
 
     err_copy(&o->why, &o->err);
-    if (path_exists(x->dir)) {
+    if (x->has_dir) {
         object_unmake(o, create_undone);
     } else { /* nothing has been made yet */
         err_clear(&o->err);
@@ -372,11 +379,12 @@ void rt_create_fail(struct rt_operation *o)
 
 int rt_object_begin(struct rt_operation *o)
 {
-    const struct rt_object *x = o->object;
+    struct rt_object *x = o->object;
 
     effect(x->all->kind->folder_effect);
     if (mkdir(x->dir, x->all->kind->folder_mode) < 0)
         return err_errno(&o->err, errno, "make %s", x->dir);
+    x->has_dir = true;
     return rt_object_save(x, &o->err);
 }
 
@@ -400,6 +408,7 @@ static void create_anew(struct rt_operation *o)
 {
     struct rt_object *x = o->object;
 
+    x->has_dir = o->err.code < 0;
     if (o->err.code < 0 || object_describe(o->all, o->config, x->arena, x->record, &o->err) < 0)
         create_report(o);
     else
@@ -416,7 +425,7 @@ static void create_run(struct rt_operation *o)
         create_report(o);
     else if (x->record->made)
         o->all->kind->view(o);
-    else if (path_exists(x->dir))
+    else if (x->has_dir)
         object_unmake(o, create_anew);
     else
         o->all->kind->make(o);

@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/proc.h"
 #include "base/str.h"
 #include "sandbox_internal.h"
@@ -61,6 +62,13 @@ void sandbox_fill_place(struct sandbox *b)
     };
 }
 
+enum { PAUSE_RETRY_MS = 1000 };
+
+static void sandbox_on_pause_retry(struct loop_timer *t)
+{
+    sandbox_watch_pause(container_of(t, struct sandbox, pause_retry), false);
+}
+
 static void sandbox_init(void *object)
 {
     struct sandbox *b = object;
@@ -68,6 +76,7 @@ static void sandbox_init(void *object)
     struct arena *a = b->object.arena;
 
     b->s = container_of(b->object.all, struct sandboxes, objects);
+    loop_timer_init(&b->pause_retry, b->object.all->loop, "oarsman-pause", sandbox_on_pause_retry);
     b->net_path = arena_printf(a, "%s/ns/net", dir);
     b->ipc_path = arena_printf(a, "%s/ns/ipc", dir);
     b->uts_path = arena_printf(a, "%s/ns/uts", dir);
@@ -85,6 +94,7 @@ static void sandbox_unwatch_pause(void *object)
 {
     struct sandbox *b = object;
 
+    loop_timer_stop(&b->pause_retry);
     if (b->pause_fd < 0)
         return;
     loop_fd_stop(&b->pause_watch);
@@ -161,13 +171,16 @@ void sandbox_watch_pause(struct sandbox *b, bool quiet)
 {
     if (!b->record.shared_pid || !b->record.made || b->record.stopped)
         return;
-    if (proc_open((pid_t)b->record.pause_pid, b->record.pause_start_ticks, &b->pause_fd) < 0) {
-        b->pause_fd = -1;
-        sandbox_pause_ended(b, quiet);
-        return;
-    }
+    int r = proc_open((pid_t)b->record.pause_pid, b->record.pause_start_ticks, &b->pause_fd);
     loop_fd_init(&b->pause_watch, b->object.all->loop, "oarsman-pause", sandbox_on_pause_end);
-    (void)loop_fd_start(&b->pause_watch, b->pause_fd, LOOP_READ);
+    if (r == 0)
+        r = loop_fd_start(&b->pause_watch, b->pause_fd, LOOP_READ);
+    if (r == -ESRCH) {
+        sandbox_pause_ended(b, quiet);
+    } else if (r < 0) {
+        sandbox_unwatch_pause(b);
+        loop_timer_start(&b->pause_retry, PAUSE_RETRY_MS);
+    }
 }
 
 /* Records of version 1 had the network's part in a file of its own, and the group's. */
@@ -188,7 +201,7 @@ static int sandbox_take_old_network(struct sandbox *b, struct err *err)
 /* The first release had them in the sandbox's folder itself. */
 static void sandbox_find_files(struct sandbox *b)
 {
-    if (path_exists(b->resolv_path))
+    if (path_presence(b->resolv_path, NULL) != PATH_ABSENT)
         return;
     b->resolv_path = arena_printf(b->object.arena, "%s/resolv.conf", b->object.dir);
     b->hostname_path = arena_printf(b->object.arena, "%s/hostname", b->object.dir);
@@ -406,7 +419,7 @@ int rt_sandboxes_new(struct loop *loop, const struct rt_sandboxes_config *config
         r = rt_objects_adopt(&s->objects, err);
     if (r == 0 && !config->observes) { /* of records of version 1: every sandbox has taken its part */
         AUTO(free) char *old = xasprintf("%s/network", s->run_dir);
-        r = path_exists(old) ? path_remove_tree(old, err) : 0;
+        r = path_remove_tree(old, err);
     }
     if (r < 0) {
         rt_sandboxes_free(&s->handle);

@@ -69,6 +69,7 @@ struct sandbox {
     bool pause_dead;
     int pause_fd; /* pidfd; -1 */
     struct loop_fd pause_watch;
+    struct loop_timer pause_retry; /* It runs after an error that leaves unknown whether the process exists. */
 };
 
 struct sandbox_operation {

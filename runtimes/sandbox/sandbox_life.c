@@ -93,6 +93,7 @@ static void sandbox_created(struct rt_operation *o)
 
     b->record.made = true;
     if (rt_object_save(b, &o->err) < 0) {
+        b->record.made = false;
         rt_create_fail(o);
         return;
     }
@@ -175,7 +176,7 @@ void sandbox_build(struct rt_operation *o)
         rt_operation_worker(o, WORKER_RUNTIME, sandbox_make, sandbox_make_done);
         return;
     }
-    if (b->s->network && !path_exists(b->object.dir)) /* else it is detached first */
+    if (b->s->network && !b->object.has_dir) /* else it is detached first */
         rt_network_forget(b->s->network, b->record.id);
     rt_create_fail(o);
 }
@@ -470,17 +471,21 @@ void sandbox_make(struct rt_operation *o)
 
 /* ---- the end ---- */
 
-static void end_pause(struct rt_operation *o)
+static int end_pause(struct rt_operation *o)
 {
     const struct sandbox *b = o->object;
     AUTO(close) int fd = -1;
 
     if (b->record.shared_pid && !b->record.made)
         rt_object_kill_strays(o); /* one that a killed agent had just started */
-    if (b->record.pause_pid <= 0 || proc_open((pid_t)b->record.pause_pid, b->record.pause_start_ticks, &fd) < 0)
-        return;
+    if (o->err.code < 0 || b->record.pause_pid <= 0)
+        return o->err.code;
+    int r = proc_open((pid_t)b->record.pause_pid, b->record.pause_start_ticks, &fd);
     effect("end pause");
-    (void)syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0); /* it has nothing to lose, and takes the rest along */
+    /* It has nothing to lose, and takes the other processes along. */
+    if (r == 0 && syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0) < 0)
+        r = -errno;
+    return r < 0 && r != -ESRCH ? err_errno(&o->err, -r, "kill oarsman-pause") : 0;
 }
 
 void sandbox_release(struct rt_operation *o)
@@ -488,9 +493,8 @@ void sandbox_release(struct rt_operation *o)
     const struct sandbox *b = o->object;
     const char *const mounts[] = { b->shm_path, b->files_path };
     const char *const held[] = { b->net_path, b->ipc_path, b->uts_path, b->user_path, b->pid_path };
-    int r = 0;
+    int r = end_pause(o);
 
-    end_pause(o);
     effect("release namespaces");
     for (size_t i = 0; i < ARRAY_LEN(held) && r == 0; i++)
         r = namespaces_drop(held[i], &o->err);

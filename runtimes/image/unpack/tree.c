@@ -430,10 +430,10 @@ static int each_name(int dir_fd, const char *name, each_fn fn, struct err *err)
     }
     struct dirent *e;
     int rc = 0;
-    while (rc == 0 && (e = readdir(dir)))
+    while (rc == 0 && (errno = 0, e = readdir(dir)))
         if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0)
             rc = fn(dirfd(dir), e->d_name, err);
-    return rc;
+    return rc == 0 && errno ? err_errno(err, errno, "list %.100s", name) : rc;
 }
 
 static int remove_at(int dir_fd, const char *name, struct err *err) /* as deep as LIMIT_IMAGE_PATH_DEPTH */

@@ -383,6 +383,7 @@ enum rt_event_kind {
     RT_EVENT_CONTAINER_EXITED,
     RT_EVENT_CONTAINER_OOM,
     RT_EVENT_SUPERVISOR_LOST, /* the container may live on, but its exit code will not be known */
+    RT_EVENT_LOG_ERROR,       /* Output of the container was lost. This is reported once for each container. */
     RT_EVENT_SANDBOX_CHANGED,
     RT_EVENT_IMAGES_CHANGED,
     RT_EVENT_HEALTH_CHANGED,
@@ -392,6 +393,7 @@ struct rt_event {
     const char *pod_uid; /* NULL where it is about none, as the others */
     const char *sandbox_id;
     const char *container_id;
+    const char *message; /* the cause of RT_EVENT_LOG_ERROR */
 };
 typedef void (*rt_event_fn)(void *user, const struct rt_event *event); /* on the loop */
 

@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "host.h"
 #include "wasm/wasm.h"
@@ -279,7 +280,7 @@ static int guest_enter(struct guest *g, struct err *err)
         r = view_enter(&g->view, c->process.cwd, err);
     if (r == 0 && g->engine.has_stores)
         guest_make_room(&c->process.user);
-    if (r == 0 && g->plan->bundle->application && path_exists(SPIN_RUNTIME_CONFIG))
+    if (r == 0 && g->plan->bundle->application && path_presence(SPIN_RUNTIME_CONFIG, NULL) == PATH_PRESENT)
         (void)fprintf(stderr, "oarsman-wasm: " SPIN_RUNTIME_CONFIG " is not read: stores lie below " WASM_STORES
                               ", and variables come from the environment\n");
     if (r == 0 && g->plan->tty_fd >= 0)

@@ -92,7 +92,7 @@ FACT(all_groups_of_a_killed_agent_are_recorded)
         assert_true(pid > 0 && waitpid(pid, &status, 0) == pid);
         AUTO(rt_cgroups_free) struct rt_cgroups *c = open_cgroups();
         assert_int_equal(rt_cgroup_each_recorded(c, remove_one, c, NULL), 0);
-        bool there = rt_cgroup_exists(c, "/kubepods");
+        bool there = rt_cgroup_check(c, "/kubepods", NULL) == 0;
         assert_int_equal(rt_cgroup_each_recorded(c, count, &left, NULL), 0);
         remove_prefix(c);
         assert_false(there);

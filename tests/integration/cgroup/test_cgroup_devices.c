@@ -14,8 +14,9 @@ static char *dir; /* of the group */
 
 static void set_up(void)
 {
-    AUTO(free) char *mount = cgroup_files_mount("/proc/self/mounts", "cgroup2", NULL);
+    AUTO(free) char *mount = NULL;
 
+    assert_int_equal(cgroup_files_mount("/proc/self/mounts", "cgroup2", NULL, &mount, NULL), 0);
     if (geteuid() != 0 || !mount)
         skip();
     dir = xasprintf("%s/oarsman-test-devices-%d", mount, (int)getpid());

@@ -113,7 +113,7 @@ FACT(limits_reach_the_kernel)
     }
     assert_int_equal(rt_cgroup_make(cgroups, POD, NULL, &err), 0); /* again */
     assert_int_equal(rt_cgroup_remove(cgroups, POD, 1000, &err), 0);
-    assert_false(rt_cgroup_exists(cgroups, POD));
+    assert_int_equal(rt_cgroup_check(cgroups, POD, NULL), -ENOENT);
     assert_int_equal(rt_cgroup_update(cgroups, POD, &limits, &err), -ENOENT);
     assert_int_equal(rt_cgroup_remove(cgroups, POD, 1000, &err), 0);
 }
@@ -311,12 +311,12 @@ FACT(stragglers_are_killed_and_everything_goes)
     print_message("    removed in %.1f ms\n", (double)(clock_boot_ns() - begin) / 1e6);
     assert_int_equal(waitpid(victim, &status, WNOHANG), victim);
     assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
-    assert_false(rt_cgroup_exists(cgroups, POD));
+    assert_int_equal(rt_cgroup_check(cgroups, POD, NULL), -ENOENT);
     assert_int_equal(waitpid(other, &status, WNOHANG), 0); /* the neighbour lives */
     assert_int_equal(wait_for_pids("/kubepods/podY", 2), 2);
     assert_int_equal(rt_cgroup_kill(cgroups, "/kubepods/podY", 5000, &err), 0);
     assert_int_equal(waitpid(other, &status, 0), other);
-    assert_true(rt_cgroup_exists(cgroups, "/kubepods/podY"));
+    assert_int_equal(rt_cgroup_check(cgroups, "/kubepods/podY", NULL), 0);
 }
 
 FACT(a_frozen_group_is_thawed_to_die)

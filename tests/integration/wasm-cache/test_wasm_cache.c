@@ -126,8 +126,8 @@ FACT(different_modules_are_compiled_three_at_a_time_for_one_tenant)
     }
     assert_int_equal(compilations(), ARRAY_LEN(answers));
     assert_int_equal(world_files(&w, ".json"), ARRAY_LEN(answers));
-    assert_true(rt_cgroup_exists(w.cgroups, "/oarsman-compile/2"));
-    assert_false(rt_cgroup_exists(w.cgroups, "/oarsman-compile/3"));
+    assert_int_equal(rt_cgroup_check(w.cgroups, "/oarsman-compile/2", NULL), 0);
+    assert_int_equal(rt_cgroup_check(w.cgroups, "/oarsman-compile/3", NULL), -ENOENT);
 }
 
 FACT(each_request_gets_its_own_function)
@@ -303,7 +303,7 @@ FACT(closing_ends_compilations)
     assert_int_equal(a.calls, 0);
     assert_false(world_has_children(&w));
     assert_int_equal(world_files(&w, ".tmp"), 0);
-    assert_false(rt_cgroup_exists(w.cgroups, "/oarsman-compile"));
+    assert_int_equal(rt_cgroup_check(w.cgroups, "/oarsman-compile", NULL), -ENOENT);
     world_open(&w);
 }
 
@@ -416,7 +416,7 @@ FACT(one_request_needs_no_loop)
     assert_int_equal(first.st_ino, second.st_ino);
     assert_string_equal(m.entry, "_start");
     assert_int_equal(m.exports.len, 2);
-    assert_false(rt_cgroup_exists(w.cgroups, "/oarsman-compile/once"));
+    assert_int_equal(rt_cgroup_check(w.cgroups, "/oarsman-compile/once", NULL), -ENOENT);
     req.function = "never";
     assert_int_equal(wasm_cache_get_once(&w.config, &req, arena, &m, &err), -EINVAL);
     /* An agent beside it finds the same: the identity of a module in a file is its digest. */

@@ -86,10 +86,10 @@ FACT(a_group_that_we_find_is_ours_only_as_the_leaf)
     assert_non_null(strstr(seen, "/kubepods/burstable/pod1;"));
     assert_null(strstr(seen, "/kubepods;"));
     assert_int_equal(rt_cgroup_remove(t->c, "/kubepods", 0, NULL), -EPERM);
-    assert_true(rt_cgroup_exists(t->c, "/kubepods/burstable/pod1"));
+    assert_int_equal(rt_cgroup_check(t->c, "/kubepods/burstable/pod1", NULL), 0);
     assert_int_equal(rt_cgroup_remove(t->c, "/kubepods/burstable", 0, NULL), 0);
-    assert_false(rt_cgroup_exists(t->c, "/kubepods/burstable"));
-    assert_true(rt_cgroup_exists(t->c, "/kubepods"));
+    assert_int_equal(rt_cgroup_check(t->c, "/kubepods/burstable", NULL), -ENOENT);
+    assert_int_equal(rt_cgroup_check(t->c, "/kubepods", NULL), 0);
     assert_int_equal(rt_cgroup_remove(t->c, "/never", 0, NULL), 0);
 }
 
@@ -101,7 +101,7 @@ FACT(a_group_that_its_user_has_recorded_gets_no_file)
     assert_string_equal(seen, "/kubepods;");
     assert_int_equal(rt_cgroup_remove(t->c, "/kubepods/pod1", 0, NULL), -EPERM);
     assert_int_equal(rt_cgroup_remove_recorded(t->c, "/kubepods/pod1", 0, NULL), 0);
-    assert_false(rt_cgroup_exists(t->c, "/kubepods/pod1"));
+    assert_int_equal(rt_cgroup_check(t->c, "/kubepods/pod1", NULL), -ENOENT);
 }
 
 FACT(removing_a_parent_forgets_the_records_below_it)

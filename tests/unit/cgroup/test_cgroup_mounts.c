@@ -25,15 +25,17 @@ FACT(version_2_is_found_among_the_mounts)
     (void)close(fd);
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         assert_int_equal(file_write_atomic(AT_FDCWD, path, cases[i].mounts, strlen(cases[i].mounts), 0600, 0, NULL), 0);
-        AUTO(free) char *found = cgroup_files_mount(path, "cgroup2", NULL);
+        AUTO(free) char *found = NULL;
+        assert_int_equal(cgroup_files_mount(path, "cgroup2", NULL, &found, NULL), 0);
         if (!str_eq(found, cases[i].where))
             fail_msg("%s: %s", cases[i].mounts, str_or(found, "none"));
     }
     assert_int_equal(file_write_atomic(AT_FDCWD, path, named, strlen(named), 0600, 0, NULL), 0);
-    AUTO(free) char *services = cgroup_files_mount(path, "cgroup", "name=systemd");
+    AUTO(free) char *services = NULL;
+    assert_int_equal(cgroup_files_mount(path, "cgroup", "name=systemd", &services, NULL), 0);
     assert_string_equal(services, "/c/systemd");
     (void)unlink(path);
-    assert_null(cgroup_files_mount(path, "cgroup2", NULL));
+    assert_int_equal(cgroup_files_mount(path, "cgroup2", NULL, &services, NULL), -ENOENT);
 }
 
 static void hybrid(struct rt_cgroups *c)

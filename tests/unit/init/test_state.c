@@ -68,9 +68,9 @@ static void make_guest(const char *id)
     assert_int_equal(init_state_write(fact_folder(), &w->state, NULL), 0);
 }
 
-static enum init_status status(void)
+static int status(void)
 {
-    return init_state_status(fact_folder(), &w->state);
+    return init_state_status(fact_folder(), &w->state, NULL);
 }
 
 FACT(a_guest_is_created_then_running_then_stopped)
@@ -126,7 +126,7 @@ FACT(a_state_without_a_process_is_being_created)
     w->state = (struct init_state){ .version = STATE_VERSION, .id = "a", .bundle = "/bundle", .cgroup = "/g" };
     assert_int_equal(init_state_write(fact_folder(), &w->state, NULL), 0);
     assert_int_equal(init_state_read(fact_folder(), "a", w->arena, &read, NULL), 0);
-    assert_int_equal(init_state_status(fact_folder(), &read), INIT_CREATING);
+    assert_int_equal(init_state_status(fact_folder(), &read, NULL), INIT_CREATING);
     assert_string_equal(init_status_name(INIT_CREATING), "creating");
     assert_int_equal(init_state_start(fact_folder(), &read, NULL), -ESRCH);
     assert_int_equal(init_state_signal(&read, SIGKILL, NULL), -ESRCH);

@@ -82,7 +82,8 @@ struct rt_device_rule { /* the last that fits counts */
  * rules for devices. oom_group: with version 2, out of memory ends all of it and not one process. */
 int rt_cgroup_make_rest(const struct rt_cgroups *c, const char *path, const struct rt_device_rule *rules, size_t len,
                         bool oom_group, struct err *err);
-/* Whether the kernel counts what a group has swapped out, so that it can be limited. The group exists. */
+/* Whether the kernel counts what a group has swapped out, so that it can be limited. The group exists. If that is
+ * unknown, the result is true, so that no limit is dropped. */
 bool rt_cgroup_counts_swap(const struct rt_cgroups *c, const char *path);
 
 struct rt_pressure { /* how long processes could not go on for want of something */
@@ -118,7 +119,8 @@ size_t rt_cgroup_io(const struct rt_cgroups *c, const char *path, struct arena *
 /* A descriptor that becomes readable when the group's memory passes so many bytes (version 1), or meets its limit
  * (version 2); read all of it, and it waits for the next time. Caller closes. With version 1 this takes some 20 ms. */
 int rt_cgroup_memory_alarm(const struct rt_cgroups *c, const char *path, int64_t bytes, struct err *err);
-bool rt_cgroup_exists(const struct rt_cgroups *c, const char *path); /* in any hierarchy */
+/* Returns 0 if the cgroup exists in any hierarchy, -ENOENT if it exists in none, or another error. */
+int rt_cgroup_check(const struct rt_cgroups *c, const char *path, struct err *err);
 /* Below each hierarchy: the prefix, and the path. Caller owns. Pure */
 char *rt_cgroup_name(const struct rt_cgroups *c, const char *path);
 

@@ -33,11 +33,12 @@ int init_state_create(const char *root, const char *id, int *ret_fifo_fd, struct
 int init_state_write(const char *root, const struct init_state *s, struct err *err);
 /* Returns -ENOENT if the container does not exist or has no state file yet. */
 int init_state_read(const char *root, const char *id, struct arena *arena, struct init_state *ret, struct err *err);
-enum init_status init_state_status(const char *root, const struct init_state *s);
+/* Returns an enum init_status, or an error if the status is unknown. */
+int init_state_status(const char *root, const struct init_state *s, struct err *err);
 /* Starts the container. Returns -ESRCH if it has exited, and -EALREADY if it is running. */
 int init_state_start(const char *root, const struct init_state *s, struct err *err);
 /* Returns -ESRCH if the container has exited. */
 int init_state_signal(const struct init_state *s, int signum, struct err *err);
-/* Blocks until the container exits or the time is up, and returns whether it has exited. */
+/* Blocks until the container exits or the time is up, and returns true if it is known to have exited. */
 bool init_state_wait(const struct init_state *s, int timeout_ms);
 int init_state_remove(const char *root, const char *id, struct err *err);

@@ -82,7 +82,8 @@ struct rt_object {
     struct arena *arena;      /* of the record's strings */
     struct rt_record *record; /* in the kind's struct */
     char *identity, *dir;
-    bool gone; /* removed: operations that still wait find nothing */
+    bool has_dir; /* dir has been created and not removed, so the object may own resources. */
+    bool gone;    /* removed: operations that still wait find nothing */
     struct rt_lane lane;
 };
 
@@ -129,7 +130,7 @@ int rt_object_begin(struct rt_operation *o); /* the folder and the first record;
 void rt_create_fail(struct rt_operation *o); /* unmakes what there is, and reports o->err */
 
 /* Work for a worker: ends processes that a killed agent had started for the object and not yet recorded. Such a program
- * always gets the object's folder as an argument, and by that it is found. */
+ * always gets the object's folder as an argument, and by that it is found. A failure sets o->err. */
 void rt_object_kill_strays(struct rt_operation *o);
 
 /* For records alone; ret has the size of the kind's. -ENOENT; -ENOTSUP: written by a newer version; -EINVAL. */

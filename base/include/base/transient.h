@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* transient.h - errors that describe the machine's state and not the request. The codes are negative. Pure. */
+#pragma once
+
+#include <errno.h>
+#include <stdbool.h>
+
+/* The machine is short of disk space, descriptors or memory. */
+static inline bool errno_is_shortage(int code)
+{
+    return code == -ENOSPC || code == -EDQUOT || code == -EMFILE || code == -ENFILE || code == -ENOMEM ||
+           code == -ENOBUFS;
+}
+
+/* A retry may succeed. Use this only for codes from system calls, because -EIO is also the code of unspecific errors. */
+static inline bool errno_is_transient(int code)
+{
+    return errno_is_shortage(code) || code == -EIO;
+}
