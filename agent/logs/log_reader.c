@@ -20,6 +20,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/transient.h"
 #include "k8s/time.h"
 #include "logs/log_stream.h"
 
@@ -257,17 +258,20 @@ char *log_tail(const char *path, int64_t lines, size_t max_bytes)
     AUTO(buf_done) struct buf text = BUF_INIT(max_bytes + 4 * MIB);
     struct log_options options;
     struct log_reader r;
+    struct err err = ERR_INIT;
     size_t len = 0;
 
     log_options_init(&options);
     options.has_tail = true;
     options.tail_lines = lines;
     log_reader_init(&r, path, &options);
-    if (log_reader_open(&r, NULL) == 0)
+    if (log_reader_open(&r, &err) == 0)
         while (log_reader_read(&r, false, false, &text, TAIL_PIECE_BYTES) == 0)
             if (text.len > max_bytes)
                 buf_consume(&text, text.len - max_bytes);
     log_reader_done(&r);
+    if (errno_is_transient(err.code))
+        return NULL;
     char *last = xcalloc(1, text.len + 1);
     for (size_t i = 0; i < text.len; i++)
         if (text.data[i])

@@ -122,8 +122,15 @@ int64_t pod_volumes_owning_ms(const struct pod_volumes *v, const char *uid)
     return clock_boot_ms() - container_of(v, const struct world, volumes)->owned_from_ms;
 }
 
+/* The teardown removes the pod's whole directory, with the termination messages. */
 static void apply_teardown(struct answer *a)
 {
+    AUTO(free) char *dir = xasprintf("%s/pods/%s/", a->world->settings.root_dir, a->uid);
+    const char *path;
+    void *text;
+    for (size_t n = 0; map_next(&a->world->texts, &n, &path, &text);)
+        if (str_has_prefix(path, dir))
+            free(map_remove(&a->world->texts, path));
     (void)map_remove(&a->world->mounted, a->uid);
 }
 
@@ -220,14 +227,16 @@ void pod_files_write(struct pod_files *f, const struct pod_file *files, size_t l
     (void)answer_new(world_of_files(f), CALL_FILES_WRITE, 3, done, user);
 }
 
-void pod_files_link(const char *target, const char *path)
+int pod_files_link(const char *target, const char *path, struct err *err)
 {
-    (void)target, (void)path;
+    (void)target, (void)path, (void)err;
+    return 0;
 }
 
-void pod_files_unlink(const char *path)
+int pod_files_unlink(const char *path, struct err *err)
 {
-    (void)path;
+    (void)path, (void)err;
+    return 0;
 }
 
 void pod_files_prune_logs(struct pod_files *f, const char *path, int64_t max_bytes)
@@ -243,8 +252,7 @@ void pod_files_remove_tree(struct pod_files *f, const char *path, pod_done_fn do
 
 static void tell_text(struct answer *a)
 {
-    const char *text = a->err.code ? NULL : map_get(&a->world->texts, a->uid);
-    a->read(a->user, str_or(text, ""));
+    a->read(a->user, a->err.code ? NULL : str_or(map_get(&a->world->texts, a->uid), ""));
 }
 
 void pod_files_read_tail(struct pod_files *f, const char *path, size_t max_bytes,
@@ -289,6 +297,8 @@ void pod_files_rotate(struct pod_files *f, const char *path, int64_t max_bytes, 
 
 struct world_record {
     char *pod_json, *record_json;
+    char *synced_pod_json, *synced_record_json; /* what a power cut leaves; NULL: nothing */
+    int64_t saved_ms;
 };
 
 static struct world *world_of_store(struct pod_store *s)
@@ -320,8 +330,37 @@ static void record_free(struct world_record *r)
     if (r) {
         free(r->pod_json);
         free(r->record_json);
+        free(r->synced_pod_json);
+        free(r->synced_record_json);
     }
     free(r);
+}
+
+static void record_sync(struct world_record *r)
+{
+    record_string(&r->synced_pod_json, r->pod_json);
+    record_string(&r->synced_record_json, r->record_json);
+}
+
+static void record_sync_if_due(struct world_record *r)
+{
+    enum { SYNC_DELAY_MS = 2000 };
+    if (sim_now_ms() >= r->saved_ms + SYNC_DELAY_MS)
+        record_sync(r);
+}
+
+void world_lose_unsynced(struct world *w)
+{
+    const char *uid;
+    void *value;
+    for (size_t n = 0; map_next(&w->disk, &n, &uid, &value);) {
+        struct world_record *r = value;
+        record_sync_if_due(r);
+        record_string(&r->pod_json, r->synced_pod_json);
+        record_string(&r->record_json, r->synced_record_json);
+        if (!r->record_json)
+            record_free(map_remove(&w->disk, uid));
+    }
 }
 
 static void apply_save(struct answer *a)
@@ -332,12 +371,16 @@ static void apply_save(struct answer *a)
         r = NEW(struct world_record);
         (void)map_put(&w->disk, a->uid, r);
     }
+    record_sync_if_due(r);
+    r->saved_ms = sim_now_ms();
     if (a->more) {
         free(r->pod_json);
         r->pod_json = TAKE_PTR(a->more);
     }
     free(r->record_json);
     r->record_json = TAKE_PTR(a->text);
+    if (a->synced)
+        record_sync(r);
     oracle_save_ends(w->oracle, a->uid);
 }
 
@@ -347,8 +390,8 @@ static void tell_saved(struct answer *a)
     a->done(a->user, a->err.code ? &a->err : NULL);
 }
 
-void pod_store_save(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
-                    pod_done_fn done, void *user)
+static struct answer *save(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
+                           pod_done_fn done, void *user)
 {
     struct answer *a = answer_new(world_of_store(s), CALL_SAVE, 10, done, user);
     a->effect = apply_save;
@@ -358,6 +401,19 @@ void pod_store_save(struct pod_store *s, const char *uid, const char *pod_json, 
     a->uid = xstrdup(uid);
     a->text = xstrdup(record_json);
     a->more = xstrdup(pod_json);
+    return a;
+}
+
+void pod_store_save(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
+                    pod_done_fn done, void *user)
+{
+    (void)save(s, uid, pod_json, record_json, done, user);
+}
+
+void pod_store_save_synced(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
+                           pod_done_fn done, void *user)
+{
+    save(s, uid, pod_json, record_json, done, user)->synced = true;
 }
 
 void pod_store_remove(struct pod_store *s, const char *uid)

@@ -24,6 +24,7 @@ struct answer {
     check_done_fn checked; /* of a probe or a hook, uid is the container's id */
     enum probe_kind kind;
     bool stopping;
+    bool synced; /* A power cut does not lose this save. */
     int64_t numbers[3];
 };
 /* An answer within max_ms, if fault_draw() lets it. */
@@ -42,4 +43,5 @@ void world_free_objects(struct world *w);
 
 /* world_ports.c */
 extern const struct pod_refs_ops world_refs_ops;
+void world_lose_unsynced(struct world *w);
 void world_free_disk(struct world *w);

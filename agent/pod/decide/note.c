@@ -415,6 +415,31 @@ void note_users(struct pod_record *r, const struct rt_ids *users)
     r->live.on_disk = false;
 }
 
+bool pod_record_needs_sync(const struct pod_record *r)
+{
+    for (size_t i = 0; i < r->containers_len && r->stop == STOP_NONE; i++)
+        if (r->containers[i].live.sync == RUN_SYNC_NEEDED && r->containers[i].current->state == RT_CONTAINER_CREATED)
+            return true;
+    return false;
+}
+
+static void advance_syncs(struct pod_record *r, enum run_sync from, enum run_sync to)
+{
+    for (size_t i = 0; i < r->containers_len; i++)
+        if (r->containers[i].live.sync == from)
+            r->containers[i].live.sync = to;
+}
+
+void note_sync_begin(struct pod_record *r)
+{
+    advance_syncs(r, RUN_SYNC_NEEDED, RUN_SYNC_IN_FLIGHT);
+}
+
+void note_save_end(struct pod_record *r, bool failed)
+{
+    advance_syncs(r, RUN_SYNC_IN_FLIGHT, failed ? RUN_SYNC_NEEDED : RUN_SYNC_DONE);
+}
+
 void note_unsupported(struct pod_record *r, const char *message)
 {
     if (!str_eq(r->live.unsupported, message))

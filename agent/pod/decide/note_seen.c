@@ -5,7 +5,8 @@
  * The runtime lists runs of containers; the record keeps, for each container, the newest run and the one before.
  * A run that the runtime no longer lists has ended if it ran (its exit code will never be known: 137,
  * ContainerStatusUnknown), and never was if it did not: so a reboot, a lost run directory and a removed
- * container need no path of their own.
+ * container need no path of their own. A power cut can lose the record of a start, so a created container that must
+ * not run twice counts as having run.
  */
 #include "decide/note.h"
 
@@ -25,6 +26,7 @@ static void end_unseen(struct container_record *c, const struct now *now)
     struct rt_container run = *c->current;
     run.state = RT_CONTAINER_EXITED;
     run.exit_code = EXIT_CODE_KILLED;
+    run.started_wall_ns = run.started_wall_ns ? run.started_wall_ns : run.created_wall_ns;
     run.finished_wall_ns = now->wall_ns;
     run.reason = word_reason(WORD_STATUS_UNKNOWN);
     run.message = str_or(run.message, word_text(WORD_STATUS_UNKNOWN)->format);
@@ -42,6 +44,7 @@ static void next_run(struct container_record *c)
     record_string(&c->image_ref, c->live.image_ref);
     c->live.image = IMAGE_UNKNOWN; /* the next run asks again */
     c->live.images_here = 0;
+    c->live.sync = RUN_SYNC_NONE;
     c->replaced = c->outgrown = c->past = false;
     c->live.reported_backoff = c->live.reported_killing = c->live.left = false;
     c->live.previous_ended = c->live.ended;
@@ -111,21 +114,35 @@ static bool is_listed(const struct pod_observed *seen, const struct container_re
     return false;
 }
 
-/* A run that the runtime lists no longer. */
-static void lose_run(struct container_record *c, const struct now *now)
+/* Returns true if the container is not restarted after the machine has killed it. pod may be NULL. */
+static bool runs_at_most_once(const struct k8s_pod *pod, const struct container_record *c)
 {
-    if (c->current->state == RT_CONTAINER_RUNNING) {
+    struct container_ref ref;
+    return pod && containers_find(pod, c->name, &ref) && !container_restarts(pod, &ref, EXIT_CODE_KILLED);
+}
+
+/* A run that the runtime lists no longer. If it has gone with its sandbox before this agent has acted on it, the
+ * machine has been restarted. */
+static void lose_run(const struct pod_record *r, const struct k8s_pod *pod, struct container_record *c,
+                     const struct pod_observed *seen, const struct now *now)
+{
+    const bool created = c->current->state == RT_CONTAINER_CREATED;
+    const bool may_have_run = created && r->stop == STOP_NONE && !c->live.began_boot_ns && !sandbox_usable(pod, seen);
+    if (c->current->state == RT_CONTAINER_RUNNING || (may_have_run && runs_at_most_once(pod, c))) {
         end_unseen(c, now);
-    } else if (c->current->state == RT_CONTAINER_CREATED) {
+    } else if (created && (pod || !may_have_run)) { /* Otherwise the decision waits for the pod's object. */
         c->next_attempt = c->current->attempt;
         record_run(&c->current, &rt_container_none);
     }
 }
 
-static void settle_container(struct container_record *c, const struct pod_observed *seen, const struct now *now)
+static void settle_container(const struct pod_record *r, const struct k8s_pod *pod, struct container_record *c,
+                             const struct pod_observed *seen, const struct now *now)
 {
     if (seen->listed && !is_listed(seen, c))
-        lose_run(c, now);
+        lose_run(r, pod, c, seen, now);
+    if (c->current->state == RT_CONTAINER_CREATED && c->live.sync == RUN_SYNC_NONE && runs_at_most_once(pod, c))
+        c->live.sync = RUN_SYNC_NEEDED;
     if (c->current->state != RT_CONTAINER_EXITED)
         return;
     if (!c->live.exit_seen_boot_ns)
@@ -296,8 +313,11 @@ static void adopt_status(struct pod_record *r, const struct k8s_container_status
         return;
     }
     bool newer = attempt >= c->next_attempt;
+    /* After a power cut, the API may know an exit code that the record has lost. */
+    const char *unknown = word_reason(WORD_STATUS_UNKNOWN);
+    bool corrects = end && str_eq(c->current->reason, unknown) && !str_eq(end->reason, unknown);
     bool ended = end && c->current->attempt == attempt &&
-                 (c->current->state == RT_CONTAINER_RUNNING || c->current->state == RT_CONTAINER_CREATED);
+                 (corrects || c->current->state == RT_CONTAINER_RUNNING || c->current->state == RT_CONTAINER_CREATED);
     if (!newer && !ended)
         return;
     if (newer) {
@@ -433,7 +453,7 @@ void note_seen(struct pod_record *r, const struct k8s_pod *pod, const struct pod
     for (size_t i = seen->containers_len; i-- > 0;) /* oldest first */
         see_container(r, pod, seen->containers[i]);
     for (size_t i = 0; i < r->containers_len; i++)
-        settle_container(&r->containers[i], seen, now);
+        settle_container(r, pod, &r->containers[i], seen, now);
     see_moments(r, now);
     see_sandboxes(r, pod, seen);
     see_reasons_to_stop(r, pod, seen, now, events);

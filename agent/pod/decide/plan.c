@@ -270,13 +270,23 @@ static void plan_discard_sandboxes(struct planner *p, const struct seen_sandbox 
     }
 }
 
+/* The teardown removes the termination messages, so it waits until they are in the record. If the disk is full, the
+ * volumes may be what fills it; then it is enough that the API has the final status. */
+static bool may_tear_down(const struct planner *p)
+{
+    const struct pod_live *live = &p->r->live;
+    return !p->seen->containers_len || may_forget(p) ||
+           (live->saves_refused && live->status_delivered && phase_is_terminal(p->r->phase));
+}
+
 static void plan_cleaning(struct planner *p)
 {
     const struct pod_live *live = &p->r->live;
     for (size_t i = 0; i < p->seen->containers_len; i++)
         plan_remove_container(p, p->seen->containers[i]);
     plan_discard_sandboxes(p, NULL);
-    if (p->r->volumes_made && live->in_flight[LANE_VOLUMES] == ACT_NONE && planner_may_try(p, &live->volumes_gone))
+    if (p->r->volumes_made && live->in_flight[LANE_VOLUMES] == ACT_NONE && may_tear_down(p) &&
+        planner_may_try(p, &live->volumes_gone))
         planner_add(p, (struct pod_action){ .act = ACT_VOLUMES_TEARDOWN });
     bool last = !p->seen->sandboxes_len && !p->seen->containers_len && !p->r->volumes_made && !lane_is_busy(p->r);
     if (last && p->r->remains_made && planner_may_try(p, &live->remains))
@@ -398,8 +408,10 @@ static void plan_make(struct planner *p, const struct container_ref *c, const st
 
 static void plan_start(struct planner *p, const struct container_record *rec)
 {
+    const bool syncs = rec->live.sync == RUN_SYNC_NEEDED || rec->live.sync == RUN_SYNC_IN_FLIGHT;
     p->wants_sandbox = true;
     const char *what = !p->r->live.volumes_ready                ? "the pod's volumes"
+                       : syncs                                  ? "the sync of its record: it must not run twice"
                        : p->before != PROGRESS_PAST             ? "the containers before it"
                        : !planner_may_try(p, &rec->live.create) ? "the next try: it could not be started"
                                                                 : NULL;

@@ -59,6 +59,7 @@ static const struct word_text texts[WORD_NR] = {
             "pod: \"%s\". kubelet does not have ClusterDNS IP configured and cannot create Pod using \"ClusterFirst\" "
             "policy. Falling back to \"Default\" policy."),
     WARNING(WORD_ENV_NAMES, "InvalidEnvironmentVariableNames", "%s"),
+    WARNING(WORD_LOG_ERROR, "FailedLogWrite", "Container output was lost: %s"),
     WARNING(WORD_DATA_FOLDERS, "Failed", "error making pod data directories: %s"),
     WARNING(WORD_CLAIMS_AWAITED, "FailedPrepareDynamicResources",
             "Failed to prepare dynamic resources: prepare dynamic resources: %s"),

@@ -10,11 +10,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "decide/storage.h"
 #include "translate.h"
 #include "worker.h"
 
-enum { OWNERSHIP_SLOW_MS = 30000 };
+enum { OWNERSHIP_SLOW_MS = 30000, RETRY_MS = 1000, FORGET_RETRY_MAX_MS = 60000 };
 
 /* ---- calls ---- */
 
@@ -47,6 +48,15 @@ void call_free(struct pod_call *c)
     free(c->container);
     free(c->id);
     free(c);
+}
+
+bool call_retry(struct pod_call *c, int64_t max_ms, void (*fn)(struct loop_timer *t))
+{
+    if (!c->worker || (clock_boot_ns() - c->asked_boot_ns) / NS_PER_MS >= max_ms)
+        return false;
+    loop_timer_init(&c->grace, c->all->ports->loop, "retry of a pod's file operation", fn);
+    loop_timer_start(&c->grace, RETRY_MS);
+    return true;
 }
 
 /* ---- ends ---- */
@@ -272,18 +282,31 @@ static void pull_image(struct pod_call *call)
 
 /* ---- containers ---- */
 
-/* What the runtime has counts, not what it has answered. */
-static void act_end_start(struct pod_call *call)
+/* The link serves only log collectors, so the container runs without it. A transient error is retried as long as the
+ * container exists. */
+static void link_log(struct loop_timer *t)
 {
+    struct pod_call *call = container_of(t, struct pod_call, grace);
     const struct pod_worker *w = call->worker;
     const struct rt_container *c = w ? observe_find(w, call->id) : NULL;
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
-    if (c && c->started_wall_ns)
-        err_clear(&call->err);
     const char *link = c ? path_of_log_link(w->all, w->record->namespace_, w->record->name, c->name, c->id, arena)
                          : NULL;
-    if (link && c->log_path && !call->err.code)
-        pod_files_link(c->log_path, link);
+    const int r = link && c->log_path ? pod_files_link(c->log_path, link, &call->err) : 0;
+    if (r < 0 && !TAKE(call->reported, true))
+        log_warn("pod", "cannot create the link for log collectors", "error=" LOG_Q, LOG_QUOTE(call->err.msg));
+    if (!errno_is_transient(r) || !call_retry(call, INT64_MAX, link_log))
+        call_free(call);
+}
+
+/* What the runtime has counts, not what it has answered. */
+static void act_end_start(struct pod_call *call)
+{
+    const struct rt_container *c = call->worker ? observe_find(call->worker, call->id) : NULL;
+    if (c && c->started_wall_ns)
+        err_clear(&call->err);
+    if (c && !call->err.code)
+        link_log(&call_new(call->worker, ACT_NONE, &(struct pod_action){ .id = call->id })->grace);
     act_end_kept(call);
 }
 
@@ -327,23 +350,36 @@ static void act_on_started(void *user, const struct err *err, const void *result
         act_end_start(call);
 }
 
+/* The log of the current and of the previous run can still be requested. */
+static bool keeps_log(const struct pod_record *r, const struct rt_container *c)
+{
+    const struct container_record *rec = pod_record_container(r, c->name);
+    return rec && (c->attempt == rec->current->attempt || c->attempt == rec->previous->attempt);
+}
+
+/* Returns only an error that is worth a retry. id may be NULL. */
+static int unlink_log(struct pod_call *call, const char *container, const char *id)
+{
+    const struct pod_record *r = call->worker->record;
+    AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
+    const char *link = id ? path_of_log_link(call->all, r->namespace_, r->name, container, id, arena) : NULL;
+    const int code = link ? pod_files_unlink(link, &call->err) : 0;
+    return errno_is_transient(code) ? code : 0;
+}
+
 static void forget_files_of(struct pod_call *call, const struct rt_container *c)
 {
     const struct pod_record *r = call->worker->record;
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
-    const char *link = path_of_log_link(call->all, r->namespace_, r->name, c->name, c->id, arena);
-    const struct container_record *rec = pod_record_container(r, c->name);
-    bool is_kept = rec && (c->attempt == rec->current->attempt || c->attempt == rec->previous->attempt);
-    if (is_kept) /* its log can still be asked for */
+    if (keeps_log(r, c))
         return;
-    if (link)
-        pod_files_unlink(link);
     /* What is kept for people must not cost a pod its life. */
     const struct pod_settings *s = call->all->settings;
     bool room = !s->policy.disk_is_short && !(call->worker->object && storage_is_limited(worker_pod(call->worker)));
     if (c->log_path)
         pod_files_prune_logs(call->all->ports->files, c->log_path, room ? s->old_logs_bytes : 0);
-    pod_files_unlink(path_of_termination_log(call->all, r->uid, c->name, c->attempt, arena));
+    /* A file that stays goes with the pod's directory. */
+    (void)pod_files_unlink(path_of_termination_log(call->all, r->uid, c->name, c->attempt, arena), NULL);
 }
 
 static void act_on_removed(void *user, const struct err *err, const void *result)
@@ -354,6 +390,19 @@ static void act_on_removed(void *user, const struct err *err, const void *result
     if (call->worker && !err && call->removed)
         forget_files_of(call, call->removed);
     act_end(call, err, NULL);
+}
+
+/* The link is removed first, because nothing names it once the container has gone. */
+static void remove_container(struct pod_call *call)
+{
+    struct rt_containers *containers = call->all->ports->runtime->containers;
+    const struct rt_container *c = call->removed = rt_container_ref(observe_find(call->worker, call->id));
+    if (c && !keeps_log(call->worker->record, c) && unlink_log(call, c->name, c->id) < 0) {
+        act_end_kept(call);
+        return;
+    }
+    effect("container remove");
+    call->op = containers->ops->remove(containers, call->id, &(struct rt_call){ .done = act_on_removed, .user = call });
 }
 
 /* ---- volumes ---- */
@@ -394,11 +443,15 @@ static void prepare_volumes(struct pod_call *call, bool tokens_follow)
 
 /* ---- the end of a pod ---- */
 
+static void forget_pod(struct loop_timer *t);
+
 /* The record goes last: as long as it is there, the next start finds what is left. */
 static void on_logs_removed(void *user, const struct err *err)
 {
     struct pod_call *call = user;
     struct pod_worker *w = call->worker;
+    if (err && errno_is_transient(err->code) && call_retry(call, FORGET_RETRY_MAX_MS, forget_pod))
+        return;
     if (w && err)
         log_warn("pod", "logs cannot be removed, ignoring", "pod=%s/%s error=" LOG_Q, w->record->namespace_,
                  w->record->name, LOG_QUOTE(err->msg));
@@ -410,21 +463,23 @@ static void on_logs_removed(void *user, const struct err *err)
     call_free(call);
 }
 
-static void forget_pod(struct pod_call *call)
+static void forget_pod(struct loop_timer *t)
 {
-    const struct pod_record *r = call->worker->record;
+    struct pod_call *call = container_of(t, struct pod_call, grace);
     AUTO(arena_unref) struct arena *arena = arena_new(MIB);
+    bool failed = false;
+    if (!call->worker) {
+        call_free(call);
+        return;
+    }
+    const struct pod_record *r = call->worker->record;
+    call->worker->forgotten = true;
     for (size_t i = 0; i < r->containers_len; i++) {
         const struct container_record *c = &r->containers[i];
-        const char *ids[] = { c->current->id, c->previous->id };
-        for (size_t k = 0; k < ARRAY_LEN(ids); k++) {
-            const char *link = ids[k] ? path_of_log_link(call->all, r->namespace_, r->name, c->name, ids[k], arena)
-                                      : NULL;
-            if (link)
-                pod_files_unlink(link);
-        }
+        failed |= unlink_log(call, c->name, c->current->id) < 0 || unlink_log(call, c->name, c->previous->id) < 0;
     }
-    call->worker->forgotten = true;
+    if (failed && call_retry(call, FORGET_RETRY_MAX_MS, forget_pod))
+        return;
     pod_files_remove_tree(call->all->ports->files, path_of_logs(call->all, r->namespace_, r->name, r->uid, arena),
                           on_logs_removed, call);
 }
@@ -464,10 +519,7 @@ void act_start(struct pod_worker *w, const struct pod_action *a)
         hook_then_stop(call, a->grace_ms, act_stop_now);
         break;
     case ACT_CONTAINER_REMOVE:
-        call->removed = rt_container_ref(observe_find(w, a->id));
-        effect("container remove");
-        call->op =
-            containers->ops->remove(containers, a->id, &(struct rt_call){ .done = act_on_removed, .user = call });
+        remove_container(call);
         break;
     case ACT_SANDBOX_CREATE:
         w->users_failed = false;
@@ -506,7 +558,7 @@ void act_start(struct pod_worker *w, const struct pod_action *a)
         worker_cluster(w)->ops->remove(worker_cluster(w), call->object, act_on_done, call);
         break;
     case ACT_FORGET:
-        forget_pod(call);
+        forget_pod(&call->grace);
         break;
     default:
         break;

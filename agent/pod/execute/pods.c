@@ -361,12 +361,23 @@ static void load_one(void *user, const char *uid, const char *pod_json, const ch
         worker_name(w, k8s_object_metadata(object)->namespace, k8s_object_metadata(object)->name);
 }
 
+static void report_log_error(struct pod_worker *w, const struct rt_event *event)
+{
+    const struct rt_container *c = observe_find(w, event->container_id);
+    AUTO(free) char *message = xasprintf("write %s: %s", str_or(c ? c->log_path : NULL, "the log"), event->message);
+    log_warn("pod", "container output was lost", "pod=%s/%s error=" LOG_Q, w->record->namespace_, w->record->name,
+             LOG_QUOTE(message));
+    report_warning(w, WORD_LOG_ERROR, message);
+}
+
 static void pods_on_event(void *user, const struct rt_event *event)
 {
     struct pods *p = user;
     struct pod_worker *w = worker_get(p, event->pod_uid);
     if (event->kind == RT_EVENT_HEALTH_CHANGED && !p->stopped)
         reconcile_all(p);
+    else if (w && event->kind == RT_EVENT_LOG_ERROR)
+        report_log_error(w, event);
     else if (w)
         worker_dirty(w);
 }

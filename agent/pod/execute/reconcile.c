@@ -24,10 +24,23 @@
 
 /* ---- the last words ---- */
 
+/* The pod waits for the message meanwhile, so one that is being stopped waits less. */
+enum { READ_RETRY_MAX_MS = 10 * 60 * 1000, READ_RETRY_STOPPING_MS = 10 * 1000 };
+
+static void read_termination_file(struct loop_timer *t);
+
+static bool retries_read(struct pod_call *call)
+{
+    const bool stopping = call->worker && call->worker->record->stop != STOP_NONE;
+    return call_retry(call, stopping ? READ_RETRY_STOPPING_MS : READ_RETRY_MAX_MS, read_termination_file);
+}
+
 static void on_last_words(void *user, const char *text)
 {
     struct pod_call *call = user;
     struct pod_worker *w = call->worker;
+    if (!text && retries_read(call))
+        return;
     if (w) {
         struct rt_container ended = *call->ended;
         ended.message = str_or(text, ended.message);
@@ -43,7 +56,7 @@ static void on_termination_file(void *user, const char *text)
     struct pod_call *call = user;
     const struct k8s_pod *pod = call->worker ? worker_pod(call->worker) : NULL;
     struct container_ref ref;
-    bool fallback = str_empty(text) && call->ended->exit_code != 0 && call->ended->log_path && pod &&
+    bool fallback = text && !*text && call->ended->exit_code != 0 && call->ended->log_path && pod &&
                     containers_find(pod, call->ended->name, &ref) &&
                     str_eq(ref.spec->termination_message_policy, "FallbackToLogsOnError");
     if (!fallback) {
@@ -54,18 +67,29 @@ static void on_termination_file(void *user, const char *text)
                        on_last_words, call);
 }
 
+static void read_termination_file(struct loop_timer *t)
+{
+    struct pod_call *call = container_of(t, struct pod_call, grace);
+    const struct rt_container *c = call->ended;
+    AUTO(arena_unref) struct arena *arena = arena_new(64 * 1024);
+    if (!call->worker) {
+        call_free(call);
+        return;
+    }
+    pod_files_read_tail(call->all->ports->files,
+                        path_of_termination_log(call->all, call->worker->record->uid, c->name, c->attempt, arena),
+                        TERMINATION_FILE_BYTES, on_termination_file, call);
+}
+
 static void read_last_words(struct pod_worker *w, const struct rt_container *c)
 {
     struct pod_call *call;
     list_each(call, &w->calls, struct pod_call, node)
         if (call->ended && str_eq(call->ended->id, c->id))
             return;
-    AUTO(arena_unref) struct arena *arena = arena_new(64 * 1024);
     call = call_new(w, ACT_NONE, NULL);
     call->ended = rt_container_ref(c);
-    pod_files_read_tail(w->all->ports->files,
-                        path_of_termination_log(w->all, w->record->uid, c->name, c->attempt, arena),
-                        TERMINATION_FILE_BYTES, on_termination_file, call);
+    read_termination_file(&call->grace);
 }
 
 /* ---- containers ---- */

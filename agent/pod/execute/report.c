@@ -266,6 +266,7 @@ static void report_on_saved(void *user, const struct err *err)
     if (w) {
         w->save_in_flight = false;
         w->record->live.saves_refused = err ? w->record->live.saves_refused + 1 : 0;
+        note_save_end(w->record, err);
         log_save(w, err);
         if (err) {
             w->saved = 0;
@@ -294,7 +295,7 @@ static bool save_is_waited_for(const struct pod_worker *w)
 {
     const struct pod_record *r = w->record;
     bool removes = w->has_containers && (r->stop != STOP_NONE || phase_is_terminal(r->phase));
-    return !r->live.on_disk || removes || stops_a_container(r) ||
+    return !r->live.on_disk || removes || stops_a_container(r) || pod_record_needs_sync(r) ||
            (w->status.status && !is_delivered(w) && shows_an_end(w->status.status));
 }
 
@@ -309,7 +310,8 @@ void report_save(struct pod_worker *w, const struct now *now)
     AUTO(buf_done) struct buf record = BUF_INIT(LIMIT_POD_RECORD_BYTES);
     AUTO(buf_done) struct buf object = BUF_INIT(LIMIT_K8S_OBJECT_BYTES);
     uint64_t hash = pod_record_hash(w->record);
-    bool same = w->saved == hash && !w->object_unsaved;
+    const bool syncs = pod_record_needs_sync(w->record);
+    bool same = w->saved == hash && !w->object_unsaved && !syncs;
     w->record->live.saved = same && !w->save_in_flight;
     if (same || !w->unsaved_boot_ns)
         w->unsaved_boot_ns = same ? 0 : now->boot_ns;
@@ -328,6 +330,9 @@ void report_save(struct pod_worker *w, const struct now *now)
     w->saved = hash;
     w->saving_verdict = w->record->verdict;
     w->saving_users = w->record->users;
-    pod_store_save(w->all->ports->store, w->record->uid, object.len ? buf_str(&object) : NULL, buf_str(&record),
-                   report_on_saved, call_new(w, ACT_NONE, NULL));
+    if (syncs)
+        note_sync_begin(w->record);
+    (syncs ? pod_store_save_synced : pod_store_save)(w->all->ports->store, w->record->uid,
+                                                     object.len ? buf_str(&object) : NULL, buf_str(&record),
+                                                     report_on_saved, call_new(w, ACT_NONE, NULL));
 }

@@ -157,6 +157,8 @@ struct pod_call {
 };
 struct pod_call *call_new(struct pod_worker *w, enum pod_act act, const struct pod_action *a);
 void call_free(struct pod_call *c);
+/* Runs fn with c->grace after a second, and returns true, unless the pod has gone or the call is older than max_ms. */
+bool call_retry(struct pod_call *c, int64_t max_ms, void (*fn)(struct loop_timer *t));
 
 /* ---- act.c ---- */
 

@@ -9,6 +9,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "csi/csi.h"
 #include "decide/containers.h"
@@ -108,7 +109,8 @@ static int answer_find_log(void *user, const struct server_container *c, uint32_
         err_set(err, -ENOENT, "container \"%s\" not found in pod \"%s\"", c->container, c->pod);
         return SERVER_NOT_FOUND;
     }
-    if (!pods_log(r->pods, c->namespace_, c->pod, c->container, back, &log) || (back > 1 && !path_exists(log.path))) {
+    if (!pods_log(r->pods, c->namespace_, c->pod, c->container, back, &log) ||
+        (back > 1 && path_presence(log.path, NULL) == PATH_ABSENT)) {
         err_set(err, -EINVAL,
                 back ? "previous terminated container \"%s\" in pod \"%s\" not found"
                      : "container \"%s\" in pod \"%s\" is waiting to start: ContainerCreating",

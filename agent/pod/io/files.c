@@ -9,7 +9,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -25,7 +24,9 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "base/work.h"
 #include "logs/log_stream.h"
 
@@ -74,8 +75,9 @@ static int files_write_one(const struct pod_file *f, struct err *err)
 {
     if (make_parent(f->path, err) < 0)
         return err->code;
-    if (f->only_if_absent && path_exists(f->path))
-        return 0;
+    const int presence = f->only_if_absent ? path_presence(f->path, err) : PATH_ABSENT;
+    if (presence != PATH_ABSENT)
+        return presence;
     const size_t len = strlen(f->text);
     AUTO(close) int fd = open(f->path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, (mode_t)f->mode);
 
@@ -116,39 +118,19 @@ void pod_files_write(struct pod_files *f, const struct pod_file *files, size_t l
 
 /* ---- links ---- */
 
-void pod_files_link(const char *target, const char *path)
+int pod_files_link(const char *target, const char *path, struct err *err)
 {
-    struct err err = ERR_INIT;
-
     effect("log link");
-    (void)unlink(path); /* of an earlier run */
-    /* The link serves log collectors alone, so the container starts without it. */
-    if (make_parent(path, &err) == 0 && symlink(target, path) < 0)
-        log_warn("pod", "cannot create the link for log collectors", "path=" LOG_Q " error=" LOG_Q, LOG_QUOTE(path),
-                 LOG_QUOTE(strerror(errno)));
+    int r = path_unlink(path, err); /* of an earlier run */
+    if (r == 0)
+        r = make_parent(path, err);
+    return r == 0 && symlink(target, path) < 0 ? err_errno(err, errno, "link %s", path) : r;
 }
 
-static int unlink_match(int dirfd, const char *name, void *user)
+int pod_files_unlink(const char *path, struct err *err)
 {
-    if (fnmatch(user, name, 0) == 0)
-        (void)unlinkat(dirfd, name, 0); /* gone already is fine */
-    return 0;
-}
-
-void pod_files_unlink(const char *path)
-{
-    AUTO(free) char *folder = xstrdup(path);
-    char *slash = strrchr(folder, '/');
-
     effect("unlink");
-    if (!str_has_suffix(path, "*")) {
-        (void)unlink(path);
-        return;
-    }
-    if (!slash)
-        return;
-    *slash = '\0';
-    (void)path_each(folder, unlink_match, slash + 1, NULL);
+    return path_unlink(path, err);
 }
 
 /* ---- trees ---- */
@@ -173,7 +155,7 @@ static void files_on_read(void *request, const struct err *err)
     const struct file_work *w = request;
 
     if (w->read)
-        w->read(w->user, str_or(w->text, ""));
+        w->read(w->user, err ? NULL : str_or(w->text, ""));
     else
         w->resolved(w->user, err, str_or(w->text, ""));
 }
@@ -184,12 +166,14 @@ static int run_read_tail(void *request, struct err *err)
     AUTO(close) int fd = open(w->path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     struct stat st;
 
-    (void)err;
-    if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode)) /* what a container put there instead says nothing */
+    if (fd < 0 || fstat(fd, &st) < 0)
+        return errno_is_transient(-errno) ? err_errno(err, errno, "open %s", w->path) : 0;
+    if (!S_ISREG(st.st_mode)) /* what a container put there instead says nothing */
         return 0;
     size_t len = (size_t)st.st_size < w->max_bytes ? (size_t)st.st_size : w->max_bytes;
     char *text = arena_alloc(w->work.arena, len + 1);
-    (void)!pread(fd, text, len, st.st_size - (off_t)len);
+    if (pread(fd, text, len, st.st_size - (off_t)len) < 0)
+        return err_errno(err, errno, "read %s", w->path);
     w->text = text;
     return 0;
 }
@@ -199,9 +183,8 @@ static int run_read_log(void *request, struct err *err)
     struct file_work *w = request;
     AUTO(free) char *text = log_tail(w->path, (int64_t)w->max_lines, w->max_bytes);
 
-    (void)err;
     w->text = arena_strdup(w->work.arena, text);
-    return 0;
+    return text ? 0 : err_set(err, -EAGAIN, "cannot read %s", w->path);
 }
 
 void pod_files_read_tail(struct pod_files *f, const char *path, size_t max_bytes,
@@ -229,7 +212,7 @@ void pod_files_read_log(struct pod_files *f, const char *path, size_t max_lines,
 
 /* ---- the node's resolver ---- */
 
-char *files_of_node(const char *path, size_t max_bytes)
+char *files_of_node(const char *path, size_t max_bytes, struct err *transient)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(max_bytes);
     struct err err = ERR_INIT;
@@ -238,7 +221,9 @@ char *files_of_node(const char *path, size_t max_bytes)
         return NULL;
     if (file_read(AT_FDCWD, path, &text, &err) == 0)
         return buf_take(&text);
-    if (err.code != -ENOENT)
+    if (errno_is_transient(err.code))
+        err_copy(transient, &err);
+    else if (err.code != -ENOENT)
         log_warn("pods", "a file of the node cannot be read; pods do not get it", "error=" LOG_Q, LOG_QUOTE(err.msg));
     return NULL;
 }
@@ -259,12 +244,12 @@ static int run_read_resolver(void *request, struct err *err)
 {
     struct file_work *w = request;
     AUTO(free) char *text = read_resolver_file(w->path, err);
-    AUTO(free)
-    char *behind = text && strstr(text, "nameserver 127.0.0.53")
-                       ? files_of_node("/run/systemd/resolve/resolv.conf", LIMIT_RESOLV_CONF_BYTES)
-                       : NULL;
+    AUTO(buf_done) struct buf behind = BUF_INIT(LIMIT_RESOLV_CONF_BYTES);
+    const int r = text && strstr(text, "nameserver 127.0.0.53")
+                      ? file_read_optional(AT_FDCWD, "/run/systemd/resolve/resolv.conf", &behind, err)
+                      : PATH_ABSENT;
 
-    w->text = arena_strdup(w->work.arena, behind ? behind : text);
+    w->text = arena_strdup(w->work.arena, r == PATH_PRESENT ? buf_str(&behind) : text);
     return err->code;
 }
 

@@ -12,7 +12,8 @@ struct pods;
 struct pod_files *pod_files_new(struct loop *loop);
 struct pod_files *pod_files_free(struct pod_files *f); /* waits for workers; nobody is answered any more */
 /* A file that the node gives to its pods. Caller owns. NULL: there is none, or it cannot be read, which is logged. */
-char *files_of_node(const char *path, size_t max_bytes);
+/* Only a transient error sets *transient. */
+char *files_of_node(const char *path, size_t max_bytes, struct err *transient);
 
 /*
  * PATH becomes PATH.YYYYMMDD-HHMMSS, the one rotated before is compressed (.gz), and beyond max_files (PATH

@@ -13,7 +13,9 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "eviction/eviction.h"
 #include "host/host.h"
 #include "host/users.h"
@@ -24,31 +26,34 @@
 /* A machine that is no node may do without. */
 static bool has_resolver(const struct config *c)
 {
-    return !str_empty(c->resolv_conf) && (!c->guest || path_exists(c->resolv_conf));
+    return !str_empty(c->resolv_conf) && (!c->guest || path_presence(c->resolv_conf, NULL) != PATH_ABSENT);
 }
 
 /* Ids that will not do are an error of each pod that wants some, too. */
-static struct user_pool find_users(struct runner *r, const struct config *c)
+static struct user_pool find_users(struct runner *r, const struct config *c, struct err *transient)
 {
     struct user_pool pool = { .ids_a_pod = (uint32_t)c->ids_per_pod };
     struct err err = ERR_INIT;
 
     if (host_users(c, &pool.ids, &err) < 0) {
+        if (errno_is_transient(err.code))
+            err_copy(transient, &err);
         log_warn("pods", "no pod can have a user namespace of its own", "error=" LOG_Q, LOG_QUOTE(err.msg));
         pool = (struct user_pool){ .why_not = r->no_users = xstrdup(err.msg) };
     }
     return pool;
 }
 
-static void fill_settings(struct runner *r, const struct runner_opts *o)
+/* These facts are read only once, so a transient error sets err and fails the start. */
+static void fill_settings(struct runner *r, const struct runner_opts *o, struct err *err)
 {
     static const char *const features[] = { RUNNER_FEATURES, NULL };
     const struct config *c = o->config;
     struct pod_settings *s = &r->settings;
 
-    AUTO(free) char *app_armor = files_of_node("/sys/module/apparmor/parameters/enabled", KIB);
+    AUTO(free) char *app_armor = files_of_node("/sys/module/apparmor/parameters/enabled", KIB, err);
     r->seccomp_dir = xasprintf("%s/seccomp", c->root_dir);
-    r->hosts = files_of_node("/etc/hosts", LIMIT_HOSTS_BYTES);
+    r->hosts = files_of_node("/etc/hosts", LIMIT_HOSTS_BYTES, err);
     *s = (struct pod_settings){
         .root_dir = c->root_dir,
         .logs_dir = c->pod_logs_dir,
@@ -63,7 +68,7 @@ static void fill_settings(struct runner *r, const struct runner_opts *o)
         .seccomp_default = c->seccomp_default,
         .makes_network = str_eq(c->network_services, "builtin"),
         .pids_limit = c->pod_pids_limit > 0 ? c->pod_pids_limit : 0,
-        .users = find_users(r, c),
+        .users = find_users(r, c, err),
         .log_max_bytes = c->log_max_bytes,
         .log_max_files = c->log_max_files,
         .log_check_ms = c->log_monitor_ms,
@@ -89,10 +94,12 @@ static void fill_settings(struct runner *r, const struct runner_opts *o)
 
 static int fill_rlimit_policy(const struct config *c, struct rlimit_policy *ret, struct err *err)
 {
-    AUTO(free) char *nr_open = files_of_node("/proc/sys/fs/nr_open", KIB);
+    AUTO(free) char *nr_open = files_of_node("/proc/sys/fs/nr_open", KIB, err);
     struct rlimit_facts facts = { .may_raise = prctl(PR_CAPBSET_READ, CAP_SYS_RESOURCE, 0, 0, 0) == 1 };
     struct rlimits defaults, maximums;
 
+    if (err->code < 0)
+        return err->code;
     for (int i = 0; i < RLIMITS_COUNT; i++) {
         struct rlimit own;
 
@@ -111,7 +118,8 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
 {
     AUTO(runner_free) struct runner *r = NEW(struct runner);
 
-    fill_settings(r, o);
+    err_clear(err);
+    fill_settings(r, o, err);
     r->csi = o->csi;
     r->checks = checks_new(loop, host_runtime(o->host)->containers);
     r->ports = (struct pod_ports){
@@ -126,7 +134,7 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         .hooks = hooks_new(loop, r->checks, o->cluster),
         .devices = o->devices,
     };
-    if (fill_rlimit_policy(o->config, &r->settings.rlimits, err) < 0 ||
+    if (err->code < 0 || fill_rlimit_policy(o->config, &r->settings.rlimits, err) < 0 ||
         pod_store_new(loop, o->record_dir, &r->ports.store, err) < 0)
         return err->code;
     if (pods_new(&r->settings, &r->ports, &r->pods, err) < 0)

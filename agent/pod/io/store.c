@@ -5,7 +5,8 @@
  *
  * A save is a rename on a worker: what it reported is not lost when the agent dies. fsync comes later, for all
  * folders that were written in the meantime together, so that no start waits for a disk: a power cut may cost the last
- * seconds of a record.
+ * seconds of a record. Only a container that must not run twice waits for the disk. That save also writes a synced copy
+ * of the record to DIR/UID/synced.json, which replaces a record.json that a power cut has left empty.
  *
  * The operations on one pod's directory run in order, one at a time. Each pod has its own queue, so the cost of an
  * operation does not depend on how many others are waiting.
@@ -24,7 +25,9 @@
 #include "base/loop.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "base/work.h"
 #include "io/runner.h"
 #include "io/store.h"
@@ -35,13 +38,15 @@
 
 static const char object_name[] = "pod.json";
 static const char record_name[] = "record.json";
+static const char synced_name[] = "synced.json";
 static const char refs_name[] = "objects.json";
 
 struct pod_store {
     struct loop *loop;
     char *dir;
-    struct map queues;   /* UID → struct list of struct store_work. The first is running. No queue is empty. */
-    struct map unsynced; /* The keys are the directories that were written since the last sync. */
+    struct map queues;    /* UID → struct list of struct store_work. The first is running. No queue is empty. */
+    struct map unsynced;  /* The keys are the directories that were written since the last sync. */
+    struct map unremoved; /* The keys are the UIDs whose removal has failed. It is retried at the next sync. */
     bool syncing;
     struct loop_timer sync;
 };
@@ -79,7 +84,7 @@ static int run_save(void *request, struct err *err)
 static int run_keep_refs(void *request, struct err *err)
 {
     const struct store_work *w = request;
-    return path_exists(w->folder) ? store_write_one(w->folder, refs_name, w->refs, err) : 0;
+    return path_presence(w->folder, NULL) != PATH_ABSENT ? store_write_one(w->folder, refs_name, w->refs, err) : 0;
 }
 
 static int run_read_refs(void *request, struct err *err)
@@ -87,9 +92,9 @@ static int run_read_refs(void *request, struct err *err)
     struct store_work *w = request;
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_POD_RECORD_BYTES);
     AUTO(free) char *path = xasprintf("%s/%s", w->folder, refs_name);
-    int r = path_exists(path) ? file_read(AT_FDCWD, path, &text, err) : 0;
+    int r = file_read_optional(AT_FDCWD, path, &text, err);
     w->refs = r == 0 && text.len ? arena_strdup(w->work.arena, buf_str(&text)) : NULL;
-    return r;
+    return r < 0 ? r : 0;
 }
 
 static int run_removal(void *request, struct err *err)
@@ -98,32 +103,45 @@ static int run_removal(void *request, struct err *err)
     return path_remove_tree(((const struct store_work *)request)->folder, err);
 }
 
-static void sync_path(const char *folder, const char *name)
+/* A file that does not exist, or a file system without fsync, needs no sync. */
+static int sync_path(const char *folder, const char *name, struct err *err)
 {
     AUTO(free) char *path = name ? xasprintf("%s/%s", folder, name) : xstrdup(folder);
     AUTO(close) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd >= 0)
-        (void)fsync(fd); /* a disk that fails shows in the next write */
+    if ((fd >= 0 && fsync(fd) == 0) || errno == ENOENT || errno == EINVAL)
+        return 0;
+    return err_errno(err, errno, "sync %s", path);
+}
+
+static int run_save_synced(void *request, struct err *err)
+{
+    const struct store_work *w = request;
+    AUTO(free) char *copy = xasprintf("%s/%s", w->folder, synced_name);
+    if (run_save(request, err) < 0)
+        return err->code;
+    effect("pod record sync");
+    if (sync_path(w->folder, object_name, err) < 0 ||
+        file_write_atomic(AT_FDCWD, copy, w->record, strlen(w->record), 0600, FILE_SYNC, err) < 0)
+        return err->code;
+    return sync_path(w->store->dir, NULL, err);
 }
 
 static int run_sync(void *request, struct err *err)
 {
     const struct store_work *w = request;
     const char *directory;
-    (void)err;
     if (map_len(&w->directories) >= SYNCFS_FROM_DIRECTORIES) {
         AUTO(close) int fd = open(w->store->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (fd >= 0 && syncfs(fd) == 0)
             return 0;
     }
     for (size_t i = 0; map_next(&w->directories, &i, &directory, NULL);) {
-        sync_path(directory, object_name);
-        sync_path(directory, record_name);
-        sync_path(directory, refs_name);
-        sync_path(directory, NULL);
+        const char *const names[] = { object_name, record_name, refs_name, NULL };
+        for (size_t k = 0; k < ARRAY_LEN(names); k++)
+            (void)sync_path(directory, names[k], err); /* err keeps a failure. */
     }
-    sync_path(w->store->dir, NULL);
-    return 0;
+    (void)sync_path(w->store->dir, NULL, err);
+    return err->code;
 }
 
 /* ---- on the loop ---- */
@@ -156,7 +174,9 @@ static void store_on_done(void *request, const struct err *err)
         log_error("record",
                   w->run == run_removal ? "record cannot be removed" : "a pod's objects cannot be kept for a restart",
                   "uid=%s error=" LOG_Q, w->uid, LOG_QUOTE(err->msg));
-    if (w->run == run_save || w->run == run_keep_refs)
+    if (err && w->run == run_removal && errno_is_transient(err->code) && !map_get(&w->store->queues, w->uid))
+        (void)map_put(&w->store->unremoved, w->uid, w->store);
+    if (w->run != run_read_refs && (err || w->run != run_removal))
         remember_unsynced(w->store, w->folder);
     if (w->done)
         w->done(w->user, err);
@@ -178,6 +198,7 @@ static void store_queue(struct store_work *w)
 {
     struct list *queue = map_get(&w->store->queues, w->uid);
     const bool busy = queue;
+    (void)map_remove(&w->store->unremoved, w->uid);
     if (!queue) {
         queue = NEW(struct list);
         list_init(queue);
@@ -188,15 +209,26 @@ static void store_queue(struct store_work *w)
         store_start_first(w->store, w->uid);
 }
 
-void pod_store_save(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
-                    pod_done_fn done, void *user)
+static void store_queue_save(struct store_work *w, const char *pod_json, const char *record_json, pod_done_fn done,
+                             void *user)
 {
-    struct store_work *w = store_work_new(s, uid, run_save);
     w->object = arena_strdup(w->work.arena, pod_json);
     w->record = arena_strdup(w->work.arena, record_json);
     w->done = done;
     w->user = user;
     store_queue(w);
+}
+
+void pod_store_save(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
+                    pod_done_fn done, void *user)
+{
+    store_queue_save(store_work_new(s, uid, run_save), pod_json, record_json, done, user);
+}
+
+void pod_store_save_synced(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
+                           pod_done_fn done, void *user)
+{
+    store_queue_save(store_work_new(s, uid, run_save_synced), pod_json, record_json, done, user);
 }
 
 void pod_store_remove(struct pod_store *s, const char *uid)
@@ -223,7 +255,9 @@ static void store_on_synced(void *request, const struct err *err)
 {
     struct store_work *w = request;
     struct pod_store *s = w->store;
-    (void)err;
+    const char *directory;
+    for (size_t i = 0; err && errno_is_transient(err->code) && map_next(&w->directories, &i, &directory, NULL);)
+        remember_unsynced(s, directory);
     map_done(&w->directories);
     s->syncing = false;
     if (map_len(&s->unsynced) && !loop_timer_running(&s->sync))
@@ -235,6 +269,11 @@ static void store_on_sync(struct loop_timer *t)
     struct pod_store *s = container_of(t, struct pod_store, sync);
     if (s->syncing)
         return; /* its end starts the timer again */
+    struct map unremoved = TAKE(s->unremoved, (struct map)MAP_INIT);
+    const char *uid;
+    for (size_t i = 0; map_next(&unremoved, &i, &uid, NULL);)
+        pod_store_remove(s, uid);
+    map_done(&unremoved);
     struct store_work *w = work_new(sizeof(*w));
     w->store = s;
     w->directories = TAKE(s->unsynced, (struct map)MAP_INIT);
@@ -256,13 +295,9 @@ static int store_read_text(const char *folder, const char *name, struct buf *tex
                            struct err *err)
 {
     AUTO(free) char *path = xasprintf("%s/%s", folder, name);
-    *ret_text = NULL;
-    if (!path_exists(path))
-        return 0;
-    int r = file_read(AT_FDCWD, path, text, err);
-    if (r == 0)
-        *ret_text = buf_str(text);
-    return r;
+    const int r = file_read_optional(AT_FDCWD, path, text, err);
+    *ret_text = r == PATH_PRESENT ? buf_str(text) : NULL;
+    return r < 0 ? r : 0;
 }
 
 static int load_folder(int dirfd, const char *name, void *user)
@@ -271,14 +306,17 @@ static int load_folder(int dirfd, const char *name, void *user)
     AUTO(buf_done) struct buf object = BUF_INIT(LIMIT_K8S_OBJECT_BYTES);
     AUTO(buf_done) struct buf record = BUF_INIT(LIMIT_POD_RECORD_BYTES);
     AUTO(free) char *folder = xasprintf("%s/%s", l->store->dir, name);
-    const char *object_text, *record_text;
+    AUTO(buf_done) struct buf synced = BUF_INIT(LIMIT_POD_RECORD_BYTES);
+    const char *object_text, *record_text, *synced_text = NULL;
     (void)dirfd;
     int r = store_read_text(folder, object_name, &object, &object_text, l->err);
     if (r == 0)
         r = store_read_text(folder, record_name, &record, &record_text, l->err);
+    if (r == 0 && str_empty(record_text))
+        r = store_read_text(folder, synced_name, &synced, &synced_text, l->err);
     if (r < 0)
         return r;
-    l->fn(l->user, name, object_text, record_text);
+    l->fn(l->user, name, object_text, synced_text ? synced_text : record_text);
     return 0;
 }
 
@@ -321,6 +359,7 @@ struct pod_store *pod_store_free(struct pod_store *s)
     worker_drain(s->loop);
     loop_timer_stop(&s->sync);
     map_done(&s->unsynced);
+    map_done(&s->unremoved);
     map_done(&s->queues);
     free(s->dir);
     free(s);

@@ -48,5 +48,5 @@ int log_stream_error(const struct log_stream *s, struct err *err);
 void log_stream_wake(struct log_stream *s);
 
 /* The last lines of a log file, and of them the last max_bytes, without NUL bytes. "": there is no file. Caller frees.
- * It blocks: for workers. */
+ * NULL: a transient error. It blocks: for workers. */
 char *log_tail(const char *path, int64_t lines, size_t max_bytes);

@@ -149,10 +149,10 @@ struct pod_file { /* to be written: parents are made */
 /* files: copied. folder: made first, 0755 */
 void pod_files_write(struct pod_files *f, const struct pod_file *files, size_t len, const char *folder,
                      pod_done_fn done, void *user);
-void pod_files_link(const char *target, const char *path); /* replaces; failures are dropped */
-void pod_files_unlink(const char *path);                   /* also with a trailing '*' */
+int pod_files_link(const char *target, const char *path, struct err *err); /* replaces an existing link */
+int pod_files_unlink(const char *path, struct err *err);                   /* A missing file is no error. */
 void pod_files_remove_tree(struct pod_files *f, const char *path, pod_done_fn done, void *user);
-/* The end of a file, at most max_bytes. Text is borrowed. */
+/* The end of a file, at most max_bytes. Text is borrowed. It is NULL after a transient error. */
 void pod_files_read_tail(struct pod_files *f, const char *path, size_t max_bytes,
                          void (*done)(void *user, const char *text), void *user);
 /* The last lines that a container has written, of them at most max_bytes. path: of its log. Likewise. */
@@ -207,6 +207,9 @@ int pod_store_load(struct pod_store *s, pod_store_load_fn fn, void *user, struct
 /* Either text may be NULL: unchanged. done when a crash of the agent loses it no more. Texts are copied. */
 void pod_store_save(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
                     pod_done_fn done, void *user);
+/* The same, but done() comes when a power cut no longer loses the record. */
+void pod_store_save_synced(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
+                           pod_done_fn done, void *user);
 void pod_store_remove(struct pod_store *s, const char *uid);
 
 /* ---- all of it ---- */

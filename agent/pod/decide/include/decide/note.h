@@ -33,6 +33,11 @@ void note_verdict(struct pod_record *r, const char *reason, const char *message)
 /* The ids of the pod's own user namespace. Nothing is made for it before they are on disk. */
 void note_users(struct pod_record *r, const struct rt_ids *users);
 
+/* Returns true if a container's start waits for a synced save of the record. */
+bool pod_record_needs_sync(const struct pod_record *r);
+void note_sync_begin(struct pod_record *r); /* A synced save of the record has begun. */
+void note_save_end(struct pod_record *r, bool failed);
+
 /* Other resources have been allocated: those of to, instead of those of from. */
 void note_resize(struct pod_record *r, const struct k8s_pod *from, const struct k8s_pod *to, struct pod_events *events);
 /* What this agent has run without the API server may have crashed for want of a token: its back-off is cut to 10 s. */

@@ -45,12 +45,16 @@ struct retry { /* an action that failed and is tried again; all zero: free to go
     char *message;
 };
 
+/* A container that must not run twice is started only after a record that names its run has been synced to the disk. */
+enum run_sync { RUN_SYNC_NONE, RUN_SYNC_NEEDED, RUN_SYNC_IN_FLIGHT, RUN_SYNC_DONE };
+
 struct container_live {
     enum pod_act in_flight;    /* ACT_NONE: nothing */
     int64_t in_flight_stop_ms; /* grace of the stop under way */
     int64_t began_boot_ns;     /* when the action in flight began */
     enum image_state image;    /* PRESENT: all that it wants; else it is about the next one */
     size_t images_here;        /* of container_image_at(), in that order */
+    enum run_sync sync;        /* of the current run */
     uint32_t turn;             /* next_sandbox_attempt when it was last asked for an image; 0: never */
     char *image_id, *image_ref;
     char *image_name;                /* its own, as image and pull know it; NULL: they know nothing yet */

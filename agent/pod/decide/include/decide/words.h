@@ -34,6 +34,7 @@ enum word {
     WORD_KILLING_UNHEALTHY, /* container, "liveness" or "startup", what follows */
     WORD_BACKOFF_EVENT,     /* container, pod */
     WORD_FAILED_KILL,       /* error */
+    WORD_LOG_ERROR,         /* error */
     /* events: probes and hooks */
     WORD_PROBE_FAILED,  /* kind, why */
     WORD_PROBE_ERRORED, /* kind, "unknown" or "failure", error */
