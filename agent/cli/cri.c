@@ -142,7 +142,7 @@ static int cri_end_at(void *user, const struct host_place *place)
         loop_run(e->loop);
     }
     /* The last one, as in "kubeadm reset": nothing of the agent's runs on, and the next may serve another cluster. */
-    if (host && !host_has_sandboxes(&place->config)) {
+    if (host && host_has_sandboxes(&place->config, NULL) == 0) {
         AUTO(free) char *records = host_records_dir(&place->config);
         (void)runner_forget_objects(records, e->err.code ? NULL : &e->err);
         host = host_remove(host);

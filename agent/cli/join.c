@@ -23,6 +23,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/proc.h"
 #include "base/str.h"
 #include "base/yaml.h"
@@ -228,7 +229,7 @@ static int start_service(const struct join *j, struct err *err)
     buf_printf(&flags, "--kubeconfig=%s --config=%s", j->kubeconfig, j->config);
     for (char **f = j->line.settings + 1; *f; f++)
         buf_printf(&flags, " %s", *f);
-    if (!path_exists("/run/systemd/system") || !run_program(known)) {
+    if (path_presence("/run/systemd/system", NULL) == PATH_ABSENT || !run_program(known)) {
         (void)printf("start it: oarsman agent %s\n", buf_str(&flags));
         return 0;
     }
@@ -283,7 +284,8 @@ int join_undo(const char *config, struct err *err)
         }
         (void)rmdir(dir);
     }
-    if (path_exists("/run/systemd/system") && path_exists(FLAGS_FILE) && run_program(disable))
+    if (path_presence("/run/systemd/system", NULL) != PATH_ABSENT && path_presence(FLAGS_FILE, NULL) != PATH_ABSENT &&
+        run_program(disable))
         (void)unlink(FLAGS_FILE);
     AUTO(free) char *dir = xstrdup(m.kubeconfig);
     AUTO(free) char *authority = xasprintf("%s/pki/ca.crt", dirname(dir));
@@ -325,7 +327,8 @@ static void join_check(struct join *j, const struct config *c, struct node_facts
     struct config existing = *c;
     struct err err = ERR_INIT;
 
-    while (!path_exists(folder) && folder[1]) /* the root folder may not exist yet: measure the one that will hold it */
+    /* The root directory may not exist yet. Then the one that will hold it is measured. */
+    while (path_presence(folder, NULL) == PATH_ABSENT && folder[1])
         (void)dirname(folder);
     existing.root_dir = folder;
     if (node_facts_measure(&existing, server, facts, &err) < 0 || facts->no_ip) {
@@ -333,9 +336,9 @@ static void join_check(struct join *j, const struct config *c, struct node_facts
         return;
     }
     /* A node whose identity has expired joins again: its agent, if it runs, goes on with the new one. */
-    if (joined && path_exists(j->kubeconfig) && pki_is_bootstrapped(j->kubeconfig, facts->name))
+    if (joined && path_presence(j->kubeconfig, NULL) != PATH_ABSENT && pki_is_bootstrapped(j->kubeconfig, facts->name))
         complaints_add(out, "this machine has joined a cluster: there is %s (oarsman reset undoes it)", j->kubeconfig);
-    if (!joined && path_exists(j->config))
+    if (!joined && path_presence(j->config, NULL) != PATH_ABSENT)
         complaints_add(out, "%s was not written by oarsman join and is not replaced: name another file with --config",
                        j->config);
     preflight_machine(&p, out);

@@ -13,6 +13,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "pki/pki.h"
 
@@ -92,11 +93,12 @@ void preflight_machine(const struct preflight *p, struct complaints *out)
                        p->facts->name, len, LABEL_MAX);
     if (p->joins_again)
         return;
-    bool is_node = path_exists(p->kubeconfig) && pki_is_bootstrapped(p->kubeconfig, p->facts->name);
+    bool is_node = path_presence(p->kubeconfig, NULL) != PATH_ABSENT &&
+                   pki_is_bootstrapped(p->kubeconfig, p->facts->name);
     AUTO(free)
     char *text = xasprintf("this machine is a node already, but not of oarsman: there is %s (kubeadm reset undoes it)",
                            is_node ? p->kubeconfig : flags);
-    if (is_node || path_exists(flags))
+    if (is_node || path_presence(flags, NULL) != PATH_ABSENT)
         report(p, "FileAvailable--etc-kubernetes-kubelet.conf", text, out);
     preflight_port(p, out);
 }

@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "command.h"
 #include "host/host.h"
@@ -197,7 +198,7 @@ static int clear_place(void *user, const struct host_place *place)
     struct err err = ERR_INIT;
 
     if (clear_begin(&c, config, &err) < 0) {
-        if (c.host || path_exists(config->run_dir)) /* else there was no pod either */
+        if (c.host || path_presence(config->run_dir, NULL) != PATH_ABSENT) /* else there was no pod either */
             clear_failed(&c, err.msg);
     } else {
         loop_run(c.loop);
@@ -289,7 +290,7 @@ static void remove_state_dir(struct reset *r, const char *state_dir)
     for (size_t i = 0; i < ARRAY_LEN(folders); i++) {
         AUTO(free) char *path = xasprintf("%s/%s", state_dir, folders[i].name);
         struct err err = ERR_INIT;
-        if (!folders[i].wanted || !path_exists(path))
+        if (!folders[i].wanted || path_presence(path, NULL) == PATH_ABSENT)
             continue;
         if (path_remove_tree(path, &err) < 0)
             r->failed = command_fail("reset", "%s", err.msg);

@@ -18,6 +18,7 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "credentials_private.h"
 #include "image/ref.h"
 #include "k8s/object.h"
@@ -116,6 +117,8 @@ struct rt_keyring *node_file_keyring(struct node_file *f)
         int r = node_file_read(f, i, &found, &err);
         if (r == 0 || r == -ENOENT || r == -ENOTDIR)
             continue;
+        if (errno_is_transient(r)) /* The next call reads the files again. */
+            f->read = false;
         const bool keeps = f->keyring && f->used == i;
         log_warn("image", "the node's file of credentials for registries cannot be read",
                  "file=%s then=" LOG_Q " error=" LOG_Q, f->places[i].path,

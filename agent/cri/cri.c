@@ -76,7 +76,10 @@ static int cri_take_settings(struct cri *c, struct err *err)
 
     c->agent_runs = false;
     int r = host_places_each(HOST_PLACES_DIR, take_settings_of, c, err);
-    char *root = host_cgroup_root(config);
+    char *root = NULL;
+    const int code = host_cgroup_root(config, &root, err);
+    if (code < 0)
+        return code;
     free(config->cgroup_root);
     config->cgroup_root = root;
     return r;

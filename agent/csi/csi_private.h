@@ -130,8 +130,9 @@ struct csi_found_list { /* strings lie in the arena */
     size_t len, cap;
 };
 void csi_found_done(struct csi_found_list *l);
-void csi_find_published(const char *root, const char *uid, struct csi_found_list *ret); /* uid NULL: of all pods */
-void csi_find_staged(const char *root, struct csi_found_list *ret);
+/* The caller releases *ret also after an error. uid NULL: of all pods. */
+int csi_find_published(const char *root, const char *uid, struct csi_found_list *ret, struct err *err);
+int csi_find_staged(const char *root, struct csi_found_list *ret, struct err *err);
 
 /* ---- take_down.c: volumes of the node, and how they go ---- */
 
@@ -251,6 +252,8 @@ struct csi {
     struct list works;
     struct tidying *tidying; /* NULL: none is under way */
     bool tidy_again;
+    bool devices_loaded;          /* The staged volumes have been read from the disk. */
+    struct loop_timer tidy_retry; /* after an error in reading the disk */
     bool pods_known;
     struct loop_defer wake;
 };

@@ -18,6 +18,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "csi_private.h"
 #include "digest.h"
 
@@ -126,7 +127,19 @@ struct search {
     struct csi_found_list *ret;
     const char *root, *dir, *uid;
     bool block;
+    struct err *err;
 };
+
+/* An incomplete list would pass for one without the volume, which is then unstaged while a pod uses it. */
+static int search_directory(const char *dir, path_each_fn fn, struct search *s)
+{
+    const int r = path_each(dir, fn, s, s->err);
+
+    if (r != -ENOTDIR)
+        return r;
+    err_clear(s->err);
+    return 0;
+}
 
 static int load_data(const char *dir, struct arena *arena, struct csi_data *ret)
 {
@@ -137,18 +150,22 @@ static int load_data(const char *dir, struct arena *arena, struct csi_data *ret)
     return r < 0 ? r : json_decode(&csi_data_type, text.data, text.len, NULL, arena, ret, NULL);
 }
 
-static void add_found(const struct search *s, const char *name, const char *data_dir)
+static int add_found(const struct search *s, const char *name, const char *data_dir)
 {
     struct csi_found_list *list = s->ret;
     struct csi_found found = { .uid = arena_strdup(list->arena, s->uid),
                                .name = arena_strdup(list->arena, name),
                                .dir = arena_strdup(list->arena, data_dir),
                                .block = s->block };
+    const int r = load_data(data_dir, list->arena, &found.data);
 
-    if (load_data(data_dir, list->arena, &found.data) < 0 || !found.data.driver || !found.data.volume_handle)
-        return;
+    if (errno_is_transient(r))
+        return err_errno(s->err, -r, "read %s/" DATA_FILE, data_dir);
+    if (r < 0 || !found.data.driver || !found.data.volume_handle)
+        return 0;
     list->items = xgrow(list->items, &list->cap, list->len + 1, sizeof(*list->items));
     list->items[list->len++] = found;
+    return 0;
 }
 
 void csi_found_done(struct csi_found_list *l)
@@ -165,8 +182,7 @@ static int find_published(int dirfd, const char *name, void *user)
     char *dir = s->block ? xasprintf(PLUGIN "/volumeDevices/%s/data", s->root, name) : xasprintf("%s/%s", s->dir, name);
 
     (void)dirfd;
-    add_found(s, name, dir);
-    return 0;
+    return add_found(s, name, dir);
 }
 
 static int find_of_pod(int dirfd, const char *uid, void *user)
@@ -178,23 +194,19 @@ static int find_of_pod(int dirfd, const char *uid, void *user)
     (void)dirfd;
     s.uid = uid;
     s.dir = files;
-    (void)path_each(files, find_published, &s, NULL);
+    const int r = search_directory(files, find_published, &s);
     s.dir = disks;
     s.block = true;
-    (void)path_each(disks, find_published, &s, NULL);
-    return 0;
+    return r < 0 ? r : search_directory(disks, find_published, &s);
 }
 
-void csi_find_published(const char *root, const char *uid, struct csi_found_list *ret)
+int csi_find_published(const char *root, const char *uid, struct csi_found_list *ret, struct err *err)
 {
-    struct search s = { .ret = ret, .root = root };
+    struct search s = { .ret = ret, .root = root, .err = err };
     AUTO(free) char *pods = xasprintf("%s/pods", root);
 
     *ret = (struct csi_found_list){ .arena = arena_new(SIZE_MAX) };
-    if (uid)
-        (void)find_of_pod(-1, uid, &s);
-    else
-        (void)path_each(pods, find_of_pod, &s, NULL);
+    return uid ? find_of_pod(-1, uid, &s) : search_directory(pods, find_of_pod, &s);
 }
 
 static int find_staged(int dirfd, const char *name, void *user)
@@ -203,8 +215,7 @@ static int find_staged(int dirfd, const char *name, void *user)
     AUTO(free) char *dir = xasprintf("%s/%s%s", s->dir, name, s->block ? "/data" : "");
 
     (void)dirfd;
-    add_found(s, name, dir);
-    return 0;
+    return add_found(s, name, dir);
 }
 
 static int find_of_driver(int dirfd, const char *driver, void *user)
@@ -215,15 +226,14 @@ static int find_of_driver(int dirfd, const char *driver, void *user)
     (void)dirfd;
     s.dir = dir;
     s.block = str_eq(driver, "volumeDevices");
-    (void)path_each(dir, find_staged, &s, NULL);
-    return 0;
+    return search_directory(dir, find_staged, &s);
 }
 
-void csi_find_staged(const char *root, struct csi_found_list *ret)
+int csi_find_staged(const char *root, struct csi_found_list *ret, struct err *err)
 {
     AUTO(free) char *dir = xasprintf(PLUGIN, root);
-    struct search s = { .ret = ret, .root = root, .dir = dir };
+    struct search s = { .ret = ret, .root = root, .dir = dir, .err = err };
 
     *ret = (struct csi_found_list){ .arena = arena_new(SIZE_MAX) };
-    (void)path_each(dir, find_of_driver, &s, NULL);
+    return search_directory(dir, find_of_driver, &s);
 }

@@ -14,10 +14,13 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "base/work.h"
 #include "csi_private.h"
 
 static const char mod[] = "csi";
+
+enum { READ_RETRY_MS = 1000 };
 
 /* ---- what is written down, on a worker ---- */
 
@@ -95,14 +98,21 @@ static struct csi_device *device_new(struct csi *c, const struct csi_data *data,
     return d;
 }
 
-struct csi_device *csi_device_hold(struct csi *c, const struct csi_data *data, bool block)
+static struct csi_device *device_find(const struct csi *c, const struct csi_data *data)
 {
-    struct csi_device *d, *found = NULL;
+    struct csi_device *d;
 
     list_each(d, &c->devices, struct csi_device, node) {
         if (str_eq(d->driver, data->driver) && str_eq(d->handle, data->volume_handle))
-            found = d;
+            return d;
     }
+    return NULL;
+}
+
+struct csi_device *csi_device_hold(struct csi *c, const struct csi_data *data, bool block)
+{
+    struct csi_device *found = device_find(c, data);
+
     if (!found) {
         found = device_new(c, data, NULL, block);
         if (c->opts.in_use_changed)
@@ -201,9 +211,7 @@ static int tidying_run(void *request, struct err *err)
 {
     struct tidying *t = request;
 
-    (void)err;
-    csi_find_published(t->root, t->uid, &t->found);
-    return 0;
+    return csi_find_published(t->root, t->uid, &t->found, err);
 }
 
 static struct tidying *tidying_start(struct csi *c, const char *uid, work_done_fn done, void *user)
@@ -223,9 +231,10 @@ static void csi_on_tidied(void *user, const struct err *err)
     struct tidying *t = TAKE_PTR(c->tidying);
     struct csi_device *d;
 
-    (void)err;
+    if (err)
+        loop_timer_start(&c->tidy_retry, READ_RETRY_MS);
     list_each(d, &c->devices, struct csi_device, node) {
-        bool needed = d->busy || d->holds;
+        bool needed = err || d->busy || d->holds;
         for (size_t i = 0; i < t->found.len; i++)
             needed = needed || (str_eq(t->found.items[i].data.driver, d->driver) &&
                                 str_eq(t->found.items[i].data.volume_handle, d->handle));
@@ -319,9 +328,8 @@ static void take_down_on_found(void *user, const struct err *err)
     struct csi_take_down *t = user;
     struct tidying *found = TAKE_PTR(t->search);
 
-    (void)err;
     t->items = xcalloc(found->found.len + 1, sizeof(*t->items));
-    t->len = found->found.len;
+    t->len = err ? 0 : found->found.len;
     t->left = t->len + 1;
     for (size_t i = 0; i < t->len; i++) {
         const struct csi_found *f = &found->found.items[i];
@@ -335,7 +343,7 @@ static void take_down_on_found(void *user, const struct err *err)
             &(struct csi_unpublish_request){ .volume_id = f->data.volume_handle, .target_path = u->place.path });
     }
     csi_found_done(&found->found);
-    take_down_part_done(t, NULL);
+    take_down_part_done(t, err);
 }
 
 /* What is being published has to come to its end first. */
@@ -383,14 +391,41 @@ bool csi_knows(const struct csi *c, const char *uid)
 
 /* ---- start and end ---- */
 
-void csi_devices_load(struct csi *c)
+static void devices_read(struct csi *c)
 {
     struct csi_found_list found;
+    struct err err = ERR_INIT;
+    const int r = csi_find_staged(c->opts.root_dir, &found, &err);
 
-    csi_find_staged(c->opts.root_dir, &found);
-    for (size_t i = 0; i < found.len; i++)
-        device_new(c, &found.items[i].data, found.items[i].dir, found.items[i].block)->noted = true;
+    for (size_t i = 0; i < found.len; i++) {
+        const struct csi_found *f = &found.items[i];
+        struct csi_device *d = device_find(c, &f->data);
+        (d ? d : device_new(c, &f->data, f->dir, f->block))->noted = true;
+    }
     csi_found_done(&found);
+    if (r < 0)
+        log_warn(mod, "cannot list the staged volumes", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    c->devices_loaded = !errno_is_transient(r);
+    if (!c->devices_loaded)
+        loop_timer_start(&c->tidy_retry, READ_RETRY_MS);
+}
+
+static void csi_on_tidy_retry(struct loop_timer *t)
+{
+    struct csi *c = container_of(t, struct csi, tidy_retry);
+
+    if (!c->devices_loaded) {
+        devices_read(c);
+        if (c->opts.in_use_changed)
+            c->opts.in_use_changed(c->opts.user);
+    }
+    csi_tidy(c);
+}
+
+void csi_devices_load(struct csi *c)
+{
+    loop_timer_init(&c->tidy_retry, c->loop, "csi read retry", csi_on_tidy_retry);
+    devices_read(c);
 }
 
 void csi_volumes_done(struct csi *c)
@@ -399,6 +434,7 @@ void csi_volumes_done(struct csi *c)
     struct csi_take_down *t;
     struct csi_device *d;
 
+    loop_timer_stop(&c->tidy_retry);
     works_forget(&c->works);
     worker_drain(c->loop);
     c->opts.in_use_changed = NULL;

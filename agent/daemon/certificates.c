@@ -15,7 +15,9 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "daemon_private.h"
 
 static const char mod[] = "agent";
@@ -71,8 +73,11 @@ static bool certificates_changed(const char *path, struct file_stamp *seen)
     return differs;
 }
 
-static void report_change(const char *what, const char *path, int r, const struct err *err)
+/* After a transient error, *seen is reset, so that the next check reads the file again. */
+static void report_change(const char *what, const char *path, struct file_stamp *seen, int r, const struct err *err)
 {
+    if (errno_is_transient(r))
+        *seen = (struct file_stamp){ 0 };
     if (r < 0)
         log_warn(mod, "a file has changed and cannot be used; the previous one stays in use", "what=%s error=" LOG_Q,
                  what, LOG_QUOTE(err->msg));
@@ -120,7 +125,7 @@ void daemon_check_certificates(void *user)
         int r = read_authorities(c->client_ca_file, &pem, &err);
         if (r == 0)
             r = server_set_client_ca(d->server, pem, &err);
-        report_change("clientCAFile", c->client_ca_file, r, &err);
+        report_change("clientCAFile", c->client_ca_file, &t->client_ca_seen, r, &err);
     }
     if (t->issued)
         return;
@@ -136,7 +141,7 @@ void daemon_check_certificates(void *user)
         int r = certificate_load(c->tls_cert_file, c->tls_private_key_file, &fresh, &err);
         if (r == 0)
             r = server_set_certificate(d->server, fresh.cert, fresh.key, &err);
-        report_change("tlsCertFile", c->tls_cert_file, r, &err);
+        report_change("tlsCertFile", c->tls_cert_file, &t->cert_seen, r, &err);
     }
 }
 
@@ -220,7 +225,8 @@ static void check_node_identity(struct loop_timer *timer)
     int64_t ahead_s = (clock_wall_ns() - k8s_client_wall_ns(d->client)) / NS_PER_S;
     char *expired = k8s_client_expired(d->client);
 
-    if (expired && !str_empty(d->config->bootstrap_kubeconfig) && path_exists(d->config->bootstrap_kubeconfig)) {
+    if (expired && !str_empty(d->config->bootstrap_kubeconfig) &&
+        path_presence(d->config->bootstrap_kubeconfig, NULL) == PATH_PRESENT) {
         log_error(mod, "the node's identity has expired: the agent ends, and its next start requests another",
                   "identity=" LOG_Q " with=" LOG_Q, LOG_QUOTE(expired), LOG_QUOTE(d->config->bootstrap_kubeconfig));
         free(expired);

@@ -107,7 +107,7 @@ static void recall_range(struct daemon *d)
     AUTO(buf_done) struct buf cidr = BUF_INIT(RANGE_BYTES);
     AUTO(free) char *path = daemon_range_path(d);
 
-    if (path_exists(path) && file_read(AT_FDCWD, path, &cidr, NULL) == 0)
+    if (file_read(AT_FDCWD, path, &cidr, NULL) == 0)
         use_range(d, buf_str(&cidr));
 }
 

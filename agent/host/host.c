@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "base/work.h"
 #include "cgroup/cgroup.h"
@@ -69,7 +70,8 @@ static bool runs_wasm(const struct config *config)
     AUTO(free) char *program = host_program("oarsman-wasm");
     AUTO(free) char *compile = host_program("oarsman-wasm-compile");
 
-    return strv_len(config->wasm_handlers) > 0 && path_exists(program) && path_exists(compile);
+    return strv_len(config->wasm_handlers) > 0 && path_presence(program, NULL) != PATH_ABSENT &&
+           path_presence(compile, NULL) != PATH_ABSENT;
 }
 
 int host_open_images(struct loop *loop, const struct config *config, bool read_only, struct rt_images **ret,
@@ -98,29 +100,39 @@ int host_open_images(struct loop *loop, const struct config *config, bool read_o
 }
 
 /* Without the note an older agent has made the groups, which knew cgroupRoot alone. */
-char *host_cgroup_root(const struct config *config)
+int host_cgroup_root(const struct config *config, char **ret, struct err *err)
 {
     AUTO(free) char *note = xasprintf("%s/" CGROUP_NOTE, config->run_dir);
     AUTO(buf_done) struct buf noted = BUF_INIT(PATH_MAX);
+    const int r = file_read_optional(AT_FDCWD, note, &noted, err);
 
-    return xstrdup(file_read(AT_FDCWD, note, &noted, NULL) == 0 ? buf_str(&noted) : config->cgroup_root);
+    if (r < 0)
+        return r;
+    *ret = xstrdup(r == PATH_PRESENT ? buf_str(&noted) : config->cgroup_root);
+    return 0;
 }
 
 /* Another setting holds as soon as no pod is left: a running pod stays in its groups. With version 1 of cgroups systemd
  * keeps to a hierarchy of its own. */
 static int choose_cgroup_prefix(struct host *h, const struct config *config, struct err *err)
 {
-    bool wanted = str_eq(config->cgroup_driver, "systemd"), unified = path_exists("/sys/fs/cgroup/cgroup.controllers");
+    const bool wanted = str_eq(config->cgroup_driver, "systemd");
+    const int unified = wanted ? path_presence("/sys/fs/cgroup/cgroup.controllers", err) : PATH_ABSENT;
+    const int systemd = unified == PATH_PRESENT ? path_presence("/run/systemd/system", err) : PATH_ABSENT;
+    const int sandboxes = host_has_sandboxes(config, err);
     AUTO(free) char *note = xasprintf("%s/" CGROUP_NOTE, config->run_dir);
     AUTO(free) char *group = NULL;
 
-    if (host_has_sandboxes(config)) {
-        group = host_cgroup_root(config);
-    } else if (wanted && unified && path_exists("/run/systemd/system")) {
+    if (unified < 0 || systemd < 0 || sandboxes < 0)
+        return err->code;
+    if (sandboxes) {
+        if (host_cgroup_root(config, &group, err) < 0)
+            return err->code;
+    } else if (systemd == PATH_PRESENT) {
         if (delegation_take(config->cgroup_root, &group, err) < 0)
             return err->code;
     } else {
-        if (wanted && unified)
+        if (unified == PATH_PRESENT)
             h->warn.fn(h->warn.user, "cgroupDriver: not honoured: systemd does not run on this machine");
         group = xstrdup(config->cgroup_root);
     }
@@ -229,7 +241,8 @@ static int open_sandboxes(struct host *h, struct loop *loop, const struct config
     AUTO(free) char *installed = host_program("oarsman-pause");
     AUTO(free) char *pause = NULL;
 
-    if (path_exists(installed) && rt_run_dir_pin_program(config->run_dir, NULL, installed, &pause, err) < 0)
+    if (path_presence(installed, NULL) != PATH_ABSENT &&
+        rt_run_dir_pin_program(config->run_dir, NULL, installed, &pause, err) < 0)
         return err->code;
     const struct rt_sandboxes_config c = {
         .name = "oarsman", .run_dir = config->run_dir, .pause = pause, .network = h->network, .cgroups = h->cgroups
@@ -347,16 +360,17 @@ static int open_runtime(struct host *h, struct loop *loop, const struct config *
 static int share_root(struct host *h, const struct config *config, struct err *err)
 {
     AUTO(free) char *note = xasprintf("%s/" SHARED_NOTE, config->run_dir);
-    bool noted = path_exists(note), made;
+    const int presence = path_presence(note, err);
+    bool noted = presence == PATH_PRESENT, made;
 
+    if (presence < 0)
+        return presence;
     if (!noted && file_write_atomic(AT_FDCWD, note, "", 0, 0600, 0, err) < 0)
         return err->code;
     if (rt_run_dir_share(h->root_dir, &made, err) < 0)
         return err->code;
     h->root_shared = noted || made || config->guest;
-    if (!h->root_shared)
-        (void)unlink(note);
-    return 0;
+    return h->root_shared ? 0 : path_unlink(note, err);
 }
 
 static int open_parts(struct host *h, struct loop *loop, const struct config *config, struct err *err)

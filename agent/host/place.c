@@ -30,6 +30,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "config/config.h"
 
@@ -161,8 +162,8 @@ static bool place_is_empty(const char *path, const struct host_place *place)
 {
     AUTO(close) int fd = -1;
 
-    return !place->alive && !path_exists(place->config.run_dir) && !host_has_pods(&place->config) &&
-           file_hold(path, true, &fd) == 0 && unlink(path) == 0;
+    return !place->alive && path_presence(place->config.run_dir, NULL) == PATH_ABSENT &&
+           !host_has_pods(&place->config) && file_hold(path, true, &fd) == 0 && unlink(path) == 0;
 }
 
 static int on_place(int dirfd, const char *name, void *user)
@@ -242,18 +243,18 @@ static int is_in_folder(int dirfd, const char *name, void *user)
     return 1;
 }
 
-bool host_has_sandboxes(const struct config *c)
+int host_has_sandboxes(const struct config *c, struct err *err)
 {
     AUTO(free) char *sandboxes = xasprintf("%s/sandboxes", c->run_dir);
 
-    return path_each(sandboxes, is_in_folder, NULL, NULL) > 0;
+    return path_each(sandboxes, is_in_folder, NULL, err);
 }
 
 bool host_has_pods(const struct config *c)
 {
     AUTO(free) char *records = host_records_dir(c);
 
-    return path_each(records, is_in_folder, NULL, NULL) > 0 || host_has_sandboxes(c);
+    return path_each(records, is_in_folder, NULL, NULL) != 0 || host_has_sandboxes(c, NULL) != 0;
 }
 
 void host_address(char *ret[2])

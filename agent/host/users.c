@@ -9,6 +9,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/proc.h"
 #include "base/str.h"
 
@@ -94,28 +95,34 @@ static int users_ask(bool groups, struct buf *ret)
     return r;
 }
 
-static void read_lines(const char *path, struct buf *ret)
+static int read_lines(const char *path, struct buf *ret)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(MIB);
+    const int r = file_read_optional(AT_FDCWD, path, &text, NULL);
 
-    if (file_read(AT_FDCWD, path, &text, NULL) < 0)
-        return;
+    if (r < 0)
+        return r;
     AUTO(strv_free) char **lines = strv_split(buf_str(&text), '\n');
     for (char **line = lines; *line; line++)
         if (str_has_prefix(*line, USER ":"))
             buf_printf(ret, "%s\n", *line);
+    return 0;
 }
 
 int host_users(const struct config *c, struct rt_ids *ret, struct err *err)
 {
     AUTO(buf_done) struct buf uids = BUF_INIT(64 * KIB);
     AUTO(buf_done) struct buf gids = BUF_INIT(64 * KIB);
+    int r = users_ask(false, &uids);
 
-    if (users_ask(false, &uids) == -ENOENT) {
-        read_lines("/etc/subuid", &uids);
-        read_lines("/etc/subgid", &gids);
-    } else {
-        (void)users_ask(true, &gids);
+    if (r == -ENOENT) {
+        r = read_lines("/etc/subuid", &uids);
+        if (r == 0)
+            r = read_lines("/etc/subgid", &gids);
+    } else if (r == 0) {
+        r = users_ask(true, &gids);
     }
+    if (r < 0) /* The default range could overlap the ids of other users. */
+        return err_errno(err, -r, "read the subordinate ids of the user " USER);
     return host_users_parse(buf_str(&uids), buf_str(&gids), c, ret, err);
 }

@@ -21,6 +21,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 
 #define ROUTES_BYTES (8 * MIB)
 
@@ -148,7 +149,10 @@ static int addresses_choose(const struct ifaddrs *all, bool six_first, char ***r
     for (size_t turn = 0; turn < ARRAY_LEN(ways); turn++) {
         size_t i = turn ^ six_first;
         AUTO(buf_done) struct buf routes = BUF_INIT(ROUTES_BYTES);
-        if (file_read(AT_FDCWD, ways[i].file, &routes, NULL) < 0)
+        const int r = file_read(AT_FDCWD, ways[i].file, &routes, NULL);
+        if (errno_is_transient(r))
+            return err_errno(err, -r, "read %s", ways[i].file);
+        if (r < 0)
             continue;
         AUTO(free) char *interface = ways[i].interface(buf_str(&routes));
         for (const struct ifaddrs *a = interface ? all : NULL; a; a = a->ifa_next) {

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 
 #define CURRENT "-current.pem"
@@ -64,7 +65,7 @@ void pki_store_mend(const char *path)
     AUTO(free) char *stem = store_stem(path);
     AUTO(free) char *fresh = stem ? xasprintf("%s-updated.pem", stem) : NULL;
 
-    if (fresh && !path_exists(path) && path_exists(fresh))
+    if (fresh && path_presence(path, NULL) == PATH_ABSENT && path_presence(fresh, NULL) == PATH_PRESENT)
         (void)rename(fresh, path);
 }
 

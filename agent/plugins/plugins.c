@@ -27,6 +27,7 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "base/work.h"
 #include "k8s/backoff.h"
 
@@ -223,6 +224,8 @@ struct found_socket {
     struct socket_id id;
 };
 
+enum { SCAN_RETRY_MS = 2000 };
+
 struct scan {
     struct work work;
     struct plugins *all;
@@ -241,10 +244,14 @@ static int scan_entry(int dirfd, const char *name, void *user)
     const char *path = arena_printf(s->work.arena, "%s/%s", s->dir, name);
     struct statx st;
 
-    if (*name == '.' || statx(dirfd, name, AT_SYMLINK_NOFOLLOW, STATX_INO | STATX_TYPE | STATX_BTIME, &st) < 0)
+    if (*name == '.')
         return 0;
-    if (S_ISDIR(st.stx_mode) && s->depth < LIMIT_PLUGIN_FOLDERS_DEPTH)
-        return scan_folder(s, path, NULL) < 0; /* it may have gone meanwhile */
+    if (statx(dirfd, name, AT_SYMLINK_NOFOLLOW, STATX_INO | STATX_TYPE | STATX_BTIME, &st) < 0)
+        return errno_is_transient(-errno) ? -errno : 0;
+    if (S_ISDIR(st.stx_mode) && s->depth < LIMIT_PLUGIN_FOLDERS_DEPTH) {
+        const int r = scan_folder(s, path, NULL);
+        return r == -E2BIG || errno_is_transient(r) ? r : 0; /* It may have gone meanwhile. */
+    }
     if (!S_ISSOCK(st.stx_mode))
         return 0;
     if (s->len == LIMIT_PLUGINS)
@@ -278,6 +285,8 @@ static int scan_run(void *request, struct err *err)
     if (path_mkdirs(s->all->dir, 0750, err) < 0)
         return err->code;
     int r = scan_folder(s, s->all->dir, err);
+    if (errno_is_transient(r))
+        return err_errno(err, -r, "list %s", s->all->dir);
     return r == -E2BIG ? err_set(err, r, "%s: more than %d sockets", s->all->dir, LIMIT_PLUGINS) : 0;
 }
 
@@ -326,12 +335,14 @@ static void plugins_on_scan(void *user, const struct err *err)
     all->scan = NULL;
     if (err)
         log_warn(mod, "plugins cannot be found", "error=" LOG_Q, LOG_QUOTE(err->msg));
-    if (!err || s->len) /* else it is not known which are there */
+    if (!err || err->code == -E2BIG) /* else it is not known which are there */
         plugins_take(all, s);
     free(s->sockets);
     strv_free(s->folders);
     if (TAKE(all->again, false))
         loop_timer_start(&all->settle, SETTLE_MS);
+    else if (err && errno_is_transient(err->code))
+        loop_timer_start(&all->settle, SCAN_RETRY_MS);
 }
 
 static void plugins_on_settled(struct loop_timer *t)

@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "environment/environment.h"
 #include "rt/runtime.h"
 
@@ -49,6 +50,11 @@ void check_end_later(struct check *c, enum check_answer answer, char *text)
     c->answer = answer;
     c->text = text;
     loop_defer_start(&c->later);
+}
+
+enum check_answer check_failure(int code)
+{
+    return errno_is_shortage(code) ? CHECK_UNKNOWN : CHECK_BAD;
 }
 
 /* ---- where ---- */
@@ -215,7 +221,7 @@ static void tcp_check_end(struct tcp_check *t, const struct err *err)
 
     if (!text && err->code)
         text = xasprintf("dial tcp %s: %s", t->authority, err->code == -ETIMEDOUT ? "i/o timeout" : err->msg);
-    check_end(&t->check, err->code ? CHECK_BAD : CHECK_GOOD, str_or(text, ""));
+    check_end(&t->check, err->code ? check_failure(err->code) : CHECK_GOOD, str_or(text, ""));
 }
 
 static void tcp_check_on_plain(struct plain_call *call, int code)
@@ -257,7 +263,7 @@ static struct check *check_tcp_start(struct checks *all, const struct check_ques
         .total_timeout_ms = q->timeout_ms,
     };
     if (http_call_start(&t->call, all->http, &request, &err) < 0)
-        check_end_later(&t->check, CHECK_BAD, xasprintf("dial tcp %s: %s", t->authority, err.msg));
+        check_end_later(&t->check, check_failure(err.code), xasprintf("dial tcp %s: %s", t->authority, err.msg));
     return &t->check;
 }
 

@@ -51,7 +51,7 @@ static void grpc_check_ask(struct grpc_check *g)
     };
 
     if (grpc_ask_start(&g->call, g->check.all->grpc, &request, &err) < 0)
-        check_end_later(&g->check, CHECK_BAD,
+        check_end_later(&g->check, check_failure(err.code),
                         xasprintf("error: failed to connect service at \"%s\": %s", g->authority, err.msg));
 }
 
@@ -95,7 +95,7 @@ static void grpc_check_on_done(struct grpc_ask *call, const struct grpc_status *
         return;
     }
     AUTO(free) char *text = grpc_check_judge(g, status, response);
-    check_end(&g->check, text ? CHECK_BAD : CHECK_GOOD, str_or(text, "service healthy"));
+    check_end(&g->check, text ? check_failure(status->error) : CHECK_GOOD, str_or(text, "service healthy"));
 }
 
 struct check *check_grpc_start(struct checks *all, const struct check_question *q)

@@ -63,7 +63,7 @@ static void http_check_ask(struct http_check *h)
 
     buf_clear(&h->body);
     if (http_call_start(&h->call, h->check.all->http, &request, &err) < 0)
-        check_end_later(&h->check, CHECK_BAD, xasprintf("Get \"%s\": %s", str_or(h->url, ""), err.msg));
+        check_end_later(&h->check, check_failure(err.code), xasprintf("Get \"%s\": %s", str_or(h->url, ""), err.msg));
 }
 
 static void http_check_drop_header(struct http_check *h, const char *name)
@@ -164,7 +164,7 @@ static void http_check_fail(struct http_check *h, const struct err *err)
     AUTO(free)
     char *text = xasprintf("Get \"%s\": %s", h->url, err->code == -ETIMEDOUT ? late : str_or(dial, err->msg));
 
-    check_end(&h->check, CHECK_BAD, text);
+    check_end(&h->check, check_failure(err->code), text);
 }
 
 static void http_check_on_done(struct http_call *call, const struct err *err)
@@ -222,7 +222,9 @@ static void http_check_on_plain(struct plain_call *call, int code)
         return;
     plain_stop(call);
     AUTO(free) char *dial = check_dial_error(h->authority, &(struct err){ .code = code });
-    if (code == -ETIMEDOUT || dial) {
+    if (check_failure(code) == CHECK_UNKNOWN) {
+        check_end(&h->check, CHECK_UNKNOWN, strerror(-code));
+    } else if (code == -ETIMEDOUT || dial) {
         http_check_fail(h, &(struct err){ .code = code });
     } else if (status < 200) {
         http_check_ask(h);

@@ -26,6 +26,7 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "base/worker.h"
 #include "decide/containers.h"
 #include "sources/manifest.h"
@@ -46,7 +47,7 @@ static void manifest_file_add(struct manifest_files *f, const char *path)
 {
     struct stat st;
 
-    if (lstat(path, &st) < 0) /* it has gone meanwhile */
+    if (lstat(path, &st) < 0 && errno == ENOENT) /* it has gone meanwhile */
         return;
     f->items = xrealloc(f->items, (f->len + 1) * sizeof(*f->items));
     struct manifest_file *t = &f->items[f->len++];
@@ -59,6 +60,15 @@ static void manifest_file_add(struct manifest_files *f, const char *path)
         (void)err_set(&t->err, -EINVAL, "%s: expected a file", path);
     else
         (void)file_read(AT_FDCWD, path, &t->data, &t->err);
+}
+
+/* A manifest that cannot be read right now is not a bad one, and its pod may be running. */
+static bool manifest_files_are_complete(const struct manifest_files *f)
+{
+    for (size_t i = 0; i < f->len; i++)
+        if (errno_is_transient(f->items[i].err.code))
+            return false;
+    return true;
 }
 
 static int manifests_on_name(int dirfd, const char *name, void *user)
@@ -76,7 +86,10 @@ static int manifest_files_read(const char *path, struct manifest_files *ret, str
     struct stat st;
 
     *ret = (struct manifest_files){ .len = 0 };
-    if (stat(path, &st) == 0 && S_ISREG(st.st_mode)) {
+    const bool found = stat(path, &st) == 0;
+    if (!found && errno != ENOENT)
+        return err_errno(err, errno, "%s", path);
+    if (found && S_ISREG(st.st_mode)) {
         manifest_file_add(ret, path);
         return 0;
     }
@@ -393,7 +406,7 @@ static void static_pods_on_read(struct worker_job *job)
         else
             p->found = false;
     }
-    s->files_ready = s->files_ready || !s->folder_err.code;
+    s->files_ready = s->files_ready || (!s->folder_err.code && manifest_files_are_complete(&s->files));
     manifest_files_done(&s->files);
     reconcile(s);
     loop_timer_start(&s->file_timer, s->again ? SETTLE_MS : s->opts.file_check_ms);

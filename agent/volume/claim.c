@@ -19,6 +19,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "decide/containers.h"
 #include "k8s/object.h"
@@ -298,10 +299,12 @@ static int make_claimed(const struct k8s_persistent_volume *pv, const char *path
     const char *type = pv->spec.host_path ? str_or(pv->spec.host_path->type, "") : "Directory";
     struct stat st;
 
-    if ((!*type || str_eq(type, "DirectoryOrCreate")) && !path_exists(path) && path_mkdirs(path, 0755, err) < 0)
+    if ((!*type || str_eq(type, "DirectoryOrCreate")) && path_presence(path, NULL) == PATH_ABSENT &&
+        path_mkdirs(path, 0755, err) < 0)
         return err->code;
     if (stat(path, &st) < 0)
-        return err_set(err, -ENOENT, "path \"%s\" does not exist", path);
+        return errno == ENOENT ? err_set(err, -ENOENT, "path \"%s\" does not exist", path)
+                               : err_errno(err, errno, "path \"%s\"", path);
     if (str_eq(pv->spec.volume_mode, "Block"))
         return S_ISBLK(st.st_mode) ? 0 : err_set(err, -ENOTBLK, "path \"%s\" is not a block device", path);
     return pv->spec.local && !S_ISDIR(st.st_mode) && !S_ISBLK(st.st_mode)

@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "decide/containers.h"
 #include "k8s/config_map.h"
@@ -243,8 +244,12 @@ static int contents_fill(const struct volume_request *req, const struct k8s_volu
     };
     int r;
 
-    if (!fields && req->fetched->remembered && payload_is_shown(dir))
-        return 0;
+    /* An earlier write is better than remembered objects, and than a payload without its tokens. */
+    if ((!fields && req->fetched->remembered) || (projected && req->tokens_follow)) {
+        r = payload_presence(dir, err);
+        if (r != PATH_ABSENT)
+            return r;
+    }
     payload.has_gid = volume_group_of(req->pod, &payload.gid);
     if (map)
         r = payload_add_config_map(&args, map->name, is_true(map->optional), map->items.items, map->items.len, err);
@@ -253,8 +258,6 @@ static int contents_fill(const struct volume_request *req, const struct k8s_volu
                                secret->items.len, err);
     else if (fields)
         r = payload_add_downward_api(&args, fields->items.items, fields->items.len, err);
-    else if (req->tokens_follow && payload_is_shown(dir))
-        return 0;
     else
         r = payload_add_projected(&args, projected, err);
     return r < 0 ? err->code : payload_write(dir, &payload, err);
@@ -483,11 +486,11 @@ static int payload_replace(int dir_fd, const char *dir, const struct payload *p,
     return 0;
 }
 
-bool payload_is_shown(const char *dir)
+int payload_presence(const char *dir, struct err *err)
 {
     AUTO(free) char *data = xasprintf("%s/..data", dir);
 
-    return path_exists(data);
+    return path_presence(data, err);
 }
 
 int payload_write(const char *dir, const struct payload *p, struct err *err)

@@ -46,7 +46,7 @@ DEFINE_CLEANUP_DONE(struct payload, payload_done)
 int payload_add(struct payload *p, const char *path, const void *data, size_t len, mode_t mode, struct err *err);
 const struct payload_file *payload_find(const struct payload *p, const char *path); /* NULL: none. Pure */
 
-bool payload_is_shown(const char *dir); /* by an earlier write */
+int payload_presence(const char *dir, struct err *err); /* of an earlier write; returns as path_presence() */
 /* Makes dir (which exists) show exactly the payload; nothing is touched when it does already. Blocking, for workers.
  * Killed at any point, dir shows the old or the new content, and the next call removes the remains. */
 int payload_write(const char *dir, const struct payload *p, struct err *err);
@@ -118,8 +118,8 @@ struct tmpfs_opts {
 };
 /* Mounts a tmpfs on dir unless there is one. */
 int tmpfs_mount(const char *dir, const struct tmpfs_opts *o, struct err *err);
-bool is_mount_point(const char *dir);
-bool is_root_of_mount(int fd); /* the same of an open folder */
+int is_mount_point(const char *dir, struct err *err); /* 1, 0 or an error */
+bool is_root_of_mount(int fd);                        /* the same of an open folder */
 /* Also dir itself; in the order of mounting. local: without those that hang while another machine is away. */
 int mounts_below(const char *dir, bool local, char ***ret, struct err *err);
 /* Also dir itself; the deepest first. but: those whose path has this in it stay; NULL: none. */

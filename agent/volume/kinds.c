@@ -84,8 +84,9 @@ static int huge_pages_mount(const char *dir, const struct k8s_pod *pod, const ch
 
     if (search(&s, pod, err) < 0)
         return err->code;
-    if (is_mount_point(dir))
-        return 0;
+    const int mounted = is_mount_point(dir, err);
+    if (mounted != 0)
+        return mounted < 0 ? mounted : 0;
     int64_t limit = pod_request(pod, s.resource);
     AUTO(free)
     char *data = xasprintf("pagesize=%lld,size=%lld,mode=%o,gid=%u", (long long)s.page_bytes,

@@ -18,12 +18,14 @@
 #include "base/str.h"
 #include "kind.h"
 
-bool is_mount_point(const char *dir)
+int is_mount_point(const char *dir, struct err *err)
 {
     AUTO(free) char *parent = xasprintf("%s/..", dir);
     struct stat st, up;
 
-    return lstat(dir, &st) == 0 && stat(parent, &up) == 0 && st.st_dev != up.st_dev;
+    if (lstat(dir, &st) < 0 || stat(parent, &up) < 0)
+        return errno == ENOENT ? 0 : err_errno(err, errno, "%s", dir);
+    return st.st_dev != up.st_dev;
 }
 
 bool is_root_of_mount(int fd)
@@ -37,9 +39,10 @@ int tmpfs_mount(const char *dir, const struct tmpfs_opts *o, struct err *err)
 {
     AUTO(free) char *size = o->size_bytes > 0 ? xasprintf(",size=%lld", (long long)o->size_bytes) : xstrdup("");
     AUTO(free) char *data = xasprintf("mode=%o,gid=%u%s", o->mode & 07777, (unsigned)o->gid, size);
+    const int mounted = is_mount_point(dir, err);
 
-    if (is_mount_point(dir))
-        return 0;
+    if (mounted != 0) /* A second mount would hide the files of the first. */
+        return mounted < 0 ? mounted : 0;
     effect("mount tmpfs");
     /* What is kept in memory, secrets above all, is not to be written to a disk. Kernels before 6.4 do not know it. */
     AUTO(free) char *noswap = xasprintf("%s,noswap", data);
@@ -91,6 +94,8 @@ int mounts_below(const char *dir, bool local, char ***ret, struct err *err)
         if (point && path_is_within(point, real) && !(local && strstr(line, " - nfs")))
             strv_push(&found, point);
     }
+    if (ferror(f))
+        return err_set(err, -EIO, "cannot read /proc/self/mountinfo");
     *ret = TAKE(found, NULL);
     return 0;
 }

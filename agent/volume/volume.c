@@ -15,6 +15,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "decide/containers.h"
 #include "k8s/persistent_volume.h"
@@ -105,9 +106,10 @@ static int make_folder(const char *dir, mode_t mode, gid_t gid, struct err *err)
     const char *name = strrchr(dir, '/') + 1;
     AUTO(free) char *parent = xstrndup(dir, (size_t)(name - 1 - dir));
     AUTO(free) char *temporary = xasprintf("%s/.%s", parent, name);
+    const int presence = path_presence(dir, err);
 
-    if (path_exists(dir))
-        return 0;
+    if (presence != PATH_ABSENT)
+        return presence;
     effect("make volume folder");
     if (path_mkdirs(parent, 0755, err) < 0)
         return err->code;
@@ -231,7 +233,8 @@ static int volume_prepare(const struct volume_request *req, const struct k8s_vol
         if (kind != &volume_claim)
             return err_set(err, -EINVAL,
                            "can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode");
-        return !path_exists(dir) && make_device_file(dir, err) < 0 ? err->code : kind->fill(req, v, dir, err);
+        return path_presence(dir, NULL) == PATH_ABSENT && make_device_file(dir, err) < 0 ? err->code
+                                                                                         : kind->fill(req, v, dir, err);
     }
     struct tmpfs_opts root = { .size_bytes = req->memory_limit_bytes, .mode = kind->mode ? kind->mode(v) : 0755 };
     if (volume_group_of(req->pod, &root.gid))
@@ -304,7 +307,8 @@ int volumes_release(const char *root_dir, const char *uid, struct err *err)
     AUTO(free) char *files = xasprintf("%s/volumes" OF_DRIVERS, dir);
     AUTO(free) char *devices = xasprintf("%s/volumeDevices" OF_DRIVERS, dir);
 
-    if (!path_is_name(uid) || (!path_exists(files) && !path_exists(devices)))
+    if (!path_is_name(uid) ||
+        (path_presence(files, NULL) == PATH_ABSENT && path_presence(devices, NULL) == PATH_ABSENT))
         return 0;
     return unmount_below(dir, OF_DRIVERS, err) < 0 ? err->code : 1;
 }
@@ -315,7 +319,7 @@ int volumes_teardown(const char *root_dir, const char *uid, struct err *err)
 
     if (str_empty(root_dir) || !path_is_name(uid))
         return err_set(err, -EINVAL, "teardown of volumes: \"%s\" is not a pod's uid", str_or(uid, ""));
-    if (!path_exists(dir))
+    if (path_presence(dir, NULL) == PATH_ABSENT)
         return 0;
     if (unmount_below(dir, NULL, err) < 0)
         return err->code;

@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/now.h"
+#include "base/transient.h"
 #include "k8s/kubeconfig.h"
 #include "k8s/time.h"
 
@@ -95,6 +96,8 @@ int identity_read_tls(struct k8s_identity *i, struct http_tls **ret_tls, struct 
     int ret = identity_read_part(i, IDENTITY_CA, &ca, err);
     ret = ret ? ret : identity_read_part(i, IDENTITY_CERT, &cert, err);
     ret = ret ? ret : identity_read_part(i, IDENTITY_KEY, &key, err);
+    for (size_t p = IDENTITY_CA; p <= IDENTITY_KEY && errno_is_transient(ret); p++) /* The next check retries. */
+        i->origins[p].seen = (struct file_stamp){ 0 };
     if (ret < 0)
         return ret;
     const struct http_tls_opts opts = {

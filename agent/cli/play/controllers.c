@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "k8s/config_map.h"
 #include "k8s/object.h"
@@ -162,7 +163,7 @@ static int bind_pod(struct play_pods *p, size_t i, struct err *err)
         const struct k8s_security_context *own = pod.spec.containers.items[k].security_context;
         app_armor = app_armor || (own && own->app_armor_profile);
     }
-    if (app_armor && !path_exists("/sys/module/apparmor"))
+    if (app_armor && path_presence("/sys/module/apparmor", NULL) == PATH_ABSENT)
         strv_pushf(&p->notes, "%s: appArmorProfile: containers get no profile here, and run without",
                    pod.metadata.name);
     services_add_hosts(&p->services, &pod, str_or(p->opts.cluster_domain, "cluster.local"), arena);

@@ -144,7 +144,7 @@ FACT(an_empty_disk_is_formatted_once_and_mounted_for_as_long_as_a_pod_has_it)
     struct stat st;
 
     assert_lent("a");
-    assert_true(is_mount_point(place));
+    assert_int_equal(is_mount_point(place, NULL), 1);
     assert_int_equal(stat(in("a", "."), &st), 0);
     assert_int_equal(st.st_gid, 4242);
     assert_int_equal(file_write_atomic(AT_FDCWD, in("a", "kept"), "x", 1, 0644, 0, NULL), 0);
@@ -153,7 +153,7 @@ FACT(an_empty_disk_is_formatted_once_and_mounted_for_as_long_as_a_pod_has_it)
     assert_true(path_exists(in("b", "kept")));
     take_from("a");
     assert_true(path_exists(in("b", "kept")));
-    assert_true(is_mount_point(place));
+    assert_int_equal(is_mount_point(place, NULL), 1);
     take_from("b");
     assert_false(path_exists(place));
     assert_lent("b");

@@ -61,15 +61,15 @@ FACT(what_is_written_down_is_found_until_it_is_removed)
         assert_int_equal(csi_place_record(&staging, &data, NULL), 0);
         assert_int_equal(csi_place_record(&publishing, &data, NULL), 0);
         assert_int_equal(csi_place_record(&publishing, &data, NULL), 0); /* again, after a kill */
-        csi_find_staged(root, &staged);
+        assert_int_equal(csi_find_staged(root, &staged, NULL), 0);
         expect_found(&staged, 1, block);
         assert_string_equal(staged.items[0].dir, staging.dir);
-        csi_find_published(root, NULL, &published);
+        assert_int_equal(csi_find_published(root, NULL, &published, NULL), 0);
         expect_found(&published, 1, block);
         assert_string_equal(published.items[0].uid, "u1");
-        csi_find_published(root, "u1", &of_pod);
+        assert_int_equal(csi_find_published(root, "u1", &of_pod, NULL), 0);
         expect_found(&of_pod, 1, block);
-        csi_find_published(root, "u2", &of_other);
+        assert_int_equal(csi_find_published(root, "u2", &of_other, NULL), 0);
         expect_found(&of_other, 0, block);
         csi_found_done(&staged);
         csi_found_done(&published);
@@ -77,7 +77,7 @@ FACT(what_is_written_down_is_found_until_it_is_removed)
         csi_found_done(&of_other);
         assert_int_equal(csi_place_forget(&publishing, NULL), 0);
         assert_int_equal(csi_place_forget(&staging, NULL), 0);
-        csi_find_staged(root, &staged);
+        assert_int_equal(csi_find_staged(root, &staged, NULL), 0);
         expect_found(&staged, 0, block);
         assert_false(path_exists(staging.dir));
         csi_found_done(&staged);

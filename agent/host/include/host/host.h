@@ -36,7 +36,7 @@ struct host_compilations { /* of Wasm modules, since the start; all 0 where none
 };
 struct host_compilations host_compilations(const struct host *h);
 /* The group that all of an agent lie in: cgroupRoot, or what systemd has delegated. Caller owns. */
-char *host_cgroup_root(const struct config *config);
+int host_cgroup_root(const struct config *config, char **ret, struct err *err);
 /* Memory in use, without inactive pages of files, by all of a group such as "/kubepods"; -1: not known. A few small
  * files. */
 int64_t host_pods_memory(const struct host *h, const char *group);

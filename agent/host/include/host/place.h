@@ -46,8 +46,8 @@ void host_guest_configure(struct config *config);
 /* Where records of pods lie: a node's outlive the machine's, a guest's do not. Caller owns. Pure. */
 char *host_records_dir(const struct config *config);
 /* Whether anything is recorded of a pod. */
-bool host_has_pods(const struct config *config);
-bool host_has_sandboxes(const struct config *config); /* of this boot */
+bool host_has_pods(const struct config *config);                      /* It is also true if that is unknown. */
+int host_has_sandboxes(const struct config *config, struct err *err); /* of this boot; 1, 0 or an error */
 
 /* The address that others reach this machine by. ret[0]: the source address of the default route, else of any interface
  * but loopback, else 127.0.0.1; caller frees. ret[1]: NULL. */
