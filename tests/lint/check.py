@@ -8,6 +8,7 @@
 - agent/pod/decide is pure: it includes no loop, clock, log, file, process, worker or HTTP header,
   and of the runtime's contract the plain data of a container alone.
 - No two product files define a function of the same name: a backtrace, perf and grep must tell them apart.
+- The product does not call path_exists(), which takes an error for a missing file.
 """
 import pathlib
 import re
@@ -69,6 +70,12 @@ def check_metric_labels(path, lines):
             breach(path, number, "a metric label in a format string is not escaped: use base/metric_labels.h")
 
 
+def check_presence(path, lines):
+    for number, line in enumerate(lines, 1):
+        if re.search(r"(?<!^bool )\bpath_exists\(", line):
+            breach(path, number, "path_exists() takes an error for a missing file: use path_presence()")
+
+
 def check_includes(path, lines):
     for number, line in enumerate(lines, 1):
         if re.match(r'\s*#\s*include\s+"\.\./', line):
@@ -92,6 +99,7 @@ def main():
             if path.parts[0] in PRODUCT and path.suffix == ".c":
                 note_functions(path, lines, defined)
                 check_metric_labels(path, lines)
+                check_presence(path, lines)
             if len(lines) > FILE_LINES and not TABLES.search(str(path)):
                 breach(path, len(lines), f"file of {len(lines)} lines, at most {FILE_LINES}")
     for name, places in defined.items():

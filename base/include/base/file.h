@@ -41,7 +41,7 @@ int path_mkdirs_beneath(int root_fd, const char *path, mode_t mode, int *ret_fd,
  * keeps its contents. Refuses "", "/", relative paths and those that end in "." or "..". An absent
  * path is fine. */
 int path_remove_tree(const char *path, struct err *err);
-bool path_exists(const char *path);
+bool path_exists(const char *path); /* Only for tests: an error counts as absent. The product uses base/presence.h. */
 /* The same file, perhaps under two names. */
 static inline bool file_is_same(const struct stat *a, const struct stat *b)
 {

@@ -124,3 +124,19 @@ FACT(an_empty_folder_is_a_pod_of_which_nothing_is_known)
     assert_null(l.record);
     loaded_done(&l);
 }
+
+FACT(the_synced_copy_replaces_a_record_that_a_power_cut_has_emptied)
+{
+    answers = 0;
+    pod_store_save_synced(store, "u1", "{}", "synced", on_saved, NULL);
+    save("u1", NULL, "later");
+    while (answers < 2)
+        (void)loop_once(loop, 10);
+    struct loaded l = load();
+    assert_string_equal(l.record, "later");
+    loaded_done(&l);
+    assert_int_equal(truncate(fact_path("pods/u1/record.json"), 0), 0);
+    l = load();
+    assert_string_equal(l.record, "synced");
+    loaded_done(&l);
+}

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/file.h"
+#include "base/presence.h"
 
 #include <fcntl.h>
 #include <sched.h>
@@ -313,4 +314,22 @@ FACT(a_clean_path_has_no_dots_or_double_slashes)
         AUTO(free) char *clean = path_clean(cases[i][0]);
         assert_string_equal(clean, cases[i][1]);
     }
+}
+
+FACT(only_a_missing_file_counts_as_absent)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(16);
+    struct err err = ERR_INIT;
+
+    touch("file");
+    assert_int_equal(symlink("loop", fact_path("loop")), 0);
+    assert_int_equal(path_presence(fact_path("file"), &err), PATH_PRESENT);
+    assert_int_equal(path_presence(fact_path("none"), &err), PATH_ABSENT);
+    assert_int_equal(path_presence(fact_path("file/below"), &err), PATH_ABSENT);
+    assert_int_equal(file_read_optional(root_fd, "none", &text, &err), PATH_ABSENT);
+    assert_int_equal(path_unlink(fact_path("none"), &err), 0);
+    assert_int_equal(err.code, 0);
+    assert_int_equal(path_presence(fact_path("loop"), &err), -ELOOP);
+    assert_int_equal(file_read_optional(root_fd, "loop", &text, &err), -ELOOP);
+    assert_int_equal(path_unlink(fact_path("loop/below"), &err), -ELOOP);
 }
