@@ -13,12 +13,24 @@
 #include "base/mem.h"
 #include "base/str.h"
 
+/* The first release wrote the legacy_ fields under these keys, with the same format version. They are only read. */
+#define RECORD_RUN_FIELDS(F)                                  \
+    F(inline, rt_container, run, "", 0)                       \
+    F(value, const char *, legacy_sandbox_id, "sandboxId", 0) \
+    F(value, const char *, legacy_image_id, "imageId", 0)     \
+    F(value, const char *, legacy_image_ref, "imageRef", 0)   \
+    F(value, int64_t, legacy_created_wall_ns, "created", 0)   \
+    F(value, int64_t, legacy_started_wall_ns, "started", 0)   \
+    F(value, int64_t, legacy_finished_wall_ns, "finished", 0)
+JSON_STRUCT(record_file_run, RECORD_RUN_FIELDS);
+
 #define RECORD_CONTAINER_FIELDS(F)                           \
     F(value, const char *, name, "name", JSON_REQUIRED)      \
     F(value, const char *, kind, "kind", 0)                  \
-    F(object, rt_container, current, "current", 0)           \
-    F(object, rt_container, previous, "previous", 0)         \
+    F(object, record_file_run, current, "current", 0)        \
+    F(object, record_file_run, previous, "previous", 0)      \
     F(value, const char *, image_ref, "imageRef", 0)         \
+    F(value, const char *, legacy_image, "image", 0)         \
     F(value, int64_t, next_attempt, "nextAttempt", 0)        \
     F(value, int64_t, backoff_ms, "backoffMs", 0)            \
     F(value, int64_t, backoff_wall_ns, "backoffSince", 0)    \
@@ -68,33 +80,10 @@ JSON_STRUCT(record_condition, RECORD_CONDITION_FIELDS);
     F(objects, record_container, containers, "containers", 0)
 JSON_STRUCT(record_file, RECORD_FILE_FIELDS);
 
+JSON_TYPE(record_file_run, RECORD_RUN_FIELDS);
 JSON_TYPE(record_container, RECORD_CONTAINER_FIELDS);
 JSON_TYPE(record_condition, RECORD_CONDITION_FIELDS);
 JSON_TYPE(record_file, RECORD_FILE_FIELDS);
-
-/* The first release wrote these facts about a container's runs under other keys, with the same format version. */
-#define LEGACY_RUN_FIELDS(F)                           \
-    F(value, const char *, sandbox_id, "sandboxId", 0) \
-    F(value, const char *, image_id, "imageId", 0)     \
-    F(value, const char *, image_ref, "imageRef", 0)   \
-    F(value, int64_t, created_wall_ns, "created", 0)   \
-    F(value, int64_t, started_wall_ns, "started", 0)   \
-    F(value, int64_t, finished_wall_ns, "finished", 0)
-JSON_STRUCT(legacy_run, LEGACY_RUN_FIELDS);
-
-#define LEGACY_CONTAINER_FIELDS(F)                      \
-    F(value, const char *, name, "name", JSON_REQUIRED) \
-    F(embed, legacy_run, current, "current", 0)         \
-    F(embed, legacy_run, previous, "previous", 0)       \
-    F(value, const char *, image, "image", 0)
-JSON_STRUCT(legacy_container, LEGACY_CONTAINER_FIELDS);
-
-#define LEGACY_FILE_FIELDS(F) F(objects, legacy_container, containers, "containers", 0)
-JSON_STRUCT(legacy_file, LEGACY_FILE_FIELDS);
-
-JSON_TYPE(legacy_run, LEGACY_RUN_FIELDS);
-JSON_TYPE(legacy_container, LEGACY_CONTAINER_FIELDS);
-JSON_TYPE(legacy_file, LEGACY_FILE_FIELDS);
 
 /* ---- words for enums; the first is what is left out ---- */
 
@@ -114,13 +103,19 @@ static int word_index(const char *const *words, size_t len, const char *word)
 
 /* ---- writing ---- */
 
-static struct record_container container_to_file(const struct container_record *c, bool runs)
+static const struct record_file_run *run_to_file(const struct rt_container *run, struct arena *arena)
+{
+    const struct record_file_run file = { .run = *run };
+    return run->state == RT_CONTAINER_NONE ? NULL : arena_copy(arena, &file, sizeof(file));
+}
+
+static struct record_container container_to_file(const struct container_record *c, bool runs, struct arena *arena)
 {
     return (struct record_container){
         .name = c->name,
         .kind = kind_words[c->kind],
-        .current = runs && c->current->state != RT_CONTAINER_NONE ? c->current : NULL,
-        .previous = runs && c->previous->state != RT_CONTAINER_NONE ? c->previous : NULL,
+        .current = runs ? run_to_file(c->current, arena) : NULL,
+        .previous = runs ? run_to_file(c->previous, arena) : NULL,
         .image_ref = c->image_ref,
         .next_attempt = c->next_attempt,
         .backoff_ms = c->backoff_ms,
@@ -155,7 +150,7 @@ static struct record_file record_to_file(const struct pod_record *r, bool runs, 
     struct record_container *containers = arena_alloc(arena, r->containers_len * sizeof(*containers));
     struct record_condition *conditions = arena_alloc(arena, r->conditions_len * sizeof(*conditions));
     for (size_t i = 0; i < r->containers_len; i++)
-        containers[i] = container_to_file(&r->containers[i], runs);
+        containers[i] = container_to_file(&r->containers[i], runs, arena);
     for (size_t i = 0; i < r->conditions_len; i++)
         conditions[i] = condition_to_file(&r->conditions[i]);
     return (struct record_file){
@@ -207,6 +202,23 @@ uint64_t pod_record_hash(const struct pod_record *r)
 
 /* ---- reading ---- */
 
+/* The first release stored the container's name and image only once, beside its runs. */
+static const struct rt_container *run_from_file(const struct record_file_run *from, const char *name, const char *image)
+{
+    struct rt_container run = from->run;
+    bool is_legacy = from->legacy_sandbox_id || from->legacy_started_wall_ns || from->legacy_finished_wall_ns;
+    if (is_legacy && run.state != RT_CONTAINER_NONE) {
+        run.name = name;
+        run.image = image;
+        run.sandbox_id = from->legacy_sandbox_id;
+        run.image_id = from->legacy_image_id;
+        run.created_wall_ns = from->legacy_created_wall_ns;
+        run.started_wall_ns = from->legacy_started_wall_ns;
+        run.finished_wall_ns = from->legacy_finished_wall_ns;
+    }
+    return rt_container_keep(&run);
+}
+
 static void containers_from_file(struct pod_record *r, const struct record_file *file)
 {
     for (size_t i = 0; i < file->containers.len; i++) {
@@ -214,10 +226,10 @@ static void containers_from_file(struct pod_record *r, const struct record_file 
         struct container_record *c =
             pod_record_add_container(r, from->name, (enum container_kind)WORD_INDEX(kind_words, from->kind));
         if (from->current)
-            record_run(&c->current, rt_container_keep(from->current));
+            record_run(&c->current, run_from_file(from->current, from->name, from->legacy_image));
         if (from->previous)
-            record_run(&c->previous, rt_container_keep(from->previous));
-        c->image_ref = xstrdup(from->image_ref);
+            record_run(&c->previous, run_from_file(from->previous, from->name, NULL));
+        c->image_ref = xstrdup(from->image_ref || !from->current ? from->image_ref : from->current->legacy_image_ref);
         c->next_attempt = (uint32_t)from->next_attempt;
         c->backoff_ms = from->backoff_ms;
         c->backoff_wall_ns = from->backoff_wall_ns;
@@ -272,38 +284,6 @@ static void record_from_file(struct pod_record *r, const struct record_file *fil
     conditions_from_file(r, file);
 }
 
-static void run_add_legacy(const struct rt_container **known, const struct legacy_run *from, const char *name,
-                           const char *image)
-{
-    if ((*known)->state == RT_CONTAINER_NONE ||
-        (!from->sandbox_id && !from->started_wall_ns && !from->finished_wall_ns))
-        return;
-    struct rt_container run = **known;
-    run.name = name;
-    run.image = image;
-    run.sandbox_id = from->sandbox_id;
-    run.image_id = from->image_id;
-    run.created_wall_ns = from->created_wall_ns;
-    run.started_wall_ns = from->started_wall_ns;
-    run.finished_wall_ns = from->finished_wall_ns;
-    record_run(known, rt_container_keep(&run));
-}
-
-/* Changes nothing in a record of a later release, because that has none of these keys. */
-static void record_add_legacy(struct pod_record *r, const struct legacy_file *file)
-{
-    for (size_t i = 0; i < file->containers.len; i++) {
-        const struct legacy_container *from = &file->containers.items[i];
-        struct container_record *c = pod_record_container(r, from->name);
-        if (!c)
-            continue;
-        run_add_legacy(&c->current, &from->current, from->name, from->image);
-        run_add_legacy(&c->previous, &from->previous, from->name, NULL);
-        if (!c->image_ref)
-            c->image_ref = xstrdup(from->current.image_ref);
-    }
-}
-
 int pod_record_decode(const char *text, size_t len, struct pod_record **ret, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
@@ -316,13 +296,8 @@ int pod_record_decode(const char *text, size_t len, struct pod_record **ret, str
                        "record format %lld is not one that this version of oarsman reads (up to %d): "
                        "it was written by a newer one",
                        (long long)file.version, POD_RECORD_VERSION);
-    struct legacy_file legacy;
-    r = json_decode(&legacy_file_type, text, len, NULL, arena, &legacy, err);
-    if (r < 0)
-        return r;
     struct pod_record *record = pod_record_new(file.uid, str_or(file.namespace_, ""), str_or(file.name, ""));
     record_from_file(record, &file);
-    record_add_legacy(record, &legacy);
     *ret = record;
     return 0;
 }

@@ -77,6 +77,31 @@ FACT(what_lives_with_the_process_is_not_written)
     assert_string_equal(buf_str(&one), buf_str(&two));
 }
 
+FACT(the_keys_of_the_first_release_are_read_and_not_written)
+{
+    static const char text[] =
+        "{\"version\":1,\"uid\":\"u1\",\"containers\":[{\"name\":\"app\",\"kind\":\"main\",\"image\":\"tiny:1\","
+        "\"current\":{\"state\":\"running\",\"attempt\":1,\"id\":\"c1\",\"sandboxId\":\"s1\",\"imageId\":\"i1\","
+        "\"imageRef\":\"tiny@sha256:1\",\"created\":4,\"started\":5},"
+        "\"previous\":{\"state\":\"exited\",\"id\":\"c0\",\"finished\":3,\"exitCode\":9}}]}";
+    AUTO(pod_record_free) struct pod_record *r = NULL;
+    AUTO(buf_done) struct buf written = BUF_INIT(LIMIT_POD_RECORD_BYTES);
+    assert_int_equal(pod_record_decode(text, strlen(text), &r, NULL), 0);
+    const struct container_record *c = &r->containers[0];
+    assert_string_equal(c->image_ref, "tiny@sha256:1");
+    assert_string_equal(c->current->name, "app");
+    assert_string_equal(c->current->image, "tiny:1");
+    assert_string_equal(c->current->sandbox_id, "s1");
+    assert_string_equal(c->current->image_id, "i1");
+    assert_int_equal(c->current->created_wall_ns, 4);
+    assert_int_equal(c->current->started_wall_ns, 5);
+    assert_int_equal(c->previous->finished_wall_ns, 3);
+    assert_int_equal(c->previous->exit_code, 9);
+    assert_int_equal(pod_record_encode(r, &written), 0);
+    assert_non_null(strstr(buf_str(&written), "\"sandboxID\":\"s1\""));
+    assert_null(strstr(buf_str(&written), "sandboxId"));
+}
+
 FACT(bad_records_are_refused)
 {
     static const struct {
