@@ -15,6 +15,7 @@
 
 #include "base/err.h"
 #include "base/limits.h"
+#include "base/local_addresses.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -146,12 +147,16 @@ static void on_addresses_settled(struct loop_timer *t)
 static void on_address(struct loop_fd *f, int events)
 {
     struct daemon *d = container_of(f, struct daemon, addresses);
-    char text[8192];
+    AUTO(local_addresses_done) struct local_addresses changed = { .len = 0 };
+    char datagram[8192];
+    bool missed = false;
+    ssize_t n;
 
     (void)events;
-    while (recv(f->fd, text, sizeof(text), 0) > 0 || errno == ENOBUFS)
-        ; /* the messages do not matter: the machine is measured */
-    if (!loop_timer_running(&d->addresses_settle))
+    /* The interface of every pod gets a link-local address, which the parser omits: it cannot become the node's. */
+    while ((n = recv(f->fd, datagram, sizeof(datagram), 0)) > 0 || (n < 0 && errno == ENOBUFS))
+        missed = n < 0 || local_addresses_parse(datagram, (size_t)n, &changed) < 0 || missed;
+    if ((changed.len || missed) && !loop_timer_running(&d->addresses_settle))
         loop_timer_start(&d->addresses_settle, SETTLES_MS);
 }
 

@@ -9,7 +9,6 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ifaddrs.h>
 #include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -19,6 +18,7 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/local_addresses.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
@@ -91,21 +91,23 @@ static bool is_global(int family, const char *text)
 }
 
 /* wanted: addresses, each of another family, as the configuration has made sure of. */
-static int check_wanted(const struct ifaddrs *all, char *const *wanted, char ***ret, struct err *err)
+static int check_wanted(char *const *wanted, char ***ret, struct err *err)
 {
     for (size_t i = 0; wanted[i]; i++) {
-        unsigned char raw[16];
+        AUTO(local_addresses_done) struct local_addresses all = { .len = 0 };
+        unsigned char raw[16] = { 0 };
         char text[INET6_ADDRSTRLEN];
         int family = strchr(wanted[i], ':') ? AF_INET6 : AF_INET;
         (void)inet_pton(family, wanted[i], raw);
         (void)inet_ntop(family, raw, text, sizeof text);
         if (!is_global(family, text))
             return err_set(err, -EINVAL, "--node-ip: %s cannot be reached from other machines", wanted[i]);
+        int r = local_addresses_list(family, &all, err);
+        if (r < 0)
+            return r;
         bool ours = false;
-        for (const struct ifaddrs *a = all; a && !ours; a = a->ifa_next) {
-            char own[INET6_ADDRSTRLEN];
-            ours = a->ifa_addr && a->ifa_addr->sa_family == family && to_text(a->ifa_addr, own) && str_eq(own, text);
-        }
+        for (size_t k = 0; k < all.len && !ours; k++)
+            ours = memcmp(all.items[k].bytes, raw, sizeof(raw)) == 0;
         if (!ours)
             return err_set(err, -EADDRNOTAVAIL, "--node-ip: no network interface of this machine has %s", wanted[i]);
         strv_push(ret, text);
@@ -136,7 +138,7 @@ static bool find_towards(const char *server, char out[INET6_ADDRSTRLEN])
     return found;
 }
 
-static int addresses_choose(const struct ifaddrs *all, bool six_first, char ***ret, struct err *err)
+static int addresses_choose(bool six_first, char ***ret, struct err *err)
 {
     static const struct {
         int family;
@@ -155,10 +157,16 @@ static int addresses_choose(const struct ifaddrs *all, bool six_first, char ***r
         if (r < 0)
             continue;
         AUTO(free) char *interface = ways[i].interface(buf_str(&routes));
-        for (const struct ifaddrs *a = interface ? all : NULL; a; a = a->ifa_next) {
+        AUTO(local_addresses_done) struct local_addresses all = { .len = 0 };
+        const unsigned index = interface ? if_nametoindex(interface) : 0;
+        const int listed = index ? local_addresses_list(ways[i].family, &all, err) : 0;
+        if (listed < 0)
+            return listed;
+        for (size_t k = 0; k < all.len; k++) {
+            const struct local_address *a = &all.items[k];
             char text[INET6_ADDRSTRLEN];
-            if (!a->ifa_addr || a->ifa_addr->sa_family != ways[i].family || !str_eq(a->ifa_name, interface) ||
-                !to_text(a->ifa_addr, text) || !is_global(ways[i].family, text))
+            if (a->interface_index != index || !inet_ntop(a->family, a->bytes, text, sizeof(text)) ||
+                !is_global(a->family, text))
                 continue;
             strv_push(ret, text);
             return 0;
@@ -172,21 +180,17 @@ static int addresses_choose(const struct ifaddrs *all, bool six_first, char ***r
 int node_addresses(char *const *wanted, const char *server, char ***ret, struct err *err)
 {
     char towards[INET6_ADDRSTRLEN];
-    struct ifaddrs *all = NULL;
     AUTO(strv_free) char **found = strv_new();
-    if (getifaddrs(&all) < 0)
-        return err_errno(err, errno, "network interfaces");
     int r = 0;
     const char *only = wanted && wanted[0] && !wanted[1] ? wanted[0] : NULL;
     if (str_eq(only, "0.0.0.0") || str_eq(only, "::"))
-        r = addresses_choose(all, str_eq(only, "::"), &found, err);
+        r = addresses_choose(str_eq(only, "::"), &found, err);
     else if (wanted && wanted[0])
-        r = check_wanted(all, wanted, &found, err);
+        r = check_wanted(wanted, &found, err);
     else if (find_towards(server, towards))
         strv_push(&found, towards);
     else
-        r = addresses_choose(all, false, &found, err);
-    freeifaddrs(all);
+        r = addresses_choose(false, &found, err);
     if (r == 0)
         *ret = TAKE_PTR(found);
     return r;

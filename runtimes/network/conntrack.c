@@ -2,12 +2,12 @@
 #include "conntrack.h"
 
 #include <arpa/inet.h>
-#include <ifaddrs.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <netinet/in.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include <libmnl/libmnl.h>
@@ -16,6 +16,7 @@
 #include "base/buf.h"
 #include "base/effect.h"
 #include "base/limits.h"
+#include "base/local_addresses.h"
 #include "base/mem.h"
 #include "base/worker.h"
 
@@ -197,19 +198,17 @@ static void sweep_on_worker(struct worker_job *job)
     char answer[ANSWER_BYTES] __attribute__((aligned(NLMSG_ALIGNTO))) = { 0 };
     struct nlmsghdr *h = put_request(answer, IPCTNL_MSG_CT_GET, NLM_F_DUMP);
     struct mnl_socket *socket = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC);
-    struct ifaddrs *all = NULL;
+    AUTO(local_addresses_done) struct local_addresses all = { .len = 0 };
     ssize_t n =
         socket && mnl_socket_bind(socket, 0, MNL_SOCKET_AUTOPID) == 0 ? mnl_socket_sendto(socket, h, h->nlmsg_len) : -1;
 
-    (void)getifaddrs(&all);
-    for (const struct ifaddrs *i = all; i; i = i->ifa_next) {
-        const struct sockaddr_in *a = (const void *)i->ifa_addr;
-        if (!a || a->sin_family != AF_INET)
-            continue;
+    (void)local_addresses_list(AF_INET, &all, NULL);
+    for (size_t i = 0; i < all.len; i++) {
+        uint32_t address;
+        memcpy(&address, all.items[i].bytes, sizeof(address));
         s->here = xgrow(s->here, &s->here_cap, s->here_len + 1, sizeof(*s->here));
-        s->here[s->here_len++] = ntohl(a->sin_addr.s_addr);
+        s->here[s->here_len++] = ntohl(address);
     }
-    freeifaddrs(all);
     if (s->here_len)
         qsort(s->here, s->here_len, sizeof(*s->here), cmp_addresses);
     while (n > 0 && (n = mnl_socket_recvfrom(socket, answer, sizeof(answer))) > 0)
