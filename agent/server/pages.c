@@ -57,7 +57,7 @@ static void page_send(void *user, const struct err *err)
         httpd_request_on_end(p->request, NULL, NULL);
         if (p->zip)
             httpd_answer_header(p->request, "Content-Encoding", "gzip");
-        httpd_answer(p->request, 200, p->type, buf_str(&p->out), p->out.len);
+        httpd_answer_take(p->request, 200, p->type, &p->out);
     }
     buf_done(&p->out);
 }

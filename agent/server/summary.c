@@ -46,20 +46,27 @@ static pthread_mutex_t looks_mutex = PTHREAD_MUTEX_INITIALIZER; /* pages are wri
 static struct look *look_at(const char *path, int64_t now_ms)
 {
     struct look *l = map_get(&looks, path);
-    const char *key;
-    void *value;
 
     if (!l) {
-        for (size_t i = 0; map_next(&looks, &i, &key, &value);)
-            if (now_ms - ((struct look *)value)->asked_ms > FORGET_MS) {
-                free(map_remove(&looks, key));
-                i = 0;
-            }
         l = NEW(struct look);
         (void)map_put(&looks, path, l);
     }
     l->asked_ms = now_ms;
     return l;
+}
+
+/* Drops the earlier measurements of cgroups and directories that no page has contained for a while. */
+static void expire_looks(void)
+{
+    const int64_t now_ms = clock_boot_ms();
+    const char *key;
+    void *value;
+
+    (void)pthread_mutex_lock(&looks_mutex);
+    for (size_t i = 0; map_next(&looks, &i, &key, &value);)
+        if (now_ms - ((struct look *)value)->asked_ms > FORGET_MS)
+            free(map_remove(&looks, key));
+    (void)pthread_mutex_unlock(&looks_mutex);
 }
 
 /* Without an earlier look it is the average since the start. */
@@ -437,7 +444,8 @@ static void write_summary(struct page *p)
     int64_t left_ms = WALKS_MS;
     bool late = false;
 
-    rt_usage_measure(p->usage.pods, RT_USAGE_CONTAINERS | RT_USAGE_PODS | (p->brief ? 0 : RT_USAGE_NETWORK));
+    rt_usage_measure(p->usage.pods,
+                     RT_USAGE_CONTAINERS | RT_USAGE_PODS | RT_USAGE_ONLY_SUMMARY | (p->brief ? 0 : RT_USAGE_NETWORK));
     (void)volume_measure(p->usage.config->root_dir, &nodefs);
     json_write_object(&w);
     write_node(&w, p, &nodefs, &left_ms);
@@ -446,6 +454,7 @@ static void write_summary(struct page *p)
         write_pod(&w, p, &p->usage.pods->pods[i], &nodefs, &left_ms, &late);
     json_write_end(&w);
     json_write_end(&w);
+    expire_looks();
 }
 
 void serve_summary(struct server *s, struct httpd_request *r)

@@ -173,6 +173,32 @@ static uint64_t number_in(const void *of, size_t offset)
     return *(const uint64_t *)(const void *)((const char *)of + offset);
 }
 
+/* Writes value / per exactly. per is a power of ten. printf() would take most of a page's CPU time. */
+static void write_decimal(struct buf *out, uint64_t value, unsigned per)
+{
+    char text[32], *const end = text + sizeof(text), *at = end;
+
+    for (; per > 1; per /= 10, value /= 10)
+        if (at < end || value % 10)
+            *--at = (char)('0' + value % 10);
+    if (at < end)
+        *--at = '.';
+    do
+        *--at = (char)('0' + value % 10);
+    while (value /= 10);
+    buf_add(out, at, (size_t)(end - at));
+}
+
+/* Writes what follows a sample's labels: its value and its time. */
+static void write_value(struct buf *out, const struct usage_row *row, uint64_t value, unsigned per)
+{
+    buf_putc(out, ' ');
+    write_decimal(out, value, per);
+    buf_putc(out, ' ');
+    write_decimal(out, (uint64_t)row->known_ms, 1);
+    buf_putc(out, '\n');
+}
+
 static void write_series(const struct usage_rows *q, struct buf *out)
 {
     const char *last = NULL;
@@ -188,13 +214,13 @@ static void write_series(const struct usage_rows *q, struct buf *out)
             if (!(series[n].of & row->of) || (series[n].when && !number_in(row, series[n].when)))
                 continue;
             buf_puts(out, series[n].name);
-            if (row->labels)
-                buf_printf(out, "{%s%s}", row->labels, str_or(series[n].more, ""));
-            if (series[n].per)
-                buf_printf(out, " %.17g", (double)number_in(row, series[n].value) / series[n].per);
-            else
-                buf_printf(out, " %llu", (unsigned long long)number_in(row, series[n].value));
-            buf_printf(out, " %lld\n", (long long)row->known_ms);
+            if (row->labels) {
+                buf_putc(out, '{');
+                buf_puts(out, row->labels);
+                buf_puts(out, str_or(series[n].more, ""));
+                buf_putc(out, '}');
+            }
+            write_value(out, row, number_in(row, series[n].value), series[n].per);
         }
     }
 }
@@ -212,12 +238,12 @@ struct device_names {
 
 static const char *device_name(struct device_names *names, unsigned major, unsigned minor)
 {
-    AUTO(free) char *path = xasprintf("/sys/dev/block/%u:%u", major, minor);
     char target[PATH_MAX];
 
     for (size_t i = 0; i < names->len; i++)
         if (names->items[i].major == major && names->items[i].minor == minor)
             return names->items[i].name;
+    AUTO(free) char *path = xasprintf("/sys/dev/block/%u:%u", major, minor);
     ssize_t len = readlink(path, target, sizeof(target) - 1);
     target[len > 0 ? len : 0] = '\0';
     const char *slash = strrchr(target, '/');
@@ -232,9 +258,13 @@ static const char *device_name(struct device_names *names, unsigned major, unsig
 static void write_row_sample(struct buf *out, const char *name, const struct usage_row *row, const char *label,
                              const char *value, uint64_t number)
 {
-    buf_printf(out, "%s{%s,", name, row->labels);
+    buf_puts(out, name);
+    buf_putc(out, '{');
+    buf_puts(out, row->labels);
+    buf_putc(out, ',');
     metric_labels(out, label, value);
-    buf_printf(out, "} %llu %lld\n", (unsigned long long)number, (long long)row->known_ms);
+    buf_putc(out, '}');
+    write_value(out, row, number, 1);
 }
 
 static void write_devices(const struct usage_rows *q, struct buf *out)
@@ -465,7 +495,7 @@ static void add_pod_rows(struct usage_rows *q, const struct rt_usage_pod *pod)
 static void write_usage(struct page *p, enum usage_kind page)
 {
     static const unsigned what[] = {
-        [RESOURCE] = RT_USAGE_CONTAINERS | RT_USAGE_PODS,
+        [RESOURCE] = RT_USAGE_CONTAINERS | RT_USAGE_PODS | RT_USAGE_ONLY_TOTALS,
         [CADVISOR] = RT_USAGE_CONTAINERS | RT_USAGE_PODS | RT_USAGE_NETWORK | RT_USAGE_IO,
     };
     const struct rt_usage *u = p->usage.pods;

@@ -193,6 +193,17 @@ void httpd_answer(struct httpd_request *r, unsigned status, const char *content_
                         MHD_create_response_from_buffer(len, (void *)body, MHD_RESPMEM_MUST_COPY));
 }
 
+void httpd_answer_take(struct httpd_request *r, unsigned status, const char *content_type, struct buf *body)
+{
+    const size_t len = body->len;
+    char *data = buf_take(body);
+    struct MHD_Response *response = MHD_create_response_from_buffer(len, data, MHD_RESPMEM_MUST_FREE);
+
+    if (!response)
+        free(data);
+    httpd_request_queue(r, status, content_type, response);
+}
+
 void httpd_answer_text(struct httpd_request *r, unsigned status, const char *fmt, ...)
 {
     AUTO(buf_done) struct buf text = BUF_TEXT;

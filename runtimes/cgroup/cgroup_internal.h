@@ -106,6 +106,7 @@ struct cgroup_counter {
     const char *key; /* NULL: the file is the number */
     size_t offset;   /* in struct cgroup_raw */
     uint64_t scale;
+    enum rt_cgroup_detail detail; /* the same for all counters of one file */
 };
 extern const struct cgroup_counter cgroup_counters_v1[], cgroup_counters_v2[]; /* end with file NULL */
 /* The number in text: of the line that begins with key, or the first. "max" is UINT64_MAX. Pure.

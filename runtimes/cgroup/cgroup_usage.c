@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "base/arena.h"
 #include "base/buf.h"
@@ -15,6 +16,7 @@
 #include "cgroup_internal.h"
 
 #define FILE_BYTES (64 * KIB) /* memory.stat has 2 to 5 KiB */
+enum { READ_BYTES = 8192 };
 
 struct cgroup_raw {
     struct rt_cgroup_usage usage;
@@ -25,47 +27,47 @@ struct cgroup_raw {
 
 /* kernel.org: admin-guide/cgroup-v1/memory.rst: "total_" includes the groups below. */
 const struct cgroup_counter cgroup_counters_v1[] = {
-    { CGROUP_CPUACCT, "cpuacct.usage", NULL, AT(usage.cpu_usage_ns), 1 },
-    { CGROUP_CPUACCT, "cpuacct.usage_user", NULL, AT(usage.cpu_user_ns), 1 },
-    { CGROUP_CPUACCT, "cpuacct.usage_sys", NULL, AT(usage.cpu_system_ns), 1 },
-    { CGROUP_CPU, "cpu.stat", "nr_periods", AT(usage.cpu_periods), 1 },
-    { CGROUP_CPU, "cpu.stat", "nr_throttled", AT(usage.cpu_throttled_periods), 1 },
-    { CGROUP_CPU, "cpu.stat", "throttled_time", AT(usage.cpu_throttled_ns), 1 },
-    { CGROUP_MEMORY, "memory.usage_in_bytes", NULL, AT(usage.memory_usage_bytes), 1 },
-    { CGROUP_MEMORY, "memory.max_usage_in_bytes", NULL, AT(usage.memory_peak_bytes), 1 },
-    { CGROUP_MEMORY, "memory.limit_in_bytes", NULL, AT(usage.memory_limit_bytes), 1 },
-    { CGROUP_MEMORY, "memory.stat", "total_rss", AT(usage.memory_rss_bytes), 1 },
-    { CGROUP_MEMORY, "memory.stat", "total_inactive_file", AT(inactive_file_bytes), 1 },
-    { CGROUP_MEMORY, "memory.stat", "total_cache", AT(usage.memory_cache_bytes), 1 },
-    { CGROUP_MEMORY, "memory.stat", "total_mapped_file", AT(usage.memory_mapped_bytes), 1 },
-    { CGROUP_MEMORY, "memory.stat", "total_swap", AT(usage.memory_swap_bytes), 1 },
-    { CGROUP_MEMORY, "memory.stat", "total_pgfault", AT(usage.page_faults), 1 },
-    { CGROUP_MEMORY, "memory.stat", "total_pgmajfault", AT(usage.major_page_faults), 1 },
-    { CGROUP_MEMORY, "memory.oom_control", "oom_kill", AT(usage.oom_kills), 1 },
-    { CGROUP_PIDS, "pids.current", NULL, AT(usage.pids), 1 },
+    { CGROUP_CPUACCT, "cpuacct.usage", NULL, AT(usage.cpu_usage_ns), 1, RT_CGROUP_TOTALS },
+    { CGROUP_CPUACCT, "cpuacct.usage_user", NULL, AT(usage.cpu_user_ns), 1, RT_CGROUP_DETAILS },
+    { CGROUP_CPUACCT, "cpuacct.usage_sys", NULL, AT(usage.cpu_system_ns), 1, RT_CGROUP_DETAILS },
+    { CGROUP_CPU, "cpu.stat", "nr_periods", AT(usage.cpu_periods), 1, RT_CGROUP_THROTTLING },
+    { CGROUP_CPU, "cpu.stat", "nr_throttled", AT(usage.cpu_throttled_periods), 1, RT_CGROUP_THROTTLING },
+    { CGROUP_CPU, "cpu.stat", "throttled_time", AT(usage.cpu_throttled_ns), 1, RT_CGROUP_THROTTLING },
+    { CGROUP_MEMORY, "memory.usage_in_bytes", NULL, AT(usage.memory_usage_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.max_usage_in_bytes", NULL, AT(usage.memory_peak_bytes), 1, RT_CGROUP_DETAILS },
+    { CGROUP_MEMORY, "memory.limit_in_bytes", NULL, AT(usage.memory_limit_bytes), 1, RT_CGROUP_SUMMARY },
+    { CGROUP_MEMORY, "memory.stat", "total_rss", AT(usage.memory_rss_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "total_inactive_file", AT(inactive_file_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "total_cache", AT(usage.memory_cache_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "total_mapped_file", AT(usage.memory_mapped_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "total_swap", AT(usage.memory_swap_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "total_pgfault", AT(usage.page_faults), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "total_pgmajfault", AT(usage.major_page_faults), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.oom_control", "oom_kill", AT(usage.oom_kills), 1, RT_CGROUP_DETAILS },
+    { CGROUP_PIDS, "pids.current", NULL, AT(usage.pids), 1, RT_CGROUP_SUMMARY },
     { .file = NULL },
 };
 
 /* kernel.org: admin-guide/cgroup-v2.rst */
 const struct cgroup_counter cgroup_counters_v2[] = {
-    { CGROUP_CPU, "cpu.stat", "usage_usec", AT(usage.cpu_usage_ns), 1000 },
-    { CGROUP_CPU, "cpu.stat", "user_usec", AT(usage.cpu_user_ns), 1000 },
-    { CGROUP_CPU, "cpu.stat", "system_usec", AT(usage.cpu_system_ns), 1000 },
-    { CGROUP_CPU, "cpu.stat", "nr_periods", AT(usage.cpu_periods), 1 },
-    { CGROUP_CPU, "cpu.stat", "nr_throttled", AT(usage.cpu_throttled_periods), 1 },
-    { CGROUP_CPU, "cpu.stat", "throttled_usec", AT(usage.cpu_throttled_ns), 1000 },
-    { CGROUP_MEMORY, "memory.current", NULL, AT(usage.memory_usage_bytes), 1 },
-    { CGROUP_MEMORY, "memory.peak", NULL, AT(usage.memory_peak_bytes), 1 },
-    { CGROUP_MEMORY, "memory.swap.current", NULL, AT(usage.memory_swap_bytes), 1 },
-    { CGROUP_MEMORY, "memory.max", NULL, AT(usage.memory_limit_bytes), 1 },
-    { CGROUP_MEMORY, "memory.stat", "anon", AT(usage.memory_rss_bytes), 1 },
-    { CGROUP_MEMORY, "memory.stat", "inactive_file", AT(inactive_file_bytes), 1 },
-    { CGROUP_MEMORY, "memory.stat", "file", AT(usage.memory_cache_bytes), 1 },
-    { CGROUP_MEMORY, "memory.stat", "file_mapped", AT(usage.memory_mapped_bytes), 1 },
-    { CGROUP_MEMORY, "memory.stat", "pgfault", AT(usage.page_faults), 1 },
-    { CGROUP_MEMORY, "memory.stat", "pgmajfault", AT(usage.major_page_faults), 1 },
-    { CGROUP_MEMORY, "memory.events", "oom_kill", AT(usage.oom_kills), 1 },
-    { CGROUP_PIDS, "pids.current", NULL, AT(usage.pids), 1 },
+    { CGROUP_CPU, "cpu.stat", "usage_usec", AT(usage.cpu_usage_ns), 1000, RT_CGROUP_TOTALS },
+    { CGROUP_CPU, "cpu.stat", "user_usec", AT(usage.cpu_user_ns), 1000, RT_CGROUP_TOTALS },
+    { CGROUP_CPU, "cpu.stat", "system_usec", AT(usage.cpu_system_ns), 1000, RT_CGROUP_TOTALS },
+    { CGROUP_CPU, "cpu.stat", "nr_periods", AT(usage.cpu_periods), 1, RT_CGROUP_TOTALS },
+    { CGROUP_CPU, "cpu.stat", "nr_throttled", AT(usage.cpu_throttled_periods), 1, RT_CGROUP_TOTALS },
+    { CGROUP_CPU, "cpu.stat", "throttled_usec", AT(usage.cpu_throttled_ns), 1000, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.current", NULL, AT(usage.memory_usage_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.peak", NULL, AT(usage.memory_peak_bytes), 1, RT_CGROUP_DETAILS },
+    { CGROUP_MEMORY, "memory.swap.current", NULL, AT(usage.memory_swap_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.max", NULL, AT(usage.memory_limit_bytes), 1, RT_CGROUP_SUMMARY },
+    { CGROUP_MEMORY, "memory.stat", "anon", AT(usage.memory_rss_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "inactive_file", AT(inactive_file_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "file", AT(usage.memory_cache_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "file_mapped", AT(usage.memory_mapped_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "pgfault", AT(usage.page_faults), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "pgmajfault", AT(usage.major_page_faults), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.events", "oom_kill", AT(usage.oom_kills), 1, RT_CGROUP_DETAILS },
+    { CGROUP_PIDS, "pids.current", NULL, AT(usage.pids), 1, RT_CGROUP_SUMMARY },
     { .file = NULL },
 };
 
@@ -98,29 +100,39 @@ int cgroup_usage_number(const char *text, const char *key, uint64_t *ret)
     return -ENOENT;
 }
 
-/* A counter that the kernel does not have stays 0. */
-static int read_counter(const struct rt_cgroups *c, const char *path, const struct cgroup_counter *counter,
-                        struct buf *text, bool *same_file, struct cgroup_raw *raw)
+/* Reads a file of the kernel's counters. It bypasses libcgroup and stdio, because a page of metrics reads thousands. */
+static int read_counters(const struct rt_cgroups *c, unsigned controller, const char *path, const char *name,
+                         struct buf *text)
 {
-    const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, counter->controller);
-    uint64_t value;
-    if (!h)
-        return 0;
-    if (!*same_file) {
-        AUTO(free) char *group = rt_cgroup_name(c, path);
-        buf_clear(text);
-        const int r = h->access->read(h, group, counter->file, text);
-        if (errno_is_transient(r))
-            return r;
-        if (r < 0)
-            buf_clear(text);
+    const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, controller);
+    AUTO(free) char *file = h ? cgroup_path_in(c, h, path, name) : NULL;
+    buf_clear(text);
+    if (!file)
+        return -ENOENT;
+    AUTO(close) int fd = open(file, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return -errno;
+    /* The kernel formats such a file as a whole, so a short read ends it. */
+    for (ssize_t n = READ_BYTES; n == READ_BYTES;) {
+        char *room = buf_reserve(text, READ_BYTES);
+        if (!room)
+            return -E2BIG;
+        n = read(fd, room, READ_BYTES);
+        if (n < 0)
+            return -errno;
+        buf_commit(text, (size_t)n);
     }
-    if (cgroup_usage_number(buf_str(text), counter->key, &value) < 0)
-        return 0;
+    return 0;
+}
+
+static void store_counter(const struct cgroup_counter *counter, const char *text, struct cgroup_raw *raw)
+{
+    uint64_t value;
+    if (cgroup_usage_number(text, counter->key, &value) < 0)
+        return;
     if (value != UINT64_MAX)
         value *= counter->scale;
     *(uint64_t *)(void *)((char *)raw + counter->offset) = value;
-    return 0;
 }
 
 struct rt_pressures cgroup_pressures(const char *text)
@@ -142,7 +154,7 @@ struct rt_pressures rt_pressures_read(const char *path)
     return cgroup_pressures(buf_str(&text));
 }
 
-static void read_pressures(const struct rt_cgroups *c, const char *path, struct rt_cgroup_usage *u)
+static void read_pressures(const struct rt_cgroups *c, const char *path, struct buf *text, struct rt_cgroup_usage *u)
 {
     const struct {
         const char *file;
@@ -150,30 +162,41 @@ static void read_pressures(const struct rt_cgroups *c, const char *path, struct 
     } all[] = { { "cpu.pressure", &u->cpu_pressure },
                 { "memory.pressure", &u->memory_pressure },
                 { "io.pressure", &u->io_pressure } };
-    for (size_t i = 0; i < ARRAY_LEN(all); i++) {
-        AUTO(free) char *file = cgroup_path_in(c, cgroup_hierarchy_of(c, CGROUP_MEMORY), path, all[i].file);
-        *all[i].ret = rt_pressures_read(file);
-    }
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        if (read_counters(c, CGROUP_MEMORY, path, all[i].file, text) == 0)
+            *all[i].ret = cgroup_pressures(buf_str(text));
 }
 
 int rt_cgroup_usage(const struct rt_cgroups *c, const char *path, struct rt_cgroup_usage *ret, struct err *err)
 {
+    return rt_cgroup_usage_up_to(c, path, RT_CGROUP_THROTTLING, ret, err);
+}
+
+int rt_cgroup_usage_up_to(const struct rt_cgroups *c, const char *path, enum rt_cgroup_detail detail,
+                          struct rt_cgroup_usage *ret, struct err *err)
+{
     struct cgroup_raw raw = { .usage = { .cpu_usage_ns = 0 } };
     AUTO(buf_done) struct buf text = BUF_INIT(FILE_BYTES);
+    bool found = false;
     int r = cgroup_path_check(path, err);
-    if (r == 0)
-        r = rt_cgroup_check(c, path, err);
     if (r < 0)
         return r;
     for (const struct cgroup_counter *k = c->version->counters, *last = NULL; k->file; last = k++) {
-        bool same_file = last && str_eq(last->file, k->file);
-        r = read_counter(c, path, k, &text, &same_file, &raw);
-        if (r < 0)
+        if (k->detail > detail)
+            continue;
+        if (!last || !str_eq(last->file, k->file))
+            r = read_counters(c, k->controller, path, k->file, &text);
+        if (errno_is_transient(r)) /* A counter that the kernel does not have stays 0. */
             return err_errno(err, -r, "read %s of cgroup %s", k->file, path);
+        found = found || r == 0;
+        store_counter(k, buf_str(&text), &raw);
     }
+    r = found ? 0 : rt_cgroup_check(c, path, err);
+    if (r < 0)
+        return r;
     struct rt_cgroup_usage *u = &raw.usage;
-    if (c->version->number == 2)
-        read_pressures(c, path, u);
+    if (c->version->number == 2 && detail >= RT_CGROUP_SUMMARY)
+        read_pressures(c, path, &text, u);
     u->memory_working_set_bytes =
         u->memory_usage_bytes > raw.inactive_file_bytes ? u->memory_usage_bytes - raw.inactive_file_bytes : 0;
     if (u->memory_limit_bytes >= (uint64_t)INT64_MAX - 4096) /* version 1 has a huge number for "none" */
@@ -231,14 +254,12 @@ size_t rt_cgroup_io(const struct rt_cgroups *c, const char *path, struct arena *
         { "blkio.throttle.io_service_bytes_recursive", "blkio.throttle.io_serviced_recursive" }, { "io.stat", NULL }
     };
     const bool v2 = c->version->number == 2;
-    const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, v2 ? CGROUP_MEMORY : CGROUP_BLKIO);
-    AUTO(free) char *group = rt_cgroup_name(c, path);
     AUTO(buf_done) struct buf text = BUF_INIT(FILE_BYTES);
     struct rt_cgroup_io items[IO_DEVICES_MAX];
     size_t len = 0;
-    for (size_t i = 0; h && i < 2 && files[v2][i]; i++) {
-        buf_clear(&text);
-        if (h->access->read(h, group, files[v2][i], &text) < 0)
+    /* The second file is about the same devices as the first, so it is not read if there are none. */
+    for (size_t i = 0; i < 2 && files[v2][i] && (i == 0 || len); i++) {
+        if (read_counters(c, v2 ? CGROUP_MEMORY : CGROUP_BLKIO, path, files[v2][i], &text) < 0)
             continue;
         for (const char *line = buf_str(&text); *line; line += strcspn(line, "\n"), line += *line == '\n')
             (v2 ? io_add_line_v2 : io_add_line_v1)(items, &len, line, i == 0);

@@ -73,15 +73,21 @@ struct rt_usage *rt_usage_list(struct arena *arena, const struct rt_cgroups *cgr
 
 /* ---- on a worker ---- */
 
-struct rt_usage_group rt_usage_group(const struct rt_cgroups *cgroups, const char *path, struct arena *arena, bool io)
+static struct rt_usage_group measure_cgroup(const struct rt_cgroups *cgroups, const char *path, struct arena *arena,
+                                            enum rt_cgroup_detail detail, bool io)
 {
     AUTO(free) char *name = rt_cgroup_name(cgroups, path);
     struct rt_usage_group g = { .path = arena_strdup(arena, name), .wall_ns = clock_wall_ns() };
 
-    g.known = rt_cgroup_usage(cgroups, path, &g.used, NULL) == 0;
+    g.known = rt_cgroup_usage_up_to(cgroups, path, detail, &g.used, NULL) == 0;
     if (g.known && io)
         g.io_len = rt_cgroup_io(cgroups, path, arena, &g.io);
     return g;
+}
+
+struct rt_usage_group rt_usage_group(const struct rt_cgroups *cgroups, const char *path, struct arena *arena, bool io)
+{
+    return measure_cgroup(cgroups, path, arena, RT_CGROUP_THROTTLING, io);
 }
 
 size_t rt_usage_interfaces(const char *text, struct arena *arena, const struct rt_usage_interface **ret)
@@ -91,8 +97,9 @@ size_t rt_usage_interfaces(const char *text, struct arena *arena, const struct r
 
     for (const char *line = text; *line && len < INTERFACES_MAX; line += strcspn(line, "\n"), line += *line == '\n') {
         struct rt_usage_interface now;
-        char name[32];
-        if (sscanf(line,
+        char name[32], copy[512]; /* sscanf() measures all of its input, and the node's file has a line for each pod. */
+        (void)snprintf(copy, sizeof(copy), "%.*s", (int)strcspn(line, "\n"), line);
+        if (sscanf(copy,
                    " %31[^: ]: %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %*u %*u %*u %*u %" SCNu64 " %" SCNu64
                    " %" SCNu64 " %" SCNu64,
                    name, &now.rx_bytes, &now.rx_packets, &now.rx_errors, &now.rx_dropped, &now.tx_bytes,
@@ -120,17 +127,26 @@ static void measure_network(struct rt_usage_pod *pod, struct arena *arena)
     }
 }
 
+static void measure_member(const struct rt_usage *u, unsigned what, const struct rt_resources *resources,
+                           struct rt_usage_group *g)
+{
+    const enum rt_cgroup_detail detail = what & RT_USAGE_ONLY_TOTALS    ? RT_CGROUP_TOTALS
+                                         : what & RT_USAGE_ONLY_SUMMARY ? RT_CGROUP_SUMMARY
+                                         : resources->cpu_quota_us > 0  ? RT_CGROUP_THROTTLING
+                                                                        : RT_CGROUP_DETAILS;
+
+    *g = measure_cgroup(u->cgroups, g->path, u->arena, detail, what & RT_USAGE_IO);
+}
+
 void rt_usage_measure(struct rt_usage *u, unsigned what)
 {
-    const bool io = what & RT_USAGE_IO;
-
     for (size_t i = 0; i < u->len; i++) {
         struct rt_usage_pod *pod = &u->pods[i];
         if (what & RT_USAGE_PODS)
-            pod->group = rt_usage_group(u->cgroups, pod->group.path, u->arena, io);
+            measure_member(u, what, &pod->resources, &pod->group);
         if (what & RT_USAGE_NETWORK)
             measure_network(pod, u->arena);
         for (size_t k = 0; (what & RT_USAGE_CONTAINERS) && k < pod->containers_len; k++)
-            pod->containers[k].group = rt_usage_group(u->cgroups, pod->containers[k].group.path, u->arena, io);
+            measure_member(u, what, &pod->containers[k].resources, &pod->containers[k].group);
     }
 }

@@ -79,6 +79,8 @@ void httpd_request_on_end(struct httpd_request *r, void (*fn)(void *user), void 
 
 void httpd_answer_header(struct httpd_request *r, const char *name, const char *value); /* before the answer */
 void httpd_answer(struct httpd_request *r, unsigned status, const char *content_type, const char *body, size_t len);
+/* The same without a copy, for large bodies. body is empty afterwards. */
+void httpd_answer_take(struct httpd_request *r, unsigned status, const char *content_type, struct buf *body);
 void httpd_answer_text(struct httpd_request *r, unsigned status, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 

@@ -110,6 +110,15 @@ struct rt_cgroup_usage { /* a value that the kernel does not give is 0 */
                            its children) */
 };
 int rt_cgroup_usage(const struct rt_cgroups *c, const char *path, struct rt_cgroup_usage *ret, struct err *err);
+/* Each value is a file to open, so callers that measure every pod ask for less. A level includes those before it. */
+enum rt_cgroup_detail {
+    RT_CGROUP_TOTALS,     /* the CPU time, the memory and swap in use, and page faults */
+    RT_CGROUP_SUMMARY,    /* the memory limit, the pids and the pressures */
+    RT_CGROUP_DETAILS,    /* user and system time, the memory's peak and OOM kills */
+    RT_CGROUP_THROTTLING, /* the counters of the CPU quota, which completes the struct */
+};
+int rt_cgroup_usage_up_to(const struct rt_cgroups *c, const char *path, enum rt_cgroup_detail detail,
+                          struct rt_cgroup_usage *ret, struct err *err);
 struct rt_cgroup_io { /* with one block device */
     unsigned major, minor;
     uint64_t reads, read_bytes, writes, written_bytes;
