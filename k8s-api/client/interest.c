@@ -33,15 +33,15 @@ struct entry {
     struct k8s_watch watch;
     struct loop_timer linger;
     struct loop_defer notify, settled;
-    struct list interests;
-    struct k8s_object *object; /* NULL: absent, or not known */
+    struct list notified, unnotified; /* Each interest is in one of the two. */
+    struct k8s_object *object;        /* NULL: absent, or not known */
     enum k8s_interest_state state;
     struct err *err; /* NULL: none */
 };
 
 static void entry_free(struct entry *e)
 {
-    assert(list_empty(&e->interests));
+    assert(list_empty(&e->notified) && list_empty(&e->unnotified));
     (void)map_remove(&e->set->entries, e->key);
     k8s_watch_stop(&e->watch);
     loop_timer_stop(&e->linger);
@@ -60,16 +60,11 @@ static void entry_free(struct entry *e)
 static void interest_on_notify(struct loop_defer *d)
 {
     struct entry *e = container_of(d, struct entry, notify);
-    struct k8s_interest *i, *next = NULL;
-    list_each(i, &e->interests, struct k8s_interest, node) {
-        if (!i->notified) {
-            next = i;
-            break;
-        }
-    }
+    struct k8s_interest *next = list_first(&e->unnotified, struct k8s_interest, node);
     if (!next)
         return;
-    next->notified = true;
+    list_remove(&next->node);
+    list_push_back(&e->notified, &next->node);
     loop_defer_start(&e->notify);
     next->fn(next);
 }
@@ -84,8 +79,10 @@ static void set_state(struct entry *e, enum k8s_interest_state state, struct k8s
     if (why)
         err_copy(e->err, why);
     struct k8s_interest *i;
-    list_each(i, &e->interests, struct k8s_interest, node)
-        i->notified = false;
+    list_each(i, &e->notified, struct k8s_interest, node) {
+        list_remove(&i->node);
+        list_push_back(&e->unnotified, &i->node);
+    }
     loop_defer_start(&e->notify);
 }
 
@@ -158,7 +155,8 @@ static struct entry *interest_entry_new(struct k8s_interests *s, enum k8s_kind_i
     e->key = xstrdup(key);
     e->kind = &k8s_kinds[kind];
     e->name = xstrdup(name);
-    list_init(&e->interests);
+    list_init(&e->notified);
+    list_init(&e->unnotified);
     loop_timer_init(&e->linger, loop, "interest", on_linger);
     loop_defer_init(&e->notify, loop, "interest", interest_on_notify);
     loop_defer_init(&e->settled, loop, "interest", interest_on_settled);
@@ -207,9 +205,8 @@ void k8s_interest_start(struct k8s_interest *i, struct k8s_interests *s, enum k8
         e = interest_entry_new(s, kind, namespace, name, key);
     loop_timer_stop(&e->linger);
     i->entry = e;
-    i->notified = e->state == K8S_INTEREST_PENDING;
-    list_push_back(&e->interests, &i->node);
-    if (!i->notified)
+    list_push_back(e->state == K8S_INTEREST_PENDING ? &e->notified : &e->unnotified, &i->node);
+    if (e->state != K8S_INTEREST_PENDING)
         loop_defer_start(&e->notify);
 }
 
@@ -220,7 +217,7 @@ void k8s_interest_stop(struct k8s_interest *i)
         return;
     i->entry = NULL;
     list_remove(&i->node);
-    if (list_empty(&e->interests))
+    if (list_empty(&e->notified) && list_empty(&e->unnotified))
         loop_timer_start(&e->linger, K8S_INTEREST_LINGER_MS);
 }
 

@@ -40,8 +40,9 @@
 #define WATCH_IDLE_MS     130000 /* the server sends a bookmark every minute: two have not come */
 #define SERVED_WELL_MS    5000   /* a watch that lived this long ends the back-off */
 #define QUIET_RETRY_MS    50
+#define CHANGES_PER_ROUND 500 /* of a list; the loop serves its other sources between two rounds */
 
-enum watch_phase { WATCH_WAITING, WATCH_LISTING, WATCH_WATCHING };
+enum watch_phase { WATCH_WAITING, WATCH_LISTING, WATCH_REPORTING, WATCH_WATCHING };
 
 struct watch {
     struct k8s_watch *owner; /* NULL: stopped */
@@ -71,6 +72,7 @@ struct watch {
 };
 
 static void watch_go_on(struct watch *w);
+static void report_list(struct watch *w);
 
 /* ---- life ------------------------------------------------------------------------------------------------ */
 
@@ -164,7 +166,10 @@ static void watch_trouble(struct watch *w, enum k8s_outcome outcome, const struc
 static void watch_on_timer(struct loop_timer *t)
 {
     struct watch *w = container_of(t, struct watch, timer);
-    watch_go_on(w);
+    if (w->phase == WATCH_REPORTING)
+        report_list(w);
+    else
+        watch_go_on(w);
     (void)gone(w);
 }
 
@@ -178,26 +183,29 @@ static int on_list_item(void *user, struct k8s_object *item, struct err *err)
     return 0;
 }
 
-/* False: the owner has stopped the watch. */
-static bool report_list(struct watch *w)
+/* Reports the difference between the cache and a complete list, and then starts to watch. */
+static void report_list(struct watch *w)
 {
-    bool first = !w->listed;
-    bool alive = true;
     struct k8s_object *before, *after;
-    while (alive && watch_cache_list_step(&w->cache, &before, &after)) {
-        alive = watch_report_change(w, before, after, after ? after : before);
+    for (size_t reported = 1; watch_cache_list_step(&w->cache, &before, &after); reported++) {
+        bool alive = watch_report_change(w, before, after, after ? after : before);
         k8s_object_unref(before);
         k8s_object_unref(after);
+        if (!alive)
+            return;
+        if (reported == CHANGES_PER_ROUND) {
+            w->phase = WATCH_REPORTING;
+            loop_timer_start(&w->timer, 0);
+            return;
+        }
     }
-    if (!alive)
-        return false;
-    w->listed = true;
-    if (!w->owner->on_listed)
-        return true;
+    bool first = !TAKE(w->listed, true);
     w->busy++;
-    w->owner->on_listed(w->owner, first);
+    if (w->owner->on_listed)
+        w->owner->on_listed(w->owner, first);
     w->busy--;
-    return w->owner != NULL;
+    if (w->owner)
+        watch_go_on(w);
 }
 
 static void list_complete(struct watch *w)
@@ -221,10 +229,8 @@ static void list_complete(struct watch *w)
     }
     backoff_reset(&w->refused);
     backoff_reset(&w->unreachable);
-    if (!report_list(w))
-        return;
     set_version(w, version);
-    watch_go_on(w);
+    report_list(w);
 }
 
 /* ---- a watch --------------------------------------------------------------------------------------------- */
@@ -578,6 +584,11 @@ void watch_cache_list_begin(struct watch_cache *c)
 void watch_cache_list_add(struct watch_cache *c, struct k8s_object *o)
 {
     AUTO(free) char *key = object_key(o);
+    struct k8s_object *known = map_get(&c->objects, key);
+    if (known && same_version(known, o)) { /* A new list would otherwise hold a second copy of every object. */
+        k8s_object_unref(o);
+        o = k8s_object_ref(known);
+    }
     k8s_object_unref(map_put(&c->listing, key, o));
 }
 
@@ -596,7 +607,7 @@ bool watch_cache_list_step(struct watch_cache *c, struct k8s_object **ret_before
     c->vanished_at = SIZE_MAX;
     while (map_next(&c->listing, &c->listed_at, &key, &value)) {
         const struct k8s_object *known = map_get(&c->objects, key);
-        if (known && same_version(known, value))
+        if (known == value)
             continue;
         *ret_before = map_put(&c->objects, key, k8s_object_ref(value));
         *ret_after = k8s_object_ref(value);

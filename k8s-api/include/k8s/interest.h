@@ -36,7 +36,6 @@ struct k8s_interest {
     /* private */
     struct list node;
     void *entry; /* NULL: not started */
-    bool notified;
 };
 void k8s_interest_init(struct k8s_interest *i, k8s_interest_fn fn);
 /* fn is called as soon as something is known, always in a later round of the loop. */

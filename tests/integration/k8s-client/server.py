@@ -19,6 +19,7 @@ ConfigMaps by namespace (list and watch):
   bookmark  the first watch sends a bookmark of version 77 and ends; the second must start there, and then adds one
   pages     the second page has expired the first time
   later     a list
+  many      a list of 1,200
   refused   403 for half a second, then a list
 /asked/NAMESPACE: the queries so far, a line each.
 """
@@ -125,6 +126,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 self.begin_stream()
                 self.chunk(b"{\"type\":\"ADDED\",\"object\":[}\n")
                 time.sleep(1000)
+        elif namespace == "many" and not watch:
+            self.list_items(namespace, [f"m{i}" for i in range(1200)], 5)
+        elif namespace == "many":
+            self.hang()
         elif namespace == "bookmark":
             if not watch:
                 self.list_items(namespace, ["a"], 5)

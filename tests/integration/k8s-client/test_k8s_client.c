@@ -238,6 +238,23 @@ FACT(pages_that_expire_are_asked_for_from_the_start)
     k8s_watch_stop(&f.watch);
 }
 
+FACT(a_long_list_is_reported_over_several_rounds_of_the_loop)
+{
+    static struct follower f;
+    size_t rounds_with_changes = 0;
+    int64_t start_ms = clock_boot_ms();
+    follow(&f, "many", 0);
+    while (!f.lists && clock_boot_ms() - start_ms < 30000) {
+        const size_t before = k8s_watch_len(&f.watch);
+        (void)loop_once(loop, 20);
+        rounds_with_changes += k8s_watch_len(&f.watch) > before;
+    }
+    assert_int_equal(f.lists, 1);
+    assert_int_equal(k8s_watch_len(&f.watch), 1200);
+    assert_true(rounds_with_changes > 1);
+    k8s_watch_stop(&f.watch);
+}
+
 FACT(a_refusal_right_after_the_start_stays_quiet)
 {
     static struct follower f;
