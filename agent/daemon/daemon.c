@@ -284,7 +284,7 @@ static void each_living_pod(void *user, void (*fn)(void *to, const struct k8s_po
     struct daemon *d = user;
     struct pod_view view;
 
-    for (size_t i = 0; d->runner && pods_next(d->runner->pods, &i, &view);)
+    for (size_t i = 0; d->runner && pods_next_active(d->runner->pods, &i, &view);)
         if (view.pod && !view.is_remnant &&
             !(view.status && (str_eq(view.status->phase, "Succeeded") || str_eq(view.status->phase, "Failed"))))
             fn(to, view.pod);

@@ -95,12 +95,12 @@ static bool next_existing(void *user, size_t *i, struct pod_view *ret)
     return pods_next(d->runner->pods, i, ret);
 }
 
-static void on_pod_gone(void *user, const char *uid)
+static void on_pod_gone(void *user, const char *uid, const char *namespace_, const char *name)
 {
     struct daemon *d = user;
 
     mirrors_remove(d->mirrors, uid);
-    static_pods_reconcile(d->static_pods);
+    static_pods_pod_gone(d->static_pods, namespace_, name);
 }
 
 /* ---- both ---- */

@@ -33,12 +33,7 @@ static void serve_healthz(struct server *s, struct httpd_request *r)
 
 static void answer_pods(struct server *s, struct httpd_request *r, bool running)
 {
-    AUTO(buf_done) struct buf out = BUF_INIT(LIMIT_SERVER_PODS_BYTES);
-
-    if (s->deps.pods.list(s->deps.pods.user, running, &out) < 0)
-        httpd_answer_text(r, 500, "the list of pods is too large\n");
-    else
-        httpd_answer(r, 200, "application/json", buf_str(&out), out.len);
+    httpd_answer_body(r, "application/json", s->deps.pods.list(s->deps.pods.user, running));
 }
 
 static void serve_pods(struct server *s, struct httpd_request *r)

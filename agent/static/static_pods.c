@@ -283,6 +283,14 @@ void static_pods_reconcile(struct static_pods *s)
     reconcile(s);
 }
 
+void static_pods_pod_gone(struct static_pods *s, const char *namespace_, const char *name)
+{
+    const struct place *p;
+
+    if (desired_of_name(s, namespace_, name, &p))
+        reconcile(s);
+}
+
 /* ---- places ---- */
 
 static void place_forget(struct place *p)

@@ -21,6 +21,7 @@ endfunction()
 foreach(stories admission health life resize restart runtime)
   oarsman_sim(sim_${stories} sim_story)
 endforeach()
+oarsman_sim(sim_scale "sim_story;operations")
 oarsman_sim(sim_crash sim_world)
 oarsman_sim(sim_random sim_world)
 oarsman_sim(sim_token sim_story) # which stands in for the client of the API server

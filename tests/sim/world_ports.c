@@ -244,6 +244,11 @@ void pod_files_prune_logs(struct pod_files *f, const char *path, int64_t max_byt
     (void)f, (void)path, (void)max_bytes;
 }
 
+bool pod_files_may_exist(struct pod_files *f, const char *path)
+{
+    return map_get(&world_of_files(f)->mounted, strrchr(path, '/') + 1);
+}
+
 void pod_files_remove_tree(struct pod_files *f, const char *path, pod_done_fn done, void *user)
 {
     (void)path;
@@ -426,6 +431,11 @@ void pod_store_remove(struct pod_store *s, const char *uid)
         if (a->effect == apply_save && str_eq(a->uid, uid))
             a->effect = NULL;
     record_free(map_remove(&w->disk, uid));
+}
+
+void pod_store_remove_refs(struct pod_store *s, const char *uid)
+{
+    (void)s, (void)uid;
 }
 
 void world_free_disk(struct world *w)

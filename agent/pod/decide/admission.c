@@ -554,11 +554,11 @@ static int64_t still_missing(const struct room *m, size_t resource, enum qos cla
     return missing > 0 ? missing : 0;
 }
 
-static double preemption_distance(const struct room *m, const struct k8s_pod *pod, enum qos class)
+static double preemption_distance(const int64_t shortfall[], const struct k8s_pod *pod)
 {
     double sum = 0;
     for (size_t i = 0; i < ARRAY_LEN(counted); i++) {
-        int64_t missing = still_missing(m, i, class), rest = missing - frees(pod, i);
+        int64_t missing = shortfall[i], rest = missing - frees(pod, i);
         if (missing > 0 && rest > 0)
             sum += ((double)rest / (double)missing) * ((double)rest / (double)missing);
     }
@@ -576,11 +576,14 @@ static bool choose_one(struct room *m, enum qos class)
 {
     struct admission_pod *best = NULL;
     double nearest = 0;
+    int64_t shortfall[ARRAY_LEN(counted)];
+    for (size_t i = 0; i < ARRAY_LEN(counted); i++)
+        shortfall[i] = still_missing(m, i, class);
     for (size_t i = 0; i < m->others_len; i++) {
         struct admission_pod *other = &m->others[i];
         if (!may_go(m, other) || pod_qos(other->pod) != class)
             continue;
-        double d = preemption_distance(m, other->pod, class);
+        double d = preemption_distance(shortfall, other->pod);
         if (!best || d < nearest || (d <= nearest && is_smaller(other->pod, best->pod))) {
             best = other;
             nearest = d;

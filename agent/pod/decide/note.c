@@ -402,6 +402,11 @@ void note_verdict(struct pod_record *r, const char *reason, const char *message)
     record_string(&r->verdict_message, message);
 }
 
+void note_nothing_created(struct pod_record *r)
+{
+    r->volumes_made = r->remains_made = false;
+}
+
 void note_source_is_back(struct pod_record *r)
 {
     for (size_t i = 0; i < r->containers_len; i++)

@@ -513,6 +513,39 @@ bool pod_status_agrees(const struct k8s_pod_status *reported, const struct k8s_p
     return true;
 }
 
+/* Counts the containers whose last recorded run is shown as terminated. */
+static size_t count_shown_ends(const struct k8s_container_status *items, size_t len, const struct pod_record *r)
+{
+    size_t shown = 0;
+    for (size_t i = 0; i < len; i++) {
+        const struct container_record *c = pod_record_container(r, str_or(items[i].name, ""));
+        shown += c && c->current->state == RT_CONTAINER_EXITED && items[i].state.terminated &&
+                 items[i].restart_count == (int64_t)c->current->attempt;
+    }
+    return shown;
+}
+
+/* A controller can set a terminal phase and leave the rest of the status as it was. That status is not final. */
+bool pod_status_is_final(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *seen)
+{
+    static const char *const ended[] = { ready_to_start_type, "Ready", "ContainersReady" };
+    const struct k8s_pod_status *s = &pod->status;
+    size_t runs = 0;
+    if (!phase_is_terminal(r->phase) || phase_from_name(s->phase) != r->phase || !seen->listed ||
+        seen->containers_len || seen->sandboxes_len)
+        return false;
+    for (size_t i = 0; i < ARRAY_LEN(ended); i++) {
+        const struct k8s_pod_condition *c = condition_find(s, ended[i]);
+        if (c && str_eq(c->status, TRUE_))
+            return false;
+    }
+    for (size_t i = 0; i < r->containers_len; i++)
+        runs += r->containers[i].current->state != RT_CONTAINER_NONE;
+    return runs == count_shown_ends(s->init_container_statuses.items, s->init_container_statuses.len, r) +
+                       count_shown_ends(s->container_statuses.items, s->container_statuses.len, r) +
+                       count_shown_ends(s->ephemeral_container_statuses.items, s->ephemeral_container_statuses.len, r);
+}
+
 /*
  * News is what somebody waits for: a phase, a condition that traffic or a rollout follows, what a container does. The
  * rest (an address before anything listens on it, an id, a word about the sandbox) is as good a moment later, together

@@ -546,6 +546,8 @@ void act_start(struct pod_worker *w, const struct pod_action *a)
         pod_volumes_teardown(ports->volumes, w->record->uid, act_on_done, call);
         break;
     case ACT_REMAINS_REMOVE:
+        ports->refs->ops->release(ports->refs, w->record->uid); /* as in the kubelet's SyncTerminatedPod */
+        pod_store_remove_refs(ports->store, w->record->uid);
         effect("pod folder remove");
         pod_files_remove_tree(ports->files,
                               arena_printf(arena, "%s/pods/%s", w->all->settings->root_dir, w->record->uid),

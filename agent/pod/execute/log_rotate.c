@@ -56,7 +56,7 @@ static void on_rotate(struct loop_timer *t)
     struct pods *p = container_of(t, struct pods, rotate);
     int64_t now_ns = clock_boot_ns(), before_ns = TAKE(p->looked_boot_ns, now_ns);
     struct pod_worker *w;
-    for (size_t i = 0; (w = worker_next(p, &i));)
+    for (size_t i = 0; (w = worker_next_active(p, &i));)
         rotate_pod(w);
     metric_observe(&pods_look_seconds, (double)(clock_boot_ns() - now_ns) / NS_PER_S, "");
     if (before_ns)

@@ -17,6 +17,37 @@
 #include "record/codec.h"
 #include "worker.h"
 
+enum { PASSES_PER_ROUND = 32 }; /* The loop serves its other sources between two rounds. */
+
+/* ---- the index of names ---- */
+
+static char *name_key(const char *namespace_, const char *name)
+{
+    return xasprintf("%s/%s", str_or(namespace_, ""), str_or(name, ""));
+}
+
+/* A pod without a name is not indexed: nobody can ask for it, and all such pods would form one chain. */
+static void name_link(struct pod_worker *w)
+{
+    AUTO(free) char *key = name_key(w->record->namespace_, w->record->name);
+    if (!str_empty(w->record->name))
+        w->same_name = map_put(&w->all->by_name, key, w);
+}
+
+static void name_unlink(struct pod_worker *w)
+{
+    AUTO(free) char *key = name_key(w->record->namespace_, w->record->name);
+    struct pod_worker *first = map_get(&w->all->by_name, key), **link = &first;
+    while (*link && *link != w)
+        link = &(*link)->same_name;
+    if (*link)
+        *link = TAKE_PTR(w->same_name);
+    if (first)
+        (void)map_put(&w->all->by_name, key, first);
+    else
+        (void)map_remove(&w->all->by_name, key);
+}
+
 /* ---- one pod ---- */
 
 static void on_wake(struct loop_timer *t)
@@ -35,6 +66,29 @@ struct pod_worker *worker_next(const struct pods *p, size_t *i)
     return map_next(&p->workers, i, NULL, &w) ? w : NULL;
 }
 
+struct pod_worker *worker_next_active(const struct pods *p, size_t *i)
+{
+    void *w;
+    return map_next(&p->active, i, NULL, &w) ? w : NULL;
+}
+
+static bool waits_for_room(const struct pod_worker *w)
+{
+    return w->desired || (w->came_boot_ns && w->in_source && w->record->verdict == VERDICT_NONE);
+}
+
+void worker_index(struct pod_worker *w, bool is_finished)
+{
+    if (is_finished)
+        (void)map_remove(&w->all->active, w->record->uid);
+    else
+        (void)map_put(&w->all->active, w->record->uid, w);
+    if (is_finished || !waits_for_room(w))
+        list_remove(&w->waiting);
+    else if (!list_linked(&w->waiting))
+        list_push_back(&w->all->waiting, &w->waiting);
+}
+
 static struct pod_worker *worker_with(struct pods *p, struct pod_record *record)
 {
     struct pod_worker *w = NEW(struct pod_worker);
@@ -42,9 +96,12 @@ static struct pod_worker *worker_with(struct pods *p, struct pod_record *record)
     w->record = record;
     list_init(&w->calls);
     list_init(&w->dirty);
+    list_init(&w->waiting);
     loop_timer_init(&w->wake, p->ports->loop, "pod", on_wake);
     loop_timer_init(&w->doubt, p->ports->loop, "pod status", report_on_doubt);
     (void)map_put(&p->workers, record->uid, w);
+    name_link(w);
+    worker_index(w, false);
     return w;
 }
 
@@ -59,10 +116,14 @@ static struct pod_worker *worker_add(struct pods *p, const char *uid, const char
 /* What is known by its UID alone gets its names from whoever knows them. */
 static void worker_name(struct pod_worker *w, const char *namespace_, const char *name)
 {
+    if (!str_empty(w->record->namespace_) && !str_empty(w->record->name))
+        return;
+    name_unlink(w);
     if (str_empty(w->record->namespace_))
         record_string(&w->record->namespace_, namespace_);
     if (str_empty(w->record->name))
         record_string(&w->record->name, name);
+    name_link(w);
 }
 
 /* Their answers are taken, and lead to nothing. */
@@ -79,7 +140,7 @@ static void leave_calls(struct pod_worker *w)
 void worker_free(struct pod_worker *w)
 {
     struct pods *all = w->all;
-    AUTO(free) char *uid = xstrdup(w->record->uid);
+    AUTO(pod_record_free) struct pod_record *record = w->record;
     leave_calls(w);
     struct pod_refs *refs = w->all->ports->refs;
     if (w->probed && !w->all->stopped)
@@ -89,6 +150,9 @@ void worker_free(struct pod_worker *w)
         pod_devices_release(w->all->ports->devices, w->record->uid);
     observe_done(w);
     (void)map_remove(&w->all->workers, w->record->uid);
+    name_unlink(w);
+    worker_index(w, true);
+    qos_groups_set_request(w, 0);
     list_remove(&w->dirty);
     loop_timer_stop(&w->wake);
     loop_timer_stop(&w->doubt);
@@ -98,7 +162,6 @@ void worker_free(struct pod_worker *w)
     report_done(&w->sent);
     report_done(&w->server);
     retry_clear(&w->status_retry);
-    pod_record_free(w->record);
     free(w->save_error);
     free(w->waits_for);
     free(w->devices_awaited);
@@ -106,7 +169,7 @@ void worker_free(struct pod_worker *w)
     pods_room(all);
     qos_groups_follow(all);
     if (all->gone && !all->stopped)
-        all->gone(all->gone_user, uid);
+        all->gone(all->gone_user, record->uid, record->namespace_, record->name);
 }
 
 void worker_dirty(struct pod_worker *w)
@@ -122,7 +185,7 @@ static void pods_on_round(struct loop_defer *d)
     struct pods *p = container_of(d, struct pods, round);
     struct list due;
     list_init(&due);
-    while (!list_empty(&p->dirty)) { /* what becomes dirty meanwhile waits for the next round */
+    for (size_t i = 0; i < PASSES_PER_ROUND && !list_empty(&p->dirty); i++) {
         struct list *node = p->dirty.next;
         list_remove(node);
         list_push_back(&due, node);
@@ -130,8 +193,10 @@ static void pods_on_round(struct loop_defer *d)
     while (!list_empty(&due)) {
         struct pod_worker *w = list_first(&due, struct pod_worker, dirty);
         list_remove(&w->dirty);
-        reconcile_pod(w);
+        reconcile_pod(w); /* A pod that becomes dirty meanwhile waits for a later round. */
     }
+    if (!p->stopped && !list_empty(&p->dirty))
+        loop_defer_start(&p->round);
     qos_groups_follow(p);
 }
 
@@ -149,11 +214,11 @@ static int waits_before(const void *a, const void *b)
 
 void pods_room(struct pods *p)
 {
-    AUTO(free) struct pod_worker **waiting = xcalloc(map_len(&p->workers) + 1, sizeof(struct pod_worker *));
+    AUTO(free) struct pod_worker **waiting = xcalloc(list_len(&p->waiting) + 1, sizeof(struct pod_worker *));
     size_t len = 0;
     struct pod_worker *w;
-    for (size_t i = 0; (w = worker_next(p, &i));)
-        if (w->desired || (w->came_boot_ns && w->in_source && w->record->verdict == VERDICT_NONE))
+    list_each(w, &p->waiting, struct pod_worker, waiting)
+        if (waits_for_room(w))
             waiting[len++] = w;
     qsort(waiting, len, sizeof(struct pod_worker *), waits_before);
     for (size_t i = 0; i < len; i++)
@@ -223,6 +288,7 @@ void pods_set(struct pods *p, struct k8s_object *object)
     if (known && !shows_the_same(known, pod))
         w->record->live.volumes_stale = true;
     take_object(w, object);
+    worker_index(w, false);
     report_check(w);
     worker_dirty(w);
 }
@@ -251,22 +317,23 @@ void pods_on_doubt(struct pods *p, pods_doubt_fn fn, void *user)
     p->doubt_user = user;
 }
 
-static void reconcile_all(struct pods *p)
+/* The node's settings, the runtime's health and the devices mean nothing to a finished pod. */
+static void reconcile_active(struct pods *p)
 {
     struct pod_worker *w;
-    for (size_t i = 0; (w = worker_next(p, &i));)
+    for (size_t i = 0; (w = worker_next_active(p, &i));)
         worker_dirty(w);
 }
 
 void pods_sources_ready(struct pods *p)
 {
     p->sources_ready = true;
-    reconcile_all(p);
+    reconcile_active(p);
 }
 
 void pods_settings_changed(struct pods *p)
 {
-    reconcile_all(p);
+    reconcile_active(p);
     qos_groups_follow(p);
 }
 
@@ -313,7 +380,7 @@ static void pods_on_devices(void *user, const char *uid)
     if (w)
         worker_dirty(w);
     else if (!uid)
-        reconcile_all(p);
+        reconcile_active(p);
 }
 
 /* ---- start and end ---- */
@@ -375,7 +442,7 @@ static void pods_on_event(void *user, const struct rt_event *event)
     struct pods *p = user;
     struct pod_worker *w = worker_get(p, event->pod_uid);
     if (event->kind == RT_EVENT_HEALTH_CHANGED && !p->stopped)
-        reconcile_all(p);
+        reconcile_active(p);
     else if (w && event->kind == RT_EVENT_LOG_ERROR)
         report_log_error(w, event);
     else if (w)
@@ -396,7 +463,7 @@ static void find_running_pods(struct pods *p)
     for (size_t i = 0; (uid = rt->containers->ops->next_pod(rt->containers, &i));)
         if (*uid && !worker_get(p, uid))
             (void)worker_add(p, uid, NULL, NULL);
-    reconcile_all(p);
+    reconcile_active(p);
 }
 
 static bool pods_know(void *user, const char *uid)
@@ -410,6 +477,7 @@ int pods_new(const struct pod_settings *settings, const struct pod_ports *ports,
     p->settings = settings;
     p->ports = ports;
     list_init(&p->dirty);
+    list_init(&p->waiting);
     list_init(&p->calls);
     loop_defer_init(&p->round, ports->loop, "pods", pods_on_round);
     qos_groups_init(p);
@@ -461,6 +529,8 @@ struct pods *pods_free(struct pods *p)
     list_each(call, &p->calls, struct pod_call, node)
         call_free(call);
     map_done(&p->workers);
+    map_done(&p->active);
+    map_done(&p->by_name);
     free(p);
     return NULL;
 }
@@ -477,7 +547,7 @@ static struct pod_view view_of(const struct pod_worker *w)
         .name = w->record->name,
         .object = object,
         .pod = K8S_OBJECT_AS(object, k8s_pod),
-        .status = w->status.status,
+        .status = w->status_in_object ? &worker_pod(w)->status : w->status.status,
         .waits_for = w->waits_for,
         .is_evicted = w->record->stop == STOP_EVICTED,
         .is_cleaned = phase_is_terminal(w->record->phase) && !sandboxes.len && !w->has_containers &&
@@ -505,6 +575,14 @@ bool pods_next(const struct pods *p, size_t *i, struct pod_view *ret)
     return w;
 }
 
+bool pods_next_active(const struct pods *p, size_t *i, struct pod_view *ret)
+{
+    const struct pod_worker *w = worker_next_active(p, i);
+    if (w)
+        *ret = view_of(w);
+    return w;
+}
+
 bool pods_find_uid(const struct pods *p, const char *uid, struct pod_view *ret)
 {
     struct pod_worker *w = worker_get(p, uid);
@@ -516,9 +594,10 @@ bool pods_find_uid(const struct pods *p, const char *uid, struct pod_view *ret)
 /* A pod that replaces one of its name may be here before that one has gone: the wanted one counts. */
 static const struct pod_worker *view_find(const struct pods *p, const char *namespace_, const char *name)
 {
-    const struct pod_worker *found = NULL, *w;
-    for (size_t i = 0; (w = worker_next(p, &i));)
-        if (str_eq(w->record->namespace_, namespace_) && str_eq(w->record->name, name) && (!found || w->in_source))
+    AUTO(free) char *key = name_key(namespace_, name);
+    const struct pod_worker *found = NULL;
+    for (const struct pod_worker *w = map_get(&p->by_name, key); w; w = w->same_name) /* newest first */
+        if (!found || !found->in_source)
             found = w;
     return found;
 }

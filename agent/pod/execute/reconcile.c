@@ -273,10 +273,10 @@ static enum admission_answer ask_admission(const struct pod_worker *w, const str
 {
     struct pods *p = w->all;
     struct admission_node node = p->settings->node;
-    struct admission_pod *others = arena_alloc(arena, (map_len(&p->workers) + 1) * sizeof(*others));
+    struct admission_pod *others = arena_alloc(arena, (map_len(&p->active) + 1) * sizeof(*others));
     size_t len = 0;
     const struct pod_worker *other;
-    for (size_t i = 0; others && (other = worker_next(p, &i));)
+    for (size_t i = 0; others && (other = worker_next_active(p, &i));)
         if (other != w && holds_resources(other))
             others[len++] =
                 (struct admission_pod){ .pod = worker_pod(other), .goes = other->record->stop != STOP_NONE };
@@ -300,6 +300,12 @@ static enum devices_answer ask_for_devices(struct pod_worker *w, const struct k8
         report_warning(w, answer == DEVICES_UNPREPARED ? WORD_CLAIMS_AWAITED : WORD_DEVICES_AWAITED, *why);
     }
     return answer;
+}
+
+static bool has_pod_directory(const struct pod_worker *w, struct arena *arena)
+{
+    return pod_files_may_exist(w->all->ports->files,
+                               arena_printf(arena, "%s/pods/%s", w->all->settings->root_dir, w->record->uid));
 }
 
 /* A pod that has run here before is not asked again: its containers are the proof. */
@@ -327,6 +333,8 @@ static void admit(struct pod_worker *w, const struct now *now, struct arena *are
     }
     if (answer == ADMISSION_ADMITS) {
         note_verdict(r, NULL, NULL);
+        if (phase_is_terminal(reported) && !w->has_containers && !has_pod_directory(w, arena))
+            note_nothing_created(r);
         if (!proven && pod_asks_for_se_linux(pod))
             report_warning(w, WORD_SE_LINUX, NULL);
         return;
@@ -354,9 +362,10 @@ static void assign_users(struct pod_worker *w, struct arena *arena)
     const struct pod_worker *other;
     if (!pod_has_own_users(worker_pod(w)) || r->users.len || r->verdict != VERDICT_ADMITTED || !r->remains_made)
         return;
-    taken = arena_alloc(arena, (map_len(&p->workers) + 1) * sizeof(*taken));
-    for (size_t i = 0; taken && (other = worker_next(p, &i));)
-        taken[len++] = other->record->users;
+    taken = arena_alloc(arena, (map_len(&p->active) + 1) * sizeof(*taken));
+    for (size_t i = 0; taken && (other = worker_next_active(p, &i));)
+        if (other->record->users.len)
+            taken[len++] = other->record->users;
     if (taken && users_choose(&p->settings->users, taken, len, &chosen))
         note_users(r, &chosen);
 }
@@ -449,6 +458,25 @@ static void update_probes(struct pod_worker *w, struct arena *arena)
     w->probed = len;
 }
 
+/* A pod that is ending starts nothing, so it needs neither its referenced objects and tokens nor its devices. */
+static enum refs_known ask_for_references(struct pod_worker *w, const struct pod_observed *seen, struct arena *arena)
+{
+    struct pod_refs *refs = w->all->ports->refs;
+    const enum pod_stage stage = pod_stage(worker_pod(w), w->record, seen);
+    const char *why;
+    if (stage != STAGE_ACTIVE && stage != STAGE_WAITING)
+        return REFS_NONE;
+    const enum refs_known known = refs->ops->known(refs, w->object);
+    return known == REFS_NONE || ask_for_devices(w, worker_pod(w), arena, &why) != DEVICES_GRANTED ? REFS_NONE : known;
+}
+
+/* Only an event about the pod itself can give a finished pod something to do. */
+static bool is_finished(const struct pod_worker *w, enum pod_stage stage)
+{
+    return stage == STAGE_FINISHED && w->in_source && phase_is_terminal(w->record->phase) &&
+           w->record->live.status_delivered;
+}
+
 void reconcile_pod(struct pod_worker *w)
 {
     if (w->forgotten)
@@ -459,23 +487,17 @@ void reconcile_pod(struct pod_worker *w)
     struct now now = clock_now();
     struct pod_observed seen = observe(w, arena);
     const struct pod_policy *policy = &w->all->settings->policy;
-    struct pod_refs *refs = w->all->ports->refs;
-    const char *why;
 
     w->has_containers = seen.containers_len;
     if (w->object && seen.listed) {
         admit(w, &now, arena);
         assign_users(w, arena);
         check_support(w, arena);
-        if (w->record->verdict == VERDICT_ADMITTED)
-            seen.refs = refs->ops->known(refs, w->object);
-        if (phase_is_terminal(w->record->phase))
-            pod_devices_release(w->all->ports->devices, w->record->uid);
-        else if (seen.refs != REFS_NONE && w->record->stop == STOP_NONE &&
-                 ask_for_devices(w, worker_pod(w), arena, &why) != DEVICES_GRANTED)
-            seen.refs = REFS_NONE;
     }
     note_seen(w->record, worker_pod(w), &seen, policy, &now, &events);
+    if (w->object && seen.listed && phase_is_terminal(w->record->phase))
+        pod_devices_release(w->all->ports->devices, w->record->uid);
+    seen.refs = ask_for_references(w, &seen, arena);
     if (seen.listed)
         grant_resize(w, arena, &events);
     enum pod_stage stage = pod_stage(worker_pod(w), w->record, &seen);
@@ -492,7 +514,8 @@ void reconcile_pod(struct pod_worker *w)
         report_send(w, &now);
         arm(w, &plan, &now);
     }
-    w->qos_group_milli = qos_weight(w);
+    qos_groups_set_request(w, qos_weight(w));
+    worker_index(w, is_finished(w, stage));
     update_probes(w, arena);
     metric_observe(&pods_work_seconds, (double)(clock_boot_ns() - now.boot_ns) / NS_PER_S, "sync");
 }

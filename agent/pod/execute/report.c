@@ -153,12 +153,27 @@ static const struct metric_bound start_bounds[] = {
 struct metric pods_start_seconds = METRIC_HISTOGRAM("", start_bounds),
               pods_work_seconds = METRIC_HISTOGRAM("operation_type", metric_seconds);
 
+/* A final status is neither computed nor stored a second time, unless a report is still to be sent. */
+static bool take_final_status(struct pod_worker *w, const struct pod_observed *seen)
+{
+    w->status_in_object = (!w->status.status || (is_delivered(w) && !w->status_in_flight)) &&
+                          pod_status_is_final(worker_pod(w), w->record, seen);
+    if (!w->status_in_object)
+        return false;
+    report_done(&w->status);
+    report_done(&w->sent);
+    report_done(&w->server);
+    loop_timer_stop(&w->doubt);
+    w->record->live.status_delivered = true;
+    return true;
+}
+
 /* Before its source has spoken, an object from the disk may be older than what was reported already. */
 bool report_compute(struct pod_worker *w, const struct pod_observed *seen, const struct now *now)
 {
     const struct pod_policy *policy = &w->all->settings->policy;
     if (!w->object || !w->in_source || w->record->verdict == VERDICT_NONE || !seen->listed ||
-        pod_status_stands_until(worker_pod(w), w->record, policy, now) > now->boot_ns)
+        pod_status_stands_until(worker_pod(w), w->record, policy, now) > now->boot_ns || take_final_status(w, seen))
         return false;
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
     const struct k8s_pod_status *status = pod_status(worker_pod(w), w->record, seen, policy, now, arena);

@@ -131,13 +131,9 @@ void resize_start(struct pod_call *call)
 
 enum { AGAIN_MS = 60 * 1000 };
 
-static struct qos_groups wanted_groups(const struct pods *p)
+void qos_groups_set_request(struct pod_worker *w, int64_t milli)
 {
-    int64_t burstable_milli = 0;
-    const struct pod_worker *w;
-    for (size_t i = 0; (w = worker_next(p, &i));)
-        burstable_milli += w->qos_group_milli;
-    return qos_groups(burstable_milli, &p->settings->all_pods);
+    w->all->qos_groups.burstable_milli += milli - TAKE(w->qos_group_milli, milli);
 }
 
 static void on_group_again(struct loop_timer *t)
@@ -174,7 +170,7 @@ void qos_groups_follow(struct pods *p)
     struct rt_sandboxes *sandboxes = p->ports->runtime->sandboxes;
     if (p->stopped || p->qos_groups.busy || !sandboxes->ops->update_parent)
         return;
-    const struct qos_groups wanted = wanted_groups(p);
+    const struct qos_groups wanted = qos_groups(p->qos_groups.burstable_milli, &p->settings->all_pods);
     for (enum qos q = 0; q < QOS_NR; q++) {
         if (p->qos_groups.failed[q] || json_equal(&rt_resources_type, &wanted.of[q], &p->qos_groups.have.of[q]) ||
             json_equal(&rt_resources_type, &wanted.of[q], &nothing))

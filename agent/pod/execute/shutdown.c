@@ -27,7 +27,7 @@ static bool is_its_turn(const struct pod_worker *w)
 static bool group_is_over(const struct pods *p)
 {
     const struct pod_worker *w;
-    for (size_t i = 0; (w = worker_next(p, &i));) {
+    for (size_t i = 0; (w = worker_next_active(p, &i));) {
         const struct pod_record *r = w->record;
         if (is_its_turn(w) && !(phase_is_terminal(r->phase) && r->live.status_delivered && !r->volumes_made))
             return false;
@@ -41,7 +41,7 @@ static void group_end(struct pods *p)
     const int64_t grace_ms = p->shutdown.groups[p->shutdown.group].grace_ms;
     const struct pod_worker *w;
     p->shutdown.until_boot_ms = clock_boot_ms() + grace_ms;
-    for (size_t i = 0; (w = worker_next(p, &i));) {
+    for (size_t i = 0; (w = worker_next_active(p, &i));) {
         if (!is_its_turn(w) || phase_is_terminal(w->record->phase))
             continue;
         int64_t own_ms = spec_grace_ms(worker_pod(w));

@@ -25,10 +25,12 @@ void report_done(struct report *r);
 
 struct pod_worker {
     struct pods *all;
-    struct list dirty;          /* in all->dirty */
-    struct k8s_object *object;  /* with the resources that were allocated; NULL: unknown */
-    struct k8s_object *desired; /* as its source has it, when it asks for other resources; NULL: it does not */
-    int64_t desired_boot_ns;    /* since when */
+    struct list dirty;            /* in all->dirty */
+    struct list waiting;          /* in all->waiting */
+    struct pod_worker *same_name; /* the next pod with this namespace and name; NULL: none */
+    struct k8s_object *object;    /* with the resources that were allocated; NULL: unknown */
+    struct k8s_object *desired;   /* as its source has it, when it asks for other resources; NULL: it does not */
+    int64_t desired_boot_ns;      /* since when */
     bool in_source;
     bool unwanted;        /* its source has said so */
     int64_t came_boot_ns; /* when admission was first asked about it; 0: never */
@@ -42,6 +44,7 @@ struct pod_worker {
     int64_t qos_group_milli; /* what it adds to the group of its class, as of the last pass */
 
     struct report status, sent, server; /* see report.c */
+    bool status_in_object;              /* The object shows the final status, so the three reports are empty. */
     bool status_in_flight;
     bool status_shown;   /* the object has shown the status since it was computed */
     bool status_doubted; /* it has not in time, and the status was sent once more for that */
@@ -67,6 +70,10 @@ struct pods {
     const struct pod_settings *settings;
     const struct pod_ports *ports;
     struct map workers; /* by UID */
+    /* A node can have thousands of finished pods. Whatever runs for each pod or event uses one of these indexes. */
+    struct map active;   /* by UID: the pods that were not finished at their last pass */
+    struct map by_name;  /* by "namespace/name": the first of a chain */
+    struct list waiting; /* the pods that wait for admission or for a resize */
     struct list dirty;
     struct loop_defer round;
     struct loop_timer rotate;
@@ -83,7 +90,8 @@ struct pods {
         void (*done)(void *user);
         void *user;
     } shutdown;
-    struct { /* resources.c */
+    struct {                     /* resources.c */
+        int64_t burstable_milli; /* the sum of qos_group_milli over all pods */
         struct qos_groups have;
         bool busy;           /* one is being written */
         bool failed[QOS_NR]; /* it waits to be tried again */
@@ -110,8 +118,11 @@ static inline struct pod_cluster *worker_cluster(const struct pod_worker *w)
     const struct pod_ports *ports = w->all->ports;
     return ports->mirrors && w->object && pod_is_static(worker_pod(w)) ? ports->mirrors : ports->cluster;
 }
-struct pod_worker *worker_get(const struct pods *p, const char *uid); /* NULL: none */
-struct pod_worker *worker_next(const struct pods *p, size_t *i);      /* from i = 0 on; NULL: there is no other */
+struct pod_worker *worker_get(const struct pods *p, const char *uid);   /* NULL: none */
+struct pod_worker *worker_next(const struct pods *p, size_t *i);        /* from i = 0 on; NULL: there is no other */
+struct pod_worker *worker_next_active(const struct pods *p, size_t *i); /* likewise, without the finished pods */
+/* Updates the indexes after a pass. A pod is finished if only its record and logs are left, and nothing is to be sent. */
+void worker_index(struct pod_worker *w, bool is_finished);
 void worker_free(struct pod_worker *w);
 void worker_dirty(struct pod_worker *w);
 /* Resources have become free: pods that wait for some are reconciled, the most important first. */
@@ -176,6 +187,7 @@ void create_container(struct pod_call *call);
 void resize_start(struct pod_call *call);
 
 void qos_groups_init(struct pods *p);
+void qos_groups_set_request(struct pod_worker *w, int64_t milli); /* Sets what the pod adds to its QoS cgroup. */
 void qos_groups_follow(struct pods *p); /* pods, or what the node can give, may have changed */
 
 /* hook.c: calls stop() when the container's preStop hook has ended, or has none; with what is left of the grace */

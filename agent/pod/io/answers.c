@@ -7,6 +7,7 @@
 #include "base/arena.h"
 #include "base/err.h"
 #include "base/file.h"
+#include "base/httpd.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/presence.h"
@@ -60,25 +61,65 @@ static bool list_running(const struct pod_view *view, struct arena *arena, struc
     return len || view->sandbox_id;
 }
 
-static int answer_list(void *user, bool running, struct buf *out)
+/* A list of thousands of pods is written piece by piece, as the client reads it. A pod that has gone by then is omitted. */
+struct pod_list {
+    struct httpd_body body;
+    const struct pods *pods;
+    bool running;
+    struct buf uids; /* Each ends with a NUL. */
+    size_t next;     /* an offset in uids */
+    bool begun, has_item, ended;
+};
+
+static void pod_list_put(struct pod_list *l, const char *uid, struct buf *out)
 {
-    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_SERVER_PODS_BYTES);
-    const struct runner *r = user;
+    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
     struct pod_view view;
     struct k8s_pod pod;
-    bool first = true;
 
-    buf_puts(out, "{\"kind\":\"PodList\",\"apiVersion\":\"v1\",\"metadata\":{},\"items\":[");
-    for (size_t i = 0; pods_next(r->pods, &i, &view);) {
-        if (!(running ? list_running : list_all)(&view, arena, &pod))
-            continue;
-        if (!first)
-            buf_putc(out, ',');
-        first = false;
-        (void)json_encode(&k8s_pod_type, &pod, out);
+    if (!pods_find_uid(l->pods, uid, &view) || !(l->running ? list_running : list_all)(&view, arena, &pod))
+        return;
+    if (TAKE(l->has_item, true))
+        buf_putc(out, ',');
+    (void)json_encode(&k8s_pod_type, &pod, out);
+}
+
+static int pod_list_read(struct httpd_body *b, struct buf *out, size_t max_bytes)
+{
+    struct pod_list *l = container_of(b, struct pod_list, body);
+
+    if (!TAKE(l->begun, true))
+        buf_puts(out, "{\"kind\":\"PodList\",\"apiVersion\":\"v1\",\"metadata\":{},\"items\":[");
+    for (; l->next < l->uids.len; l->next += strlen(l->uids.data + l->next) + 1) {
+        if (out->len >= max_bytes)
+            return 0;
+        pod_list_put(l, l->uids.data + l->next, out);
     }
-    buf_puts(out, "]}\n");
-    return buf_too_large(out) || arena_failed(arena) ? -E2BIG : 0;
+    if (!TAKE(l->ended, true))
+        buf_puts(out, "]}\n");
+    return HTTPD_BODY_END;
+}
+
+static void pod_list_free(struct httpd_body *b)
+{
+    struct pod_list *l = container_of(b, struct pod_list, body);
+
+    buf_done(&l->uids);
+    free(l);
+}
+
+static struct httpd_body *answer_list(void *user, bool running)
+{
+    const struct runner *r = user;
+    struct pod_list *l = NEW(struct pod_list);
+    struct pod_view view;
+
+    *l = (struct pod_list){
+        .body = { .read = pod_list_read, .free = pod_list_free }, .pods = r->pods, .running = running, .uids = BUF_TEXT
+    };
+    for (size_t i = 0; (running ? pods_next_active : pods_next)(r->pods, &i, &view);)
+        buf_add(&l->uids, view.uid, strlen(view.uid) + 1);
+    return &l->body;
 }
 
 static void answer_waits(void *user, struct buf *out)
@@ -86,7 +127,7 @@ static void answer_waits(void *user, struct buf *out)
     const struct runner *r = user;
     struct pod_view view;
 
-    for (size_t i = 0; pods_next(r->pods, &i, &view);)
+    for (size_t i = 0; pods_next_active(r->pods, &i, &view);)
         if (view.waits_for)
             buf_printf(out, "%s %s\n", view.uid, view.waits_for);
 }
@@ -137,10 +178,10 @@ static size_t answer_volumes(void *user, struct arena *arena, const struct serve
     struct server_volume *items;
     size_t most = 0, len = 0;
 
-    for (size_t i = 0; pods_next(r->pods, &i, &view);)
+    for (size_t i = 0; pods_next_active(r->pods, &i, &view);)
         most += view.pod && view.sandbox_id ? view.pod->spec.volumes.len : 0;
     items = arena_alloc(arena, (most + 1) * sizeof(*items));
-    for (size_t i = 0; pods_next(r->pods, &i, &view);)
+    for (size_t i = 0; pods_next_active(r->pods, &i, &view);)
         for (size_t k = 0; view.pod && view.sandbox_id && k < view.pod->spec.volumes.len; k++) {
             const struct k8s_volume *v = &view.pod->spec.volumes.items[k];
             const char *path = pod_mounts_volume(view.pod, v->name)

@@ -135,6 +135,12 @@ int pod_files_unlink(const char *path, struct err *err)
 
 /* ---- trees ---- */
 
+bool pod_files_may_exist(struct pod_files *f, const char *path)
+{
+    (void)f;
+    return path_presence(path, NULL) != PATH_ABSENT;
+}
+
 static int run_remove_tree(void *request, struct err *err)
 {
     struct file_work *w = request;

@@ -87,6 +87,12 @@ static int run_keep_refs(void *request, struct err *err)
     return path_presence(w->folder, NULL) != PATH_ABSENT ? store_write_one(w->folder, refs_name, w->refs, err) : 0;
 }
 
+static int run_remove_refs(void *request, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("%s/%s", ((const struct store_work *)request)->folder, refs_name);
+    return path_unlink(path, err);
+}
+
 static int run_read_refs(void *request, struct err *err)
 {
     struct store_work *w = request;
@@ -172,7 +178,9 @@ static void store_on_done(void *request, const struct err *err)
     store_start_first(w->store, w->uid);
     if (err && !w->done)
         log_error("record",
-                  w->run == run_removal ? "record cannot be removed" : "a pod's objects cannot be kept for a restart",
+                  w->run == run_removal       ? "record cannot be removed"
+                  : w->run == run_remove_refs ? "a finished pod's objects cannot be removed"
+                                              : "a pod's objects cannot be kept for a restart",
                   "uid=%s error=" LOG_Q, w->uid, LOG_QUOTE(err->msg));
     if (err && w->run == run_removal && errno_is_transient(err->code) && !map_get(&w->store->queues, w->uid))
         (void)map_put(&w->store->unremoved, w->uid, w->store);
@@ -234,6 +242,11 @@ void pod_store_save_synced(struct pod_store *s, const char *uid, const char *pod
 void pod_store_remove(struct pod_store *s, const char *uid)
 {
     store_queue(store_work_new(s, uid, run_removal));
+}
+
+void pod_store_remove_refs(struct pod_store *s, const char *uid)
+{
+    store_queue(store_work_new(s, uid, run_remove_refs));
 }
 
 void pod_store_keep_refs(struct pod_store *s, const char *uid, const char *text)

@@ -5,7 +5,10 @@
 
 #include "base/file.h"
 #include "base/loop.h"
+#include "base/str.h"
+#include "base/worker.h"
 #include "fact.h"
+#include "operations.h"
 
 static struct loop *loop;
 static struct pod_store *store;
@@ -139,4 +142,23 @@ FACT(the_synced_copy_replaces_a_record_that_a_power_cut_has_emptied)
     l = load();
     assert_string_equal(l.record, "synced");
     loaded_done(&l);
+}
+
+static size_t operations_of_saves(size_t pods)
+{
+    (void)operations_take();
+    for (size_t i = 0; i < pods; i++) {
+        AUTO(free) char *uid = xasprintf("%zu-of-%zu", i, pods);
+        save(uid, NULL, "{}");
+        pod_store_remove(store, uid);
+    }
+    worker_drain(loop);
+    return operations_take();
+}
+
+FACT(the_cost_of_many_queued_saves_grows_linearly)
+{
+    const size_t few = operations_of_saves(30);
+    assert_true(few > 0);
+    assert_in_range(operations_of_saves(300), 0, few * 10 * 2); /* Collisions in a map depend on a random seed. */
 }

@@ -334,6 +334,28 @@ FACT(an_overwritten_status_is_noticed)
     }
 }
 
+FACT(a_terminal_status_is_final_only_if_it_shows_that_everything_has_ended)
+{
+#define SHOWN(state) "'containerStatuses':[{'name':'a','containerID':'oarsman://a','state':{" state "}}]"
+    static const struct {
+        const char *status, *seen;
+        bool is_final;
+    } statuses[] = {
+        { "'phase':'Succeeded'," SHOWN("'terminated':{'exitCode':0}"), "", true },
+        { "'phase':'Failed','reason':'OutOfcpu'", "", true },
+        { "'phase':'Running'," SHOWN("'terminated':{'exitCode':0}"), "", false },
+        { "'phase':'Failed'," SHOWN("'running':{'startedAt':'2026-01-01T00:00:00Z'}"), "", false },
+        { "'phase':'Failed','conditions':[{'type':'PodReadyToStartContainers','status':'True'}]", "", false },
+        { "'phase':'Succeeded'," SHOWN("'terminated':{'exitCode':0}"), "s0", false },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(statuses); i++) {
+        scene_use("{'status':{%s},'spec':{" ONE "}}", statuses[i].status);
+        scene_see(statuses[i].seen, 1000);
+        if (pod_status_is_final(scene.pod, scene.record, &scene.seen) != statuses[i].is_final)
+            fail_msg("%s with \"%s\"", statuses[i].status, statuses[i].seen);
+    }
+}
+
 FACT(the_same_facts_give_the_same_status)
 {
     struct now now = fixture_now(1000);

@@ -4,6 +4,7 @@
 #include <gnutls/x509.h>
 
 #include "base/file.h"
+#include "base/httpd.h"
 
 struct question {
     struct list node;
@@ -93,11 +94,31 @@ static const struct server_auth_ops reviewer_ops = { .review_token = review_toke
                                                      .review_access = review_access,
                                                      .cancel = cancel_review };
 
-static int fake_pods(void *user, bool running, struct buf *out)
+struct fake_list {
+    struct httpd_body body;
+    const char *text;
+};
+
+static int fake_list_read(struct httpd_body *b, struct buf *out, size_t max_bytes)
 {
+    (void)max_bytes;
+    buf_puts(out, TAKE(container_of(b, struct fake_list, body)->text, ""));
+    return HTTPD_BODY_END;
+}
+
+static void fake_list_free(struct httpd_body *b)
+{
+    free(container_of(b, struct fake_list, body));
+}
+
+static struct httpd_body *fake_pods(void *user, bool running)
+{
+    struct fake_list *l = NEW(struct fake_list);
+
     (void)user;
-    buf_puts(out, running ? "{\"kind\":\"PodList\",\"items\":[]}" : "{\"kind\":\"PodList\"}");
-    return 0;
+    l->body = (struct httpd_body){ .read = fake_list_read, .free = fake_list_free };
+    l->text = running ? "{\"kind\":\"PodList\",\"items\":[]}" : "{\"kind\":\"PodList\"}";
+    return &l->body;
 }
 
 /* Pod "web" has the containers "app" (DIR/app/0.log), "gone" (a log that is not there) and "quiet" (none yet). */

@@ -84,10 +84,11 @@ static void leave(void) /* whatever was asked to has gone */
     for (size_t i = 0; i < ARRAY_LEN(here); i++) {
         if (!here[i].leaves)
             continue;
-        k8s_object_unref(here[i].object);
+        AUTO(k8s_object_unref) struct k8s_object *object = here[i].object;
+        const char *name = object ? k8s_object_metadata(object)->name : here[i].name;
         memset(&here[i], 0, sizeof(here[i]));
+        static_pods_pod_gone(pods, object ? k8s_object_metadata(object)->namespace : "default", name);
     }
-    static_pods_reconcile(pods);
 }
 
 static void on_ready(void *user)

@@ -37,7 +37,7 @@ void pods_set(struct pods *p, struct k8s_object *pod);
 /* Its source has it no more: it is stopped and forgotten, whatever other sources have yet to list. */
 void pods_remove(struct pods *p, const char *uid);
 /* fn: called when nothing is left of a pod: a static pod waits until another one of its name has gone. NULL: nobody. */
-typedef void (*pods_gone_fn)(void *user, const char *uid);
+typedef void (*pods_gone_fn)(void *user, const char *uid, const char *namespace_, const char *name);
 void pods_on_gone(struct pods *p, pods_gone_fn fn, void *user);
 /* The node's labels or taints speak against a pod, and were read before it came: whoever has them reads them anew, and
  * then calls pods_settings_changed() with a newer node_read_boot_ns. Called again as long as that is due. fn NULL: they
@@ -49,7 +49,7 @@ typedef void (*pods_limited_fn)(void *user, const struct err *err);
 void pods_on_limited(struct pods *p, pods_limited_fn fn, void *user);
 /* Every source has delivered its first complete list: what is known and in none of them is an orphan. */
 void pods_sources_ready(struct pods *p);
-/* settings have changed (addresses, capacity …): every pod is reconciled. */
+/* settings have changed (addresses, capacity …): every pod that has not finished is reconciled. */
 void pods_settings_changed(struct pods *p);
 /* More is known of what the pod refers to, or something has changed: what failed for want of it is tried at once. */
 void pods_refs_changed(struct pods *p, const char *uid);
@@ -89,6 +89,8 @@ struct pods_starts { /* of containers, since the agent runs */
 struct pods_starts pods_starts(const struct pods *p);
 /* for (size_t i = 0; pods_next(p, &i, &view);) … */
 bool pods_next(const struct pods *p, size_t *i, struct pod_view *ret);
+/* The same without the finished pods, which have no sandbox, volume or device, and of which there may be thousands. */
+bool pods_next_active(const struct pods *p, size_t *i, struct pod_view *ret);
 bool pods_find(const struct pods *p, const char *namespace_, const char *name, struct pod_view *ret);
 bool pods_find_uid(const struct pods *p, const char *uid, struct pod_view *ret);
 

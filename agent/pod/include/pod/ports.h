@@ -151,6 +151,8 @@ void pod_files_write(struct pod_files *f, const struct pod_file *files, size_t l
                      pod_done_fn done, void *user);
 int pod_files_link(const char *target, const char *path, struct err *err); /* replaces an existing link */
 int pod_files_unlink(const char *path, struct err *err);                   /* A missing file is no error. */
+/* Returns false only if the path is known to be absent. It must not lie in a volume. */
+bool pod_files_may_exist(struct pod_files *f, const char *path);
 void pod_files_remove_tree(struct pod_files *f, const char *path, pod_done_fn done, void *user);
 /* The end of a file, at most max_bytes. Text is borrowed. It is NULL after a transient error. */
 void pod_files_read_tail(struct pod_files *f, const char *path, size_t max_bytes,
@@ -211,6 +213,8 @@ void pod_store_save(struct pod_store *s, const char *uid, const char *pod_json, 
 void pod_store_save_synced(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
                            pod_done_fn done, void *user);
 void pod_store_remove(struct pod_store *s, const char *uid);
+/* Removes the stored copy of the objects that the pod refers to. */
+void pod_store_remove_refs(struct pod_store *s, const char *uid);
 
 /* ---- all of it ---- */
 

@@ -21,6 +21,7 @@
 
 struct loop;
 struct err;
+struct httpd_body;
 struct httpd_request;
 struct arena;
 struct config;
@@ -88,7 +89,7 @@ struct server_usage {
 struct server_pods {
     void *user;
     /* A PodList as JSON. running: of pods of which something runs, the names and images of that alone. */
-    int (*list)(void *user, bool running, struct buf *out);
+    struct httpd_body *(*list)(void *user, bool running);
     void (*waits)(void *user, struct buf *out);  /* why pods wait: a line each, its UID and a sentence */
     void (*probes)(void *user, struct buf *out); /* Prometheus text; NULL: nothing is probed */
     size_t (*volumes)(void *user, struct arena *arena, const struct server_volume **ret);

@@ -41,9 +41,10 @@ struct static_pods *static_pods_new(struct loop *loop, const struct static_pods_
 struct static_pods *static_pods_free(struct static_pods *s); /* its pods run on. NULL */
 DEFINE_CLEANUP(struct static_pods *, static_pods_free)
 
-/* Call it when all existing pods are known, and when a pod of any kind has gone. Before the first call nothing starts.
- * */
+/* Call it when all existing pods are known. Before the first call nothing starts. */
 void static_pods_reconcile(struct static_pods *s);
+/* Call it when a pod of any kind has gone. A static pod of the same name may have waited for that. */
+void static_pods_pod_gone(struct static_pods *s, const char *namespace_, const char *name);
 
 /* ---- static_pod.c: one of them. Pure ----
  *

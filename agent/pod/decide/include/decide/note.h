@@ -29,6 +29,8 @@ bool note_probe(struct pod_record *r, const char *container, uint32_t attempt, e
 
 /* The verdict of admission; reason NULL: admitted. Once only. */
 void note_verdict(struct pod_record *r, const char *reason, const char *message);
+/* The pod had ended before it was admitted and has no directory, so there is nothing to clean up. */
+void note_nothing_created(struct pod_record *r);
 
 /* The ids of the pod's own user namespace. Nothing is made for it before they are on disk. */
 void note_users(struct pod_record *r, const struct rt_ids *users);
