@@ -12,6 +12,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/loop_stats.h"
 #include "base/mem.h"
 #include "base/metric_labels.h"
 #include "base/metrics.h"
@@ -110,7 +111,7 @@ static void put_volume_counts(const struct daemon *d, struct buf *out)
     size_t len = 0;
     struct pod_view view;
 
-    for (size_t i = 0; pods_next(d->runner->pods, &i, &view);)
+    for (size_t i = 0; pods_next_active(d->runner->pods, &i, &view);)
         for (size_t k = 0; view.pod && k < view.pod->spec.volumes.len && len < ARRAY_LEN(plugins); k++)
             count_volume(plugins, &len, &view.pod->spec.volumes.items[k], view.sandbox_id);
     metric_head(out, "volume_manager_total_volumes", "gauge", "Volumes of pods: wanted, and there.");
@@ -162,6 +163,18 @@ static void put_version(const struct daemon *d, struct buf *out)
     buf_puts(out, " 1\n");
 }
 
+static void put_longest_callbacks(const struct daemon *d, struct buf *out)
+{
+    static const char name[] = "oarsman_loop_longest_callback_seconds";
+    const struct loop_stats stats = loop_stats(d->loop);
+
+    metric_head(out, name, "gauge", "The longest callback of the event loop since the agent started.");
+    metric_series(out, name, "clock", "cpu", "source", stats.cpu.source);
+    buf_printf(out, " %.6f\n", (double)stats.cpu.ns / NS_PER_S);
+    metric_series(out, name, "clock", "wall", "source", stats.wall.source);
+    buf_printf(out, " %.6f\n", (double)stats.wall.ns / NS_PER_S);
+}
+
 void daemon_put_metrics(void *user, struct buf *out)
 {
     struct daemon *d = user;
@@ -178,7 +191,7 @@ void daemon_put_metrics(void *user, struct buf *out)
         size = resident = 0;
     (void)getrusage(RUSAGE_SELF, &used);
     certificates_left(d, &client_s, &serving_s);
-    for (size_t i = 0; pods_next(d->runner->pods, &i, &view);)
+    for (size_t i = 0; pods_next_active(d->runner->pods, &i, &view);)
         running_pods += view.sandbox_id != NULL;
     const struct {
         const char *name, *type, *help;
@@ -218,6 +231,7 @@ void daemon_put_metrics(void *user, struct buf *out)
         metric_head(out, metrics[i].name, metrics[i].type, metrics[i].help);
         buf_printf(out, isinf(metrics[i].value) ? "%s +Inf\n" : "%s %.17g\n", metrics[i].name, metrics[i].value);
     }
+    put_longest_callbacks(d, out);
     put_running_containers(d, out);
     put_volume_counts(d, out);
     eviction_metrics(d->runner->eviction, out);

@@ -10,25 +10,57 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <time.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/worker.h"
 #include "loop_impl.h"
 
+#undef clock_gettime /* The CPU time of a thread is not a time that a simulator replaces. */
+
 uint64_t loop_enter(void)
 {
     return uv_hrtime();
 }
 
+static void keep_longest(struct loop_longest *longest, int64_t ns, const char *name)
+{
+    if (ns > longest->ns)
+        *longest = (struct loop_longest){ .ns = ns, .source = name };
+}
+
+/* Returns the thread's CPU time since the last reading. Reading it is a system call, so that is done at most once in a
+ * millisecond. All callbacks that ended since the last reading therefore took less than a millisecond together. */
+static int64_t cpu_since_last_reading(struct loop *loop, uint64_t now_ns)
+{
+    struct timespec t;
+
+    if (now_ns - loop->cpu_read_ns < NS_PER_MS || clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t) < 0)
+        return 0;
+    const int64_t cpu_ns = (int64_t)t.tv_sec * NS_PER_S + t.tv_nsec;
+    loop->cpu_read_ns = now_ns;
+    return cpu_ns - TAKE(loop->cpu_ns, cpu_ns);
+}
+
 void loop_leave(struct loop *loop, const char *name, uint64_t entered_ns)
 {
-    int64_t took_ms = (int64_t)((uv_hrtime() - entered_ns) / 1000000u);
+    const uint64_t now_ns = uv_hrtime();
+    const int64_t took_ns = (int64_t)(now_ns - entered_ns), cpu_ns = cpu_since_last_reading(loop, now_ns);
 
-    if (loop->on_slow && took_ms > LIMIT_LOOP_CALLBACK_MS)
-        loop->on_slow(name ? name : "unnamed", took_ms);
+    name = name ? name : "unnamed";
+    keep_longest(&loop->stats.wall, took_ns, name);
+    keep_longest(&loop->stats.cpu, cpu_ns < took_ns ? cpu_ns : took_ns, name);
+    if (loop->on_slow && took_ns / NS_PER_MS > LIMIT_LOOP_CALLBACK_MS)
+        loop->on_slow(name, took_ns / NS_PER_MS);
+}
+
+struct loop_stats loop_stats(const struct loop *loop)
+{
+    return loop->stats;
 }
 
 /*
@@ -473,6 +505,7 @@ int loop_new(struct loop **ret_loop, struct err *err)
     for (size_t i = 0; i < ARRAY_LEN(lists); i++)
         list_init(lists[i]);
     loop->epoll_fd = -1;
+    loop->stats.wall.source = loop->stats.cpu.source = "";
     r = uv_loop_init(&loop->uv);
     if (r < 0) {
         free(loop);
@@ -526,6 +559,7 @@ struct loop *loop_free(struct loop *loop)
 
 void loop_run(struct loop *loop)
 {
+    (void)cpu_since_last_reading(loop, uv_hrtime()); /* The program's start is not part of the first callback. */
     (void)uv_run(&loop->uv, UV_RUN_DEFAULT);
 }
 

@@ -12,6 +12,7 @@
 
 #include "base/list.h"
 #include "base/loop.h"
+#include "base/loop_stats.h"
 #include "base/proc.h"
 
 struct worker_pool;
@@ -19,6 +20,9 @@ struct worker_pool;
 struct loop {
     uv_loop_t uv;
     loop_slow_fn on_slow;
+    struct loop_stats stats;
+    uint64_t cpu_read_ns;     /* when the thread's CPU time was read last */
+    int64_t cpu_ns;           /* what it was then */
     uv_prepare_t before_poll; /* refreshes the time: else sleeps last longer by the callbacks */
     uv_timer_t once;          /* bounds loop_once() */
 

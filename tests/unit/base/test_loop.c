@@ -2,10 +2,13 @@
 #include "base/loop.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
+#include <time.h>
 
 #include "base/clock.h"
+#include "base/loop_stats.h"
 #include "fact.h"
 
 static struct loop *loop;
@@ -437,4 +440,40 @@ FACT(many_sources_at_once_are_all_served)
         assert_null(sources[i].impl);
         (void)close(copies[i]);
     }
+}
+
+static int64_t thread_cpu_ms(void)
+{
+    struct timespec t;
+    assert_int_equal(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t), 0);
+    return t.tv_sec * 1000 + t.tv_nsec / NS_PER_MS;
+}
+
+static void on_compute(struct loop_timer *t)
+{
+    (void)t;
+    for (const int64_t end_ms = thread_cpu_ms() + 30; thread_cpu_ms() < end_ms;)
+        ;
+}
+
+/* It sleeps until it has become the longest callback, however long the other one was kept from running. */
+static void on_sleep(struct loop_defer *d)
+{
+    (void)d;
+    for (const int64_t end_ns = clock_boot_ns() + 2 * loop_stats(loop).wall.ns; clock_boot_ns() < end_ns;)
+        (void)poll(NULL, 0, 20);
+}
+
+FACT(the_longest_callback_is_known_by_cpu_time_and_by_wall_time)
+{
+    struct loop_timer computes;
+    struct loop_defer sleeps;
+    loop_timer_init(&computes, loop, "computes", on_compute);
+    loop_timer_start(&computes, 0);
+    loop_run(loop);
+    loop_defer_init(&sleeps, loop, "sleeps", on_sleep);
+    loop_defer_start(&sleeps);
+    loop_run(loop);
+    assert_string_equal(loop_stats(loop).cpu.source, "computes");
+    assert_string_equal(loop_stats(loop).wall.source, "sleeps");
 }
