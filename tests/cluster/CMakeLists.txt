@@ -8,7 +8,7 @@ endforeach()
 
 foreach(behaviour workloads logs metrics autoscaling streaming restart probes hooks static outages configuration identity joining reboot security users network ranges services cni volumes hugepages claims csi devices images disk eviction
     default-handler missing-programs
-    admission resize weights shutdown runtimeclass scheduler wasm wasm-exit
+    admission resize scale weights shutdown runtimeclass scheduler wasm wasm-exit
     wasm-formats wasm-mixed wasm-http wasm-sdks wasm-attack address autonomy)
   add_test(NAME cluster_${behaviour} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/${behaviour})
   set_tests_properties(cluster_${behaviour} PROPERTIES LABELS cluster TIMEOUT 400 SKIP_RETURN_CODE 77
