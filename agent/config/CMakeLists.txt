@@ -2,4 +2,10 @@
 oarsman_component(agent_config
   SOURCES config.c document.c findings.c print.c settings.c unsupported.c validate.c value.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  LINK base_io base_yaml k8s_types)
+  LINK agent_config_thresholds base_io base_yaml k8s_types)
+
+# This part is pure, so that the decisions of agent/eviction can link it.
+oarsman_component(agent_config_thresholds
+  SOURCES thresholds.c
+  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
+  LINK base k8s_types)

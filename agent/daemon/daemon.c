@@ -129,32 +129,10 @@ static void on_node_changed(void *user)
         s->node.taints_len = spec ? spec->taints.len : 0;
         s->node_read_boot_ns = node_read_boot_ns(d->node);
     }
-    const bool *pressures = node_pressures(d->node);
-    s->node.memory_pressure = pressures[NODE_MEMORY_PRESSURE];
-    s->node.disk_pressure = s->policy.disk_is_short = pressures[NODE_DISK_PRESSURE];
-    s->node.pid_pressure = pressures[NODE_PID_PRESSURE];
     const struct k8s_resource_list *allocatable =
         keep_copy(&d->allocatable, &k8s_resource_list_type, node_allocatable(d->node));
     s->node.allocatable = s->facts.node_allocatable = allocatable ? allocatable : &no_resources;
     pods_settings_changed(d->runner->pods);
-}
-
-static int64_t measure_pods_memory(void *user)
-{
-    struct daemon *d = user;
-    return host_pods_memory(d->host, d->runner->settings.cgroup_root);
-}
-
-static void on_relieved(void *user, bool any)
-{
-    struct daemon *d = user;
-    node_relieved(d->node, any);
-}
-
-static void on_shortage(void *user, const struct node_shortage *s)
-{
-    struct daemon *d = user;
-    eviction_relieve(d->runner->eviction, s, on_relieved, d);
 }
 
 static void on_node_doubted(void *user)
@@ -363,8 +341,7 @@ static void open_node(struct daemon *d)
         .volumes_in_use = daemon_volumes_in_use,
         .has_csi_node = daemon_has_csi_node,
         .seen = on_node_seen,
-        .pods_memory = measure_pods_memory,
-        .relieve = on_shortage,
+        .pressures = eviction_conditions(d->runner->eviction),
         .starts = count_starts,
         .compiled = daemon_has_compiled,
         .compiled_version = daemon_compiled_version,
@@ -375,6 +352,7 @@ static void open_node(struct daemon *d)
     settings->node.supplemental_groups_policy = true;
     daemon_apply_facts(d);
     d->node = node_new(&opts);
+    eviction_watch_node(d->runner->eviction, d->node, &d->facts, d->events);
     pods_on_doubt(d->runner->pods, on_node_doubted, d);
     rt_network_on_change(host_network(d->host), on_network_changed, d);
     host_on_image(d->host, daemon_on_image, d);
@@ -443,8 +421,10 @@ static void daemon_stop(struct daemon *d)
     daemon_stop_finding_pods(d);
     proxy_free(d->proxy);
     daemon_stop_serving(d);
-    if (d->runner)
+    if (d->runner) {
         pods_stop(d->runner->pods);
+        eviction_unwatch_node(d->runner->eviction);
+    }
     if (d->host)
         host_on_image(d->host, NULL, NULL);
     node_free(d->node);

@@ -85,13 +85,6 @@ static void record_enforcement(struct daemon *d, const struct err *err, const ch
         events_record(d->events, &node, EVENT_NORMAL, "NodeAllocatableEnforced", "%s", done);
 }
 
-static void on_pods_alarm(void *user, int fd)
-{
-    struct daemon *d = user;
-
-    node_watch_pods_memory(d->node, fd);
-}
-
 static void on_pods_limited(void *user, const struct err *err)
 {
     struct daemon *d = user;
@@ -99,8 +92,7 @@ static void on_pods_limited(void *user, const struct err *err)
     record_enforcement(d, err, "Updated Node Allocatable limit across pods",
                        "Failed to update Node Allocatable Limits [\"kubepods\"]");
     if (!err)
-        host_alarm_pods_memory(d->host, d->runner->settings.cgroup_root, node_pods_alarm_bytes(&d->facts, d->config),
-                               on_pods_alarm, d);
+        eviction_pods_limit_changed(d->runner->eviction);
 }
 
 static int limit_reserved(struct daemon *d, const char *what, const char *words, const char *group,

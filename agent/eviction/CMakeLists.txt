@@ -1,6 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
+# The decisions link nothing that can do I/O.
+oarsman_component(agent_eviction_decide
+  SOURCES policy.c thresholds.c
+  LINK agent_config_thresholds agent_decide m)
+target_include_directories(agent_eviction_decide PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/../node/include)
+
 oarsman_component(agent_eviction
-  SOURCES eviction.c
+  SOURCES eviction.c measure.c scan.c victims.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base_io
-  LINK_PRIVATE agent_config agent_host agent_node agent_pod agent_volume rt_oci rt_sandbox)
+  LINK_PRIVATE agent_events agent_eviction_decide agent_host agent_node agent_pod agent_volume rt_oci rt_sandbox)

@@ -1,369 +1,393 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * eviction.c - measures what pods use, and evicts those that have to go.
+ * eviction.c - the control loop of eviction.
  *
- * Every ten seconds the disk use of pods with a limit of local storage is compared with that limit. When the node is
- * short of something (agent/node/pressure.c), what all pods use of it is measured, one pod is chosen
- * (decide/eviction.h), and the answer comes when it has gone. Only what is needed is measured, on a worker.
+ * A check measures the node and updates the conditions. If it finds a shortage, it starts an attempt:
+ *
+ *   memory, PIDs    measure the cgroups of all pods                        → evict one pod
+ *   disk, inodes    remove unused images → measure the files of all pods   → evict one pod
+ *
+ * The node is measured again after each step, and the attempt ends if the shortage has. Each step has a deadline. The
+ * two kinds of attempt run independently, so that a slow disk does not delay an eviction for memory.
  */
-#include <stdatomic.h>
+#include "eviction/eviction.h"
+
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/clock.h"
-#include "base/file.h"
-#include "base/limits.h"
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/metric_labels.h"
 #include "base/str.h"
-#include "base/worker.h"
-#include "decide/admission.h"
-#include "decide/containers.h"
-#include "decide/eviction.h"
+#include "decide/record.h"
 #include "decide/storage.h"
-#include "eviction/eviction.h"
-#include "host/host.h"
-#include "k8s/object.h"
-#include "node/facts.h"
-#include "oci/oci.h"
+#include "events/events.h"
+#include "node/node.h"
 #include "pod/pods.h"
-#include "sandbox/usage.h"
-#include "volume/volume.h"
+#include "scan.h"
+#include "victims.h"
+
+static const char mod[] = "eviction";
 
 enum {
-    PERIOD_MS = 10000, /* as a kubelet */
-    REST_FACTOR = 20,  /* a long walk is repeated after so many times its length */
-    HARD_GRACE_MS = 1000,
-    GOES_POLL_MS = 50,
-    GOES_MS = 30000, /* then the next one goes, too */
+    NOTIFIED_CHECK_MS = 50, /* The kernel can notify without pause. Checks are at least this far apart. */
+    SETTLE_MS = 200,        /* The kernel needs this long to show that resources have become free. */
+    NO_VICTIM_RETRY_MS = 10000,
+    CGROUPS_DEADLINE_MS = 5000,
+    IMAGES_DEADLINE_MS = 120000,
+    MEASURE_RETRY_MS = 500,
+    MEASURE_TRIES = 3, /* After so many incomplete measurements in a row, a victim is chosen with what is known. */
+    LIMITS_MIN_MS = 10000,
+    LIMITS_MAX_MS = 60000,
+    LIMITS_REST_FACTOR = 20, /* Between those two bounds, scans are this many times their duration apart. */
 };
 
-static const char *const signals[] = {
-    "memory.available",  "allocatableMemory.available", "nodefs.available", "nodefs.inodesFree",
-    "imagefs.available", "imagefs.inodesFree",          "pid.available",    STORAGE_VOLUME_SIGNAL,
-    STORAGE_POD_SIGNAL,  STORAGE_CONTAINER_SIGNAL,
-};
-
-struct measured {
-    const char *uid;
-    struct storage_use use;
+struct attempt {
+    enum { ATTEMPT_IDLE, ATTEMPT_REMOVING_IMAGES, ATTEMPT_MEASURING } step;
+    bool pending; /* The cgroup measurement or the image removal has not ended. It may be past its deadline. */
+    struct loop_timer deadline;
+    int incomplete_tries;
+    int64_t not_before_ms;
 };
 
 struct eviction {
-    struct loop *loop;
-    struct pods *pods; /* NULL: nobody wants to know any more */
-    struct host *host;
+    struct pods *pods;
+    struct pod_settings *settings;
     const struct config *config;
-    struct loop_timer timer;
-    struct worker_job job;
-    bool busy;
-    atomic_bool interrupted; /* the round is about limits, and the node has become short of something */
-    uint64_t counts[ARRAY_LEN(signals)];
-    /* one round */
-    struct arena *arena;
-    struct measured *items;
-    size_t len, cap;
-    int64_t took_ms;
-    struct rt_usage *usage; /* of groups; NULL: they are not asked about */
-    bool relieves;          /* it is about what the node is short of, not about limits */
-    /* what the node is short of; relieved NULL: nothing */
-    struct node_shortage shortage;
-    eviction_done_fn relieved;
-    void *relieved_user;
-    char *victim; /* that is on its way out; NULL: none */
-    int64_t victim_until_ms;
-    struct loop_timer goes;
+    struct measurer *measurer;
+    struct victims victims;
+    struct scan scan;
+    struct loop_timer limits_timer;
+    uint64_t by_signal[SIGNAL_NR], by_limit[STORAGE_LIMIT_NR]; /* count the evicted pods */
+
+    struct node *node; /* NULL if no thresholds are enforced */
+    const struct node_facts *facts;
+    struct events *events;
+    struct thresholds thresholds;
+    struct observations observed;
+    struct loop_timer check_timer;
+    struct attempt cgroups, disk;
 };
 
-/* ---- in a worker ---- */
-
-#define IOPRIO_WHO_THREAD 1
-#define IOPRIO_IDLE       (3 << 13)
-
-static void eviction_run(struct worker_job *job)
+/* A pod without a sandbox can still have files in its volumes. */
+static bool eviction_may_evict(const struct eviction *e, const struct pod_view *pod)
 {
-    struct eviction *e = container_of(job, struct eviction, job);
-    int64_t began_ms = clock_boot_ms();
-
-    if (!e->relieves) /* others' work comes first: nobody waits for this */
-        (void)syscall(SYS_ioprio_set, IOPRIO_WHO_THREAD, 0, IOPRIO_IDLE);
-    if (e->usage)
-        rt_usage_measure(e->usage, RT_USAGE_PODS | RT_USAGE_CONTAINERS);
-    for (size_t i = 0; i < e->len && !atomic_load(&e->interrupted); i++)
-        e->items[i].use.bytes = path_disk_use(e->items[i].use.path, &e->items[i].use.inodes);
-    if (!e->relieves)
-        (void)syscall(SYS_ioprio_set, IOPRIO_WHO_THREAD, 0, 0);
-    e->took_ms = clock_boot_ms() - began_ms;
+    return pod->allocated && pod->status && !phase_is_terminal(phase_from_name(pod->status->phase)) &&
+           !pod->is_evicted && !victims_contain(&e->victims, pod->uid);
 }
 
-/* ---- what there is to measure ---- */
+/* ---- conditions ---- */
 
-static void eviction_add(struct eviction *e, const struct pod_view *pod, struct storage_use use)
+static void eviction_publish_conditions(struct eviction *e)
 {
-    if (!use.path)
-        return;
-    e->items = xgrow(e->items, &e->cap, e->len + 1, sizeof(*e->items));
-    use.volume = arena_strdup(e->arena, use.volume);
-    use.container = arena_strdup(e->arena, use.container);
-    e->items[e->len++] = (struct measured){ arena_strdup(e->arena, pod->uid), use };
+    const bool *conditions = e->thresholds.conditions;
+
+    e->settings->node.memory_pressure = conditions[NODE_MEMORY_PRESSURE];
+    e->settings->node.disk_pressure = e->settings->policy.disk_is_short = conditions[NODE_DISK_PRESSURE];
+    e->settings->node.pid_pressure = conditions[NODE_PID_PRESSURE];
+    pods_settings_changed(e->pods);
+    node_status_soon(e->node);
 }
 
-static void eviction_add_volumes(struct eviction *e, const struct pod_view *pod)
+/* Measures the node, updates the conditions and schedules the next check. Returns true if there is a shortage. */
+static bool eviction_observe(struct eviction *e, struct shortage *ret)
 {
-    const struct volume_request request = { .root_dir = e->config->root_dir, .pod = pod->pod };
-    AUTO(volume_paths_done) struct volume_paths paths = { .len = 0 };
+    const struct observations before = e->observed;
+    bool conditions[NODE_PRESSURE_NR];
 
-    volumes_paths(&request, &paths);
-    for (size_t i = 0; i < pod->pod->spec.volumes.len; i++) {
-        const struct k8s_volume *v = &pod->pod->spec.volumes.items[i];
-        if (v->empty_dir && str_empty(v->empty_dir->medium))
-            eviction_add(e, pod,
-                         (struct storage_use){ .volume = v->name,
-                                               .path = arena_strdup(e->arena, volume_paths_get(&paths, v->name)) });
-    }
+    if (!e->node)
+        return false;
+    measure_signals(e->measurer, &e->observed);
+    for (enum eviction_signal signal = 0; signal < SIGNAL_NR; signal++)
+        if (before.of[signal].capacity > 0 && before.of[signal].available >= 0 && e->observed.of[signal].available < 0)
+            log_warn(mod, "cannot measure a signal; its condition stays as it is", "signal=%s",
+                     eviction_signal_name(signal));
+    memcpy(conditions, e->thresholds.conditions, sizeof(conditions));
+    const bool is_short = thresholds_update(&e->thresholds, &e->observed, ret);
+    if (memcmp(conditions, e->thresholds.conditions, sizeof(conditions)) != 0)
+        eviction_publish_conditions(e);
+    loop_timer_start(&e->check_timer,
+                     thresholds_check_interval_ms(&e->thresholds, e->facts->cpus, &before, &e->observed));
+    return is_short;
 }
 
-static void eviction_add_pod(struct eviction *e, const struct pod_view *pod, bool layers, bool volumes)
-{
-    struct pod_log log;
+/* ---- the end of an attempt ---- */
 
-    if (volumes)
-        eviction_add_volumes(e, pod);
-    for (size_t i = 0; i < containers_len(pod->pod); i++) {
-        const char *name = containers_at(pod->pod, i).spec->name;
-        if (!pods_log(e->pods, pod->namespace_, pod->name, name, false, &log) || !log.running)
-            continue;
-        *strrchr(log.path, '/') = '\0'; /* the folder: also of what was rotated */
-        if (volumes)
-            eviction_add(e, pod, (struct storage_use){ .container = name, .path = arena_strdup(e->arena, log.path) });
-        if (layers)
-            eviction_add(e, pod,
-                         (struct storage_use){ .container = name,
-                                               .path = arena_printf(e->arena, "%s/" RT_OCI_LAYER, e->config->state_dir,
-                                                                    log.container_id) });
-    }
+static struct attempt *eviction_attempt_for(struct eviction *e, const struct shortage *s)
+{
+    return resource_is_disk(s->resource) ? &e->disk : &e->cgroups;
 }
 
-/* ---- limits of local storage ---- */
-
-static void eviction_count(struct eviction *e, const char *signal)
+static void attempt_end(struct eviction *e, struct attempt *a, int64_t pause_ms)
 {
-    for (size_t i = 0; i < ARRAY_LEN(signals); i++)
-        e->counts[i] += str_eq(signals[i], signal);
+    loop_timer_stop(&a->deadline);
+    a->step = ATTEMPT_IDLE;
+    a->not_before_ms = clock_boot_ms() + pause_ms;
+    if (e->node && pause_ms <= MEASURE_RETRY_MS) /* During a longer pause, the regular checks continue. */
+        loop_timer_start(&e->check_timer, pause_ms);
 }
 
-static void storage_judge(struct eviction *e, size_t first, size_t len)
+/* Measures the node again. If the attempt is no longer needed, it ends it and returns false. */
+static bool attempt_continues(struct eviction *e, struct attempt *a, struct shortage *ret)
 {
-    struct storage_use *use = xcalloc(len, sizeof(*use));
-    struct pod_view pod;
-    const char *uid = e->items[first].uid, *signal;
-
-    for (size_t i = 0; i < len; i++)
-        use[i] = e->items[first + i].use;
-    if (pods_find_uid(e->pods, uid, &pod) && pod.pod && !pod.is_evicted && !pod_is_critical(pod.pod)) {
-        const char *message = storage_excess(pod.pod, use, len, e->arena, &signal);
-        if (message) {
-            eviction_count(e, signal);
-            (void)pods_evict(e->pods, uid, "Evicted", message, NULL, HARD_GRACE_MS);
-        }
-    }
-    free(use);
+    if (eviction_observe(e, ret) && eviction_attempt_for(e, ret) == a && !victims_are_terminating(&e->victims))
+        return true;
+    a->incomplete_tries = 0;
+    attempt_end(e, a, 0);
+    return false;
 }
 
-static void judge_limits(struct eviction *e)
+static void eviction_evict_for(struct eviction *e, const struct shortage *s, const struct candidate *victim)
 {
-    size_t len;
-
-    for (size_t i = 0; i < e->len; i += len) {
-        for (len = 1; i + len < e->len && str_eq(e->items[i + len].uid, e->items[i].uid);)
-            len++;
-        storage_judge(e, i, len);
-    }
-}
-
-/* ---- what the node is short of ---- */
-
-static void eviction_end(struct eviction *e, bool any)
-{
-    free(TAKE_PTR(e->victim));
-    TAKE(e->relieved, NULL)(e->relieved_user, any);
-}
-
-static void on_goes(struct loop_timer *t)
-{
-    struct eviction *e = container_of(t, struct eviction, goes);
-    struct pod_view pod;
-
-    if (pods_find_uid(e->pods, e->victim, &pod) && !pod.is_cleaned && clock_boot_ms() < e->victim_until_ms)
-        loop_timer_start(t, GOES_POLL_MS);
-    else
-        eviction_end(e, true);
-}
-
-static void use_of_groups(const struct eviction *e, const char *uid, struct eviction_use *ret)
-{
-    const struct rt_usage *u = e->usage;
-    const struct rt_usage_pod *pod = NULL;
-
-    for (size_t i = 0; i < u->len && !pod; i++)
-        if (str_eq(u->pods[i].uid, uid) && u->pods[i].group.known)
-            pod = &u->pods[i];
-    if (!pod)
-        return;
-    bool pids = str_eq(e->shortage.resource, "pids");
-    struct eviction_part *parts = arena_alloc(e->arena, (pod->containers_len + 1) * sizeof(*parts));
-    ret->used = (int64_t)(pids ? pod->group.used.pids : pod->group.used.memory_working_set_bytes);
-    for (size_t i = 0; parts && i < pod->containers_len; i++)
-        parts[ret->parts_len++] =
-            (struct eviction_part){ pod->containers[i].name,
-                                    (int64_t)pod->containers[i].group.used.memory_working_set_bytes };
-    ret->parts = parts;
-}
-
-static void use_of_disk(const struct eviction *e, const char *uid, struct eviction_use *ret)
-{
-    bool inodes = str_eq(e->shortage.resource, "inodes");
-    struct eviction_part *parts = arena_alloc(e->arena, (e->len + 1) * sizeof(*parts));
-
-    ret->used = 0;
-    for (size_t i = 0; parts && i < e->len; i++) {
-        const struct storage_use *use = &e->items[i].use;
-        const int64_t amount = inodes ? use->inodes : use->bytes;
-        if (!str_eq(e->items[i].uid, uid))
-            continue;
-        ret->used += amount;
-        if (use->container && ret->parts_len && str_eq(parts[ret->parts_len - 1].container, use->container))
-            parts[ret->parts_len - 1].used += amount;
-        else if (use->container)
-            parts[ret->parts_len++] = (struct eviction_part){ use->container, amount };
-    }
-    ret->parts = parts;
-}
-
-static int64_t grace_of(const struct eviction *e, const struct k8s_pod *pod)
-{
-    int64_t own_s = pod->spec.termination_grace_period_seconds.has ? pod->spec.termination_grace_period_seconds.value
-                                                                   : 30,
-            most_s = e->config->eviction_max_grace_s;
-    return e->shortage.hard ? HARD_GRACE_MS : (most_s < 0 || own_s < most_s ? own_s : most_s) * 1000;
-}
-
-static void judge_shortage(struct eviction *e)
-{
-    const struct eviction_need need = { e->shortage.resource, e->shortage.threshold, e->shortage.available };
-    struct eviction_use *uses = arena_alloc(e->arena, (pods_len(e->pods) + 1) * sizeof(*uses));
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    const struct k8s_object_meta *meta = &victim->pod->metadata;
     struct json_map annotations;
+    const char *message = policy_message(s, victim, arena, &annotations);
+
+    log_warn(mod, "evicted", "pod=%s/%s signal=%s used=%" PRId64, meta->namespace, meta->name,
+             eviction_signal_name(s->signal), policy_usage(s, victim->usage));
+    e->by_signal[s->signal]++;
+    victims_evict(&e->victims, meta->uid, message, &annotations,
+                  policy_grace_ms(s, victim->pod, e->config->eviction_max_grace_s));
+}
+
+/* usage maps UIDs to struct pod_usage. It is NULL if the measurement has missed its deadline. */
+static void attempt_finish(struct eviction *e, struct attempt *a, const struct map *usage)
+{
+    struct shortage s;
     struct pod_view pod;
+    bool complete = true;
     size_t len = 0;
 
-    for (size_t i = 0; uses && pods_next(e->pods, &i, &pod);) {
-        if (!pod.pod || !pod.sandbox_id || pod.is_evicted)
+    if (!attempt_continues(e, a, &s))
+        return;
+    AUTO(free) struct candidate *candidates = xcalloc(pods_len(e->pods) + 1, sizeof(*candidates));
+    for (size_t i = 0; pods_next_active(e->pods, &i, &pod);) {
+        const struct pod_usage *measured = usage ? map_get(usage, pod.uid) : NULL;
+        const int64_t used = policy_usage(&s, measured);
+
+        /* The measurement leaves out a pod that has started since. A pod without a sandbox may hold nothing. */
+        if (!eviction_may_evict(e, &pod) || (usage && !measured) || (!pod.sandbox_id && used <= 0))
             continue;
-        uses[len] = (struct eviction_use){ .pod = pod.pod, .used = -1 };
-        (e->usage ? use_of_groups : use_of_disk)(e, pod.uid, &uses[len++]);
+        candidates[len++] = (struct candidate){ pod.allocated, measured };
+        complete = complete && used >= 0;
     }
-    const struct eviction_use *victim = eviction_choose(&need, uses, len);
-    if (!victim) {
-        log_warn("pod", "no pod may be evicted", "signal=%s pods=%zu", e->shortage.signal, len);
-        eviction_end(e, false);
+    if (!complete && ++a->incomplete_tries < MEASURE_TRIES) {
+        attempt_end(e, a, MEASURE_RETRY_MS);
         return;
     }
-    const char *message = eviction_message(&need, victim, e->arena, &annotations);
-    log_warn("pod", "evicted", "pod=%s/%s signal=%s used=%lld", victim->pod->metadata.namespace,
-             victim->pod->metadata.name, e->shortage.signal, (long long)victim->used);
-    eviction_count(e, e->shortage.signal);
-    e->victim = xstrdup(victim->pod->metadata.uid);
-    e->victim_until_ms = clock_boot_ms() + GOES_MS;
-    (void)pods_evict(e->pods, e->victim, "Evicted", message, &annotations, grace_of(e, victim->pod));
-    loop_timer_start(&e->goes, GOES_POLL_MS);
+    a->incomplete_tries = 0;
+    const struct candidate *victim = policy_choose_victim(&s, candidates, len);
+    if (victim)
+        eviction_evict_for(e, &s, victim);
+    else
+        log_warn(mod, "no pod may be evicted", "signal=%s pods=%zu", eviction_signal_name(s.signal), len);
+    attempt_end(e, a, victim ? 0 : NO_VICTIM_RETRY_MS);
 }
 
-/* ---- rounds ---- */
+/* ---- memory and PIDs ---- */
 
-static void eviction_on_measured(struct worker_job *job)
+static void eviction_on_cgroups(void *user, const struct pod_usage *pods, size_t len)
 {
-    struct eviction *e = container_of(job, struct eviction, job);
-    int64_t rest_ms = e->took_ms * REST_FACTOR;
+    struct eviction *e = user;
+    AUTO(map_done) struct map usage = MAP_INIT;
 
-    e->busy = false;
-    if (e->pods && !atomic_load(&e->interrupted))
-        (e->relieves ? judge_shortage : judge_limits)(e);
-    e->arena = arena_unref(e->arena);
-    if (e->pods)
-        loop_timer_start(&e->timer, e->relieved && !e->victim ? 0 : rest_ms > PERIOD_MS ? rest_ms : PERIOD_MS);
+    e->cgroups.pending = false;
+    if (e->cgroups.step != ATTEMPT_MEASURING)
+        return;
+    for (size_t i = 0; i < len; i++)
+        (void)map_put(&usage, pods[i].uid, (void *)(uintptr_t)&pods[i]);
+    attempt_finish(e, &e->cgroups, &usage);
 }
 
-static void eviction_begin(struct eviction *e)
+static void eviction_on_cgroups_deadline(struct loop_timer *t)
 {
-    const struct node_shortage *s = &e->shortage;
-    bool disk = s->of_layers || s->of_volumes;
+    struct eviction *e = container_of(t, struct eviction, cgroups.deadline);
+
+    log_warn(mod, "measuring the cgroups of the pods takes too long", "deadline_ms=%d", CGROUPS_DEADLINE_MS);
+    attempt_finish(e, &e->cgroups, NULL);
+}
+
+static void eviction_measure_cgroups(struct eviction *e)
+{
+    e->cgroups.step = ATTEMPT_MEASURING;
+    loop_timer_start(&e->cgroups.deadline, CGROUPS_DEADLINE_MS);
+    if (!TAKE(e->cgroups.pending, true))
+        measure_pod_cgroups(e->measurer, eviction_on_cgroups, e);
+}
+
+/* ---- disks and local storage limits ---- */
+
+/* A scan for the limits covers the pods that have one. A scan for a shortage covers all, and checks the limits too. */
+static void eviction_scan(struct eviction *e, bool for_limits)
+{
     struct pod_view pod;
 
-    loop_timer_stop(&e->timer);
-    atomic_store(&e->interrupted, false);
-    e->len = 0;
-    e->usage = NULL;
-    e->relieves = e->relieved && !e->victim;
-    e->arena = arena_new(LIMIT_JSON_ARENA_BYTES);
-    for (size_t i = 0; pods_next(e->pods, &i, &pod);) {
-        if (!pod.pod || !pod.sandbox_id || pod.is_evicted)
-            continue;
-        if (e->relieves && disk)
-            eviction_add_pod(e, &pod, s->of_layers, s->of_volumes);
-        else if (!e->relieves && storage_is_limited(pod.pod))
-            eviction_add_pod(e, &pod, true, true);
-    }
-    if (e->relieves && !disk)
-        e->usage = host_usage(e->host, e->arena);
-    e->busy = e->len > 0 || e->relieves;
-    if (e->busy) {
-        worker_submit(e->loop, WORKER_DISK, &e->job, eviction_run, eviction_on_measured);
+    loop_timer_stop(&e->limits_timer);
+    scan_start(&e->scan, for_limits);
+    for (size_t i = 0; pods_next_active(e->pods, &i, &pod);)
+        if (eviction_may_evict(e, &pod) && (!for_limits || storage_is_limited(pod.allocated)))
+            scan_add_pod(&e->scan, pod.uid);
+}
+
+static void eviction_on_limits_timer(struct loop_timer *t)
+{
+    eviction_scan(container_of(t, struct eviction, limits_timer), true);
+}
+
+static void eviction_on_pod_scanned(struct scan *s, const struct pod_usage *usage)
+{
+    struct eviction *e = container_of(s, struct eviction, scan);
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    enum storage_limit limit;
+    struct pod_view pod;
+
+    if (!pods_find_uid(e->pods, usage->uid, &pod) || !eviction_may_evict(e, &pod))
+        return;
+    const char *message = policy_exceeded_limit(pod.allocated, usage, arena, &limit);
+    if (!message)
+        return;
+    log_warn(mod, "evicted", "pod=%s/%s signal=%s", pod.namespace_, pod.name, storage_limit_signal(limit));
+    e->by_limit[limit]++;
+    victims_evict(&e->victims, usage->uid, message, NULL, EVICTION_MIN_GRACE_MS);
+}
+
+static void eviction_on_scanned(struct scan *s)
+{
+    struct eviction *e = container_of(s, struct eviction, scan);
+    const int64_t rest_ms = (clock_boot_ms() - s->started_ms) * LIMITS_REST_FACTOR;
+
+    loop_timer_start(&e->limits_timer, rest_ms < LIMITS_MIN_MS   ? LIMITS_MIN_MS
+                                       : rest_ms > LIMITS_MAX_MS ? LIMITS_MAX_MS
+                                                                 : rest_ms);
+    if (e->disk.step == ATTEMPT_MEASURING)
+        attempt_finish(e, &e->disk, &s->results);
+}
+
+static void eviction_measure_files(struct eviction *e)
+{
+    e->disk.step = ATTEMPT_MEASURING;
+    eviction_scan(e, false);
+}
+
+static void eviction_on_images_removed(void *user)
+{
+    struct eviction *e = user;
+
+    e->disk.pending = false;
+    if (e->disk.step == ATTEMPT_REMOVING_IMAGES)
+        loop_timer_start(&e->disk.deadline, SETTLE_MS);
+}
+
+static void eviction_after_images(struct loop_timer *t)
+{
+    struct eviction *e = container_of(t, struct eviction, disk.deadline);
+    struct shortage s;
+
+    if (e->disk.pending)
+        log_warn(mod, "removing unused images takes too long; continuing", "deadline_ms=%d", IMAGES_DEADLINE_MS);
+    if (attempt_continues(e, &e->disk, &s))
+        eviction_measure_files(e);
+}
+
+static void eviction_reclaim_disk(struct eviction *e, const struct shortage *s)
+{
+    if (!s->on_imagefs || e->disk.pending) {
+        eviction_measure_files(e);
         return;
     }
-    e->arena = arena_unref(e->arena);
-    loop_timer_start(&e->timer, PERIOD_MS);
+    e->disk.step = ATTEMPT_REMOVING_IMAGES;
+    e->disk.pending = true;
+    loop_timer_start(&e->disk.deadline, IMAGES_DEADLINE_MS);
+    node_remove_unused_images(e->node, eviction_on_images_removed, e);
 }
 
-static void eviction_on_timer(struct loop_timer *t)
+/* ---- checks ---- */
+
+static void eviction_adopt_victims(struct eviction *e, const struct shortage *s)
 {
-    eviction_begin(container_of(t, struct eviction, timer));
+    struct pod_view pod;
+
+    for (size_t i = 0; pods_next_active(e->pods, &i, &pod);)
+        if (pod.is_evicted && !pod.is_cleaned && pod.allocated)
+            victims_adopt(&e->victims, pod.uid, policy_grace_ms(s, pod.allocated, e->config->eviction_max_grace_s));
 }
 
-void eviction_relieve(struct eviction *e, const struct node_shortage *s, eviction_done_fn done, void *user)
+static void eviction_on_check(struct loop_timer *t)
 {
-    e->shortage = *s;
-    e->relieved = done;
-    e->relieved_user = user;
-    if (e->busy)
-        atomic_store(&e->interrupted, true);
-    else
-        eviction_begin(e);
-}
+    struct eviction *e = container_of(t, struct eviction, check_timer);
+    struct shortage s;
+    const bool is_short = eviction_observe(e, &s);
 
-void eviction_metrics(const struct eviction *e, struct buf *out)
-{
-    buf_puts(out, "# HELP kubelet_evictions Pods that the node has evicted, by what was short or exceeded.\n"
-                  "# TYPE kubelet_evictions counter\n");
-    for (size_t i = 0; i < ARRAY_LEN(signals); i++) {
-        metric_series(out, "kubelet_evictions", "eviction_signal", signals[i]);
-        buf_printf(out, " %llu\n", (unsigned long long)e->counts[i]);
+    if (is_short)
+        eviction_adopt_victims(e, &s);
+    if (is_short && s.hard)
+        victims_cut_grace(&e->victims);
+    if (victims_are_terminating(&e->victims))
+        return;
+    if (!is_short) {
+        e->cgroups.incomplete_tries = e->disk.incomplete_tries = 0;
+        return;
     }
+    struct attempt *a = eviction_attempt_for(e, &s);
+    const int64_t pause_ms = a->not_before_ms - clock_boot_ms();
+    if (pause_ms > 0 && pause_ms <= MEASURE_RETRY_MS)
+        loop_timer_start(t, pause_ms);
+    if (a->step != ATTEMPT_IDLE || pause_ms > 0)
+        return;
+    /* Events about a node carry its name as the UID. */
+    const struct k8s_object_reference node = { .kind = "Node", .name = e->facts->name, .uid = e->facts->name };
+    events_record(e->events, &node, EVENT_WARNING, "EvictionThresholdMet", "Attempting to reclaim %s",
+                  eviction_resource_name(s.resource));
+    if (a == &e->disk)
+        eviction_reclaim_disk(e, &s);
+    else
+        eviction_measure_cgroups(e);
 }
 
-struct eviction *eviction_new(struct loop *loop, struct pods *pods, struct host *host, const struct config *config)
+static void eviction_on_low_memory(void *user)
+{
+    struct eviction *e = user;
+
+    if (e->node)
+        loop_timer_start(&e->check_timer, e->observed.boot_ms + NOTIFIED_CHECK_MS - clock_boot_ms());
+}
+
+static void eviction_on_pod_changed(void *user, const char *uid)
+{
+    struct eviction *e = user;
+
+    if (!victims_release(&e->victims, uid) || !e->node)
+        return;
+    e->cgroups.not_before_ms = e->disk.not_before_ms = clock_boot_ms() + SETTLE_MS;
+    loop_timer_start(&e->check_timer, SETTLE_MS);
+}
+
+/* ---- the interface ---- */
+
+struct eviction *eviction_new(struct loop *loop, struct pods *pods, struct pod_settings *settings, struct host *host,
+                              const struct config *config)
 {
     struct eviction *e = NEW(struct eviction);
 
-    *e = (struct eviction){ .loop = loop, .pods = pods, .host = host, .config = config };
-    loop_timer_init(&e->timer, loop, "eviction", eviction_on_timer);
-    loop_timer_init(&e->goes, loop, "eviction", on_goes);
-    loop_timer_start(&e->timer, PERIOD_MS);
+    *e = (struct eviction){ .pods = pods, .settings = settings, .config = config, .victims.pods = pods };
+    e->measurer = measurer_new(loop, host, config, settings);
+    e->scan = (struct scan){
+        .pods = pods, .measurer = e->measurer, .measured = eviction_on_pod_scanned, .done = eviction_on_scanned
+    };
+    scan_init(&e->scan, loop);
+    thresholds_init(&e->thresholds, config);
+    loop_timer_init(&e->limits_timer, loop, "eviction limits", eviction_on_limits_timer);
+    loop_timer_init(&e->check_timer, loop, "eviction check", eviction_on_check);
+    loop_timer_init(&e->cgroups.deadline, loop, "eviction cgroups", eviction_on_cgroups_deadline);
+    loop_timer_init(&e->disk.deadline, loop, "eviction images", eviction_after_images);
+    loop_timer_start(&e->limits_timer, LIMITS_MIN_MS);
+    pods_on_reconciled(pods, eviction_on_pod_changed, e);
     return e;
 }
 
@@ -371,13 +395,67 @@ struct eviction *eviction_free(struct eviction *e)
 {
     if (!e)
         return NULL;
-    loop_timer_stop(&e->timer);
-    loop_timer_stop(&e->goes);
-    e->pods = NULL;
-    if (e->busy)
-        worker_drain(e->loop);
-    free(e->victim);
-    free(e->items);
+    pods_on_reconciled(e->pods, NULL, NULL);
+    eviction_unwatch_node(e);
+    loop_timer_stop(&e->limits_timer);
+    measurer_free(e->measurer);
+    scan_done(&e->scan);
+    victims_done(&e->victims);
     free(e);
     return NULL;
+}
+
+static void eviction_warn_of_ignored(const struct config_map *thresholds)
+{
+    for (size_t i = 0; i < thresholds->len; i++)
+        if (str_has_prefix(thresholds->items[i].key, "containerfs."))
+            log_warn(mod, "a containerfs threshold is ignored; writable layers are on the imagefs", "signal=%s",
+                     thresholds->items[i].key);
+}
+
+void eviction_watch_node(struct eviction *e, struct node *node, const struct node_facts *facts, struct events *events)
+{
+    e->node = node;
+    e->facts = facts;
+    e->events = e->victims.events = events;
+    eviction_warn_of_ignored(&e->config->eviction_hard);
+    eviction_warn_of_ignored(&e->config->eviction_soft);
+    measure_notify_low_memory(e->measurer, eviction_on_low_memory, e);
+    loop_timer_start(&e->check_timer, 0);
+}
+
+void eviction_unwatch_node(struct eviction *e)
+{
+    e->node = NULL;
+    e->events = e->victims.events = NULL;
+    loop_timer_stop(&e->check_timer);
+    attempt_end(e, &e->cgroups, 0);
+    attempt_end(e, &e->disk, 0);
+}
+
+void eviction_pods_limit_changed(struct eviction *e)
+{
+    measure_set_memory_alarm(e->measurer,
+                             thresholds_pods_memory_bytes(&e->thresholds, e->settings->all_pods.memory_bytes));
+}
+
+const bool *eviction_conditions(const struct eviction *e)
+{
+    return e->thresholds.conditions;
+}
+
+static void eviction_put_count(struct buf *out, const char *signal, uint64_t count)
+{
+    metric_series(out, "kubelet_evictions", "eviction_signal", signal);
+    buf_printf(out, " %" PRIu64 "\n", count);
+}
+
+void eviction_metrics(const struct eviction *e, struct buf *out)
+{
+    buf_puts(out, "# HELP kubelet_evictions Evicted pods, by eviction signal.\n"
+                  "# TYPE kubelet_evictions counter\n");
+    for (enum eviction_signal signal = 0; signal < SIGNAL_NR; signal++)
+        eviction_put_count(out, eviction_signal_name(signal), e->by_signal[signal]);
+    for (enum storage_limit limit = 0; limit < STORAGE_LIMIT_NR; limit++)
+        eviction_put_count(out, storage_limit_signal(limit), e->by_limit[limit]);
 }

@@ -231,13 +231,6 @@ static int64_t measure_pressure(const char *cgroup_root)
     return worst;
 }
 
-/* As a kubelet counts it: used memory without inactive pages of files. */
-static int64_t working_set_bytes(const char *meminfo)
-{
-    return meminfo_bytes(meminfo, "MemTotal") - meminfo_bytes(meminfo, "MemFree") -
-           meminfo_bytes(meminfo, "Inactive(file)");
-}
-
 void node_used_measure(struct node_used *ret)
 {
     AUTO(buf_done) struct buf meminfo = BUF_INIT(TEXT_BYTES);
@@ -251,38 +244,38 @@ void node_used_measure(struct node_used *ret)
     *ret = (struct node_used){
         .cpu_ns = stat_busy_ticks(buf_str(&stat)) * tick_ns,
         .cpu_user_ns = stat_user_ticks(buf_str(&stat)) * tick_ns,
-        .memory_bytes = meminfo_bytes(memory, "MemTotal") - meminfo_bytes(memory, "MemFree"),
-        .working_set_bytes = working_set_bytes(memory),
-        .rss_bytes = meminfo_bytes(memory, "AnonPages"),
-        .cache_bytes = meminfo_bytes(memory, "Cached"),
-        .mapped_bytes = meminfo_bytes(memory, "Mapped"),
         .swap_bytes = meminfo_bytes(memory, "SwapTotal") - meminfo_bytes(memory, "SwapFree"),
         .swap_total_bytes = meminfo_bytes(memory, "SwapTotal"),
         .page_faults = vmstat_number(buf_str(&vmstat), "pgfault"),
         .major_page_faults = vmstat_number(buf_str(&vmstat), "pgmajfault"),
     };
+    node_memory_measure("/sys", "/proc", &ret->memory);
+}
+
+bool node_has_dedicated_imagefs(const struct config *config)
+{
+    struct stat volumes, images;
+    return stat(config->root_dir, &volumes) == 0 && stat(config->state_dir, &images) == 0 &&
+           volumes.st_dev != images.st_dev;
 }
 
 void node_usage_measure(const struct config *config, struct node_usage *ret)
 {
-    AUTO(buf_done) struct buf meminfo = BUF_INIT(TEXT_BYTES);
     AUTO(buf_done) struct buf loadavg = BUF_INIT(TEXT_BYTES);
-    (void)file_read(AT_FDCWD, "/proc/meminfo", &meminfo, NULL);
+    struct node_memory memory;
     (void)file_read(AT_FDCWD, "/proc/loadavg", &loadavg, NULL);
-    ret->memory_bytes = meminfo_bytes(buf_str(&meminfo), "MemTotal");
-    ret->memory_available_bytes = ret->memory_bytes - working_set_bytes(buf_str(&meminfo));
+    node_memory_measure("/sys", "/proc", &memory);
+    ret->memory_bytes = memory.capacity_bytes;
+    ret->memory_available_bytes = memory.available_bytes;
     measure_fs(config->root_dir, &ret->nodefs_available_bytes, &ret->nodefs_bytes, &ret->nodefs_inodes_free,
                &ret->nodefs_inodes);
     measure_fs(config->state_dir, &ret->imagefs_available_bytes, &ret->imagefs_bytes, &ret->imagefs_inodes_free,
                &ret->imagefs_inodes);
     int64_t used = loadavg_tasks(buf_str(&loadavg));
     ret->pids = measure_most_pids();
-    struct stat volumes, images;
-    ret->one_disk = stat(config->root_dir, &volumes) == 0 && stat(config->state_dir, &images) == 0 &&
-                    volumes.st_dev == images.st_dev;
-    ret->pods_memory_available_bytes = ret->pods_memory_bytes = -1;
+    ret->dedicated_imagefs = node_has_dedicated_imagefs(config);
     ret->waiting_percent = measure_pressure(config->cgroup_root);
-    ret->pids_available = ret->pids < 0 || used < 0 ? -1 : ret->pids - used;
+    ret->pids_available = ret->pids < 0 || used < 0 ? -1 : ret->pids > used ? ret->pids - used : 0;
 }
 
 /* ---- texts of the kernel and of /etc ---------------------------------------------------------------------- */

@@ -264,7 +264,6 @@ struct node *node_new(const struct node_opts *opts)
                                                                        .record = node_record,
                                                                        .removed = on_image_gone,
                                                                        .user = n });
-    node_watch_pressure(n, loop);
     return n;
 }
 
@@ -277,7 +276,6 @@ struct node *node_free(struct node *n)
     k8s_call_cancel(&n->read);
     loop_timer_stop(&n->read_again);
     loop_timer_stop(&n->timer);
-    node_unwatch_pressure(n);
     loop_defer_stop(&n->reconcile_soon);
     node_lease_done(&n->lease);
     image_collector_free(n->collector);
@@ -322,9 +320,9 @@ const struct k8s_resource_list *node_allocatable(const struct node *n)
     return &n->allocatable;
 }
 
-const bool *node_pressures(const struct node *n)
+void node_remove_unused_images(struct node *n, void (*done)(void *user), void *user)
 {
-    return n->pressures.is;
+    image_collector_empty(n->collector, done, user);
 }
 
 bool node_ready(const struct node *n)

@@ -75,43 +75,6 @@ void node_resources(const struct node_facts *facts, const struct config *config,
 struct k8s_resource_list node_with_devices(const struct k8s_resource_list *list, const struct device_resource *devices,
                                            size_t devices_len, bool allocatable, struct arena *arena);
 
-/* ---- pressure.c ---- */
-
-enum { NODE_SIGNALS_NR = 7 };
-struct node_threshold_state {
-    bool met, acts; /* acts: its grace period is over */
-    int64_t since_boot_ms;
-};
-struct node_pressures {
-    bool is[NODE_PRESSURE_NR];
-    int64_t met_boot_ms[NODE_PRESSURE_NR];              /* when a threshold was met last; 0: never */
-    struct node_threshold_state of[NODE_SIGNALS_NR][2]; /* hard, soft */
-};
-/* The conditions by evictionHard and evictionSoft, which last for evictionPressureTransitionPeriod, and what is short
- * so that something has to go (false: nothing), memory first. A value that is not known causes nothing. Pure. */
-bool node_pressures_update(struct node_pressures *p, const struct config *c, const struct node_usage *usage,
-                           int64_t boot_ms, struct node_shortage *ret);
-/* The amount a threshold stands for, of total; 0: not set, switched off, or not understood. Pure. */
-struct k8s_quantity node_threshold(const struct config_map *thresholds, const char *signal, int64_t total);
-/* Until the next look, within bounds: half of the time in which a threshold would be met if the room shrank on as it
- * did in passed_ms, and at most a second more than it takes this many processors to use up the room. Pure. */
-int64_t node_look_ms(const struct config *c, int64_t cpus, const struct node_usage *before,
-                     const struct node_usage *now, int64_t passed_ms);
-
-struct pressure_watch {
-    struct loop_timer timer;   /* the next look */
-    struct loop_timer settled; /* images have gone */
-    /* The kernel calls: tasks wait for memory; that of all pods runs out. */
-    struct loop_fd stalls, pods;
-    int stalls_fd, pods_fd;
-    struct node_usage last;
-    int64_t last_ms; /* 0: there was no look yet */
-    bool acting;     /* images or a pod are on their way out */
-    int64_t not_before_ms;
-};
-void node_watch_pressure(struct node *n, struct loop *loop);
-void node_unwatch_pressure(struct node *n);
-
 /* ---- labels.c. Pure. ---- */
 
 #define NODE_TAINT         "oarsman.dev/node"
@@ -174,7 +137,7 @@ struct node_status_in { /* borrowed */
     size_t devices_len;
     const char *const *declared_features; /* sorted, NULL-terminated; NULL: none */
     bool supplemental_groups_policy;
-    const struct node_pressures *pressures;
+    const bool *pressures; /* indexed by enum node_pressure; NULL if there is no pressure */
     int64_t wall_ns;
     bool beat; /* heartbeat times are renewed; otherwise they stay, and an unchanged status is equal to before */
 };
@@ -294,8 +257,6 @@ struct node {
     struct node_energy energy;
     bool was_ready; /* it was Ready once, and the API server knows */
     int64_t started_ms, reported_ms;
-    struct node_pressures pressures;
-    struct pressure_watch watch_of_pressure;
     struct image_collector *collector;
     struct node_lease lease;
     struct arena *status_arena;

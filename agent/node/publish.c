@@ -85,7 +85,7 @@ void node_build_status(struct node *n, bool beat)
         .images_len = n->images_len,
         .declared_features = n->opts.declared_features,
         .supplemental_groups_policy = n->opts.supplemental_groups_policy,
-        .pressures = &n->pressures,
+        .pressures = n->opts.pressures,
         .wall_ns = clock_wall_ns(),
         .beat = beat,
     };

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "config/thresholds.h"
 #include "k8s/quantity.h"
 
 struct own {
@@ -56,7 +57,8 @@ static struct k8s_quantity reserved_of(size_t i, const struct k8s_quantity *capa
     add_reserved(&sum, &c->system_reserved, own[i].name);
     add_reserved(&sum, &c->kube_reserved, own[i].name);
     if (own[i].eviction_signal) {
-        struct k8s_quantity q = node_threshold(&c->eviction_hard, own[i].eviction_signal, k8s_quantity_value(capacity));
+        const char *threshold = config_threshold(&c->eviction_hard, own[i].eviction_signal);
+        struct k8s_quantity q = config_threshold_amount(threshold, k8s_quantity_value(capacity));
         sum = k8s_quantity_add(&sum, &q);
     }
     return sum;

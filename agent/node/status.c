@@ -116,7 +116,7 @@ static void set_conditions(const struct node_status_in *in, const struct k8s_nod
         const char *trouble = i != OURS_READY  ? NULL
                               : in->shuts_down ? "node is shutting down"
                                                : why_not_ready(in, node_status_ready(before), arena);
-        bool is = i == OURS_READY ? !trouble : in->pressures->is[i];
+        bool is = i == OURS_READY ? !trouble : in->pressures && in->pressures[i];
         const char *message = trouble ? trouble : ours[i].said[is].message;
         items[n++] = node_status_condition(in, i, is, message, node_status_find(before, ours[i].type));
     }

@@ -113,7 +113,8 @@ int page_measure_volume(const struct server_volume *v, struct volume_room *ret);
 void page_start(struct server *s, struct page *p); /* the loop has put in what it knows */
 
 /* usage.c. What all processes of the machine use, in the shape of a group. */
-struct rt_usage_group usage_machine(const struct page *p);
+/* ret_available_bytes receives the eviction signal memory.available, or -1. It may be NULL. */
+struct rt_usage_group usage_machine(const struct page *p, int64_t *ret_available_bytes);
 size_t usage_machine_interfaces(struct arena *arena, const struct rt_usage_interface **ret);
 
 /* ---- routes ---- */

@@ -305,7 +305,8 @@ static void write_system_containers(struct json_writer *w, const struct page *p,
 static void write_node(struct json_writer *w, const struct page *p, const struct volume_room *nodefs, int64_t *left_ms)
 {
     const struct config *c = p->usage.config;
-    const struct rt_usage_group machine = usage_machine(p);
+    int64_t available_bytes;
+    struct rt_usage_group machine = usage_machine(p, &available_bytes);
     const int64_t booted_wall_ns = clock_wall_ns() - clock_boot_ns();
     const struct rt_usage_interface *interfaces;
     struct volume_room imagefs;
@@ -315,6 +316,9 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
     json_write_key_string(w, "nodeName", p->usage.node_name);
     write_system_containers(w, p, booted_wall_ns);
     write_time(w, "startTime", booted_wall_ns);
+    /* availableBytes is written as the limit less the working set. The node's leaves out its huge pages too. */
+    machine.used.memory_limit_bytes =
+        available_bytes < 0 ? 0 : machine.used.memory_working_set_bytes + (uint64_t)available_bytes;
     write_group(w, &machine, booted_wall_ns, p->brief);
     if (!p->brief) {
         size_t len = usage_machine_interfaces(p->work.arena, &interfaces);

@@ -375,22 +375,24 @@ static uint64_t known_number(int64_t value)
     return value > 0 ? (uint64_t)value : 0;
 }
 
-/* The kernel's own counters of all: the group "/" has not each of them. */
-struct rt_usage_group usage_machine(const struct page *p)
+/* The root cgroup lacks some counters, so these come from /proc, except for memory. */
+struct rt_usage_group usage_machine(const struct page *p, int64_t *ret_available_bytes)
 {
     struct node_used used;
     struct rt_usage_group g = { .path = "/", .known = true, .wall_ns = clock_wall_ns() };
 
     node_used_measure(&used);
+    if (ret_available_bytes)
+        *ret_available_bytes = used.memory.available_bytes;
     g.used = (struct rt_cgroup_usage){
         .cpu_usage_ns = known_number(used.cpu_ns),
         .cpu_user_ns = known_number(used.cpu_user_ns),
         .cpu_system_ns = known_number(used.cpu_ns - used.cpu_user_ns),
-        .memory_usage_bytes = known_number(used.memory_bytes),
-        .memory_working_set_bytes = known_number(used.working_set_bytes),
-        .memory_rss_bytes = known_number(used.rss_bytes),
-        .memory_cache_bytes = known_number(used.cache_bytes),
-        .memory_mapped_bytes = known_number(used.mapped_bytes),
+        .memory_usage_bytes = known_number(used.memory.usage_bytes),
+        .memory_working_set_bytes = known_number(used.memory.working_set_bytes),
+        .memory_rss_bytes = known_number(used.memory.rss_bytes),
+        .memory_cache_bytes = known_number(used.memory.cache_bytes),
+        .memory_mapped_bytes = known_number(used.memory.mapped_bytes),
         .memory_swap_bytes = known_number(used.swap_bytes),
         .memory_limit_bytes = known_number(p->usage.memory_bytes),
         .page_faults = known_number(used.page_faults),
@@ -449,7 +451,7 @@ static void add_disks(const struct page *p, struct usage_row *machine)
 
 static void add_machine(struct usage_rows *q)
 {
-    const struct rt_usage_group g = usage_machine(q->of);
+    const struct rt_usage_group g = usage_machine(q->of, NULL);
     struct usage_row *row = add_row(q, MACHINE, &g);
 
     row->labels = q->page == RESOURCE ? NULL : usage_labels(q, NULL, NULL, "/");

@@ -29,6 +29,12 @@ target_sources(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/refs/token.c ${PROJ
   ${PROJECT_SOURCE_DIR}/k8s-api/client/backoff.c)
 target_include_directories(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/refs
   $<TARGET_PROPERTY:k8s_client,INTERFACE_INCLUDE_DIRECTORIES>)
+oarsman_sim(sim_eviction sim_story) # which stands in for measure.c, the Node and the event recorder
+set(eviction ${PROJECT_SOURCE_DIR}/agent/eviction)
+target_sources(sim_eviction PRIVATE ${eviction}/eviction.c ${eviction}/scan.c ${eviction}/victims.c)
+target_include_directories(sim_eviction PRIVATE ${eviction} $<TARGET_PROPERTY:agent_eviction,INCLUDE_DIRECTORIES>)
+target_link_libraries(sim_eviction PRIVATE agent_eviction_decide)
+target_link_options(sim_eviction PRIVATE -Wl,--wrap=pods_evict)
 
 add_test(NAME sim_planted_bugs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted/check)
 set_tests_properties(sim_planted_bugs PROPERTIES LABELS planted TIMEOUT 3000 ENVIRONMENT OARSMAN_BUILD=${CMAKE_BINARY_DIR})

@@ -13,7 +13,6 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "decide/eviction.h"
 #include "decide/resources.h"
 #include "decide_private.h"
 
@@ -361,7 +360,7 @@ static bool conditions_compute(const struct conditions_in *in, struct k8s_pod_st
         list[len++] = conditions_condition(in, always[i].type, always[i].compute(in));
     /* Others disrupt a pod; one that outgrows its own storage is "Evicted" for what it did itself. */
     bool by_others = !str_eq(in->r->verdict_reason, "Evicted") ||
-                     str_has_prefix(str_or(in->r->verdict_message, ""), EVICTION_NODE_IS_SHORT);
+                     str_has_prefix(str_or(in->r->verdict_message, ""), STATUS_NODE_PRESSURE_PREFIX);
     if (in->r->stop == STOP_EVICTED && phase_is_terminal(in->phase) && by_others && !is_rejected(in->r))
         list[len++] = disruption(in);
     if (restart_all_may_be(in->pod))

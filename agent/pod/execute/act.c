@@ -351,9 +351,12 @@ static void act_on_started(void *user, const struct err *err, const void *result
 }
 
 /* The log of the current and of the previous run can still be requested. */
-static bool keeps_log(const struct pod_record *r, const struct rt_container *c)
+static bool keeps_log(const struct pod_worker *w, const struct rt_container *c)
 {
+    const struct pod_record *r = w->record;
     const struct container_record *rec = pod_record_container(r, c->name);
+    if (r->stop == STOP_EVICTED && w->all->settings->policy.disk_is_short)
+        return false; /* The logs count as the pod's disk usage, so its eviction must free them. */
     return rec && (c->attempt == rec->current->attempt || c->attempt == rec->previous->attempt);
 }
 
@@ -371,7 +374,7 @@ static void forget_files_of(struct pod_call *call, const struct rt_container *c)
 {
     const struct pod_record *r = call->worker->record;
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
-    if (keeps_log(r, c))
+    if (keeps_log(call->worker, c))
         return;
     /* What is kept for people must not cost a pod its life. */
     const struct pod_settings *s = call->all->settings;
@@ -397,7 +400,7 @@ static void remove_container(struct pod_call *call)
 {
     struct rt_containers *containers = call->all->ports->runtime->containers;
     const struct rt_container *c = call->removed = rt_container_ref(observe_find(call->worker, call->id));
-    if (c && !keeps_log(call->worker->record, c) && unlink_log(call, c->name, c->id) < 0) {
+    if (c && !keeps_log(call->worker, c) && unlink_log(call, c->name, c->id) < 0) {
         act_end_kept(call);
         return;
     }

@@ -311,6 +311,12 @@ void pods_on_gone(struct pods *p, pods_gone_fn fn, void *user)
     p->gone_user = user;
 }
 
+void pods_on_reconciled(struct pods *p, pods_reconciled_fn fn, void *user)
+{
+    p->reconciled = fn;
+    p->reconciled_user = user;
+}
+
 void pods_on_doubt(struct pods *p, pods_doubt_fn fn, void *user)
 {
     p->doubt = fn;
@@ -546,6 +552,7 @@ static struct pod_view view_of(const struct pod_worker *w)
         .namespace_ = w->record->namespace_,
         .name = w->record->name,
         .object = object,
+        .allocated = worker_pod(w),
         .pod = K8S_OBJECT_AS(object, k8s_pod),
         .status = w->status_in_object ? &worker_pod(w)->status : w->status.status,
         .waits_for = w->waits_for,

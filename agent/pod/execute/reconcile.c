@@ -518,4 +518,6 @@ void reconcile_pod(struct pod_worker *w)
     worker_index(w, is_finished(w, stage));
     update_probes(w, arena);
     metric_observe(&pods_work_seconds, (double)(clock_boot_ns() - now.boot_ns) / NS_PER_S, "sync");
+    if (w->all->reconciled)
+        w->all->reconciled(w->all->reconciled_user, w->record->uid);
 }

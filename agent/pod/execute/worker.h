@@ -105,6 +105,8 @@ struct pods {
     void *gone_user;
     pods_doubt_fn doubt; /* NULL: what the settings say of the node is believed */
     void *doubt_user;
+    pods_reconciled_fn reconciled; /* may be NULL */
+    void *reconciled_user;
     struct pods_starts starts;
 };
 

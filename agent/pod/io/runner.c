@@ -139,7 +139,7 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         return err->code;
     if (pods_new(&r->settings, &r->ports, &r->pods, err) < 0)
         return err->code;
-    r->eviction = eviction_new(loop, r->pods, o->host, o->config);
+    r->eviction = eviction_new(loop, r->pods, &r->settings, o->host, o->config);
     *ret = TAKE_PTR(r);
     return 0;
 }
@@ -148,13 +148,13 @@ struct runner *runner_free(struct runner *r)
 {
     if (!r)
         return NULL;
+    eviction_free(r->eviction);
     pod_volumes_free(r->ports.volumes);
     pod_files_free(r->ports.files);
     pod_store_free(r->ports.store);
     probes_free(r->ports.probes);
     hooks_free(r->ports.hooks);
     checks_free(r->checks);
-    eviction_free(r->eviction);
     pods_free(r->pods);
     free(r->seccomp_dir);
     free(r->hosts);

@@ -16,7 +16,7 @@ static const struct node_facts facts = { .name = name,
                                          .swap_bytes = 4096 };
 static const struct config config = { .port = 10250, .enable_server = true, .max_pods = 110 };
 static const struct rt_handler handlers[] = { { .name = "runc" }, { .name = "", .recursive_readonly_mounts = true } };
-static const struct node_pressures no_pressure;
+static const bool no_pressure[NODE_PRESSURE_NR];
 
 static struct node_status_in input(int64_t second)
 {
@@ -27,7 +27,7 @@ static struct node_status_in input(int64_t second)
                                     .health = { .runtime_ready = true, .network_ready = true },
                                     .handlers = handlers,
                                     .handlers_len = 2,
-                                    .pressures = &no_pressure,
+                                    .pressures = no_pressure,
                                     .wall_ns = second * NS_PER_S };
 }
 
@@ -171,7 +171,7 @@ static void collect(void *user, const char *reason)
 FACT(events_follow_from_the_step)
 {
     static const struct k8s_node_status none;
-    struct node_pressures short_of_memory = { .is = { [NODE_MEMORY_PRESSURE] = true } };
+    const bool short_of_memory[NODE_PRESSURE_NR] = { [NODE_MEMORY_PRESSURE] = true };
     struct k8s_node_status first, second, third;
     AUTO(arena_unref) struct arena *arena = arena_new(1000000);
     AUTO(buf_done) struct buf told = BUF_INIT(1000);
@@ -182,7 +182,7 @@ FACT(events_follow_from_the_step)
     assert_string_equal(buf_str(&told), "NodeHasSufficientMemory NodeHasNoDiskPressure NodeHasSufficientPID ");
     buf_clear(&told);
     in.health.network_ready = true;
-    in.pressures = &short_of_memory;
+    in.pressures = short_of_memory;
     node_status_build(&in, &first, arena, &second);
     node_status_events(&first, &second, collect, &told);
     assert_string_equal(buf_str(&told), "NodeHasInsufficientMemory NodeReady ");

@@ -1,40 +1,64 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "decide/storage.h"
+
 #include "fixture.h"
 
 EACH_FACT(scene_setup, scene_done);
-#include "decide/storage.h"
 
-#define LIMIT(bytes) "'resources':{'limits':{'ephemeral-storage':'" bytes "'}}"
+#define LIMIT(text)   "{'name':'c" text "','resources':{'limits':{'ephemeral-storage':'" text "'}}"
+#define ONE(text)     LIMIT(text) "}"
+#define SIDECAR(text) LIMIT(text) ",'restartPolicy':'Always'}"
+#define UNLIMITED     "{'name':'u'}"
+#define OVERHEAD      ",'overhead':{'ephemeral-storage':'5Mi'}"
 
-FACT(who_writes_more_than_a_limit_has_to_go)
+FACT(the_limit_of_a_pod_is_the_peak_of_its_containers_plus_the_overhead)
 {
-    static const struct storage_use use[] = {
-        { .volume = "v", .bytes = 600 },
-        { .container = "a", .bytes = 250 }, /* its logs */
-        { .container = "a", .bytes = 250 },
-        { .container = "b", .bytes = 100 },
-    };
     static const struct {
-        const char *spec, *message;
-        bool limited;
+        const char *init, *main, *more, *limit;
     } cases[] = {
-        { "'volumes':[{'name':'v','emptyDir':{}}],'containers':[{'name':'a'}]", NULL, false },
-        { "'volumes':[{'name':'v','emptyDir':{'medium':'Memory','sizeLimit':'1'}}],'containers':[{'name':'a'}]", NULL,
-          false },
-        { "'volumes':[{'name':'v','emptyDir':{'sizeLimit':'600'}}],'containers':[{'name':'a'}]", NULL, true },
-        { "'volumes':[{'name':'v','emptyDir':{'sizeLimit':'599'}}],'containers':[{'name':'a'}]",
-          "Usage of EmptyDir volume \"v\" exceeds the limit \"599\". ", true },
-        { "'containers':[{'name':'a'," LIMIT("600") "},{'name':'b'," LIMIT("500") "}]",
-          "Pod ephemeral local storage usage exceeds the total limit of containers 1100. ", true },
-        { "'containers':[{'name':'a'," LIMIT("499") "},{'name':'b'," LIMIT("1Ki") "}]",
-          "Container a exceeded its local ephemeral storage limit \"499\". ", true },
-        { "'containers':[{'name':'a'," LIMIT("500") "},{'name':'b'," LIMIT("1Ki") "}]", NULL, true },
+        { "", UNLIMITED, "", NULL },
+        { "", UNLIMITED, OVERHEAD, NULL },
+        { "", ONE("10Mi") "," UNLIMITED "," ONE("20Mi"), "", "30Mi" },
+        { "", ONE("10Mi"), OVERHEAD, "15Mi" },
+        { "", ONE("0"), OVERHEAD, "0" },
+        { ONE("200Mi"), ONE("10Mi"), "", "200Mi" },
+        { ONE("200Mi"), UNLIMITED, OVERHEAD, "205Mi" },
+        { ONE("7Mi") "," ONE("8Mi"), ONE("10Mi"), "", "10Mi" },
+        { SIDECAR("30Mi"), ONE("10Mi"), "", "40Mi" },
+        { SIDECAR("30Mi") "," ONE("200Mi"), ONE("10Mi"), "", "230Mi" },
+        { ONE("200Mi") "," SIDECAR("30Mi"), ONE("10Mi"), "", "200Mi" },
+        { ONE("2G"), ONE("10Mi"), "", "2G" },
     };
+
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        scene_use("{'spec':{%s}}", cases[i].spec);
-        const char *signal, *message = storage_excess(scene.pod, use, ARRAY_LEN(use), scene.arena, &signal);
+        char text[K8S_QUANTITY_TEXT_BYTES];
+
+        scene_use("{'spec':{'initContainers':[%s],'containers':[%s]%s}}", cases[i].init, cases[i].main, cases[i].more);
+        const struct k8s_quantity limit = storage_pod_limit(scene.pod);
+        if (!str_eq(limit.has ? k8s_quantity_print(&limit, text) : NULL, cases[i].limit))
+            fail_msg("row %zu: %s", i, limit.has ? text : "no limit");
+        assert_int_equal(storage_is_limited(scene.pod), limit.has);
+    }
+}
+
+FACT(only_volumes_on_the_nodes_disk_are_ephemeral_storage)
+{
+    static const struct {
+        const char *source;
+        bool ephemeral, limited;
+    } cases[] = {
+        { "'emptyDir':{}", true, false },
+        { "'emptyDir':{'sizeLimit':'0'}", true, false },
+        { "'emptyDir':{'sizeLimit':'1'}", true, true },
+        { "'emptyDir':{'medium':'Memory','sizeLimit':'1'}", false, false },
+        { "'configMap':{'name':'m'}", true, false },
+        { "'secret':{'secretName':'s'}", false, false },
+        { "'hostPath':{'path':'/'}", false, false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        scene_use("{'spec':{'volumes':[{'name':'v',%s}],'containers':[" UNLIMITED "]}}", cases[i].source);
+        assert_int_equal(storage_is_ephemeral(&scene.pod->spec.volumes.items[0]), cases[i].ephemeral);
         assert_int_equal(storage_is_limited(scene.pod), cases[i].limited);
-        if (!str_eq(message, cases[i].message))
-            fail_msg("%s: %s", cases[i].spec, str_or(message, "stays"));
     }
 }

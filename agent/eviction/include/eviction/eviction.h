@@ -1,24 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* eviction.h - evicts pods that exceed their local storage limits, and pods on a node under pressure. */
+/*
+ * eviction.h - evicts pods that exceed their local storage limits, and pods on a node that is short of a resource.
+ *
+ * Eviction owns the node's pressure conditions. It writes them into the pods' settings, where admission uses them, and
+ * the Node reads them with eviction_conditions().
+ */
 #pragma once
 
 #include <stdbool.h>
 
 struct buf;
 struct config;
+struct events;
 struct eviction;
 struct host;
 struct loop;
-struct node_shortage;
+struct node;
+struct node_facts;
+struct pod_settings;
 struct pods;
 
-/* The arguments are borrowed until eviction_free(). */
-struct eviction *eviction_new(struct loop *loop, struct pods *pods, struct host *host, const struct config *config);
-/* May wait for a worker. e may be NULL. */
+/* Starts to enforce the local storage limits. The arguments are borrowed until eviction_free(). */
+struct eviction *eviction_new(struct loop *loop, struct pods *pods, struct pod_settings *settings, struct host *host,
+                              const struct config *config);
+/* The host must have been closed, because it may still be setting an alarm. e may be NULL. */
 struct eviction *eviction_free(struct eviction *e);
 
-/* Evicts one pod and calls done when it has ended or its time is over. any is false if no pod may be evicted. */
-typedef void (*eviction_done_fn)(void *user, bool any);
-void eviction_relieve(struct eviction *e, const struct node_shortage *s, eviction_done_fn done, void *user);
+/* Starts to enforce the eviction thresholds too. The arguments are borrowed until eviction_unwatch_node(). */
+void eviction_watch_node(struct eviction *e, struct node *node, const struct node_facts *facts, struct events *events);
+void eviction_unwatch_node(struct eviction *e);
+/* Must be called when the cgroup of all pods has received a new memory limit. */
+void eviction_pods_limit_changed(struct eviction *e);
+
+/* The array is indexed by enum node_pressure. It stays valid and current until eviction_free(). */
+const bool *eviction_conditions(const struct eviction *e);
 /* Appends the metrics in the Prometheus text format. */
 void eviction_metrics(const struct eviction *e, struct buf *out);

@@ -42,8 +42,6 @@ bool node_facts_follow(struct node_facts *f, struct node_facts *now);
 int node_resources_check(const struct node_facts *facts, const struct config *config, struct err *err);
 /* What all pods together may have: this machine, less what is reserved if enforceNodeAllocatable has "pods". Pure. */
 struct rt_resources node_pods_limits(const struct node_facts *facts, const struct config *config);
-/* How much of that they use when the hard threshold of memory is reached. Pure. */
-int64_t node_pods_alarm_bytes(const struct node_facts *facts, const struct config *config);
 /* What is reserved, as limits of the group of those for whom it is; cpu_alone: nothing else is held to it. Pure. */
 struct rt_resources node_reserved_limits(const struct config_map *reserved, bool cpu_alone);
 void node_facts_done(struct node_facts *f);
@@ -51,31 +49,34 @@ DEFINE_CLEANUP_DONE(struct node_facts, node_facts_done)
 
 enum node_pressure { NODE_MEMORY_PRESSURE, NODE_DISK_PRESSURE, NODE_PID_PRESSURE, NODE_PRESSURE_NR };
 
-/* Less is free than a threshold of eviction asks for. */
-struct node_shortage {
-    const char *signal;   /* "memory.available" */
-    const char *resource; /* "memory", "ephemeral-storage", "inodes", "pids" */
-    struct k8s_quantity threshold, available;
-    bool hard;
-    bool of_layers, of_volumes; /* of a disk: what containers write lies there, volumes and logs do */
-};
-
 struct node_usage { /* -1: not known */
     int64_t memory_available_bytes, memory_bytes;
     int64_t nodefs_available_bytes, nodefs_bytes, nodefs_inodes_free, nodefs_inodes;
     int64_t imagefs_available_bytes, imagefs_bytes, imagefs_inodes_free, imagefs_inodes;
     int64_t pids_available, pids;
-    /* What the limit of all pods together leaves them, and that limit. Filled in by whoever knows their groups. */
-    int64_t pods_memory_available_bytes, pods_memory_bytes;
-    bool one_disk;           /* images and layers lie on the same file system as volumes */
+    bool dedicated_imagefs;
     int64_t waiting_percent; /* of the last minute, for cpu, memory or disks: the worst of them */
 };
-/* A few reads of /proc and two statfs(2). */
+/* Returns whether images and writable layers are on another file system than volumes. */
+bool node_has_dedicated_imagefs(const struct config *config);
+/* Reads a few small files of the kernel and calls statfs(2) twice. */
 void node_usage_measure(const struct config *config, struct node_usage *ret);
+
+/* The memory of the machine, by the kubelet's definitions. All members are -1 if it cannot be measured. */
+struct node_memory {
+    int64_t capacity_bytes;
+    int64_t usage_bytes;       /* the usage of the root cgroup: anonymous memory and the page cache */
+    int64_t working_set_bytes; /* the usage less the inactive page cache */
+    int64_t available_bytes;   /* the capacity less the working set and the pool of huge pages */
+    int64_t rss_bytes, cache_bytes, mapped_bytes;
+};
+/* sys and proc are "/sys" and "/proc". */
+void node_memory_measure(const char *sys, const char *proc, struct node_memory *ret);
+
 struct node_used { /* by all of the machine's processes. cpu_ns and faults: since the boot. Below 0: not known */
     int64_t cpu_ns, cpu_user_ns;
-    int64_t memory_bytes, working_set_bytes; /* the latter without inactive pages of files, as a kubelet counts */
-    int64_t rss_bytes, cache_bytes, mapped_bytes, swap_bytes, swap_total_bytes;
+    struct node_memory memory;
+    int64_t swap_bytes, swap_total_bytes;
     int64_t page_faults, major_page_faults;
 };
-void node_used_measure(struct node_used *ret); /* three reads of /proc; any thread */
+void node_used_measure(struct node_used *ret); /* any thread */

@@ -43,11 +43,8 @@ struct node_opts { /* all borrowed until node_free() */
     bool (*has_csi_node)(void *user); /* NULL: it needs none */
     /* Each newer version of the object. Borrowed. NULL: not wanted. */
     void (*seen)(void *user, const struct k8s_node *node);
-    /* Memory that all pods together use; -1: not known. NULL: they have no common limit. */
-    int64_t (*pods_memory)(void *user);
-    /* A pod has to go. node_relieved() follows, later or at once. NULL: pods stay. */
-    void (*relieve)(void *user, const struct node_shortage *s);
-    /* Labels, allocatable, podCIDR, "unschedulable" or pressures are known now, or have changed. NULL: not wanted. */
+    const bool *pressures; /* The conditions of agent/eviction, indexed by enum node_pressure. It may be NULL. */
+    /* Labels, allocatable, podCIDR or "unschedulable" are known now, or have changed. NULL: not wanted. */
     void (*changed)(void *user);
     void *user;
 };
@@ -67,12 +64,8 @@ void node_images_changed(struct node *n); /* the list is read again with the nex
 void node_read(struct node *n);
 int64_t node_read_boot_ns(const struct node *n); /* when the last one that succeeded was begun; 0: none */
 
-/* Takes a descriptor that becomes readable when the pods' memory runs out, in place of the last one: a look is taken
- * then. */
-void node_watch_pods_memory(struct node *n, int fd);
-/* The answer to relieve(): a pod has gone, or (any: false) none may. What is short is measured again. */
-void node_relieved(struct node *n, bool any);
-const bool *node_pressures(const struct node *n); /* by enum node_pressure: the conditions. Borrowed */
+/* Removes all unused images that are old enough, and calls done later. One call may be outstanding at a time. */
+void node_remove_unused_images(struct node *n, void (*done)(void *user), void *user);
 
 /* The object as the API server has it; NULL: not known yet. Borrowed until the next round of the loop. */
 const struct k8s_node *node_object(const struct node *n);

@@ -47,6 +47,9 @@ void pods_on_doubt(struct pods *p, pods_doubt_fn fn, void *user);
 /* fn is called when the group of all pods has got other limits, or could not (err); that is tried again each minute. */
 typedef void (*pods_limited_fn)(void *user, const struct err *err);
 void pods_on_limited(struct pods *p, pods_limited_fn fn, void *user);
+/* fn is called after each pass over a pod. It may be NULL. */
+typedef void (*pods_reconciled_fn)(void *user, const char *uid);
+void pods_on_reconciled(struct pods *p, pods_reconciled_fn fn, void *user);
 /* Every source has delivered its first complete list: what is known and in none of them is an orphan. */
 void pods_sources_ready(struct pods *p);
 /* settings have changed (addresses, capacity …): every pod that has not finished is reconciled. */
@@ -71,6 +74,7 @@ struct pod_view { /* borrowed until the next round of the loop */
     const char *uid, *namespace_, *name;
     struct k8s_object *object;           /* NULL: an orphan whose object is unknown */
     const struct k8s_pod *pod;           /* likewise; the same as a pod */
+    const struct k8s_pod *allocated;     /* like pod, but without a resize that is still pending */
     const struct k8s_pod_status *status; /* as computed last; NULL: not yet */
     const char *sandbox_id;              /* NULL: none is ready */
     const char *waits_for;               /* a sentence for people; NULL: for nothing */

@@ -6,6 +6,9 @@
 
 #include "decide/observed.h"
 
+/* The message of a pod that was evicted for node pressure starts with this text. */
+#define STATUS_NODE_PRESSURE_PREFIX "The node was low on resource: "
+
 /* The whole status, in the arena and borrowed from pod and record; the record must be fresh (note_seen). Conditions of
  * others are kept as the object has them. NULL when the arena is full. */
 struct k8s_pod_status *pod_status(const struct k8s_pod *pod, const struct pod_record *r,

@@ -1,22 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* storage.h - what a pod may write to the disk of its node, and what it has written. Pure. */
+/* storage.h - the local storage limits in a pod's spec. agent/eviction enforces them. Pure. */
 #pragma once
 
+#include "decide/containers.h"
 #include "k8s/pod.h"
 
-struct arena;
-
-struct storage_use {
-    const char *volume, *container; /* whose, one of them */
-    const char *path;
-    int64_t bytes, inodes;
-};
-
-/* An emptyDir on disk with a sizeLimit, or a container with a limit of ephemeral-storage. */
+/* Returns whether the files of the volume count as the pod's ephemeral storage. */
+bool storage_is_ephemeral(const struct k8s_volume *v);
+/* Returns the sizeLimit of an emptyDir on disk, or NULL. The kernel enforces the size of an emptyDir in memory. */
+const struct k8s_quantity *storage_volume_limit(const struct k8s_volume *v);
+/* Returns the limit of a main container or a sidecar, or NULL. An init container is held only to the pod's limit. */
+const struct k8s_quantity *storage_container_limit(const struct container_ref *c);
+/*
+ * Returns the largest sum of the limits of containers that run at the same time, plus the pod's overhead. A container
+ * without a limit adds nothing. The result is absent if no container has a limit.
+ */
+struct k8s_quantity storage_pod_limit(const struct k8s_pod *pod);
+/* Returns whether the pod has any of these limits. */
 bool storage_is_limited(const struct k8s_pod *pod);
-/* Why the pod has to go, as a kubelet says it and (ret_signal) counts it; NULL: it may stay. In the arena. */
-const char *storage_excess(const struct k8s_pod *pod, const struct storage_use *use, size_t len, struct arena *arena,
-                           const char **ret_signal);
-#define STORAGE_VOLUME_SIGNAL    "emptydirfs.limit"
-#define STORAGE_POD_SIGNAL       "ephemeralpodfs.limit"
-#define STORAGE_CONTAINER_SIGNAL "ephemeralcontainerfs.limit"

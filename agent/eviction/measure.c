@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "measure.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/loop.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "base/work.h"
+#include "decide/storage.h"
+#include "host/host.h"
+#include "oci/oci.h"
+#include "pod/settings.h"
+#include "sandbox/usage.h"
+#include "volume/volume.h"
+
+#define IOPRIO_WHO_THREAD 1
+#define IOPRIO_IDLE       (3 << 13)
+
+struct notifier {
+    struct measurer *measurer;
+    struct loop_fd watch;
+    int fd;
+};
+
+struct measurer {
+    struct loop *loop;
+    struct host *host;
+    const struct config *config;
+    const struct pod_settings *settings;
+    struct list works;
+    struct notifier stalls, alarm;
+    void (*low_memory)(void *user);
+    void *low_memory_user;
+};
+
+/* ---- the node ---- */
+
+void measure_signals(struct measurer *m, struct observations *ret)
+{
+    const int64_t limit = m->settings->all_pods.memory_bytes;
+    const int64_t used = host_pods_memory(m->host, m->settings->cgroup_root);
+    struct node_usage u;
+
+    node_usage_measure(m->config, &u);
+    *ret = (struct observations){
+        .of = { [SIGNAL_MEMORY] = { u.memory_available_bytes, u.memory_bytes },
+                [SIGNAL_PODS_MEMORY] = { -1, -1 },
+                [SIGNAL_NODEFS] = { u.nodefs_available_bytes, u.nodefs_bytes },
+                [SIGNAL_NODEFS_INODES] = { u.nodefs_inodes_free, u.nodefs_inodes },
+                [SIGNAL_IMAGEFS] = { u.imagefs_available_bytes, u.imagefs_bytes },
+                [SIGNAL_IMAGEFS_INODES] = { u.imagefs_inodes_free, u.imagefs_inodes },
+                [SIGNAL_PIDS] = { u.pids_available, u.pids } },
+        .dedicated_imagefs = u.dedicated_imagefs,
+        .boot_ms = clock_boot_ms(),
+    };
+    if (used >= 0)
+        ret->of[SIGNAL_PODS_MEMORY] = (struct observation){ limit > used ? limit - used : 0, limit };
+}
+
+/* ---- pods ---- */
+
+struct measurement {
+    struct work work;
+    struct pod_usage *pods;
+    size_t len;
+    struct rt_usage *cgroups;
+    const struct config *config;
+    bool background;
+    measure_done_fn done;
+    void *user;
+};
+
+static void measurement_on_done(void *user, const struct err *err)
+{
+    const struct measurement *job = user;
+
+    if (err && log_is_news(clock_boot_ms(), "eviction measurement %s", err->msg))
+        log_warn("eviction", "cannot measure the usage of a pod", "error=" LOG_Q, LOG_QUOTE(err->msg));
+    job->done(job->user, job->pods, job->len);
+}
+
+static void measurement_start(struct measurer *m, struct measurement *job, enum worker_class class_, work_run_fn run)
+{
+    list_push_back(&m->works, &job->work.node);
+    work_start(&job->work, m->loop, class_, run, measurement_on_done, job);
+}
+
+static int measurement_read_cgroups(void *request, struct err *err)
+{
+    struct measurement *job = request;
+    struct arena *arena = job->work.arena;
+
+    (void)err;
+    rt_usage_measure(job->cgroups, RT_USAGE_PODS | RT_USAGE_CONTAINERS);
+    job->pods = arena_alloc(arena, (job->cgroups->len + 1) * sizeof(*job->pods));
+    for (; job->len < job->cgroups->len; job->len++) {
+        const struct rt_usage_pod *pod = &job->cgroups->pods[job->len];
+        struct container_usage *containers = arena_alloc(arena, (pod->containers_len + 1) * sizeof(*containers));
+
+        for (size_t i = 0; i < pod->containers_len; i++) {
+            containers[i].name = pod->containers[i].name;
+            containers[i].working_set_bytes = (int64_t)pod->containers[i].group.used.memory_working_set_bytes;
+        }
+        job->pods[job->len] = (struct pod_usage){
+            .arena = arena,
+            .uid = pod->uid,
+            .complete = pod->group.known,
+            .working_set_bytes = (int64_t)pod->group.used.memory_working_set_bytes,
+            .pids = (int64_t)pod->group.used.pids,
+            .containers = containers,
+            .containers_len = pod->containers_len,
+        };
+    }
+    return 0;
+}
+
+void measure_pod_cgroups(struct measurer *m, measure_done_fn done, void *user)
+{
+    struct measurement *job = work_new(sizeof(*job));
+
+    job->cgroups = host_usage(m->host, job->work.arena);
+    job->done = done;
+    job->user = user;
+    measurement_start(m, job, WORKER_RUNTIME, measurement_read_cgroups);
+}
+
+static void measure_path(struct path_usage *usage, struct err *err)
+{
+    (void)err;
+    if (usage->path)
+        usage->bytes = path_disk_use(usage->path, &usage->inodes);
+}
+
+static int measurement_read_files(void *request, struct err *err)
+{
+    struct measurement *job = request;
+    struct pod_usage *pod = job->pods;
+
+    if (job->background)
+        (void)syscall(SYS_ioprio_set, IOPRIO_WHO_THREAD, 0, IOPRIO_IDLE);
+    measure_path(&pod->hosts, err);
+    for (size_t i = 0; i < pod->containers_len; i++) {
+        measure_path(&pod->containers[i].logs, err);
+        measure_path(&pod->containers[i].layer, err);
+    }
+    for (size_t i = 0; i < pod->volumes_len; i++)
+        measure_path(&pod->volumes[i].files, err);
+    if (job->background)
+        (void)syscall(SYS_ioprio_set, IOPRIO_WHO_THREAD, 0, 0);
+    pod->dedicated_imagefs = node_has_dedicated_imagefs(job->config);
+    pod->complete = err->code == 0;
+    return err->code;
+}
+
+static void list_container_paths(const struct measurer *m, struct pod_usage *usage)
+{
+    struct rt_containers *containers = host_runtime(m->host)->containers;
+    const struct rt_container_list list = containers->ops->list(containers, usage->uid);
+    struct arena *arena = usage->arena;
+
+    usage->containers = arena_alloc(arena, (list.len + 1) * sizeof(*usage->containers));
+    for (size_t i = 0; i < list.len; i++) {
+        const struct rt_container *c = list.items[i];
+        const char *log_name = c->log_path ? strrchr(c->log_path, '/') : NULL;
+
+        if (c->state != RT_CONTAINER_RUNNING)
+            continue;
+        usage->containers[usage->containers_len++] = (struct container_usage){
+            .name = arena_strdup(arena, c->name),
+            .layer.path = arena_printf(arena, "%s/" RT_OCI_LAYER, m->config->state_dir, c->id),
+            /* The directory of the log also holds the rotated files. */
+            .logs.path = log_name ? arena_strndup(arena, c->log_path, (size_t)(log_name - c->log_path)) : NULL,
+        };
+    }
+}
+
+static void list_volume_paths(const struct measurer *m, const struct k8s_pod *pod, struct pod_usage *usage)
+{
+    const struct volume_request request = { .root_dir = m->config->root_dir, .pod = pod };
+    AUTO(volume_paths_done) struct volume_paths paths = { .len = 0 };
+
+    volumes_paths(&request, &paths);
+    usage->volumes = arena_alloc(usage->arena, (pod->spec.volumes.len + 1) * sizeof(*usage->volumes));
+    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
+        const struct k8s_volume *volume = &pod->spec.volumes.items[i];
+
+        if (!storage_is_ephemeral(volume))
+            continue;
+        usage->volumes[usage->volumes_len++] = (struct volume_usage){
+            .name = arena_strdup(usage->arena, volume->name),
+            .files.path = arena_strdup(usage->arena, volume_paths_get(&paths, volume->name)),
+        };
+    }
+}
+
+void measure_pod_files(struct measurer *m, const struct k8s_pod *pod, bool background, measure_done_fn done, void *user)
+{
+    struct measurement *job = work_new(sizeof(*job));
+    struct arena *arena = job->work.arena;
+    struct pod_usage *usage = ARENA_NEW(arena, struct pod_usage);
+
+    usage->arena = arena;
+    usage->uid = arena_strdup(arena, pod->metadata.uid);
+    usage->hosts.path = arena_printf(arena, "%s/pods/%s/etc-hosts", m->config->root_dir, usage->uid);
+    list_container_paths(m, usage);
+    list_volume_paths(m, pod, usage);
+    job->pods = usage;
+    job->len = 1;
+    job->config = m->config;
+    job->background = background;
+    job->done = done;
+    job->user = user;
+    measurement_start(m, job, WORKER_DISK, measurement_read_files);
+}
+
+/* ---- notifications of the kernel ---- */
+
+static void notifier_close(struct notifier *n)
+{
+    loop_fd_stop(&n->watch);
+    cleanup_close(&n->fd);
+    n->fd = -1;
+}
+
+static void notifier_on_event(struct loop_fd *watch, int events)
+{
+    struct notifier *n = container_of(watch, struct notifier, watch);
+    char ignored[4096];
+
+    while (n == &n->measurer->alarm && read(n->fd, ignored, sizeof(ignored)) > 0)
+        ;
+    if (events & LOOP_HANGUP)
+        notifier_close(n);
+    else if (n->measurer->low_memory)
+        n->measurer->low_memory(n->measurer->low_memory_user);
+}
+
+static void notifier_init(struct notifier *n, struct measurer *m)
+{
+    *n = (struct notifier){ .measurer = m, .fd = -1 };
+    loop_fd_init(&n->watch, m->loop, "memory pressure", notifier_on_event);
+}
+
+void measure_notify_low_memory(struct measurer *m, void (*fn)(void *user), void *user)
+{
+    /* A trigger is a stall time and a window in microseconds. The first one needs CAP_SYS_RESOURCE. */
+    static const char *const triggers[] = { "some 150000 1000000", "some 300000 2000000" };
+
+    m->low_memory = fn;
+    m->low_memory_user = user;
+    m->stalls.fd = open("/proc/pressure/memory", O_RDWR | O_NONBLOCK | O_CLOEXEC);
+    for (size_t i = 0; m->stalls.fd >= 0 && i < ARRAY_LEN(triggers); i++)
+        if (write(m->stalls.fd, triggers[i], strlen(triggers[i]) + 1) > 0 &&
+            loop_fd_start(&m->stalls.watch, m->stalls.fd, LOOP_URGENT) == 0)
+            return;
+    notifier_close(&m->stalls);
+    log_info("eviction", "the kernel does not report memory stalls; polling only", "path=%s", "/proc/pressure/memory");
+}
+
+static void measurer_on_alarm_set(void *user, int fd)
+{
+    struct measurer *m = user;
+
+    notifier_close(&m->alarm);
+    m->alarm.fd = fd;
+    if (loop_fd_start(&m->alarm.watch, fd, LOOP_READ) < 0)
+        notifier_close(&m->alarm);
+}
+
+void measure_set_memory_alarm(struct measurer *m, int64_t bytes)
+{
+    host_alarm_pods_memory(m->host, m->settings->cgroup_root, bytes, measurer_on_alarm_set, m);
+}
+
+struct measurer *measurer_new(struct loop *loop, struct host *host, const struct config *config,
+                              const struct pod_settings *settings)
+{
+    struct measurer *m = NEW(struct measurer);
+
+    *m = (struct measurer){ .loop = loop, .host = host, .config = config, .settings = settings };
+    list_init(&m->works);
+    notifier_init(&m->stalls, m);
+    notifier_init(&m->alarm, m);
+    return m;
+}
+
+struct measurer *measurer_free(struct measurer *m)
+{
+    if (!m)
+        return NULL;
+    works_forget(&m->works);
+    while (!list_empty(&m->works))
+        list_remove(m->works.next);
+    notifier_close(&m->stalls);
+    notifier_close(&m->alarm);
+    free(m);
+    return NULL;
+}
