@@ -228,6 +228,21 @@ void rt_fake_reboot(struct rt_fake *f)
         fake_sandbox_end(f, value);
 }
 
+void rt_fake_power_cut(struct rt_fake *f)
+{
+    const char *key;
+    void *value;
+    rt_fake_reboot(f);
+    for (size_t n = 0; map_next(&f->container_map, &n, &key, &value);)
+        fake_container_remove(f, value);
+    for (size_t n = 0; map_next(&f->sandbox_map, &n, &key, &value);) {
+        struct fake_sandbox *s = value;
+        (void)map_remove(&f->sandbox_map, key);
+        rt_by_pod_remove(&f->sandboxes_by_pod, s->view.uid, s);
+        fake_sandbox_free(s);
+    }
+}
+
 struct rt_fake_counts rt_fake_counts(const struct rt_fake *f)
 {
     struct rt_fake_counts counts = {

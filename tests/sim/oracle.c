@@ -228,6 +228,15 @@ void oracle_rebooted(struct oracle *o)
     }
 }
 
+void oracle_power_cut(struct oracle *o)
+{
+    const char *uid;
+    void *value;
+    oracle_rebooted(o);
+    for (size_t n = 0; map_next(&o->lives, &n, &uid, &value);)
+        ((struct life *)value)->forgot = true;
+}
+
 void oracle_agent_died(struct oracle *o)
 {
     const char *uid;

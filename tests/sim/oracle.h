@@ -73,7 +73,8 @@ void oracle_save_begins(struct oracle *o, const char *uid);
 void oracle_save_ends(struct oracle *o, const char *uid); /* the disk has it */
 void oracle_save_is_told(struct oracle *o, const char *uid, bool failed);
 void oracle_agent_died(struct oracle *o);
-void oracle_rebooted(struct oracle *o); /* after that: crash loops are forgotten */
+void oracle_rebooted(struct oracle *o);  /* after that: crash loops are forgotten */
+void oracle_power_cut(struct oracle *o); /* The same, and the disk may have lost recent saves. */
 /* Nothing has gone wrong for so long that every wait for a second try is over. */
 void oracle_calm(struct oracle *o, const struct k8s_pod *pod, bool gone);
 

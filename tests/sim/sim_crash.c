@@ -114,6 +114,64 @@ static bool leave_nothing(struct life *l)
     return true;
 }
 
+/* ---- a job ends with a termination message ---- */
+
+static const char job[] = "{\"metadata\":{\"name\":\"job\"},\"spec\":{\"restartPolicy\":\"Never\","
+                          "\"initContainers\":[{\"name\":\"i\",\"image\":\"job:1\"}],"
+                          "\"containers\":[{\"name\":\"a\",\"image\":\"job:1\"}]}}";
+
+static bool keep_message(struct life *l)
+{
+    struct world *w = &l->w;
+    bool ok = true;
+    w->slower_ms[CALL_SAVE] = 50; /* A teardown that did not wait for the save would be faster. */
+    world_start_agent(w);
+    l->uid = world_create(w, job);
+    AUTO(free) char *path = xasprintf("%s/pods/%s/containers/a/0", w->settings.root_dir, l->uid);
+    (void)map_put(&w->texts, path, xstrdup("bye"));
+    run_for(l, 5000);
+    const struct k8s_container_status *a = world_container(w, l->uid, "a");
+    CHECK(str_eq(world_phase(w, l->uid), "Succeeded"));
+    CHECK(a && a->state.terminated && str_eq(a->state.terminated->message, "bye"));
+    world_delete(w, l->uid, 5);
+    run_for(l, 5000);
+    return ok;
+}
+
+/* ---- the power fails while a job runs ---- */
+
+static void cut_power(struct life *l)
+{
+    world_cut_power(&l->w);
+}
+
+static size_t count_starts(const struct life *l, const char *container)
+{
+    const struct oracle_run *run;
+    size_t starts = 0;
+    for (size_t n = 0; (run = oracle_run(l->w.oracle, l->uid, container, n)); n++)
+        starts += run->started_ms >= 0;
+    return starts;
+}
+
+static bool run_once(struct life *l)
+{
+    struct world *w = &l->w;
+    bool ok = true;
+    l->while_dead = cut_power;
+    world_start_agent(w);
+    l->uid = world_create(w, job);
+    run_for(l, 10000);
+    const struct k8s_container_status *a = world_container(w, l->uid, "a");
+    const bool succeeded = str_eq(world_phase(w, l->uid), "Succeeded");
+    CHECK(count_starts(l, "i") <= 1 && count_starts(l, "a") <= 1);
+    CHECK(succeeded || (l->died && str_eq(world_phase(w, l->uid), "Failed")));
+    CHECK(!succeeded || (count_starts(l, "a") == 1 && a->state.terminated && a->state.terminated->exit_code == 0));
+    world_delete(w, l->uid, 5);
+    run_for(l, 10000);
+    return ok;
+}
+
 /* ---- all of them ---- */
 
 static bool run_life(bool (*live)(struct life *l), uint64_t die_after, bool *ret_died)
@@ -127,6 +185,7 @@ static bool run_life(bool (*live)(struct life *l), uint64_t die_after, bool *ret
                    &(struct rt_fake_script){
                        .present = true, .exits = true, .run_ms = 300, .exit_code = 1, .runs_before_steady = 1 });
     rt_fake_script(w->fake, "late:1", &(struct rt_fake_script){ .pull_ms = 700, .start_failures = 1 });
+    rt_fake_script(w->fake, "job:1", &(struct rt_fake_script){ .present = true, .exits = true, .run_ms = 300 });
     bool ok = live(&l);
     CHECK(world_is_clean(w, l.uid));
     CHECK(world_broken(w) == 0);
@@ -141,7 +200,7 @@ static bool run_life(bool (*live)(struct life *l), uint64_t die_after, bool *ret
 
 int main(void)
 {
-    static bool (*const lives[])(struct life * l) = { live_and_go, stay_ended, leave_nothing };
+    static bool (*const lives[])(struct life * l) = { live_and_go, stay_ended, leave_nothing, keep_message, run_once };
     uint64_t count = 0, failed = 0;
     log_set_level(LOG_LEVEL_ERROR);
     for (size_t i = 0; i < ARRAY_LEN(lives); i++) {

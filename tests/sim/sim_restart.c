@@ -75,6 +75,30 @@ FACT(an_agent_that_dies_while_it_restarts_a_container_doubles_no_wait)
     assert_non_null(oracle_run(world.oracle, uid, "c", 2));
 }
 
+FACT(only_a_container_that_must_not_run_twice_waits_for_the_disk)
+{
+    (void)story_pod("web", "server:1", "Always");
+    (void)story_pod("retried", "crash:1", "OnFailure");
+    sim_run_for(world.loop, 60 * 1000);
+    assert_int_equal(world.syncs, 0);
+    const char *uid = story_pod("once", "job:1", "Never");
+    sim_run_for(world.loop, 5000);
+    assert_string_equal(world_phase(&world, uid), "Succeeded");
+    assert_int_equal(world.syncs, 1);
+}
+
+FACT(a_termination_message_that_cannot_be_read_is_read_later)
+{
+    const char *uid = story_pod("once", "job:1", "Never");
+    (void)map_put(&world.texts, "/root-dir/pods/uid-1/containers/c/0", xstrdup("bye"));
+    sim_run_for(world.loop, 300);
+    world.fails[CALL_FILES_READ] = FAULT_FAIL;
+    sim_run_for(world.loop, 30 * 1000);
+    world.fails[CALL_FILES_READ] = FAULT_NONE;
+    sim_run_for(world.loop, 3000);
+    assert_string_equal(world_container(&world, uid, "c")->state.terminated->message, "bye");
+}
+
 FACT(an_exit_code_makes_all_containers_begin_anew_init_containers_first)
 {
     static const char *const features[] = { "RestartAllContainersOnContainerExits", NULL };

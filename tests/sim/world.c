@@ -192,6 +192,16 @@ void world_kill_agent(struct world *w)
     world_forget_watch(w);
 }
 
+void world_cut_power(struct world *w)
+{
+    world_kill_agent(w);
+    world_lose_unsynced(w);
+    rt_fake_power_cut(w->fake);
+    map_done(&w->mounted);
+    sim_reboot();
+    oracle_power_cut(w->oracle);
+}
+
 static void on_reborn(struct loop_timer *t)
 {
     world_start_agent(container_of(t, struct world, reborn));

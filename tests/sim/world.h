@@ -65,6 +65,7 @@ struct world {
     char **broken; /* promises */
     unsigned serial;
     size_t saves; /* how often a record was written */
+    size_t syncs; /* how many of those saves waited for the disk */
 
     struct fault_odds odds;     /* of each call */
     enum fault fails[CALL_NR];  /* what these meet, whatever the odds */
@@ -95,6 +96,8 @@ void world_init(struct world *w, uint64_t seed);
 void world_done(struct world *w);
 void world_start_agent(struct world *w);
 void world_kill_agent(struct world *w);
+/* Kills the agent and all containers. The runtime forgets everything, and the disk what has not been synced. */
+void world_cut_power(struct world *w);
 void world_damage_record(struct world *w, const char *uid); /* as a power cut may: the file is there, and empty */
 
 /* json: metadata.name, spec, in single or double quotes; the world gives it a uid. Returns the uid, borrowed. */

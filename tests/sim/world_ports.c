@@ -418,6 +418,7 @@ void pod_store_save(struct pod_store *s, const char *uid, const char *pod_json, 
 void pod_store_save_synced(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
                            pod_done_fn done, void *user)
 {
+    world_of_store(s)->syncs++;
     save(s, uid, pod_json, record_json, done, user)->synced = true;
 }
 

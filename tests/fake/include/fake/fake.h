@@ -86,6 +86,8 @@ int rt_fake_break_sandbox(struct rt_fake *f, const char *sandbox_id);     /* NOT
 /* The machine restarts: containers end with 255 and no event, sandboxes are NOTREADY, operations
  * are dropped. */
 void rt_fake_reboot(struct rt_fake *f);
+/* The same for a runtime with its records on a tmpfs: no container or sandbox is listed afterwards. */
+void rt_fake_power_cut(struct rt_fake *f);
 /* The agent is killed: operations under way are dropped without done(), events go nowhere until
  * set_events(). What runs, runs on. An operation takes effect first and is reported
  * faults.latency_ms later: a drop in between leaves the effect, as a real kill would. */
