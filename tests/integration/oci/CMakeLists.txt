@@ -7,13 +7,13 @@ target_compile_definitions(oci_world PRIVATE
   OARSMAN_PAUSE_PATH="$<TARGET_FILE:oarsman-pause>" OARSMAN_RUN_PATH="$<TARGET_FILE:oarsman-run>")
 add_dependencies(oci_world oarsman-pause oarsman-run)
 
-foreach(part oci adopt pod users crash hostile runtimes boundary)
+foreach(part oci adopt pod users crash hostile runtimes boundary shortage)
   oarsman_unit_test(test_${part} LINK oci_world)
   set_tests_properties(test_${part} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
 endforeach()
 
 # Those that judge a runtime, once more with conmon and crun in the place of oarsman-run.
-foreach(part oci adopt users hostile)
+foreach(part oci adopt users hostile shortage)
   add_test(NAME test_${part}_crun COMMAND test_${part} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/tests)
   set_tests_properties(test_${part}_crun PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77
     ENVIRONMENT OARSMAN_TEST_RUNTIME=crun)

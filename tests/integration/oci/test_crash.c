@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * An agent that is killed: before its n-th effect, for every n until a life has none left, and after n milliseconds.
+ * An agent that is killed after n milliseconds. tests/cluster/crash kills it before each effect.
  *
  * A life: a pod with an address of its own and a shared pid namespace, a container in it that notes each of its
  * runs, its end, its removal. After each kill the next life makes the same calls again, as the agent does, and must
@@ -25,9 +25,8 @@
 #include "base/str.h"
 #include "world.h"
 
-#define EXIT_CODE   3
-#define EFFECTS_MAX 500
-#define NEVER_MS    60000
+#define EXIT_CODE 3
+#define NEVER_MS  60000
 
 static const char *self;
 
@@ -92,14 +91,11 @@ static int live(void)
 
 /* ---- the test ---- */
 
-static int run_life(const char *crash_at, int64_t kill_after_ms, struct buf *said)
+static int run_life(int64_t kill_after_ms, struct buf *said)
 {
-    AUTO(free) char *crash = xasprintf("CRASH_AT=%s", crash_at);
     AUTO(free) char *world = xasprintf("OARSMAN_TEST_WORLD=%s", getenv("OARSMAN_TEST_WORLD"));
     AUTO(free) char *runtime = xasprintf("OARSMAN_TEST_RUNTIME=%s", str_or(getenv("OARSMAN_TEST_RUNTIME"), "oarsman"));
-    const char *env[] = {
-        "PATH=/usr/sbin:/usr/bin:/sbin:/bin", world, "ASAN_OPTIONS=detect_leaks=0", crash, runtime, NULL
-    };
+    const char *env[] = { "PATH=/usr/sbin:/usr/bin:/sbin:/bin", world, "ASAN_OPTIONS=detect_leaks=0", runtime, NULL };
     const char *argv[] = { self, "live", NULL };
     struct proc_spec spec = { .path = self, .argv = argv, .env = env };
     struct proc_exit exit;
@@ -135,21 +131,20 @@ static void check(struct world *w, const char *when)
         fail_msg("killed %s: something is left", when);
 }
 
-/* One life that is killed, and the one after it. Whether the first came to its end. */
-static bool kill_and_go_on(struct world *w, const char *crash_at, int64_t kill_after_ms, const char *when)
+/* One life that is killed, and the one after it. */
+static void kill_and_go_on(struct world *w, int64_t kill_after_ms, const char *when)
 {
     struct buf said = BUF_INIT(64 * KIB);
-    int first = run_life(crash_at, kill_after_ms, &said);
+    int first = run_life(kill_after_ms, &said);
     int second;
 
     if (first != 0 && first != -SIGKILL)
         fail_msg("killed %s: %d %s", when, first, buf_str(&said));
-    second = first == 0 ? 0 : run_life("0", NEVER_MS, &said);
+    second = first == 0 ? 0 : run_life(NEVER_MS, &said);
     if (second != 0)
         fail_msg("after a kill %s: %d %s", when, second, buf_str(&said));
     check(w, when);
     buf_done(&said);
-    return first == 0;
 }
 
 static void begin(struct world *w)
@@ -164,27 +159,6 @@ static void end(struct world *w)
     world_done(w);
 }
 
-static void a_kill_before_any_effect_changes_nothing(void **state)
-{
-    struct world w;
-    long n = 1;
-
-    (void)state;
-#ifndef OARSMAN_CRASH_POINTS
-    skip(); /* only a build with crash points can be told where to die */
-#endif
-    begin(&w);
-    for (bool over = false; !over && n < EFFECTS_MAX; n++) {
-        AUTO(free) char *at = xasprintf("%ld", n);
-        AUTO(free) char *when = xasprintf("before effect %ld", n);
-
-        over = kill_and_go_on(&w, at, NEVER_MS, when);
-    }
-    assert_in_range(n, 20, EFFECTS_MAX - 1);
-    (void)printf("%ld effects\n", n - 2);
-    end(&w);
-}
-
 static void a_kill_at_any_time_changes_nothing(void **state)
 {
     struct world w;
@@ -194,7 +168,7 @@ static void a_kill_at_any_time_changes_nothing(void **state)
     for (int64_t ms = 1; ms < 150; ms += 3) {
         AUTO(free) char *when = xasprintf("after %d ms", (int)ms);
 
-        (void)kill_and_go_on(&w, "0", ms, when);
+        kill_and_go_on(&w, ms, when);
     }
     end(&w);
 }
@@ -202,7 +176,6 @@ static void a_kill_at_any_time_changes_nothing(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_kill_before_any_effect_changes_nothing),
         cmocka_unit_test(a_kill_at_any_time_changes_nothing),
     };
     char name[64], path[LIMIT_PATH_BYTES];
