@@ -38,6 +38,10 @@ mount -t tmpfs "$1" "$2"
 """
 
 
+class Broken(Exception):
+    pass
+
+
 def run(*command, **more):
     """Output of a program; what it complained about when it fails."""
     done = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL, capture_output=True, text=True,
@@ -122,6 +126,7 @@ class Node:
         self.runtime_log.touch()
         self.slow = cluster.dir / "slow"
         self.drivers = None
+        self.wrap = ""  # The agent runs under this command.
         self.foreign_mounts = {line.split()[4] for line in pathlib.Path("/proc/self/mountinfo").read_text().splitlines()}
         self.foreign_mounts |= {"/var/lib/cni", "/var/log/containers"}
         flags = (["--runtime", self.write_runtime()] if oci else []) + (["--root-dir", ROOT] if usual_root else [])
@@ -142,6 +147,8 @@ class Node:
         self.effects.unlink(missing_ok=True)
         environment = os.environ | {"OARSMAN": str(self.program), "CRASH_LOG": str(self.effects),
                                     "CRASH_AT": str(crash_at), "PATH": f"{self.cluster.dir}/bin:{os.environ['PATH']}"}
+        if self.wrap:
+            environment["OARSMAN_WRAP"] = self.wrap
         run(NODE_OARSMAN, "again", self.cluster.dir, "n1", env=environment)
 
     def agent_pid(self):

@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: Apache-2.0
+add_library(inject MODULE inject.c)
+target_link_libraries(inject PRIVATE oarsman_flags)
+set_target_properties(inject PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+
+# errors_test(NAME OPTION...): the sweep of errors.py, which runs the ordinary build of the agent.
+function(errors_test name)
+  add_test(NAME cluster_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/crash --program ${CMAKE_BINARY_DIR}/bin/oarsman
+    --errors $<TARGET_FILE:inject> ${ARGN})
+  set_tests_properties(cluster_${name} PROPERTIES LABELS cluster TIMEOUT 7200 SKIP_RETURN_CODE 77)
+endfunction()
+errors_test(errors)
+errors_test(errors-oci --oci --passes 1)
+errors_test(errors-drivers --drivers --passes 1)
+errors_test(errors_sample --rounds 1 --batch 30)
+set_tests_properties(cluster_errors_sample PROPERTIES TIMEOUT 600)
