@@ -13,7 +13,7 @@ FACT(a_job_runs_to_success)
     sim_run_for(world.loop, 300);
     assert_string_equal(world_phase(&world, uid), "Running");
     assert_true(world_container(&world, uid, "c")->ready);
-    assert_int_equal(world.saves, 2); /* before anything is made, and all steps of the start together */
+    assert_int_equal(world.saves, 3); /* before anything is created, the sync before the start, and after it */
     sim_run_for(world.loop, 1000);
     assert_string_equal(world_phase(&world, uid), "Succeeded");
     const struct k8s_container_status *c = world_container(&world, uid, "c");
