@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "base/work.h"
 #include "cgroup/cgroup.h"
 #include "delegation.h"
@@ -407,8 +408,9 @@ int host_open(struct loop *loop, const struct config *config, const struct confi
         return err->code;
     }
     if (open_parts(h, loop, config, err) < 0) {
-        if (!host_has_pods(config))
-            host_remove(TAKE_PTR(h)); /* what cannot begin leaves nothing behind */
+        /* A failed start leaves nothing behind, unless the recorded cgroups can be removed by the next start only. */
+        if (!host_has_pods(config) && (h->cgroups || !errno_is_transient(err->code)))
+            host_remove(TAKE_PTR(h));
         return err->code;
     }
     *ret = TAKE_PTR(h);

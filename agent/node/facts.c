@@ -20,15 +20,20 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 
 #define TEXT_BYTES             (64 * KIB)
 #define INITIAL_USER_NAMESPACE 0xEFFFFFFDU /* its inode, on every machine */
 
-/* The first line of a small file without white space at its ends; NULL: not there, or empty. */
-static char *read_word(const char *path)
+/* The first line of a small file without white space at its ends; NULL: not there, or empty. A shortage says nothing
+ * about the file, and is also stored in *shortage, which may be NULL. */
+static char *read_word(const char *path, struct err *shortage)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(TEXT_BYTES);
-    if (file_read(AT_FDCWD, path, &text, NULL) < 0)
+    const int r = file_read(AT_FDCWD, path, &text, NULL);
+    if (errno_is_shortage(r))
+        (void)err_errno(shortage, -r, "read %s", path);
+    if (r < 0)
         return NULL;
     const char *s = buf_str(&text) + strspn(buf_str(&text), " \t\n");
     size_t len = strcspn(s, "\n");
@@ -37,18 +42,18 @@ static char *read_word(const char *path)
     return len > 0 ? xstrndup(s, len) : NULL;
 }
 
-static int64_t read_number(const char *path)
+static int64_t read_number(const char *path, struct err *shortage)
 {
-    AUTO(free) char *word = read_word(path);
+    AUTO(free) char *word = read_word(path, shortage);
     int64_t value;
     return word && str_to_i64(word, 0, INT64_MAX, &value) == 0 ? value : -1;
 }
 
 /* Of processes and threads. */
-static int64_t measure_most_pids(void)
+static int64_t measure_most_pids(struct err *shortage)
 {
-    int64_t pid_max = read_number("/proc/sys/kernel/pid_max"),
-            threads_max = read_number("/proc/sys/kernel/threads-max");
+    int64_t pid_max = read_number("/proc/sys/kernel/pid_max", shortage),
+            threads_max = read_number("/proc/sys/kernel/threads-max", shortage);
     return pid_max < 0 || (threads_max >= 0 && threads_max < pid_max) ? threads_max : pid_max;
 }
 
@@ -81,19 +86,22 @@ static int measure_name(const struct config *config, const struct utsname *u, st
                    given ? "--hostname-override" : "the host's name (see --hostname-override)", f->name);
 }
 
-static void measure_identity(const struct utsname *u, struct node_facts *f)
+static void measure_identity(const struct utsname *u, struct node_facts *f, struct err *shortage)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(TEXT_BYTES);
     struct stat st;
-    f->machine_id = read_word("/etc/machine-id");
-    f->system_uuid = read_word("/sys/class/dmi/id/product_uuid");
+    f->machine_id = read_word("/etc/machine-id", shortage);
+    f->system_uuid = read_word("/sys/class/dmi/id/product_uuid", shortage);
     if (!f->machine_id)
-        f->machine_id = read_word("/var/lib/dbus/machine-id");
+        f->machine_id = read_word("/var/lib/dbus/machine-id", shortage);
     if (!f->system_uuid)
         f->system_uuid = xstrdup(f->machine_id);
     f->boot_id = clock_boot_id();
     f->kernel_version = xstrdup(u->release);
-    f->in_user_namespace = stat("/proc/self/ns/user", &st) == 0 && st.st_ino != INITIAL_USER_NAMESPACE;
+    if (stat("/proc/self/ns/user", &st) == 0)
+        f->in_user_namespace = st.st_ino != INITIAL_USER_NAMESPACE;
+    else if (errno_is_shortage(-errno))
+        (void)err_errno(shortage, errno, "stat /proc/self/ns/user");
     f->architecture = architecture_of(u->machine);
     if (f->architecture == u->machine) /* it must outlive u */
         f->architecture = "unknown";
@@ -127,16 +135,21 @@ int node_facts_measure(const struct config *config, const char *server, struct n
     f.memory_bytes = meminfo_bytes(buf_str(&meminfo), "MemTotal");
     f.swap_bytes = meminfo_bytes(buf_str(&meminfo), "SwapTotal");
     f.hugepages_bytes = meminfo_bytes(buf_str(&meminfo), "Hugetlb");
-    int64_t small = read_number("/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages");
-    int64_t large = read_number("/sys/kernel/mm/hugepages/hugepages-1048576kB/nr_hugepages");
+    struct err shortage = ERR_INIT;
+    int64_t small = read_number("/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages", &shortage);
+    int64_t large = read_number("/sys/kernel/mm/hugepages/hugepages-1048576kB/nr_hugepages", &shortage);
     f.hugepages_2mi_bytes = small < 0 ? -1 : small * 2 * (int64_t)MIB;
     f.hugepages_1gi_bytes = large < 0 ? -1 : large * (int64_t)GIB;
-    measure_identity(&u, &f);
+    measure_identity(&u, &f, &shortage);
     struct statvfs fs;
     if (statvfs(config->root_dir, &fs) < 0)
         return err_errno(err, errno, "--root-dir %s", config->root_dir);
     f.nodefs_bytes = (int64_t)(fs.f_blocks * fs.f_frsize);
-    f.pids = measure_most_pids();
+    f.pids = measure_most_pids(&shortage);
+    if (shortage.code) {
+        err_copy(err, &shortage);
+        return shortage.code;
+    }
     if (f.cpus < 1 || f.memory_bytes < 0)
         return err_set(err, -ENODATA, "cannot measure this machine: /proc/meminfo or the number of processors");
     *ret = f;
@@ -272,7 +285,7 @@ void node_usage_measure(const struct config *config, struct node_usage *ret)
     measure_fs(config->state_dir, &ret->imagefs_available_bytes, &ret->imagefs_bytes, &ret->imagefs_inodes_free,
                &ret->imagefs_inodes);
     int64_t used = loadavg_tasks(buf_str(&loadavg));
-    ret->pids = measure_most_pids();
+    ret->pids = measure_most_pids(NULL);
     ret->dedicated_imagefs = node_has_dedicated_imagefs(config);
     ret->waiting_percent = measure_pressure(config->cgroup_root);
     ret->pids_available = ret->pids < 0 || used < 0 ? -1 : ret->pids > used ? ret->pids - used : 0;

@@ -234,6 +234,7 @@ struct scan {
     size_t len, cap;
     char **folders;
     unsigned depth;
+    bool unwatched; /* Changes of some directory are not noticed, so the scan is repeated. */
 };
 
 static int scan_folder(struct scan *s, const char *dir, struct err *err);
@@ -271,7 +272,9 @@ static int scan_folder(struct scan *s, const char *dir, struct err *err)
     s->depth++;
     strv_push(&s->folders, dir);
     /* Before it is read, so that no change is missed. */
-    (void)inotify_add_watch(s->all->inotify_fd, dir, IN_CREATE | IN_DELETE | IN_MOVED_TO | IN_MOVED_FROM | IN_ONLYDIR);
+    if (inotify_add_watch(s->all->inotify_fd, dir, IN_CREATE | IN_DELETE | IN_MOVED_TO | IN_MOVED_FROM | IN_ONLYDIR) <
+        0)
+        s->unwatched = s->unwatched || errno != ENOENT;
     int r = path_each(dir, scan_entry, s, err);
     s->depth--;
     s->dir = outer;
@@ -341,7 +344,7 @@ static void plugins_on_scan(void *user, const struct err *err)
     strv_free(s->folders);
     if (TAKE(all->again, false))
         loop_timer_start(&all->settle, SETTLE_MS);
-    else if (err && errno_is_transient(err->code))
+    else if (s->unwatched || (err && errno_is_transient(err->code)))
         loop_timer_start(&all->settle, SCAN_RETRY_MS);
 }
 

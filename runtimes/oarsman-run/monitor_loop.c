@@ -117,7 +117,7 @@ static void accept_client(struct monitor *v)
 /* ---- the container's output ---- */
 
 /* Notifies the agent of the first output that was lost. A notification that fails is retried with the next output. */
-static void report_log_error(struct monitor *v)
+static void write_log_error_file(struct monitor *v)
 {
     if (!v->log.error || v->log_error_reported)
         return;
@@ -151,7 +151,7 @@ static size_t read_stream(struct monitor *v, int stream)
     if (n > 0) {
         packet[0] = stream == STREAM_OUT ? RT_PACKET_STDOUT : RT_PACKET_STDERR;
         run_log_write(&v->log, log_stream, packet + 1, (size_t)n);
-        report_log_error(v);
+        write_log_error_file(v);
         send_to_clients(v, packet, (size_t)n + 1);
         return (size_t)n;
     }
@@ -356,7 +356,7 @@ static void drain_output(struct monitor *v)
             total += n;
     run_log_flush(&v->log, RUN_LOG_STDOUT);
     run_log_flush(&v->log, RUN_LOG_STDERR);
-    report_log_error(v);
+    write_log_error_file(v);
 }
 
 static bool was_oom_killed(const struct monitor *v)

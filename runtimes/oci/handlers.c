@@ -22,6 +22,7 @@
 #include "base/presence.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "bundle/precreate.h"
 #include "sandbox/run_dir.h"
 
@@ -199,18 +200,19 @@ static int add_launcher(struct oci *oci, const struct rt_oci_config *config, str
 /* ---- handlers ---- */
 
 /* On Linux 6.3 a tmpfs, which holds a pod's secrets, can be idmapped. Earlier kernels support only disks. */
-static bool can_idmap_tmpfs(void)
+static int try_idmapped_tmpfs(void)
 {
     AUTO(close) int users_fd = -1;
     AUTO(close) int context_fd = fsopen("tmpfs", FSOPEN_CLOEXEC);
-    AUTO(close) int mount_fd = -1;
 
-    if (context_fd < 0 || proc_user_ns(65536, 65536, &users_fd, NULL) < 0 ||
-        fsconfig(context_fd, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
-        return false;
-    mount_fd = fsmount(context_fd, FSMOUNT_CLOEXEC, 0);
+    if (context_fd < 0 || fsconfig(context_fd, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
+        return -errno;
+    struct err err = ERR_INIT;
+    if (proc_user_ns(65536, 65536, &users_fd, &err) < 0)
+        return err.code == -ENOSPC ? -ENOTSUP : err.code; /* ENOSPC: user.max_user_namespaces is 0 */
+    AUTO(close) int mount_fd = fsmount(context_fd, FSMOUNT_CLOEXEC, 0);
     struct mount_attr attr = { .attr_set = MOUNT_ATTR_IDMAP, .userns_fd = (uint64_t)users_fd };
-    return mount_fd >= 0 && mount_setattr(mount_fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) == 0;
+    return mount_fd < 0 || mount_setattr(mount_fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0 ? -errno : 0;
 }
 
 /* The first handler of a name wins. */
@@ -225,9 +227,9 @@ static void add_handler(struct oci *oci, const char *name, struct rt_handler fea
 }
 
 /* The first handler after "" is the one that the Node reports as its engine. */
-static void add_handlers(struct oci *oci, const char *const *wasm_handlers)
+static void add_handlers(struct oci *oci, const char *const *wasm_handlers, bool user_namespaces)
 {
-    const struct rt_handler all = { .recursive_readonly_mounts = true, .user_namespaces = can_idmap_tmpfs() };
+    const struct rt_handler all = { .recursive_readonly_mounts = true, .user_namespaces = user_namespaces };
     const struct rt_handler wasm = { .recursive_readonly_mounts = true, .wasm = true }, none = { .wasm = false };
     const struct oci_target by_default = { RT_HANDLER_DEFAULT, oci->node_runtime };
     const struct oci_target launcher = { RT_HANDLER_LAUNCHER, oci->node_runtime };
@@ -272,7 +274,10 @@ int handlers_init(struct oci *oci, const struct rt_oci_config *config, struct er
     if (add_launcher(oci, config, err) < 0)
         return err->code;
     add_runtimes(oci, config);
-    add_handlers(oci, config->other ? config->other_handlers : NULL);
+    const int idmapped = try_idmapped_tmpfs();
+    if (errno_is_transient(idmapped))
+        return err_errno(err, -idmapped, "check for idmapped mounts");
+    add_handlers(oci, config->other ? config->other_handlers : NULL, idmapped == 0);
     return 0;
 }
 

@@ -12,7 +12,7 @@ static inline bool errno_is_shortage(int code)
            code == -ENOBUFS;
 }
 
-/* A retry may succeed. Use this only for codes from system calls, because -EIO is also the code of unspecific errors. */
+/* A retry may succeed. Use this only for codes from system calls, because unspecific errors also use -EIO. */
 static inline bool errno_is_transient(int code)
 {
     return errno_is_shortage(code) || code == -EIO;

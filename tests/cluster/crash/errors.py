@@ -20,7 +20,7 @@ SLOTS, SITE, ARMED_OFFSET = 1 << 15, struct.Struct("QII5I28s"), 8
 ERRORS = (errno.ENOSPC, errno.EMFILE, errno.ENOMEM, errno.EIO)  # in the order of the CAN_* bits
 INJECTED = re.compile(r"^injected (\d+) (\d+)$", re.MULTILINE)
 STARTED = re.compile(r"started.* version=")
-STEP_S, SETTLE_S, POLL_S = 150, 20, 0.25
+STEP_S, SETTLE_S, PULL_S, POLL_S = 150, 20, 3, 0.25
 ADOPTION_S = 1.5  # A wrong conclusion about an adopted container has this long to reach the API.
 BROKEN_MAX, LOG_LINES = 5, 200
 
@@ -119,22 +119,22 @@ class Sweep:
         return {pod["metadata"]["name"]: pod for pod in self.api.must("GET", PODS)["items"]}
 
     def pull(self):
-        """A pod whose pull has failed is replaced, because its back-off would take minutes."""
-        name = None
+        """A pod that takes long is replaced, because the back-off of a failed pull would take minutes."""
+        name, created = None, 0.0
 
         def pulled():
-            nonlocal name
+            nonlocal name, created
             status = self.api.must("GET", f"{PODS}/{name}")["status"] if name else {}
             if status.get("phase") == "Failed":
                 raise node.Broken(f"pod {name} has failed: {status}")
-            if name and (status["phase"] == "Succeeded" or re.search("ErrImagePull|ImagePullBackOff", str(status))):
+            if name and (status["phase"] == "Succeeded" or time.monotonic() > created + PULL_S):
                 self.api.must("DELETE", f"{PODS}/{name}")
                 name = None
             if status.get("phase") == "Succeeded":
                 return True
             if not name:
                 self.pods += 1
-                name = f"pull-{self.pods}"
+                name, created = f"pull-{self.pods}", time.monotonic()
                 self.api.must("POST", PODS, {"metadata": {"name": name}, "spec": {
                     "nodeName": "n1", "restartPolicy": "Never", "hostNetwork": True,
                     "automountServiceAccountToken": False, "tolerations": [{"operator": "Exists"}],

@@ -62,8 +62,6 @@ static unsigned by_number(long number)
         return OPENS;
     case SYS_pidfd_open:
         return NEW_FD;
-    case SYS_pidfd_send_signal:
-        return ALLOCATES;
     default:
         return 0;
     }
