@@ -395,10 +395,11 @@ static void tell_saved(struct answer *a)
     a->done(a->user, a->err.code ? &a->err : NULL);
 }
 
-static struct answer *save(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
-                           pod_done_fn done, void *user)
+static void save(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json, bool synced,
+                 pod_done_fn done, void *user)
 {
-    struct answer *a = answer_new(world_of_store(s), CALL_SAVE, 10, done, user);
+    struct answer *a = answer_new(world_of_store(s), CALL_SAVE, synced ? 100 : 10, done, user);
+    a->synced = synced;
     a->effect = apply_save;
     a->tell = tell_saved;
     oracle_save_begins(a->world->oracle, uid);
@@ -406,20 +407,19 @@ static struct answer *save(struct pod_store *s, const char *uid, const char *pod
     a->uid = xstrdup(uid);
     a->text = xstrdup(record_json);
     a->more = xstrdup(pod_json);
-    return a;
 }
 
 void pod_store_save(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
                     pod_done_fn done, void *user)
 {
-    (void)save(s, uid, pod_json, record_json, done, user);
+    save(s, uid, pod_json, record_json, false, done, user);
 }
 
 void pod_store_save_synced(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
                            pod_done_fn done, void *user)
 {
     world_of_store(s)->syncs++;
-    save(s, uid, pod_json, record_json, done, user)->synced = true;
+    save(s, uid, pod_json, record_json, true, done, user);
 }
 
 void pod_store_remove(struct pod_store *s, const char *uid)
