@@ -335,6 +335,20 @@ FACT(a_killed_agent_comes_back_without_changing_anything)
     assert_true(world_pod(&world, uid)->reports <= reports + 1);
 }
 
+FACT(a_restarted_agent_deletes_a_pod_whose_final_status_is_reported)
+{
+    const char *uid = story_pod("web", "server:1", "Always");
+    sim_run_for(world.loop, 5000);
+    world.fails[CALL_DELETE] = FAULT_FAIL;
+    world_delete(&world, uid, 30);
+    sim_run_for(world.loop, 60 * 1000);
+    world_kill_agent(&world);
+    world.fails[CALL_DELETE] = FAULT_NONE;
+    world_start_agent(&world);
+    sim_run_for(world.loop, 1000);
+    assert_true(world_pod(&world, uid)->gone);
+}
+
 FACT(an_end_while_the_agent_was_away_has_its_true_code)
 {
     rt_fake_script(world.fake, "later:1",

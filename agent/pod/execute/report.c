@@ -164,7 +164,9 @@ static bool take_final_status(struct pod_worker *w, const struct pod_observed *s
     report_done(&w->sent);
     report_done(&w->server);
     loop_timer_stop(&w->doubt);
-    w->record->live.status_delivered = true;
+    /* The plan of this pass did not know it yet, and the deletion of the object waits for it. */
+    if (!TAKE(w->record->live.status_delivered, true) && worker_pod(w)->metadata.deletion_timestamp.has)
+        worker_dirty(w);
     return true;
 }
 
