@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/transient.h"
 #include "base/worker.h"
 #include "loop_impl.h"
 
@@ -181,6 +182,7 @@ static void loop_timers_free(struct loop *loop)
 struct fd_impl {
     struct loop_fd *owner; /* NULL: stopped */
     int events;            /* wanted; 0: paused, not in the epoll set */
+    int postponed;         /* events that are to be watched as soon as a shortage has passed */
     struct list node;
 };
 
@@ -279,22 +281,41 @@ static void loop_fds_free(struct loop *loop)
         (void)close(loop->epoll_fd);
 }
 
+enum { FDS_RETRY_MS = 100 };
+
 /* The epoll set follows impl->events; armed sources keep the loop alive. */
 static int loop_fd_set_events(struct loop *loop, struct fd_impl *impl, int fd, int events)
 {
     struct epoll_event event = { .events = to_epoll(events), .data = { .ptr = impl } };
     int op = !impl->events ? EPOLL_CTL_ADD : events ? EPOLL_CTL_MOD : EPOLL_CTL_DEL;
 
+    impl->postponed = 0;
     if (!impl->events && !events)
         return 0;
-    if (epoll_ctl(loop->epoll_fd, op, fd, &event) < 0 && op != EPOLL_CTL_DEL)
-        return -errno;
+    if (epoll_ctl(loop->epoll_fd, op, fd, &event) < 0 && op != EPOLL_CTL_DEL) {
+        if (!errno_is_shortage(-errno))
+            return -errno;
+        impl->postponed = events;
+        if (!loop_timer_running(&loop->fds_retry))
+            loop_timer_start(&loop->fds_retry, FDS_RETRY_MS);
+        return 0;
+    }
     if (op == EPOLL_CTL_ADD && loop->fds_armed++ == 0)
         uv_ref((uv_handle_t *)&loop->epoll);
     if (op == EPOLL_CTL_DEL && --loop->fds_armed == 0)
         uv_unref((uv_handle_t *)&loop->epoll);
     impl->events = events;
     return 0;
+}
+
+static void loop_fds_on_retry(struct loop_timer *t)
+{
+    struct fd_impl *impl;
+
+    list_each(impl, &t->loop->fds, struct fd_impl, node) {
+        if (impl->postponed)
+            (void)loop_fd_set_events(t->loop, impl, impl->owner->fd, impl->postponed);
+    }
 }
 
 static struct fd_impl *loop_fd_acquire(struct loop *loop)
@@ -505,6 +526,7 @@ int loop_new(struct loop **ret_loop, struct err *err)
     for (size_t i = 0; i < ARRAY_LEN(lists); i++)
         list_init(lists[i]);
     loop->epoll_fd = -1;
+    loop_timer_init(&loop->fds_retry, loop, "loop", loop_fds_on_retry);
     loop->stats.wall.source = loop->stats.cpu.source = "";
     r = uv_loop_init(&loop->uv);
     if (r < 0) {

@@ -34,6 +34,7 @@ struct loop {
     size_t fds_armed;
     bool in_fds; /* a batch of events is being delivered: impls may be named in it */
     struct list fds, fds_free, fds_stopped;
+    struct loop_timer fds_retry;
 
     uv_idle_t defer_idle; /* active while defers are due: the loop does not sleep */
     uv_check_t defer_check;

@@ -60,7 +60,7 @@ struct loop_fd {
     int fd;
 };
 void loop_fd_init(struct loop_fd *f, struct loop *loop, const char *name, loop_fd_fn fn);
-/* Again: changes the events; no events: a pause. Returns 0 or -errno. */
+/* Again: changes the events; no events: a pause. Returns 0 or -errno. A shortage is no error: the loop retries. */
 int loop_fd_start(struct loop_fd *f, int fd, int events);
 void loop_fd_stop(struct loop_fd *f);
 

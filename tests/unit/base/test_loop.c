@@ -4,7 +4,9 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <time.h>
 
 #include "base/clock.h"
@@ -312,6 +314,31 @@ FACT(a_descriptor_that_cannot_be_watched_is_an_error_of_the_start)
     assert_int_equal(loop_fd_start(&f, file, LOOP_READ), -EPERM);
     assert_int_equal(loop_fd_start(&f, -1, LOOP_READ), -EBADF);
     assert_false(loop_once(loop, 0));
+}
+
+static int epoll_failures;
+
+/* Replaces the function of the C library. */
+int epoll_ctl(int epfd, int op, int fd, struct epoll_event *event)
+{
+    if (epoll_failures > 0 && fd == fds[0]) {
+        epoll_failures--;
+        errno = ENOSPC;
+        return -1;
+    }
+    return (int)syscall(SYS_epoll_ctl, epfd, op, fd, event);
+}
+
+FACT(a_descriptor_is_watched_as_soon_as_a_shortage_has_passed)
+{
+    struct loop_fd f;
+    seen_events = seen_calls = 0;
+    epoll_failures = 2;
+    loop_fd_init(&f, loop, "f", on_events);
+    assert_int_equal(loop_fd_start(&f, fds[0], LOOP_READ), 0);
+    loop_run(loop);
+    assert_int_equal(epoll_failures, 0);
+    assert_int_equal(seen_events, LOOP_READ);
 }
 
 static struct loop_defer deferred, chained;
