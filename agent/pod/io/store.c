@@ -47,6 +47,7 @@ struct pod_store {
     struct map queues;    /* UID → struct list of struct store_work. The first is running. No queue is empty. */
     struct map unsynced;  /* The keys are the directories that were written since the last sync. */
     struct map unremoved; /* The keys are the UIDs whose removal has failed. It is retried at the next sync. */
+    struct map unwritten; /* UID → text of an objects.json whose write has failed. It is retried likewise. */
     bool syncing;
     struct loop_timer sync;
 };
@@ -176,7 +177,7 @@ static void store_on_done(void *request, const struct err *err)
 {
     const struct store_work *w = request;
     store_start_first(w->store, w->uid);
-    if (err && !w->done)
+    if (err && !w->done && !(w->run == run_keep_refs && map_get(&w->store->unwritten, w->uid)))
         log_error("record",
                   w->run == run_removal       ? "record cannot be removed"
                   : w->run == run_remove_refs ? "a finished pod's objects cannot be removed"
@@ -184,6 +185,10 @@ static void store_on_done(void *request, const struct err *err)
                   "uid=%s error=" LOG_Q, w->uid, LOG_QUOTE(err->msg));
     if (err && w->run == run_removal && errno_is_transient(err->code) && !map_get(&w->store->queues, w->uid))
         (void)map_put(&w->store->unremoved, w->uid, w->store);
+    if (w->run == run_keep_refs || w->run == run_remove_refs || w->run == run_removal)
+        free(map_remove(&w->store->unwritten, w->uid));
+    if (err && w->run == run_keep_refs && errno_is_transient(err->code))
+        (void)map_put(&w->store->unwritten, w->uid, xstrdup(w->refs));
     if (w->run != run_read_refs && (err || w->run != run_removal))
         remember_unsynced(w->store, w->folder);
     if (w->done)
@@ -273,7 +278,7 @@ static void store_on_synced(void *request, const struct err *err)
         remember_unsynced(s, directory);
     map_done(&w->directories);
     s->syncing = false;
-    if (map_len(&s->unsynced) && !loop_timer_running(&s->sync))
+    if ((map_len(&s->unsynced) || map_len(&s->unwritten)) && !loop_timer_running(&s->sync))
         loop_timer_start(&s->sync, SYNC_DELAY_MS);
 }
 
@@ -287,6 +292,10 @@ static void store_on_sync(struct loop_timer *t)
     for (size_t i = 0; map_next(&unremoved, &i, &uid, NULL);)
         pod_store_remove(s, uid);
     map_done(&unremoved);
+    void *text;
+    for (size_t i = 0; map_next(&s->unwritten, &i, &uid, &text);)
+        if (!map_get(&s->queues, uid)) /* Otherwise a newer text may be on its way. */
+            pod_store_keep_refs(s, uid, text);
     struct store_work *w = work_new(sizeof(*w));
     w->store = s;
     w->directories = TAKE(s->unsynced, (struct map)MAP_INIT);
@@ -373,6 +382,10 @@ struct pod_store *pod_store_free(struct pod_store *s)
     loop_timer_stop(&s->sync);
     map_done(&s->unsynced);
     map_done(&s->unremoved);
+    void *text;
+    for (size_t i = 0; map_next(&s->unwritten, &i, NULL, &text);)
+        free(text);
+    map_done(&s->unwritten);
     map_done(&s->queues);
     free(s->dir);
     free(s);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "io_private.h"
 
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include "base/file.h"
@@ -8,6 +9,7 @@
 #include "base/str.h"
 #include "base/worker.h"
 #include "fact.h"
+#include "io/store.h"
 #include "operations.h"
 
 static struct loop *loop;
@@ -115,6 +117,20 @@ FACT(a_removal_comes_after_the_save_that_was_under_way)
     assert_int_equal(l.count, 0);
     pod_store_remove(store, "u1"); /* nothing there: fine */
     settle();
+}
+
+FACT(referenced_objects_are_written_after_a_shortage)
+{
+    struct rlimit usual;
+    assert_int_equal(path_mkdirs(fact_path("pods/u1"), 0700, NULL), 0);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, usual.rlim_max }), 0);
+    pod_store_keep_refs(store, "u1", "{}");
+    worker_drain(loop);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(access(fact_path("pods/u1/objects.json"), F_OK), -1);
+    loop_run(loop);
+    assert_int_equal(access(fact_path("pods/u1/objects.json"), F_OK), 0);
 }
 
 FACT(an_empty_folder_is_a_pod_of_which_nothing_is_known)
