@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "tar.h"
 
 #define LINKS_MAX    40          /* as the kernel */
@@ -215,12 +216,19 @@ enum tree_kind tree_kind_at(int dir_fd, const char *name)
     return fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0 ? TREE_NONE : tree_kind_of(&st);
 }
 
+/* A lookup that fails for a transient reason may cost the layer a whiteout, so tree_finish() rejects the layer. */
+static void tree_note_failed_lookup(struct tree *t)
+{
+    if (errno_is_transient(-errno))
+        t->lookup_errno = errno;
+}
+
 /*
  * A layer whose own part of the path ends early hides those under it (ENOTDIR: a file or a whiteout
  * stands there). That a directory is opaque cannot be seen without CAP_SYS_ADMIN; what is lost is
  * that a directory implied below one takes its attributes from a hidden namesake.
  */
-enum tree_kind tree_kind_below(const struct tree *t, const char *dir, const char *name, int *ret_fd)
+enum tree_kind tree_kind_below(struct tree *t, const char *dir, const char *name, int *ret_fd)
 {
     char path[LIMIT_PATH_BYTES];
     int len = snprintf(path, sizeof(path), "%s%s%s", dir, dir[0] ? "/" : "", name);
@@ -231,7 +239,11 @@ enum tree_kind tree_kind_below(const struct tree *t, const char *dir, const char
         AUTO(close) int fd = tree_open_beneath(t->parent_fds[i], path, O_PATH | O_NOFOLLOW);
         if (fd < 0 && errno == ENOENT)
             continue;
-        if (fd < 0 || fstat(fd, &st) < 0 || tree_kind_of(&st) == TREE_WHITEOUT)
+        if (fd < 0 || fstat(fd, &st) < 0) {
+            tree_note_failed_lookup(t);
+            return TREE_NONE;
+        }
+        if (tree_kind_of(&st) == TREE_WHITEOUT)
             return TREE_NONE;
         if (ret_fd)
             *ret_fd = TAKE_FD(fd);
@@ -508,6 +520,8 @@ static int drop_whiteouts(int dir_fd, const char *name, struct err *err)
 int tree_finish(struct tree *t, struct err *err)
 {
     int rc = 0;
+    if (t->lookup_errno)
+        return err_errno(err, t->lookup_errno, "look up a name in the lower layers");
     for (size_t at = 0; at < t->opaque.len; at += strlen(t->opaque.data + at) + 1) {
         AUTO(close) int fd = tree_open_dir(t, t->opaque.data + at, O_PATH);
         /* What is opaque hides all below: whiteouts in it would show. Replaced by something else: fine. */

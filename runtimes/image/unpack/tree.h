@@ -35,6 +35,7 @@ struct tree {
     int cached_fd;                      /* -1: none */
     bool cached_by_own_link;
     bool cached_stale;
+    int lookup_errno;  /* of a lookup in the lower layers whose answer is unknown */
     struct buf opaque; /* NUL-ended paths */
     struct buf dirs;   /* struct tree_dir and its NUL-ended path, for mtimes */
 };
@@ -67,7 +68,7 @@ enum tree_kind { TREE_NONE, TREE_DIR, TREE_LINK, TREE_WHITEOUT, TREE_OTHER };
 enum tree_kind tree_kind_at(int dir_fd, const char *name); /* in this layer */
 /* What the layers below show at this place. ret_fd (may be NULL): O_PATH, when not TREE_NONE,
  * caller closes. */
-enum tree_kind tree_kind_below(const struct tree *t, const char *dir, const char *name, int *ret_fd);
+enum tree_kind tree_kind_below(struct tree *t, const char *dir, const char *name, int *ret_fd);
 
 /* Removes what is there, a directory with all that is in it. */
 int tree_remove(struct tree *t, const struct place *p, struct err *err);

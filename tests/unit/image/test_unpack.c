@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include "digest.h"
@@ -140,6 +141,22 @@ FACT(whiteouts_become_devices_and_opaque_is_reported)
     assert_false(has("2/b/y")); /* hidden by the opaque directory: a device would show */
     assert_true(holds("2/b/z", "2"));
     assert_false(has("2/never"));
+}
+
+FACT(a_layer_is_rejected_if_a_shortage_has_cost_it_a_whiteout)
+{
+    assert_int_equal(unpack("f x 1", "1"), 0);
+    AUTO(close) int below = openat(w->dir_fd, "1", O_PATH | O_CLOEXEC), root = openat(w->dir_fd, "2", O_CLOEXEC);
+    struct rlimit usual;
+    struct tree t;
+
+    tree_init(&t, root, &below, 1);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, usual.rlim_max }), 0);
+    (void)tree_whiteout(&t, &(struct place){ .dir_fd = root, .name = "x" }, &w->err);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(tree_finish(&t, &w->err), -EMFILE);
+    tree_done(&t);
 }
 
 FACT(a_whiteout_behind_a_new_link_removes_nothing_elsewhere)
