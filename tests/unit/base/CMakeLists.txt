@@ -5,6 +5,7 @@ endforeach()
 foreach(stem clock clock_replaced file local_addresses log loop path proc work worker)
   oarsman_unit_test(test_${stem} LINK base_io)
 endforeach()
+oarsman_unit_test(test_state_file LINK base_state_file)
 
 # The crash points are off in ordinary builds: this test brings its own effect.c, with them on.
 oarsman_unit_test(test_effect SOURCES ../../../base/src/effect.c LINK base_io)
