@@ -17,7 +17,8 @@
 #include "base/str.h"
 #include "cgroup/cgroup.h"
 
-#define CGROUPS "/sys/fs/cgroup"
+#define CGROUPS   "/sys/fs/cgroup"
+#define UNIT_FILE "/run/systemd/system/" DELEGATION_UNIT
 
 enum { SYSTEMD_MS = 30000, SHARES_PER_CPU = 1024 };
 
@@ -38,7 +39,7 @@ static int ask_systemd(const char *const *argv, struct buf *out, struct err *err
     return 0;
 }
 
-static int unit_group(char **ret_group, struct err *err)
+int delegation_find(char **ret_group, struct err *err)
 {
     static const char *const show[] = {
         "systemctl", "show", "--property=ControlGroup", "--value", DELEGATION_UNIT, NULL
@@ -50,20 +51,54 @@ static int unit_group(char **ret_group, struct err *err)
     return r;
 }
 
-/* Only a group without processes of its own passes controllers on: the unit's process goes one level down. */
-static int clear_group(const char *group, struct err *err)
-{
-    AUTO(free) char *from = xasprintf(CGROUPS "%s/cgroup.procs", group), *to = xasprintf(CGROUPS "%s/unit", group);
-    AUTO(free) char *to_procs = xasprintf("%s/cgroup.procs", to);
-    AUTO(buf_done) struct buf pids = BUF_INIT(KIB);
+/*
+ * systemd starts a unit's main process in the unit's own cgroup. On cgroup v2 that fails once the cgroup passes
+ * controllers on to the pods, so such a unit could never be started again. This unit therefore has no main process.
+ * ExecStartPost and ExecStop run in the child cgroup ".control", and the unit is active while its cgroup has any
+ * process. The "sleep" keeps systemd from removing the cgroups of a node without pods.
+ */
+#define IN_UNIT_CGROUP "/bin/sh -c 'cd \"" CGROUPS "$$(sed -n s/^0:://p /proc/self/cgroup)/..\" || exit; "
+#define UNIT_TEXT                                                                                                   \
+    "[Unit]\n"                                                                                                      \
+    "Description=cgroups of Kubernetes pods\n"                                                                      \
+    "DefaultDependencies=no\n" /* The agent ends the pods at a shutdown. */                                         \
+    "[Service]\n"                                                                                                   \
+    "Type=oneshot\n"                                                                                                \
+    "RemainAfterExit=yes\n"                                                                                         \
+    "ExecStartPost=" IN_UNIT_CGROUP "mkdir -p unit; sleep infinity & echo $$! >unit/cgroup.procs'\n"                \
+    "ExecStop=-" IN_UNIT_CGROUP "while read pid <unit/cgroup.procs; do kill $$pid; sleep 0.05; done 2>/dev/null'\n" \
+    "Delegate=yes\n"                                                                                                \
+    "KillMode=process\n"                                                                                            \
+    "TasksMax=infinity\n"                                                                                           \
+    "Slice=%s\n"                                                                                                    \
+    "CPUWeight=%" PRIu64 "\n"
 
-    if (path_mkdirs(to, 0755, err) < 0 || file_read(AT_FDCWD, from, &pids, err) < 0)
+/* The unit is not transient, because systemd forgets a transient unit when it is stopped. */
+static int start_unit(const char *slice, struct err *err)
+{
+    static const char *const reset[] = { "systemctl", "reset-failed", DELEGATION_UNIT, NULL };
+    static const char *const restart[] = { "systemctl", "restart", DELEGATION_UNIT, NULL };
+    /* The pods' share beside the system's is the machine's, as for a kubelet's kubepods. */
+    const uint64_t shares = (uint64_t)sysconf(_SC_NPROCESSORS_ONLN) * SHARES_PER_CPU;
+    AUTO(free) char *text = xasprintf(UNIT_TEXT, slice, rt_cgroup_weight(shares, RT_CGROUP_WEIGHTS_LINEAR));
+    struct err ignored = ERR_INIT;
+
+    if (file_write_atomic(AT_FDCWD, UNIT_FILE, text, strlen(text), 0644, 0, err) < 0)
         return err->code;
-    AUTO(strv_free) char **each = strv_split(buf_str(&pids), '\n');
-    for (char **pid = each; *pid; pid++)
-        if (**pid && file_write_value(AT_FDCWD, to_procs, *pid, err) < 0)
-            return err->code;
-    return 0;
+    (void)ask_systemd(reset, NULL, &ignored); /* This unloads the failed transient unit of an earlier release. */
+    return ask_systemd(restart, NULL, err);
+}
+
+static int ensure_unit(const char *slice, char **ret_group, struct err *err)
+{
+    if (delegation_find(ret_group, err) < 0)
+        return err->code;
+    if (!str_empty(*ret_group))
+        return 0;
+    free(TAKE_PTR(*ret_group));
+    if (start_unit(slice, err) < 0 || delegation_find(ret_group, err) < 0)
+        return err->code;
+    return str_empty(*ret_group) ? err_set(err, -EIO, "cgroupDriver: systemd: " DELEGATION_UNIT " has no cgroup") : 0;
 }
 
 /* "/kubelet" is the slice kubelet.slice, and "/a/b" is a-b.slice, as a kubelet reads cgroupRoot. */
@@ -79,42 +114,26 @@ static char *slice_of(const char *cgroup_root)
 
 int delegation_take(const char *cgroup_root, char **ret_group, struct err *err)
 {
-    static const char unit[] = "--unit=" DELEGATION_UNIT;
     AUTO(free) char *slice = slice_of(cgroup_root);
-    AUTO(free) char *in_slice = xasprintf("--slice=%s", slice);
-    /* The pods' share beside the system's is the machine's, as for a kubelet's kubepods. */
-    AUTO(free)
-    char *weight =
-        xasprintf("--property=CPUWeight=%" PRIu64,
-                  rt_cgroup_weight((uint64_t)sysconf(_SC_NPROCESSORS_ONLN) * SHARES_PER_CPU, RT_CGROUP_WEIGHTS_LINEAR));
-    const char *const run[] = { "systemd-run",
-                                "--quiet",
-                                unit,
-                                "--description=Control groups of Kubernetes pods",
-                                in_slice,
-                                "--property=Delegate=yes",
-                                "--property=KillMode=process",
-                                "--property=DefaultDependencies=no", /* the agent ends pods at a shutdown */
-                                "--property=TasksMax=infinity",
-                                weight,
-                                "sleep", /* a unit without a process has no group */
-                                "infinity",
-                                NULL };
 
-    if (unit_group(ret_group, err) < 0)
-        return err->code;
-    if (str_empty(*ret_group)) {
-        free(TAKE_PTR(*ret_group));
-        if (ask_systemd(run, NULL, err) < 0 || unit_group(ret_group, err) < 0)
-            return err->code;
-    }
-    return str_empty(*ret_group) ? err_set(err, -EIO, "cgroupDriver: systemd: " DELEGATION_UNIT " has no control group")
-                                 : clear_group(*ret_group, err);
+    return ensure_unit(slice, ret_group, err);
+}
+
+int delegation_renew(const char *group, struct err *err)
+{
+    AUTO(strv_free) char **levels = strv_split(group, '/'); /* "", the slices, and the unit */
+    AUTO(free) char *found = NULL;
+    const size_t len = strv_len(levels);
+
+    return ensure_unit(len > 2 ? levels[len - 2] : "-.slice", &found, err);
 }
 
 int delegation_give_back(struct err *err)
 {
     static const char *const stop[] = { "systemctl", "stop", DELEGATION_UNIT, NULL };
+    const int r = ask_systemd(stop, NULL, err);
 
-    return ask_systemd(stop, NULL, err);
+    if (r == 0)
+        (void)unlink(UNIT_FILE);
+    return r;
 }
