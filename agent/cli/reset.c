@@ -20,12 +20,14 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/presence.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "command.h"
 #include "host/host.h"
 #include "host/place.h"
 #include "io/runner.h"
 #include "join.h"
+#include "leftovers/leftovers.h"
 #include "refs/refs.h"
 
 #define DEFAULT_STATE_DIR "/var/lib/oarsman"
@@ -54,6 +56,7 @@ struct clear {
     struct host *host;
     struct refs_static *refs;
     struct runner *runner;
+    struct leftovers *leftovers;
     size_t left, ended; /* pods, at the last check */
     char **failures;    /* a line for each thing that stays */
 };
@@ -98,7 +101,7 @@ static void clear_on_check(struct loop_timer *t)
     }
     c->left = left;
     clear_evict_all(c); /* also those that the runtime alone knows, which come later */
-    if (left)
+    if (left || leftovers_busy(c->leftovers))
         loop_timer_start(&c->check, CHECK_MS);
     else
         loop_stop(c->loop);
@@ -109,6 +112,10 @@ static void clear_on_patience(struct loop_timer *t)
     struct clear *c = container_of(t, struct clear, patience);
     struct pod_view view;
 
+    if (leftovers_busy(c->leftovers)) { /* CNI plugins have their own deadline. */
+        loop_timer_start(t, PATIENCE_MS);
+        return;
+    }
     for (size_t i = 0; pods_next(c->runner->pods, &i, &view);) {
         AUTO(free) char *text = xasprintf("pod %s (%s) does not end", str_or(view.name, "without a name"), view.uid);
         clear_failed(c, text);
@@ -137,6 +144,11 @@ static int clear_begin(struct clear *c, const struct config *config, struct err 
     };
     if (runner_new(c->loop, &opts, &c->runner, err) < 0)
         return err->code;
+    const struct leftovers_opts leftovers = {
+        .config = config, .host = c->host, .pods = c->runner->pods, .spares_kubelet = true, .warn = warn
+    };
+    c->leftovers = leftovers_new(c->loop, &leftovers);
+    leftovers_sources_ready(c->leftovers);
     loop_timer_init(&c->check, c->loop, "clear", clear_on_check);
     loop_timer_init(&c->patience, c->loop, "patience", clear_on_patience);
     clear_evict_all(c); /* before they are found to be in no source, which would give them their grace */
@@ -163,6 +175,7 @@ static void clear_node(const struct config *config)
 {
     AUTO(free) char *certificates = config_cert_dir(config);
     AUTO(free) char *devices = xasprintf("%s/devices.json", config->state_dir);
+    AUTO(free) char *range = xasprintf("%s/pod-cidr", config->state_dir);
     static const char *const sockets[] = { "/device-plugins/kubelet.sock", "/pod-resources/kubelet.sock" };
     static const char *const shared[] = { "/pods",
                                           "/device-plugins",
@@ -175,7 +188,8 @@ static void clear_node(const struct config *config)
                                           "/plugins",
                                           "" };
 
-    (void)unlink(devices);
+    state_file_remove(devices);
+    state_file_remove(range);
     certificate_forget_self_signed(certificates);
     (void)path_each(LINKS_DIR, remove_dead_link, NULL, NULL);
     for (size_t i = 0; i < ARRAY_LEN(sockets); i++) {
@@ -204,6 +218,7 @@ static int clear_place(void *user, const struct host_place *place)
         loop_run(c.loop);
         loop_timer_stop(&c.check);
         loop_timer_stop(&c.patience);
+        leftovers_free(c.leftovers);
         pods_stop(c.runner->pods);
     }
     if (c.runner && pods_len(c.runner->pods) == 0)

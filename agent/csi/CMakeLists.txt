@@ -3,4 +3,4 @@ oarsman_component(agent_csi
   SOURCES csi_messages.c drivers.c migrated.c node_info.c places.c set_up.c size.c take_down.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base_io k8s_types agent_plugins agent_volume
-  LINK_PRIVATE agent_events base_grpc base_http k8s_client rt_digest)
+  LINK_PRIVATE agent_events base_grpc base_http k8s_client rt_digest base_state_file)

@@ -17,6 +17,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "csi_private.h"
@@ -141,13 +142,31 @@ static int search_directory(const char *dir, path_each_fn fn, struct search *s)
     return 0;
 }
 
+struct data_parsing {
+    struct arena *arena;
+    struct csi_data *data;
+};
+
+static int parse_volume_data(void *user, const char *text, size_t len, struct err *err)
+{
+    const struct data_parsing *parsing = user;
+
+    return json_decode(&csi_data_type, text, len, NULL, parsing->arena, parsing->data, err);
+}
+
+/* A damaged file stays in place, and the next setup of its volume rewrites it. A kubelet cannot remove the directory if
+ * it has another file. */
 static int load_data(const char *dir, struct arena *arena, struct csi_data *ret)
 {
-    AUTO(free) char *file = xasprintf("%s/" DATA_FILE, dir);
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CSI_DATA_BYTES);
-    int r = file_read(AT_FDCWD, file, &text, NULL);
+    AUTO(free) char *path = xasprintf("%s/" DATA_FILE, dir);
+    struct data_parsing parsing = { arena, ret };
+    const struct state_file file = { .path = path,
+                                     .max_bytes = LIMIT_CSI_DATA_BYTES,
+                                     .flags = STATE_FILE_READ_ONLY,
+                                     .parse = parse_volume_data,
+                                     .user = &parsing };
 
-    return r < 0 ? r : json_decode(&csi_data_type, text.data, text.len, NULL, arena, ret, NULL);
+    return state_file_load(&file, NULL);
 }
 
 static int add_found(const struct search *s, const char *name, const char *data_dir)
@@ -161,7 +180,7 @@ static int add_found(const struct search *s, const char *name, const char *data_
 
     if (errno_is_transient(r))
         return err_errno(s->err, -r, "read %s/" DATA_FILE, data_dir);
-    if (r < 0 || !found.data.driver || !found.data.volume_handle)
+    if (r != 0 || !found.data.driver || !found.data.volume_handle)
         return 0;
     list->items = xgrow(list->items, &list->cap, list->len + 1, sizeof(*list->items));
     list->items[list->len++] = found;

@@ -57,7 +57,7 @@ int daemon_read_certificates(struct daemon *d, struct err *err)
             return err->code;
     }
     if (str_empty(c->tls_cert_file))
-        return make_self_signed(d, &t->certificate, err);
+        return make_self_signed(d, &t->certificate, err) < 0 ? err->code : 0;
     t->cert_seen = file_stamp(c->tls_cert_file);
     t->key_seen = file_stamp(c->tls_private_key_file);
     return certificate_load(c->tls_cert_file, c->tls_private_key_file, &t->certificate, err);
@@ -96,11 +96,12 @@ static void check_self_signed(struct daemon *d)
 
     if (t->own_checked_ms && now_ms - t->own_checked_ms < CHECK_MS)
         return;
-    t->own_checked_ms = now_ms;
+    const bool first = !TAKE(t->own_checked_ms, now_ms);
     int r = make_self_signed(d, &fresh, &err);
-    if (r == 0 && str_eq(fresh.cert, t->certificate.cert))
+    /* While the disk is full, each check creates another pair. */
+    if (r == 0 ? str_eq(fresh.cert, t->certificate.cert) : r == CERTIFICATE_NOT_STORED && !first)
         return;
-    if (r == 0)
+    if (r >= 0)
         r = server_set_certificate(d->server, fresh.cert, fresh.key, &err);
     if (r < 0) {
         log_warn(mod, "the serving certificate cannot be renewed", "error=" LOG_Q, LOG_QUOTE(err.msg));
@@ -175,6 +176,8 @@ int daemon_bootstrap(struct daemon *d, struct err *err)
     struct k8s_access *access = NULL;
 
     pki_store_mend(path);
+    if (pki_store_check(path, err) < 0)
+        return err->code;
     if (str_empty(c->bootstrap_kubeconfig) || str_empty(c->kubeconfig) ||
         pki_is_bootstrapped(c->kubeconfig, d->facts.name))
         return 0;
@@ -252,6 +255,7 @@ static void renew_serving(struct daemon *d)
     AUTO(free) char *dir = config_cert_dir(d->config);
     AUTO(free) char *path = xasprintf("%s/kubelet-server-current.pem", dir);
 
+    (void)pki_store_check(path, NULL); /* Without the file, another certificate is requested. */
     pki_free(d->trust.serving);
     d->trust.serving = renew(d, PKI_SERVING, path, on_serving_certificate);
 }

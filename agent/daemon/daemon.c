@@ -21,6 +21,7 @@
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "daemon_private.h"
 #include "network/services.h"
@@ -102,13 +103,25 @@ static void use_range(struct daemon *d, const char *cidr)
         log_warn(mod, "spec.podCIDR cannot be written down", "error=" LOG_Q, LOG_QUOTE(err.msg));
 }
 
-static void recall_range(struct daemon *d)
+static int parse_range(void *user, const char *text, size_t len, struct err *err)
 {
-    AUTO(buf_done) struct buf cidr = BUF_INIT(RANGE_BYTES);
-    AUTO(free) char *path = daemon_range_path(d);
+    struct daemon *d = user;
 
-    if (file_read(AT_FDCWD, path, &cidr, NULL) == 0)
-        use_range(d, buf_str(&cidr));
+    if (strlen(text) != len)
+        return err_set(err, -EINVAL, "it is not text");
+    if (rt_sandboxes_set_cidr(host_runtime(d->host)->sandboxes, text, err) < 0)
+        return err->code;
+    d->range = xstrdup(text);
+    return 0;
+}
+
+static int recall_range(struct daemon *d, struct err *err)
+{
+    AUTO(free) char *path = daemon_range_path(d);
+    const struct state_file file = { .path = path, .max_bytes = RANGE_BYTES, .parse = parse_range, .user = d };
+
+    return str_eq(d->config->network_mode, "bridge") && str_empty(d->config->bridge_cidr) ? state_file_load(&file, err)
+                                                                                          : 0;
 }
 
 static void on_node_changed(void *user)
@@ -300,6 +313,7 @@ static int open_runner(struct daemon *d, struct err *err)
     if (runner_new(d->loop, &opts, &d->runner, err) < 0)
         return err->code;
     refs_api_keep(d->refs, d->runner->ports.store, d->config->keep_secrets);
+    daemon_collect_leftovers(d);
     return 0;
 }
 
@@ -392,7 +406,8 @@ static int daemon_start(struct daemon *d, struct err *err)
         log_warn(mod, "this node has no address yet", "reason=" LOG_Q, LOG_QUOTE(d->facts.no_ip));
         d->unmeasurable = true;
     }
-    recall_range(d);
+    if (recall_range(d, err) < 0)
+        return err->code;
     open_node(d);
     if (daemon_serve(d, err) < 0)
         return err->code;

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "base/loop.h"
 #include "base/proc.h"
+#include "base/state_file.h"
 #include "config/config.h"
 #include "credentials/credentials.h"
 #include "csi/csi.h"
@@ -80,6 +81,7 @@ struct daemon {
     bool reported_trusting; /* that pods can use each other's addresses */
     struct devices *devices;
     struct runner *runner;
+    struct leftovers *leftovers;
     struct node *node;
     struct csi *csi;
     struct plugin_handler plugin_handlers[3];
@@ -90,6 +92,7 @@ struct daemon {
     struct trust trust;
     struct webhook *webhook;
     struct server *server;
+    struct write_retry local_socket;
     struct daemon_memory memory;
     bool terminating;
     struct proc system_state; /* machine.c */
@@ -123,6 +126,8 @@ void daemon_check_certificates(void *user);
 void daemon_put_metrics(void *user, struct buf *out);
 int daemon_serve(struct daemon *d, struct err *err);
 void daemon_stop_serving(struct daemon *d);
+/* Starts to collect what an earlier boot has left. */
+void daemon_collect_leftovers(struct daemon *d);
 /* Starts to feed pods from the API server and from manifests. */
 void daemon_find_pods(struct daemon *d);
 void daemon_stop_finding_pods(struct daemon *d);

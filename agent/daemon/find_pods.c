@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "daemon_private.h"
+#include "leftovers/leftovers.h"
 
 static const char mod[] = "agent";
 
@@ -17,6 +18,24 @@ static void one_source_ready(struct daemon *d)
         return;
     pods_sources_ready(d->runner->pods);
     csi_pods_known(d->csi);
+    leftovers_sources_ready(d->leftovers);
+}
+
+static void on_leftover_failed(void *user, const char *text)
+{
+    (void)user;
+    log_warn(mod, "a leftover of an earlier boot cannot be removed, trying again", "error=" LOG_Q, LOG_QUOTE(text));
+}
+
+void daemon_collect_leftovers(struct daemon *d)
+{
+    const struct leftovers_opts opts = { .config = d->config,
+                                         .host = d->host,
+                                         .pods = d->runner->pods,
+                                         .links_dir = d->runner->settings.links_dir,
+                                         .warn = { .fn = on_leftover_failed } };
+
+    d->leftovers = leftovers_new(d->loop, &opts);
 }
 
 /* ---- the API server ---- */
@@ -138,6 +157,7 @@ void daemon_find_pods(struct daemon *d)
 void daemon_stop_finding_pods(struct daemon *d)
 {
     k8s_watch_stop(&d->pod_watch);
+    d->leftovers = leftovers_free(d->leftovers);
     if (d->runner)
         pods_on_gone(d->runner->pods, NULL, NULL);
     d->static_pods = static_pods_free(d->static_pods);

@@ -140,10 +140,17 @@ static bool is_healthy(void *user, const char **ret_why)
     return true;
 }
 
+static int open_local_socket(struct write_retry *retry, struct err *err)
+{
+    const struct daemon *d = container_of(retry, struct daemon, local_socket);
+    AUTO(free) char *path = xasprintf("%s/oarsman.sock", d->config->run_dir);
+
+    return server_listen_local(d->server, path, err);
+}
+
 int daemon_serve(struct daemon *d, struct err *err)
 {
     const struct config *c = d->config;
-    AUTO(free) char *socket = xasprintf("%s/oarsman.sock", c->run_dir);
     AUTO(free) char *priorities = config_tls_priorities(c);
     const struct server_deps deps = {
         .pods = answers_of_runner(d->runner),
@@ -167,7 +174,6 @@ int daemon_serve(struct daemon *d, struct err *err)
         .system_logs = c->system_logs ? "/var/log" : NULL,
         .plain_address = c->healthz_port ? c->healthz_bind_address : NULL,
         .plain_port = (uint16_t)c->healthz_port,
-        .socket_path = socket,
         .client_ca_pem = d->trust.client_ca,
         .auth = &webhook_auth_ops,
         .auth_user = d->webhook,
@@ -179,7 +185,9 @@ int daemon_serve(struct daemon *d, struct err *err)
         .routes = own_routes,
         .routes_len = ARRAY_LEN(own_routes),
     };
-    return server_new(d->loop, &opts, &d->server, err);
+    if (server_new(d->loop, &opts, &d->server, err) < 0)
+        return err->code;
+    return write_retry_start(&d->local_socket, d->loop, "local socket", open_local_socket, err);
 }
 
 void daemon_stop_serving(struct daemon *d)
@@ -189,6 +197,7 @@ void daemon_stop_serving(struct daemon *d)
     free(d->trust.identity_path);
     free(d->trust.expired);
     loop_timer_stop(&d->trust.check);
+    write_retry_stop(&d->local_socket);
     server_free(d->server);
     webhook_free(d->webhook);
     certificate_done(&d->trust.certificate);

@@ -8,6 +8,7 @@
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/protobuf.h"
+#include "base/state_file.h"
 #include "devices/devices.h"
 #include "k8s/backoff.h"
 #include "k8s/pod_status.h"
@@ -193,7 +194,8 @@ struct devices {
     struct list works;
     uint64_t changes, saving, saved; /* numbers: of the last one, being written (0: none is), on the disk */
     struct loop_timer forget;
-    struct grpc_server *registration, *lister;
+    struct grpc_server *registration, *lister; /* NULL: the disk has not allowed creating the socket yet */
+    struct write_retry sockets;
     struct device_resource *shown;
     pod_devices_fn fn;
     void *fn_user;

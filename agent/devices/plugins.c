@@ -305,7 +305,8 @@ int plugins_serve(struct devices *d, struct err *err)
     AUTO(free) char *path = xasprintf("%s/kubelet.sock", dir);
     const struct grpc_server_opts opts = { .methods = registration, .methods_len = ARRAY_LEN(registration), .user = d };
 
-    loop_timer_init(&d->forget, d->loop, "devices forgotten", on_forget);
+    if (!d->forget.loop)
+        loop_timer_init(&d->forget, d->loop, "devices forgotten", on_forget);
     if (path_mkdirs(dir, 0750, err) < 0)
         return err->code;
     remove_sockets(dir);

@@ -172,6 +172,15 @@ int lister_serve(struct devices *d, struct err *err)
 
 /* ---- all of it ---- */
 
+static int devices_open_sockets(struct write_retry *retry, struct err *err)
+{
+    struct devices *d = container_of(retry, struct devices, sockets);
+
+    if (!d->registration && plugins_serve(d, err) < 0)
+        return err->code;
+    return lister_serve(d, err);
+}
+
 int devices_new(struct loop *loop, const struct devices_opts *opts, struct devices **ret, struct err *err)
 {
     AUTO(devices_free) struct devices *d = NEW(struct devices);
@@ -189,7 +198,8 @@ int devices_new(struct loop *loop, const struct devices_opts *opts, struct devic
     list_init(&d->works);
     list_init(&d->claims);
     drivers_begin(d);
-    if (plugins_serve(d, err) < 0 || grants_load(d, err) < 0 || lister_serve(d, err) < 0)
+    if (write_retry_start(&d->sockets, loop, "device plugin sockets", devices_open_sockets, err) < 0 ||
+        grants_load(d, err) < 0)
         return err->code;
     *ret = TAKE_PTR(d);
     return 0;
@@ -199,6 +209,7 @@ struct devices *devices_free(struct devices *d)
 {
     if (!d)
         return NULL;
+    write_retry_stop(&d->sockets);
     grpc_server_free(d->lister);
     store_done(d);
     grants_done(d);

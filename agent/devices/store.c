@@ -6,7 +6,6 @@
  * the disk.
  */
 #include <errno.h>
-#include <fcntl.h>
 
 #include "base/clock.h"
 #include "base/effect.h"
@@ -15,6 +14,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "base/work.h"
 #include "devices_private.h"
@@ -116,7 +116,7 @@ static int saving_run(void *request, struct err *err)
     const struct saving *s = request;
 
     effect("record devices");
-    return !s->text ? 0 : file_write_atomic(AT_FDCWD, s->path, s->text, s->len, 0600, 0, err);
+    return !s->text ? 0 : state_file_save(s->path, s->text, s->len, FILE_SYNC, err);
 }
 
 static void save_next(struct devices *d);
@@ -127,7 +127,7 @@ static void saving_on_done(void *user, const struct err *err)
     struct devices *d = user;
 
     if (err)
-        log_warn(mod, "it cannot be written down who has which device", "error=" LOG_Q, LOG_QUOTE(err->msg));
+        log_warn(mod, "cannot write the device checkpoint", "error=" LOG_Q, LOG_QUOTE(err->msg));
     d->saved = TAKE(d->saving, 0);
     save_next(d);
     grants_on_saved(d);
@@ -144,13 +144,13 @@ static void save_next(struct devices *d)
     d->saving = d->changes;
     struct saving *s = work_new(sizeof(*s));
     if (encode_all(d, &text, &err) < 0)
-        log_warn(mod, "it cannot be written down who has which device", "error=" LOG_Q, LOG_QUOTE(err.msg));
+        log_warn(mod, "cannot write the device checkpoint", "error=" LOG_Q, LOG_QUOTE(err.msg));
     else
         s->text = arena_copy(s->work.arena, buf_str(&text), text.len);
     s->path = arena_strdup(s->work.arena, d->path);
     s->len = text.len;
     list_push_back(&d->works, &s->work.node);
-    work_start(&s->work, d->loop, WORKER_RUNTIME, saving_run, saving_on_done, d);
+    work_start(&s->work, d->loop, WORKER_DISK, saving_run, saving_on_done, d);
 }
 
 uint64_t devices_save(struct devices *d)
@@ -168,9 +168,8 @@ void store_done(struct devices *d)
     works_forget(&d->works);
     worker_drain(d->loop);
     if (d->saving != d->changes && d->saved != d->changes &&
-        (encode_all(d, &text, &err) < 0 ||
-         file_write_atomic(AT_FDCWD, d->path, text.data, text.len, 0600, 0, &err) < 0))
-        log_warn(mod, "it cannot be written down who has which device", "error=" LOG_Q, LOG_QUOTE(err.msg));
+        (encode_all(d, &text, &err) < 0 || state_file_save(d->path, text.data, text.len, FILE_SYNC, &err) < 0))
+        log_warn(mod, "cannot write the device checkpoint", "error=" LOG_Q, LOG_QUOTE(err.msg));
 }
 
 static void load_claim(struct devices *d, const struct kept_claim *k, bool same_boot)
@@ -192,21 +191,16 @@ static void load_claim(struct devices *d, const struct kept_claim *k, bool same_
     c->devices_len = k->devices.len;
 }
 
-int grants_load(struct devices *d, struct err *err)
+static int parse_device_checkpoint(void *user, const char *text, size_t len, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_JSON_BYTES);
+    struct devices *d = user;
     struct kept_grants all;
-    int r = file_read(AT_FDCWD, d->path, &text, err);
 
-    if (r == -ENOENT) {
-        err_clear(err);
-        return 0;
-    }
-    if (r < 0 || json_decode(&kept_grants_type, text.data, text.len, NULL, arena, &all, err) < 0)
-        return err_wrap(err, "%s", d->path);
+    if (json_decode(&kept_grants_type, text, len, NULL, arena, &all, err) < 0)
+        return err->code;
     if (all.version > GRANTS_VERSION)
-        return err_set(err, -EINVAL, "%s: version %lld is of a newer oarsman", d->path, (long long)all.version);
+        return err_set(err, -ENOTSUP, "version %lld is of a newer oarsman", (long long)all.version);
     bool same_boot = str_eq(all.boot_id, clock_boot_id());
     for (size_t i = 0; i < all.resources.len; i++)
         if (!resource_find(d, all.resources.items[i]))
@@ -225,4 +219,17 @@ int grants_load(struct devices *d, struct err *err)
             buf_add(&g->said, k->answer.data, k->answer.len);
     }
     return 0;
+}
+
+int grants_load(struct devices *d, struct err *err)
+{
+    const struct state_file file = { .path = d->path,
+                                     .max_bytes = LIMIT_JSON_BYTES,
+                                     .version = GRANTS_VERSION,
+                                     .flags = STATE_FILE_BACKUP,
+                                     .parse = parse_device_checkpoint,
+                                     .user = d };
+    const int r = state_file_load(&file, err);
+
+    return r < 0 ? r : 0;
 }

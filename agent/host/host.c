@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -13,10 +14,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/presence.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "base/work.h"
 #include "cgroup/cgroup.h"
+#include "cgroup_root.h"
 #include "delegation.h"
 #include "host/place.h"
 #include "image/image.h"
@@ -30,13 +33,17 @@
 
 /* Files of the run folder. */
 #define SHARED_NOTE "root-is-shared"
-#define CGROUP_NOTE "cgroup-root"
+
+enum { LOCK_TRIES = 100 };
 
 struct host {
     struct loop *loop;
     struct list works; /* that may be under way */
     struct config_warn warn;
-    int place_fd; /* shows other processes that this place is taken */
+    const struct config *config;
+    int place_fd;   /* shows other processes that this place is taken */
+    int run_dir_fd; /* locks the run directory */
+    struct write_retry registration, run_files;
     char *run_dir, *root_dir, *cgroup_prefix;
     bool delegated;   /* cgroup_prefix is a unit of systemd's */
     bool root_shared; /* we have made mounts below root_dir shared */
@@ -100,46 +107,15 @@ int host_open_images(struct loop *loop, const struct config *config, bool read_o
     return rt_images_open(loop, &opts, ret, err);
 }
 
-/* Without the note an older agent has made the groups, which knew cgroupRoot alone. */
-int host_cgroup_root(const struct config *config, char **ret, struct err *err)
-{
-    AUTO(free) char *note = xasprintf("%s/" CGROUP_NOTE, config->run_dir);
-    AUTO(buf_done) struct buf noted = BUF_INIT(PATH_MAX);
-    const int r = file_read_optional(AT_FDCWD, note, &noted, err);
-
-    if (r < 0)
-        return r;
-    *ret = xstrdup(r == PATH_PRESENT ? buf_str(&noted) : config->cgroup_root);
-    return 0;
-}
-
-/* Another setting holds as soon as no pod is left: a running pod stays in its groups. With version 1 of cgroups systemd
- * keeps to a hierarchy of its own. */
 static int choose_cgroup_prefix(struct host *h, const struct config *config, struct err *err)
 {
-    const bool wanted = str_eq(config->cgroup_driver, "systemd");
-    const int unified = wanted ? path_presence("/sys/fs/cgroup/cgroup.controllers", err) : PATH_ABSENT;
-    const int systemd = unified == PATH_PRESENT ? path_presence("/run/systemd/system", err) : PATH_ABSENT;
-    const int sandboxes = host_has_sandboxes(config, err);
-    AUTO(free) char *note = xasprintf("%s/" CGROUP_NOTE, config->run_dir);
-    AUTO(free) char *group = NULL;
+    AUTO(free) char *cgroup = NULL;
 
-    if (unified < 0 || systemd < 0 || sandboxes < 0)
+    if (cgroup_root_choose(config, &h->warn, &cgroup, err) < 0)
         return err->code;
-    if (sandboxes) {
-        if (host_cgroup_root(config, &group, err) < 0)
-            return err->code;
-    } else if (systemd == PATH_PRESENT) {
-        if (delegation_take(config->cgroup_root, &group, err) < 0)
-            return err->code;
-    } else {
-        if (unified == PATH_PRESENT)
-            h->warn.fn(h->warn.user, "cgroupDriver: not honoured: systemd does not run on this machine");
-        group = xstrdup(config->cgroup_root);
-    }
-    h->delegated = str_has_suffix(group, "/" DELEGATION_UNIT);
-    h->cgroup_prefix = str_eq(group, "/") ? NULL : xstrdup(group);
-    return file_write_atomic(AT_FDCWD, note, group, strlen(group), 0600, 0, err);
+    h->delegated = str_has_suffix(cgroup, "/" DELEGATION_UNIT);
+    h->cgroup_prefix = str_eq(cgroup, "/") ? NULL : TAKE_PTR(cgroup);
+    return 0;
 }
 
 static int open_cgroups(struct host *h, const struct config *config, struct err *err)
@@ -221,6 +197,7 @@ int host_limit_group(const char *group, const struct rt_resources *limits, struc
 static int open_network(struct host *h, struct loop *loop, const struct config *config, struct err *err)
 {
     bool bridge = str_eq(config->network_mode, "bridge");
+    AUTO(free) char *attachments = host_attachments_dir(config);
     const struct rt_network_config c = {
         .mode = bridge ? RT_NETWORK_BRIDGE : RT_NETWORK_CNI,
         .bridge = config->bridge_name,
@@ -232,6 +209,7 @@ static int open_network(struct host *h, struct loop *loop, const struct config *
         .cni_conf_dir = config->cni_conf_dir,
         .cni_bin_dirs = strings_of(config->cni_bin_dirs),
         .cgroup_prefix = h->cgroup_prefix,
+        .record_dir = attachments,
     };
 
     return rt_network_new(loop, &c, &h->network, err);
@@ -356,8 +334,15 @@ static int open_runtime(struct host *h, struct loop *loop, const struct config *
     return rt_oci_new(loop, &c, &h->runtime, err);
 }
 
-/* The mount is recorded as ours before it is made, so that it can be removed after a kill. A guest's folder is its
- * own. */
+static int record_shared_root(const struct host *h, struct err *err)
+{
+    AUTO(free) char *note = xasprintf("%s/" SHARED_NOTE, h->run_dir);
+
+    return path_presence(note, NULL) == PATH_PRESENT ? 0 : file_write_atomic(AT_FDCWD, note, "", 0, 0600, 0, err);
+}
+
+/* The mount is recorded as ours before it is made, so that it can be removed after a kill. If the run directory is
+ * full, write_run_files() records it later. A guest's folder is its own. */
 static int share_root(struct host *h, const struct config *config, struct err *err)
 {
     AUTO(free) char *note = xasprintf("%s/" SHARED_NOTE, config->run_dir);
@@ -366,12 +351,55 @@ static int share_root(struct host *h, const struct config *config, struct err *e
 
     if (presence < 0)
         return presence;
-    if (!noted && file_write_atomic(AT_FDCWD, note, "", 0, 0600, 0, err) < 0)
+    if (record_shared_root(h, err) < 0 && !state_file_disk_refuses(err->code))
         return err->code;
+    err_clear(err);
     if (rt_run_dir_share(h->root_dir, &made, err) < 0)
         return err->code;
     h->root_shared = noted || made || config->guest;
-    return h->root_shared ? 0 : path_unlink(note, err);
+    return h->root_shared || path_presence(note, NULL) == PATH_ABSENT ? 0 : path_unlink(note, err);
+}
+
+static int write_run_files(struct write_retry *retry, struct err *err)
+{
+    const struct host *h = container_of(retry, struct host, run_files);
+
+    if (cgroup_root_save(h->run_dir, str_or(h->cgroup_prefix, "/"), err) < 0)
+        return err->code;
+    return h->root_shared ? record_shared_root(h, err) : 0;
+}
+
+static int write_registration(struct write_retry *retry, struct err *err)
+{
+    struct host *h = container_of(retry, struct host, registration);
+
+    return host_place_take(HOST_PLACES_DIR, h->config, &h->place_fd, err);
+}
+
+/* The lock on the registration keeps other processes away, but a full disk may not have allowed creating that file.
+ * A child between fork and exec holds its parent's lock for a moment longer than the parent lives. */
+static int lock_run_dir(struct host *h, struct err *err)
+{
+    static const struct timespec pause = { .tv_nsec = 10 * 1000 * 1000L };
+    int r = file_hold(h->run_dir, true, &h->run_dir_fd);
+
+    for (int i = 0; i < LOCK_TRIES && r == -EBUSY; i++) {
+        (void)nanosleep(&pause, NULL);
+        r = file_hold(h->run_dir, true, &h->run_dir_fd);
+    }
+    if (r == -EBUSY)
+        return err_set(err, r, "--run-dir %s: another process runs pods there", h->run_dir);
+    return r < 0 ? err_errno(err, -r, "lock %s", h->run_dir) : 0;
+}
+
+static int open_run_dir(struct host *h, struct err *err)
+{
+    if (rt_run_dir_prepare(h->run_dir, err) < 0)
+        return err->code;
+    AUTO(free) char *first_file = xasprintf("%s/cgroups", h->run_dir);
+    if (path_presence(first_file, NULL) == PATH_ABSENT && rt_run_dir_cover_if_full(h->run_dir, err) < 0)
+        return err->code;
+    return lock_run_dir(h, err);
 }
 
 static int open_parts(struct host *h, struct loop *loop, const struct config *config, struct err *err)
@@ -382,6 +410,7 @@ static int open_parts(struct host *h, struct loop *loop, const struct config *co
             return err->code;
     }
     if (choose_cgroup_prefix(h, config, err) < 0 || share_root(h, config, err) < 0 ||
+        write_retry_start(&h->run_files, loop, "files of the run directory", write_run_files, err) < 0 ||
         path_mkdirs(config->state_dir, 0711, err) < 0 || host_open_images(loop, config, false, &h->images, err) < 0 ||
         open_cgroups(h, config, err) < 0 || open_network(h, loop, config, err) < 0 ||
         open_sandboxes(h, loop, config, err) < 0 || open_wasm(h, loop, config, err) < 0)
@@ -399,12 +428,14 @@ int host_open(struct loop *loop, const struct config *config, const struct confi
     h->warn = *warn;
     h->run_dir = xstrdup(config->run_dir);
     h->root_dir = xstrdup(config->root_dir);
-    h->place_fd = -1;
+    h->config = config;
+    h->place_fd = h->run_dir_fd = -1;
     h->guest = config->guest;
-    if (host_place_take(HOST_PLACES_DIR, config, &h->place_fd, err) < 0)
+    if (write_retry_start(&h->registration, loop, "registration in " HOST_PLACES_DIR, write_registration, err) < 0)
         return err->code;
-    if (rt_run_dir_prepare(config->run_dir, err) < 0) {
-        host_place_forget(HOST_PLACES_DIR, config->run_dir);
+    if (open_run_dir(h, err) < 0) {
+        if (err->code != -EBUSY && !host_has_pods(config))
+            host_place_forget(HOST_PLACES_DIR, config->run_dir);
         return err->code;
     }
     if (open_parts(h, loop, config, err) < 0) {
@@ -422,6 +453,8 @@ struct host *host_close(struct host *h)
     if (!h)
         return NULL;
     works_forget(&h->works);
+    write_retry_stop(&h->registration);
+    write_retry_stop(&h->run_files);
     if (h->runtime)
         h->runtime->free(h->runtime);
     rt_images_close(h->images); /* turns the loop, so all that others have put on it must be there still */
@@ -430,8 +463,8 @@ struct host *host_close(struct host *h)
     rt_sandboxes_free(h->sandboxes);
     rt_network_free(h->network);
     rt_cgroups_free(h->cgroups);
-    if (h->place_fd >= 0)
-        (void)close(h->place_fd);
+    cleanup_close(&h->place_fd);
+    cleanup_close(&h->run_dir_fd);
     free(h->run_dir);
     free(h->root_dir);
     free(h->cgroup_prefix);
@@ -500,8 +533,8 @@ static int unpin_program(int dirfd, const char *name, void *user)
 /* Removes known names alone: the folder that was given as run folder may hold other things. */
 static int remove_run_dir(const char *run_dir, struct err *err)
 {
-    static const char *const parts[] = { "bin",       "cgroups", "containers",   "exits",     "network",  "pods",
-                                         "sandboxes", "state",   "oarsman.sock", SHARED_NOTE, CGROUP_NOTE };
+    static const char *const parts[] = { "bin",  "cgroups",   "containers", "exits",        "network",
+                                         "pods", "sandboxes", "state",      "oarsman.sock", SHARED_NOTE };
     AUTO(free) char *bin = xasprintf("%s/bin", run_dir);
     int r = rt_run_dir_remove(run_dir, err);
 
@@ -510,6 +543,7 @@ static int remove_run_dir(const char *run_dir, struct err *err)
         AUTO(free) char *path = xasprintf("%s/%s", run_dir, parts[i]);
         r = path_remove_tree(path, err);
     }
+    cgroup_root_forget(run_dir);
     (void)rmdir(run_dir);
     return r;
 }
@@ -521,6 +555,7 @@ struct host *host_remove(struct host *h)
     if (!h)
         return NULL;
     AUTO(free) char *run_dir = xstrdup(h->run_dir);
+    AUTO(free) char *attachments = host_attachments_dir(h->config);
     AUTO(free) char *shared = h->root_shared ? xstrdup(h->root_dir) : NULL;
     AUTO(close) int place_fd = TAKE_FD(h->place_fd); /* nobody takes the place before all is gone */
     (void)place_fd;
@@ -538,7 +573,8 @@ struct host *host_remove(struct host *h)
         warn.fn(warn.user, err.msg);
     if (remove_run_dir(run_dir, &err) < 0)
         warn.fn(warn.user, err.msg);
-    if (!err.code)
+    /* The registration stays as long as an attachment does, so that "oarsman reset" finds that. */
+    if (!(rmdir(attachments) < 0 && errno == ENOTEMPTY) && !err.code)
         host_place_forget(HOST_PLACES_DIR, run_dir);
     return NULL;
 }

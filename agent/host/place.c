@@ -31,6 +31,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/presence.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "config/config.h"
 
@@ -69,18 +70,30 @@ static char *place_file(const char *dir, const char *run_dir)
     return xasprintf("%s/%016" PRIx64, dir, str_hash(clean, strlen(clean)));
 }
 
-/* false: it is none of ours, or half written. */
-static bool host_place_read(const char *text, struct host_place *ret)
+static int host_place_parse(void *user, const char *text, size_t text_len, struct err *err)
 {
+    struct host_place *ret = user;
     AUTO(strv_free) char **lines = strv_split(text, '\n');
     size_t len = strv_len(lines);
     const char *space = len > 1 ? strchr(lines[0], ' ') : NULL;
 
     if (!space || str_to_i64(space + 1, 1, INT32_MAX, &ret->pid) < 0 || !str_empty(lines[len - 1]) ||
-        config_parse(&ret->config, (int)len - 1, lines, NULL, NULL) < 0)
-        return false;
+        strlen(text) != text_len || config_parse(&ret->config, (int)len - 1, lines, NULL, NULL) < 0)
+        return err_set(err, -EINVAL, "it does not hold a process and its flags");
     ret->config.guest = str_has_prefix(lines[0], "play ");
-    return true;
+    return 0;
+}
+
+/* Returns the results of state_file_load(). A damaged file stays, because its lock counts, and its owner rewrites it.
+ * An empty file is no damage, because its process may be about to write it. */
+static int host_place_read(const char *path, struct host_place *ret, struct err *err)
+{
+    const struct state_file file = {
+        .path = path, .max_bytes = PLACE_BYTES, .flags = STATE_FILE_READ_ONLY, .parse = host_place_parse, .user = ret
+    };
+    struct stat st;
+
+    return stat(path, &st) == 0 && st.st_size == 0 ? STATE_FILE_ABSENT : state_file_load(&file, err);
 }
 
 /* ---- taking one ---- */
@@ -93,7 +106,7 @@ static int place_open(const char *dir, const char *path, int *ret_fd, struct err
     for (int i = 0; i < TRIES && (r == -EBUSY || r == -ENOENT); i++) {
         if (path_mkdirs(dir, 0700, err) < 0)
             return err->code;
-        int made = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+        int made = open(path, O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
         if (made < 0 && errno != ENOENT)
             return err_errno(err, errno, "%s", path);
         if (made >= 0)
@@ -105,12 +118,28 @@ static int place_open(const char *dir, const char *path, int *ret_fd, struct err
     return r < 0 && r != -EBUSY ? err_errno(err, -r, "%s", path) : r;
 }
 
-int host_place_take(const char *dir, const struct config *config, int *ret_fd, struct err *err)
+static void report_if_damaged(const char *path)
+{
+    struct host_place before = { .pid = 0 };
+
+    config_init(&before.config);
+    (void)host_place_read(path, &before, NULL);
+    config_done(&before.config);
+}
+
+static int place_sync(const char *dir, int fd, struct err *err)
+{
+    AUTO(close) int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    return dir_fd < 0 || fsync(fd) < 0 || fsync(dir_fd) < 0 ? err_errno(err, errno, "sync %s", dir) : 0;
+}
+
+int host_place_take(const char *dir, const struct config *config, int *lock_fd, struct err *err)
 {
     AUTO(free) char *path = place_file(dir, config->run_dir);
     AUTO(buf_done) struct buf text = BUF_INIT(PLACE_BYTES);
-    AUTO(close) int lock = -1, fd = -1;
-    int r = place_open(dir, path, &lock, err);
+    AUTO(close) int fd = -1;
+    int r = *lock_fd < 0 ? place_open(dir, path, lock_fd, err) : 0;
 
     if (r == -EBUSY) {
         (void)file_read(AT_FDCWD, path, &text, NULL);
@@ -119,6 +148,7 @@ int host_place_take(const char *dir, const struct config *config, int *ret_fd, s
     }
     if (r < 0)
         return r;
+    report_if_damaged(path);
     buf_printf(&text, "%s %d\n", config->guest ? "play" : "agent", (int)getpid());
     for (size_t i = 0; i < ARRAY_LEN(kept); i++) {
         const void *at = (const char *)config + kept[i].offset;
@@ -131,8 +161,8 @@ int host_place_take(const char *dir, const struct config *config, int *ret_fd, s
     fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0 || pwrite(fd, buf_str(&text), text.len, 0) != (ssize_t)text.len || ftruncate(fd, (off_t)text.len) < 0)
         return err_errno(err, errno, "%s", path);
-    *ret_fd = TAKE_FD(lock);
-    return 0;
+    /* After a power cut, "oarsman reset" finds the node's pods through this file. */
+    return config->guest ? 0 : place_sync(dir, fd, err);
 }
 
 void host_place_forget(const char *dir, const char *run_dir)
@@ -148,6 +178,7 @@ struct place_search {
     const char *dir;
     host_place_fn fn;
     void *user;
+    struct err *err;
 };
 
 static bool place_is_alive(const char *path)
@@ -157,34 +188,47 @@ static bool place_is_alive(const char *path)
     return file_hold(path, false, &fd) == -EBUSY;
 }
 
+static int is_in_folder(int dirfd, const char *name, void *user)
+{
+    (void)dirfd;
+    (void)name;
+    (void)user;
+    return 1;
+}
+
 /* A process was killed, and a user has removed its folders since: the file goes, too. */
 static bool place_is_empty(const char *path, const struct host_place *place)
 {
+    AUTO(free) char *attachments = host_attachments_dir(&place->config);
+    AUTO(free) char *layers = xasprintf("%s/containers", place->config.state_dir);
     AUTO(close) int fd = -1;
 
     return !place->alive && path_presence(place->config.run_dir, NULL) == PATH_ABSENT &&
-           !host_has_pods(&place->config) && file_hold(path, true, &fd) == 0 && unlink(path) == 0;
+           !host_has_pods(&place->config) && path_each(attachments, is_in_folder, NULL, NULL) == 0 &&
+           (place->config.guest || path_each(layers, is_in_folder, NULL, NULL) == 0) &&
+           file_hold(path, true, &fd) == 0 && unlink(path) == 0;
 }
 
 static int on_place(int dirfd, const char *name, void *user)
 {
     const struct place_search *search = user;
     AUTO(free) char *path = xasprintf("%s/%s", search->dir, name);
-    AUTO(buf_done) struct buf text = BUF_INIT(PLACE_BYTES);
     struct host_place place = { .alive = place_is_alive(path) };
-    int r = 0;
 
+    (void)dirfd;
     config_init(&place.config);
-    if (file_read(dirfd, name, &text, NULL) == 0 && host_place_read(buf_str(&text), &place) &&
-        !place_is_empty(path, &place))
+    int r = host_place_read(path, &place, search->err);
+    if (r == 0 && !place_is_empty(path, &place))
         r = search->fn(search->user, &place);
+    else if (r > 0)
+        r = 0;
     config_done(&place.config);
     return r;
 }
 
 int host_places_each(const char *dir, host_place_fn fn, void *user, struct err *err)
 {
-    struct place_search search = { dir, fn, user };
+    struct place_search search = { dir, fn, user, err };
 
     return path_each(dir, on_place, &search, err);
 }
@@ -235,12 +279,9 @@ char *host_records_dir(const struct config *c)
     return xasprintf("%s/pods", c->guest ? c->run_dir : c->state_dir);
 }
 
-static int is_in_folder(int dirfd, const char *name, void *user)
+char *host_attachments_dir(const struct config *c)
 {
-    (void)dirfd;
-    (void)name;
-    (void)user;
-    return 1;
+    return c->guest ? xasprintf("%s.attachments", c->root_dir) : xasprintf("%s/attachments", c->state_dir);
 }
 
 int host_has_sandboxes(const struct config *c, struct err *err)

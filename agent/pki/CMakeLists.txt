@@ -4,4 +4,4 @@ oarsman_component(agent_pki
   SOURCES pki.c request.c bootstrap.c store.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base base_certificate k8s_client
-  LINK_PRIVATE base_io PkgConfig::GNUTLS)
+  LINK_PRIVATE base_io PkgConfig::GNUTLS base_state_file)

@@ -21,6 +21,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "k8s/backoff.h"
 #include "k8s/certificate_signing_request.h"
@@ -208,13 +209,26 @@ static void pki_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const 
                  uses[p->subject.use].word, k8s_outcome_str(outcome), (long long)retry_ms, LOG_QUOTE(err->msg));
 }
 
+static int pki_parse_next_key(void *user, const char *text, size_t len, struct err *err)
+{
+    const int r = certificate_check_key(text, err);
+
+    if (r == 0)
+        buf_add(user, text, len);
+    return r;
+}
+
 /* The key of a pending request; not that of the certificate in use, which a kill can have left there. */
 static int pki_next_key(struct pki *p, const struct certificate *current, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CERTIFICATE_BYTES);
+    const struct state_file file = { .path = p->next_path,
+                                     .max_bytes = LIMIT_CERTIFICATE_BYTES,
+                                     .flags = STATE_FILE_CACHE,
+                                     .parse = pki_parse_next_key,
+                                     .user = &text };
 
-    if (file_read(AT_FDCWD, p->next_path, &text, NULL) == 0 && text.len > 0 &&
-        !(current->key && strstr(current->key, buf_str(&text)))) {
+    if (state_file_load(&file, NULL) == 0 && !(current->key && strstr(current->key, buf_str(&text)))) {
         p->key = buf_take(&text);
         return 0;
     }

@@ -14,8 +14,10 @@
 #include "base/effect.h"
 #include "base/err.h"
 #include "base/file.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "base/presence.h"
+#include "base/state_file.h"
 #include "base/str.h"
 
 #define CURRENT "-current.pem"
@@ -41,6 +43,8 @@ int pki_store_keep(const char *path, const struct certificate *c, struct err *er
     AUTO(free) char *file = stem ? xasprintf("%s-%s", stem, date) : xstrdup(before ? before : path);
     effect("keep certificate");
     int r = file_write_atomic(AT_FDCWD, file, text, strlen(text), 0600, FILE_SYNC, err);
+    if (r == 0 && stem)
+        state_file_write_backup(path, text, strlen(text));
     explicit_bzero(text, strlen(text));
     if (r < 0 || !stem)
         return r;
@@ -58,6 +62,25 @@ int pki_store_keep(const char *path, const struct certificate *c, struct err *er
         !str_eq(before, target))
         (void)unlink(before);
     return 0;
+}
+
+static int parse_stored_pair(void *user, const char *text, size_t len, struct err *err)
+{
+    const struct certificate c = { .cert = (char *)(uintptr_t)text, .key = (char *)(uintptr_t)text };
+
+    (void)user;
+    (void)len;
+    return certificate_is_pair(&c) ? 0 : err_set(err, -EINVAL, "it does not hold a certificate and its key");
+}
+
+int pki_store_check(const char *path, struct err *err)
+{
+    const struct state_file file = {
+        .path = path, .max_bytes = LIMIT_CERTIFICATE_BYTES, .flags = STATE_FILE_BACKUP, .parse = parse_stored_pair
+    };
+    const int r = state_file_load(&file, err);
+
+    return r < 0 ? r : 0;
 }
 
 void pki_store_mend(const char *path)
@@ -85,5 +108,5 @@ void pki_store_forget(const char *path)
 
     if (prefix)
         (void)path_each(dirname(folder), store_forget_one, prefix, NULL);
-    (void)unlink(path);
+    state_file_remove(path);
 }

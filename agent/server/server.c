@@ -159,6 +159,13 @@ static void server_on_request(void *user, struct httpd_request *r)
 
 /* ---- listeners ---- */
 
+int server_listen_local(struct server *s, const char *path, struct err *err)
+{
+    const struct httpd_listen local = { .id = SERVER_LOCAL, .path = path, .connections_max = LIMIT_SERVER_LOCAL };
+
+    return httpd_listen(s->httpd, &local, err);
+}
+
 static int server_listen(struct server *s, const struct server_opts *o, struct err *err)
 {
     const struct httpd_listen tls = { .id = SERVER_TLS,
@@ -171,10 +178,7 @@ static int server_listen(struct server *s, const struct server_opts *o, struct e
     const struct httpd_listen plain = {
         .id = SERVER_PLAIN, .address = o->plain_address, .port = o->plain_port, .connections_max = LIMIT_SERVER_LOCAL
     };
-    const struct httpd_listen local = { .id = SERVER_LOCAL,
-                                        .path = o->socket_path,
-                                        .connections_max = LIMIT_SERVER_LOCAL };
-    int r = o->socket_path ? httpd_listen(s->httpd, &local, err) : 0;
+    int r = o->socket_path ? server_listen_local(s, o->socket_path, err) : 0;
 
     if (r == 0 && o->plain_address)
         r = httpd_listen(s->httpd, &plain, err);

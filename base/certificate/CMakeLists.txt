@@ -5,4 +5,4 @@ oarsman_component(base_certificate
   SOURCES certificate.c verify.c
   PUBLIC_INCLUDE ${PROJECT_SOURCE_DIR}/base/include
   LINK base base_io
-  LINK_PRIVATE PkgConfig::GNUTLS)
+  LINK_PRIVATE PkgConfig::GNUTLS base_state_file)

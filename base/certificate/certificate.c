@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/pem.h"
+#include "base/state_file.h"
 
 enum { YEAR_S = 365 * 24 * 3600, RENEW_BEFORE_S = 30 * 24 * 3600 };
 
@@ -120,6 +121,11 @@ int certificate_load(const char *cert_path, const char *key_path, struct certifi
 int certificate_check_authorities(const char *pem, struct err *err)
 {
     return check_cert(pem, err);
+}
+
+int certificate_check_key(const char *pem, struct err *err)
+{
+    return check_key(pem, err);
 }
 
 int certificate_key_new(char **ret_pem, struct err *err)
@@ -242,32 +248,57 @@ static bool is_usable(const struct certificate *c, const char *name, const char 
     return usable;
 }
 
+static int parse_stored_cert(void *user, const char *text, size_t len, struct err *err)
+{
+    const int r = check_cert(text, err);
+
+    if (r == 0)
+        ((struct certificate *)user)->cert = xstrndup(text, len);
+    return r;
+}
+
+static int parse_stored_key(void *user, const char *text, size_t len, struct err *err)
+{
+    const int r = check_key(text, err);
+
+    if (r == 0)
+        ((struct certificate *)user)->key = xstrndup(text, len);
+    return r;
+}
+
 int certificate_self_signed(const char *dir, const char *name, const char *const *addresses, int64_t now_s,
                             struct certificate *ret, struct err *err)
 {
     AUTO(free) char *cert_path = xasprintf("%s/oarsman.crt", dir);
     AUTO(free) char *key_path = xasprintf("%s/oarsman.key", dir);
-    struct certificate c = { 0 };
+    AUTO(certificate_done) struct certificate c = { 0 };
+    const struct state_file files[] = {
+        { .path = cert_path, .max_bytes = LIMIT_CERTIFICATE_BYTES, .parse = parse_stored_cert, .user = &c },
+        { .path = key_path, .max_bytes = LIMIT_CERTIFICATE_BYTES, .parse = parse_stored_key, .user = &c },
+    };
 
-    if (certificate_load(cert_path, key_path, &c, NULL) == 0) {
-        if (is_usable(&c, name, addresses, now_s)) {
-            *ret = c;
-            return 0;
-        }
-        certificate_done(&c);
+    if (state_file_load(&files[0], err) < 0 || state_file_load(&files[1], err) < 0)
+        return err_wrap(err, "serving certificate");
+    if (c.cert && c.key && certificate_is_pair(&c) && is_usable(&c, name, addresses, now_s)) {
+        *ret = TAKE(c, ((struct certificate){ 0 }));
+        return 0;
     }
-    if (certificate_make(name, addresses, now_s, &c, err) < 0)
-        return err->code;
+    certificate_done(&c);
+    int r = certificate_make(name, addresses, now_s, &c, err);
+    if (r < 0)
+        return r;
     effect("serving certificate");
     /* the key first: a certificate without its key would be taken for damage, the other way round it is made anew */
-    if (path_mkdirs(dir, 0755, err) < 0 ||
-        file_write_atomic(AT_FDCWD, key_path, c.key, strlen(c.key), 0600, FILE_SYNC, err) < 0 ||
-        file_write_atomic(AT_FDCWD, cert_path, c.cert, strlen(c.cert), 0644, FILE_SYNC, err) < 0) {
-        certificate_done(&c);
+    r = path_mkdirs(dir, 0755, err);
+    if (r == 0)
+        r = file_write_atomic(AT_FDCWD, key_path, c.key, strlen(c.key), 0600, FILE_SYNC, err);
+    if (r == 0)
+        r = file_write_atomic(AT_FDCWD, cert_path, c.cert, strlen(c.cert), 0644, FILE_SYNC, err);
+    if (r < 0 && !state_file_disk_refuses(r))
         return err_wrap(err, "keep the serving certificate");
-    }
-    *ret = c;
-    return 0;
+    err_clear(err);
+    *ret = TAKE(c, ((struct certificate){ 0 }));
+    return r < 0 ? CERTIFICATE_NOT_STORED : 0;
 }
 
 void certificate_forget_self_signed(const char *dir)
@@ -275,7 +306,7 @@ void certificate_forget_self_signed(const char *dir)
     AUTO(free) char *cert_path = xasprintf("%s/oarsman.crt", dir);
     AUTO(free) char *key_path = xasprintf("%s/oarsman.key", dir);
 
-    (void)unlink(cert_path);
-    (void)unlink(key_path);
+    state_file_remove(cert_path);
+    state_file_remove(key_path);
     (void)rmdir(dir);
 }

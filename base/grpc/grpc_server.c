@@ -77,8 +77,9 @@ static int grpc_server_bind(struct grpc_server *s, const char *path, struct err 
         return err_set(err, -ENAMETOOLONG, "%s: too long for a socket", path);
     memcpy(address.sun_path, path, strlen(path) + 1);
     s->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    (void)unlink(path); /* of a predecessor that was killed */
-    if (s->fd < 0 || bind(s->fd, (struct sockaddr *)&address, sizeof(address)) < 0)
+    /* The socket of a killed predecessor is removed first. */
+    if (s->fd < 0 || (unlink(path) < 0 && errno == EROFS) ||
+        bind(s->fd, (struct sockaddr *)&address, sizeof(address)) < 0)
         return err_errno(err, errno, "cannot serve on %s", path);
     s->path = xstrdup(path);
     if (chmod(path, 0600) < 0 || listen(s->fd, GRPC_BACKLOG) < 0)

@@ -143,9 +143,9 @@ static int open_socket(struct httpd_listener *l, const struct httpd_listen *o, s
     l->fd = socket(at.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (l->fd < 0)
         return err_errno(err, errno, "cannot serve on %s", where);
-    if (o->path)
-        (void)unlink(o->path); /* of a predecessor that was killed */
-    else
+    if (o->path && unlink(o->path) < 0 && errno == EROFS) /* of a predecessor that was killed */
+        return err_errno(err, errno, "cannot serve on %s", where);
+    if (!o->path)
         (void)setsockopt(l->fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
     if (at.any.sa_family == AF_INET6)
         (void)setsockopt(l->fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));

@@ -16,6 +16,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/proc.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "init/init.h"
 
@@ -47,22 +48,38 @@ int bundle_cgroup_create(const struct bundle_cgroup *g, struct arena *arena, con
     return *ret_files ? 0 : err_set(err, -E2BIG, "the paths of the cgroups are too long");
 }
 
-/* The record is written before the cgroup is created, and removed after it. */
+struct cgroup_record {
+    const char *dir;
+    char *cgroup;
+};
+
+/* The cgroup and the bundle are both named after the container. A torn record could name the cgroup of all pods. */
+static int parse_cgroup_record(void *user, const char *text, size_t len, struct err *err)
+{
+    struct cgroup_record *record = user;
+
+    if (strlen(text) != len || text[0] != '/' || !str_has_suffix(text, strrchr(record->dir, '/')))
+        return err_set(err, -EINVAL, "it does not name the container's cgroup");
+    record->cgroup = xstrdup(text);
+    return 0;
+}
+
+/* The record is written before the cgroup is created, and removed after it. If it is damaged, the cgroup is removed
+ * with that of the pod. */
 int bundle_cgroup_remove(struct rt_cgroups *cgroups, const char *dir, bool *ret_recorded, struct err *err)
 {
     AUTO(free) char *path = xasprintf("%s/" CGROUP_RECORD, dir);
-    AUTO(buf_done) struct buf cgroup = BUF_INIT(LIMIT_PATH_BYTES);
-    struct err own = ERR_INIT;
-    int r = file_read(AT_FDCWD, path, &cgroup, &own);
+    struct cgroup_record record = { .dir = dir };
+    const struct state_file file = {
+        .path = path, .max_bytes = LIMIT_PATH_BYTES, .parse = parse_cgroup_record, .user = &record
+    };
+    int r = state_file_load(&file, err);
 
-    *ret_recorded = r != -ENOENT;
-    if (r == -ENOENT)
-        return 0;
+    *ret_recorded = r <= 0;
     if (r == 0)
-        r = rt_cgroup_remove(cgroups, buf_str(&cgroup), CGROUP_REMOVE_MS, &own);
-    if (r < 0 && err)
-        err_copy(err, &own);
-    return r;
+        r = rt_cgroup_remove(cgroups, record.cgroup, CGROUP_REMOVE_MS, err);
+    free(record.cgroup);
+    return r < 0 ? r : 0;
 }
 
 int bundle_cgroup_forget(const char *dir, struct err *err)

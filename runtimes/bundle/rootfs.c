@@ -118,8 +118,12 @@ static int put_options(struct buf *out, const struct overlay *o, const struct la
 
 static int rootfs_make_folders(const char *layer_dir, const struct overlay *o, uid_t uid, gid_t gid, struct err *err)
 {
+    AUTO(free) char *all_layers = xstrndup(layer_dir, (size_t)(strrchr(layer_dir, '/') - layer_dir));
+
     effect("writable layer");
-    int r = path_mkdirs(layer_dir, 0755, err);
+    int r = path_mkdirs(all_layers, 0700, err); /* It is missing if the disk was full at the agent's first start. */
+    if (r == 0)
+        r = path_mkdirs(layer_dir, 0755, err);
     if (r == 0) {
         path_count(layer_dir); /* as a whole: overlayfs moves files from one folder to the other */
         r = path_mkdirs(o->upper, 0755, err);

@@ -117,6 +117,10 @@ static int cgroup_record_add(const struct rt_cgroups *c, const char *path, struc
     r = path_mkdirs(c->record_dir, 0700, err);
     if (r == 0)
         r = file_write_atomic(AT_FDCWD, file, record, sizeof(record) - 1, 0600, 0, err);
+    if (r == -ENOSPC) { /* Only the file's name is ever read, and an empty file needs no block. */
+        err_clear(err);
+        r = file_write_atomic(AT_FDCWD, file, "", 0, 0600, 0, err);
+    }
     return r < 0 ? err_wrap(err, "record cgroup %s", path) : 0;
 }
 

@@ -236,7 +236,7 @@ int rt_supervisor_new(struct loop *loop, const struct rt_supervise_config *confi
     struct rt_supervisor *s = copy_config(loop, config);
     int r = rt_objects_init(&s->objects, &container_kind, loop, xasprintf("%s/containers", s->run_dir), err);
 
-    if (r == 0 && chmod(s->objects.dir, 0711) < 0) /* Each bundle is protected by its own mode. */
+    if (r == 0 && chmod(s->objects.dir, 0711) < 0 && errno != EROFS) /* Each bundle is protected by its own mode. */
         r = err_errno(err, errno, "chmod %s", s->objects.dir);
     if (r == 0)
         r = path_mkdirs(s->exits_dir, 0700, err);

@@ -13,6 +13,6 @@ oarsman_component(rt_image
   SOURCES fetch.c images.c keyring.c layer.c load.c local.c manifest.c pull.c pull_layers.c record.c ref.c registry.c
     registry_auth.c shared_pull.c store.c store_disk.c
   LINK base rt_contract
-  LINK_PRIVATE rt_operation rt_bundle rt_digest base_io base_json base_http)
+  LINK_PRIVATE rt_operation rt_bundle rt_digest base_io base_json base_http base_state_file)
 # rt_image runs it; it does not link it.
 add_subdirectory(unpack)

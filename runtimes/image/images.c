@@ -227,7 +227,7 @@ struct mounting {
     struct work work;
     struct image_op *op;
     struct snapshot *image;
-    char *temp_dir; /* of an artifact's files */
+    char *temp_dir; /* of an artifact's files; NULL: the disk has not allowed creating a scratch directory */
 };
 
 static int mount_on_worker(void *request, struct err *err)
@@ -242,6 +242,8 @@ static int mount_on_worker(void *request, struct err *err)
     AUTO(free) char *fs = layer_fs_path(root, image->manifest_digest);
     AUTO(close) int held_fd = -1; /* until the mount is there */
     int rc = layer_hold(dir, image->manifest_digest, &held_fd, NULL);
+    if (rc < 0 && !m->temp_dir)
+        return err_set(err, -ENOSPC, "the disk of %s is full or read-only", root);
     if (rc < 0)
         rc = files_make(image, m->temp_dir, dir, &held_fd, err);
     return rc < 0 ? rc : rootfs_mount_readonly(target, &(struct rt_strings){ (const char *const *)&fs, 1 }, users, err);
@@ -266,7 +268,7 @@ static void mount_now(struct rt_task *t)
     struct mounting *m = work_new(sizeof(*m));
     m->op = o;
     m->image = snapshot_ref(s);
-    m->temp_dir = store_temp_path(&o->images->store);
+    m->temp_dir = store_temp_path(&o->images->store, NULL);
     work_start(&m->work, o->images->loop, WORKER_RUNTIME, mount_on_worker, mount_on_done, m);
 }
 

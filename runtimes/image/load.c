@@ -270,14 +270,14 @@ static void load_begin(struct rt_task *t)
         load_look_into(l, l->path);
         return;
     }
-    l->temp_dir = store_temp_path(&l->images->store);
+    l->temp_dir = store_temp_path(&l->images->store, &err);
     struct layer_opts opts = {
         .loop = l->images->loop,
         .unpack_path = l->images->unpack_path,
         .blob_path = l->path,
         .temp_dir = l->temp_dir,
     };
-    if (layer_start(&l->unpack, &opts, load_on_unpacked, &err) < 0)
+    if (!l->temp_dir || layer_start(&l->unpack, &opts, load_on_unpacked, &err) < 0)
         load_end(l, &err);
 }
 

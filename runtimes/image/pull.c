@@ -542,9 +542,15 @@ struct pull *pull_new(const struct pull_opts *opts, pull_progress_fn on_progress
 void pull_start(struct pull *p)
 {
     struct store *s = p->opts.store;
+    struct err err = ERR_INIT;
+    /* A pull that finds its image in the store needs no scratch directory. */
+    if (store_prepare(s, &err) < 0 && (p->opts.file || s->images.len == 0)) {
+        pull_fail(p, &err);
+        return;
+    }
     if (p->opts.file) {
         struct file_reading *r = p->reading = work_new(sizeof(*r));
-        AUTO(free) char *copy = store_temp_path(s);
+        AUTO(free) char *copy = store_temp_path(s, NULL);
         r->pull = p;
         r->loop = s->loop;
         r->path = arena_strdup(r->work.arena, p->opts.file);

@@ -100,7 +100,11 @@ static void start_fetch(struct pull_layer *l)
     struct pull *p = l->pull;
     struct err err = ERR_INIT;
     if (!l->blob_path)
-        l->blob_path = store_temp_path(p->opts.store);
+        l->blob_path = store_temp_path(p->opts.store, &err);
+    if (!l->blob_path) {
+        pull_fail_in(p, &err, "failed to copy");
+        return;
+    }
     struct fetch_opts opts = {
         .loop = p->opts.store->loop,
         .registry = p->opts.registry,
@@ -159,7 +163,7 @@ static void start_unpack(struct pull_layer *l)
             AUTO(free) char *fs = layer_fs_path(s->root, b->chain);
             strv_push(&below, fs);
         }
-    AUTO(free) char *temp = store_temp_path(s);
+    AUTO(free) char *temp = store_temp_path(s, NULL); /* It has succeeded for the blob. */
     AUTO(free) char *final = layer_dir_path(s->root, l->chain);
     struct layer_opts opts = {
         .loop = s->loop,

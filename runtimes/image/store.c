@@ -12,10 +12,12 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "base/work.h"
 #include "layer.h"
 
+#define SCRATCH_TRIES 16
 #define SYNC_DELAY_MS 1000
 #define TIDY_DELAY_MS (10 * 60 * 1000)
 
@@ -45,8 +47,10 @@ struct store_held {
     unsigned count;
 };
 
-char *store_temp_path(struct store *s)
+char *store_temp_path(struct store *s, struct err *err)
 {
+    if (store_prepare(s, err) < 0)
+        return NULL;
     return xasprintf("%s/%u", s->scratch, ++s->scratch_serial);
 }
 
@@ -142,7 +146,7 @@ static void store_take_index(struct store *s, struct image_set *images, int inde
 static int store_run_read(void *request, struct err *err)
 {
     struct index_reading *l = request;
-    return store_read_images(l->store->root, l->store->root_fd, &l->images, &l->index_fd, err);
+    return store_read_images(l->store->root, l->store->root_fd, l->store->read_only, &l->images, &l->index_fd, err);
 }
 
 static void store_read_done(void *user, const struct err *err)
@@ -208,8 +212,9 @@ static int write_index(struct store *s, struct store_change *c, struct err *err)
         if (!mounts || mounted_top_in(mounts, c->unmounted))
             return err_set(err, -EBUSY, "it is in use by a container");
     }
+    AUTO(free) char *path = xasprintf("%s/index.json", s->root);
     effect("image.index");
-    rc = file_write_atomic(s->root_fd, "index.json", c->text.data, c->text.len, 0600, FILE_SYNC, err);
+    rc = state_file_save(path, c->text.data, c->text.len, FILE_SYNC, err);
     if (rc == -ENOSPC || rc == -EDQUOT)
         (void)err_set(err, rc, "no space left for the index of images in %s", s->root);
     if (rc < 0)
@@ -342,7 +347,7 @@ void discard_tree(struct loop *loop, const char *path)
 static void store_run_collect(struct worker_job *job)
 {
     const struct store *s = container_of(job, struct store, collect_job);
-    store_collect_run(s->root, s->root_fd, s->scratch);
+    (void)store_collect_run(s->root, s->root_fd, s->collect_scratch, false);
 }
 
 static void store_collect_done(struct worker_job *job)
@@ -360,6 +365,7 @@ void store_collect(struct store *s)
     if (s->collecting)
         return;
     s->collecting = true;
+    s->collect_scratch = s->scratch;
     worker_submit(s->loop, WORKER_DISK, &s->collect_job, store_run_collect, store_collect_done);
 }
 
@@ -422,40 +428,57 @@ static void on_tidy_timer(struct loop_timer *t)
     loop_timer_start(&s->tidy_timer, TIDY_DELAY_MS);
 }
 
-/* In the turn, because a scratch folder that nobody holds is a dead process's. */
+/* The collection of another process can take the directory before it is locked. Another one is created then. */
 static int make_scratch(struct store *s, struct err *err)
 {
-    AUTO(close) int turn_fd = -1;
-    int rc = store_take_turn(s->root_fd, &turn_fd, err);
-    if (rc < 0)
-        return rc;
-    s->scratch = xasprintf("%s/ingest/XXXXXX", s->root);
-    effect("image.scratch");
-    if (!mkdtemp(s->scratch))
-        return err_errno(err, errno, "mkdir %s", s->scratch);
-    rc = file_hold(s->scratch, true, &s->scratch_fd);
-    return rc < 0 ? err_errno(err, -rc, "lock %s", s->scratch) : 0;
+    int rc = -EBUSY;
+    for (int i = 0; i < SCRATCH_TRIES && (rc == -EBUSY || rc == -ENOENT); i++) {
+        AUTO(free) char *path = xasprintf("%s/ingest/XXXXXX", s->root);
+        effect("image.scratch");
+        if (!mkdtemp(path))
+            return err_errno(err, errno, "mkdir %s", path);
+        rc = file_hold(path, true, &s->scratch_fd);
+        if (rc == 0)
+            s->scratch = TAKE_PTR(path);
+    }
+    return rc < 0 ? err_errno(err, -rc, "lock a directory in %s/ingest", s->root) : 0;
 }
 
-static int store_start(struct store *s, struct err *err)
+static int store_open_root(struct store *s, struct err *err)
 {
-    static const char *const folders[] = { "", "/blobs/sha256", "/blobs/sha512", "/layers", "/ingest" };
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && !s->read_only && i < ARRAY_LEN(folders); i++) {
-        AUTO(free) char *path = xasprintf("%s%s", s->root, folders[i]);
+    if (s->root_fd < 0)
+        s->root_fd = open(s->root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return s->root_fd < 0 ? err_errno(err, errno, "open %s", s->root) : 0;
+}
+
+int store_prepare(struct store *s, struct err *err)
+{
+    static const char *const dirs[] = { "/blobs/sha256", "/blobs/sha512", "/layers", "/ingest" };
+    if (s->scratch)
+        return 0;
+    int rc = path_mkdirs(s->root, 0700, err);
+    if (rc == 0)
+        rc = store_open_root(s, err);
+    for (size_t i = 0; rc == 0 && i < ARRAY_LEN(dirs); i++) {
+        AUTO(free) char *path = xasprintf("%s%s", s->root, dirs[i]);
         rc = path_mkdirs(path, 0700, err);
     }
-    if (rc < 0)
+    return rc < 0 ? rc : make_scratch(s, err);
+}
+
+/* Layers that a power cut may have damaged must be unusable before the first pull. Deleting them can take long, so a
+ * worker does that. */
+static int store_start(struct store *s, struct err *err)
+{
+    int rc = s->read_only ? store_open_root(s, err) : store_prepare(s, err);
+    if (rc < 0 && !state_file_disk_refuses(rc))
         return rc;
-    s->root_fd = open(s->root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (s->root_fd < 0)
-        return err_errno(err, errno, "open");
-    rc = store_read_images(s->root, s->root_fd, &s->images, &s->index_fd, err);
-    if (rc < 0 || s->read_only)
-        return rc;
-    rc = make_scratch(s, err);
-    if (rc == 0)
-        store_collect_run(s->root, s->root_fd, s->scratch);
+    err_clear(err);
+    if (!s->read_only)
+        store_repair_index(s->root, s->root_fd);
+    rc = store_read_images(s->root, s->root_fd, s->read_only, &s->images, &s->index_fd, err);
+    if (rc == 0 && !s->read_only && store_collect_run(s->root, s->root_fd, s->scratch, true))
+        store_collect(s);
     return rc;
 }
 
@@ -493,7 +516,7 @@ void store_close(struct store *s)
     const char *key;
     void *value;
     worker_drain(s->loop);
-    if (s->scratch_fd >= 0) { /* an image loaded by a short command must survive the next boot, too */
+    if (!s->read_only && s->root_fd >= 0) { /* an image loaded by a short command must survive the next boot, too */
         s->syncing_ids = unsynced_ids(s);
         if (*s->syncing_ids && syncfs(s->root_fd) == 0) {
             note_synced(s);

@@ -31,10 +31,11 @@ typedef void (*store_done_fn)(void *user, const struct err *err); /* NULL: it is
 struct store {
     struct loop *loop;
     char *root;
-    int root_fd;
+    int root_fd; /* -1: the disk has not allowed creating the directory yet */
     bool read_only;
-    char *scratch;  /* ingest/NAME: what this process is making or taking away */
-    int scratch_fd; /* holds it */
+    char *scratch;               /* ingest/NAME: what this process is making or taking away; NULL: there is none yet */
+    const char *collect_scratch; /* the value of scratch for the collection that is running */
+    int scratch_fd;              /* holds it */
     unsigned scratch_serial;
     struct image_set images; /* as index_fd has them */
     int index_fd;            /* the index read or written last, open, so that no other gets its inode; -1: none */
@@ -57,7 +58,11 @@ int store_open(struct store *s, struct loop *loop, const char *root, bool read_o
                void *user, struct err *err);
 void store_close(struct store *s); /* waits for what is being written, and for the disk */
 
-char *store_temp_path(struct store *s); /* in the scratch folder, never used before. Caller owns */
+/* Creates the store's directories and the scratch directory. They are missing if the disk was full or read-only at the
+ * start. */
+int store_prepare(struct store *s, struct err *err);
+/* Returns an unused path in the scratch directory, or NULL if store_prepare() fails. The caller owns it. */
+char *store_temp_path(struct store *s, struct err *err);
 /* Takes a tree or a file away, off the loop; what a kill leaves is swept at the next start. NULL is fine. */
 void discard_tree(struct loop *loop, const char *path);
 
@@ -92,17 +97,19 @@ void store_collect(struct store *s); /* what neither an image nor anybody at wor
  * after a while. */
 int store_take_turn(int root_fd, int *ret_fd, struct err *err);
 
-/* The index and a descriptor of it; without one: no images, -1. The strings are in the arena. Blocking. */
-int store_read_index(int root_fd, struct arena *arena, struct image_index *ret, int *ret_fd, struct err *err);
+/* Restores a damaged index from its backup, or sets it aside. It takes the turn. Blocking. */
+void store_repair_index(const char *root, int root_fd);
 bool store_is_index(int root_fd, int index_fd); /* is this (-1: nothing) what has its name? */
 /* Was this written down by another boot, and perhaps lost with it? Pure but for the boot's id. */
 bool store_record_lost(const struct image_record *r);
 /* What is in the index and whole on the disk. The caller owns ret_set and ret_fd. Blocking. */
-int store_read_images(const char *root, int root_fd, struct image_set *ret_set, int *ret_fd, struct err *err);
+int store_read_images(const char *root, int root_fd, bool read_only, struct image_set *ret_set, int *ret_fd,
+                      struct err *err);
 
-/* Removes whatever is neither in the index, held nor mounted. scratch: the caller's own folder in
- * ingest/. Blocking. */
-void store_collect_run(const char *root, int root_fd, const char *scratch);
+/* Removes whatever is neither in the index, held nor mounted. scratch: the caller's own directory in ingest/, or
+ * NULL. A quick run only makes all that unusable, and the next run deletes it. Returns whether it has found any.
+ * Blocking. */
+bool store_collect_run(const char *root, int root_fd, const char *scratch, bool quick);
 
 /*
  * Is a layer under a mounted root file system? The kernel knows, also about containers of other processes, and

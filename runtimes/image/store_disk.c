@@ -17,7 +17,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
-#include "base/presence.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "store.h"
@@ -30,6 +30,8 @@ int store_take_turn(int root_fd, int *ret_fd, struct err *err)
 {
     static const struct timespec pause = { .tv_nsec = TURN_LOOK_MS * 1000000L };
     AUTO(close) int fd = openat(root_fd, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0 && errno == EROFS)
+        fd = openat(root_fd, "lock", O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return err_errno(err, errno, "open lock");
     for (int waited_ms = 0; flock(fd, LOCK_EX | LOCK_NB) < 0; waited_ms += TURN_LOOK_MS) {
@@ -53,26 +55,60 @@ bool store_is_index(int root_fd, int index_fd)
     return fstat(index_fd, &opened) == 0 && file_is_same(&named, &opened);
 }
 
-int store_read_index(int root_fd, struct arena *arena, struct image_index *ret, int *ret_fd, struct err *err)
+struct index_parsing {
+    struct arena *arena;
+    struct image_index *index;
+};
+
+static int parse_index(void *user, const char *text, size_t len, struct err *err)
 {
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_JSON_BYTES);
+    const struct index_parsing *parsing = user;
+    struct image_index index;
+    int rc = json_decode(&image_index_type, text, len, NULL, parsing->arena, &index, err);
+    if (rc == 0 && index.version != IMAGE_INDEX_VERSION)
+        rc = err_set(err, -EINVAL, "unknown version %lld", (long long)index.version);
+    if (rc == 0)
+        *parsing->index = index;
+    return rc;
+}
+
+/* Returns the results of state_file_load(). */
+static int load_index(const char *root, unsigned flags, struct arena *arena, struct image_index *ret, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("%s/index.json", root);
+    struct index_parsing parsing = { arena, ret };
+    const struct state_file file = { .path = path,
+                                     .max_bytes = LIMIT_JSON_BYTES,
+                                     .version = IMAGE_INDEX_VERSION,
+                                     .flags = STATE_FILE_BACKUP | flags,
+                                     .parse = parse_index,
+                                     .user = &parsing };
+    *ret = (struct image_index){ .version = IMAGE_INDEX_VERSION };
+    return state_file_load(&file, err);
+}
+
+void store_repair_index(const char *root, int root_fd)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
+    AUTO(close) int turn_fd = -1;
+    struct image_index index;
+    if (store_take_turn(root_fd, &turn_fd, NULL) == 0)
+        (void)load_index(root, 0, arena, &index, NULL); /* The next read reports an error. */
+}
+
+/* The descriptor is opened first. If another process replaces the index in between, the content is newer than the
+ * descriptor, and store_is_index() makes the caller read again. */
+static int read_index(const char *root, int root_fd, struct arena *arena, struct image_index *ret, int *ret_fd,
+                      struct err *err)
+{
     AUTO(close) int fd = openat(root_fd, "index.json", O_RDONLY | O_CLOEXEC);
-    char path[32];
     *ret = (struct image_index){ .version = IMAGE_INDEX_VERSION };
     *ret_fd = -1;
-    if (fd < 0 && errno == ENOENT) /* nothing yet */
-        return 0;
-    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-    int rc = fd < 0 ? err_errno(err, errno, "open") : file_read(AT_FDCWD, path, &text, err);
-    if (rc == 0)
-        rc = json_decode(&image_index_type, buf_str(&text), text.len, NULL, arena, ret, err);
-    if (rc == 0 && ret->version != IMAGE_INDEX_VERSION)
-        rc = err_set(err, -EOPNOTSUPP, "it has version %lld, only %d is known: a newer oarsman has written it",
-                     (long long)ret->version, IMAGE_INDEX_VERSION);
-    if (rc < 0) {
-        (void)err_wrap(err, "index.json");
+    if (fd < 0)
+        return errno == ENOENT || root_fd < 0 ? 0 : err_errno(err, errno, "open index.json");
+    const int rc = load_index(root, STATE_FILE_READ_ONLY, arena, ret, err);
+    if (rc < 0)
         return rc;
-    }
     *ret_fd = TAKE_FD(fd);
     return 0;
 }
@@ -91,77 +127,103 @@ bool store_record_lost(const struct image_record *r)
     return !whole;
 }
 
-/* Returns -ENOENT also for a blob that does not match its digest. */
-static int read_blob(const char *root, const char *digest, struct buf *ret)
-{
-    AUTO(free) char *path = blob_file_path(root, digest);
-    const int rc = file_read(AT_FDCWD, path, ret, NULL);
-    return rc == 0 && !digest_matches(digest, buf_str(ret), ret->len) ? -ENOENT : rc;
-}
+struct blob_reading {
+    const char *digest;
+    struct buf *text;
+};
 
-static int check_layers(const char *root, const struct image_record *r)
+static int parse_blob(void *user, const char *text, size_t len, struct err *err)
 {
-    for (size_t i = 0; i < r->layers.len; i++) {
-        const struct image_layer_record *l = &r->layers.items[i];
-        if (!l->chain && !l->digest)
-            return -ENOENT;
-        AUTO(free) char *path = l->chain ? layer_dir_path(root, l->chain) : blob_file_path(root, l->digest);
-        const int rc = path_presence(path, NULL);
-        if (rc != PATH_PRESENT)
-            return rc < 0 ? rc : -ENOENT;
-    }
+    const struct blob_reading *reading = user;
+    if (!digest_matches(reading->digest, text, len))
+        return err_set(err, -EBADMSG, "its content does not have its digest");
+    buf_add(reading->text, text, len);
     return 0;
 }
 
-/* NULL: something of it is missing, or the disk may not have kept it. It will be pulled again. *ret_code has the error
- * of a read that failed. */
-static struct snapshot *read_image(const char *root, const struct image_record *r, int *ret_code)
+/* Returns the results of state_file_load(). */
+static int read_blob(const char *root, const char *digest, unsigned flags, struct buf *ret, struct err *err)
+{
+    AUTO(free) char *path = blob_file_path(root, digest);
+    struct blob_reading reading = { digest, ret };
+    const struct state_file file = {
+        .path = path, .max_bytes = ret->max_bytes, .flags = flags, .parse = parse_blob, .user = &reading
+    };
+    return state_file_load(&file, err);
+}
+
+/* Returns the results of state_file_load(). A layer that is stored as a blob is too large to hash at each start. */
+static int check_layer(const char *root, const struct image_layer_record *l, unsigned flags, struct err *err)
+{
+    struct stat st;
+    if (!l->chain && !l->digest)
+        return STATE_FILE_ABSENT;
+    AUTO(free) char *path = l->chain ? layer_fs_path(root, l->chain) : blob_file_path(root, l->digest);
+    if (stat(path, &st) < 0)
+        return errno == ENOENT || errno == ENOTDIR ? STATE_FILE_ABSENT : err_errno(err, errno, "%s", path);
+    if (l->chain || l->size <= 0 || st.st_size == l->size)
+        return 0;
+    state_file_set_aside(path, flags, "it does not have the size of its layer");
+    return STATE_FILE_DAMAGED;
+}
+
+/* *ret stays NULL if a part of the image is missing or damaged, or if the disk may have lost it. The image is then
+ * pulled again. */
+static int read_image(const char *root, const struct image_record *r, unsigned flags, struct snapshot **ret,
+                      struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     AUTO(buf_done) struct buf config = BUF_INIT(LIMIT_IMAGE_CONFIG_BYTES);
     AUTO(buf_done) struct buf document = BUF_INIT(LIMIT_IMAGE_MANIFEST_BYTES);
     struct image_document manifest = { .config = NULL };
     struct image_spec spec = { .os = NULL };
-    int rc = store_record_lost(r) ? -ENOENT : check_layers(root, r);
+    int rc = store_record_lost(r) ? STATE_FILE_ABSENT : 0;
+    for (size_t i = 0; rc == 0 && i < r->layers.len; i++)
+        rc = check_layer(root, &r->layers.items[i], flags, err);
     if (rc == 0)
-        rc = read_blob(root, r->config_digest, &config);
+        rc = read_blob(root, r->config_digest, flags, &config, err);
     if (rc == 0 && r->manifest_digest)
-        rc = read_blob(root, r->manifest_digest, &document);
-    *ret_code = rc;
-    if (rc < 0 || (!r->artifact_type && manifest_decode_spec(buf_str(&config), config.len, arena, &spec, NULL) < 0))
-        return NULL;
+        rc = read_blob(root, r->manifest_digest, flags, &document, err);
+    if (errno_is_shortage(rc))
+        return rc;
+    err_clear(err); /* An image with a bad disk block is pulled again, but a shortage says nothing about any image. */
+    if (rc != 0)
+        return 0;
+    if (!r->artifact_type && manifest_decode_spec(buf_str(&config), config.len, arena, &spec, NULL) < 0)
+        return 0;
     if (r->manifest_digest &&
         (manifest_decode(buf_str(&document), document.len, arena, &manifest, NULL) < 0 || manifest_is_index(&manifest)))
-        return NULL;
-    return snapshot_new(root, r, r->manifest_digest ? &manifest : NULL, r->artifact_type ? NULL : &spec);
+        return 0;
+    *ret = snapshot_new(root, r, r->manifest_digest ? &manifest : NULL, r->artifact_type ? NULL : &spec);
+    return 0;
 }
 
-int store_read_images(const char *root, int root_fd, struct image_set *ret_set, int *ret_fd, struct err *err)
+int store_read_images(const char *root, int root_fd, bool read_only, struct image_set *ret_set, int *ret_fd,
+                      struct err *err)
 {
+    const unsigned flags = STATE_FILE_CACHE | (read_only ? STATE_FILE_READ_ONLY : 0);
     for (int tries = 1;; tries++) {
         AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
+        AUTO(close) int fd = -1;
         struct image_index index;
         struct image_set set = { .len = 0 };
-        int rc = store_read_index(root_fd, arena, &index, ret_fd, err);
+        int rc = read_index(root, root_fd, arena, &index, &fd, err);
         if (rc < 0)
             return rc;
         set.items = xcalloc(index.images.len + 1, sizeof(struct snapshot *));
-        /* An image with a bad disk block is pulled again, but a shortage says nothing about any image. */
-        for (size_t i = 0; i < index.images.len && !errno_is_shortage(rc); i++)
-            if ((set.items[set.len] = read_image(root, &index.images.items[i], &rc)))
-                set.len++;
-        if (errno_is_shortage(rc)) {
-            image_set_done(&set);
-            (void)close(TAKE_FD(*ret_fd));
-            return err_errno(err, -rc, "read the images");
+        for (size_t i = 0; rc == 0 && i < index.images.len; i++) {
+            rc = read_image(root, &index.images.items[i], flags, &set.items[set.len], err);
+            set.len += set.items[set.len] != NULL;
         }
         /* What is missing may have been taken away while we read: then there is a newer index. */
-        if (set.len == index.images.len || tries == READ_TRIES_MAX || store_is_index(root_fd, *ret_fd)) {
+        if (rc == 0 && (set.len == index.images.len || tries == READ_TRIES_MAX || store_is_index(root_fd, fd))) {
             *ret_set = set;
+            *ret_fd = TAKE_FD(fd);
             return 0;
         }
         image_set_done(&set);
-        (void)close(TAKE_FD(*ret_fd));
+        if (rc < 0)
+            return rc;
     }
 }
 
@@ -220,7 +282,8 @@ char *mounted_read(void)
 
 struct collection {
     const char *root, *scratch;
-    int root_fd;
+    bool quick;        /* Nothing is deleted but single files. */
+    bool found;        /* There is something to collect. */
     unsigned serial;   /* of what is put into scratch/gone */
     struct map wanted; /* paths that the index refers to */
     char *mounts;      /* the kernel's list; NULL: not read yet */
@@ -252,9 +315,10 @@ static void want_index(struct collection *c, const char *digest, unsigned depth)
 static int read_wanted(struct collection *c)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
-    AUTO(close) int index_fd = -1;
     struct image_index index;
-    int rc = store_read_index(c->root_fd, arena, &index, &index_fd, NULL);
+    int rc = load_index(c->root, STATE_FILE_READ_ONLY, arena, &index, NULL);
+    if (rc == STATE_FILE_ABSENT)
+        rc = 0;
     for (size_t i = 0; rc == 0 && i < index.images.len; i++) {
         const struct image_record *r = &index.images.items[i];
         if (store_record_lost(r))
@@ -276,6 +340,17 @@ static int read_wanted(struct collection *c)
     return rc;
 }
 
+/* On a full disk there may be no scratch directory, or no block for another name in it. A layer first loses its lower
+ * directory in one step, so that no pull can take a partly deleted one. */
+static void collect_in_place(const struct collection *c, const char *path, const char *fs)
+{
+    AUTO(free) char *gone = xasprintf("%s/rm", path);
+    if (c->layers && rename(fs, gone) < 0 && errno != ENOENT)
+        return;
+    if (unlink(path) < 0 && !c->quick)
+        (void)path_remove_tree(path, NULL); /* The next collection tries again. */
+}
+
 static int collect_one(int dirfd, const char *name, void *user)
 {
     struct collection *c = user;
@@ -294,9 +369,11 @@ static int collect_one(int dirfd, const char *name, void *user)
     if (c->layers && (!c->mounts || mounted_layer_in(c->mounts, fs)))
         return 0;
     /* Into a folder of our own, at once: whatever is there is gone for others, and can be removed in peace. */
-    AUTO(free) char *target = xasprintf("%s/gone-%u", c->scratch, ++c->serial);
+    AUTO(free) char *target = c->scratch ? xasprintf("%s/gone-%u", c->scratch, ++c->serial) : NULL;
+    c->found = true;
     effect("image.collect");
-    (void)rename(path, target); /* what stays does no harm */
+    if (!target || rename(path, target) < 0)
+        collect_in_place(c, path, fs);
     return 0;
 }
 
@@ -312,14 +389,17 @@ static int discard_gone(int dirfd, const char *name, void *user)
 }
 
 /* Decided from what is on the disk in this moment: this process knows no better than any other what is in use. */
-void store_collect_run(const char *root, int root_fd, const char *scratch)
+bool store_collect_run(const char *root, int root_fd, const char *scratch, bool quick)
 {
     static const char *const folders[] = { "layers", "blobs/sha256", "blobs/sha512",
                                            "ingest" /* those of running processes are held */ };
-    struct collection c = { .root = root, .scratch = scratch, .root_fd = root_fd };
+    struct collection c = { .root = root, .scratch = scratch, .quick = quick };
+    const bool discards = scratch && !quick;
     int turn_fd = -1;
+    if (discards) /* These are left by a quick run. */
+        (void)path_each(scratch, discard_gone, &c, NULL);
     if (store_take_turn(root_fd, &turn_fd, NULL) < 0)
-        return;
+        return false;
     int rc = read_wanted(&c);
     for (size_t i = 0; rc == 0 && i < ARRAY_LEN(folders); i++) {
         c.folder = xasprintf("%s/%s", root, folders[i]);
@@ -328,8 +408,9 @@ void store_collect_run(const char *root, int root_fd, const char *scratch)
         free(c.folder);
     }
     (void)close(turn_fd);
-    if (rc == 0)
+    if (discards)
         (void)path_each(scratch, discard_gone, &c, NULL);
     map_done(&c.wanted);
     free(c.mounts);
+    return c.found;
 }

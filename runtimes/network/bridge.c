@@ -250,6 +250,17 @@ static void bridge_detach(struct net_op *op, net_step_fn then)
     bridge_nft_unmap(op, unmapped);
 }
 
+void rt_network_delete_bridge_port(const char *sandbox_id)
+{
+    AUTO(netlink_close) struct netlink *nl = NULL;
+    struct err ignored = ERR_INIT;
+    char name[BRIDGE_LINK_NAME_BYTES];
+
+    bridge_link_name(sandbox_id, name);
+    if (netlink_open(&nl, &ignored) == 0)
+        (void)netlink_delete_link(nl, name, &ignored);
+}
+
 /* ---- repair ---- */
 
 static void bridge_there(struct worker_job *job)

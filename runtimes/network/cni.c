@@ -3,8 +3,8 @@
  * cni.c - the cni mode: the plugins that /etc/cni/net.d configures make the node's network.
  *
  *   plan:    the configuration in force
- *   attach:  lo up → plugins ADD with it → their result
- *   detach:  plugins DEL with the recorded configuration and result
+ *   attach:  lo up → the record on disk → plugins ADD with it → their result, also on disk
+ *   detach:  plugins DEL with the recorded configuration and result → the record leaves the disk
  *
  * A pod is detached with the configuration that it was attached with, whatever the folder has by then.
  */
@@ -18,8 +18,8 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
-#include "base/presence.h"
 #include "base/str.h"
+#include "cni_records.h"
 #include "netlink.h"
 #include "network_internal.h"
 
@@ -86,6 +86,7 @@ static void cni_chain_on_exit(struct proc *p, const struct proc_exit *exit)
 static int cni_chain_run_plugin(struct cni_chain *c, struct err *err)
 {
     AUTO(free) char *program = find_plugin(c, c->request.config->plugins[current(c)].type, err);
+    c->lacks_plugin = c->lacks_plugin || !program;
     if (!program)
         return -ENOENT;
     buf_clear(&c->input);
@@ -123,9 +124,11 @@ static void cni_chain_on_later(struct loop_defer *d)
     cni_chain_start_next(container_of(d, struct cni_chain, later));
 }
 
-static void cni_chain_start(struct cni_chain *c)
+void cni_chain_start(struct cni_chain *c)
 {
     c->ran = 0;
+    c->lacks_plugin = false;
+    proc_init(&c->proc, c->loop, "cni plugin", cni_chain_on_exit);
     err_clear(&c->err);
     c->arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     buf_init(&c->input, 2 * LIMIT_CNI_CONFIG_BYTES + LIMIT_CNI_RESULT_BYTES + LIMIT_NETWORK_RECORD_BYTES);
@@ -133,8 +136,9 @@ static void cni_chain_start(struct cni_chain *c)
     loop_defer_start(&c->later);
 }
 
-static void cni_chain_done(struct cni_chain *c)
+void cni_chain_done(struct cni_chain *c)
 {
+    proc_done(&c->proc);
     loop_defer_stop(&c->later);
     buf_done(&c->input);
     arena_unref(c->arena);
@@ -162,18 +166,20 @@ static int cni_plan(struct rt_network *n, struct network_record *want, struct ar
     return 0;
 }
 
-static void fill_chain(struct net_op *op, enum cni_command command, const struct cni_config *config)
+void cni_chain_fill(struct cni_chain *c, struct rt_network *n, enum cni_command command,
+                    const struct cni_config *config, const struct network_record *pod)
 {
-    struct rt_network *n = op->n;
-    op->chain.loop = n->loop;
-    op->chain.timeout_ms = n->cni.timeout_ms;
-    op->chain.request = (struct cni_request){
+    c->loop = n->loop;
+    c->timeout_ms = n->cni.timeout_ms;
+    c->request = (struct cni_request){
         .command = command,
         .config = config,
         .bin_dirs = (const char *const *)n->cni.bin_dirs,
         .inherited = (const char *const *)environ,
-        .pod = network_record_get(&n->records, op->sandbox_id),
+        .pod = pod,
     };
+    if (command == CNI_DEL && cni_version_compare(config->version, "0.4.0") >= 0)
+        c->request.prev_result = pod->cni_result;
 }
 
 /* ---- attach ---- */
@@ -194,6 +200,13 @@ static int record_result(struct net_op *op, struct err *err)
     return 0;
 }
 
+/* An error is ignored. The file from before the ADD is enough for a DEL, and a file that stays only repeats the DEL. */
+static void cni_on_file_updated(void *user, const struct err *err)
+{
+    (void)err;
+    net_mode_end(user, NULL);
+}
+
 static void added(struct cni_chain *c, const struct err *err)
 {
     struct net_op *op = container_of(c, struct net_op, chain);
@@ -203,7 +216,32 @@ static void added(struct cni_chain *c, const struct err *err)
     else
         (void)record_result(op, &failure);
     cni_chain_done(c);
-    net_mode_end(op, &failure);
+    if (failure.code)
+        cni_collect_hurry(op->n); /* A stale attachment may hold the last address. */
+    if (failure.code || !op->n->cni.record_dir)
+        net_mode_end(op, &failure);
+    else
+        cni_record_write_later(op->n, network_record_get(&op->n->records, op->sandbox_id), cni_on_file_updated, op);
+}
+
+static void cni_add_now(void *user, const struct err *err)
+{
+    struct net_op *op = user;
+    if (err) {
+        net_mode_end(op, err);
+        return;
+    }
+    op->chain.fn = added;
+    op->chain.request.netns_path = op->link.netns_path;
+    cni_chain_start(&op->chain);
+}
+
+static void cni_record_then_add(struct net_op *op)
+{
+    if (op->n->cni.record_dir)
+        cni_record_write_later(op->n, op->chain.request.pod, cni_add_now, op);
+    else
+        cni_add_now(op, NULL);
 }
 
 /* Does the job of the loopback plugin, without a program. */
@@ -227,13 +265,10 @@ static void lo_is_up(struct worker_job *job)
 {
     struct bridge_link *l = container_of(job, struct bridge_link, job);
     struct net_op *op = container_of(l, struct net_op, link);
-    if (l->err.code) {
+    if (l->err.code)
         net_mode_end(op, &l->err);
-        return;
-    }
-    op->chain.fn = added;
-    op->chain.request.netns_path = op->link.netns_path;
-    cni_chain_start(&op->chain);
+    else
+        cni_collect_before_add(op, cni_record_then_add);
 }
 
 static void cni_attach(struct net_op *op, net_step_fn then)
@@ -246,7 +281,7 @@ static void cni_attach(struct net_op *op, net_step_fn then)
         net_mode_end(op, &err);
         return;
     }
-    fill_chain(op, CNI_ADD, config);
+    cni_chain_fill(&op->chain, op->n, CNI_ADD, config, r);
     op->link.netns_path = arena_strdup(op->arena, r->netns_path);
     err_clear(&op->link.err);
     worker_submit(op->n->loop, WORKER_RUNTIME, &op->link.job, lo_up, lo_is_up);
@@ -264,11 +299,9 @@ static int delete_by(struct net_op *op, const struct json_raw *text, struct err 
     int rc = cni_config_parse(text->text, text->len, op->arena, config, err);
     if (rc < 0)
         return rc;
-    fill_chain(op, CNI_DEL, config);
+    cni_chain_fill(&op->chain, op->n, CNI_DEL, config, r);
     op->chain.fn = deleted;
-    op->chain.request.netns_path = netns_path && path_presence(netns_path, NULL) != PATH_ABSENT ? netns_path : "";
-    if (cni_version_compare(config->version, "0.4.0") >= 0)
-        op->chain.request.prev_result = r->cni_result;
+    op->chain.request.netns_path = cni_netns_exists(netns_path) ? netns_path : "";
     cni_chain_start(&op->chain);
     return 0;
 }
@@ -292,19 +325,26 @@ static void deleted(struct cni_chain *c, const struct err *err)
     if (err)
         err_copy(&failure, err);
     cni_chain_done(c);
-    if (!err || !try_current(op))
+    if (!err && op->n->cni.record_dir)
+        cni_record_remove_later(op->n, op->sandbox_id, cni_on_file_updated, op);
+    else if (!err || !try_current(op))
         net_mode_end(op, &failure);
 }
 
-static void cni_detach(struct net_op *op, net_step_fn then)
+static void cni_detach_now(struct net_op *op)
 {
     const struct network_record *r = network_record_get(&op->n->records, op->sandbox_id);
     struct err err = ERR_INIT;
-    op->mode_then = then;
     if (delete_by(op, &r->cni_config, &err) < 0) {
         (void)err_wrap(&err, "network record of sandbox %s", op->sandbox_id);
         net_mode_end(op, &err);
     }
+}
+
+static void cni_detach(struct net_op *op, net_step_fn then)
+{
+    op->mode_then = then;
+    cni_collect_before_del(op, cni_detach_now);
 }
 
 const struct network_mode network_cni = {

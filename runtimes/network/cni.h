@@ -83,11 +83,17 @@ struct cni_chain { /* embedded in its owner, who keeps it until fn */
     cni_chain_fn fn;
     struct arena *arena; /* of the run; after ADD, request.prev_result (the chain's result) lies in it */
     size_t ran;          /* how many plugins have run */
+    bool lacks_plugin;   /* a plugin is not installed */
     struct proc proc;
     struct buf input;
     struct err err;
     struct loop_defer later;
 };
+/* config and pod are borrowed until cni_chain_done(). The caller then sets fn and request.netns_path. */
+void cni_chain_fill(struct cni_chain *c, struct rt_network *n, enum cni_command command,
+                    const struct cni_config *config, const struct network_record *pod);
+void cni_chain_start(struct cni_chain *c);
+void cni_chain_done(struct cni_chain *c); /* A plugin that still runs is killed. */
 
 /*
  * ---- cni_watch.c: the configuration in force, which is the first good file of a folder, in the order of names ----

@@ -15,6 +15,7 @@
 #include "base/str.h"
 #include "bridge.h"
 #include "cni.h"
+#include "cni_records.h"
 #include "network_internal.h"
 #include "network_record.h"
 #include "nft_rules.h"
@@ -41,7 +42,9 @@ void network_changed(struct rt_network *n)
 
 static void network_on_watch(struct cni_watch *w)
 {
-    network_changed(container_of(w, struct rt_network, cni.watch));
+    struct rt_network *n = container_of(w, struct rt_network, cni.watch);
+    cni_collect_hurry(n);
+    network_changed(n);
 }
 
 /* Names go into rules and requests: letters, digits, '-', '_' and '.', a letter first. */
@@ -86,6 +89,7 @@ static int set_cni(struct rt_network *n, const struct rt_network_config *c, stru
     }
     n->cni.timeout_ms = c->cni_timeout_ms > 0 ? c->cni_timeout_ms : DEFAULT_PLUGIN_MS;
     n->cni.cgroup_prefix = xstrdup(c->cgroup_prefix);
+    n->cni.record_dir = xstrdup(c->record_dir);
     if (n->mode != &network_cni)
         return 0;
     return cni_watch_start(&n->cni.watch, n->loop, str_or(c->cni_conf_dir, DEFAULT_CONF_DIR), network_on_watch, err);
@@ -122,6 +126,7 @@ static void network_free_now(struct loop_defer *d)
     map_done(&n->leaving);
     strv_free(n->cni.bin_dirs);
     free(n->cni.cgroup_prefix);
+    free(n->cni.record_dir);
     free(n->bridge.host);
     free(n->bridge.name);
     free(n->bridge.table);
@@ -133,6 +138,7 @@ struct rt_network *rt_network_free(struct rt_network *n)
     if (!n)
         return NULL;
     bridge_watch_stop(n);
+    cni_collect_stop(n);
     n->closing = true;
     if (!n->bridge.repairing)
         network_free_now(&n->free_later);

@@ -60,9 +60,10 @@ struct rt_network {
         struct bridge_unlink unlink;
     } bridge;
     struct { /* cni */
-        char **bin_dirs, *cgroup_prefix;
+        char **bin_dirs, *cgroup_prefix, *record_dir;
         int64_t timeout_ms;
         struct cni_watch watch;
+        struct cni_collector *collector; /* NULL: stale attachments are not collected */
     } cni;
 };
 
@@ -82,6 +83,10 @@ struct net_op {
     bool trusting;                    /* as that table is */
     struct cni_chain chain;
     bool tried_current; /* detach: the configuration in force has been tried, too */
+    /* while it waits for the collection of stale attachments */
+    struct list wait_node;
+    void (*resume)(struct net_op *op);
+    int64_t wait_until_ms; /* 0: it waits only for the first scan */
 };
 
 static inline void net_mode_end(struct net_op *op, const struct err *err) /* err: NULL, or may be empty */

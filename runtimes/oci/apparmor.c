@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "backend.h"
 #include "base/effect.h"
@@ -70,10 +71,9 @@ static bool app_armor_is_loaded(const char *path)
 
 int app_armor_load(const char *parameter, const char *parser, const char *run_dir, bool *ret_loaded, struct err *err)
 {
-    AUTO(free) char *done = xasprintf("%s/apparmor", run_dir), *path = xasprintf("%s.new", done);
+    AUTO(free) char *done = xasprintf("%s/apparmor", run_dir);
     AUTO(buf_done) struct buf output = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
-    const char *argv[] = { "apparmor_parser", "--replace", "--skip-cache", path, NULL };
-    struct proc_spec spec = { .path = parser, .argv = argv };
+    const char *argv[] = { "apparmor_parser", "--replace", "--skip-cache", "/proc/self/fd/3", NULL };
     AUTO(buf_done) struct buf enabled = BUF_INIT(16);
     struct proc_exit exit;
 
@@ -88,13 +88,22 @@ int app_armor_load(const char *parameter, const char *parser, const char *run_di
     *ret_loaded = app_armor_is_loaded(done);
     if (*ret_loaded)
         return 0;
-    if (file_write_atomic(AT_FDCWD, path, app_armor_text, strlen(app_armor_text), 0600, 0, err) < 0)
+    /* The parser reads the text from memory, because the run directory may be full. */
+    AUTO(close) int text_fd = memfd_create("apparmor", MFD_CLOEXEC);
+    if (text_fd < 0)
+        return err_errno(err, errno, "memfd_create");
+    if (file_write_all(text_fd, app_armor_text, strlen(app_armor_text), err) < 0)
         return err->code;
+    const struct proc_spec spec = {
+        .path = parser, .argv = argv, .fds = &(struct proc_fd){ text_fd, 3 }, .fds_len = 1
+    };
     effect("load profile");
     if (proc_run(&spec, LOAD_DEADLINE_MS, NULL, &output, &exit, err) < 0)
         return err_wrap(err, "%s", parser);
     if (exit.code != 0)
         return err_set(err, -EIO, "%s: %s", parser, buf_str(&output));
     *ret_loaded = true;
-    return rename(path, done) < 0 ? err_errno(err, errno, "%s", done) : 0;
+    /* Without this file, the next start runs the parser again. */
+    (void)file_write_atomic(AT_FDCWD, done, app_armor_text, strlen(app_armor_text), 0600, 0, NULL);
+    return 0;
 }

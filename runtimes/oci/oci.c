@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/presence.h"
+#include "base/state_file.h"
 #include "base/str.h"
 
 #define BACKEND_NAME "oarsman"
@@ -146,7 +147,7 @@ static int oci_start(struct oci *oci, const struct rt_oci_config *config, struct
     if (r == 0)
         r = own_power_read(&oci->own, err);
     if (r == 0)
-        r = path_mkdirs(layers, 0700, err);
+        r = state_file_try_mkdirs(layers, 0700, err);
     if (r == 0)
         r = start_supervisor(oci, config, err);
     if (r == 0)

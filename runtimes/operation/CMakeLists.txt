@@ -8,4 +8,5 @@ oarsman_component(rt_contract
 oarsman_component(rt_operation
   SOURCES object.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  LINK rt_contract base_json base_io)
+  LINK rt_contract base_json base_io
+  LINK_PRIVATE base_state_file)

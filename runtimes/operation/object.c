@@ -18,6 +18,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "operation/task.h"
@@ -41,28 +42,45 @@ int rt_record_write(const struct rt_kind *kind, const char *dir, const void *rec
     if (code < 0)
         return err_set(err, code, "%s: too large", path);
     effect(kind->record_effect);
-    return file_write_atomic(AT_FDCWD, path, text.data, text.len, 0600, 0, err);
+    return state_file_save(path, text.data, text.len, 0, err);
 }
 
-int rt_record_read(const struct rt_kind *kind, const char *dir, struct arena *arena, void *ret, struct err *err)
-{
-    AUTO(buf_done) struct buf text = BUF_INIT(RECORD_BYTES);
-    const struct rt_record *record = ret;
-    char path[LIMIT_PATH_BYTES];
-    int r;
+struct record_reading {
+    const struct rt_kind *kind;
+    const char *id;
+    struct arena *arena;
+    void *record;
+};
 
-    (void)snprintf(path, sizeof(path), "%s/record.json", dir);
-    r = file_read(AT_FDCWD, path, &text, err);
+static int object_parse_record(void *user, const char *text, size_t len, struct err *err)
+{
+    const struct record_reading *reading = user;
+    const struct rt_kind *kind = reading->kind;
+    const struct rt_record *record = reading->record;
+    int r = json_decode(kind->record_type, text, len, NULL, reading->arena, reading->record, err);
+
     if (r < 0)
         return r;
-    r = json_decode(kind->record_type, text.data, text.len, NULL, arena, ret, err);
-    if (r < 0)
-        return err_wrap(err, "%s", path);
     if (record->version > kind->record_version)
-        return err_set(err, -ENOTSUP, "%s: version %d is newer than the %d that is known here", path,
-                       (int)record->version, (int)kind->record_version);
-    AUTO(free) char *identity = record->id ? kind->identity(record) : NULL;
-    return identity ? 0 : err_set(err, -EINVAL, "%s names no owner", path);
+        return err_set(err, -ENOTSUP, "version %d is newer than the %d that is known here", (int)record->version,
+                       (int)kind->record_version);
+    AUTO(free) char *identity = str_eq(record->id, reading->id) ? kind->identity(record) : NULL;
+    return identity ? 0 : err_set(err, -EINVAL, "it does not describe %s %s", kind->name, reading->id);
+}
+
+int rt_record_read(const struct rt_kind *kind, const char *dir, const char *id, bool read_only, struct arena *arena,
+                   void *ret, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("%s/record.json", dir);
+    struct record_reading reading = { kind, id, arena, ret };
+    const struct state_file file = { .path = path,
+                                     .max_bytes = RECORD_BYTES,
+                                     .version = kind->record_version,
+                                     .flags = STATE_FILE_BACKUP | (read_only ? STATE_FILE_READ_ONLY : 0),
+                                     .parse = object_parse_record,
+                                     .user = &reading };
+
+    return state_file_load(&file, err);
 }
 
 int rt_object_save(const void *object, struct err *err)
@@ -156,6 +174,8 @@ struct adoption {
     struct err *err;
 };
 
+static int object_clean(struct rt_objects *all, const char *id, const char *dir, struct err *err);
+
 static int object_adopt(int dirfd, const char *id, void *user)
 {
     const struct adoption *adoption = user;
@@ -163,15 +183,11 @@ static int object_adopt(int dirfd, const char *id, void *user)
     AUTO(free) char *dir = xasprintf("%s/%s", all->dir, id);
     AUTO(free) struct rt_record *record = xcalloc(1, all->kind->record_type->size);
     AUTO(arena_unref) struct arena *arena = arena_new(OBJECT_BYTES);
-    int r = rt_record_read(all->kind, dir, arena, record, adoption->err);
+    int r = rt_record_read(all->kind, dir, id, all->observed, arena, record, adoption->err);
 
     (void)dirfd;
-    if (r == -ENOENT) {
-        err_clear(adoption->err);
-        return all->observed ? 0 : all->kind->clean(all, id, adoption->err);
-    }
-    if (r == 0 && !str_eq(record->id, id))
-        r = err_set(adoption->err, -EINVAL, "%s/record.json is of %s %s", dir, all->kind->name, record->id);
+    if (r > 0)
+        return all->observed ? 0 : object_clean(all, id, dir, adoption->err);
     if (r < 0)
         return r;
     struct rt_object *x = object_new(all, TAKE_PTR(arena), record);
@@ -195,43 +211,73 @@ int rt_objects_look(struct rt_objects *all, struct err *err)
 
 /* ---- strays ---- */
 
-/* Returns -ESRCH if the process does not have the argument. */
-static int kill_if_has_argument(pid_t pid, const char *argument)
+struct strays {
+    const char *dir;
+    const char *cgroup_name; /* "/ID"; NULL: only the arguments count */
+    struct err *err;
+};
+
+/* Returns -ESRCH if the process is not one of the object's. */
+static int check_stray(pid_t pid, const struct strays *strays)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(COMMAND_LINE_BYTES);
-    AUTO(close) int fd = (int)syscall(SYS_pidfd_open, pid, 0); /* first, so that the process read is the one killed */
     char path[64];
+    int r = 0;
 
-    if (fd < 0)
-        return -errno;
+    (void)snprintf(path, sizeof(path), "/proc/%d/cgroup", (int)pid);
+    if (strays->cgroup_name && (r = file_read(AT_FDCWD, path, &text, NULL)) == 0 &&
+        strstr(buf_str(&text), strays->cgroup_name))
+        return 0;
+    buf_clear(&text);
     (void)snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
-    const int r = file_read(AT_FDCWD, path, &text, NULL);
-    if (r < 0)
+    if (r < 0 || (r = file_read(AT_FDCWD, path, &text, NULL)) < 0)
         return r;
     for (size_t at = 0; at < text.len; at += strlen(text.data + at) + 1)
-        if (str_eq(text.data + at, argument)) {
-            effect("kill stray");
-            return syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0) < 0 ? -errno : 0;
-        }
+        if (str_eq(text.data + at, strays->dir))
+            return 0;
     return -ESRCH;
 }
 
 static int kill_if_stray(int dirfd, const char *name, void *user)
 {
-    struct rt_operation *o = user;
+    const struct strays *strays = user;
     int64_t pid;
 
     (void)dirfd;
     if (str_to_i64(name, 2, INT32_MAX, &pid) < 0 || pid == getpid())
         return 0;
+    AUTO(close) int fd = (int)syscall(SYS_pidfd_open, (pid_t)pid, 0); /* first, so that the one checked is killed */
+    int r = fd < 0 ? -errno : check_stray((pid_t)pid, strays);
+    if (r == 0) {
+        effect("kill stray");
+        r = syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0) < 0 ? -errno : 0;
+    }
     /* Any other error is about a process that has exited or is not the agent's. */
-    const int r = kill_if_has_argument((pid_t)pid, ((const struct rt_object *)o->object)->dir);
-    return errno_is_transient(r) ? err_errno(&o->err, -r, "check process %s", name) : 0;
+    return errno_is_transient(r) ? err_errno(strays->err, -r, "check process %s", name) : 0;
 }
 
 void rt_object_kill_strays(struct rt_operation *o)
 {
-    (void)path_each("/proc", kill_if_stray, o, &o->err);
+    struct strays strays = { .dir = ((const struct rt_object *)o->object)->dir, .err = &o->err };
+
+    (void)path_each("/proc", kill_if_stray, &strays, &o->err);
+}
+
+/* If the record and its backup are both damaged, the object may still have processes. They are killed, because they
+ * would otherwise run beside their replacement. Files that a retry cannot remove now stay until the next start. */
+static int object_clean(struct rt_objects *all, const char *id, const char *dir, struct err *err)
+{
+    AUTO(free) char *cgroup_name = xasprintf("/%s", id);
+    struct strays strays = { .dir = dir, .cgroup_name = cgroup_name, .err = err };
+
+    /* A shorter name could match the cgroup of another program. */
+    if (strlen(id) == 2 * ID_BYTES && path_each("/proc", kill_if_stray, &strays, err) < 0)
+        return err->code;
+    const int r = all->kind->clean(all, id, err);
+    if (errno_is_transient(r) && !state_file_disk_refuses(r))
+        return r;
+    err_clear(err);
+    return 0;
 }
 
 /* ---- operations ---- */

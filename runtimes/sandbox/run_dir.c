@@ -17,6 +17,8 @@
 #include "base/str.h"
 #include "sandbox_internal.h"
 
+enum { START_INODES = 32 }; /* A start creates about half as many directories, mount points and sockets. */
+
 static int run_dir_is_mount_point(const char *path, bool *ret, struct err *err)
 {
     struct statx st;
@@ -60,6 +62,20 @@ static int run_dir_prepare(const char *path, bool tmpfs, struct err *err)
 
 int rt_run_dir_prepare(const char *path, struct err *err)
 {
+    return run_dir_prepare(path, true, err);
+}
+
+int rt_run_dir_cover_if_full(const char *path, struct err *err)
+{
+    struct statfs fs;
+
+    if (statfs(path, &fs) < 0)
+        return err_errno(err, errno, "%s", path);
+    if (fs.f_files == 0 || fs.f_ffree >= START_INODES)
+        return 0;
+    effect("run directory");
+    if (mount("oarsman", path, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=0711") < 0)
+        return err_errno(err, errno, "mount %s", path);
     return run_dir_prepare(path, true, err);
 }
 

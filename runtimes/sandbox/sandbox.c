@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/mount.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -12,6 +13,7 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/proc.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "sandbox_internal.h"
 
@@ -183,19 +185,28 @@ void sandbox_watch_pause(struct sandbox *b, bool quiet)
     }
 }
 
-/* Records of version 1 had the network's part in a file of its own, and the group's. */
+static int sandbox_parse_old_network(void *user, const char *text, size_t len, struct err *err)
+{
+    struct sandbox *b = user;
+
+    return json_decode(&json_raw_type, text, len, NULL, b->object.arena, &b->record.network, err);
+}
+
+/* Records of version 1 had the network's part in a file of its own, and the group's. If that file is damaged, the
+ * sandbox is replaced, because its address could be given to another pod. */
 static int sandbox_take_old_network(struct sandbox *b, struct err *err)
 {
     AUTO(free) char *path = xasprintf("%s/network/attachments/%s", b->s->run_dir, b->record.id);
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_NETWORK_RECORD_BYTES);
-    int r = file_read(AT_FDCWD, path, &text, err);
+    const struct state_file file = { .path = path,
+                                     .max_bytes = LIMIT_NETWORK_RECORD_BYTES,
+                                     .flags = b->object.all->observed ? STATE_FILE_READ_ONLY : 0,
+                                     .parse = sandbox_parse_old_network,
+                                     .user = b };
+    const int r = state_file_load(&file, err);
 
-    if (r < 0 && r != -ENOENT)
-        return r;
-    err_clear(err);
-    if (r == 0)
-        b->record.network = (struct json_raw){ arena_strndup(b->object.arena, buf_str(&text), text.len), text.len };
-    return 0;
+    if (r == STATE_FILE_DAMAGED)
+        b->record.made = false;
+    return r < 0 ? r : 0;
 }
 
 /* The first release had them in the sandbox's folder itself. */
@@ -223,15 +234,26 @@ static int sandbox_adopt(void *object, struct err *err)
         b->record.made = false; /* not on a tmpfs, and the machine has been restarted: only remains are left */
     sandbox_watch_pause(b, true);
     b->record.version = sandbox_kind.record_version;
-    return old ? rt_object_save(b, err) : 0;
+    if (old && rt_object_save(b, NULL) < 0)
+        b->s->needs_old_files = true;
+    return 0;
 }
 
-/* The record comes first and goes with the folder: nothing else is there. */
+/* The record comes first and goes with the directory. So there are mounts and an interface only if it was damaged. */
 static int sandbox_clean(struct rt_objects *all, const char *id, struct err *err)
 {
+    static const char *const mounts[] = { "ns/net", "ns/ipc", "ns/uts", "ns/user", "ns/pid", "shm", "files" };
+    const struct sandboxes *s = container_of(all, struct sandboxes, objects);
     AUTO(free) char *dir = xasprintf("%s/%s", all->dir, id);
+    bool had_mounts = false;
 
     effect("remove sandbox remains");
+    for (size_t i = 0; i < ARRAY_LEN(mounts); i++) {
+        AUTO(free) char *path = xasprintf("%s/%s", dir, mounts[i]);
+        had_mounts |= umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) == 0;
+    }
+    if (had_mounts && s->network)
+        rt_network_delete_bridge_port(id);
     return path_remove_tree(dir, err);
 }
 
@@ -417,7 +439,8 @@ int rt_sandboxes_new(struct loop *loop, const struct rt_sandboxes_config *config
     s->objects.observed = config->observes;
     if (r == 0)
         r = rt_objects_adopt(&s->objects, err);
-    if (r == 0 && !config->observes) { /* of records of version 1: every sandbox has taken its part */
+    /* of records of version 1: every sandbox has taken its part */
+    if (r == 0 && !config->observes && !s->needs_old_files) {
         AUTO(free) char *old = xasprintf("%s/network", s->run_dir);
         r = path_remove_tree(old, err);
     }

@@ -50,7 +50,8 @@ struct sandboxes {
     struct arena *arena; /* of the two strings */
     const char *run_dir, *pause;
     struct rt_network *network;
-    bool has_cidr; /* the node's range is known; before that there is only a configured one */
+    bool has_cidr;        /* the node's range is known; before that there is only a configured one */
+    bool needs_old_files; /* A record of version 1 could not be rewritten, so the next start reads its files again. */
     struct rt_cgroups *cgroups;
     struct rt_sandbox *listed; /* the last result of list() */
     size_t listed_len, listed_cap;

@@ -7,7 +7,7 @@ foreach(part ${parts})
 endforeach()
 
 foreach(behaviour workloads logs metrics autoscaling streaming restart probes hooks static outages configuration identity joining reboot security users network ranges services cni volumes hugepages claims csi devices images disk eviction
-    default-handler missing-programs
+    default-handler missing-programs damage full-start
     admission resize scale weights shutdown runtimeclass scheduler wasm wasm-exit
     wasm-formats wasm-mixed wasm-http wasm-sdks wasm-attack address autonomy)
   add_test(NAME cluster_${behaviour} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/${behaviour})
@@ -21,6 +21,12 @@ foreach(behaviour streaming security)
   set_tests_properties(cluster_${behaviour}_crun PROPERTIES LABELS cluster TIMEOUT 400 SKIP_RETURN_CODE 77
     ENVIRONMENT "OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman;OARSMAN_HANDLER=oci")
 endforeach()
+
+add_test(NAME cluster_damage_sample COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/damage 8)
+add_test(NAME cluster_reboot_cni COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/reboot cni)
+set_tests_properties(cluster_damage_sample cluster_reboot_cni PROPERTIES LABELS cluster TIMEOUT 400 SKIP_RETURN_CODE 77
+  ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
+set_tests_properties(cluster_damage PROPERTIES TIMEOUT 1800)
 
 set_tests_properties(cluster_wasm-attack cluster_wasm-sdks PROPERTIES TIMEOUT 600) # they wait for compilations
 set_tests_properties(cluster_wasm cluster_wasm-exit cluster_wasm-formats cluster_wasm-mixed cluster_wasm-http cluster_wasm-sdks

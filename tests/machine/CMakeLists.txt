@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # "./dev test machine" makes the package first.
-foreach(test debian kubeadm)
+foreach(test debian kubeadm reboots)
   add_test(NAME machine_${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${test} ${CMAKE_BINARY_DIR}-package)
   set_tests_properties(machine_${test} PROPERTIES LABELS machine TIMEOUT 1200 SKIP_RETURN_CODE 77)
 endforeach()
+set_tests_properties(machine_reboots PROPERTIES TIMEOUT 3000)
 add_test(NAME machine_containers
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/containers ${CMAKE_BINARY_DIR}-package)
 set_tests_properties(machine_containers PROPERTIES LABELS machine TIMEOUT 3000 SKIP_RETURN_CODE 77)

@@ -323,6 +323,13 @@ int pod_store_load(struct pod_store *s, pod_store_load_fn fn, void *user, struct
     return 0;
 }
 
+int pod_store_set_aside(struct pod_store *s, const char *uid, enum pod_store_file file, struct err *err)
+{
+    (void)s, (void)uid, (void)file;
+    err_clear(err);
+    return 0;
+}
+
 void world_damage_record(struct world *w, const char *uid)
 {
     struct world_record *r = map_get(&w->disk, uid);

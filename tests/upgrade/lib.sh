@@ -42,7 +42,8 @@ run_dir() { "$node_oarsman" run-dir "$S" n1; }
 pod_remains() {
 	local run hierarchy
 	run=$(run_dir)
-	on_node find "$S/oarsman-n1"/{state/pods,root/pods,logs} "$run"/{containers,sandboxes} -mindepth 1 -maxdepth 1 || return
+	on_node find "$S/oarsman-n1"/{state/pods,state/containers,root/pods,logs} "$run"/{containers,sandboxes} /var/log/containers \
+		-mindepth 1 -maxdepth 1 || return
 	on_node awk -v node="$S/oarsman-n1/" -v run="$run/" \
 		'index($5, node "root/pods/") == 1 || $5 ~ "^" run "(containers|sandboxes)/" || index($5, node "root/plugins/") == 1 { print $5 }' \
 		/proc/self/mountinfo || return

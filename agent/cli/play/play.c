@@ -7,6 +7,7 @@
  * a killed play has left.
  */
 #include "play.h"
+#include "leftovers/leftovers.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -56,6 +57,7 @@ struct play {
     struct host *host;
     struct refs_static *refs;
     struct runner *runner;
+    struct leftovers *leftovers;
     struct server *server;
     struct play_signal signals[ARRAY_LEN(play_signals)];
     struct loop_timer check, patience, job_wait;
@@ -322,6 +324,9 @@ static int play_start(struct play *p, struct err *err)
     };
     if (runner_new(p->loop, &opts, &p->runner, err) < 0)
         return err->code;
+    p->leftovers = leftovers_new(
+        p->loop,
+        &(struct leftovers_opts){ .config = &p->config, .host = p->host, .pods = p->runner->pods, .warn = warn });
     const struct server_deps deps = { .pods = answers_of_runner(p->runner) };
     if (server_new(p->loop, &(struct server_opts){ .socket_path = socket, .deps = &deps }, &p->server, err) < 0)
         return err->code;
@@ -356,6 +361,7 @@ static void play_finish(struct play *p)
     services_stop(&p->pods.services);
     server_free(p->server);
     followers_done(&p->followers);
+    leftovers_free(p->leftovers);
     if (p->runner)
         pods_stop(p->runner->pods);
     if (clean)

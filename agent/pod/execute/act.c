@@ -120,10 +120,14 @@ static void count_users(struct pod_worker *w, const struct pod_call *call, const
     w->all->starts.with_users_failed++;
 }
 
+static void remove_dropped_run(struct pod_call *call);
+
 void act_end(struct pod_call *call, const struct err *err, const struct rt_image *image)
 {
     struct pod_worker *w = call->worker;
     note_answer(call, err);
+    if (w && !err && call->act == ACT_CONTAINER_CREATE && call->removed)
+        remove_dropped_run(call);
     if (w) {
         struct now now = clock_now();
         AUTO(arena_unref) struct arena *arena = arena_new(MIB);
@@ -370,12 +374,10 @@ static int unlink_log(struct pod_call *call, const char *container, const char *
     return errno_is_transient(code) ? code : 0;
 }
 
-static void forget_files_of(struct pod_call *call, const struct rt_container *c)
+static void remove_files_of(struct pod_call *call, const struct rt_container *c)
 {
     const struct pod_record *r = call->worker->record;
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
-    if (keeps_log(call->worker, c))
-        return;
     /* What is kept for people must not cost a pod its life. */
     const struct pod_settings *s = call->all->settings;
     bool room = !s->policy.disk_is_short && !(call->worker->object && storage_is_limited(worker_pod(call->worker)));
@@ -385,13 +387,28 @@ static void forget_files_of(struct pod_call *call, const struct rt_container *c)
     (void)pod_files_unlink(path_of_termination_log(call->all, r->uid, c->name, c->attempt, arena), NULL);
 }
 
+/* A new run pushes the previous one out of the record. If the runtime no longer has that one, as after a reboot, no
+ * removal will take its log and its link along. Returns NULL if there is no such run. */
+static const struct rt_container *run_to_drop(const struct pod_worker *w, const char *container)
+{
+    const struct container_record *rec = pod_record_container(w->record, container);
+    const struct rt_container *run = rec && rec->current->state == RT_CONTAINER_EXITED ? rec->previous : NULL;
+    return run && run->id && run->name && !observe_find(w, run->id) ? run : NULL;
+}
+
+static void remove_dropped_run(struct pod_call *call)
+{
+    (void)unlink_log(call, call->removed->name, call->removed->id); /* A link that stays is collected at a start. */
+    remove_files_of(call, call->removed);
+}
+
 static void act_on_removed(void *user, const struct err *err, const void *result)
 {
     struct pod_call *call = user;
     (void)result;
     call->op = NULL;
-    if (call->worker && !err && call->removed)
-        forget_files_of(call, call->removed);
+    if (call->worker && !err && call->removed && !keeps_log(call->worker, call->removed))
+        remove_files_of(call, call->removed);
     act_end(call, err, NULL);
 }
 
@@ -509,6 +526,7 @@ void act_start(struct pod_worker *w, const struct pod_action *a)
         pull_image(call);
         break;
     case ACT_CONTAINER_CREATE:
+        call->removed = rt_container_ref(run_to_drop(w, a->container));
         create_container(call);
         break;
     case ACT_CONTAINER_START:

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "decide/resize.h"
+#include "pod/recover.h"
 #include "record/codec.h"
 #include "worker.h"
 
@@ -399,18 +400,19 @@ struct load {
 
 /* One of a newer agent ends the start. One that is damaged (the machine lost its power while it was written) is as good
  * as none: then everything that may have been made for the pod is looked for. */
-static int pods_read_record(const char *uid, const char *text, struct pod_record **ret, struct err *err)
+static int pods_read_record(struct pod_store *store, const char *uid, const char *text, struct pod_record **ret,
+                            struct err *err)
 {
     int r = pod_record_decode(text, strlen(text), ret, err);
     if (r == 0 && !str_eq((*ret)->uid, uid)) {
         r = err_set(err, -EINVAL, "it is about pod %s", (*ret)->uid);
         pod_record_free(TAKE_PTR(*ret));
     }
-    if (r != -EINVAL)
-        return r < 0 ? err_wrap(err, "record of pod %s", uid) : 0;
-    log_warn("pod", "record cannot be read, ignoring", "uid=%s error=" LOG_Q, uid, LOG_QUOTE(err ? err->msg : ""));
-    err_clear(err);
-    return 0;
+    if (r == -EPROTO)
+        return err_wrap(err, "record of pod %s", uid);
+    if (r < 0)
+        r = pod_store_set_aside(store, uid, POD_STORE_RECORD, err);
+    return r;
 }
 
 static void load_one(void *user, const char *uid, const char *pod_json, const char *record_json)
@@ -421,11 +423,11 @@ static void load_one(void *user, const char *uid, const char *pod_json, const ch
     if (load->r < 0)
         return;
     if (record_json)
-        load->r = pods_read_record(uid, record_json, &record, load->err);
+        load->r = pods_read_record(load->p->ports->store, uid, record_json, &record, load->err);
     if (load->r < 0)
         return;
-    if (pod_json && k8s_decode(&k8s_pod_type, pod_json, strlen(pod_json), &object, NULL) < 0)
-        log_warn("pod", "last known object cannot be read, ignoring", "uid=%s", uid);
+    if (pod_json && k8s_decode(&k8s_pod_type, pod_json, strlen(pod_json), &object, load->err) < 0)
+        load->r = pod_store_set_aside(load->p->ports->store, uid, POD_STORE_OBJECT, load->err);
     struct pod_worker *w = record ? worker_with(load->p, record) : worker_add(load->p, uid, NULL, NULL);
     w->object = object;
     w->saved = record ? pod_record_hash(record) : 0;
@@ -643,6 +645,42 @@ const char *pods_running_container(const struct pods *p, const char *namespace_,
     const struct pod_worker *w = view_find(p, namespace_, name);
     const struct container_record *rec = w ? pod_record_container(w->record, container) : NULL;
     return rec && rec->current->state == RT_CONTAINER_RUNNING ? rec->current->id : NULL;
+}
+
+/* ---- what is found on the node ---- */
+
+void pods_each_run(const struct pods *p, void (*fn)(void *user, const struct pod_run *run), void *user)
+{
+    const struct pod_worker *w;
+    for (size_t i = 0; (w = worker_next(p, &i));) {
+        const struct pod_record *r = w->record;
+        struct pod_run run = { .uid = r->uid,
+                               .namespace_ = r->namespace_,
+                               .name = r->name,
+                               .host_network = w->object && worker_pod(w)->spec.host_network };
+        for (size_t k = 0; k < 2 * r->containers_len; k++) {
+            run.container = k % 2 ? r->containers[k / 2].previous : r->containers[k / 2].current;
+            run.is_in_use = k % 2 == 0 && !phase_is_terminal(r->phase);
+            if (run.container->state != RT_CONTAINER_NONE)
+                fn(user, &run);
+        }
+    }
+}
+
+void pods_adopt(struct pods *p, const char *uid, const char *namespace_, const char *name)
+{
+    struct pod_worker *w = worker_get(p, uid);
+    if (w)
+        worker_name(w, namespace_, name);
+    else if (!p->stopped)
+        worker_dirty(worker_add(p, uid, namespace_, name));
+}
+
+void pods_adopt_users(struct pods *p, const char *uid, const struct rt_ids *users)
+{
+    struct pod_worker *w = worker_get(p, uid);
+    if (w && users->len && !w->record->users.len)
+        note_users(w->record, users);
 }
 
 /* ---- where a pod's files lie ---- */

@@ -26,9 +26,11 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/presence.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "base/work.h"
+#include "decide/record.h"
 #include "io/runner.h"
 #include "io/store.h"
 
@@ -94,13 +96,23 @@ static int run_remove_refs(void *request, struct err *err)
     return path_unlink(path, err);
 }
 
+static int parse_refs(void *user, const char *text, size_t len, struct err *err)
+{
+    struct store_work *w = user;
+    struct json_raw checked;
+    int r = json_decode(&json_raw_type, text, len, NULL, w->work.arena, &checked, err);
+    w->refs = r == 0 ? checked.text : NULL;
+    return r;
+}
+
 static int run_read_refs(void *request, struct err *err)
 {
     struct store_work *w = request;
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_POD_RECORD_BYTES);
     AUTO(free) char *path = xasprintf("%s/%s", w->folder, refs_name);
-    int r = file_read_optional(AT_FDCWD, path, &text, err);
-    w->refs = r == 0 && text.len ? arena_strdup(w->work.arena, buf_str(&text)) : NULL;
+    const struct state_file file = {
+        .path = path, .max_bytes = LIMIT_POD_RECORD_BYTES, .flags = STATE_FILE_CACHE, .parse = parse_refs, .user = w
+    };
+    const int r = state_file_load(&file, err);
     return r < 0 ? r : 0;
 }
 
@@ -312,13 +324,45 @@ struct loading {
     struct err *err;
 };
 
+static int store_copy_text(void *user, const char *text, size_t len, struct err *err)
+{
+    (void)err;
+    buf_add(user, text, len);
+    return 0;
+}
+
 /* NULL in ret_text: the file is not there. */
 static int store_read_text(const char *folder, const char *name, struct buf *text, const char **ret_text,
                            struct err *err)
 {
     AUTO(free) char *path = xasprintf("%s/%s", folder, name);
-    const int r = file_read_optional(AT_FDCWD, path, text, err);
-    *ret_text = r == PATH_PRESENT ? buf_str(text) : NULL;
+    const struct state_file file = {
+        .path = path, .max_bytes = text->max_bytes, .parse = store_copy_text, .user = text
+    };
+    int r = state_file_load(&file, err);
+    *ret_text = r == 0 ? buf_str(text) : NULL;
+    return r < 0 ? r : 0;
+}
+
+static int store_reject_text(void *user, const char *text, size_t len, struct err *err)
+{
+    (void)text, (void)len;
+    return err_set(err, -EINVAL, "%s", ((const struct err *)user)->msg);
+}
+
+int pod_store_set_aside(struct pod_store *s, const char *uid, enum pod_store_file file, struct err *err)
+{
+    const bool is_record = file == POD_STORE_RECORD;
+    AUTO(free) char *path = xasprintf("%s/%s/%s", s->dir, uid, is_record ? record_name : object_name);
+    struct err why = ERR_INIT;
+    const struct state_file damaged = { .path = path,
+                                        .max_bytes = is_record ? LIMIT_POD_RECORD_BYTES : LIMIT_K8S_OBJECT_BYTES,
+                                        .version = is_record ? POD_RECORD_VERSION : 0,
+                                        .parse = store_reject_text,
+                                        .user = &why };
+    err_copy(&why, err);
+    err_clear(err);
+    int r = state_file_load(&damaged, err);
     return r < 0 ? r : 0;
 }
 
@@ -363,7 +407,7 @@ int runner_forget_objects(const char *record_dir, struct err *err)
 
 int pod_store_new(struct loop *loop, const char *dir, struct pod_store **ret, struct err *err)
 {
-    int r = path_mkdirs(dir, 0700, err);
+    int r = state_file_try_mkdirs(dir, 0700, err);
     if (r < 0)
         return r;
     struct pod_store *s = NEW(struct pod_store);

@@ -34,12 +34,15 @@ int certificate_check_authorities(const char *pem, struct err *err);
 int certificate_verify(const char *const *chain, size_t len, const char *authorities, const char *host, int64_t now_s,
                        struct err *err);
 
-int certificate_key_new(char **ret_pem, struct err *err); /* P-256; caller owns it */
+int certificate_check_key(const char *pem, struct err *err); /* -EINVAL: pem has no private key. */
+int certificate_key_new(char **ret_pem, struct err *err);    /* P-256; caller owns it */
 /* A new pair, self-signed for a year. name: of a host. addresses: NULL-terminated, or NULL. */
 int certificate_make(const char *name, const char *const *addresses, int64_t now_s, struct certificate *ret,
                      struct err *err);
 /* Loads DIR/oarsman.crt and DIR/oarsman.key. Makes a new pair if there is none, or if the old one has another name,
- * expires within a month, or is not valid yet. addresses: NULL-terminated. */
+ * expires within a month, or is not valid yet. addresses: NULL-terminated. On a full or read-only disk, the new pair
+ * is returned with CERTIFICATE_NOT_STORED. */
+enum { CERTIFICATE_NOT_STORED = 1 };
 int certificate_self_signed(const char *dir, const char *name, const char *const *addresses, int64_t now_s,
                             struct certificate *ret, struct err *err);
 void certificate_forget_self_signed(const char *dir); /* removes the files, and the folder if it is empty */

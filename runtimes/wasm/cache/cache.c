@@ -11,6 +11,7 @@
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "cache_private.h"
 #include "wasm/scan.h"
@@ -136,7 +137,7 @@ int wasm_cache_open(struct loop *loop, const struct wasm_cache_config *config, s
     if (rc < 0)
         return rc;
     effect("wasm.mkdir");
-    rc = path_mkdirs(c->settings.dir, 0700, err);
+    rc = state_file_try_mkdirs(c->settings.dir, 0700, err);
     remove_groups(&c->settings);
     if (rc == 0)
         rc = entry_sweep(&c->settings, cache_remember, c, err);

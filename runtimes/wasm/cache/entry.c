@@ -11,6 +11,7 @@
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "cache_private.h"
 
@@ -156,6 +157,9 @@ int entry_temp_make(const struct cache_settings *s, const char *key, const char 
 {
     AUTO(free) char *path = xasprintf("%s/%s.%d.%s.tmp", s->dir, key, (int)getpid(), kind);
     effect("wasm.temp");
+    int rc = path_mkdirs(s->dir, 0700, err); /* It is missing if the disk was full at the first start. */
+    if (rc < 0)
+        return rc;
     (void)unlink(path); /* an earlier process of this number may have left it */
     AUTO(close) int fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
@@ -283,16 +287,27 @@ static void remove_abandoned(int dir_fd, const char *name)
     (void)unlinkat(dir_fd, name, 0);
 }
 
-/* Of a record that is of no use any more: what it was made of. */
-static void tell_outdated(const struct sweep *sweep, const char *key)
+static int parse_outdated(void *user, const char *text, size_t len, struct err *err)
 {
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_WASM_DESCRIPTION_BYTES);
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
-    AUTO(free) char *path = xasprintf("%s/%s.json", sweep->settings->dir, key);
+    const struct sweep *sweep = user;
     struct wasm_record record;
-    if (file_read(AT_FDCWD, path, &text, NULL) == 0 &&
-        json_decode(&wasm_record_type, buf_str(&text), text.len, NULL, arena, &record, NULL) == 0)
+    const int rc = json_decode(&wasm_record_type, text, len, NULL, arena, &record, err);
+    if (rc == 0)
         sweep->fn(sweep->user, NULL, record.identity);
+    return rc;
+}
+
+/* Of a record that is of no use any more: what it was made of. */
+static void tell_outdated(struct sweep *sweep, const char *key)
+{
+    AUTO(free) char *path = xasprintf("%s/%s.json", sweep->settings->dir, key);
+    const struct state_file file = { .path = path,
+                                     .max_bytes = LIMIT_WASM_DESCRIPTION_BYTES,
+                                     .flags = STATE_FILE_CACHE,
+                                     .parse = parse_outdated,
+                                     .user = sweep };
+    (void)state_file_load(&file, NULL);
 }
 
 static int sweep_file(int dir_fd, const char *name, void *user)
@@ -309,9 +324,10 @@ static int sweep_file(int dir_fd, const char *name, void *user)
     if (str_eq(rest, ".json")) {
         AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
         struct wasm_record record;
-        if (entry_read_record(sweep->settings, key, arena, &record, NULL) == 0) {
+        const int rc = entry_read_record(sweep->settings, key, arena, &record, NULL);
+        if (rc == 0) {
             sweep->fn(sweep->user, key, record.identity);
-        } else { /* made for another engine or processor, or broken */
+        } else if (rc > 0) { /* made for another engine or processor, or broken */
             tell_outdated(sweep, key);
             entry_remove(sweep->settings, key);
         }

@@ -146,6 +146,20 @@ allow_joining() { # what kubeadm leaves in a cluster for nodes to come: sets tok
 	hash=$(openssl x509 -in "$S/pki/ca.crt" -noout -pubkey | openssl pkey -pubin -outform der | sha256sum | cut -d' ' -f1)
 }
 
+remove_pod_cgroups() { # remove_pod_cgroups CGROUP-OF-THE-NODE
+	local top
+	for top in /sys/fs/cgroup/{,*/}"$1"/kubepods; do
+		[[ ! -d $top ]] || find "$top" -depth -type d -exec rmdir -- {} + || return
+	done
+}
+
+compare_node() { inside "$tests/cluster/crash/compare-node" "$1" "$S/oarsman-n1" "$(agent run-dir)"; }
+matches_baseline() { compare_node compare; } # The mounts, files, cgroups, processes and networks of n1 are as they were saved.
+save_baseline() {                            # It waits until the last pod's record is gone, which is its last step.
+	eventually 30 prints_nothing on_node find "$S/oarsman-n1/state/pods" -mindepth 1
+	compare_node save
+}
+
 power_off() { # all of the node ends but the holder of its mount namespace, which is the machine here
 	local holder run pid
 	if is_kubelet; then
@@ -162,7 +176,9 @@ power_off() { # all of the node ends but the holder of its mount namespace, whic
 	# shellcheck disable=SC2016 # for the other shell
 	"$node_oarsman" exec "$S" n1 sh -c 'awk "{ print \$5 }" /proc/self/mountinfo | grep -e "^$1/" -e "^$2/" | tac |
 		while read -r place; do umount -l "$place"; done; rm -rf "$1"/*' sh "$run" "$S/oarsman-n1"
-	inside ip link delete pods1
+	inside ip link delete pods1 2>/dev/null || inside ip link delete cni1
+	# The killed processes leave their cgroups a moment later.
+	eventually 10 remove_pod_cgroups "${run##*/}"
 	inside nft delete table ip oarsman 2>/dev/null || :
 }
 reboot() {

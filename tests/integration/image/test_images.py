@@ -326,13 +326,28 @@ class Honest(Case):
         self.assertEqual(self.good("ls").images(), [])
         self.assert_clean()
 
-    def test_an_index_that_cannot_be_read_stops_everything(self):
+    def write_index(self, text, name="index.json"):
+        with open(os.path.join(self.store, name), "w", encoding="utf-8") as out:
+            out.write(text)
+
+    def test_an_index_of_a_newer_format_stops_everything(self):
         os.makedirs(os.path.join(self.store, "layers", "kept"))
-        for text, why in (("{", "index.json"), ('{"version":9,"images":[]}', "a newer oarsman has written it")):
-            with open(os.path.join(self.store, "index.json"), "w", encoding="utf-8") as out:
-                out.write(text)
-            self.assertIn(why, self.bad("ls"))
+        for text in ('{"version":9,"images":[]}', '{"version":9,"images":"elsewhere"}'):
+            self.write_index(text)
+            self.assertIn("a newer oarsman has written it", self.bad("ls"))
         self.assertEqual(self.left("layers"), ["kept"])
+
+    def test_a_damaged_index_is_restored_from_its_backup_or_the_images_are_pulled_again(self):
+        address = self.registry()
+        self.push(address, "pause", images.built("pause"))
+        self.good("pull", f"{address}/pause:1")
+        self.write_index("{")
+        self.assertEqual(len(self.good("ls").images()), 1)
+        self.write_index("")
+        self.write_index("", "index.json.backup")
+        self.assertEqual(self.good("ls").images(), [])
+        self.assertEqual(self.left("layers"), [])
+        self.assertEqual(len(self.good("pull", f"{address}/pause:1").images()), 1)
 
     def test_an_image_that_lost_its_configuration_keeps_its_layers_for_those_that_run(self):
         address = self.registry()

@@ -157,6 +157,19 @@ FACT(invalid_hashes_are_refused)
     }
 }
 
+FACT(a_damaged_identity_is_restored_from_its_backup)
+{
+    AUTO(free) char *path = xstrdup(fact_path("kubelet-client-current.pem"));
+    AUTO(certificate_done) struct certificate made = { 0 }, loaded = { 0 };
+    assert_int_equal(certificate_make("n", NULL, 0, &made, NULL), 0);
+    assert_int_equal(pki_store_keep(path, &made, NULL), 0);
+    assert_int_equal(truncate(path, (off_t)strlen(made.cert)), 0);
+    assert_int_equal(pki_store_check(path, NULL), 0);
+    assert_int_equal(certificate_load(path, path, &loaded, NULL), 0);
+    pki_store_forget(path);
+    assert_int_equal(rmdir(fact_folder()), 0);
+}
+
 /* A kubelet refuses to renew a certificate whose current file is not a link. */
 FACT(a_renewed_identity_lies_as_the_kubelet_has_it)
 {

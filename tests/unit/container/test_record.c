@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/file.h"
+#include "base/state_file.h"
 #include "fact.h"
 #include "supervisor.h"
 
@@ -27,7 +28,7 @@ FACT(a_record_is_read_as_it_was_written)
     struct arena *a = arena_new(1 << 16);
     struct err err = ERR_INIT;
     assert_int_equal(rt_record_write(&container_kind, fact_folder(), &r, &err), 0);
-    assert_int_equal(rt_record_read(&container_kind, fact_folder(), a, &back, &err), 0);
+    assert_int_equal(rt_record_read(&container_kind, fact_folder(), "x", false, a, &back, &err), 0);
     assert_string_equal(back.id, "x");
     assert_int_equal(back.attempt, 4);
     assert_true(back.made);
@@ -51,21 +52,21 @@ FACT(a_record_of_before_is_read)
     AUTO(arena_unref) struct arena *a = arena_new(1 << 16);
     struct container_record back;
     assert_int_equal(file_write_atomic(-100, path, text, strlen(text), 0600, 0, NULL), 0);
-    assert_int_equal(rt_record_read(&container_kind, fact_folder(), a, &back, NULL), 0);
+    assert_int_equal(rt_record_read(&container_kind, fact_folder(), "x", false, a, &back, NULL), 0);
     assert_null(back.user);
 }
 
-FACT(wrong_records_are_named)
+FACT(a_newer_record_is_refused_and_a_damaged_one_is_set_aside)
 {
     static const struct {
         const char *text;
         int code;
     } cases[] = {
         { "{\"version\":9,\"id\":\"x\",\"sandboxID\":\"s\",\"name\":\"n\"}", -ENOTSUP },
-        { "{\"version\":1}", -EINVAL },
-        { "{", -EINVAL },
-        { "", -EINVAL },
-        { "{\"version\":1,\"id\":7,\"sandboxID\":\"s\",\"name\":\"n\"}", -EINVAL },
+        { "{\"version\":1}", STATE_FILE_DAMAGED },
+        { "{", STATE_FILE_DAMAGED },
+        { "", STATE_FILE_DAMAGED },
+        { "{\"version\":1,\"id\":7,\"sandboxID\":\"s\",\"name\":\"n\"}", STATE_FILE_DAMAGED },
     };
     const char *path = fact_path("record.json");
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -75,18 +76,19 @@ FACT(wrong_records_are_named)
         int r;
 
         assert_int_equal(file_write_atomic(-100, path, cases[i].text, strlen(cases[i].text), 0600, 0, NULL), 0);
-        r = rt_record_read(&container_kind, fact_folder(), a, &back, &err);
+        r = rt_record_read(&container_kind, fact_folder(), "x", false, a, &back, &err);
         if (r != cases[i].code)
             fail_msg("%s: %d %s", cases[i].text, r, err.msg);
-        assert_non_null(strstr(err.msg, path));
+        assert_true(r > 0 ? !path_exists(path) : strstr(err.msg, path) != NULL);
         arena_unref(a);
     }
 }
 
-FACT(a_missing_record_has_an_error_of_its_own)
+FACT(a_missing_record_has_a_result_of_its_own)
 {
     struct arena *a = arena_new(1 << 16);
     struct container_record back;
-    assert_int_equal(rt_record_read(&container_kind, "/tmp/oarsman-nothing-here", a, &back, NULL), -ENOENT);
+    assert_int_equal(rt_record_read(&container_kind, "/tmp/oarsman-nothing-here", "x", false, a, &back, NULL),
+                     STATE_FILE_ABSENT);
     arena_unref(a);
 }

@@ -19,7 +19,7 @@ struct rt_network;
 struct rt_usage;
 
 /* Programs of ours (oarsman-unpack, oarsman-pause) are looked for beside this one.
- * Blocks: start only. err names what is missing and what to install. */
+ * config is borrowed until the host is closed. Blocks: start only. err names what is missing and what to install. */
 int host_open(struct loop *loop, const struct config *config, const struct config_warn *warn, struct host **ret,
               struct err *err);
 /* What runs, runs on. Operations under way are ended first. */

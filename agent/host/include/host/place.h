@@ -23,9 +23,10 @@ struct host_place {
     struct config config;
 };
 
-/* Takes config->run_dir for this process, as long as *ret_fd is open. Called again by the process that is there, it
- * only updates the settings. -EBUSY: another one runs there, and err says which. */
-int host_place_take(const char *dir, const struct config *config, int *ret_fd, struct err *err);
+/* Takes config->run_dir for this process, as long as *lock_fd is open. *lock_fd is -1 at the first call, and may be set
+ * although the settings could not be written. Another call then only writes them. -EBUSY: another process runs there,
+ * and err says which. */
+int host_place_take(const char *dir, const struct config *config, int *lock_fd, struct err *err);
 /* Nothing is left at run_dir. */
 void host_place_forget(const char *dir, const char *run_dir);
 
@@ -45,6 +46,8 @@ void host_guest_configure(struct config *config);
 
 /* Where records of pods lie: a node's outlive the machine's, a guest's do not. Caller owns. Pure. */
 char *host_records_dir(const struct config *config);
+/* The directory of the records of CNI attachments, which outlive a boot. The caller owns it. Pure. */
+char *host_attachments_dir(const struct config *config);
 /* Whether anything is recorded of a pod. */
 bool host_has_pods(const struct config *config);                      /* It is also true if that is unknown. */
 int host_has_sandboxes(const struct config *config, struct err *err); /* of this boot; 1, 0 or an error */

@@ -71,4 +71,6 @@ int discovery_check_authority(const char *pem, const char *const *hashes, struct
 int pki_store_keep(const char *path, const struct certificate *c, struct err *err);
 /* Completes the work of a kubelet that was killed before it renamed the link to the newest pair. */
 void pki_store_mend(const char *path);
+/* Restores a damaged pair from its backup, or sets it aside. Only an I/O error is an error. */
+int pki_store_check(const char *path, struct err *err);
 void pki_store_forget(const char *path); /* the link, its target, and all older pairs */

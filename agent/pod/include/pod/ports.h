@@ -206,6 +206,10 @@ struct pod_store;
 typedef void (*pod_store_load_fn)(void *user, const char *uid, const char *pod_json, const char *record_json);
 /* Calls fn for each pod on the disk; may block: at start only. NULL: that file is not there. */
 int pod_store_load(struct pod_store *s, pod_store_load_fn fn, void *user, struct err *err);
+/* A text that was read from this file could not be decoded, and err says why. Returns 0 and clears err if the file was
+ * damaged and has been set aside. A record of a newer format stays, and is an error. */
+enum pod_store_file { POD_STORE_OBJECT, POD_STORE_RECORD };
+int pod_store_set_aside(struct pod_store *s, const char *uid, enum pod_store_file file, struct err *err);
 /* Either text may be NULL: unchanged. done when a crash of the agent loses it no more. Texts are copied. */
 void pod_store_save(struct pod_store *s, const char *uid, const char *pod_json, const char *record_json,
                     pod_done_fn done, void *user);

@@ -140,6 +140,8 @@ struct server_opts {
 };
 
 int server_new(struct loop *loop, const struct server_opts *opts, struct server **ret, struct err *err);
+/* Opens the local socket of a server that was created without a socket_path. */
+int server_listen_local(struct server *s, const char *path, struct err *err);
 struct server *server_free(struct server *s); /* ends all connections. NULL */
 DEFINE_CLEANUP(struct server *, server_free)
 uint16_t server_port(const struct server *s, enum server_listener listener);

@@ -98,7 +98,7 @@ char *rt_find_program(const char *name);
 struct rt_supervisor; /* owns a struct rt_containers */
 
 /* Makes the folders, adopts what is there (blocking: a few hundred microseconds a container) and watches it.
- * Strings are copied. A record that cannot be read is an error that names its file. */
+ * Strings are copied. An I/O error or a record of a newer format is an error that names its file. */
 int rt_supervisor_new(struct loop *loop, const struct rt_supervise_config *config, struct rt_supervisor **ret,
                       struct err *err);
 /* For one that observes: reads anew what there is. Blocking, as the beginning. */

@@ -8,8 +8,8 @@
  *
  * Calls follow the rules of rt/runtime.h: on the loop, never blocking, done() exactly once and later.
  *
- * This component writes no files. What it makes for a sandbox stands as text in the sandbox's own record, so that the
- * remains of a killed agent are found:
+ * What this component makes for a sandbox stands as text in the sandbox's own record, so that the remains of a killed
+ * agent are found. CNI attachments outlive a boot, so they also have files on disk (collect.h).
  *
  *   plan() ─▶ recorded ─▶ attach() ─▶ recorded ─▶ … ─▶ detach() ─▶ no longer recorded ─▶ forget()
  *   start of the agent ─▶ adopt() each ─▶ adopted()
@@ -51,6 +51,7 @@ struct rt_network_config {
     struct rt_strings cni_bin_dirs; /* empty: /opt/cni/bin, /usr/lib/cni */
     int64_t cni_timeout_ms;         /* one plugin's run; 0: 2 min, as long as a kubelet waits for its runtime */
     const char *cgroup_prefix;      /* of the pods' control groups, for plugins; NULL: none */
+    const char *record_dir;         /* on a disk, for the files of CNI attachments; NULL: none are written */
 };
 
 /* Does not fail for problems that can be solved later (a missing configuration or program): see health.
@@ -116,6 +117,9 @@ struct rt_op *rt_network_detach(struct rt_network *n, const char *sandbox_id, co
                                 const struct rt_call *call);
 /* Its record says that it is detached, or was never written: address and host ports are free. Unknown is fine. */
 void rt_network_forget(struct rt_network *n, const char *sandbox_id);
+
+/* Deletes the bridge's interface to a sandbox whose record is lost, so that its address can be reused. Blocking. */
+void rt_network_delete_bridge_port(const char *sandbox_id);
 
 /* At the start, for each sandbox whose record has a text of plan() or attach(). -ENOTSUP: of a newer version;
  * -EINVAL. */

@@ -10,7 +10,8 @@
  *   start of the agent ─▶ read every record ─▶ adopt
  *
  * Each object has a folder, DIR/ID, which holds record.json. The record is written before anything else is made, and
- * goes last. It lies on a tmpfs, so nothing is synced.
+ * goes last. It lies on a tmpfs, so nothing is synced. It has a backup (base/state_file.h), because nothing else tells
+ * a restarted agent what a running process belongs to.
  */
 #pragma once
 
@@ -103,7 +104,7 @@ struct rt_operation {
 
 /* Makes the folder. dir is taken. */
 int rt_objects_init(struct rt_objects *all, const struct rt_kind *kind, struct loop *loop, char *dir, struct err *err);
-/* Reads every record below dir. A bad one is an error that names its file. Blocking. */
+/* Reads every record below dir. An I/O error or a newer format is an error that names its file. Blocking. */
 int rt_objects_adopt(struct rt_objects *all, struct err *err);
 int rt_objects_look(struct rt_objects *all, struct err *err); /* the same anew, for those that are observed */
 void rt_objects_done(struct rt_objects *all);                 /* the things themselves stay */
@@ -133,6 +134,7 @@ void rt_create_fail(struct rt_operation *o); /* unmakes what there is, and repor
  * always gets the object's folder as an argument, and by that it is found. A failure sets o->err. */
 void rt_object_kill_strays(struct rt_operation *o);
 
-/* For records alone; ret has the size of the kind's. -ENOENT; -ENOTSUP: written by a newer version; -EINVAL. */
+/* For records alone; ret has the size of the kind's. A read returns the results of state_file_load(). */
 int rt_record_write(const struct rt_kind *kind, const char *dir, const void *record, struct err *err);
-int rt_record_read(const struct rt_kind *kind, const char *dir, struct arena *arena, void *ret, struct err *err);
+int rt_record_read(const struct rt_kind *kind, const char *dir, const char *id, bool read_only, struct arena *arena,
+                   void *ret, struct err *err);

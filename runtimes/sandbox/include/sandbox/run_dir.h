@@ -11,8 +11,11 @@
 /* Makes path a shared mount point, once: a tmpfs when it does not lie on one, else a bind mount of itself. A mount made
  * below it later is then also seen in mount namespaces that exist already. Blocking. */
 int rt_run_dir_prepare(const char *path, struct err *err);
-/* The same for a folder whose files stay where they are; nothing is done when mounts there are shared already, as
- * systemd has it (*ret_made is false then). Blocking. */
+/* Mounts a new tmpfs over a prepared directory if its file system has too few free inodes for a start. The directory
+ * must hold no state yet. Blocking. */
+int rt_run_dir_cover_if_full(const char *path, struct err *err);
+/* The same as rt_run_dir_prepare() for a directory whose files stay where they are; nothing is done when mounts there
+ * are shared already, as systemd has it (*ret_made is false then). Blocking. */
 int rt_run_dir_share(const char *path, bool *ret_made, struct err *err);
 /* Takes back what the above has made, unless something is mounted below. */
 void rt_run_dir_unshare(const char *path);

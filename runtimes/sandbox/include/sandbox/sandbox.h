@@ -30,8 +30,8 @@ struct rt_sandboxes_config {
     bool observes;              /* another process runs the sandboxes: they are listed, and nothing else is allowed */
 };
 
-/* Adopts what is there (blocking, short) and has the network set to rights. A record that cannot be read is an
- * error that names its file. */
+/* Adopts what is there (blocking, short) and has the network set to rights. An I/O error or a record of a newer
+ * format is an error that names its file. */
 int rt_sandboxes_new(struct loop *loop, const struct rt_sandboxes_config *config, struct rt_sandboxes **ret,
                      struct err *err);
 /* For one that observes: reads anew what there is. Blocking, as the beginning. */

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * leftovers.h - collects what is on the node's disks, but belongs to no sandbox, container or pod any more.
+ *
+ * A reboot ends the records of sandboxes and containers, and a power cut can lose the record of a new pod.
+ *
+ *   CNI attachments, writable layers               at once, because the runtime's own list is complete
+ *   pod directories, log directories, log links    when every source of pods has delivered its list
+ *
+ * Nothing blocks the loop, and what fails is retried.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+#include "config/config.h"
+
+struct host;
+struct leftovers;
+struct loop;
+struct pods;
+
+struct leftovers_opts { /* All of it is borrowed until leftovers_free(). */
+    const struct config *config;
+    struct host *host;
+    struct pods *pods;
+    const char *links_dir; /* NULL: links are not collected */
+    bool spares_kubelet;   /* A kubelet may own the node by now, so only provably our pods' directories are removed. */
+    struct config_warn warn; /* It is called once for each failure, until the host is closed. */
+};
+
+/* Call this before the loop runs, while the records of pods still describe the earlier boot. */
+struct leftovers *leftovers_new(struct loop *loop, const struct leftovers_opts *opts);
+struct leftovers *leftovers_free(struct leftovers *l); /* NULL */
+void leftovers_sources_ready(struct leftovers *l);
+/* Returns true until each removal has been tried once. Pods that were found may still be terminating then. */
+bool leftovers_busy(const struct leftovers *l);

@@ -1,0 +1,248 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* leftovers.c - starts the collections, removes what they find, and retries what fails. */
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include "base/clock.h"
+#include "base/effect.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/presence.h"
+#include "base/str.h"
+#include "host/host.h"
+#include "host/place.h"
+#include "leftovers_private.h"
+#include "network/collect.h"
+#include "pod/recover.h"
+
+enum { RETRY_MS = 30000 };
+
+/* ---- facts ---- */
+
+bool is_container_id(const char *text, size_t len)
+{
+    return len == CONTAINER_ID_CHARS && strspn(text, "0123456789abcdef") == len;
+}
+
+bool leftovers_may_exist(const char *dir, const char *name)
+{
+    AUTO(free) char *path = xasprintf("%s/%s", dir, name);
+
+    return path_presence(path, NULL) != PATH_ABSENT;
+}
+
+int64_t leftovers_birth_wall_ns(int dir_fd, const char *path)
+{
+    struct statx st;
+
+    if (statx(dir_fd, path, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, STATX_BTIME, &st) < 0 ||
+        !(st.stx_mask & STATX_BTIME))
+        return 0;
+    return st.stx_btime.tv_sec * NS_PER_S + st.stx_btime.tv_nsec;
+}
+
+struct neighbour_search {
+    const struct config *config;
+    struct neighbours *found;
+};
+
+static int neighbours_add(void *user, const struct host_place *place)
+{
+    const struct neighbour_search *search = user;
+    const struct config *other = &place->config;
+    struct neighbours *found = search->found;
+    AUTO(free) char *records = host_records_dir(other);
+
+    if (str_eq(other->run_dir, search->config->run_dir))
+        return 0;
+    strv_push(&found->run_dirs, other->run_dir);
+    strv_push(&found->record_dirs, records);
+    found->uses_cni |= str_eq(other->network_mode, "cni");
+    found->is_hidden |= place->alive && path_presence(other->run_dir, NULL) != PATH_PRESENT;
+    return 0;
+}
+
+int neighbours_find(const struct config *config, struct neighbours *ret, struct err *err)
+{
+    struct neighbour_search search = { config, ret };
+
+    *ret = (struct neighbours){ .run_dirs = strv_new(), .record_dirs = strv_new() };
+    return host_places_each(HOST_PLACES_DIR, neighbours_add, &search, err);
+}
+
+void neighbours_done(struct neighbours *n)
+{
+    strv_free(n->run_dirs);
+    strv_free(n->record_dirs);
+}
+
+/* ---- failures ---- */
+
+void leftovers_fail(struct leftovers *l, bool *failed, const struct err *err)
+{
+    *failed = true;
+    if (err && !map_put(&l->reported, err->msg, l))
+        l->opts.warn.fn(l->opts.warn.user, err->msg);
+    if (!loop_timer_running(&l->retry))
+        loop_timer_start(&l->retry, RETRY_MS);
+}
+
+static void leftovers_on_retry(struct loop_timer *timer)
+{
+    struct leftovers *l = container_of(timer, struct leftovers, retry);
+
+    if (TAKE(l->layers_failed, false))
+        layers_collect(l);
+    if (TAKE(l->pod_dirs_failed, false))
+        pod_dirs_collect(l);
+}
+
+/* ---- removals run one at a time, so that the other disk workers stay free for pods ---- */
+
+struct removal {
+    struct work work;
+    struct leftovers *leftovers;
+    const char *path;
+    bool *failed;
+};
+
+void leftovers_start_work(struct leftovers *l, struct work *work, work_run_fn run, work_done_fn done)
+{
+    list_push_back(&l->works, &work->node);
+    work_start(work, l->loop, WORKER_DISK, run, done, work);
+}
+
+static int leftover_removal_run(void *request, struct err *err)
+{
+    effect("remove leftover");
+    return path_remove_tree(((const struct removal *)request)->path, err);
+}
+
+static void leftovers_remove_next(struct leftovers *l);
+
+static void leftover_removal_done(void *user, const struct err *err)
+{
+    const struct removal *r = user;
+
+    r->leftovers->removing = false;
+    if (err)
+        leftovers_fail(r->leftovers, r->failed, err);
+    leftovers_remove_next(r->leftovers);
+}
+
+static void leftovers_remove_next(struct leftovers *l)
+{
+    const char *path;
+    void *failed;
+    size_t i = 0;
+
+    if (l->removing || !map_next(&l->queue, &i, &path, &failed))
+        return;
+    struct removal *r = work_new(sizeof(*r));
+    r->leftovers = l;
+    r->path = arena_strdup(r->work.arena, path);
+    r->failed = failed;
+    (void)map_remove(&l->queue, r->path);
+    l->removing = true;
+    leftovers_start_work(l, &r->work, leftover_removal_run, leftover_removal_done);
+}
+
+void leftovers_remove(struct leftovers *l, const char *dir, const char *name, bool *failed)
+{
+    AUTO(free) char *path = xasprintf("%s/%s", dir, name);
+
+    (void)map_put(&l->queue, path, failed);
+    leftovers_remove_next(l);
+}
+
+/* ---- CNI attachments ---- */
+
+struct lost_sandboxes {
+    const char *sandboxes_dir;
+    struct rt_lost_sandbox *items;
+    size_t len, cap;
+};
+
+static void add_lost_sandbox(void *user, const struct pod_run *run)
+{
+    struct lost_sandboxes *lost = user;
+    const char *id = run->container->sandbox_id;
+
+    if (run->host_network || str_empty(id) || leftovers_may_exist(lost->sandboxes_dir, id))
+        return;
+    lost->items = xgrow(lost->items, &lost->cap, lost->len + 1, sizeof(*lost->items));
+    lost->items[lost->len++] = (struct rt_lost_sandbox){
+        .id = id, .uid = run->uid, .name = run->name, .namespace_ = run->namespace_, .was_in_use = run->is_in_use
+    };
+}
+
+/* The directory of the layers is as old as the agent's first start on this node. */
+static int64_t owner_since_wall_ns(const struct config *config)
+{
+    AUTO(free) char *layers = xasprintf("%s/containers", config->state_dir);
+    AUTO(neighbours_done) struct neighbours others = { .run_dirs = NULL };
+
+    if (config->guest || neighbours_find(config, &others, NULL) < 0 || others.uses_cni)
+        return 0;
+    return leftovers_birth_wall_ns(AT_FDCWD, layers);
+}
+
+/* Attachments are also collected in the bridge mode, because the node's mode may have changed with the reboot. */
+static void attachments_collect(const struct leftovers *l)
+{
+    const struct config *config = l->opts.config;
+    AUTO(free) char *sandboxes_dir = xasprintf("%s/sandboxes", config->run_dir);
+    struct lost_sandboxes lost = { .sandboxes_dir = sandboxes_dir };
+    struct rt_network_collect_opts opts = { .failed = l->opts.warn.fn, .user = l->opts.warn.user };
+
+    if (str_eq(config->network_mode, "cni")) {
+        pods_each_run(l->opts.pods, add_lost_sandbox, &lost);
+        opts.lost = lost.items;
+        opts.lost_len = lost.len;
+        opts.owner_since_wall_ns = l->opts.spares_kubelet ? 0 : owner_since_wall_ns(config);
+    }
+    rt_network_collect(host_network(l->opts.host), &opts);
+    free(lost.items);
+}
+
+/* ---- start and end ---- */
+
+struct leftovers *leftovers_new(struct loop *loop, const struct leftovers_opts *opts)
+{
+    struct leftovers *l = NEW(struct leftovers);
+
+    l->loop = loop;
+    l->opts = *opts;
+    list_init(&l->works);
+    loop_timer_init(&l->retry, loop, "leftovers", leftovers_on_retry);
+    attachments_collect(l);
+    layers_collect(l);
+    return l;
+}
+
+struct leftovers *leftovers_free(struct leftovers *l)
+{
+    struct work *work;
+
+    if (!l)
+        return NULL;
+    works_forget(&l->works);
+    list_each(work, &l->works, struct work, node)
+        list_remove(&work->node);
+    loop_timer_stop(&l->retry);
+    map_done(&l->queue);
+    map_done(&l->reported);
+    free(l);
+    return NULL;
+}
+
+void leftovers_sources_ready(struct leftovers *l)
+{
+    if (!l->opts.config->guest) /* A play has a root directory of its own, which is removed as a whole. */
+        pod_dirs_collect(l);
+}
+
+bool leftovers_busy(const struct leftovers *l)
+{
+    return !list_empty(&l->works) || rt_network_is_collecting(host_network(l->opts.host));
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+#include "base/loop.h"
+#include "base/map.h"
+#include "base/work.h"
+#include "leftovers/leftovers.h"
+
+enum { CONTAINER_ID_CHARS = 64 };
+
+struct leftovers {
+    struct loop *loop;
+    struct leftovers_opts opts;
+    struct list works;
+    struct map queue;    /* path → the flag to set if its removal fails */
+    struct map reported; /* the messages that were passed to opts.warn */
+    bool removing;
+    bool layers_failed, pod_dirs_failed; /* The search is repeated when the timer fires. */
+    struct loop_timer retry;
+};
+
+/* The other agents and plays of this machine, running or not. They share the directories of layers and logs. */
+struct neighbours {
+    char **run_dirs, **record_dirs;
+    bool uses_cni;  /* One of them does. */
+    bool is_hidden; /* One of them runs in a mount namespace whose run directory is not visible here. */
+};
+int neighbours_find(const struct config *config, struct neighbours *ret, struct err *err);
+void neighbours_done(struct neighbours *n);
+DEFINE_CLEANUP_DONE(struct neighbours, neighbours_done)
+
+bool is_container_id(const char *text, size_t len);
+/* Returns false only if DIR/NAME is known not to exist. */
+bool leftovers_may_exist(const char *dir, const char *name);
+/* Returns 0 if the file system does not record the time of creation. */
+int64_t leftovers_birth_wall_ns(int dir_fd, const char *path);
+
+void leftovers_start_work(struct leftovers *l, struct work *work, work_run_fn run, work_done_fn done);
+/* Queues a file or a tree for removal. No mount is entered. failed: as for leftovers_fail(). */
+void leftovers_remove(struct leftovers *l, const char *dir, const char *name, bool *failed);
+/* Sets *failed, so that its search is repeated later. err is reported once; it may be NULL. */
+void leftovers_fail(struct leftovers *l, bool *failed, const struct err *err);
+
+void layers_collect(struct leftovers *l);   /* layers.c */
+void pod_dirs_collect(struct leftovers *l); /* pod_dirs.c */
