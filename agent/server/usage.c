@@ -190,7 +190,7 @@ static void write_decimal(struct buf *out, uint64_t value, unsigned per)
 }
 
 /* Writes what follows a sample's labels: its value and its time. */
-static void write_value(struct buf *out, const struct usage_row *row, uint64_t value, unsigned per)
+static void write_sample_end(struct buf *out, const struct usage_row *row, uint64_t value, unsigned per)
 {
     buf_putc(out, ' ');
     write_decimal(out, value, per);
@@ -220,7 +220,7 @@ static void write_series(const struct usage_rows *q, struct buf *out)
                 buf_puts(out, str_or(series[n].more, ""));
                 buf_putc(out, '}');
             }
-            write_value(out, row, number_in(row, series[n].value), series[n].per);
+            write_sample_end(out, row, number_in(row, series[n].value), series[n].per);
         }
     }
 }
@@ -264,7 +264,7 @@ static void write_row_sample(struct buf *out, const char *name, const struct usa
     buf_putc(out, ',');
     metric_labels(out, label, value);
     buf_putc(out, '}');
-    write_value(out, row, number, 1);
+    write_sample_end(out, row, number, 1);
 }
 
 static void write_devices(const struct usage_rows *q, struct buf *out)

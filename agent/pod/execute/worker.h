@@ -123,7 +123,7 @@ static inline struct pod_cluster *worker_cluster(const struct pod_worker *w)
 struct pod_worker *worker_get(const struct pods *p, const char *uid);   /* NULL: none */
 struct pod_worker *worker_next(const struct pods *p, size_t *i);        /* from i = 0 on; NULL: there is no other */
 struct pod_worker *worker_next_active(const struct pods *p, size_t *i); /* likewise, without the finished pods */
-/* Updates the indexes after a pass. A pod is finished if only its record and logs are left, and nothing is to be sent. */
+/* Updates the indexes after a pass. A finished pod has only its record and logs left, and nothing to send. */
 void worker_index(struct pod_worker *w, bool is_finished);
 void worker_free(struct pod_worker *w);
 void worker_dirty(struct pod_worker *w);

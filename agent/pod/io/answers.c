@@ -61,7 +61,7 @@ static bool list_running(const struct pod_view *view, struct arena *arena, struc
     return len || view->sandbox_id;
 }
 
-/* A list of thousands of pods is written piece by piece, as the client reads it. A pod that has gone by then is omitted. */
+/* The list is written piece by piece, as the client reads it. A pod that has gone by then is omitted. */
 struct pod_list {
     struct httpd_body body;
     const struct pods *pods;

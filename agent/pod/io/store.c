@@ -35,7 +35,7 @@
 #include "io/store.h"
 
 #define SYNC_DELAY_MS 2000
-/* From this many directories on, one syncfs() replaces four fsync() calls for each, which commit the journal in turn. */
+/* From this many directories on, one syncfs() replaces four fsync() calls for each of them. */
 #define SYNCFS_FROM_DIRECTORIES 512
 
 static const char object_name[] = "pod.json";

@@ -171,7 +171,7 @@ class Testbed:
     def store_pods(self, pods: list[Object]) -> None:
         """Writes pods directly into etcd, which costs a small part of creating them and patching their status.
 
-        The pods of a transaction share a resource version, which a watch does not expect. The agent must not be running.
+        The pods of a transaction share a resource version, which a watch does not expect, so the agent must be stopped.
         """
         for start in range(0, len(pods), ETCD_OPERATIONS):
             self.etcd("txn", {"success": [
