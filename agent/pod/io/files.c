@@ -33,6 +33,8 @@
 struct pod_files {
     struct loop *loop;
     struct list works;
+    struct size_checks *checks; /* the batch that is being collected; NULL: none */
+    struct loop_defer start_checks;
 };
 
 struct file_work { /* strings lie in its arena */
@@ -388,14 +390,79 @@ static int run_rotate(void *request, struct err *err)
     return r == -EAGAIN ? err_set(err, -EAGAIN, "not that large") : r;
 }
 
+/* Nearly all logs are too small to be rotated. One job finds that out for all of them, instead of one job for each. */
+struct size_check {
+    struct list node;
+    const char *path;
+    int64_t max_bytes, max_files;
+    bool is_small;
+    pod_done_fn done;
+    void *user;
+};
+
+struct size_checks { /* The checks lie in its arena. */
+    struct work work;
+    struct pod_files *files;
+    struct list items;
+};
+
+static int run_size_checks(void *request, struct err *err)
+{
+    struct size_checks *checks = request;
+    struct size_check *c;
+    struct stat st;
+
+    (void)err;
+    list_each(c, &checks->items, struct size_check, node)
+        c->is_small = stat(c->path, &st) == 0 && st.st_size <= c->max_bytes;
+    return 0;
+}
+
+static void on_size_checks(void *user, const struct err *err)
+{
+    struct size_checks *checks = user;
+    struct err small = ERR_INIT;
+    struct size_check *c;
+
+    (void)err;
+    (void)err_set(&small, -EAGAIN, "not that large");
+    list_each(c, &checks->items, struct size_check, node) {
+        if (c->is_small) {
+            c->done(c->user, &small);
+            continue;
+        }
+        struct file_work *w = file_work_new(checks->files, c->path);
+        w->max_log_bytes = c->max_bytes;
+        w->max_log_files = c->max_files;
+        work_start(&w->work, checks->files->loop, WORKER_DISK, run_rotate, c->done, c->user);
+    }
+}
+
+static void start_size_checks(struct loop_defer *d)
+{
+    struct pod_files *f = container_of(d, struct pod_files, start_checks);
+    struct size_checks *checks = TAKE_PTR(f->checks);
+
+    list_push_back(&f->works, &checks->work.node);
+    work_start(&checks->work, f->loop, WORKER_DISK, run_size_checks, on_size_checks, checks);
+}
+
 void pod_files_rotate(struct pod_files *f, const char *path, int64_t max_bytes, int64_t max_files, pod_done_fn done,
                       void *user)
 {
-    struct file_work *w = file_work_new(f, path);
-
-    w->max_log_bytes = max_bytes;
-    w->max_log_files = max_files;
-    work_start(&w->work, f->loop, WORKER_DISK, run_rotate, done, user);
+    if (!f->checks) {
+        f->checks = work_new(sizeof(*f->checks));
+        f->checks->files = f;
+        list_init(&f->checks->items);
+        loop_defer_start(&f->start_checks);
+    }
+    struct size_check *c = ARENA_NEW(f->checks->work.arena, struct size_check);
+    *c = (struct size_check){ .path = arena_strdup(f->checks->work.arena, path),
+                              .max_bytes = max_bytes,
+                              .max_files = max_files,
+                              .done = done,
+                              .user = user };
+    list_push_back(&f->checks->items, &c->node);
 }
 
 /* ---- logs of runs that are long over ---- */
@@ -487,6 +554,7 @@ struct pod_files *pod_files_new(struct loop *loop)
 
     f->loop = loop;
     list_init(&f->works);
+    loop_defer_init(&f->start_checks, loop, "log sizes", start_size_checks);
     return f;
 }
 
@@ -494,6 +562,9 @@ struct pod_files *pod_files_free(struct pod_files *f)
 {
     if (!f)
         return NULL;
+    loop_defer_stop(&f->start_checks);
+    if (f->checks)
+        arena_unref(f->checks->work.arena);
     works_forget(&f->works);
     worker_drain(f->loop);
     free(f);

@@ -37,3 +37,29 @@ FACT(a_resolver_file_that_is_not_there_is_named_as_a_kubelet_names_it)
     pod_files_free(files);
     loop_free(a.loop);
 }
+
+static void on_rotated(void *user, const struct err *err)
+{
+    *(int *)user = err ? err->code : 0;
+}
+
+FACT(each_log_of_a_batch_gets_its_own_result)
+{
+    const char *small = fact_path("small.log"), *large = fact_path("large.log");
+    int results[2] = { 1, 1 };
+    struct loop *loop;
+    assert_int_equal(loop_new(&loop, NULL), 0);
+    assert_int_equal(file_write_atomic(AT_FDCWD, small, "1234", 4, 0600, 0, NULL), 0);
+    assert_int_equal(file_write_atomic(AT_FDCWD, large, "12345", 5, 0600, 0, NULL), 0);
+    struct pod_files *files = pod_files_new(loop);
+    pod_files_rotate(files, small, 4, 2, on_rotated, &results[0]);
+    pod_files_rotate(files, large, 4, 2, on_rotated, &results[1]);
+    loop_run(loop);
+    assert_int_equal(results[0], -EAGAIN);
+    assert_int_equal(results[1], 0);
+    assert_true(path_exists(small));
+    assert_false(path_exists(large));
+    pod_files_rotate(files, small, 1, 2, NULL, NULL); /* A batch that has not started is dropped. */
+    pod_files_free(files);
+    loop_free(loop);
+}
