@@ -179,10 +179,6 @@ class Testbed:
                                  "value": to_base64(json.dumps(pod))}}
                 for pod in pods[start:start + ETCD_OPERATIONS]]})
 
-    def erase_pods(self, namespace: str) -> None:
-        prefix = f"/registry/pods/{namespace}"
-        self.etcd("deleterange", {"key": to_base64(prefix + "/"), "range_end": to_base64(prefix + "0")})
-
 
 @contextlib.contextmanager
 def testbed(max_pods: int, agent_log: pathlib.Path) -> Iterator[Testbed]:
