@@ -374,10 +374,12 @@ int fetch_start(struct fetch *f, const struct fetch_opts *opts, fetch_progress_f
                 struct err *err)
 {
     *f = (struct fetch){ .opts = *opts, .on_progress = on_progress, .on_done = on_done };
-    int rc = ingest_new(opts, on_room, on_finish, f, &f->ingest, err);
-    if (rc < 0)
-        return rc;
     f->opts.source = xstrdup(opts->source);
+    int rc = ingest_new(opts, on_room, on_finish, f, &f->ingest, err);
+    if (rc < 0) {
+        fetch_cancel(f);
+        return rc;
+    }
     loop_timer_init(&f->retry, opts->loop, "image fetch retry", fetch_on_retry);
     if (opts->registry) {
         registry_get_init(&f->get, opts->registry, fetch_on_data, fetch_on_get_done, 0);

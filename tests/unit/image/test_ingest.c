@@ -157,3 +157,11 @@ FACT(a_file_that_is_there_is_not_used)
     assert_int_equal(ingest_new(&opts, on_room, on_finish, w, &in, NULL), -EEXIST);
     assert_null(in);
 }
+
+FACT(a_fetch_whose_file_cannot_be_created_does_not_free_the_source)
+{
+    const struct fetch_opts opts = { .loop = w->loop, .source = "blob", .path = fact_path("missing/blob") };
+    struct fetch f;
+    assert_int_equal(fetch_start(&f, &opts, NULL, NULL, NULL), -ENOENT);
+    fetch_cancel(&f);
+}
