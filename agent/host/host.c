@@ -16,7 +16,6 @@
 #include "base/presence.h"
 #include "base/state_file.h"
 #include "base/str.h"
-#include "base/transient.h"
 #include "base/work.h"
 #include "cgroup/cgroup.h"
 #include "cgroup_root.h"
@@ -439,9 +438,8 @@ int host_open(struct loop *loop, const struct config *config, const struct confi
         return err->code;
     }
     if (open_parts(h, loop, config, err) < 0) {
-        /* A failed start leaves nothing behind, unless the recorded cgroups can be removed by the next start only. */
-        if (!host_has_pods(config) && (h->cgroups || !errno_is_transient(err->code)))
-            host_remove(TAKE_PTR(h));
+        if (!host_has_pods(config))
+            host_remove(TAKE_PTR(h)); /* A failed start leaves nothing behind. */
         return err->code;
     }
     *ret = TAKE_PTR(h);
@@ -533,8 +531,8 @@ static int unpin_program(int dirfd, const char *name, void *user)
 /* Removes known names alone: the folder that was given as run folder may hold other things. */
 static int remove_run_dir(const char *run_dir, struct err *err)
 {
-    static const char *const parts[] = { "bin",  "cgroups",   "containers", "exits",        "network",
-                                         "pods", "sandboxes", "state",      "oarsman.sock", SHARED_NOTE };
+    static const char *const parts[] = { "bin",       "containers", "exits",        "network",  "pods",
+                                         "sandboxes", "state",      "oarsman.sock", SHARED_NOTE };
     AUTO(free) char *bin = xasprintf("%s/bin", run_dir);
     int r = rt_run_dir_remove(run_dir, err);
 
@@ -543,7 +541,10 @@ static int remove_run_dir(const char *run_dir, struct err *err)
         AUTO(free) char *path = xasprintf("%s/%s", run_dir, parts[i]);
         r = path_remove_tree(path, err);
     }
-    cgroup_root_forget(run_dir);
+    /* A record stays as long as its cgroup does, so that the next start or a reset removes that. */
+    AUTO(free) char *records = xasprintf("%s/cgroups", run_dir);
+    if (rmdir(records) == 0 || errno == ENOENT)
+        cgroup_root_forget(run_dir);
     (void)rmdir(run_dir);
     return r;
 }
@@ -563,7 +564,9 @@ struct host *host_remove(struct host *h)
     const struct config_warn warn = h->warn;
     if (h->network && rt_network_uninstall(h->network, &err) < 0)
         warn.fn(warn.user, err.msg);
-    if (h->cgroups && (remove_cgroups(h, &err) < 0 || remove_cgroup_prefix(h, &err) < 0))
+    AUTO(free) char *records = xasprintf("%s/cgroups", run_dir);
+    if (h->cgroups &&
+        (remove_cgroups(h, &err) < 0 || path_remove_tree(records, &err) < 0 || remove_cgroup_prefix(h, &err) < 0))
         warn.fn(warn.user, err.msg);
     host_close(h);
     if (shared && !guest)
