@@ -346,17 +346,19 @@ static int share_root(struct host *h, const struct config *config, struct err *e
 {
     AUTO(free) char *note = xasprintf("%s/" SHARED_NOTE, config->run_dir);
     const int presence = path_presence(note, err);
-    bool noted = presence == PATH_PRESENT, made;
+    bool noted = presence == PATH_PRESENT, made = false;
 
     if (presence < 0)
         return presence;
     if (record_shared_root(h, err) < 0 && !state_file_disk_refuses(err->code))
         return err->code;
     err_clear(err);
-    if (rt_run_dir_share(h->root_dir, &made, err) < 0)
-        return err->code;
+    const int r = rt_run_dir_share(h->root_dir, &made, err);
     h->root_shared = noted || made || config->guest;
-    return h->root_shared || path_presence(note, NULL) == PATH_ABSENT ? 0 : path_unlink(note, err);
+    /* The record goes after an error too, or the next start would take another program's mount for its own. */
+    if (!h->root_shared && path_presence(note, NULL) != PATH_ABSENT && path_unlink(note, r < 0 ? NULL : err) < 0)
+        return err->code;
+    return r;
 }
 
 static int write_run_files(struct write_retry *retry, struct err *err)

@@ -11,6 +11,7 @@
 #include <execinfo.h>
 #include <fcntl.h>
 #include <link.h>
+#include <linux/magic.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -20,6 +21,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 /* errors.py has the same layout. */
@@ -51,8 +53,11 @@ static unsigned by_flags(long flags)
 static unsigned if_file(long fd, unsigned errors)
 {
     struct stat st;
+    struct statfs fs;
 
-    return (int)fd > STDERR_FILENO && fstat((int)fd, &st) == 0 && S_ISREG(st.st_mode) ? errors : 0;
+    if ((int)fd <= STDERR_FILENO || fstat((int)fd, &st) < 0 || !S_ISREG(st.st_mode) || fstatfs((int)fd, &fs) < 0)
+        return 0;
+    return fs.f_type == PROC_SUPER_MAGIC ? errors & ~(unsigned)CAN_ENOSPC : errors;
 }
 
 static unsigned by_number(long number)
