@@ -244,6 +244,9 @@ const struct setting settings[] = {
       .help = "directory on a tmpfs for state that ends with a reboot" },
     { OARSMAN("oldLogsMaxSize"), BYTES(old_logs_bytes, 0, INT64_MAX), .flag = "old-logs-max-size", .fallback = "10Mi",
       .help = "size limit for the logs of container runs older than the previous one (oarsman logs --previous=3)" },
+    { OARSMAN("stallTimeout"), DURATION(stall_timeout_ms, 2000, 3600000), .flag = "stall-timeout", .fallback = "1m",
+      .help = "time after which blocked workers make /healthz fail and the node NotReady; a blocked event loop gets "
+              "half of it" },
     { OARSMAN("runtime.defaultHandler"), STRING(runtime_handler), .flag = "default-runtime-handler",
       .choices = "oarsman|oci",
       .help = "runtime for pods without a RuntimeClass: oarsman (oarsman-run) or oci (conmon and an OCI runtime); if "

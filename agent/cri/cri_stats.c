@@ -349,8 +349,8 @@ static int measure_images(void *request, struct err *err)
     struct image_measuring *m = request;
 
     (void)err;
-    m->bytes = path_disk_use(m->path, NULL);
-    m->layers_bytes = path_disk_use(m->layers, NULL);
+    m->bytes = path_disk_use(arena_printf(m->work.arena, "%s/.", m->path), NULL);
+    m->layers_bytes = path_disk_use(arena_printf(m->work.arena, "%s/.", m->layers), NULL);
     return 0;
 }
 

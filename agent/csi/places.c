@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/effect.h"
@@ -95,7 +96,12 @@ int csi_place_record(const struct csi_place *p, const struct csi_data *data, str
     buf_putc(&text, '\n');
     if (file_write_atomic(AT_FDCWD, file, text.data, text.len, 0644, FILE_SYNC, err) < 0)
         return err->code;
-    return p->staging ? path_mkdirs(p->path, 0750, err) : 0; /* a driver makes the other one itself */
+    if (!p->staging) /* a driver makes the other one itself */
+        return 0;
+    if (make_csi_parent(p->path, err) < 0)
+        return err->code;
+    /* An existing path is not inspected, because the volume may be mounted there and hang. */
+    return mkdir(p->path, 0750) < 0 && errno != EEXIST ? err_errno(err, errno, "create directory %s", p->path) : 0;
 }
 
 /* Without looking into it: a mount is busy, and may belong to a machine that is away. */

@@ -93,6 +93,7 @@ struct daemon {
     struct webhook *webhook;
     struct server *server;
     struct write_retry local_socket;
+    struct health *health;
     struct daemon_memory memory;
     bool terminating;
     struct proc system_state; /* machine.c */

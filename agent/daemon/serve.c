@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "daemon_private.h"
+#include "health/health.h"
 #include "host/end_sandbox.h"
 #include "io/answers.h"
 #include "k8s/time.h"
@@ -133,11 +134,35 @@ static const struct server_route own_routes[] = {
     { "GET", "/statusz", ON_TLS | ON_LOCAL, "statusz", NULL, serve_statusz },
 };
 
-static bool is_healthy(void *user, const char **ret_why)
+/* ---- health ---- */
+
+static const char *serve_stall(void *user)
 {
-    (void)user; /* the loop turns: it has just called this */
-    (void)ret_why;
-    return true;
+    const struct daemon *d = user;
+
+    return health_stall(d->health);
+}
+
+static void serve_on_stall(void *user, const char *stall)
+{
+    const struct daemon *d = user;
+    AUTO(free) char *message = stall ? xasprintf(HEALTH_NOT_READY_PREFIX "%s", stall) : NULL;
+
+    node_set_stall(d->node, message);
+}
+
+static int start_health(struct daemon *d, struct err *err)
+{
+    const struct health_opts opts = {
+        .stall_timeout_ms = d->config->stall_timeout_ms,
+        .changed = serve_on_stall,
+        .user = d,
+        .plain_listener_fd = server_listener_fd(d->server, SERVER_PLAIN),
+        .kubeconfig = d->config->kubeconfig,
+        .node_name = d->facts.name,
+    };
+
+    return health_new(d->loop, &opts, &d->health, err);
 }
 
 static int open_local_socket(struct write_retry *retry, struct err *err)
@@ -158,7 +183,7 @@ int daemon_serve(struct daemon *d, struct err *err)
         .metrics = daemon_put_metrics,
         .usage = list_usage,
         .node = put_node,
-        .healthy = is_healthy,
+        .stall = serve_stall,
         .refresh = daemon_check_certificates,
     };
 
@@ -185,7 +210,7 @@ int daemon_serve(struct daemon *d, struct err *err)
         .routes = own_routes,
         .routes_len = ARRAY_LEN(own_routes),
     };
-    if (server_new(d->loop, &opts, &d->server, err) < 0)
+    if (server_new(d->loop, &opts, &d->server, err) < 0 || start_health(d, err) < 0)
         return err->code;
     return write_retry_start(&d->local_socket, d->loop, "local socket", open_local_socket, err);
 }
@@ -198,6 +223,7 @@ void daemon_stop_serving(struct daemon *d)
     free(d->trust.expired);
     loop_timer_stop(&d->trust.check);
     write_retry_stop(&d->local_socket);
+    health_free(d->health);
     server_free(d->server);
     webhook_free(d->webhook);
     certificate_done(&d->trust.certificate);

@@ -290,6 +290,7 @@ struct node *node_free(struct node *n)
         n->listing->node = NULL;
     free(n->labelled_uid);
     free(n->compiled);
+    free(n->stall);
     free(n);
     return NULL;
 }
@@ -302,6 +303,13 @@ void node_status_soon(struct node *n)
 void node_shuts_down(struct node *n)
 {
     n->shuts_down = true;
+    node_status_soon(n);
+}
+
+void node_set_stall(struct node *n, const char *message)
+{
+    free(n->stall);
+    n->stall = xstrdup(message);
     node_status_soon(n);
 }
 

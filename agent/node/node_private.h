@@ -127,6 +127,7 @@ struct node_status_in { /* borrowed */
     const struct config *config;
     const char *runtime_name, *runtime_version;
     struct rt_health health;
+    const char *stall;   /* why the agent makes no progress; NULL: it does */
     bool shuts_down;     /* the machine is about to go */
     bool lacks_csi_node; /* or nobody has looked yet: the scheduler counts volumes by that object */
     const struct rt_handler *handlers;
@@ -266,6 +267,7 @@ struct node {
     struct k8s_resource_list allocatable;
     struct node_listing *listing; /* NULL: none is under way */
     bool shuts_down;
+    char *stall;
     bool images_dirty;
     struct arena *images_arena, *status_images; /* the newest, and the ones that status names */
     const struct k8s_container_image *images;

@@ -77,6 +77,7 @@ void node_build_status(struct node *n, bool beat)
         .runtime_name = rt->name,
         .runtime_version = rt->version,
         .health = rt->health(rt),
+        .stall = n->stall,
         .shuts_down = n->shuts_down,
         .lacks_csi_node = n->opts.has_csi_node && !n->opts.has_csi_node(n->opts.user),
         .handlers = rt->handlers,

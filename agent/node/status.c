@@ -62,8 +62,10 @@ static bool node_status_is_ours(const char *type)
 static const char *why_not_ready(const struct node_status_in *in, bool was_ready, struct arena *arena)
 {
     const struct rt_health *h = &in->health;
-    const char *reasons[3], *all = NULL;
+    const char *reasons[4], *all = NULL;
     size_t len = 0;
+    if (in->stall)
+        reasons[len++] = arena_strdup(arena, in->stall);
     if (!h->runtime_ready)
         reasons[len++] =
             arena_printf(arena, "container runtime not ready: RuntimeReady=false reason:RuntimeNotReady message:%s",

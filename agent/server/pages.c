@@ -10,9 +10,11 @@
 #include <string.h>
 #include <zlib.h>
 
+#include "base/mem.h"
 #include "base/metric_labels.h"
 #include "base/metrics.h"
 #include "base/str.h"
+#include "volume/stats.h"
 #include "volume/volume.h"
 
 /* A page about a hundred pods is a megabyte, and a twentieth of that as gzip. */
@@ -75,6 +77,7 @@ struct page *page_new(struct server *s, struct httpd_request *r, const char *typ
     struct page *p = work_new(sizeof(*p));
 
     p->request = r;
+    p->server = s;
     p->server_started_wall_ns = s->started_wall_ns;
     p->zip = accepted && strstr(accepted, "gzip");
     p->type = type;
@@ -95,9 +98,49 @@ struct page *page_of_usage(struct server *s, struct httpd_request *r, const char
     return p;
 }
 
+static bool needs_child(const struct server_volume *v)
+{
+    return v->external && !v->room;
+}
+
+static void page_on_volumes_measured(void *user)
+{
+    struct page *p = user;
+    struct server_volume *volumes = arena_alloc(p->work.arena, (p->usage.volumes_len + 1) * sizeof(*volumes));
+
+    for (size_t i = 0; i < p->usage.volumes_len; i++) {
+        volumes[i] = p->usage.volumes[i];
+        const struct volume_room *room = volume_stats_get(p->server->volume_stats, volumes[i].path);
+        if (room && needs_child(&volumes[i]))
+            volumes[i].room = arena_copy(p->work.arena, room, sizeof(*room));
+    }
+    p->usage.volumes = volumes;
+    work_start(&p->work, p->server->loop, WORKER_READ, page_make, page_send, p);
+}
+
 void page_start(struct server *s, struct page *p)
 {
-    work_start(&p->work, s->loop, WORKER_READ, page_make, page_send, p);
+    const char **paths = arena_alloc(p->work.arena, (p->usage.volumes_len + 1) * sizeof(*paths));
+    size_t len = 0;
+
+    for (size_t i = 0; i < p->usage.volumes_len; i++)
+        if (needs_child(&p->usage.volumes[i]))
+            paths[len++] = p->usage.volumes[i].path;
+    volume_stats_refresh(s->volume_stats, paths, len, page_on_volumes_measured, p);
+}
+
+int page_measure_volume(const struct server_volume *v, struct volume_room *ret)
+{
+    if (v->room) {
+        *ret = *v->room;
+        return 0;
+    }
+    if (v->external)
+        return -ENODATA;
+    /* The directory above an emptyDir is on the same disk, and nothing is ever mounted on it. */
+    const char *slash = v->on_node_disk ? strrchr(v->path, '/') : NULL;
+    AUTO(free) char *parent = slash ? xstrndup(v->path, (size_t)(slash + 1 - v->path)) : NULL;
+    return volume_measure(str_or(parent, v->path), ret);
 }
 
 void page_list_volumes(struct server *s, struct page *p)
@@ -126,13 +169,10 @@ static void write_claims(struct page *p)
     };
     const size_t len = p->usage.volumes_len;
     struct volume_room *found = arena_alloc(p->work.arena, (len + 1) * sizeof(*found));
-    bool *known = arena_alloc(p->work.arena, len + 1), late = false;
+    bool *known = arena_alloc(p->work.arena, len + 1);
 
-    for (size_t i = 0; i < len; i++) {
-        int r = p->usage.volumes[i].claim && !late ? page_measure_volume(&p->usage.volumes[i], &found[i]) : -ENOENT;
-        known[i] = r == 0;
-        late = late || r == -ETIMEDOUT; /* one that hangs costs the page a second, not one each */
-    }
+    for (size_t i = 0; i < len; i++)
+        known[i] = p->usage.volumes[i].claim && page_measure_volume(&p->usage.volumes[i], &found[i]) == 0;
     for (size_t n = 0; n < ARRAY_LEN(rooms); n++) {
         metric_head(&p->out, rooms[n].name, "gauge", rooms[n].help);
         for (size_t i = 0; i < len; i++)

@@ -10,26 +10,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/limits.h"
-#include "base/metric_labels.h"
 #include "base/str.h"
-
-static bool check_health(struct server *s, const char **ret_why)
-{
-    bool healthy = !s->deps.healthy || s->deps.healthy(s->deps.user, ret_why);
-
-    s->health_checks[healthy]++;
-    return healthy;
-}
-
-static void serve_healthz(struct server *s, struct httpd_request *r)
-{
-    const char *why = NULL;
-
-    if (check_health(s, &why))
-        httpd_answer_text(r, 200, "ok");
-    else
-        httpd_answer_text(r, 500, "%s\n", str_or(why, "not healthy"));
-}
 
 static void answer_pods(struct server *s, struct httpd_request *r, bool running)
 {
@@ -52,31 +33,6 @@ void put_process_start(const struct server *s, struct buf *out)
                "# HELP process_start_time_seconds When the agent started.\n# TYPE process_start_time_seconds gauge\n"
                "process_start_time_seconds %.3f\n",
                (double)s->started_wall_ns / NS_PER_S);
-}
-
-/* Whether each check succeeds now, and how often it has. Monitoring asks every few seconds. */
-static void serve_slis(struct server *s, struct httpd_request *r)
-{
-    static const char *const checks[] = { "ping", "syncloop" }, *const outcomes[] = { "error", "success" };
-    AUTO(buf_done) struct buf out = BUF_TEXT;
-    const char *why = NULL;
-    bool healthy = check_health(s, &why);
-
-    buf_puts(&out, "# HELP kubernetes_healthcheck Whether the check succeeds.\n# TYPE kubernetes_healthcheck gauge\n");
-    for (size_t i = 0; i < ARRAY_LEN(checks); i++) {
-        metric_series(&out, "kubernetes_healthcheck", "name", checks[i], "type", "healthz");
-        buf_printf(&out, " %d\n", healthy);
-    }
-    buf_puts(&out, "# HELP kubernetes_healthchecks_total Checks by outcome.\n"
-                   "# TYPE kubernetes_healthchecks_total counter\n");
-    for (size_t i = 0; i < ARRAY_LEN(checks); i++)
-        for (size_t k = 0; k < ARRAY_LEN(outcomes); k++) {
-            metric_series(&out, "kubernetes_healthchecks_total", "name", checks[i], "type", "healthz", "status",
-                          outcomes[k]);
-            buf_printf(&out, " %llu\n", (unsigned long long)s->health_checks[k]);
-        }
-    put_process_start(s, &out);
-    httpd_answer(r, 200, METRICS_TYPE, buf_str(&out), out.len);
 }
 
 static void serve_probes(struct server *s, struct httpd_request *r)
@@ -151,7 +107,7 @@ static void serve_node(struct server *s, struct httpd_request *r)
 
 static const struct server_route server_routes[] = {
     { "GET", "/healthz", ON_TLS | ON_PLAIN | ON_LOCAL, "healthz|proxy", NULL, serve_healthz },
-    { "GET", "/healthz/", ON_TLS | ON_PLAIN | ON_LOCAL, "healthz|proxy", NULL, serve_healthz },
+    { "GET", "/healthz/", ON_TLS | ON_PLAIN | ON_LOCAL, "healthz|proxy", NULL, serve_health_check },
     { "GET", "/pods", ON_TLS | ON_LOCAL, "pods|proxy", NULL, serve_pods },
     { "GET", "/runningpods", ON_TLS | ON_LOCAL, "pods|proxy", NULL, serve_running_pods },
     { "GET", "/runningpods/", ON_TLS | ON_LOCAL, "pods|proxy", NULL, serve_running_pods },

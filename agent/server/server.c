@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "volume/stats.h"
 
 /* For new certificates and authorities. */
 static void server_refresh(void *user)
@@ -206,6 +207,7 @@ int server_new(struct loop *loop, const struct server_opts *o, struct server **r
                   .allow_ttl_ms = o->allow_ttl_ms,
                   .deny_ttl_ms = o->deny_ttl_ms },
     };
+    s->volume_stats = volume_stats_new(loop);
     list_init(&s->logs);
     streams_init(&s->streams, loop);
     list_init(&s->auth.waits);
@@ -226,6 +228,7 @@ struct server *server_free(struct server *s)
         return NULL;
     streams_done(&s->streams);
     httpd_free(s->httpd);
+    volume_stats_free(s->volume_stats);
     auth_done(&s->auth);
     free(s->system_logs);
     free(s);
@@ -240,6 +243,11 @@ int64_t server_started_wall_ns(const struct server *s)
 uint16_t server_port(const struct server *s, enum server_listener listener)
 {
     return httpd_port(s->httpd, listener);
+}
+
+int server_listener_fd(const struct server *s, enum server_listener listener)
+{
+    return httpd_listener_fd(s->httpd, listener);
 }
 
 int server_set_certificate(struct server *s, const char *cert_pem, const char *key_pem, struct err *err)

@@ -71,6 +71,8 @@ bool client_certificate_identity(gnutls_x509_trust_list_t trusted, const struct 
 
 /* ---- server.c ---- */
 
+enum health_check { HEALTH_PING, HEALTH_LOG, HEALTH_SYNCLOOP, HEALTH_DEVICE_PLUGIN, HEALTH_CHECK_NR };
+
 struct server {
     struct loop *loop;
     struct httpd *httpd;
@@ -81,7 +83,8 @@ struct server {
     int64_t stream_idle_ms;
     char *system_logs; /* without links; NULL: not served */
     int64_t started_wall_ns;
-    uint64_t health_checks[2]; /* that have failed, and succeeded */
+    uint64_t health_checks[HEALTH_CHECK_NR][2]; /* how often each has failed, and passed */
+    struct volume_stats *volume_stats;
     struct auth auth;
     struct list logs; /* being sent: container_logs.c */
     struct streams streams;
@@ -96,6 +99,7 @@ struct server {
 struct page {
     struct work work;              /* first */
     struct httpd_request *request; /* NULL: the client has gone */
+    struct server *server;         /* valid until the worker gets the page */
     struct server_usage usage;
     int64_t server_started_wall_ns;
     bool brief; /* of a summary: cpu and memory alone */
@@ -108,7 +112,7 @@ struct page *page_new(struct server *s, struct httpd_request *r, const char *typ
 /* With what there is to measure. NULL: this server knows nothing of pods, and has answered so. */
 struct page *page_of_usage(struct server *s, struct httpd_request *r, const char *type, void (*write)(struct page *p));
 void page_list_volumes(struct server *s, struct page *p);
-/* How full it is: by its driver, or its file system, which may hang for a second. Blocking. */
+/* How full it is. An external volume is not accessed: page_start() has had it measured, or the result is -ENODATA. */
 int page_measure_volume(const struct server_volume *v, struct volume_room *ret);
 void page_start(struct server *s, struct page *p); /* the loop has put in what it knows */
 
@@ -128,6 +132,9 @@ const struct server_route *route_find(const struct server *s, unsigned listener,
 void serve_container_logs(struct server *s, struct httpd_request *r); /* /containerLogs/NAMESPACE/POD/CONTAINER */
 void serve_run(struct server *s, struct httpd_request *r);            /* streaming.c, with those in server.h */
 void serve_system_logs(struct server *s, struct httpd_request *r);    /* /logs/ */
+void serve_healthz(struct server *s, struct httpd_request *r);
+void serve_health_check(struct server *s, struct httpd_request *r);   /* /healthz/NAME */
+void serve_slis(struct server *s, struct httpd_request *r);           /* /metrics/slis */
 void serve_metrics(struct server *s, struct httpd_request *r);        /* /metrics */
 void serve_summary(struct server *s, struct httpd_request *r);        /* /stats/summary */
 void serve_usage_resource(struct server *s, struct httpd_request *r); /* /metrics/resource */

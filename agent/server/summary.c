@@ -325,8 +325,8 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
         write_network(w, interfaces, len);
         write_fs(w, "fs", nodefs, NULL);
         if (volume_measure(c->state_dir, &imagefs) == 0) {
-            AUTO(free) char *images = xasprintf("%s/images", c->state_dir);
-            AUTO(free) char *containers = xasprintf("%s/containers", c->state_dir);
+            AUTO(free) char *images = xasprintf("%s/images/.", c->state_dir);
+            AUTO(free) char *containers = xasprintf("%s/containers/.", c->state_dir);
             const struct tree of_images = tree_use(images, left_ms), of_containers = tree_use(containers, left_ms);
             json_write_key_object(w, "runtime");
             write_fs(w, "imageFs", &imagefs, &of_images);
@@ -373,23 +373,12 @@ static void write_container(struct json_writer *w, const struct page *p, const s
     json_write_end(w);
 }
 
-int page_measure_volume(const struct server_volume *v, struct volume_room *ret)
-{
-    if (!v->room)
-        return volume_measure(v->path, ret);
-    *ret = *v->room;
-    return 0;
-}
-
-static void write_volume(struct json_writer *w, const struct server_volume *v, struct tree *sum, int64_t *left_ms,
-                         bool *late)
+static void write_volume(struct json_writer *w, const struct server_volume *v, struct tree *sum, int64_t *left_ms)
 {
     struct volume_room room;
     struct tree used = { -1, -1 };
-    int r = *late ? -ETIMEDOUT : page_measure_volume(v, &room);
 
-    *late = *late || r == -ETIMEDOUT;
-    if (r < 0)
+    if (page_measure_volume(v, &room) < 0)
         return;
     if (v->on_node_disk) {
         used = tree_use(v->path, left_ms);
@@ -408,7 +397,7 @@ static void write_volume(struct json_writer *w, const struct server_volume *v, s
 }
 
 static void write_pod(struct json_writer *w, const struct page *p, const struct rt_usage_pod *pod,
-                      const struct volume_room *nodefs, int64_t *left_ms, bool *late)
+                      const struct map *first_volumes, const struct volume_room *nodefs, int64_t *left_ms)
 {
     struct tree sum = { 0, 0 };
 
@@ -429,9 +418,9 @@ static void write_pod(struct json_writer *w, const struct page *p, const struct 
         if (pod->interfaces_len)
             write_network(w, pod->interfaces, pod->interfaces_len);
         json_write_key_array(w, "volume");
-        for (size_t i = 0; i < p->usage.volumes_len; i++)
-            if (str_eq(p->usage.volumes[i].pod_uid, pod->uid))
-                write_volume(w, &p->usage.volumes[i], &sum, left_ms, late);
+        for (const struct server_volume *v = map_get(first_volumes, pod->uid);
+             v && v < p->usage.volumes + p->usage.volumes_len && str_eq(v->pod_uid, pod->uid); v++)
+            write_volume(w, v, &sum, left_ms);
         json_write_end(w);
         write_fs(w, "ephemeral-storage", nodefs, &sum);
         json_write_key_object(w, "process_stats");
@@ -445,9 +434,11 @@ static void write_summary(struct page *p)
 {
     struct json_writer w = JSON_WRITER(&p->out);
     struct volume_room nodefs = { -1, -1, -1, -1, -1, -1 };
+    AUTO(map_done) struct map first_volumes = MAP_INIT; /* by pod UID */
     int64_t left_ms = WALKS_MS;
-    bool late = false;
 
+    for (size_t i = p->usage.volumes_len; i-- > 0;)
+        (void)map_put(&first_volumes, p->usage.volumes[i].pod_uid, (void *)(uintptr_t)&p->usage.volumes[i]);
     rt_usage_measure(p->usage.pods,
                      RT_USAGE_CONTAINERS | RT_USAGE_PODS | RT_USAGE_ONLY_SUMMARY | (p->brief ? 0 : RT_USAGE_NETWORK));
     (void)volume_measure(p->usage.config->root_dir, &nodefs);
@@ -455,7 +446,7 @@ static void write_summary(struct page *p)
     write_node(&w, p, &nodefs, &left_ms);
     json_write_key_array(&w, "pods");
     for (size_t i = 0; i < p->usage.pods->len; i++)
-        write_pod(&w, p, &p->usage.pods->pods[i], &nodefs, &left_ms, &late);
+        write_pod(&w, p, &p->usage.pods->pods[i], &first_volumes, &nodefs, &left_ms);
     json_write_end(&w);
     json_write_end(&w);
     expire_looks();

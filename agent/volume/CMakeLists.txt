@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 oarsman_component(agent_volume
-  SOURCES volume.c kinds.c claim.c contents.c mount.c subpath.c
+  SOURCES volume.c kinds.c claim.c contents.c mount.c mount_table.c stats.c subpath.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base_io k8s_types agent_environment agent_pod_headers agent_decide)
 
 # The manager is a target of its own because it uses agent_csi, which uses agent_volume.
 oarsman_component(agent_volume_manager
-  SOURCES manager.c programs.c
+  SOURCES access.c manager.c programs.c
   LINK agent_volume
   LINK_PRIVATE agent_csi)

@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "base/cached_stat.h"
 #include "base/effect.h"
 #include "base/err.h"
 #include "base/file.h"
@@ -25,6 +26,7 @@
 #include "k8s/object.h"
 #include "k8s/persistent_volume.h"
 #include "kind.h"
+#include "mount_table.h"
 
 const struct k8s_persistent_volume *volume_claimed(const struct volume_request *req, const struct k8s_volume *v)
 {
@@ -105,13 +107,17 @@ struct mount_attr volume_bind_attributes(const char *options)
 
 #define PLACES "%s/plugins/kubernetes.io/local-volume/mounts"
 
-static char *disk_place(const char *root_dir, const struct k8s_persistent_volume *pv)
+static bool is_local_disk(const struct k8s_persistent_volume *pv)
 {
     struct stat st;
-    bool is_disk = pv->spec.local && !str_eq(pv->spec.volume_mode, "Block") && stat(pv->spec.local->path, &st) == 0 &&
-                   S_ISBLK(st.st_mode);
 
-    return is_disk ? xasprintf(PLACES "/%s", root_dir, pv->metadata.name) : NULL;
+    return pv->spec.local && !str_eq(pv->spec.volume_mode, "Block") && stat(pv->spec.local->path, &st) == 0 &&
+           S_ISBLK(st.st_mode);
+}
+
+static char *disk_place(const char *root_dir, const struct k8s_persistent_volume *pv)
+{
+    return xasprintf(PLACES "/%s", root_dir, pv->metadata.name);
 }
 
 static const char *type_of(const struct k8s_persistent_volume *pv)
@@ -210,7 +216,12 @@ static int nfs_fill(const struct volume_request *req, const struct k8s_volume *v
                : err_set(err, -EINVAL, "nfs \"%s:%s\" is not a server and an absolute path", server, path);
 }
 
-static bool nfs_task(const struct volume_request *req, const struct k8s_volume *v, const char *dir,
+static bool volume_is_nfs(const struct volume_request *req, const struct k8s_volume *v)
+{
+    return volume_nfs_of(req, v) != NULL;
+}
+
+static void nfs_task(const struct volume_request *req, const struct k8s_volume *v, const char *dir,
                      struct volume_task *ret)
 {
     const struct k8s_nfs_volume_source *nfs = volume_nfs_of(req, v);
@@ -226,12 +237,12 @@ static bool nfs_task(const struct volume_request *req, const struct k8s_volume *
         .source = xasprintf(is_ipv6 ? "[%s]:%s" : "%s:%s", nfs->server, nfs->path),
         .options = xstrdup(str_or(options, "rw")),
     };
-    return true;
 }
 
 const struct volume_kind volume_nfs = {
     .folder = "kubernetes.io~nfs",
     .fill = nfs_fill,
+    .needs_task = volume_is_nfs,
     .task = nfs_task,
 };
 
@@ -319,15 +330,47 @@ static bool is_same_folder(const char *a, const char *b)
     return stat(a, &one) == 0 && stat(b, &two) == 0 && file_is_same(&one, &two);
 }
 
+#define CLAIMS_DIR "/kubernetes.io~local-volume/"
+
+struct user_search {
+    struct statx source;
+    char *device; /* of the mount that the source is on */
+    bool found;
+};
+
+static void find_source_device(const struct mount_entry *m, void *user)
+{
+    struct user_search *s = user;
+
+    if (m->id == s->source.stx_mnt_id && !s->device)
+        s->device = xstrdup(m->device);
+}
+
+static void find_claim_of_source(const struct mount_entry *m, void *user)
+{
+    struct user_search *s = user;
+    const char *claim = strstr(m->point, CLAIMS_DIR);
+    struct stat st;
+
+    if (s->found || !claim || strchr(claim + strlen(CLAIMS_DIR), '/') || !str_eq(m->device, s->device))
+        return;
+    s->found = cached_stat(AT_FDCWD, m->point, 0, &st) == 0 && st.st_ino == s->source.stx_ino &&
+               st.st_dev == makedev(s->source.stx_dev_major, s->source.stx_dev_minor);
+}
+
+/* After an error the result is true, because the path may be in use. */
 bool volume_is_lent(const char *root_dir, const char *path)
 {
     AUTO(free) char *pods = xasprintf("%s/pods", root_dir);
-    AUTO(strv_free) char **points = NULL;
-    bool lent = mounts_below(pods, true, &points, NULL) < 0; /* unknown: it may be in use */
+    struct user_search s = { .found = false };
 
-    for (char **point = points; point && *point && !lent; point++)
-        lent = strstr(*point, "/kubernetes.io~") && is_same_folder(*point, path);
-    return lent;
+    if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_INO | STATX_MNT_ID, &s.source) < 0)
+        return errno != ENOENT;
+    if (mount_table_each(NULL, find_source_device, &s, NULL) < 0 ||
+        mount_table_each(pods, find_claim_of_source, &s, NULL) < 0)
+        s.found = true;
+    free(s.device);
+    return s.found;
 }
 
 /* path: a folder, a device for a pod that writes to it as it is, or where a disk is mounted. */
@@ -379,7 +422,7 @@ static int claim_fill(const struct volume_request *req, const struct k8s_volume 
         return nfs_fill(req, v, dir, err);
     if (path_of_claimed(pv, &path, err) < 0 || make_claimed(pv, path, err) < 0)
         return err->code;
-    AUTO(free) char *place = disk_place(req->root_dir, pv);
+    AUTO(free) char *place = is_local_disk(pv) ? disk_place(req->root_dir, pv) : NULL;
     AUTO(close) int fd = open(str_or(place, path), O_PATH | O_CLOEXEC);
     int mounted = place ? disk_check(req->root_dir, pv, fd, err) : 1;
     if (mounted <= 0)
@@ -387,21 +430,26 @@ static int claim_fill(const struct volume_request *req, const struct k8s_volume 
     return fd < 0 ? err_errno(err, errno, "open %s", path) : lend(req, v, str_or(place, path), fd, dir, err);
 }
 
-static bool claim_task(const struct volume_request *req, const struct k8s_volume *v, const char *dir,
+static bool claim_needs_task(const struct volume_request *req, const struct k8s_volume *v)
+{
+    return volume_is_nfs(req, v) || is_local_disk(volume_claimed(req, v));
+}
+
+static void claim_task(const struct volume_request *req, const struct k8s_volume *v, const char *dir,
                        struct volume_task *ret)
 {
     const struct k8s_persistent_volume *pv = volume_claimed(req, v);
-    char *place = pv->spec.nfs ? NULL : disk_place(req->root_dir, pv);
 
     if (pv->spec.nfs)
-        return nfs_task(req, v, dir, ret);
-    if (place)
-        volume_disk_task(pv, place, v->persistent_volume_claim && v->persistent_volume_claim->read_only, ret);
-    return place;
+        nfs_task(req, v, dir, ret);
+    else
+        volume_disk_task(pv, disk_place(req->root_dir, pv),
+                         v->persistent_volume_claim && v->persistent_volume_claim->read_only, ret);
 }
 
 const struct volume_kind volume_claim = {
     .folder = "kubernetes.io~local-volume",
     .fill = claim_fill,
+    .needs_task = claim_needs_task,
     .task = claim_task,
 };

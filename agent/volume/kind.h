@@ -64,8 +64,10 @@ struct volume_kind {
     const char *(*lacks)(const struct k8s_volume *v, struct buf *buf);
     /* dir exists (and is a tmpfs when in_memory); NULL when folder is. fill NULL: the folder is all there is. */
     int (*fill)(const struct volume_request *req, const struct k8s_volume *v, const char *dir, struct err *err);
-    /* NULL, or what programs have to do before it is mounted on dir; false: nothing. */
-    bool (*task)(const struct volume_request *req, const struct k8s_volume *v, const char *dir,
+    /* Whether programs mount the volume; NULL: they never do. It may access the volume's source. */
+    bool (*needs_task)(const struct volume_request *req, const struct k8s_volume *v);
+    /* What they have to do to mount it on dir. Pure. */
+    void (*task)(const struct volume_request *req, const struct k8s_volume *v, const char *dir,
                  struct volume_task *ret);
 };
 
@@ -98,7 +100,7 @@ const struct k8s_nfs_volume_source *volume_nfs_of(const struct volume_request *r
 char *volume_mount_options(const struct k8s_persistent_volume *pv, bool readonly);
 /* Their meaning for a bind mount. As with mount(8), options of file systems are skipped. Pure. */
 struct mount_attr volume_bind_attributes(const char *options);
-/* Whether a pod here has this folder or device mounted. */
+/* Whether a pod here has this directory or device mounted as a claim. It accesses no file system but that of path. */
 bool volume_is_lent(const char *root_dir, const char *path);
 
 /* place: taken. */
@@ -120,10 +122,8 @@ struct tmpfs_opts {
 int tmpfs_mount(const char *dir, const struct tmpfs_opts *o, struct err *err);
 int is_mount_point(const char *dir, struct err *err); /* 1, 0 or an error */
 bool is_root_of_mount(int fd);                        /* the same of an open folder */
-/* Also dir itself; in the order of mounting. local: without those that hang while another machine is away. */
-int mounts_below(const char *dir, bool local, char ***ret, struct err *err);
-/* Also dir itself; the deepest first. but: those whose path has this in it stay; NULL: none. */
-int unmount_below(const char *dir, const char *but, struct err *err);
+/* Also dir itself. but: mounts whose path contains this stay; NULL: none. The rest is as for volumes_unmount(). */
+int unmount_below(const char *dir, const char *but, bool external, struct err *err);
 
 /* Contents, as data. Pure. mode: of files without a mode of their own. */
 struct payload_args {

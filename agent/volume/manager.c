@@ -1,32 +1,39 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * volumes.c - volumes, without blocking the loop.
+ * manager.c - volumes, without blocking the loop.
  *
- * A step is one job on a worker, and then the programs that it found to be needed (programs.h), after which the job is
- * done once more with what they have mounted. Storage drivers come first with what they bring, and take theirs away
- * before anything else is removed (csi/csi.h). The job is given objects, which are immutable and referenced by the
- * step until its end; a worker never counts references. A cancelled step answers at once while it waits for its turn,
- * and when its job or child is done otherwise; a teardown waits for a prepare's job, so that the two never work on one
- * folder at the same time.
+ * A step has these stages:
+ *
+ *   prepare:  CSI drivers → a worker sets up the agent's own volumes → a child process sets up the external ones
+ *             → programs mount disks and NFS (programs.h), after which the worker and the child run once more
+ *   teardown: a worker unmounts, or a child process does if a mount is external → CSI drivers → a worker removes files
+ *
+ * Volumes without content are set up once, so a refresh accesses no external volume. The job is given objects, which
+ * are immutable and referenced by the step until its end; a worker never counts references. A cancelled step ends at
+ * once unless a worker, a driver or a program is at work. A teardown waits for a prepare's job, so that the two never
+ * work on one directory at the same time.
  */
 
 #include <errno.h>
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/isolate.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/work.h"
+#include "base/worker.h"
 #include "csi/csi.h"
 #include "decide/containers.h"
 #include "decide/resources.h"
 #include "k8s/object.h"
 #include "k8s/persistent_volume.h"
 #include "k8s/token_request.h"
+#include "manager_private.h"
+#include "pod/ports.h"
 #include "pod/settings.h"
 #include "programs.h"
 #include "volume/manager.h"
@@ -34,17 +41,14 @@
 
 static const char mod[] = "volumes";
 
-enum { PROGRAM_DEADLINE_MS = 120 * 1000, CHECK_DEADLINE_MS = 10 * 1000 };
+enum { PROGRAM_DEADLINE_MS = 120 * 1000 };
 
-struct pod_volumes {
-    struct map made; /* uid → hash of all that its volumes were made from last */
-    struct loop *loop;
-    const struct pod_settings *settings;
-    struct csi *csi; /* NULL: there is no cluster, and no driver */
-    struct list steps, checks, works;
+struct prepared_pod {
+    uintptr_t content; /* the hash of all that its volumes were last made from; 0: they are not complete */
+    char **ready;      /* the names of its volumes without content that are set up */
 };
 
-enum step_stage { STEP_QUEUED, STEP_DRIVERS, STEP_WORKING, STEP_MOUNTING, STEP_ANSWERING };
+enum step_stage { STEP_QUEUED, STEP_DRIVERS, STEP_WORKING, STEP_ISOLATED, STEP_MOUNTING, STEP_ANSWERING };
 
 struct step {
     struct list node;
@@ -57,12 +61,17 @@ struct step {
     struct volume_brought *brought; /* by drivers */
     size_t brought_len;
     bool released;     /* a teardown: all but what drivers have brought is unmounted */
+    bool has_external; /* a teardown: the worker has found external mounts, and has done nothing */
+    bool unmounted;    /* a teardown: a child has unmounted them */
     bool taken_down;   /* drivers have taken theirs away */
     char **elsewhere;  /* PersistentVolumes that are for other nodes */
     uintptr_t content; /* hash of all that the volumes are made from; 0: not of all yet */
     struct worker_job job;
-    _Atomic int64_t prepared_from_ms; /* since when its job makes volumes; 0: it does not */
-    struct volume_tasks found;        /* by the job */
+    struct isolated child;
+    int64_t child_started_ms;
+    struct k8s_volume *pending; /* the volumes that the worker or the child sets up */
+    size_t pending_len;
+    struct volume_tasks found; /* by the worker or the child */
     struct programs programs;
     struct loop_defer answer;
     struct err err;
@@ -84,6 +93,8 @@ static void brought_free(struct step *s)
 static void step_free(struct step *s)
 {
     brought_free(s);
+    isolated_cancel(&s->child);
+    free(s->pending);
     loop_defer_stop(&s->answer);
     programs_done(&s->programs);
     volume_tasks_done(&s->found);
@@ -145,18 +156,61 @@ static uintptr_t content_hash(const struct step *s)
     return (uintptr_t)str_hash(buf_str(&text), text.len);
 }
 
+static struct prepared_pod *prepared_pod_of(const struct step *s)
+{
+    struct prepared_pod *p = map_get(&s->port->prepared, s->uid);
+
+    if (!p) {
+        p = NEW(struct prepared_pod);
+        p->ready = strv_new();
+        (void)map_put(&s->port->prepared, s->uid, p);
+    }
+    return p;
+}
+
+static void prepared_pod_free(struct prepared_pod *p)
+{
+    if (p)
+        strv_free(p->ready);
+    free(p);
+}
+
 static void note_made(const struct step *s)
 {
-    (void)map_remove(&s->port->made, s->uid);
-    if (s->content && !s->err.code)
-        (void)map_put(&s->port->made, s->uid, (void *)s->content);
+    if (s->teardown)
+        prepared_pod_free(map_remove(&s->port->prepared, s->uid));
+    else
+        prepared_pod_of(s)->content = s->err.code ? 0 : s->content;
+}
+
+static void mark_volume_ready(const struct step *s, const struct k8s_volume *v)
+{
+    if (!volume_has_content(v))
+        strv_push(&prepared_pod_of(s)->ready, v->name);
+}
+
+/* A volume that no container uses is not set up: nobody misses it. */
+static void select_pending(struct step *s, bool external)
+{
+    const struct k8s_pod *pod = K8S_OBJECT_AS(s->pod, k8s_pod);
+    char *const *ready = prepared_pod_of(s)->ready;
+
+    if (!s->pending)
+        s->pending = xcalloc(pod->spec.volumes.len, sizeof(*s->pending));
+    s->pending_len = 0;
+    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
+        const char *name = pod->spec.volumes.items[i].name;
+        if ((pod_mounts_volume(pod, name) || pod_has_device(pod, name)) && !strv_has(ready, name) &&
+            pod_volume_is_external(pod, name) == external)
+            s->pending[s->pending_len++] = pod->spec.volumes.items[i];
+    }
 }
 
 /* ---- one step after the other, for each pod and for each folder that programs mount on ---- */
 
 static bool is_working(const struct step *s)
 {
-    return s->stage == STEP_DRIVERS || s->stage == STEP_WORKING || s->stage == STEP_MOUNTING;
+    return s->stage != STEP_QUEUED && s->stage != STEP_ANSWERING;
 }
 
 static bool is_place_taken(const struct step *than, const char *place)
@@ -194,43 +248,31 @@ static int64_t memory_limit(const struct step *s, const struct k8s_pod *pod)
     return compute.memory_bytes > 0 ? compute.memory_bytes : s->port->settings->compute.memory_capacity_bytes;
 }
 
-/* pod with those of its volumes that a container uses: nobody misses what the others would show. */
-static struct k8s_pod with_used_volumes(const struct k8s_pod *pod, struct k8s_volume **ret_volumes)
+static struct volume_request step_request(const struct step *s)
 {
-    struct k8s_pod used = *pod;
-    struct k8s_volume *volumes = xcalloc(pod->spec.volumes.len + 1, sizeof(*volumes));
-    size_t len = 0;
+    const struct k8s_pod *pod = K8S_OBJECT_AS(s->pod, k8s_pod);
 
-    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
-        const char *name = pod->spec.volumes.items[i].name;
-        if (pod_mounts_volume(pod, name) || pod_has_device(pod, name))
-            volumes[len++] = pod->spec.volumes.items[i];
-    }
-    used.spec.volumes.items = *ret_volumes = volumes;
-    used.spec.volumes.len = len;
-    return used;
+    return (struct volume_request){ .root_dir = s->port->settings->root_dir,
+                                    .pod = pod,
+                                    .facts = &s->port->settings->facts,
+                                    .fetched = &s->objects,
+                                    .tokens_follow = s->tokens_follow,
+                                    .brought = s->brought,
+                                    .brought_len = s->brought_len,
+                                    .memory_limit_bytes = memory_limit(s, pod),
+                                    .elsewhere = (const char *const *)s->elsewhere };
 }
 
 static void volumes_run_prepare(struct worker_job *job)
 {
     struct step *s = container_of(job, struct step, job);
-    const struct k8s_pod *pod = K8S_OBJECT_AS(s->pod, k8s_pod);
-    AUTO(free) struct k8s_volume *volumes = NULL;
-    const struct k8s_pod used = with_used_volumes(pod, &volumes);
-    const struct volume_request request = { .root_dir = s->port->settings->root_dir,
-                                            .pod = &used,
-                                            .facts = &s->port->settings->facts,
-                                            .fetched = &s->objects,
-                                            .tokens_follow = s->tokens_follow,
-                                            .brought = s->brought,
-                                            .brought_len = s->brought_len,
-                                            .memory_limit_bytes = memory_limit(s, pod),
-                                            .elsewhere = (const char *const *)s->elsewhere };
+    struct volume_request request = step_request(s);
+    struct k8s_pod pod = *request.pod;
 
-    s->prepared_from_ms = clock_boot_ms();
-    if (volumes_prepare(&request, &s->err) == 0)
-        volumes_tasks(&request, &s->found);
-    s->prepared_from_ms = 0;
+    pod.spec.volumes.items = s->pending;
+    pod.spec.volumes.len = s->pending_len;
+    request.pod = &pod;
+    (void)volumes_prepare(&request, &s->err);
 }
 
 static void run_teardown(struct worker_job *job)
@@ -238,11 +280,11 @@ static void run_teardown(struct worker_job *job)
     struct step *s = container_of(job, struct step, job);
     const char *root_dir = s->port->settings->root_dir;
 
-    if (!s->taken_down && volumes_release(root_dir, s->uid, &s->err) != 0) {
-        s->released = true;
-        return;
-    }
-    if (volumes_teardown(root_dir, s->uid, &s->err) == 0)
+    s->released = !s->taken_down && volumes_have_drivers(root_dir, s->uid);
+    const int r = s->released ? volumes_unmount(root_dir, s->uid, VOLUMES_KEEP_DRIVERS, &s->err)
+                              : volumes_teardown(root_dir, s->uid, &s->err);
+    s->has_external = r == VOLUMES_EXTERNAL_MOUNTS;
+    if (r == 0 && !s->released)
         volumes_unused(root_dir, &s->found);
 }
 
@@ -277,6 +319,7 @@ static void volumes_on_taken_down(void *user, const struct err *err)
     struct step *s = user;
 
     s->taken_down = true;
+    s->unmounted = false;
     if (err) {
         err_copy(&s->err, err);
         volumes_end(s);
@@ -358,17 +401,10 @@ static bool volumes_set_up(struct step *s)
     return true;
 }
 
-/* ---- the job, and what follows ---- */
+/* ---- programs ---- */
 
-static void volumes_on_job_done(struct worker_job *job)
+static void volumes_run_tasks(struct step *s)
 {
-    struct step *s = container_of(job, struct step, job);
-
-    if (is_to_take_down(s)) {
-        s->stage = STEP_DRIVERS;
-        csi_take_down(s->port->csi, s->uid, volumes_on_taken_down, s);
-        return;
-    }
     for (size_t i = s->found.len; s->teardown && i > 0; i--) /* whoever is at a disk needs it, and takes it away */
         if (is_place_taken(s, s->found.items[i - 1].place))
             volume_tasks_remove(&s->found, i - 1);
@@ -387,15 +423,130 @@ static void volumes_on_job_done(struct worker_job *job)
     }
 }
 
+/* ---- external volumes, in a child process ---- */
+
+struct set_up_result { /* The child writes one for each volume that it has tried. */
+    int64_t took_ns;
+    bool failed, needs_task;
+};
+
+static int external_set_up_run(struct isolated *child, struct err *err)
+{
+    const struct step *s = container_of(child, struct step, child);
+    const struct volume_request request = step_request(s);
+
+    for (size_t i = 0; i < s->pending_len; i++) {
+        const int64_t began_ns = clock_boot_ns();
+        struct set_up_result result = { .failed = volume_set_up(&request, &s->pending[i], err) < 0 };
+
+        result.needs_task = !result.failed && volume_needs_task(&request, &s->pending[i]);
+        result.took_ns = clock_boot_ns() - began_ns;
+        isolated_write(&result, sizeof(result));
+        if (result.failed)
+            return err->code;
+    }
+    return 0;
+}
+
+static void external_on_set_up(struct isolated *child, const struct isolated_result *r)
+{
+    struct step *s = container_of(child, struct step, child);
+    const struct volume_request request = step_request(s);
+    const struct set_up_result *results = r->output;
+    const size_t len = r->output_len / sizeof(*results);
+
+    for (size_t i = 0; i < len; i++) {
+        volume_set_up_observe(&s->pending[i], results[i].took_ns, results[i].failed);
+        if (results[i].needs_task)
+            volume_tasks_add(&s->found, &request, &s->pending[i]);
+        else if (!results[i].failed)
+            mark_volume_ready(s, &s->pending[i]);
+    }
+    err_copy(&s->err, r->err);
+    if (r->err && len < s->pending_len && (len == 0 || !results[len - 1].failed)) { /* It did not get to report this. */
+        volume_set_up_observe(&s->pending[len], (clock_boot_ms() - s->child_started_ms) * NS_PER_MS, true);
+        (void)volume_set_up_failed(&request, &s->pending[len], &s->err);
+    }
+    volumes_run_tasks(s);
+}
+
+static int external_unmount_run(struct isolated *child, struct err *err)
+{
+    const struct step *s = container_of(child, struct step, child);
+
+    return volumes_unmount(s->port->settings->root_dir, s->uid,
+                           VOLUMES_ALSO_EXTERNAL | (s->released ? VOLUMES_KEEP_DRIVERS : 0), err);
+}
+
+static void external_on_unmounted(struct isolated *child, const struct isolated_result *r)
+{
+    struct step *s = container_of(child, struct step, child);
+
+    s->unmounted = true;
+    if (!r->err) {
+        volumes_work(s);
+        return;
+    }
+    log_warn(mod, "cannot unmount a pod's volumes, retrying", "pod=%s error=" LOG_Q, s->uid, LOG_QUOTE(r->err->msg));
+    err_copy(&s->err, r->err);
+    volumes_end(s);
+}
+
+static void external_start(struct step *s, isolated_run_fn run, isolated_done_fn done)
+{
+    struct err err = ERR_INIT;
+
+    s->stage = STEP_ISOLATED;
+    s->child_started_ms = clock_boot_ms();
+    if (isolated_start(&s->child, s->port->loop, ISOLATED_DEADLINE_MS, run, done, &err) < 0)
+        done(&s->child, &(struct isolated_result){ .err = &err });
+}
+
+/* ---- the worker's part ---- */
+
+static void volumes_on_prepared(struct worker_job *job)
+{
+    struct step *s = container_of(job, struct step, job);
+
+    if (s->err.code || s->cancelled) {
+        volumes_end(s);
+        return;
+    }
+    for (size_t i = 0; i < s->pending_len; i++)
+        mark_volume_ready(s, &s->pending[i]);
+    select_pending(s, true);
+    if (s->pending_len > 0)
+        external_start(s, external_set_up_run, external_on_set_up);
+    else
+        volumes_end(s);
+}
+
+static void volumes_on_torn_down(struct worker_job *job)
+{
+    struct step *s = container_of(job, struct step, job);
+
+    if (s->has_external && s->unmounted)
+        err_set(&s->err, -EBUSY, "something mounts file systems in the directory of pod %s", s->uid);
+    if (s->has_external && !s->unmounted) {
+        external_start(s, external_unmount_run, external_on_unmounted);
+    } else if (is_to_take_down(s)) {
+        s->stage = STEP_DRIVERS;
+        csi_take_down(s->port->csi, s->uid, volumes_on_taken_down, s);
+    } else {
+        volumes_run_tasks(s);
+    }
+}
+
 static void volumes_work(struct step *s)
 {
-    /* Many files that are given to a pod's group must not hold up the starts of others. */
-    bool slow = s->pod && pod_volume_to_own(K8S_OBJECT_AS(s->pod, k8s_pod));
-
     s->stage = STEP_WORKING;
     volume_tasks_done(&s->found);
-    worker_submit(s->port->loop, slow ? WORKER_DISK : WORKER_RUNTIME, &s->job,
-                  s->teardown ? run_teardown : volumes_run_prepare, volumes_on_job_done);
+    if (s->teardown) {
+        worker_submit(s->port->loop, WORKER_RUNTIME, &s->job, run_teardown, volumes_on_torn_down);
+        return;
+    }
+    select_pending(s, false);
+    worker_submit(s->port->loop, WORKER_RUNTIME, &s->job, volumes_run_prepare, volumes_on_prepared);
 }
 
 static void volumes_begin(struct step *s)
@@ -458,7 +609,7 @@ void pod_volumes_prepare(struct pod_volumes *v, struct k8s_object *pod, struct f
     note_elsewhere(s);
     s->content = tokens_follow || s->objects.remembered ? 0 : content_hash(s);
     /* A notice about one object is no reason to go through all files of a pod. */
-    if (s->content && s->content == (uintptr_t)map_get(&v->made, s->uid))
+    if (s->content && s->content == prepared_pod_of(s)->content)
         answer_soon(s);
     else
         volumes_queue(s);
@@ -471,9 +622,11 @@ static void cancel_step(struct step *s)
         programs_cancel(&s->programs);
     if (s->stage == STEP_DRIVERS)
         csi_cancel(s->port->csi, s->uid);
-    if (s->stage != STEP_QUEUED)
+    if (s->stage != STEP_QUEUED && s->stage != STEP_ISOLATED)
         return;
+    isolated_cancel(&s->child);
     err_set(&s->err, -ECANCELED, "cancelled");
+    note_made(s);
     answer_soon(s);
 }
 
@@ -487,17 +640,16 @@ void pod_volumes_cancel(struct pod_volumes *v, const char *uid)
     }
 }
 
-/* All else that a job does takes no time to speak of: what may is left to programs. */
+/* All else that the child does takes no time to speak of, or ends at its deadline. */
 int64_t pod_volumes_owning_ms(const struct pod_volumes *v, const char *uid)
 {
     struct step *s;
-    int64_t from_ms = 0;
 
     list_each(s, &v->steps, struct step, node) {
-        if (!from_ms && str_eq(s->uid, uid))
-            from_ms = s->prepared_from_ms;
+        if (s->stage == STEP_ISOLATED && !s->teardown && str_eq(s->uid, uid))
+            return clock_boot_ms() - s->child_started_ms;
     }
-    return from_ms ? clock_boot_ms() - from_ms : 0;
+    return 0;
 }
 
 void pod_volumes_teardown(struct pod_volumes *v, const char *uid, pod_done_fn done, void *user)
@@ -508,89 +660,6 @@ void pod_volumes_teardown(struct pod_volumes *v, const char *uid, pod_done_fn do
     volumes_queue(s);
 }
 
-/* ---- parts of volumes (subPath) ---- */
-
-struct mounting { /* strings lie in its arena */
-    struct work work;
-    struct pod_volume_part *parts;
-    size_t len;
-    size_t done_len; /* that many are mounted */
-    pod_done_fn done;
-    void *user;
-};
-
-static int run_mounting(void *request, struct err *err)
-{
-    struct mounting *m = request;
-
-    for (; m->done_len < m->len; m->done_len++) {
-        const struct pod_volume_part *part = &m->parts[m->done_len];
-        if (volume_subpath_mount(part->volume, part->path, part->target, err) < 0)
-            return err->code;
-    }
-    return 0;
-}
-
-/* The cause may name the node's files, which are no business of the pod's author. */
-static void on_mounted(void *request, const struct err *err)
-{
-    const struct mounting *m = request;
-    struct err shown = ERR_INIT;
-
-    if (err) {
-        const struct pod_volume_part *part = &m->parts[m->done_len];
-        log_warn(mod, "cannot mount a part of a volume", "container=%s volume=%s error=" LOG_Q, part->container,
-                 part->mount, LOG_QUOTE(err->msg));
-        err_set(&shown, err->code, "failed to prepare subPath for volumeMount \"%s\" of container \"%s\"", part->mount,
-                part->container);
-    }
-    m->done(m->user, err ? &shown : NULL);
-}
-
-void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part *parts, size_t len, pod_done_fn done,
-                             void *user)
-{
-    struct mounting *m = work_new(sizeof(*m));
-    struct arena *arena = m->work.arena;
-
-    m->parts = arena_alloc(arena, len * sizeof(*parts));
-    for (; m->len < len; m->len++)
-        m->parts[m->len] = (struct pod_volume_part){
-            .volume = arena_strdup(arena, parts[m->len].volume),
-            .path = arena_strdup(arena, parts[m->len].path),
-            .target = arena_strdup(arena, parts[m->len].target),
-            .mount = arena_strdup(arena, parts[m->len].mount),
-            .container = arena_strdup(arena, parts[m->len].container),
-        };
-    m->done = done;
-    m->user = user;
-    list_push_back(&v->works, &m->work.node);
-    work_start(&m->work, v->loop, WORKER_RUNTIME, run_mounting, on_mounted, m);
-}
-
-/* ---- what is there ---- */
-
-/* Claims, too: what lies behind one is not known here, and a folder of this node may be another machine's. */
-void pod_volumes_check(struct pod_volumes *v, const struct k8s_pod *pod, pod_done_fn done, void *user)
-{
-    const struct volume_request request = { .root_dir = v->settings->root_dir, .pod = pod };
-    AUTO(volume_paths_done) struct volume_paths paths = { 0 };
-    AUTO(strv_free) char **folders = strv_new(), **names = strv_new();
-
-    volumes_paths(&request, &paths);
-    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
-        const struct k8s_volume *volume = &pod->spec.volumes.items[i];
-        if (!volume->nfs && !volume->persistent_volume_claim && !volume->ephemeral)
-            continue;
-        strv_push(&names, volume->name);
-        strv_push(&folders, volume_paths_get(&paths, volume->name));
-    }
-    if (*folders)
-        folder_check_start(&v->checks, v->loop, TAKE_PTR(names), TAKE_PTR(folders), CHECK_DEADLINE_MS, done, user);
-    else
-        done(user, NULL);
-}
-
 const char *pod_volume_path(const char *root_dir, const struct k8s_pod *pod, const char *volume, struct arena *arena)
 {
     const struct volume_request request = { .root_dir = root_dir, .pod = pod };
@@ -598,51 +667,6 @@ const char *pod_volume_path(const char *root_dir, const struct k8s_pod *pod, con
 
     volumes_paths(&request, &paths);
     return arena_strdup(arena, volume_paths_get(&paths, volume));
-}
-
-/* ---- files that containers have left in volumes ---- */
-
-struct reading { /* strings lie in its arena */
-    struct work work;
-    const char *folder, *path, *text;
-    void (*done)(void *user, const char *text);
-    void *user;
-};
-
-static int run_reading(void *request, struct err *err)
-{
-    struct reading *r = request;
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_ENV_VALUE_BYTES);
-
-    if (volume_file_read(r->folder, r->path, &text, err) < 0)
-        return err->code;
-    if (strlen(buf_str(&text)) != text.len)
-        return err_set(err, -EINVAL, "%s contains a NUL byte", r->path);
-    r->text = arena_strdup(r->work.arena, buf_str(&text));
-    return 0;
-}
-
-static void volumes_on_read(void *request, const struct err *err)
-{
-    const struct reading *r = request;
-
-    if (err) /* the cause may name the node's files, which are no business of the pod's author */
-        log_warn(mod, "cannot read a file of a volume", "folder=%s error=" LOG_Q, r->folder, LOG_QUOTE(err->msg));
-    r->done(r->user, err ? NULL : r->text);
-}
-
-void pod_volumes_read(struct pod_volumes *v, const char *folder, bool external, const char *path,
-                      void (*done)(void *user, const char *text), void *user)
-{
-    struct reading *r = work_new(sizeof(*r));
-
-    (void)external;
-    r->folder = arena_strdup(r->work.arena, folder);
-    r->path = arena_strdup(r->work.arena, path);
-    r->done = done;
-    r->user = user;
-    list_push_back(&v->works, &r->work.node);
-    work_start(&r->work, v->loop, WORKER_RUNTIME, run_reading, volumes_on_read, r);
 }
 
 const char *pod_volumes_unsupported(const struct k8s_pod *pod)
@@ -656,7 +680,7 @@ struct pod_volumes *pod_volumes_new(struct loop *loop, const struct pod_settings
 
     *v = (struct pod_volumes){ .loop = loop, .settings = settings, .csi = csi };
     list_init(&v->steps);
-    list_init(&v->checks);
+    list_init(&v->isolated);
     list_init(&v->works);
     return v;
 }
@@ -664,17 +688,20 @@ struct pod_volumes *pod_volumes_new(struct loop *loop, const struct pod_settings
 struct pod_volumes *pod_volumes_free(struct pod_volumes *v)
 {
     struct step *s;
+    const char *uid;
+    void *prepared;
 
     if (!v)
         return NULL;
     list_each(s, &v->steps, struct step, node)
         s->done = NULL;
-    works_forget(&v->works);
+    volume_accesses_cancel(v);
     worker_drain(v->loop);
     list_each(s, &v->steps, struct step, node)
         step_free(s);
-    folder_checks_free(&v->checks);
-    map_done(&v->made);
+    for (size_t i = 0; map_next(&v->prepared, &i, &uid, &prepared);)
+        prepared_pod_free(prepared);
+    map_done(&v->prepared);
     free(v);
     return NULL;
 }

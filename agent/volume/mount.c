@@ -2,21 +2,22 @@
 /* mount.c - mounts of a pod, and the group that owns its volumes. */
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
+#include <linux/openat2.h>
 #include <stdio.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/effect.h"
 #include "base/err.h"
 #include "base/file.h"
-#include "base/limits.h"
+#include "base/isolate.h"
 #include "base/mem.h"
-#include "base/proc.h"
 #include "base/str.h"
 #include "kind.h"
+#include "mount_table.h"
 
 int is_mount_point(const char *dir, struct err *err)
 {
@@ -53,118 +54,71 @@ int tmpfs_mount(const char *dir, const struct tmpfs_opts *o, struct err *err)
     return 0;
 }
 
-/* The mount point of one line of mountinfo, with its octal escapes undone. */
-static char *mount_point_of(const char *line)
+/* The agent mounts these types itself, and they need no server. */
+static bool is_own_type(const char *type)
 {
-    const char *field = line;
-
-    for (int i = 0; i < 4 && field; i++) {
-        field = strchr(field, ' ');
-        field = field ? field + 1 : NULL;
-    }
-    if (!field)
-        return NULL;
-    char *path = xstrndup(field, strcspn(field, " ")), *out = path;
-    for (const char *in = path; *in; in++) {
-        if (in[0] == '\\' && in[1] && in[2] && in[3]) {
-            *out++ = (char)((in[1] - '0') * 64 + (in[2] - '0') * 8 + (in[3] - '0'));
-            in += 3;
-        } else {
-            *out++ = *in;
-        }
-    }
-    *out = '\0';
-    return path;
+    return str_eq(type, "tmpfs") || str_eq(type, "hugetlbfs") || str_eq(type, "overlay");
 }
 
-int mounts_below(const char *dir, bool local, char ***ret, struct err *err)
-{
-    AUTO(strv_free) char **found = strv_new();
-    AUTO(fclose) FILE *f = fopen("/proc/self/mountinfo", "re");
-    AUTO(free) char *real = realpath(dir, NULL);
-    AUTO(free) char *line = NULL;
-    size_t cap = 0;
+struct unmounting {
+    const char *but;
+    char **points;
+    bool has_external;
+};
 
-    if (!f)
-        return err_errno(err, errno, "open /proc/self/mountinfo");
-    if (!real && errno != ENOENT)
-        return err_errno(err, errno, "%s", dir);
-    while (real && getline(&line, &cap, f) > 0) {
-        AUTO(free) char *point = mount_point_of(line);
-        if (point && path_is_within(point, real) && !(local && strstr(line, " - nfs")))
-            strv_push(&found, point);
-    }
-    if (ferror(f))
-        return err_set(err, -EIO, "cannot read /proc/self/mountinfo");
-    *ret = TAKE(found, NULL);
+static void collect_mount_point(const struct mount_entry *m, void *user)
+{
+    struct unmounting *u = user;
+
+    if (u->but && strstr(m->point, u->but))
+        return;
+    strv_push(&u->points, m->point);
+    u->has_external = u->has_external || !is_own_type(m->type);
+}
+
+/* If an outer mount has taken this one along, its path now leads through a container's files, so links are refused. */
+static int unmount_without_links(const char *point, struct err *err)
+{
+    const struct open_how how = { .flags = O_PATH | O_DIRECTORY | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS };
+    const char *name = strrchr(point, '/') + 1;
+    AUTO(free) char *parent = xstrndup(point, (size_t)(name - point));
+    AUTO(close) int fd = (int)syscall(SYS_openat2, AT_FDCWD, parent, &how, sizeof(how));
+
+    if (fd < 0)
+        return errno == ENOENT || errno == ENOTDIR || errno == ELOOP ? 0 : err_errno(err, errno, "umount %s", point);
+    AUTO(free) char *path = xasprintf("/proc/self/fd/%d/%s", fd, name);
+    effect("umount");
+    if (umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) < 0 && errno != EINVAL && errno != ENOENT)
+        return err_errno(err, errno, "umount %s", point);
     return 0;
 }
 
-int unmount_below(const char *dir, const char *but, struct err *err)
+int unmount_below(const char *dir, const char *but, bool external, struct err *err)
 {
-    AUTO(strv_free) char **found = NULL;
+    struct unmounting u = { .but = but, .points = strv_new() };
+    const int r = mount_table_each(dir, collect_mount_point, &u, err);
+    AUTO(strv_free) char **points = u.points;
 
-    if (mounts_below(dir, false, &found, err) < 0)
-        return err->code;
-    for (size_t i = strv_len(found); i > 0; i--) { /* later mounts lie on top of earlier ones */
-        if (but && strstr(found[i - 1], but))
-            continue;
-        effect("umount");
-        if (umount2(found[i - 1], MNT_DETACH | UMOUNT_NOFOLLOW) < 0 && errno != EINVAL && errno != ENOENT)
-            return err_errno(err, errno, "umount %s", found[i - 1]);
+    if (r < 0)
+        return r;
+    if (u.has_external && !external)
+        return VOLUMES_EXTERNAL_MOUNTS;
+    /* Outer mounts go first and take the inner ones along, so no path is looked up in a mounted file system. */
+    strv_sort(points);
+    for (char **point = points; *point; point++) {
+        isolated_set_path(*point);
+        if (unmount_without_links(*point, err) < 0)
+            return err->code;
     }
     return 0;
 }
 
 /* ---- how full one is ---- */
 
-enum { FAR_DEADLINE_MS = 1000 };
-
-/* Whether the answer may never come: by the kernel's list, which asks nobody. */
-static bool is_far(const char *path)
-{
-    static const char *const far[] = { " - nfs", " - fuse", " - cifs", " - smb3", " - ceph", " - 9p ", " - glusterfs" };
-    AUTO(fclose) FILE *f = fopen("/proc/self/mountinfo", "re");
-    AUTO(free) char *line = NULL;
-    size_t cap = 0;
-    bool found = false;
-
-    while (f && getline(&line, &cap, f) > 0) {
-        AUTO(free) char *point = mount_point_of(line);
-        if (!str_eq(point, path))
-            continue;
-        found = false; /* the last one lies on top */
-        for (size_t i = 0; i < ARRAY_LEN(far); i++)
-            found = found || strstr(line, far[i]);
-    }
-    return found;
-}
-
-static int measure_far(const char *path, struct volume_room *ret)
-{
-    const char *const argv[] = { "stat", "-f", "-c", "%S %b %a %f %c %d", "--", path, NULL };
-    const struct proc_spec spec = { .path = "stat", .argv = argv };
-    AUTO(buf_done) struct buf out = BUF_INIT(4 * KIB);
-    struct proc_exit exit;
-    int64_t block, blocks, available, unused, inodes, inodes_free;
-    int r = proc_run(&spec, FAR_DEADLINE_MS, &out, NULL, &exit, NULL);
-
-    if (r < 0 || exit.timed_out)
-        return r < 0 ? r : -ETIMEDOUT;
-    if (exit.code || sscanf(buf_str(&out), "%" SCNd64 " %" SCNd64 " %" SCNd64 " %" SCNd64 " %" SCNd64 " %" SCNd64,
-                            &block, &blocks, &available, &unused, &inodes, &inodes_free) != 6)
-        return -EIO;
-    *ret = (struct volume_room){ blocks * block, available * block, (blocks - unused) * block,
-                                 inodes,         inodes_free,       inodes - inodes_free };
-    return 0;
-}
-
 int volume_measure(const char *path, struct volume_room *ret)
 {
     struct statvfs fs;
 
-    if (is_far(path))
-        return measure_far(path, ret);
     if (statvfs(path, &fs) < 0)
         return -errno;
     const int64_t block = (int64_t)fs.f_frsize;
@@ -212,6 +166,7 @@ static int own_descriptor(int fd, const struct owning *o, const char *name)
     char self[32];
     struct stat st;
 
+    isolated_progress();
     (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
     if (fstat(fd, &st) == 0 && st.st_gid == o->gid &&
         (S_ISLNK(st.st_mode) || volume_group_mode(st.st_mode, o->readonly) == st.st_mode))

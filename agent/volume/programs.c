@@ -2,6 +2,7 @@
 #include "programs.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,11 +10,22 @@
 #include <unistd.h>
 
 #include "base/effect.h"
+#include "base/isolate.h"
 #include "base/mem.h"
 #include "base/str.h"
 
+enum { KILL_GRACE_MS = 5000 };
+
+/* The disk or the mount point on which a task can get stuck. */
+static const char *task_path(const struct volume_task *t)
+{
+    return str_has_prefix(t->source, "/") ? t->source : t->place;
+}
+
 static int start_program(struct programs *p, const struct volume_task *t, struct err *err)
 {
+    if (isolated_check_path(p->proc.loop, task_path(t), err) < 0)
+        return err->code;
     if (p->output_fd < 0)
         p->output_fd = memfd_create("output", MFD_CLOEXEC);
     if (ftruncate(p->output_fd, 0) < 0 || lseek(p->output_fd, 0, SEEK_SET) < 0)
@@ -27,7 +39,11 @@ static int start_program(struct programs *p, const struct volume_task *t, struct
     const struct proc_opts opts = { .deadline_ms = t->lasting ? 0 : p->deadline_ms, .outlives_owner = t->lasting };
 
     effect("run volume program");
-    return proc_start(&p->proc, &spec, &opts, err);
+    if (proc_start(&p->proc, &spec, &opts, err) < 0)
+        return err->code;
+    if (opts.deadline_ms)
+        loop_timer_start(&p->give_up, opts.deadline_ms + KILL_GRACE_MS);
+    return 0;
 }
 
 /* On to the next program that can be started; answer: of the last one, NULL: there was none. */
@@ -65,10 +81,22 @@ static void on_program(struct proc *proc, const struct proc_exit *exit)
     char why[64], output[1024];
     ssize_t len = pread(p->output_fd, output, sizeof(output) - 1, 0);
 
+    loop_timer_stop(&p->give_up);
     output[len > 0 ? len : 0] = '\0';
     (void)snprintf(why, sizeof(why), exit->timed_out ? "no answer in %lld s" : "exit status %lld",
                    exit->timed_out ? (long long)p->deadline_ms / 1000 : (long long)exit->code);
     programs_go_on(p, &(struct volume_answer){ .code = exit->code, .why = why, .output = output });
+}
+
+static void programs_give_up(struct loop_timer *t)
+{
+    struct programs *p = container_of(t, struct programs, give_up);
+    const int pidfd = fcntl(p->proc.pidfd, F_DUPFD_CLOEXEC, 0);
+
+    if (pidfd >= 0)
+        isolated_adopt_stuck(p->proc.loop, pidfd, task_path(&p->todo.items[p->done_len]));
+    proc_done(&p->proc);
+    on_program(&p->proc, &(struct proc_exit){ .code = 128 + SIGKILL, .signal = SIGKILL, .timed_out = !p->cancelled });
 }
 
 void programs_start(struct programs *p, struct loop *loop)
@@ -76,104 +104,26 @@ void programs_start(struct programs *p, struct loop *loop)
     p->done_len = 0;
     p->output_fd = -1;
     proc_init(&p->proc, loop, "volume program", on_program);
+    loop_timer_init(&p->give_up, loop, "volume program", programs_give_up);
     programs_go_on(p, NULL);
 }
 
 void programs_cancel(struct programs *p)
 {
     p->cancelled = true;
-    if (p->done_len < p->todo.len && !p->todo.items[p->done_len].lasting)
+    if (p->done_len < p->todo.len && !p->todo.items[p->done_len].lasting) {
         proc_kill(&p->proc, SIGKILL);
+        loop_timer_start(&p->give_up, KILL_GRACE_MS);
+    }
 }
 
 void programs_done(struct programs *p)
 {
     if (p->proc.loop) {
+        loop_timer_stop(&p->give_up);
         proc_done(&p->proc);
         if (p->output_fd >= 0)
             (void)close(p->output_fd);
     }
     volume_tasks_done(&p->todo);
-}
-
-/* ---- whether they are still there ---- */
-
-struct folder_check {
-    struct list node;
-    struct proc proc;
-    struct loop *loop;
-    char **volumes, **folders; /* in the same order */
-    size_t at;
-    int64_t deadline_ms;
-    pod_done_fn done;
-    void *user;
-};
-
-static void folder_check_free(struct folder_check *l)
-{
-    if (l->proc.loop)
-        proc_done(&l->proc);
-    list_remove(&l->node);
-    strv_free(l->volumes);
-    strv_free(l->folders);
-    free(l);
-}
-
-static void folder_check_end(struct folder_check *l, const struct err *err)
-{
-    pod_done_fn done = l->done;
-    void *user = l->user;
-
-    folder_check_free(l);
-    done(user, err);
-}
-
-static int folder_check_next(struct folder_check *l, struct err *err);
-
-static void folder_on_checked(struct proc *p, const struct proc_exit *exit)
-{
-    struct folder_check *l = container_of(p, struct folder_check, proc);
-    struct err err = ERR_INIT;
-
-    /* What else can be wrong with a folder is found out, and said better, by who uses it. */
-    if (exit->timed_out)
-        err_set_reason(&err, -ETIMEDOUT, "CreateContainerError", "volume \"%s\" does not answer: is its server up?",
-                       l->volumes[l->at]);
-    else if (l->folders[++l->at] && folder_check_next(l, &err) == 0)
-        return;
-    folder_check_end(l, err.code ? &err : NULL);
-}
-
-/* One program for each: it may hang for ever, and then its volume has a name. */
-static int folder_check_next(struct folder_check *l, struct err *err)
-{
-    const char *const argv[] = { "stat", "-f", l->folders[l->at], NULL }; /* asks the server, whatever is remembered */
-
-    if (l->proc.loop)
-        proc_done(&l->proc);
-    proc_init(&l->proc, l->loop, "look", folder_on_checked);
-    return proc_start(&l->proc, &(struct proc_spec){ .path = argv[0], .argv = argv, .death_signal = SIGKILL },
-                      &(struct proc_opts){ .deadline_ms = l->deadline_ms }, err);
-}
-
-void folder_check_start(struct list *checks, struct loop *loop, char **volumes, char **folders, int64_t deadline_ms,
-                        pod_done_fn done, void *user)
-{
-    struct folder_check *l = NEW(struct folder_check);
-    struct err err = ERR_INIT;
-
-    *l = (struct folder_check){
-        .loop = loop, .volumes = volumes, .folders = folders, .deadline_ms = deadline_ms, .done = done, .user = user
-    };
-    list_push_back(checks, &l->node);
-    if (folder_check_next(l, &err) < 0)
-        folder_check_end(l, &err);
-}
-
-void folder_checks_free(struct list *checks)
-{
-    struct folder_check *l;
-
-    list_each(l, checks, struct folder_check, node)
-        folder_check_free(l);
 }

@@ -8,14 +8,13 @@
 #pragma once
 
 #include "base/err.h"
-#include "base/list.h"
 #include "base/proc.h"
-#include "pod/ports.h"
 #include "volume/volume.h"
 
 struct programs {
     struct proc proc;
-    int output_fd; /* a file in memory: a program may outlive us, but no pipe that nobody reads */
+    struct loop_timer give_up; /* for a program that SIGKILL does not end */
+    int output_fd;             /* a file in memory: a program may outlive us, but no pipe that nobody reads */
     struct volume_tasks todo;
     size_t done_len;
     int64_t deadline_ms; /* of each */
@@ -27,9 +26,3 @@ struct programs {
 void programs_start(struct programs *p, struct loop *loop);
 void programs_cancel(struct programs *p); /* done comes soon, with an error */
 void programs_done(struct programs *p);   /* frees; done is not called any more */
-
-/* Whether these volumes answer, each tried at its folder by a child; the error names the first that does not. done
- * comes once, mostly later. volumes, folders: in the same order, taken over. checks: all that are under way. */
-void folder_check_start(struct list *checks, struct loop *loop, char **volumes, char **folders, int64_t deadline_ms,
-                        pod_done_fn done, void *user);
-void folder_checks_free(struct list *checks); /* done is not called any more */

@@ -13,6 +13,7 @@
 #include "base/effect.h"
 #include "base/err.h"
 #include "base/file.h"
+#include "base/isolate.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/presence.h"
@@ -20,6 +21,7 @@
 #include "decide/containers.h"
 #include "k8s/persistent_volume.h"
 #include "kind.h"
+#include "mount_table.h"
 
 /* By the member of struct k8s_volume that is set. */
 #define SOURCE(member) offsetof(struct k8s_volume, member)
@@ -162,33 +164,70 @@ static int make_mount_points(const struct k8s_container *c, const char *volume, 
     return 0;
 }
 
+struct mount_search {
+    const char *suffix;
+    bool found;
+};
+
+static void match_mount_point(const struct mount_entry *m, void *user)
+{
+    struct mount_search *s = user;
+
+    s->found = s->found || str_has_suffix(m->point, s->suffix);
+}
+
 /* By the kernel's list: the folder itself may belong to a machine that is away. */
 static bool is_mounted(const struct volume_request *req, const char *dir)
 {
     AUTO(free) char *pod = xasprintf("%s/pods/%s", req->root_dir, req->pod->metadata.uid);
-    AUTO(strv_free) char **points = NULL;
-    const char *below = dir + strlen(pod);
+    struct mount_search s = { .suffix = dir + strlen(pod) }; /* The pod's directory may have another name there. */
 
-    if (mounts_below(pod, false, &points, NULL) < 0)
-        return false;
-    for (char **point = points; *point; point++) /* the pod's own folder may be known by another name there */
-        if (strlen(*point) > strlen(below) && str_eq(*point + strlen(*point) - strlen(below), below))
-            return true;
-    return false;
+    return mount_table_each(pod, match_mount_point, &s, NULL) == 0 && s.found;
 }
 
-void volumes_tasks(const struct volume_request *req, struct volume_tasks *ret)
+bool volume_needs_task(const struct volume_request *req, const struct k8s_volume *v)
 {
-    size_t len = req->pod->spec.volumes.len;
+    const struct volume_kind *kind = volume_kind_of(v);
 
-    *ret = (struct volume_tasks){ .items = xcalloc(len + 1, sizeof(*ret->items)) };
-    for (size_t i = 0; i < len; i++) {
-        const struct k8s_volume *v = &req->pod->spec.volumes.items[i];
-        const struct volume_kind *kind = volume_kind_of(v);
-        AUTO(free) char *dir = kind && kind->task ? volume_path_of(req, kind, v) : NULL;
-        if (dir && !is_mounted(req, dir) && kind->task(req, v, dir, &ret->items[ret->len]))
-            ret->len++;
-    }
+    if (!kind || !kind->needs_task || !kind->needs_task(req, v))
+        return false;
+    AUTO(free) char *dir = volume_path_of(req, kind, v);
+    return !is_mounted(req, dir);
+}
+
+void volume_tasks_add(struct volume_tasks *t, const struct volume_request *req, const struct k8s_volume *v)
+{
+    const struct volume_kind *kind = volume_kind_of(v);
+    AUTO(free) char *dir = volume_path_of(req, kind, v);
+
+    t->items = xrealloc(t->items, (t->len + 1) * sizeof(*t->items));
+    kind->task(req, v, dir, &t->items[t->len++]);
+}
+
+bool volume_has_content(const struct k8s_volume *v)
+{
+    return v->config_map || v->secret || v->downward_api || v->projected;
+}
+
+static const struct volume_brought *brought_as(const struct volume_request *req, const struct k8s_volume *v)
+{
+    for (size_t i = 0; i < req->brought_len; i++)
+        if (str_eq(req->brought[i].name, v->name))
+            return &req->brought[i];
+    return NULL;
+}
+
+/* The path that the set-up accesses, and that other pods may share. dir is the volume's own path. */
+static const char *volume_source(const struct volume_request *req, const struct k8s_volume *v, const char *dir)
+{
+    const struct volume_brought *brought = brought_as(req, v);
+    const struct k8s_persistent_volume *pv = volume_claimed(req, v);
+
+    if (brought)
+        return brought->path;
+    if (pv && pv->spec.local)
+        return str_or(pv->spec.local->path, dir);
+    return pv && pv->spec.host_path ? str_or(pv->spec.host_path->path, dir) : dir;
 }
 
 /* A driver has its own folders, which are called after the PersistentVolume: the pod's volume leads there. Its
@@ -226,9 +265,10 @@ static int volume_prepare(const struct volume_request *req, const struct k8s_vol
     AUTO(free) char *dir = volume_path_of(req, kind, v);
     if (volume_nfs_of(req, v) && is_mounted(req, dir))
         return 0;
-    for (size_t i = 0; i < req->brought_len; i++)
-        if (str_eq(req->brought[i].name, v->name))
-            return volume_take_brought(req, &req->brought[i], dir, err);
+    if (isolated_enter(volume_source(req, v, dir), err) < 0)
+        return err->code;
+    if (brought_as(req, v))
+        return volume_take_brought(req, brought_as(req, v), dir, err);
     if (pod_has_device(req->pod, v->name)) {
         if (kind != &volume_claim)
             return err_set(err, -EINVAL,
@@ -273,6 +313,25 @@ static const struct metric_bound volume_bounds[] = { LE(0.1), LE(0.25), LE(0.5),
                                                      LE(120), LE(300),  LE(600), { .text = NULL } };
 struct metric volume_seconds = METRIC_HISTOGRAM("operation_name,volume_plugin,status,migrated", volume_bounds);
 
+void volume_set_up_observe(const struct k8s_volume *v, int64_t took_ns, bool failed)
+{
+    metric_observe(&volume_seconds, (double)took_ns / NS_PER_S, "volume_mount", volume_plugin(v),
+                   failed ? "fail-unknown" : "success", "false");
+}
+
+int volume_set_up_failed(const struct volume_request *req, const struct k8s_volume *v, struct err *err)
+{
+    err_reason_default(err, "FailedMount");
+    return err_wrap(err, "MountVolume.SetUp failed for volume \"%s\" ", volume_shown_name(req, v));
+}
+
+int volume_set_up(const struct volume_request *req, const struct k8s_volume *v, struct err *err)
+{
+    if (check_claimed(req, v, err) < 0)
+        return err->code;
+    return volume_prepare(req, v, err) < 0 ? volume_set_up_failed(req, v, err) : 0;
+}
+
 int volumes_prepare(const struct volume_request *req, struct err *err)
 {
     const char *uid = req->pod->metadata.uid;
@@ -285,44 +344,42 @@ int volumes_prepare(const struct volume_request *req, struct err *err)
         return err_reason_default(err, "FailedMount");
     for (size_t i = 0; i < req->pod->spec.volumes.len; i++) {
         const struct k8s_volume *v = &req->pod->spec.volumes.items[i];
-        if (check_claimed(req, v, err) < 0)
-            return err->code;
         const int64_t began_ns = clock_boot_ns();
-        const int failed = volume_prepare(req, v, err);
-        metric_observe(&volume_seconds, (double)(clock_boot_ns() - began_ns) / NS_PER_S, "volume_mount",
-                       volume_plugin(v), failed ? "fail-unknown" : "success", "false");
-        if (failed) {
-            err_reason_default(err, "FailedMount");
-            return err_wrap(err, "MountVolume.SetUp failed for volume \"%s\" ", volume_shown_name(req, v));
-        }
+        const int r = volume_set_up(req, v, err);
+        volume_set_up_observe(v, clock_boot_ns() - began_ns, r < 0);
+        if (r < 0)
+            return r;
     }
     return 0;
 }
 
 #define OF_DRIVERS "/kubernetes.io~csi"
 
-int volumes_release(const char *root_dir, const char *uid, struct err *err)
+bool volumes_have_drivers(const char *root_dir, const char *uid)
 {
-    AUTO(free) char *dir = xasprintf("%s/pods/%s", root_dir, uid);
-    AUTO(free) char *files = xasprintf("%s/volumes" OF_DRIVERS, dir);
-    AUTO(free) char *devices = xasprintf("%s/volumeDevices" OF_DRIVERS, dir);
+    AUTO(free) char *files = xasprintf("%s/pods/%s/volumes" OF_DRIVERS, root_dir, uid);
+    AUTO(free) char *devices = xasprintf("%s/pods/%s/volumeDevices" OF_DRIVERS, root_dir, uid);
 
-    if (!path_is_name(uid) ||
-        (path_presence(files, NULL) == PATH_ABSENT && path_presence(devices, NULL) == PATH_ABSENT))
-        return 0;
-    return unmount_below(dir, OF_DRIVERS, err) < 0 ? err->code : 1;
+    return path_is_name(uid) &&
+           (path_presence(files, NULL) != PATH_ABSENT || path_presence(devices, NULL) != PATH_ABSENT);
 }
 
-int volumes_teardown(const char *root_dir, const char *uid, struct err *err)
+int volumes_unmount(const char *root_dir, const char *uid, unsigned flags, struct err *err)
 {
     AUTO(free) char *dir = xasprintf("%s/pods/%s", root_dir, str_or(uid, ""));
 
     if (str_empty(root_dir) || !path_is_name(uid))
         return err_set(err, -EINVAL, "teardown of volumes: \"%s\" is not a pod's uid", str_or(uid, ""));
-    if (path_presence(dir, NULL) == PATH_ABSENT)
-        return 0;
-    if (unmount_below(dir, NULL, err) < 0)
-        return err->code;
+    return unmount_below(dir, flags & VOLUMES_KEEP_DRIVERS ? OF_DRIVERS : NULL, flags & VOLUMES_ALSO_EXTERNAL, err);
+}
+
+int volumes_teardown(const char *root_dir, const char *uid, struct err *err)
+{
+    const int r = volumes_unmount(root_dir, uid, 0, err);
+
+    if (r != 0)
+        return r;
+    AUTO(free) char *dir = xasprintf("%s/pods/%s", root_dir, uid);
     effect("remove pod folder");
     return path_remove_tree(dir, err);
 }

@@ -20,7 +20,7 @@
 #define BODY_MAX_BYTES     (64u * 1024)
 
 /* The transfer whose on_done is running: its call may ask for the head of the answer while it starts anew. */
-static struct transfer *ending;
+static _Thread_local struct transfer *ending;
 
 static struct transfer *transfer_of(const struct http_call *c)
 {

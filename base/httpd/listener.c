@@ -202,6 +202,11 @@ uint16_t httpd_port(const struct httpd *h, unsigned id)
     return h->listeners[id] ? h->listeners[id]->port : 0;
 }
 
+int httpd_listener_fd(const struct httpd *h, unsigned id)
+{
+    return h->listeners[id] ? h->listeners[id]->fd : -1;
+}
+
 int httpd_listen(struct httpd *h, const struct httpd_listen *o, struct err *err)
 {
     AUTO(httpd_listener_free) struct httpd_listener *l = NEW(struct httpd_listener);

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/isolate.h"
 #include "base/str.h"
 
 static atomic_ullong reached;
@@ -33,6 +34,8 @@ void effect(const char *name)
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     unsigned long long n;
 
+    if (isolated_is_child()) /* Its work counts as one effect of its parent. */
+        return;
     (void)pthread_once(&once, read_environment);
     n = atomic_fetch_add(&reached, 1) + 1;
     if (log_fd >= 0)

@@ -525,6 +525,7 @@ int loop_new(struct loop **ret_loop, struct err *err)
 
     for (size_t i = 0; i < ARRAY_LEN(lists); i++)
         list_init(lists[i]);
+    list_init(&loop->isolated);
     loop->epoll_fd = -1;
     loop_timer_init(&loop->fds_retry, loop, "loop", loop_fds_on_retry);
     loop->stats.wall.source = loop->stats.cpu.source = "";
@@ -568,6 +569,7 @@ struct loop *loop_free(struct loop *loop)
     worker_drain(loop);
     proc_reapers_free(loop);
     proc_discards_free(loop);
+    isolated_children_free(loop);
     uv_walk(&loop->uv, close_handle, NULL);
     (void)uv_run(&loop->uv, UV_RUN_DEFAULT);
     (void)uv_loop_close(&loop->uv);

@@ -41,7 +41,7 @@ struct loop {
     struct list defers_due, defers_free;
 
     struct worker_pool *workers;
-    struct list proc_reapers, proc_discards;
+    struct list proc_reapers, proc_discards, isolated;
 };
 
 /* Around every callback into an owner: reports the slow ones. The owner may be gone at the end. */
@@ -52,6 +52,7 @@ struct worker_pool *worker_pool_new(void);
 struct worker_pool *worker_pool_free(struct worker_pool *pool);
 void proc_reapers_free(struct loop *loop);
 void proc_discards_free(struct loop *loop);
+void isolated_children_free(struct loop *loop);
 
 /* Starts a child and waits until it has executed its program or failed. std: descriptors for 0..2 in the parent, -1:
  * by spec->fds, else /dev/null. */

@@ -5,14 +5,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <fts.h>
 #include <linux/openat2.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
-#include "base/counted.h"
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
@@ -423,24 +421,4 @@ int path_remove_tree(const char *path, struct err *err)
     if (r < 0 && rm.failed[0])
         return err_errno(err, -r, "remove %s: %s", path, rm.failed);
     return r < 0 ? err_errno(err, -r, "remove %s", path) : 0;
-}
-
-int64_t path_disk_use(const char *path, int64_t *ret_files)
-{
-    char *paths[] = { (char *)(uintptr_t)path, NULL };
-    int64_t bytes = 0, files = 0;
-    FTS *walk = path_counted(path, &bytes, &files) ? NULL
-                                                   : fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR | FTS_XDEV, NULL);
-
-    for (FTSENT *e = walk ? fts_read(walk) : NULL; e; e = fts_read(walk)) {
-        if (e->fts_info == FTS_DP || e->fts_info == FTS_NS || e->fts_info == FTS_ERR || e->fts_info == FTS_DNR)
-            continue;
-        bytes += (int64_t)e->fts_statp->st_blocks * 512;
-        files++;
-    }
-    if (walk)
-        (void)fts_close(walk);
-    if (ret_files)
-        *ret_files = files;
-    return bytes;
 }

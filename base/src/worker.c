@@ -9,25 +9,36 @@
  */
 #include "base/worker.h"
 
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
 
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/now.h"
+#include "base/worker_sample.h"
 #include "loop_impl.h"
+
+#undef clock_gettime /* It reads the CPU time of other threads, which no simulation replaces. */
 
 #define THREADS (LIMIT_WORKER_RUNTIME + LIMIT_WORKER_DISK + LIMIT_WORKER_READ)
 
 struct slot {
     uv_work_t uv;
     struct worker_pool *pool;
-    struct worker_job *job; /* NULL: free */
+    struct worker_job *job;  /* NULL: free */
+    _Atomic pid_t thread_id; /* of the thread that runs the job; 0: none does */
+    _Atomic clockid_t cpu_clock;
 };
 
 struct class_queue {
     struct slot *slots;
     size_t slots_len;
     struct list waiting;
+    uint64_t finished;
 };
 
 struct worker_pool {
@@ -50,9 +61,15 @@ static void call_done(struct worker_pool *pool, struct worker_job *job)
 
 static void run_on_thread(uv_work_t *uv)
 {
-    struct worker_job *job = container_of(uv, struct slot, uv)->job;
+    struct slot *slot = container_of(uv, struct slot, uv);
+    clockid_t cpu_clock;
 
-    job->run(job);
+    if (pthread_getcpuclockid(pthread_self(), &cpu_clock) == 0) {
+        slot->cpu_clock = cpu_clock;
+        slot->thread_id = gettid();
+    }
+    slot->job->run(slot->job);
+    slot->thread_id = 0;
 }
 
 static void fill_slots(struct loop *loop, struct class_queue *queue);
@@ -66,6 +83,7 @@ static void back_on_loop(uv_work_t *uv, int status)
     uint64_t entered_ns = loop_enter();
 
     (void)status;
+    pool->classes[job->class_].finished++;
     fill_slots(loop, &pool->classes[job->class_]);
     call_done(pool, job);
     loop_leave(loop, "worker", entered_ns);
@@ -121,6 +139,24 @@ void worker_submit(struct loop *loop, enum worker_class class_, struct worker_jo
     loop->workers->jobs++;
     list_push_back(&queue->waiting, &job->node);
     fill_slots(loop, queue);
+}
+
+struct worker_sample worker_sample(struct loop *loop, enum worker_class class_)
+{
+    const struct class_queue *queue = &loop->workers->classes[class_];
+    struct worker_sample sample = { .threads = queue->slots_len, .finished = queue->finished };
+
+    for (const struct slot *slot = queue->slots; slot < queue->slots + queue->slots_len; slot++) {
+        const pid_t thread_id = slot->thread_id;
+        struct timespec used;
+
+        sample.busy += slot->job != NULL;
+        if (!thread_id || clock_gettime(slot->cpu_clock, &used) < 0)
+            continue;
+        sample.cpu_ns += used.tv_sec * NS_PER_S + used.tv_nsec;
+        sample.thread_id = thread_id;
+    }
+    return sample;
 }
 
 void worker_drain(struct loop *loop)

@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/proc.h"
 #include "base/str.h"
 
@@ -621,6 +622,13 @@ static int release_one(int dir_fd, const char *name, void *user)
     (void)dir_fd;
     (void)umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW); /* one that stays keeps its folder from being removed */
     return 0;
+}
+
+bool mount_has_volumes(const char *dir)
+{
+    AUTO(free) char *volumes = xasprintf("%s/" VOLUMES, dir);
+
+    return path_presence(volumes, NULL) != PATH_ABSENT;
 }
 
 int mount_release(const char *dir, struct err *err)

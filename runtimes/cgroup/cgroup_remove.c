@@ -13,6 +13,7 @@
  */
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -150,7 +151,7 @@ int cgroup_kill_v2(const struct rt_cgroups *c, const char *path)
 
 /* ---- removing ---- */
 
-enum { PAUSE_FIRST_US = 200, PAUSE_MAX_US = 20000 };
+enum { PAUSE_FIRST_US = 200, PAUSE_MAX_US = 20000, BLOCKED_ROUNDS_MAX = 25 };
 
 static int remove_group(const struct cgroup_hierarchy *h, const char *group, void *user)
 {
@@ -177,19 +178,56 @@ static int remove_everywhere(const struct rt_cgroups *c, const char *path, bool 
     return first;
 }
 
-/* Runs step until it says that nothing is left (0), fails, or the time is over. */
+struct thread_states {
+    size_t blocked, others;
+};
+
+static int count_thread_states(const struct cgroup_hierarchy *h, const char *group, void *user)
+{
+    struct thread_states *states = user;
+    AUTO(buf_done) struct buf list = BUF_INIT(PROCS_BYTES);
+
+    if (h->access->read(h, group, "cgroup.threads", &list) < 0 && h->access->read(h, group, "tasks", &list) < 0)
+        return 0;
+    AUTO(strv_free) char **ids = strv_split(buf_str(&list), '\n');
+    for (char **id = ids; *id && **id && !states->others; id++) {
+        AUTO(free) char *path = xasprintf("/proc/%s/stat", *id);
+        AUTO(buf_done) struct buf text = BUF_INIT(4 * KIB);
+        const char *state = file_read(AT_FDCWD, path, &text, NULL) == 0 ? strrchr(buf_str(&text), ')') : NULL;
+
+        states->blocked += str_has_prefix(state, ") D");
+        states->others += !str_has_prefix(state, ") D") && !str_has_prefix(state, ") S");
+    }
+    return 0;
+}
+
+/* Whether the killed members only sleep, as they do on a hung mount. An init process sleeps until its children end. */
+static bool members_are_blocked(const struct rt_cgroups *c, const char *path)
+{
+    AUTO(free) char *group = rt_cgroup_name(c, path);
+    struct thread_states states = { .blocked = 0 };
+
+    for (size_t i = 0; i < c->len && !states.blocked && !states.others; i++)
+        (void)cgroup_walk(&c->items[i], group, count_thread_states, &states);
+    return states.blocked && !states.others;
+}
+
+/* Runs step until it says that nothing is left (0), fails, or the time is over. It gives up early on blocked
+ * members, because the caller's worker is needed for other pods. */
 static int repeat(const struct rt_cgroups *c, const char *path, int64_t timeout_ms,
                   int (*step)(const struct rt_cgroups *c, const char *path), struct err *err)
 {
     int64_t end_ms = clock_boot_ms() + timeout_ms;
     long us = PAUSE_FIRST_US;
+    unsigned blocked_rounds = 0;
     for (;;) {
         int r = step(c, path);
         if (r == 0)
             return 0;
         if (r < 0)
             return err_errno(err, -r, "remove cgroup %s", path);
-        if (clock_boot_ms() >= end_ms)
+        blocked_rounds = us == PAUSE_MAX_US && members_are_blocked(c, path) ? blocked_rounds + 1 : 0;
+        if (clock_boot_ms() >= end_ms || blocked_rounds >= BLOCKED_ROUNDS_MAX)
             return err_set(err, -ETIMEDOUT, "cgroup %s: processes in it do not end", path);
         (void)clock_nanosleep(CLOCK_MONOTONIC, 0, &(struct timespec){ .tv_nsec = us * 1000 }, NULL);
         us = us * 2 > PAUSE_MAX_US ? PAUSE_MAX_US : us * 2;

@@ -203,6 +203,11 @@ static void make_bundle_done(struct rt_operation *op)
     }
 }
 
+static void make_bundle_attach(struct rt_operation *op)
+{
+    container_attach_external(container_of(op, struct container_operation, op), make_bundle_done);
+}
+
 static void create_abandon(struct container_operation *o)
 {
     o->bundler->free(o->bundler->user, &o->bundle);
@@ -249,7 +254,7 @@ static void make_bundle(struct rt_operation *op)
         create_abandon(o);
         return;
     }
-    rt_operation_worker(op, WORKER_RUNTIME, make_bundle_run, make_bundle_done);
+    rt_operation_worker(op, WORKER_RUNTIME, make_bundle_run, make_bundle_attach);
     if (o->bundle.method->monitor == RT_MONITOR_LAUNCHER) /* create_launch() retries a failed spawn and reports it. */
         (void)monitor_spawn(&o->launch, op->object, &o->bundle, o->monitor, &ignored);
 }

@@ -141,7 +141,7 @@ static void unmake_bundle_done(struct rt_operation *op)
     remove_one_done(container_of(op, struct container_operation, op));
 }
 
-static void remove_parts(struct rt_operation *op)
+static void remove_in_parallel(struct rt_operation *op)
 {
     struct container_operation *o = container_of(op, struct container_operation, op);
     struct container *c = op->object;
@@ -155,6 +155,11 @@ static void remove_parts(struct rt_operation *op)
     o->pending = 1;
     remove_state(o);
     rt_operation_worker(op, WORKER_DISK, unmake_bundle_run, unmake_bundle_done);
+}
+
+static void remove_parts(struct rt_operation *op)
+{
+    container_release_external(container_of(op, struct container_operation, op), remove_in_parallel);
 }
 
 /* ---- first step: the processes ---- */

@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/isolate.h"
 #include "base/loop.h"
 #include "base/proc.h"
 #include "container/supervise.h"
@@ -177,6 +178,10 @@ struct container_operation {
     struct rt_bundle bundle;
     const struct rt_bundler *bundler; /* the backend that has accepted the container */
     const char *monitor;              /* absolute path */
+    const char *attached;             /* the output of the bundler's attach() */
+    /* create, remove */
+    struct isolated child; /* for external mounts */
+    rt_operation_fn after_child;
     /* remove */
     struct err command_err;
     unsigned pending; /* the number of parallel steps that have not finished */
@@ -189,6 +194,12 @@ struct container_operation {
     struct rt_resources resources;
     struct rt_container_stats stats;
 };
+
+/* ---- external.c ---- */
+/* Runs the bundler's attach() and finish() if the container has external mounts, and then calls next(). */
+void container_attach_external(struct container_operation *o, rt_operation_fn next);
+/* Unmounts the volumes in the bundle, and then calls next(). A failure ends the removal instead. */
+void container_release_external(struct container_operation *o, rt_operation_fn next);
 
 /* ---- container.c ---- */
 extern const struct rt_kind container_kind;

@@ -126,6 +126,8 @@ void handlers_remove_hidden_cgroup(struct oci *oci, const char *cgroup_path);
 int bundle_prepare(void *user, struct rt_bundle *b, struct err *err);
 int bundle_inspect(struct rt_bundle *b, struct err *err);
 int bundle_make(struct rt_bundle *b, struct err *err);
+int bundle_attach(struct rt_bundle *b, struct err *err);
+int bundle_finish(struct rt_bundle *b, const char *attached, struct err *err);
 void bundle_free(void *user, struct rt_bundle *b);
 int bundle_unmake(void *user, const struct rt_bundle *b, struct err *err);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * bundle_prepare() collects what the event loop knows. bundle_inspect() reads the files that the choice of the method
- * depends on, if there are any. bundle_make() then writes the bundle. Those two run on a worker.
+ * depends on, if there are any. bundle_make() then writes the bundle. Those two run on a worker. If a mount
+ * is external, bundle_attach() accesses the mounts' sources in a child process, and bundle_finish() does the rest.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -13,6 +14,7 @@
 
 #include "backend.h"
 #include "base/array.h"
+#include "base/cached_stat.h"
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -200,7 +202,7 @@ static int devices_add_named(struct search *s, const struct rt_device *d)
 {
     struct stat st;
 
-    if (stat(d->host_path, &st) < 0)
+    if (cached_stat(AT_FDCWD, d->host_path, 0, &st) < 0) /* A driver may have mounted anything there. */
         return err_errno(s->err, errno, "device %s", d->host_path);
     if (!S_ISBLK(st.st_mode) && !S_ISCHR(st.st_mode))
         return err_set(s->err, -ENODEV, "%s is not a device", d->host_path);
@@ -447,33 +449,37 @@ static int create_cwd_in_image(int root_fd, const struct request *q, struct err 
     return folder_give(root_fd, q->spec.cwd, &q->place.users, err);
 }
 
-static int look_inside(const struct rt_bundle *b, struct request *q, struct err *err)
+static int open_rootfs(const struct request *q, int *ret_fd, struct err *err)
 {
-    AUTO(close) int root_fd = open(q->rootfs, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    *ret_fd = open(q->rootfs, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    return *ret_fd < 0 ? err_errno(err, errno, "%s", q->rootfs) : 0;
+}
+
+static int look_inside(const struct rt_bundle *b, struct request *q, int root_fd, struct err *err)
+{
     const struct rt_container_config *config = q->config;
+
+    q->spec.cwd = str_or(config->working_dir, str_or(q->image.run->working_dir, "/"));
+    if (q->spec.cwd[0] != '/')
+        return err_set(err, -EINVAL, "working directory %s is not absolute", q->spec.cwd);
+    if (user_resolve_in(root_fd, &config->security, q->image.run->user, &q->user, err) < 0)
+        return err->code;
+    q->rt_user = user_as_rt(&q->user);
+    return add_image_volumes(root_fd, q, b->arena, &q->with_volumes, err);
+}
+
+/* This is the only step that accesses the sources of the mounts. */
+static int prepare_mounts(const struct rt_bundle *b, struct request *q, int root_fd, struct err *err)
+{
+    const struct rt_container_config all = q->with_volumes;
     const struct mount_context context = { .root_fd = root_fd,
                                            .dir = b->dir,
                                            .users = &q->place.users,
                                            .shm_dir = q->place.shm_dir,
                                            .launcher = q->spec.launcher };
-    struct rt_container_config all;
 
-    if (root_fd < 0)
-        return err_errno(err, errno, "%s", q->rootfs);
-    q->spec.cwd = str_or(config->working_dir, str_or(q->image.run->working_dir, "/"));
-    if (q->spec.cwd[0] != '/')
-        return err_set(err, -EINVAL, "working directory %s is not absolute", q->spec.cwd);
-    make_mount_sources(config);
-    if (user_resolve_in(root_fd, &config->security, q->image.run->user, &q->user, err) < 0)
-        return err->code;
-    q->rt_user = user_as_rt(&q->user);
-    if (add_image_volumes(root_fd, q, b->arena, &all, err) < 0 ||
-        mount_prepare(&context, &all, b->arena, &q->with_volumes, err) < 0)
-        return err->code;
-    if (context.launcher) /* it creates directories itself, in the container's final view */
-        return 0;
-    make_mount_parents(root_fd, &q->with_volumes, &q->place.users);
-    return create_cwd_in_image(root_fd, q, err);
+    make_mount_sources(q->config);
+    return mount_prepare(&context, &all, b->arena, &q->with_volumes, err);
 }
 
 static int create_cgroup(struct rt_bundle *b, struct request *q, struct err *err)
@@ -534,6 +540,23 @@ static int oci_bundle_write_config(const struct rt_bundle *b, struct request *q,
     return file_write_atomic(AT_FDCWD, path, text.data, text.len, 0600, 0, err);
 }
 
+static int complete_bundle(struct rt_bundle *b, struct request *q, int root_fd, struct err *err)
+{
+    int r = 0;
+
+    if (!q->spec.launcher) { /* oarsman-run creates directories itself, in the container's final view */
+        make_mount_parents(root_fd, &q->with_volumes, &q->place.users);
+        r = create_cwd_in_image(root_fd, q, err);
+    }
+    q->spec.config = &q->with_volumes;
+    if (r == 0 && b->method->cgroup == RT_CGROUP_BY_AGENT)
+        r = create_cgroup(b, q, err);
+    if (r == 0)
+        r = oci_bundle_write_config(b, q, err);
+    b->user = r == 0 ? &q->rt_user : NULL;
+    return r;
+}
+
 int bundle_make(struct rt_bundle *b, struct err *err)
 {
     struct request *q = b->data;
@@ -546,18 +569,36 @@ int bundle_make(struct rt_bundle *b, struct err *err)
     adapt_spec_to_runtime(b, q);
     if (find_devices(q, b->arena, err) < 0)
         return err->code;
-    int r = make_seccomp(q, err);
-    if (r == 0)
-        r = rootfs_mount(q->rootfs, &q->image.lowerdirs, q->layer_dir, users, err);
-    if (r == 0)
-        r = look_inside(b, q, err);
-    q->spec.config = &q->with_volumes;
-    if (r == 0 && b->method->cgroup == RT_CGROUP_BY_AGENT)
-        r = create_cgroup(b, q, err);
-    if (r == 0)
-        r = oci_bundle_write_config(b, q, err);
-    b->user = r == 0 ? &q->rt_user : NULL;
-    return r;
+    AUTO(close) int root_fd = -1;
+    if (make_seccomp(q, err) < 0 || rootfs_mount(q->rootfs, &q->image.lowerdirs, q->layer_dir, users, err) < 0 ||
+        open_rootfs(q, &root_fd, err) < 0 || look_inside(b, q, root_fd, err) < 0)
+        return err->code;
+    if (mounts_have_external(q->config)) {
+        b->external = q->config;
+        return 0;
+    }
+    return prepare_mounts(b, q, root_fd, err) < 0 ? err->code : complete_bundle(b, q, root_fd, err);
+}
+
+int bundle_attach(struct rt_bundle *b, struct err *err)
+{
+    struct request *q = b->data;
+    AUTO(close) int root_fd = -1;
+
+    if (open_rootfs(q, &root_fd, err) < 0 || prepare_mounts(b, q, root_fd, err) < 0)
+        return err->code;
+    mounts_send(&q->with_volumes);
+    return 0;
+}
+
+int bundle_finish(struct rt_bundle *b, const char *attached, struct err *err)
+{
+    struct request *q = b->data;
+    AUTO(close) int root_fd = -1;
+
+    if (open_rootfs(q, &root_fd, err) < 0 || mounts_receive(attached, b->arena, &q->with_volumes, err) < 0)
+        return err->code;
+    return complete_bundle(b, q, root_fd, err);
 }
 
 /* The bundle names its cgroup if the agent created that, which older releases also did for crun. */

@@ -13,6 +13,7 @@
 #include <sys/sysmacros.h>
 
 #include "backend.h"
+#include "base/cached_stat.h"
 #include "base/file.h"
 #include "base/json.h"
 #include "base/limits.h"
@@ -157,7 +158,7 @@ static int edit_node(const struct cdi_node *n, struct spec_device *ret, struct e
     const char *host_path = str_or(n->host_path, n->path);
     struct stat st = { .st_mode = 0 };
 
-    if ((str_empty(n->type) || !n->major.has || !n->minor.has) && stat(host_path, &st) < 0)
+    if ((str_empty(n->type) || !n->major.has || !n->minor.has) && cached_stat(AT_FDCWD, host_path, 0, &st) < 0)
         return err_errno(err, errno, "device %s", host_path);
     if (str_empty(n->type) && !S_ISBLK(st.st_mode) && !S_ISCHR(st.st_mode))
         return err_set(err, -ENODEV, "%s is not a device", host_path);

@@ -85,6 +85,8 @@ static int start_supervisor(struct oci *oci, const struct rt_oci_config *config,
                                            .prepare = bundle_prepare,
                                            .inspect = bundle_inspect,
                                            .make = bundle_make,
+                                           .attach = bundle_attach,
+                                           .finish = bundle_finish,
                                            .free = bundle_free,
                                            .unmake = bundle_unmake };
     const struct rt_supervise_config supervise = {

@@ -8,12 +8,17 @@ endforeach()
 
 foreach(behaviour workloads logs metrics autoscaling streaming restart probes hooks static outages configuration identity joining reboot security users network ranges services cni volumes hugepages claims csi devices images disk eviction
     default-handler missing-programs damage full-start
+    health hung-mounts
     admission resize scale weights shutdown runtimeclass scheduler wasm wasm-exit
     wasm-formats wasm-mixed wasm-http wasm-sdks wasm-attack address autonomy)
   add_test(NAME cluster_${behaviour} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/${behaviour})
   set_tests_properties(cluster_${behaviour} PROPERTIES LABELS cluster TIMEOUT 400 SKIP_RETURN_CODE 77
     ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
 endforeach()
+
+add_test(NAME cluster_hung-mounts_short COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/hung-mounts)
+set_tests_properties(cluster_hung-mounts_short PROPERTIES LABELS cluster TIMEOUT 400 SKIP_RETURN_CODE 77
+  ENVIRONMENT "OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman;HUNG_PODS=6")
 
 # Those that look at containers most closely, once more with conmon and crun.
 foreach(behaviour streaming security)

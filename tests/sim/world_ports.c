@@ -182,12 +182,6 @@ bool pod_devices_start(struct devices *d, const char *uid, const char *container
     return false;
 }
 
-void pod_volumes_check(struct pod_volumes *v, const struct k8s_pod *pod, pod_done_fn done, void *user)
-{
-    (void)v, (void)pod;
-    done(user, NULL);
-}
-
 void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part *parts, size_t len, pod_done_fn done,
                              void *user)
 {

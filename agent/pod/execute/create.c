@@ -153,16 +153,9 @@ static void create_mount_images(void *user, const struct err *err, const void *r
         on_parts(call, NULL);
 }
 
-static void on_volumes_checked(void *user, const struct err *err)
-{
-    create_mount_images(user, err, NULL);
-}
-
 static void on_files(void *user, const struct err *err)
 {
-    struct pod_call *call = user;
-    if (!create_has_failed(call, err))
-        pod_volumes_check(call->all->ports->volumes, K8S_OBJECT_AS(call->object, k8s_pod), on_volumes_checked, call);
+    create_mount_images(user, err, NULL);
 }
 
 static void create_write_files(struct pod_call *call, const struct translate_container_in *in)

@@ -558,6 +558,7 @@ static struct pod_view view_of(const struct pod_worker *w)
         .pod = K8S_OBJECT_AS(object, k8s_pod),
         .status = w->status_in_object ? &worker_pod(w)->status : w->status.status,
         .waits_for = w->waits_for,
+        .has_volumes = w->record->live.volumes_ready || w->has_containers,
         .is_evicted = w->record->stop == STOP_EVICTED,
         .is_cleaned = phase_is_terminal(w->record->phase) && !sandboxes.len && !w->has_containers &&
                       !w->record->volumes_made,

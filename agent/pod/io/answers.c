@@ -182,7 +182,7 @@ static size_t answer_volumes(void *user, struct arena *arena, const struct serve
         most += view.pod && view.sandbox_id ? view.pod->spec.volumes.len : 0;
     items = arena_alloc(arena, (most + 1) * sizeof(*items));
     for (size_t i = 0; pods_next_active(r->pods, &i, &view);)
-        for (size_t k = 0; view.pod && view.sandbox_id && k < view.pod->spec.volumes.len; k++) {
+        for (size_t k = 0; view.pod && view.sandbox_id && view.has_volumes && k < view.pod->spec.volumes.len; k++) {
             const struct k8s_volume *v = &view.pod->spec.volumes.items[k];
             const char *path = pod_mounts_volume(view.pod, v->name)
                                    ? pod_volume_path(r->settings.root_dir, view.pod, v->name, arena)
@@ -200,6 +200,7 @@ static size_t answer_volumes(void *user, struct arena *arena, const struct serve
                          : v->ephemeral             ? arena_printf(arena, "%s-%s", view.name, v->name)
                                                     : NULL,
                 .on_node_disk = v->empty_dir && str_empty(v->empty_dir->medium),
+                .external = pod_volume_is_external(view.pod, v->name),
                 .room = told ? arena_copy(arena, &room, sizeof(room)) : NULL,
             };
         }

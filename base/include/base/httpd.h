@@ -49,7 +49,8 @@ struct httpd_listen {
     unsigned connections_max;
 };
 int httpd_listen(struct httpd *h, const struct httpd_listen *l, struct err *err);
-uint16_t httpd_port(const struct httpd *h, unsigned id); /* 0: there is none */
+uint16_t httpd_port(const struct httpd *h, unsigned id);   /* 0: there is none */
+int httpd_listener_fd(const struct httpd *h, unsigned id); /* non-blocking, borrowed; -1: there is none */
 /* For handshakes that begin from now on. -EINVAL: not a pair in PEM; the old one stays. */
 int httpd_set_certificate(struct httpd *h, unsigned id, const char *cert_pem, const char *key_pem, struct err *err);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * proc.h - child processes: the only place in the tree that forks.
+ * proc.h - child processes that execute a program. isolate.h has the only other kind.
  *
  * We compute everything that a child needs before we make it. Until its exec the child shares our memory and makes only
  * system calls, while our thread waits. The pidfd identifies it. It inherits exactly the descriptors in its spec (all

@@ -6,7 +6,7 @@
  * exactly once. All functions are for the loop thread. A job is embedded
  * in a request that the caller keeps alive until done(). A pool thread never changes namespaces,
  * working directory, umask, credentials or signal mask: what needs that is a child (proc.h). What
- * can hang for ever is a child too, with a deadline.
+ * can hang for ever is a child too, with a deadline (isolate.h).
  */
 #pragma once
 

@@ -94,11 +94,11 @@ static char *lend_to(const char *uid, const char *mode)
         .root_dir = fact_folder(), .pod = K8S_OBJECT_AS(pod, k8s_pod), .fetched = &set, .elsewhere = elsewhere
     };
     struct volume_tasks tasks = { .len = 0 };
-    if (volumes_prepare(&req, &err) == 0)
-        volumes_tasks(&req, &tasks);
-    if (!err.code && tasks.len && run_all(&tasks, &err) == 0 && volumes_prepare(&req, &err) == 0)
-        volumes_tasks(&req, &tasks);
-    assert_int_equal(tasks.len, 0);
+    const struct k8s_volume *v = &req.pod->spec.volumes.items[0];
+    if (volumes_prepare(&req, &err) == 0 && volume_needs_task(&req, v))
+        volume_tasks_add(&tasks, &req, v);
+    if (tasks.len && run_all(&tasks, &err) == 0 && volumes_prepare(&req, &err) == 0)
+        assert_false(volume_needs_task(&req, v));
     volume_tasks_done(&tasks);
     return xstrdup(err.code ? err.msg : "");
 }
@@ -113,6 +113,7 @@ static void take_from(const char *uid)
     struct volume_tasks tasks;
     struct err err = ERR_INIT;
 
+    assert_int_equal(volumes_unmount(fact_folder(), uid, VOLUMES_ALSO_EXTERNAL, &err), 0);
     assert_int_equal(volumes_teardown(fact_folder(), uid, &err), 0);
     volumes_unused(fact_folder(), &tasks);
     if (run_all(&tasks, &err) < 0)

@@ -74,10 +74,15 @@ static int do_prepare(void)
     struct err err = ERR_INIT;
     return say(volumes_prepare(&req, &err), &err);
 }
-static int do_teardown(void)
+static int tear_down(const char *uid)
 {
     struct err err = ERR_INIT;
-    return say(volumes_teardown(dir, "u1", &err), &err);
+    return say(volumes_unmount(dir, uid, VOLUMES_ALSO_EXTERNAL, &err), &err) ||
+           say(volumes_teardown(dir, uid, &err), &err);
+}
+static int do_teardown(void)
+{
+    return tear_down("u1");
 }
 
 /* Runs step in a child that dies before its n-th effect (0: never). Whether it was killed; else it must have
@@ -324,8 +329,7 @@ static int do_refuse(void)
 }
 static int do_teardown_other(void)
 {
-    struct err err = ERR_INIT;
-    return say(volumes_teardown(dir, "u2", &err), &err);
+    return tear_down("u2");
 }
 
 FACT(a_volume_for_one_pod_is_not_lent_to_two)

@@ -45,7 +45,7 @@ static void setup(void)
 
 static void teardown(void)
 {
-    (void)unmount_below(dir, NULL, NULL);
+    (void)unmount_below(dir, NULL, true, NULL);
     free(volume);
     free(target);
     free(secret);

@@ -215,3 +215,16 @@ FACT(a_cloud_controller_sets_the_addresses)
     assert_int_equal(s.addresses.len, 1);
     assert_string_equal(s.addresses.items[0].address, "203.0.113.1");
 }
+
+FACT(a_stalled_agent_is_not_ready_and_gives_the_cause)
+{
+    static const struct k8s_node_status none;
+    AUTO(arena_unref) struct arena *arena = arena_new(1000000);
+    struct node_status_in in = input(100);
+    struct k8s_node_status s;
+    in.stall = "all workers are blocked";
+    node_status_build(&in, &none, arena, &s);
+    assert_string_equal(condition(&s, "Ready")->status, "False");
+    assert_string_equal(condition(&s, "Ready")->reason, "KubeletNotReady");
+    assert_string_equal(condition(&s, "Ready")->message, "all workers are blocked");
+}

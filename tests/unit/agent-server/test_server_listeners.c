@@ -8,16 +8,15 @@
 static const char *why;
 static char socket_path[64];
 
-static bool healthy(void *user, const char **ret_why)
+static const char *stall(void *user)
 {
     (void)user;
-    *ret_why = why;
-    return why == NULL;
+    return why;
 }
 
 static void all_listeners(struct server_opts *o)
 {
-    f.deps.healthy = healthy;
+    f.deps.stall = stall;
     (void)snprintf(socket_path, sizeof(socket_path), "%s/test.sock", f.dir);
     o->plain_address = "127.0.0.1";
     o->socket_path = socket_path;
@@ -52,10 +51,25 @@ FACT(the_plain_port_needs_no_authentication)
     assert_int_equal(f.reviewer.token_questions + f.reviewer.access_questions, 0);
 }
 
-FACT(an_unhealthy_agent_gives_the_reason)
+FACT(the_named_checks_are_a_kubelets)
 {
-    why = "the API server has not been heard for 60 s";
-    assert_answer(NULL, "GET", "/healthz", 500, "the API server has not been heard for 60 s\n");
+    assert_answer(socket_path, "GET", "/healthz?verbose&exclude=log&exclude=b&exclude=a%0A&exclude=b", 200,
+                  "[+]ping ok\n[+]log excluded: ok\n[+]syncloop ok\n[+]device-plugin ok\n"
+                  "warn: some health checks cannot be excluded: no matches for \"a\\n\",\"b\"\nhealthz check passed\n");
+    assert_answer(socket_path, "GET", "/healthz/syncloop", 200, "ok");
+    assert_answer(socket_path, "GET", "/healthz/other", 404, "404 page not found\n");
+    assert_answer(NULL, "GET", "/healthz?verbose", 200, "[+]ping ok\nhealthz check passed\n");
+    assert_answer(NULL, "GET", "/healthz/syncloop", 404, "404 page not found\n");
+}
+
+FACT(a_stall_fails_healthz_on_every_listener)
+{
+    why = "all workers are blocked";
+    assert_answer(NULL, "GET", "/healthz", 500,
+                  "[+]ping ok\n[-]syncloop failed: reason withheld\nhealthz check failed\n");
+    assert_answer(NULL, "GET", "/healthz/ping", 200, "ok");
+    assert_answer(socket_path, "GET", "/healthz/syncloop", 500, "internal server error: all workers are blocked\n");
+    assert_answer(socket_path, "GET", "/healthz?exclude=syncloop", 200, "ok");
 }
 
 FACT(nothing_else_is_on_the_plain_port)

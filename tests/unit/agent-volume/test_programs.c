@@ -75,39 +75,3 @@ FACT(a_server_that_is_gone_is_given_up)
     assert_non_null(strstr(late, "mount failed: no answer in 1 s\n"));
     assert_non_null(strstr(cancelled, "mount failed: exit status 137\n"));
 }
-
-static void on_answer(void *user, const struct err *err)
-{
-    *(struct err *)user = err ? *err : (struct err)ERR_INIT;
-}
-
-static char **two(const char *a, const char *b)
-{
-    char **v = strv_new();
-    strv_push(&v, a);
-    strv_push(&v, b);
-    return v;
-}
-
-FACT(a_volume_whose_server_is_gone_is_found_out_by_a_child_and_named)
-{
-    static const char hanging[] = "#!/bin/sh\ncase $2 in */gone) exec sleep 1000 ;; esac\n";
-    static const char *const folders[] = { "/v/also", "/v/gone" };
-    const char *path = fact_path("stat");
-    struct list checks;
-    struct loop *loop;
-    struct err answers[2] = { { .code = 1 }, { .code = 1 } };
-    list_init(&checks);
-    assert_int_equal(file_write_atomic(AT_FDCWD, path, hanging, strlen(hanging), 0755, 0, NULL), 0);
-    assert_int_equal(loop_new(&loop, NULL), 0);
-    for (size_t i = 0; i < 2; i++)
-        folder_check_start(&checks, loop, two("home", "data"), two("/v/here", folders[i]), 1000, on_answer,
-                           &answers[i]);
-    loop_run(loop);
-    assert_int_equal(answers[0].code, 0);
-    assert_int_equal(answers[1].code, -ETIMEDOUT);
-    assert_string_equal(answers[1].msg, "volume \"data\" does not answer: is its server up?");
-    folder_check_start(&checks, loop, two("a", "b"), two(folders[1], folders[1]), 0, on_answer, &answers[0]);
-    folder_checks_free(&checks);
-    loop_free(loop);
-}

@@ -2,7 +2,7 @@
 foreach(stem arena buf err map mem metrics rate_limit str)
   oarsman_unit_test(test_${stem} LINK base)
 endforeach()
-foreach(stem clock clock_replaced file local_addresses log loop path proc work worker)
+foreach(stem clock clock_replaced file isolate local_addresses log loop path proc work worker)
   oarsman_unit_test(test_${stem} LINK base_io)
 endforeach()
 oarsman_unit_test(test_state_file LINK base_state_file)

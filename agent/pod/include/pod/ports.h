@@ -91,8 +91,6 @@ void pod_volumes_cancel(struct pod_volumes *v, const char *uid);
 int64_t pod_volumes_owning_ms(const struct pod_volumes *v, const char *uid);
 /* Nothing of the volumes is left. By uid alone: the pod may be unknown. */
 void pod_volumes_teardown(struct pod_volumes *v, const char *uid, pod_done_fn done, void *user);
-/* Whether what the pod has mounted answers: a server that is gone would hang whoever makes a container of it. */
-void pod_volumes_check(struct pod_volumes *v, const struct k8s_pod *pod, pod_done_fn done, void *user);
 /* Mounts each part on its target, folders that are missing are made. parts: copied. */
 void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part *parts, size_t len, pod_done_fn done,
                              void *user);

@@ -74,14 +74,15 @@ struct server_volume { /* one that a container uses */
     const char *namespace_, *pod_uid, *name, *path;
     const char *claim;              /* NULL: none */
     bool on_node_disk;              /* it takes room on the node's own disk */
-    const struct volume_room *room; /* as its storage driver has it; NULL: its file system is asked */
+    bool external;                  /* its file system can hang, so a child process measures it */
+    const struct volume_room *room; /* as its storage driver or that child has it; NULL: its file system is asked */
 };
 struct server_usage {
     struct rt_usage *pods;
     const struct config *config;
     const char *node_name;
     int64_t cpus, memory_bytes, swap_bytes;
-    const struct server_volume *volumes; /* of volumes() */
+    const struct server_volume *volumes; /* of volumes(); those of one pod are adjacent */
     size_t volumes_len;
 };
 
@@ -108,8 +109,8 @@ struct server_deps {
     void *user;                                   /* of what follows */
     void (*metrics)(void *user, struct buf *out); /* Prometheus text */
     void (*usage)(void *user, struct arena *arena, struct server_usage *ret);
-    bool (*node)(void *user, struct buf *out);         /* the Node as JSON; false: not known yet */
-    bool (*healthy)(void *user, const char **ret_why); /* of the agent itself */
+    bool (*node)(void *user, struct buf *out); /* the Node as JSON; false: not known yet */
+    const char *(*stall)(void *user);          /* why the agent makes no progress; NULL: it is healthy */
     /* Called when a connection arrives and before a client is authenticated: the moment for server_set_client_ca() and
      * server_set_certificate() if the files have changed. */
     void (*refresh)(void *user);
@@ -145,6 +146,7 @@ int server_listen_local(struct server *s, const char *path, struct err *err);
 struct server *server_free(struct server *s); /* ends all connections. NULL */
 DEFINE_CLEANUP(struct server *, server_free)
 uint16_t server_port(const struct server *s, enum server_listener listener);
+int server_listener_fd(const struct server *s, enum server_listener listener); /* borrowed; -1: it is not served */
 
 /* Clients signed by these are known from now on. -EINVAL: not PEM; the old ones stay. */
 int server_set_client_ca(struct server *s, const char *pem, struct err *err);

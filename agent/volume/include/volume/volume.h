@@ -6,7 +6,8 @@
  * ROOT/pods/UID/volumes/kubernetes.io~KIND/NAME. Nothing is written down elsewhere: what a pod has mounted is
  * found again by its path, so a teardown works after any crash.
  *
- * All functions block and are for workers; the objects they are given are immutable and kept alive by the caller.
+ * All functions block. They are for workers, or for a child process (base/isolate.h) if they are given an external
+ * volume (pod_volume_is_external()). The objects they are given are immutable and kept alive by the caller.
  */
 #pragma once
 
@@ -61,6 +62,13 @@ void volumes_paths(const struct volume_request *req, struct volume_paths *ret);
  * A killed or failed prepare leaves what volumes_teardown() removes.
  */
 int volumes_prepare(const struct volume_request *req, struct err *err);
+/* The same for one volume, in a pod directory that exists. It updates no metric, so a child process can call it. */
+int volume_set_up(const struct volume_request *req, const struct k8s_volume *v, struct err *err);
+void volume_set_up_observe(const struct k8s_volume *v, int64_t took_ns, bool failed);
+/* Gives err the reason and the form of message that the errors of volume_set_up() have. Pure. */
+int volume_set_up_failed(const struct volume_request *req, const struct k8s_volume *v, struct err *err);
+/* Whether the agent writes the volume's files. All other volumes are set up only once. Pure. */
+bool volume_has_content(const struct k8s_volume *v);
 
 /*
  * Steps for programs, since they may take long, or hang for as long as another machine is away: mount.nfs, or those
@@ -82,7 +90,9 @@ struct volume_tasks {
 };
 void volume_tasks_done(struct volume_tasks *t);
 void volume_tasks_remove(struct volume_tasks *t, size_t i);
-void volumes_tasks(const struct volume_request *req, struct volume_tasks *ret);
+/* Whether programs have yet to mount a volume whose set-up has succeeded. */
+bool volume_needs_task(const struct volume_request *req, const struct k8s_volume *v);
+void volume_tasks_add(struct volume_tasks *t, const struct volume_request *req, const struct k8s_volume *v); /* Pure */
 /* Takes disks away that no pod has any more; for after a teardown. */
 void volumes_unused(const char *root_dir, struct volume_tasks *ret);
 
@@ -110,9 +120,15 @@ struct k8s_persistent_volume;
 int volume_check_mode(const struct k8s_pod *pod, const struct k8s_volume *v, const struct k8s_persistent_volume *pv,
                       struct err *err);
 
-/* Whether drivers have brought volumes to the pod, which they have to take away before the teardown. Then all else is
- * unmounted: what lies on their volumes, or shows a part of them, keeps them busy. 1, 0, or an error. */
-int volumes_release(const char *root_dir, const char *uid, struct err *err);
+/* Whether drivers have brought volumes to the pod, which they have to take away before the teardown. All else is
+ * unmounted before that: what lies on their volumes, or shows a part of them, keeps them busy. */
+bool volumes_have_drivers(const char *root_dir, const char *uid);
+
+enum { VOLUMES_KEEP_DRIVERS = 1, VOLUMES_ALSO_EXTERNAL = 2 }; /* flags */
+enum { VOLUMES_EXTERNAL_MOUNTS = 1 };                         /* a result */
+/* Unmounts everything below ROOT/pods/UID. Unmounting a file system that the agent has not created can hang. If there
+ * is one, and VOLUMES_ALSO_EXTERNAL is not set, the function does nothing and returns VOLUMES_EXTERNAL_MOUNTS. */
+int volumes_unmount(const char *root_dir, const char *uid, unsigned flags, struct err *err);
 
 /* "operation_name,volume_plugin,status,migrated" */
 extern struct metric volume_seconds;
@@ -123,12 +139,11 @@ struct volume_room { /* -1: its file system does not say */
     int64_t bytes, available_bytes, used_bytes;
     int64_t inodes, inodes_free, inodes_used;
 };
-/* Of the file system mounted there. One of another machine, or of a program, is asked by a child, which has a second:
- * -ETIMEDOUT. */
+/* Of the file system mounted there. For a path that can hang, use volume/stats.h. */
 int volume_measure(const char *path, struct volume_room *ret);
 
-/* Unmounts everything below ROOT/pods/UID and removes that folder. Not there: done. A uid that is not a plain
- * file name is refused. */
+/* Calls volumes_unmount() without flags, and removes ROOT/pods/UID if that returns 0. Not there: done. A uid that is
+ * not a plain file name is refused. */
 int volumes_teardown(const char *root_dir, const char *uid, struct err *err);
 
 /* The first volume, or part of one, that this node cannot give, as a path: "spec.volumes[2]",

@@ -52,11 +52,19 @@ struct mount_context {
  *
  * For another runtime than oarsman-run, the paths have no symbolic links, and a volume in another volume is attached
  * there already, in a directory of the bundle. -EINVAL: a mount is not safe with this runtime, or a Bidirectional
- * one is not shared. Blocking: workers.
+ * one is not shared. Blocking: workers, or a child process if a mount is external.
  */
 int mount_prepare(const struct mount_context *context, const struct rt_container_config *config, struct arena *arena,
                   struct rt_container_config *ret, struct err *err);
+bool mount_has_volumes(const char *dir); /* whether mount_release() has anything to do */
 int mount_release(const char *dir, struct err *err);
+
+bool mounts_have_external(const struct rt_container_config *config);
+/* In a child process (base/isolate.h): appends the mounts to its output. */
+void mounts_send(const struct rt_container_config *config);
+/* Sets the mounts of *config from that output. Their strings point into data. */
+int mounts_receive(const char *data, struct arena *arena, struct rt_container_config *config, struct err *err);
+
 /* The "mounts" of a runtime specification, as the writer's next value. */
 void mount_plan_write(const struct mount_plan *p, struct json_writer *w);
 bool mount_is_of_runtime(const char *path);                                  /* made by the runtime in /dev */

@@ -45,7 +45,9 @@ struct rt_bundle {
     const struct rt_method *method; /* prepare() or inspect() chooses it */
     const char *runtime;            /* prepare() or inspect() sets the absolute path of the method's runtime */
     int mount_ns_fd;                /* the mount namespace that the runtime's create needs; borrowed. 0: the agent's */
-    void *data;                     /* the backend's */
+    /* make() sets this to the configuration with all mounts, if it leaves the rest to attach() and finish(). */
+    const struct rt_container_config *external;
+    void *data; /* the backend's */
 };
 enum { RT_BUNDLE_NOT_MINE = 1 };
 typedef void (*rt_bundle_ready_fn)(struct rt_bundle *b, const struct err *err);
@@ -66,6 +68,10 @@ struct rt_bundler {
     void (*unawait)(void *user, struct rt_bundle *b);
     /* Worker: root file system and config.json. What it leaves behind when it fails, unmake() takes away. */
     int (*make)(struct rt_bundle *b, struct err *err);
+    /* A backend that accesses the sources of mounts has these two, for containers with an external mount. attach() runs
+     * in a child process (base/isolate.h) after make(). finish() runs on a worker, and gets its output in the arena. */
+    int (*attach)(struct rt_bundle *b, struct err *err);
+    int (*finish)(struct rt_bundle *b, const char *attached, struct err *err);
     /* Loop, after make() or when that never ran: releases data. */
     void (*free)(void *user, struct rt_bundle *b);
     /* Worker: removes what make() created, except plain files in dir. It succeeds if there is nothing. Only id, dir and

@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * access.c - accesses files in prepared volumes for a new container: it mounts subPaths and reads fileKeyRef files.
+ *
+ * A request runs on a worker, or in a child process if one of its volumes is external. The causes of errors can name
+ * files of the node, so they go to the log, and not to the pod's events.
+ */
+#include <errno.h>
+
+#include "base/isolate.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "base/work.h"
+#include "manager_private.h"
+#include "pod/ports.h"
+#include "volume/volume.h"
+
+static const char mod[] = "volumes";
+
+struct volume_access { /* It lies in the arena of its work, as do its strings. */
+    struct work work;
+    struct isolated child;
+    work_run_fn run;
+    void (*finish)(struct volume_access *a, const struct err *err, const char *output, size_t output_len);
+    struct buf output; /* of a worker */
+    void *user;
+    /* to mount subPaths */
+    struct pod_volume_part *parts;
+    size_t parts_len;
+    pod_done_fn mounted;
+    /* to read a file */
+    const char *volume, *path;
+    void (*read)(void *user, const char *text);
+};
+
+/* ---- on a worker, or in a child ---- */
+
+static void access_write(struct volume_access *a, const void *data, size_t len)
+{
+    if (isolated_is_child())
+        isolated_write(data, len);
+    else
+        buf_add(&a->output, data, len);
+}
+
+static void access_on_worked(void *user, const struct err *err)
+{
+    struct volume_access *a = user;
+
+    if (a->finish)
+        a->finish(a, err, buf_str(&a->output), a->output.len);
+    buf_done(&a->output);
+}
+
+static int access_run_in_child(struct isolated *job, struct err *err)
+{
+    struct volume_access *a = container_of(job, struct volume_access, child);
+
+    return a->run(a, err);
+}
+
+static void access_on_child_done(struct isolated *job, const struct isolated_result *result)
+{
+    struct volume_access *a = container_of(job, struct volume_access, child);
+
+    list_remove(&a->work.node);
+    a->finish(a, result->err, result->output, result->output_len);
+    arena_unref(a->work.arena);
+}
+
+static void access_start(struct pod_volumes *v, struct volume_access *a, bool external)
+{
+    struct err err = ERR_INIT;
+
+    list_push_back(external ? &v->isolated : &v->works, &a->work.node);
+    buf_init(&a->output, SIZE_MAX);
+    if (!external)
+        work_start(&a->work, v->loop, WORKER_RUNTIME, a->run, access_on_worked, a);
+    else if (isolated_start(&a->child, v->loop, ISOLATED_DEADLINE_MS, access_run_in_child, access_on_child_done, &err))
+        access_on_child_done(&a->child, &(struct isolated_result){ .err = &err });
+}
+
+void volume_accesses_cancel(struct pod_volumes *v)
+{
+    struct volume_access *a;
+
+    list_each(a, &v->works, struct volume_access, work.node)
+        a->finish = NULL;
+    list_each(a, &v->isolated, struct volume_access, work.node) {
+        isolated_cancel(&a->child);
+        list_remove(&a->work.node);
+        arena_unref(a->work.arena);
+    }
+}
+
+static int enter_file(const char *volume, const char *path, struct err *err)
+{
+    AUTO(free) char *full = xasprintf("%s/%s", volume, path);
+
+    return isolated_enter(full, err);
+}
+
+/* ---- subPaths ---- */
+
+/* The output has one byte for each part that is mounted. */
+static int subpaths_mount(void *request, struct err *err)
+{
+    struct volume_access *a = request;
+
+    for (const struct pod_volume_part *part = a->parts; part < a->parts + a->parts_len; part++) {
+        if (enter_file(part->volume, part->path, err) < 0 ||
+            volume_subpath_mount(part->volume, part->path, part->target, err) < 0)
+            return err->code;
+        access_write(a, "", 1);
+    }
+    return 0;
+}
+
+static void subpaths_finish(struct volume_access *a, const struct err *err, const char *output, size_t mounted)
+{
+    struct err shown = ERR_INIT;
+
+    (void)output;
+    if (!err || mounted >= a->parts_len) {
+        a->mounted(a->user, NULL);
+        return;
+    }
+    const struct pod_volume_part *part = &a->parts[mounted];
+    const bool hangs = err->code == -ETIMEDOUT;
+    log_warn(mod, "cannot mount a part of a volume", "container=%s volume=%s error=" LOG_Q, part->container,
+             part->mount, LOG_QUOTE(err->msg));
+    err_set(&shown, err->code, "failed to prepare subPath for volumeMount \"%s\" of container \"%s\"%s%s", part->mount,
+            part->container, hangs ? ": " : "", hangs ? err->msg : "");
+    a->mounted(a->user, &shown);
+}
+
+void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part *parts, size_t len, pod_done_fn done,
+                             void *user)
+{
+    struct volume_access *a = work_new(sizeof(*a));
+    struct arena *arena = a->work.arena;
+    bool external = false;
+
+    a->parts = arena_alloc(arena, len * sizeof(*parts));
+    a->parts_len = len;
+    for (size_t i = 0; i < len; i++) {
+        a->parts[i] = (struct pod_volume_part){
+            .volume = arena_strdup(arena, parts[i].volume),
+            .path = arena_strdup(arena, parts[i].path),
+            .target = arena_strdup(arena, parts[i].target),
+            .mount = arena_strdup(arena, parts[i].mount),
+            .container = arena_strdup(arena, parts[i].container),
+        };
+        external = external || parts[i].external;
+    }
+    a->run = subpaths_mount;
+    a->finish = subpaths_finish;
+    a->mounted = done;
+    a->user = user;
+    access_start(v, a, external);
+}
+
+/* ---- files that containers have left in volumes ---- */
+
+static int env_file_read(void *request, struct err *err)
+{
+    struct volume_access *a = request;
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_ENV_VALUE_BYTES);
+
+    if (enter_file(a->volume, a->path, err) < 0 || volume_file_read(a->volume, a->path, &text, err) < 0)
+        return err->code;
+    if (strlen(buf_str(&text)) != text.len)
+        return err_set(err, -EINVAL, "%s contains a NUL byte", a->path);
+    access_write(a, buf_str(&text), text.len + 1);
+    return 0;
+}
+
+static void env_file_finish(struct volume_access *a, const struct err *err, const char *text, size_t len)
+{
+    (void)len;
+    if (err)
+        log_warn(mod, "cannot read a file of a volume", "volume=%s error=" LOG_Q, a->volume, LOG_QUOTE(err->msg));
+    a->read(a->user, err ? NULL : text);
+}
+
+void pod_volumes_read(struct pod_volumes *v, const char *dir, bool external, const char *path,
+                      void (*done)(void *user, const char *text), void *user)
+{
+    struct volume_access *a = work_new(sizeof(*a));
+
+    a->volume = arena_strdup(a->work.arena, dir);
+    a->path = arena_strdup(a->work.arena, path);
+    a->run = env_file_read;
+    a->finish = env_file_finish;
+    a->read = done;
+    a->user = user;
+    access_start(v, a, external);
+}

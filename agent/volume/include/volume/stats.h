@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * stats.h - measures the file systems of external volumes in child processes, for the metrics pages.
+ *
+ * One child measures all volumes of a page. A volume that does not respond is left out of that, and is retried by a
+ * child of its own, which no page waits for. So a hung mount costs only its own series. All functions are for the loop.
+ */
+#pragma once
+
+#include <stddef.h>
+
+struct loop;
+struct volume_room;
+struct volume_stats;
+
+struct volume_stats *volume_stats_new(struct loop *loop);
+struct volume_stats *volume_stats_free(struct volume_stats *s); /* Calls the pending callbacks first. */
+
+/* Calls done() once, when the paths are measured or after three seconds. If there is nothing to wait for, it does so
+ * before it returns. paths is borrowed during the call. */
+void volume_stats_refresh(struct volume_stats *s, const char *const *paths, size_t len, void (*done)(void *user),
+                          void *user);
+/* The last result, valid until the loop turns. NULL: the path has not been measured, or that has failed. */
+const struct volume_room *volume_stats_get(const struct volume_stats *s, const char *path);

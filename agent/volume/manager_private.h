@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* manager_private.h - the state that manager.c and access.c share. */
+#pragma once
+
+#include "base/list.h"
+#include "base/map.h"
+
+struct pod_volumes {
+    struct map prepared; /* uid → struct prepared_pod */
+    struct loop *loop;
+    const struct pod_settings *settings;
+    struct csi *csi; /* NULL: there is no cluster, and no driver */
+    struct list steps;
+    struct list works;    /* the requests of access.c that are on a worker */
+    struct list isolated; /* the requests of access.c that are in a child process */
+};
+
+void volume_accesses_cancel(struct pod_volumes *v); /* No callback runs afterwards. */
