@@ -78,34 +78,53 @@ static void report_lost_bytes(struct run_log *log)
         log->lost = lost;
 }
 
-/* Writes the pending bytes and then data as one record. The data of a full record ends with its newline. */
+static struct iovec iovec_of(const char *data, size_t len)
+{
+    return (struct iovec){ (char *)(uintptr_t)data, len };
+}
+
+/* Writes the pending bytes and then data as one record. */
 static void write_pending(struct run_log *log, enum run_log_stream stream, char tag, const char *data, size_t len)
 {
     char head[HEAD_BYTES];
     struct iovec parts[] = {
         { head, write_line_head(head, stream_names[stream], tag) },
         { pending[stream], log->pending_len[stream] },
-        { (char *)(uintptr_t)data, len },
-        { (char *)(uintptr_t) "\n", tag == 'P' },
+        iovec_of(data, len),
+        iovec_of("\n", 1),
     };
 
     write_lines(log, parts, (int)ARRAY_LEN(parts));
     log->pending_len[stream] = 0;
 }
 
+/* Returns the length of a line whose LF follows at len. As with containerd, the CR of a CRLF is not part of it. */
+static size_t without_cr(const char *line, size_t len)
+{
+    return len > 0 && line[len - 1] == '\r' ? len - 1 : len;
+}
+
 /* Writes the lines at the start of data that fit into one record each, and returns their length. */
 static size_t write_short_lines(struct run_log *log, enum run_log_stream stream, const char *data, size_t len)
 {
-    struct iovec parts[2 * LINES_AT_ONCE];
+    struct iovec parts[3 * LINES_AT_ONCE];
     char head[HEAD_BYTES];
     const size_t head_len = write_line_head(head, stream_names[stream], 'F');
     const char *at = data, *end;
     int n = 0;
 
-    while (n < 2 * LINES_AT_ONCE && (end = memchr(at, '\n', len - (size_t)(at - data))) &&
-           (size_t)(end - at) <= LIMIT_CONTAINER_LOG_RECORD_BYTES) {
-        parts[n++] = (struct iovec){ head, head_len };
-        parts[n++] = (struct iovec){ (char *)(uintptr_t)at, (size_t)(end - at) + 1 };
+    for (int lines = 0; lines < LINES_AT_ONCE && (end = memchr(at, '\n', len - (size_t)(at - data))); lines++) {
+        const size_t line = without_cr(at, (size_t)(end - at));
+
+        if (line > LIMIT_CONTAINER_LOG_RECORD_BYTES)
+            break;
+        parts[n++] = iovec_of(head, head_len);
+        if (at + line < end) {
+            parts[n++] = iovec_of(at, line);
+            parts[n++] = iovec_of(end, 1);
+        } else {
+            parts[n++] = iovec_of(at, line + 1);
+        }
         at = end + 1;
     }
     write_lines(log, parts, n);
@@ -119,7 +138,7 @@ void run_log_write(struct run_log *log, enum run_log_stream stream, const char *
     for (size_t used; len > 0; data += used, len -= used) {
         const size_t space = LIMIT_CONTAINER_LOG_RECORD_BYTES - log->pending_len[stream];
         const char *end = memchr(data, '\n', len);
-        const size_t line = end ? (size_t)(end - data) : len;
+        const size_t line = end ? without_cr(data, (size_t)(end - data)) : len;
 
         if (line > space) {
             used = space;
@@ -129,8 +148,10 @@ void run_log_write(struct run_log *log, enum run_log_stream stream, const char *
             memcpy(pending[stream] + log->pending_len[stream], data, used);
             log->pending_len[stream] += used;
         } else if (log->pending_len[stream] > 0) {
-            used = line + 1;
-            write_pending(log, stream, 'F', data, used);
+            used = (size_t)(end - data) + 1;
+            if (end == data) /* The last read may have ended between CR and LF. */
+                log->pending_len[stream] = without_cr(pending[stream], log->pending_len[stream]);
+            write_pending(log, stream, 'F', data, line);
         } else {
             used = write_short_lines(log, stream, data, len);
         }

@@ -43,7 +43,8 @@ class Sessions:
         return self.run_cli("exec", "p", "--", "test", "-e", path).returncode == 0
 
     def log(self):
-        return [line.split(" ", 3)[1:] for line in pathlib.Path(self.record["logPath"]).read_text().split("\n")[:-1]]
+        text = pathlib.Path(self.record["logPath"]).read_bytes().decode()  # read_text() would translate CRLF.
+        return [line.split(" ", 3)[1:] for line in text.split("\n")[:-1]]
 
     def has_exited(self):
         return (self.dir / "run/exits" / self.record["id"]).exists()
@@ -185,6 +186,15 @@ class Launcher(Sessions, PlayCase):
         records = [record[1:] for record in self.log() if record[0] == "stdout"]
         self.assertTrue(records == whole + split, [(tag, len(text)) for tag, text in records if len(text) != 280])
         self.assertEqual([record[1:] for record in self.log() if record[0] == "stderr"], [["P", "other"]])
+
+    def test_the_cr_of_a_crlf_is_not_logged_and_every_other_cr_is(self):
+        self.start(
+            r"printf 'a\r\n\r\nb\r\r\nc\rd\nsplit\r'; sleep 0.3; printf '\nlate'; sleep 0.3; "
+            r"printf '\r\n%016383d\r\nlast\r' 0"
+        )
+        self.wait_for(self.has_exited, "the exit")
+        lines = [["F", text] for text in ("a", "", "b\r", "c\rd", "split", "late", "0" * 16383)]
+        self.assertEqual([record[1:] for record in self.log()], [*lines, ["P", "last\r"]])
 
 
 if __name__ == "__main__":
