@@ -53,11 +53,32 @@ static int copy_metadata(const struct tree_copy *t, const struct stat *st, int f
     return futimens(to, times);
 }
 
+/* Holes stay holes. A file system that does not report them shows the whole file as data. */
+static int copy_file_data(int from, int to, off_t size)
+{
+    off_t at = 0;
+
+    while ((at = lseek(from, at, SEEK_DATA)) >= 0) {
+        const off_t hole = lseek(from, at, SEEK_HOLE);
+
+        if (hole < 0 || lseek(to, at, SEEK_SET) < 0)
+            return -1;
+        while (at < hole) {
+            const ssize_t n = sendfile(to, from, &at, (size_t)(hole - at));
+
+            if (n == 0)
+                errno = EIO; /* The file is shorter than it was a moment ago. */
+            if (n <= 0)
+                return -1;
+        }
+    }
+    return errno == ENXIO ? ftruncate(to, size) : -1;
+}
+
 static int copy_regular_file(struct tree_copy *t, const struct stat *st, int from_dir, int to_dir, const char *name,
                              const char *path)
 {
     char key[48];
-    ssize_t n;
 
     (void)snprintf(key, sizeof(key), "%llu:%llu", (unsigned long long)st->st_dev, (unsigned long long)st->st_ino);
     const char *first = map_get(&t->hard_links, key);
@@ -65,11 +86,7 @@ static int copy_regular_file(struct tree_copy *t, const struct stat *st, int fro
         return 0;
     AUTO(close) int from = openat(from_dir, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     AUTO(close) int to = from < 0 ? -1 : openat(to_dir, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (to < 0)
-        return -1;
-    while ((n = sendfile(to, from, NULL, 1024 * MIB)) > 0)
-        ;
-    if (n < 0)
+    if (to < 0 || copy_file_data(from, to, st->st_size) < 0)
         return -1;
     if (st->st_nlink > 1)
         free(map_put(&t->hard_links, key, xstrdup(path)));
