@@ -303,7 +303,7 @@ static int read_below(int root_fd, const char *path, struct buf *ret, struct err
     AUTO(close) int fd = -1;
     struct stat st;
     char link[64];
-    int r = path_open_beneath(root_fd, path, O_RDONLY | O_NONBLOCK, 0, &fd, err);
+    int r = path_open_beneath(root_fd, path, O_PATH, 0, &fd, err); /* A device or a FIFO is never opened. */
 
     if (r == -ENOENT || r == -ENOTDIR) {
         err_clear(err);
@@ -314,8 +314,10 @@ static int read_below(int root_fd, const char *path, struct buf *ret, struct err
     if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
         return err_set(err, -EINVAL, "the image's %s is not a file", path);
     (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
-    r = file_read(AT_FDCWD, link, ret, err);
-    return r < 0 ? err_wrap(err, "the image's %s", path) : 0;
+    r = file_read(AT_FDCWD, link, ret, NULL);
+    if (r == -E2BIG)
+        return err_set(err, r, "the image's %s is larger than %zu bytes", path, ret->max_bytes);
+    return r < 0 ? err_errno(err, -r, "read the image's %s", path) : 0;
 }
 
 int user_resolve_in(int root_fd, const struct rt_security *security, const char *image_user, struct user_ids *ret,

@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <fcntl.h>
+
 #include "bundle/process.h"
 #include "fact.h"
 
@@ -102,4 +104,17 @@ FACT(an_image_without_files_has_root)
     assert_int_equal(user_resolve(&security, "", "", "", &u, NULL), 0);
     assert_int_equal(u.uid, 0);
     assert_string_equal(u.home, "/");
+}
+
+FACT(a_file_that_is_too_large_is_named_by_its_path_in_the_image)
+{
+    AUTO(close) int root_fd = open(fact_folder(), O_PATH | O_DIRECTORY | O_CLOEXEC);
+    AUTO(free)
+    char *expected = xasprintf("the image's /etc/passwd is larger than %llu bytes", LIMIT_CONTAINER_USER_FILE_BYTES);
+    struct err err = ERR_INIT;
+    struct user_ids u;
+
+    assert_int_equal(truncate(fact_file("etc/passwd", passwd), LIMIT_CONTAINER_USER_FILE_BYTES + 1), 0);
+    assert_int_equal(user_resolve_in(root_fd, &(struct rt_security){ .has_uid = false }, "alice", &u, &err), -E2BIG);
+    assert_string_equal(err.msg, expected);
 }
