@@ -93,7 +93,8 @@ static int explain_early_exit(struct init_process *init, struct err *err)
     const int status = reap_process(init);
 
     if (!WIFSIGNALED(status))
-        return err_set(err, -EIO, "the container's process exited before it was ready");
+        return err_set(err, -EIO, "the container's process exited before it was ready%s",
+                       WEXITSTATUS(status) == EXIT_NOT_RUN ? ": its seccomp profile may forbid read or write" : "");
     return err_set(err, -EIO, "the container's process was killed by signal %d before it was ready%s", WTERMSIG(status),
                    WTERMSIG(status) == SIGKILL  ? ": its memory limit may be too low"
                    : WTERMSIG(status) == SIGSYS ? ": its seccomp profile forbids a necessary system call"
@@ -153,8 +154,8 @@ static int release_process(struct init_process *init, struct err *err)
 
     if (pid_file && file_write_atomic(AT_FDCWD, pid_file, text, (size_t)len, 0644, 0, err) < 0)
         return err->code;
-    if (write(init->sync_fd, "K", 1) != 1 || read(init->sync_fd, &byte, 1) != 1)
-        return err_set(err, -ESRCH, "the container's process has exited");
+    if (send(init->sync_fd, "K", 1, MSG_NOSIGNAL) != 1 || read(init->sync_fd, &byte, 1) != 1)
+        return explain_early_exit(init, err);
     return 0;
 }
 

@@ -47,6 +47,7 @@ struct play {
     const char *replicas;
     bool remove_volumes, said_file;
     struct config config;
+    char *seccomp_dir; /* below the --root-dir that was given; config.root_dir is this play's own directory */
     /* what is played */
     char *claims_dir;
     struct manifest manifest;
@@ -324,6 +325,7 @@ static int play_start(struct play *p, struct err *err)
     };
     if (runner_new(p->loop, &opts, &p->runner, err) < 0)
         return err->code;
+    p->runner->settings.seccomp_dir = p->seccomp_dir;
     p->leftovers = leftovers_new(
         p->loop,
         &(struct leftovers_opts){ .config = &p->config, .host = p->host, .pods = p->runner->pods, .warn = warn });
@@ -376,6 +378,7 @@ static void play_finish(struct play *p)
     play_pods_done(&p->pods);
     manifest_done(&p->manifest);
     free(p->claims_dir);
+    free(p->seccomp_dir);
     config_done(&p->config);
     command_line_done(&p->line);
     free(p->host_ips[0]);
@@ -392,6 +395,7 @@ static int play_run(struct play *p, struct err *err)
         return err->code;
     if (!*p->line.names)
         return err_set(err, -EINVAL, "expected FILE… (\"-\" is standard input)");
+    p->seccomp_dir = xasprintf("%s/seccomp", p->config.root_dir);
     host_guest_configure(&p->config);
     p->claims_dir = xasprintf("%s/claims", p->config.state_dir);
     p->pods.services.take_port = machine_promise_port;
