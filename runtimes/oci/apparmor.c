@@ -52,6 +52,8 @@ int app_armor_choose(const struct rt_security *security, bool loaded, const char
     *ret = NULL;
     if (!loaded && (kind == RT_APP_ARMOR_RUNTIME_DEFAULT || kind == RT_APP_ARMOR_LOCALHOST))
         return err_set(err, -ENOTSUP, "apparmor is not supported");
+    if (kind == RT_APP_ARMOR_LOCALHOST && str_empty(security->app_armor_profile)) /* It would mean no profile. */
+        return err_set(err, -EINVAL, "invalid empty AppArmor profile name");
     if (kind == RT_APP_ARMOR_LOCALHOST)
         *ret = security->app_armor_profile;
     else if (kind != RT_APP_ARMOR_UNCONFINED && loaded && !security->privileged)

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "decide/app_armor.h"
 #include "k8s/config_map.h"
 #include "k8s/object.h"
 #include "k8s/pod.h"
@@ -146,8 +147,7 @@ static int bind_pod(struct play_pods *p, size_t i, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     struct k8s_pod pod = *K8S_OBJECT_AS(p->items[i], k8s_pod);
-    const struct k8s_pod_security_context *shared = pod.spec.security_context;
-    bool app_armor = shared && shared->app_armor_profile;
+    bool app_armor = false;
     struct k8s_object *bound;
 
     pod.metadata.uid = make_uid(arena);
@@ -159,10 +159,8 @@ static int bind_pod(struct play_pods *p, size_t i, struct err *err)
         if (class && class->overhead && str_eq(class->metadata.name, pod.spec.runtime_class_name))
             pod.spec.overhead = class->overhead->pod_fixed;
     }
-    for (size_t k = 0; k < pod.spec.containers.len; k++) {
-        const struct k8s_security_context *own = pod.spec.containers.items[k].security_context;
-        app_armor = app_armor || (own && own->app_armor_profile);
-    }
+    for (size_t k = 0; k < pod.spec.containers.len; k++)
+        app_armor = app_armor || container_app_armor(&pod, &pod.spec.containers.items[k]).type;
     if (app_armor && path_presence("/sys/module/apparmor", NULL) == PATH_ABSENT)
         strv_pushf(&p->notes, "%s: appArmorProfile: containers get no profile here, and run without",
                    pod.metadata.name);

@@ -6,12 +6,14 @@
 #include "decide/admission.h"
 
 #include <fnmatch.h>
+#include <string.h>
 
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/sysctl.h"
+#include "decide/app_armor.h"
 #include "decide/resources.h"
 #include "decide/unsupported.h"
 #include "decide_private.h"
@@ -95,7 +97,7 @@ static bool groups_policy(const struct admission *a, struct refusal *ret)
 
 static bool wants_app_armor(const struct admission *a, const struct k8s_app_armor_profile *profile)
 {
-    if (!profile || str_eq(profile->type, "Unconfined"))
+    if (!profile || !profile->type || str_eq(profile->type, "Unconfined"))
         return false;
     return !a->node->app_armor_optional || !str_eq(profile->type, "RuntimeDefault");
 }
@@ -104,11 +106,21 @@ static bool app_armor(const struct admission *a, struct refusal *ret)
 {
     const struct k8s_pod_security_context *c = a->pod->spec.security_context;
     bool wanted = c && wants_app_armor(a, c->app_armor_profile);
+    bool unnamed = false;
+
     for (size_t i = 0; i < containers_len(a->pod); i++) {
-        const struct k8s_security_context *own = containers_at(a->pod, i).spec->security_context;
-        wanted = wanted || (own && wants_app_armor(a, own->app_armor_profile));
+        const struct k8s_app_armor_profile own = container_app_armor(a->pod, containers_at(a->pod, i).spec);
+        const char *name = str_or(own.localhost_profile, "");
+
+        wanted = wanted || wants_app_armor(a, &own);
+        unnamed = unnamed || (str_eq(own.type, "Localhost") && !name[strspn(name, " \t\r\n")]);
     }
-    return wanted && !a->node->app_armor && admission_refuse(ret, WORD_APP_ARMOR);
+    if (wanted && !a->node->app_armor)
+        return admission_refuse(ret, WORD_APP_ARMOR);
+    if (unnamed) /* An API server accepts the annotation "localhost/". */
+        *ret = (struct refusal){ word_reason(WORD_APP_ARMOR),
+                                 "Cannot enforce AppArmor: invalid empty AppArmor profile name" };
+    return unnamed;
 }
 
 static bool names_a_label(const struct k8s_se_linux_options *o)

@@ -7,6 +7,7 @@
 #include "base/arena.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/app_armor.h"
 #include "environment/environment.h"
 #include "k8s/duration.h"
 #include "k8s/quantity.h"
@@ -649,15 +650,15 @@ static void seccomp(const struct translate_container_in *in, struct arena *arena
 
 static void choose_app_armor(const struct translate_container_in *in, struct rt_security *ret)
 {
-    const struct k8s_app_armor_profile *profile = own(&in->ref)->app_armor_profile ? own(&in->ref)->app_armor_profile
-                                                                                   : shared(in->pod)->app_armor_profile;
-    if (!profile)
+    const struct k8s_app_armor_profile profile = container_app_armor(in->pod, in->ref.spec);
+
+    if (!profile.type)
         return;
-    if (str_eq(profile->type, "Unconfined"))
+    if (str_eq(profile.type, "Unconfined"))
         ret->app_armor = RT_APP_ARMOR_UNCONFINED;
-    else if (str_eq(profile->type, "Localhost")) {
+    else if (str_eq(profile.type, "Localhost")) {
         ret->app_armor = RT_APP_ARMOR_LOCALHOST;
-        ret->app_armor_profile = profile->localhost_profile;
+        ret->app_armor_profile = profile.localhost_profile;
     } else if (!in->settings->node.app_armor_optional) {
         ret->app_armor = RT_APP_ARMOR_RUNTIME_DEFAULT;
     }

@@ -73,6 +73,29 @@ FACT(rules_about_the_pod_itself)
     check(rules, ARRAY_LEN(rules), NULL, 0);
 }
 
+#define APP_ARMOR_ANNOTATION(value)                                                            \
+    "'metadata':{'annotations':{'container.apparmor.security.beta.kubernetes.io/a':'" value "'}}," \
+    "'spec':{'containers':[{'name':'a'}]}"
+
+FACT(an_app_armor_annotation_is_enforced_or_refused)
+{
+    static const struct rule without[] = {
+        { APP_ARMOR_ANNOTATION("localhost/mine"), "AppArmor", NULL },
+        { APP_ARMOR_ANNOTATION("runtime/default"), "AppArmor", NULL },
+        { APP_ARMOR_ANNOTATION("unconfined"), NULL, NULL },
+    };
+    static const struct rule with[] = {
+        { APP_ARMOR_ANNOTATION("localhost/mine"), NULL, NULL },
+        { APP_ARMOR_ANNOTATION("localhost/"), "AppArmor",
+          "Cannot enforce AppArmor: invalid empty AppArmor profile name" },
+        { APP_ARMOR_ANNOTATION("localhost/ "), "AppArmor", NULL },
+    };
+
+    check(without, ARRAY_LEN(without), NULL, 0);
+    node.app_armor = true;
+    check(with, ARRAY_LEN(with), NULL, 0);
+}
+
 FACT(sysctls_that_the_administrator_allows)
 {
     static const char *const allowed[] = { "kernel.msg*", NULL };

@@ -274,6 +274,26 @@ FACT(app_armor_profiles)
     assert_string_equal(s.app_armor_profile, "mine");
 }
 
+FACT(an_app_armor_annotation_wins_over_the_pod_but_not_over_the_container)
+{
+    static const char *const expected[] = { "of-annotation", "of-container", "of-pod" };
+    struct translate_container_in in = { .settings = &settings };
+    struct rt_security s;
+
+    in.pod = use(
+        "{'metadata':{'annotations':{'container.apparmor.security.beta.kubernetes.io/a':'localhost/of-annotation',"
+        "'container.apparmor.security.beta.kubernetes.io/b':'unconfined'}},"
+        "'spec':{'securityContext':{'appArmorProfile':{'type':'Localhost','localhostProfile':'of-pod'}},"
+        "'containers':[{'name':'a'},{'name':'b','securityContext':{'appArmorProfile':{'type':'Localhost',"
+        "'localhostProfile':'of-container'}}},{'name':'c'}]}}");
+    for (size_t i = 0; i < ARRAY_LEN(expected); i++) {
+        in.ref = containers_at(in.pod, i);
+        assert_int_equal(translate_security(&in, arena, &s, NULL), 0);
+        assert_int_equal(s.app_armor, RT_APP_ARMOR_LOCALHOST);
+        assert_string_equal(s.app_armor_profile, expected[i]);
+    }
+}
+
 FACT(non_root_is_verified)
 {
     static const struct {

@@ -16,12 +16,13 @@ FACT(who_asks_for_none_gets_the_default_where_there_is_one)
         { { .app_armor = RT_APP_ARMOR_RUNTIME_DEFAULT }, APP_ARMOR_DEFAULT, "" },
         { { .app_armor = RT_APP_ARMOR_UNCONFINED }, NULL, NULL },
         { { .app_armor = RT_APP_ARMOR_LOCALHOST, .app_armor_profile = "mine", .privileged = true }, "mine", "" },
+        { { .app_armor = RT_APP_ARMOR_LOCALHOST, .app_armor_profile = "" }, "", "" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
         for (int loaded = 0; loaded < 2; loaded++) {
             const char *expected = loaded ? cases[i].with : cases[i].without, *got;
             int r = app_armor_choose(&cases[i].asks, loaded, &got, NULL);
-            assert_true(r == 0 ? str_eq(got, expected) : str_eq("", expected));
+            assert_true(str_eq("", expected) ? r < 0 : r == 0 && str_eq(got, expected));
         }
 }
 
