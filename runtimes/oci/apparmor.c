@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* apparmor.c - the default AppArmor profile of containers. */
+/* apparmor.c - the default AppArmor profiles of containers. */
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,33 +18,42 @@
 
 #define LOAD_DEADLINE_MS 30000
 
+#define PEER_RULES(peer) \
+    "  signal (send,receive) peer=" peer ",\n  ptrace (trace,tracedby,read,readby) peer=" peer ",\n"
+
 /* An allow rule cannot override a deny rule. A writable path is therefore expressed by denying all names that differ
- * from it. */
-const char app_armor_text[] = "profile " APP_ARMOR_DEFAULT " flags=(attach_disconnected,mediate_deleted) {\n"
-                              "  file,\n  network,\n  capability,\n  umount,\n"
-                              "  deny mount,\n"
-                              "  signal (send,receive) peer=" APP_ARMOR_DEFAULT ",\n"
-                              "  signal (receive) peer=unconfined,\n"
-                              "  signal (receive) peer=crun,\n"
-                              "  signal (receive) peer=runc,\n"
-                              "  ptrace (trace,tracedby,read,readby) peer=" APP_ARMOR_DEFAULT ",\n"
-                              /* In /proc, only processes and sys/kernel/shm* are writable. */
-                              "  deny /proc/* w,\n"
-                              "  deny /proc/[^1-9s]*/** w,\n"
-                              "  deny /proc/s[^y]*/** w,\n"
-                              "  deny /proc/sy[^s]*/** w,\n"
-                              "  deny /proc/sys/[^k]** w,\n"
-                              "  deny /proc/sys/k[^e]** w,\n"
-                              "  deny /proc/sys/kernel/[^s]** w,\n"
-                              "  deny /proc/sys/kernel/s[^h]** w,\n"
-                              "  deny /proc/{kcore,sysrq-trigger} rwklx,\n"
-                              /* In /sys, only fs/cgroup is writable. */
-                              "  deny /sys/[^f]*/** wklx,\n"
-                              "  deny /sys/f[^s]*/** wklx,\n"
-                              "  deny /sys/fs/[^c]*/** wklx,\n"
-                              "  deny /sys/fs/c[^g]*/** wklx,\n"
-                              "  deny /sys/{firmware,kernel/security,devices/virtual/powercap}/** rwklx,\n"
-                              "}\n";
+ * from it. In /proc, only processes and sys/kernel/shm* are writable. In /sys, only fs/cgroup is. */
+/* clang-format off */
+#define PROFILE(name, more_rules)                                               \
+    "profile " name " flags=(attach_disconnected,mediate_deleted) {\n"          \
+    "  file,\n  network,\n  capability,\n  umount,\n"                           \
+    "  deny mount,\n"                                                           \
+    "  signal (receive) peer=unconfined,\n"                                     \
+    "  signal (receive) peer=crun,\n"                                           \
+    "  signal (receive) peer=runc,\n"                                           \
+    PEER_RULES(APP_ARMOR_DEFAULT)                                               \
+    PEER_RULES(APP_ARMOR_SECCOMP)                                               \
+    "  deny /proc/* w,\n"                                                       \
+    "  deny /proc/[^1-9s]*/** w,\n"                                             \
+    "  deny /proc/s[^y]*/** w,\n"                                               \
+    "  deny /proc/sy[^s]*/** w,\n"                                              \
+    "  deny /proc/sys/[^k]** w,\n"                                              \
+    "  deny /proc/sys/k[^e]** w,\n"                                             \
+    "  deny /proc/sys/kernel/[^s]** w,\n"                                       \
+    "  deny /proc/sys/kernel/s[^h]** w,\n"                                      \
+    "  deny /proc/{kcore,sysrq-trigger} rwklx,\n"                               \
+    "  deny /sys/[^f]*/** wklx,\n"                                              \
+    "  deny /sys/f[^s]*/** wklx,\n"                                             \
+    "  deny /sys/fs/[^c]*/** wklx,\n"                                           \
+    "  deny /sys/fs/c[^g]*/** wklx,\n"                                          \
+    "  deny /sys/{firmware,kernel/security,devices/virtual/powercap}/** rwklx,\n" \
+    more_rules                                                                  \
+    "}\n"
+/* clang-format on */
+
+/* The default seccomp profile denies these socket families, but it cannot see the arguments of i386's socketcall(). */
+const char app_armor_text[] =
+    PROFILE(APP_ARMOR_DEFAULT, "") PROFILE(APP_ARMOR_SECCOMP, "  deny network alg,\n  deny network vsock,\n");
 
 int app_armor_choose(const struct rt_security *security, bool loaded, const char **ret, struct err *err)
 {
@@ -57,18 +67,18 @@ int app_armor_choose(const struct rt_security *security, bool loaded, const char
     if (kind == RT_APP_ARMOR_LOCALHOST)
         *ret = security->app_armor_profile;
     else if (kind != RT_APP_ARMOR_UNCONFINED && loaded && !security->privileged)
-        *ret = APP_ARMOR_DEFAULT;
+        *ret = security->seccomp == RT_SECCOMP_RUNTIME_DEFAULT ? APP_ARMOR_SECCOMP : APP_ARMOR_DEFAULT;
     return 0;
 }
 
-/* The parser is slow, so it is skipped if the same text was loaded since the boot and the profile still exists. */
+/* The parser is slow, so it is skipped if the same text was loaded since the boot and the profiles still exist. */
 static bool app_armor_is_loaded(const char *path)
 {
     AUTO(buf_done) struct buf loaded = BUF_INIT(sizeof(app_armor_text)), profiles = BUF_INIT(MIB);
 
     return file_read(AT_FDCWD, path, &loaded, NULL) == 0 && str_eq(buf_str(&loaded), app_armor_text) &&
            file_read(AT_FDCWD, APP_ARMOR_PROFILES, &profiles, NULL) == 0 &&
-           strstr(buf_str(&profiles), APP_ARMOR_DEFAULT " (");
+           strstr(buf_str(&profiles), APP_ARMOR_DEFAULT " (") && strstr(buf_str(&profiles), APP_ARMOR_SECCOMP " (");
 }
 
 int app_armor_load(const char *parameter, const char *parser, const char *run_dir, bool *ret_loaded, struct err *err)
@@ -108,4 +118,15 @@ int app_armor_load(const char *parameter, const char *parser, const char *run_di
     /* Without this file, the next start runs the parser again. */
     (void)file_write_atomic(AT_FDCWD, done, app_armor_text, strlen(app_armor_text), 0600, 0, NULL);
     return 0;
+}
+
+int app_armor_reload(const char *parser, const char *run_dir, struct err *err)
+{
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* All workers use the same file for the parser. */
+    bool loaded;
+
+    (void)pthread_mutex_lock(&lock);
+    const int r = app_armor_load(APP_ARMOR_PARAMETER, parser, run_dir, &loaded, err);
+    (void)pthread_mutex_unlock(&lock);
+    return r < 0 ? err_wrap(err, "cannot load the AppArmor profile " APP_ARMOR_DEFAULT) : 0;
 }

@@ -42,9 +42,10 @@ enum rt_cgroup_weights discover_weights(const char *name, const char *version);
 bool discover_wants_id_mappings(const char *name, const char *version);
 
 /* ---- apparmor.c: the AppArmor profile of containers that ask for none of their own ----
- * It allows what containerd's default allows. Loaded once, at the start. */
+ * It allows what containerd's default allows. It is loaded at the start, and again if it has been removed. */
 
 #define APP_ARMOR_DEFAULT   "oarsman-default"
+#define APP_ARMOR_SECCOMP   "oarsman-seccomp" /* the same for containers with the default seccomp profile */
 #define APP_ARMOR_PARAMETER "/sys/module/apparmor/parameters/enabled"
 #define APP_ARMOR_FS        "/sys/kernel/security/apparmor"
 #define APP_ARMOR_PROFILES  APP_ARMOR_FS "/profiles"
@@ -55,6 +56,8 @@ extern const char app_armor_text[];
 int app_armor_choose(const struct rt_security *security, bool loaded, const char **ret, struct err *err);
 /* parameter: the kernel's, Y where AppArmor is on. parser: apparmor_parser; NULL: not installed. Blocking. */
 int app_armor_load(const char *parameter, const char *parser, const char *run_dir, bool *ret_loaded, struct err *err);
+/* Loads the profiles if they are gone, for example after aa-remove-unknown. Blocking; it may run on any worker. */
+int app_armor_reload(const char *parser, const char *run_dir, struct err *err);
 
 /* ---- the backend ---- */
 
@@ -94,6 +97,7 @@ struct oci {
     struct rt_cgroups *cgroups; /* NULL: none */
     bool oom_group;
     bool app_armor;          /* the default profile is loaded */
+    char *app_armor_parser;  /* NULL: it is not installed */
     char *app_armor_failure; /* why the parser could not load it; NULL: it did, or the node has no AppArmor */
     char **masked_paths;     /* those that depend on the machine */
     struct rt_supervisor *supervisor;

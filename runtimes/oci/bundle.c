@@ -67,6 +67,11 @@ static void choose_power(struct oci *oci, struct request *q)
     oci->warned |= cuts;
 }
 
+static bool has_default_app_armor(const struct request *q)
+{
+    return q->spec.app_armor && q->config->security.app_armor != RT_APP_ARMOR_LOCALHOST;
+}
+
 static int choose_all(struct oci *oci, struct request *q, struct rt_bundle *b, struct err *err)
 {
     const struct rt_security *security = &q->config->security;
@@ -84,7 +89,7 @@ static int choose_all(struct oci *oci, struct request *q, struct rt_bundle *b, s
     b->program = arena_strdup(b->arena, q->args[0]);
     if (app_armor_choose(security, oci->app_armor || oci->app_armor_failure, &q->spec.app_armor, err) < 0)
         return err->code;
-    if (oci->app_armor_failure && str_eq(q->spec.app_armor, APP_ARMOR_DEFAULT))
+    if (oci->app_armor_failure && has_default_app_armor(q))
         return err_set(err, -EIO, "%s", oci->app_armor_failure);
     q->rootfs = arena_printf(b->arena, "%s/rootfs", b->dir);
     q->layer_dir = arena_printf(b->arena, "%s/" RT_OCI_LAYER, oci->state_dir, b->id);
@@ -566,6 +571,8 @@ int bundle_make(struct rt_bundle *b, struct err *err)
      * the image may have programs with set-id bits or capabilities. */
     if (users->len && (chown(b->dir, 0, users->first) < 0 || chmod(b->dir, 0710) < 0))
         return err_errno(err, errno, "open %s to the pod's root", b->dir);
+    if (has_default_app_armor(q) && app_armor_reload(q->oci->app_armor_parser, q->oci->run_dir, err) < 0)
+        return err->code;
     adapt_spec_to_runtime(b, q);
     if (find_devices(q, b->arena, err) < 0)
         return err->code;

@@ -67,6 +67,7 @@ static void oci_free(struct rt_runtime *rt)
     strv_free(oci->cdi_dirs);
     free(oci->run_dir);
     free(oci->state_dir);
+    free(oci->app_armor_parser);
     free(oci->app_armor_failure);
     strv_free(oci->masked_paths);
     free(oci);
@@ -111,7 +112,7 @@ static int start_supervisor(struct oci *oci, const struct rt_oci_config *config,
  * AppArmor. On any other node no container runs without its profile. */
 static void load_app_armor(struct oci *oci, const char *run_dir)
 {
-    AUTO(free) char *parser = rt_find_program("apparmor_parser");
+    const char *parser = oci->app_armor_parser = rt_find_program("apparmor_parser");
     struct err err = ERR_INIT;
 
     if (app_armor_load(APP_ARMOR_PARAMETER, parser, run_dir, &oci->app_armor, &err) == 0 || oci->app_armor)

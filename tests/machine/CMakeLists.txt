@@ -11,3 +11,7 @@ set_tests_properties(machine_containers PROPERTIES LABELS machine TIMEOUT 3000 S
 add_test(NAME machine_kubeadm_init COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubeadm-init ${CMAKE_BINARY_DIR}-package)
 set_tests_properties(machine_kubeadm_init PROPERTIES LABELS machine TIMEOUT 3000 SKIP_RETURN_CODE 77
   ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
+
+# The test "containers" compiles its own static copy. This target is for the compiler's warnings and the linters.
+add_library(machine_socketcall OBJECT socketcall.c)
+target_link_libraries(machine_socketcall PRIVATE oarsman_flags)

@@ -199,20 +199,66 @@ FACT(the_throttling_counters_of_the_processors_are_masked)
     assert_contains(config, "\"/sys/devices/system/cpu/cpu17/thermal_throttle\"");
 }
 
-FACT(no_container_runs_without_the_profile_that_the_parser_could_not_load)
+static void set_app_armor_parser(const char *script)
 {
-    struct rt_container_config c = script_in(w.pod_id, "echo it runs");
+    AUTO(free) char *text = xasprintf("#!/bin/sh\n%s\n", script);
+
+    (void)node_file("programs/apparmor_parser", text, 0755);
+}
+
+/* Restarts the agent on a machine that seems to have AppArmor, with a parser that runs this script. */
+static void begin_fake_app_armor(const char *script)
+{
     AUTO(free) char *path = xasprintf("%s:%s", node_dir("programs"), getenv("PATH"));
 
-    (void)node_file("programs/apparmor_parser", "#!/bin/sh\necho out of memory >&2; exit 1\n", 0755);
+    set_app_armor_parser(script);
     (void)node_file("module/apparmor/parameters/enabled", "Y\n", 0644);
-    (void)node_dir("kernel/security/apparmor");
+    (void)node_file("kernel/security/apparmor/profiles", "", 0644);
     assert_int_equal(setenv("PATH", path, 1) | unsetenv("container"), 0);
     assert_int_equal(mount(node_path("module"), "/sys/module", NULL, MS_BIND, NULL), 0);
     assert_int_equal(mount(node_path("kernel"), "/sys/kernel", NULL, MS_BIND, NULL), 0);
     restart_agent();
+}
+
+static void end_fake_app_armor(void)
+{
     assert_int_equal(umount2("/sys/module", MNT_DETACH) | umount2("/sys/kernel", MNT_DETACH), 0);
+}
+
+EACH_FACT(NULL, end_fake_app_armor);
+
+FACT(no_container_runs_without_the_profile_that_the_parser_could_not_load)
+{
+    begin_fake_app_armor("echo out of memory >&2; exit 1");
     assert_false(w.rt->health(w.rt).runtime_ready);
-    assert_contains(result_of(&c), "failed: cannot load the AppArmor profile");
     assert_contains(w.warnings, "out of memory");
+    for (int filtered = 0; filtered < 2; filtered++) {
+        struct rt_container_config c = script_in(w.pod_id, "echo it runs");
+
+        c.security.seccomp = filtered ? RT_SECCOMP_RUNTIME_DEFAULT : RT_SECCOMP_UNCONFINED;
+        assert_contains(result_of(&c), "failed: cannot load the AppArmor profile");
+    }
+}
+
+FACT(no_container_runs_without_a_profile_that_the_kernel_refuses)
+{
+    struct rt_container_config c = script_in(w.pod_id, "echo it runs");
+
+    begin_fake_app_armor("true");
+    if (!uses_launcher()) /* crun makes its own test for AppArmor, which the fake does not pass. */
+        skip();
+    c.security.app_armor = RT_APP_ARMOR_LOCALHOST;
+    c.security.app_armor_profile = "not-loaded";
+    assert_contains(result_of(&c), "failed: AppArmor profile not-loaded");
+}
+
+/* The fake kernel lists no profile, as if it had been removed since the start. */
+FACT(a_profile_that_is_gone_is_loaded_again_for_the_next_container)
+{
+    struct rt_container_config c = script_in(w.pod_id, "echo it runs");
+
+    begin_fake_app_armor("true");
+    assert_true(w.rt->health(w.rt).runtime_ready);
+    set_app_armor_parser("echo the second load >&2; exit 1");
+    assert_contains(result_of(&c), "the second load");
 }

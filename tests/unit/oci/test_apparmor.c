@@ -14,6 +14,7 @@ FACT(who_asks_for_none_gets_the_default_where_there_is_one)
         { { .app_armor = RT_APP_ARMOR_AS_USUAL }, APP_ARMOR_DEFAULT, NULL },
         { { .app_armor = RT_APP_ARMOR_AS_USUAL, .privileged = true }, NULL, NULL },
         { { .app_armor = RT_APP_ARMOR_RUNTIME_DEFAULT }, APP_ARMOR_DEFAULT, "" },
+        { { .app_armor = RT_APP_ARMOR_AS_USUAL, .seccomp = RT_SECCOMP_RUNTIME_DEFAULT }, APP_ARMOR_SECCOMP, NULL },
         { { .app_armor = RT_APP_ARMOR_UNCONFINED }, NULL, NULL },
         { { .app_armor = RT_APP_ARMOR_LOCALHOST, .app_armor_profile = "mine", .privileged = true }, "mine", "" },
         { { .app_armor = RT_APP_ARMOR_LOCALHOST, .app_armor_profile = "" }, "", "" },
