@@ -9,6 +9,7 @@
 #include "sandbox/usage.h"
 
 static struct rt_cgroups *cgroups;
+static const char *image; /* of the running container */
 
 static void put(const char *file, const char *text)
 {
@@ -36,11 +37,11 @@ static void put_groups(void)
 
 static void usage(void *user, struct arena *arena, struct server_usage *ret)
 {
-    static const struct rt_usage_container containers[] = {
+    const struct rt_usage_container containers[] = {
         { .id = "c1",
           .name = "main",
           .log_path = "/none/0.log",
-          .image = "busybox:1",
+          .image = image,
           .started_wall_ns = 2000000000,
           .pid = 1 << 30, /* nobody */
           .resources = { .cpu_quota_us = 25000, .cpu_period_us = 100000, .cpu_shares = 256 },
@@ -73,6 +74,7 @@ static void with_usage(struct server_opts *o)
 
 static void start(void)
 {
+    image = "busybox:1";
     put_groups();
     const struct rt_cgroups_config config = { .mounts_path = fact_path("mounts") };
     assert_int_equal(rt_cgroups_open(&config, &cgroups, NULL), 0);
@@ -135,6 +137,14 @@ FACT(dashboards_find_the_labels_that_they_choose_by)
         "\n# TYPE container_network_receive_bytes_total counter\n",
         "\nmachine_cpu_cores 4\n",
     };
+    assert_page("GET /metrics/cadvisor", lines, ARRAY_LEN(lines));
+}
+
+FACT(text_that_a_pod_chooses_cannot_break_the_page)
+{
+    static const char *const lines[] = { ",image=\"a\\\"b\\n\xef\xbf\xbd\"," };
+
+    image = "a\"b\n\xff";
     assert_page("GET /metrics/cadvisor", lines, ARRAY_LEN(lines));
 }
 
