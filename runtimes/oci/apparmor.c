@@ -52,8 +52,8 @@
 /* clang-format on */
 
 /* The default seccomp profile denies these socket families, but it cannot see the arguments of i386's socketcall(). */
-const char app_armor_text[] =
-    PROFILE(APP_ARMOR_DEFAULT, "") PROFILE(APP_ARMOR_SECCOMP, "  deny network alg,\n  deny network vsock,\n");
+const char app_armor_text[] = PROFILE(APP_ARMOR_DEFAULT, "")
+    PROFILE(APP_ARMOR_SECCOMP, "  deny network alg,\n  deny network vsock,\n");
 
 int app_armor_choose(const struct rt_security *security, bool loaded, const char **ret, struct err *err)
 {

@@ -11,7 +11,8 @@ enum { I386_SOCKETCALL = 102, SOCKETCALL_SOCKET = 1 };
 
 static const char *open_socket(uint32_t family, uint32_t type)
 {
-    uint32_t *args = mmap(NULL, 3 * sizeof(*args), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_32BIT, -1, 0);
+    uint32_t *args =
+        mmap(NULL, 3 * sizeof(*args), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_32BIT, -1, 0);
     int result = 0;
 
     if (args == MAP_FAILED)

@@ -73,7 +73,7 @@ FACT(rules_about_the_pod_itself)
     check(rules, ARRAY_LEN(rules), NULL, 0);
 }
 
-#define APP_ARMOR_ANNOTATION(value)                                                            \
+#define APP_ARMOR_ANNOTATION(value)                                                                \
     "'metadata':{'annotations':{'container.apparmor.security.beta.kubernetes.io/a':'" value "'}}," \
     "'spec':{'containers':[{'name':'a'}]}"
 

@@ -280,12 +280,12 @@ FACT(an_app_armor_annotation_wins_over_the_pod_but_not_over_the_container)
     struct translate_container_in in = { .settings = &settings };
     struct rt_security s;
 
-    in.pod = use(
-        "{'metadata':{'annotations':{'container.apparmor.security.beta.kubernetes.io/a':'localhost/of-annotation',"
-        "'container.apparmor.security.beta.kubernetes.io/b':'unconfined'}},"
-        "'spec':{'securityContext':{'appArmorProfile':{'type':'Localhost','localhostProfile':'of-pod'}},"
-        "'containers':[{'name':'a'},{'name':'b','securityContext':{'appArmorProfile':{'type':'Localhost',"
-        "'localhostProfile':'of-container'}}},{'name':'c'}]}}");
+    in.pod =
+        use("{'metadata':{'annotations':{'container.apparmor.security.beta.kubernetes.io/a':'localhost/of-annotation',"
+            "'container.apparmor.security.beta.kubernetes.io/b':'unconfined'}},"
+            "'spec':{'securityContext':{'appArmorProfile':{'type':'Localhost','localhostProfile':'of-pod'}},"
+            "'containers':[{'name':'a'},{'name':'b','securityContext':{'appArmorProfile':{'type':'Localhost',"
+            "'localhostProfile':'of-container'}}},{'name':'c'}]}}");
     for (size_t i = 0; i < ARRAY_LEN(expected); i++) {
         in.ref = containers_at(in.pod, i);
         assert_int_equal(translate_security(&in, arena, &s, NULL), 0);
