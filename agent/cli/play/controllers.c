@@ -160,7 +160,8 @@ static int bind_pod(struct play_pods *p, size_t i, struct err *err)
             pod.spec.overhead = class->overhead->pod_fixed;
     }
     for (size_t k = 0; k < pod.spec.containers.len; k++)
-        app_armor = app_armor || container_app_armor(&pod, &pod.spec.containers.items[k]).type;
+        app_armor = app_armor ||
+                    str_eq(container_app_armor(&pod, &pod.spec.containers.items[k]).type, "RuntimeDefault");
     if (app_armor && path_presence("/sys/module/apparmor", NULL) == PATH_ABSENT)
         strv_pushf(&p->notes, "%s: appArmorProfile: containers get no profile here, and run without",
                    pod.metadata.name);
