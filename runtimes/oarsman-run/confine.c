@@ -204,14 +204,17 @@ static int search_program(const struct oci_process *p, char **ret, struct err *e
 /* ---- the environment ---- */
 
 /* Reads the container's /etc/passwd as it is now: it may be a volume, or the entrypoint may have added the user. The
- * read is bounded by the file's size, so a link to a fifo, a device or a file of /proc yields nothing. */
+ * read is bounded by the file's size, so a link to a fifo, a device or a file of /proc yields nothing. Returns NULL
+ * if the container's RLIMIT_NOFILE is too low to open the file. */
 static char *find_home(int root_fd, int64_t uid)
 {
     AUTO(close) int fd = -1;
     struct stat st;
+    const int r = path_open_beneath(root_fd, "/etc/passwd", O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, &fd, NULL);
 
-    if (path_open_beneath(root_fd, "/etc/passwd", O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, &fd, NULL) < 0 ||
-        fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
+    if (r == -EMFILE)
+        return NULL;
+    if (r < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
         return user_home("", uid);
     const size_t size = (size_t)st.st_size < PASSWD_BYTES_MAX ? (size_t)st.st_size : PASSWD_BYTES_MAX;
     AUTO(free) char *text = xcalloc(size + 1, 1);
@@ -220,9 +223,9 @@ static char *find_home(int root_fd, int64_t uid)
 }
 
 /* An unset or empty HOME becomes the user's home directory, as with runc. */
-static char **final_environment(int root_fd, const struct oci_process *p)
+static int final_environment(int root_fd, const struct oci_process *p, char ***ret, struct err *err)
 {
-    char **env = xcalloc(p->env.len + 2, sizeof(*env));
+    char **env = *ret = xcalloc(p->env.len + 2, sizeof(*env));
     const bool has_home = !str_empty(env_value(p, "HOME="));
     size_t len = 0;
 
@@ -232,15 +235,18 @@ static char **final_environment(int root_fd, const struct oci_process *p)
     if (!has_home) {
         AUTO(free) char *home = find_home(root_fd, p->user.uid);
 
+        if (!home)
+            return err_errno(err, EMFILE, "look up HOME in /etc/passwd");
         env[len] = xasprintf("HOME=%s", home);
     }
-    return env;
+    return 0;
 }
 
 /* Everything here is looked up as the user, with the capabilities that execve will have. */
 static int resolve_as_user(int root_fd, const struct oci_process *p, struct run_program *ret, struct err *err)
 {
-    ret->env = final_environment(root_fd, p);
+    if (final_environment(root_fd, p, &ret->env, err) < 0)
+        return err->code;
     ret->args = xcalloc(p->args.len + 1, sizeof(*ret->args));
     for (size_t i = 0; i < p->args.len; i++)
         ret->args[i] = (char *)(uintptr_t)p->args.items[i];

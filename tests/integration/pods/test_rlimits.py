@@ -58,6 +58,12 @@ class Rlimits(PlayCase):
         self.wait_for(lambda: message in self.output(), "the event")
         self.assertEqual(self.records(), [])
 
+    def test_too_few_open_files_to_find_home_are_an_error(self):
+        annotations = {KEY: "- {type: nofile, soft: 5, hard: 5}"}
+        play = self.play(pod("p", container("", command=["env"]), annotations=annotations))
+        self.assertNotEqual(play.wait(TIMEOUT_S), 0)
+        self.assertIn("look up HOME in /etc/passwd: Too many open files", self.output())
+
     def test_a_bad_setting_is_refused(self):
         play = self.play(pod("p", container("true")), flags=("--rlimits=nofile=9:8",))
         self.assertNotEqual(play.wait(TIMEOUT_S), 0)
