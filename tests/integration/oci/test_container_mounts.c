@@ -267,10 +267,10 @@ FACT(a_sparse_file_in_a_volume_of_the_image_stays_sparse)
     struct rt_container_config c = script_in(
         w.pod_id, "cd /store; stat -c %s sparse; [ $(stat -c %b sparse) -lt 2048 ] && echo small; head -c 6 sparse; "
                   "dd if=sparse bs=1M skip=8 count=1 2>/dev/null | head -c 7");
-    AUTO(close) int fd = open(node_file("holes/store/sparse", "first\n", 0644), O_WRONLY | O_CLOEXEC);
+    const int fd = open(node_file("holes/store/sparse", "first\n", 0644), O_WRONLY | O_CLOEXEC);
 
     assert_int_equal(pwrite(fd, "middle\n", 7, 8 * MIB), 7);
-    assert_int_equal(ftruncate(fd, 16 * MIB), 0);
+    assert_int_equal(ftruncate(fd, 16 * MIB) | close(fd), 0);
     next_image("holes", &run);
     assert_string_equal(result_of(&c), "16777216\nsmall\nfirst\nmiddle\n");
 }
