@@ -124,6 +124,9 @@ int is_mount_point(const char *dir, struct err *err); /* 1, 0 or an error */
 bool is_root_of_mount(int fd);                        /* the same of an open folder */
 /* Also dir itself. but: mounts whose path contains this stay; NULL: none. The rest is as for volumes_unmount(). */
 int unmount_below(const char *dir, const char *but, bool external, struct err *err);
+/* Unmounts a pod's Secret, downward API and projected volumes. Returns true only if it has proved that nothing else is
+ * mounted in the pod's directory. Otherwise, and after any error, the caller must use unmount_below(). */
+bool unmount_content_volumes(const char *pods_dir, const char *uid);
 
 /* Contents, as data. Pure. mode: of files without a mode of their own. */
 struct payload_args {

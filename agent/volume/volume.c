@@ -370,6 +370,9 @@ int volumes_unmount(const char *root_dir, const char *uid, unsigned flags, struc
 
     if (str_empty(root_dir) || !path_is_name(uid))
         return err_set(err, -EINVAL, "teardown of volumes: \"%s\" is not a pod's uid", str_or(uid, ""));
+    AUTO(free) char *pods_dir = xasprintf("%s/pods", root_dir);
+    if (flags == 0 && unmount_content_volumes(pods_dir, uid))
+        return 0;
     return unmount_below(dir, flags & VOLUMES_KEEP_DRIVERS ? OF_DRIVERS : NULL, flags & VOLUMES_ALSO_EXTERNAL, err);
 }
 

@@ -19,6 +19,7 @@
 #include "k8s/persistent_volume.h"
 #include "k8s/secret.h"
 #include "k8s/token_request.h"
+#include "kind.h"
 #include "volume/volume.h"
 
 static const char pod_json[] =
@@ -307,6 +308,38 @@ FACT(teardown_removes_foreign_mounts_but_not_their_contents)
     take_down();
     assert_nothing_left("after the teardown");
     assert_true(path_exists(file));
+}
+
+static int do_unmount_content(void)
+{
+    AUTO(free) char *pods = xasprintf("%s/pods", dir);
+    return !unmount_content_volumes(pods, "u1");
+}
+static int do_find_other_mounts(void)
+{
+    return !do_unmount_content();
+}
+
+FACT(content_volumes_are_unmounted_without_the_table_unless_anything_else_is_mounted)
+{
+    AUTO(free) char *pods = xasprintf("%s/pods", dir), *secret = at("secret", "se");
+    AUTO(free) char *nested = at("secret", "se/nested"), *file = xasprintf("%s/pods/u1/file", dir);
+
+    assert_int_equal(path_mkdirs(secret, 0755, NULL), 0);
+    assert_int_equal(mount("tmpfs", secret, "tmpfs", 0, NULL), 0);
+    assert_int_equal(mkdir(nested, 0755), 0);
+    assert_int_equal(mount("tmpfs", nested, "tmpfs", 0, NULL), 0);
+    assert_false(killed_at(do_find_other_mounts, 0));
+    assert_int_equal(mounts_below(pods), 2);
+    assert_int_equal(umount(nested), 0);
+
+    assert_int_equal(file_write_atomic(AT_FDCWD, file, "x", 1, 0644, 0, NULL), 0);
+    assert_int_equal(mount(file, file, NULL, MS_BIND, NULL), 0);
+    assert_false(killed_at(do_find_other_mounts, 0));
+    assert_int_equal(umount(file), 0);
+
+    assert_false(killed_at(do_unmount_content, 0));
+    assert_int_equal(mounts_below(pods), 0);
 }
 
 FACT(a_name_with_a_space_is_found_in_the_list_of_mounts)
