@@ -51,6 +51,7 @@ static void on_pod(struct k8s_watch *w, struct k8s_object *before, struct k8s_ob
     const struct k8s_object_meta *meta = k8s_object_metadata(after ? after : before);
 
     (void)last;
+    daemon_memory_used(&d->memory); /* The object replaces another one, which leaves a hole in the heap. */
     if (is_mirror_object(before) || is_mirror_object(after))
         mirrors_seen(d->mirrors, meta->namespace, meta->name, is_mirror_object(after) ? after : NULL);
     AUTO(k8s_object_unref) struct k8s_object *pod = after && !is_mirror_object(after) ? static_pod_deny(after) : NULL;
