@@ -107,3 +107,18 @@ FACT(only_volumes_that_a_container_mounts_are_wanted)
     assert_true(pod_mounts_volume(scene.pod, "v"));
     assert_false(pod_mounts_volume(scene.pod, "w"));
 }
+
+FACT(a_volume_is_external_unless_only_the_agent_can_mount_there)
+{
+    scene_use("{'spec':{'volumes':[{'name':'host','hostPath':{'path':'/'}},{'name':'claim','persistentVolumeClaim':{}},"
+              "{'name':'csi','csi':{}},{'name':'map','configMap':{}},{'name':'follows','emptyDir':{}},"
+              "{'name':'shared','emptyDir':{}}],'initContainers':[{'name':'a','volumeMounts':["
+              "{'name':'follows','mountPath':'/f','mountPropagation':'HostToContainer'},"
+              "{'name':'shared','mountPath':'/s','mountPropagation':'Bidirectional'}]}],'containers':[{'name':'b'}]}}");
+    assert_true(pod_volume_is_external(scene.pod, "host"));
+    assert_true(pod_volume_is_external(scene.pod, "claim"));
+    assert_true(pod_volume_is_external(scene.pod, "csi"));
+    assert_true(pod_volume_is_external(scene.pod, "shared"));
+    assert_false(pod_volume_is_external(scene.pod, "map"));
+    assert_false(pod_volume_is_external(scene.pod, "follows"));
+}
