@@ -93,10 +93,11 @@ int bundle_cgroup_forget(const char *dir, struct err *err)
 /* Every node has this directory. Only the child sees the mount on it. */
 #define NEW_ROOT "/tmp"
 
+/* The child shares the caller's descriptor table, so its exit closes nothing. */
 static int create_empty_mount_ns_in_child(void *arg)
 {
     int *ret_fd = arg;
-    int fd = open("/proc/self/ns", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    AUTO(close) int fd = open("/proc/self/ns", O_PATH | O_DIRECTORY | O_CLOEXEC);
 
     if (fd < 0 || unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
         mount("tmpfs", NEW_ROOT, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "size=4k,mode=0711") < 0 ||
@@ -110,7 +111,8 @@ static int create_empty_mount_ns_in_child(void *arg)
 
 int bundle_empty_mount_ns_new(int *ret_fd, struct err *err)
 {
-    int fd = -1, result = 0;
+    AUTO(close) int fd = -1;
+    int result = 0;
     int r;
 
     effect("small mount namespace");
@@ -119,6 +121,6 @@ int bundle_empty_mount_ns_new(int *ret_fd, struct err *err)
         return r;
     if (result < 0)
         return err_errno(err, -result, "create an empty mount namespace");
-    *ret_fd = fd;
+    *ret_fd = TAKE(fd, -1);
     return 0;
 }
