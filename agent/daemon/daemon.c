@@ -479,6 +479,7 @@ int daemon_run(const struct config *config, struct err *err)
     }
     log_info(mod, "started", "version=%s node=%s", OARSMAN_VERSION, d.facts.name);
     loop_run(d.loop);
+    daemon_check_leaks();
     server_free(d.server); /* Open sessions get an error status. A SPDY client takes a bare disconnect for success. */
     /* Crash-only: the next start copes with an end at any moment. An orderly one during operations would only be a
      * second way, with errors of its own. */

@@ -56,6 +56,10 @@ struct daemon_memory {
 void daemon_memory_init(struct daemon_memory *m, struct loop *loop);
 void daemon_memory_used(
     struct daemon_memory *m); /* by pods: what is free again is returned when they have calmed down */
+/* Returns the size of all allocated blocks. Unlike the resident size, it excludes freed and quarantined memory. */
+size_t daemon_heap_bytes(void);
+/* In a build with AddressSanitizer, ends the process with a report if a block is unreachable. _exit() skips that. */
+void daemon_check_leaks(void);
 
 struct daemon {
     const struct config *config;

@@ -10,8 +10,15 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/sanitizer.h"
 #include "daemon_private.h"
 #include "k8s/interest.h"
+
+#if ADDRESS_SANITIZED
+#include <sanitizer/lsan_interface.h>
+/* gcc does not install the header that declares this function. */
+size_t __sanitizer_get_current_allocated_bytes(void); /* NOLINT */
+#endif
 
 enum { TRIM_AFTER_MS = 3000, HEAPS_MAX = 2, MMAP_FROM_BYTES = 128 * KIB };
 
@@ -79,4 +86,22 @@ void daemon_memory_used(struct daemon_memory *m)
 {
     loop_timer_start(&m->trim, TRIM_AFTER_MS);
     m->trim_again = true;
+}
+
+size_t daemon_heap_bytes(void)
+{
+#if ADDRESS_SANITIZED
+    return __sanitizer_get_current_allocated_bytes();
+#else
+    const struct mallinfo2 heap = mallinfo2();
+
+    return heap.uordblks + heap.hblkhd;
+#endif
+}
+
+void daemon_check_leaks(void)
+{
+#if ADDRESS_SANITIZED
+    __lsan_do_leak_check();
+#endif
 }

@@ -214,6 +214,8 @@ void daemon_put_metrics(void *user, struct buf *out)
           serving_s },
         { "oarsman_node_ready", "gauge", "Whether the node is Ready, as computed last.", node_ready(d->node) },
         { "oarsman_events_dropped_total", "counter", "Events that were not sent.", (double)events_dropped(d->events) },
+        { "oarsman_heap_allocated_bytes", "gauge", "Heap memory that the agent has allocated and not freed.",
+          (double)daemon_heap_bytes() },
         { "oarsman_wasm_cache_hits_total", "counter", "Modules that were found compiled.", (double)wasm.hits },
         { "oarsman_wasm_compilations_total", "counter", "Modules that were compiled.", (double)wasm.done },
         { "oarsman_wasm_compile_failures_total", "counter", "Modules that could not be compiled.",
