@@ -1,0 +1,137 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The faults. Those of the control plane affect all nodes; the others affect the node that is not long-lived."""
+
+import contextlib
+import errno
+import http.client
+import json
+import os
+import resource
+import time
+
+import certificates
+import resident
+from journal import Outage
+
+
+def agent_kill(node, generator):
+    node.stop_agent("kill")
+    if generator.random() < 0.4:  # The next agent is killed while it recovers.
+        node.start_agent()
+        node.testbed.journal.pause(generator.uniform(0, 1))
+        node.stop_agent("kill")
+    node.testbed.journal.pause(generator.uniform(0, 3))
+    node.start_agent()
+
+
+def agent_restart(node, generator):
+    node.stop_agent("term")
+    node.testbed.journal.pause(generator.uniform(0, 3))
+    node.start_agent()
+
+
+def reboot(node, generator):
+    node.power_off()
+    node.testbed.journal.pause(generator.uniform(0, 3))
+    node.start_agent()
+
+
+def keep_full(node, directory, generator):
+    """Takes all free space of one of the node's own tmpfs mounts for a while. The agent may have to start meanwhile."""
+    path = node.path(directory / "filler")
+    if os.stat(path.parent).st_dev == os.stat(path.parent.parent).st_dev:
+        raise OSError(f"{directory} is not a file system of its own")
+    end, restart = time.monotonic() + generator.uniform(3, 8), generator.random() < 0.3
+    try:
+        with open(path, "wb", buffering=0) as filler:
+            while time.monotonic() < end:
+                take_free_space(filler.fileno())
+                if restart:
+                    node.stop_agent("kill")
+                    take_free_space(filler.fileno())
+                    node.start_agent()
+                    restart = False
+                node.testbed.journal.pause(0.1)
+    finally:
+        path.unlink(missing_ok=True)
+
+
+def take_free_space(descriptor):
+    space = os.fstatvfs(descriptor)
+    try:
+        if space.f_bavail:
+            os.posix_fallocate(descriptor, os.fstat(descriptor).st_size, space.f_bavail * space.f_frsize)
+    except OSError as error:
+        if error.errno != errno.ENOSPC:  # The node has taken some of the space meanwhile.
+            raise
+
+
+def full_disk(node, generator):
+    keep_full(node, node.directory / "disk", generator)
+
+
+def full_run_directory(node, generator):
+    keep_full(node, node.run_directory, generator)
+
+
+def no_descriptors(node, generator):
+    """The agent keeps the descriptors that it has, but all numbers below the limit are in use."""
+    pid = node.agent_pid()
+    limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (12, limits[1]))
+    try:
+        node.testbed.journal.pause(generator.uniform(3, 8))
+    finally:
+        if node.agent_pid() == pid:
+            resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
+
+
+def compaction(testbed):
+    """Discards etcd's history, so that no watch can resume from an older revision."""
+    def post(path, body):
+        etcd.request("POST", path, json.dumps(body))
+        response = etcd.getresponse()
+        result = json.load(response)
+        if response.status != 200 and "has been compacted" not in result.get("message", ""):
+            raise OSError(f"etcd: {path}: {result}")
+        return result
+
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", 2379, timeout=60)) as etcd:
+        post("/v3/kv/compaction", {"revision": post("/v3/maintenance/status", {})["header"]["revision"]})
+
+
+def apiserver_restart(testbed):
+    testbed.api.ready.clear()
+    try:
+        testbed.cluster("kill", "apiserver")
+        compaction(testbed)
+        testbed.cluster("start", "apiserver")
+    finally:
+        testbed.api.ready.set()
+
+
+# A restart of the API server costs as much CPU time as dozens of pods, so it is rare.
+NODE_FAULTS = {agent_kill: 5, agent_restart: 2, reboot: 3, full_disk: 2, full_run_directory: 2, no_descriptors: 2}
+CLUSTER_FAULTS = {apiserver_restart: 1, compaction: 1}
+FUNCTIONS = {function.__name__: function for function in NODE_FAULTS | CLUSTER_FAULTS}
+WEIGHTS = {function.__name__: weight for function, weight in (NODE_FAULTS | CLUSTER_FAULTS).items()}
+
+
+def inject(name, nodes, generator):
+    """Returns when the affected nodes serve their resident pods again."""
+    function, testbed = FUNCTIONS[name], nodes[0].testbed
+    journal = testbed.journal
+    affected = [node for node in nodes if function in CLUSTER_FAULTS or not node.long_lived]
+    certificates.wait_for_margin(affected)
+    outage = Outage(name, [node.name for node in affected])
+    if function is not compaction:  # No client may notice a compaction.
+        journal.outages.append(outage)
+    journal.log(f"fault: {name}")
+    if function in CLUSTER_FAULTS:
+        function(testbed)
+    else:
+        function(*affected, generator)
+    for node in affected:
+        journal.poll(f"the recovery of {node.name} from {name}", lambda node=node: resident.responds(node), 1)
+    outage.end = time.monotonic()
+    journal.count(journal.completed, name)

@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Lists everything on a node that could leak, by names that stay the same from one pod or boot to the next."""
+
+import collections
+import contextlib
+import os
+import re
+
+from api import NETWORK_ERRORS
+from node import all_pids, read, stat_fields
+from testbed import run
+
+VARIABLE = re.compile(r"(?<=kube-api-access-)\w+|(?<=/ingest/)[^/]+|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+                      r"|[0-9a-f]{12,}|\d+")
+CONNECTIONS = ("TCP", "TCPv6", "UNIX-STREAM")  # libcurl has a socket pair for each pool of connections.
+OPAQUE = re.compile(r"/(images/layers/[^/]+|rootfs)$")
+CONTENT_VERSION = re.compile(r"\.\.\d")
+ROTATED_LOG = re.compile(r"\d+\.log\.\d")
+
+
+def normalized(name):
+    return VARIABLE.sub("#", name)
+
+
+def entries(directory):
+    try:
+        return os.listdir(directory)
+    except (FileNotFoundError, ProcessLookupError):
+        return []
+
+
+def files(top):
+    """Skips the contents of images, and rotated logs, whose number varies."""
+    for directory, directories, others in os.walk(top):
+        for version in [name for name in directories if CONTENT_VERSION.match(name)][:2]:
+            directories.remove(version)  # A volume keeps its current and its previous content.
+        names = [name for name in directories + others if not ROTATED_LOG.match(name)]
+        yield from (os.path.join(directory, name).removeprefix(f"{top}/") for name in names)
+        directories[:] = [name for name in directories if not OPAQUE.search(f"{directory}/{name}")]
+
+
+def descriptors(pid):
+    """Yields the target of each descriptor, or the protocol of a socket."""
+    for number in entries(f"/proc/{pid}/fd"):
+        path = f"/proc/{pid}/fd/{number}"
+        with contextlib.suppress(OSError):  # The descriptor was closed meanwhile.
+            target = os.readlink(path)
+            is_socket = target.startswith("socket:")
+            yield os.getxattr(path, "system.sockprotoname").decode().rstrip("\0") if is_socket else target
+
+
+def inotify_watches(pid):
+    for number in entries(f"/proc/{pid}/fdinfo"):
+        yield from re.findall(r"^inotify wd:.* (mask:\w+) ignored", read(f"/proc/{pid}/fdinfo/{number}"), re.MULTILINE)
+
+
+def zombies(parent):
+    return [command_name(pid) for pid in all_pids() if stat_fields(pid)[:2] == ["Z", str(parent)]]
+
+
+def command_name(pid):
+    return read(f"/proc/{pid}/comm").strip()
+
+
+def veths(node):
+    """A veth without a bridge counts for every node."""
+    lines = run("ip", "-oneline", "link", "show", "type", "veth").splitlines()
+    return ["veth" for line in lines if f" master {node.bridge} " in line or " master " not in line]
+
+
+def nft_rules(node):
+    """Returns the rules and set elements in the tables that are named after the node's bridge."""
+    tables = re.split(r"^(?=table )", run("nft", "--stateless", "list", "ruleset"), flags=re.MULTILINE)
+    own = "".join(table for table in tables if table.split()[2:3] == [node.bridge])
+    return [item.strip() for item in re.split(r"[\n,{}]", own) if item.strip()]
+
+
+def objects(node):
+    """Returns a Counter of names for each kind of object."""
+    pid = node.agent_pid()
+    targets = list(descriptors(pid))
+    found = {
+        "descriptors": [target for target in targets if target not in CONNECTIONS],
+        "connections": [target for target in targets if target in CONNECTIONS],
+        "threads": ["thread" for _ in entries(f"/proc/{pid}/task")],
+        "zombies": zombies(pid),
+        "inotify_watches": inotify_watches(pid),
+        "processes": map(command_name, node.pids()),
+        "mounts": node.mount_points(),
+        "cgroups": node.cgroups(),
+        "veths": veths(node),
+        "cni_addresses": [name for name in entries(node.path("/var/lib/cni/addresses/pods")) if name[0].isdigit()],
+        "nft_rules": nft_rules(node),
+        "run_files": files(node.path(node.run_directory)),
+        "state_files": files(node.path(node.directory / "state")),
+        "root_files": files(node.path(node.directory / "root")),
+        "log_files": [*files(node.path(node.directory / "logs")), *files(node.path("/var/log/containers"))],
+    }
+    return {kind: collections.Counter(map(normalized, names)) for kind, names in found.items()}
+
+
+def usage(node):
+    """Returns the agent's memory and CPU time, or None if it does not respond."""
+    try:
+        status, page = node.kubelet_api.request("GET", "/metrics")
+    except NETWORK_ERRORS:
+        return None
+    if status != 200:
+        return None
+    values = dict(re.findall(r"^(\w+) (\S+)$", page.decode(), re.MULTILINE))
+    return {"heap_bytes": int(float(values["oarsman_heap_allocated_bytes"])),
+            "resident_bytes": int(float(values["process_resident_memory_bytes"])),
+            "cpu_seconds": round(float(values["process_cpu_seconds_total"]), 1)}
