@@ -119,13 +119,21 @@ int delegation_take(const char *cgroup_root, char **ret_group, struct err *err)
     return ensure_unit(slice, ret_group, err);
 }
 
+/* systemd still reports the cgroup of a stopped unit while processes are in it, so only the state tells. */
 int delegation_renew(const char *group, struct err *err)
 {
+    static const char *const show[] = {
+        "systemctl", "show", "--property=ActiveState", "--value", DELEGATION_UNIT, NULL
+    };
     AUTO(strv_free) char **levels = strv_split(group, '/'); /* "", the slices, and the unit */
-    AUTO(free) char *found = NULL;
+    AUTO(buf_done) struct buf state = BUF_INIT(KIB);
     const size_t len = strv_len(levels);
 
-    return ensure_unit(len > 2 ? levels[len - 2] : "-.slice", &found, err);
+    if (ask_systemd(show, &state, err) < 0)
+        return err->code;
+    if (!str_eq(buf_str(&state), "inactive\n") && !str_eq(buf_str(&state), "failed\n"))
+        return 0;
+    return start_unit(len > 2 ? levels[len - 2] : "-.slice", err);
 }
 
 int delegation_give_back(struct err *err)

@@ -13,7 +13,7 @@ struct err;
 
 /* The unit's group, such as "/oarsman-pods.service"; caller owns. Blocks: start only. */
 int delegation_take(const char *cgroup_root, char **ret_group, struct err *err);
-/* The same without starting the unit. *ret_group is "" if the unit is not active. */
+/* The same without starting the unit. *ret_group is "" if the unit has no cgroup. */
 int delegation_find(char **ret_group, struct err *err);
 /* Starts the unit again if it was stopped while pods kept running in its cgroup. */
 int delegation_renew(const char *group, struct err *err);
