@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "decide/containers.h"
 #include "k8s/object.h"
 #include "k8s/persistent_volume.h"
@@ -354,8 +355,11 @@ static void find_claim_of_source(const struct mount_entry *m, void *user)
 
     if (s->found || !claim || strchr(claim + strlen(CLAIMS_DIR), '/') || !str_eq(m->device, s->device))
         return;
-    s->found = cached_stat(AT_FDCWD, m->point, 0, &st) == 0 && st.st_ino == s->source.stx_ino &&
-               st.st_dev == makedev(s->source.stx_dev_major, s->source.stx_dev_minor);
+    if (cached_stat(AT_FDCWD, m->point, 0, &st) < 0)
+        s->found = errno_is_transient(-errno);
+    else
+        s->found = st.st_ino == s->source.stx_ino &&
+                   st.st_dev == makedev(s->source.stx_dev_major, s->source.stx_dev_minor);
 }
 
 /* After an error the result is true, because the path may be in use. */
