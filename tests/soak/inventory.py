@@ -44,7 +44,7 @@ def descriptors(pid):
     for number in entries(f"/proc/{pid}/fd"):
         path = f"/proc/{pid}/fd/{number}"
         with contextlib.suppress(OSError):  # The descriptor was closed meanwhile.
-            target = os.readlink(path)
+            target = os.readlink(path).removesuffix(" (deleted)")  # Another process may have replaced the file.
             is_socket = target.startswith("socket:")
             yield os.getxattr(path, "system.sockprotoname").decode().rstrip("\0") if is_socket else target
 
