@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/disk_use.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/loop.h"
@@ -132,11 +133,11 @@ void measure_pod_cgroups(struct measurer *m, measure_done_fn done, void *user)
     measurement_start(m, job, WORKER_RUNTIME, measurement_read_cgroups);
 }
 
+/* err keeps the first error. */
 static void measure_path(struct path_usage *usage, struct err *err)
 {
-    (void)err;
     if (usage->path)
-        usage->bytes = path_disk_use(usage->path, &usage->inodes);
+        (void)path_measure(usage->path, &usage->bytes, &usage->inodes, err->code ? NULL : err);
 }
 
 static int measurement_read_files(void *request, struct err *err)

@@ -5,6 +5,8 @@
  * A pod can mount a file system that hangs into its emptyDir. Even stat() on that mount point would block, so
  * directories are opened with RESOLVE_NO_XDEV. Their paths are relative to the top, so the depth costs no descriptors.
  */
+#include "base/disk_use.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -44,6 +46,7 @@ int cached_stat(int dirfd, const char *path, int flags, struct stat *ret)
 struct disk_walk {
     int top_fd;
     int64_t bytes, files;
+    int error;                   /* is the first errno that left a file uncounted */
     char path[LIMIT_PATH_BYTES]; /* of the current directory. Directories with longer paths are left out. */
 };
 
@@ -53,6 +56,13 @@ static int open_on_same_mount(int dirfd, const char *path)
                                   .resolve = RESOLVE_NO_XDEV | RESOLVE_NO_SYMLINKS };
 
     return (int)syscall(SYS_openat2, dirfd, path, &how, sizeof(how));
+}
+
+/* A file that was removed or replaced during the walk is no error, and neither is a mount point. */
+static void walk_failed(struct disk_walk *w, int error)
+{
+    if (!w->error && error != ENOENT && error != ENOTDIR && error != ELOOP && error != EXDEV)
+        w->error = error;
 }
 
 static void count_inode(struct disk_walk *w, const struct stat *st)
@@ -69,22 +79,26 @@ static void count_directory(struct disk_walk *w, struct buf *names)
     struct stat st;
 
     if (!dir) {
+        walk_failed(w, errno);
         if (fd >= 0)
             (void)close(fd);
         return;
     }
     if (fstat(fd, &st) == 0)
         count_inode(w, &st);
-    for (const struct dirent *entry; (entry = readdir(dir));) {
+    for (const struct dirent *entry; errno = 0, (entry = readdir(dir));) {
         const char *name = entry->d_name;
 
-        if (!path_is_name(name) || (entry->d_type != DT_DIR && cached_stat(fd, name, AT_SYMLINK_NOFOLLOW, &st) < 0))
+        if (!path_is_name(name))
             continue;
-        if (entry->d_type == DT_DIR || S_ISDIR(st.st_mode))
+        if (entry->d_type != DT_DIR && cached_stat(fd, name, AT_SYMLINK_NOFOLLOW, &st) < 0)
+            walk_failed(w, errno);
+        else if (entry->d_type == DT_DIR || S_ISDIR(st.st_mode))
             buf_add(names, name, strlen(name) + 1);
         else
             count_inode(w, &st);
     }
+    walk_failed(w, errno);
 }
 
 static void count_tree(struct disk_walk *w, size_t path_len)
@@ -94,8 +108,10 @@ static void count_tree(struct disk_walk *w, size_t path_len)
     count_directory(w, &names);
     for (size_t at = 0, len; at < names.len; at += len + 1) {
         len = strlen(names.data + at);
-        if (path_len + 1 + len >= sizeof(w->path))
+        if (path_len + 1 + len >= sizeof(w->path)) {
+            walk_failed(w, ENAMETOOLONG);
             continue;
+        }
         w->path[path_len] = '/';
         memcpy(w->path + path_len + 1, names.data + at, len + 1);
         count_tree(w, path_len + 1 + len);
@@ -110,20 +126,30 @@ static bool read_project_quota(struct disk_walk *w)
     return path_counted(self, &w->bytes, &w->files);
 }
 
-int64_t path_disk_use(const char *path, int64_t *ret_files)
+int path_measure(const char *path, int64_t *ret_bytes, int64_t *ret_files, struct err *err)
 {
     const char *slash = strrchr(path, '/'), *name = slash ? str_or(slash + 1, ".") : path;
     AUTO(free) char *parent = slash ? xstrndup(path, (size_t)(slash + 1 - path)) : xstrdup(".");
     AUTO(close) int parent_fd = open(parent, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    AUTO(close) int top_fd = open_on_same_mount(parent_fd, name);
+    AUTO(close) int top_fd = parent_fd < 0 ? -1 : open_on_same_mount(parent_fd, name);
     struct disk_walk w = { .top_fd = top_fd, .path = "." };
     struct stat st;
 
     if (top_fd < 0 && errno == ENOTDIR && cached_stat(parent_fd, name, AT_SYMLINK_NOFOLLOW, &st) == 0)
         count_inode(&w, &st);
-    else if (top_fd >= 0 && !read_project_quota(&w))
+    else if (top_fd < 0)
+        walk_failed(&w, errno);
+    else if (!read_project_quota(&w))
         count_tree(&w, 1);
-    if (ret_files)
-        *ret_files = w.files;
-    return w.bytes;
+    *ret_bytes = w.bytes;
+    *ret_files = w.files;
+    return w.error ? err_errno(err, w.error, "measure %s", path) : 0;
+}
+
+int64_t path_disk_use(const char *path, int64_t *ret_files)
+{
+    int64_t bytes, files;
+
+    (void)path_measure(path, &bytes, ret_files ? ret_files : &files, NULL);
+    return bytes;
 }
