@@ -78,6 +78,17 @@ size_t cgroup_limits_v2(const struct rt_resources *l, enum rt_cgroup_weights wei
     return len;
 }
 
+/* Each write of a version 1 quota or period makes the kernel check every cgroup, even if the value is the same. */
+static bool bandwidth_is_already_set(const struct cgroup_hierarchy *h, const char *group,
+                                     const struct cgroup_setting *s)
+{
+    AUTO(buf_done) struct buf now = BUF_INIT(64);
+    if (!str_has_prefix(s->file, "cpu.cfs_") || h->access->read(h, group, s->file, &now) < 0)
+        return false;
+    const size_t len = strcspn(buf_str(&now), "\n");
+    return len == strlen(s->value) && strncmp(buf_str(&now), s->value, len) == 0;
+}
+
 static int write_setting(const struct rt_cgroups *c, const char *path, const struct cgroup_setting *s, struct err *err)
 {
     const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, s->controller);
@@ -87,6 +98,8 @@ static int write_setting(const struct rt_cgroups *c, const char *path, const str
     if (!h)
         return 0; /* the kernel has no such controller, and so no such limit */
     AUTO(free) char *group = rt_cgroup_name(c, path);
+    if (bandwidth_is_already_set(h, group, s))
+        return 0;
     effect("cgroup limit");
     int r = h->access->write(h, group, s->file, s->value);
     return r < 0 ? err_errno(err, -r, "set %s of cgroup %s to %s", s->file, path, s->value) : 0;
