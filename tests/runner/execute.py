@@ -142,8 +142,7 @@ class Executor:
 
     def _start(self, test: Test) -> Process:
         environment = {name: value for name, value in os.environ.items() if name not in OUTER_VARIABLES}
-        if not test.own_control_plane:
-            environment["CLUSTER_POOL"] = str(self.pool)
+        environment["CLUSTER_POOL"] = str(self.pool)
         return Process(test, self.log_of(test), environment, self.monitor is not None)
 
     def _attribute_crashes(self, running: Sequence[Process]) -> None:

@@ -64,7 +64,6 @@ class Rule:
     needs: list[str] = dataclasses.field(default_factory=list)
     flaky: str = ""
     crashes: list[str] = dataclasses.field(default_factory=list)
-    own_control_plane: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -75,7 +74,6 @@ class Test:
     needs: list[str]
     flaky: str
     crashes: list[str]
-    own_control_plane: bool
     command: list[str]
     directory: str
     environment: dict[str, str]
@@ -143,7 +141,6 @@ class Plan:
             needs=[*kind.needs, *(need for rule in rules for need in rule.needs)],
             flaky=flaky,
             crashes=[crash for rule in rules for crash in rule.crashes],
-            own_control_plane=any(rule.own_control_plane for rule in rules),
             command=entry.get("command", []),
             directory=properties["WORKING_DIRECTORY"],
             environment=dict(each.split("=", 1) for each in properties.get("ENVIRONMENT", [])),
