@@ -129,6 +129,10 @@ class Run:
         return result
 
 
+def by_kind(tests: Sequence[Test]) -> list[list[Test]]:
+    return [list(group) for _, group in itertools.groupby(tests, key=lambda test: test.kind.name)]
+
+
 def build_and_run(plan: Plan, pending: Sequence[Test], run: Run, arguments: argparse.Namespace) -> None:
     root, executor = arguments.root, run.executor
     steps = plan.steps_for(pending)
@@ -137,20 +141,25 @@ def build_and_run(plan: Plan, pending: Sequence[Test], run: Run, arguments: argp
         and subprocess.run([root / "runtimes/wasm/engine/build", "check"], check=False).returncode
     ):
         steps = [step for step in steps if not step.wasm]  # The Wasm tests will skip themselves, and say why.
-    broken = Builder(root, arguments.build, lambda: executor.interrupted).run(steps)
-    if executor.interrupted:
-        return
-    names, runnable = {test.name for test in pending}, []
-    for test in registered_tests(plan, root / arguments.build):
-        if test.name not in names:
-            continue
-        if missing := sorted(broken.intersection(test.needs)):
-            run.results.setdefault(test.name, Result(NOT_RUN, f"the build of {', '.join(missing)} failed"))
-        else:
-            runnable.append(test)
-    for _, tests in itertools.groupby(runnable, key=lambda test: test.kind.name):
-        if not executor.interrupted:
-            run.run_kind(list(tests))
+    builder = Builder(root, arguments.build, lambda: executor.interrupted)
+    builder.announce(steps)
+    # Building everything at once is fastest. A resumable run builds for one kind at a time, so that its first results
+    # do not wait for the longest builds.
+    for stage in by_kind(pending) if run.journal else [list(pending)]:
+        builder.run([step for step in plan.steps_for(stage) if step in steps])
+        if executor.interrupted:
+            return
+        names, runnable = {test.name for test in stage}, []
+        for test in registered_tests(plan, root / arguments.build):
+            if test.name not in names:
+                continue
+            if missing := sorted(builder.failed.intersection(test.needs)):
+                run.results.setdefault(test.name, Result(NOT_RUN, f"the build of {', '.join(missing)} failed"))
+            else:
+                runnable.append(test)
+        for tests in by_kind(runnable):
+            if not executor.interrupted:
+                run.run_kind(tests)
 
 
 def main() -> int:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds what the selected tests need before the first one runs, because a test may have no network."""
+"""Builds what the selected tests need before they run, because a test may have no network."""
 
 from __future__ import annotations
 
@@ -27,6 +27,8 @@ def cache_directory() -> pathlib.Path:
 class Builder:
     def __init__(self, root: pathlib.Path, build: str, interrupted: Callable[[], bool]) -> None:
         self.root, self.build, self.interrupted = root, build, interrupted
+        self.attempted: set[str] = set()
+        self.failed: set[str] = set()
 
     def _expand(self, text: str) -> str:
         return text.format(build=self.root / self.build, cache=cache_directory())
@@ -35,20 +37,24 @@ class Builder:
         pattern = self._expand(step.built).lstrip("/")
         return bool(pattern) and not any(pathlib.Path("/").glob(pattern))
 
-    def run(self, steps: Sequence[Step]) -> set[str]:
-        """Returns the names of the steps that failed.
-
-        The steps of a lane run in order. Lanes run side by side, so that one compiles while another downloads.
-        """
+    def announce(self, steps: Sequence[Step]) -> None:
         if new := [step for step in steps if self._is_new(step)]:
             say(
                 f"building for the first time, in about {sum(step.minutes for step in new)} minutes "
                 "on two cores (less with a warm compiler cache):"
             )
             print("".join(f"  {step.minutes:>3} min  {step.title}\n" for step in new), end="", flush=True)
+
+    def run(self, steps: Sequence[Step]) -> None:
+        """Runs the steps that no earlier call has attempted.
+
+        The steps of a lane run in order. Lanes run side by side, so that one compiles while another downloads.
+        """
+        steps = [step for step in steps if step.name not in self.attempted]
+        self.attempted.update(step.name for step in steps)
         lanes = [[step for step in steps if step.lane == lane] for lane in dict.fromkeys(step.lane for step in steps)]
         with concurrent.futures.ThreadPoolExecutor() as threads:
-            return {name for failed in threads.map(self._run_lane, lanes) for name in failed}
+            self.failed.update(name for failed in threads.map(self._run_lane, lanes) for name in failed)
 
     def _run_lane(self, steps: Sequence[Step]) -> list[str]:
         failed = []

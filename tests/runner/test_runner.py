@@ -176,6 +176,12 @@ class Runner(unittest.TestCase):
             1, "long", "7 min  the tool", "did not run: unbuilt (the build of broken failed)", "1 passed, 1 failed"
         )
 
+    def test_a_release_run_builds_for_one_kind_at_a_time(self):
+        (self.root / "tool-built").unlink()
+        self.register("small", "unit", "test ! -e ../tool-built")
+        self.register("large", "long", "test -e ../tool-built")
+        self.expect(0, "quick release", "7 min  the tool", "2 passed")
+
     def test_no_test_or_word_is_ignored(self):
         self.register("small", "unit", "true")
         self.expect(1, "smal", '"smal" is no tier')
