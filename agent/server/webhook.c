@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/list.h"
 #include "base/loop.h"
@@ -12,6 +13,11 @@
 #include "k8s/rest.h"
 #include "k8s/subject_access_review.h"
 #include "k8s/token_review.h"
+
+/* A failed review is sent again after 250, 500 and 1,000 ms, unless its client has already waited for RETRY_WITHIN_MS. */
+#define RETRIES         3
+#define RETRY_FIRST_MS  250
+#define RETRY_WITHIN_MS 5000
 
 struct webhook {
     struct k8s_client *client;
@@ -22,7 +28,13 @@ struct webhook {
 
 struct question {
     struct list node;
+    struct k8s_client *client;
+    struct k8s_request request; /* It borrows body. */
+    struct buf body;
     struct k8s_call call;
+    struct loop_timer retry;
+    unsigned retries;
+    int64_t started_boot_ms;
     struct loop_defer soon; /* an answer that needs no asking, still not from within the question */
     struct err err;
     void (*on_token)(void *arg, const struct server_identity *identity, const struct err *err);
@@ -33,7 +45,9 @@ struct question {
 static void question_free(struct question *q)
 {
     k8s_call_cancel(&q->call);
+    loop_timer_stop(&q->retry);
     loop_defer_stop(&q->soon);
+    buf_done(&q->body);
     list_remove(&q->node);
     free(q);
 }
@@ -53,13 +67,35 @@ static void webhook_on_soon(struct loop_defer *d)
     webhook_fail(q, &q->err);
 }
 
+static void review_send(struct question *q)
+{
+    if (k8s_call_start(&q->call, q->client, &q->request, &q->err) < 0)
+        loop_defer_start(&q->soon);
+}
+
+static void review_on_retry(struct loop_timer *t)
+{
+    review_send(container_of(t, struct question, retry));
+}
+
+/* Without a retry, one reset connection would reject a valid client. */
+static void review_retry_or_fail(struct question *q, const struct k8s_result *result)
+{
+    bool transient = result->outcome == K8S_UNREACHABLE || result->outcome == K8S_SERVER_ERROR;
+
+    if (transient && q->retries < RETRIES && clock_boot_ms() - q->started_boot_ms < RETRY_WITHIN_MS)
+        loop_timer_start(&q->retry, RETRY_FIRST_MS << q->retries++);
+    else
+        webhook_fail(q, &result->err);
+}
+
 static void on_token_review(struct k8s_call *c, const struct k8s_result *result)
 {
     struct question *q = container_of(c, struct question, call);
     const struct k8s_token_review *review = K8S_OBJECT_AS(result->object, k8s_token_review);
 
     if (!review) {
-        webhook_fail(q, &result->err);
+        review_retry_or_fail(q, result);
         return;
     }
     const struct k8s_user_info *user = &review->status.user;
@@ -79,7 +115,7 @@ static void on_access_review(struct k8s_call *c, const struct k8s_result *result
     const struct k8s_subject_access_review *review = K8S_OBJECT_AS(result->object, k8s_subject_access_review);
 
     if (!review) {
-        webhook_fail(q, &result->err);
+        review_retry_or_fail(q, result);
         return;
     }
     q->on_access(q->arg, review->status.allowed && !review->status.denied, NULL);
@@ -91,19 +127,23 @@ static struct question *question_new(struct webhook *w, k8s_done_fn done, void *
     struct question *q = NEW(struct question);
 
     q->arg = arg;
+    q->client = w->client;
+    q->started_boot_ms = clock_boot_ms();
+    buf_init(&q->body, SIZE_MAX);
     k8s_call_init(&q->call, done);
+    loop_timer_init(&q->retry, k8s_client_loop(w->client), "webhook", review_on_retry);
     loop_defer_init(&q->soon, k8s_client_loop(w->client), "webhook", webhook_on_soon);
     list_push_back(&w->questions, &q->node);
     return q;
 }
 
-static void webhook_ask(struct webhook *w, struct question *q, enum k8s_purpose purpose, enum k8s_kind_id kind,
-                        const void *object)
+static void webhook_ask(struct question *q, enum k8s_purpose purpose, enum k8s_kind_id kind, const void *object)
 {
-    const struct k8s_request request = { .purpose = purpose, .verb = K8S_CREATE, .kind = kind, .object = object };
-
-    if (k8s_call_start(&q->call, w->client, &request, &q->err) < 0)
-        loop_defer_start(&q->soon);
+    (void)json_encode(k8s_kinds[kind].type, object, &q->body); /* k8s_call_start() checks the size. */
+    q->request = (struct k8s_request){
+        .purpose = purpose, .verb = K8S_CREATE, .kind = kind, .body = q->body.data, .body_len = q->body.len
+    };
+    review_send(q);
 }
 
 static void review_token(void *user, const char *token,
@@ -118,7 +158,7 @@ static void review_token(void *user, const char *token,
 
     q->on_token = done;
     if (w->tokens)
-        webhook_ask(w, q, K8S_FOR_TOKEN_REVIEWS, K8S_KIND_TOKEN_REVIEW, &review);
+        webhook_ask(q, K8S_FOR_TOKEN_REVIEWS, K8S_KIND_TOKEN_REVIEW, &review);
     else
         loop_defer_start(&q->soon);
 }
@@ -142,7 +182,7 @@ static void review_access(void *user, const struct server_identity *identity, co
     };
 
     q->on_access = done;
-    webhook_ask(w, q, K8S_FOR_ACCESS_REVIEWS, K8S_KIND_SUBJECT_ACCESS_REVIEW, &review);
+    webhook_ask(q, K8S_FOR_ACCESS_REVIEWS, K8S_KIND_SUBJECT_ACCESS_REVIEW, &review);
 }
 
 static void cancel_review(void *user, void *arg)

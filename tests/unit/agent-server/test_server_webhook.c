@@ -21,6 +21,7 @@ static struct {
     const char *answer;
     int status;
     atomic_uint asked;
+    atomic_uint drop; /* This many connections are closed without a response. */
     atomic_bool hold; /* accepts requests without an answer */
 } api;
 
@@ -50,6 +51,11 @@ static void *serve(void *arg)
             return NULL;
         read_request(fd);
         api.asked++;
+        if (api.drop) {
+            api.drop--;
+            close(fd);
+            continue;
+        }
         while (api.hold)
             usleep(1000);
         AUTO(free)
@@ -92,7 +98,7 @@ static void start(void)
     api.port = ntohs(at.sin_port);
     api.status = 201;
     api.answer = "{}";
-    api.asked = 0;
+    api.asked = api.drop = 0;
     api.hold = false;
     open_webhook(true);
     assert_int_equal(pthread_create(&api.thread, NULL, serve, NULL), 0);
@@ -229,6 +235,18 @@ FACT(failed_reviews_are_errors)
         ask_access();
         assert_true(got.failed && !got.allowed);
     }
+}
+
+FACT(a_review_is_retried_after_a_closed_connection)
+{
+    api.answer =
+        "{\"kind\":\"TokenReview\",\"apiVersion\":\"authentication.k8s.io/v1\",\"status\":{\"authenticated\":true,"
+        "\"user\":{\"username\":\"ada\",\"uid\":\"7\"}}}";
+    api.drop = 2;
+    ask_token("sesame");
+    assert_true(got.known && !got.failed);
+    assert_int_equal(api.asked, 3);
+    assert_asked("\"token\":\"sesame\"");
 }
 
 FACT(access_is_asked_for_with_all_that_is_known)
