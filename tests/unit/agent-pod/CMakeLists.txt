@@ -8,5 +8,7 @@ foreach(stem addresses admission backoff containers health note plan qos_groups 
   oarsman_unit_test(test_pod_${stem} LINK agent_pod_fixture)
 endforeach()
 oarsman_unit_test(test_record_codec LINK agent_pod_fixture agent_record_codec)
+pkg_check_modules(YAJL REQUIRED IMPORTED_TARGET yajl)
+oarsman_unit_test(test_released_records LINK agent_record_codec base_io PkgConfig::YAJL)
 oarsman_unit_test(test_pod_translate LINK agent_pod_fixture agent_translate INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/../../../agent/pod/execute)
 oarsman_unit_test(test_rlimit_policy LINK agent_translate base_json)
