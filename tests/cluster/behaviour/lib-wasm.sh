@@ -47,6 +47,7 @@ refused() { # refused POD PART-OF-MESSAGE : its container is not made, and an ev
 
 ip_of() { field pod "$1" '{.status.podIP}'; }
 runs() { eventually 120 is pod "$1" '{.status.phase}' Running; }
+runs_to_end() { eventually 180 is_over "$1"; } # Compiling a component with an interpreter takes minutes on a busy machine.
 
 guest_of() { # guest_of POD : the process of the guest
 	local uid pid
