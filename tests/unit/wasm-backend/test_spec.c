@@ -91,10 +91,10 @@ FACT(an_artifact)
 FACT(an_image_with_volumes_and_a_user)
 {
     static const struct rt_mount mounts[] = {
-        { "/data/inner", "/host/inner", true, false, false, RT_PROPAGATION_PRIVATE, false, false, 0 },
-        { "/data", "/host/data", false, false, false, RT_PROPAGATION_HOST_TO_CONTAINER, false, false, 0 },
-        { "/shared", "/host/shared", true, true, false, RT_PROPAGATION_BIDIRECTIONAL, false, false, 0 },
-        { "/etc/hostname", "/host/name", true, false, false, RT_PROPAGATION_PRIVATE, false, false, 0 },
+        { "/data/inner", "/host/inner", true, false, false, RT_PROPAGATION_PRIVATE, false, false, false, 0 },
+        { "/data", "/host/data", false, false, false, RT_PROPAGATION_HOST_TO_CONTAINER, false, false, false, 0 },
+        { "/shared", "/host/shared", true, true, false, RT_PROPAGATION_BIDIRECTIONAL, false, false, false, 0 },
+        { "/etc/hostname", "/host/name", true, false, false, RT_PROPAGATION_PRIVATE, false, false, false, 0 },
     };
     AUTO(arena_unref) struct arena *arena = arena_new(1 * MIB);
     struct fixture f;
