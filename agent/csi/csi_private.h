@@ -128,6 +128,7 @@ struct csi_found_list { /* strings lie in the arena */
     struct arena *arena;
     struct csi_found *items;
     size_t len, cap;
+    bool has_damaged; /* A volume is missing from the list, because its vol_data.json is damaged. */
 };
 void csi_found_done(struct csi_found_list *l);
 /* The caller releases *ret also after an error. uid NULL: of all pods. */

@@ -186,6 +186,7 @@ static int add_found(const struct search *s, const char *name, const char *data_
 
     if (errno_is_transient(r))
         return err_errno(s->err, -r, "read %s/" DATA_FILE, data_dir);
+    list->has_damaged |= r == STATE_FILE_DAMAGED;
     if (r != 0 || !found.data.driver || !found.data.volume_handle)
         return 0;
     list->items = xgrow(list->items, &list->cap, list->len + 1, sizeof(*list->items));

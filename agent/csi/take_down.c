@@ -20,7 +20,7 @@
 
 static const char mod[] = "csi";
 
-enum { READ_RETRY_MS = 1000 };
+enum { READ_RETRY_MS = 1000, DAMAGE_RETRY_MS = 5000 };
 
 /* ---- what is written down, on a worker ---- */
 
@@ -230,11 +230,13 @@ static void csi_on_tidied(void *user, const struct err *err)
     struct csi *c = user;
     struct tidying *t = TAKE_PTR(c->tidying);
     struct csi_device *d;
+    /* A damaged file may stand for any staged volume, until its pod's setup rewrites it or its teardown removes it. */
+    const bool incomplete = err || t->found.has_damaged;
 
-    if (err)
-        loop_timer_start(&c->tidy_retry, READ_RETRY_MS);
+    if (incomplete)
+        loop_timer_start(&c->tidy_retry, err ? READ_RETRY_MS : DAMAGE_RETRY_MS);
     list_each(d, &c->devices, struct csi_device, node) {
-        bool needed = err || d->busy || d->holds;
+        bool needed = incomplete || d->busy || d->holds;
         for (size_t i = 0; i < t->found.len; i++)
             needed = needed || (str_eq(t->found.items[i].data.driver, d->driver) &&
                                 str_eq(t->found.items[i].data.volume_handle, d->handle));
