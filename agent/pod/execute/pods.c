@@ -398,8 +398,8 @@ struct load {
     int r;
 };
 
-/* One of a newer agent ends the start. One that is damaged (the machine lost its power while it was written) is as good
- * as none: then everything that may have been made for the pod is looked for. */
+/* A record of a newer format ends the start. A damaged record is set aside, and the pod is then treated as if each of
+ * its resources may exist. */
 static int pods_read_record(struct pod_store *store, const char *uid, const char *text, struct pod_record **ret,
                             struct err *err)
 {

@@ -6,7 +6,7 @@
  * A save is a rename on a worker: what it reported is not lost when the agent dies. fsync comes later, for all
  * folders that were written in the meantime together, so that no start waits for a disk: a power cut may cost the last
  * seconds of a record. Only a container that must not run twice waits for the disk. That save also writes a synced copy
- * of the record to DIR/UID/synced.json, which replaces a record.json that a power cut has left empty.
+ * of the record to DIR/UID/synced.json, which replaces a record.json that a power cut has left empty or torn.
  *
  * The operations on one pod's directory run in order, one at a time. Each pod has its own queue, so the cost of an
  * operation does not depend on how many others are waiting.
@@ -331,14 +331,20 @@ static int store_copy_text(void *user, const char *text, size_t len, struct err 
     return 0;
 }
 
-/* NULL in ret_text: the file is not there. */
-static int store_read_text(const char *folder, const char *name, struct buf *text, const char **ret_text,
-                           struct err *err)
+static int store_copy_json(void *user, const char *text, size_t len, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
+    struct json_raw checked;
+    const int r = json_decode(&json_raw_type, text, len, NULL, arena, &checked, err);
+    return r < 0 ? r : store_copy_text(user, text, len, err);
+}
+
+/* NULL in ret_text: the file is not there, or has been set aside. */
+static int store_read_text(const char *folder, const char *name, state_file_parse_fn copy, struct buf *text,
+                           const char **ret_text, struct err *err)
 {
     AUTO(free) char *path = xasprintf("%s/%s", folder, name);
-    const struct state_file file = {
-        .path = path, .max_bytes = text->max_bytes, .parse = store_copy_text, .user = text
-    };
+    const struct state_file file = { .path = path, .max_bytes = text->max_bytes, .parse = copy, .user = text };
     int r = state_file_load(&file, err);
     *ret_text = r == 0 ? buf_str(text) : NULL;
     return r < 0 ? r : 0;
@@ -372,17 +378,20 @@ static int load_folder(int dirfd, const char *name, void *user)
     AUTO(buf_done) struct buf object = BUF_INIT(LIMIT_K8S_OBJECT_BYTES);
     AUTO(buf_done) struct buf record = BUF_INIT(LIMIT_POD_RECORD_BYTES);
     AUTO(free) char *folder = xasprintf("%s/%s", l->store->dir, name);
-    AUTO(buf_done) struct buf synced = BUF_INIT(LIMIT_POD_RECORD_BYTES);
-    const char *object_text, *record_text, *synced_text = NULL;
+    AUTO(free) char *synced = xasprintf("%s/%s", folder, synced_name);
+    /* The caller finds damage when it decodes the record. That is too late to fall back to the synced copy. */
+    const bool has_copy = path_presence(synced, NULL) != PATH_ABSENT;
+    const char *object_text, *record_text;
     (void)dirfd;
-    int r = store_read_text(folder, object_name, &object, &object_text, l->err);
+    int r = store_read_text(folder, object_name, store_copy_text, &object, &object_text, l->err);
     if (r == 0)
-        r = store_read_text(folder, record_name, &record, &record_text, l->err);
-    if (r == 0 && str_empty(record_text))
-        r = store_read_text(folder, synced_name, &synced, &synced_text, l->err);
+        r = store_read_text(folder, record_name, has_copy ? store_copy_json : store_copy_text, &record, &record_text,
+                            l->err);
+    if (r == 0 && !record_text && has_copy)
+        r = store_read_text(folder, synced_name, store_copy_json, &record, &record_text, l->err);
     if (r < 0)
         return r;
-    l->fn(l->user, name, object_text, synced_text ? synced_text : record_text);
+    l->fn(l->user, name, object_text, record_text);
     return 0;
 }
 

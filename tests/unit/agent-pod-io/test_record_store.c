@@ -144,20 +144,24 @@ FACT(an_empty_folder_is_a_pod_of_which_nothing_is_known)
     loaded_done(&l);
 }
 
-FACT(the_synced_copy_replaces_a_record_that_a_power_cut_has_emptied)
+FACT(the_synced_copy_replaces_a_record_that_a_power_cut_has_emptied_or_torn)
 {
     answers = 0;
-    pod_store_save_synced(store, "u1", "{}", "synced", on_saved, NULL);
-    save("u1", NULL, "later");
+    pod_store_save_synced(store, "u1", "{}", "{\"synced\":1}", on_saved, NULL);
+    save("u1", NULL, "{\"later\":1}");
     while (answers < 2)
         (void)loop_once(loop, 10);
     struct loaded l = load();
-    assert_string_equal(l.record, "later");
+    assert_string_equal(l.record, "{\"later\":1}");
     loaded_done(&l);
-    assert_int_equal(truncate(fact_path("pods/u1/record.json"), 0), 0);
-    l = load();
-    assert_string_equal(l.record, "synced");
-    loaded_done(&l);
+    static const char *const remains[] = { "", "{\"lat" };
+    for (size_t i = 0; i < ARRAY_LEN(remains); i++) {
+        (void)fact_file("pods/u1/record.json", remains[i]);
+        l = load();
+        assert_string_equal(l.record, "{\"synced\":1}");
+        loaded_done(&l);
+        fact_file_says("pods/u1/record.json.damaged", remains[i]);
+    }
 }
 
 static size_t operations_of_saves(size_t pods)
