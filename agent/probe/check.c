@@ -54,7 +54,7 @@ void check_end_later(struct check *c, enum check_answer answer, char *text)
 
 enum check_answer check_failure(int code)
 {
-    return errno_is_shortage(code) ? CHECK_UNKNOWN : CHECK_BAD;
+    return errno_is_shortage(code) ? CHECK_SHORTAGE : CHECK_BAD;
 }
 
 /* ---- where ---- */
@@ -147,7 +147,7 @@ static void exec_check_on_done(void *user, const struct err *err, const void *re
             xasprintf("command timed out: \"%s\" timed out after %llds", x->command, (long long)x->timeout_ms / 1000);
         check_end(&x->check, CHECK_BAD, text);
     } else {
-        check_end(&x->check, CHECK_UNKNOWN, err->msg);
+        check_end(&x->check, errno_is_shortage(err->code) ? CHECK_SHORTAGE : CHECK_UNKNOWN, err->msg);
     }
 }
 

@@ -222,8 +222,8 @@ static void http_check_on_plain(struct plain_call *call, int code)
         return;
     plain_stop(call);
     AUTO(free) char *dial = check_dial_error(h->authority, &(struct err){ .code = code });
-    if (check_failure(code) == CHECK_UNKNOWN) {
-        check_end(&h->check, CHECK_UNKNOWN, strerror(-code));
+    if (check_failure(code) == CHECK_SHORTAGE) {
+        check_end(&h->check, CHECK_SHORTAGE, strerror(-code));
     } else if (code == -ETIMEDOUT || dial) {
         http_check_fail(h, &(struct err){ .code = code });
     } else if (status < 200) {

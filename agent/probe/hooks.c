@@ -1,15 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * hooks.c - postStart and preStop: a check whose result ends the hook, or a sleep.
+ *
+ * A check that fails because of a shortage on the node is retried until it runs or is cancelled. Kubernetes allows
+ * that, because it delivers a hook at least once.
  */
 #include <errno.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/list.h"
+#include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "probe/probes.h"
+
+enum { SHORTAGE_RETRY_MS = 1000 };
 
 struct hooks {
     struct loop *loop;
@@ -24,10 +31,11 @@ struct hook {
     struct k8s_object *pod;
     const struct k8s_container *spec; /* this and the next point into pod */
     const struct k8s_lifecycle_handler *handler;
+    char *id, *address;
     pod_done_fn done;
     void *user;
-    struct check *check;      /* NULL: it sleeps, or it is over */
-    struct loop_timer timer;  /* of a sleep */
+    struct check *check;      /* NULL: it sleeps, waits for a retry, or is over */
+    struct loop_timer timer;  /* of a sleep or a retry */
     struct loop_defer ending; /* cancelled, or not to be run */
     struct err err;
 };
@@ -40,6 +48,8 @@ static void hook_free(struct hook *h)
     loop_defer_stop(&h->ending);
     list_remove(&h->node);
     k8s_object_unref(h->pod);
+    free(h->id);
+    free(h->address);
     free(h);
 }
 
@@ -59,6 +69,13 @@ static void hook_answered(void *user, enum check_answer answer, const char *text
     AUTO(buf_done) struct buf name = BUF_TEXT;
 
     h->check = NULL;
+    if (answer == CHECK_SHORTAGE) {
+        if (log_is_news(clock_boot_ms(), "hook shortage %s", h->id))
+            log_warn("pod", "cannot start a lifecycle hook, retrying", "pod=%s/%s container=%s error=" LOG_Q,
+                     meta->namespace, meta->name, h->spec->name, LOG_QUOTE(text));
+        loop_timer_start(&h->timer, SHORTAGE_RETRY_MS);
+        return;
+    }
     if (answer == CHECK_WARNING) {
         const struct pod_event event = { .word = WORD_HOOK_FALLBACK, .message = text };
         h->all->cluster->ops->event(h->all->cluster, K8S_OBJECT_AS(h->pod, k8s_pod), &event);
@@ -73,9 +90,33 @@ static void hook_answered(void *user, enum check_answer answer, const char *text
     hook_end(h);
 }
 
-static void hook_on_slept(struct loop_timer *t)
+static bool hook_has_check(const struct hook *h)
 {
-    hook_end(container_of(t, struct hook, timer));
+    return h->handler->exec || h->handler->http_get;
+}
+
+static void hook_start_check(struct hook *h)
+{
+    const struct check_question question = {
+        .exec = h->handler->exec,
+        .http_get = h->handler->http_get,
+        .container = h->spec,
+        .id = h->id,
+        .address = h->address,
+        .hook = true,
+    };
+
+    h->check = check_start(h->all->checks, &question, hook_answered, h);
+}
+
+static void hook_on_timer(struct loop_timer *t)
+{
+    struct hook *h = container_of(t, struct hook, timer);
+
+    if (hook_has_check(h))
+        hook_start_check(h);
+    else
+        hook_end(h);
 }
 
 static void hook_on_ending(struct loop_defer *d)
@@ -88,26 +129,20 @@ static void hook_on_ending(struct loop_defer *d)
 void hooks_run(struct hooks *all, struct k8s_object *pod, const struct pod_hook *hook, pod_done_fn done, void *user)
 {
     struct hook *h = NEW(struct hook);
-    const struct check_question question = {
-        .exec = hook->handler->exec,
-        .http_get = hook->handler->http_get,
-        .container = hook->spec,
-        .id = hook->id,
-        .address = hook->address,
-        .hook = true,
-    };
 
     h->all = all;
     h->pod = k8s_object_ref(pod);
     h->spec = hook->spec;
     h->handler = hook->handler;
+    h->id = xstrdup(hook->id);
+    h->address = xstrdup(hook->address);
     h->done = done;
     h->user = user;
-    loop_timer_init(&h->timer, h->all->loop, "hook", hook_on_slept);
+    loop_timer_init(&h->timer, h->all->loop, "hook", hook_on_timer);
     loop_defer_init(&h->ending, h->all->loop, "hook", hook_on_ending);
     list_push_back(&h->all->running, &h->node);
-    if (question.exec || question.http_get) {
-        h->check = check_start(h->all->checks, &question, hook_answered, h);
+    if (hook_has_check(h)) {
+        hook_start_check(h);
     } else if (hook->handler->sleep) {
         loop_timer_start(&h->timer, hook->handler->sleep->seconds * INT64_C(1000));
     } else {

@@ -28,8 +28,8 @@ FACT(failed_connections_have_the_kubelets_messages)
 
 FACT(a_shortage_on_the_node_does_not_count_against_the_container)
 {
-    assert_int_equal(check_failure(-EMFILE), CHECK_UNKNOWN);
-    assert_int_equal(check_failure(-ENOBUFS), CHECK_UNKNOWN);
+    assert_int_equal(check_failure(-EMFILE), CHECK_SHORTAGE);
+    assert_int_equal(check_failure(-ENOBUFS), CHECK_SHORTAGE);
     assert_int_equal(check_failure(-ECONNREFUSED), CHECK_BAD);
     assert_int_equal(check_failure(-ETIMEDOUT), CHECK_BAD);
 }

@@ -149,6 +149,30 @@ FACT(plain_http_where_https_was_asked_for_is_an_event)
     assert_string_equal(w.event, "LifecycleHTTPFallback: so");
 }
 
+FACT(a_hook_that_cannot_start_during_a_shortage_is_retried)
+{
+    w.answer = CHECK_SHORTAGE;
+    run("'exec':{'command':['true']}");
+    sim_run_for(w.loop, 10000);
+    assert_int_equal(w.calls, 0);
+    w.answer = CHECK_GOOD;
+    sim_run_for(w.loop, 10000);
+    assert_int_equal(w.calls, 1);
+    assert_int_equal(w.code, 0);
+}
+
+FACT(a_cancellation_ends_the_retries)
+{
+    w.answer = CHECK_SHORTAGE;
+    run("'httpGet':{'port':80}");
+    sim_run_for(w.loop, 2500);
+    hooks_cancel(w.hooks, &w);
+    w.answer = CHECK_GOOD;
+    sim_run_for(w.loop, 10000);
+    assert_int_equal(w.calls, 1);
+    assert_int_equal(w.code, -ECANCELED);
+}
+
 FACT(a_cancelled_hook_ends_once)
 {
     static const char *const handlers[] = { "'sleep':{'seconds':7}", "'httpGet':{'port':80}" };

@@ -17,10 +17,11 @@ struct rt_containers;
 
 enum check_answer {
     CHECK_GOOD,
-    CHECK_WARNING, /* good, but text should be reported */
-    CHECK_BAD,     /* text is the reason */
-    CHECK_BROKEN,  /* the answer broke off: text is the reason. It does not count */
-    CHECK_UNKNOWN, /* the check could not run: text is the reason. It does not count */
+    CHECK_WARNING,  /* good, but text should be reported */
+    CHECK_BAD,      /* text is the reason */
+    CHECK_BROKEN,   /* the answer broke off: text is the reason. It does not count */
+    CHECK_UNKNOWN,  /* the check could not run: text is the reason. It does not count */
+    CHECK_SHORTAGE, /* The same, but the node lacks descriptors, memory or space, so a retry may succeed. */
 };
 
 struct check_question { /* exactly one of the first four; a hook that sleeps needs no check */
