@@ -24,7 +24,7 @@ static void one_source_ready(struct daemon *d)
 static void on_leftover_failed(void *user, const char *text)
 {
     (void)user;
-    log_warn(mod, "a leftover of an earlier boot cannot be removed, trying again", "error=" LOG_Q, LOG_QUOTE(text));
+    log_warn(mod, "cannot remove a leftover of an earlier boot, retrying", "error=" LOG_Q, LOG_QUOTE(text));
 }
 
 void daemon_collect_leftovers(struct daemon *d)

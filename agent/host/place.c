@@ -33,6 +33,7 @@
 #include "base/presence.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "config/config.h"
 
 #define GUEST_RUN_DIR "/run/oarsman-play"
@@ -224,6 +225,38 @@ static int on_place(int dirfd, const char *name, void *user)
         r = 0;
     config_done(&place.config);
     return r;
+}
+
+struct unknown_search {
+    const char *dir, *own_path;
+    struct err *err;
+};
+
+static int check_if_unknown(int dirfd, const char *name, void *user)
+{
+    const struct unknown_search *search = user;
+    AUTO(free) char *path = xasprintf("%s/%s", search->dir, name);
+    struct host_place place = { .pid = 0 };
+    AUTO(close) int fd = -1;
+
+    (void)dirfd;
+    if (str_eq(path, search->own_path))
+        return 0;
+    config_init(&place.config);
+    const int r = host_place_read(path, &place, search->err);
+    config_done(&place.config);
+    if (r <= 0)
+        return r;
+    const int held = file_hold(path, false, &fd);
+    return held == -EBUSY || errno_is_transient(held);
+}
+
+int host_places_have_unknown(const char *dir, const char *own_run_dir, struct err *err)
+{
+    AUTO(free) char *own_path = place_file(dir, own_run_dir);
+    struct unknown_search search = { dir, own_path, err };
+
+    return path_each(dir, check_if_unknown, &search, err);
 }
 
 int host_places_each(const char *dir, host_place_fn fn, void *user, struct err *err)

@@ -59,16 +59,6 @@ static int layer_search_run(void *request, struct err *err)
     return 0;
 }
 
-static bool is_layer_of_neighbour(const struct neighbours *others, const char *id)
-{
-    AUTO(free) char *bundle = xasprintf("containers/%s", id);
-
-    for (char *const *run_dir = others->run_dirs; *run_dir; run_dir++)
-        if (leftovers_may_exist(*run_dir, bundle))
-            return true;
-    return false;
-}
-
 static void layer_search_done(void *user, const struct err *err)
 {
     const struct layer_search *search = user;
@@ -87,7 +77,7 @@ static void layer_search_done(void *user, const struct err *err)
         return;
     }
     for (const struct layer_id *layer = search->found; layer; layer = layer->next)
-        if (!is_layer_of_neighbour(&others, layer->id))
+        if (!neighbours_may_have(&others, "containers", layer->id))
             leftovers_remove(l, search->dir, layer->id, &l->layers_failed);
 }
 

@@ -67,7 +67,19 @@ int neighbours_find(const struct config *config, struct neighbours *ret, struct 
     struct neighbour_search search = { config, ret };
 
     *ret = (struct neighbours){ .run_dirs = strv_new(), .record_dirs = strv_new() };
-    return host_places_each(HOST_PLACES_DIR, neighbours_add, &search, err);
+    const int unknown = host_places_have_unknown(HOST_PLACES_DIR, config->run_dir, err);
+    ret->is_hidden = ret->uses_cni = unknown > 0;
+    return unknown < 0 ? unknown : host_places_each(HOST_PLACES_DIR, neighbours_add, &search, err);
+}
+
+bool neighbours_may_have(const struct neighbours *n, const char *subdir, const char *id)
+{
+    AUTO(free) char *name = xasprintf("%s/%s", subdir, id);
+
+    for (char *const *run_dir = n->run_dirs; *run_dir; run_dir++)
+        if (leftovers_may_exist(*run_dir, name))
+            return true;
+    return false;
 }
 
 void neighbours_done(struct neighbours *n)
@@ -159,16 +171,19 @@ void leftovers_remove(struct leftovers *l, const char *dir, const char *name, bo
 
 struct lost_sandboxes {
     const char *sandboxes_dir;
+    const struct neighbours *others;
     struct rt_lost_sandbox *items;
     size_t len, cap;
 };
 
+/* If the setting runDir has changed, a sandbox may still run in the earlier directory. */
 static void add_lost_sandbox(void *user, const struct pod_run *run)
 {
     struct lost_sandboxes *lost = user;
     const char *id = run->container->sandbox_id;
 
-    if (run->host_network || str_empty(id) || leftovers_may_exist(lost->sandboxes_dir, id))
+    if (run->host_network || str_empty(id) || leftovers_may_exist(lost->sandboxes_dir, id) ||
+        neighbours_may_have(lost->others, "sandboxes", id))
         return;
     lost->items = xgrow(lost->items, &lost->cap, lost->len + 1, sizeof(*lost->items));
     lost->items[lost->len++] = (struct rt_lost_sandbox){
@@ -180,11 +195,8 @@ static void add_lost_sandbox(void *user, const struct pod_run *run)
 static int64_t owner_since_wall_ns(const struct config *config)
 {
     AUTO(free) char *layers = xasprintf("%s/containers", config->state_dir);
-    AUTO(neighbours_done) struct neighbours others = { .run_dirs = NULL };
 
-    if (config->guest || neighbours_find(config, &others, NULL) < 0 || others.uses_cni)
-        return 0;
-    return leftovers_birth_wall_ns(AT_FDCWD, layers);
+    return config->guest ? 0 : leftovers_birth_wall_ns(AT_FDCWD, layers);
 }
 
 /* Attachments are also collected in the bridge mode, because the node's mode may have changed with the reboot. */
@@ -192,14 +204,16 @@ static void attachments_collect(const struct leftovers *l)
 {
     const struct config *config = l->opts.config;
     AUTO(free) char *sandboxes_dir = xasprintf("%s/sandboxes", config->run_dir);
-    struct lost_sandboxes lost = { .sandboxes_dir = sandboxes_dir };
+    AUTO(neighbours_done) struct neighbours others = { .run_dirs = NULL };
+    struct lost_sandboxes lost = { .sandboxes_dir = sandboxes_dir, .others = &others };
     struct rt_network_collect_opts opts = { .failed = l->opts.warn.fn, .user = l->opts.warn.user };
 
     if (str_eq(config->network_mode, "cni")) {
+        const bool is_alone = neighbours_find(config, &others, NULL) == 0 && !others.uses_cni;
         pods_each_run(l->opts.pods, add_lost_sandbox, &lost);
         opts.lost = lost.items;
         opts.lost_len = lost.len;
-        opts.owner_since_wall_ns = l->opts.spares_kubelet ? 0 : owner_since_wall_ns(config);
+        opts.owner_since_wall_ns = is_alone && !l->opts.spares_kubelet ? owner_since_wall_ns(config) : 0;
     }
     rt_network_collect(host_network(l->opts.host), &opts);
     free(lost.items);

@@ -22,10 +22,12 @@ struct leftovers {
 /* The other agents and plays of this machine, running or not. They share the directories of layers and logs. */
 struct neighbours {
     char **run_dirs, **record_dirs;
-    bool uses_cni;  /* One of them does. */
-    bool is_hidden; /* One of them runs in a mount namespace whose run directory is not visible here. */
+    bool uses_cni;  /* One of them uses CNI, or may do so. */
+    bool is_hidden; /* One of them runs, but its settings or its run directory cannot be read from here. */
 };
 int neighbours_find(const struct config *config, struct neighbours *ret, struct err *err);
+/* Returns false only if SUBDIR/ID is known not to exist in any of their run directories. */
+bool neighbours_may_have(const struct neighbours *n, const char *subdir, const char *id);
 void neighbours_done(struct neighbours *n);
 DEFINE_CLEANUP_DONE(struct neighbours, neighbours_done)
 

@@ -19,7 +19,7 @@ enum { POD_UID_MIN_CHARS = 32 };
 
 struct pod_file_entry {
     struct pod_file_entry *next;
-    const char *uid, *namespace_, *name; /* A pod directory tells only the UID. */
+    const char *uid, *namespace_, *name; /* A pod directory provides only the UID. */
     const char *link, *container_id;     /* of a link */
     bool is_of_kubelet;                  /* of a pod directory */
 };

@@ -4,7 +4,7 @@
  *
  *   plan:    the configuration in force
  *   attach:  lo up → the record on disk → plugins ADD with it → their result, also on disk
- *   detach:  plugins DEL with the recorded configuration and result → the record leaves the disk
+ *   detach:  plugins DEL with the recorded configuration and result → the record is removed
  *
  * A pod is detached with the configuration that it was attached with, whatever the folder has by then.
  */

@@ -16,7 +16,7 @@
 
 enum {
     PARALLEL_DELS = 4,
-    ADD_WAIT_MS = 10000, /* An ADD waits no longer for DELs, which may hang. */
+    ADD_WAIT_MS = 10000, /* An ADD waits at most this long for DELs, which may hang. */
     RETRY_FIRST_MS = 1000,
     RETRY_MAX_MS = 5 * 60 * 1000,
     RETRY_HURRIED_MS = 3000,
@@ -38,7 +38,7 @@ struct stale_attachment {
 struct cni_collector {
     struct rt_network *n;
     struct rt_network_collect_opts opts;
-    struct arena *arena; /* of opts.lost; NULL: a scan has used them */
+    struct arena *arena; /* It holds opts.lost, and is NULL once a scan has used that. */
     struct map stale;    /* sandbox ID → struct stale_attachment */
     struct list waiting; /* struct net_op.wait_node */
     struct loop_timer timer;

@@ -147,6 +147,15 @@ static void add_unrecorded(struct cni_scan *scan, const struct rt_lost_sandbox *
         (void)cni_record_write(scan->dir, r->sandbox_id, &text, &ignored);
 }
 
+/* Plugins such as Calico and Multus need the pod's name for a DEL, so it is taken from the pod's record if possible. */
+static void add_damaged(struct cni_scan *scan, const char *id)
+{
+    for (size_t i = 0; i < scan->lost_len; i++)
+        if (str_eq(scan->lost[i].id, id))
+            add_unrecorded(scan, &scan->lost[i]);
+    add_unrecorded(scan, &(struct rt_lost_sandbox){ .id = id });
+}
+
 static int scan_attachment_file(int dir_fd, const char *name, void *user)
 {
     struct cni_scan *scan = user;
@@ -168,7 +177,7 @@ static int scan_attachment_file(int dir_fd, const char *name, void *user)
     if (r < 0 && !scan->err.code)
         err_copy(&scan->err, &err);
     if (r == STATE_FILE_DAMAGED || (r == STATE_FILE_ABSENT && !str_eq(id, name)))
-        add_unrecorded(scan, &(struct rt_lost_sandbox){ .id = id });
+        add_damaged(scan, id);
     /* A namespace that still exists belongs to an agent with another run directory. */
     if (r == 0 && !map_get(&scan->live, id) && !cni_netns_exists(parsing.record->netns_path))
         (void)map_put(&scan->stale, id, parsing.record);

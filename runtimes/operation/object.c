@@ -264,7 +264,7 @@ void rt_object_kill_strays(struct rt_operation *o)
 }
 
 /* If the record and its backup are both damaged, the object may still have processes. They are killed, because they
- * would otherwise run beside their replacement. Files that a retry cannot remove now stay until the next start. */
+ * would otherwise run beside their replacement. Files that cannot be removed stay until the next start. */
 static int object_clean(struct rt_objects *all, const char *id, const char *dir, struct err *err)
 {
     AUTO(free) char *cgroup_name = xasprintf("/%s", id);

@@ -82,6 +82,17 @@ FACT(a_damaged_file_still_names_its_sandbox_and_a_newer_one_is_left_alone)
     assert_false(path_exists(fact_path("attachments/.half.tmp")));
 }
 
+FACT(the_name_of_a_damaged_files_pod_comes_from_the_pods_record)
+{
+    const struct rt_lost_sandbox lost = { .id = "torn", .uid = "u", .name = "web", .namespace_ = "shop" };
+    scan.lost = &lost;
+    scan.lost_len = 1;
+    (void)fact_file("attachments/torn", "");
+    cni_scan_run(&scan);
+    const struct network_record *record = map_get(&scan.stale, "torn");
+    assert_true(record && str_eq(record->name, "web") && str_eq(record->namespace_, "shop"));
+}
+
 FACT(a_sandbox_that_an_earlier_release_has_attached_gets_a_file)
 {
     struct json_raw text = { "{}", 2 };

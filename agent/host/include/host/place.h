@@ -34,6 +34,9 @@ void host_place_forget(const char *dir, const char *run_dir);
  * over. */
 typedef int (*host_place_fn)(void *user, const struct host_place *place);
 int host_places_each(const char *dir, host_place_fn fn, void *user, struct err *err);
+/* Returns 1 if another running process is missing from host_places_each(), because its file is empty, damaged or has
+ * flags of a newer release. Otherwise it returns 0 or an error. */
+int host_places_have_unknown(const char *dir, const char *own_run_dir, struct err *err);
 /* A guest's usual run folder, or the next one where none runs yet; caller owns. */
 char *host_place_for_guest(const char *dir);
 
