@@ -60,6 +60,8 @@ static void stop_serving(void *user)
 
 static int cri_serve(struct config *config, const char *socket, struct err *err)
 {
+    if (host_find_programs(err) < 0)
+        return err->code;
     AUTO(loop_free) struct loop *loop = NULL;
     AUTO(free) char *program = host_program("oarsman"), *run_dir = xasprintf("--run-dir=%s", config->run_dir);
     AUTO(free) char *usual = xasprintf("%s/cri.sock", config->run_dir);

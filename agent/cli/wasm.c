@@ -32,7 +32,6 @@ static int run_wasm(int argc, char **argv)
 {
     AUTO(command_line_done) struct command_line line;
     AUTO(arena_unref) struct arena *arena = arena_new(2 * LIMIT_WASM_DESCRIPTION_BYTES);
-    AUTO(free) char *program = host_program("oarsman-wasm-compile");
     AUTO(buf_done) struct buf text = BUF_TEXT;
     struct json_writer w = JSON_WRITER(&text);
     struct wasm_arguments a = { DEFAULT_CACHE };
@@ -43,6 +42,9 @@ static int run_wasm(int argc, char **argv)
         return line.code;
     if (!str_eq(line.names[0], "compile") || !line.names[1] || line.names[2])
         return command_fail("wasm", "expected %s", command_wasm.arguments);
+    if (host_find_programs(&err) < 0)
+        return command_fail("wasm", "%s", err.msg);
+    AUTO(free) char *program = host_program("oarsman-wasm-compile");
     AUTO(free) char *path = xstrndup(line.names[1], strcspn(line.names[1], "#"));
     const char *hash = strchr(line.names[1], '#');
     const struct wasm_cache_config config = { .dir = a.cache, .compile = program };

@@ -99,7 +99,7 @@ static int node_file_read(const struct node_file *f, size_t place, struct rt_key
     return r;
 }
 
-struct rt_keyring *node_file_keyring(struct node_file *f)
+int node_file_keyring(struct node_file *f, struct rt_keyring **ret, struct err *err)
 {
     struct rt_keyring *found = NULL;
     bool changed = !TAKE(f->read, true);
@@ -110,26 +110,29 @@ struct rt_keyring *node_file_keyring(struct node_file *f)
         changed = changed || !file_stamp_eq(&now, &f->places[k].seen);
         f->places[k].seen = now;
     }
+    *ret = f->keyring;
     if (!changed)
-        return f->keyring;
+        return 0;
     for (; !found && i < NODE_FILE_PLACES; i++) {
-        struct err err = ERR_INIT;
-        int r = node_file_read(f, i, &found, &err);
+        struct err cause = ERR_INIT;
+        int r = node_file_read(f, i, &found, &cause);
         if (r == 0 || r == -ENOENT || r == -ENOTDIR)
             continue;
-        if (errno_is_transient(r)) /* The next call reads the files again. */
+        if (errno_is_transient(r)) { /* The next call reads the files again. */
             f->read = false;
+            return f->keyring ? 0 : err_errno(err, -r, "read the node's registry credentials %s", f->places[i].path);
+        }
         const bool keeps = f->keyring && f->used == i;
         log_warn("image", "the node's file of credentials for registries cannot be read",
                  "file=%s then=" LOG_Q " error=" LOG_Q, f->places[i].path,
-                 LOG_QUOTE(keeps ? "what was read before holds on" : "it is passed over"), LOG_QUOTE(err.msg));
+                 LOG_QUOTE(keeps ? "what was read before holds on" : "it is passed over"), LOG_QUOTE(cause.msg));
         if (keeps)
-            return f->keyring;
+            return 0;
     }
     rt_keyring_free(f->keyring);
-    f->keyring = found;
+    *ret = f->keyring = found;
     f->used = i - 1;
-    return found;
+    return 0;
 }
 
 /* ---- a search ---- */
@@ -267,9 +270,10 @@ struct rt_op *credentials_find(struct credentials *c, const struct k8s_pod *pod,
     loop_defer_init(&s->end, c->loop, "credentials", search_on_end);
     for (size_t i = 0; i < c->providers_len; i++)
         s->questions[i] = (struct question){ .ask = { .fn = search_on_provided }, .search = s };
-    if (secrets_read(secrets, set, &s->err) == 0) {
+    struct rt_keyring *of_node = NULL;
+    if (secrets_read(secrets, set, &s->err) == 0 && node_file_keyring(&c->file, &of_node, &s->err) == 0) {
         take_found(s, secrets);
-        take_found(s, node_file_keyring(&c->file));
+        take_found(s, of_node);
         ask_providers(s, pod);
     }
     search_answered(s);

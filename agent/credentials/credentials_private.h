@@ -108,5 +108,6 @@ void node_file_init(struct node_file *f, const char *root_dir);
 void node_file_done(struct node_file *f);
 
 /* Reads the files again if one has changed. An unreadable file is logged, and its last contents stay in use: it may
- * just be being written. Borrowed until the next call; NULL: none. */
-struct rt_keyring *node_file_keyring(struct node_file *f);
+ * just be being written. A transient error is returned if there are no earlier contents. *ret is borrowed until the
+ * next call, and is NULL if there is no file. */
+int node_file_keyring(struct node_file *f, struct rt_keyring **ret, struct err *err);

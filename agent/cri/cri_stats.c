@@ -91,7 +91,7 @@ static struct cri_filesystem_usage *disk_usage(struct arena *arena, const char *
     struct cri_filesystem_identifier *id = ARENA_NEW(arena, struct cri_filesystem_identifier);
     struct cri_filesystem_usage *u = ARENA_NEW(arena, struct cri_filesystem_usage);
 
-    if (!id || !u)
+    if (!id || !u || bytes < 0) /* A failed measurement is left out of the response. */
         return NULL;
     id->mountpoint = arena_strdup(arena, path);
     *u = (struct cri_filesystem_usage){ .timestamp = clock_wall_ns(),

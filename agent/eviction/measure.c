@@ -156,7 +156,7 @@ static int measurement_read_files(void *request, struct err *err)
         measure_path(&pod->volumes[i].files, err);
     if (job->background)
         (void)syscall(SYS_ioprio_set, IOPRIO_WHO_THREAD, 0, 0);
-    pod->dedicated_imagefs = node_has_dedicated_imagefs(job->config);
+    pod->dedicated_imagefs = node_has_dedicated_imagefs(job->config, err->code ? NULL : err) > 0;
     pod->complete = err->code == 0;
     return err->code;
 }

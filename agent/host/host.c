@@ -56,14 +56,24 @@ struct host {
     struct wasm_backend *wasm;
 };
 
+static char program_dir[PATH_MAX];
+
+int host_find_programs(struct err *err)
+{
+    char self[PATH_MAX] = "";
+
+    if (program_dir[0])
+        return 0;
+    if (readlink("/proc/self/exe", self, sizeof(self) - 1) < 0)
+        return err_errno(err, errno, "read the link /proc/self/exe");
+    const char *slash = strrchr(self, '/');
+    memcpy(program_dir, self, slash ? (size_t)(slash + 1 - self) : 0);
+    return 0;
+}
+
 char *host_program(const char *name)
 {
-    char self[PATH_MAX];
-    ssize_t len = readlink("/proc/self/exe", self, sizeof(self) - 1);
-
-    self[len > 0 ? len : 0] = '\0';
-    char *slash = strrchr(self, '/');
-    return slash ? xasprintf("%.*s/%s", (int)(slash - self), self, name) : xstrdup(name);
+    return xasprintf("%s%s", program_dir, name);
 }
 
 static struct rt_strings strings_of(char **v)
@@ -84,6 +94,10 @@ static bool runs_wasm(const struct config *config)
 int host_open_images(struct loop *loop, const struct config *config, bool read_only, struct rt_images **ret,
                      struct err *err)
 {
+    const int found = host_find_programs(err);
+
+    if (found < 0)
+        return found;
     AUTO(free) char *root = xasprintf("%s/images", config->state_dir);
     AUTO(free) char *unpack = host_program("oarsman-unpack");
     const struct rt_strings plain_http = strings_of(config->insecure_registries);

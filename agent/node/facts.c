@@ -265,11 +265,12 @@ void node_used_measure(struct node_used *ret)
     node_memory_measure("/sys", "/proc", &ret->memory);
 }
 
-bool node_has_dedicated_imagefs(const struct config *config)
+int node_has_dedicated_imagefs(const struct config *config, struct err *err)
 {
     struct stat volumes, images;
-    return stat(config->root_dir, &volumes) == 0 && stat(config->state_dir, &images) == 0 &&
-           volumes.st_dev != images.st_dev;
+    if (stat(config->root_dir, &volumes) == 0 && stat(config->state_dir, &images) == 0)
+        return volumes.st_dev != images.st_dev;
+    return errno == ENOENT ? 0 : err_errno(err, errno, "look up %s and %s", config->root_dir, config->state_dir);
 }
 
 void node_usage_measure(const struct config *config, struct node_usage *ret)
@@ -286,7 +287,11 @@ void node_usage_measure(const struct config *config, struct node_usage *ret)
                &ret->imagefs_inodes);
     int64_t used = loadavg_tasks(buf_str(&loadavg));
     ret->pids = measure_most_pids(NULL);
-    ret->dedicated_imagefs = node_has_dedicated_imagefs(config);
+    const int dedicated = node_has_dedicated_imagefs(config, NULL);
+    ret->dedicated_imagefs = dedicated > 0;
+    if (dedicated < 0) /* Eviction would rank the pods by their use of the wrong disk. */
+        ret->nodefs_available_bytes = ret->nodefs_inodes_free = ret->imagefs_available_bytes =
+            ret->imagefs_inodes_free = -1;
     ret->waiting_percent = measure_pressure(config->cgroup_root);
     ret->pids_available = ret->pids < 0 || used < 0 ? -1 : ret->pids > used ? ret->pids - used : 0;
 }

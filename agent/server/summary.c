@@ -103,7 +103,13 @@ static struct tree tree_use(const char *path, int64_t *left_ms)
     (void)pthread_mutex_unlock(&looks_mutex);
     if (!due || *left_ms <= 0)
         return t;
-    t.bytes = path_disk_use(path, &t.files);
+    int64_t files;
+    const int64_t bytes = path_disk_use(path, &files);
+    if (bytes < 0) { /* The previous result stays, and the next request measures again. */
+        *left_ms -= clock_boot_ms() - now_ms;
+        return t;
+    }
+    t = (struct tree){ bytes, files };
     (void)pthread_mutex_lock(&looks_mutex);
     l = look_at(path, now_ms);
     l->took_ms = clock_boot_ms() - now_ms;

@@ -437,10 +437,11 @@ static int external_set_up_run(struct isolated *child, struct err *err)
 
     for (size_t i = 0; i < s->pending_len; i++) {
         const int64_t began_ns = clock_boot_ns();
-        struct set_up_result result = { .failed = volume_set_up(&request, &s->pending[i], err) < 0 };
+        int r = volume_set_up(&request, &s->pending[i], err);
 
-        result.needs_task = !result.failed && volume_needs_task(&request, &s->pending[i]);
-        result.took_ns = clock_boot_ns() - began_ns;
+        if (r >= 0)
+            r = volume_needs_task(&request, &s->pending[i], err);
+        struct set_up_result result = { .failed = r<0, .needs_task = r> 0, .took_ns = clock_boot_ns() - began_ns };
         isolated_write(&result, sizeof(result));
         if (result.failed)
             return err->code;

@@ -176,23 +176,25 @@ static void match_mount_point(const struct mount_entry *m, void *user)
     s->found = s->found || str_has_suffix(m->point, s->suffix);
 }
 
-/* By the kernel's list: the folder itself may belong to a machine that is away. */
-static bool is_mounted(const struct volume_request *req, const char *dir)
+/* Returns 1, 0 or an error. It reads the mount table, because the directory's server may be unreachable. */
+static int is_mounted(const struct volume_request *req, const char *dir, struct err *err)
 {
     AUTO(free) char *pod = xasprintf("%s/pods/%s", req->root_dir, req->pod->metadata.uid);
     struct mount_search s = { .suffix = dir + strlen(pod) }; /* The pod's directory may have another name there. */
+    const int r = mount_table_each(pod, match_mount_point, &s, err);
 
-    return mount_table_each(pod, match_mount_point, &s, NULL) == 0 && s.found;
+    return r < 0 ? r : s.found;
 }
 
-bool volume_needs_task(const struct volume_request *req, const struct k8s_volume *v)
+int volume_needs_task(const struct volume_request *req, const struct k8s_volume *v, struct err *err)
 {
     const struct volume_kind *kind = volume_kind_of(v);
 
     if (!kind || !kind->needs_task || !kind->needs_task(req, v))
-        return false;
+        return 0;
     AUTO(free) char *dir = volume_path_of(req, kind, v);
-    return !is_mounted(req, dir);
+    const int mounted = is_mounted(req, dir, err);
+    return mounted < 0 ? volume_set_up_failed(req, v, err) : !mounted;
 }
 
 void volume_tasks_add(struct volume_tasks *t, const struct volume_request *req, const struct k8s_volume *v)
@@ -263,8 +265,9 @@ static int volume_prepare(const struct volume_request *req, const struct k8s_vol
     if (!path_is_name(v->name))
         return err_set(err, -EINVAL, "the name is not a file name");
     AUTO(free) char *dir = volume_path_of(req, kind, v);
-    if (volume_nfs_of(req, v) && is_mounted(req, dir))
-        return 0;
+    const int mounted = volume_nfs_of(req, v) ? is_mounted(req, dir, err) : 0;
+    if (mounted != 0)
+        return mounted < 0 ? mounted : 0;
     if (isolated_enter(volume_source(req, v, dir), err) < 0)
         return err->code;
     if (brought_as(req, v))
@@ -299,7 +302,10 @@ static int check_claimed(const struct volume_request *req, const struct k8s_volu
     for (const char *const *name = pv ? req->elsewhere : NULL; name && *name; name++)
         elsewhere = elsewhere || str_eq(*name, pv->metadata.name);
     AUTO(free) char *dir = elsewhere || *options ? volume_path_of(req, &volume_claim, v) : NULL;
-    return dir && !is_mounted(req, dir)
+    const int mounted = dir ? is_mounted(req, dir, err) : 0;
+    if (mounted < 0)
+        return volume_set_up_failed(req, v, err);
+    return dir && !mounted
                ? err_set_reason(err, elsewhere ? -EXDEV : -ENOTSUP, "FailedMount",
                                 "%s.%s check failed for volume \"%s\" : %s", device ? "MapVolume" : "MountVolume",
                                 elsewhere ? "NodeAffinity" : "MountOptionSupport", pv->metadata.name,

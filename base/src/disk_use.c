@@ -24,6 +24,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 
 int cached_stat(int dirfd, const char *path, int flags, struct stat *ret)
 {
@@ -150,6 +151,9 @@ int64_t path_disk_use(const char *path, int64_t *ret_files)
 {
     int64_t bytes, files;
 
-    (void)path_measure(path, &bytes, ret_files ? ret_files : &files, NULL);
+    if (errno_is_transient(path_measure(path, &bytes, &files, NULL)))
+        bytes = files = -1;
+    if (ret_files)
+        *ret_files = files;
     return bytes;
 }

@@ -17,6 +17,7 @@
 #include "base/presence.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "base/transient.h"
 
 static const char *const last[] = { "/sys", "/proc", "/dev" };
 
@@ -531,17 +532,22 @@ static int resolve_mount_paths(int root_fd, const struct mount_plan *plan, struc
     return mounts ? 0 : err_set(err, -E2BIG, "the container's configuration is too large");
 }
 
-/* As the kubelet does for ConfigMaps, Secrets and the like. The runtime reports a mount point that is still missing. */
-static void create_managed_mount_points(const struct rt_container_config *config, char *const *paths)
+/* As the kubelet does for ConfigMaps, Secrets and the like. A transient error is returned, because the runtime's error
+ * would count as a failed start. After any other, the runtime reports the missing mount point. */
+static int create_managed_mount_points(const struct rt_container_config *config, char *const *paths, struct err *err)
 {
     for (size_t outer = 0; outer < config->mounts_len; outer++)
         for (size_t inner = 0; config->mounts[outer].managed && inner < config->mounts_len; inner++) {
             if (!path_is_below(paths[inner], paths[outer]) || !is_folder(config->mounts[inner].host_path))
                 continue;
             AUTO(close) int fd = open(config->mounts[outer].host_path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+            const int r = fd < 0 ? -errno
+                                 : path_mkdirs_beneath(fd, paths[inner] + strlen(paths[outer]), 0755, NULL, NULL);
 
-            (void)path_mkdirs_beneath(fd, paths[inner] + strlen(paths[outer]), 0755, NULL, NULL);
+            if (errno_is_transient(r))
+                return err_errno(err, -r, "create the mount point %s", paths[inner]);
         }
+    return 0;
 }
 
 /* Mounts in a volume reach the node only if its source is on a shared mount. */
@@ -603,7 +609,8 @@ int mount_prepare(const struct mount_context *context, const struct rt_container
     for (size_t i = 0; i < config->mounts_len && !context->users->len; i++)
         if (config->mounts[i].propagation == RT_PROPAGATION_BIDIRECTIONAL && check_shared(&config->mounts[i], err) < 0)
             return err->code;
-    create_managed_mount_points(config, plan.paths);
+    if (create_managed_mount_points(config, plan.paths, err) < 0)
+        return err->code;
     if (follows_links && resolve_mount_paths(context->root_fd, &plan, arena, ret, err) < 0)
         return err->code;
     const bool needs_guard = follows_links && !config->security.privileged;

@@ -18,6 +18,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "bundle/process.h"
 #include "run.h"
 
@@ -204,22 +205,26 @@ static int search_program(const struct oci_process *p, char **ret, struct err *e
 /* ---- the environment ---- */
 
 /* Reads the container's /etc/passwd as it is now: it may be a volume, or the entrypoint may have added the user. The
- * read is bounded by the file's size, so a link to a fifo, a device or a file of /proc yields nothing. Returns NULL
- * if the container's RLIMIT_NOFILE is too low to open the file. */
-static char *find_home(int root_fd, int64_t uid)
+ * read is bounded by the file's size, so a link to a fifo, a device or a file of /proc yields nothing. Only a transient
+ * error is returned. That includes an RLIMIT_NOFILE that is too low to open the file. */
+static int find_home(int root_fd, int64_t uid, char **ret, struct err *err)
 {
     AUTO(close) int fd = -1;
-    struct stat st;
-    const int r = path_open_beneath(root_fd, "/etc/passwd", O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, &fd, NULL);
+    struct stat st = { .st_mode = 0 };
+    int r = path_open_beneath(root_fd, "/etc/passwd", O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, &fd, NULL);
 
-    if (r == -EMFILE)
-        return NULL;
-    if (r < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
-        return user_home("", uid);
-    const size_t size = (size_t)st.st_size < PASSWD_BYTES_MAX ? (size_t)st.st_size : PASSWD_BYTES_MAX;
+    if (r == 0 && fstat(fd, &st) < 0)
+        r = -errno;
+    const size_t file_size = r == 0 && S_ISREG(st.st_mode) ? (size_t)st.st_size : 0;
+    const size_t size = file_size < PASSWD_BYTES_MAX ? file_size : PASSWD_BYTES_MAX;
     AUTO(free) char *text = xcalloc(size + 1, 1);
 
-    return user_home(read(fd, text, size) > 0 ? text : "", uid);
+    if (size > 0 && read(fd, text, size) < 0)
+        r = -errno;
+    if (errno_is_transient(r))
+        return err_errno(err, -r, "look up HOME in /etc/passwd");
+    *ret = user_home(text, uid);
+    return 0;
 }
 
 /* An unset or empty HOME becomes the user's home directory, as with runc. */
@@ -233,10 +238,10 @@ static int final_environment(int root_fd, const struct oci_process *p, char ***r
         if (has_home || !str_has_prefix(p->env.items[i], "HOME="))
             env[len++] = (char *)(uintptr_t)p->env.items[i];
     if (!has_home) {
-        AUTO(free) char *home = find_home(root_fd, p->user.uid);
+        AUTO(free) char *home = NULL;
 
-        if (!home)
-            return err_errno(err, EMFILE, "look up HOME in /etc/passwd");
+        if (find_home(root_fd, p->user.uid, &home, err) < 0)
+            return err->code;
         env[len] = xasprintf("HOME=%s", home);
     }
     return 0;

@@ -359,20 +359,54 @@ static void drain_output(struct monitor *v)
     write_log_error_file(v);
 }
 
-static bool was_oom_killed(const struct monitor *v)
+/* After a transient error, the paths of the cgroups are kept for another attempt. Otherwise they are freed. */
+static int open_oom_counter(struct monitor *v)
+{
+    static const char *const files[] = { "memory.oom_control", "memory.events" };
+
+    for (char **join = v->init->cgroup.files; join && *join; join++)
+        for (size_t i = 0; i < ARRAY_LEN(files) && v->oom_fd < 0; i++) {
+            AUTO(free) char *path = xasprintf("%.*s/%s", (int)(strrchr(*join, '/') - *join), *join, files[i]);
+            v->oom_fd = open(path, O_RDONLY | O_CLOEXEC);
+            if (v->oom_fd < 0 && errno_is_transient(-errno))
+                return -errno;
+        }
+    strv_free(TAKE_PTR(v->init->cgroup.files));
+    return 0;
+}
+
+/* Returns 1 if the counter is not zero, 0 if it is zero or does not exist, or an error. */
+static int read_oom_counter(struct monitor *v)
 {
     char text[1024];
-    ssize_t n = v->oom_fd >= 0 ? pread(v->oom_fd, text, sizeof(text) - 1, 0) : 0;
-    const char *at;
+    const int r = open_oom_counter(v);
 
-    text[n > 0 ? n : 0] = '\0';
-    at = strstr(text, "oom_kill ");
+    if (v->oom_fd < 0)
+        return r;
+    const ssize_t n = pread(v->oom_fd, text, sizeof(text) - 1, 0);
+    if (n < 0)
+        return -errno;
+    text[n] = '\0';
+    const char *at = strstr(text, "oom_kill ");
     return at && at[strlen("oom_kill ")] != '0';
+}
+
+/* The retries are bounded, because the exit code waits for them. */
+static bool was_oom_killed(struct monitor *v)
+{
+    enum { TRIES = 50, RETRY_MS = 200 };
+    int r = read_oom_counter(v);
+
+    for (int i = 1; i < TRIES && errno_is_transient(r); i++) {
+        (void)poll(NULL, 0, RETRY_MS);
+        r = read_oom_counter(v);
+    }
+    return r > 0;
 }
 
 static volatile sig_atomic_t signal_target; /* our child until it is reaped, so that the pid is not reused; then 0 */
 
-static void report_exit(const struct monitor *v)
+static void report_exit(struct monitor *v)
 {
     AUTO(free) char *path = xasprintf("%s/%s", v->s->exit_dir, v->s->options.id);
     siginfo_t end = { .si_pid = 0 };
@@ -401,18 +435,6 @@ static void forward_signals(pid_t pid)
     for (size_t i = 0; i < ARRAY_LEN(forwarded); i++)
         (void)signal(forwarded[i], forward_signal);
     (void)signal(SIGPIPE, SIG_IGN);
-}
-
-static void open_oom_counter(struct monitor *v)
-{
-    static const char *const files[] = { "memory.oom_control", "memory.events" };
-
-    v->oom_fd = -1;
-    for (char **join = v->init->cgroup.files; *join; join++)
-        for (size_t i = 0; i < ARRAY_LEN(files) && v->oom_fd < 0; i++) {
-            AUTO(free) char *path = xasprintf("%.*s/%s", (int)(strrchr(*join, '/') - *join), *join, files[i]);
-            v->oom_fd = open(path, O_RDONLY | O_CLOEXEC);
-        }
 }
 
 /* Creates ctl and attach in the bundle, which is the working directory. */
@@ -504,7 +526,6 @@ static void release_startup_memory(struct init_process *init)
     const uintptr_t page = (uintptr_t)getpagesize();
     const uintptr_t unused = ((uintptr_t)__builtin_frame_address(0) - CALL_BYTES) / page * page;
 
-    strv_free(TAKE_PTR(init->cgroup.files));
     free(TAKE_PTR(init->cgroup.fds));
     (void)malloc_trim(0);
     /* NOLINTNEXTLINE(performance-no-int-to-ptr): the stack below this call */
@@ -526,7 +547,8 @@ int run_monitor(struct run_monitor *s)
     /* The OOM killer must not cost the exit codes of containers. */
     (void)file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", "-999", NULL);
     report_to_caller(s, init.pid, NULL);
-    open_oom_counter(&v);
+    v.oom_fd = -1;
+    (void)open_oom_counter(&v);
     release_startup_memory(&init);
     monitor_until_exit(&v);
     drain_output(&v);

@@ -20,6 +20,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "bundle/capability.h"
 #include "bundle/mounts.h"
 #include "bundle/precreate.h"
@@ -222,9 +223,10 @@ static int on_entry(int dirfd, const char *name, void *user)
     AUTO(free) char *path = xasprintf("%s/%s", s->folder, name);
     struct stat st;
 
-    if (mount_is_of_runtime(path) || str_eq(path, "/dev/shm") || str_eq(path, "/dev/mqueue") ||
-        fstatat(dirfd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+    if (mount_is_of_runtime(path) || str_eq(path, "/dev/shm") || str_eq(path, "/dev/mqueue"))
         return 0;
+    if (fstatat(dirfd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+        return errno_is_transient(-errno) ? err_errno(s->err, errno, "device %s", path) : 0;
     if (S_ISDIR(st.st_mode))
         return list_folder(s, TAKE_PTR(path));
     return S_ISBLK(st.st_mode) || S_ISCHR(st.st_mode) ? devices_add(s, path, &st, "rwm") : 0;
@@ -388,17 +390,26 @@ static int make_seccomp(struct request *q, struct err *err)
 }
 
 /* What a device plugin names, or a hostPath of no type, may not be there yet: as with other runtimes it is a folder
- * then. What cannot be made is said by the runtime. */
-static void make_mount_sources(const struct rt_container_config *config)
+ * then. A transient error is returned, because the runtime's error would count as a failed start. The runtime reports
+ * any other. */
+static int make_mount_sources(const struct rt_container_config *config, struct err *err)
 {
-    for (size_t i = 0; i < config->mounts_len; i++)
-        if (config->mounts[i].host_path && access(config->mounts[i].host_path, F_OK) < 0 && errno == ENOENT)
-            (void)path_mkdirs(config->mounts[i].host_path, 0755, NULL);
+    for (size_t i = 0; i < config->mounts_len; i++) {
+        const char *path = config->mounts[i].host_path;
+        int r = path && access(path, F_OK) < 0 ? -errno : 0;
+
+        if (r == -ENOENT)
+            r = path_mkdirs(path, 0755, NULL);
+        if (errno_is_transient(r))
+            return err_errno(err, -r, "create the mount source %s", path);
+    }
+    return 0;
 }
 
 /* Where the image lacks the folders that a mount lies in, crun would make them with a sticky bit. What cannot be made
- * is said by the runtime, which comes to the same place. */
-static void make_mount_parents(int root_fd, const struct rt_container_config *config, const struct rt_ids *users)
+ * is said by the runtime, which comes to the same place. Only a transient error is returned. */
+static int make_mount_parents(int root_fd, const struct rt_container_config *config, const struct rt_ids *users,
+                              struct err *err)
 {
     for (size_t i = 0; i <= config->mounts_len; i++) {
         AUTO(free) char *path = path_clean(i < config->mounts_len ? config->mounts[i].container_path : "/etc/hostname");
@@ -408,9 +419,13 @@ static void make_mount_parents(int root_fd, const struct rt_container_config *co
         if (!slash || slash == path)
             continue;
         *slash = '\0';
-        if (folder_make(root_fd, path, &fd, NULL) == 0)
-            (void)folder_give(root_fd, path, users, NULL);
+        struct err cause = ERR_INIT;
+        if (folder_make(root_fd, path, &fd, &cause) == 0)
+            (void)folder_give(root_fd, path, users, &cause);
+        if (errno_is_transient(cause.code))
+            return err_errno(err, -cause.code, "create the directory %s", path);
     }
+    return 0;
 }
 
 /* Each directory that the image declares as a VOLUME is copied to the node's disk, beside the writable layer. */
@@ -483,7 +498,8 @@ static int prepare_mounts(const struct rt_bundle *b, struct request *q, int root
                                            .shm_dir = q->place.shm_dir,
                                            .launcher = q->spec.launcher };
 
-    make_mount_sources(q->config);
+    if (make_mount_sources(q->config, err) < 0)
+        return err->code;
     return mount_prepare(&context, &all, b->arena, &q->with_volumes, err);
 }
 
@@ -550,8 +566,9 @@ static int complete_bundle(struct rt_bundle *b, struct request *q, int root_fd, 
     int r = 0;
 
     if (!q->spec.launcher) { /* oarsman-run creates directories itself, in the container's final view */
-        make_mount_parents(root_fd, &q->with_volumes, &q->place.users);
-        r = create_cwd_in_image(root_fd, q, err);
+        r = make_mount_parents(root_fd, &q->with_volumes, &q->place.users, err);
+        if (r == 0)
+            r = create_cwd_in_image(root_fd, q, err);
     }
     q->spec.config = &q->with_volumes;
     if (r == 0 && b->method->cgroup == RT_CGROUP_BY_AGENT)

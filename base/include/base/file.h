@@ -73,6 +73,6 @@ bool path_is_within(const char *path, const char *folder); /* the same, or folde
  * non-zero, and returns that. An absent folder is empty. */
 typedef int (*path_each_fn)(int dirfd, const char *name, void *user);
 int path_each(const char *path, path_each_fn fn, void *user, struct err *err);
-/* What a tree takes on its disk, without what is mounted in it; 0: there is none. It may take long. ret_files: how many
- * files and folders it has; may be NULL. A mount on path itself is not entered either, unless path ends in "/.". */
+/* Returns the bytes of a tree without its mounts, or -1 after a transient error. It may take long. ret_files gets the
+ * number of inodes, and may be NULL. A mount on path itself is not entered either, unless path ends in "/.". */
 int64_t path_disk_use(const char *path, int64_t *ret_files);

@@ -213,7 +213,9 @@ static enum tree_kind tree_kind_of(const struct stat *st)
 enum tree_kind tree_kind_at(int dir_fd, const char *name)
 {
     struct stat st;
-    return fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0 ? TREE_NONE : tree_kind_of(&st);
+    if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+        return errno_is_transient(-errno) ? TREE_ERROR : TREE_NONE;
+    return tree_kind_of(&st);
 }
 
 /* A lookup that fails for a transient reason may cost the layer a whiteout, so tree_finish() rejects the layer. */
@@ -341,6 +343,8 @@ static int tree_step(struct walk *w, const char *name, struct err *err)
         return step_missing(w, dir_fd, name, err);
     case TREE_OTHER:
         return err_set(err, -ENOTDIR, "'%.200s': '%.100s' is not a directory", w->whole, name);
+    case TREE_ERROR:
+        return err_errno(err, errno, "'%.200s': look up %.100s", w->whole, name);
     case TREE_WHITEOUT:
         break;
     }
@@ -480,6 +484,8 @@ int tree_whiteout(struct tree *t, const struct place *p, struct err *err)
     switch (tree_kind_at(p->dir_fd, p->name)) {
     case TREE_DIR: /* put there by this layer: it stays, what is below goes */
         return tree_mark_opaque(t, p->dir, p->name, err);
+    case TREE_ERROR:
+        return err_errno(err, errno, "look up %.100s", p->name);
     case TREE_NONE:
         break;
     default:
@@ -512,6 +518,8 @@ static int drop_whiteouts(int dir_fd, const char *name, struct err *err)
         return unlinkat(dir_fd, name, 0) < 0 ? err_errno(err, errno, "unlink %.100s", name) : 0;
     case TREE_DIR:
         return each_name(dir_fd, name, drop_whiteouts, err);
+    case TREE_ERROR:
+        return err_errno(err, errno, "look up %.100s", name);
     default:
         return 0;
     }
@@ -524,6 +532,8 @@ int tree_finish(struct tree *t, struct err *err)
         return err_errno(err, t->lookup_errno, "look up a name in the lower layers");
     for (size_t at = 0; at < t->opaque.len; at += strlen(t->opaque.data + at) + 1) {
         AUTO(close) int fd = tree_open_dir(t, t->opaque.data + at, O_PATH);
+        if (fd < 0 && errno_is_transient(-errno))
+            return err_errno(err, errno, "'%.200s': open", t->opaque.data + at);
         /* What is opaque hides all below: whiteouts in it would show. Replaced by something else: fine. */
         if (fd >= 0 && each_name(fd, ".", drop_whiteouts, err) < 0)
             return err_wrap(err, "'%.200s'", t->opaque.data + at);

@@ -64,8 +64,9 @@ int tree_place(struct tree *t, const char *path, struct place *ret, struct err *
  * links. */
 int tree_find(struct tree *t, const char *path, struct place *ret, struct err *err);
 
-enum tree_kind { TREE_NONE, TREE_DIR, TREE_LINK, TREE_WHITEOUT, TREE_OTHER };
-enum tree_kind tree_kind_at(int dir_fd, const char *name); /* in this layer */
+enum tree_kind { TREE_NONE, TREE_DIR, TREE_LINK, TREE_WHITEOUT, TREE_OTHER, TREE_ERROR };
+/* Looks in this layer. After a transient error, it returns TREE_ERROR and sets errno. */
+enum tree_kind tree_kind_at(int dir_fd, const char *name);
 /* What the layers below show at this place. ret_fd (may be NULL): O_PATH, when not TREE_NONE,
  * caller closes. */
 enum tree_kind tree_kind_below(struct tree *t, const char *dir, const char *name, int *ret_fd);

@@ -93,6 +93,8 @@ static int put_dir(struct unpacking *u, struct item *it, struct err *err)
 {
     const struct place *p = &it->place;
     enum tree_kind there = p->name[0] ? tree_kind_at(p->dir_fd, p->name) : TREE_DIR;
+    if (there == TREE_ERROR)
+        return err_errno(err, errno, "look up");
     int rc = there == TREE_DIR ? 0 : make_room(u, it, err);
     if (rc == 0 && there != TREE_DIR && mkdirat(p->dir_fd, p->name, 0700) < 0)
         rc = err_errno(err, errno, "mkdir");
@@ -165,6 +167,8 @@ static int put_hardlink(struct unpacking *u, struct item *it, struct err *err)
     if (same_file(&target, &it->place))
         return 0;
     enum tree_kind kind = target.name[0] ? tree_kind_at(fd, target.name) : TREE_DIR;
+    if (kind == TREE_ERROR)
+        return err_errno(err, errno, "hard link to '%.200s'", path);
     AUTO(free) char *place = xasprintf("%s/%s", target.dir, target.name);
     if ((kind == TREE_NONE || kind == TREE_WHITEOUT) && map_get(&u->skipped, place))
         return skip_device(u, it, err);

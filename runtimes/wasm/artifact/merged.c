@@ -21,6 +21,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 
 struct walk {
     const struct rt_strings *lower_dirs;
@@ -47,11 +48,13 @@ DEFINE_CLEANUP(struct walk *, walk_free)
 
 /* ---- one name in one layer, in all layers ---- */
 
-static bool is_opaque(int fd)
+/* Returns 1, 0 or a transient error. */
+static int is_opaque(int fd)
 {
     char path[64], value;
     (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd); /* the descriptor itself is only a place */
-    return getxattr(path, "trusted.overlay.opaque", &value, 1) == 1 && value == 'y';
+    const ssize_t len = getxattr(path, "trusted.overlay.opaque", &value, 1);
+    return len < 0 && errno_is_transient(-errno) ? -errno : len == 1 && value == 'y';
 }
 
 /* Sets *hides when the layers below do not count for this name. -ENOENT: this layer does not have it. */
@@ -68,7 +71,10 @@ static int lookup_in_layer(int root, const char *path, enum kind *ret, bool *hid
         return err_errno(err, errno, "stat %s", path);
     if (S_ISDIR(st.st_mode)) {
         *ret = KIND_DIRECTORY;
-        *hides = is_opaque(fd);
+        rc = is_opaque(fd);
+        if (rc < 0)
+            return err_errno(err, -rc, "read the attributes of %s", path);
+        *hides = rc > 0;
     } else if (S_ISLNK(st.st_mode)) {
         *ret = KIND_LINK;
     } else if (S_ISREG(st.st_mode)) {

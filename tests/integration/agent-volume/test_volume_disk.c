@@ -8,6 +8,7 @@
 #include <sched.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include "base/file.h"
@@ -73,6 +74,19 @@ static int run_all(struct volume_tasks *tasks, struct err *err)
     return r;
 }
 
+static void assert_is_not_mounted_again(const struct volume_request *req, const struct k8s_volume *v)
+{
+    struct err err = ERR_INIT;
+    struct rlimit usual;
+
+    assert_int_equal(volume_needs_task(req, v, &err), 0);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, usual.rlim_max }), 0);
+    const int r = volume_needs_task(req, v, &err);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(r, -EMFILE);
+}
+
 /* The pod gets the disk as its volume v; "" or the error. */
 static char *lend_to(const char *uid, const char *mode)
 {
@@ -95,10 +109,10 @@ static char *lend_to(const char *uid, const char *mode)
     };
     struct volume_tasks tasks = { .len = 0 };
     const struct k8s_volume *v = &req.pod->spec.volumes.items[0];
-    if (volumes_prepare(&req, &err) == 0 && volume_needs_task(&req, v))
+    if (volumes_prepare(&req, &err) == 0 && volume_needs_task(&req, v, &err) > 0)
         volume_tasks_add(&tasks, &req, v);
     if (tasks.len && run_all(&tasks, &err) == 0 && volumes_prepare(&req, &err) == 0)
-        assert_false(volume_needs_task(&req, v));
+        assert_is_not_mounted_again(&req, v);
     volume_tasks_done(&tasks);
     return xstrdup(err.code ? err.msg : "");
 }

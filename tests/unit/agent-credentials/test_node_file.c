@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "credentials_private.h"
 
+#include <sys/resource.h>
+
 #include "fact.h"
 
 static struct node_file f;
@@ -28,7 +30,8 @@ static void put_user(const char *name, const char *user)
 
 static void expect_user(const char *user)
 {
-    struct rt_keyring *k = node_file_keyring(&f);
+    struct rt_keyring *k;
+    assert_int_equal(node_file_keyring(&f, &k, NULL), 0);
     const struct rt_auths found = k ? rt_keyring_find(k, "a.b/x") : (struct rt_auths){ NULL, 0 };
     assert_string_equal(found.len ? found.items[0].username : "nobody", user);
 }
@@ -66,11 +69,35 @@ FACT(an_unreadable_file_keeps_its_last_contents)
     expect_user("renewed");
 }
 
+static int read_without_descriptors(struct rt_keyring **ret)
+{
+    struct rlimit usual;
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, usual.rlim_max }), 0);
+    const int r = node_file_keyring(&f, ret, NULL);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    return r;
+}
+
+FACT(a_shortage_does_not_mean_that_there_are_no_credentials)
+{
+    struct rt_keyring *k;
+    put_user("home/.docker/config.json", "home");
+    assert_int_equal(read_without_descriptors(&k), -EMFILE);
+    expect_user("home");
+    put_user("root/config.json", "root");
+    assert_int_equal(read_without_descriptors(&k), 0);
+    assert_non_null(k);
+    expect_user("root");
+}
+
 FACT(without_a_folder_no_file_is_read)
 {
     struct node_file none;
     put_user("home/.docker/config.json", "home");
     node_file_init(&none, NULL);
-    assert_null(node_file_keyring(&none));
+    struct rt_keyring *k;
+    assert_int_equal(node_file_keyring(&none, &k, NULL), 0);
+    assert_null(k);
     node_file_done(&none);
 }

@@ -33,8 +33,10 @@ FACT(a_lack_of_descriptors_is_an_error_at_each_step)
     for (int spare = 0; spare < 3; spare++) {
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ lowest_free + spare, before.rlim_max }), 0);
         const int r = path_measure(fact_path("tree"), &bytes, &files, NULL);
+        const int64_t use = path_disk_use(fact_path("tree"), &files);
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
         assert_int_equal(r, -EMFILE);
+        assert_true(use == -1 && files == -1);
     }
 }
 

@@ -47,7 +47,9 @@ void host_alarm_pods_memory(struct host *h, const char *group, int64_t bytes, vo
 /* Limits for a group of the machine's own, by its path below each hierarchy. -ENOENT: there is none. Blocks: start
  * only. */
 int host_limit_group(const char *group, const struct rt_resources *limits, struct err *err);
-/* Path of a program of ours; caller owns. */
+/* Finds the directory of the running program. host_open() and host_open_images() call this. */
+int host_find_programs(struct err *err);
+/* Returns the path of a helper program after host_find_programs() has succeeded. The caller owns it. */
 char *host_program(const char *name);
 
 struct rt_runtime *host_runtime(struct host *h); /* borrowed, as all here */

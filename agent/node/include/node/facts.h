@@ -57,8 +57,8 @@ struct node_usage { /* -1: not known */
     bool dedicated_imagefs;
     int64_t waiting_percent; /* of the last minute, for cpu, memory or disks: the worst of them */
 };
-/* Returns whether images and writable layers are on another file system than volumes. */
-bool node_has_dedicated_imagefs(const struct config *config);
+/* Returns 1 if images and writable layers are on another file system than volumes, 0 if not, or an error. */
+int node_has_dedicated_imagefs(const struct config *config, struct err *err);
 /* Reads a few small files of the kernel and calls statfs(2) twice. */
 void node_usage_measure(const struct config *config, struct node_usage *ret);
 

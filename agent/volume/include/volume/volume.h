@@ -90,8 +90,8 @@ struct volume_tasks {
 };
 void volume_tasks_done(struct volume_tasks *t);
 void volume_tasks_remove(struct volume_tasks *t, size_t i);
-/* Whether programs have yet to mount a volume whose set-up has succeeded. */
-bool volume_needs_task(const struct volume_request *req, const struct k8s_volume *v);
+/* Returns 1 if programs have yet to mount a volume whose set-up has succeeded, 0 if not, or an error. */
+int volume_needs_task(const struct volume_request *req, const struct k8s_volume *v, struct err *err);
 void volume_tasks_add(struct volume_tasks *t, const struct volume_request *req, const struct k8s_volume *v); /* Pure */
 /* Takes disks away that no pod has any more; for after a teardown. */
 void volumes_unused(const char *root_dir, struct volume_tasks *ret);
