@@ -14,7 +14,7 @@
 #include "k8s/subject_access_review.h"
 #include "k8s/token_review.h"
 
-/* A failed review is sent again after 250, 500 and 1,000 ms, unless its client has already waited for RETRY_WITHIN_MS. */
+/* A failed review is sent again after 250, 500 and 1,000 ms, unless its client has waited for RETRY_WITHIN_MS. */
 #define RETRIES         3
 #define RETRY_FIRST_MS  250
 #define RETRY_WITHIN_MS 5000
