@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* health.c - the loop's part: it samples the worker pools, shows the monitor that it runs, and feeds the watchdog. */
+/* health.c - runs on the loop: it samples the worker pools, sends heartbeats to the monitor and feeds the watchdog. */
 #include "health_private.h"
 
 #include <stdlib.h>

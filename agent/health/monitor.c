@@ -38,6 +38,7 @@ enum { REPORT_INTERVAL_MS = 15 * 1000, REPORT_DEADLINE_MS = 10 * 1000, REQUEST_W
 
 struct loop_monitor {
     struct health_opts opts;
+    char *kubeconfig; /* is absolute, because the reporting child leaves our working directory */
     pid_t watched_thread;
     atomic_uint_fast64_t beats;
     int stop_fd;
@@ -149,8 +150,8 @@ static int reporter_run(struct isolated *job, struct err *err)
     struct status_call c = { .err = err };
     struct k8s_access *access = NULL;
 
-    if (isolated_enter(m->opts.kubeconfig, err) < 0 ||
-        k8s_kubeconfig_load(m->opts.kubeconfig, NULL, &access, err) < 0 || loop_new(&c.loop, err) < 0)
+    if (isolated_enter(m->kubeconfig, err) < 0 || k8s_kubeconfig_load(m->kubeconfig, NULL, &access, err) < 0 ||
+        loop_new(&c.loop, err) < 0)
         return err->code;
     write_not_ready_patch(m, &patch);
     const struct k8s_request request = { .verb = K8S_PATCH,
@@ -200,12 +201,12 @@ static void begin_reporting(struct loop_monitor *m)
     m->cause =
         xasprintf("the event loop is blocked%s", is_writing_log(m->watched_thread) ? " writing the log" : location);
     m->blocked_wall_ns = clock_wall_ns();
-    if (m->opts.kubeconfig)
+    if (m->kubeconfig)
         monitor_on_report(&m->report);
     monitor_log(m, "the agent makes no progress", "cause", m->cause);
 }
 
-/* The agent sees the condition in its watch of the node, and sets it right again. */
+/* The agent sees the condition in its watch of the node, and corrects it. */
 static void end_reporting(struct loop_monitor *m)
 {
     free(TAKE_PTR(m->cause));
@@ -264,6 +265,13 @@ static int monitor_start_thread(struct loop_monitor *m)
     return r;
 }
 
+static char *absolute_path_of(const char *path)
+{
+    AUTO(free) char *cwd = path && path[0] != '/' ? getcwd(NULL, 0) : NULL;
+
+    return cwd ? xasprintf("%s/%s", cwd, path) : xstrdup(path);
+}
+
 int loop_monitor_new(const struct health_opts *opts, struct loop_monitor **ret, struct err *err)
 {
     struct loop *loop = NULL;
@@ -272,6 +280,7 @@ int loop_monitor_new(const struct health_opts *opts, struct loop_monitor **ret, 
         return err->code;
     struct loop_monitor *m = NEW(struct loop_monitor);
     *m = (struct loop_monitor){ .opts = *opts, .watched_thread = gettid(), .loop = loop };
+    m->kubeconfig = absolute_path_of(opts->kubeconfig);
     loop_timer_init(&m->sample, loop, "monitor", monitor_on_sample);
     loop_timer_init(&m->report, loop, "monitor report", monitor_on_report);
     loop_fd_init(&m->stop, loop, "monitor stop", monitor_on_stop);
@@ -296,6 +305,7 @@ struct loop_monitor *loop_monitor_free(struct loop_monitor *m)
     loop_fd_stop(&m->stop);
     loop_free(m->loop);
     cleanup_close(&m->stop_fd);
+    free(m->kubeconfig);
     free(m);
     return NULL;
 }
