@@ -19,7 +19,7 @@
 
 static const char mod[] = "volumes";
 
-struct volume_access { /* It lies in the arena of its work, as do its strings. */
+struct volume_access { /* The struct and its strings are allocated in the arena of its work. */
     struct work work;
     struct isolated child;
     work_run_fn run;
@@ -95,13 +95,6 @@ void volume_accesses_cancel(struct pod_volumes *v)
     }
 }
 
-static int enter_file(const char *volume, const char *path, struct err *err)
-{
-    AUTO(free) char *full = xasprintf("%s/%s", volume, path);
-
-    return isolated_enter(full, err);
-}
-
 /* ---- subPaths ---- */
 
 /* The output has one byte for each part that is mounted. */
@@ -110,7 +103,7 @@ static int subpaths_mount(void *request, struct err *err)
     struct volume_access *a = request;
 
     for (const struct pod_volume_part *part = a->parts; part < a->parts + a->parts_len; part++) {
-        if (enter_file(part->volume, part->path, err) < 0 ||
+        if (isolated_enter_below(part->volume, part->path, err) < 0 ||
             volume_subpath_mount(part->volume, part->path, part->target, err) < 0)
             return err->code;
         access_write(a, "", 1);
@@ -129,8 +122,8 @@ static void subpaths_finish(struct volume_access *a, const struct err *err, cons
     }
     const struct pod_volume_part *part = &a->parts[mounted];
     const bool hangs = err->code == -ETIMEDOUT;
-    log_warn(mod, "cannot mount a part of a volume", "container=%s volume=%s error=" LOG_Q, part->container,
-             part->mount, LOG_QUOTE(err->msg));
+    log_warn(mod, "cannot mount a subPath", "container=%s volume=%s error=" LOG_Q, part->container, part->mount,
+             LOG_QUOTE(err->msg));
     err_set(&shown, err->code, "failed to prepare subPath for volumeMount \"%s\" of container \"%s\"%s%s", part->mount,
             part->container, hangs ? ": " : "", hangs ? err->msg : "");
     a->mounted(a->user, &shown);
@@ -169,7 +162,7 @@ static int env_file_read(void *request, struct err *err)
     struct volume_access *a = request;
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_ENV_VALUE_BYTES);
 
-    if (enter_file(a->volume, a->path, err) < 0 || volume_file_read(a->volume, a->path, &text, err) < 0)
+    if (isolated_enter_below(a->volume, a->path, err) < 0 || volume_file_read(a->volume, a->path, &text, err) < 0)
         return err->code;
     if (strlen(buf_str(&text)) != text.len)
         return err_set(err, -EINVAL, "%s contains a NUL byte", a->path);

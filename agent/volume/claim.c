@@ -324,11 +324,22 @@ static int make_claimed(const struct k8s_persistent_volume *pv, const char *path
                : 0;
 }
 
-static bool is_same_folder(const char *a, const char *b)
+static bool is_bound_on(const char *source, const char *target)
 {
-    struct stat one, two;
+    struct stat st;
 
-    return stat(a, &one) == 0 && stat(b, &two) == 0 && file_is_same(&one, &two);
+    return stat(source, &st) == 0 && mount_shows_file(target, &st);
+}
+
+/* Nothing can be mounted on a stale directory. The old mount becomes private first, so that its peers keep the mounts
+ * below them. */
+static void detach_old_mounts(const char *target)
+{
+    struct mount_attr attr = { .propagation = MS_PRIVATE };
+
+    while (mount_setattr(AT_FDCWD, target, AT_RECURSIVE | AT_SYMLINK_NOFOLLOW, &attr, sizeof(attr)) == 0 &&
+           umount2(target, MNT_DETACH | UMOUNT_NOFOLLOW) == 0)
+        ;
 }
 
 #define CLAIMS_DIR "/kubernetes.io~local-volume/"
@@ -392,7 +403,7 @@ static int lend(const struct volume_request *req, const struct k8s_volume *v, co
 
     if (v->persistent_volume_claim && v->persistent_volume_claim->read_only)
         attr.attr_set |= MOUNT_ATTR_RDONLY; /* whatever the options say */
-    if (!is_same_folder(path, dir)) {
+    if (!is_bound_on(path, dir)) {
         bool lent = volume_is_lent(req->root_dir, path);
         /* The scheduler sees to that, too: here it is for pods that it has never seen. */
         if (lent && pv->spec.access_modes.len == 1 && str_eq(pv->spec.access_modes.items[0], "ReadWriteOncePod"))
@@ -405,6 +416,7 @@ static int lend(const struct volume_request *req, const struct k8s_volume *v, co
         /* By its descriptor: a disk's folder shows the disk, or nothing, should it be unmounted just now. */
         (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
         effect("mount claim"); /* the folder alone: taking down a mount within it would take it from everybody */
+        detach_old_mounts(dir);
         if (mount(self, dir, NULL, MS_BIND, NULL) < 0)
             return err_errno(err, errno, "mount %s", path);
     }

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 
 #include "base/buf.h"
@@ -122,6 +123,8 @@ struct tmpfs_opts {
 int tmpfs_mount(const char *dir, const struct tmpfs_opts *o, struct err *err);
 int is_mount_point(const char *dir, struct err *err); /* 1, 0 or an error */
 bool is_root_of_mount(int fd);                        /* the same of an open folder */
+/* Whether a working mount of that file is at point. A mount of another file system is not accessed. */
+bool mount_shows_file(const char *point, const struct stat *file);
 /* Also dir itself. but: mounts whose path contains this stay; NULL: none. The rest is as for volumes_unmount(). */
 int unmount_below(const char *dir, const char *but, bool external, struct err *err);
 /* Unmounts a pod's Secret, downward API and projected volumes. Returns true only if it has proved that nothing else is

@@ -189,7 +189,7 @@ static void mark_volume_ready(const struct step *s, const struct k8s_volume *v)
         strv_push(&prepared_pod_of(s)->ready, v->name);
 }
 
-/* A volume that no container uses is not set up: nobody misses it. */
+/* A volume that no container uses is not set up. */
 static void select_pending(struct step *s, bool external)
 {
     const struct k8s_pod *pod = K8S_OBJECT_AS(s->pod, k8s_pod);
@@ -641,7 +641,7 @@ void pod_volumes_cancel(struct pod_volumes *v, const char *uid)
     }
 }
 
-/* All else that the child does takes no time to speak of, or ends at its deadline. */
+/* Only a change of ownership keeps the child busy for long. Its other steps are short, or end at its deadline. */
 int64_t pod_volumes_owning_ms(const struct pod_volumes *v, const char *uid)
 {
     struct step *s;

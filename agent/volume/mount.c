@@ -10,6 +10,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/cached_stat.h"
 #include "base/effect.h"
 #include "base/err.h"
 #include "base/file.h"
@@ -34,6 +35,15 @@ bool is_root_of_mount(int fd)
     struct stat st, up;
 
     return fstat(fd, &st) == 0 && fstatat(fd, "..", &up, 0) == 0 && st.st_dev != up.st_dev;
+}
+
+/* The cached attributes rule out another file system, which may hang. Only the server knows about a stale handle. */
+bool mount_shows_file(const char *point, const struct stat *file)
+{
+    struct stat st;
+
+    return cached_stat(AT_FDCWD, point, AT_SYMLINK_NOFOLLOW, &st) == 0 && file_is_same(&st, file) &&
+           lstat(point, &st) == 0;
 }
 
 int tmpfs_mount(const char *dir, const struct tmpfs_opts *o, struct err *err)

@@ -14,10 +14,11 @@
 #include "base/mem.h"
 #include "volume/volume.h"
 
-enum { STATFS_DEADLINE_MS = 1000, PAGE_WAIT_MS = 3000, RETRY_MS = 10 * 1000, FORGET_MS = 2 * 60 * 1000 };
+enum { STATFS_DEADLINE_MS = 1000, PAGE_WAIT_MS = 3000, RETRY_MS = 2000, FORGET_MS = 2 * 60 * 1000 };
 
 struct statfs_result { /* A child writes one for each of its paths. */
     int code;
+    bool slow; /* It has taken too long for a batch that pages wait for. */
     struct volume_room room;
 };
 
@@ -33,7 +34,7 @@ struct statfs_batch {
     struct list node;
     struct volume_stats *stats;
     struct isolated child;
-    bool is_retry;
+    bool background; /* No page waits for it. */
     size_t len;
     struct measured_volume *volumes[];
 };
@@ -49,7 +50,7 @@ struct volume_stats {
     struct loop *loop;
     struct map volumes; /* path → struct measured_volume */
     struct list batches, waiters;
-    size_t awaited; /* the number of batches that are no retries */
+    size_t awaited; /* the number of batches that are not in the background */
 };
 
 /* ---- waiting pages ---- */
@@ -80,10 +81,12 @@ static int statfs_batch_run(struct isolated *job, struct err *err)
 
     (void)err;
     for (size_t i = 0; i < m->len; i++) {
+        const int64_t began_ms = clock_boot_ms();
         struct statfs_result result = { .code = isolated_enter(m->volumes[i]->path, NULL) };
 
         if (result.code == 0)
             result.code = volume_measure(m->volumes[i]->path, &result.room);
+        result.slow = clock_boot_ms() - began_ms > STATFS_DEADLINE_MS / 2;
         isolated_write(&result, sizeof(result));
     }
     return 0;
@@ -106,12 +109,12 @@ static void statfs_batch_free(struct statfs_batch *m)
 {
     isolated_cancel(&m->child);
     list_remove(&m->node);
-    m->stats->awaited -= !m->is_retry;
+    m->stats->awaited -= !m->background;
     free(m);
 }
 
 static void statfs_batch_start(struct volume_stats *s, struct measured_volume *const *volumes, size_t len,
-                               bool is_retry);
+                               bool background);
 
 static void statfs_batch_on_done(struct isolated *job, const struct isolated_result *r)
 {
@@ -141,21 +144,22 @@ static void statfs_batch_on_done(struct isolated *job, const struct isolated_res
 }
 
 static void statfs_batch_start(struct volume_stats *s, struct measured_volume *const *volumes, size_t len,
-                               bool is_retry)
+                               bool background)
 {
     struct err err = ERR_INIT;
 
     if (len == 0)
         return;
     struct statfs_batch *m = xcalloc(1, sizeof(*m) + len * sizeof(struct measured_volume *));
-    *m = (struct statfs_batch){ .stats = s, .is_retry = is_retry, .len = len };
+    *m = (struct statfs_batch){ .stats = s, .background = background, .len = len };
     for (size_t i = 0; i < len; i++) {
         m->volumes[i] = volumes[i];
         volumes[i]->measuring = true;
     }
     list_push_back(&s->batches, &m->node);
-    s->awaited += !is_retry;
-    if (isolated_start(&m->child, s->loop, STATFS_DEADLINE_MS, statfs_batch_run, statfs_batch_on_done, &err) < 0)
+    s->awaited += !background;
+    const int64_t deadline_ms = background ? ISOLATED_DEADLINE_MS : STATFS_DEADLINE_MS;
+    if (isolated_start(&m->child, s->loop, deadline_ms, statfs_batch_run, statfs_batch_on_done, &err) < 0)
         statfs_batch_on_done(&m->child, &(struct isolated_result){ .err = &err });
 }
 
@@ -202,7 +206,7 @@ void volume_stats_refresh(struct volume_stats *s, const char *const *paths, size
         v->requested_ms = now_ms;
         if (v->measuring || now_ms < v->retry_ms)
             continue;
-        if (v->retry_ms)
+        if (v->retry_ms || v->result.slow)
             statfs_batch_start(s, &v, 1, true);
         else
             batch[batch_len++] = v;

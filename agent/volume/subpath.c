@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/cached_stat.h"
 #include "base/effect.h"
 #include "base/err.h"
 #include "base/file.h"
@@ -157,18 +158,14 @@ static int make_target(const char *target, bool folder, struct err *err)
     return fd < 0 ? err_errno(err, errno, "create %s", target) : 0;
 }
 
-/* Of an earlier run of the container: it may show what has been exchanged since. One that is in use lives on there. */
+/* Removes the mount of an earlier run of the container, unless it still shows the wanted file. */
 static int clear_target(const char *target, const struct stat *wanted, bool *ret_done, struct err *err)
 {
     struct stat st;
 
-    *ret_done = false;
-    if (lstat(target, &st) < 0)
+    *ret_done = mount_shows_file(target, wanted);
+    if (*ret_done || (cached_stat(AT_FDCWD, target, AT_SYMLINK_NOFOLLOW, &st) < 0 && errno == ENOENT))
         return 0;
-    if (file_is_same(&st, wanted)) {
-        *ret_done = true;
-        return 0;
-    }
     effect("unmount subPath");
     while (umount2(target, MNT_DETACH | UMOUNT_NOFOLLOW) == 0)
         ;

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/cached_stat.h"
 #include "base/clock.h"
 #include "base/effect.h"
 #include "base/err.h"
@@ -108,10 +109,12 @@ static int make_folder(const char *dir, mode_t mode, gid_t gid, struct err *err)
     const char *name = strrchr(dir, '/') + 1;
     AUTO(free) char *parent = xstrndup(dir, (size_t)(name - 1 - dir));
     AUTO(free) char *temporary = xasprintf("%s/.%s", parent, name);
-    const int presence = path_presence(dir, err);
+    struct stat st;
 
-    if (presence != PATH_ABSENT)
-        return presence;
+    if (cached_stat(AT_FDCWD, dir, AT_SYMLINK_NOFOLLOW, &st) == 0) /* It can still have an old mount that hangs. */
+        return 0;
+    if (errno != ENOENT)
+        return err_errno(err, errno, "%s", dir);
     effect("make volume folder");
     if (path_mkdirs(parent, 0755, err) < 0)
         return err->code;

@@ -36,6 +36,7 @@ enum {
     EXIT_GRACE_MS = 5000, /* A cancelled child that is still there after this time is stuck. */
     RETRY_STUCK_MS = 10 * 60 * 1000,
     RUNNABLE_DEADLINES = 10, /* A child that only waits for a CPU gets this many deadlines. */
+    LINKS_MAX = 40,          /* The kernel has the same limit. */
 };
 
 /* The memory that parent and child share. Only the child writes to it. */
@@ -45,7 +46,8 @@ struct exchange {
     atomic_bool finished; /* err is final. */
     bool overflowed;
     struct err err;
-    char path[LIMIT_PATH_BYTES];
+    char path[LIMIT_PATH_BYTES];     /* as the user knows it, for the error message */
+    char accessed[LIMIT_PATH_BYTES]; /* without symbolic links; the child is remembered as stuck on this path */
     max_align_t output[];
 };
 
@@ -113,8 +115,8 @@ size_t isolated_stuck_len(struct loop *loop)
     return len;
 }
 
-/* A symbolic link can hide from the mount table that a path now leads elsewhere, so a rare retry is let through: after
- * ten minutes, and then whenever the outage has lasted four times as long. */
+/* A server can lose one request and respond to later ones, so a rare retry is let through: after ten minutes, and then
+ * whenever the outage has lasted four times as long. */
 int isolated_check_path(struct loop *loop, const char *path, struct err *err)
 {
     const int64_t now_ms = clock_boot_ms();
@@ -146,17 +148,74 @@ void isolated_progress(void)
         own_exchange->progress_ms = clock_boot_ms();
 }
 
+static void set_accessed(const char *path)
+{
+    (void)snprintf(own_exchange->accessed, sizeof(own_exchange->accessed), "%s", path);
+}
+
 void isolated_set_path(const char *path)
 {
+    if (!own_exchange)
+        return;
     isolated_progress();
-    if (own_exchange)
-        (void)snprintf(own_exchange->path, sizeof(own_exchange->path), "%s", path);
+    (void)snprintf(own_exchange->path, sizeof(own_exchange->path), "%s", path);
+    set_accessed(path);
+}
+
+static bool may_access(const char *path)
+{
+    set_accessed(path);
+    return isolated_check_path(parent_loop, path, NULL) == 0;
+}
+
+/* Returns path without symbolic links, or NULL if it leads through a path on which a child is stuck. Each lookup can
+ * hang too. The child is then stuck on that component, which stands for all paths that lead through it. */
+static char *follow_links(const char *path)
+{
+    AUTO(free) char *resolved = xstrdup("/");
+    AUTO(free) char *pending = xstrdup(path);
+    const char *rest = pending;
+    char target[LIMIT_PATH_BYTES];
+
+    for (unsigned links = 0; *(rest += strspn(rest, "/"));) {
+        const size_t name_len = strcspn(rest, "/");
+        AUTO(free) char *joined = xasprintf("%s/%.*s", resolved, (int)name_len, rest);
+        AUTO(free) char *next = path_clean(joined);
+
+        rest += name_len;
+        if (!may_access(next))
+            return NULL;
+        const ssize_t len = readlink(next, target, sizeof(target));
+        if (len <= 0 || ++links > LINKS_MAX) {
+            free(resolved);
+            resolved = TAKE_PTR(next);
+            continue;
+        }
+        if (target[0] == '/')
+            resolved[1] = '\0';
+        char *expanded = xasprintf("%.*s%s", (int)len, target, rest);
+        free(pending);
+        rest = pending = expanded;
+    }
+    return TAKE_PTR(resolved);
+}
+
+int isolated_enter_below(const char *dir, const char *relative, struct err *err)
+{
+    if (!own_exchange)
+        return 0;
+    const char *separator = *relative ? "/" : "";
+    AUTO(free) char *shown = xasprintf("%s%s%s", dir, separator, relative);
+
+    isolated_set_path(shown);
+    AUTO(free) char *resolved = follow_links(dir);
+    AUTO(free) char *accessed = resolved ? xasprintf("%s%s%s", resolved, separator, relative) : NULL;
+    return accessed && may_access(accessed) ? 0 : not_responding(shown, err);
 }
 
 int isolated_enter(const char *path, struct err *err)
 {
-    isolated_set_path(path);
-    return own_exchange ? isolated_check_path(parent_loop, path, err) : 0;
+    return isolated_enter_below(path, "", err);
 }
 
 void isolated_write(const void *data, size_t len)
@@ -244,7 +303,7 @@ static struct exchange *disown(struct isolated_child *c)
 
 static void isolated_kill(struct isolated_child *c, int64_t stuck_from_ms)
 {
-    c->path = xstrndup(c->exchange->path, strnlen(c->exchange->path, sizeof(c->exchange->path)));
+    c->path = xstrndup(c->exchange->accessed, strnlen(c->exchange->accessed, sizeof(c->exchange->accessed)));
     c->stuck_from_ms = stuck_from_ms;
     (void)syscall(SYS_pidfd_send_signal, c->pidfd, SIGKILL, NULL, 0);
     (void)syscall(SYS_process_mrelease, c->pidfd, 0); /* A stuck child would keep its snapshot of our memory. */
@@ -299,7 +358,7 @@ static void isolated_on_deadline(struct loop_timer *t)
     }
     isolated_kill(c, now_ms);
     c->mounts = hash_mounts_above(c->path);
-    (void)not_responding(c->path, &failure);
+    (void)not_responding(c->exchange->path, &failure);
     isolated_report(c, &failure);
 }
 

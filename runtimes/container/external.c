@@ -38,7 +38,7 @@ static int check_sources(const struct rt_container_config *config, struct err *e
             continue;
         if (isolated_enter(m->host_path, err) < 0)
             return err->code;
-        (void)statfs(m->host_path, &fs); /* No file system answers this from a cache. */
+        (void)statfs(m->host_path, &fs); /* Unlike stat(), this call normally reaches the server. */
         (void)stat(m->host_path, &st);
     }
     return 0;

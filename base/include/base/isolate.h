@@ -54,8 +54,10 @@ size_t isolated_stuck_len(struct loop *loop);
 
 /* Names the path that the following calls access, for the error message, and restarts the deadline. */
 void isolated_set_path(const char *path);
-/* The same, but it fails as isolated_check_path() does. */
+/* Does the same, but follows the symbolic links in the absolute path, and fails as isolated_check_path() does. */
 int isolated_enter(const char *path, struct err *err);
+/* Enters dir/relative. It follows no link in relative, so that part may be under the control of a pod. */
+int isolated_enter_below(const char *dir, const char *relative, struct err *err);
 /* Restarts the deadline. A long operation calls this for each piece of its work. */
 void isolated_progress(void);
 /* Appends to the output. The job fails with -E2BIG if its output exceeds 4 MiB. */

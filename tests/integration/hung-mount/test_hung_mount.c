@@ -21,6 +21,7 @@
 static struct loop *loop;
 static struct proc server;
 static char *remote;
+static const char *accessed; /* by access_remote() */
 static bool finished;
 static struct err result;
 
@@ -54,6 +55,7 @@ static void setup(void)
     remote = xstrdup(fact_path("tree/remote"));
     const char *const argv[] = { "timeout", "60", HANGING_FS, remote, fact_folder(), NULL };
 
+    accessed = remote;
     make_directory(remote);
     assert_int_equal(loop_new(&loop, NULL), 0);
     proc_init(&server, loop, "server", server_on_exit);
@@ -117,7 +119,7 @@ static int access_remote(struct isolated *job, struct err *err)
     struct statfs fs;
 
     (void)job;
-    return isolated_enter(remote, err) < 0 ? err->code : statfs(remote, &fs) < 0 ? -errno : 0;
+    return isolated_enter(accessed, err) < 0 ? err->code : statfs(accessed, &fs) < 0 ? -errno : 0;
 }
 
 static void keep_result(struct isolated *job, const struct isolated_result *r)
@@ -168,6 +170,34 @@ FACT(a_path_is_tried_again_when_its_hung_mount_has_been_detached)
     assert_int_equal(umount2(remote, MNT_DETACH), 0);
     assert_int_equal(access_in_child(ISOLATED_DEADLINE_MS), 0);
     assert_int_equal(isolated_stuck_len(loop), 1);
+}
+
+FACT(a_child_is_stuck_on_the_target_of_a_link)
+{
+    AUTO(free) char *link = xstrdup(fact_path("link"));
+
+    assert_int_equal(symlink("tree/../tree/remote", link), 0);
+    accessed = link;
+    get_stuck();
+    assert_non_null(strstr(result.msg, "/link does not respond"));
+    assert_int_equal(isolated_check_path(loop, remote, NULL), -ETIMEDOUT);
+    assert_int_equal(umount2(remote, MNT_DETACH), 0);
+    assert_int_equal(access_in_child(ISOLATED_DEADLINE_MS), 0);
+}
+
+FACT(the_paths_below_a_hung_directory_share_one_stuck_child)
+{
+    AUTO(free) char *first = xasprintf("%s/jobs/1", remote);
+    AUTO(free) char *second = xasprintf("%s/jobs/2", remote);
+
+    make_directory(first);
+    accessed = first;
+    get_stuck();
+    const size_t before = count_requests();
+    accessed = second;
+    assert_int_equal(access_in_child(ISOLATED_DEADLINE_MS), -ETIMEDOUT);
+    assert_non_null(strstr(result.msg, "/jobs/2 does not respond"));
+    assert_int_equal(count_requests(), before);
 }
 
 static void programs_on_done(struct programs *p)
@@ -239,6 +269,42 @@ FACT(unmounting_looks_nothing_up_in_a_mount_and_follows_no_link_below_it)
     fact_file_says("other/inner/file", "x");
 }
 
+/* ---- mounts that have been replaced ---- */
+
+static void mount_subpaths(void)
+{
+    assert_int_equal(volume_subpath_mount(remote, "directory", fact_path("subpaths/0"), NULL), 0);
+    assert_int_equal(volume_subpath_mount(remote, "file", fact_path("subpaths/1"), NULL), 0);
+}
+
+static void replace_remote_and_check_subpaths(void)
+{
+    assert_int_equal(umount2(remote, MNT_DETACH), 0);
+    (void)fact_file("tree/remote/directory/file", "inner");
+    (void)fact_file("tree/remote/file", "outer");
+    mount_subpaths();
+    fact_file_says("subpaths/0/file", "inner");
+    fact_file_says("subpaths/1", "outer");
+}
+
+FACT(subpaths_move_from_a_hung_mount_to_its_replacement)
+{
+    mount_subpaths();
+    freeze();
+    replace_remote_and_check_subpaths();
+}
+
+FACT(subpaths_move_from_a_disconnected_mount_to_its_replacement)
+{
+    struct statfs fs;
+
+    mount_subpaths();
+    server.fn = ignore_exit;
+    proc_kill(&server, SIGTERM);
+    RUN_UNTIL(statfs(remote, &fs) < 0 && errno == ENOTCONN);
+    replace_remote_and_check_subpaths();
+}
+
 /* ---- statistics ---- */
 
 static void set_finished(void *user)
@@ -277,5 +343,20 @@ FACT(hung_volumes_cost_only_their_own_statistics)
         scrape(stats, paths);
     assert_non_null(volume_stats_get(stats, paths[HUNG]));
     assert_in_range(isolated_stuck_len(loop), 1, HUNG);
+    volume_stats_free(stats);
+}
+
+FACT(a_slow_volume_keeps_its_statistics)
+{
+    struct volume_stats *stats = volume_stats_new(loop);
+    char *paths[] = { remote, NULL };
+
+    (void)fact_file("slow", "");
+    for (scrape(stats, paths); !volume_stats_get(stats, remote); scrape(stats, paths))
+        (void)loop_once(loop, 20);
+    for (const size_t before = count_requests(); count_requests() < before + 2; scrape(stats, paths)) {
+        assert_non_null(volume_stats_get(stats, remote));
+        (void)loop_once(loop, 20);
+    }
     volume_stats_free(stats);
 }

@@ -2,8 +2,8 @@
 /*
  * stats.h - measures the file systems of external volumes in child processes, for the metrics pages.
  *
- * One child measures all volumes of a page. A volume that does not respond is left out of that, and is retried by a
- * child of its own, which no page waits for. So a hung mount costs only its own series. All functions are for the loop.
+ * One child measures all volumes of a page. A volume that is slow or does not respond gets a child of its own, which
+ * has more time and which no page waits for. So a hung mount costs only its own series. All functions run on the loop.
  */
 #pragma once
 
