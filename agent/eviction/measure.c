@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "measure.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +11,7 @@
 #include "base/clock.h"
 #include "base/disk_use.h"
 #include "base/file.h"
+#include "base/isolate.h"
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
@@ -25,6 +27,11 @@
 #define IOPRIO_WHO_THREAD 1
 #define IOPRIO_IDLE       (3 << 13)
 
+enum {
+    WALKING_WORKERS_MAX = 2, /* A walk that hangs occupies a disk worker, and the pods need the remaining ones. */
+    WALK_STEP_DEADLINE_MS = 60000,
+};
+
 struct notifier {
     struct measurer *measurer;
     struct loop_fd watch;
@@ -36,7 +43,8 @@ struct measurer {
     struct host *host;
     const struct config *config;
     const struct pod_settings *settings;
-    struct list works;
+    struct list works, children;
+    size_t walking_workers;
     struct notifier stalls, alarm;
     void (*low_memory)(void *user);
     void *low_memory_user;
@@ -70,6 +78,8 @@ void measure_signals(struct measurer *m, struct observations *ret)
 
 struct measurement {
     struct work work;
+    struct isolated child;
+    struct measurer *walks_for; /* is set while a worker walks the files */
     struct pod_usage *pods;
     size_t len;
     struct rt_usage *cgroups;
@@ -83,6 +93,8 @@ static void measurement_on_done(void *user, const struct err *err)
 {
     const struct measurement *job = user;
 
+    if (job->walks_for)
+        job->walks_for->walking_workers--;
     if (err && log_is_news(clock_boot_ms(), "eviction measurement %s", err->msg))
         log_warn("eviction", "cannot measure the usage of a pod", "error=" LOG_Q, LOG_QUOTE(err->msg));
     job->done(job->user, job->pods, job->len);
@@ -133,32 +145,77 @@ void measure_pod_cgroups(struct measurer *m, measure_done_fn done, void *user)
     measurement_start(m, job, WORKER_RUNTIME, measurement_read_cgroups);
 }
 
-/* err keeps the first error. */
-static void measure_path(struct path_usage *usage, struct err *err)
+/* Returns the pod's i-th path, or NULL after the last one. */
+static struct path_usage *pod_path_at(struct pod_usage *pod, size_t i)
 {
-    if (usage->path)
-        (void)path_measure(usage->path, &usage->bytes, &usage->inodes, err->code ? NULL : err);
+    if (i < 2 * pod->containers_len)
+        return i % 2 ? &pod->containers[i / 2].layer : &pod->containers[i / 2].logs;
+    i -= 2 * pod->containers_len;
+    return i < pod->volumes_len ? &pod->volumes[i].files : i == pod->volumes_len ? &pod->hosts : NULL;
 }
 
+/* err keeps the first error. In a child process, the output is the usage of each path. */
 static int measurement_read_files(void *request, struct err *err)
 {
     struct measurement *job = request;
     struct pod_usage *pod = job->pods;
+    struct path_usage *usage;
 
     if (job->background)
         (void)syscall(SYS_ioprio_set, IOPRIO_WHO_THREAD, 0, IOPRIO_IDLE);
-    measure_path(&pod->hosts, err);
-    for (size_t i = 0; i < pod->containers_len; i++) {
-        measure_path(&pod->containers[i].logs, err);
-        measure_path(&pod->containers[i].layer, err);
+    for (size_t i = 0; (usage = pod_path_at(pod, i)); i++) {
+        if (usage->path && isolated_enter(usage->path, err->code ? NULL : err) == 0)
+            (void)path_measure(usage->path, &usage->bytes, &usage->inodes, err->code ? NULL : err);
+        isolated_write(usage, sizeof(*usage));
     }
-    for (size_t i = 0; i < pod->volumes_len; i++)
-        measure_path(&pod->volumes[i].files, err);
     if (job->background)
         (void)syscall(SYS_ioprio_set, IOPRIO_WHO_THREAD, 0, 0);
     pod->dedicated_imagefs = node_has_dedicated_imagefs(job->config, err->code ? NULL : err) > 0;
+    isolated_write(&pod->dedicated_imagefs, sizeof(pod->dedicated_imagefs));
     pod->complete = err->code == 0;
     return err->code;
+}
+
+static int measurement_run_in_child(struct isolated *child, struct err *err)
+{
+    return measurement_read_files(container_of(child, struct measurement, child), err);
+}
+
+static void measurement_on_child_done(struct isolated *child, const struct isolated_result *r)
+{
+    struct measurement *job = container_of(child, struct measurement, child);
+    const struct path_usage *paths = r->output;
+    const size_t len = r->output_len / sizeof(*paths);
+
+    list_remove(&job->work.node);
+    for (size_t i = 0; i < len; i++)
+        *pod_path_at(job->pods, i) = paths[i];
+    if (r->output_len > len * sizeof(*paths))
+        memcpy(&job->pods->dedicated_imagefs, paths + len, sizeof(bool));
+    job->pods->complete = !r->err;
+    measurement_on_done(job, r->err);
+    arena_unref(job->work.arena);
+}
+
+static int measurement_fail(void *request, struct err *err)
+{
+    (void)request;
+    return err_set(err, -EAGAIN, "earlier measurements have not ended, and no child process can be started");
+}
+
+/* A worker is cheaper than a child process. Children take over only while earlier walks are slow or hang. */
+static void measurement_start_walk(struct measurer *m, struct measurement *job)
+{
+    if (m->walking_workers < WALKING_WORKERS_MAX) {
+        m->walking_workers++;
+        job->walks_for = m;
+        measurement_start(m, job, WORKER_DISK, measurement_read_files);
+    } else if (isolated_start(&job->child, m->loop, WALK_STEP_DEADLINE_MS, measurement_run_in_child,
+                              measurement_on_child_done, NULL) == 0) {
+        list_push_back(&m->children, &job->work.node);
+    } else {
+        measurement_start(m, job, WORKER_DISK, measurement_fail);
+    }
 }
 
 static void list_container_paths(const struct measurer *m, struct pod_usage *usage)
@@ -219,7 +276,7 @@ void measure_pod_files(struct measurer *m, const struct k8s_pod *pod, bool backg
     job->background = background;
     job->done = done;
     job->user = user;
-    measurement_start(m, job, WORKER_DISK, measurement_read_files);
+    measurement_start_walk(m, job);
 }
 
 /* ---- notifications of the kernel ---- */
@@ -288,6 +345,7 @@ struct measurer *measurer_new(struct loop *loop, struct host *host, const struct
 
     *m = (struct measurer){ .loop = loop, .host = host, .config = config, .settings = settings };
     list_init(&m->works);
+    list_init(&m->children);
     notifier_init(&m->stalls, m);
     notifier_init(&m->alarm, m);
     return m;
@@ -295,8 +353,15 @@ struct measurer *measurer_new(struct loop *loop, struct host *host, const struct
 
 struct measurer *measurer_free(struct measurer *m)
 {
+    struct measurement *job;
+
     if (!m)
         return NULL;
+    list_each(job, &m->children, struct measurement, work.node) {
+        isolated_cancel(&job->child);
+        list_remove(&job->work.node);
+        arena_unref(job->work.arena);
+    }
     works_forget(&m->works);
     while (!list_empty(&m->works))
         list_remove(m->works.next);

@@ -10,10 +10,7 @@
 #include "base/str.h"
 #include "pod/pods.h"
 
-enum {
-    POD_DEADLINE_MS = 30000,
-    PENDING_MAX = 2, /* A measurement that hangs occupies a disk worker, and the pods need the remaining ones. */
-};
+enum { POD_DEADLINE_MS = 30000 };
 
 /* This result stands for every pod of a scan until its measurement has ended. */
 static struct pod_usage not_measured = { .complete = false };
@@ -57,7 +54,7 @@ static void scan_on_timer(struct loop_timer *t)
         log_warn("eviction", "measuring the files of a pod takes too long; continuing without it", "uid=%s",
                  s->awaited);
     free(TAKE_PTR(s->awaited));
-    while (map_len(&s->pending) < PENDING_MAX && map_next(&s->results, &s->next, &uid, &usage)) {
+    while (map_next(&s->results, &s->next, &uid, &usage)) {
         if (usage != &not_measured || map_get(&s->pending, uid) || !pods_find_uid(s->pods, uid, &pod) || !pod.pod)
             continue;
         s->awaited = xstrdup(uid);

@@ -21,6 +21,7 @@
 #include "base/cached_stat.h"
 #include "base/counted.h"
 #include "base/file.h"
+#include "base/isolate.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -70,6 +71,7 @@ static void count_inode(struct disk_walk *w, const struct stat *st)
 {
     w->bytes += (int64_t)st->st_blocks * 512;
     w->files++;
+    isolated_progress();
 }
 
 /* Counts the current directory and its files. Appends the names of its subdirectories to names, each with its NUL. */

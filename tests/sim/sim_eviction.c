@@ -466,6 +466,20 @@ FACT(a_hung_scan_of_one_pod_does_not_protect_the_others)
     assert_int_equal(list_len(&machine.replies), 1);
 }
 
+FACT(several_hung_scans_do_not_protect_the_others)
+{
+    static const char *const hung[] = { "first", "second", "third" };
+
+    for (size_t i = 0; i < ARRAY_LEN(hung); i++)
+        add_pod(hung[i], "server:1", "", STORAGE_LIMIT)->scan = HANGS;
+    struct load *limited = add_pod("limited", "server:1", "", STORAGE_LIMIT);
+    run_for(300);
+    limited->disk = 51;
+    run_for(60);
+    assert_evicted("limited ");
+    assert_int_equal(list_len(&machine.replies), ARRAY_LEN(hung));
+}
+
 FACT(a_scan_that_ends_after_its_deadline_still_enforces_the_limit)
 {
     struct load *slow = add_pod("slow", "server:1", "", STORAGE_LIMIT);

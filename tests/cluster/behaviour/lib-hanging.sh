@@ -12,3 +12,12 @@ mount_hanging_fs() { # mount_hanging_fs DIRECTORY
 
 freeze() { touch "$S/hanging/frozen"; }
 thaw() { rm "$S/hanging/frozen"; }
+
+claim() { # claim NAME SOURCE
+	apply <<-END
+		---
+		{apiVersion: v1, kind: PersistentVolume, metadata: {name: $1}, spec: {capacity: {storage: 8Mi}, accessModes: [ReadWriteMany], storageClassName: "", claimRef: {namespace: default, name: $1}, $2}}
+		---
+		{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: $1}, spec: {storageClassName: "", volumeName: $1, accessModes: [ReadWriteMany], resources: {requests: {storage: 8Mi}}}}
+	END
+}
