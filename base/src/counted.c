@@ -58,16 +58,21 @@ void path_count(const char *path)
     (void)ioctl(fd, FS_IOC_FSSETXATTR, &x); /* refused: it is walked through */
 }
 
-bool path_counted(const char *path, int64_t *ret_bytes, int64_t *ret_files)
+bool directory_counted(int fd, int64_t *ret_bytes, int64_t *ret_files)
 {
-    AUTO(close) int fd = open_counted(path);
     struct fsxattr x;
     struct dqblk use;
 
-    if (fd < 0 || ioctl(fd, FS_IOC_FSGETXATTR, &x) < 0 || !(x.fsx_projid & OURS) ||
-        project_use(fd, x.fsx_projid, &use) < 0)
+    if (ioctl(fd, FS_IOC_FSGETXATTR, &x) < 0 || !(x.fsx_projid & OURS) || project_use(fd, x.fsx_projid, &use) < 0)
         return false;
     *ret_bytes = (int64_t)use.dqb_curspace;
     *ret_files = (int64_t)use.dqb_curinodes;
     return true;
+}
+
+bool path_counted(const char *path, int64_t *ret_bytes, int64_t *ret_files)
+{
+    AUTO(close) int fd = open_counted(path);
+
+    return fd >= 0 && directory_counted(fd, ret_bytes, ret_files);
 }

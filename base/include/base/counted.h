@@ -16,3 +16,4 @@
 void path_count(const char *path);
 /* What is in the counted folder that path is, or lies in. False: it is not counted. */
 bool path_counted(const char *path, int64_t *ret_bytes, int64_t *ret_files);
+bool directory_counted(int fd, int64_t *ret_bytes, int64_t *ret_files); /* does the same for an open directory */

@@ -13,3 +13,4 @@ target_compile_definitions(test_effect PRIVATE OARSMAN_CRASH_POINTS)
 
 oarsman_unit_test(test_http_proxy LINK base_http INCLUDE ${PROJECT_SOURCE_DIR}/base/http)
 oarsman_unit_test(test_path_measure LINK base_io)
+target_link_options(test_path_measure PRIVATE -Wl,--wrap=statx)
