@@ -74,11 +74,16 @@ struct eviction {
     struct attempt cgroups, disk;
 };
 
-/* A pod without a sandbox can still have files in its volumes. */
+/*
+ * A pod without a sandbox can still have files in its volumes. After a restart, a pod that is running has no status
+ * until the API server has listed it.
+ */
 static bool eviction_may_evict(const struct eviction *e, const struct pod_view *pod)
 {
-    return pod->allocated && pod->status && !phase_is_terminal(phase_from_name(pod->status->phase)) &&
-           !pod->is_evicted && !victims_contain(&e->victims, pod->uid);
+    const bool is_alive = pod->status ? !phase_is_terminal(phase_from_name(pod->status->phase))
+                                      : pod->sandbox_id != NULL;
+
+    return pod->allocated && is_alive && !pod->is_evicted && !victims_contain(&e->victims, pod->uid);
 }
 
 /* ---- conditions ---- */

@@ -148,9 +148,13 @@ void measure_pod_cgroups(struct measurer *m, measure_done_fn done, void *user)
 /* Returns the pod's i-th path, or NULL after the last one. */
 static struct path_usage *pod_path_at(struct pod_usage *pod, size_t i)
 {
-    if (i < 2 * pod->containers_len)
-        return i % 2 ? &pod->containers[i / 2].layer : &pod->containers[i / 2].logs;
-    i -= 2 * pod->containers_len;
+    if (i < 3 * pod->containers_len) {
+        struct container_usage *c = &pod->containers[i / 3];
+        struct path_usage *const paths[] = { &c->logs, &c->layer, &c->termination_message };
+
+        return paths[i % 3];
+    }
+    i -= 3 * pod->containers_len;
     return i < pod->volumes_len ? &pod->volumes[i].files : i == pod->volumes_len ? &pod->hosts : NULL;
 }
 
@@ -234,6 +238,8 @@ static void list_container_paths(const struct measurer *m, struct pod_usage *usa
         usage->containers[usage->containers_len++] = (struct container_usage){
             .name = arena_strdup(arena, c->name),
             .layer.path = arena_printf(arena, "%s/" RT_OCI_LAYER, m->config->state_dir, c->id),
+            .termination_message.path = arena_printf(arena, "%s/pods/%s/containers/%s/%u", m->config->root_dir,
+                                                     usage->uid, c->name, c->attempt),
             /* The directory of the log also holds the rotated files. */
             .logs.path = log_name ? arena_strndup(arena, c->log_path, (size_t)(log_name - c->log_path)) : NULL,
         };

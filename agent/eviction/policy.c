@@ -28,6 +28,7 @@ static int64_t pod_disk_amount(const struct pod_usage *u, enum eviction_resource
         on_nodefs += path_amount(&u->volumes[i].files, resource);
     for (size_t i = 0; i < u->containers_len; i++) {
         on_nodefs += path_amount(&u->containers[i].logs, resource);
+        on_nodefs += path_amount(&u->containers[i].termination_message, resource);
         on_imagefs += path_amount(&u->containers[i].layer, resource);
     }
     return (nodefs ? on_nodefs : 0) + (imagefs ? on_imagefs : 0);

@@ -18,6 +18,7 @@ struct container_usage {
     const char *name;
     int64_t working_set_bytes;
     struct path_usage layer, logs;
+    struct path_usage termination_message; /* The container can write any amount to this file. */
 };
 
 struct volume_usage {

@@ -15,7 +15,7 @@ enum { CLEANUP_MS = 30000 }; /* A victim has this long after its grace period to
 
 struct victim {
     int64_t grace_ends_ms;
-    bool has_soft_grace; /* This agent has given the pod more than the minimum grace period. */
+    bool has_soft_grace; /* The pod may have more than the minimum grace period. */
     bool overdue;
 };
 
@@ -38,7 +38,7 @@ void victims_adopt(struct victims *v, const char *uid, int64_t grace_ms)
     if (victims_contain(v, uid))
         return;
     struct victim *victim = NEW(struct victim);
-    victim->grace_ends_ms = clock_boot_ms() + grace_ms;
+    *victim = (struct victim){ .grace_ends_ms = clock_boot_ms() + grace_ms, .has_soft_grace = true };
     (void)map_put(&v->by_uid, uid, victim);
 }
 
@@ -70,7 +70,7 @@ static void victims_report_overdue(const struct victims *v, const char *uid)
         return;
     log_warn("eviction", "an evicted pod has not released its resources; no longer waiting for it", "pod=%s/%s",
              pod.namespace_, pod.name);
-    if (!v->events || (pod.status && phase_is_terminal(phase_from_name(pod.status->phase))))
+    if (!v->events || !pod.status || phase_is_terminal(phase_from_name(pod.status->phase)))
         return;
     const struct k8s_object_reference about = {
         .api_version = "v1", .kind = "Pod", .namespace = pod.namespace_, .name = pod.name, .uid = uid

@@ -23,12 +23,12 @@ void victims_done(struct victims *v);
 /* Evicts the pod and adds it to the set. annotations may be NULL. */
 void victims_evict(struct victims *v, const char *uid, const char *message, const struct json_map *annotations,
                    int64_t grace_ms);
-/* Adds a pod whose eviction was started elsewhere, such as by the previous agent. */
+/* Adds a pod that the previous agent has evicted. */
 void victims_adopt(struct victims *v, const char *uid, int64_t grace_ms);
 bool victims_contain(const struct victims *v, const char *uid);
 /* Removes the pod from the set if its resources are free. Returns true if it did. */
 bool victims_release(struct victims *v, const char *uid);
 /* Returns whether a victim is still within its deadline. Each one that has missed it is reported once. */
 bool victims_are_terminating(struct victims *v);
-/* Cuts the grace period of each pod that victims_evict() has evicted to the minimum. */
+/* Cuts the grace period of each victim to the minimum. */
 void victims_cut_grace(struct victims *v);

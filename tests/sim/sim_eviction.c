@@ -222,6 +222,14 @@ static void start_eviction(void)
     eviction_watch_node(machine.eviction, opaque, &facts, opaque);
 }
 
+static void restart_agent(void)
+{
+    eviction_free(machine.eviction);
+    world_kill_agent(&world);
+    world_start_agent(&world);
+    start_eviction();
+}
+
 static void setup(void)
 {
     static char memory[] = "memory.available", nodefs[] = "nodefs.available", low[] = "100", high[] = "200";
@@ -360,13 +368,54 @@ FACT(a_restarted_agent_waits_for_the_victim_of_its_predecessor)
     add_server("other", 100, 0);
     slow->memory = 750;
     run_for(20);
-    eviction_free(machine.eviction);
-    world_kill_agent(&world);
-    world_start_agent(&world);
-    start_eviction();
+    restart_agent();
     run_for(200);
     assert_string_equal(world_phase(&world, slow->uid), "Failed");
     assert_evicted("slow ");
+}
+
+FACT(a_hard_threshold_cuts_the_grace_period_that_an_earlier_agent_has_given)
+{
+    struct load *slow = add_pod("slow", "deaf:1", "", "");
+    add_server("other", 100, 0);
+    slow->memory = 750;
+    run_for(20);
+    restart_agent();
+    slow->memory = 850;
+    run_for(60);
+    assert_string_equal(world_phase(&world, slow->uid), "Failed");
+    assert_evicted("slow ");
+}
+
+FACT(a_preempted_pod_does_not_delay_an_eviction)
+{
+    const struct load *preempted = add_pod("preempted", "deaf:1", "", "");
+    struct load *large = add_server("large", 0, 0);
+    assert_int_equal(world_evict(&world, preempted->uid, "Preempting", "preempted", 300000), 0);
+    buf_clear(&machine.evicted);
+    large->memory = 950;
+    run_for(5);
+    assert_evicted("large ");
+    run_for(60);
+    assert_string_equal(world_phase(&world, preempted->uid), "Running");
+    assert_null(strstr(buf_str(&machine.events), "ExceededGracePeriod"));
+}
+
+FACT(an_agent_that_starts_without_the_api_server_evicts)
+{
+    add_server("other", 10, 0);
+    struct load *large = add_server("large", 0, 0);
+    world.api_down = true;
+    restart_agent();
+    large->memory = 950;
+    run_for(60);
+    assert_false(world.listed);
+    assert_int_equal(memory_of(large), 0);
+    world.api_down = false;
+    run_for(60);
+    assert_evicted("large ");
+    assert_string_equal(world_status(&world, large->uid)->reason, "Evicted");
+    assert_null(strstr(buf_str(&machine.events), "ExceededGracePeriod"));
 }
 
 FACT(a_pod_is_evicted_although_the_full_disk_takes_no_record)

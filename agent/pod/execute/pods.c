@@ -549,6 +549,10 @@ static struct pod_view view_of(const struct pod_worker *w)
 {
     struct k8s_object *object = w->desired ? w->desired : w->object;
     struct rt_sandbox_list sandboxes = observe_sandboxes(w);
+    const bool is_evicted = w->record->stop == STOP_EVICTED &&
+                            str_eq(w->record->verdict_reason, word_reason(WORD_EVICTED));
+    /* The phase changes with the status, and none is computed before the API server has listed the pod. */
+    const bool has_ended = is_evicted || phase_is_terminal(w->record->phase);
     return (struct pod_view){
         .uid = w->record->uid,
         .namespace_ = w->record->namespace_,
@@ -559,9 +563,8 @@ static struct pod_view view_of(const struct pod_worker *w)
         .status = w->status_in_object ? &worker_pod(w)->status : w->status.status,
         .waits_for = w->waits_for,
         .has_volumes = w->record->live.volumes_ready || w->has_containers,
-        .is_evicted = w->record->stop == STOP_EVICTED,
-        .is_cleaned = phase_is_terminal(w->record->phase) && !sandboxes.len && !w->has_containers &&
-                      !w->record->volumes_made,
+        .is_evicted = is_evicted,
+        .is_cleaned = has_ended && !sandboxes.len && !w->has_containers && !w->record->volumes_made,
         .is_remnant = !w->all->shutdown.begun && pod_record_is_remnant(w->record, !w->came_boot_ns),
         .sandbox_id = sandboxes.len && sandboxes.items[0].state == RT_SANDBOX_READY ? sandboxes.items[0].id : NULL,
     };

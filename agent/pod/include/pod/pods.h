@@ -79,7 +79,7 @@ struct pod_view { /* borrowed until the next round of the loop */
     const char *sandbox_id;              /* NULL: none is ready */
     const char *waits_for;               /* a sentence for people; NULL: for nothing */
     bool has_volumes;                    /* its volumes have been mounted */
-    bool is_evicted;                     /* it goes, or has gone, because the node wanted it */
+    bool is_evicted;                     /* by eviction, not by preemption or a shutdown */
     bool is_cleaned;                     /* it is over, and nothing of it is left on this machine */
     /* What has ended it is past (its source had it no more, the machine went down): should it be wanted again, then as
      * a new one, when nothing is left of this. */
