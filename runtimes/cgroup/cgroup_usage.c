@@ -100,18 +100,77 @@ int cgroup_usage_number(const char *text, const char *key, uint64_t *ret)
     return -ENOENT;
 }
 
-/* Reads a file of the kernel's counters. It bypasses libcgroup and stdio, because a page of metrics reads thousands. */
-static int read_counters(const struct rt_cgroups *c, unsigned controller, const char *path, const char *name,
-                         struct buf *text)
+struct rt_cgroup_reader {
+    const struct rt_cgroups *cgroups;
+    char *base;      /* is an ancestor of the last cgroup read, with a final slash; NULL: none */
+    struct buf file; /* is the last file's path below base */
+    struct buf text; /* is its content */
+    int base_fds[];  /* has one for each hierarchy; -1: not open */
+};
+
+struct rt_cgroup_reader *rt_cgroup_reader_new(const struct rt_cgroups *c)
 {
-    const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, controller);
-    AUTO(free) char *file = h ? cgroup_path_in(c, h, path, name) : NULL;
-    buf_clear(text);
-    if (!file)
+    struct rt_cgroup_reader *reader = xcalloc(1, sizeof(*reader) + c->len * sizeof(int));
+    *reader = (struct rt_cgroup_reader){ .cgroups = c, .file = BUF_TEXT, .text = BUF_INIT(FILE_BYTES) };
+    for (size_t i = 0; i < c->len; i++)
+        reader->base_fds[i] = -1;
+    return reader;
+}
+
+static void reader_close_base(struct rt_cgroup_reader *reader)
+{
+    for (size_t i = 0; i < reader->cgroups->len; i++) {
+        cleanup_close(&reader->base_fds[i]);
+        reader->base_fds[i] = -1;
+    }
+    free(TAKE_PTR(reader->base));
+}
+
+struct rt_cgroup_reader *rt_cgroup_reader_free(struct rt_cgroup_reader *reader)
+{
+    if (!reader)
+        return NULL;
+    reader_close_base(reader);
+    buf_done(&reader->file);
+    buf_done(&reader->text);
+    free(reader);
+    return NULL;
+}
+
+/* Returns a descriptor for the file, or a negative errno. path is absolute. */
+static int reader_open(struct rt_cgroup_reader *reader, unsigned controller, const char *path, const char *name)
+{
+    const struct cgroup_hierarchy *h = cgroup_hierarchy_of(reader->cgroups, controller);
+    const char *slash = strrchr(path, '/');
+    if (!h || !slash)
         return -ENOENT;
-    AUTO(close) int fd = open(file, O_RDONLY | O_CLOEXEC);
+    if (!reader->base || !str_has_prefix(path, reader->base)) {
+        reader_close_base(reader);
+        reader->base = xstrndup(path, (size_t)(slash + 1 - path));
+    }
+    int *base_fd = &reader->base_fds[h - reader->cgroups->items];
+    if (*base_fd < 0) {
+        AUTO(free) char *directory = cgroup_path_in(reader->cgroups, h, reader->base, NULL);
+        *base_fd = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+        if (*base_fd < 0)
+            return -errno;
+    }
+    buf_clear(&reader->file);
+    buf_puts(&reader->file, str_or(path + strlen(reader->base), "."));
+    buf_putc(&reader->file, '/');
+    buf_puts(&reader->file, name);
+    const int fd = openat(*base_fd, buf_str(&reader->file), O_RDONLY | O_CLOEXEC);
+    return fd < 0 ? -errno : fd;
+}
+
+/* Reads a file of the kernel's counters. It bypasses libcgroup and stdio, because a page of metrics reads thousands. */
+static int read_counters(struct rt_cgroup_reader *reader, unsigned controller, const char *path, const char *name)
+{
+    struct buf *text = &reader->text;
+    buf_clear(text);
+    AUTO(close) int fd = reader_open(reader, controller, path, name);
     if (fd < 0)
-        return -errno;
+        return fd;
     /* The kernel formats such a file as a whole, so a short read ends it. */
     for (ssize_t n = READ_BYTES; n == READ_BYTES;) {
         char *room = buf_reserve(text, READ_BYTES);
@@ -154,7 +213,7 @@ struct rt_pressures rt_pressures_read(const char *path)
     return cgroup_pressures(buf_str(&text));
 }
 
-static void read_pressures(const struct rt_cgroups *c, const char *path, struct buf *text, struct rt_cgroup_usage *u)
+static void read_pressures(struct rt_cgroup_reader *reader, const char *path, struct rt_cgroup_usage *u)
 {
     const struct {
         const char *file;
@@ -163,20 +222,21 @@ static void read_pressures(const struct rt_cgroups *c, const char *path, struct 
                 { "memory.pressure", &u->memory_pressure },
                 { "io.pressure", &u->io_pressure } };
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
-        if (read_counters(c, CGROUP_MEMORY, path, all[i].file, text) == 0)
-            *all[i].ret = cgroup_pressures(buf_str(text));
+        if (read_counters(reader, CGROUP_MEMORY, path, all[i].file) == 0)
+            *all[i].ret = cgroup_pressures(buf_str(&reader->text));
 }
 
 int rt_cgroup_usage(const struct rt_cgroups *c, const char *path, struct rt_cgroup_usage *ret, struct err *err)
 {
-    return rt_cgroup_usage_up_to(c, path, RT_CGROUP_THROTTLING, ret, err);
+    AUTO(rt_cgroup_reader_free) struct rt_cgroup_reader *reader = rt_cgroup_reader_new(c);
+    return rt_cgroup_read_usage(reader, path, RT_CGROUP_THROTTLING, ret, err);
 }
 
-int rt_cgroup_usage_up_to(const struct rt_cgroups *c, const char *path, enum rt_cgroup_detail detail,
-                          struct rt_cgroup_usage *ret, struct err *err)
+int rt_cgroup_read_usage(struct rt_cgroup_reader *reader, const char *path, enum rt_cgroup_detail detail,
+                         struct rt_cgroup_usage *ret, struct err *err)
 {
     struct cgroup_raw raw = { .usage = { .cpu_usage_ns = 0 } };
-    AUTO(buf_done) struct buf text = BUF_INIT(FILE_BYTES);
+    const struct rt_cgroups *c = reader->cgroups;
     bool found = false;
     int r = cgroup_path_check(path, err);
     if (r < 0)
@@ -185,18 +245,18 @@ int rt_cgroup_usage_up_to(const struct rt_cgroups *c, const char *path, enum rt_
         if (k->detail > detail)
             continue;
         if (!last || !str_eq(last->file, k->file))
-            r = read_counters(c, k->controller, path, k->file, &text);
+            r = read_counters(reader, k->controller, path, k->file);
         if (errno_is_transient(r)) /* A counter that the kernel does not have stays 0. */
             return err_errno(err, -r, "read %s of cgroup %s", k->file, path);
         found = found || r == 0;
-        store_counter(k, buf_str(&text), &raw);
+        store_counter(k, buf_str(&reader->text), &raw);
     }
     r = found ? 0 : rt_cgroup_check(c, path, err);
     if (r < 0)
         return r;
     struct rt_cgroup_usage *u = &raw.usage;
     if (c->version->number == 2 && detail >= RT_CGROUP_SUMMARY)
-        read_pressures(c, path, &text, u);
+        read_pressures(reader, path, u);
     u->memory_working_set_bytes =
         u->memory_usage_bytes > raw.inactive_file_bytes ? u->memory_usage_bytes - raw.inactive_file_bytes : 0;
     if (u->memory_limit_bytes >= (uint64_t)INT64_MAX - 4096) /* version 1 has a huge number for "none" */
@@ -248,20 +308,20 @@ static void io_add_line_v1(struct rt_cgroup_io *items, size_t *len, const char *
         *(bytes ? &it->written_bytes : &it->writes) = value;
 }
 
-size_t rt_cgroup_io(const struct rt_cgroups *c, const char *path, struct arena *arena, const struct rt_cgroup_io **ret)
+size_t rt_cgroup_read_io(struct rt_cgroup_reader *reader, const char *path, struct arena *arena,
+                         const struct rt_cgroup_io **ret)
 {
     static const char *const files[][2] = {
         { "blkio.throttle.io_service_bytes_recursive", "blkio.throttle.io_serviced_recursive" }, { "io.stat", NULL }
     };
-    const bool v2 = c->version->number == 2;
-    AUTO(buf_done) struct buf text = BUF_INIT(FILE_BYTES);
+    const bool v2 = reader->cgroups->version->number == 2;
     struct rt_cgroup_io items[IO_DEVICES_MAX];
     size_t len = 0;
     /* The second file is about the same devices as the first, so it is not read if there are none. */
     for (size_t i = 0; i < 2 && files[v2][i] && (i == 0 || len); i++) {
-        if (read_counters(c, v2 ? CGROUP_MEMORY : CGROUP_BLKIO, path, files[v2][i], &text) < 0)
+        if (read_counters(reader, v2 ? CGROUP_MEMORY : CGROUP_BLKIO, path, files[v2][i]) < 0)
             continue;
-        for (const char *line = buf_str(&text); *line; line += strcspn(line, "\n"), line += *line == '\n')
+        for (const char *line = buf_str(&reader->text); *line; line += strcspn(line, "\n"), line += *line == '\n')
             (v2 ? io_add_line_v2 : io_add_line_v1)(items, &len, line, i == 0);
     }
     *ret = arena_copy(arena, items, len * sizeof(*items));

@@ -196,12 +196,13 @@ FACT(a_limit_that_is_met_can_be_waited_for)
 FACT(what_was_read_and_written_is_counted_for_each_device)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
+    AUTO(rt_cgroup_reader_free) struct rt_cgroup_reader *reader = rt_cgroup_reader_new(t->c);
     const struct rt_cgroup_io *io;
     assert_int_equal(rt_cgroup_make(t->c, "/p", NULL, NULL), 0);
-    assert_int_equal(rt_cgroup_io(t->c, "/p", arena, &io), 0);
+    assert_int_equal(rt_cgroup_read_io(reader, "/p", arena, &io), 0);
     put("fs/p/io.stat", "8:16 rbytes=4096 wbytes=512 rios=2 wios=1 dbytes=0 dios=0\n7:0 \n"
                         "254:1 rbytes=1 wbytes=2 rios=3 wios=4 dbytes=0 dios=0\n");
-    assert_int_equal(rt_cgroup_io(t->c, "/p", arena, &io), 2);
+    assert_int_equal(rt_cgroup_read_io(reader, "/p", arena, &io), 2);
     assert_int_equal(io[0].minor, 16);
     assert_int_equal(io[0].read_bytes, 4096);
     assert_int_equal(io[0].writes, 1);

@@ -117,14 +117,20 @@ enum rt_cgroup_detail {
     RT_CGROUP_DETAILS,    /* user and system time, the memory's peak and OOM kills */
     RT_CGROUP_THROTTLING, /* the counters of the CPU quota, which completes the struct */
 };
-int rt_cgroup_usage_up_to(const struct rt_cgroups *c, const char *path, enum rt_cgroup_detail detail,
-                          struct rt_cgroup_usage *ret, struct err *err);
+/* A reader measures many cgroups in a row. It keeps their parent open, because the lookup of a path is costly. */
+struct rt_cgroup_reader;
+struct rt_cgroup_reader *rt_cgroup_reader_new(const struct rt_cgroups *c);
+struct rt_cgroup_reader *rt_cgroup_reader_free(struct rt_cgroup_reader *reader);
+DEFINE_CLEANUP(struct rt_cgroup_reader *, rt_cgroup_reader_free)
+int rt_cgroup_read_usage(struct rt_cgroup_reader *reader, const char *path, enum rt_cgroup_detail detail,
+                         struct rt_cgroup_usage *ret, struct err *err);
 struct rt_cgroup_io { /* with one block device */
     unsigned major, minor;
     uint64_t reads, read_bytes, writes, written_bytes;
 };
 /* In the arena; returns how many. 0 also where the kernel does not count. */
-size_t rt_cgroup_io(const struct rt_cgroups *c, const char *path, struct arena *arena, const struct rt_cgroup_io **ret);
+size_t rt_cgroup_read_io(struct rt_cgroup_reader *reader, const char *path, struct arena *arena,
+                         const struct rt_cgroup_io **ret);
 /* A descriptor that becomes readable when the group's memory passes so many bytes (version 1), or meets its limit
  * (version 2); read all of it, and it waits for the next time. Caller closes. With version 1 this takes some 20 ms. */
 int rt_cgroup_memory_alarm(const struct rt_cgroups *c, const char *path, int64_t bytes, struct err *err);
