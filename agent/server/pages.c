@@ -137,7 +137,7 @@ int page_measure_volume(const struct server_volume *v, struct volume_room *ret)
     }
     if (v->external)
         return -ENODATA;
-    /* The directory above an emptyDir is on the same disk, and nothing is ever mounted on it. */
+    /* The directory above such a volume is on the same disk, and nothing is ever mounted on it. */
     const char *slash = v->on_node_disk ? strrchr(v->path, '/') : NULL;
     AUTO(free) char *parent = slash ? xstrndup(v->path, (size_t)(slash + 1 - v->path)) : NULL;
     return volume_measure(str_or(parent, v->path), ret);

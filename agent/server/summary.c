@@ -18,11 +18,13 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/disk_use.h"
 #include "base/file.h"
 #include "base/json_write.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "config/config.h"
 #include "k8s/time.h"
 #include "node/facts.h"
@@ -103,22 +105,65 @@ static struct tree tree_use(const char *path, int64_t *left_ms)
     (void)pthread_mutex_unlock(&looks_mutex);
     if (!due || *left_ms <= 0)
         return t;
-    int64_t files;
-    const int64_t bytes = path_disk_use(path, &files);
-    if (bytes < 0) { /* The previous result stays, and the next request measures again. */
-        *left_ms -= clock_boot_ms() - now_ms;
+    struct tree measured;
+    const int r = path_measure(path, &measured.bytes, &measured.files, NULL);
+    const int64_t took_ms = clock_boot_ms() - now_ms;
+    *left_ms -= took_ms;
+    if (errno_is_transient(r)) /* The earlier result stands, and the next page tries again. */
         return t;
-    }
-    t = (struct tree){ bytes, files };
     (void)pthread_mutex_lock(&looks_mutex);
     l = look_at(path, now_ms);
-    l->took_ms = clock_boot_ms() - now_ms;
+    l->took_ms = took_ms;
     l->walked_ms = now_ms;
-    l->bytes = t.bytes;
-    l->files = t.files;
-    *left_ms -= l->took_ms;
+    l->bytes = measured.bytes;
+    l->files = measured.files;
     (void)pthread_mutex_unlock(&looks_mutex);
-    return t;
+    return measured;
+}
+
+static void tree_add(struct tree *sum, const struct tree *t)
+{
+    if (t->bytes < 0)
+        return;
+    sum->bytes += t->bytes;
+    sum->files += t->files;
+}
+
+/* Like eviction, this counts the volumes that the image declares as a part of the writable layer. */
+static struct tree layer_use(const struct config *c, const char *container_id, int64_t *left_ms)
+{
+    AUTO(free) char *layer = xasprintf("%s/" RT_OCI_LAYER, c->state_dir, container_id);
+
+    return tree_use(layer, left_ms);
+}
+
+struct layers_sum {
+    const struct config *config;
+    struct tree sum;
+    int64_t left_ms;
+    bool complete;
+};
+
+static int layers_sum_add(int dirfd, const char *name, void *user)
+{
+    struct layers_sum *layers = user;
+    const struct tree layer = layer_use(layers->config, name, &layers->left_ms);
+
+    (void)dirfd;
+    tree_add(&layers->sum, &layer);
+    layers->complete = layers->complete && layer.bytes >= 0;
+    return 0;
+}
+
+/* The node's figure is the sum of the containers' figures, so that each layer is walked only once. */
+static struct tree all_layers_use(const struct config *c, int64_t *left_ms)
+{
+    AUTO(free) char *directory = xasprintf("%s/" RT_OCI_LAYER, c->state_dir, ".");
+    struct layers_sum layers = { .config = c, .left_ms = *left_ms, .complete = true };
+    const int r = path_each(directory, layers_sum_add, &layers, NULL);
+
+    *left_ms = layers.left_ms;
+    return r == 0 && layers.complete ? layers.sum : (struct tree){ -1, -1 };
 }
 
 /* ---- parts ---- */
@@ -332,8 +377,7 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
         write_fs(w, "fs", nodefs, NULL);
         if (volume_measure(c->state_dir, &imagefs) == 0) {
             AUTO(free) char *images = xasprintf("%s/images/.", c->state_dir);
-            AUTO(free) char *containers = xasprintf("%s/containers/.", c->state_dir);
-            const struct tree of_images = tree_use(images, left_ms), of_containers = tree_use(containers, left_ms);
+            const struct tree of_images = tree_use(images, left_ms), of_containers = all_layers_use(c, left_ms);
             json_write_key_object(w, "runtime");
             write_fs(w, "imageFs", &imagefs, &of_images);
             write_fs(w, "containerFs", &imagefs, &of_containers);
@@ -351,14 +395,6 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
 
 /* ---- pods ---- */
 
-static void tree_add(struct tree *sum, const struct tree *t)
-{
-    if (t->bytes < 0)
-        return;
-    sum->bytes += t->bytes;
-    sum->files += t->files;
-}
-
 static void write_container(struct json_writer *w, const struct page *p, const struct rt_usage_container *c,
                             const struct volume_room *nodefs, struct tree *sum, int64_t *left_ms)
 {
@@ -367,10 +403,9 @@ static void write_container(struct json_writer *w, const struct page *p, const s
     write_time(w, "startTime", c->started_wall_ns);
     write_group(w, &c->group, c->started_wall_ns, p->brief);
     if (!p->brief) {
-        AUTO(free) char *layer = xasprintf("%s/" RT_OCI_LAYER "/upper", p->usage.config->state_dir, c->id);
         const char *name = strrchr(c->log_path, '/');
         AUTO(free) char *logs = xstrndup(c->log_path, name ? (size_t)(name - c->log_path) : 0);
-        const struct tree of_layer = tree_use(layer, left_ms), of_logs = tree_use(logs, left_ms);
+        const struct tree of_layer = layer_use(p->usage.config, c->id, left_ms), of_logs = tree_use(logs, left_ms);
         write_fs(w, "rootfs", nodefs, &of_layer);
         write_fs(w, "logs", nodefs, &of_logs);
         tree_add(sum, &of_layer);
@@ -428,6 +463,9 @@ static void write_pod(struct json_writer *w, const struct page *p, const struct 
              v && v < p->usage.volumes + p->usage.volumes_len && str_eq(v->pod_uid, pod->uid); v++)
             write_volume(w, v, &sum, left_ms);
         json_write_end(w);
+        AUTO(free) char *hosts = xasprintf("%s/pods/%s/etc-hosts", p->usage.config->root_dir, pod->uid);
+        const struct tree of_hosts = tree_use(hosts, left_ms);
+        tree_add(&sum, &of_hosts);
         write_fs(w, "ephemeral-storage", nodefs, &sum);
         json_write_key_object(w, "process_stats");
         summary_number(w, "process_count", pod->group.used.pids);

@@ -20,6 +20,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/metric_labels.h"
 #include "base/metrics.h"
@@ -494,6 +495,26 @@ static void add_pod_rows(struct usage_rows *q, const struct rt_usage_pod *pod)
     }
 }
 
+/*
+ * A pod that was deleted by force can run beside its successor. /metrics/resource has no label that tells them apart,
+ * and a scraper rejects duplicate series, so that page shows only the newer one.
+ */
+static void add_newest_pods(struct usage_rows *q, const struct rt_usage *u)
+{
+    AUTO(map_done) struct map by_name = MAP_INIT;
+    void *newest;
+
+    for (size_t i = 0; i < u->len; i++) {
+        AUTO(free) char *name = xasprintf("%s/%s", u->pods[i].namespace_, u->pods[i].name);
+        const struct rt_usage_pod *other = map_get(&by_name, name);
+
+        if (!other || other->created_wall_ns <= u->pods[i].created_wall_ns)
+            (void)map_put(&by_name, name, &u->pods[i]);
+    }
+    for (size_t i = 0; map_next(&by_name, &i, NULL, &newest);)
+        add_pod_rows(q, newest);
+}
+
 static void write_usage(struct page *p, enum usage_kind page)
 {
     static const unsigned what[] = {
@@ -509,10 +530,13 @@ static void write_usage(struct page *p, enum usage_kind page)
         most += 1 + u->pods[i].containers_len;
     q.rows = arena_alloc(p->work.arena, most * sizeof(*q.rows));
     add_machine(&q);
-    if (page == CADVISOR)
+    if (page == CADVISOR) {
         add_groups(&q);
-    for (size_t i = 0; i < u->len; i++)
-        add_pod_rows(&q, &u->pods[i]);
+        for (size_t i = 0; i < u->len; i++)
+            add_pod_rows(&q, &u->pods[i]);
+    } else {
+        add_newest_pods(&q, u);
+    }
     write_series(&q, &p->out);
     if (page == CADVISOR) {
         write_devices(&q, &p->out);

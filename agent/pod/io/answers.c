@@ -14,6 +14,7 @@
 #include "base/str.h"
 #include "csi/csi.h"
 #include "decide/containers.h"
+#include "decide/storage.h"
 #include "k8s/pod.h"
 #include "pod/pods.h"
 #include "probe/probes.h"
@@ -199,7 +200,7 @@ static size_t answer_volumes(void *user, struct arena *arena, const struct serve
                 .claim = v->persistent_volume_claim ? arena_strdup(arena, v->persistent_volume_claim->claim_name)
                          : v->ephemeral             ? arena_printf(arena, "%s-%s", view.name, v->name)
                                                     : NULL,
-                .on_node_disk = v->empty_dir && str_empty(v->empty_dir->medium),
+                .on_node_disk = storage_is_ephemeral(v),
                 .external = pod_volume_is_external(view.pod, v->name),
                 .room = told ? arena_copy(arena, &room, sizeof(room)) : NULL,
             };

@@ -9,7 +9,8 @@
 #include "sandbox/usage.h"
 
 static struct rt_cgroups *cgroups;
-static const char *image; /* of the running container */
+static const char *image;    /* of the running container */
+static bool has_predecessor; /* An older pod of the same name is still running. */
 
 static void put(const char *file, const char *text)
 {
@@ -52,7 +53,7 @@ static void usage(void *user, struct arena *arena, struct server_usage *ret)
 
     (void)user;
     *u = (struct rt_usage){
-        .arena = arena, .cgroups = cgroups, .pods = ARENA_NEW(arena, struct rt_usage_pod), .len = 1
+        .arena = arena, .cgroups = cgroups, .pods = arena_alloc(arena, 2 * sizeof(*u->pods)), .len = 1 + has_predecessor
     };
     u->pods[0] = (struct rt_usage_pod){ .uid = "u",
                                         .name = "web",
@@ -61,6 +62,9 @@ static void usage(void *user, struct arena *arena, struct server_usage *ret)
                                         .group.path = "/p",
                                         .containers = arena_copy(arena, containers, sizeof(containers)),
                                         .containers_len = ARRAY_LEN(containers) };
+    u->pods[1] = (struct rt_usage_pod){
+        .uid = "v", .name = "web", .namespace_ = "ns", .created_wall_ns = -1, .group.path = "/kubepods"
+    };
     static struct config config;
     config.root_dir = config.state_dir = (char *)(uintptr_t)fact_folder();
     *ret = (struct server_usage){ .pods = u, .config = &config, .node_name = "n", .cpus = 4, .memory_bytes = 1 << 30 };
@@ -75,6 +79,7 @@ static void with_usage(struct server_opts *o)
 static void start(void)
 {
     image = "busybox:1";
+    has_predecessor = false;
     put_groups();
     const struct rt_cgroups_config config = { .mounts_path = fact_path("mounts") };
     assert_int_equal(rt_cgroups_open(&config, &cgroups, NULL), 0);
@@ -115,6 +120,17 @@ FACT(usage_lists_the_node_its_pods_and_each_running_container)
         "\nresource_scrape_error 0\n",
     };
     assert_page("GET /metrics/resource", lines, ARRAY_LEN(lines));
+}
+
+FACT(of_two_pods_with_one_name_only_the_newer_has_resource_metrics)
+{
+    has_predecessor = true;
+    f.reviewer.token = "ada", f.reviewer.allowed = "metrics";
+    struct answer a = fixture_ask(NULL, "ada", "GET /metrics/resource");
+
+    assert_non_null(strstr(a.body, "\npod_cpu_usage_seconds_total{namespace=\"ns\",pod=\"web\"} 1.6 "));
+    assert_null(strstr(a.body, "\npod_cpu_usage_seconds_total{namespace=\"ns\",pod=\"web\"} 7 "));
+    free(a.body);
 }
 
 FACT(dashboards_find_the_labels_that_they_choose_by)
