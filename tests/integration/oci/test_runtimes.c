@@ -73,6 +73,9 @@ static char *output_of(const char *runtime, const char *script, ask_fn ask)
     ask(&c);
     char *text = world_output(&w, &c);
     world_done(&w);
+    /* conmon logs the CR at the end of a terminal's lines, and oarsman-run does not. */
+    for (char *cr = text; (cr = strstr(cr, "\r\n"));)
+        memmove(cr, cr + 1, strlen(cr));
     return text;
 }
 
