@@ -291,7 +291,9 @@ int pod_record_decode(const char *text, size_t len, struct pod_record **ret, str
     int r = json_decode(&record_file_type, text, len, NULL, arena, &file, err);
     if (r < 0)
         return r;
-    if (file.version < 1 || file.version > POD_RECORD_VERSION)
+    if (file.version < 1)
+        return err_set(err, -EINVAL, "record format %lld does not exist", (long long)file.version);
+    if (file.version > POD_RECORD_VERSION)
         return err_set(err, -EPROTO,
                        "record format %lld is not one that this version of oarsman reads (up to %d): "
                        "it was written by a newer one",

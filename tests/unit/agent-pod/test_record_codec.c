@@ -113,7 +113,7 @@ FACT(bad_records_are_refused)
         { "{}", -EINVAL, "version" },
         { "{\"version\":1}", -EINVAL, "uid" },
         { "{\"version\":2,\"uid\":\"u\"}", -EPROTO, "written by a newer one" },
-        { "{\"version\":0,\"uid\":\"u\"}", -EPROTO, "record format 0" },
+        { "{\"version\":0,\"uid\":\"u\"}", -EINVAL, "record format 0 does not exist" },
         { "{\"version\":1,\"uid\":\"u\",\"containers\":[{}]}", -EINVAL, "name" },
         { "{\"version\":1,\"uid\":\"u\",\"containers\":7}", -EINVAL, "containers" },
     };
