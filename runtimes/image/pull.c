@@ -76,6 +76,7 @@ static void pull_free(struct pull *p, bool abort)
     pull_layers_free(p, abort);
     for (char **path = p->held; *path; path++)
         keep ? store_release_later(p->opts.store, *path) : store_release(p->opts.store, *path);
+    store_release_indexed(p->opts.store);
     (void)strv_free(p->held);
     for (size_t i = 0; i < p->blobs_len; i++) {
         (void)close(p->blobs[i].fd);

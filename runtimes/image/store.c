@@ -95,6 +95,50 @@ void store_release_later(struct store *s, const char *path)
     strv_push(&s->lingering, path);
 }
 
+static void add_path(struct map *paths, char *path_taken)
+{
+    (void)map_put(paths, path_taken, paths);
+    free(path_taken);
+}
+
+static void add_paths_of_image(struct map *paths, const char *root, const struct image_record *r)
+{
+    add_path(paths, blob_file_path(root, r->config_digest));
+    if (r->manifest_digest)
+        add_path(paths, blob_file_path(root, r->manifest_digest));
+    for (size_t i = 0; i < r->digests.len; i++) {
+        const char *at = strrchr(r->digests.items[i], '@');
+        if (at && digest_check(at + 1, NULL) == 0)
+            add_path(paths, blob_file_path(root, at + 1));
+    }
+    for (size_t i = 0; i < r->layers.len; i++) {
+        const struct image_layer_record *l = &r->layers.items[i];
+        if (l->chain || l->digest)
+            add_path(paths, l->chain ? layer_fs_path(root, l->chain) : blob_file_path(root, l->digest));
+    }
+}
+
+static void release_listed(struct store *s, char ***held, const struct map *paths)
+{
+    AUTO(strv_free) char **before = TAKE_PTR(*held);
+    for (char **path = before; path && *path; path++)
+        if (map_get(paths, *path)) {
+            store_release(s, *path);
+        } else {
+            *held = *held ? *held : strv_new();
+            strv_push(held, *path);
+        }
+}
+
+void store_release_indexed(struct store *s)
+{
+    AUTO(map_done) struct map paths = MAP_INIT;
+    for (size_t i = 0; (s->lingering || s->lingered) && i < s->images.len; i++)
+        add_paths_of_image(&paths, s->root, &s->images.items[i]->record);
+    release_listed(s, &s->lingering, &paths);
+    release_listed(s, &s->lingered, &paths);
+}
+
 /* ---- layers ---- */
 
 enum store_layer store_hold_layer(struct store *s, const char *chain, int64_t *ret_bytes)

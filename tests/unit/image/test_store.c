@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "fact.h"
+#include "store.h"
+
+#define DIGEST(digits) "sha256:" digits digits digits digits digits digits digits digits
+
+static char *hold_for_a_retry(struct store *s, char *path)
+{
+    assert_int_equal(path_mkdirs(path, 0700, NULL), 0);
+    assert_true(store_hold(s, path));
+    store_release_later(s, path);
+    return path;
+}
+
+FACT(a_failed_pull_keeps_only_the_parts_that_no_stored_image_has)
+{
+    AUTO(free) char *root = xstrdup(fact_path("store"));
+    struct image_layer_record layer = { .digest = DIGEST("aaaaaaaa"), .chain = DIGEST("bbbbbbbb") };
+    struct snapshot image = { .record = { .config_digest = DIGEST("cccccccc"), .layers = { &layer, 1 } } };
+    struct snapshot *images[] = { &image };
+    struct store s = { .root = root, .images = { images, 1 } };
+
+    free(hold_for_a_retry(&s, blob_file_path(root, image.record.config_digest)));
+    free(hold_for_a_retry(&s, layer_fs_path(root, layer.chain)));
+    AUTO(free) char *partial = hold_for_a_retry(&s, layer_fs_path(root, DIGEST("dddddddd")));
+    store_release_indexed(&s);
+    assert_int_equal(map_len(&s.held), 1);
+    assert_non_null(map_get(&s.held, partial));
+
+    layer.chain = DIGEST("dddddddd"); /* The retry has succeeded. */
+    store_release_indexed(&s);
+    assert_int_equal(map_len(&s.held), 0);
+    assert_null(s.lingering);
+    map_done(&s.held);
+}
