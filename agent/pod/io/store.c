@@ -4,7 +4,7 @@
  * DIR/UID/record.json, and DIR/UID/objects.json (what the pod refers to, as it was given it last).
  *
  * A save is a rename on a worker: what it reported is not lost when the agent dies. fsync comes later, for all
- * folders that were written in the meantime together, so that no start waits for a disk: a power cut may cost the last
+ * directories that were written in the meantime together, so that no start waits for a disk: a power cut may cost the last
  * seconds of a record. Only a container that must not run twice waits for the disk. That save also writes a synced copy
  * of the record to DIR/UID/synced.json, which replaces a record.json that a power cut has left empty or torn.
  *
@@ -57,7 +57,7 @@ struct pod_store {
 struct store_work { /* strings lie in its arena */
     struct work work;
     struct pod_store *store;
-    const char *uid, *folder;
+    const char *uid, *pod_dir;
     const char *object, *record, *refs;
     struct map directories; /* The keys are the directories to sync. The work owns the map. */
     work_run_fn run;
@@ -68,9 +68,9 @@ struct store_work { /* strings lie in its arena */
 
 /* ---- on a worker ---- */
 
-static int store_write_one(const char *folder, const char *name, const char *text, struct err *err)
+static int store_write_one(const char *pod_dir, const char *name, const char *text, struct err *err)
 {
-    AUTO(free) char *path = xasprintf("%s/%s", folder, name);
+    AUTO(free) char *path = xasprintf("%s/%s", pod_dir, name);
     return text ? file_write_atomic(AT_FDCWD, path, text, strlen(text), 0600, 0, err) : 0;
 }
 
@@ -78,21 +78,21 @@ static int run_save(void *request, struct err *err)
 {
     const struct store_work *w = request;
     effect("pod record write");
-    if (path_mkdirs(w->folder, 0700, err) < 0 || store_write_one(w->folder, object_name, w->object, err) < 0)
+    if (path_mkdirs(w->pod_dir, 0700, err) < 0 || store_write_one(w->pod_dir, object_name, w->object, err) < 0)
         return err->code;
-    return store_write_one(w->folder, record_name, w->record, err);
+    return store_write_one(w->pod_dir, record_name, w->record, err);
 }
 
-/* A pod that is gone by now gets no folder again. */
+/* A pod that is gone by now gets no directory again. */
 static int run_keep_refs(void *request, struct err *err)
 {
     const struct store_work *w = request;
-    return path_presence(w->folder, NULL) != PATH_ABSENT ? store_write_one(w->folder, refs_name, w->refs, err) : 0;
+    return path_presence(w->pod_dir, NULL) != PATH_ABSENT ? store_write_one(w->pod_dir, refs_name, w->refs, err) : 0;
 }
 
 static int run_remove_refs(void *request, struct err *err)
 {
-    AUTO(free) char *path = xasprintf("%s/%s", ((const struct store_work *)request)->folder, refs_name);
+    AUTO(free) char *path = xasprintf("%s/%s", ((const struct store_work *)request)->pod_dir, refs_name);
     return path_unlink(path, err);
 }
 
@@ -108,7 +108,7 @@ static int parse_refs(void *user, const char *text, size_t len, struct err *err)
 static int run_read_refs(void *request, struct err *err)
 {
     struct store_work *w = request;
-    AUTO(free) char *path = xasprintf("%s/%s", w->folder, refs_name);
+    AUTO(free) char *path = xasprintf("%s/%s", w->pod_dir, refs_name);
     const struct state_file file = {
         .path = path, .max_bytes = LIMIT_POD_RECORD_BYTES, .flags = STATE_FILE_CACHE, .parse = parse_refs, .user = w
     };
@@ -119,13 +119,13 @@ static int run_read_refs(void *request, struct err *err)
 static int run_removal(void *request, struct err *err)
 {
     effect("pod record remove");
-    return path_remove_tree(((const struct store_work *)request)->folder, err);
+    return path_remove_tree(((const struct store_work *)request)->pod_dir, err);
 }
 
 /* A file that does not exist, or a file system without fsync, needs no sync. */
-static int sync_path(const char *folder, const char *name, struct err *err)
+static int sync_path(const char *pod_dir, const char *name, struct err *err)
 {
-    AUTO(free) char *path = name ? xasprintf("%s/%s", folder, name) : xstrdup(folder);
+    AUTO(free) char *path = name ? xasprintf("%s/%s", pod_dir, name) : xstrdup(pod_dir);
     AUTO(close) int fd = open(path, O_RDONLY | O_CLOEXEC);
     if ((fd >= 0 && fsync(fd) == 0) || errno == ENOENT || errno == EINVAL)
         return 0;
@@ -135,11 +135,11 @@ static int sync_path(const char *folder, const char *name, struct err *err)
 static int run_save_synced(void *request, struct err *err)
 {
     const struct store_work *w = request;
-    AUTO(free) char *copy = xasprintf("%s/%s", w->folder, synced_name);
+    AUTO(free) char *copy = xasprintf("%s/%s", w->pod_dir, synced_name);
     if (run_save(request, err) < 0)
         return err->code;
     effect("pod record sync");
-    if (sync_path(w->folder, object_name, err) < 0 ||
+    if (sync_path(w->pod_dir, object_name, err) < 0 ||
         file_write_atomic(AT_FDCWD, copy, w->record, strlen(w->record), 0600, FILE_SYNC, err) < 0)
         return err->code;
     return sync_path(w->store->dir, NULL, err);
@@ -165,9 +165,9 @@ static int run_sync(void *request, struct err *err)
 
 /* ---- on the loop ---- */
 
-static void remember_unsynced(struct pod_store *s, const char *folder)
+static void remember_unsynced(struct pod_store *s, const char *pod_dir)
 {
-    (void)map_put(&s->unsynced, folder, s);
+    (void)map_put(&s->unsynced, pod_dir, s);
     if (!loop_timer_running(&s->sync))
         loop_timer_start(&s->sync, SYNC_DELAY_MS);
 }
@@ -202,7 +202,7 @@ static void store_on_done(void *request, const struct err *err)
     if (err && w->run == run_keep_refs && errno_is_transient(err->code))
         (void)map_put(&w->store->unwritten, w->uid, xstrdup(w->refs));
     if (w->run != run_read_refs && (err || w->run != run_removal))
-        remember_unsynced(w->store, w->folder);
+        remember_unsynced(w->store, w->pod_dir);
     if (w->done)
         w->done(w->user, err);
     if (w->read)
@@ -215,7 +215,7 @@ static struct store_work *store_work_new(struct pod_store *s, const char *uid, w
     w->store = s;
     w->run = run;
     w->uid = arena_strdup(w->work.arena, uid);
-    w->folder = arena_printf(w->work.arena, "%s/%s", s->dir, uid);
+    w->pod_dir = arena_printf(w->work.arena, "%s/%s", s->dir, uid);
     return w;
 }
 
@@ -340,10 +340,10 @@ static int store_copy_json(void *user, const char *text, size_t len, struct err 
 }
 
 /* NULL in ret_text: the file is not there, or has been set aside. */
-static int store_read_text(const char *folder, const char *name, state_file_parse_fn copy, struct buf *text,
+static int store_read_text(const char *pod_dir, const char *name, state_file_parse_fn copy, struct buf *text,
                            const char **ret_text, struct err *err)
 {
-    AUTO(free) char *path = xasprintf("%s/%s", folder, name);
+    AUTO(free) char *path = xasprintf("%s/%s", pod_dir, name);
     const struct state_file file = { .path = path, .max_bytes = text->max_bytes, .parse = copy, .user = text };
     int r = state_file_load(&file, err);
     *ret_text = r == 0 ? buf_str(text) : NULL;
@@ -372,23 +372,23 @@ int pod_store_set_aside(struct pod_store *s, const char *uid, enum pod_store_fil
     return r < 0 ? r : 0;
 }
 
-static int load_folder(int dirfd, const char *name, void *user)
+static int load_pod_dir(int dirfd, const char *name, void *user)
 {
     struct loading *l = user;
     AUTO(buf_done) struct buf object = BUF_INIT(LIMIT_K8S_OBJECT_BYTES);
     AUTO(buf_done) struct buf record = BUF_INIT(LIMIT_POD_RECORD_BYTES);
-    AUTO(free) char *folder = xasprintf("%s/%s", l->store->dir, name);
-    AUTO(free) char *synced = xasprintf("%s/%s", folder, synced_name);
+    AUTO(free) char *pod_dir = xasprintf("%s/%s", l->store->dir, name);
+    AUTO(free) char *synced = xasprintf("%s/%s", pod_dir, synced_name);
     /* The caller finds damage when it decodes the record. That is too late to fall back to the synced copy. */
     const bool has_copy = path_presence(synced, NULL) != PATH_ABSENT;
     const char *object_text, *record_text;
     (void)dirfd;
-    int r = store_read_text(folder, object_name, store_copy_text, &object, &object_text, l->err);
+    int r = store_read_text(pod_dir, object_name, store_copy_text, &object, &object_text, l->err);
     if (r == 0)
-        r = store_read_text(folder, record_name, has_copy ? store_copy_json : store_copy_text, &record, &record_text,
+        r = store_read_text(pod_dir, record_name, has_copy ? store_copy_json : store_copy_text, &record, &record_text,
                             l->err);
     if (r == 0 && !record_text && has_copy)
-        r = store_read_text(folder, synced_name, store_copy_json, &record, &record_text, l->err);
+        r = store_read_text(pod_dir, synced_name, store_copy_json, &record, &record_text, l->err);
     if (r < 0)
         return r;
     l->fn(l->user, name, object_text, record_text);
@@ -398,7 +398,7 @@ static int load_folder(int dirfd, const char *name, void *user)
 int pod_store_load(struct pod_store *s, pod_store_load_fn fn, void *user, struct err *err)
 {
     struct loading l = { .store = s, .fn = fn, .user = user, .err = err };
-    return path_each(l.store->dir, load_folder, &l, err);
+    return path_each(l.store->dir, load_pod_dir, &l, err);
 }
 
 static int forget_object(int dirfd, const char *name, void *user)
