@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * system_logs.c - /logs/: the machine's own logs, as files and folders below /var/log.
+ * system_logs.c - serves /logs/: the files and directories below /var/log.
  *
- * A container that has that folder mounted can put links there. They lead no further than /var/log: the kernel resolves
- * what is opened beneath it. Everything that touches the disk is a worker's.
+ * A container that mounts that directory can create links in it. The kernel resolves each path beneath the directory, so
+ * no link leads out of it. Any file system can be mounted there, so only child processes access it. Each child opens the
+ * path again and reads one chunk.
  */
 #include "server_private.h"
 
@@ -14,95 +15,38 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/cached_stat.h"
 #include "base/err.h"
 #include "base/file.h"
+#include "base/isolate.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 
-enum { LOG_PIECE_BYTES = 64 * 1024 };
+enum { LOG_CHUNK_BYTES = 1024 * 1024 };
 
-/* ---- a file, piece by piece ---- */
+/* The output of a child is this header, followed by a chunk of the file or by the listing of the directory. */
+struct system_log_header {
+    dev_t device;
+    ino_t inode;
+    int64_t bytes;
+    bool is_directory;
+};
 
 struct system_log {
-    struct httpd_body body; /* first */
+    struct httpd_body body;
+    struct isolated child;
     struct loop *loop;
-    struct worker_job job;
-    int fd;
-    int64_t left_bytes; /* of what it had when it was opened: some logs grow faster than a client reads */
-    bool busy, gone;    /* gone: the client */
-    struct buf piece;
+    char *root, *path;
+    struct system_log_header file; /* The size is that at the request, because a log can grow faster than it is sent. */
+    int64_t offset;                /* of the next chunk; 0: the response has not begun */
+    struct buf chunk;
+    size_t sent; /* of the chunk */
+    int error;
 };
 
-static void system_log_free(struct system_log *l)
-{
-    (void)close(l->fd);
-    buf_done(&l->piece);
-    free(l);
-}
-
-static void system_log_run(struct worker_job *job)
-{
-    struct system_log *l = container_of(job, struct system_log, job);
-    size_t most = l->left_bytes < LOG_PIECE_BYTES ? (size_t)l->left_bytes : LOG_PIECE_BYTES;
-    char *to = buf_reserve(&l->piece, most);
-    ssize_t len = to ? read(l->fd, to, most) : -1;
-
-    l->left_bytes = len > 0 ? l->left_bytes - len : 0;
-    if (len > 0)
-        buf_commit(&l->piece, (size_t)len);
-}
-
-static void system_log_done(struct worker_job *job)
-{
-    struct system_log *l = container_of(job, struct system_log, job);
-
-    l->busy = false;
-    if (l->gone)
-        system_log_free(l);
-    else
-        httpd_body_wake(&l->body);
-}
-
-static int system_log_on_read(struct httpd_body *b, struct buf *out, size_t max_bytes)
-{
-    struct system_log *l = container_of(b, struct system_log, body);
-    size_t len = l->busy ? 0 : l->piece.len < max_bytes ? l->piece.len : max_bytes;
-
-    if (len) {
-        buf_add(out, l->piece.data, len);
-        buf_consume(&l->piece, len);
-        return 0;
-    }
-    if (!l->busy && !l->left_bytes)
-        return HTTPD_BODY_END;
-    if (!l->busy) {
-        l->busy = true;
-        worker_submit(l->loop, WORKER_READ, &l->job, system_log_run, system_log_done);
-    }
-    return HTTPD_BODY_SOON;
-}
-
-static void system_log_on_free(struct httpd_body *b)
-{
-    struct system_log *l = container_of(b, struct system_log, body);
-
-    l->gone = true;
-    if (!l->busy)
-        system_log_free(l);
-}
-
-/* ---- what a path names ---- */
-
-struct system_log_request {
-    struct work work;              /* first */
-    struct httpd_request *request; /* NULL: the client has gone */
-    struct server *server;
-    const char *root, *path; /* path: below root */
-    int fd;                  /* of a file; -1: it is none */
-    int64_t bytes;
-    struct buf list; /* of a folder */
-};
+/* ---- in the child ---- */
 
 static void put_escaped(struct buf *out, const char *s)
 {
@@ -120,11 +64,12 @@ static void put_escaped(struct buf *out, const char *s)
         }
 }
 
+/* A cached stat lets a directory be listed while a file system that is mounted in it hangs. */
 static int note_name(int dirfd, const char *name, void *user)
 {
     struct stat st;
 
-    strv_pushf(user, "%s%s", name, fstatat(dirfd, name, &st, 0) == 0 && S_ISDIR(st.st_mode) ? "/" : "");
+    strv_pushf(user, "%s%s", name, cached_stat(dirfd, name, 0, &st) == 0 && S_ISDIR(st.st_mode) ? "/" : "");
     return 0;
 }
 
@@ -133,12 +78,14 @@ static int compare_names(const void *a, const void *b)
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* As a kubelet lists a folder. */
-static void put_folder(const char *dir, struct buf *out)
+/* The listing has the kubelet's format. */
+static int system_log_list(int fd, struct buf *out, struct err *err)
 {
+    AUTO(free) char *dir = xasprintf("/proc/self/fd/%d", fd);
     AUTO(strv_free) char **names = strv_new();
 
-    (void)path_each(dir, note_name, &names, NULL);
+    if (path_each(dir, note_name, &names, err) < 0)
+        return err->code;
     qsort(names, strv_len(names), sizeof(*names), compare_names);
     buf_puts(out, "<!doctype html>\n<meta name=\"viewport\" content=\"width=device-width\">\n<pre>\n");
     for (char **name = names; *name; name++) {
@@ -150,89 +97,164 @@ static void put_folder(const char *dir, struct buf *out)
         buf_puts(out, "</a>\n");
     }
     buf_puts(out, "</pre>\n");
-}
-
-static int open_system_log(void *request, struct err *err)
-{
-    struct system_log_request *q = request;
-    AUTO(free) char *wanted = xasprintf("%s/%s", q->root, q->path);
-    AUTO(free) char *real = realpath(wanted, NULL); /* links of containers' logs are absolute */
-    AUTO(close) int root_fd = open(q->root, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    AUTO(close) int fd = -1;
-    struct stat st;
-
-    if (!real || !path_is_within(real, q->root) || root_fd < 0)
-        return err_set(err, -ENOENT, "404 page not found");
-    const char *below = real + strlen(q->root);
-    if (path_open_beneath(root_fd, *below ? below : "/", O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0, &fd, err) <
-            0 ||
-        fstat(fd, &st) < 0 || !(S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
-        return err_set(err, -ENOENT, "404 page not found");
-    if (S_ISREG(st.st_mode)) {
-        q->fd = TAKE_FD(fd);
-        q->bytes = st.st_size;
-        return 0;
-    }
-    AUTO(free) char *dir = xasprintf("/proc/self/fd/%d", fd);
-    put_folder(dir, &q->list);
     return 0;
 }
 
-static void answer_system_log(struct system_log_request *q, const struct err *err)
+static int system_log_open(const struct system_log *l, int *ret_fd, struct err *err)
 {
-    struct httpd_request *r = q->request;
+    if (isolated_enter(l->path, err) < 0)
+        return err->code;
+    AUTO(close) int root_fd = open(l->root, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    AUTO(free) char *real = root_fd < 0 ? NULL : realpath(l->path, NULL); /* Links to container logs are absolute. */
 
-    httpd_request_on_end(r, NULL, NULL);
-    if (err) {
-        httpd_answer_text(r, 404, "%s\n", err->msg);
-    } else if (q->fd < 0) {
-        httpd_answer(r, 200, "text/html; charset=utf-8", buf_str(&q->list), q->list.len);
-    } else {
-        struct system_log *l = NEW(struct system_log);
-        *l = (struct system_log){
-            .body = { .read = system_log_on_read, .free = system_log_on_free, .request = r },
-            .loop = q->server->loop,
-            .fd = TAKE_FD(q->fd),
-            .left_bytes = q->bytes,
-            .piece = BUF_INIT(LOG_PIECE_BYTES),
-        };
-        httpd_answer_body(r, "text/plain; charset=utf-8", &l->body);
+    if (!real)
+        return err_errno(err, errno, "open %s", l->path);
+    if (!path_is_within(real, l->root))
+        return err_set(err, -ENOENT, "%s leads out of %s", l->path, l->root);
+    return path_open_beneath(root_fd, str_or(real + strlen(l->root), "/"), O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC,
+                             0, ret_fd, err);
+}
+
+static int system_log_read(int fd, int64_t offset, int64_t bytes, struct buf *out, struct err *err)
+{
+    const size_t wanted = bytes - offset < LOG_CHUNK_BYTES ? (size_t)(bytes - offset) : LOG_CHUNK_BYTES;
+    const ssize_t len = wanted ? pread(fd, buf_reserve(out, wanted), wanted, offset) : 0;
+
+    if (len < 0)
+        return err_errno(err, errno, "read");
+    if (len > 0)
+        buf_commit(out, (size_t)len);
+    return 0;
+}
+
+static int system_log_run(struct isolated *child, struct err *err)
+{
+    const struct system_log *l = container_of(child, struct system_log, child);
+    AUTO(buf_done) struct buf content = BUF_INIT(SIZE_MAX);
+    AUTO(close) int fd = -1;
+    struct stat st;
+
+    if (system_log_open(l, &fd, err) < 0)
+        return err->code;
+    if (fstat(fd, &st) < 0)
+        return err_errno(err, errno, "stat %s", l->path);
+    if (!S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode))
+        return err_set(err, -ENOENT, "%s is neither a file nor a directory", l->path);
+    if (l->offset && (st.st_dev != l->file.device || st.st_ino != l->file.inode))
+        return err_set(err, -ESTALE, "%s was replaced", l->path);
+
+    const struct system_log_header header = { st.st_dev, st.st_ino, l->offset ? l->file.bytes : st.st_size,
+                                              S_ISDIR(st.st_mode) };
+    if ((header.is_directory ? system_log_list(fd, &content, err)
+                             : system_log_read(fd, l->offset, header.bytes, &content, err)) < 0)
+        return err->code;
+    isolated_write(&header, sizeof(header));
+    isolated_write(buf_str(&content), content.len);
+    return 0;
+}
+
+/* ---- on the loop ---- */
+
+static void system_log_free(void *user)
+{
+    struct system_log *l = user;
+
+    isolated_cancel(&l->child);
+    buf_done(&l->chunk);
+    free(l->root);
+    free(l->path);
+    free(l);
+}
+
+static void system_log_on_free(struct httpd_body *b)
+{
+    system_log_free(container_of(b, struct system_log, body));
+}
+
+/* An empty chunk means that the file was truncated, which ends it. */
+static void system_log_take_chunk(struct system_log *l, const struct isolated_result *r)
+{
+    const struct system_log_header *header = r->output;
+
+    l->file = *header;
+    l->sent = 0;
+    buf_clear(&l->chunk);
+    buf_add(&l->chunk, header + 1, r->output_len - sizeof(*header));
+    l->offset = l->chunk.len ? l->offset + (int64_t)l->chunk.len : l->file.bytes;
+}
+
+static void system_log_on_chunk(struct isolated *child, const struct isolated_result *r)
+{
+    struct system_log *l = container_of(child, struct system_log, child);
+
+    if (r->err)
+        l->error = r->err->code;
+    else
+        system_log_take_chunk(l, r);
+    httpd_body_wake(&l->body);
+}
+
+/* An error cuts the connection, so that the client cannot take a part of the file for all of it. */
+static int system_log_on_read(struct httpd_body *b, struct buf *out, size_t max_bytes)
+{
+    struct system_log *l = container_of(b, struct system_log, body);
+    const size_t left = l->chunk.len - l->sent, len = left < max_bytes ? left : max_bytes;
+
+    if (left) {
+        buf_add(out, l->chunk.data + l->sent, len);
+        l->sent += len;
+        return 0;
     }
+    if (l->offset >= l->file.bytes)
+        return HTTPD_BODY_END;
+    if (!l->error && !l->child.child)
+        l->error = isolated_start(&l->child, l->loop, ISOLATED_DEADLINE_MS, system_log_run, system_log_on_chunk, NULL);
+    return l->error ? l->error : HTTPD_BODY_SOON;
 }
 
-static void on_system_log(void *user, const struct err *err)
+static void system_log_on_opened(struct isolated *child, const struct isolated_result *r)
 {
-    struct system_log_request *q = user;
+    struct system_log *l = container_of(child, struct system_log, child);
+    struct httpd_request *request = l->body.request;
+    const int code = r->err ? r->err->code : 0;
 
-    if (q->request)
-        answer_system_log(q, err);
-    if (q->fd >= 0)
-        (void)close(q->fd);
-    buf_done(&q->list);
-}
-
-static void system_log_on_end(void *user)
-{
-    struct system_log_request *q = user;
-
-    q->request = NULL;
+    httpd_request_on_end(request, NULL, NULL);
+    if (!r->err)
+        system_log_take_chunk(l, r);
+    if (!r->err && !l->file.is_directory) {
+        httpd_answer_body(request, "text/plain; charset=utf-8", &l->body);
+        return;
+    }
+    if (!r->err)
+        httpd_answer(request, 200, "text/html; charset=utf-8", buf_str(&l->chunk), l->chunk.len);
+    else if (code == -ETIMEDOUT || code == -E2BIG || errno_is_transient(code))
+        httpd_answer_text(request, 500, "%s\n", r->err->msg);
+    else
+        httpd_answer_text(request, 404, "404 page not found\n");
+    system_log_free(l);
 }
 
 void serve_system_logs(struct server *s, struct httpd_request *r)
 {
     const char *path = httpd_request_path(r) + strlen("/logs");
+    struct err err = ERR_INIT;
 
     if (!s->system_logs) {
         httpd_answer_text(r, 405, "logs endpoint is disabled.\n");
         return;
     }
-    struct system_log_request *q = work_new(sizeof(*q));
-    q->request = r;
-    q->server = s;
-    q->root = arena_strdup(q->work.arena, s->system_logs);
-    q->path = arena_strdup(q->work.arena, path + (*path == '/'));
-    q->fd = -1;
-    buf_init(&q->list, SIZE_MAX);
-    httpd_request_on_end(r, system_log_on_end, q);
-    work_start(&q->work, s->loop, WORKER_READ, open_system_log, on_system_log, q);
+    struct system_log *l = NEW(struct system_log);
+    *l = (struct system_log){
+        .body = { .read = system_log_on_read, .free = system_log_on_free, .request = r },
+        .loop = s->loop,
+        .root = xstrdup(s->system_logs),
+        .path = xasprintf("%s/%s", s->system_logs, path + (*path == '/')),
+        .chunk = BUF_INIT(SIZE_MAX),
+    };
+    if (isolated_start(&l->child, s->loop, ISOLATED_DEADLINE_MS, system_log_run, system_log_on_opened, &err) < 0) {
+        httpd_answer_text(r, 500, "%s\n", err.msg);
+        system_log_free(l);
+        return;
+    }
+    httpd_request_on_end(r, system_log_free, l);
 }

@@ -178,6 +178,7 @@ struct search {
     struct spec_device *items;
     size_t len, cap;
     char *folder; /* being listed */
+    dev_t dev_fs; /* the file system of /dev */
     bool of_node; /* the devices that follow were not asked for by name */
     struct err *err;
 };
@@ -215,6 +216,19 @@ static int devices_add_named(struct search *s, const struct rt_device *d)
     return devices_add(s, str_or(d->container_path, d->host_path), &st, str_or(d->permissions, "rwm"));
 }
 
+/* Only these types are searched for devices, because any other file system that is mounted below /dev may hang. */
+static int is_device_file_system(dev_t fs, struct err *err)
+{
+    AUTO(buf_done) struct buf table = BUF_INIT(LIMIT_IMAGE_MOUNTS_BYTES);
+    AUTO(free) char *number = xasprintf(" %u:%u /", major(fs), minor(fs));
+
+    if (file_read(AT_FDCWD, "/proc/self/mountinfo", &table, err) < 0)
+        return err->code;
+    const char *line = strstr(buf_str(&table), number), *type = line ? strstr(line, " - ") : NULL;
+    return str_has_prefix(type, " - tmpfs ") || str_has_prefix(type, " - devtmpfs ") ||
+           str_has_prefix(type, " - binder ");
+}
+
 static int list_folder(struct search *s, char *folder_taken);
 
 static int on_entry(int dirfd, const char *name, void *user)
@@ -223,12 +237,15 @@ static int on_entry(int dirfd, const char *name, void *user)
     AUTO(free) char *path = xasprintf("%s/%s", s->folder, name);
     struct stat st;
 
-    if (mount_is_of_runtime(path) || str_eq(path, "/dev/shm") || str_eq(path, "/dev/mqueue"))
+    if (mount_is_of_runtime(path) || str_eq(path, "/dev/shm") || str_eq(path, "/dev/mqueue") ||
+        str_eq(path, "/dev/hugepages"))
         return 0;
-    if (fstatat(dirfd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+    if (cached_stat(dirfd, name, AT_SYMLINK_NOFOLLOW, &st) < 0)
         return errno_is_transient(-errno) ? err_errno(s->err, errno, "device %s", path) : 0;
-    if (S_ISDIR(st.st_mode))
-        return list_folder(s, TAKE_PTR(path));
+    if (S_ISDIR(st.st_mode)) {
+        const int r = st.st_dev == s->dev_fs ? 1 : is_device_file_system(st.st_dev, s->err);
+        return r > 0 ? list_folder(s, TAKE_PTR(path)) : r;
+    }
     return S_ISBLK(st.st_mode) || S_ISCHR(st.st_mode) ? devices_add(s, path, &st, "rwm") : 0;
 }
 
@@ -248,13 +265,16 @@ int devices_find(const struct rt_container_config *config, struct arena *a, cons
                  size_t *ret_len, struct err *err)
 {
     struct search s = { .arena = a, .err = err };
+    struct stat dev;
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < config->devices_len; i++)
         r = devices_add_named(&s, &config->devices[i]);
     s.of_node = true;
-    if (r == 0 && config->security.privileged)
+    if (r == 0 && config->security.privileged) {
+        s.dev_fs = stat("/dev", &dev) == 0 ? dev.st_dev : 0;
         r = list_folder(&s, xstrdup("/dev"));
+    }
     if (r == 0) {
         *ret = s.len > 0 ? arena_copy(a, s.items, s.len * sizeof(*s.items)) : NULL;
         *ret_len = s.len;

@@ -123,7 +123,7 @@ FACT(the_small_endpoints)
 FACT(the_machines_logs_lead_no_further_than_their_folder)
 {
     AUTO(buf_done) struct buf text = BUF_TEXT;
-    for (int i = 0; i < 30000; i++)
+    for (int i = 0; i < 250000; i++) /* The file has three chunks. */
         buf_printf(&text, "line %d\n", i);
     assert_int_equal(path_mkdirs(fact_path("logs/a b"), 0755, NULL), 0);
     AUTO(free) char *file = xstrdup(fact_path("logs/a b/large"));
