@@ -176,6 +176,10 @@ class Story:
         reasons = pods.termination_reasons(pod)
         if "ContainerStatusUnknown" in reasons and self.overlapped(REBOOT):
             raise Excused
+        # A pod that never restarts gets no second sandbox, also if the reboot came between two of its containers.
+        never_ran = pods.phase(pod) == "Failed" and not pods.termination(pod) and not self.ledger()
+        if never_ran and pod["spec"]["restartPolicy"] == "Never" and self.overlapped(REBOOT):
+            raise Excused
         if "StartError" in reasons and self.overlapped(SHORTAGE) and not self.ledger():
             raise Excused
 
