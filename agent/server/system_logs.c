@@ -2,9 +2,9 @@
 /*
  * system_logs.c - serves /logs/: the files and directories below /var/log.
  *
- * A container that mounts that directory can create links in it. The kernel resolves each path beneath the directory, so
- * no link leads out of it. Any file system can be mounted there, so only child processes access it. Each child opens the
- * path again and reads one chunk.
+ * A container that mounts that directory can create links in it. The kernel resolves each path beneath the directory,
+ * so no link leads out of it. Any file system can be mounted there, so only child processes access it. Each child opens
+ * the path again and reads one chunk.
  */
 #include "server_private.h"
 

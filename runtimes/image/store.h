@@ -75,8 +75,8 @@ bool store_hold(struct store *s, const char *path);
 void store_hold_given(struct store *s, const char *path, int fd); /* held already, by this descriptor, which is taken */
 void store_release(struct store *s, const char *path);
 void store_release_later(struct store *s, const char *path); /* after ten minutes and more */
-/* Ends the wait of store_release_later() for the parts of stored images. The index protects those, and a lock would keep
- * the removal of such an image from freeing its space. */
+/* Ends the wait of store_release_later() for the parts of stored images. The index protects those, and a lock would
+ * keep the removal of such an image from freeing its space. */
 void store_release_indexed(struct store *s);
 
 /* Unpacked layers. */

@@ -4,9 +4,9 @@
  * DIR/UID/record.json, and DIR/UID/objects.json (what the pod refers to, as it was given it last).
  *
  * A save is a rename on a worker: what it reported is not lost when the agent dies. fsync comes later, for all
- * directories that were written in the meantime together, so that no start waits for a disk: a power cut may cost the last
- * seconds of a record. Only a container that must not run twice waits for the disk. That save also writes a synced copy
- * of the record to DIR/UID/synced.json, which replaces a record.json that a power cut has left empty or torn.
+ * directories that were written in the meantime together, so that no start waits for a disk: a power cut may cost the
+ * last seconds of a record. Only a container that must not run twice waits for the disk. That save also writes a synced
+ * copy of the record to DIR/UID/synced.json, which replaces a record.json that a power cut has left empty or torn.
  *
  * The operations on one pod's directory run in order, one at a time. Each pod has its own queue, so the cost of an
  * operation does not depend on how many others are waiting.
