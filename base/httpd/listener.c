@@ -130,6 +130,27 @@ static int make_address(const struct httpd_listen *o, union any_address *ret, so
     return 0;
 }
 
+/* As in Go, "0.0.0.0" and "::" both mean all addresses of both families, or of IPv4 if the kernel has no IPv6. */
+static int create_listening_socket(union any_address *at, socklen_t *len)
+{
+    const int type = SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
+    const bool is_v4 = at->any.sa_family == AF_INET, is_v6 = at->any.sa_family == AF_INET6;
+
+    if (!(is_v4 && at->v4.sin_addr.s_addr == htonl(INADDR_ANY)) &&
+        !(is_v6 && IN6_IS_ADDR_UNSPECIFIED(&at->v6.sin6_addr)))
+        return socket(at->any.sa_family, type, 0);
+    const in_port_t port = is_v4 ? at->v4.sin_port : at->v6.sin6_port;
+    const int fd = socket(AF_INET6, type, 0);
+    if (fd >= 0 || (errno != EAFNOSUPPORT && errno != EPROTONOSUPPORT)) {
+        at->v6 = (struct sockaddr_in6){ .sin6_family = AF_INET6, .sin6_port = port };
+        *len = sizeof(at->v6);
+        return fd;
+    }
+    at->v4 = (struct sockaddr_in){ .sin_family = AF_INET, .sin_port = port };
+    *len = sizeof(at->v4);
+    return socket(AF_INET, type, 0);
+}
+
 static int open_socket(struct httpd_listener *l, const struct httpd_listen *o, struct err *err)
 {
     AUTO(free)
@@ -140,7 +161,7 @@ static int open_socket(struct httpd_listener *l, const struct httpd_listen *o, s
 
     if (make_address(o, &at, &len, err) < 0)
         return err->code;
-    l->fd = socket(at.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    l->fd = create_listening_socket(&at, &len);
     if (l->fd < 0)
         return err_errno(err, errno, "cannot serve on %s", where);
     if (o->path && unlink(o->path) < 0 && errno == EROFS) /* of a predecessor that was killed */

@@ -123,6 +123,20 @@ static void assert_served(int fd)
 #define HALF "GET /x HTTP/1.1\r\nX: "
 #define ASK  "GET /x HTTP/1.1\r\nHost: n\r\n\r\n"
 
+FACT(the_wildcard_address_of_ipv4_also_accepts_ipv6)
+{
+    struct sockaddr_in6 loopback = { .sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT };
+    AUTO(close) int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    open_httpd(4);
+    if (fd < 0 || bind(fd, (struct sockaddr *)&loopback, sizeof(loopback)) < 0)
+        skip(); /* This machine has no IPv6. */
+    loopback.sin6_port = htons(httpd_port(httpd, 0));
+    assert_int_equal(connect(fd, (struct sockaddr *)&loopback, sizeof(loopback)), 0);
+    assert_int_equal(fcntl(fd, F_SETFL, O_NONBLOCK), 0);
+    assert_int_equal(send(fd, ASK, strlen(ASK), MSG_NOSIGNAL), strlen(ASK));
+    assert_served(fd);
+}
+
 FACT(an_address_has_a_share_of_strangers)
 {
     enum { MANY = LIMIT_HTTPD_STRANGERS + 20 };
