@@ -66,7 +66,7 @@ else()
   set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_SHLIBDEPS ON)
   set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_DEPENDS "nftables")
 endif()
-set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_RECOMMENDS "ca-certificates, conmon, crun | runc, containernetworking-plugins, e2fsprogs")
+set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_RECOMMENDS "ca-certificates, conmon, crun | runc, containernetworking-plugins, e2fsprogs, iptables")
 set(scripts ${PROJECT_SOURCE_DIR}/manifests/node/package)
 set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_CONTROL_EXTRA "${scripts}/postinst;${scripts}/prerm;${scripts}/postrm")
 

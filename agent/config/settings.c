@@ -57,7 +57,7 @@ const struct setting settings[] = {
     { KUBELET("enableServer"), .flag = "enable-server", BOOL(enable_server), .fallback = "true",
       .help = "serve the kubelet API" },
     { KUBELET("address"), STRING(address), .flag = "address", .fallback = "0.0.0.0",
-      .help = "listen address of the kubelet API" },
+      .help = "listen address of the kubelet API; 0.0.0.0 and :: mean both IP families" },
     { KUBELET("port"), INT(port, 1, 65535), .flag = "port", .fallback = "10250", .help = "port of the kubelet API" },
     { KUBELET("tlsCertFile"), PATH(tls_cert_file), .flag = "tls-cert-file",
       .help = "serving certificate; a self-signed one is generated if empty" },
@@ -230,6 +230,9 @@ const struct setting settings[] = {
     { KUBELET("shutdownGracePeriodByPodPriority"), .kind = SETTING_GRACES, .offset = AT(shutdown_graces),
       .help = "shutdown grace periods by pod priority, lowest priority first; replaces shutdownGracePeriod and "
               "shutdownGracePeriodCriticalPods" },
+    { KUBELET("makeIPTablesUtilChains"), BOOL(make_iptables_util_chains), .flag = "make-iptables-util-chains",
+      .fallback = "true",
+      .help = "with network.mode cni, create the iptables chains KUBE-IPTABLES-HINT and KUBE-FIREWALL" },
     { KUBELET("protectKernelDefaults"), BOOL(protect_kernel_defaults), .flag = "protect-kernel-defaults",
       .fallback = "false",
       .help = "refuse to start if sysctls differ from the kubelet's defaults; the agent never sets them" },

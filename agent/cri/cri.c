@@ -67,6 +67,8 @@ static int take_settings_of(void *user, const struct host_place *place)
         free(*to);
         *to = xstrdup(from);
     }
+    strv_free(c->opts.config->cni_bin_dirs);
+    c->opts.config->cni_bin_dirs = strv_copy((const char *const *)place->config.cni_bin_dirs);
     return 1;
 }
 

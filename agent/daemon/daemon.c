@@ -25,6 +25,7 @@
 #include "base/str.h"
 #include "daemon_private.h"
 #include "network/services.h"
+#include "network/util_chains.h"
 #include "sandbox/sandbox.h"
 
 static const char mod[] = "agent";
@@ -134,6 +135,7 @@ static void on_node_changed(void *user)
 
     if (node) {
         use_range(d, node->spec.pod_cidr);
+        daemon_maintain_util_chains(d);
         mirrors_node(d->mirrors, node->metadata.uid);
         const struct json_map *labels = keep_copy(&d->labels, &json_map_type, &node->metadata.labels);
         const struct k8s_node_spec *spec = keep_copy(&d->node_spec, &k8s_node_spec_type, &node->spec);
@@ -417,6 +419,8 @@ static int daemon_start(struct daemon *d, struct err *err)
         d->proxy = proxy_new(&(struct proxy_opts){
             .client = d->client, .node_name = d->facts.name, .bridge = d->config->bridge_name, .table = table });
     }
+    if (pods_len(d->runner->pods) > 0) /* After a reboot, recorded pods start without the API server. */
+        daemon_maintain_util_chains(d);
     daemon_watch_machine(d);
     daemon_find_pods(d);
     if (loop_signal_start(&d->terminate, d->loop, SIGTERM, daemon_on_terminate) < 0 ||
@@ -435,6 +439,7 @@ static void daemon_stop(struct daemon *d)
     loop_fd_stop(&d->addresses);
     daemon_stop_finding_pods(d);
     proxy_free(d->proxy);
+    rt_util_chains_free(d->util_chains);
     daemon_stop_serving(d);
     if (d->runner) {
         pods_stop(d->runner->pods);

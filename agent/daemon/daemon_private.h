@@ -83,6 +83,7 @@ struct daemon {
     struct host *host;
     char *range;            /* the last spec.podCIDR that the network was given; NULL: none */
     bool reported_trusting; /* that pods can use each other's addresses */
+    struct rt_util_chains *util_chains;
     struct devices *devices;
     struct runner *runner;
     struct leftovers *leftovers;
@@ -131,6 +132,9 @@ void daemon_check_certificates(void *user);
 void daemon_put_metrics(void *user, struct buf *out);
 int daemon_serve(struct daemon *d, struct err *err);
 void daemon_stop_serving(struct daemon *d);
+/* Starts to maintain the iptables chains, once. It is called when the node is known to be part of a cluster, because
+ * only the cluster's pods use them and nothing removes them. */
+void daemon_maintain_util_chains(struct daemon *d);
 /* Starts to collect what an earlier boot has left. */
 void daemon_collect_leftovers(struct daemon *d);
 /* Starts to feed pods from the API server and from manifests. */

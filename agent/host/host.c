@@ -223,6 +223,7 @@ static int open_network(struct host *h, struct loop *loop, const struct config *
         .cni_bin_dirs = strings_of(config->cni_bin_dirs),
         .cgroup_prefix = h->cgroup_prefix,
         .record_dir = attachments,
+        .netns_dir = "/var/run/netns",
     };
 
     return rt_network_new(loop, &c, &h->network, err);

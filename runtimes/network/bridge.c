@@ -310,6 +310,8 @@ int rt_network_uninstall(struct rt_network *n, struct err *err)
         ;
     if (network_record_next(&n->records, &i))
         return err_set(err, -EBUSY, "pods are attached to the network");
+    if (n->mode == &network_cni && n->cni.netns_dir)
+        (void)rmdir(n->cni.netns_dir); /* It stays while another program has a namespace or a mount there. */
     if (netlink_open(&nl, err) < 0)
         return err->code;
     /* A guest has no routes: they belong to another agent beside it. */

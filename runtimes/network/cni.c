@@ -3,10 +3,10 @@
  * cni.c - the cni mode: the plugins that /etc/cni/net.d configures make the node's network.
  *
  *   plan:    the configuration in force
- *   attach:  lo up → the record on disk → plugins ADD with it → their result, also on disk
- *   detach:  plugins DEL with the recorded configuration and result → the record is removed
+ *   attach:  lo up → the record on disk → the named namespace → plugins ADD → their result, also on disk
+ *   detach:  plugins DEL with the recorded configuration and result → the named namespace and the record are removed
  *
- * A pod is detached with the configuration that it was attached with, whatever the folder has by then.
+ * If the recorded configuration fails and the directory has another one by then, that one decides.
  */
 #include "cni.h"
 
@@ -27,7 +27,7 @@
 
 static size_t current(const struct cni_chain *c)
 {
-    return c->request.command == CNI_ADD ? c->ran : c->request.config->plugins_len - 1 - c->ran;
+    return c->request.command == CNI_DEL ? c->request.config->plugins_len - 1 - c->ran : c->ran;
 }
 
 static char *find_plugin(const struct cni_chain *c, const char *type, struct err *err)
@@ -49,9 +49,21 @@ static char *find_plugin(const struct cni_chain *c, const char *type, struct err
 
 static void cni_chain_start_next(struct cni_chain *c);
 
-static void cni_chain_ended(struct cni_chain *c, struct err *err)
+/* As with containerd, a plugin may say that it has nothing to delete, and a pod that never had a network can end while
+ * the plugin is still broken. */
+static bool may_reject_del(const struct cni_chain *c, const struct err *err)
 {
-    static const char *const verbs[] = { [CNI_ADD] = "add", [CNI_DEL] = "delete" };
+    return c->ran < c->unused_plugins || (err->code == -EIO && strstr(err->msg, "not found"));
+}
+
+/* rejected: the plugin is not installed, or has reported an error itself. */
+static void cni_chain_ended(struct cni_chain *c, struct err *err, bool rejected)
+{
+    static const char *const verbs[] = { [CNI_ADD] = "add", [CNI_DEL] = "delete", [CNI_STATUS] = "status" };
+    if (c->request.command == CNI_ADD)
+        c->unused_plugins = c->request.config->plugins_len - c->ran - !rejected;
+    if (c->request.command == CNI_DEL && rejected && may_reject_del(c, err))
+        err_clear(err);
     if (err->code) {
         (void)err_wrap(err, "plugin type=\"%s\" failed (%s)", c->request.config->plugins[current(c)].type,
                        verbs[c->request.command]);
@@ -59,7 +71,7 @@ static void cni_chain_ended(struct cni_chain *c, struct err *err)
             err_copy(&c->err, err);
     }
     c->ran++;
-    if (c->ran == c->request.config->plugins_len || (err->code && c->request.command == CNI_ADD))
+    if (c->ran == c->request.config->plugins_len || (err->code && c->request.command != CNI_DEL))
         c->fn(c, c->err.code ? &c->err : NULL);
     else
         cni_chain_start_next(c);
@@ -79,8 +91,9 @@ static void cni_chain_on_exit(struct proc *p, const struct proc_exit *exit)
     else if (c->request.command == CNI_ADD && json_decode(&json_raw_type, buf_str(&p->out), p->out.len, &opts, c->arena,
                                                           &c->request.prev_result, &err) < 0)
         (void)err_wrap(&err, "its result");
+    const bool rejected = exit->code != 0 && !exit->signal && !exit->timed_out;
     proc_done(p);
-    cni_chain_ended(c, &err);
+    cni_chain_ended(c, &err, rejected);
 }
 
 static int cni_chain_run_plugin(struct cni_chain *c, struct err *err)
@@ -105,7 +118,8 @@ static int cni_chain_run_plugin(struct cni_chain *c, struct err *err)
                               .input = c->input.data,
                               .input_len = c->input.len };
     proc_init(&c->proc, c->loop, "cni plugin", cni_chain_on_exit);
-    effect("cni plugin");
+    if (c->request.command != CNI_STATUS)
+        effect("cni plugin");
     r = proc_start(&c->proc, &spec, &opts, err);
     if (r < 0)
         proc_done(&c->proc);
@@ -116,7 +130,7 @@ static void cni_chain_start_next(struct cni_chain *c)
 {
     struct err err = ERR_INIT;
     if (cni_chain_run_plugin(c, &err) < 0)
-        cni_chain_ended(c, &err);
+        cni_chain_ended(c, &err, err.code == -ENOENT);
 }
 
 static void cni_chain_on_later(struct loop_defer *d)
@@ -151,7 +165,7 @@ static struct rt_network_health cni_health(struct rt_network *n)
 {
     const struct cni_found *found = &n->cni.watch.found;
     if (found->arena)
-        return (struct rt_network_health){ true, "" };
+        return (struct rt_network_health){ n->cni.status.failure.code == 0, n->cni.status.failure.msg };
     (void)snprintf(n->message, sizeof(n->message), "cni plugin not initialized: %.900s", found->message);
     return (struct rt_network_health){ false, n->message };
 }
@@ -171,6 +185,7 @@ void cni_chain_fill(struct cni_chain *c, struct rt_network *n, enum cni_command 
 {
     c->loop = n->loop;
     c->timeout_ms = n->cni.timeout_ms;
+    c->unused_plugins = 0;
     c->request = (struct cni_request){
         .command = command,
         .config = config,
@@ -200,7 +215,15 @@ static int record_result(struct net_op *op, struct err *err)
     return 0;
 }
 
-/* An error is ignored. The file from before the ADD is enough for a DEL, and a file that stays only repeats the DEL. */
+/* This stays in memory. After a restart, the DEL of every plugin must succeed. */
+static void record_unused_plugins(struct net_op *op)
+{
+    struct network_record r = *network_record_get(&op->n->records, op->sandbox_id);
+    r.cni_unused_plugins = (int32_t)op->chain.unused_plugins;
+    network_record_put(&op->n->records, &r);
+}
+
+/* An error is ignored, because the file from before the ADD is enough for a DEL. */
 static void cni_on_file_updated(void *user, const struct err *err)
 {
     (void)err;
@@ -211,10 +234,12 @@ static void added(struct cni_chain *c, const struct err *err)
 {
     struct net_op *op = container_of(c, struct net_op, chain);
     struct err failure = ERR_INIT;
-    if (err)
+    if (err) {
         err_copy(&failure, err);
-    else
+        record_unused_plugins(op);
+    } else {
         (void)record_result(op, &failure);
+    }
     cni_chain_done(c);
     if (failure.code)
         cni_collect_hurry(op->n); /* A stale attachment may hold the last address. */
@@ -232,16 +257,41 @@ static void cni_add_now(void *user, const struct err *err)
         return;
     }
     op->chain.fn = added;
-    op->chain.request.netns_path = op->link.netns_path;
     cni_chain_start(&op->chain);
+}
+
+struct netns_work {
+    struct work work;
+    const char *source, *path;
+};
+
+static int netns_work_run(void *request, struct err *err)
+{
+    const struct netns_work *w = request;
+    return cni_netns_add(w->source, w->path, err);
+}
+
+static void cni_name_then_add(void *user, const struct err *err)
+{
+    struct net_op *op = user;
+    const char *named = cni_netns_path(op->arena, op->n->cni.netns_dir, op->sandbox_id);
+    op->chain.request.netns_path = named ? named : op->link.netns_path;
+    if (err || !named) {
+        cni_add_now(op, err);
+        return;
+    }
+    struct netns_work *w = work_new(sizeof(*w));
+    w->source = op->link.netns_path;
+    w->path = named;
+    work_start(&w->work, op->n->loop, WORKER_RUNTIME, netns_work_run, cni_add_now, op);
 }
 
 static void cni_record_then_add(struct net_op *op)
 {
     if (op->n->cni.record_dir)
-        cni_record_write_later(op->n, op->chain.request.pod, cni_add_now, op);
+        cni_record_write_later(op->n, op->chain.request.pod, cni_name_then_add, op);
     else
-        cni_add_now(op, NULL);
+        cni_name_then_add(op, NULL);
 }
 
 /* Does the job of the loopback plugin, without a program. */
@@ -291,31 +341,44 @@ static void cni_attach(struct net_op *op, net_step_fn then)
 
 static void deleted(struct cni_chain *c, const struct err *err);
 
+/* The sandboxes of earlier releases have no named namespace, so their DEL gets the same path as their ADD did. */
+static const char *netns_for_del(const struct net_op *op, const struct network_record *r)
+{
+    const char *named = cni_netns_path(op->arena, op->n->cni.netns_dir, op->sandbox_id);
+    const char *own = op->netns_path ? op->netns_path : r->netns_path;
+    return cni_netns_exists(named) ? named : cni_netns_exists(own) ? own : "";
+}
+
 static int delete_by(struct net_op *op, const struct json_raw *text, struct err *err)
 {
     const struct network_record *r = network_record_get(&op->n->records, op->sandbox_id);
     struct cni_config *config = ARENA_NEW(op->arena, struct cni_config);
-    const char *netns_path = op->netns_path ? op->netns_path : r->netns_path;
     int rc = cni_config_parse(text->text, text->len, op->arena, config, err);
     if (rc < 0)
         return rc;
     cni_chain_fill(&op->chain, op->n, CNI_DEL, config, r);
     op->chain.fn = deleted;
-    op->chain.request.netns_path = cni_netns_exists(netns_path) ? netns_path : "";
+    op->chain.request.netns_path = netns_for_del(op, r);
+    op->chain.unused_plugins = op->tried_current ? 0 : (size_t)r->cni_unused_plugins;
     cni_chain_start(&op->chain);
     return 0;
 }
 
-/* A configuration that failed to attach may fail to detach, too; the folder may have a corrected one since. */
+/* A plugin may have been uninstalled since the ADD, or its configuration may have been corrected. */
 static bool try_current(struct net_op *op)
 {
     const struct network_record *r = network_record_get(&op->n->records, op->sandbox_id);
     const struct cni_found *found = &op->n->cni.watch.found;
     struct err ignored = ERR_INIT;
-    if (r->attached || op->tried_current || !found->arena)
+    if (op->tried_current || !found->arena || str_eq(found->config->text.text, r->cni_config.text))
         return false;
     op->tried_current = true;
     return delete_by(op, &found->config->text, &ignored) == 0;
+}
+
+static void cni_on_removed(void *user, const struct err *err)
+{
+    net_mode_end(user, err);
 }
 
 static void deleted(struct cni_chain *c, const struct err *err)
@@ -325,9 +388,9 @@ static void deleted(struct cni_chain *c, const struct err *err)
     if (err)
         err_copy(&failure, err);
     cni_chain_done(c);
-    if (!err && op->n->cni.record_dir)
-        cni_record_remove_later(op->n, op->sandbox_id, cni_on_file_updated, op);
-    else if (!err || !try_current(op))
+    if (!err)
+        cni_record_remove_later(op->n, op->sandbox_id, cni_on_removed, op);
+    else if (!try_current(op))
         net_mode_end(op, &failure);
 }
 

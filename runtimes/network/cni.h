@@ -39,11 +39,16 @@ struct cni_config {
 
 /* text: borrowed; the result lies in arena. -EINVAL, -ENOTSUP (version), -E2BIG. */
 int cni_config_parse(const char *text, size_t len, struct arena *arena, struct cni_config *ret, struct err *err);
+/* Returns the name of the subdirectory whose *.conf files add plugins to this list, or NULL if it has none. */
+const char *cni_config_plugin_dir(const struct buf *list, struct arena *arena);
+/* Writes the list with more plugins, each of them a JSON text, after its own. -EINVAL, -E2BIG. */
+int cni_config_add_plugins(const struct buf *list, char *const *plugins, struct arena *arena, struct buf *ret,
+                           struct err *err);
 /* < 0, 0, > 0; both of those that cni_config_parse() gives. */
 int cni_version_compare(const char *a, const char *b);
 
 /* A plugin gets its configuration on stdin, the rest in the environment ("Section 2", "Section 3"). */
-enum cni_command { CNI_ADD, CNI_DEL };
+enum cni_command { CNI_ADD, CNI_DEL, CNI_STATUS };
 
 struct cni_request {
     enum cni_command command;
@@ -71,8 +76,8 @@ void cni_result_error(const char *out, size_t out_len, const char *error_out, in
 /*
  * ---- cni.c: runs the plugins of a configuration one after the other, each a child with a deadline ----
  *
- * ADD goes through the list and hands each plugin the result of the one before; the first failure ends it. DEL goes
- * backwards and through to the end, whatever fails on the way; the first failure is reported.
+ * ADD goes through the list and hands each plugin the result of the one before; the first failure ends it, as it ends
+ * STATUS. DEL goes backwards and through to the end, whatever fails on the way; the first failure is reported.
  */
 struct cni_chain;
 typedef void (*cni_chain_fn)(struct cni_chain *c, const struct err *err); /* err NULL: done */
@@ -84,6 +89,9 @@ struct cni_chain { /* embedded in its owner, who keeps it until fn */
     struct arena *arena; /* of the run; after ADD, request.prev_result (the chain's result) lies in it */
     size_t ran;          /* how many plugins have run */
     bool lacks_plugin;   /* a plugin is not installed */
+    /* The number of plugins at the end of the list that hold nothing, because they rejected the ADD or did not get
+     * it. ADD sets it. For DEL the owner may set it, and these plugins may then reject the DEL, too. */
+    size_t unused_plugins;
     struct proc proc;
     struct buf input;
     struct err err;
@@ -94,6 +102,18 @@ void cni_chain_fill(struct cni_chain *c, struct rt_network *n, enum cni_command 
                     const struct cni_config *config, const struct network_record *pod);
 void cni_chain_start(struct cni_chain *c);
 void cni_chain_done(struct cni_chain *c); /* A plugin that still runs is killed. */
+
+/* ---- cni_status.c: whether the plugins can serve an ADD ---- */
+
+struct cni_status {
+    struct err failure;         /* It is empty while the plugins are ready. */
+    struct arena *config_arena; /* It is set while the plugins run. */
+    struct cni_chain chain;
+    struct loop_timer timer;
+};
+int cni_status_start(struct rt_network *n, struct err *err); /* It waits briefly for the first result. */
+void cni_status_refresh(struct rt_network *n);               /* The configuration has changed. */
+void cni_status_stop(struct rt_network *n);
 
 /*
  * ---- cni_watch.c: the configuration in force, which is the first good file of a folder, in the order of names ----

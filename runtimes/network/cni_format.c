@@ -2,6 +2,7 @@
 /* cni_format.c - a network configuration, a plugin's input, and its output. */
 #include <errno.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/file.h"
 #include "base/ip.h"
@@ -101,7 +102,79 @@ int cni_config_parse(const char *text, size_t len, struct arena *arena, struct c
     return 0;
 }
 
+#define CNI_LIST_SOURCES_FIELDS(F)                                       \
+    F(value, const char *, name, "name", 0)                              \
+    F(value, struct json_raw, only_inlined, "loadOnlyInlinedPlugins", 0) \
+    F(values, struct json_raw, plugins, "plugins", 0)
+JSON_STRUCT(cni_list_sources, CNI_LIST_SOURCES_FIELDS);
+JSON_TYPE(cni_list_sources, CNI_LIST_SOURCES_FIELDS);
+
+const char *cni_config_plugin_dir(const struct buf *list, struct arena *arena)
+{
+    struct cni_list_sources s;
+    if (json_decode(&cni_list_sources_type, buf_str(list), list->len, NULL, arena, &s, NULL) < 0)
+        return NULL;
+    const char *only = str_or(s.only_inlined.text, ""); /* libcni also accepts a string in any case. */
+    return !str_eq(only, "true") && strcasecmp(only, "\"true\"") != 0 && path_is_name(str_or(s.name, "")) ? s.name
+                                                                                                          : NULL;
+}
+
+/* Opens an object with the members of the given one, except for one key. */
+static void write_members_except(struct json_writer *w, const struct cni_object *object, const char *key)
+{
+    json_write_object(w);
+    for (size_t i = 0; i < object->len; i++) {
+        if (str_eq(object->items[i].key, key) || !object->items[i].value.text)
+            continue;
+        json_write_key(w, object->items[i].key);
+        json_write_raw(w, object->items[i].value.text, object->items[i].value.len);
+    }
+}
+
+int cni_config_add_plugins(const struct buf *list, char *const *plugins, struct arena *arena, struct buf *ret,
+                           struct err *err)
+{
+    struct json_writer w = JSON_WRITER(ret);
+    struct cni_list_sources s;
+    struct cni_object members;
+    if (json_decode(&cni_list_sources_type, buf_str(list), list->len, NULL, arena, &s, err) < 0 ||
+        json_decode(&json_raw_dict_type, buf_str(list), list->len, NULL, arena, &members, err) < 0)
+        return err->code;
+    write_members_except(&w, &members, "plugins");
+    json_write_key_array(&w, "plugins");
+    for (size_t i = 0; i < s.plugins.len; i++)
+        json_write_raw(&w, str_or(s.plugins.items[i].text, "null"), strlen(str_or(s.plugins.items[i].text, "null")));
+    for (; *plugins; plugins++)
+        json_write_raw(&w, *plugins, strlen(*plugins));
+    json_write_end(&w);
+    json_write_end(&w);
+    return buf_too_large(ret) ? err_set(err, -E2BIG, "the list and its plugin files are too big") : 0;
+}
+
 /* ---- a plugin's input ---- */
+
+#define CNI_VERSIONED_FIELDS(F) F(value, const char *, version, "cniVersion", 0)
+JSON_STRUCT(cni_versioned, CNI_VERSIONED_FIELDS);
+JSON_TYPE(cni_versioned, CNI_VERSIONED_FIELDS);
+
+/* Plugins reject a result of another version than their configuration's. That is the case if the configuration has
+ * changed since the ADD. Results have the same form from 0.3.0 on, so only the version is replaced. */
+static void write_prev_result(struct json_writer *w, const struct cni_request *q, struct arena *arena)
+{
+    const struct json_raw *result = &q->prev_result;
+    struct cni_versioned versioned;
+    struct cni_object members;
+    json_write_key(w, "prevResult");
+    if (json_decode(&cni_versioned_type, result->text, result->len, NULL, arena, &versioned, NULL) < 0 ||
+        str_empty(versioned.version) || str_eq(versioned.version, q->config->version) ||
+        json_decode(&json_raw_dict_type, result->text, result->len, NULL, arena, &members, NULL) < 0) {
+        json_write_raw(w, result->text, result->len);
+        return;
+    }
+    write_members_except(w, &members, "cniVersion");
+    json_write_key_string(w, "cniVersion", q->config->version);
+    json_write_end(w);
+}
 
 static void write_ports(struct json_writer *w, const struct network_record *pod)
 {
@@ -167,10 +240,8 @@ int cni_request_config(const struct cni_request *q, size_t i, struct arena *aren
     }
     json_write_key_string(&w, "name", q->config->name);
     json_write_key_string(&w, "cniVersion", q->config->version);
-    if (q->prev_result.text) {
-        json_write_key(&w, "prevResult");
-        json_write_raw(&w, q->prev_result.text, q->prev_result.len);
-    }
+    if (q->prev_result.text)
+        write_prev_result(&w, q, arena);
     write_runtime_config(&w, plugin, q->pod, &values);
     json_write_end(&w);
     return buf_too_large(ret) ? err_set(err, -E2BIG, "configuration of plugin %s is too big", plugin->type) : 0;
@@ -198,19 +269,22 @@ static void push_others(char ***env, const char *const *others)
 char **cni_request_env(const struct cni_request *q)
 {
     static const char *const usual[] = { "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", NULL };
+    static const char *const commands[] = { [CNI_ADD] = "ADD", [CNI_DEL] = "DEL", [CNI_STATUS] = "STATUS" };
     const struct network_record *pod = q->pod;
     struct buf path = BUF_TEXT;
     char **env = strv_new();
     for (size_t i = 0; q->bin_dirs[i]; i++)
         buf_printf(&path, "%s%s", i > 0 ? ":" : "", q->bin_dirs[i]);
-    strv_push(&env, q->command == CNI_ADD ? "CNI_COMMAND=ADD" : "CNI_COMMAND=DEL");
-    strv_pushf(&env, "CNI_CONTAINERID=%s", pod->sandbox_id);
-    strv_pushf(&env, "CNI_NETNS=%s", q->netns_path);
-    strv_push(&env, "CNI_IFNAME=" CNI_INTERFACE);
-    strv_pushf(&env,
-               "CNI_ARGS=IgnoreUnknown=1;K8S_POD_NAMESPACE=%s;K8S_POD_NAME=%s;K8S_POD_INFRA_"
-               "CONTAINER_ID=%s;K8S_POD_UID=%s",
-               arg(pod->namespace_), arg(pod->name), arg(pod->sandbox_id), arg(pod->uid));
+    strv_pushf(&env, "CNI_COMMAND=%s", commands[q->command]);
+    if (q->command != CNI_STATUS) {
+        strv_pushf(&env, "CNI_CONTAINERID=%s", pod->sandbox_id);
+        strv_pushf(&env, "CNI_NETNS=%s", q->netns_path);
+        strv_push(&env, "CNI_IFNAME=" CNI_INTERFACE);
+        strv_pushf(&env,
+                   "CNI_ARGS=IgnoreUnknown=1;K8S_POD_NAMESPACE=%s;K8S_POD_NAME=%s;K8S_POD_INFRA_"
+                   "CONTAINER_ID=%s;K8S_POD_UID=%s",
+                   arg(pod->namespace_), arg(pod->name), arg(pod->sandbox_id), arg(pod->uid));
+    }
     strv_pushf(&env, "CNI_PATH=%s", buf_str(&path));
     push_others(&env, q->inherited);
     push_others(&env, usual);
@@ -288,15 +362,23 @@ JSON_TYPE(cni_result, CNI_RESULT_FIELDS);
 JSON_STRUCT(cni_error, CNI_ERROR_FIELDS);
 JSON_TYPE(cni_error, CNI_ERROR_FIELDS);
 
+static bool is_sandboxed_eth0(const struct cni_interface *in)
+{
+    return !str_empty(in->sandbox) && str_eq(str_or(in->name, CNI_INTERFACE), CNI_INTERFACE);
+}
+
 /* The address of an interface on the node (a bridge's) is not the pod's, and the cluster does not use addresses of a
- * second network. */
+ * second network. The field "sandbox" is optional, so it only tells the pod's eth0 from the node's if both are listed. */
 static bool is_inside(const struct cni_result *result, const struct cni_ip *ip)
 {
     int32_t i = ip->interface.value;
     if (!ip->interface.has)
         return true;
     const struct cni_interface *in = i >= 0 && (size_t)i < result->interfaces.len ? &result->interfaces.items[i] : NULL;
-    return in && !str_empty(in->sandbox) && str_eq(str_or(in->name, CNI_INTERFACE), CNI_INTERFACE);
+    for (size_t k = 0; in && k < result->interfaces.len; k++)
+        if (is_sandboxed_eth0(&result->interfaces.items[k]))
+            return is_sandboxed_eth0(in);
+    return in && str_eq(in->name, CNI_INTERFACE);
 }
 
 int cni_result_addresses(const char *text, size_t len, struct arena *arena, struct rt_strings *ret, struct err *err)

@@ -4,8 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
-#include <sys/vfs.h>
 
 #include "base/effect.h"
 #include "base/file.h"
@@ -14,7 +12,6 @@
 #include "base/presence.h"
 #include "base/state_file.h"
 #include "base/str.h"
-#include "nft_rules.h"
 
 enum { SANDBOX_ID_CHARS = 64 };
 
@@ -44,7 +41,7 @@ static int cni_record_write(const char *dir, const char *sandbox_id, const struc
 
 struct record_work {
     struct work work;
-    const char *dir, *sandbox_id;
+    const char *dir, *sandbox_id, *named_netns;
     struct network_record *record;
 };
 
@@ -81,9 +78,12 @@ void cni_record_write_later(struct rt_network *n, const struct network_record *r
 static int record_work_remove(void *request, struct err *err)
 {
     const struct record_work *w = request;
-    AUTO(free) char *path = xasprintf("%s/%s", w->dir, w->sandbox_id);
 
-    (void)err;
+    if (w->named_netns && cni_netns_remove(w->named_netns, err) < 0)
+        return err->code;
+    if (!w->dir)
+        return 0;
+    AUTO(free) char *path = xasprintf("%s/%s", w->dir, w->sandbox_id);
     effect("cni record removal");
     state_file_remove(path);
     return 0;
@@ -91,16 +91,10 @@ static int record_work_remove(void *request, struct err *err)
 
 void cni_record_remove_later(struct rt_network *n, const char *sandbox_id, work_done_fn done, void *user)
 {
-    work_start(&record_work_new(n, sandbox_id)->work, n->loop, WORKER_DISK, record_work_remove, done, user);
-}
+    struct record_work *w = record_work_new(n, sandbox_id);
 
-bool cni_netns_exists(const char *path)
-{
-    struct statfs fs;
-
-    if (str_empty(path))
-        return false;
-    return statfs(path, &fs) == 0 ? fs.f_type == NSFS_MAGIC : errno != ENOENT && errno != ENOTDIR;
+    w->named_netns = cni_netns_path(w->work.arena, n->cni.netns_dir, sandbox_id);
+    work_start(&w->work, n->loop, WORKER_DISK, record_work_remove, done, user);
 }
 
 /* ---- attachments that have a file ---- */
@@ -118,7 +112,7 @@ static int parse_cni_record(void *user, const char *text, size_t len, struct err
     int r = network_record_parse(parsing->sandbox_id, &raw, parsing->arena, parsing->record, err);
 
     for (size_t i = 0; r == 0 && i < parsing->record->ports.len; i++)
-        r = nft_rules_check(&parsing->record->ports.items[i], err);
+        r = network_port_check(&parsing->record->ports.items[i], err);
     return r;
 }
 

@@ -4,16 +4,16 @@
 
 #include "base/map.h"
 #include "base/work.h"
+#include "cni_netns.h"
 #include "network/collect.h"
 #include "network_internal.h"
 
 /* ---- cni_records.c: the files DIR/SANDBOX-ID, which hold network records ---- */
 
-/* Both run on a worker, and need a record directory. done may be NULL. */
+/* Both run on a worker, and done may be NULL. Writing needs a record directory. A removal first removes the named
+ * namespace (cni_netns.h), and only that can fail. */
 void cni_record_write_later(struct rt_network *n, const struct network_record *record, work_done_fn done, void *user);
 void cni_record_remove_later(struct rt_network *n, const char *sandbox_id, work_done_fn done, void *user);
-/* After a reboot, the path of a namespace can still exist as a plain file, which plugins reject. */
-bool cni_netns_exists(const char *path);
 
 struct cni_scan {
     struct arena *arena;

@@ -29,12 +29,56 @@ static int cni_watch_collect(int dirfd, const char *name, void *user)
     return 0;
 }
 
-static int read_config(const char *path, struct cni_found *ret, struct err *err)
+/* A file that is not one JSON value is an error, because it could otherwise change the list around it. */
+static int read_plugin_file(const char *path, struct arena *arena, char ***plugins, struct err *err)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CNI_CONFIG_BYTES);
+    struct json_raw plugin;
+    if (file_read(AT_FDCWD, path, &text, err) < 0)
+        return err->code;
+    if (json_decode(&json_raw_type, buf_str(&text), text.len, NULL, arena, &plugin, err) < 0)
+        return err_wrap(err, "%s", path);
+    strv_push(plugins, str_or(plugin.text, "null"));
+    return 0;
+}
+
+/* Appends the plugins in the files DIR/NETWORK/NAME.conf to the list, in the order of their names. */
+static int add_plugin_files(const char *dir, struct buf *list, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(16 * LIMIT_CNI_CONFIG_BYTES);
+    AUTO(strv_free) char **names = strv_new();
+    AUTO(strv_free) char **plugins = strv_new();
+    AUTO(buf_done) struct buf whole = BUF_INIT(LIMIT_CNI_CONFIG_BYTES);
+    const char *network = cni_config_plugin_dir(list, arena);
+    if (!network)
+        return 0;
+    AUTO(free) char *subdir = xasprintf("%s/%s", dir, network);
+    if (path_each(subdir, cni_watch_collect, &names, err) < 0 && err->code != -ENOTDIR)
+        return err->code;
+    err_clear(err);
+    strv_sort(names);
+    for (char **name = names; *name; name++) {
+        AUTO(free) char *path = xasprintf("%s/%s", subdir, *name);
+        if (str_has_suffix(*name, ".conf") && read_plugin_file(path, arena, &plugins, err) < 0)
+            return err->code;
+    }
+    if (!*plugins)
+        return 0;
+    if (cni_config_add_plugins(list, plugins, arena, &whole, err) < 0)
+        return err->code;
+    buf_clear(list);
+    buf_puts(list, buf_str(&whole));
+    return 0;
+}
+
+static int read_config(const char *dir, const char *path, struct cni_found *ret, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CNI_CONFIG_BYTES);
     struct arena *arena = arena_new(16 * LIMIT_CNI_CONFIG_BYTES);
     struct cni_config *config = ARENA_NEW(arena, struct cni_config);
     int r = file_read(AT_FDCWD, path, &text, err);
+    if (r == 0 && str_has_suffix(path, ".conflist"))
+        r = add_plugin_files(dir, &text, err);
     if (r == 0)
         r = cni_config_parse(buf_str(&text), text.len, arena, config, err);
     if (r < 0) {
@@ -56,7 +100,7 @@ void cni_find(const char *dir, struct cni_found *ret)
     for (size_t i = 0; i < strv_len(names) && !found.arena && !found.incomplete; i++) {
         AUTO(free) char *path = xasprintf("%s/%s", dir, names[i]);
         struct err err = ERR_INIT;
-        if (read_config(path, &found, &err) < 0 && i == 0)
+        if (read_config(dir, path, &found, &err) < 0 && i == 0)
             (void)snprintf(found.message, sizeof(found.message), "%.300s: %.600s", path, err.msg);
         found.incomplete = errno_is_transient(err.code); /* The next file would be another network. */
     }
@@ -105,14 +149,26 @@ static void read_again(struct cni_watch *w)
     worker_submit(w->loop, WORKER_DISK, &w->job, cni_watch_on_worker, cni_watch_on_read);
 }
 
+static const uint32_t watch_mask = IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_CREATE |
+                                   IN_DELETE_SELF | IN_MOVE_SELF | IN_ONLYDIR;
+
+/* A subdirectory can hold plugin files. The call fails for all other entries. */
+static int watch_subdir(int dirfd, const char *name, void *user)
+{
+    const struct cni_watch *w = user;
+    AUTO(free) char *path = xasprintf("%s/%s", w->dir, name);
+    (void)dirfd;
+    (void)inotify_add_watch(w->inotify_fd, path, watch_mask);
+    return 0;
+}
+
 /* The folder, or its deepest existing parent. */
 static int add_watch(struct cni_watch *w, struct err *err)
 {
-    const uint32_t mask = IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_CREATE | IN_DELETE_SELF |
-                          IN_MOVE_SELF | IN_ONLYDIR;
     AUTO(free) char *dir = xstrdup(w->dir);
+    (void)path_each(w->dir, watch_subdir, w, NULL);
     for (;;) {
-        if (inotify_add_watch(w->inotify_fd, dir, mask) >= 0)
+        if (inotify_add_watch(w->inotify_fd, dir, watch_mask) >= 0)
             return 0;
         char *slash = strrchr(dir, '/');
         if ((errno != ENOENT && errno != ENOTDIR) || !slash || str_eq(dir, "/"))

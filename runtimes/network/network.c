@@ -18,7 +18,6 @@
 #include "cni_records.h"
 #include "network_internal.h"
 #include "network_record.h"
-#include "nft_rules.h"
 
 #define DEFAULT_BRIDGE   "oarsman0"
 #define DEFAULT_TABLE    "oarsman"
@@ -44,6 +43,7 @@ static void network_on_watch(struct cni_watch *w)
 {
     struct rt_network *n = container_of(w, struct rt_network, cni.watch);
     cni_collect_hurry(n);
+    cni_status_refresh(n);
     network_changed(n);
 }
 
@@ -90,9 +90,11 @@ static int set_cni(struct rt_network *n, const struct rt_network_config *c, stru
     n->cni.timeout_ms = c->cni_timeout_ms > 0 ? c->cni_timeout_ms : DEFAULT_PLUGIN_MS;
     n->cni.cgroup_prefix = xstrdup(c->cgroup_prefix);
     n->cni.record_dir = xstrdup(c->record_dir);
+    n->cni.netns_dir = xstrdup(c->netns_dir);
     if (n->mode != &network_cni)
         return 0;
-    return cni_watch_start(&n->cni.watch, n->loop, str_or(c->cni_conf_dir, DEFAULT_CONF_DIR), network_on_watch, err);
+    int r = cni_watch_start(&n->cni.watch, n->loop, str_or(c->cni_conf_dir, DEFAULT_CONF_DIR), network_on_watch, err);
+    return r < 0 ? r : cni_status_start(n, err);
 }
 
 static void network_free_now(struct loop_defer *d);
@@ -117,6 +119,7 @@ static void network_free_now(struct loop_defer *d)
     struct rt_network *n = container_of(d, struct rt_network, free_later);
     const struct network_record *r;
     loop_defer_stop(d);
+    cni_status_stop(n);
     cni_watch_stop(&n->cni.watch);
     if (n->bridge.nft.loop)
         nft_runner_done(&n->bridge.nft);
@@ -127,6 +130,7 @@ static void network_free_now(struct loop_defer *d)
     strv_free(n->cni.bin_dirs);
     free(n->cni.cgroup_prefix);
     free(n->cni.record_dir);
+    free(n->cni.netns_dir);
     free(n->bridge.host);
     free(n->bridge.name);
     free(n->bridge.table);
@@ -213,7 +217,7 @@ static int plan_ports(struct network_record *want, const struct rt_network_pod *
                                             .container_port = p->container_port,
                                             .host_port = p->host_port,
                                             .host_ip = p->host_ip };
-        int r = nft_rules_check(&ports[len++], err);
+        int r = network_port_check(&ports[len++], err);
         if (r < 0)
             return r;
     }
@@ -366,6 +370,16 @@ struct rt_op *rt_network_detach(struct rt_network *n, const char *sandbox_id, co
 
 JSON_TYPE(network_port, NETWORK_PORT_FIELDS);
 JSON_TYPE(network_record, NETWORK_RECORD_FIELDS);
+
+int network_port_check(const struct network_port *p, struct err *err)
+{
+    if (p->protocol != RT_TCP && p->protocol != RT_UDP && p->protocol != RT_SCTP)
+        return err_set(err, -EINVAL, "host port %d: unknown protocol %d", p->host_port, p->protocol);
+    if (p->host_port < 1 || p->host_port > UINT16_MAX || p->container_port < 1 || p->container_port > UINT16_MAX)
+        return err_set(err, -EINVAL, "host port %d to container port %d: ports are between 1 and 65535", p->host_port,
+                       p->container_port);
+    return 0;
+}
 
 int network_record_parse(const char *sandbox_id, const struct json_raw *text, struct arena *arena,
                          struct network_record *ret, struct err *err)

@@ -60,9 +60,10 @@ struct rt_network {
         struct bridge_unlink unlink;
     } bridge;
     struct { /* cni */
-        char **bin_dirs, *cgroup_prefix, *record_dir;
+        char **bin_dirs, *cgroup_prefix, *record_dir, *netns_dir;
         int64_t timeout_ms;
         struct cni_watch watch;
+        struct cni_status status;
         struct cni_collector *collector; /* NULL: stale attachments are not collected */
     } cni;
 };

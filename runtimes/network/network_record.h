@@ -37,8 +37,12 @@ JSON_STRUCT(network_port, NETWORK_PORT_FIELDS); /* protocol: enum rt_protocol; h
     F(value, uint64_t, egress_bits, "egressBits", 0)                          \
     F(value, struct json_raw, cni_config, "cniConfig", 0)                     \
     F(value, struct json_raw, cni_capabilities, "cniCapabilities", 0)         \
-    F(value, struct json_raw, cni_result, "cniResult", 0)
-JSON_STRUCT(network_record, NETWORK_RECORD_FIELDS);
+    F(value, struct json_raw, cni_result, "cniResult", 0)                     \
+    F(value, int32_t, cni_unused_plugins, "cniUnusedPlugins", 0)
+JSON_STRUCT(network_record, NETWORK_RECORD_FIELDS); /* cni_unused_plugins: as in struct cni_chain */
+
+/* Checks the protocol and the port numbers. Each mode decides which host addresses it accepts. */
+int network_port_check(const struct network_port *p, struct err *err);
 
 /* -ENOTSUP: of a newer version; -EINVAL: damaged, or of another sandbox. */
 int network_record_parse(const char *sandbox_id, const struct json_raw *text, struct arena *arena,

@@ -38,13 +38,12 @@ bool nft_rules_for_all_addresses(const struct network_port *p)
 int nft_rules_check(const struct network_port *p, struct err *err)
 {
     uint32_t address;
-    if (p->protocol < 0 || (size_t)p->protocol >= ARRAY_LEN(protocols))
-        return err_set(err, -EINVAL, "host port %d: unknown protocol %d", p->host_port, p->protocol);
-    if (p->host_port < 1 || p->host_port > UINT16_MAX || p->container_port < 1 || p->container_port > UINT16_MAX)
-        return err_set(err, -EINVAL, "host port %d to container port %d: ports are between 1 and 65535", p->host_port,
-                       p->container_port);
+    int r = network_port_check(p, err);
+    if (r < 0)
+        return r;
     if (!nft_rules_for_all_addresses(p) && address_parse(p->host_ip, &address) < 0)
-        return err_set(err, -ENOTSUP, "host port %d: hostIP \"%.64s\" is not an IPv4 address; others are not supported",
+        return err_set(err, -ENOTSUP,
+                       "host port %d: hostIP \"%.64s\" is not an IPv4 address, which the built-in bridge needs",
                        p->host_port, p->host_ip);
     return 0;
 }

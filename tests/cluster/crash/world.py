@@ -56,7 +56,7 @@ class World:
         """Files in use right now carry the name of what they will be, or none; a leak keeps its own."""
         inner = f"/proc/{self.node.holder}/root"
         for top in (self.node.dir / "state", inner + str(self.node.root), self.node.dir / "logs",
-                    inner + str(self.node.run_dir), inner + "/var/log/containers"):
+                    inner + str(self.node.run_dir), inner + "/run/netns", inner + "/var/log/containers"):
             for folder, folders, files in os.walk(top):
                 if folder.endswith("/images/ingest"):
                     continue  # a folder for each maker, of a name by chance; a dead one's goes with the next start

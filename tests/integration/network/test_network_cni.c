@@ -12,8 +12,9 @@
 #include "fact.h"
 #include "node.h"
 
-#define CONF_DIR "/tmp/etc/cni/net.d"
-#define BIN_DIR  "/tmp/bin"
+#define CONF_DIR  "/tmp/etc/cni/net.d"
+#define BIN_DIR   "/tmp/bin"
+#define NAMED_DIR "/tmp/var/run/netns"
 
 static struct loop *loop;
 static struct rt_network *network;
@@ -28,9 +29,11 @@ static void on_change(void *user)
 static void start(void)
 {
     static const char *const dirs[] = { BIN_DIR, "/usr/lib/cni" };
-    struct rt_network_config config = {
-        .mode = RT_NETWORK_CNI, .cni_conf_dir = CONF_DIR, .cni_bin_dirs = { dirs, 2 }, .cni_timeout_ms = 3000
-    };
+    struct rt_network_config config = { .mode = RT_NETWORK_CNI,
+                                        .cni_conf_dir = CONF_DIR,
+                                        .cni_bin_dirs = { dirs, 2 },
+                                        .cni_timeout_ms = 3000,
+                                        .netns_dir = NAMED_DIR };
     struct err err = ERR_INIT;
     if (node_start(loop, &config, &network, &err) < 0)
         fail_msg("%s", err.msg);
@@ -124,6 +127,7 @@ static char *log_text(void)
 static void assert_no_record(void)
 {
     assert_int_equal(node_shell("test -z \"$(ls " NODE_RUN_DIR "/attachments)\""), 0);
+    assert_int_equal(node_shell("test -z \"$(ls " NAMED_DIR " 2>/dev/null)\""), 0);
 }
 
 static void wait_for_change(void)
@@ -212,9 +216,9 @@ FACT(plugins_run_in_order_and_back)
     AUTO(strv_free) char **lines = strv_split(text, '\n');
     print_message("%s", text);
     assert_int_equal(strv_len(lines), 5); /* and an empty one */
-    assert_true(str_has_prefix(lines[0],
-                               "ADD first id=a if=eth0 args=IgnoreUnknown=1;K8S_POD_NAMESPACE=default;"
-                               "K8S_POD_NAME=web;K8S_POD_INFRA_CONTAINER_ID=a;K8S_POD_UID=uid-1 netns=/tmp/ns/a "));
+    assert_true(str_has_prefix(
+        lines[0], "ADD first id=a if=eth0 args=IgnoreUnknown=1;K8S_POD_NAMESPACE=default;"
+                  "K8S_POD_NAME=web;K8S_POD_INFRA_CONTAINER_ID=a;K8S_POD_UID=uid-1 netns=" NAMED_DIR "/cni-a "));
     assert_non_null(strstr(lines[0], "\"x\":1.50"));
     assert_non_null(strstr(lines[0], "\"name\":\"net\""));
     assert_null(strstr(lines[0], "prevResult"));
@@ -225,6 +229,7 @@ FACT(plugins_run_in_order_and_back)
                                      "\"protocol\":\"udp\",\"hostIP\":\"192.0.2.1\"}]}"));
     assert_true(str_has_prefix(lines[2], "DEL second"));
     assert_true(str_has_prefix(lines[3], "DEL first"));
+    assert_non_null(strstr(lines[3], " netns=" NAMED_DIR "/cni-a "));
     assert_non_null(strstr(lines[3], "\"prevResult\":" RESULT));
     assert_no_record();
 }
@@ -256,13 +261,7 @@ FACT(a_failed_plugin_is_quoted_and_all_are_undone)
         assert_non_null(strstr(r.err.msg, failures[i].message));
         AUTO(free) char *text = log_text();
         assert_non_null(strstr(text, "\nDEL first"));
-        if (failures[i].code != -ENOENT) {
-            assert_no_record();
-        } else { /* cannot be taken back either: remembered for the next try */
-            write_file(BIN_DIR "/absent", SCRIPT(""), 0755);
-            assert_int_equal(node_detach(loop, network, "a", NULL).err.code, 0);
-            assert_no_record();
-        }
+        assert_no_record();
         network = rt_network_free(network);
     }
 }
@@ -305,6 +304,7 @@ FACT(a_restart_detaches_dead_sandboxes)
     assert_int_equal(attach("a", NULL, 0).err.code, 0);
     assert_int_equal(attach("b", NULL, 0).err.code, 0);
     node_drop_netns("a");
+    assert_int_equal(node_shell("umount " NAMED_DIR "/cni-a"), 0);
     network = rt_network_free(network);
     start();
     assert_int_equal(node_sweep(loop, network, "b").err.code, 0);
@@ -314,6 +314,120 @@ FACT(a_restart_detaches_dead_sandboxes)
     assert_null(strstr(text, "DEL first id=b"));
     assert_int_equal(node_detach(loop, network, "b", NULL).err.code, 0);
     assert_no_record();
+}
+
+#define LIST(version, plugins) fact_json("{'cniVersion':'" version "','name':'net','plugins':[" plugins "]}")
+#define FAILS_WHILE_DOWN       "[ ! -e " BIN_DIR "/down ] || { echo '{\"code\":50,\"msg\":\"it is down\"}'; exit 1; }\n"
+#define DAEMON                 SCRIPT(FAILS_WHILE_DOWN "[ $CNI_COMMAND != ADD ] || echo '" RESULT "'\n")
+
+FACT(the_current_configuration_decides_if_the_recorded_one_fails)
+{
+    write_file(BIN_DIR "/daemon", DAEMON, 0755);
+    configure("10-x.conflist", LIST("1.0.0", "{'type':'first'},{'type':'second'},{'type':'daemon'}"));
+    start();
+    assert_int_equal(attach("a", NULL, 0).err.code, 0);
+    write_file(BIN_DIR "/down", "", 0644);
+    assert_int_equal(unlink(BIN_DIR "/second"), 0);
+    assert_int_equal(node_detach(loop, network, "a", NULL).err.code, -EIO);
+    assert_true(path_exists(NAMED_DIR "/cni-a"));
+    configure("10-x.conflist", LIST("0.4.0", "{'type':'first'}"));
+    wait_for_change();
+    assert_int_equal(node_detach(loop, network, "a", NULL).err.code, 0);
+    assert_int_equal(node_shell("tail -n 1 /tmp/log | grep -q '^DEL first .*10.9.0.7.*\"cniVersion\":\"0.4.0\"}}$'"),
+                     0);
+    assert_no_record();
+}
+
+FACT(only_a_plugin_that_holds_nothing_may_reject_del)
+{
+    write_file(BIN_DIR "/daemon", DAEMON, 0755);
+    write_file(BIN_DIR "/down", "", 0644);
+    configure("10-x.conflist", LIST("1.0.0", "{'type':'first'},{'type':'daemon'},{'type':'absent'}"));
+    start();
+    assert_int_equal(attach("a", NULL, 0).err.code, -EIO);
+    assert_no_record();
+
+    write_file(BIN_DIR "/first", SCRIPT("[ $CNI_COMMAND = ADD ] && echo '" RESULT "'\n"), 0755);
+    assert_int_equal(attach("b", NULL, 0).err.code, -EIO);
+    assert_int_equal(node_detach(loop, network, "b", NULL).err.code, -EIO);
+    write_file(BIN_DIR "/first", SCRIPT("echo '{\"code\":999,\"msg\":\"pod web not found\"}'; exit 1\n"), 0755);
+    assert_int_equal(node_detach(loop, network, "b", NULL).err.code, 0);
+    assert_no_record();
+}
+
+FACT(a_sandbox_without_a_named_namespace_is_detached_with_its_own)
+{
+    configure("10-x.conflist", LIST("1.0.0", "{'type':'first'}"));
+    start();
+    assert_int_equal(attach("a", NULL, 0).err.code, 0);
+    assert_int_equal(node_shell("umount " NAMED_DIR "/cni-a && rm -r " NAMED_DIR), 0);
+    assert_int_equal(node_detach(loop, network, "a", NULL).err.code, 0);
+    assert_int_equal(node_shell("grep -q '^DEL first .* netns=/tmp/ns/a ' /tmp/log"), 0);
+}
+
+/* The first "ip netns add" on a machine with systemd does this. */
+FACT(a_named_namespace_is_removed_after_its_directory_became_a_mount_point)
+{
+    configure("10-x.conflist", LIST("1.0.0", "{'type':'first'}"));
+    start();
+    assert_int_equal(node_shell("mount --make-shared /tmp"), 0);
+    assert_int_equal(attach("a", NULL, 0).err.code, 0);
+    assert_int_equal(node_shell("mount --rbind " NAMED_DIR " " NAMED_DIR " && mount --make-rshared " NAMED_DIR), 0);
+    assert_int_equal(node_detach(loop, network, "a", NULL).err.code, 0);
+    assert_no_record();
+    assert_int_equal(node_shell("umount " NAMED_DIR " && mount --make-private /tmp"), 0);
+}
+
+FACT(a_host_port_on_an_ipv6_address_reaches_the_plugin)
+{
+    const struct rt_port_mapping port = { RT_TCP, 80, 8080, "fd00::1" };
+    configure("10-x.conflist", LIST("1.0.0", "{'type':'first','capabilities':{'portMappings':true}}"));
+    start();
+    assert_int_equal(attach("a", &port, 1).err.code, 0);
+    assert_int_equal(node_shell("grep -q '\"hostIP\":\"fd00::1\"' /tmp/log"), 0);
+}
+
+static void wait_for_health(bool ready, const char *message)
+{
+    const int64_t end_ms = clock_boot_ms() + 60000;
+    while (!(rt_network_health(network).ready == ready && strstr(rt_network_health(network).message, message)) &&
+           clock_boot_ms() < end_ms)
+        (void)loop_once(loop, 100);
+    assert_int_equal(rt_network_health(network).ready, ready);
+    assert_non_null(strstr(rt_network_health(network).message, message));
+}
+
+FACT(the_node_is_not_ready_until_status_succeeds)
+{
+    write_file(BIN_DIR "/daemon", DAEMON, 0755);
+    write_file(BIN_DIR "/down", "", 0644);
+    configure("10-x.conflist", LIST("1.1.0", "{'type':'daemon'}"));
+    start();
+    assert_false(rt_network_health(network).ready);
+    wait_for_health(false, "plugin type=\"daemon\" failed (status): it is down");
+    assert_int_equal(attach("a", NULL, 0).err.code, -EAGAIN);
+    changes = 0;
+    assert_int_equal(unlink(BIN_DIR "/down"), 0);
+    wait_for_health(true, "");
+    assert_int_equal(changes, 1);
+    assert_int_equal(node_shell("grep -q '^STATUS daemon id= if= args= netns= .*\"cniVersion\":\"1.1.0\"' /tmp/log"),
+                     0);
+
+    configure("10-x.conflist", LIST("1.1.0", "{'type':'daemon'},{'type':'absent'}"));
+    wait_for_health(false, "failed to find plugin \"absent\"");
+    configure("10-x.conflist", LIST("1.0.0", "{'type':'daemon'},{'type':'absent'}"));
+    wait_for_health(true, "");
+}
+
+FACT(a_new_plugin_file_is_noticed)
+{
+    assert_int_equal(path_mkdirs(CONF_DIR "/net", 0755, NULL), 0);
+    configure("10-x.conflist", LIST("1.0.0", "{'type':'first'}"));
+    start();
+    configure("net/10-second.conf", "{\"type\":\"second\"}");
+    wait_for_change();
+    assert_int_equal(attach("a", NULL, 0).err.code, 0);
+    assert_int_equal(node_shell("grep -q '^ADD second' /tmp/log"), 0);
 }
 
 FACT(debians_plugins_connect_pods)

@@ -44,9 +44,11 @@ struct agent {
 static void live(const struct agent *a)
 {
     static const char *const dirs[] = { "/tmp/bin" };
-    struct rt_network_config config = {
-        .mode = a->mode, .cidr = NODE_CIDR, .cni_conf_dir = "/tmp/net.d", .cni_bin_dirs = { dirs, 1 }
-    };
+    struct rt_network_config config = { .mode = a->mode,
+                                        .cidr = NODE_CIDR,
+                                        .cni_conf_dir = "/tmp/net.d",
+                                        .cni_bin_dirs = { dirs, 1 },
+                                        .netns_dir = "/tmp/named" };
     struct rt_port_mapping port = { RT_TCP, 80, 8080, NULL };
     struct rt_network_pod pod = { .sandbox_id = "a",
                                   .uid = "u",
@@ -96,6 +98,7 @@ static void assert_clean(void)
     assert_empty("records", "ls -A " NODE_RUN_DIR "/attachments | grep -v '^\\.'");
     assert_empty("host ports", "nft list ruleset inet | grep elements");
     assert_empty("plugins' state", "ls -A /tmp/state");
+    assert_empty("named namespaces", "[ ! -d /tmp/named ] || ls -A /tmp/named");
 }
 
 static void die_everywhere(enum rt_network_mode mode, const struct agent *successor)

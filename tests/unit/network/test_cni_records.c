@@ -144,3 +144,12 @@ FACT(a_reservation_that_a_power_cut_has_emptied_is_deleted_if_it_was_ours)
     assert_true(path_exists(fact_path("pods/10.0.0.3")));
     assert_false(path_exists(fact_path("pods/10.0.0.4")));
 }
+
+FACT(a_record_with_a_host_port_on_an_ipv6_address_is_not_damaged)
+{
+    put_record("a", ",'name':'web','ports':[{'protocol':0,'containerPort':80,'hostPort':80,'hostIP':'fd00::1'}]");
+    cni_scan_run(&scan);
+    const struct network_record *r = map_get(&scan.stale, "a");
+    assert_non_null(r);
+    assert_int_equal(r->ports.len, 1);
+}

@@ -32,6 +32,10 @@ static const struct {
       "\"containerPort\":80,\"protocol\":\"tcp\",\"hostIP\":\"\"},"
       "{\"hostPort\":9,\"containerPort\":7,\"protocol\":\"sctp\",\"hostIP\":\"192.0.2.1\"}]}}",
       2 },
+    { "a result of another version gets the list's", 1, "{\"cniVersion\":\"0.4.0\",\"ips\":[]}",
+      "{\"capabilities\":{\"portMappings\":true},\"type\":\"b\",\"name\":\"net\",\"cniVersion\":"
+      "\"1.0.0\",\"prevResult\":{\"ips\":[],\"cniVersion\":\"1.0.0\"}}",
+      0 },
     { "no ports, no runtimeConfig", 1, NULL,
       "{\"capabilities\":{\"portMappings\":true},\"type\":\"b\",\"name\":\"net\",\"cniVersion\":"
       "\"1.0.0\"}",

@@ -18,6 +18,14 @@ static const struct {
       "{'interfaces':[{'name':'net1','sandbox':'/x'},{'name':'eth0','sandbox':'/x'}],"
       "'ips':[{'interface':0,'address':'10.9.2.3/24'},{'interface':1,'address':'10.1.2.3/24'}]}",
       0, "10.1.2.3 " },
+    { "eth0 without the optional field sandbox",
+      "{'interfaces':[{'name':'br'},{'name':'eth0'}],"
+      "'ips':[{'interface':0,'address':'10.1.2.1/24'},{'interface':1,'address':'10.1.2.3/24'}]}",
+      0, "10.1.2.3 " },
+    { "the node's eth0 beside the pod's",
+      "{'interfaces':[{'name':'eth0'},{'name':'eth0','sandbox':'/x'}],"
+      "'ips':[{'interface':0,'address':'10.1.2.1/24'},{'interface':1,'address':'10.1.2.3/24'}]}",
+      0, "10.1.2.3 " },
     { "an interface that is not there", "{'ips':[{'interface':7,'address':'10.1.2.1/24'}]}", -EINVAL, NULL },
     { "a negative one", "{'ips':[{'interface':-1,'address':'10.1.2.1/24'}]}", -EINVAL, NULL },
     { "no addresses", "{'cniVersion':'1.0.0'}", -EINVAL, NULL },

@@ -47,3 +47,28 @@ FACT(a_file_that_is_too_big_is_refused)
     cni_find(fact_folder(), &found);
     assert_null(found.arena);
 }
+
+static void assert_plugins(const char *list, const char *types)
+{
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+    struct cni_found found;
+    put("10-a.conflist", fact_json(list));
+    cni_find(fact_folder(), &found);
+    for (size_t i = 0; found.arena && i < found.config->plugins_len; i++)
+        buf_puts(&text, found.config->plugins[i].type);
+    arena_unref(found.arena);
+    assert_string_equal(buf_str(&text), types);
+}
+
+FACT(files_in_the_directory_of_the_network_add_plugins)
+{
+    (void)fact_file("n/20-c.conf", fact_json("{'type':'c'}"));
+    (void)fact_file("n/10-b.conf", fact_json("{'type':'b'}"));
+    (void)fact_file("n/15-x.json", fact_json("{'type':'x'}"));
+    assert_plugins("{'cniVersion':'1.1.0','name':'n','plugins':[{'type':'a'}]}", "abc");
+    assert_plugins("{'cniVersion':'1.1.0','name':'n'}", "bc");
+    assert_plugins("{'cniVersion':'1.1.0','name':'n','loadOnlyInlinedPlugins':true,'plugins':[{'type':'a'}]}", "a");
+    assert_plugins("{'cniVersion':'1.1.0','name':'other','plugins':[{'type':'a'}]}", "a");
+    (void)fact_file("n/30-d.conf", fact_json("{'type':'d'},{'type':'e'}"));
+    assert_plugins("{'cniVersion':'1.1.0','name':'n','plugins':[{'type':'a'}]}", "");
+}

@@ -113,6 +113,7 @@ struct config {
     int64_t shutdown_grace_ms, shutdown_critical_ms;
     struct config_graces shutdown_graces;
     bool protect_kernel_defaults;
+    bool make_iptables_util_chains;
     bool seccomp_default;
     char **allowed_unsafe_sysctls;
 

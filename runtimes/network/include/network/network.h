@@ -52,9 +52,11 @@ struct rt_network_config {
     int64_t cni_timeout_ms;         /* one plugin's run; 0: 2 min, as long as a kubelet waits for its runtime */
     const char *cgroup_prefix;      /* of the pods' control groups, for plugins; NULL: none */
     const char *record_dir;         /* on a disk, for the files of CNI attachments; NULL: none are written */
+    const char *netns_dir;          /* where CNI_NETNS points to (/var/run/netns); NULL: to the pod's netns_path */
 };
 
-/* Does not fail for problems that can be solved later (a missing configuration or program): see health.
+/* Does not fail for problems that can be solved later (a missing configuration or program): see health. It blocks
+ * for up to two seconds if CNI plugins are slow to respond to STATUS.
  * -EINVAL: a value of config is wrong. */
 int rt_network_new(struct loop *loop, const struct rt_network_config *config, struct rt_network **ret, struct err *err);
 /* Attached pods stay attached. No operation may be under way. NULL */
