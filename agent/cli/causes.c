@@ -54,6 +54,8 @@ static const struct cause failed[] = {
 static const struct cause conditions[] = {
     { "Ready", "no address range", "pods have no addresses: the cluster assigns no podCIDR to its nodes",
       "set podCIDR (--pod-cidr) to an unused range, such as 10.85.0.0/24" },
+    { "Ready", "failed (status)", "the CNI plugin reports that it is not ready",
+      "check the plugin's pod on this node" },
     { "Ready", "network not ready", "pods get no network yet",
       "install a CNI plugin, which writes its configuration to /etc/cni/net.d, or set network.mode: bridge" },
     { "Ready", NULL, "it accepts no pods", "see the message, and the agent's log: journalctl -u oarsman" },
@@ -136,6 +138,9 @@ size_t check_pod(const struct k8s_pod *pod, struct buf *out)
 
     if (str_eq(s->phase, "Succeeded"))
         return 0;
+    for (size_t i = 0; i < s->conditions.len; i++)
+        if (str_eq(s->conditions.items[i].reason, "ReplacedByNode"))
+            return 0;
     if (str_eq(s->phase, "Failed") && !str_empty(s->reason)) {
         put_finding(out, "pod", find_cause(failed, ARRAY_LEN(failed), s->reason, s->message), s->reason, s->message);
         found++;

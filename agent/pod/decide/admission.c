@@ -305,9 +305,10 @@ static bool node_name(const struct admission *a, struct refusal *ret)
            admission_refuse(ret, WORD_NODE_NAME);
 }
 
+/* The scheduler takes "::" for one address, so it places such a pod beside one that has the port on an IPv4 address. */
 static bool any_address(const char *ip)
 {
-    return str_empty(ip) || str_eq(ip, "0.0.0.0") || str_eq(ip, "::");
+    return str_empty(ip) || str_eq(ip, "0.0.0.0");
 }
 
 static int32_t host_port_of(const struct k8s_pod *pod, const struct k8s_container_port *p)
@@ -644,27 +645,6 @@ static const char *find_field(const struct k8s_pod *pod)
     for (size_t i = 0; i < ARRAY_LEN(pod_rows); i++)
         if (pod_rows[i].asks(pod))
             return pod_rows[i].field;
-    return NULL;
-}
-
-/* ---- a node that makes its network itself ---- */
-
-/* The label by which each is known. They tolerate every taint, and would rewrite routes and rules under our pods. */
-static const char *const network_makers[] = { "kube-proxy", "kindnet",   "flannel",     "calico-node",
-                                              "cilium",     "weave-net", "kube-router", "canal" };
-
-const char *replaced_message(const struct k8s_pod *pod, struct arena *arena)
-{
-    static const char *const keys[] = { "k8s-app", "app", "name" };
-    bool daemon = pod->metadata.owner_references.len && pod->spec.host_network &&
-                  str_eq(pod->metadata.owner_references.items[0].kind, "DaemonSet");
-
-    for (size_t i = 0; daemon && i < ARRAY_LEN(keys) * ARRAY_LEN(network_makers); i++) {
-        const char *name = network_makers[i / ARRAY_LEN(keys)];
-        if (str_eq(json_map_get(&pod->metadata.labels, keys[i % ARRAY_LEN(keys)]), name))
-            return arena_printf(
-                arena, "%s is not run here: this node makes its network itself (network.services: builtin)", name);
-    }
     return NULL;
 }
 

@@ -98,7 +98,7 @@ static bool waits_for_support(const struct container_status_in *in, const struct
     (void)c, (void)rec;
     if (!in->r->live.unsupported)
         return false;
-    *ret = wait_for_word(in, WORD_CONFIG_ERROR, in->r->live.unsupported);
+    *ret = wait_for_word(in, in->r->live.replaced ? WORD_REPLACED : WORD_CONFIG_ERROR, in->r->live.unsupported);
     return true;
 }
 

@@ -450,6 +450,13 @@ void note_unsupported(struct pod_record *r, const char *message)
     if (!str_eq(r->live.unsupported, message))
         r->live.reported_unsupported = false;
     record_string(&r->live.unsupported, message);
+    r->live.replaced = false;
+}
+
+void note_replaced(struct pod_record *r, const char *message)
+{
+    note_unsupported(r, message);
+    r->live.replaced = true;
 }
 
 void note_stop(struct pod_record *r, enum stop_why why, int64_t grace_ms, const struct now *now)

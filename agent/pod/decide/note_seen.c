@@ -402,7 +402,8 @@ static void say_what_lasts(struct pod_record *r, const struct k8s_pod *pod, cons
     }
     resize_see(r, pod);
     if (r->live.unsupported && !r->live.reported_unsupported) {
-        pod_events_add(events, NULL, NULL, WORD_UNSUPPORTED_EVENT, r->live.unsupported);
+        pod_events_add(events, NULL, NULL, r->live.replaced ? WORD_REPLACED : WORD_UNSUPPORTED_EVENT,
+                       r->live.unsupported);
         r->live.reported_unsupported = true;
     }
     if (!seen->network_ready && !pod->spec.host_network && !r->live.reported_network && !sandbox_usable(pod, seen)) {

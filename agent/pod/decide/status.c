@@ -219,6 +219,11 @@ static const struct k8s_pod_condition *condition_find(const struct k8s_pod_statu
 
 static struct verdict_of_condition conditions_ready(const struct conditions_in *in)
 {
+    /* A pod that is not Ready would use up its DaemonSet's maxUnavailable, and stop rollouts on all other nodes. */
+    if (in->r->live.replaced && in->r->stop == STOP_NONE && !phase_is_terminal(in->phase))
+        return (struct verdict_of_condition){
+            .ok = true, .word = WORD_REPLACED, .has_word = true, .message = in->r->live.unsupported
+        };
     struct verdict_of_condition containers = containers_ready(in);
     if (!containers.ok)
         return containers;

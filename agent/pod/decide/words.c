@@ -48,6 +48,7 @@ static const struct word_text texts[WORD_NR] = {
             "network is not ready: container runtime network not ready: NetworkReady=false "
             "reason:NetworkPluginNotReady message:%s"),
     WARNING(WORD_UNSUPPORTED_EVENT, "Failed", "Error: %s"),
+    NORMAL(WORD_REPLACED, "ReplacedByNode", "%s"),
     WARNING(WORD_RESIZE_PENDING, "ResizeDeferred", "Pod resize %s: %s"),
     NORMAL(WORD_RESIZE_STARTED, "ResizeStarted", "Pod resize started: %s"),
     NORMAL(WORD_RESIZE_COMPLETED, "ResizeCompleted", "Pod resize completed: %s"),

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/network_pods.h"
 #include "decide/status.h"
 #include "decide/unsupported.h"
 #include "pod/termination.h"
@@ -401,9 +402,17 @@ static void check_support(struct pod_worker *w, struct arena *arena)
         return;
     w->checked = true;
     const char *why = w->all->settings->makes_network ? replaced_message(worker_pod(w), arena) : NULL;
-    if (!why)
-        why = unsupported_message(worker_pod(w), k8s_object_unknown(w->object), pod_volumes_unsupported(worker_pod(w)),
-                                  arena);
+    if (why) {
+        if (!w->record->live.replaced && network_pod_role(worker_pod(w)) == NETWORK_ROLE_PLUGIN)
+            log_warn("pod",
+                     "a CNI plugin is not run: NetworkPolicy is not enforced here, and other nodes may lack a route to "
+                     "this node's pods",
+                     "pod=%s/%s", w->record->namespace_, w->record->name);
+        note_replaced(w->record, why);
+        return;
+    }
+    why = unsupported_message(worker_pod(w), k8s_object_unknown(w->object), pod_volumes_unsupported(worker_pod(w)),
+                              arena);
     note_unsupported(w->record, why);
 }
 

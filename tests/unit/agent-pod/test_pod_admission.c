@@ -148,6 +148,8 @@ FACT(host_ports)
         { "'spec':{'containers':[{'name':'a','ports':[{'containerPort':9,'hostPort':8081,'hostIP':'10.0.0.2'}]}]}",
           NULL, NULL },
         { "'spec':{'containers':[{'name':'a','ports':[{'containerPort':9,'hostPort':8081}]}]}", "NodePorts", NULL },
+        { "'spec':{'containers':[{'name':'a','ports':[{'containerPort':9,'hostPort':8081,'hostIP':'::'}]}]}", NULL,
+          NULL },
         { "'spec':{'hostNetwork':true,'containers':[{'name':'a','ports':[{'containerPort':8080}]}]}", "NodePorts",
           NULL },
     };

@@ -174,6 +174,16 @@ FACT(a_container_waits_with_the_first_reason_that_holds)
     scene_tells(0, "'message':'spec.x is not supported by oarsman'");
 }
 
+FACT(a_pod_whose_job_the_node_does_is_ready_without_running)
+{
+    scene_see("", 0);
+    note_replaced(scene.record, "x is not run here");
+    scene_tells(0, "'phase':'Pending' & 'type':'Ready','status':'True' & 'type':'ContainersReady','status':'False' & "
+                   "'waiting':{'reason':'ReplacedByNode','message':'x is not run here'}");
+    note_unsupported(scene.record, NULL);
+    scene_tells(0, "'type':'Ready','status':'False'");
+}
+
 FACT(a_crash_loop_shows_why_and_what_happened)
 {
     scene_see("s0 a.1=exit:7 b=run", 2000);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "decide/network_pods.h"
 #include "decide/unsupported.h"
 
 #include "fixture.h"
@@ -56,5 +57,23 @@ FACT(who_makes_networks_is_not_run_where_one_is_made)
                   "'name':'x','uid':'u'}]},'spec':{'hostNetwork':true,'containers':[{'name':'a'}]}}",
                   cases[i].label, cases[i].kind);
         assert_int_equal(replaced_message(scene.pod, scene.arena) != NULL, cases[i].waits);
+    }
+}
+
+FACT(a_daemon_set_that_writes_the_cni_configuration_is_a_plugin)
+{
+    static const struct {
+        const char *path, *read_only;
+        enum network_role role;
+    } cases[] = { { "/etc/cni/net.d", "false", NETWORK_ROLE_PLUGIN },
+                  { "/etc/cni/", "false", NETWORK_ROLE_PLUGIN },
+                  { "/etc/cni/net.d", "true", NETWORK_ROLE_NONE },
+                  { "/etc", "false", NETWORK_ROLE_NONE } };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        scene_use("{'metadata':{'ownerReferences':[{'apiVersion':'apps/v1','kind':'DaemonSet','name':'x','uid':'u'}]},"
+                  "'spec':{'volumes':[{'name':'v','hostPath':{'path':'%s'}}],'containers':[{'name':'a'}],"
+                  "'initContainers':[{'name':'i','volumeMounts':[{'name':'v','mountPath':'/v','readOnly':%s}]}]}}",
+                  cases[i].path, cases[i].read_only);
+        assert_int_equal(network_pod_role(scene.pod), cases[i].role);
     }
 }

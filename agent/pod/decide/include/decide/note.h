@@ -50,6 +50,8 @@ void note_resize_waits(struct pod_record *r, const struct k8s_pod *desired, cons
 
 /* What the pod asks for and does not get (unsupported.h); NULL: nothing. */
 void note_unsupported(struct pod_record *r, const char *message);
+/* The pod waits in the same way, but is reported as Ready, because the node does its job (network_pods.h). */
+void note_replaced(struct pod_record *r, const char *message);
 
 /* The pod is to end within grace_ms. The first reason wins; the time to live only ever gets shorter. */
 void note_stop(struct pod_record *r, enum stop_why why, int64_t grace_ms, const struct now *now);

@@ -117,6 +117,7 @@ struct pod_live {
     struct retry volumes_gone, sandbox_gone; /* of taking them away, which never waits for a making that failed */
     struct retry api, remains, resize;
     char *unsupported;      /* what the pod asks for in vain, for people; NULL: nothing */
+    bool replaced;          /* The reason in unsupported is that the node does the pod's job itself. */
     bool status_delivered;  /* the last status computed is what the API has */
     bool api_deleted;       /* our DELETE was accepted */
     bool saved;             /* the file holds the durable part as it is */

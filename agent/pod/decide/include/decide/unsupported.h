@@ -9,9 +9,6 @@
 
 #include "decide/containers.h"
 
-/* For a node that needs no kube-proxy and no CNI plugin: why this pod of a DaemonSet waits; NULL: it is none of
- * those. */
-const char *replaced_message(const struct k8s_pod *pod, struct arena *arena);
 /* unknown: fields of the spec that the decoder did not know. volume: path of a volume of a kind that cannot be had,
  * or NULL. NULL: everything is supported; else a message in the arena. */
 const char *unsupported_message(const struct k8s_pod *pod, const struct json_paths *unknown, const char *volume,

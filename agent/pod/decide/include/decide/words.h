@@ -50,6 +50,7 @@ enum word {
     WORD_ATTACH_LIMIT,      /* error: the node takes no more disks, so the pod is refused after all */
     WORD_NETWORK_NOT_READY, /* message */
     WORD_UNSUPPORTED_EVENT, /* message */
+    WORD_REPLACED,          /* message */
     WORD_RESIZE_PENDING,    /* reason of the refusal, what is asked for as JSON */
     WORD_RESIZE_STARTED,    /* what is allocated, as JSON; also those that follow */
     WORD_RESIZE_COMPLETED,
