@@ -4,7 +4,8 @@
  *
  *   1. cluster-info, from any server ─▶ trust it if the token signed it and the authority has the given hash
  *   2. this machine and the node's name (preflight.c) ─▶ no problem
- *   3. the cluster's kubelet-config ─▶ configuration;  token ─▶ certificate ─▶ kubeconfig ─▶ service
+ *   3. the cluster's kubelet-config ─▶ configuration;  token ─▶ certificate
+ *   4. the network mode (join_network.h) ─▶ configuration ─▶ kubeconfig ─▶ service
  *
  * Steps 1 and 2 write nothing and report all problems together. The kubeconfig is written last: its presence means that
  * the machine has joined. The README lists the files, and "reset" removes them.
@@ -30,12 +31,15 @@
 #include "command.h"
 #include "config/config.h"
 #include "join.h"
+#include "join_network.h"
 #include "k8s/config_map.h"
 #include "k8s/rest.h"
 #include "node/facts.h"
+#include "node/registration.h"
 #include "pki/pki.h"
-#define MARK       "# Written by \"oarsman join\" for node %s and %s\n" /* the configuration begins with it */
-#define FLAGS_FILE "/etc/default/oarsman"                               /* read by the service */
+#define MARK           "# Written by \"oarsman join\" for node %s and %s\n" /* the configuration begins with it */
+#define FLAGS_FILE     "/etc/default/oarsman"                               /* read by the service */
+#define PENDING_SUFFIX ".joining" /* of the kubeconfig until the network mode is chosen */
 
 struct join {
     const char *address, *token, *kubeconfig, *config, *node_name;
@@ -45,6 +49,8 @@ struct join {
     struct command_line line; /* its settings are the agent's */
     char *authority;          /* of the cluster, PEM */
     char *authority_path;
+    char *advertised_server; /* the URL in cluster-info; NULL: there is none */
+    struct network_evidence network;
     struct buf settings; /* the cluster's, as far as oarsman honours them */
     int64_t ahead_s;     /* how far this machine's clock is ahead of the cluster's */
 };
@@ -132,6 +138,8 @@ static int take_authority(struct join *j, const char *kubeconfig, struct err *er
     const struct yaml_node *ca = yaml_get(cluster, "certificate-authority-data");
     if (!ca || !ca->text || str_base64_decode(ca->text, ca->len, &pem, &len) < 0)
         return err_set(err, -EINVAL, "cluster-info: it names no certificate authority");
+    const struct yaml_node *server = yaml_get(cluster, "server");
+    j->advertised_server = xstrdup(server ? server->text : NULL);
     j->authority = xstrndup((const char *)pem, len);
     free(pem);
     return j->any_authority ? 0 : discovery_check_authority(j->authority, (const char *const *)j->hashes, err);
@@ -179,6 +187,7 @@ static int take_settings(struct join *j, struct err *err)
                                      "kube-system", "kubelet-config", NULL, &why);
     const char *text = data_of(o, "kubelet");
 
+    j->network.is_kind = join_is_kind(j->advertised_server, text);
     if (text)
         return config_translate("kubelet-config", text, strlen(text), own, &(struct config_warn){ .fn = say_left_out },
                                 &j->settings, err);
@@ -196,16 +205,19 @@ static int write_private(const char *path, const char *text, struct err *err)
     return file_write_atomic(AT_FDCWD, path, text, strlen(text), 0600, FILE_SYNC, err);
 }
 
-static int write_settings(const struct join *j, const char *node_name, struct err *err)
+/* network is NULL while the mode has not been chosen. */
+static int write_settings(const struct join *j, const char *node_name, const struct network_settings *network,
+                          struct err *err)
 {
     AUTO(free)
+    char *own = network ? xasprintf("network: {mode: %s, services: %s}\n", network->mode, network->services) : NULL;
+    AUTO(free)
     char *text = xasprintf(
-        MARK
-        "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
-        "authentication: {anonymous: {enabled: false}, webhook: {enabled: true}, x509: {clientCAFile: \"%s\"}}\n"
-        "authorization: {mode: Webhook}\nrotateCertificates: true\n%s"
-        "---\napiVersion: oarsman.dev/v1alpha1\nkind: OarsmanConfiguration\nnetwork: {mode: bridge, services: builtin}\n",
-        node_name, j->kubeconfig, j->authority_path, buf_str(&j->settings));
+        MARK "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
+             "authentication: {anonymous: {enabled: false}, webhook: {enabled: true}, x509: {clientCAFile: \"%s\"}}\n"
+             "authorization: {mode: Webhook}\nrotateCertificates: true\n%s"
+             "---\napiVersion: oarsman.dev/v1alpha1\nkind: OarsmanConfiguration\n%s",
+        node_name, j->kubeconfig, j->authority_path, buf_str(&j->settings), str_or(own, ""));
 
     return write_private(j->config, text, err);
 }
@@ -289,7 +301,9 @@ int join_undo(const char *config, struct err *err)
         (void)unlink(FLAGS_FILE);
     AUTO(free) char *dir = xstrdup(m.kubeconfig);
     AUTO(free) char *authority = xasprintf("%s/pki/ca.crt", dirname(dir));
-    const char *const files[] = { authority, m.kubeconfig, config }; /* config names the others, so it goes last */
+    AUTO(free) char *pending = xasprintf("%s" PENDING_SUFFIX, m.kubeconfig);
+    /* config names the others, so it goes last. */
+    const char *const files[] = { authority, pending, m.kubeconfig, config };
     for (size_t i = 0; i < ARRAY_LEN(files); i++)
         if (unlink(files[i]) < 0 && errno != ENOENT)
             return err_errno(err, errno, "%s", files[i]);
@@ -352,22 +366,125 @@ static void join_check(struct join *j, const struct config *c, struct node_facts
                       llabs(j->ahead_s), j->ahead_s > 0 ? "ahead of" : "behind");
 }
 
+/* ---- the network mode ---- */
+
+/* Returns the arguments for config_parse() that the agent gets with these flags. The caller owns them. */
+static char **join_agent_argv(const struct join *j, char *const *flags)
+{
+    char **argv = strv_new();
+
+    strv_push(&argv, "agent");
+    strv_pushf(&argv, "--config=%s", j->config);
+    for (; *flags; flags++)
+        if (**flags)
+            strv_push(&argv, *flags);
+    return argv;
+}
+
+/* The service's flags override the configuration file. */
+static struct network_settings join_earlier_network(const struct join *j)
+{
+    static const char assignment[] = "OARSMAN_FLAGS=\"";
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
+    AUTO(free) char *joined = join_node_name(j->config);
+
+    if (!joined || path_presence(j->kubeconfig, NULL) == PATH_ABSENT)
+        return (struct network_settings){ .mode = NULL };
+    const char *begin = file_read(AT_FDCWD, FLAGS_FILE, &text, NULL) == 0 ? strstr(buf_str(&text), assignment) : NULL;
+    begin = begin && strstr(begin, j->config) ? begin + strlen(assignment) : "";
+    AUTO(free) char *line = xstrndup(begin, strcspn(begin, "\""));
+    AUTO(strv_free) char **flags = strv_split(line, ' ');
+    AUTO(strv_free) char **argv = join_agent_argv(j, flags);
+    return join_network_settings(argv);
+}
+
+static void join_collect_evidence(struct join *j, const struct node_facts *facts)
+{
+    j->network.requested = join_network_settings(j->line.settings);
+    j->network.earlier = join_earlier_network(j);
+    for (char **ip = facts->ips; *ip; ip++)
+        j->network.has_ipv4 = j->network.has_ipv4 || !strchr(*ip, ':');
+}
+
+static int join_choose_by_probe(struct join *j, const char *kubeconfig, const struct config *c,
+                                const struct k8s_node *node, struct arena *arena, struct network_choice *ret,
+                                struct err *err)
+{
+    (void)puts("waiting for the pods of the cluster's network DaemonSets");
+    (void)fflush(stdout);
+    j->network.cni_config = join_find_cni_config(c->cni_conf_dir, arena);
+    if (join_probe(kubeconfig, node, c->register_node, arena, &j->network, err) < 0)
+        return err_wrap(err, "cannot choose the network mode (--network-mode sets it)");
+    (void)join_network_choose(&j->network, ret);
+    return write_settings(j, node->metadata.name, &ret->settings, err);
+}
+
+static void join_print_network(const struct join *j, const struct network_choice *choice)
+{
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+    const bool is_cni = str_eq(choice->settings.mode, "cni");
+
+    join_network_describe(choice, &text);
+    if (is_cni)
+        join_describe_prerequisites(&j->network, &text);
+    for (char **flag = j->line.settings + 1; is_cni && *flag; flag++)
+        if (str_has_prefix(*flag, "--bridge-") || str_has_prefix(*flag, "--pod-cidr"))
+            buf_printf(&text, "  %.*s has no effect in this mode.\n", (int)strcspn(*flag, "="), *flag);
+    (void)fputs(buf_str(&text), stdout);
+}
+
 /* ---- the command ---- */
 
-static int join_cluster(struct join *j, const struct config *c, const char *node_name, struct err *err)
+/* pending is the node's new kubeconfig. choice is NULL if the cluster must be probed first. */
+static int join_finish(struct join *j, const struct node_facts *facts, const char *pending,
+                       const struct network_choice *choice, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    AUTO(strv_free) char **argv = join_agent_argv(j, j->line.settings + 1);
+    AUTO(buf_done) struct buf kubeconfig = BUF_INIT(LIMIT_KUBECONFIG_BYTES);
+    AUTO(buf_done) struct buf taints = BUF_TEXT;
+    AUTO(config_done) struct config c;
+    struct network_choice probed;
+    struct k8s_node node;
+
+    config_init(&c);
+    if (config_parse(&c, (int)strv_len(argv), argv, NULL, err) < 0) /* It now includes the cluster's settings. */
+        return err->code;
+    node_registration(facts, &c, arena, &node);
+    if (!choice && join_choose_by_probe(j, pending, &c, &node, arena, &probed, err) < 0)
+        return err->code;
+    if (file_read(AT_FDCWD, pending, &kubeconfig, err) < 0 ||
+        write_private(j->kubeconfig, buf_str(&kubeconfig), err) < 0)
+        return err->code;
+    (void)printf("joined %s as node %s: %s, %s\n", j->address, facts->name, j->kubeconfig, j->config);
+    join_print_network(j, choice ? choice : &probed);
+    if (start_service(j, err) < 0)
+        return err->code;
+    join_describe_taints(&node, &taints);
+    (void)fputs(buf_str(&taints), stdout);
+    return 0;
+}
+
+static int join_cluster(struct join *j, const struct config *c, const struct node_facts *facts, struct err *err)
 {
     AUTO(free) char *folder = xstrdup(j->kubeconfig), *certificates = config_cert_dir(c);
     AUTO(free) char *pem = xasprintf("%s/kubelet-client-current.pem", certificates);
+    AUTO(free) char *pending = xasprintf("%s" PENDING_SUFFIX, j->kubeconfig);
+    struct network_choice choice;
 
     j->authority_path = xasprintf("%s/pki/ca.crt", dirname(folder));
-    if (take_settings(j, err) < 0 || write_private(j->authority_path, j->authority, err) < 0 ||
-        write_settings(j, node_name, err) < 0)
+    join_collect_evidence(j, facts);
+    if (take_settings(j, err) < 0 || write_private(j->authority_path, j->authority, err) < 0)
+        return err->code;
+    const bool is_chosen = join_network_choose(&j->network, &choice);
+    if (write_settings(j, facts->name, is_chosen ? &choice.settings : NULL, err) < 0)
         return err->code;
     struct k8s_access *access = join_access(j, j->authority, j->token, err); /* the token is never written */
-    if (!access || pki_bootstrap(access, j->kubeconfig, pem, node_name, err) < 0)
+    if (!access || pki_bootstrap(access, pending, pem, facts->name, err) < 0)
         return err->code;
-    (void)printf("joined %s as node %s: %s, %s\n", j->address, node_name, j->kubeconfig, j->config);
-    return start_service(j, err);
+    const int r = join_finish(j, facts, pending, is_chosen ? &choice : NULL, err);
+    (void)unlink(pending);
+    return r;
 }
 
 static void check_arguments(const struct join *j, struct complaints *out)
@@ -407,7 +524,7 @@ static int join_run(struct join *j)
         (void)command_fail("join", "%s", *text);
     if (found.texts)
         return 1;
-    return join_cluster(j, &config, facts.name, &err) < 0 ? command_fail("join", "%s", err.msg) : 0;
+    return join_cluster(j, &config, &facts, &err) < 0 ? command_fail("join", "%s", err.msg) : 0;
 }
 
 static int run_join(int argc, char **argv)
@@ -434,6 +551,7 @@ static int run_join(int argc, char **argv)
     strv_free(j.hashes);
     free(j.authority);
     free(j.authority_path);
+    free(j.advertised_server);
     command_line_done(&j.line);
     return j.line.code;
 }
@@ -467,7 +585,8 @@ const struct command command_join = {
     .summary = "join a cluster: make this machine one of its nodes",
     .about =
         "Checks the machine and the cluster first, and writes nothing if it finds a problem. Then it copies the cluster's kubelet\n"
-        "settings, lists those it cannot honour, and starts the service, with the agent's flags given here. oarsman reset undoes it.",
+        "settings, lists those it cannot honour, and starts the service, with the agent's flags given here. oarsman reset undoes it.\n"
+        "The node uses the cluster's CNI plugin if there is one, and otherwise the built-in bridge; --network-mode overrides that.",
     .examples = join_examples,
     .options = join_options,
     .takes_settings = true,

@@ -7,6 +7,7 @@ foreach(part ${parts})
 endforeach()
 
 foreach(behaviour workloads logs metrics autoscaling streaming restart probes hooks static outages configuration identity joining reboot security users network ranges services cni volumes hugepages claims csi devices images disk eviction
+    joining-network
     default-handler missing-programs damage full-start recovery
     health hung-mounts stale-mounts storage-limits
     admission resize scale weights shutdown runtimeclass scheduler wasm wasm-exit

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* join_network.c - chooses the network mode, and describes the node that results. */
+#include "join_network.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/json_write.h"
+#include "base/mem.h"
+#include "base/str.h"
+
+static void choose_mode(struct network_choice *choice, const char *mode, const char *fmt, ...)
+    __attribute__((format(printf, 3, 4)));
+static void choose_mode(struct network_choice *choice, const char *mode, const char *fmt, ...)
+{
+    va_list ap;
+
+    choice->settings.mode = mode;
+    va_start(ap, fmt);
+    (void)vsnprintf(choice->reason, sizeof(choice->reason), fmt, ap);
+    va_end(ap);
+}
+
+static void choose_by_probe(const struct network_evidence *e, struct network_choice *choice)
+{
+    if (e->plugin && e->proxy)
+        choose_mode(choice, "cni", "the cluster runs the DaemonSets %s and %s on this node", e->plugin, e->proxy);
+    else if (e->plugin)
+        choose_mode(choice, "cni",
+                    "the cluster runs the DaemonSet %s on this node. It runs no kube-proxy here, so that plugin or "
+                    "another program must implement Services",
+                    e->plugin);
+    else if (e->proxy && e->cni_config)
+        choose_mode(choice, "cni", "this machine has %s, and the cluster runs the DaemonSet %s on this node",
+                    e->cni_config, e->proxy);
+    else
+        choose_mode(choice, "bridge", "the cluster has scheduled no CNI plugin on this node");
+}
+
+bool join_network_choose(const struct network_evidence *e, struct network_choice *ret)
+{
+    if (e->requested.mode)
+        choose_mode(ret, e->requested.mode, "you asked for it");
+    else if (e->earlier.mode)
+        choose_mode(ret, e->earlier.mode, "this machine used it before");
+    else if (!e->has_ipv4)
+        choose_mode(ret, "cni", "this node has no IPv4 address, which the built-in bridge needs");
+    else if (e->is_kind)
+        choose_mode(ret, "bridge", "this is a kind cluster, whose network DaemonSets work only in kind's containers");
+    else if (e->probed)
+        choose_by_probe(e, ret);
+    else
+        return false;
+    const char *usual = str_eq(ret->settings.mode, "bridge") ? "builtin" : "external";
+    const char *earlier = str_eq(ret->settings.mode, e->earlier.mode) ? e->earlier.services : NULL;
+    ret->settings.services = str_or(e->requested.services, str_or(earlier, usual));
+    return true;
+}
+
+void join_network_describe(const struct network_choice *choice, struct buf *out)
+{
+    const bool is_bridge = str_eq(choice->settings.mode, "bridge");
+
+    buf_printf(out, "network: %s (network.mode: %s, network.services: %s), because %s\n",
+               is_bridge ? "the built-in bridge" : "the cluster's own", choice->settings.mode,
+               choice->settings.services, choice->reason);
+    if (!is_bridge) {
+        buf_puts(out, "  The node becomes Ready when its CNI plugin is configured.\n");
+        return;
+    }
+    buf_puts(out, "  NetworkPolicy is not enforced on this node, and its pods get only IPv4 addresses.\n"
+                  "  Other nodes reach its pods only if they have a route to its pod CIDR. An overlay network gives "
+                  "them none.\n");
+    if (str_eq(choice->settings.services, "builtin"))
+        buf_puts(out, "  Services need this once in each cluster: kubectl apply -f "
+                      "/usr/share/doc/oarsman/examples/cluster/services.yaml\n");
+    buf_puts(out, "  To use a CNI plugin instead, run oarsman reset and join again with --network-mode cni.\n");
+}
+
+/* kind names the API server after a container, and gives its kubelets a cgroup root that other installers do not. */
+bool join_is_kind(const char *server, const char *kubelet_config)
+{
+    return server && kubelet_config && strstr(kubelet_config, "cgroupRoot: /kubelet\n") &&
+           (strstr(server, "-control-plane:") || strstr(server, "-external-load-balancer:"));
+}
+
+static void write_tolerations(struct json_writer *w, const struct k8s_node *node)
+{
+    json_write_key_array(w, "tolerations");
+    for (size_t i = 0; i < node->spec.taints.len; i++) {
+        const char *key = node->spec.taints.items[i].key;
+        if (i > 0 && str_eq(key, node->spec.taints.items[i - 1].key))
+            continue;
+        json_write_object(w);
+        json_write_key_string(w, "key", key);
+        json_write_key_string(w, "operator", "Exists");
+        json_write_end(w);
+    }
+    json_write_end(w);
+}
+
+void join_describe_taints(const struct k8s_node *node, struct buf *out)
+{
+    struct json_writer w = JSON_WRITER(out);
+    const size_t len = node->spec.taints.len;
+
+    if (len == 0) {
+        buf_puts(out, "the node registers with no taint, so it takes any pod. To start one there:\n");
+    } else {
+        buf_printf(out, "the node registers with the taint%s", len > 1 ? "s" : "");
+        for (size_t i = 0; i < len; i++) {
+            const struct k8s_taint *t = &node->spec.taints.items[i];
+            buf_printf(out, " %s%s%s:%s,", t->key, str_empty(t->value) ? "" : "=", str_or(t->value, ""), t->effect);
+        }
+        buf_printf(out, " so it takes only pods that tolerate %s. To start one:\n", len > 1 ? "them" : "it");
+    }
+    buf_puts(out, "  kubectl run hello --image=busybox:1 --overrides='");
+    json_write_object(&w);
+    json_write_key_object(&w, "spec");
+    if (len > 0)
+        write_tolerations(&w, node);
+    json_write_key_object(&w, "nodeSelector");
+    json_write_key_string(&w, "kubernetes.io/hostname", node->metadata.name);
+    json_write_end(&w);
+    json_write_end(&w);
+    json_write_end(&w);
+    buf_puts(out, "' -- sleep 3600\n");
+}
