@@ -368,7 +368,7 @@ static bool is_sandboxed_eth0(const struct cni_interface *in)
 }
 
 /* The address of an interface on the node (a bridge's) is not the pod's, and the cluster does not use addresses of a
- * second network. The field "sandbox" is optional, so it only tells the pod's eth0 from the node's if both are listed. */
+ * second network. The optional field "sandbox" counts only if the node's eth0 may be listed beside the pod's. */
 static bool is_inside(const struct cni_result *result, const struct cni_ip *ip)
 {
     int32_t i = ip->interface.value;
