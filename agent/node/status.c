@@ -182,8 +182,8 @@ void node_status_build(const struct node_status_in *in, const struct k8s_node_st
     *ret = *before;
     struct k8s_resource_list capacity =
         node_with_devices(&before->capacity, in->devices, in->devices_len, false, arena);
-    struct k8s_resource_list allocatable =
-        node_with_devices(&before->allocatable, in->devices, in->devices_len, true, arena);
+    struct k8s_resource_list allocatable = /* An administrator advertises an extended resource only as capacity. */
+        node_with_devices(&before->capacity, in->devices, in->devices_len, true, arena);
     node_resources(in->facts, in->config, &capacity, &allocatable, arena, &ret->capacity, &ret->allocatable);
     set_conditions(in, before, arena, ret);
     for (size_t i = 0; addresses && i < ips; i++)

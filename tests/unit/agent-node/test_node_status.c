@@ -65,6 +65,20 @@ FACT(a_new_status_describes_the_node)
     assert_true(node_status_ready(&s));
 }
 
+FACT(the_allocatable_amount_of_an_extended_resource_follows_its_capacity)
+{
+    const struct k8s_resource added = { "example.com/added", k8s_quantity_from_value(4, K8S_DECIMAL_SI) };
+    const struct k8s_resource removed = { "example.com/removed", added.quantity };
+    const struct k8s_node_status before = { .capacity = { &added, 1 }, .allocatable = { &removed, 1 } };
+    const struct node_status_in in = input(100);
+    struct k8s_node_status s;
+    AUTO(arena_unref) struct arena *arena = arena_new(1000000);
+    node_status_build(&in, &before, arena, &s);
+    assert_non_null(k8s_resource_list_get(&s.allocatable, added.name));
+    assert_int_equal(k8s_resource_list_get(&s.allocatable, added.name)->whole, 4);
+    assert_null(k8s_resource_list_get(&s.allocatable, removed.name));
+}
+
 FACT(a_krustlet_compatible_node_has_its_architecture)
 {
     static const struct k8s_node_status none;
