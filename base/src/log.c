@@ -12,8 +12,10 @@
 
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/log_format.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "log_json.h"
 
 #define QUOTE_BUFFERS 8
 #define QUOTE_BYTES   1024
@@ -27,6 +29,12 @@ static const char *const level_names[] = {
 
 static enum log_level max_level = LOG_LEVEL_INFO;
 static int log_fd = STDERR_FILENO;
+static enum log_format line_format = LOG_FORMAT_TEXT;
+
+void log_set_format(enum log_format format)
+{
+    line_format = format;
+}
 
 void log_set_level(enum log_level level)
 {
@@ -74,6 +82,24 @@ static size_t head(char *line, size_t size, enum log_level level, const char *mo
     return len < 0 ? 0 : (size_t)len < size ? (size_t)len : size - 1;
 }
 
+/* Fields that do not fit into their buffer do not fit into the line either, so log_json_format() marks the cut. */
+__attribute__((noinline, format(printf, 4, 0))) static void
+log_line_as_json(enum log_level level, const char *mod, const char *msg, const char *fmt, va_list ap)
+{
+    static const int verbosities[] = { [LOG_LEVEL_ERROR] = -1, [LOG_LEVEL_DEBUG] = 4 };
+    char fields[LIMIT_LOG_LINE_BYTES], line[LIMIT_LOG_LINE_BYTES];
+    const struct log_entry entry = { .wall_ns = clock_wall_ns(),
+                                     .level = level_names[level],
+                                     .mod = mod,
+                                     .msg = msg,
+                                     .verbosity = verbosities[level],
+                                     .fields = fields };
+
+    if (vsnprintf(fields, sizeof(fields), fmt, ap) < 0)
+        fields[0] = '\0';
+    write_line(line, log_json_format(&entry, line, sizeof(line)));
+}
+
 void log_line(enum log_level level, const char *mod, const char *msg, const char *fmt, ...)
 {
     char line[LIMIT_LOG_LINE_BYTES];
@@ -83,6 +109,12 @@ void log_line(enum log_level level, const char *mod, const char *msg, const char
 
     if (!log_enabled(level))
         return;
+    if (line_format == LOG_FORMAT_JSON) {
+        va_start(ap, fmt);
+        log_line_as_json(level, mod, msg, fmt, ap);
+        va_end(ap);
+        return;
+    }
     len = head(line, sizeof(line) - 1, level, mod, msg);
     if (fmt[0] && len + 1 < sizeof(line)) {
         line[len++] = ' ';

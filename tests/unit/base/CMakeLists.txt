@@ -5,6 +5,8 @@ endforeach()
 foreach(stem clock clock_replaced file isolate local_addresses log loop path proc work worker)
   oarsman_unit_test(test_${stem} LINK base_io)
 endforeach()
+pkg_check_modules(YAJL REQUIRED IMPORTED_TARGET yajl)
+oarsman_unit_test(test_log_json LINK base_io PkgConfig::YAJL INCLUDE ${PROJECT_SOURCE_DIR}/base/src)
 oarsman_unit_test(test_state_file LINK base_state_file)
 
 # The crash points are off in ordinary builds: this test brings its own effect.c, with them on.
