@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/log_format.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "command.h"
@@ -38,9 +39,19 @@ int command_fail(const char *name, const char *fmt, ...)
 
 /* ---- agent ---- */
 
+/* Returns whether the format is JSON. */
+static bool select_log_format(const struct config *config)
+{
+    const bool json = str_eq(config->log_format, "json");
+
+    log_set_format(json ? LOG_FORMAT_JSON : LOG_FORMAT_TEXT);
+    return json;
+}
+
+/* Warnings come after all settings have been read, but before config_parse() returns. */
 static void agent_on_warn(void *user, const char *text)
 {
-    (void)user;
+    (void)select_log_format(user);
     log_warn("config", "configuration", "warning=" LOG_Q, LOG_QUOTE(text));
 }
 
@@ -48,17 +59,21 @@ static void agent_on_warn(void *user, const char *text)
 static int run_agent_on(struct config *config, int argc, char **argv)
 {
     AUTO(command_line_done) struct command_line line;
-    const struct config_warn warn = { .fn = agent_on_warn };
+    const struct config_warn warn = { .fn = agent_on_warn, .user = config };
     struct err err = ERR_INIT;
 
     if (!command_parse(&command_agent, argc, argv, NULL, &line))
         return line.code;
     if (*line.names)
         return command_fail("agent", "unexpected argument \"%s\": flags begin with --", *line.names);
-    if (config_parse(config, (int)strv_len(line.settings), line.settings, &warn, &err) < 0 ||
-        daemon_run(config, &err) < 0)
+    const int r = config_parse(config, (int)strv_len(line.settings), line.settings, &warn, &err);
+    const bool json = select_log_format(config);
+    if (r >= 0 && daemon_run(config, &err) >= 0)
+        return 0;
+    if (!json)
         return command_fail("agent", "%s", err.msg);
-    return 0;
+    log_error("agent", "command failed", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    return 1;
 }
 
 static int run_agent(int argc, char **argv)

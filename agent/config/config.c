@@ -189,7 +189,8 @@ static void take_flags(struct config *c, int argc, char *const *argv, struct fin
             findings_refuse(findings, at, "expected %s, got nothing",
                             f.setting ? setting_kind_names[f.setting->kind] : "a value");
         else
-            take_flag(c, &f, f.setting && TAKE(given[f.setting - settings], true), at, findings);
+            take_flag(c, &f, f.setting && (TAKE(given[f.setting - settings], true) || f.setting->flag_merges), at,
+                      findings);
     }
 }
 
@@ -252,6 +253,15 @@ struct config_graces config_shutdown_graces(const struct config *c)
     memcpy(all.items, from->items, from->len * sizeof(*all.items));
     qsort(all.items, all.len, sizeof(*all.items), config_grace_compare);
     return all;
+}
+
+int64_t config_shutdown_seconds(const struct config *c)
+{
+    int64_t seconds = c->shutdown_grace_ms / 1000;
+
+    for (size_t i = 0; i < c->shutdown_graces.len; i++)
+        seconds += c->shutdown_graces.items[i].seconds;
+    return seconds;
 }
 
 int64_t config_soft_grace_ms(const struct config *c, const char *signal)

@@ -302,26 +302,49 @@ static void keep_first_warning(void *user, const char *text)
         (void)err_set(err, -ENOTSUP, "%s", text);
 }
 
-/* line: one field, as in "clusterDNS: [\"10.96.0.10\"]". Fields do not depend on each other here. */
-static int try_line(const char *line, size_t len, struct err *err)
+/* Each line is one field, as in "clusterDNS: [\"10.96.0.10\"]". Tries one beside those that are already accepted. */
+static int try_line(const char *accepted, const char *line, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
     AUTO(config_done) struct config c;
     const struct config_warn warn = { .fn = keep_first_warning, .user = err };
 
     config_init(&c);
-    buf_puts(&text, "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n");
-    buf_add(&text, line, len);
+    buf_printf(&text, "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n%s%s", accepted, line);
     if (buf_too_large(&text))
         return err_set(err, -E2BIG, "too large");
     int r = config_parse_documents(&c, "", text.data, text.len, &warn, err);
     return r < 0 || err->code ? -EINVAL : config_validate(&c, err);
 }
 
+/* A field can depend on a later one, as evictionSoft does on evictionSoftGracePeriod, so rejected lines get a retry. */
+static void accept_lines(char *const *lines, const struct config_warn *warn, struct buf *out)
+{
+    AUTO(buf_done) struct buf accepted = BUF_TEXT;
+    AUTO(strv_free) char **rejected = strv_new();
+
+    for (; *lines; lines++) {
+        struct err why = ERR_INIT;
+        if (try_line(buf_str(&accepted), *lines, &why) == 0)
+            buf_puts(&accepted, *lines);
+        else
+            strv_push(&rejected, *lines);
+    }
+    for (char **line = rejected; *line; line++) {
+        struct err why = ERR_INIT;
+        if (try_line(buf_str(&accepted), *line, &why) == 0)
+            buf_puts(&accepted, *line);
+        else if (warn && warn->fn)
+            warn->fn(warn->user, why.msg);
+    }
+    buf_puts(out, buf_str(&accepted));
+}
+
 int config_translate(const char *name, const char *text, size_t len, const char *const *own,
                      const struct config_warn *warn, struct buf *out, struct err *err)
 {
     AUTO(yaml_reader_free) struct yaml_reader *reader = yaml_reader_new(name, text, len);
+    AUTO(strv_free) char **lines = strv_new();
     const struct yaml_node *root = NULL;
 
     yaml_reader_last_counts(reader);
@@ -331,9 +354,10 @@ int config_translate(const char *name, const char *text, size_t len, const char 
         return r;
     if (r == YAML_END || !str_eq(yaml_get(root, "kind") ? yaml_get(root, "kind")->text : NULL, "KubeletConfiguration"))
         return err_set(err, -EINVAL, "%s: expected a KubeletConfiguration", name);
+    if (root->values > LIMIT_CONFIG_FIELDS)
+        return err_set(err, -E2BIG, "%s: too many fields", name);
     for (const struct yaml_node *n = root->first; n; n = n->next) {
         AUTO(buf_done) struct buf line = BUF_INIT(LIMIT_CONFIG_BYTES);
-        struct err why = ERR_INIT;
         const char *const *skipped = own;
         while (*skipped && !str_eq(*skipped, n->key))
             skipped++;
@@ -342,10 +366,8 @@ int config_translate(const char *name, const char *text, size_t len, const char 
         buf_printf(&line, "%s: ", n->key);
         (void)yaml_write_json(n, NULL, NULL, &line); /* too much of it is refused below */
         buf_putc(&line, '\n');
-        if (try_line(buf_str(&line), line.len, &why) == 0)
-            buf_puts(out, buf_str(&line));
-        else if (warn && warn->fn)
-            warn->fn(warn->user, why.msg);
+        strv_push(&lines, buf_str(&line));
     }
+    accept_lines(lines, warn, out);
     return buf_too_large(out) ? err_set(err, -E2BIG, "%s: too large", name) : 0;
 }

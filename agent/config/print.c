@@ -97,7 +97,10 @@ static void put_map(struct buf *out, const struct setting *s, const struct confi
         buf_puts(out, i ? "," : "");
         configz_text(out, m->items[i].key);
         buf_putc(out, ':');
-        if (s->of_lists) /* headers may hold a token: a kubelet hides them, too */
+        bool enabled;
+        if (s->offset == offsetof(struct config, feature_gates))
+            buf_puts(out, bool_parse(m->items[i].value, &enabled) && enabled ? "true" : "false");
+        else if (s->of_lists) /* headers may hold a token: a kubelet hides them, too */
             buf_puts(out, "[\"<masked>\"]");
         else
             configz_text(out, m->items[i].value);
@@ -152,6 +155,12 @@ static void configz_value(struct buf *out, const struct setting *s, const struct
         break;
     case SETTING_INT:
         buf_printf(out, "%lld", (long long)*(const int64_t *)value);
+        break;
+    case SETTING_FRACTION:
+        if (*(const double *)value > 0)
+            buf_printf(out, "%.15g", *(const double *)value);
+        else
+            buf_puts(out, "null");
         break;
     case SETTING_BYTES:
         buf_printf(out, "\"%lld\"", (long long)*(const int64_t *)value);

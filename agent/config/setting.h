@@ -15,6 +15,7 @@ enum setting_kind {
     SETTING_INT,      /* int64_t */
     SETTING_DURATION, /* int64_t, milliseconds, from "1m30s" */
     SETTING_BYTES,    /* int64_t, from a quantity such as "10Mi" */
+    SETTING_FRACTION, /* double, above 0 and at most 1; 0 if it is not set */
     SETTING_STRINGS,  /* char **; a flag takes them separated by commas */
     SETTING_MAP,      /* struct config_map; a flag takes k=v,k=v */
     SETTING_TAINTS,   /* struct config_taints; a flag takes key[=value]:Effect,… */
@@ -43,6 +44,7 @@ struct setting {
     bool of_lists;        /* a map whose values are lists, kept as "a, b"; its flag takes k:v,k:v */
     bool value_optional;  /* a map whose flag takes "k" for "k=" */
     bool last_counts;     /* a list of which only the last flag counts, as with a kubelet */
+    bool flag_merges;     /* a map whose flag adds to the entries of the files */
     const char *help;
 };
 
@@ -111,6 +113,8 @@ struct source {
 };
 void document_read(struct config *c, const struct source *source, const char *text, size_t len,
                    struct findings *findings);
+/* fit.c */
+void feature_gates_check(const struct config *c, struct findings *findings);
 /* validate.c */
 void config_check(const struct config *c, struct findings *findings);
 void kernel_check(const struct config *c, const char *proc_sys, struct findings *findings); /* protectKernelDefaults */

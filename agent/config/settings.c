@@ -17,6 +17,7 @@
 #define ZERO_COUNTS              .explicit_zero = true
 #define PATH(member)             STRING(member), .is_path = true
 #define DAY_MS                   INT64_C(86400000)
+#define CENTURY_MS               (36500 * DAY_MS) /* People write years for "never". */
 
 const struct setting settings[] = {
     { .flag = "kubeconfig",
@@ -53,6 +54,10 @@ const struct setting settings[] = {
       .help = "directory of the image credential provider executables" },
     { KUBELET("logging.verbosity"), INT(verbosity, 0, INT32_MAX), .flag = "v", .fallback = "2",
       .help = "log verbosity; 4 and higher adds debug messages" },
+    { KUBELET("logging.format"), STRING(log_format), .flag = "logging-format", .fallback = "text",
+      .choices = "text|json", .help = "format of the agent's log: key=value lines, or one JSON object per line" },
+    { KUBELET("featureGates"), MAP(feature_gates), .flag = "feature-gates", .value_optional = true, .flag_merges = true,
+      .help = "MemoryQoS=false disables memory throttling and reservation; no other gate can be switched" },
 
     { KUBELET("enableServer"), .flag = "enable-server", BOOL(enable_server), .fallback = "true",
       .help = "serve the kubelet API" },
@@ -73,7 +78,7 @@ const struct setting settings[] = {
               "empty" },
     { KUBELET("enableDebuggingHandlers"), BOOL(debugging_handlers), .flag = "enable-debugging-handlers",
       .fallback = "true", .help = "serve the logs, exec, attach and port-forward endpoints of the kubelet API" },
-    { KUBELET("streamingConnectionIdleTimeout"), DURATION(stream_idle_ms, 0, 365 * DAY_MS),
+    { KUBELET("streamingConnectionIdleTimeout"), DURATION(stream_idle_ms, 0, CENTURY_MS),
       .flag = "streaming-connection-idle-timeout", .fallback = "4h",
       .help = "idle timeout of exec, attach and port-forward connections; 0 disables it, but only as a flag" },
     { KUBELET("enableSystemLogHandler"), BOOL(system_logs), .fallback = "true",
@@ -121,9 +126,9 @@ const struct setting settings[] = {
       .help = "disk usage in percent at which image garbage collection starts; 100 disables it" },
     { KUBELET("imageGCLowThresholdPercent"), ZERO_COUNTS, INT(image_gc_low_percent, 0, 100), .fallback = "80",
       .flag = "image-gc-low-threshold", .help = "disk usage in percent at which image garbage collection stops" },
-    { KUBELET("imageMinimumGCAge"), DURATION(image_gc_min_age_ms, 0, 365 * DAY_MS), .fallback = "2m",
+    { KUBELET("imageMinimumGCAge"), DURATION(image_gc_min_age_ms, 0, CENTURY_MS), .fallback = "2m",
       .flag = "minimum-image-ttl-duration", .help = "minimum age of an image before it can be garbage-collected" },
-    { KUBELET("imageMaximumGCAge"), DURATION(image_gc_max_age_ms, 0, 365 * DAY_MS), .fallback = "0s",
+    { KUBELET("imageMaximumGCAge"), DURATION(image_gc_max_age_ms, 0, CENTURY_MS), .fallback = "0s",
       .help = "remove images that have been unused for longer than this; 0 disables it" },
     { KUBELET("providerID"), STRING(provider_id), .flag = "provider-id", .help = "spec.providerID of the node" },
 
@@ -158,6 +163,18 @@ const struct setting settings[] = {
       DURATION(cpu_cfs_quota_period_ms, 1, 1000), .fallback = "100ms", .help = "period of the CFS quota" },
     { KUBELET("singleProcessOOMKill"), STRING(single_process_oom_kill), .choices = SETTING_MAYBE,
       .help = "an OOM kill ends one process, not the whole container; if unset, true only on cgroup v1" },
+    { KUBELET("memorySwap.swapBehavior"), STRING(swap_behavior), .fallback = "NoSwap", .choices = "NoSwap|LimitedSwap",
+      .help =
+          "LimitedSwap gives containers of Burstable pods swap in proportion to their memory requests (cgroup v2)" },
+    { KUBELET("failSwapOn"), BOOL(fail_swap_on), .flag = "fail-swap-on", .fallback = "false",
+      .help = "warn if the machine has swap; unlike a kubelet, the agent still starts" },
+    { KUBELET("failCgroupV1"), BOOL(fail_cgroup_v1), .flag = "fail-cgroupv1", .fallback = "false",
+      .help = "warn if the machine has cgroup v1; unlike a kubelet, the agent still starts" },
+    { KUBELET("memoryThrottlingFactor"), .kind = SETTING_FRACTION, .offset = AT(memory_throttling_factor),
+      .help = "throttle a container at this fraction of the way from its memory request to its limit (cgroup v2)" },
+    { KUBELET("memoryReservationPolicy"), STRING(memory_reservation_policy), .fallback = "None",
+      .choices = "None|TieredReservation",
+      .help = "TieredReservation protects requested memory from reclaim with memory.min and memory.low (cgroup v2)" },
     { KUBELET("clusterDomain"), STRING(cluster_domain), .flag = "cluster-domain", .help = "DNS domain of the cluster" },
     { KUBELET("clusterDNS"), STRINGS(cluster_dns), .flag = "cluster-dns", .help = "DNS server addresses for pods" },
     { KUBELET("resolvConf"), ZERO_COUNTS, PATH(resolv_conf), .flag = "resolv-conf", .fallback = "/etc/resolv.conf",
@@ -223,8 +240,7 @@ const struct setting settings[] = {
     { KUBELET("crashLoopBackOff.maxContainerRestartPeriod"), DURATION(max_restart_backoff_ms, 1000, 300000),
       .fallback = "5m", .help = "maximum back-off before a failed container is restarted" },
     { KUBELET("shutdownGracePeriod"), DURATION(shutdown_grace_ms, 0, INT32_MAX), .fallback = "0s",
-      .help = "time for pods to terminate when the machine shuts down; the unit's TimeoutStopSec must be longer; 0 "
-              "disables it" },
+      .help = "time for pods to terminate when the machine shuts down; 0 disables it" },
     { KUBELET("shutdownGracePeriodCriticalPods"), DURATION(shutdown_critical_ms, 0, INT32_MAX), .fallback = "0s",
       .help = "part of shutdownGracePeriod reserved for critical pods, which terminate last" },
     { KUBELET("shutdownGracePeriodByPodPriority"), .kind = SETTING_GRACES, .offset = AT(shutdown_graces),

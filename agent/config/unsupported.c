@@ -52,7 +52,7 @@ struct unsupported {
     "crio.sock"
 #define OWN_CNI     "see network.mode and --cni-conf-dir"
 #define NO_CADVISOR "there is no cAdvisor in this agent"
-#define LOGS        "the log goes to standard error, as text"
+#define LOGS        "the log goes to standard error, unbuffered"
 #define ONE_ENDED   "one ended run of each container is kept"
 
 static const struct unsupported table[] = {
@@ -67,8 +67,6 @@ static const struct unsupported table[] = {
     WARN("topologyManagerPolicy", "none", "resources are not aligned by topology", .flag = "topology-manager-policy"),
     WARN("reservedSystemCPUs", "", "pods may run on all cpus", .flag = "reserved-cpus"),
     REFUSE("runOnce", "false", "use \"oarsman play\"", .flag = "runonce", .alone = true),
-    ONE_OF("memorySwap.swapBehavior", "NoSwap|LimitedSwap"),
-    REFUSE("memorySwap.swapBehavior", "NoSwap", "pods get no swap, and those that count on it would be killed"),
     ONE_OF("imagePullCredentialsVerificationPolicy",
            "NeverVerify|NeverVerifyPreloadedImages|NeverVerifyAllowlistedImages|AlwaysVerify"),
     WARN("imagePullCredentialsVerificationPolicy", "NeverVerify",
@@ -91,37 +89,31 @@ static const struct unsupported table[] = {
     WARN("qosReserved", "", "requests are not reserved by QoS class", .flag = "qos-reserved"),
     WARN("enableControllerAttachDetach", "true", "volumes are attached by the controller alone",
          .flag = "enable-controller-attach-detach", .alone = true),
-    WARN("featureGates", "", "there are no feature gates", .flag = "feature-gates"),
     WARN("configMapAndSecretChangeDetectionStrategy", "Watch", "objects are watched"),
     WARN("showHiddenMetricsForVersion", "", "there are no hidden metrics", .flag = "show-hidden-metrics-for-version"),
     WARN("preloadedImagesVerificationAllowlist", "", "image credentials are not verified"),
     WARN("enableSystemLogQuery", "false", "/logs/ has files, and searches nothing"),
     WARN("reservedMemory", "", "memory is not pinned", .flag = "reserved-memory"),
-    WARN("memoryReservationPolicy", "None", "memory is not reserved"),
     WARN("tracing", "", "traces are not sent"),
     WARN("localStorageCapacityIsolation", "true", "limits of local storage are always enforced",
          .flag = "local-storage-capacity-isolation", .alone = true),
     WARN("containerRuntimeEndpoint", OWN_SOCKETS, OWN_RUNTIME, .flag = "container-runtime-endpoint"),
     WARN("imageServiceEndpoint", OWN_SOCKETS, "images are kept by this agent itself", .flag = "image-service-endpoint"),
-    WARN("logging.format", "text", LOGS, .flag = "logging-format"),
     WARN("logging.vmodule", "", "all files share one verbosity", .flag = "vmodule"),
     SILENT("logging.flushFrequency", "*", "log-flush-frequency"),
-    SILENT("logging.options", "*", NULL),
+    WARN("logging.options", "0|false", LOGS),
     WARN("syncFrequency", "0s|1m", "a pod is looked at when something about it changes", .flag = "sync-frequency"),
     SILENT("hairpinMode", "hairpin-veth|promiscuous-bridge|none", "hairpin-mode"),
     WARN("maxOpenFiles", "0|1000000", "the limit of the service holds (LimitNOFILE)", .flag = "max-open-files"),
     SILENT("contentType", "*", "kube-api-content-type"),
     WARN("iptablesMasqueradeBit", "0|14", "the agent marks no packets", .flag = "iptables-masquerade-bit"),
     WARN("iptablesDropBit", "0|15", "the agent marks no packets", .flag = "iptables-drop-bit"),
-    SILENT("failSwapOn", "false|true", "fail-swap-on", .alone = true),
     WARN("containerLogMaxWorkers", "1", "the agent's own workers rotate logs"),
     WARN("volumePluginDir", "/usr/libexec/kubernetes/kubelet-plugins/volume/exec/", "there are no FlexVolumes",
          .flag = "volume-plugin-dir"),
     SILENT("enableProfilingHandler", "false|true", NULL),
     SILENT("enableDebugFlagsHandler", "false|true", NULL),
-    WARN("memoryThrottlingFactor", "0.9", "memory is limited, not throttled"),
     SILENT("kernelMemcgNotification", "false|true", "kernel-memcg-notification", .alone = true),
-    SILENT("failCgroupV1", "false|true", "fail-cgroupv1", .alone = true),
 
     ONLY_FLAG("runtime-cgroups", "*", NULL),
     ONLY_FLAG("lock-file", "", "a lock in runDir keeps a second agent away"),
@@ -133,6 +125,8 @@ static const struct unsupported table[] = {
     ONLY_FLAG("experimental-allocatable-ignore-eviction", "false", "thresholds are always held back from pods",
               .alone = true),
     ONLY_FLAG("housekeeping-interval", "", NO_CADVISOR),
+
+    ONLY_FLAG("pod-sysctls", "", "sysctls come from the pod alone"), /* GKE's kubelet has it. */
 
     /* Gone from the kubelet; scripts still carry them. */
     ONLY_FLAG("allow-privileged", "true", "the cluster's admission decides about privileged containers", .refuse = true,

@@ -19,6 +19,7 @@ const char *const setting_kind_names[SETTING_KIND_NR] = {
     [SETTING_INT] = "an integer",
     [SETTING_DURATION] = "a duration such as 1m30s",
     [SETTING_BYTES] = "a size such as 10Mi",
+    [SETTING_FRACTION] = "a number above 0 and at most 1",
     [SETTING_STRINGS] = "a list of strings",
     [SETTING_MAP] = "a map (key=value,…)",
     [SETTING_TAINTS] = "taints (key=value:Effect,…)",
@@ -93,6 +94,16 @@ static int parse_number(const struct setting *s, const char *text, int64_t *ret)
     if (*ret < 0 && s->negative_is_max)
         *ret = s->max;
     return 0;
+}
+
+static bool parse_fraction(const char *text, double *ret)
+{
+    struct k8s_quantity q;
+
+    if (k8s_quantity_parse(text, strlen(text), &q) < 0 || !(q.whole == 0 ? q.nano > 0 : q.whole == 1 && q.nano == 0))
+        return false;
+    *ret = (double)q.whole + (double)q.nano / 1e9;
+    return true;
 }
 
 bool setting_is_unset(const struct setting *s, const char *text, bool by_flag)
@@ -242,6 +253,8 @@ int setting_set(const struct setting *s, struct config *c, const char *text, str
         return 0;
     case SETTING_BOOL:
         return bool_parse(text, target) ? 0 : fail_expected(s, text, err);
+    case SETTING_FRACTION:
+        return parse_fraction(text, target) ? 0 : fail_expected(s, text, err);
     case SETTING_INT:
     case SETTING_DURATION:
     case SETTING_BYTES:
@@ -311,6 +324,9 @@ void setting_reset(const struct setting *s, struct config *c)
     case SETTING_STRING:
         free(*(char **)target);
         *(char **)target = NULL;
+        break;
+    case SETTING_FRACTION:
+        *(double *)target = 0;
         break;
     case SETTING_STRINGS:
         strv_free(*(char ***)target);

@@ -24,8 +24,11 @@
 #include "base/state_file.h"
 #include "base/str.h"
 #include "daemon_private.h"
+#include "health/service_manager.h"
+#include "host/unit_memory.h"
 #include "network/services.h"
 #include "network/util_chains.h"
+#include "node/oom_watcher.h"
 #include "sandbox/sandbox.h"
 
 static const char mod[] = "agent";
@@ -147,6 +150,8 @@ static void on_node_changed(void *user)
     const struct k8s_resource_list *allocatable =
         keep_copy(&d->allocatable, &k8s_resource_list_type, node_allocatable(d->node));
     s->node.allocatable = s->facts.node_allocatable = allocatable ? allocatable : &no_resources;
+    const struct k8s_quantity *memory = k8s_resource_list_get(s->node.allocatable, "memory");
+    s->compute.memory.allocatable_bytes = memory ? k8s_quantity_value(memory) : 0;
     pods_settings_changed(d->runner->pods);
 }
 
@@ -392,7 +397,7 @@ static int daemon_start(struct daemon *d, struct err *err)
 
     if (geteuid() != 0)
         return err_set(err, -EPERM, "needs root: it makes namespaces, mounts and cgroups");
-    if (loop_new(&d->loop, err) < 0)
+    if (service_manager_open(err) < 0 || loop_new(&d->loop, err) < 0)
         return err->code;
     loop_on_slow(d->loop, on_slow);
     daemon_memory_init(&d->memory, d->loop);
@@ -404,6 +409,10 @@ static int daemon_start(struct daemon *d, struct err *err)
         host_open(d->loop, d->config, &warn, &d->host, err) < 0 || open_runner(d, err) < 0 ||
         daemon_protect_machine(d, err) < 0)
         return err->code;
+    const struct config_machine machine = { .cgroup_v2 = host_has_cgroup_v2(d->host),
+                                            .has_swap = d->facts.swap_bytes > 0,
+                                            .can_notify_systemd = service_manager_listens() };
+    config_check_machine(d->config, &machine, &warn);
     if (d->facts.no_ip) { /* pods that are known start all the same */
         log_warn(mod, "this node has no address yet", "reason=" LOG_Q, LOG_QUOTE(d->facts.no_ip));
         d->unmeasurable = true;
@@ -437,6 +446,9 @@ static void daemon_stop(struct daemon *d)
     loop_timer_stop(&d->memory.trim);
     loop_timer_stop(&d->addresses_settle);
     loop_fd_stop(&d->addresses);
+    (void)service_manager_end_startup();
+    oom_watcher_free(d->oom_watcher);
+    unit_memory_free(d->unit_memory);
     daemon_stop_finding_pods(d);
     proxy_free(d->proxy);
     rt_util_chains_free(d->util_chains);

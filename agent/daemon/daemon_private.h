@@ -101,7 +101,9 @@ struct daemon {
     struct health *health;
     struct daemon_memory memory;
     bool terminating;
-    struct proc system_state; /* machine.c */
+    struct oom_watcher *oom_watcher; /* NULL: the kernel's log cannot be read */
+    struct unit_memory *unit_memory; /* NULL: the pods are in no systemd unit */
+    struct proc system_state;        /* machine.c */
     struct pods_group *shutdown_groups;
     size_t shutdown_groups_len; /* 0: pods run on */
 };
@@ -124,7 +126,7 @@ void daemon_apply_facts(struct daemon *d);
 int daemon_protect_machine(struct daemon *d, struct err *err);
 /* Measures the machine again and applies changes. user: the daemon. */
 void daemon_measure_machine(void *user);
-/* Starts to measure again after each change of an address. */
+/* Starts to measure again after each change of an address, and to report system-wide OOM kills. */
 void daemon_watch_machine(struct daemon *d);
 /* Reads certificates again if their files have changed. user: the daemon. */
 void daemon_check_certificates(void *user);

@@ -20,12 +20,16 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "daemon_private.h"
+#include "health/service_manager.h"
+#include "host/unit_memory.h"
+#include "node/oom_watcher.h"
 
 static const char mod[] = "agent";
 
 enum {
     SETTLES_MS = 500, /* a lease brings an address, and then a route */
     SYSTEMCTL_MS = 5000,
+    STOP_MARGIN_S = 30, /* for the agent's own exit after the last grace period */
 };
 
 /* The settings borrow from the facts, so they are updated before anything else runs. */
@@ -37,6 +41,7 @@ void daemon_apply_facts(struct daemon *d)
     s->policy.host_ips_len = s->facts.host_ips_len = strv_len(d->facts.ips);
     s->all_pods = node_pods_limits(&d->facts, d->config);
     s->compute.memory_capacity_bytes = d->facts.memory_bytes;
+    s->compute.memory.swap_capacity_bytes = d->facts.swap_bytes;
     s->compute.has_hugepages_2mi = d->facts.hugepages_2mi_bytes > 0;
     s->compute.has_hugepages_1gi = d->facts.hugepages_1gi_bytes > 0;
     rt_network_set_host(host_network(d->host), d->facts.ips[0]);
@@ -74,10 +79,15 @@ void daemon_measure_machine(void *user)
 
 /* ---- limits ---- */
 
+/* As events about nodes name it: the UID is the name. */
+static struct k8s_object_reference daemon_node_reference(const struct daemon *d)
+{
+    return (struct k8s_object_reference){ .kind = "Node", .name = d->facts.name, .uid = d->facts.name };
+}
+
 static void record_enforcement(struct daemon *d, const struct err *err, const char *done, const char *failed)
 {
-    /* As events about nodes name it: the UID is the name. */
-    const struct k8s_object_reference node = { .kind = "Node", .name = d->facts.name, .uid = d->facts.name };
+    const struct k8s_object_reference node = daemon_node_reference(d);
 
     if (err)
         events_record(d->events, &node, EVENT_WARNING, "FailedNodeAllocatableEnforcement", "%s: %s", failed, err->msg);
@@ -95,6 +105,13 @@ static void on_pods_limited(void *user, const struct err *err)
         eviction_pods_limit_changed(d->runner->eviction);
 }
 
+static void on_pods_protected(void *user, int64_t min_bytes, int64_t low_bytes)
+{
+    const struct daemon *d = user;
+
+    unit_memory_set(d->unit_memory, min_bytes, low_bytes);
+}
+
 static int limit_reserved(struct daemon *d, const char *what, const char *words, const char *group,
                           const struct config_map *reserved, struct err *err)
 {
@@ -104,7 +121,9 @@ static int limit_reserved(struct daemon *d, const char *what, const char *words,
 
     if (!cpu_alone && !config_enforces(d->config, what))
         return 0;
-    const struct rt_resources limits = node_reserved_limits(reserved, cpu_alone);
+    struct rt_resources limits = node_reserved_limits(reserved, cpu_alone);
+    if (config_has_memory_qos(d->config))
+        limits.memory_min_bytes = limits.memory_bytes;
     if (host_limit_group(group, &limits, err) < 0)
         return err_wrap(err, "enforceNodeAllocatable: %s", what);
     record_enforcement(d, NULL, done, NULL);
@@ -120,10 +139,34 @@ int daemon_protect_machine(struct daemon *d, struct err *err)
     if (file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", score, &refused) < 0)
         log_warn(mod, "oomScoreAdj cannot be set", "error=" LOG_Q, LOG_QUOTE(refused.msg));
     pods_on_limited(d->runner->pods, on_pods_limited, d);
+    d->unit_memory = unit_memory_new(d->loop, host_cgroup_prefix(d->host));
+    pods_on_protected(d->runner->pods, on_pods_protected, d);
     if (limit_reserved(d, "system-reserved", "system reserved", c->system_reserved_cgroup, &c->system_reserved, err) <
         0)
         return err->code;
     return limit_reserved(d, "kube-reserved", "kube reserved", c->kube_reserved_cgroup, &c->kube_reserved, err);
+}
+
+/* ---- OOM kills ---- */
+
+static void on_system_oom(void *user, const struct oom_victim *victim)
+{
+    struct daemon *d = user;
+    const struct k8s_object_reference node = daemon_node_reference(d);
+
+    log_warn(mod, "the machine ran out of memory, and the kernel killed a process", "process=" LOG_Q " pid=%lld",
+             LOG_QUOTE(victim->name), (long long)victim->pid);
+    events_record(d->events, &node, EVENT_WARNING, "SystemOOM", "System OOM encountered, victim process: %s, pid: %lld",
+                  victim->name, (long long)victim->pid);
+}
+
+static void watch_oom_kills(struct daemon *d)
+{
+    struct err err = ERR_INIT;
+
+    if (oom_watcher_new(d->loop, "/dev/kmsg", on_system_oom, d, &d->oom_watcher, &err) < 0)
+        log_warn(mod, "cannot read the kernel's log; SystemOOM events are not recorded", "error=" LOG_Q,
+                 LOG_QUOTE(err.msg));
 }
 
 /* ---- addresses ---- */
@@ -163,6 +206,7 @@ void daemon_watch_machine(struct daemon *d)
     if (fd >= 0 && bind(fd, (const struct sockaddr *)&groups, sizeof(groups)) == 0 &&
         loop_fd_start(&d->addresses, fd, LOOP_READ) == 0)
         (void)TAKE_FD(fd); /* for as long as the agent runs */
+    watch_oom_kills(d);
 }
 
 /* ---- shutdown ----
@@ -176,6 +220,17 @@ static void daemon_end(void *user)
     loop_stop(d->loop);
 }
 
+/* Without this, systemd kills the agent after the unit's TimeoutStopSec. It never shortens that time. */
+static void extend_stop_timeout(const struct daemon *d)
+{
+    const int64_t seconds = config_shutdown_seconds(d->config) + STOP_MARGIN_S;
+    AUTO(free) char *state = xasprintf("EXTEND_TIMEOUT_USEC=%lld000000", (long long)seconds);
+    struct err err = ERR_INIT;
+
+    if (service_manager_notify(state, &err) < 0)
+        log_warn(mod, "cannot extend the unit's stop timeout", "error=" LOG_Q, LOG_QUOTE(err.msg));
+}
+
 static void on_system_state(struct proc *p, const struct proc_exit *exit)
 {
     struct daemon *d = container_of(p, struct daemon, system_state);
@@ -185,6 +240,9 @@ static void on_system_state(struct proc *p, const struct proc_exit *exit)
         return;
     }
     log_info(mod, "the machine is shutting down; ending pods", "groups=%zu", d->shutdown_groups_len);
+    const struct k8s_object_reference node = daemon_node_reference(d);
+    extend_stop_timeout(d);
+    events_record(d->events, &node, EVENT_NORMAL, "Shutdown", "Shutdown manager detected shutdown event");
     node_shuts_down(d->node);
     pods_shut_down(d->runner->pods, d->shutdown_groups, d->shutdown_groups_len, daemon_end, d);
 }

@@ -3,7 +3,6 @@
 #include "health_private.h"
 
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/err.h"
@@ -12,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "health/service_manager.h"
 
 static const char mod[] = "health";
 
@@ -76,7 +76,7 @@ static bool notify_systemd(const char *state)
 {
     struct err err = ERR_INIT;
 
-    if (watchdog_notify(state, &err) == 0)
+    if (service_manager_notify(state, &err) == 0)
         return true;
     if (log_is_news(clock_boot_ms(), "notify systemd %d", err.code))
         log_warn(mod, "cannot notify systemd", "error=" LOG_Q, LOG_QUOTE(err.msg));
@@ -97,12 +97,11 @@ int health_new(struct loop *loop, const struct health_opts *opts, struct health 
     *h = (struct health){ .loop = loop, .opts = *opts };
     loop_timer_init(&h->sample, loop, "health", health_on_sample);
     loop_timer_init(&h->watchdog, loop, "watchdog", health_on_watchdog);
-    if (watchdog_interval(getenv("WATCHDOG_USEC"), getenv("WATCHDOG_PID"), getpid(), &h->watchdog_interval_ms, err) <
-            0 ||
-        loop_monitor_new(opts, &h->monitor, err) < 0) {
+    if (loop_monitor_new(opts, &h->monitor, err) < 0) {
         health_free(h);
         return err->code;
     }
+    h->watchdog_interval_ms = service_manager_end_startup();
     (void)notify_systemd("READY=1");
     loop_timer_start(&h->sample, 0);
     if (h->watchdog_interval_ms)

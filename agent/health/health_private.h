@@ -45,5 +45,3 @@ char *thread_wait_location(pid_t thread_id);
 
 /* Returns 0 and the time between two notifications, which is 0 if no watchdog is set for this process. Pure. */
 int watchdog_interval(const char *usec, const char *watchdog_pid, pid_t pid, int64_t *ret_ms, struct err *err);
-/* Sends state to $NOTIFY_SOCKET without blocking. It does nothing if that variable is not set. */
-int watchdog_notify(const char *state, struct err *err);

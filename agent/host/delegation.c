@@ -17,8 +17,9 @@
 #include "base/str.h"
 #include "cgroup/cgroup.h"
 
-#define CGROUPS   "/sys/fs/cgroup"
-#define UNIT_FILE "/run/systemd/system/" DELEGATION_UNIT
+#define CGROUPS         "/sys/fs/cgroup"
+#define UNIT_FILE       "/run/systemd/system/" DELEGATION_UNIT
+#define UNIT_PROPERTIES "/run/systemd/system.control/" DELEGATION_UNIT ".d" /* of "systemctl set-property" */
 
 enum { SYSTEMD_MS = 30000, SHARES_PER_CPU = 1024 };
 
@@ -141,7 +142,8 @@ int delegation_give_back(struct err *err)
     static const char *const stop[] = { "systemctl", "stop", DELEGATION_UNIT, NULL };
     const int r = ask_systemd(stop, NULL, err);
 
-    if (r == 0)
-        (void)unlink(UNIT_FILE);
-    return r;
+    if (r < 0)
+        return r;
+    (void)unlink(UNIT_FILE);
+    return path_remove_tree(UNIT_PROPERTIES, err);
 }

@@ -197,6 +197,16 @@ void host_alarm_pods_memory(struct host *h, const char *group, int64_t bytes, vo
     work_start(&a->work, h->loop, WORKER_RUNTIME, set_memory_alarm, on_memory_alarm_set, a);
 }
 
+const char *host_cgroup_prefix(const struct host *h)
+{
+    return h->cgroup_prefix;
+}
+
+bool host_has_cgroup_v2(const struct host *h)
+{
+    return h->cgroups && rt_cgroups_version(h->cgroups) == 2;
+}
+
 int host_limit_group(const char *group, const struct rt_resources *limits, struct err *err)
 {
     AUTO(rt_cgroups_free) struct rt_cgroups *all = NULL;

@@ -211,8 +211,11 @@ static void write_pressure(struct json_writer *w, const struct rt_pressures *p)
     json_write_end(w);
 }
 
+enum { NO_SWAP_LIMIT = -1 };
+
 /* cpu, memory, swap and, in the whole summary, io. started_wall_ns: of what the group holds. */
-static void write_group(struct json_writer *w, const struct rt_usage_group *g, int64_t started_wall_ns, bool brief)
+static void write_group(struct json_writer *w, const struct rt_usage_group *g, int64_t started_wall_ns,
+                        int64_t swap_limit_bytes, bool brief)
 {
     const struct rt_cgroup_usage *u = &g->used;
 
@@ -246,6 +249,10 @@ static void write_group(struct json_writer *w, const struct rt_usage_group *g, i
     }
     json_write_key_object(w, "swap");
     write_time(w, "time", g->wall_ns);
+    if (swap_limit_bytes != NO_SWAP_LIMIT)
+        summary_number(
+            w, "swapAvailableBytes",
+            (uint64_t)swap_limit_bytes > u->memory_swap_bytes ? (uint64_t)swap_limit_bytes - u->memory_swap_bytes : 0);
     summary_number(w, "swapUsageBytes", u->memory_swap_bytes);
     json_write_end(w);
 }
@@ -314,7 +321,7 @@ static void write_system_container(struct json_writer *w, const char *name, cons
     json_write_object(w);
     json_write_key_string(w, "name", name);
     write_time(w, "startTime", started_wall_ns);
-    write_group(w, g, started_wall_ns, brief);
+    write_group(w, g, started_wall_ns, NO_SWAP_LIMIT, brief);
     json_write_end(w);
 }
 
@@ -370,7 +377,7 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
     /* availableBytes is written as the limit less the working set. The node's leaves out its huge pages too. */
     machine.used.memory_limit_bytes =
         available_bytes < 0 ? 0 : machine.used.memory_working_set_bytes + (uint64_t)available_bytes;
-    write_group(w, &machine, booted_wall_ns, p->brief);
+    write_group(w, &machine, booted_wall_ns, p->usage.swap_bytes, p->brief);
     if (!p->brief) {
         size_t len = usage_machine_interfaces(p->work.arena, &interfaces);
         write_network(w, interfaces, len);
@@ -401,7 +408,7 @@ static void write_container(struct json_writer *w, const struct page *p, const s
     json_write_object(w);
     json_write_key_string(w, "name", c->name);
     write_time(w, "startTime", c->started_wall_ns);
-    write_group(w, &c->group, c->started_wall_ns, p->brief);
+    write_group(w, &c->group, c->started_wall_ns, c->resources.swap_bytes > 0 ? c->resources.swap_bytes : 0, p->brief);
     if (!p->brief) {
         const char *name = strrchr(c->log_path, '/');
         AUTO(free) char *logs = xstrndup(c->log_path, name ? (size_t)(name - c->log_path) : 0);
@@ -454,7 +461,7 @@ static void write_pod(struct json_writer *w, const struct page *p, const struct 
         if (pod->containers[i].group.known) /* else it has ended meanwhile */
             write_container(w, p, &pod->containers[i], nodefs, &sum, left_ms);
     json_write_end(w);
-    write_group(w, &pod->group, pod->created_wall_ns, p->brief);
+    write_group(w, &pod->group, pod->created_wall_ns, NO_SWAP_LIMIT, p->brief);
     if (!p->brief) {
         if (pod->interfaces_len)
             write_network(w, pod->interfaces, pod->interfaces_len);

@@ -39,7 +39,7 @@ struct usage_row { /* whom rows are about */
     int64_t known_ms;
     struct rt_cgroup_usage used;
     uint64_t started_ns, seen_ns, tells_pressure; /* tells_pressure: whether the kernel does */
-    uint64_t cpu_quota_us, cpu_period_us, cpu_shares, memory_limit_bytes;
+    uint64_t cpu_quota_us, cpu_period_us, cpu_shares, memory_limit_bytes, swap_limit_bytes;
     const struct rt_cgroup_io *io;
     size_t io_len;
     const struct rt_usage_interface *interfaces;
@@ -81,6 +81,8 @@ static const struct {
       .value = USED(memory_working_set_bytes) },
     { RESOURCE, CONTAINERS, "container_swap_usage_bytes", "gauge", "Swap that is in use.",
       .value = USED(memory_swap_bytes) },
+    { RESOURCE, CONTAINERS, "container_swap_limit_bytes", "gauge", "Swap that the container may use.",
+      .value = AT(swap_limit_bytes) },
     { RESOURCE, CONTAINERS, "container_start_time_seconds", "gauge", "Since when it runs.", .value = AT(started_ns),
       .per = NS },
     { RESOURCE, PODS, "pod_cpu_usage_seconds_total", "counter", "CPU time.", .value = USED(cpu_usage_ns), .per = NS },
@@ -369,6 +371,7 @@ static void set_limits(struct usage_row *row, const struct rt_resources *r, int6
     row->cpu_quota_us = r->cpu_quota_us > 0 ? (uint64_t)r->cpu_quota_us : 0;
     row->cpu_period_us = r->cpu_period_us;
     row->cpu_shares = r->cpu_shares;
+    row->swap_limit_bytes = r->swap_bytes > 0 ? (uint64_t)r->swap_bytes : 0;
 }
 
 static uint64_t known_number(int64_t value)

@@ -83,7 +83,7 @@ struct cgroup_setting {
     const char *file; /* static */
     char value[48];
 };
-enum { CGROUP_SETTINGS_MAX = 8 };
+enum { CGROUP_SETTINGS_MAX = 9 };
 /* What must be written for these limits, in this order. Pure. */
 size_t cgroup_limits_v1(const struct rt_resources *limits, enum rt_cgroup_weights weights,
                         struct cgroup_setting ret[CGROUP_SETTINGS_MAX]);

@@ -72,6 +72,9 @@ size_t cgroup_limits_v2(const struct rt_resources *l, enum rt_cgroup_weights wei
         (void)snprintf(s->value + used, sizeof(s->value) - used, " %" PRIu64, period_us);
     }
     cgroup_limits_set(ret, &len, CGROUP_MEMORY, "memory.max", "max", l->memory_bytes);
+    cgroup_limits_set(ret, &len, CGROUP_MEMORY, "memory.high", "max", l->memory_high_bytes);
+    cgroup_limits_set(ret, &len, CGROUP_MEMORY, "memory.min", "0", l->memory_min_bytes);
+    cgroup_limits_set(ret, &len, CGROUP_MEMORY, "memory.low", "0", l->memory_low_bytes);
     cgroup_limits_set(ret, &len, CGROUP_HUGETLB, "hugetlb.2MB.max", "0", l->hugepages_2mi_bytes);
     cgroup_limits_set(ret, &len, CGROUP_HUGETLB, "hugetlb.1GB.max", "0", l->hugepages_1gi_bytes);
     cgroup_limits_set(ret, &len, CGROUP_PIDS, "pids.max", "max", l->pids);
@@ -179,7 +182,7 @@ int cgroup_limits_write(const struct rt_cgroups *c, const char *path, const stru
     return left.lifted ? limits_write_once(c, path, limits, weights, err) : r;
 }
 
-/* ---- containers' groups, which OCI runtimes make, or we beside theirs: no swap, and weights by their rule ---- */
+/* ---- containers' groups, which OCI runtimes make, or we beside theirs: swap, and weights by their rule ---- */
 
 bool rt_cgroup_counts_swap(const struct rt_cgroups *c, const char *path)
 {
@@ -189,13 +192,16 @@ bool rt_cgroup_counts_swap(const struct rt_cgroups *c, const char *path)
 }
 
 /* Version 1 limits memory and swap together: where it is the same as for memory alone, nothing is left for swap. */
-static int forbid_swap(const struct rt_cgroups *c, const char *path, int64_t memory_bytes, struct err *err)
+static int limit_swap(const struct rt_cgroups *c, const char *path, int64_t memory_bytes, int64_t swap_bytes,
+                      struct err *err)
 {
     const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, CGROUP_MEMORY);
     AUTO(free) char *group = rt_cgroup_name(c, path);
     char value[32] = "0";
     if (c->version->number == 1)
         (void)snprintf(value, sizeof(value), "%" PRId64, memory_bytes);
+    else if (swap_bytes > 0)
+        (void)snprintf(value, sizeof(value), "%" PRId64, swap_bytes);
     if ((c->version->number == 1 && !memory_bytes) || !rt_cgroup_counts_swap(c, path))
         return 0;
     effect("cgroup swap");
@@ -209,7 +215,7 @@ int rt_cgroup_make_container(const struct rt_cgroups *c, const char *path, const
     int r = rt_cgroup_make(c, path, NULL, err);
     if (r == 0)
         r = cgroup_limits_write(c, path, limits, weights, err);
-    return r < 0 ? r : forbid_swap(c, path, limits->memory_bytes, err);
+    return r < 0 ? r : limit_swap(c, path, limits->memory_bytes, limits->swap_bytes, err);
 }
 
 enum rt_cgroup_weights cgroup_weights_shown(uint64_t weight, uint64_t shares, enum rt_cgroup_weights usual)
@@ -243,5 +249,6 @@ int rt_cgroup_update_container(const struct rt_cgroups *c, const char *path, con
     if (r < 0)
         return r;
     r = cgroup_limits_write(c, path, limits, weights_of(c, path, before->cpu_shares, weights), err);
-    return r < 0 ? r : forbid_swap(c, path, limits->memory_bytes, err);
+    const int64_t swap_bytes = limits->swap_bytes ? limits->swap_bytes : before->swap_bytes;
+    return r < 0 ? r : limit_swap(c, path, limits->memory_bytes, swap_bytes, err);
 }

@@ -220,6 +220,34 @@ static void write_device_rules(const struct spec_input *in, struct json_writer *
     free(rules);
 }
 
+static void write_unified(const struct spec_input *in, struct json_writer *w)
+{
+    const struct rt_resources *r = &in->config->resources;
+    const struct {
+        const char *file;
+        bool is_set;
+        int64_t value;
+    } files[] = {
+        { "memory.oom.group", in->oom_group, 1 },
+        { "memory.swap.max", in->swap_limit, r->swap_bytes > 0 ? r->swap_bytes : 0 },
+        { "memory.high", r->memory_high_bytes > 0, r->memory_high_bytes },
+        { "memory.min", r->memory_min_bytes > 0, r->memory_min_bytes },
+        { "memory.low", r->memory_low_bytes > 0, r->memory_low_bytes },
+    };
+    bool opened = false;
+
+    for (size_t i = 0; i < ARRAY_LEN(files); i++) {
+        if (!files[i].is_set)
+            continue;
+        AUTO(free) char *value = xasprintf("%lld", (long long)files[i].value);
+        if (!TAKE(opened, true))
+            json_write_key_object(w, "unified");
+        json_write_key_string(w, files[i].file, value);
+    }
+    if (opened)
+        json_write_end(w);
+}
+
 static void write_resources(const struct spec_input *in, struct json_writer *w)
 {
     const struct rt_resources *r = &in->config->resources;
@@ -251,14 +279,8 @@ static void write_resources(const struct spec_input *in, struct json_writer *w)
         json_write_key_int(w, "limit", r->pids);
         json_write_end(w);
     }
-    if (in->cgroup_version == 2 && (in->oom_group || in->swap_limit)) {
-        json_write_key_object(w, "unified");
-        if (in->oom_group)
-            json_write_key_string(w, "memory.oom.group", "1");
-        if (in->swap_limit)
-            json_write_key_string(w, "memory.swap.max", "0");
-        json_write_end(w);
-    }
+    if (in->cgroup_version == 2)
+        write_unified(in, w);
     json_write_end(w);
 }
 

@@ -74,7 +74,7 @@ struct spec_input {
     const char *const *masked_paths;     /* NULL-terminated, beside the usual ones; may be NULL */
     bool launcher;                       /* the runtime is oarsman-run */
     bool guards_null;                    /* /dev/null, which the runtime would give to the container's user */
-    bool swap_limit;                     /* the kernel counts swap: none is given */
+    bool swap_limit;                     /* the kernel counts swap, so it can be limited */
     bool oom_group;                      /* version 2: out of memory ends the container, not one process of it */
     bool id_mappings;                    /* the runtime does not see by itself which users a namespace has */
     const char *cgroup_procs, *mount_ns; /* for oarsman-run: see bundle/precreate.h; NULL: not for it */

@@ -91,6 +91,10 @@ void rt_resources_change(struct rt_resources *r, const struct rt_resources *by)
     r->cpu_quota_us = by->cpu_quota_us ? by->cpu_quota_us : r->cpu_quota_us;
     r->cpu_period_us = by->cpu_period_us ? by->cpu_period_us : r->cpu_period_us;
     r->memory_bytes = by->memory_bytes ? by->memory_bytes : r->memory_bytes;
+    r->memory_high_bytes = by->memory_high_bytes ? by->memory_high_bytes : r->memory_high_bytes;
+    r->memory_min_bytes = by->memory_min_bytes ? by->memory_min_bytes : r->memory_min_bytes;
+    r->memory_low_bytes = by->memory_low_bytes ? by->memory_low_bytes : r->memory_low_bytes;
+    r->swap_bytes = by->swap_bytes ? by->swap_bytes : r->swap_bytes;
     r->hugepages_2mi_bytes = by->hugepages_2mi_bytes ? by->hugepages_2mi_bytes : r->hugepages_2mi_bytes;
     r->hugepages_1gi_bytes = by->hugepages_1gi_bytes ? by->hugepages_1gi_bytes : r->hugepages_1gi_bytes;
     r->pids = by->pids ? by->pids : r->pids;

@@ -2,6 +2,7 @@
 # base_sim stands in for base_io: the same headers over virtual time. A program links one or the other.
 oarsman_component(base_sim
   SOURCES clock_sim.c loop_sim.c worker_sim.c ${CMAKE_CURRENT_SOURCE_DIR}/../../base/src/log.c ${CMAKE_CURRENT_SOURCE_DIR}/../../base/src/effect.c
+          ${PROJECT_SOURCE_DIR}/base/src/log_json.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
   LINK base)
 oarsman_component(sim_world
@@ -18,7 +19,7 @@ function(oarsman_sim name lib)
   add_test(NAME ${name} COMMAND ${OARSMAN_TEST_WRAPPER} $<TARGET_FILE:${name}>)
   set_tests_properties(${name} PROPERTIES LABELS sim TIMEOUT 300)
 endfunction()
-foreach(stories admission health life resize restart runtime)
+foreach(stories admission health life memory resize restart runtime)
   oarsman_sim(sim_${stories} sim_story)
 endforeach()
 oarsman_sim(sim_scale "sim_story;operations")

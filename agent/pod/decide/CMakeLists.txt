@@ -2,6 +2,6 @@
 # The decisions. What this target links is what it may use: no loop, no clock, no log, no file.
 oarsman_component(agent_decide
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  SOURCES admission.c app_armor.c container_status.c note.c note_seen.c plan.c record.c resize.c resources.c
+  SOURCES admission.c app_armor.c container_status.c memory.c note.c note_seen.c plan.c record.c resize.c resources.c
           situation.c status.c storage.c words.c network_pods.c
   LINK base base_json k8s_types rt_contract)

@@ -210,7 +210,8 @@ static bool step_to(const char *resource, const struct rt_resources *now, const 
     if (str_eq(resource, "memory")) {
         if (moves(now->memory_bytes, want->memory_bytes, up))
             ret->memory_bytes = want->memory_bytes;
-        return ret->memory_bytes;
+        /* The kernel puts no order on the other memory values, so they all change with the increases. */
+        return (up && memory_controls_update(now, &want->memory, ret)) || ret->memory_bytes;
     }
     if (moves((int64_t)now->cpu_shares, (int64_t)want->cpu_shares, up))
         ret->cpu_shares = want->cpu_shares;

@@ -35,7 +35,7 @@ static int64_t container_limit(const struct k8s_container *c, const char *resour
     return amount(&c->resources.limits, resource);
 }
 
-static int64_t container_request(const struct k8s_container *c, const char *resource)
+int64_t container_request(const struct k8s_container *c, const char *resource)
 {
     if (k8s_resource_list_get(&c->resources.requests, resource))
         return amount(&c->resources.requests, resource);
@@ -125,10 +125,15 @@ static bool sets_whole_pod(const struct k8s_resource_list *list)
     return false;
 }
 
-enum qos pod_qos(const struct k8s_pod *pod)
+bool pod_has_own_resources(const struct k8s_pod *pod)
 {
     const struct k8s_resource_requirements *whole = pod->spec.resources;
-    if (whole && (sets_whole_pod(&whole->requests) || sets_whole_pod(&whole->limits))) /* {} sets nothing */
+    return whole && (sets_whole_pod(&whole->requests) || sets_whole_pod(&whole->limits)); /* {} sets nothing */
+}
+
+enum qos pod_qos(const struct k8s_pod *pod)
+{
+    if (pod_has_own_resources(pod))
         return requirements_qos(pod->spec.resources);
     enum qos all = QOS_BEST_EFFORT;
     for (size_t i = 0; i < containers_len(pod); i++) {
@@ -288,6 +293,7 @@ struct compute container_compute(const struct k8s_pod *pod, const struct contain
         .cpu_quota_us = facts->no_cpu_quota ? -1 : cpu_quota_from_milli(cpu, period_us(facts)),
         .cpu_period_us = (uint64_t)period_us(facts),
         .memory_bytes = memory > 0 ? memory : -1,
+        .memory = memory_controls_of_container(pod, c->spec, facts),
         .oom_score_adj = oom_score_adj(pod, c, facts),
     };
 }
@@ -319,8 +325,7 @@ static int64_t hugepages_of(const struct k8s_pod *pod, const char *resource, boo
     return node_has_some && !asked ? -1 : asked;
 }
 
-/* 0 when one container has none. */
-static int64_t pod_limit(const struct k8s_pod *pod, const char *resource)
+int64_t pod_limit(const struct k8s_pod *pod, const char *resource)
 {
     bool of_all = pod->spec.resources && is_set(&pod->spec.resources->limits, resource);
     for (size_t i = 0; !of_all && i < containers_len(pod); i++) {
@@ -341,6 +346,7 @@ struct compute pod_compute(const struct k8s_pod *pod, const struct compute_facts
         .cpu_quota_us = facts->no_cpu_quota ? -1 : cpu_quota_from_milli(pod_limit(pod, "cpu"), period_us(facts)),
         .cpu_period_us = (uint64_t)period_us(facts),
         .memory_bytes = memory > 0 ? memory : -1,
+        .memory = memory_controls_of_pod(pod, facts),
         .hugepages_2mi_bytes = hugepages_of(pod, "hugepages-2Mi", facts->has_hugepages_2mi),
         .hugepages_1gi_bytes = hugepages_of(pod, "hugepages-1Gi", facts->has_hugepages_1gi),
     };

@@ -153,7 +153,7 @@ void worker_free(struct pod_worker *w)
     (void)map_remove(&w->all->workers, w->record->uid);
     name_unlink(w);
     worker_index(w, true);
-    qos_groups_set_request(w, 0);
+    qos_groups_set_request(w, NULL);
     list_remove(&w->dirty);
     loop_timer_stop(&w->wake);
     loop_timer_stop(&w->doubt);

@@ -262,11 +262,11 @@ static enum admission_answer preempt_for(struct pods *p, const struct k8s_pod *p
 }
 
 /* What has ended asks for nothing; what is being stopped still runs. */
-static int64_t qos_weight(const struct pod_worker *w)
+static const struct k8s_pod *pod_holding_resources(const struct pod_worker *w)
 {
     bool runs = w->object && !w->forgotten && w->record->verdict == VERDICT_ADMITTED &&
                 !phase_is_terminal(w->record->phase);
-    return runs ? qos_group_request(worker_pod(w)) : 0;
+    return runs ? worker_pod(w) : NULL;
 }
 
 static enum admission_answer ask_admission(const struct pod_worker *w, const struct k8s_pod *pod, struct arena *arena,
@@ -386,6 +386,8 @@ static void grant_resize(struct pod_worker *w, struct arena *arena, struct pod_e
         w->all->doubt(w->all->doubt_user);
     } else if (answer != ADMISSION_ADMITS) { /* nobody has to go for what runs already */
         note_resize_waits(r, desired, &refusal, events);
+    } else if (memory_resize_affects_swap(worker_pod(w), desired, &w->all->settings->compute.memory)) {
+        note_resize_waits(r, desired, &(struct refusal){ "Infeasible", MEMORY_SWAP_RESIZE_MESSAGE }, events);
     } else {
         note_resize(r, worker_pod(w), desired, events);
         k8s_object_unref(w->object);
@@ -523,7 +525,7 @@ void reconcile_pod(struct pod_worker *w)
         report_send(w, &now);
         arm(w, &plan, &now);
     }
-    qos_groups_set_request(w, qos_weight(w));
+    qos_groups_set_request(w, pod_holding_resources(w));
     worker_index(w, is_finished(w, stage));
     update_probes(w, arena);
     metric_observe(&pods_work_seconds, (double)(clock_boot_ns() - now.boot_ns) / NS_PER_S, "sync");

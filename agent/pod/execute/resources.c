@@ -131,9 +131,33 @@ void resize_start(struct pod_call *call)
 
 enum { AGAIN_MS = 60 * 1000 };
 
-void qos_groups_set_request(struct pod_worker *w, int64_t milli)
+void qos_groups_set_request(struct pod_worker *w, const struct k8s_pod *pod)
 {
-    w->all->qos_groups.burstable_milli += milli - TAKE(w->qos_group_milli, milli);
+    struct pods *p = w->all;
+    const int64_t milli = pod ? qos_group_request(pod) : 0;
+    const struct memory_controls memory = pod ? memory_controls_of_pod(pod, &p->settings->compute)
+                                              : (struct memory_controls){ .min_bytes = 0 };
+
+    p->qos_groups.burstable_milli += milli - TAKE(w->qos_group_milli, milli);
+    p->qos_groups.memory.min_bytes += memory.min_bytes - w->qos_group_memory.min_bytes;
+    p->qos_groups.memory.low_bytes += memory.low_bytes - w->qos_group_memory.low_bytes;
+    w->qos_group_memory = memory;
+}
+
+/* The protection changes with every pod, and that is no news about the node's limits. */
+static void report_top_group(const struct pods *p, const struct err *err)
+{
+    const struct rt_resources *written = &p->qos_groups.written;
+    struct rt_resources before = p->qos_groups.have.of[QOS_GUARANTEED];
+
+    before.memory_min_bytes = written->memory_min_bytes;
+    before.memory_low_bytes = written->memory_low_bytes;
+    if (p->qos_groups.limited && (err || !json_equal(&rt_resources_type, &before, written)))
+        p->qos_groups.limited(p->qos_groups.limited_user, err);
+    if (p->qos_groups.on_protected && !err)
+        p->qos_groups.on_protected(p->qos_groups.protected_user,
+                                   written->memory_min_bytes > 0 ? written->memory_min_bytes : 0,
+                                   written->memory_low_bytes > 0 ? written->memory_low_bytes : 0);
 }
 
 static void on_group_again(struct loop_timer *t)
@@ -152,8 +176,8 @@ static void on_group_written(void *user, const struct err *err, const void *resu
         return;
     p->qos_groups.busy = false;
     p->qos_groups.failed[q] = err;
-    if (q == QOS_GUARANTEED && p->qos_groups.limited)
-        p->qos_groups.limited(p->qos_groups.limited_user, err);
+    if (q == QOS_GUARANTEED)
+        report_top_group(p, err);
     if (err) {
         log_warn("pod", "the limits of the pods' groups cannot be set, trying again", "error=" LOG_Q,
                  LOG_QUOTE(err->msg));
@@ -170,7 +194,8 @@ void qos_groups_follow(struct pods *p)
     struct rt_sandboxes *sandboxes = p->ports->runtime->sandboxes;
     if (p->stopped || p->qos_groups.busy || !sandboxes->ops->update_parent)
         return;
-    const struct qos_groups wanted = qos_groups(p->qos_groups.burstable_milli, &p->settings->all_pods);
+    struct qos_groups wanted = qos_groups(p->qos_groups.burstable_milli, &p->settings->all_pods);
+    memory_protect_qos_groups(&p->qos_groups.memory, &p->settings->compute.memory, &wanted);
     for (enum qos q = 0; q < QOS_NR; q++) {
         if (p->qos_groups.failed[q] || json_equal(&rt_resources_type, &wanted.of[q], &p->qos_groups.have.of[q]) ||
             json_equal(&rt_resources_type, &wanted.of[q], &nothing))
@@ -189,6 +214,12 @@ void pods_on_limited(struct pods *p, pods_limited_fn fn, void *user)
 {
     p->qos_groups.limited = fn;
     p->qos_groups.limited_user = user;
+}
+
+void pods_on_protected(struct pods *p, pods_protected_fn fn, void *user)
+{
+    p->qos_groups.on_protected = fn;
+    p->qos_groups.protected_user = user;
 }
 
 void qos_groups_init(struct pods *p)

@@ -41,7 +41,8 @@ struct pod_worker {
     char *waits_for;     /* why nothing was done for it then; NULL: something was, or all is well */
     struct loop_timer wake;
     struct list calls;
-    int64_t qos_group_milli; /* what it adds to the group of its class, as of the last pass */
+    int64_t qos_group_milli;                 /* what it adds to the group of its class, as of the last pass */
+    struct memory_controls qos_group_memory; /* likewise */
 
     struct report status, sent, server; /* see report.c */
     bool status_in_object;              /* The object shows the final status, so the three reports are empty. */
@@ -90,8 +91,9 @@ struct pods {
         void (*done)(void *user);
         void *user;
     } shutdown;
-    struct {                     /* resources.c */
-        int64_t burstable_milli; /* the sum of qos_group_milli over all pods */
+    struct {                           /* resources.c */
+        int64_t burstable_milli;       /* the sum of qos_group_milli over all pods */
+        struct memory_controls memory; /* the sum of the protections in qos_group_memory */
         struct qos_groups have;
         bool busy;           /* one is being written */
         bool failed[QOS_NR]; /* it waits to be tried again */
@@ -100,6 +102,8 @@ struct pods {
         struct loop_timer again;
         pods_limited_fn limited; /* NULL: nobody */
         void *limited_user;
+        pods_protected_fn on_protected; /* may be NULL */
+        void *protected_user;
     } qos_groups;
     pods_gone_fn gone; /* NULL: nobody */
     void *gone_user;
@@ -189,7 +193,8 @@ void create_container(struct pod_call *call);
 void resize_start(struct pod_call *call);
 
 void qos_groups_init(struct pods *p);
-void qos_groups_set_request(struct pod_worker *w, int64_t milli); /* Sets what the pod adds to its QoS cgroup. */
+/* Sets what the worker adds to the QoS cgroups. pod is NULL if it holds no resources. */
+void qos_groups_set_request(struct pod_worker *w, const struct k8s_pod *pod);
 void qos_groups_follow(struct pods *p); /* pods, or what the node can give, may have changed */
 
 /* hook.c: calls stop() when the container's preStop hook has ended, or has none; with what is left of the grace */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/sysinfo.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -46,6 +47,23 @@ static struct user_pool find_users(struct runner *r, const struct config *c, str
     return pool;
 }
 
+static struct memory_policy find_memory_policy(const struct config *c, const struct host *host)
+{
+    const bool has_qos = config_has_memory_qos(c);
+    struct sysinfo machine = { .mem_unit = 0 };
+
+    (void)sysinfo(&machine); /* It fails only for a bad address. */
+    return (struct memory_policy){
+        .cgroup_v2 = host_has_cgroup_v2(host),
+        .limited_swap = str_eq(c->swap_behavior, "LimitedSwap"),
+        .tiered_reservation = has_qos && str_eq(c->memory_reservation_policy, "TieredReservation"),
+        .throttling_factor = has_qos ? c->memory_throttling_factor : 0,
+        .swap_capacity_bytes = (int64_t)machine.totalswap * machine.mem_unit,
+        .allocatable_bytes = (int64_t)machine.totalram * machine.mem_unit,
+        .page_bytes = sysconf(_SC_PAGESIZE),
+    };
+}
+
 /* These facts are read only once, so a transient error sets err and fails the start. */
 static void fill_settings(struct runner *r, const struct runner_opts *o, struct err *err)
 {
@@ -77,7 +95,8 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
         .old_logs_bytes = c->old_logs_bytes,
         .compute = { .memory_capacity_bytes = (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE),
                      .cpu_period_us = c->cpu_cfs_quota_period_ms * 1000,
-                     .no_cpu_quota = !c->cpu_cfs_quota },
+                     .no_cpu_quota = !c->cpu_cfs_quota,
+                     .memory = find_memory_policy(c, o->host) },
         .policy = { .runtime_name = host_runtime(o->host)->containers->ops->name,
                     .host_ips = o->host_ips,
                     .host_ips_len = strv_len((char *const *)o->host_ips),

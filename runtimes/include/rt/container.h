@@ -30,12 +30,17 @@ JSON_WORDS(rt_container_state);
 JSON_STRUCT(rt_user, RT_USER_FIELDS);
 
 /* 0 means: not set. -1: unlimited, of cpu_quota_us and memory_bytes; none at all, of huge pages, which a group alone
- * has. */
+ * has. Only cgroup v2 has memory.high, memory.min, memory.low and a swap limit of its own; -1 removes them. Swap is
+ * for containers, which get none unless it is set. */
 #define RT_RESOURCES_FIELDS(F)                                     \
     F(value, uint64_t, cpu_shares, "cpuShares", 0)                 \
     F(value, int64_t, cpu_quota_us, "cpuQuotaUs", 0)               \
     F(value, uint64_t, cpu_period_us, "cpuPeriodUs", 0)            \
     F(value, int64_t, memory_bytes, "memoryBytes", 0)              \
+    F(value, int64_t, memory_high_bytes, "memoryHighBytes", 0)     \
+    F(value, int64_t, memory_min_bytes, "memoryMinBytes", 0)       \
+    F(value, int64_t, memory_low_bytes, "memoryLowBytes", 0)       \
+    F(value, int64_t, swap_bytes, "swapBytes", 0)                  \
     F(value, int64_t, hugepages_2mi_bytes, "hugepages2MiBytes", 0) \
     F(value, int64_t, hugepages_1gi_bytes, "hugepages1GiBytes", 0) \
     F(value, int64_t, pids, "pids", 0)                             \

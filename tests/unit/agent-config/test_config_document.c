@@ -158,7 +158,8 @@ FACT(unsupported_values_are_reported)
     } cases[] = {
         { "qosReserved: {memory: 50%}\n", "FILE:3: qosReserved: not honoured: requests are not reserved by QoS class" },
         { "enableContentionProfiling: no\n", NULL },
-        { "featureGates: {A: true, B: false}\n", "FILE:3: featureGates: not honoured: there are no feature gates" },
+        { "logging: {options: {json: {splitStream: true}}}\n",
+          "FILE:3: logging.options: not honoured: the log goes to standard error, unbuffered" },
         { "failSwapOn: no\n", NULL },
         { "runtimeRequestTimeout: 120s\n", NULL },
         { "authentication: {anonymous: {enabled: FALSE}}\n", NULL },
@@ -261,7 +262,7 @@ FACT(files_that_tools_write)
           "systemReservedCgroup: /system\nlogging: {verbosity: 2}\nmaxPods: 17\nreadOnlyPort: 0\n"
           "providerID: aws:///eu-west-1a/i-0\nserializeImagePulls: false\nserverTLSBootstrap: true\n"
           "tlsCipherSuites: [TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384]\n",
-          1 },
+          0 },
         { "AKS",
           "authentication: {webhook: {enabled: true}}\ncontainerLogMaxFiles: 5\ncontainerLogMaxSize: 50M\n"
           "enforceNodeAllocatable: [pods]\nevictionHard: {memory.available: 100Mi, pid.available: \"2000\"}\n"
@@ -273,7 +274,7 @@ FACT(files_that_tools_write)
           "evictionHard: {memory.available: 100Mi, nodefs.available: 10%, pid.available: 10%}\n"
           "kubeReserved: {cpu: 60m, ephemeral-storage: 9Gi, memory: 255Mi}\n"
           "featureGates: {DynamicKubeletConfig: false}\n",
-          2 },
+          1 },
         { "k0s",
           "cgroupsPerQOS: true\nclusterDNS: [10.96.0.10]\ncontainerRuntimeEndpoint: unix:///run/k0s/containerd.sock\n"
           "failSwapOn: false\nkubeReservedCgroup: system.slice\nkubeletCgroups: /system.slice/containerd.service\n"
@@ -284,7 +285,7 @@ FACT(files_that_tools_write)
           "cgroupRoot: /\nkubeletCgroups: /podruntime/kubelet\nsystemCgroups: /system\nfailSwapOn: false\n"
           "logging: {format: json}\nprotectKernelDefaults: false\nseccompDefault: true\noomScoreAdj: -450\n"
           "shutdownGracePeriod: 30s\nshutdownGracePeriodCriticalPods: 10s\ntlsMinVersion: VersionTLS13\n",
-          3 },
+          2 },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         AUTO(free) char *text = xasprintf(KUBELET "%s", cases[i].text);
@@ -317,7 +318,7 @@ FACT(errors_name_file_line_and_field)
         { KUBELET "port: x\n", "FILE:3: port: expected an integer from 1 to 65535, got \"x\"" },
         { KUBELET "port: [1]\n", "FILE:3: port: expected an integer, got a list" },
         { KUBELET "enableServer: maybe\n", "FILE:3: enableServer: expected true or false, got \"maybe\"" },
-        { KUBELET "failSwapOn: maybe\n", "FILE:3: failSwapOn: expected one of false|true, got \"maybe\"" },
+        { KUBELET "failSwapOn: maybe\n", "FILE:3: failSwapOn: expected true or false, got \"maybe\"" },
         { KUBELET "authentication:\n  webhook:\n    cacheTTL: soon\n",
           "FILE:5: authentication.webhook.cacheTTL: expected a duration from 0h to 24h, got \"soon\"" },
         { KUBELET "authentication: yes\n", "FILE:3: authentication: expected a map, got \"yes\"" },
@@ -349,10 +350,10 @@ FACT(errors_name_file_line_and_field)
         { KUBELET "a: \"x\n", NULL },
         { KUBELET "a: b: c\n", NULL },
         /* all that there is to say, in one line */
-        { KUBELET "port: x\nmaxpods: 5\nrunOnce: true\nfeatureGates: {A: true}\n---\n" OARSMAN "x: 1\n",
+        { KUBELET "port: x\nmaxpods: 5\nrunOnce: true\ntracing: {endpoint: a}\n---\n" OARSMAN "x: 1\n",
           "FILE:3: port: expected an integer from 1 to 65535, got \"x\"; line 5: runOnce: \"true\" is not supported: "
           "use \"oarsman play\"; line 10: x: unknown field (warnings: line 4: maxpods: unknown "
-          "field: did you mean maxPods?; line 6: featureGates: not honoured: there are no feature gates)" },
+          "field: did you mean maxPods?; line 6: tracing: not honoured: traces are not sent)" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct config c;

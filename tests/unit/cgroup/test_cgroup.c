@@ -143,6 +143,19 @@ FACT(a_resized_container_weighs_as_its_runtime_reckons)
                      -ENOENT);
 }
 
+FACT(a_container_keeps_its_swap_limit_until_an_update_removes_it)
+{
+    const struct rt_resources limits = { .swap_bytes = 4096 }, nothing = { .pids = 0 }, removal = { .swap_bytes = -1 };
+    put("fs/p/c/memory.swap.max", "max");
+    assert_int_equal(rt_cgroup_make_container(t->c, "/p/c", &limits, RT_CGROUP_WEIGHTS_LINEAR, NULL), 0);
+    assert_file("fs/p/c/memory.swap.max", "4096");
+    assert_int_equal(rt_cgroup_update_container(t->c, "/p/c", &limits, &nothing, RT_CGROUP_WEIGHTS_LINEAR, NULL), 0);
+    assert_file("fs/p/c/memory.swap.max", "4096");
+    put("fs/p/c/memory.swap.max", "");
+    assert_int_equal(rt_cgroup_update_container(t->c, "/p/c", &limits, &removal, RT_CGROUP_WEIGHTS_LINEAR, NULL), 0);
+    assert_file("fs/p/c/memory.swap.max", "0");
+}
+
 FACT(a_container_of_ours_weighs_as_its_neighbours_and_cannot_swap)
 {
     const struct rt_resources limits = { .cpu_shares = 102 };

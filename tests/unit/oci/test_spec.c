@@ -137,6 +137,18 @@ FACT(a_container_without_limits_on_version_2)
     compare(&f, "unified");
 }
 
+FACT(swap_and_memory_qos_are_unified_values)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
+    struct fixture f;
+    fill(&f);
+    f.in.cgroup_version = 2;
+    f.config.resources = (struct rt_resources){ .swap_bytes = 1, .memory_high_bytes = 3, .memory_low_bytes = 2 };
+    assert_int_equal(spec_write(&f.in, &text, NULL), 0);
+    assert_non_null(
+        strstr(buf_str(&text), fact_json("'unified':{'memory.swap.max':'1','memory.high':'3','memory.low':'2'}")));
+}
+
 FACT(shared_processes)
 {
     struct fixture f;

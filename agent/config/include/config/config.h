@@ -57,6 +57,8 @@ struct config {
 
     /* KubeletConfiguration */
     int64_t verbosity;
+    char *log_format;
+    struct config_map feature_gates; /* see config_has_memory_qos() */
     char *address;
     int64_t port;
     char *tls_cert_file, *tls_private_key_file;
@@ -92,6 +94,10 @@ struct config {
     bool cpu_cfs_quota;
     int64_t cpu_cfs_quota_period_ms;
     char *single_process_oom_kill; /* "true", "false"; NULL: as the version of cgroups has it */
+    char *swap_behavior;
+    bool fail_swap_on, fail_cgroup_v1;
+    double memory_throttling_factor; /* 0: not set */
+    char *memory_reservation_policy;
     char *cluster_domain;
     char **cluster_dns;
     char *resolv_conf;
@@ -161,6 +167,17 @@ int config_parse(struct config *c, int argc, char *const *argv, const struct con
 /* The time that pods of each priority have at the machine's shutdown: shutdownGracePeriodByPodPriority, or the meaning
  * of the two shorter fields. Lowest priority first; empty: pods are not ended. The caller frees the items. */
 struct config_graces config_shutdown_graces(const struct config *c);
+
+int64_t config_shutdown_seconds(const struct config *c); /* the sum of those times. Pure */
+
+/* Returns whether the feature gate MemoryQoS is enabled, which is the default. Pure. */
+bool config_has_memory_qos(const struct config *c);
+
+struct config_machine {
+    bool cgroup_v2, has_swap, can_notify_systemd;
+};
+/* Reports the settings that have no effect on this machine. Pure. */
+void config_check_machine(const struct config *c, const struct config_machine *machine, const struct config_warn *warn);
 
 /* All flags, without dashes, in the table's order; NULL: no more. Pure. */
 const char *config_flag_name(size_t i);

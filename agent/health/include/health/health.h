@@ -24,7 +24,7 @@ struct health_opts {                                /* The strings are borrowed 
     const char *node_name;
 };
 
-/* Fails if WATCHDOG_USEC is invalid. */
+/* Takes the watchdog over from service_manager_open(). */
 int health_new(struct loop *loop, const struct health_opts *opts, struct health **ret, struct err *err);
 struct health *health_free(struct health *h);
 

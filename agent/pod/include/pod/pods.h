@@ -47,6 +47,9 @@ void pods_on_doubt(struct pods *p, pods_doubt_fn fn, void *user);
 /* fn is called when the group of all pods has got other limits, or could not (err); that is tried again each minute. */
 typedef void (*pods_limited_fn)(void *user, const struct err *err);
 void pods_on_limited(struct pods *p, pods_limited_fn fn, void *user);
+/* fn is called when the cgroup of all pods has got memory.min and memory.low, which its parent then needs too. */
+typedef void (*pods_protected_fn)(void *user, int64_t min_bytes, int64_t low_bytes);
+void pods_on_protected(struct pods *p, pods_protected_fn fn, void *user);
 /* fn is called after each pass over a pod. It may be NULL. */
 typedef void (*pods_reconciled_fn)(void *user, const char *uid);
 void pods_on_reconciled(struct pods *p, pods_reconciled_fn fn, void *user);

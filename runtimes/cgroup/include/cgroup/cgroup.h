@@ -65,7 +65,7 @@ int rt_cgroup_update(const struct rt_cgroups *c, const char *path, const struct 
 enum rt_cgroup_weights { RT_CGROUP_WEIGHTS_LINEAR, RT_CGROUP_WEIGHTS_CURVED };
 uint64_t rt_cgroup_weight(uint64_t shares, enum rt_cgroup_weights weights); /* pure */
 
-/* As rt_cgroup_make(); what is in it cannot be swapped out. */
+/* As rt_cgroup_make(); its processes get no swap beyond swap_bytes. */
 int rt_cgroup_make_container(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
                              enum rt_cgroup_weights weights, struct err *err);
 /* As rt_cgroup_update(), of a group that was made with the limits before, by us or by a runtime. weights: for one that

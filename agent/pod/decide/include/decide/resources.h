@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "decide/containers.h"
+#include "decide/memory.h"
 #include "rt/container.h"
 #include <stdbool.h>
 
@@ -23,6 +24,7 @@ struct compute {
     uint64_t cpu_period_us;
     int64_t memory_bytes;                             /* -1: unlimited */
     int64_t hugepages_2mi_bytes, hugepages_1gi_bytes; /* of a pod; -1: none; 0: the node has none to give */
+    struct memory_controls memory;
     int oom_score_adj;
 };
 struct compute_facts {
@@ -30,6 +32,7 @@ struct compute_facts {
     int64_t cpu_period_us;         /* 0: 100 ms */
     bool no_cpu_quota;             /* cpuCFSQuota is off */
     bool has_hugepages_2mi, has_hugepages_1gi;
+    struct memory_policy memory;
 };
 struct compute container_compute(const struct k8s_pod *pod, const struct container_ref *c,
                                  const struct compute_facts *facts);
@@ -40,6 +43,9 @@ struct compute pod_compute(const struct k8s_pod *pod, const struct compute_facts
  * sidecars before them, and what sidecars and main containers need together; plus the overhead. CPU in
  * thousandths, all else in whole units. */
 int64_t pod_request(const struct k8s_pod *pod, const char *resource);
+int64_t pod_limit(const struct k8s_pod *pod, const char *resource); /* It is 0 if a container has no limit. */
+int64_t container_request(const struct k8s_container *c, const char *resource); /* It defaults to the limit. */
+bool pod_has_own_resources(const struct k8s_pod *pod);                          /* spec.resources sets something. */
 /* The limit that a container lives with: its own, else that of the pod as a whole. NULL or zero: none. */
 const struct k8s_quantity *container_ceiling(const struct k8s_pod *pod, const struct k8s_container *c,
                                              const char *resource);

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* fit.c - valid settings that have no effect, because of a feature gate or because of the machine. Pure. */
+#include "setting.h"
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/str.h"
+
+#define MEMORY_QOS "MemoryQoS"
+
+/* Installers and distributions enable these gates. Their features are always on here, or have settings of their own. */
+static const char *const always_enabled[] = {
+    "CustomCPUCFSQuotaPeriod",    "DynamicResourceAllocation",
+    "GracefulNodeShutdown",       "GracefulNodeShutdownBasedOnPodPriority",
+    "ImageMaximumGCAge",          "ImageVolume",
+    "InPlacePodVerticalScaling",  "KubeletCrashLoopBackOffMax",
+    "KubeletCredentialProviders", "NodeSwap",
+    "PodLevelResources",          "RotateKubeletServerCertificate",
+    "SidecarContainers",          "SystemdWatchdog",
+    "UserNamespacesSupport",
+};
+
+static bool gate_is_honoured(const struct config_pair *gate)
+{
+    bool enabled;
+
+    if (!bool_parse(gate->value, &enabled))
+        return false;
+    for (size_t i = 0; enabled && i < ARRAY_LEN(always_enabled); i++)
+        if (str_eq(gate->key, always_enabled[i]))
+            return true;
+    return str_eq(gate->key, MEMORY_QOS);
+}
+
+bool config_has_memory_qos(const struct config *c)
+{
+    bool enabled = true;
+
+    for (size_t i = 0; i < c->feature_gates.len; i++)
+        if (str_eq(c->feature_gates.items[i].key, MEMORY_QOS))
+            (void)bool_parse(c->feature_gates.items[i].value, &enabled);
+    return enabled;
+}
+
+static void warn_of_memory_qos(const struct config *c, const char *reason, struct findings *findings)
+{
+    if (c->memory_throttling_factor > 0)
+        findings_warn_value(findings, c, &c->memory_throttling_factor, "not honoured: %s", reason);
+    if (str_eq(c->memory_reservation_policy, "TieredReservation"))
+        findings_warn_value(findings, c, &c->memory_reservation_policy, "not honoured: %s", reason);
+}
+
+void feature_gates_check(const struct config *c, struct findings *findings)
+{
+    AUTO(buf_done) struct buf ignored = BUF_TEXT;
+
+    for (size_t i = 0; i < c->feature_gates.len; i++) {
+        const struct config_pair *gate = &c->feature_gates.items[i];
+
+        if (!gate_is_honoured(gate))
+            buf_printf(&ignored, "%s%s=%s", ignored.len ? ", " : "", gate->key, gate->value);
+    }
+    if (ignored.len)
+        findings_warn_value(findings, c, &c->feature_gates, "not honoured: only " MEMORY_QOS " can be switched: %s",
+                            buf_str(&ignored));
+    if (!config_has_memory_qos(c))
+        warn_of_memory_qos(c, "the feature gate " MEMORY_QOS " is disabled", findings);
+}
+
+/* A kubelet refuses to start for some of these. A node that has run with its configuration must keep starting. */
+void config_check_machine(const struct config *c, const struct config_machine *machine, const struct config_warn *warn)
+{
+    enum { UNIT_STOP_TIMEOUT_S = 90, SYSTEMD_SHUTDOWN_TIMEOUT_S = 30 * 60 };
+    const void *grace = c->shutdown_graces.len ? (const void *)&c->shutdown_graces : &c->shutdown_grace_ms;
+    const int64_t grace_s = config_shutdown_seconds(c);
+    struct findings findings;
+
+    findings_init(&findings);
+    if (!machine->cgroup_v2 && str_eq(c->swap_behavior, "LimitedSwap"))
+        findings_warn_value(&findings, c, &c->swap_behavior,
+                            "not honoured: LimitedSwap needs cgroup v2, so NoSwap applies");
+    if (!machine->cgroup_v2 && config_has_memory_qos(c))
+        warn_of_memory_qos(c, "memory QoS needs cgroup v2", &findings);
+    if (!machine->cgroup_v2 && c->fail_cgroup_v1)
+        findings_warn_value(&findings, c, &c->fail_cgroup_v1,
+                            "not honoured: the agent runs although this is cgroup v1");
+    if (machine->has_swap && c->fail_swap_on)
+        findings_warn_value(&findings, c, &c->fail_swap_on, "not honoured: the agent runs although swap is on");
+    if (grace_s >= UNIT_STOP_TIMEOUT_S && !machine->can_notify_systemd)
+        findings_warn_value(&findings, c, grace,
+                            "systemd can kill the agent before these %lld s have passed: set NotifyAccess=main in its "
+                            "unit",
+                            (long long)grace_s);
+    if (grace_s >= SYSTEMD_SHUTDOWN_TIMEOUT_S)
+        findings_warn_value(&findings, c, grace,
+                            "systemd forces a shutdown after 30 minutes: raise JobTimeoutSec of poweroff.target and "
+                            "reboot.target");
+    (void)findings_end(&findings, warn, NULL);
+}

@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/oom_watcher.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "base/loop.h"
+#include "base/mem.h"
+#include "base/str.h"
+
+enum {
+    RECORD_BYTES = 8192, /* The kernel formats no longer record, and fails a read into a smaller buffer. */
+    RECORDS_PER_ROUND = 64,
+};
+
+/* text is what follows "Killed process ", such as "4711 (name) total-vm:…". The name may contain parentheses. */
+static bool parse_victim(const char *text, size_t len, struct oom_victim *ret)
+{
+    const size_t digits = strspn(text, "0123456789");
+    const char *name_end = memrchr(text, ')', len);
+    AUTO(free) char *pid = xstrndup(text, digits);
+
+    if (!str_has_prefix(text + digits, " (") || !name_end || str_to_i64(pid, 1, INT32_MAX, &ret->pid) < 0)
+        return false;
+    const char *name = text + digits + strlen(" (");
+
+    (void)snprintf(ret->name, sizeof(ret->name), "%.*s", (int)(name_end - name), name);
+    return true;
+}
+
+/*
+ * A record is "PRIORITY,SEQUENCE,TIME,FLAGS;MESSAGE\n". A report of the OOM killer has these messages, among others:
+ *
+ *   NAME invoked oom-killer: gfp_mask=…
+ *   oom-kill:constraint=…,oom_memcg=CGROUP,task_memcg=…      with global_oom in place of oom_memcg for the machine
+ *   Out of memory: Killed process PID (NAME) total-vm:…      or "Memory cgroup out of memory: …"
+ *
+ * With memory.oom.group, a "Killed process" follows for each other process of the victim's cgroup.
+ */
+bool oom_parser_take(struct oom_parser *p, const char *record, struct oom_victim *ret)
+{
+    static const char killed[] = "Killed process ";
+    const char *separator = strchr(record, ';');
+    const char *message = separator ? separator + 1 : "";
+
+    if (strstr(message, "invoked oom-killer:")) {
+        p->in_report = true;
+        return false;
+    }
+    if (!p->in_report)
+        return false;
+    if (str_has_prefix(message, "oom-kill:")) {
+        p->in_report = strstr(message, ",global_oom,") || !strstr(message, ",oom_memcg=");
+        return false;
+    }
+    const char *victim = strstr(message, killed);
+
+    if (!victim || !parse_victim(victim + strlen(killed), strcspn(victim + strlen(killed), "\n"), ret))
+        return false;
+    p->in_report = false;
+    return !str_has_prefix(message, "Memory cgroup");
+}
+
+struct oom_watcher {
+    struct loop_fd readable;
+    int fd;
+    struct oom_parser parser;
+    oom_watcher_fn fn;
+    void *user;
+};
+
+static void oom_watcher_on_readable(struct loop_fd *f, int events)
+{
+    struct oom_watcher *w = container_of(f, struct oom_watcher, readable);
+    char record[RECORD_BYTES + 1];
+    struct oom_victim victim;
+
+    (void)events;
+    for (int i = 0; i < RECORDS_PER_ROUND; i++) {
+        const ssize_t len = read(w->fd, record, RECORD_BYTES);
+
+        if (len < 0 && errno == EAGAIN)
+            return;
+        if (len < 0 && (errno == EPIPE || errno == EINTR)) /* EPIPE: the kernel has overwritten unread records. */
+            continue;
+        if (len <= 0) {
+            log_warn("node", "cannot read the kernel's log; SystemOOM events are no longer recorded", "error=" LOG_Q,
+                     LOG_QUOTE(len ? strerror(errno) : "end of file"));
+            loop_fd_stop(f);
+            return;
+        }
+        record[len] = '\0';
+        if (oom_parser_take(&w->parser, record, &victim))
+            w->fn(w->user, &victim);
+    }
+}
+
+int oom_watcher_new(struct loop *loop, const char *path, oom_watcher_fn fn, void *user, struct oom_watcher **ret,
+                    struct err *err)
+{
+    AUTO(close) int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+
+    if (fd < 0)
+        return err_errno(err, errno, "open %s", path);
+    /* An earlier agent has reported the earlier kills. In a container the path can lead to a terminal or a pipe. */
+    if (lseek(fd, 0, SEEK_END) < 0 && errno != ESPIPE)
+        return err_errno(err, errno, "seek to the end of %s", path);
+    struct oom_watcher *w = NEW(struct oom_watcher);
+
+    *w = (struct oom_watcher){ .fd = TAKE_FD(fd), .fn = fn, .user = user };
+    loop_fd_init(&w->readable, loop, "kernel log", oom_watcher_on_readable);
+    const int r = loop_fd_start(&w->readable, w->fd, LOOP_READ);
+
+    if (r < 0) {
+        oom_watcher_free(w);
+        return err_errno(err, -r, "watch %s", path);
+    }
+    *ret = w;
+    return 0;
+}
+
+struct oom_watcher *oom_watcher_free(struct oom_watcher *w)
+{
+    if (!w)
+        return NULL;
+    loop_fd_stop(&w->readable);
+    (void)close(w->fd);
+    free(w);
+    return NULL;
+}

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "node/oom_watcher.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include "base/loop.h"
+#include "fact.h"
+
+#define INVOKED "4,900,1,-;tail invoked oom-killer: gfp_mask=0x140cca(GFP_HIGHUSER_MOVABLE|__GFP_COMP), order=0\n"
+#define SUMMARY(scope)                                                               \
+    "6,901,2,-;oom-kill:constraint=X,nodemask=(null),cpuset=/,mems_allowed=0," scope \
+    ",task_memcg=/a,task=tail,pid=7,uid=0\n"
+#define KILLED(victim) "Killed process " victim " total-vm:9kB, anon-rss:8kB, UID:0 pgtables:4kB oom_score_adj:1000\n"
+#define GLOBAL(victim) "3,902,3,-;Out of memory: " KILLED(victim)
+#define MEMCG(victim)  "3,902,3,-;Memory cgroup out of memory: " KILLED(victim)
+
+FACT(only_the_first_victim_of_a_system_wide_kill_is_reported)
+{
+    static const struct {
+        const char *records[7], *victims;
+    } cases[] = {
+        { { INVOKED, "4,1,1,-;Mem-Info:\n", SUMMARY("global_oom"), GLOBAL("7 (tail)") }, "7 tail;" },
+        { { INVOKED, SUMMARY("oom_memcg=/kubepods"), MEMCG("7 (tail)") }, "" },
+        { { INVOKED, MEMCG("7 (tail)"), GLOBAL("8 (sh)") }, "" },
+        { { INVOKED, SUMMARY("global_oom"), GLOBAL("7 (tail)"), GLOBAL("6 (sh)"), GLOBAL("7 (tail)") }, "7 tail;" },
+        { { INVOKED, GLOBAL("7 (a)"), INVOKED, MEMCG("8 (b)"), INVOKED, GLOBAL("9 (c)") }, "7 a;9 c;" },
+        { { INVOKED, GLOBAL("7 ((sd-pam) x;y)") " KEY=(value)\n" }, "7 (sd-pam) x;y;" },
+        { { INVOKED, GLOBAL("7 ()") }, "7 ;" },
+        { { GLOBAL("7 (tail)") }, "" },
+        { { INVOKED, GLOBAL("(tail)"), GLOBAL("99999999999 (tail)"), "3,1,1,-;Killed process 7 (", "", ";" }, "" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(buf_done) struct buf victims = BUF_TEXT;
+        struct oom_parser parser = { .in_report = false };
+        struct oom_victim victim;
+
+        for (const char *const *record = cases[i].records; *record; record++)
+            if (oom_parser_take(&parser, *record, &victim))
+                buf_printf(&victims, "%lld %s;", (long long)victim.pid, victim.name);
+        if (!str_eq(buf_str(&victims), cases[i].victims))
+            fail_msg("case %zu: %s", i, buf_str(&victims));
+    }
+}
+
+static void remember_victim(void *user, const struct oom_victim *victim)
+{
+    *(struct oom_victim *)user = *victim;
+}
+
+FACT(the_watcher_reads_new_records_and_stops_at_the_end_of_its_input)
+{
+    AUTO(loop_free) struct loop *loop = NULL;
+    struct oom_watcher *watcher = NULL;
+    struct oom_victim victim = { .pid = 0 };
+    const char *path = fact_path("kmsg");
+
+    assert_int_equal(loop_new(&loop, NULL), 0);
+    assert_int_equal(oom_watcher_new(loop, path, remember_victim, &victim, &watcher, NULL), -ENOENT);
+    assert_int_equal(mkfifo(path, 0600), 0);
+    assert_int_equal(oom_watcher_new(loop, path, remember_victim, &victim, &watcher, NULL), 0);
+    const int fd = open(path, O_WRONLY | O_CLOEXEC);
+
+    assert_true(dprintf(fd, INVOKED) > 0);
+    (void)loop_once(loop, -1);
+    assert_true(dprintf(fd, GLOBAL("7 (tail)")) > 0);
+    assert_int_equal(close(fd), 0);
+    loop_run(loop); /* It returns only if the watcher has stopped. */
+    oom_watcher_free(watcher);
+    assert_int_equal(victim.pid, 7);
+    assert_string_equal(victim.name, "tail");
+}
