@@ -49,6 +49,7 @@ struct watch {
     unsigned busy;           /* callbacks on the stack: a stopped watch is freed when they have returned */
     struct k8s_client *client;
     const struct k8s_kind *kind;
+    const char *api_version;
     const struct json_type *type;
     char *namespace, *field_selector, *label_selector;
     int64_t quiet_until_ms;
@@ -403,10 +404,9 @@ static void watch_go_on(struct watch *w)
     const struct k8s_access *access = client_access(w->client);
     AUTO(buf_done) struct buf url = BUF_INIT(URL_BYTES);
     struct err err = ERR_INIT;
-    const struct resource_path path = { .server = access->server,
-                                        .api_version = w->kind->api_version,
-                                        .resource = w->kind->plural,
-                                        .namespace = w->namespace };
+    const struct resource_path path = {
+        .server = access->server, .api_version = w->api_version, .resource = w->kind->plural, .namespace = w->namespace
+    };
     int ret = resource_path_url(&path, &url, &err);
     buf_init(&w->error_body, ERROR_BYTES);
     w->started_ms = clock_boot_ms();
@@ -460,6 +460,7 @@ void k8s_watch_start(struct k8s_watch *owner, struct k8s_client *client, const s
     w->owner = owner;
     w->client = client;
     w->kind = &k8s_kinds[opts->kind];
+    w->api_version = str_or(opts->api_version, w->kind->api_version);
     w->type = opts->type ? opts->type : w->kind->type;
     w->namespace = xstrdup(opts->namespace);
     w->field_selector = xstrdup(opts->field_selector);

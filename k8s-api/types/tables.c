@@ -6,6 +6,7 @@
 #include "base/json_write.h"
 #include "base/str.h"
 #include "k8s/certificate_signing_request.h"
+#include "k8s/cluster_trust_bundle.h"
 #include "k8s/config_map.h"
 #include "k8s/container.h"
 #include "k8s/endpoint_slice.h"
@@ -17,6 +18,7 @@
 #include "k8s/node.h"
 #include "k8s/persistent_volume.h"
 #include "k8s/pod.h"
+#include "k8s/pod_certificate_request.h"
 #include "k8s/pod_spec.h"
 #include "k8s/pod_status.h"
 #include "k8s/reference.h"
@@ -39,6 +41,13 @@ JSON_TYPE(k8s_certificate_signing_request_spec, K8S_CERTIFICATE_SIGNING_REQUEST_
 JSON_TYPE(k8s_certificate_signing_request_condition, K8S_CERTIFICATE_SIGNING_REQUEST_CONDITION_FIELDS);
 JSON_TYPE(k8s_certificate_signing_request_status, K8S_CERTIFICATE_SIGNING_REQUEST_STATUS_FIELDS);
 JSON_TYPE(k8s_certificate_signing_request, K8S_CERTIFICATE_SIGNING_REQUEST_FIELDS);
+
+JSON_TYPE(k8s_cluster_trust_bundle_spec, K8S_CLUSTER_TRUST_BUNDLE_SPEC_FIELDS);
+JSON_TYPE(k8s_cluster_trust_bundle, K8S_CLUSTER_TRUST_BUNDLE_FIELDS);
+
+JSON_TYPE(k8s_pod_certificate_request_spec, K8S_POD_CERTIFICATE_REQUEST_SPEC_FIELDS);
+JSON_TYPE(k8s_pod_certificate_request_status, K8S_POD_CERTIFICATE_REQUEST_STATUS_FIELDS);
+JSON_TYPE(k8s_pod_certificate_request, K8S_POD_CERTIFICATE_REQUEST_FIELDS);
 
 JSON_TYPE(k8s_config_map, K8S_CONFIG_MAP_FIELDS);
 
@@ -331,6 +340,10 @@ const struct k8s_kind k8s_kinds[K8S_KIND_NR] = {
                                   &k8s_resource_claim_object_type },
     [K8S_KIND_CERTIFICATE_SIGNING_REQUEST] = { CERTIFICATES, "CertificateSigningRequest", "certificatesigningrequests",
                                                false, &k8s_certificate_signing_request_type },
+    [K8S_KIND_CLUSTER_TRUST_BUNDLE] = { CERTIFICATES, "ClusterTrustBundle", "clustertrustbundles", false,
+                                        &k8s_cluster_trust_bundle_type },
+    [K8S_KIND_POD_CERTIFICATE_REQUEST] = { CERTIFICATES, "PodCertificateRequest", "podcertificaterequests", true,
+                                           &k8s_pod_certificate_request_type },
     [K8S_KIND_TOKEN_REQUEST] = { "authentication.k8s.io/v1", "TokenRequest", NULL, true, &k8s_token_request_type },
     [K8S_KIND_TOKEN_REVIEW] = { "authentication.k8s.io/v1", "TokenReview", "tokenreviews", false,
                                 &k8s_token_review_type },

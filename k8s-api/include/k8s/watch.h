@@ -34,6 +34,7 @@ typedef void (*k8s_watch_trouble_fn)(struct k8s_watch *w, enum k8s_outcome outco
 /* Borrowed during k8s_watch_start(). */
 struct k8s_watch_opts {
     enum k8s_kind_id kind;
+    const char *api_version; /* A static string, or NULL for the version in the table of kinds. */
     /* NULL: the kind's. Else a table with only some of its fields, so that 100,000 pods fit into memory. It must have
      * "metadata" with "name", "namespace" and "resourceVersion". */
     const struct json_type *type;

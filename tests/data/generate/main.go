@@ -22,6 +22,7 @@ import (
 	authorization "k8s.io/api/authorization/v1"
 	batch "k8s.io/api/batch/v1"
 	certificates "k8s.io/api/certificates/v1"
+	certificatesbeta "k8s.io/api/certificates/v1beta1"
 	coordination "k8s.io/api/coordination/v1"
 	core "k8s.io/api/core/v1"
 	node "k8s.io/api/node/v1"
@@ -60,6 +61,10 @@ var kinds = []struct {
 	{"daemon_set", "apps/v1", "DaemonSet", &apps.DaemonSet{}},
 	{"job", "batch/v1", "Job", &batch.Job{}},
 	{"cron_job", "batch/v1", "CronJob", &batch.CronJob{}},
+	{"cluster_trust_bundle", "certificates.k8s.io/v1", "ClusterTrustBundle", &certificates.ClusterTrustBundle{}},
+	// The beta version has the fields of all versions.
+	{"pod_certificate_request", "certificates.k8s.io/v1beta1", "PodCertificateRequest",
+		&certificatesbeta.PodCertificateRequest{}},
 }
 
 // filler gives values that differ from one another.

@@ -28,6 +28,8 @@ static const struct {
     { "objects/csi_driver.json", K8S_KIND_CSI_DRIVER },
     { "objects/csi_node.json", K8S_KIND_CSI_NODE },
     { "objects/certificate_signing_request.json", K8S_KIND_CERTIFICATE_SIGNING_REQUEST },
+    { "objects/cluster_trust_bundle.json", K8S_KIND_CLUSTER_TRUST_BUNDLE },
+    { "objects/pod_certificate_request.json", K8S_KIND_POD_CERTIFICATE_REQUEST },
     { "objects/token_request.json", K8S_KIND_TOKEN_REQUEST },
     { "objects/token_review.json", K8S_KIND_TOKEN_REVIEW },
     { "objects/subject_access_review.json", K8S_KIND_SUBJECT_ACCESS_REVIEW },
