@@ -19,6 +19,8 @@
 #include "base/str.h"
 #include "base/transient.h"
 #include "daemon_private.h"
+#include "k8s/identity_file.h"
+#include "pki/rotation.h"
 
 static const char mod[] = "agent";
 
@@ -167,19 +169,38 @@ static int no_bootstrap(const struct config *c, struct err *err)
     return 0;
 }
 
+static char *client_certificate_path(const struct config *c)
+{
+    AUTO(free) char *dir = config_cert_dir(c);
+
+    return xasprintf("%s/kubelet-client-current.pem", dir);
+}
+
+/* An embedded certificate that has expired is no identity, unless rotation has stored a successor at path. */
+static bool daemon_has_identity(const struct daemon *d, const char *path)
+{
+    const int64_t now_s = clock_wall_ns() / NS_PER_S;
+    AUTO(k8s_access_free) struct k8s_access *access = NULL;
+
+    if (!pki_is_bootstrapped(d->config->kubeconfig, d->facts.name) ||
+        k8s_kubeconfig_load(d->config->kubeconfig, NULL, &access, NULL) < 0)
+        return false;
+    AUTO(free) char *expired = k8s_access_expired(access, now_s);
+    return !expired || (d->config->rotate_certificates &&
+                        pki_check_stored_identity(NULL, path, d->facts.name, now_s) == PKI_STORED_ISSUED);
+}
+
 int daemon_bootstrap(struct daemon *d, struct err *err)
 {
     const struct config *c = d->config;
-    AUTO(free) char *dir = config_cert_dir(c);
-    AUTO(free) char *path = xasprintf("%s/kubelet-client-current.pem", dir), *records = host_records_dir(c);
+    AUTO(free) char *path = client_certificate_path(c), *records = host_records_dir(c);
     AUTO(free) char *range = daemon_range_path(d);
     struct k8s_access *access = NULL;
 
     pki_store_mend(path);
     if (pki_store_check(path, err) < 0)
         return err->code;
-    if (str_empty(c->bootstrap_kubeconfig) || str_empty(c->kubeconfig) ||
-        pki_is_bootstrapped(c->kubeconfig, d->facts.name))
+    if (str_empty(c->bootstrap_kubeconfig) || str_empty(c->kubeconfig) || daemon_has_identity(d, path))
         return 0;
     if (k8s_kubeconfig_load(c->bootstrap_kubeconfig, NULL, &access, err) < 0)
         return no_bootstrap(c, err);
@@ -189,11 +210,48 @@ int daemon_bootstrap(struct daemon *d, struct err *err)
     return pki_bootstrap(access, c->kubeconfig, path, d->facts.name, err);
 }
 
-/* The client checks its files itself before each request. */
+void daemon_choose_identity(struct daemon *d, struct k8s_access *access)
+{
+    struct trust *t = &d->trust;
+    struct err err = ERR_INIT;
+
+    t->identity_path = xstrdup(k8s_access_identity_file(access));
+    if (t->identity_path || !d->config->rotate_certificates)
+        return;
+    if (k8s_access_has_plugin(access)) {
+        log_warn(mod, "rotateCertificates has no effect, because an exec plugin supplies the credentials",
+                 "kubeconfig=" LOG_Q, LOG_QUOTE(d->config->kubeconfig));
+        return;
+    }
+    t->identity_path = client_certificate_path(d->config);
+    AUTO(certificate_done) struct certificate configured = { 0 };
+    const bool has_certificate = k8s_access_get_certificate(access, &configured, NULL) == 0;
+    const enum pki_stored_identity stored = pki_check_stored_identity(
+        has_certificate ? &configured : NULL, t->identity_path, d->facts.name, clock_wall_ns() / NS_PER_S);
+
+    if (stored == PKI_STORED_ISSUED) {
+        if (k8s_access_use_identity_file(access, t->identity_path, &err) < 0)
+            log_warn(mod, "the rotated client certificate cannot be used", "error=" LOG_Q, LOG_QUOTE(err.msg));
+        return;
+    }
+    t->renew_identity_at_once = k8s_access_embeds_certificate(access);
+    t->identity_is_copy = stored != PKI_STORED_NONE;
+    if (stored == PKI_STORED_STALE && pki_copy_identity(&configured, t->identity_path, &err) < 0)
+        log_warn(mod, "the kubeconfig's client certificate cannot be stored", "error=" LOG_Q, LOG_QUOTE(err.msg));
+}
+
+/* The kubeconfig's credentials stay in use until the cluster has issued a certificate. From then on the client checks
+ * the file before each request. */
 static void on_client_certificate(void *user, const struct certificate *c)
 {
-    (void)user;
+    struct daemon *d = user;
+    struct err err = ERR_INIT;
+
     (void)c;
+    if (d->trust.identity_is_copy && !pki_has_renewed(d->trust.client))
+        return;
+    if (k8s_client_use_identity_file(d->client, d->trust.identity_path, &err) < 0)
+        log_warn(mod, "the rotated client certificate cannot be used", "error=" LOG_Q, LOG_QUOTE(err.msg));
 }
 
 static void on_serving_certificate(void *user, const struct certificate *c)
@@ -216,6 +274,7 @@ static struct pki *renew(struct daemon *d, enum pki_use use, const char *path,
         .client = d->client,
         .subject = { .use = use, .node_name = d->facts.name, .addresses = (const char *const *)d->facts.ips },
         .path = path,
+        .renew_at_once = use == PKI_CLIENT && d->trust.renew_identity_at_once,
         .usable = usable,
         .user = d });
 }
@@ -276,9 +335,6 @@ void daemon_renew_certificates(struct daemon *d)
     loop_timer_start(&t->check, FIRST_CHECK_MS);
     if (d->config->rotate_certificates && t->identity_path)
         t->client = renew(d, PKI_CLIENT, t->identity_path, on_client_certificate);
-    else if (d->config->rotate_certificates && t->fixed_identity)
-        log_warn(mod, "the client certificate is not renewed: the kubeconfig names no file with both it and its key",
-                 "path=" LOG_Q, LOG_QUOTE(d->config->kubeconfig));
     if (d->config->server_tls_bootstrap && d->config->enable_server)
         renew_serving(d);
 }

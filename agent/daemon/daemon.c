@@ -214,8 +214,7 @@ static int open_cluster(struct daemon *d, struct err *err)
         return err_set(err, -EINVAL, "--kubeconfig: expected a file (without a cluster: oarsman play)");
     if (daemon_bootstrap(d, err) < 0 || k8s_kubeconfig_load(d->config->kubeconfig, NULL, &access, err) < 0)
         return err->code;
-    d->trust.identity_path = xstrdup(k8s_access_identity_file(access));
-    d->trust.fixed_identity = !d->trust.identity_path && k8s_access_has_certificate(access);
+    daemon_choose_identity(d, access);
     d->client = k8s_client_new(d->loop, access, &opts);
     d->events = events_new(&(struct events_opts){ .client = d->client, .component = "kubelet", .host = d->facts.name });
     d->cluster = cluster_api_new(d->client, d->events, on_status_reported, d);

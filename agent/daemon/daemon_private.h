@@ -36,8 +36,9 @@ struct trust {
     struct file_stamp cert_seen, key_seen;
     char *client_ca; /* NULL: clients cannot authenticate by certificate */
     struct file_stamp client_ca_seen;
-    bool fixed_identity;          /* the kubeconfig has a certificate that is not in such a file */
-    char *identity_path;          /* of the kubeconfig's certificate and key; NULL: they are not in one file */
+    char *identity_path;          /* the file with the client certificate and its key; NULL: there is none */
+    bool identity_is_copy;        /* At the start, that file got a copy of the kubeconfig's certificate. */
+    bool renew_identity_at_once;  /* The kubeconfig embeds the certificate that is in use. */
     struct pki *client, *serving; /* NULL: not renewed here */
     bool issued;                  /* the server uses a certificate that the cluster has signed */
     int64_t issued_until_s;       /* how long that is valid */
@@ -114,6 +115,8 @@ void daemon_terminate(struct daemon *d);
 int daemon_read_certificates(struct daemon *d, struct err *err);
 /* An identity for --kubeconfig, if it has none and --bootstrap-kubeconfig is given. */
 int daemon_bootstrap(struct daemon *d, struct err *err);
+/* Sets trust.identity_path. With rotateCertificates, a certificate that the cluster has issued replaces that of access. */
+void daemon_choose_identity(struct daemon *d, struct k8s_access *access);
 /* Of the file with the last spec.podCIDR. Caller owns. */
 char *daemon_range_path(const struct daemon *d);
 /* Starts to renew the certificates that the cluster signs. */

@@ -159,6 +159,7 @@ static int start_health(struct daemon *d, struct err *err)
         .user = d,
         .plain_listener_fd = server_listener_fd(d->server, SERVER_PLAIN),
         .kubeconfig = d->config->kubeconfig,
+        .identity_file = d->trust.identity_path,
         .node_name = d->facts.name,
     };
 

@@ -29,6 +29,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "k8s/identity_file.h"
 #include "k8s/kubeconfig.h"
 #include "k8s/rest.h"
 #include "k8s/time.h"
@@ -38,7 +39,8 @@ enum { REPORT_INTERVAL_MS = 15 * 1000, REPORT_DEADLINE_MS = 10 * 1000, REQUEST_W
 
 struct loop_monitor {
     struct health_opts opts;
-    char *kubeconfig; /* is absolute, because the reporting child leaves our working directory */
+    char *kubeconfig;    /* is absolute, because the reporting child leaves our working directory */
+    char *identity_file; /* is absolute too */
     pid_t watched_thread;
     atomic_uint_fast64_t beats;
     int stop_fd;
@@ -153,6 +155,8 @@ static int reporter_run(struct isolated *job, struct err *err)
     if (isolated_enter(m->kubeconfig, err) < 0 || k8s_kubeconfig_load(m->kubeconfig, NULL, &access, err) < 0 ||
         loop_new(&c.loop, err) < 0)
         return err->code;
+    if (m->identity_file)
+        (void)k8s_access_use_identity_file(access, m->identity_file, &(struct err)ERR_INIT);
     write_not_ready_patch(m, &patch);
     const struct k8s_request request = { .verb = K8S_PATCH,
                                          .purpose = K8S_FOR_HEARTBEAT,
@@ -281,6 +285,7 @@ int loop_monitor_new(const struct health_opts *opts, struct loop_monitor **ret, 
     struct loop_monitor *m = NEW(struct loop_monitor);
     *m = (struct loop_monitor){ .opts = *opts, .watched_thread = gettid(), .loop = loop };
     m->kubeconfig = absolute_path_of(opts->kubeconfig);
+    m->identity_file = absolute_path_of(opts->identity_file);
     loop_timer_init(&m->sample, loop, "monitor", monitor_on_sample);
     loop_timer_init(&m->report, loop, "monitor report", monitor_on_report);
     loop_fd_init(&m->stop, loop, "monitor stop", monitor_on_stop);
@@ -306,6 +311,7 @@ struct loop_monitor *loop_monitor_free(struct loop_monitor *m)
     loop_free(m->loop);
     cleanup_close(&m->stop_fd);
     free(m->kubeconfig);
+    free(m->identity_file);
     free(m);
     return NULL;
 }

@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -41,8 +42,10 @@ struct pki {
     char *path, *next_path;
     void (*usable)(void *user, const struct certificate *c);
     void *user;
-    bool reported;  /* usable() was called for what is in the file */
-    int64_t came_s; /* when it was received; 0: before this start */
+    bool reported;              /* usable() was called for what is in the file */
+    int64_t came_s;             /* when it was received; 0: before this start */
+    bool renew_at_once;         /* It is cleared when a certificate is received. */
+    int64_t not_before_boot_ms; /* No request is sent before this time. */
     struct loop_timer timer;
     struct backoff backoff;
     char *key, *request, *name; /* PEM and name of the pending request; NULL: there is none */
@@ -97,7 +100,11 @@ static struct certificate_plan pki_plan(const struct pki *p, struct certificate 
                  certificate_facts(ret, &p->subject, &facts, NULL) == 0;
 
     facts.came_s = p->came_s;
-    return certificate_plan(there ? &facts : NULL, pki_now_s(p));
+    const int64_t now_s = pki_now_s(p);
+    struct certificate_plan plan = certificate_plan(there ? &facts : NULL, now_s);
+    if (p->renew_at_once)
+        plan.renew_s = now_s;
+    return plan;
 }
 
 static void pki_accept(struct pki *p, const struct json_bytes *signed_pem)
@@ -121,9 +128,12 @@ static void pki_accept(struct pki *p, const struct json_bytes *signed_pem)
     log_info(mod, "there is a new certificate", "use=%s request=%s path=" LOG_Q, uses[p->subject.use].word, p->name,
              LOG_QUOTE(p->path));
     pki_forget_request(p);
-    backoff_reset(&p->backoff);
-    p->reported = false;
+    p->reported = p->renew_at_once = false;
     p->came_s = pki_now_s(p);
+    AUTO(certificate_done) struct certificate stored = { 0 };
+    const struct certificate_plan plan = pki_plan(p, &stored);
+    p->not_before_boot_ms =
+        clock_boot_ms() + certificate_pause_ms(&plan, p->came_s, &p->backoff, backoff_chance(p->path));
     loop_timer_start(&p->timer, 0);
 }
 
@@ -185,8 +195,8 @@ static void pki_on_request(struct k8s_watch *w, struct k8s_object *before, struc
 
     (void)before;
     (void)last;
-    if (!r) { /* it was pending for a day, and the cluster has removed it */
-        pki_create(p);
+    if (!r) { /* The cluster removes a request after a day, but another controller may remove each one at once. */
+        pki_try_later(p, false, "the request was deleted");
         return;
     }
     for (size_t i = 0; i < r->status.conditions.len; i++) {
@@ -234,7 +244,10 @@ static int pki_next_key(struct pki *p, const struct certificate *current, struct
     }
     if (certificate_key_new(&p->key, err) < 0)
         return err->code;
+    AUTO(free) char *dir = xstrdup(p->next_path);
     effect("key for a certificate");
+    if (path_mkdirs(dirname(dir), 0755, err) < 0)
+        return err->code;
     return file_write_atomic(AT_FDCWD, p->next_path, p->key, strlen(p->key), 0600, FILE_SYNC, err);
 }
 
@@ -257,13 +270,14 @@ static void pki_on_check(struct loop_timer *t)
     struct pki *p = container_of(t, struct pki, timer);
     AUTO(certificate_done) struct certificate c = { 0 };
     struct certificate_plan plan = pki_plan(p, &c);
-    int64_t left_s = plan.renew_s - pki_now_s(p);
+    const int64_t renew_ms = (plan.renew_s - pki_now_s(p)) * 1000, pause_ms = p->not_before_boot_ms - clock_boot_ms();
+    const int64_t left_ms = renew_ms > pause_ms ? renew_ms : pause_ms;
     bool fresh = plan.usable && !p->reported;
 
     p->reported |= fresh;
-    if (left_s > 0) {
+    if (left_ms > 0) {
         pki_forget_request(p);
-        loop_timer_start(t, (left_s < CHECK_S ? left_s : CHECK_S) * 1000);
+        loop_timer_start(t, left_ms < CHECK_S * 1000 ? left_ms : CHECK_S * 1000);
     } else {
         loop_timer_start(t, PENDING_S * 1000);
         if (!p->name)
@@ -281,6 +295,7 @@ struct pki *pki_new(const struct pki_opts *opts)
     p->subject = opts->subject;
     p->path = xstrdup(opts->path);
     p->next_path = xasprintf("%s.next", opts->path);
+    p->renew_at_once = opts->renew_at_once;
     p->usable = opts->usable;
     p->user = opts->user;
     p->backoff = (struct backoff){ .first_ms = 1000, .max_ms = 300000, .jitter_percent = 20 };
@@ -289,6 +304,11 @@ struct pki *pki_new(const struct pki_opts *opts)
     loop_timer_init(&p->timer, k8s_client_loop(p->client), "pki", pki_on_check);
     loop_timer_start(&p->timer, 0);
     return p;
+}
+
+bool pki_has_renewed(const struct pki *p)
+{
+    return p->came_s != 0;
 }
 
 struct pki *pki_free(struct pki *p)

@@ -30,6 +30,17 @@ struct certificate_plan certificate_plan(const struct certificate_facts *f, int6
     return (struct certificate_plan){ .usable = now_s >= f->from_s, .renew_s = since_s + after_ms / 1000 };
 }
 
+int64_t certificate_pause_ms(const struct certificate_plan *plan, int64_t now_s, struct backoff *backoff,
+                             uint64_t chance)
+{
+    if (plan->usable && (plan->renew_s - now_s) * 1000 > CERTIFICATE_PAUSE_MS) {
+        backoff_reset(backoff);
+        return CERTIFICATE_PAUSE_MS;
+    }
+    const int64_t delay_ms = backoff_next_ms(backoff, chance);
+    return delay_ms > CERTIFICATE_PAUSE_MS ? delay_ms : CERTIFICATE_PAUSE_MS;
+}
+
 /* ---- requests ---- */
 
 static int put_subject(gnutls_x509_crq_t crq, const struct pki_subject *s)

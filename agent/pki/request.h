@@ -8,6 +8,7 @@
 #include "base/certificate.h"
 #include "pki/pki.h"
 
+struct backoff;
 struct err;
 
 /* PKCS #10 as PEM, and the name of the request, "node-csr-…", which follows from the key. Caller owns both. */
@@ -33,3 +34,7 @@ struct certificate_plan {
 };
 /* facts NULL: there is none. Pure. */
 struct certificate_plan certificate_plan(const struct certificate_facts *facts, int64_t now_s);
+/* Returns the minimum delay of the next request, given the plan for a certificate that has just been stored. The delay
+ * grows for as long as each new certificate is unusable or due at once. Pure. */
+int64_t certificate_pause_ms(const struct certificate_plan *plan, int64_t now_s, struct backoff *backoff,
+                             uint64_t chance);

@@ -19,8 +19,9 @@ struct health_opts {                                /* The strings are borrowed 
     int64_t stall_timeout_ms;                       /* for a worker pool. The loop gets half of it. */
     void (*changed)(void *user, const char *stall); /* on the loop; stall is as health_stall() returns it */
     void *user;
-    int plain_listener_fd;  /* of the plain health port, borrowed; -1: there is none */
-    const char *kubeconfig; /* NULL: a blocked loop is not reported to the cluster */
+    int plain_listener_fd;     /* of the plain health port, borrowed; -1: there is none */
+    const char *kubeconfig;    /* NULL: a blocked loop is not reported to the cluster */
+    const char *identity_file; /* If it can be loaded, it replaces the kubeconfig's certificate. It can be NULL. */
     const char *node_name;
 };
 

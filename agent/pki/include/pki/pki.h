@@ -32,6 +32,7 @@ struct pki_opts {
     struct k8s_client *client;
     struct pki_subject subject; /* its pointers are borrowed until pki_free() */
     const char *path;           /* copied */
+    bool renew_at_once;         /* The certificate that is in the file now is replaced without delay. */
     /* On the loop: the file holds a usable certificate, the first or a new one. May call pki_free(). */
     void (*usable)(void *user, const struct certificate *c);
     void *user;
@@ -40,7 +41,8 @@ struct pki_opts {
 struct pki;
 extern struct metric pki_failures[]; /* by enum pki_use: requests that brought no certificate */
 struct pki *pki_new(const struct pki_opts *opts);
-struct pki *pki_free(struct pki *p); /* NULL */
+bool pki_has_renewed(const struct pki *p); /* It has received a certificate since pki_new(). */
+struct pki *pki_free(struct pki *p);       /* NULL */
 DEFINE_CLEANUP(struct pki *, pki_free)
 
 /* ---- bootstrap.c: the first identity of a node ---- */
