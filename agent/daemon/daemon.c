@@ -62,6 +62,21 @@ static void on_refs_changed(void *user, const char *uid)
     pods_refs_changed(d->runner->pods, uid);
 }
 
+static void on_refs_warning(void *user, const struct k8s_pod *pod, const char *reason, const char *message)
+{
+    struct pod_cluster *cluster = cluster_api_port(((struct daemon *)user)->cluster);
+
+    cluster->ops->refused(cluster, pod, reason, message);
+}
+
+static const char *daemon_node_uid(void *user)
+{
+    const struct daemon *d = user;
+    const struct k8s_node *node = d->node ? node_object(d->node) : NULL;
+
+    return node ? node->metadata.uid : NULL;
+}
+
 /* A container may have ended: its log's followers have to check again. */
 static void on_status_reported(void *user, const struct k8s_pod *pod)
 {
@@ -208,7 +223,11 @@ static int open_cluster(struct daemon *d, struct err *err)
         .on_identity = on_identity,
         .user = d,
     };
-    const struct refs_events refs_events = { .changed = on_refs_changed, .user = d };
+    const struct refs_events refs_events = { .changed = on_refs_changed,
+                                             .warning = on_refs_warning,
+                                             .node_uid = daemon_node_uid,
+                                             .node_name = d->facts.name,
+                                             .user = d };
 
     if (str_empty(d->config->kubeconfig))
         return err_set(err, -EINVAL, "--kubeconfig: expected a file (without a cluster: oarsman play)");

@@ -115,7 +115,7 @@ void daemon_terminate(struct daemon *d);
 int daemon_read_certificates(struct daemon *d, struct err *err);
 /* An identity for --kubeconfig, if it has none and --bootstrap-kubeconfig is given. */
 int daemon_bootstrap(struct daemon *d, struct err *err);
-/* Sets trust.identity_path. With rotateCertificates, a certificate that the cluster has issued replaces that of access. */
+/* Sets trust.identity_path. With rotateCertificates, a certificate issued earlier replaces that of access. */
 void daemon_choose_identity(struct daemon *d, struct k8s_access *access);
 /* Of the file with the last spec.podCIDR. Caller owns. */
 char *daemon_range_path(const struct daemon *d);

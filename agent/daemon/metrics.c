@@ -237,6 +237,7 @@ void daemon_put_metrics(void *user, struct buf *out)
     put_running_containers(d, out);
     put_volume_counts(d, out);
     eviction_metrics(d->runner->eviction, out);
+    refs_api_write_metrics(d->refs, out);
     expect_rows();
     for (size_t i = 0; i < ARRAY_LEN(kept); i++)
         metric_write(kept[i].metric, kept[i].name, kept[i].help, out);

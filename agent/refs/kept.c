@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "base/json_write.h"
 #include "base/str.h"
+#include "environment/projected_pem.h"
 #include "k8s/config_map.h"
 #include "k8s/object.h"
 #include "k8s/persistent_volume.h"
@@ -21,6 +22,7 @@
     F(value, const char *, name, "name", 0)                 \
     F(value, const char *, audience, "audience", 0)         \
     F(value, int64_t, expiration_s, "expirationSeconds", 0) \
+    F(value, uint32_t, source_index, "sourceIndex", 0)      \
     F(value, struct json_raw, object, "object", 0)
 JSON_STRUCT(kept_object, KEPT_OBJECT_FIELDS);
 JSON_TYPE(kept_object, KEPT_OBJECT_FIELDS);
@@ -40,10 +42,14 @@ static const struct {
     [REFERENCE_RUNTIME_CLASS] = { "RuntimeClass", &k8s_runtime_class_type },
     [REFERENCE_CLAIM] = { "PersistentVolumeClaim", &k8s_persistent_volume_type },
     [REFERENCE_OWN_CLAIM] = { "EphemeralVolume", &k8s_persistent_volume_type },
+    [REFERENCE_TRUST_BUNDLE] = { "ClusterTrustBundle", &projected_pem_type },
+    /* The private key of a pod certificate is never written to disk, so that kind has no name here. */
 };
 
 static void write_one(struct json_writer *w, const struct fetched *f)
 {
+    if (!kept_kinds[f->kind].name)
+        return;
     json_write_object(w);
     json_write_key_string(w, "kind", kept_kinds[f->kind].name);
     if (f->name)
@@ -52,6 +58,8 @@ static void write_one(struct json_writer *w, const struct fetched *f)
         json_write_key_string(w, "audience", f->audience);
     if (f->expiration_s)
         json_write_key_int(w, "expirationSeconds", f->expiration_s);
+    if (f->source_index)
+        json_write_key_int(w, "sourceIndex", (int64_t)f->source_index);
     json_write_key(w, "object");
     json_encode_value(k8s_object_type(f->object), k8s_object_get(f->object), w);
     json_write_end(w);
@@ -93,12 +101,14 @@ int kept_read(const char *text, struct arena *arena, struct fetched_set *ret, st
         enum reference_kind kind = 0;
         while (kind < REFERENCE_KIND_NR && !str_eq(kept_kinds[kind].name, o->kind))
             kind++;
-        if (kind == REFERENCE_KIND_NR) /* of a newer version */
+        if (kind == REFERENCE_KIND_NR || !kept_kinds[kind].type) /* of a newer version */
             continue;
         r = k8s_decode(kept_kinds[kind].type, o->object.text, o->object.len, &object, err);
-        const struct reference ref = {
-            .kind = kind, .name = o->name, .audience = o->audience, .expiration_s = o->expiration_s
-        };
+        const struct reference ref = { .kind = kind,
+                                       .name = o->name,
+                                       .audience = o->audience,
+                                       .expiration_s = o->expiration_s,
+                                       .source_index = o->source_index };
         if (r == 0 && kind == REFERENCE_SERVICES)
             fetched_add_service(ret, object);
         else if (r == 0)

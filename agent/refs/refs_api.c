@@ -19,6 +19,7 @@
 #include "base/loop.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/metrics.h"
 #include "base/str.h"
 #include "credentials/credentials.h"
 #include "decide/containers.h"
@@ -27,8 +28,10 @@
 #include "k8s/interest.h"
 #include "k8s/token_request.h"
 #include "k8s/watch.h"
+#include "pod_certificates.h"
 #include "refs/refs.h"
 #include "refs_private.h"
+#include "trust_bundles.h"
 
 enum { ANSWER_TIMEOUT_MS = 10000, KEEP_DELAY_MS = 2000 };
 enum { REMEMBERED = 2 }; /* an answer, but the node's own */
@@ -45,6 +48,9 @@ struct refs_api {
     bool keep_secrets;
     bool silent;                 /* the server has not answered since the start */
     struct k8s_object *no_token; /* an empty one */
+    /* These two are created for the first pod that needs them. */
+    struct trust_bundles *bundles;
+    struct pod_certificates *certificates;
 };
 
 struct held_object {
@@ -58,7 +64,7 @@ struct held { /* for one pod */
     struct refs_api *refs;
     struct k8s_object *pod;
     struct references all; /* of pod, which they borrow from */
-    struct list objects, tokens, claims;
+    struct list objects, tokens, claims, bundles, certificates;
     struct loop_timer timeout; /* runs: answers are waited for */
     struct loop_timer keep;    /* runs: what the pod was given is to be written */
     uint64_t kept_hash;        /* of what was written last */
@@ -112,6 +118,8 @@ static void hold_object(struct held *h, enum k8s_kind_id kind, const struct refe
 
 static bool is_held(const struct held *h, const struct reference *ref)
 {
+    if (ref->projection)
+        return trust_bundle_user_find(&h->bundles, ref) || pod_certificate_find(&h->certificates, ref);
     return ref->kind == REFERENCE_SERVICES /* they are watched for all */ || held_find(h, ref) ||
            (ref->kind == REFERENCE_TOKEN && token_find(&h->tokens, ref)) || claim_find(&h->claims, ref);
 }
@@ -119,8 +127,19 @@ static bool is_held(const struct held *h, const struct reference *ref)
 static void hold(struct held *h, const struct reference *ref)
 {
     const struct k8s_pod *pod = K8S_OBJECT_AS(h->pod, k8s_pod);
+    struct refs_api *r = h->refs;
 
     switch (ref->kind) {
+    case REFERENCE_TRUST_BUNDLE:
+        if (!r->bundles)
+            r->bundles = trust_bundles_new(r->client);
+        trust_bundle_user_new(r->bundles, &h->bundles, ref, held_changed, h);
+        break;
+    case REFERENCE_POD_CERTIFICATE:
+        if (!r->certificates)
+            r->certificates = pod_certificates_new(r->client, &r->events);
+        pod_certificate_new(r->certificates, &h->certificates, h->pod, ref);
+        break;
     case REFERENCE_CONFIG_MAP:
         hold_object(h, K8S_KIND_CONFIG_MAP, ref);
         break;
@@ -139,6 +158,28 @@ static void hold(struct held *h, const struct reference *ref)
     }
 }
 
+/* A source that the API server has dropped would otherwise leave the pod without its files, and without a hint. */
+static void report_empty_projections(const struct refs_api *r, const struct k8s_pod *pod)
+{
+    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
+        const struct k8s_projected_volume_source *projected = pod->spec.volumes.items[i].projected;
+
+        for (size_t k = 0; projected && k < projected->sources.len; k++) {
+            const struct k8s_volume_projection *p = &projected->sources.items[k];
+
+            if (p->config_map || p->secret || p->downward_api || p->service_account_token || p->cluster_trust_bundle ||
+                p->pod_certificate)
+                continue;
+            AUTO(free)
+            char *message = xasprintf(
+                "spec.volumes[%zu].projected.sources[%zu] is empty or of an unknown type, and adds no files. An API "
+                "server removes podCertificate and clusterTrustBundle sources if it lacks those features.",
+                i, k);
+            r->events.warning(r->events.user, pod, "EmptyProjection", message);
+        }
+    }
+}
+
 static struct held *held_of(struct refs_api *r, struct k8s_object *pod)
 {
     const char *uid = k8s_object_metadata(pod)->uid;
@@ -150,6 +191,9 @@ static struct held *held_of(struct refs_api *r, struct k8s_object *pod)
         list_init(&h->objects);
         list_init(&h->tokens);
         list_init(&h->claims);
+        list_init(&h->bundles);
+        list_init(&h->certificates);
+        report_empty_projections(r, K8S_OBJECT_AS(pod, k8s_pod));
         loop_timer_init(&h->timeout, k8s_client_loop(r->client), "references", refs_on_timeout);
         loop_timer_start(&h->timeout, ANSWER_TIMEOUT_MS);
         loop_timer_init(&h->keep, k8s_client_loop(r->client), "kept references", on_keep);
@@ -181,6 +225,8 @@ static void held_free(struct held *h)
     }
     tokens_free(&h->tokens);
     claims_free(&h->claims);
+    trust_bundle_users_free(&h->bundles);
+    pod_certificate_list_free(&h->certificates);
     loop_timer_stop(&h->timeout);
     loop_timer_stop(&h->keep);
     fetched_done(&h->kept);
@@ -218,6 +264,13 @@ static int server_answer(const struct held *h, const struct reference *ref, stru
         c = claim_find(&h->claims, ref);
         *ret_object = c ? claim_volume(c) : NULL;
         why = c && !*ret_object ? claim_error(c) : NULL;
+    } else if (ref->kind == REFERENCE_TRUST_BUNDLE) {
+        const struct trust_bundle_user *user = trust_bundle_user_find(&h->bundles, ref);
+        *ret_object = user ? trust_bundle_content(user) : NULL;
+        why = user && !*ret_object ? trust_bundle_error(user) : NULL;
+    } else if (ref->kind == REFERENCE_POD_CERTIFICATE) {
+        const struct pod_certificate *certificate = pod_certificate_find(&h->certificates, ref);
+        *ret_object = certificate ? pod_certificate_content(certificate) : NULL;
     } else if (ref->kind == REFERENCE_SERVICES) { /* a static pod takes those that are known: it may be the server */
         return k8s_watch_listed(&h->refs->services) || pod_is_static(K8S_OBJECT_AS(h->pod, k8s_pod));
     } else {
@@ -259,7 +312,8 @@ static int kept_answer(const struct held *h, const struct reference *ref, struct
     for (size_t i = 0; i < h->kept.len && !*ret_object; i++) {
         const struct fetched *f = &h->kept.items[i];
         if (f->kind == ref->kind && (ref->kind == REFERENCE_TOKEN || str_eq(f->name, ref->name)) &&
-            str_eq(f->audience, ref->audience) && f->expiration_s == ref->expiration_s)
+            str_eq(f->audience, ref->audience) && f->expiration_s == ref->expiration_s &&
+            f->source_index == ref->source_index)
             *ret_object = f->object;
     }
     if (ref->kind == REFERENCE_TOKEN && !*ret_object)
@@ -299,18 +353,28 @@ out:
     return answer;
 }
 
+/* A pod certificate always has content, but until it is issued that content is an error. */
+static bool is_awaited(struct held *h, const struct reference *ref)
+{
+    struct k8s_object *object;
+
+    if (ref->kind == REFERENCE_POD_CERTIFICATE)
+        return pod_certificate_is_pending(pod_certificate_find(&h->certificates, ref)) &&
+               pod_mounts_volume(K8S_OBJECT_AS(h->pod, k8s_pod), ref->name);
+    return held_answer(h, ref, &object, NULL) == 0;
+}
+
 static enum refs_known refs_api_known(struct pod_refs *port, struct k8s_object *pod)
 {
     struct held *h = held_of(container_of(port, struct refs_api, port), pod);
     enum refs_known known = REFS_ALL;
-    struct k8s_object *object;
 
     for (size_t i = 0; i < h->all.len && loop_timer_running(&h->timeout); i++) {
         enum reference_kind kind = h->all.items[i].kind;
         enum refs_known without = kind == REFERENCE_TOKEN           ? REFS_OBJECTS
                                   : kind == REFERENCE_RUNTIME_CLASS ? REFS_NONE
                                                                     : REFS_CLASS;
-        if (without < known && held_answer(h, &h->all.items[i], &object, NULL) == 0)
+        if (without < known && is_awaited(h, &h->all.items[i]))
             known = without;
     }
     if (known == REFS_ALL)
@@ -453,6 +517,8 @@ struct refs_api *refs_api_free(struct refs_api *r)
     for (size_t i = 0; map_next(&r->held, &i, NULL, &held);)
         held_free(held);
     map_done(&r->held);
+    trust_bundles_free(r->bundles);
+    pod_certificates_free(r->certificates);
     k8s_watch_stop(&r->services);
     k8s_object_unref(r->no_token);
     k8s_interests_free(r->interests);
@@ -463,4 +529,13 @@ struct refs_api *refs_api_free(struct refs_api *r)
 struct pod_refs *refs_api_port(struct refs_api *r)
 {
     return &r->port;
+}
+
+void refs_api_write_metrics(const struct refs_api *r, struct buf *out)
+{
+    static const char name[] = "kubelet_podcertificate_states";
+
+    metric_head(out, name, "gauge", "The podCertificate sources of projected volumes, by signer and state.");
+    if (r->certificates)
+        pod_certificates_write_states(r->certificates, name, out);
 }

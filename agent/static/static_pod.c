@@ -38,6 +38,8 @@ static const char *static_pod_refers_to(const struct k8s_pod *pod)
 {
     static const char *const words[REFERENCE_KIND_NR] = { [REFERENCE_SECRET] = "secrets",
                                                           [REFERENCE_CONFIG_MAP] = "configmaps",
+                                                          [REFERENCE_TRUST_BUNDLE] = "clustertrustbundles",
+                                                          [REFERENCE_POD_CERTIFICATE] = "podcertificates",
                                                           [REFERENCE_TOKEN] =
                                                               "serviceaccounts (via projected volumes)" };
     AUTO(references_done) struct references r = { .len = 0 };

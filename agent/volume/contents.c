@@ -138,26 +138,32 @@ static bool common_user(const struct k8s_pod *pod, int64_t *ret_uid)
     return found;
 }
 
+int payload_add_credential(const struct payload_args *a, const char *path, const char *text, struct opt_i64 user,
+                           struct err *err)
+{
+    struct opt_i32 mode = no_mode;
+    gid_t gid;
+
+    if (!user.has && !a->user.has)
+        user.has = common_user(a->req->pod, &user.value);
+    if (user.has || a->user.has || volume_group_of(a->req->pod, &gid)) /* which adds its own bits */
+        mode = (struct opt_i32){ .has = true, .value = 0600 };
+    return contents_add(a, path, text, strlen(text), mode, user, err);
+}
+
 static int payload_add_token(const struct payload_args *a, const struct k8s_service_account_token_projection *t,
                              struct err *err)
 {
     const struct k8s_token_request *token = K8S_OBJECT_AS(
         fetched_token(a->req->fetched, t->audience, t->expiration_seconds.has ? t->expiration_seconds.value : 0),
         k8s_token_request);
-    struct opt_i64 user = t->user;
-    struct opt_i32 mode = no_mode;
-    gid_t gid;
 
     if (!token && a->req->tokens_follow)
         return 0;
     if (!token)
         return err_set(err, -ENOENT, "failed to fetch token: there is no API server to ask");
-    if (!user.has)
-        user.has = common_user(a->req->pod, &user.value);
-    if (user.has || a->user.has || volume_group_of(a->req->pod, &gid)) /* which adds its own bits */
-        mode = (struct opt_i32){ .has = true, .value = 0600 };
     const char *text = str_or(token->status.token, ""); /* empty: it follows when the API server answers */
-    return contents_add(a, t->path, text, strlen(text), mode, user, err);
+    return payload_add_credential(a, t->path, text, t->user, err);
 }
 
 /* ---- the kinds: configMap, secret, downwardAPI, projected ---- */
@@ -180,7 +186,7 @@ static mode_t memory_mode(const struct k8s_volume *v)
     return 01777;
 }
 
-static int sources_add_projection(const struct payload_args *args, const struct k8s_volume_projection *p,
+static int sources_add_projection(const struct payload_args *args, const struct k8s_volume_projection *p, size_t index,
                                   struct err *err)
 {
     if (p->config_map)
@@ -193,22 +199,11 @@ static int sources_add_projection(const struct payload_args *args, const struct 
         return payload_add_downward_api(args, p->downward_api->items.items, p->downward_api->items.len, err);
     if (p->service_account_token)
         return payload_add_token(args, p->service_account_token, err);
-    return err_set(err, -ENOTSUP, "a projected source of this kind is not supported by this node");
-}
-
-static const char *projected_lacks(const struct k8s_volume *v, struct buf *buf)
-{
-    for (size_t i = 0; i < v->projected->sources.len; i++) {
-        const struct k8s_volume_projection *p = &v->projected->sources.items[i];
-        const char *field = p->cluster_trust_bundle ? "clusterTrustBundle"
-                            : p->pod_certificate    ? "podCertificate"
-                                                    : NULL;
-        if (field) {
-            buf_printf(buf, "projected.sources[%zu].%s", i, field);
-            return buf_str(buf);
-        }
-    }
-    return NULL;
+    if (p->cluster_trust_bundle)
+        return payload_add_trust_bundle(args, p->cluster_trust_bundle, index, err);
+    if (p->pod_certificate)
+        return payload_add_pod_certificate(args, p->pod_certificate, index, err);
+    return 0; /* The kubelet skips an empty source too. agent/refs reports it in an event. */
 }
 
 int payload_add_projected(const struct payload_args *args, const struct k8s_projected_volume_source *s, struct err *err)
@@ -217,7 +212,7 @@ int payload_add_projected(const struct payload_args *args, const struct k8s_proj
     size_t failed = 0;
 
     for (size_t i = 0; i < s->sources.len; i++)
-        if (sources_add_projection(args, &s->sources.items[i], err) < 0)
+        if (sources_add_projection(args, &s->sources.items[i], i, err) < 0)
             buf_printf(&missing, "%s%s", failed++ ? ", " : "", err->msg);
     if (failed > 1) /* all at once, as the kubelet lists them */
         return err_set(err, err->code, "[%s]", buf_str(&missing));
@@ -239,9 +234,12 @@ static int contents_fill(const struct volume_request *req, const struct k8s_volu
                                 : fields ? fields->default_user
                                          : projected->default_user;
     AUTO(payload_done) struct payload payload = { 0 };
-    const struct payload_args args = {
-        .req = req, .payload = &payload, .mode = mode.has ? (mode_t)mode.value : 0644, .user = user
-    };
+    const struct payload_args args = { .req = req,
+                                       .volume = v->name,
+                                       .dir = dir,
+                                       .payload = &payload,
+                                       .mode = mode.has ? (mode_t)mode.value : 0644,
+                                       .user = user };
     int r;
 
     /* An earlier write is better than remembered objects, and than a payload without its tokens. */
@@ -287,7 +285,6 @@ const struct volume_kind volume_projected = {
     .folder = "kubernetes.io~projected",
     .mode = memory_mode,
     .fill = contents_fill,
-    .lacks = projected_lacks,
     .in_memory = true,
     .readonly = true,
 };

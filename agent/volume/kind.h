@@ -61,8 +61,6 @@ struct volume_kind {
     bool in_memory;                             /* a tmpfs of its own */
     bool readonly;                              /* containers cannot write there: nor can the pod's group */
     mode_t (*mode)(const struct k8s_volume *v); /* of the folder when it is made; NULL: 0755 */
-    /* NULL, or what of the volume this node cannot give, as a path below it; in buf if it has to be put together. */
-    const char *(*lacks)(const struct k8s_volume *v, struct buf *buf);
     /* dir exists (and is a tmpfs when in_memory); NULL when folder is. fill NULL: the folder is all there is. */
     int (*fill)(const struct volume_request *req, const struct k8s_volume *v, const char *dir, struct err *err);
     /* Whether programs mount the volume; NULL: they never do. It may access the volume's source. */
@@ -134,8 +132,18 @@ bool unmount_content_volumes(const char *pods_dir, const char *uid);
 /* Contents, as data. Pure. mode: of files without a mode of their own. */
 struct payload_args {
     const struct volume_request *req;
+    const char *volume; /* its name */
+    const char *dir;    /* The volume is here. If it is NULL, no file is read. */
     struct payload *payload;
     mode_t mode;
     struct opt_i64 user;
 };
 int payload_add_projected(const struct payload_args *a, const struct k8s_projected_volume_source *s, struct err *err);
+/* Adds a token, key or certificate. If a user or an fsGroup applies to it, nobody else can read it. */
+int payload_add_credential(const struct payload_args *a, const char *path, const char *text, struct opt_i64 user,
+                           struct err *err);
+/* projected_pem.c. index is the position of the source in its volume. */
+int payload_add_trust_bundle(const struct payload_args *a, const struct k8s_cluster_trust_bundle_projection *source,
+                             size_t index, struct err *err);
+int payload_add_pod_certificate(const struct payload_args *a, const struct k8s_pod_certificate_projection *source,
+                                size_t index, struct err *err);

@@ -351,15 +351,20 @@ int volumes_prepare(const struct volume_request *req, struct err *err)
     effect("make pod folder");
     if (path_mkdirs(dir, 0750, err) < 0) /* other users of the node must not look into the volumes of pods */
         return err_reason_default(err, "FailedMount");
+    /* A volume that fails must not keep the tokens and certificates in later volumes from being refreshed. */
+    int first = 0;
     for (size_t i = 0; i < req->pod->spec.volumes.len; i++) {
         const struct k8s_volume *v = &req->pod->spec.volumes.items[i];
+        struct err later = ERR_INIT;
+        if (first < 0 && !volume_has_content(v))
+            continue;
         const int64_t began_ns = clock_boot_ns();
-        const int r = volume_set_up(req, v, err);
+        const int r = volume_set_up(req, v, first < 0 ? &later : err);
         volume_set_up_observe(v, clock_boot_ns() - began_ns, r < 0);
-        if (r < 0)
-            return r;
+        if (r < 0 && first == 0)
+            first = r;
     }
-    return 0;
+    return first;
 }
 
 #define OF_DRIVERS "/kubernetes.io~csi"
@@ -419,9 +424,7 @@ const char *volumes_unsupported(const struct k8s_pod *pod)
 
     for (size_t i = 0; i < pod->spec.volumes.len; i++) {
         const struct k8s_volume *v = &pod->spec.volumes.items[i];
-        const struct volume_kind *kind = volume_kind_of(v);
-        AUTO(buf_done) struct buf buf = BUF_TEXT;
-        const char *lacking = !kind ? source_name(v) : kind->lacks ? kind->lacks(v, &buf) : NULL;
+        const char *lacking = volume_kind_of(v) ? NULL : source_name(v);
         if (lacking) {
             (void)snprintf(path, sizeof(path), "spec.volumes[%zu]%s%s", i, *lacking ? "." : "", lacking);
             return path;

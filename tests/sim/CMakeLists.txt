@@ -30,6 +30,10 @@ target_sources(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/refs/token.c ${PROJ
   ${PROJECT_SOURCE_DIR}/k8s-api/client/backoff.c)
 target_include_directories(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/refs
   $<TARGET_PROPERTY:k8s_client,INTERFACE_INCLUDE_DIRECTORIES>)
+# certificates_server.c stands in for the client of the API server. base_sim precedes base_io, which supplies only files.
+oarsman_sim(sim_certificates "agent_refs;agent_pki;base_sim;agent_environment;fact")
+target_sources(sim_certificates PRIVATE certificates_server.c)
+target_include_directories(sim_certificates PRIVATE ${PROJECT_SOURCE_DIR}/agent/refs)
 oarsman_sim(sim_eviction sim_story) # which stands in for measure.c, the Node and the event recorder
 set(eviction ${PROJECT_SOURCE_DIR}/agent/eviction)
 target_sources(sim_eviction PRIVATE ${eviction}/eviction.c ${eviction}/scan.c ${eviction}/victims.c)

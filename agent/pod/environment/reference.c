@@ -9,10 +9,13 @@
 #include "decide/containers.h"
 #include "decide/resources.h"
 #include "environment/field.h"
+#include "environment/projected_pem.h"
 #include "k8s/object.h"
 #include "k8s/quantity.h"
 
 enum { TOKEN_EXPIRATION_S = 3600 };
+
+JSON_TYPE(projected_pem, PROJECTED_PEM_FIELDS);
 
 void references_done(struct references *r)
 {
@@ -23,7 +26,7 @@ void references_done(struct references *r)
 static bool is_same(const struct reference *a, const struct reference *b)
 {
     return a->kind == b->kind && str_eq(a->name, b->name) && str_eq(a->audience, b->audience) &&
-           a->expiration_s == b->expiration_s;
+           a->expiration_s == b->expiration_s && a->source_index == b->source_index;
 }
 
 static void environment_reference_add(struct references *r, struct reference ref)
@@ -68,8 +71,15 @@ void references_of_container(struct references *r, const struct k8s_pod *pod, co
     }
 }
 
-static void environment_reference_add_projection(struct references *r, const struct k8s_volume_projection *p)
+static void environment_reference_add_projection(struct references *r, const struct k8s_volume *v, size_t index)
 {
+    const struct k8s_volume_projection *p = &v->projected->sources.items[index];
+
+    if (p->cluster_trust_bundle || p->pod_certificate) {
+        const enum reference_kind kind = p->pod_certificate ? REFERENCE_POD_CERTIFICATE : REFERENCE_TRUST_BUNDLE;
+        environment_reference_add(
+            r, (struct reference){ .kind = kind, .name = v->name, .projection = p, .source_index = index });
+    }
     if (p->config_map)
         environment_reference_add_named(r, REFERENCE_CONFIG_MAP, p->config_map->name, p->config_map->optional);
     if (p->secret)
@@ -99,7 +109,7 @@ void references_of_volumes(struct references *r, const struct k8s_pod *pod)
         if (v->ephemeral)
             environment_reference_add_named(r, REFERENCE_OWN_CLAIM, v->name, required);
         for (size_t k = 0; v->projected && k < v->projected->sources.len; k++)
-            environment_reference_add_projection(r, &v->projected->sources.items[k]);
+            environment_reference_add_projection(r, v, k);
     }
 }
 
@@ -136,6 +146,7 @@ void fetched_add(struct fetched_set *set, const struct reference *ref, struct k8
                                           .name = ref->name,
                                           .audience = ref->audience,
                                           .expiration_s = ref->expiration_s,
+                                          .source_index = ref->source_index,
                                           .object = k8s_object_ref(object) };
     set->items = items;
 }
@@ -164,6 +175,16 @@ const struct k8s_object *fetched_get(const struct fetched_set *set, enum referen
 {
     for (size_t i = 0; i < set->len; i++)
         if (set->items[i].kind == kind && str_eq(set->items[i].name, name))
+            return set->items[i].object;
+    return NULL;
+}
+
+const struct k8s_object *fetched_projection(const struct fetched_set *set, enum reference_kind kind, const char *volume,
+                                            size_t source_index)
+{
+    for (size_t i = 0; i < set->len; i++)
+        if (set->items[i].kind == kind && set->items[i].source_index == source_index &&
+            str_eq(set->items[i].name, volume))
             return set->items[i].object;
     return NULL;
 }

@@ -2,6 +2,7 @@
 /* test_refs_api.c - what a pod knows of the objects that it refers to. The test answers for the API server. */
 #include "base/loop.h"
 #include "credentials/credentials.h"
+#include "environment/projected_pem.h"
 #include "fact_object.h"
 #include "io/store.h"
 #include "k8s/config_map.h"
@@ -343,4 +344,23 @@ FACT(without_a_server_a_pod_gets_what_it_was_given_last)
     assert_int_equal(get_map(false, &set, &err), 0);
     assert_int_equal(set.len, 0);
     free(TAKE_PTR(disk.text));
+}
+
+FACT(trust_bundles_are_stored_for_a_reboot_but_private_keys_are_not)
+{
+    const struct reference bundle = { .kind = REFERENCE_TRUST_BUNDLE, .name = "v", .source_index = 2 };
+    const struct reference certificate = { .kind = REFERENCE_POD_CERTIFICATE, .name = "v" };
+    AUTO(k8s_object_unref) struct k8s_object *anchors = fact_object(&projected_pem_type, "{'certificates':'A'}");
+    AUTO(k8s_object_unref) struct k8s_object *key = fact_object(&projected_pem_type, "{'privateKey':'K'}");
+    AUTO(arena_unref) struct arena *arena = arena_new(MIB);
+    AUTO(fetched_done) struct fetched_set set = { .len = 0 }, read = { .len = 0 };
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+
+    fetched_add(&set, &bundle, anchors);
+    fetched_add(&set, &certificate, key);
+    kept_write(&set, "ns", true, &text);
+    assert_null(strstr(buf_str(&text), "privateKey"));
+    assert_int_equal(kept_read(buf_str(&text), arena, &read, NULL), 0);
+    assert_string_equal(
+        K8S_OBJECT_AS(fetched_projection(&read, REFERENCE_TRUST_BUNDLE, "v", 2), projected_pem)->certificates, "A");
 }

@@ -207,8 +207,7 @@ FACT(unsupported_volumes_are_found_beforehand)
         { "{'name':'a','storageos':{}}", "spec.volumes[0].storageos" },
         { "{'name':'a','emptyDir':{},'flocker':null}", NULL },
         { "{'name':'a','persistentVolumeClaim':{'claimName':'x'}}", NULL },
-        { "{'name':'a','projected':{'sources':[{'secret':{'name':'x'}},{'clusterTrustBundle':{'path':'x'}}]}}",
-          "spec.volumes[0].projected.sources[1].clusterTrustBundle" },
+        { "{'name':'a','projected':{'sources':[{'secret':{'name':'x'}},{'clusterTrustBundle':{'path':'x'}}]}}", NULL },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         AUTO(k8s_object_unref) struct k8s_object *o = pod_with("u1", cases[i].volumes);
@@ -334,4 +333,23 @@ FACT(what_a_volume_shows_is_as_new_as_what_the_node_remembers)
     req.fetched = &kept;
     assert_int_equal(volumes_prepare(&req, NULL), 0);
     fact_file_says(path, "new");
+}
+
+FACT(a_failed_volume_does_not_stop_the_refresh_of_later_ones)
+{
+    AUTO(k8s_object_unref)
+    struct k8s_object *o = pod_with(
+        "u8",
+        "{'name':'a','configMap':{'name':'x'}},{'name':'b','configMap':{'name':'y'}},{'name':'c','configMap':{'name':'m'}}");
+    AUTO(k8s_object_unref)
+    struct k8s_object *map = fact_object(&k8s_config_map_type, "{'metadata':{'name':'m'},'data':{'k':'new'}}");
+    const struct fetched item = { .kind = REFERENCE_CONFIG_MAP, .name = "m", .object = map };
+    const struct fetched_set set = { .items = &item, .len = 1 };
+    struct volume_request req = request(o);
+    struct err err = ERR_INIT;
+
+    req.fetched = &set;
+    assert_int_equal(volumes_prepare(&req, &err), -ENOENT);
+    assert_string_equal(err.msg, "MountVolume.SetUp failed for volume \"a\" : configmap \"x\" not found");
+    fact_file_says("pods/u8/volumes/kubernetes.io~configmap/c/k", "new");
 }

@@ -19,6 +19,11 @@ struct refs_static;
 struct refs_events {
     /* An object that this pod refers to has come, gone or changed. On the loop, never from within a call. */
     void (*changed)(void *user, const char *uid);
+    /* Records a Warning event for the pod. */
+    void (*warning)(void *user, const struct k8s_pod *pod, const char *reason, const char *message);
+    /* Returns the UID of the Node object, or NULL before the node has registered. */
+    const char *(*node_uid)(void *user);
+    const char *node_name; /* It is borrowed until refs_api_free(). */
     void *user;
 };
 
@@ -32,6 +37,7 @@ void refs_api_keep(struct refs_api *r, struct pod_store *store, bool secrets);
 struct refs_api *refs_api_free(struct refs_api *r); /* NULL */
 DEFINE_CLEANUP(struct refs_api *, refs_api_free)
 struct pod_refs *refs_api_port(struct refs_api *r); /* borrowed */
+void refs_api_write_metrics(const struct refs_api *r, struct buf *out);
 
 /* objects: of what pods refer to, whatever is there; each is referenced. A RuntimeClass that is not there is taken to
  * be called like its handler. root_dir: where the node's own credentials for registries are; NULL: there are none. */

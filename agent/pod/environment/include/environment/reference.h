@@ -19,11 +19,13 @@ struct k8s_object;
 enum reference_kind {
     REFERENCE_CONFIG_MAP,
     REFERENCE_SECRET,
-    REFERENCE_TOKEN,         /* a service account token for this pod; name is the volume's and path's own */
-    REFERENCE_SERVICES,      /* of the pod's namespace, and "kubernetes" of the namespace default */
-    REFERENCE_RUNTIME_CLASS, /* of no namespace */
-    REFERENCE_CLAIM,         /* the PersistentVolume bound to a claim of this name */
-    REFERENCE_OWN_CLAIM,     /* … to the claim that was made for the pod's volume of this name */
+    REFERENCE_TOKEN,           /* a service account token for this pod; name is the volume's and path's own */
+    REFERENCE_SERVICES,        /* of the pod's namespace, and "kubernetes" of the namespace default */
+    REFERENCE_RUNTIME_CLASS,   /* of no namespace */
+    REFERENCE_CLAIM,           /* the PersistentVolume bound to a claim of this name */
+    REFERENCE_OWN_CLAIM,       /* … to the claim that was made for the pod's volume of this name */
+    REFERENCE_TRUST_BUNDLE,    /* A clusterTrustBundle source of the named volume. It yields a projected_pem. */
+    REFERENCE_POD_CERTIFICATE, /* A podCertificate source of the named volume. It yields a projected_pem. */
     REFERENCE_KIND_NR,
 };
 
@@ -34,6 +36,8 @@ struct reference {
     bool optional;        /* its absence is fine for everybody who asks */
     const char *audience; /* of a token; NULL: the API server's */
     int64_t expiration_s;
+    const struct k8s_volume_projection *projection; /* of a trust bundle or a pod certificate */
+    size_t source_index;                            /* the index of that projection in its volume */
 };
 struct references {
     struct reference *items; /* heap, each object once */
@@ -53,6 +57,7 @@ struct fetched {
     const char *name;
     const char *audience;
     int64_t expiration_s;
+    size_t source_index;
     struct k8s_object *object; /* ConfigMap, Secret, RuntimeClass, PersistentVolume, or TokenRequest with its status */
 };
 struct fetched_set { /* what is not there is not in it */
@@ -69,4 +74,6 @@ void fetched_done(struct fetched_set *set);
 DEFINE_CLEANUP_DONE(struct fetched_set, fetched_done)
 /* NULL: absent. */
 const struct k8s_object *fetched_get(const struct fetched_set *set, enum reference_kind kind, const char *name);
+const struct k8s_object *fetched_projection(const struct fetched_set *set, enum reference_kind kind, const char *volume,
+                                            size_t source_index);
 const struct k8s_object *fetched_token(const struct fetched_set *set, const char *audience, int64_t expiration_s);
