@@ -17,6 +17,7 @@
 #include "command.h"
 #include "config/config.h"
 #include "daemon/daemon.h"
+#include "kubelet_version.h"
 #include "node/facts.h"
 
 const struct command *const commands[] = {
@@ -91,10 +92,8 @@ static int run_as_kubelet(int argc, char **argv)
 
     config_init(&config);
     config.register_taint = false;
-    if (argc > 1 && (str_eq(argv[1], "--version") || str_eq(argv[1], "--version=true"))) {
-        (void)puts("Kubernetes " KUBERNETES_VERSION); /* kubeadm reads it */
-        return 0;
-    }
+    if (argc > 1 && (str_eq(argv[1], "--version") || str_eq(argv[1], "--version=true")))
+        return kubelet_version_print();
     return run_agent_on(&config, argc, argv);
 }
 

@@ -13,6 +13,7 @@
 #include "k8s/rest.h"
 #include "k8s/storage.h"
 #include "k8s/watch.h"
+#include "k8s/writer.h"
 
 #define CSI_LOG "kubernetes.io/csi: " /* a kubelet's messages begin so */
 
@@ -80,11 +81,14 @@ struct csi_node_publisher {
     bool wanted;        /* something has changed */
     bool running;       /* through the steps */
     bool replaces;      /* entries that may not change are taken out first */
+    bool has_replaced;  /* This run has taken them out. */
+    bool fixed_limit;   /* The server has refused to change a driver's volume limit in this run. */
     char **removed;     /* names of drivers that have gone */
     size_t removed_len; /* of them those that this run takes out */
     char *node_uid;     /* NULL: the node is not registered yet */
     unsigned tries;
     struct loop_timer retry;
+    struct k8s_writer writer; /* limits how often a run starts */
 };
 void csi_publish_init(struct csi *c);
 void csi_publish_done(struct csi *c);

@@ -6,6 +6,8 @@
  * has both and how many volumes each takes, for the scheduler. A run compares both objects with the drivers that are
  * here, one request after the other. Entries of drivers that are not here stay until their driver was seen to go:
  * after a restart of the agent they are about to register again.
+ *
+ * Only a driver or a new Node starts a run, and a run has a bounded number of requests, whatever the server stores.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -81,15 +83,16 @@ static void publisher_end(struct csi *c, const struct err *err)
     struct csi_node_publisher *p = &c->publisher;
     struct csi_driver *d;
 
-    if (!err && TAKE(p->replaces, false)) {
+    if (!err && TAKE(p->replaces, false) && !TAKE(p->has_replaced, true)) {
         publisher_get(c, CSI_GET_CSI_NODE);
         return;
     }
+    p->has_replaced = false;
     if (err && ++p->tries < TRIES) {
         loop_timer_start(&p->retry, 10LL << 2 * (p->tries - 1));
         return;
     }
-    p->tries = 0;
+    p->tries = err ? TRIES - 1 : 0; /* While the failure lasts, each run makes one attempt. */
     p->running = false;
     if (err)
         log_warn("csi", "the API server does not know this node's drivers", "node=%s error=" LOG_Q, c->opts.node_name,
@@ -217,12 +220,14 @@ static const struct k8s_csi_node_driver *csi_entry_of(const struct csi_driver *d
     return entry;
 }
 
-/* But for how many volumes there may be, an entry cannot change. */
-static bool may_replace(const struct k8s_csi_node_driver *now, const struct k8s_csi_node_driver *after)
+/* An entry cannot change, except for its volume limit. Before Kubernetes 1.35 that is immutable by default, too. */
+static bool may_replace(const struct csi *c, const struct k8s_csi_node_driver *now,
+                        const struct k8s_csi_node_driver *after)
 {
     struct k8s_csi_node_driver same = *after;
 
-    same.allocatable = now->allocatable;
+    if (!c->publisher.fixed_limit)
+        same.allocatable = now->allocatable;
     return json_equal(&k8s_csi_node_driver_type, now, &same);
 }
 
@@ -242,7 +247,7 @@ static void entries_after(const struct csi *c, const struct k8s_csi_node_spec *n
             if (d->on_the_way && str_eq(d->plugin->name, entry->name))
                 after = csi_entry_of(d, arena);
         }
-        if (!may_replace(entry, after))
+        if (!may_replace(c, entry, after))
             *ret_replaces = true;
         else if (!is_removed(c, entry->name))
             items[len++] = *after;
@@ -345,6 +350,8 @@ static void publisher_on_answer(struct k8s_call *call, const struct k8s_result *
 
     if (deleted || (absent && (step == CSI_GET_CSI_NODE || step == CSI_DELETE_CSI_NODE)))
         publisher_create_csi_node(c);
+    else if (step == CSI_PATCH_CSI_NODE && r->outcome == K8S_INVALID && !TAKE(c->publisher.fixed_limit, true))
+        publisher_get(c, CSI_GET_CSI_NODE);
     else if (r->outcome != K8S_OK)
         publisher_fail(c, &r->err);
     else if (step == CSI_GET_NODE)
@@ -377,7 +384,15 @@ void csi_publish(struct csi *c)
     p->wanted = p->running || !p->node_uid;
     if (p->wanted)
         return;
+    const int64_t now_ms = clock_boot_ms(), wait_ms = k8s_writer_due_ms(&p->writer, 0, 0) - now_ms;
+    if (wait_ms > 0) {
+        loop_timer_start(&p->retry, wait_ms);
+        return;
+    }
+    k8s_writer_sent(&p->writer, 0, 0, now_ms);
+    k8s_writer_forget(&p->writer);
     p->running = true;
+    p->fixed_limit = false;
     p->removed_len = strv_len(p->removed);
     list_each(d, &c->drivers, struct csi_driver, node)
         d->on_the_way = d->state != CSI_DRIVER_ASKED;

@@ -156,7 +156,7 @@ static void put_version(const struct daemon *d, struct buf *out)
     metric_series(out, "kubelet_node_name", "node", d->facts.name);
     buf_puts(out, " 1\n");
     metric_head(out, "kubernetes_build_info", "gauge", "The version of Kubernetes. The count is always 1.");
-    metric_series(out, "kubernetes_build_info", "git_version", KUBERNETES_VERSION, "platform", platform);
+    metric_series(out, "kubernetes_build_info", "git_version", node_kubernetes_version(d->node), "platform", platform);
     buf_puts(out, " 1\n");
     metric_head(out, "oarsman_build_info", "gauge", "The version. The count is always 1.");
     metric_series(out, "oarsman_build_info", "version", OARSMAN_VERSION);

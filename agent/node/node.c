@@ -9,7 +9,8 @@
  *   labels not as ours → patch them (once for each object we meet)
  *   status not as ours → patch the difference; every nodeStatusReportFrequency the heartbeat times, too
  *
- * A deleted object is created again by the same rule.
+ * A deleted object is created again by the same rule. Each kind of write has a k8s_writer, which limits its rate and
+ * stops it if the server does not store what it is sent.
  */
 
 #include "node_private.h"
@@ -105,19 +106,23 @@ static void node_reconcile(struct node *n)
     if (k8s_call_running(&n->call))
         return; /* its answer starts the next pass */
     bool fast = !n->was_ready && clock_boot_ms() - n->started_ms < FAST_FOR_MS;
-    loop_timer_start(&n->timer, fast ? FAST_MS : n->config->status_update_ms);
+    int64_t period_ms = fast ? FAST_MS : n->config->status_update_ms;
+    n->timer_due_ms = clock_boot_ms() + period_ms;
+    loop_timer_start(&n->timer, period_ms);
     node_list_images(n);
     node_measure(n);
     if (!k8s_watch_listed(&n->watch))
         return;
+    bool has_version = node_version_refresh(n); /* Its response starts the next pass. */
     if (!now) {
-        node_create(n);
+        if (has_version)
+            node_create(n);
         return;
     }
     check_reboot(n, now);
     node_lease_run(&n->lease, now->metadata.uid);
     node_notify(n, false); /* before the status: a network may have waited for podCIDR, also after a restart alone */
-    if (!node_patch_labels(n, now) && !node_patch_status(n, now) && n->ready)
+    if (has_version && !node_patch_labels(n, now) && !node_patch_status(n, now) && n->ready)
         n->was_ready = true;
     node_notify(n, false);
 }
@@ -137,6 +142,8 @@ void node_take_newer(struct node *n, struct k8s_object *o)
     const struct k8s_object_meta *new = k8s_object_metadata(o),
                                  *old = n->object ? k8s_object_metadata(n->object) : NULL;
     uint64_t new_version, old_version;
+    if (n->deleted_uid && str_eq(n->deleted_uid, new->uid)) /* The deletion has overtaken a response. */
+        return;
     if (old && str_eq(old->uid, new->uid) && str_to_u64(new->resource_version, UINT64_MAX, &new_version) == 0 &&
         str_to_u64(old->resource_version, UINT64_MAX, &old_version) == 0 && new_version < old_version)
         return;
@@ -200,6 +207,8 @@ static void node_on_change(struct k8s_watch *w, struct k8s_object *before, struc
 {
     struct node *n = container_of(w, struct node, watch);
     (void)before;
+    free(n->deleted_uid);
+    n->deleted_uid = after ? NULL : xstrdup(k8s_object_metadata(last)->uid);
     if (after)
         node_take_newer(n, after);
     else if (n->object && str_eq(k8s_object_metadata(n->object)->uid, k8s_object_metadata(last)->uid))
@@ -210,13 +219,15 @@ static void node_on_change(struct k8s_watch *w, struct k8s_object *before, struc
 static void node_on_listed(struct k8s_watch *w, bool first)
 {
     struct node *n = container_of(w, struct node, watch);
-    (void)first;
+    if (!first)
+        n->version.stale = true;
     loop_defer_start(&n->reconcile_soon);
 }
 
 static void node_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err, int64_t retry_ms)
 {
     struct node *n = container_of(w, struct node, watch);
+    n->version.stale = true; /* An upgrade of the API server interrupts the watch. */
     if (!log_is_news(clock_boot_ms(), "watch node %s %d %d", n->facts->name, outcome, err->code))
         return;
     log_warn("node", "the node's object cannot be watched, trying again",
@@ -248,6 +259,7 @@ struct node *node_new(const struct node_opts *opts)
     k8s_call_init(&n->call, node_on_answer);
     k8s_call_init(&n->read, node_on_read);
     loop_timer_init(&n->read_again, loop, "node read", on_read_again);
+    node_version_init(&n->version);
     node_lease_init(&n->lease, opts->client, n->facts->name, n->config->lease_duration_s);
     node_measure(n);
     node_build_status(n, true);
@@ -274,6 +286,7 @@ struct node *node_free(struct node *n)
     k8s_watch_stop(&n->watch);
     k8s_call_cancel(&n->call);
     k8s_call_cancel(&n->read);
+    k8s_call_cancel(&n->version.call);
     loop_timer_stop(&n->read_again);
     loop_timer_stop(&n->timer);
     loop_defer_stop(&n->reconcile_soon);
@@ -289,6 +302,7 @@ struct node *node_free(struct node *n)
     if (n->listing)
         n->listing->node = NULL;
     free(n->labelled_uid);
+    free(n->deleted_uid);
     free(n->compiled);
     free(n->stall);
     free(n);

@@ -10,6 +10,7 @@
 #include "k8s/backoff.h"
 #include "k8s/scheduling.h"
 #include "k8s/watch.h"
+#include "k8s/writer.h"
 #include "node/node.h"
 
 #define NODE_ARENA_BYTES (4 * MIB)
@@ -125,6 +126,7 @@ uint64_t node_number_step(uint64_t number); /* likewise: 1, 2, 3, 4, 6, 8, 12, 1
 struct node_status_in { /* borrowed */
     const struct node_facts *facts;
     const struct config *config;
+    const char *kubernetes_version; /* NULL: KUBERNETES_VERSION */
     const char *runtime_name, *runtime_version;
     struct rt_health health;
     const char *stall;   /* why the agent makes no progress; NULL: it does */
@@ -234,9 +236,23 @@ void node_lease_done(struct node_lease *l);
 /* From now on, with the node as owner. Again with another uid: the node was made anew. */
 void node_lease_run(struct node_lease *l, const char *node_uid);
 
+/* ---- version.c ---- */
+
+struct node_version {
+    struct k8s_call call;
+    char text[24];    /* the version to report */
+    int server_minor; /* -1: not known */
+    int64_t requested_ms;
+    bool attempted; /* A request has ended, with or without success. */
+    bool stale;     /* The last request has failed, or the server may have been upgraded since. */
+};
+void node_version_init(struct node_version *v);
+/* Requests the server's version if that is due. Returns false until the first request has ended. */
+bool node_version_refresh(struct node *n);
+
 /* ---- the node: node.c decides when, publish.c what ---- */
 
-enum node_doing { NODE_CREATES, NODE_PATCHES_LABELS, NODE_PATCHES_STATUS };
+enum node_doing { NODE_CREATES, NODE_PATCHES_LABELS, NODE_PATCHES_STATUS, NODE_DOING_NR };
 
 struct node {
     struct node_opts opts;
@@ -244,11 +260,15 @@ struct node {
     const struct config *config;
     struct k8s_watch watch;
     struct k8s_object *object;   /* newest known; NULL: there is none, or not known */
+    char *deleted_uid;           /* of the last object whose deletion the watch has shown */
     struct k8s_object *notified; /* what changed() was called for last */
     struct loop_timer timer;
+    int64_t timer_due_ms;
     struct loop_defer reconcile_soon;
     struct k8s_call call;
     enum node_doing doing;
+    struct k8s_writer writers[NODE_DOING_NR];
+    struct node_version version;
     struct k8s_call read; /* of the object, when the watch may be behind */
     struct loop_timer read_again;
     int64_t read_began_ns, read_boot_ns;
@@ -295,7 +315,7 @@ void node_object_is_gone(struct node *n);
 void node_measure(struct node *n);
 void node_list_images(struct node *n); /* if they have changed */
 void node_build_status(struct node *n, bool beat);
-/* One request at a time; true: it is under way. */
+/* These send one request at a time. True: it is under way, or a changed status waits for its turn. */
 void node_create(struct node *n);
 bool node_patch_labels(struct node *n, const struct k8s_node *now);
 bool node_patch_status(struct node *n, const struct k8s_node *now);

@@ -50,22 +50,23 @@ void node_list_images(struct node *n)
 
 /* ---- the status ------------------------------------------------------------------------------------------ */
 
-static void fill_in_use(struct node *n)
+static void fill_in_use(const struct node *n, struct arena *arena, struct k8s_node_status *status)
 {
     size_t len = n->opts.volumes_in_use(n->opts.user, NULL, 0);
-    const char **names = arena_alloc(n->status_arena, (len + 1) * sizeof(*names));
+    const char **names = arena_alloc(arena, (len + 1) * sizeof(*names));
 
     (void)n->opts.volumes_in_use(n->opts.user, names, len);
     for (size_t i = 0; i < len; i++)
-        names[i] = arena_strdup(n->status_arena, names[i]);
-    n->status.volumes_in_use.items = names;
-    n->status.volumes_in_use.len = len;
+        names[i] = arena_strdup(arena, names[i]);
+    status->volumes_in_use.items = names;
+    status->volumes_in_use.len = len;
 }
 
-void node_build_status(struct node *n, bool beat)
+static const struct k8s_node_status no_status;
+
+static void status_compute(const struct node *n, const struct k8s_node_status *before, int64_t wall_ns, bool beat,
+                           struct arena *arena, struct k8s_node_status *ret)
 {
-    static const struct k8s_node_status none;
-    const struct k8s_node *now = node_of(n->object);
     struct rt_runtime *rt = n->opts.runtime;
     const struct device_resource *devices = NULL;
     size_t devices_len = n->opts.devices ? devices_resources(n->opts.devices, &devices) : 0;
@@ -74,6 +75,7 @@ void node_build_status(struct node *n, bool beat)
         .devices_len = devices_len,
         .facts = n->facts,
         .config = n->config,
+        .kubernetes_version = n->version.text,
         .runtime_name = rt->name,
         .runtime_version = rt->version,
         .health = rt->health(rt),
@@ -87,18 +89,38 @@ void node_build_status(struct node *n, bool beat)
         .declared_features = n->opts.declared_features,
         .supplemental_groups_policy = n->opts.supplemental_groups_policy,
         .pressures = n->opts.pressures,
-        .wall_ns = clock_wall_ns(),
+        .wall_ns = wall_ns,
         .beat = beat,
     };
+    node_status_build(&in, before, arena, ret);
+    if (n->opts.volumes_in_use)
+        fill_in_use(n, arena, ret);
+}
+
+/* Returns a hash of the patch that the stored status needs, or 0 if it needs none. The time is not part of it. */
+static uint64_t status_difference(const struct node *n, const struct k8s_node_status *stored)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(NODE_ARENA_BYTES);
+    AUTO(buf_done) struct buf patch = BUF_TEXT;
+    struct k8s_node_status desired;
+
+    status_compute(n, stored, NS_PER_S, false, arena, &desired);
+    if (!k8s_patch_diff(K8S_STRATEGIC_MERGE_PATCH, &k8s_node_status_type, stored, &desired, &patch))
+        return 0;
+    return json_hash_string(buf_str(&patch));
+}
+
+void node_build_status(struct node *n, bool beat)
+{
+    const struct k8s_node *now = node_of(n->object);
+
     arena_unref(n->status_arena);
     arena_unref(n->status_images);
     k8s_object_unref(n->status_of);
     n->status_arena = arena_new(NODE_ARENA_BYTES);
     n->status_images = n->images_arena ? arena_ref(n->images_arena) : NULL;
     n->status_of = n->object ? k8s_object_ref(n->object) : NULL;
-    node_status_build(&in, now ? &now->status : &none, n->status_arena, &n->status);
-    if (n->opts.volumes_in_use)
-        fill_in_use(n);
+    status_compute(n, now ? &now->status : &no_status, clock_wall_ns(), beat, n->status_arena, &n->status);
     bool ready = node_status_ready(&n->status);
     if (ready != n->ready)
         log_info("node", ready ? "ready" : "not ready", "node=%s reason=" LOG_Q, n->facts->name,
@@ -141,11 +163,26 @@ static void node_fail(struct node *n, const struct err *why)
 {
     static const char *const doing[] = { "registration", "labels", "status" };
     int64_t wait_ms = backoff_next_ms(&n->backoff, backoff_chance(n->facts->name));
+    k8s_writer_forget(&n->writers[n->doing]);
     loop_timer_start(&n->timer, wait_ms);
     if (!n->failing)
         log_warn("node", "failed, trying again", "node=%s doing=%s retry_ms=%lld error=" LOG_Q, n->facts->name,
                  doing[n->doing], (long long)wait_ms, LOG_QUOTE(why->msg));
     n->failing = true;
+}
+
+/* Takes the writer's turn, or makes sure that a pass starts when it is due. */
+static bool node_take_turn(struct node *n, enum node_doing doing, uint64_t desired, uint64_t difference)
+{
+    const int64_t now_ms = clock_boot_ms(), due_ms = k8s_writer_due_ms(&n->writers[doing], desired, difference);
+
+    if (due_ms <= now_ms) {
+        k8s_writer_sent(&n->writers[doing], desired, difference, now_ms);
+    } else if (due_ms < n->timer_due_ms) {
+        n->timer_due_ms = due_ms;
+        loop_timer_start(&n->timer, due_ms - now_ms);
+    }
+    return due_ms <= now_ms;
 }
 
 static void node_send(struct node *n, enum node_doing doing, const struct k8s_request *request)
@@ -177,7 +214,7 @@ void node_create(struct node *n)
     size_t taints_len = node_taints(c, arena, &taints);
     static const struct json_map none;
     struct k8s_node node = { .kind = "Node", .api_version = "v1" };
-    if (!c->register_node || !taints)
+    if (!c->register_node || !taints || !node_take_turn(n, NODE_CREATES, 0, 0))
         return;
     node.metadata.name = n->facts->name;
     node_labels(n->facts, c, rt->handlers, rt->handlers_len, NULL, arena, &node.metadata.labels);
@@ -193,14 +230,14 @@ void node_create(struct node *n)
                   .verb = K8S_CREATE, .purpose = K8S_FOR_HEARTBEAT, .kind = K8S_KIND_NODE, .object = &node });
 }
 
-static void labels_are_sent(struct node *n)
+/* Labels are sent once for each object and annotations once for each change, whatever the server stores of them. */
+static void labels_are_sent(struct node *n, const struct k8s_node *node)
 {
     free(n->labelled_uid);
-    n->labelled_uid = n->object ? xstrdup(k8s_object_metadata(n->object)->uid) : NULL;
+    n->labelled_uid = node ? xstrdup(node->metadata.uid) : NULL;
     n->annotations_sent = n->annotations;
 }
 
-/* True: a request is under way. */
 bool node_patch_labels(struct node *n, const struct k8s_node *now)
 {
     struct rt_runtime *rt = n->opts.runtime;
@@ -218,40 +255,61 @@ bool node_patch_labels(struct node *n, const struct k8s_node *now)
     if (stale.value && str_empty(n->config->cloud_provider))
         before.metadata.annotations = (struct json_map){ &stale, 1 }; /* the patch removes it */
     if (k8s_patch_diff(K8S_STRATEGIC_MERGE_PATCH, &k8s_node_type, &before, &after, &patch)) {
+        const uint64_t desired = json_hash_mix(json_hash_string(buf_str(&patch)), json_hash_string(now->metadata.uid));
+        if (!node_take_turn(n, NODE_PATCHES_LABELS, desired, 0))
+            return false;
         send_patch(n, NODE_PATCHES_LABELS, NULL, &patch);
         return true;
     }
-    labels_are_sent(n);
+    labels_are_sent(n, now);
     return false;
 }
 
 bool node_patch_status(struct node *n, const struct k8s_node *now)
 {
-    int64_t now_ms = clock_boot_ms();
-    bool beat = now_ms - n->reported_ms >= n->config->status_report_ms;
+    struct k8s_writer *writer = &n->writers[NODE_PATCHES_STATUS];
+    const bool beat = clock_boot_ms() - n->reported_ms >= n->config->status_report_ms;
+    const uint64_t difference = status_difference(n, &now->status);
     AUTO(buf_done) struct buf patch = BUF_TEXT;
-    node_build_status(n, beat);
-    if (!beat && !k8s_patch_diff(K8S_STRATEGIC_MERGE_PATCH, &k8s_node_status_type, &now->status, &n->status, &patch))
+
+    node_build_status(n, true);
+    if ((!beat && !difference) ||
+        !k8s_patch_status(&k8s_node_status_type, &now->status, &n->status, now->metadata.uid, &patch))
         return false;
-    if (!beat)
-        node_build_status(n, true);
-    buf_clear(&patch);
-    if (!k8s_patch_status(&k8s_node_status_type, &now->status, &n->status, now->metadata.uid, &patch))
-        return false;
+    if (beat)
+        k8s_writer_forget(writer);
+    const uint64_t desired = json_hash_mix(status_difference(n, &no_status), json_hash_string(now->metadata.uid));
+    if (!node_take_turn(n, NODE_PATCHES_STATUS, desired, difference))
+        return desired != writer->desired;
     send_patch(n, NODE_PATCHES_STATUS, "status", &patch);
     return true;
 }
 
+/* Records what the server has stored of a successful write. */
+static void node_note_written(struct node *n, const struct k8s_node *stored)
+{
+    const struct k8s_node *before = node_of(n->status_of);
+
+    if (n->doing == NODE_PATCHES_LABELS) {
+        labels_are_sent(n, stored);
+        return;
+    }
+    if (n->doing == NODE_CREATES)
+        log_info("node", "registered", "node=%s", n->facts->name);
+    else
+        k8s_writer_note_remaining(&n->writers[NODE_PATCHES_STATUS], status_difference(n, &stored->status));
+    node_status_events(before ? &before->status : &no_status, &n->status, node_record_status, n);
+    n->reported_ms = clock_boot_ms();
+}
+
 void node_on_answer(struct k8s_call *c, const struct k8s_result *r)
 {
-    static const struct k8s_node_status none;
     struct node *n = container_of(c, struct node, call);
-    const struct k8s_node *before = node_of(n->status_of);
     bool refused = r->outcome == K8S_FORBIDDEN || r->outcome == K8S_INVALID;
     if (n->doing == NODE_PATCHES_LABELS && refused) { /* NodeRestriction: a node without its labels is still a node */
         log_warn("node", "labels refused, going on without", "node=%s error=" LOG_Q, n->facts->name,
                  LOG_QUOTE(r->err.msg));
-        labels_are_sent(n);
+        labels_are_sent(n, node_of(n->object));
         loop_defer_start(&n->reconcile_soon);
         return;
     }
@@ -267,12 +325,7 @@ void node_on_answer(struct k8s_call *c, const struct k8s_result *r)
         log_info("node", "the API server accepts the node's object again", "node=%s", n->facts->name);
     n->failing = false;
     backoff_reset(&n->backoff);
-    if (n->doing == NODE_CREATES)
-        log_info("node", "registered", "node=%s", n->facts->name);
-    if (n->doing != NODE_PATCHES_LABELS) {
-        node_status_events(before ? &before->status : &none, &n->status, node_record_status, n);
-        n->reported_ms = clock_boot_ms();
-    }
+    node_note_written(n, node_of(r->object));
     node_take_newer(n, r->object);
     loop_defer_start(&n->reconcile_soon);
 }

@@ -5,7 +5,7 @@
  * A token is asked for again after 80 % of its life, or a day, by itself: until the new one has come the old one
  * serves, and changed() is called. Its life is counted from when it came: expirationTimestamp is on the server's
  * clock. Right after a binding the server may not know yet that the pod is ours: 403 and 404 are tried again for a
- * second.
+ * second, but only for the first request.
  */
 #include <stdlib.h>
 
@@ -83,7 +83,7 @@ static void token_on_answer(struct k8s_call *c, const struct k8s_result *result)
     struct token *t = container_of(c, struct token, call);
     bool lagging = result->outcome == K8S_FORBIDDEN || result->outcome == K8S_NOT_FOUND;
 
-    if (lagging && clock_boot_ms() - t->asked_boot_ms < QUIET_MS) {
+    if (lagging && !t->object && !t->err.code && clock_boot_ms() - t->asked_boot_ms < QUIET_MS) {
         loop_timer_start(&t->retry, QUIET_RETRY_MS);
         return;
     }

@@ -5,12 +5,15 @@
  *   its pod has gone, or it differs   delete it; a new one is created when it has gone
  *   there is none                     create it
  *   its status is old                 patch it
+ *
+ * A mirror that this agent has created for a pod belongs to that pod, even if a webhook has changed it.
  */
 #include "static/mirrors.h"
 
 #include <errno.h>
 
 #include "base/arena.h"
+#include "base/clock.h"
 #include "base/effect.h"
 #include "base/limits.h"
 #include "base/list.h"
@@ -22,6 +25,7 @@
 #include "decide/status.h"
 #include "k8s/backoff.h"
 #include "k8s/rest.h"
+#include "k8s/writer.h"
 #include "static/static_pods.h"
 
 struct mirrors {
@@ -43,9 +47,14 @@ struct mirror {
     const struct k8s_pod_status *status;
     bool reported; /* the object has the status */
     bool removed;  /* it was deleted, but the watch still has it */
+    bool seen;     /* The watch has reported this name since the last creation began. */
     bool busy;     /* a request is pending */
     struct k8s_call create;
+    uint64_t created_for; /* hash of the UID of the static pod whose mirror was requested last */
+    char *created_uid;    /* of the mirror that this request has created; NULL: none */
+    struct k8s_writer create_writer, status_writer;
     struct loop_timer retry;
+    struct loop_timer turn; /* for a write that has to wait */
     struct backoff backoff;
 };
 
@@ -64,20 +73,27 @@ static void mirror_reconcile(struct mirror *m);
 static void mirror_step_end(struct mirror *m, const struct err *err)
 {
     m->busy = false;
-    if (!err || err->code == -ENOENT) {
+    if (!err) {
         backoff_reset(&m->backoff);
         mirror_reconcile(m);
         return;
     }
     m->reported = false;
-    log_warn("static", "the mirror of a static pod cannot be kept, trying again", "pod=%s error=" LOG_Q, m->name,
-             LOG_QUOTE(err->msg));
+    if (err->code != -EEXIST || m->backoff.failures) /* After a restart, the watch has yet to show the mirror. */
+        log_warn("static", "the mirror of a static pod cannot be kept, trying again", "pod=%s error=" LOG_Q, m->name,
+                 LOG_QUOTE(err->msg));
     loop_timer_start(&m->retry, backoff_next_ms(&m->backoff, backoff_chance(m->name)));
 }
 
 static void mirror_on_done(void *user, const struct err *err)
 {
-    mirror_step_end(user, err);
+    struct mirror *m = user;
+
+    if (err && err->code == -ENOENT) /* The watch is about to show that the mirror has gone. */
+        err = NULL;
+    if (err)
+        k8s_writer_forget(&m->status_writer);
+    mirror_step_end(m, err);
 }
 
 /* Only the watch shows that it has gone: for a moment, an API server that has just started finds no pods to delete. */
@@ -91,17 +107,57 @@ static void mirror_on_removed(void *user, const struct err *err)
         loop_timer_start(&m->retry, backoff_next_ms(&m->backoff, backoff_chance(m->name)));
         return;
     }
-    mirror_step_end(m, err);
+    mirror_step_end(m, err && err->code == -ENOENT ? NULL : err);
 }
 
 static void mirror_on_created(struct k8s_call *call, const struct k8s_result *result)
 {
     struct mirror *m = container_of(call, struct mirror, create);
 
-    /* The watch may have shown the object already. */
-    if (result->outcome == K8S_OK && !m->object)
+    /* The watch may have shown the object already, and even its deletion. */
+    if (result->outcome == K8S_OK && !m->seen)
         m->object = k8s_object_ref(result->object);
-    mirror_step_end(m, result->outcome == K8S_OK || result->outcome == K8S_ALREADY_EXISTS ? NULL : &result->err);
+    if (result->outcome == K8S_OK)
+        m->created_uid = xstrdup(k8s_object_metadata(result->object)->uid);
+    else
+        k8s_writer_forget(&m->create_writer);
+    /* The name may belong to an ordinary pod. If it belongs to a mirror, the watch ends the back-off. */
+    mirror_step_end(m, result->outcome == K8S_OK || m->object ? NULL : &result->err);
+}
+
+/* Takes the writer's turn, or starts the timer for it. */
+static bool mirror_take_turn(struct mirror *m, struct k8s_writer *writer, uint64_t desired, uint64_t difference)
+{
+    const int64_t now_ms = clock_boot_ms(), wait_ms = k8s_writer_due_ms(writer, desired, difference) - now_ms;
+
+    if (wait_ms > 0)
+        loop_timer_start(&m->turn, wait_ms);
+    else
+        k8s_writer_sent(writer, desired, difference, now_ms);
+    return wait_ms <= 0;
+}
+
+static uint64_t mirror_pod_hash(const struct mirror *m)
+{
+    return json_hash_string(k8s_object_metadata(m->pod)->uid);
+}
+
+/* The port does not return the response. So a status is written once for each state in which the watch shows it. */
+static void mirror_write_status(struct mirror *m, const struct k8s_pod *object)
+{
+    struct pod_cluster *cluster = m->all->cluster;
+
+    if (m->reported && pod_status_agrees(m->status, &object->status))
+        return;
+    const uint64_t desired =
+        json_hash_mix(json_hash(&k8s_pod_status_type, m->status), json_hash_string(object->metadata.uid));
+    const uint64_t difference = pod_status_summary_hash(&object->status);
+    if (!mirror_take_turn(m, &m->status_writer, desired, difference))
+        return;
+    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
+    k8s_writer_note_remaining(&m->status_writer, difference);
+    m->busy = m->reported = true;
+    cluster->ops->status(cluster, m->object, pod_status_ours(&object->status, arena), m->status, mirror_on_done, m);
 }
 
 static void mirror_create(struct mirror *m)
@@ -115,6 +171,9 @@ static void mirror_create(struct mirror *m)
 
     effect("create mirror pod");
     m->busy = true;
+    m->seen = false;
+    m->created_for = mirror_pod_hash(m);
+    free(TAKE_PTR(m->created_uid));
     if (!pod || k8s_call_start(&m->create, m->all->client, &request, &err) < 0) {
         (void)err_set(&err, -E2BIG, "the pod is too large");
         mirror_step_end(m, &err);
@@ -128,11 +187,21 @@ static void mirror_free(struct mirror *m)
     (void)map_remove(&m->all->by_name, m->name);
     k8s_call_cancel(&m->create);
     loop_timer_stop(&m->retry);
+    loop_timer_stop(&m->turn);
+    free(m->created_uid);
     k8s_object_unref(m->pod);
     k8s_object_unref(m->object);
     arena_unref(m->arena);
     free(m->name);
     free(m);
+}
+
+static bool mirror_is_current(const struct mirror *m, const struct k8s_pod *object)
+{
+    const bool created = m->created_for == mirror_pod_hash(m) && str_eq(m->created_uid, object->metadata.uid);
+
+    return !object->metadata.deletion_timestamp.has &&
+           (created || pod_is_mirror_of(object, K8S_OBJECT_AS(m->pod, k8s_pod)));
 }
 
 static void mirror_reconcile(struct mirror *m)
@@ -142,26 +211,27 @@ static void mirror_reconcile(struct mirror *m)
 
     if (m->busy || m->removed || loop_timer_running(&m->retry))
         return;
-    if (object &&
-        (m->pod ? object->metadata.deletion_timestamp.has || !pod_is_mirror_of(object, K8S_OBJECT_AS(m->pod, k8s_pod))
-                : m->all->ready)) {
+    if (object && (m->pod ? !mirror_is_current(m, object) : m->all->ready)) {
         m->busy = true;
         cluster->ops->remove(cluster, m->object, mirror_on_removed, m);
     } else if (!object && !m->pod) {
         mirror_free(m);
     } else if (!object && !str_empty(m->all->node_uid)) {
-        mirror_create(m);
-    } else if (object && m->pod && m->status && !m->reported) {
-        AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
-        const struct k8s_pod_status *before = pod_status_ours(&object->status, arena);
-        m->busy = m->reported = true;
-        cluster->ops->status(cluster, m->object, before, m->status, mirror_on_done, m);
+        if (mirror_take_turn(m, &m->create_writer, mirror_pod_hash(m), 0))
+            mirror_create(m);
+    } else if (object && m->pod && m->status) { /* The node controller takes Ready from the pods of a silent node. */
+        mirror_write_status(m, object);
     }
 }
 
 static void mirror_on_retry(struct loop_timer *t)
 {
     mirror_reconcile(container_of(t, struct mirror, retry));
+}
+
+static void mirror_on_turn(struct loop_timer *t)
+{
+    mirror_reconcile(container_of(t, struct mirror, turn));
 }
 
 static struct mirror *mirror_get(struct mirrors *all, const char *namespace_, const char *name, bool make)
@@ -177,6 +247,7 @@ static struct mirror *mirror_get(struct mirrors *all, const char *namespace_, co
     m->backoff = (struct backoff){ .first_ms = 1000, .max_ms = 60000, .jitter_percent = 20 };
     k8s_call_init(&m->create, mirror_on_created);
     loop_timer_init(&m->retry, k8s_client_loop(all->client), "mirror", mirror_on_retry);
+    loop_timer_init(&m->turn, k8s_client_loop(all->client), "mirror", mirror_on_turn);
     (void)map_put(&all->by_name, m->name, m);
     return m;
 }
@@ -220,8 +291,9 @@ void mirrors_seen(struct mirrors *all, const char *namespace_, const char *name,
         m->reported = m->removed = false;
         loop_timer_stop(&m->retry); /* it was for the other one */
     }
-    if (object && m->status && !pod_status_agrees(m->status, &K8S_OBJECT_AS(object, k8s_pod)->status))
-        m->reported = false; /* the node controller takes Ready from the pods of a node that is not */
+    if (object && m->status && pod_status_agrees(m->status, &K8S_OBJECT_AS(object, k8s_pod)->status))
+        k8s_writer_note_remaining(&m->status_writer, 0);
+    m->seen = true;
     k8s_object_unref(m->object);
     m->object = object ? k8s_object_ref(object) : NULL;
     mirror_reconcile(m);

@@ -2,5 +2,10 @@
 oarsman_component(k8s_client
   SOURCES backoff.c identity.c identity_file.c interest.c kubeconfig.c patch.c plugin.c rest.c token.c watch.c
   PUBLIC_INCLUDE ${PROJECT_SOURCE_DIR}/k8s-api/include
-  LINK k8s_types base base_io base_http
+  LINK k8s_types k8s_writer base base_io base_http
   LINK_PRIVATE base_yaml base_certificate)
+
+# This part is pure, so that code which runs without a client, or in the simulator, can link it.
+oarsman_component(k8s_writer
+  SOURCES writer.c
+  PUBLIC_INCLUDE ${PROJECT_SOURCE_DIR}/k8s-api/include)

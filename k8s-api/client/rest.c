@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "client_private.h"
+#include "k8s/version.h"
 
 #define URL_BYTES   (8 * KIB)
 #define RETRIES_MAX 10
@@ -234,8 +235,14 @@ static void request_send(struct request *r)
         request_fail(r, K8S_UNREACHABLE, &err);
 }
 
+static const struct k8s_kind version_kind = { .kind = "Version", .type = &k8s_version_type };
+
 static int build_url(struct request *r, const struct k8s_request *q, struct err *err)
 {
+    if (r->kind == &version_kind) {
+        buf_printf(&r->url, "%s/version", r->client->access->server);
+        return buf_too_large(&r->url) ? err_set(err, -E2BIG, "the URL is too long") : 0;
+    }
     const struct resource_path path = {
         .server = r->client->access->server,
         .api_version = q->api_version ? q->api_version : r->kind->api_version,
@@ -310,7 +317,8 @@ void k8s_call_init(struct k8s_call *c, k8s_done_fn fn)
     *c = (struct k8s_call){ .fn = fn };
 }
 
-int k8s_call_start(struct k8s_call *c, struct k8s_client *client, const struct k8s_request *q, struct err *err)
+static int rest_request_start(struct k8s_call *c, struct k8s_client *client, const struct k8s_kind *kind,
+                              const struct k8s_request *q, struct err *err)
 {
     assert(!c->impl);
     struct err local = ERR_INIT;
@@ -320,7 +328,7 @@ int k8s_call_start(struct k8s_call *c, struct k8s_client *client, const struct k
     r->client = client;
     r->purpose = q->purpose;
     r->verb = q->verb;
-    r->kind = &k8s_kinds[q->kind];
+    r->kind = kind;
     r->method = methods[q->verb];
     r->deadline_ms = now_ms + (q->timeout_ms > 0 ? q->timeout_ms : client_purposes[q->purpose].timeout_ms);
     buf_init(&r->url, URL_BYTES);
@@ -340,6 +348,17 @@ int k8s_call_start(struct k8s_call *c, struct k8s_client *client, const struct k
     }
     c->impl = r;
     return 0;
+}
+
+int k8s_call_start(struct k8s_call *c, struct k8s_client *client, const struct k8s_request *q, struct err *err)
+{
+    return rest_request_start(c, client, &k8s_kinds[q->kind], q, err);
+}
+
+int k8s_call_for_version(struct k8s_call *c, struct k8s_client *client, struct err *err)
+{
+    return rest_request_start(c, client, &version_kind,
+                              &(struct k8s_request){ .verb = K8S_GET, .purpose = K8S_FOR_HEARTBEAT }, err);
 }
 
 void k8s_call_cancel(struct k8s_call *c)

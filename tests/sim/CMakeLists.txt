@@ -19,7 +19,7 @@ function(oarsman_sim name lib)
   add_test(NAME ${name} COMMAND ${OARSMAN_TEST_WRAPPER} $<TARGET_FILE:${name}>)
   set_tests_properties(${name} PROPERTIES LABELS sim TIMEOUT 300)
 endfunction()
-foreach(stories admission health life memory resize restart runtime)
+foreach(stories admission health life memory resize restart runtime skew)
   oarsman_sim(sim_${stories} sim_story)
 endforeach()
 oarsman_sim(sim_scale "sim_story;operations")
@@ -40,6 +40,33 @@ target_sources(sim_eviction PRIVATE ${eviction}/eviction.c ${eviction}/scan.c ${
 target_include_directories(sim_eviction PRIVATE ${eviction} $<TARGET_PROPERTY:agent_eviction,INCLUDE_DIRECTORIES>)
 target_link_libraries(sim_eviction PRIVATE agent_eviction_decide)
 target_link_options(sim_eviction PRIVATE -Wl,--wrap=pods_evict)
+
+# These run the agent's writers against api_server.c, which replaces the API client.
+set(agent ${PROJECT_SOURCE_DIR}/agent)
+set(client ${PROJECT_SOURCE_DIR}/k8s-api/client)
+pkg_check_modules(YAJL REQUIRED IMPORTED_TARGET yajl)
+oarsman_component(sim_api_server
+  SOURCES api_server.c json_merge.c ${client}/backoff.c ${client}/patch.c ${client}/token.c
+  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
+  LINK k8s_types k8s_writer base_sim fact
+  LINK_PRIVATE PkgConfig::YAJL)
+# oarsman_writer_sim(NAME COMPONENTS … SOURCES … LINK …): SOURCES are those of the COMPONENTS, relative to agent/.
+function(oarsman_writer_sim name)
+  cmake_parse_arguments(A "" "" "COMPONENTS;SOURCES;LINK" ${ARGN})
+  oarsman_sim(${name} "sim_api_server;${A_LINK}")
+  list(TRANSFORM A_SOURCES PREPEND ${agent}/)
+  target_sources(${name} PRIVATE ${A_SOURCES})
+  foreach(component ${A_COMPONENTS})
+    target_include_directories(${name} PRIVATE $<TARGET_PROPERTY:${component},INCLUDE_DIRECTORIES>)
+  endforeach()
+endfunction()
+oarsman_writer_sim(sim_write_node COMPONENTS agent_node LINK rt_fake agent_config_thresholds base_sim
+  SOURCES node/labels.c node/lease.c node/node.c node/publish.c node/resources.c node/status.c node/version.c
+          events/events.c)
+oarsman_writer_sim(sim_write_mirror COMPONENTS agent_static agent_pod_io LINK agent_decide agent_environment
+  SOURCES static/mirrors.c static/static_pod.c pod/io/cluster.c events/events.c)
+oarsman_writer_sim(sim_write_csi_node COMPONENTS agent_csi SOURCES csi/node_info.c)
+oarsman_writer_sim(sim_write_token COMPONENTS agent_refs SOURCES refs/token.c)
 
 add_test(NAME sim_planted_bugs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted/check)
 set_tests_properties(sim_planted_bugs PROPERTIES LABELS planted TIMEOUT 3000 ENVIRONMENT OARSMAN_BUILD=${CMAKE_BINARY_DIR})

@@ -9,8 +9,9 @@
 /* Nobody knows how it ended, or whether it ever was. */
 static bool is_made_up(const struct k8s_container_state *state)
 {
-    return state->terminated && str_eq(state->terminated->reason, "ContainerStatusUnknown") &&
-           state->terminated->exit_code == 137;
+    const struct k8s_container_state_terminated *end = state->terminated;
+    return end && ((str_eq(end->reason, "ContainerStatusUnknown") && end->exit_code == 137) ||
+                   (str_eq(end->reason, "Unknown") && end->exit_code == 255));
 }
 
 /* Whoever cannot be started has ended, although nothing has run. */

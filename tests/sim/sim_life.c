@@ -307,13 +307,14 @@ FACT(a_pod_that_asks_for_too_much_is_refused)
 
 FACT(what_is_not_supported_waits_and_names_the_field)
 {
-    const char *uid = world_create(&world, "{\"metadata\":{\"name\":\"newer\"},\"spec\":{"
-                                           "\"containers\":[{\"name\":\"c\",\"image\":\"server:1\",\"newThing\":1}]}}");
+    const char *uid = world_create(&world,
+                                   "{\"metadata\":{\"name\":\"newer\"},\"spec\":{"
+                                   "\"containers\":[{\"name\":\"c\",\"image\":\"server:1\",\"args\":[\"\\u0000\"]}]}}");
     sim_run_for(world.loop, 5000);
     assert_string_equal(world_phase(&world, uid), "Pending");
     const struct k8s_container_state_waiting *w = world_container(&world, uid, "c")->state.waiting;
     assert_string_equal(w->reason, "CreateContainerConfigError");
-    assert_string_equal(w->message, "spec.containers[0].newThing is not known to this version of oarsman");
+    assert_string_equal(w->message, "spec.containers[0].args[0] contains a NUL character");
     assert_int_equal(world_count_events(&world, "newer/ Failed Error: spec.containers"), 1);
     world_delete(&world, uid, 30);
     sim_run_for(world.loop, 2000);
@@ -392,6 +393,20 @@ FACT(after_a_reboot_the_pod_runs_again_and_the_count_goes_on)
     assert_string_equal(world_phase(&world, uid), "Running");
     assert_int_equal(world_container(&world, uid, "c")->restart_count, 1);
     assert_true(world_saw_event(&world, "web/ SandboxChanged"));
+}
+
+FACT(a_container_that_has_gone_with_the_boot_has_the_exit_code_255)
+{
+    const char *uid = story_pod("web", "server:1", "Never");
+    sim_run_for(world.loop, 2000);
+    world_kill_agent(&world);
+    rt_fake_power_cut(world.fake);
+    sim_reboot();
+    oracle_power_cut(world.oracle);
+    world_start_agent(&world);
+    sim_run_for(world.loop, 30000);
+    assert_int_equal(world_container(&world, uid, "c")->state.terminated->exit_code, 255);
+    assert_string_equal(world_container(&world, uid, "c")->state.terminated->reason, "Unknown");
 }
 
 FACT(a_crash_loop_ends_with_a_reboot_and_once_more_when_the_server_answers)

@@ -141,6 +141,25 @@ FACT(a_wish_that_does_not_fit_waits_for_room)
     assert_null(condition(uid, "PodResizePending"));
 }
 
+FACT(a_resize_beyond_the_node_is_infeasible)
+{
+    const char *uid = pod_of_1_cpu("p", "");
+    (void)pod_of_1_cpu("other", "");
+    resize(uid, 5, 64 * MIB);
+    assert_string_equal(condition(uid, "PodResizePending")->reason, "Infeasible");
+    assert_string_equal(condition(uid, "PodResizePending")->message,
+                        "Node didn't have enough capacity: cpu, requested: 5000, capacity: 4000");
+    assert_int_equal(world_count_events(&world, "ResizeInfeasible Pod resize Infeasible: {"), 1);
+    resize(uid, 4, 64 * MIB);
+    assert_string_equal(condition(uid, "PodResizePending")->reason, "Deferred");
+
+    struct k8s_resource memory = { "memory", k8s_quantity_from_value(2 * GIB, K8S_BINARY_SI) };
+    world_set_resources(&world, uid, "c", &(struct k8s_resource_requirements){ .requests = { &memory, 1 } });
+    sim_run_for(world.loop, 1500);
+    assert_string_equal(condition(uid, "PodResizePending")->reason, "Infeasible");
+    assert_string_equal(journal(), "");
+}
+
 FACT(a_wish_that_is_taken_back_leaves_nothing)
 {
     const char *uid = pod_of_1_cpu("p", "");

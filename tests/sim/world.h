@@ -78,6 +78,9 @@ struct world {
     bool listed;    /* the agent has its first list */
     bool clock_set; /* somebody has set the clock back: times may, too */
 
+    /* A mutating webhook for the status of pods, or NULL. What it allocates belongs in the arena. */
+    void (*mutate_status)(struct k8s_pod_status *status, struct arena *arena);
+
     struct k8s_object *runtime_class; /* the only one there is; NULL: none */
 };
 

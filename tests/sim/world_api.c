@@ -439,8 +439,12 @@ static void apply_status(struct answer *a)
         (void)err_set(&a->err, -EINVAL, "may not be transitioned to non-terminated state");
         return;
     }
-    check_report(w, p, &pod.status);
-    oracle_status(w->oracle, &pod, &pod.status);
+    if (w->mutate_status) { /* The checks take the stored status for the agent's, which this one is not. */
+        w->mutate_status(&pod.status, arena);
+    } else {
+        check_report(w, p, &pod.status);
+        oracle_status(w->oracle, &pod, &pod.status);
+    }
     p->reports++;
     if (!json_equal(&k8s_pod_status_type, &pod.status, &pod_of(p)->status))
         replace(w, p, &pod);

@@ -174,7 +174,7 @@ class Story:
 
     def _excuse_lost_container(self, pod):
         reasons = pods.termination_reasons(pod)
-        if "ContainerStatusUnknown" in reasons and self.overlapped(REBOOT):
+        if {"ContainerStatusUnknown", "Unknown"} & set(reasons) and self.overlapped(REBOOT):
             raise Excused
         # A pod that never restarts gets no second sandbox, also if the reboot came between two of its containers.
         never_ran = pods.phase(pod) == "Failed" and not pods.termination(pod) and not self.ledger()

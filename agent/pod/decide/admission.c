@@ -15,6 +15,7 @@
 #include "base/sysctl.h"
 #include "decide/app_armor.h"
 #include "decide/resources.h"
+#include "decide/unknown_fields.h"
 #include "decide/unsupported.h"
 #include "decide_private.h"
 
@@ -292,6 +293,21 @@ static bool resources(const struct admission *a, struct refusal *ret)
             used += pod_request(a->others[n].pod, counted[i]);
         if (out_of(a, counted[i], need, used, node_capacity(a->node, counted[i]), ret))
             return true;
+    }
+    return false;
+}
+
+bool admission_resize_is_infeasible(const struct k8s_pod *desired, const struct admission_node *node,
+                                    struct arena *arena, struct refusal *ret)
+{
+    static const char *const resizable[] = { "memory", "cpu" };
+    for (size_t i = 0; node->allocatable && i < ARRAY_LEN(resizable); i++) {
+        const long long need = pod_request(desired, resizable[i]), capacity = node_capacity(node, resizable[i]);
+        if (need <= capacity)
+            continue;
+        *ret = (struct refusal){ word_reason(WORD_INFEASIBLE),
+                                 word_message(WORD_INFEASIBLE, arena, resizable[i], need, capacity) };
+        return true;
     }
     return false;
 }
@@ -654,7 +670,8 @@ const char *unsupported_message(const struct k8s_pod *pod, const struct json_pat
     const char *field = find_field(pod);
     if (!field)
         field = volume;
-    if (!field && unknown && unknown->len)
-        return arena_printf(arena, "%s is not known to this version of oarsman", unknown->items[0]);
+    const char *with_nul = field ? NULL : unknown_fields_find_nul(unknown);
+    if (with_nul)
+        return arena_printf(arena, "%s contains a NUL character", with_nul);
     return field ? arena_printf(arena, "%s is not supported by oarsman", field) : NULL;
 }

@@ -68,7 +68,6 @@ static bool run_state(const struct rt_container *run, const char *runtime_name, 
                       struct k8s_container_status *ret)
 {
     ret->container_id = display_id(run, runtime_name, arena);
-    ret->stop_signal = run->stop_signal;
     ret->user = run->user ? user_status(run->user, arena) : NULL;
     if (run->state != RT_CONTAINER_RUNNING)
         return !arena_failed(arena);
@@ -301,6 +300,9 @@ static bool container_status_fill(const struct container_status_in *in, const st
         .started = { .has = c->kind != CONTAINER_EPHEMERAL, .value = container_is_started(c, rec) },
     };
     bool fits = run_state(i, in->policy->runtime_name, in->arena, s);
+    /* The field belongs to an alpha feature. A spec can name a signal only where the cluster has enabled that. */
+    if (c->spec->lifecycle && c->spec->lifecycle->stop_signal)
+        s->stop_signal = i->stop_signal;
     const struct rt_container *last = i->state == RT_CONTAINER_RUNNING ? rec->previous : idle_state(in, c, rec, s);
     if (last && last->state == RT_CONTAINER_EXITED)
         s->last_state.terminated = terminated(in, last);

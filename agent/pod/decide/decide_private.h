@@ -11,7 +11,8 @@
 
 /* ---- situation.c: containers and sandboxes ---- */
 
-enum { EXIT_CODE_KILLED = 137 }; /* also of one that nobody has seen end */
+enum { EXIT_CODE_KILLED = 137 };   /* also of one that nobody has seen end */
+enum { EXIT_CODE_REBOOTED = 255 }; /* containerd's code for a container that has ended with the machine */
 
 /* The sandbox in which containers can be started; NULL: there is none. pod may be NULL. */
 const struct seen_sandbox *sandbox_usable(const struct k8s_pod *pod, const struct pod_observed *seen);

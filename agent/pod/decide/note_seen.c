@@ -3,10 +3,9 @@
  * Folding what is there into what is known.
  *
  * The runtime lists runs of containers; the record keeps, for each container, the newest run and the one before.
- * A run that the runtime no longer lists has ended if it ran (its exit code will never be known: 137,
- * ContainerStatusUnknown), and never was if it did not: so a reboot, a lost run directory and a removed
- * container need no path of their own. A power cut can lose the record of a start, so a created container that must
- * not run twice counts as having run.
+ * A run that the runtime no longer lists has ended if it ran (its exit code will never be known), and never was if it
+ * did not: so a reboot, a lost run directory and a removed container need no path of their own. A power cut can lose
+ * the record of a start, so a created container that must not run twice counts as having run.
  */
 #include "decide/note.h"
 
@@ -20,17 +19,25 @@ static void run_changes(struct container_record *c, const struct rt_container *c
     record_run(&c->current, rt_container_keep(changed));
 }
 
-/* How it ended will never be known. */
-static void end_unseen(struct container_record *c, const struct now *now)
+/* How it ended will never be known. Failure policies match on the exit code, so a run that has gone together with its
+ * sandbox gets the code and the reason that a kubelet reports after a reboot. */
+static void end_unseen(struct container_record *c, const struct pod_observed *seen, const struct now *now)
 {
     struct rt_container run = *c->current;
+    const bool rebooted = run.sandbox_id && seen->sandboxes_len == 0;
     run.state = RT_CONTAINER_EXITED;
-    run.exit_code = EXIT_CODE_KILLED;
+    run.exit_code = rebooted ? EXIT_CODE_REBOOTED : EXIT_CODE_KILLED;
     run.started_wall_ns = run.started_wall_ns ? run.started_wall_ns : run.created_wall_ns;
     run.finished_wall_ns = now->wall_ns;
-    run.reason = word_reason(WORD_STATUS_UNKNOWN);
-    run.message = str_or(run.message, word_text(WORD_STATUS_UNKNOWN)->format);
+    run.reason = word_reason(rebooted ? WORD_REBOOTED : WORD_STATUS_UNKNOWN);
+    if (!rebooted)
+        run.message = str_or(run.message, word_text(WORD_STATUS_UNKNOWN)->format);
     run_changes(c, &run);
+}
+
+static bool is_unseen_end(const char *reason)
+{
+    return str_eq(reason, word_reason(WORD_STATUS_UNKNOWN)) || str_eq(reason, word_reason(WORD_REBOOTED));
 }
 
 /* A newer run than the one known: that one becomes the previous. */
@@ -118,7 +125,8 @@ static bool is_listed(const struct pod_observed *seen, const struct container_re
 static bool runs_at_most_once(const struct k8s_pod *pod, const struct container_record *c)
 {
     struct container_ref ref;
-    return pod && containers_find(pod, c->name, &ref) && !container_restarts(pod, &ref, EXIT_CODE_KILLED);
+    return pod && containers_find(pod, c->name, &ref) &&
+           !(container_restarts(pod, &ref, EXIT_CODE_KILLED) && container_restarts(pod, &ref, EXIT_CODE_REBOOTED));
 }
 
 /* A run that the runtime lists no longer. If it has gone with its sandbox before this agent has acted on it, the
@@ -129,7 +137,7 @@ static void lose_run(const struct pod_record *r, const struct k8s_pod *pod, stru
     const bool created = c->current->state == RT_CONTAINER_CREATED;
     const bool may_have_run = created && r->stop == STOP_NONE && !c->live.began_boot_ns && !sandbox_usable(pod, seen);
     if (c->current->state == RT_CONTAINER_RUNNING || (may_have_run && runs_at_most_once(pod, c))) {
-        end_unseen(c, now);
+        end_unseen(c, seen, now);
     } else if (created && (pod || !may_have_run)) { /* Otherwise the decision waits for the pod's object. */
         c->next_attempt = c->current->attempt;
         record_run(&c->current, &rt_container_none);
@@ -314,8 +322,7 @@ static void adopt_status(struct pod_record *r, const struct k8s_container_status
     }
     bool newer = attempt >= c->next_attempt;
     /* After a power cut, the API may know an exit code that the record has lost. */
-    const char *unknown = word_reason(WORD_STATUS_UNKNOWN);
-    bool corrects = end && str_eq(c->current->reason, unknown) && !str_eq(end->reason, unknown);
+    bool corrects = end && is_unseen_end(c->current->reason) && !is_unseen_end(end->reason);
     bool ended = end && c->current->attempt == attempt &&
                  (corrects || c->current->state == RT_CONTAINER_RUNNING || c->current->state == RT_CONTAINER_CREATED);
     if (!newer && !ended)

@@ -160,10 +160,11 @@ void note_resize_waits(struct pod_record *r, const struct k8s_pod *desired, cons
 {
     int64_t generation = why ? desired->metadata.generation : 0;
     record_string(&r->live.resize_refusal, why ? why->message : NULL);
+    r->live.resize_infeasible = why && str_eq(why->reason, word_reason(WORD_INFEASIBLE));
     if (why && generation != r->live.reported_resize) {
         AUTO(buf_done) struct buf text = BUF_TEXT;
-        pod_events_add(events, NULL, NULL, WORD_RESIZE_PENDING, why->reason,
-                       resize_text(desired, generation, why->message, &text));
+        pod_events_add(events, NULL, NULL, r->live.resize_infeasible ? WORD_RESIZE_INFEASIBLE : WORD_RESIZE_PENDING,
+                       why->reason, resize_text(desired, generation, why->message, &text));
     }
     r->live.reported_resize = generation;
 }

@@ -334,8 +334,10 @@ static size_t add_resize(const struct conditions_in *in, struct k8s_pod_conditio
     if (live->resize_refusal)
         list[len++] = conditions_condition(
             in, resize_pending,
-            (struct verdict_of_condition){
-                .ok = true, .word = WORD_RESIZE_DEFERRED, .has_word = true, .message = live->resize_refusal });
+            (struct verdict_of_condition){ .ok = true,
+                                           .word = live->resize_infeasible ? WORD_INFEASIBLE : WORD_RESIZE_DEFERRED,
+                                           .has_word = true,
+                                           .message = live->resize_refusal });
     if (in->r->resizing) {
         list[len] = conditions_condition(in, resize_in_progress,
                                          (struct verdict_of_condition){ .ok = true,
@@ -515,6 +517,31 @@ bool pod_status_agrees(const struct k8s_pod_status *reported, const struct k8s_p
             return false;
     }
     return true;
+}
+
+uint64_t pod_status_summary_hash(const struct k8s_pod_status *s)
+{
+    uint64_t conditions = 0; /* The sum does not depend on their order. */
+    for (size_t i = 0; i < s->conditions.len; i++) {
+        const struct k8s_pod_condition *c = &s->conditions.items[i];
+        if (condition_is_ours(c->type))
+            conditions += json_hash_mix(json_hash_string(c->type), json_hash_string(c->status));
+    }
+    return json_hash_mix(json_hash_string(s->phase), conditions);
+}
+
+uint64_t pod_status_own_hash(const struct k8s_pod_status *s, struct arena *arena)
+{
+    const struct k8s_pod_status *ours = pod_status_ours(s, arena);
+    struct k8s_pod_status rest = ours ? *ours : *s;
+    uint64_t hash = 0;
+    for (size_t i = 0; i < rest.conditions.len; i++) {
+        struct k8s_pod_condition c = rest.conditions.items[i];
+        c.last_transition_time = (struct k8s_time){ .has = false };
+        hash = json_hash_mix(hash, json_hash(&k8s_pod_condition_type, &c));
+    }
+    rest.conditions.len = 0;
+    return json_hash_mix(hash, json_hash(&k8s_pod_status_type, &rest));
 }
 
 /* Counts the containers whose last recorded run is shown as terminated. */

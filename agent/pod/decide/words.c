@@ -50,6 +50,7 @@ static const struct word_text texts[WORD_NR] = {
     WARNING(WORD_UNSUPPORTED_EVENT, "Failed", "Error: %s"),
     NORMAL(WORD_REPLACED, "ReplacedByNode", "%s"),
     WARNING(WORD_RESIZE_PENDING, "ResizeDeferred", "Pod resize %s: %s"),
+    WARNING(WORD_RESIZE_INFEASIBLE, "ResizeInfeasible", "Pod resize %s: %s"),
     NORMAL(WORD_RESIZE_STARTED, "ResizeStarted", "Pod resize started: %s"),
     NORMAL(WORD_RESIZE_COMPLETED, "ResizeCompleted", "Pod resize completed: %s"),
     WARNING(WORD_RESIZE_FAILED, "ResizeError", "Pod resize error: %s"),
@@ -93,6 +94,7 @@ static const struct word_text texts[WORD_NR] = {
     NORMAL(WORD_STATUS_UNKNOWN_DELETED, "ContainerStatusUnknown",
            "The container could not be located when the pod was deleted.  The container used to be "
            "Running"),
+    NORMAL(WORD_REBOOTED, "Unknown", ""),
 
     NORMAL(WORD_NO_SANDBOX, "PodSandboxNotReady", "no pod sandbox exists"),
     NORMAL(WORD_SANDBOX_NOT_READY, "PodSandboxNotReady", "pod sandbox is not ready"),
@@ -104,6 +106,7 @@ static const struct word_text texts[WORD_NR] = {
     NORMAL(WORD_POD_FAILED, "PodFailed", ""),
     NORMAL(WORD_GATES_NOT_READY, "ReadinessGatesNotReady", "%s"),
     NORMAL(WORD_RESTART_ALL_STARTED, "RestartAllContainersStarted", "container exited with restart policy rule"),
+    NORMAL(WORD_INFEASIBLE, "Infeasible", "Node didn't have enough capacity: %s, requested: %lld, capacity: %lld"),
     NORMAL(WORD_RESIZE_DEFERRED, "Deferred", "%s"),
     NORMAL(WORD_RESIZE_ERROR, "Error", "%s"),
 
@@ -137,6 +140,8 @@ static const struct word_text texts[WORD_NR] = {
     WARNING(WORD_APP_ARMOR, "AppArmor", "Cannot enforce AppArmor: AppArmor is not enabled on the host"),
     WARNING(WORD_SE_LINUX, "SELinux",
             "seLinuxOptions have no effect: containers on this node run without an SELinux label"),
+    WARNING(WORD_UNKNOWN_FIELDS, "UnknownField",
+            "This version of oarsman does not know these fields, and ignores them: %s"),
     WARNING(WORD_FEATURE, "PodFeatureUnsupported", "Pod requires node features that are not available: %s"),
     WARNING(WORD_SYSCTL, "SysctlForbidden", "forbidden sysctl: %s"),
 };

@@ -14,4 +14,4 @@ oarsman_component(agent_translate
 oarsman_component(agent_pod
   SOURCES act.c create.c hook.c log_rotate.c pods.c reconcile.c report.c resources.c shutdown.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/../include
-  LINK base agent_pod_headers agent_translate agent_record_codec)
+  LINK base agent_pod_headers agent_translate agent_record_codec k8s_writer)

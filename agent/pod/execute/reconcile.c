@@ -11,6 +11,7 @@
 #include "base/str.h"
 #include "decide/network_pods.h"
 #include "decide/status.h"
+#include "decide/unknown_fields.h"
 #include "decide/unsupported.h"
 #include "pod/termination.h"
 #include "worker.h"
@@ -381,7 +382,9 @@ static void grant_resize(struct pod_worker *w, struct arena *arena, struct pod_e
         note_resize_waits(r, NULL, NULL, events);
     if (!desired || r->live.in_flight[LANE_RESIZE] != ACT_NONE || r->stop != STOP_NONE || phase_is_terminal(r->phase))
         return;
-    enum admission_answer answer = ask_admission(w, desired, arena, &refusal);
+    enum admission_answer answer = admission_resize_is_infeasible(desired, &w->all->settings->node, arena, &refusal)
+                                       ? ADMISSION_REFUSES
+                                       : ask_admission(w, desired, arena, &refusal);
     if (answer == ADMISSION_ASKS_AGAIN) {
         w->all->doubt(w->all->doubt_user);
     } else if (answer != ADMISSION_ADMITS) { /* nobody has to go for what runs already */
@@ -416,6 +419,18 @@ static void check_support(struct pod_worker *w, struct arena *arena)
     why = unsupported_message(worker_pod(w), k8s_object_unknown(w->object), pod_volumes_unsupported(worker_pod(w)),
                               arena);
     note_unsupported(w->record, why);
+}
+
+/* The stored object has no unknown fields. If an earlier agent has admitted the pod, that one has sent the event. */
+static void warn_of_unknown_fields(struct pod_worker *w, struct arena *arena)
+{
+    if (!w->in_source || w->record->verdict != VERDICT_ADMITTED)
+        return;
+    const char *names = unknown_fields_list(k8s_object_unknown(w->object), arena);
+    const bool inherited = !TAKE(w->has_checked_fields, true) && !w->came_boot_ns;
+    const uint64_t hash = json_hash_string(names);
+    if (names && TAKE(w->unknown_fields, hash) != hash && !inherited && !phase_is_terminal(w->record->phase))
+        report_warning(w, WORD_UNKNOWN_FIELDS, names);
 }
 
 /* ---- the pass ---- */
@@ -504,6 +519,7 @@ void reconcile_pod(struct pod_worker *w)
         admit(w, &now, arena);
         assign_users(w, arena);
         check_support(w, arena);
+        warn_of_unknown_fields(w, arena);
     }
     note_seen(w->record, worker_pod(w), &seen, policy, &now, &events);
     if (w->object && seen.listed && phase_is_terminal(w->record->phase))

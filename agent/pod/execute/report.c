@@ -58,6 +58,9 @@ void report_warnings(struct pod_worker *w, enum word word, const char *lines)
  *
  * status is what was computed last, sent what is on its way, server what the server has. An answer may be lost: then
  * nobody knows which of the two the server has, until it has taken sent.
+ *
+ * A status also follows the object: it has the conditions of others, and later transition times. Such a change keeps
+ * the revision, and is not sent. Otherwise a webhook that changes each write would cause the next one.
  */
 
 static bool is_delivered(const struct pod_worker *w)
@@ -65,11 +68,23 @@ static bool is_delivered(const struct pod_worker *w)
     return w->server.status && w->server.status == w->status.status;
 }
 
+/* Once the object has shown the status, a disagreement means that somebody has overwritten it. The status is then sent
+ * again, as a difference to the object. */
+static void check_overwritten(struct pod_worker *w)
+{
+    if (w->status_shown && w->object && is_delivered(w) && !w->status_in_flight &&
+        !pod_status_agrees(w->status.status, &worker_pod(w)->status)) {
+        report_done(&w->server);
+        w->record->live.status_delivered = w->status_shown = false;
+    }
+}
+
 static void status_taken(struct pod_worker *w)
 {
     report_done(&w->server);
     w->server = TAKE(w->sent, ((struct report){ .arena = NULL }));
     w->record->live.status_delivered = is_delivered(w);
+    check_overwritten(w);
     worker_dirty(w);
 }
 
@@ -86,6 +101,7 @@ static void on_reported(void *user, const struct err *err)
             if (!err && !w->status_shown && !w->status_doubted && worker_cluster(w) == w->all->ports->cluster)
                 loop_timer_start(&w->doubt, DOUBT_MS);
         } else {
+            k8s_writer_forget(&w->status_writer);
             log_warn("pod", "status cannot be reported, trying again", "pod=%s/%s error=" LOG_Q, w->record->namespace_,
                      w->record->name, LOG_QUOTE(err->msg));
             backoff_fail(&w->status_retry, BACKOFF_STEP, &w->all->settings->policy, &now, NULL, NULL);
@@ -103,19 +119,12 @@ static const struct k8s_pod_status *server_status(const struct pod_worker *w)
     return w->server.status ? w->server.status : &worker_pod(w)->status;
 }
 
-/*
- * A new object has come. Once it has shown the status, and shows something else later, somebody has overwritten it:
- * then it is sent again, as a difference to what the object says.
- */
 void report_check(struct pod_worker *w)
 {
     if (!w->status.status || !w->object)
         return;
-    bool agrees = pod_status_agrees(w->status.status, &worker_pod(w)->status);
-    if (w->status_shown && !agrees && is_delivered(w) && !w->status_in_flight) {
-        report_done(&w->server);
-        w->record->live.status_delivered = w->status_shown = false;
-    } else if (agrees) {
+    check_overwritten(w);
+    if (pod_status_agrees(w->status.status, &worker_pod(w)->status)) {
         w->status_shown = true;
         w->status_doubted = false;
         loop_timer_stop(&w->doubt);
@@ -123,7 +132,7 @@ void report_check(struct pod_worker *w)
 }
 
 /* The object has never shown the status: somebody has written over a part that our patch did not touch, or the watch
- * has missed the moment. Once for each status, because a server may also drop a field for good. */
+ * has missed the moment. Once for each revision, because a server may also drop a field for good. */
 void report_on_doubt(struct loop_timer *t)
 {
     struct pod_worker *w = container_of(t, struct pod_worker, doubt);
@@ -202,8 +211,13 @@ bool report_compute(struct pod_worker *w, const struct pod_observed *seen, const
     if (!w->status.status || is_delivered(w))
         w->status_since_boot_ns = now->boot_ns;
     report_done(&w->status);
+    const uint64_t hash = pod_status_own_hash(status, arena);
+    if (TAKE(w->status_hash, hash) != hash) {
+        w->status_revision++;
+        w->status_shown = w->status_doubted = false;
+    }
+    fresh.revision = w->status_revision;
     w->status = fresh;
-    w->status_shown = w->status_doubted = false;
     w->record->live.status_delivered = false;
     return true;
 }
@@ -219,13 +233,24 @@ static bool shows_an_end(const struct k8s_pod_status *status)
     return phase_is_terminal(phase_from_name(status->phase));
 }
 
-/* What nobody waits for is held back for a moment, for what comes with it; the end of a pod's object waits for all. */
+static bool server_has_revision(const struct pod_worker *w, const struct report *report)
+{
+    return w->server.status && w->server.revision == report->revision;
+}
+
+/* What nobody waits for is held back for a moment, for what comes with it; the end of a pod's object waits for all.
+ * Every request also waits for the writer's turn. */
 int64_t report_held_until(const struct pod_worker *w)
 {
-    if (!w->object || !w->status.status || is_delivered(w) || worker_pod(w)->metadata.deletion_timestamp.has)
+    const struct report *next = w->sent.status ? &w->sent : &w->status;
+    if (!w->object || !w->status.status || is_delivered(w) || server_has_revision(w, next))
         return 0;
-    int64_t wait_ms = pod_status_may_wait_ms(w->record, server_status(w), w->status.status);
-    return wait_ms ? w->status_since_boot_ns + wait_ms * NS_PER_MS : 0;
+    const int64_t turn_ns = k8s_writer_due_ms(&w->status_writer, next->revision, 0) * NS_PER_MS;
+    const int64_t wait_ms = worker_pod(w)->metadata.deletion_timestamp.has
+                                ? 0
+                                : pod_status_may_wait_ms(w->record, server_status(w), w->status.status);
+    const int64_t held_ns = wait_ms ? w->status_since_boot_ns + wait_ms * NS_PER_MS : 0;
+    return turn_ns > held_ns ? turn_ns : held_ns;
 }
 
 /* An end is reported only when it is remembered, so that an agent that dies in between runs nothing again that has
@@ -237,8 +262,10 @@ void report_send(struct pod_worker *w, const struct now *now)
     if (!w->status.status || is_delivered(w) || w->status_in_flight || !backoff_due(&w->status_retry, now) ||
         report_held_until(w) > now->boot_ns || !(live->saved || live->saves_refused || !shows_an_end(w->status.status)))
         return;
-    if (!w->sent.status)
-        w->sent = (struct report){ .arena = arena_ref(w->status.arena), .status = w->status.status };
+    if (!w->sent.status) {
+        w->sent = w->status;
+        (void)arena_ref(w->sent.arena);
+    }
     if (!cluster->ops->status) {
         if (cluster->ops->news)
             cluster->ops->news(cluster, worker_pod(w), w->sent.status);
@@ -248,7 +275,7 @@ void report_send(struct pod_worker *w, const struct now *now)
     struct arena *arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
     const struct k8s_pod_status *before = pod_status_ours(server_status(w), arena); /* the rest is not ours to change */
     const struct k8s_pod_status *after = pod_status_ours(w->sent.status, arena);
-    if (json_equal(&k8s_pod_status_type, before, after)) {
+    if (server_has_revision(w, &w->sent) || json_equal(&k8s_pod_status_type, before, after)) {
         arena_unref(arena);
         status_taken(w);
         return;
@@ -256,6 +283,7 @@ void report_send(struct pod_worker *w, const struct now *now)
     struct pod_call *call = call_new(w, ACT_NONE, NULL);
     call->arena = arena;
     w->status_in_flight = true;
+    k8s_writer_sent(&w->status_writer, w->sent.revision, 0, now->boot_ns / NS_PER_MS);
     cluster->ops->status(cluster, call->object, before, after, on_reported, call);
 }
 

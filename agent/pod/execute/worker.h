@@ -15,11 +15,13 @@
 #include "decide/plan.h"
 #include "decide/resources.h"
 #include "decide/status.h"
+#include "k8s/writer.h"
 #include "pod/pods.h"
 
 struct report {          /* one computed status, self-contained */
     struct arena *arena; /* NULL: none */
     const struct k8s_pod_status *status;
+    uint64_t revision; /* see report.c */
 };
 void report_done(struct report *r);
 
@@ -51,7 +53,9 @@ struct pod_worker {
     bool status_doubted; /* it has not in time, and the status was sent once more for that */
     struct loop_timer doubt;
     struct retry status_retry;
-    int64_t status_since_boot_ns; /* since when the server has not had the newest */
+    struct k8s_writer status_writer;
+    uint64_t status_hash, status_revision; /* of the status that was computed last */
+    int64_t status_since_boot_ns;          /* since when the server has not had the newest */
 
     uint64_t saved;          /* hash of the record as it is on the disk; 0: there is none */
     int64_t unsaved_boot_ns; /* since when the file has not held the newest; 0: it does */
@@ -60,11 +64,13 @@ struct pod_worker {
     struct rt_ids saving_users;      /* likewise */
     char *save_error;                /* why the last save failed, as it was logged; NULL: it did not */
     bool object_unsaved;
-    bool probed;           /* probes were given, and may be asked */
-    bool checked;          /* unsupported was computed for this object */
-    char *devices_awaited; /* why it has to wait for devices, as somebody was told; NULL: it has not */
-    bool users_failed;     /* the last sandbox with a user namespace of its own, or a first container in it */
-    bool forgotten;        /* nothing is begun any more; it is freed when its logs are gone */
+    bool probed;             /* probes were given, and may be asked */
+    bool checked;            /* unsupported was computed for this object */
+    uint64_t unknown_fields; /* hash of those that an event has named */
+    bool has_checked_fields; /* An object from the source has been checked for unknown fields. */
+    char *devices_awaited;   /* why it has to wait for devices, as somebody was told; NULL: it has not */
+    bool users_failed;       /* the last sandbox with a user namespace of its own, or a first container in it */
+    bool forgotten;          /* nothing is begun any more; it is freed when its logs are gone */
 };
 
 struct pods {

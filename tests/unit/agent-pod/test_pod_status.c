@@ -41,8 +41,10 @@ static const struct {
       "'spec':{" NEVER "'initContainers':[{'name':'i','image':'i'}]," ONE "}", "s0 i=exit:1 a=made",
       "'phase':'Failed' & 'waiting':{'reason':'PodInitializing'" },
     { "what runs", "'spec':{" NEVER ONE "}", "s0 a=run", "'phase':'Running'" },
-    { "and is lost by the runtime has ended with 137", NULL, "",
+    { "and is lost by the runtime has ended with 137", NULL, "s0",
       "'phase':'Failed' & 'exitCode':137 & 'reason':'ContainerStatusUnknown'" },
+    { "what runs before a reboot", "'spec':{" NEVER ONE "}", "s0 a=run", "'phase':'Running'" },
+    { "has ended with 255 after it", NULL, "", "'phase':'Failed' & 'exitCode':255 & 'reason':'Unknown'" },
 
     { "main containers wait for initialization", "'spec':{'initContainers':[{'name':'i','image':'i'}]," ONE "}", "s0",
       "'waiting':{'reason':'PodInitializing' & 'reason':'ContainersNotInitialized' & containers with incomplete status: [i]" },
@@ -215,6 +217,9 @@ FACT(whom_it_is_and_how_it_is_stopped_is_told)
     struct rt_container run = {
         .id = "a", .name = "a", .state = RT_CONTAINER_RUNNING, .image = "i", .user = &user, .stop_signal = "SIGINT"
     };
+    scene.seen = fixture_seen(NULL, 0, &run, 1);
+    assert_null(strstr(scene_status(2000), "stopSignal"));
+    scene_use("{'spec':{'containers':[{'name':'a','image':'i','lifecycle':{'stopSignal':'SIGINT'}}]}}");
     scene.seen = fixture_seen(NULL, 0, &run, 1);
     scene_tells(2000, "'stopSignal':'SIGINT' & 'user':{'linux':{'uid':1000,'gid':7,'supplementalGroups':[7,2000]}}");
     scene_see("", 3000);

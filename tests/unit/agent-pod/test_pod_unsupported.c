@@ -2,6 +2,7 @@
 #include "decide/network_pods.h"
 #include "decide/unsupported.h"
 
+#include "decide/unknown_fields.h"
 #include "fixture.h"
 
 EACH_FACT(scene_setup, scene_done);
@@ -29,11 +30,36 @@ FACT(each_field_is_named)
     }
 }
 
-FACT(a_field_of_tomorrow_is_not_ignored_in_silence)
+FACT(unknown_fields_are_listed_and_do_not_stop_a_pod)
 {
-    scene_use("{'spec':{'containers':[{'name':'a','newThing':1}]}}");
-    assert_string_equal(unsupported_message(scene.pod, k8s_object_unknown(scene.object), NULL, scene.arena),
-                        "spec.containers[0].newThing is not known to this version of oarsman");
+    scene_use(
+        "{'spec':{'a':1,'containers':[{'name':'a','resources':{'b':{}}}],'volumes':[{'name':'v','emptyDir':{'c':1}}]}}");
+    assert_null(unsupported_message(scene.pod, k8s_object_unknown(scene.object), NULL, scene.arena));
+    assert_string_equal(unknown_fields_list(k8s_object_unknown(scene.object), scene.arena),
+                        "spec.a, spec.containers[0].resources.b, spec.volumes[0].emptyDir.c");
+    scene_use("{'spec':{'a':1,'b':1,'c':1,'d':1,'e':1,'f':1,'g':1,'h':1,'i':1,'j':1,'containers':[{'name':'a'}]}}");
+    assert_true(
+        str_has_suffix(unknown_fields_list(k8s_object_unknown(scene.object), scene.arena), "spec.h and 2 more"));
+}
+
+FACT(a_nul_in_a_known_string_stops_a_pod)
+{
+    static const struct {
+        const char *spec, *message;
+    } cases[] = {
+        { "'new':1,'containers':[{'name':'a','args':['x','a\\u0000']}]",
+          "spec.containers[0].args[1] contains a NUL character" },
+        { "'containers':[{'name':'a'}],'nodeSelector':{'a.b/c':'\\u0000'}",
+          "spec.nodeSelector[a.b/c] contains a NUL character" },
+        { "'containers':[{'name':'a'}],'ephemeralContainers':[{'name':'e','env':[{'name':'A','value':'\\u0000'}]}]",
+          "spec.ephemeralContainers[0].env[0].value contains a NUL character" },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        scene_use("{'spec':{%s}}", cases[i].spec);
+        assert_string_equal(unsupported_message(scene.pod, k8s_object_unknown(scene.object), NULL, scene.arena),
+                            cases[i].message);
+        assert_true(str_eq(unknown_fields_list(k8s_object_unknown(scene.object), scene.arena), i ? NULL : "spec.new"));
+    }
 }
 
 FACT(a_volume_that_cannot_be_had_is_named)

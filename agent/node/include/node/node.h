@@ -73,4 +73,6 @@ void node_remove_unused_images(struct node *n, void (*done)(void *user), void *u
 const struct k8s_node *node_object(const struct node *n);
 /* What admission measures pods against; computed here, also before registration. Borrowed, like the above. */
 const struct k8s_resource_list *node_allocatable(const struct node *n);
+/* The version that the node reports, such as "v1.34.0". It is not newer than the API server's, once that is known. */
+const char *node_kubernetes_version(const struct node *n);
 bool node_ready(const struct node *n); /* the Ready condition, as computed last */

@@ -50,6 +50,11 @@ enum admission_answer admission_answer(const struct k8s_pod *pod, const struct a
                                        const struct admission_pod *others, size_t others_len, struct arena *arena,
                                        struct refusal *ret);
 
+/* Returns true, and the refusal, if a resized pod would not fit even on an empty node. Only recent API servers reject
+ * such a resize themselves. */
+bool admission_resize_is_infeasible(const struct k8s_pod *desired, const struct admission_node *node,
+                                    struct arena *arena, struct refusal *ret);
+
 /* Whether the pod is of the system's own: static, or of such a priority. */
 bool pod_is_critical(const struct k8s_pod *pod);
 /* Marks those who have to go so that there is room for the pod; none when it is enough that those go who do. false: all

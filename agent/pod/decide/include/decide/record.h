@@ -125,6 +125,7 @@ struct pod_live {
     bool on_disk;           /* there is a file: whatever is made for the pod will be looked for */
     bool reported_unsupported, reported_network;
     char *resize_refusal;    /* why other resources that are desired have not been allocated; NULL: none are */
+    bool resize_infeasible;  /* They can never be allocated on this node. */
     int64_t reported_resize; /* generation of the object of which that was said; 0: none */
 };
 

@@ -21,6 +21,10 @@ bool condition_is_ours(const char *type);
 const struct k8s_pod_status *pod_status_ours(const struct k8s_pod_status *s, struct arena *arena);
 /* Whether the object still says what was reported: phase and our conditions. */
 bool pod_status_agrees(const struct k8s_pod_status *reported, const struct k8s_pod_status *object);
+/* Returns a hash of the fields that pod_status_agrees() compares. */
+uint64_t pod_status_summary_hash(const struct k8s_pod_status *s);
+/* Returns a hash of the agent's own fields. It leaves out the transition times, which follow those in the object. */
+uint64_t pod_status_own_hash(const struct k8s_pod_status *s, struct arena *arena);
 /* Returns whether the object shows a terminal status to which this node has nothing to add. */
 bool pod_status_is_final(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *seen);
 /* How long b may wait for what comes next, when a was reported; 0: it says something that somebody waits for. */

@@ -9,7 +9,7 @@
 
 #include "decide/containers.h"
 
-/* unknown: fields of the spec that the decoder did not know. volume: path of a volume of a kind that cannot be had,
- * or NULL. NULL: everything is supported; else a message in the arena. */
+/* unknown: the decoder's list (unknown_fields.h). volume: path of a volume of an unsupported kind, or NULL.
+ * NULL: everything is supported; else a message in the arena. */
 const char *unsupported_message(const struct k8s_pod *pod, const struct json_paths *unknown, const char *volume,
                                 struct arena *arena);

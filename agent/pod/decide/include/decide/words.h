@@ -52,6 +52,7 @@ enum word {
     WORD_UNSUPPORTED_EVENT, /* message */
     WORD_REPLACED,          /* message */
     WORD_RESIZE_PENDING,    /* reason of the refusal, what is asked for as JSON */
+    WORD_RESIZE_INFEASIBLE, /* likewise */
     WORD_RESIZE_STARTED,    /* what is allocated, as JSON; also those that follow */
     WORD_RESIZE_COMPLETED,
     WORD_RESIZE_FAILED,
@@ -83,6 +84,7 @@ enum word {
     WORD_ERROR,
     WORD_STATUS_UNKNOWN, /* the agent never saw the end */
     WORD_STATUS_UNKNOWN_DELETED,
+    WORD_REBOOTED, /* The run has ended with the machine. */
     /* reasons of conditions */
     WORD_NO_SANDBOX,
     WORD_SANDBOX_NOT_READY,
@@ -94,6 +96,7 @@ enum word {
     WORD_POD_FAILED,
     WORD_GATES_NOT_READY,
     WORD_RESTART_ALL_STARTED,
+    WORD_INFEASIBLE, /* resource, requested, capacity */
     WORD_RESIZE_DEFERRED,
     WORD_RESIZE_ERROR,
     /* reasons of pods */
@@ -117,8 +120,9 @@ enum word {
     WORD_GROUPS_POLICY,
     WORD_APP_ARMOR,
     WORD_SE_LINUX,
-    WORD_FEATURE, /* missing features */
-    WORD_SYSCTL,  /* sysctl */
+    WORD_UNKNOWN_FIELDS, /* their names */
+    WORD_FEATURE,        /* missing features */
+    WORD_SYSCTL,         /* sysctl */
     WORD_NR,
 };
 
