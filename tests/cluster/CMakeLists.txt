@@ -9,7 +9,7 @@ endforeach()
 foreach(behaviour workloads logs metrics autoscaling streaming restart probes hooks static outages configuration identity joining reboot security users network ranges services cni volumes hugepages claims csi devices images disk eviction
     joining-network
     default-handler missing-programs damage full-start recovery
-    pod-certificates rotation
+    pod-certificates rotation skew
     health hung-mounts stale-mounts storage-limits
     admission resize scale weights shutdown runtimeclass scheduler wasm wasm-exit
     wasm-formats wasm-mixed wasm-http wasm-sdks wasm-attack address autonomy)
@@ -27,6 +27,12 @@ foreach(behaviour streaming security)
   add_test(NAME cluster_${behaviour}_crun COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/${behaviour})
   set_tests_properties(cluster_${behaviour}_crun PROPERTIES LABELS cluster TIMEOUT 400 SKIP_RETURN_CODE 77
     ENVIRONMENT "OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman;OARSMAN_HANDLER=oci")
+endforeach()
+
+foreach(server mutating 1.32 1.33 1.34 1.35 1.36)
+  add_test(NAME cluster_skew_${server} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/skew ${server})
+  set_tests_properties(cluster_skew_${server} PROPERTIES LABELS cluster TIMEOUT 400 SKIP_RETURN_CODE 77
+    ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
 endforeach()
 
 add_test(NAME cluster_damage_sample COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/damage 8)
