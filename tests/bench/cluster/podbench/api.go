@@ -56,7 +56,7 @@ type apiError struct {
 
 func (e *apiError) Error() string { return fmt.Sprintf("%s: %d: %s", e.request, e.code, e.text) }
 
-// do sends body, if there is any, and decodes the answer into out, if there is any.
+// do sends body, if there is any, and decodes the answer into out, if there is any. A *[]byte gets it undecoded.
 func (a *api) do(method, path string, body, out any) error {
 	var reader io.Reader
 	if body != nil {
@@ -87,6 +87,10 @@ func (a *api) do(method, path string, body, out any) error {
 		return &apiError{answer.StatusCode, method + " " + path, string(text)}
 	}
 	if out == nil {
+		return nil
+	}
+	if raw, ok := out.(*[]byte); ok {
+		*raw = text
 		return nil
 	}
 	return json.Unmarshal(text, out)

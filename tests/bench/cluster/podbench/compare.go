@@ -13,11 +13,12 @@ import (
 	"oarsman.dev/tests/measure"
 )
 
-// limit is the most that a figure of ours may be. One of its fields is set, or none for a figure that is only shown.
+// limit is the most that a figure of ours may be. One of its first three fields is set, or none for a figure that is only shown.
 type limit struct {
 	share    float64 // of theirs
 	floors   float64 // a multiple of the floor
 	absolute float64
+	slack    float64 // added to a share, for the resolution of the measurement
 }
 
 var (
@@ -56,6 +57,12 @@ var budgets = []budget{
 	{"burst of 50, all Ready", "ms", of(burst50, allReady), nearFloor},
 	{"burst of 50, all gone", "ms", of(burst50, allGone), shownOnly},
 	{"burst of 50, CPU seconds to start", "s", of(burst50, func(b *burst) float64 { return b.StartCPU }), shownOnly},
+	{"API requests of an idle node, per minute", "", of(apiUse, func(t *apiTraffic) float64 { return t.IdleMinute.Requests }), limit{share: 1, slack: 1}},
+	{"API traffic of an idle node, per minute", "KiB", of(apiUse, func(t *apiTraffic) float64 { return t.IdleMinute.KiB }), limit{share: 1}},
+	{"API requests per pod start", "", of(apiUse, func(t *apiTraffic) float64 { return t.PodStart.Requests }), limit{share: 1}},
+	{"API traffic per pod start", "KiB", of(apiUse, func(t *apiTraffic) float64 { return t.PodStart.KiB }), limit{share: 1}},
+	{"API requests per pod deletion", "", of(apiUse, func(t *apiTraffic) float64 { return t.PodDeletion.Requests }), limit{share: 1}},
+	{"API traffic per pod deletion", "KiB", of(apiUse, func(t *apiTraffic) float64 { return t.PodDeletion.KiB }), limit{share: 1}},
 	{"agent without pods, private", "MiB", of(idle, func(u *usage) float64 { return measure.MiB(u.Agent.Private) }), limit{absolute: 4}},
 	{"agent without pods, RSS", "MiB", of(idle, func(u *usage) float64 { return measure.MiB(u.Agent.RSS) }), limit{absolute: 12}},
 	{"agent with 50 pods, private", "MiB", of(full, func(u *usage) float64 { return measure.MiB(u.Agent.Private) }), limit{absolute: 10}},
@@ -92,6 +99,8 @@ func tasked(r *result) *tasks                  { return r.Tasks }
 
 func volumes(r *result) *mounted { return r.Volumes }
 func idleMaps(r *result) *usage  { return r.Maps }
+
+func apiUse(r *result) *apiTraffic { return r.Traffic }
 
 func streamed(r *result) *streams { return r.Streams }
 
@@ -222,7 +231,7 @@ func compare(out io.Writer, theirs, ours, lowest *result, isWasm bool) error {
 func (b *budget) allows(theirs, lowest figure) (promise string, most figure) {
 	switch l := b.limit; {
 	case l.share > 0:
-		return fmt.Sprintf("1/%.2g", 1/l.share), figure{theirs.value * l.share, theirs.known}
+		return fmt.Sprintf("1/%.2g", 1/l.share), figure{theirs.value*l.share + l.slack, theirs.known}
 	case l.floors > 0:
 		return fmt.Sprintf("%g x floor", l.floors), figure{lowest.value * l.floors, lowest.known}
 	case l.absolute > 0:

@@ -54,3 +54,16 @@ func TestBudgets(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheRequestsOfNodesAreCounted(t *testing.T) {
+	const metrics = `apiserver_flowcontrol_dispatched_requests_total{flow_schema="exempt",priority_level="exempt"} 900
+apiserver_flowcontrol_dispatched_requests_total{flow_schema="system-node-high",priority_level="node-high"} 7
+apiserver_flowcontrol_dispatched_requests_total{flow_schema="system-nodes",priority_level="system"} 1e+03
+`
+	if sum, err := sumOf(requestSeries, []byte(metrics)); sum != 1007 || err != nil {
+		t.Errorf("sum %v, error %v", sum, err)
+	}
+	if _, err := sumOf(requestSeries, []byte("other_total 1\n")); err == nil {
+		t.Error("a missing counter is not an error")
+	}
+}

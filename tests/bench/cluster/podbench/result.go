@@ -30,6 +30,7 @@ type result struct {
 	Burst10  *burst                `json:",omitempty"`
 	Burst50  *burst                `json:",omitempty"`
 	Full     *usage                `json:",omitempty"`
+	Traffic  *apiTraffic           `json:",omitempty"`
 	Tasks    *tasks                `json:",omitempty"`
 	Streams  *streams              `json:",omitempty"`
 	Answer   *measure.Distribution `json:",omitempty"` // created -> first answer over HTTP
@@ -150,6 +151,7 @@ func (r *result) print(out io.Writer) {
 		row("task: deleted -> gone", r.Tasks.Gone)
 		fmt.Fprintf(out, "%-36s %.1f a second with %d in flight\n", "tasks", r.Tasks.PerSecond, r.Tasks.InFlight)
 	}
+	r.Traffic.print(out)
 	r.Idle.print(out, "without pods")
 	if r.Maps != nil {
 		r.Maps.print(out, fmt.Sprintf("with %d ConfigMaps mounted", maps))

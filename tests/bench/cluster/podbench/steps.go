@@ -28,6 +28,7 @@ var allSteps = map[string]func(b *bench, r *result) error{
 	"wasm":     func(b *bench, r *result) (err error) { r.Wasm, err = b.measureWasm(); return },
 	"volumes":  func(b *bench, r *result) (err error) { r.Volumes, err = b.measureVolumes(); return },
 	"maps":     func(b *bench, r *result) (err error) { r.Maps, err = b.measureMaps(); return },
+	"traffic":  func(b *bench, r *result) (err error) { r.Traffic, err = b.measureTraffic(); return },
 	"tasks":    func(b *bench, r *result) (err error) { r.Tasks, err = b.measureTasks(); return },
 	"streams":  func(b *bench, r *result) (err error) { r.Streams, err = b.measureStreams(); return },
 	"http":     func(b *bench, r *result) (err error) { r.Answer, err = b.measureAnswers(); return },
