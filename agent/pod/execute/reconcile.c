@@ -390,7 +390,8 @@ static void grant_resize(struct pod_worker *w, struct arena *arena, struct pod_e
     } else if (answer != ADMISSION_ADMITS) { /* nobody has to go for what runs already */
         note_resize_waits(r, desired, &refusal, events);
     } else if (memory_resize_affects_swap(worker_pod(w), desired, &w->all->settings->compute.memory)) {
-        note_resize_waits(r, desired, &(struct refusal){ "Infeasible", MEMORY_SWAP_RESIZE_MESSAGE }, events);
+        refusal = (struct refusal){ word_reason(WORD_INFEASIBLE), MEMORY_SWAP_RESIZE_MESSAGE };
+        note_resize_waits(r, desired, &refusal, events);
     } else {
         note_resize(r, worker_pod(w), desired, events);
         k8s_object_unref(w->object);
