@@ -19,6 +19,8 @@ connect_second_node() {
 	inside ip address add 10.77.0.254/24 dev node0
 	ip netns add "$n2_netns"
 	inside ip link add n2 master node0 up type veth peer name eth0 netns "$n2_netns"
+	# n1's interface is this bridge, so a packet from n2 to a node port of n1 can have to leave by the port that it came in on.
+	inside ip link set n2 type bridge_slave hairpin on
 	ip -n "$n2_netns" -batch - <<-END
 		link set lo up
 		address add 10.77.0.2/24 dev eth0
