@@ -4,6 +4,7 @@
 #include "node_private.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -53,6 +54,24 @@ static void node_lease_on_answer(struct k8s_call *c, const struct k8s_result *r)
     loop_timer_start(&l->timer, l->duration_s * 1000 / 4);
 }
 
+/* Renewals are most of an idle node's traffic. The patch also resets managedFields, which is half of each response. */
+static int node_lease_patch_time(struct node_lease *l, struct err *err)
+{
+    char now[K8S_TIME_TEXT_BYTES];
+    AUTO(free)
+    char *patch = xasprintf("{\"metadata\":{\"managedFields\":[{}]},\"spec\":{\"renewTime\":\"%s\"}}",
+                            k8s_time_print(clock_wall_ns(), 6, now));
+    const struct k8s_request request = { .verb = K8S_PATCH,
+                                         .purpose = K8S_FOR_HEARTBEAT,
+                                         .kind = K8S_KIND_LEASE,
+                                         .namespace = NAMESPACE,
+                                         .name = l->name,
+                                         .patch_type = K8S_MERGE_PATCH,
+                                         .body = patch,
+                                         .body_len = strlen(patch) };
+    return k8s_call_start(&l->call, l->client, &request, err);
+}
+
 static int node_lease_send(struct node_lease *l, struct err *err)
 {
     struct k8s_request q = { .purpose = K8S_FOR_HEARTBEAT, .kind = K8S_KIND_LEASE, .namespace = NAMESPACE };
@@ -75,6 +94,8 @@ static int node_lease_send(struct node_lease *l, struct err *err)
     lease.metadata.owner_references.len = l->node_uid ? 1 : 0;
     lease.spec.holder_identity = l->name;
     lease.spec.lease_duration_seconds = (struct opt_i32){ true, (int32_t)l->duration_s };
+    if (l->doing == LEASE_UPDATE && json_equal(&k8s_lease_type, &lease, k8s_object_get(l->object)))
+        return node_lease_patch_time(l, err);
     lease.spec.renew_time = (struct k8s_micro_time){ true, clock_wall_ns() };
     q.verb = l->doing == LEASE_CREATE ? K8S_CREATE : K8S_UPDATE;
     q.object = &lease;

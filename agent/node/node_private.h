@@ -216,7 +216,8 @@ void image_collector_empty(struct image_collector *c, void (*fn)(void *user), vo
 /*
  * ---- lease.c: the heartbeat, a Lease in kube-node-lease, renewed every quarter of its duration ----
  *
- * get → (create) → update → update …; a conflict or a failure goes back to get, soon.
+ * get → (create) → update → update …; a conflict or a failure goes back to get, soon. An update that only
+ * changes the time is sent as a patch.
  */
 
 struct node_lease {
