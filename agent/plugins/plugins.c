@@ -18,6 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/file.h"
 #include "base/grpc.h"
 #include "base/http.h"
@@ -29,7 +30,6 @@
 #include "base/str.h"
 #include "base/transient.h"
 #include "base/work.h"
-#include "k8s/backoff.h"
 
 static const char mod[] = "plugins";
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/list.h"
@@ -84,7 +85,7 @@ static void review_retry_or_fail(struct question *q, const struct k8s_result *re
     bool transient = result->outcome == K8S_UNREACHABLE || result->outcome == K8S_SERVER_ERROR;
 
     if (transient && q->retries < RETRIES && clock_boot_ms() - q->started_boot_ms < RETRY_WITHIN_MS)
-        loop_timer_start(&q->retry, RETRY_FIRST_MS << q->retries++);
+        loop_timer_start(&q->retry, backoff_delay_ms(RETRY_FIRST_MS, RETRY_WITHIN_MS, q->retries++));
     else
         webhook_fail(q, &result->err);
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/backoff.h"
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/mem.h"
@@ -183,7 +184,7 @@ int registry_status_code(int status, int fallback)
 bool registry_pause(const struct http_call *c, unsigned *failures, struct loop_timer *pause)
 {
     int64_t asked_ms = registry_retry_after_ms(http_call_header(c, "Retry-After"), http_call_date_s(c));
-    int64_t own_ms = (int64_t)PAUSE_FIRST_MS << *failures;
+    int64_t own_ms = backoff_delay_ms(PAUSE_FIRST_MS, PAUSE_MAX_MS, *failures);
     if (asked_ms > PAUSE_MAX_MS || *failures == FAILURES_MAX)
         return false;
     ++*failures;

@@ -7,6 +7,7 @@
  */
 #include <errno.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/mem.h"
@@ -72,11 +73,10 @@ static void stale_end_chain(struct stale_attachment *s)
 static void stale_fail(struct stale_attachment *s, const struct err *err)
 {
     const struct cni_collector *c = s->collector;
-    const int64_t delay_ms = (int64_t)RETRY_FIRST_MS << (s->failures < 16 ? s->failures : 16);
 
     s->awaited = false;
     s->failed_ms = clock_boot_ms();
-    s->due_ms = s->failed_ms + (delay_ms < RETRY_MAX_MS ? delay_ms : RETRY_MAX_MS);
+    s->due_ms = s->failed_ms + backoff_delay_ms(RETRY_FIRST_MS, RETRY_MAX_MS, s->failures);
     if (s->failures++ > 0)
         return;
     AUTO(free)

@@ -1,18 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* backoff.h - how long to wait before another attempt or a renewal. Pure: chance is a parameter. */
+/* backoff.h - renewal times, and randomness for the jitter of base/backoff.h. */
 #pragma once
 
 #include <stdint.h>
 
-struct backoff {
-    int64_t first_ms, max_ms; /* doubling from first to max */
-    unsigned jitter_percent;  /* each wait is lengthened by up to that much (beyond max, too) */
-    unsigned failures;        /* in a row */
-};
-
-/* chance: any 64 bits, see backoff_chance(). */
-int64_t backoff_next_ms(struct backoff *b, uint64_t chance);
-void backoff_reset(struct backoff *b);
+#include "base/backoff.h"
 
 /* When to replace a certificate or token: after a part of its life, counted from its arrival. */
 struct renewal {
