@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "base/json_write.h"
 #include "base/limits.h"
+#include "base/json_nul.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/yaml.h"
@@ -24,6 +25,7 @@ struct strict {
 struct place {
     const struct place *in;  /* NULL: the root */
     const char *field, *key; /* of a record, of a map; NULL both: of a list */
+    bool keeps_nul;          /* The field has the flag JSON_KEEP_NUL. */
     size_t index;
 };
 
@@ -249,12 +251,13 @@ static void check_record(struct strict *s, const struct place *at, const struct 
     size_t len = list_fields(type, fields, FIELDS_MAX);
 
     for (const struct yaml_node *child = n->first; child; child = child->next) {
-        const struct place below = { .in = at, .field = child->key };
+        struct place below = { .in = at, .field = child->key };
         size_t i = 0;
         if (!at->in && str_eq(child->key, "status"))
             continue; /* only a server sets it; it is dropped */
         while (i < len && !str_eq(fields[i]->key, child->key))
             i++;
+        below.keeps_nul = i < len && fields[i]->flags & JSON_KEEP_NUL;
         if (i == len)
             unknown_field(s, &below, fields, len);
         else if (fields[i]->storage != JSON_IGNORED)
@@ -298,7 +301,7 @@ static void check_value(struct strict *s, const struct place *at, const struct j
         wrong_kind(s, at, type, expected, n);
     else if (type->shape != JSON_STRING && type->shape != JSON_RAW)
         check_leaf(s, at, type, n);
-    else if (n->kind == YAML_STRING && strlen(n->text) != n->len)
+    else if (n->kind == YAML_STRING && strlen(n->text) != n->len && !(at->in && at->in->keeps_nul))
         refuse_nul(s, at, n);
 }
 

@@ -10,6 +10,7 @@
 #include "base/effect.h"
 #include "base/err.h"
 #include "base/file.h"
+#include "base/json_nul.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/presence.h"
@@ -36,6 +37,15 @@ static int contents_add(const struct payload_args *a, const char *path, const vo
     return 0;
 }
 
+static int contents_add_text(const struct payload_args *a, const char *path, const char *text, struct opt_i32 mode,
+                             struct opt_i64 user, struct err *err)
+{
+    AUTO(buf_done) struct buf bytes = BUF_INIT(SIZE_MAX);
+
+    json_text_to_bytes(text, &bytes);
+    return contents_add(a, path, buf_str(&bytes), bytes.len, mode, user, err);
+}
+
 static const struct opt_i32 no_mode;
 static const struct opt_i64 no_user;
 
@@ -54,7 +64,7 @@ static int add_all_keys(const struct payload_args *a, const struct keys *k, stru
     }
     for (size_t i = 0; i < k->text->len; i++) {
         const struct json_pair *p = &k->text->items[i];
-        if (contents_add(a, p->key, p->value, strlen(p->value), no_mode, no_user, err) < 0)
+        if (contents_add_text(a, p->key, p->value, no_mode, no_user, err) < 0)
             return err->code;
     }
     return 0;
@@ -68,13 +78,13 @@ static int add_keys(const struct payload_args *a, const struct keys *k, const st
     for (size_t i = 0; i < items_len; i++) {
         const char *text = json_map_get(k->text, items[i].key);
         const struct json_bytes *bytes = json_bytes_map_get(k->bytes, items[i].key);
-        if (text || bytes) {
-            if (contents_add(a, items[i].path, text ? (const void *)text : bytes->data,
-                             text ? strlen(text) : bytes->len, items[i].mode, items[i].user, err) < 0)
-                return err->code;
-        } else if (!optional) {
+        if (!text && !bytes && !optional)
             return err_set(err, -ENOENT, "%s key: %s", what, items[i].key);
-        }
+        if (text && contents_add_text(a, items[i].path, text, items[i].mode, items[i].user, err) < 0)
+            return err->code;
+        if (!text && bytes &&
+            contents_add(a, items[i].path, bytes->data, bytes->len, items[i].mode, items[i].user, err) < 0)
+            return err->code;
     }
     return 0;
 }
@@ -114,7 +124,7 @@ static int payload_add_downward_api(const struct payload_args *a, const struct k
             r = field_value(a->req->pod, a->req->facts, items[i].field_ref->field_path, true, arena, &value, err);
         else if (items[i].resource_field_ref)
             r = resource_value(a->req->pod, NULL, a->req->facts, items[i].resource_field_ref, arena, &value, err);
-        if (r < 0 || contents_add(a, items[i].path, value, strlen(value), items[i].mode, items[i].user, err) < 0)
+        if (r < 0 || contents_add_text(a, items[i].path, value, items[i].mode, items[i].user, err) < 0)
             return err->code;
     }
     return 0;

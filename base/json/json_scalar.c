@@ -6,7 +6,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/json_nul.h"
 #include "base/str.h"
+#include "base/utf8.h"
 #include "json_decoder.h"
 
 static const char *expected_word(const struct json_type *type, enum json_storage storage)
@@ -36,9 +38,8 @@ static const char *token_word(const struct json_token *t)
     return t->kind == JSON_TOKEN_STRING ? "string" : t->kind == JSON_TOKEN_NUMBER ? "number" : "boolean";
 }
 
-const char *decoder_string(struct json_decoder *d, const char *text, size_t len)
+static const char *copy_text(struct json_decoder *d, const char *text, size_t len, bool keeps_nul)
 {
-    static const char replacement[] = "\xEF\xBF\xBD"; /* U+FFFD */
     AUTO(buf_done) struct buf clean = BUF_INIT(LIMIT_JSON_BYTES);
     const char *copy;
 
@@ -46,14 +47,27 @@ const char *decoder_string(struct json_decoder *d, const char *text, size_t len)
         copy = arena_strndup(d->arena, text, len);
     } else {
         for (size_t i = 0; i < len; i++)
-            (void)(text[i] ? buf_putc(&clean, text[i]) : buf_puts(&clean, replacement));
-        if (decoder_note_unknown(d, NULL, 0) < 0)
+            (void)(text[i] ? buf_putc(&clean, text[i]) : buf_puts(&clean, keeps_nul ? JSON_NUL : UTF8_REPLACEMENT));
+        if (!keeps_nul && decoder_note_unknown(d, NULL, 0) < 0)
             return NULL;
         copy = buf_too_large(&clean) ? NULL : arena_strndup(d->arena, clean.data, clean.len);
     }
     if (!copy)
         (void)decoder_full(d);
     return copy;
+}
+
+const char *decoder_string(struct json_decoder *d, const char *text, size_t len)
+{
+    return copy_text(d, text, len, false);
+}
+
+/* Whether the current value belongs to a map whose field has the flag JSON_KEEP_NUL. */
+static bool value_keeps_nul(const struct json_decoder *d)
+{
+    const struct frame *top = &d->frames[d->depth - 1];
+
+    return top->kind == FRAME_MAP && top[-1].kind == FRAME_RECORD && top[-1].field->flags & JSON_KEEP_NUL;
 }
 
 /* |value| and the sign of a JSON integer. -EINVAL: has a fraction or an exponent; -ERANGE: beyond
@@ -168,7 +182,7 @@ static int store_string(struct json_decoder *d, const struct json_type *type, co
 
     if (t->kind != JSON_TOKEN_STRING)
         return decoder_expected(d, type, JSON_IN_PLACE, token_word(t));
-    s = decoder_string(d, t->text, t->len);
+    s = copy_text(d, t->text, t->len, value_keeps_nul(d));
     if (!s)
         return d->status;
     *dest = s;

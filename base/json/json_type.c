@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/json_nul.h"
 #include "base/limits.h"
 
 #define PLAIN(stem, c_type, json_shape) \
@@ -63,6 +64,20 @@ const struct json_bytes *json_bytes_map_get(const struct json_bytes_map *map, co
         if (strcmp(map->items[i].key, key) == 0)
             return &map->items[i].value;
     return NULL;
+}
+
+bool json_text_has_nul(const char *text)
+{
+    return text && strstr(text, JSON_NUL);
+}
+
+void json_text_to_bytes(const char *text, struct buf *out)
+{
+    for (const char *nul; (nul = strstr(text, JSON_NUL)); text = nul + strlen(JSON_NUL)) {
+        buf_add(out, text, (size_t)(nul - text));
+        buf_add(out, "", 1);
+    }
+    buf_puts(out, text);
 }
 
 /* ---- walk ---- */

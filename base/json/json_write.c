@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/json_nul.h"
 #include "base/str.h"
 #include "base/utf8.h"
 #include "json_walk.h"
@@ -374,6 +375,23 @@ static void encode_items(const struct json_type *type, const struct json_items *
     json_end(w);
 }
 
+static void encode_map_with_nul(const struct json_map *map, struct json_writer *w)
+{
+    json_begin(w, '{');
+    for (const struct json_pair *pair = map->items; pair && pair < map->items + map->len; pair++) {
+        AUTO(buf_done) struct buf bytes = BUF_INIT(SIZE_MAX);
+
+        json_write_key(w, pair->key);
+        if (json_text_has_nul(pair->value)) {
+            json_text_to_bytes(pair->value, &bytes);
+            json_write_string_n(w, bytes.data, bytes.len);
+        } else {
+            write_text(pair->value, w);
+        }
+    }
+    json_end(w);
+}
+
 static void encode_fields(const struct json_type *type, const char *record, struct json_writer *w)
 {
     size_t n;
@@ -397,6 +415,8 @@ static void encode_fields(const struct json_type *type, const char *record, stru
         write_key(f, w);
         if (f->storage == JSON_LIST)
             encode_items(f->type, (const struct json_items *)value, f->type->size, 0, false, w);
+        else if (value && f->flags & JSON_KEEP_NUL)
+            encode_map_with_nul((const struct json_map *)value, w);
         else if (value)
             encode_value(f->type, value, w);
         else

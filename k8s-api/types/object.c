@@ -13,7 +13,6 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "k8s/config_map.h"
 #include "k8s/kinds.h"
 #include "k8s/status.h"
 
@@ -61,19 +60,13 @@ int k8s_object_new(const struct json_type *type, const void *value, const struct
     return 0;
 }
 
-/* The data of a ConfigMap has no unknown fields, so the paths noted there are those of strings with a NUL. */
-static const char *noted_subtree(const struct json_type *type)
-{
-    return type == &k8s_config_map_type ? "data" : "spec";
-}
-
 int k8s_decode(const struct json_type *type, const char *data, size_t len, struct k8s_object **ret_object,
                struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     struct json_paths unknown = { .items = NULL };
     struct json_decode_opts opts = { .max_bytes = LIMIT_K8S_OBJECT_BYTES,
-                                     .unknown_below = noted_subtree(type),
+                                     .unknown_below = "spec",
                                      .ret_unknown = &unknown };
     void *value;
     int r;
@@ -190,7 +183,7 @@ struct k8s_list_decoder *k8s_list_decoder_new(const struct json_type *item_type,
     struct k8s_list_decoder *d = NEW(struct k8s_list_decoder);
     struct json_decode_opts opts = {
         .max_bytes = LIMIT_K8S_LIST_BYTES,
-        .unknown_below = k8s_kind_of_type(item_type) ? noted_subtree(item_type)
+        .unknown_below = k8s_kind_of_type(item_type) ? "spec"
                                                      : NULL, /* a smaller table leaves fields out on purpose */
         .each_type = item_type,
         .each = take_item,
@@ -291,7 +284,7 @@ static void line_begin(struct k8s_watch_decoder *d)
 {
     struct json_decode_opts opts = {
         .max_bytes = LIMIT_K8S_OBJECT_BYTES,
-        .unknown_below = k8s_kind_of_type(d->type) ? noted_subtree(d->type) : NULL, /* as in a list */
+        .unknown_below = k8s_kind_of_type(d->type) ? "spec" : NULL, /* as in a list */
         .ret_unknown = &d->unknown,
         .choose = watch_event_choose,
         .user = d,

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/json_nul.h"
 #include "base/json_write.h"
 #include "base/str.h"
 #include "k8s/certificate_signing_request.h"

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/err.h"
+#include "base/json_nul.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -80,20 +81,6 @@ static bool bytes_have_nul(const struct json_bytes *bytes)
     return bytes->len > 0 && memchr(bytes->data, '\0', bytes->len);
 }
 
-/* The decoder has replaced the NUL in such a string, and has noted its path. */
-static bool config_map_value_has_nul(const struct build *b, const char *name, const char *key)
-{
-    const struct k8s_object *object = fetched_get(b->fetched, REFERENCE_CONFIG_MAP, name);
-    const struct json_paths *noted = k8s_object_unknown(object);
-    AUTO(free) char *plain = xasprintf("data.%s", key);
-    AUTO(free) char *quoted = xasprintf("data[%s]", key);
-
-    for (size_t i = 0; i < noted->len; i++)
-        if (str_eq(noted->items[i], plain) || str_eq(noted->items[i], quoted))
-            return true;
-    return noted->more > 0;
-}
-
 static bool is_env_name(const char *s)
 {
     for (const char *p = s; *p; p++)
@@ -111,6 +98,11 @@ static int set_from(struct build *b, const char *prefix, const char *key, const 
         return environment_set(b, name, value, has_nul);
     buf_printf(skipped, "%s%s", skipped->len ? ", " : "", name);
     return 0;
+}
+
+static int set_text_from(struct build *b, const char *prefix, const struct json_pair *pair, struct buf *skipped)
+{
+    return set_from(b, prefix, pair->key, pair->value, json_text_has_nul(pair->value), skipped);
 }
 
 static int set_bytes_from(struct build *b, const char *prefix, const struct json_bytes_pair *pair, struct buf *skipped)
@@ -142,8 +134,7 @@ static int from_config_map(struct build *b, const char *prefix, const struct k8s
     if (!map)
         return ref->optional.has && ref->optional.value ? 0 : not_found(b, "configmap", ref->name);
     for (size_t i = 0; i < map->data.len; i++)
-        if (set_from(b, prefix, map->data.items[i].key, map->data.items[i].value,
-                     config_map_value_has_nul(b, ref->name, map->data.items[i].key), &skipped) < 0)
+        if (set_text_from(b, prefix, &map->data.items[i], &skipped) < 0)
             return b->err->code;
     tell_skipped(b, &skipped, "configMap", ref->name);
     return 0;
@@ -160,8 +151,7 @@ static int from_secret(struct build *b, const char *prefix, const struct k8s_sec
         if (set_bytes_from(b, prefix, &secret->data.items[i], &skipped) < 0)
             return b->err->code;
     for (size_t i = 0; i < secret->string_data.len; i++)
-        if (set_from(b, prefix, secret->string_data.items[i].key, secret->string_data.items[i].value, false, &skipped) <
-            0)
+        if (set_text_from(b, prefix, &secret->string_data.items[i], &skipped) < 0)
             return b->err->code;
     tell_skipped(b, &skipped, "secret", ref->name);
     return 0;
@@ -193,14 +183,12 @@ static int missing(struct build *b, bool has_object, struct opt_bool optional, c
                           b->pod->metadata.namespace, name);
 }
 
-static int config_map_key(struct build *b, const struct k8s_config_map_key_selector *ref, const char **ret,
-                          bool *ret_has_nul)
+static int config_map_key(struct build *b, const struct k8s_config_map_key_selector *ref, const char **ret)
 {
     const struct k8s_config_map *map =
         K8S_OBJECT_AS(fetched_get(b->fetched, REFERENCE_CONFIG_MAP, ref->name), k8s_config_map);
 
     *ret = map ? json_map_get(&map->data, ref->key) : NULL;
-    *ret_has_nul = *ret && config_map_value_has_nul(b, ref->name, ref->key);
     return *ret ? 0 : missing(b, map, ref->optional, "ConfigMap", ref->name, ref->key);
 }
 
@@ -210,6 +198,7 @@ static int secret_key(struct build *b, const struct k8s_secret_key_selector *ref
     const struct json_bytes *bytes = secret ? json_bytes_map_get(&secret->data, ref->key) : NULL;
 
     *ret = secret ? json_map_get(&secret->string_data, ref->key) : NULL;
+    *ret_has_nul = json_text_has_nul(*ret);
     if (!*ret && bytes) {
         *ret = arena_strndup(b->env->arena, (const char *)bytes->data, bytes->len);
         *ret_has_nul = bytes_have_nul(bytes);
@@ -242,11 +231,13 @@ static int value_from(struct build *b, size_t i, const char **ret, bool *ret_has
     else if (from->resource_field_ref)
         r = resource_value(b->pod, b->container, b->facts, from->resource_field_ref, b->env->arena, ret, b->err);
     else if (from->config_map_key_ref)
-        r = config_map_key(b, from->config_map_key_ref, ret, ret_has_nul);
+        r = config_map_key(b, from->config_map_key_ref, ret);
     else if (from->secret_key_ref)
         r = secret_key(b, from->secret_key_ref, ret, ret_has_nul);
     else if (from->file_key_ref)
         r = file_key(b, from->file_key_ref, b->facts->env_files ? b->facts->env_files[i] : NULL, ret);
+    if (from->field_ref || from->config_map_key_ref)
+        *ret_has_nul = json_text_has_nul(*ret);
     if (r < 0)
         err_reason_default(b->err, reason);
     return r;

@@ -3,6 +3,7 @@
 
 #include "environment/reference.h"
 
+#include "base/json_nul.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -277,12 +278,14 @@ static const struct {
 };
 
 /* A Go string literal, as the kubelet writes values of labels and annotations into files. */
-static void put_quoted(struct buf *out, const char *s)
+static void put_quoted(struct buf *out, const char *text)
 {
     static const char escapes[] = "\aa\bb\ff\nn\rr\tt\vv\\\\\"\"";
+    AUTO(buf_done) struct buf bytes = BUF_INIT(SIZE_MAX);
 
+    json_text_to_bytes(text, &bytes);
     buf_putc(out, '"');
-    for (; *s; s++) {
+    for (const char *s = buf_str(&bytes), *end = s + bytes.len; s < end; s++) {
         const char *e = NULL;
         for (size_t i = 0; i + 1 < sizeof(escapes); i += 2)
             if (escapes[i] == *s)

@@ -182,6 +182,11 @@ static int run_read_tail(void *request, struct err *err)
     char *text = arena_alloc(w->work.arena, len + 1);
     if (pread(fd, text, len, st.st_size - (off_t)len) < 0)
         return err_errno(err, errno, "read %s", w->path);
+    size_t kept = 0;
+    for (size_t i = 0; i < len; i++) /* A NUL would truncate the text, so it is dropped, as in log_tail(). */
+        if (text[i])
+            text[kept++] = text[i];
+    text[kept] = '\0';
     w->text = text;
     return 0;
 }

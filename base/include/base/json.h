@@ -36,8 +36,8 @@
  * as ""). Integers are exact: a fraction, an exponent or an overflow is an error. A repeated key:
  * the last one wins. Maps come out sorted by key. Unknown fields are skipped and not stored; their
  * paths can be collected. Text must be UTF-8; a NUL character inside a string, which a C string
- * cannot carry, becomes U+FFFD and its path is collected with the unknown ones. Errors name the
- * place: "spec.containers[2].ports[0].containerPort: expected integer, got string".
+ * cannot carry, becomes U+FFFD (but see json_nul.h) and its path is collected with the unknown ones.
+ * Errors name the place: "spec.containers[2].ports[0].containerPort: expected integer, got string".
  */
 #pragma once
 

@@ -28,7 +28,7 @@ JSON_STRUCT(k8s_owner_reference, K8S_OWNER_REFERENCE_FIELDS);
     F(embed, k8s_time, deletion_timestamp, "deletionTimestamp", 0)                           \
     F(value, struct opt_i64, deletion_grace_period_seconds, "deletionGracePeriodSeconds", 0) \
     F(value, struct json_map, labels, "labels", 0)                                           \
-    F(value, struct json_map, annotations, "annotations", 0)                                 \
+    F(value, struct json_map, annotations, "annotations", JSON_KEEP_NUL)                     \
     F(objects, k8s_owner_reference, owner_references, "ownerReferences", 0)                  \
     F(values, const char *, finalizers, "finalizers", 0)                                     \
     F(ignored, json_any, managed_fields, "managedFields", 0)

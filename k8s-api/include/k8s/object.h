@@ -42,7 +42,7 @@ struct k8s_object_id {
 };
 struct k8s_object_id k8s_object_id(const struct k8s_object *o);
 /* Fields of the spec that this version does not know ("spec.containers[0].newThing"): never NULL. Strings in
- * which a NUL was replaced are listed too, also those in the data of a ConfigMap. */
+ * which a NUL was replaced are listed too. */
 const struct json_paths *k8s_object_unknown(const struct k8s_object *o);
 size_t k8s_object_bytes(const struct k8s_object *o); /* memory held; for tests and benchmarks */
 

@@ -168,6 +168,8 @@ FACT(a_value_with_a_nul_is_refused_by_the_name_of_its_variable)
         { "'env':[{'name':'V','valueFrom':{'configMapKeyRef':{'name':'nul','key':'a.b'}}}],", "V" },
         { "'envFrom':[{'prefix':'P_','secretRef':{'name':'nul'}}],", "P_K" },
         { "'envFrom':[{'configMapRef':{'name':'nul'}}],", "K" },
+        { "'envFrom':[{'secretRef':{'name':'text'}}],", "T" },
+        { "'env':[{'name':'V','valueFrom':{'secretKeyRef':{'name':'text','key':'T'}}}],", "V" },
         { "'envFrom':[{'secretRef':{'name':'nul'}}],'env':[{'name':'V','value':'$(K)'},{'name':'K','value':''}],",
           "V" },
         { "'envFrom':[{'secretRef':{'name':'nul'}}],'env':[{'name':'K','value':'replaced'}],", NULL },
@@ -177,7 +179,9 @@ FACT(a_value_with_a_nul_is_refused_by_the_name_of_its_variable)
     AUTO(k8s_object_unref)
     struct k8s_object *map = fact_object(
         &k8s_config_map_type, "{'data':{'FINE':'x','K':'a\\u0000b','a.b':'\\u0000'},'binaryData':{'B':'AA=='}}");
+    AUTO(k8s_object_unref) struct k8s_object *text = fact_object(&k8s_secret_type, "{'stringData':{'T':'\\u0000'}}");
     struct fetched items[] = { { .kind = REFERENCE_SECRET, .name = "nul", .object = secret },
+                               { .kind = REFERENCE_SECRET, .name = "text", .object = text },
                                { .kind = REFERENCE_CONFIG_MAP, .name = "nul", .object = map } };
     const struct fetched_set before = fetched;
     const char *skipped = NULL;

@@ -40,7 +40,8 @@ ALL_FACTS(setup, teardown);
 static char *project(const char *spec, const char *source, struct payload *ret)
 {
     AUTO(free)
-    char *json = xasprintf("{'metadata':{'name':'p','namespace':'ns','uid':'u','labels':{'x':'y'}},"
+    char *json = xasprintf("{'metadata':{'name':'p','namespace':'ns','uid':'u','labels':{'x':'y'},"
+                           "'annotations':{'nul':'a\\u0000b'}},"
                            "'spec':{%s'volumes':[{'name':'v','projected':{'sources':[%s]}}]}}",
                            spec, source);
     struct k8s_object *o = fact_object(&k8s_pod_type, json);
@@ -61,6 +62,38 @@ static void assert_file(const struct payload *p, const char *path, const char *d
     assert_int_equal(f->len, len);
     assert_memory_equal(f->data, data, len);
     assert_int_equal(f->mode, mode);
+}
+
+FACT(a_nul_character_reaches_the_file_also_after_the_object_was_stored)
+{
+    AUTO(k8s_object_unref)
+    struct k8s_object *map = fact_object(&k8s_config_map_type, "{'data':{'k':'\\u0000a\\u0000'}}"),
+                      *secret = fact_object(&k8s_secret_type, "{'stringData':{'s':'x\\u0000y'},'data':{'b':'wIA='}}"),
+                      *stored = NULL;
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+    AUTO(payload_done) struct payload p = { 0 };
+
+    assert_int_equal(json_encode(&k8s_config_map_type, k8s_object_get(map), &text), 0);
+    assert_string_equal(buf_str(&text), "{\"data\":{\"k\":\"\\u0000a\\u0000\"}}");
+    assert_int_equal(k8s_decode(&k8s_config_map_type, text.data, text.len, &stored, NULL), 0);
+    fetched[0].object = stored;
+    fetched[1].object = secret;
+    AUTO(free)
+    char *error = project("",
+                          "{'configMap':{'name':'cm'}},{'secret':{'name':'se'}},"
+                          "{'configMap':{'name':'cm','items':[{'key':'k','path':'item'}]}},"
+                          "{'downwardAPI':{'items':[{'path':'all','fieldRef':{'fieldPath':'metadata.annotations'}},"
+                          "{'path':'one','fieldRef':{'fieldPath':'metadata.annotations[\\u0027nul\\u0027]'}}]}}",
+                          &p);
+    fetched[0].object = objects[0];
+    fetched[1].object = objects[1];
+    assert_string_equal(error, "");
+    assert_file(&p, "k", "\0a\0", 3, 0640);
+    assert_file(&p, "item", "\0a\0", 3, 0640);
+    assert_file(&p, "s", "x\0y", 3, 0640);
+    assert_file(&p, "b", "\xC0\x80", 2, 0640); /* Binary data is never converted. */
+    assert_file(&p, "one", "a\0b", 3, 0640);
+    assert_file(&p, "all", "nul=\"a\\x00b\"", 12, 0640);
 }
 
 FACT(all_keys_or_those_listed)
