@@ -169,19 +169,29 @@ static void write_claims(struct page *p)
     };
     const size_t len = p->usage.volumes_len;
     struct volume_room *found = arena_alloc(p->work.arena, (len + 1) * sizeof(*found));
-    bool *known = arena_alloc(p->work.arena, len + 1);
+    bool *listed = arena_alloc(p->work.arena, len + 1);
+    AUTO(map_done) struct map claims = MAP_INIT;
 
-    for (size_t i = 0; i < len; i++)
-        known[i] = p->usage.volumes[i].claim && page_measure_volume(&p->usage.volumes[i], &found[i]) == 0;
+    /* Pods can share a claim, and a scraper rejects duplicate series. */
+    for (size_t i = 0; i < len; i++) {
+        const struct server_volume *v = &p->usage.volumes[i];
+        AUTO(free) char *key = v->claim ? xasprintf("%s/%s", v->namespace_, v->claim) : NULL;
+
+        listed[i] = key && !map_get(&claims, key) && page_measure_volume(v, &found[i]) == 0;
+        if (listed[i])
+            (void)map_put(&claims, key, &found[i]);
+    }
     for (size_t n = 0; n < ARRAY_LEN(rooms); n++) {
         metric_head(&p->out, rooms[n].name, "gauge", rooms[n].help);
-        for (size_t i = 0; i < len; i++)
-            if (known[i]) {
-                metric_series(&p->out, rooms[n].name, "namespace", p->usage.volumes[i].namespace_,
-                              "persistentvolumeclaim", p->usage.volumes[i].claim);
-                buf_printf(&p->out, " %lld\n",
-                           (long long)*(const int64_t *)(const void *)((const char *)&found[i] + rooms[n].value));
-            }
+        for (size_t i = 0; i < len; i++) {
+            const int64_t value = *(const int64_t *)(const void *)((const char *)&found[i] + rooms[n].value);
+
+            if (!listed[i] || value < 0) /* A driver need not report all figures. */
+                continue;
+            metric_series(&p->out, rooms[n].name, "namespace", p->usage.volumes[i].namespace_, "persistentvolumeclaim",
+                          p->usage.volumes[i].claim);
+            buf_printf(&p->out, " %lld\n", (long long)value);
+        }
     }
 }
 

@@ -68,7 +68,7 @@ static const struct {
     size_t value;     /* offset of a uint64_t in struct usage_row */
     unsigned per;     /* unit of the series; 0: 1 */
     size_t when;      /* offset of one without which there is no row; 0: of all */
-    const char *more; /* labels */
+    const char *more[5]; /* the names and values of further labels, and NULL */
 } series[] = {
     { RESOURCE, MACHINE, "node_cpu_usage_seconds_total", "counter", "CPU time of the node.",
       .value = USED(cpu_usage_ns), .per = NS },
@@ -91,7 +91,7 @@ static const struct {
     { RESOURCE, PODS, "pod_swap_usage_bytes", "gauge", "Swap that is in use.", .value = USED(memory_swap_bytes) },
 
     { CADVISOR, ALL, "container_cpu_usage_seconds_total", "counter", "CPU time.", .value = USED(cpu_usage_ns),
-      .per = NS, .more = ",cpu=\"total\"" },
+      .per = NS, .more = { "cpu", "total" } },
     { CADVISOR, ALL, "container_cpu_user_seconds_total", "counter", "CPU time outside of the kernel.",
       .value = USED(cpu_user_ns), .per = NS },
     { CADVISOR, ALL, "container_cpu_system_seconds_total", "counter", "CPU time in the kernel.",
@@ -114,9 +114,9 @@ static const struct {
       .value = USED(memory_mapped_bytes) },
     { CADVISOR, ALL, "container_memory_swap", "gauge", "Swap that is in use.", .value = USED(memory_swap_bytes) },
     { CADVISOR, ALL, "container_memory_failures_total", "counter", "Page faults.", .value = USED(page_faults),
-      .more = ",failure_type=\"pgfault\",scope=\"hierarchy\"" },
+      .more = { "failure_type", "pgfault", "scope", "hierarchy" } },
     { CADVISOR, ALL, "container_memory_failures_total", "counter", "Page faults.", .value = USED(major_page_faults),
-      .more = ",failure_type=\"pgmajfault\",scope=\"hierarchy\"" },
+      .more = { "failure_type", "pgmajfault", "scope", "hierarchy" } },
     { CADVISOR, ALL, "container_oom_events_total", "counter", "Processes killed for want of memory.",
       .value = USED(oom_kills) },
     { CADVISOR, ALL, "container_pressure_cpu_waiting_seconds_total", "counter", "Some waited for a processor.",
@@ -220,7 +220,9 @@ static void write_series(const struct usage_rows *q, struct buf *out)
             if (row->labels) {
                 buf_putc(out, '{');
                 buf_puts(out, row->labels);
-                buf_puts(out, str_or(series[n].more, ""));
+                if (series[n].more[0])
+                    buf_putc(out, ',');
+                metric_write_labels(out, series[n].more);
                 buf_putc(out, '}');
             }
             write_sample_end(out, row, number_in(row, series[n].value), series[n].per);

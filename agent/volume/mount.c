@@ -125,16 +125,27 @@ int unmount_below(const char *dir, const char *but, bool external, struct err *e
 
 /* ---- how full one is ---- */
 
+/* FUSE servers of object stores report "unlimited" as the largest number that they can. */
+static int64_t saturated_product(uint64_t count, uint64_t unit)
+{
+    int64_t product;
+
+    return __builtin_mul_overflow(count, unit, &product) ? INT64_MAX : product;
+}
+
 int volume_measure(const char *path, struct volume_room *ret)
 {
     struct statvfs fs;
 
     if (statvfs(path, &fs) < 0)
         return -errno;
-    const int64_t block = (int64_t)fs.f_frsize;
     *ret = (struct volume_room){
-        (int64_t)fs.f_blocks * block, (int64_t)fs.f_bavail * block, (int64_t)(fs.f_blocks - fs.f_bfree) * block,
-        (int64_t)fs.f_files,          (int64_t)fs.f_ffree,          (int64_t)(fs.f_files - fs.f_ffree)
+        .bytes = saturated_product(fs.f_blocks, fs.f_frsize),
+        .available_bytes = saturated_product(fs.f_bavail, fs.f_frsize),
+        .used_bytes = fs.f_blocks < fs.f_bfree ? 0 : saturated_product(fs.f_blocks - fs.f_bfree, fs.f_frsize),
+        .inodes = saturated_product(fs.f_files, 1),
+        .inodes_free = saturated_product(fs.f_ffree, 1),
+        .inodes_used = fs.f_files < fs.f_ffree ? 0 : saturated_product(fs.f_files - fs.f_ffree, 1),
     };
     return 0;
 }

@@ -81,8 +81,11 @@ void metric_head(struct buf *out, const char *name, const char *type, const char
     buf_printf(out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
 }
 
-void metric_label(struct buf *out, const char *value)
+/* Every label of every page is written here. */
+static void write_label(struct buf *out, const char *name, size_t name_len, const char *value)
 {
+    buf_add(out, name, name_len);
+    buf_puts(out, "=\"");
     for (const char *end = value + strlen(value); value < end;) {
         size_t len = utf8_length((const unsigned char *)value, (size_t)(end - value));
 
@@ -96,6 +99,7 @@ void metric_label(struct buf *out, const char *value)
             buf_add(out, value, len);
         value += len ? len : 1;
     }
+    buf_putc(out, '"');
 }
 
 void metric_write_labels(struct buf *out, const char *const *pairs)
@@ -103,10 +107,7 @@ void metric_write_labels(struct buf *out, const char *const *pairs)
     for (const char *const *pair = pairs; *pair; pair += 2) {
         if (pair != pairs)
             buf_putc(out, ',');
-        buf_puts(out, pair[0]);
-        buf_puts(out, "=\"");
-        metric_label(out, str_or(pair[1], ""));
-        buf_putc(out, '"');
+        write_label(out, pair[0], strlen(pair[0]), str_or(pair[1], ""));
     }
 }
 
@@ -126,13 +127,14 @@ static void write_labels(const struct metric *m, const struct metric_row *row, c
 
     for (size_t i = 0; *name; i++, open = ',') {
         size_t len = strcspn(name, ",");
-        buf_printf(out, "%c%.*s=\"", open, (int)len, name);
-        metric_label(out, row->values[i]);
-        buf_putc(out, '"');
+        buf_putc(out, open);
+        write_label(out, name, len, str_or(row->values[i], ""));
         name += len + (name[len] == ',');
     }
-    if (bound)
-        buf_printf(out, "%cle=\"%s\"", open, bound);
+    if (bound) {
+        buf_putc(out, open);
+        metric_labels(out, "le", bound);
+    }
     if (bound || open == ',')
         buf_putc(out, '}');
 }

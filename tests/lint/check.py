@@ -65,9 +65,14 @@ def note_functions(path, lines, defined):
 
 
 def check_metric_labels(path, lines):
+    """A file that writes metrics has no text of a label at all, so a value cannot get past the escaping."""
+    if str(path) == "base/src/metrics.c":
+        return
+    writes_metrics = any(re.search(r'\bmetric_(head|series|labels|write\w*)\(|# (HELP|TYPE) ', line) for line in lines)
+    label = r'=\\"' if writes_metrics else r'[{,"]\w+=\\"%s\\"[,}]'
     for number, line in enumerate(lines, 1):
-        if re.search(r'[{,"]\w+=\\"%s\\"[,}]', line):
-            breach(path, number, "a metric label in a format string is not escaped: use base/metric_labels.h")
+        if re.search(label, line):
+            breach(path, number, "a metric label in a string is not escaped: use base/metric_labels.h")
 
 
 def check_presence(path, lines):

@@ -3,8 +3,8 @@
  * metric_labels.h - the labels of a sample in the text format of Prometheus.
  *
  * Prometheus drops a whole page that has one malformed line, and pods choose some label values. So every label is
- * written by these functions, which escape the value and replace invalid UTF-8. tests/lint/check.py rejects a label in
- * a format string.
+ * written by these functions, which escape the value and replace invalid UTF-8. tests/lint/check.py rejects the text
+ * of a label in any other file that writes metrics.
  *
  *     metric_series(out, "requests_total", "code", code, "method", method);
  *     buf_printf(out, " %llu\n", count);

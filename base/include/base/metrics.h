@@ -58,5 +58,3 @@ void metric_row(struct metric *m, const char *const *values);
 
 void metric_write(struct metric *m, const char *name, const char *help, struct buf *out);
 void metric_head(struct buf *out, const char *name, const char *type, const char *help);
-/* A value of a label, between its quotes. */
-void metric_label(struct buf *out, const char *value);

@@ -7,6 +7,7 @@
 #include "config/config.h"
 #include "fixture.h"
 #include "sandbox/usage.h"
+#include "volume/volume.h"
 
 static struct rt_cgroups *cgroups;
 static const char *image;    /* of the running container */
@@ -70,9 +71,26 @@ static void usage(void *user, struct arena *arena, struct server_usage *ret)
     *ret = (struct server_usage){ .pods = u, .config = &config, .node_name = "n", .cpus = 4, .memory_bytes = 1 << 30 };
 }
 
+/* Three pods share a claim, whose driver reports no inodes. The first pod's volume has no statistics yet. */
+static size_t list_volumes(void *user, struct arena *arena, const struct server_volume **ret)
+{
+    static const struct volume_room room = { 1000, 700, 300, -1, -1, -1 };
+    static const struct server_volume volumes[] = {
+        { .namespace_ = "ns", .pod_uid = "a", .name = "v", .path = "/none/a", .claim = "shared" },
+        { .namespace_ = "ns", .pod_uid = "b", .name = "v", .path = "/none/b", .claim = "shared", .room = &room },
+        { .namespace_ = "ns", .pod_uid = "c", .name = "v", .path = "/none/c", .claim = "shared", .room = &room },
+        { .namespace_ = "other", .pod_uid = "d", .name = "v", .path = "/none/d", .claim = "shared", .room = &room },
+    };
+
+    (void)user, (void)arena;
+    *ret = volumes;
+    return ARRAY_LEN(volumes);
+}
+
 static void with_usage(struct server_opts *o)
 {
     (void)o;
+    f.deps.pods.volumes = list_volumes;
     f.deps.usage = usage;
 }
 
@@ -162,6 +180,17 @@ FACT(text_that_a_pod_chooses_cannot_break_the_page)
 
     image = "a\"b\n\xff";
     assert_page("GET /metrics/cadvisor", lines, ARRAY_LEN(lines));
+}
+
+FACT(a_shared_claim_has_each_series_once_and_none_that_its_driver_does_not_report)
+{
+    static const char *const lines[] = {
+        "\n# TYPE kubelet_volume_stats_used_bytes gauge\n"
+        "kubelet_volume_stats_used_bytes{namespace=\"ns\",persistentvolumeclaim=\"shared\"} 300\n"
+        "kubelet_volume_stats_used_bytes{namespace=\"other\",persistentvolumeclaim=\"shared\"} 300\n# HELP",
+        "\n# TYPE kubelet_volume_stats_inodes gauge\n# HELP",
+    };
+    assert_page("GET /metrics", lines, ARRAY_LEN(lines));
 }
 
 FACT(the_health_checks_have_a_page_of_their_own)
