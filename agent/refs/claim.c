@@ -24,6 +24,7 @@ struct claim {
     enum reference_kind kind;
     char *ref_name, *namespace_, *name, *pod_uid;
     struct k8s_object *claim, *volume;
+    bool is_rereading;
     struct err err;
     int64_t since_boot_ms;
     struct backoff backoff;
@@ -72,12 +73,18 @@ static void ask_for_volume(struct claim *c, const char *name)
         claim_fail(c, err.msg);
 }
 
+static bool is_bound_to_claim(const struct claim *c, const struct k8s_object *volume)
+{
+    const struct k8s_object_reference *bound = K8S_OBJECT_AS(volume, k8s_persistent_volume)->spec.claim_ref;
+
+    return bound && str_eq(bound->uid, k8s_object_metadata(c->claim)->uid);
+}
+
 static void take_volume(struct claim *c, struct k8s_object *object)
 {
-    const struct k8s_object_reference *bound = K8S_OBJECT_AS(object, k8s_persistent_volume)->spec.claim_ref;
-    const char *uid = k8s_object_metadata(c->claim)->uid, *name = k8s_object_metadata(object)->name;
+    const char *name = k8s_object_metadata(object)->name;
 
-    if (!bound || !str_eq(bound->uid, uid)) {
+    if (!is_bound_to_claim(c, object)) {
         AUTO(free)
         char *why = xasprintf("found PV object %s but its pv.Spec.ClaimRef does not point to the claim", name);
         claim_fail(c, why);
@@ -93,13 +100,32 @@ static void take_volume(struct claim *c, struct k8s_object *object)
     c->changed(c->user);
 }
 
+/* After any failure the earlier object stays in use, and the pod's next failed mount causes another request. */
+static void update_volume(struct claim *c, struct k8s_object *object)
+{
+    struct err err = ERR_INIT;
+
+    c->is_rereading = false;
+    if (!object || !is_bound_to_claim(c, object) ||
+        str_eq(k8s_object_metadata(object)->resource_version, k8s_object_metadata(c->volume)->resource_version))
+        return;
+    struct k8s_object *volume = csi_migrated(object, &err);
+    if (!volume)
+        return;
+    k8s_object_unref(c->volume);
+    c->volume = volume;
+    c->changed(c->user);
+}
+
 static void claim_on_answer(struct k8s_call *call, const struct k8s_result *result)
 {
     struct claim *c = container_of(call, struct claim, call);
     const struct k8s_persistent_volume_claim *claim = K8S_OBJECT_AS(result->object, k8s_persistent_volume_claim);
     const char *why = claim ? why_not_usable(c, claim) : NULL;
 
-    if (result->outcome == K8S_FORBIDDEN && clock_boot_ms() - c->since_boot_ms < QUIET_MS) {
+    if (c->is_rereading) {
+        update_volume(c, result->object);
+    } else if (result->outcome == K8S_FORBIDDEN && clock_boot_ms() - c->since_boot_ms < QUIET_MS) {
         loop_timer_start(&c->retry, QUIET_RETRY_MS);
     } else if (!result->object) {
         AUTO(free)
@@ -174,6 +200,21 @@ struct k8s_object *claim_volume(const struct claim *c)
 const struct err *claim_error(const struct claim *c)
 {
     return c->err.code ? &c->err : NULL;
+}
+
+void claims_reread(struct list *claims)
+{
+    struct claim *c;
+
+    list_each(c, claims, struct claim, node) {
+        if (!c->volume || c->is_rereading)
+            continue;
+        const struct k8s_request request = { .verb = K8S_GET,
+                                             .kind = K8S_KIND_PERSISTENT_VOLUME,
+                                             .name = k8s_object_metadata(c->volume)->name };
+        struct err err = ERR_INIT;
+        c->is_rereading = k8s_call_start(&c->call, c->client, &request, &err) == 0;
+    }
 }
 
 void claims_free(struct list *claims)

@@ -244,6 +244,14 @@ static void refs_api_release(struct pod_refs *port, const char *uid)
         held_free(h);
 }
 
+static void refs_api_reread_claims(struct pod_refs *port, const char *uid)
+{
+    struct held *h = map_get(&container_of(port, struct refs_api, port)->held, uid);
+
+    if (h)
+        claims_reread(&h->claims);
+}
+
 /* ---- what is known ---- */
 
 /* 1: ret_object, NULL: it does not exist; 0: not answered yet; else why it cannot be had. */
@@ -445,9 +453,11 @@ static struct rt_op *refs_api_find_auths(struct pod_refs *port, const struct k8s
     return credentials_find(container_of(port, struct refs_api, port)->credentials, pod, image, set, done, user);
 }
 
-static const struct pod_refs_ops ops = {
-    .known = refs_api_known, .release = refs_api_release, .get = refs_api_get, .auths = refs_api_find_auths
-};
+static const struct pod_refs_ops ops = { .known = refs_api_known,
+                                         .release = refs_api_release,
+                                         .get = refs_api_get,
+                                         .reread_claims = refs_api_reread_claims,
+                                         .auths = refs_api_find_auths };
 
 static void on_service(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
                        struct k8s_object *last)

@@ -43,4 +43,6 @@ void claim_new(struct list *claims, struct k8s_client *client, const struct k8s_
                void (*changed)(void *user), void *user);
 struct k8s_object *claim_volume(const struct claim *c); /* the PersistentVolume; NULL: not yet */
 const struct err *claim_error(const struct claim *c);   /* NULL: none */
+/* Reads the PersistentVolumes that have come once more. changed() is called for one that differs. */
+void claims_reread(struct list *claims);
 void claims_free(struct list *claims);

@@ -65,9 +65,9 @@ static const struct {
     enum usage_kind page;
     int of;
     const char *name, *type, *help;
-    size_t value;     /* offset of a uint64_t in struct usage_row */
-    unsigned per;     /* unit of the series; 0: 1 */
-    size_t when;      /* offset of one without which there is no row; 0: of all */
+    size_t value;        /* offset of a uint64_t in struct usage_row */
+    unsigned per;        /* unit of the series; 0: 1 */
+    size_t when;         /* offset of one without which there is no row; 0: of all */
     const char *more[5]; /* the names and values of further labels, and NULL */
 } series[] = {
     { RESOURCE, MACHINE, "node_cpu_usage_seconds_total", "counter", "CPU time of the node.",

@@ -2,9 +2,8 @@
 /*
  * claim.c - data that outlives the pod: claims of PersistentVolumes, NFS, and the refusal of CSI drivers.
  *
- * A folder or disk of this node is bound into the pod's own folder, so that a teardown finds it like any other mount;
- * its contents are never removed here. The pod's group gets it with the first pod; the policy OnRootMismatch makes that
- * cheap.
+ * A local directory or disk is bind-mounted into the pod's directory, where a teardown finds it like any other mount.
+ * Its files are never removed here. A hostPath is passed to the runtime as it is, like a pod's own hostPath.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -20,7 +19,6 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
-#include "base/presence.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "decide/containers.h"
@@ -31,13 +29,7 @@
 
 const struct k8s_persistent_volume *volume_claimed(const struct volume_request *req, const struct k8s_volume *v)
 {
-    const struct k8s_persistent_volume_claim_volume_source *claim = v->persistent_volume_claim;
-
-    if (!claim && !v->ephemeral)
-        return NULL;
-    return K8S_OBJECT_AS(claim ? fetched_get(req->fetched, REFERENCE_CLAIM, claim->claim_name)
-                               : fetched_get(req->fetched, REFERENCE_OWN_CLAIM, v->name),
-                         k8s_persistent_volume);
+    return K8S_OBJECT_AS(fetched_persistent_volume(req->fetched, v), k8s_persistent_volume);
 }
 
 const char *volume_shown_name(const struct volume_request *req, const struct k8s_volume *v)
@@ -63,6 +55,20 @@ char *volume_mount_options(const struct k8s_persistent_volume *pv, bool readonly
         if (**word && (word == words || !str_eq(*word, word[-1])))
             buf_printf(&options, "%s%s", options.len ? "," : "", *word);
     return xstrdup(buf_str(&options));
+}
+
+/* The volumes of a pod that name the same claim share a mount. The container's mount is read-only for each that is. */
+static bool is_claim_read_only(const struct volume_request *req, const struct k8s_volume *v)
+{
+    const struct k8s_persistent_volume_claim_volume_source *claim = v->persistent_volume_claim;
+
+    for (size_t i = 0; claim && i < req->pod->spec.volumes.len; i++) {
+        const struct k8s_persistent_volume_claim_volume_source *other =
+            req->pod->spec.volumes.items[i].persistent_volume_claim;
+        if (other && str_eq(other->claim_name, claim->claim_name) && !other->read_only)
+            return false;
+    }
+    return claim != NULL;
 }
 
 struct mount_attr volume_bind_attributes(const char *options)
@@ -211,10 +217,12 @@ static int nfs_fill(const struct volume_request *req, const struct k8s_volume *v
     const struct k8s_nfs_volume_source *nfs = volume_nfs_of(req, v);
     const char *server = str_or(nfs->server, ""), *path = str_or(nfs->path, "");
 
-    (void)dir;
-    return *server && *server != '-' && *path == '/'
-               ? 0
-               : err_set(err, -EINVAL, "nfs \"%s:%s\" is not a server and an absolute path", server, path);
+    if (!*server || *server == '-' || *path != '/')
+        return err_set(err, -EINVAL, "nfs \"%s:%s\" is not a server and an absolute path", server, path);
+    const int mounted = volume_is_mounted(req, dir, err);
+    if (mounted != 0)
+        return mounted < 0 ? mounted : 0;
+    return volume_create_mount_point(dir, false, err);
 }
 
 static bool volume_is_nfs(const struct volume_request *req, const struct k8s_volume *v)
@@ -227,9 +235,8 @@ static void nfs_task(const struct volume_request *req, const struct k8s_volume *
 {
     const struct k8s_nfs_volume_source *nfs = volume_nfs_of(req, v);
     const struct k8s_persistent_volume *pv = volume_claimed(req, v);
-    const struct k8s_persistent_volume_claim_volume_source *claim = v->persistent_volume_claim;
     bool is_ipv6 = strchr(nfs->server, ':') != NULL;
-    AUTO(free) char *options = volume_mount_options(pv, nfs->read_only || (claim && claim->read_only));
+    AUTO(free) char *options = volume_mount_options(pv, nfs->read_only || is_claim_read_only(req, v));
 
     *ret = (struct volume_task){
         .program = PROGRAM_MOUNT_NFS,
@@ -305,21 +312,16 @@ static int path_of_claimed(const struct k8s_persistent_volume *pv, const char **
     return **ret == '/' ? 0 : err_set(err, -EINVAL, "path \"%s\" of %s is not absolute", *ret, pv->metadata.name);
 }
 
-/* A hostPath is made when its type does not forbid it, as for a pod's own hostPath. */
-static int make_claimed(const struct k8s_persistent_volume *pv, const char *path, struct err *err)
+static int check_local_path(const struct k8s_persistent_volume *pv, const char *path, struct err *err)
 {
-    const char *type = pv->spec.host_path ? str_or(pv->spec.host_path->type, "") : "Directory";
     struct stat st;
 
-    if ((!*type || str_eq(type, "DirectoryOrCreate")) && path_presence(path, NULL) == PATH_ABSENT &&
-        path_mkdirs(path, 0755, err) < 0)
-        return err->code;
     if (stat(path, &st) < 0)
         return errno == ENOENT ? err_set(err, -ENOENT, "path \"%s\" does not exist", path)
                                : err_errno(err, errno, "path \"%s\"", path);
     if (str_eq(pv->spec.volume_mode, "Block"))
         return S_ISBLK(st.st_mode) ? 0 : err_set(err, -ENOTBLK, "path \"%s\" is not a block device", path);
-    return pv->spec.local && !S_ISDIR(st.st_mode) && !S_ISBLK(st.st_mode)
+    return !S_ISDIR(st.st_mode) && !S_ISBLK(st.st_mode)
                ? err_set(err, -ENOTDIR, "only directory and block device are supported")
                : 0;
 }
@@ -331,22 +333,12 @@ static bool is_bound_on(const char *source, const char *target)
     return stat(source, &st) == 0 && mount_shows_file(target, &st);
 }
 
-/* Nothing can be mounted on a stale directory. The old mount becomes private first, so that its peers keep the mounts
- * below them. */
-static void detach_old_mounts(const char *target)
-{
-    struct mount_attr attr = { .propagation = MS_PRIVATE };
-
-    while (mount_setattr(AT_FDCWD, target, AT_RECURSIVE | AT_SYMLINK_NOFOLLOW, &attr, sizeof(attr)) == 0 &&
-           umount2(target, MNT_DETACH | UMOUNT_NOFOLLOW) == 0)
-        ;
-}
-
 #define CLAIMS_DIR "/kubernetes.io~local-volume/"
 
 struct user_search {
     struct statx source;
-    char *device; /* of the mount that the source is on */
+    const char *except; /* Mount points that contain this text do not count. It may be NULL. */
+    char *device;       /* of the mount that the source is on */
     bool found;
 };
 
@@ -366,6 +358,8 @@ static void find_claim_of_source(const struct mount_entry *m, void *user)
 
     if (s->found || !claim || strchr(claim + strlen(CLAIMS_DIR), '/') || !str_eq(m->device, s->device))
         return;
+    if (s->except && strstr(m->point, s->except))
+        return;
     if (cached_stat(AT_FDCWD, m->point, 0, &st) < 0)
         s->found = errno_is_transient(-errno);
     else
@@ -374,10 +368,11 @@ static void find_claim_of_source(const struct mount_entry *m, void *user)
 }
 
 /* After an error the result is true, because the path may be in use. */
-bool volume_is_lent(const char *root_dir, const char *path)
+static bool is_mounted_as_claim(const char *root_dir, const char *path, const char *except_uid)
 {
     AUTO(free) char *pods = xasprintf("%s/pods", root_dir);
-    struct user_search s = { .found = false };
+    AUTO(free) char *except = except_uid ? xasprintf("/%s/volume", except_uid) : NULL;
+    struct user_search s = { .except = except };
 
     if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_INO | STATX_MNT_ID, &s.source) < 0)
         return errno != ENOENT;
@@ -388,41 +383,91 @@ bool volume_is_lent(const char *root_dir, const char *path)
     return s.found;
 }
 
-/* path: a folder, a device for a pod that writes to it as it is, or where a disk is mounted. */
-static int lend(const struct volume_request *req, const struct k8s_volume *v, const char *path, int fd, const char *dir,
-                struct err *err)
+bool volume_is_lent(const char *root_dir, const char *path)
 {
-    const struct k8s_persistent_volume *pv = volume_claimed(req, v);
-    const struct k8s_pod_security_context *psc = req->pod->spec.security_context;
-    bool device = pod_has_device(req->pod, v->name);
-    AUTO(free) char *options = volume_mount_options(device ? NULL : pv, false);
-    struct mount_attr attr = volume_bind_attributes(options);
-    bool once = psc && str_eq(psc->fs_group_change_policy, "OnRootMismatch");
-    char self[32];
-    gid_t gid;
+    return is_mounted_as_claim(root_dir, path, NULL);
+}
 
-    if (v->persistent_volume_claim && v->persistent_volume_claim->read_only)
-        attr.attr_set |= MOUNT_ATTR_RDONLY; /* whatever the options say */
-    if (!is_bound_on(path, dir)) {
-        bool lent = volume_is_lent(req->root_dir, path);
-        /* The scheduler sees to that, too: here it is for pods that it has never seen. */
-        if (lent && pv->spec.access_modes.len == 1 && str_eq(pv->spec.access_modes.items[0], "ReadWriteOncePod"))
-            return err_set(err, -EBUSY,
-                           "volume uses the ReadWriteOncePod access mode and is already in use by another pod");
-        AUTO(free) char *real = realpath(path, NULL); /* the path may be a link, which is not what the group gets */
-        if (!(attr.attr_set & MOUNT_ATTR_RDONLY) && !lent && pv->spec.local && !device &&
-            volume_group_of(req->pod, &gid) && volume_own(str_or(real, path), gid, false, once, err) < 0)
-            return err->code;
-        /* By its descriptor: a disk's folder shows the disk, or nothing, should it be unmounted just now. */
-        (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
-        effect("mount claim"); /* the folder alone: taking down a mount within it would take it from everybody */
-        detach_old_mounts(dir);
-        if (mount(self, dir, NULL, MS_BIND, NULL) < 0)
-            return err_errno(err, errno, "mount %s", path);
-    }
-    if ((attr.attr_set || attr.attr_clr) && mount_setattr(AT_FDCWD, dir, 0, &attr, sizeof(attr)) < 0)
+/*
+ * Creates the claim's link. The scheduler enforces ReadWriteOncePod too, but not for pods that it has never seen, nor
+ * against a pod that was deleted by force and still runs. source is the volume's path on the node, or NULL. It finds
+ * the pods that have no links, because a kubelet or an earlier release has set them up.
+ */
+static int acquire_claim(const struct volume_request *req, const struct k8s_volume *v, const char *target,
+                         const char *source, struct err *err)
+{
+    const struct k8s_persistent_volume_spec *spec = &volume_claimed(req, v)->spec;
+
+    if (spec->access_modes.len != 1 || !str_eq(spec->access_modes.items[0], "ReadWriteOncePod"))
+        return claim_link_create(req, v, target, err);
+    const int linked = claim_is_linked(req, v, target, err);
+    if (linked != 0)
+        return linked < 0 ? linked : 0;
+    const int in_use = source && is_mounted_as_claim(req->root_dir, source, req->pod->metadata.uid)
+                           ? 1
+                           : claim_link_create_exclusive(req, v, target, err);
+    if (in_use <= 0)
+        return in_use;
+    return err_set(err, -EBUSY, "volume uses the ReadWriteOncePod access mode and is already in use by another pod");
+}
+
+static int set_mount_options(int fd, struct mount_attr *attr, const char *path, struct err *err)
+{
+    if ((attr->attr_set || attr->attr_clr) && mount_setattr(fd, "", AT_EMPTY_PATH, attr, sizeof(*attr)) < 0)
         return err_errno(err, errno, "mount %s with its options", path);
     return 0;
+}
+
+/*
+ * fd is path, which is a directory, a raw device or the mount point of a disk. As with a kubelet, the mounts below it
+ * are left out. The new mount gets its group and its options before it is attached, so the change of ownership sees
+ * only what the pod will see, and propagated copies of the mount have the options too.
+ */
+static int bind_local(const struct volume_request *req, const struct k8s_volume *v, const char *path, int fd,
+                      const char *dir, struct err *err)
+{
+    const bool device = pod_has_device(req->pod, v->name), bound = is_bound_on(path, dir);
+    AUTO(free) char *options = volume_mount_options(device ? NULL : volume_claimed(req, v), false);
+    struct mount_attr attr = volume_bind_attributes(options);
+    AUTO(close)
+    int mount_fd = bound ? open(dir, O_PATH | O_NOFOLLOW | O_CLOEXEC)
+                         : open_tree(fd, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH);
+
+    if (mount_fd < 0)
+        return err_errno(err, errno, "mount %s", path);
+    if (is_claim_read_only(req, v))
+        attr.attr_set |= MOUNT_ATTR_RDONLY; /* whatever the options say */
+    const int r = set_mount_options(mount_fd, &attr, path, err);
+    if (r < 0 || bound)
+        return r;
+    if (!(attr.attr_set & MOUNT_ATTR_RDONLY) && !device && !volume_is_lent(req->root_dir, path) &&
+        volume_apply_fs_group(req, mount_fd, err) < 0)
+        return err->code;
+    if (mount_point_remove(dir, err) < 0 || volume_create_mount_point(dir, device, err) < 0)
+        return err->code;
+    effect("mount claim");
+    if (move_mount(mount_fd, "", AT_FDCWD, dir, MOVE_MOUNT_F_EMPTY_PATH) < 0)
+        return err_errno(err, errno, "mount %s", path);
+    return 0;
+}
+
+static int local_fill(const struct volume_request *req, const struct k8s_volume *v, const char *dir, struct err *err)
+{
+    const struct k8s_persistent_volume *pv = volume_claimed(req, v);
+    AUTO(free) char *target = claim_dir_as_link_target(req, v);
+
+    if (check_local_path(pv, pv->spec.local->path, err) < 0)
+        return err->code;
+    AUTO(free) char *place = is_local_disk(pv) ? disk_place(req->root_dir, pv) : NULL;
+    const char *path = str_or(place, pv->spec.local->path);
+    /* The descriptor keeps a disk mounted, should its last other pod end just now. */
+    AUTO(close) int fd = open(path, O_PATH | O_CLOEXEC);
+    if (fd < 0 && !(place && errno == ENOENT))
+        return err_errno(err, errno, "open %s", path);
+    const int mounted = place ? disk_check(req->root_dir, pv, fd, err) : 1;
+    if (mounted < 0 || acquire_claim(req, v, target, path, err) < 0)
+        return err->code;
+    return mounted ? bind_local(req, v, path, fd, dir, err) : 0;
 }
 
 static int claim_fill(const struct volume_request *req, const struct k8s_volume *v, const char *dir, struct err *err)
@@ -434,16 +479,17 @@ static int claim_fill(const struct volume_request *req, const struct k8s_volume 
         return err_set(err, -ENOENT, "there is no API server that knows the claim");
     if (volume_check_mode(req->pod, v, pv, err) < 0)
         return err->code;
-    if (pv->spec.nfs)
-        return nfs_fill(req, v, dir, err);
-    if (path_of_claimed(pv, &path, err) < 0 || make_claimed(pv, path, err) < 0)
+    if (pv->spec.nfs) {
+        AUTO(free) char *target = claim_dir_as_link_target(req, v);
+        return acquire_claim(req, v, target, NULL, err) < 0 ? err->code : nfs_fill(req, v, dir, err);
+    }
+    if (path_of_claimed(pv, &path, err) < 0)
         return err->code;
-    AUTO(free) char *place = is_local_disk(pv) ? disk_place(req->root_dir, pv) : NULL;
-    AUTO(close) int fd = open(str_or(place, path), O_PATH | O_CLOEXEC);
-    int mounted = place ? disk_check(req->root_dir, pv, fd, err) : 1;
-    if (mounted <= 0)
-        return mounted;
-    return fd < 0 ? err_errno(err, errno, "open %s", path) : lend(req, v, str_or(place, path), fd, dir, err);
+    if (pv->spec.local)
+        return local_fill(req, v, dir, err);
+    if (host_path_prepare(path, str_or(pv->spec.host_path->type, ""), err) < 0)
+        return err->code;
+    return acquire_claim(req, v, path, path, err);
 }
 
 static bool claim_needs_task(const struct volume_request *req, const struct k8s_volume *v)
@@ -459,8 +505,7 @@ static void claim_task(const struct volume_request *req, const struct k8s_volume
     if (pv->spec.nfs)
         nfs_task(req, v, dir, ret);
     else
-        volume_disk_task(pv, disk_place(req->root_dir, pv),
-                         v->persistent_volume_claim && v->persistent_volume_claim->read_only, ret);
+        volume_disk_task(pv, disk_place(req->root_dir, pv), is_claim_read_only(req, v), ret);
 }
 
 const struct volume_kind volume_claim = {

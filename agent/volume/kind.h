@@ -89,6 +89,30 @@ enum volume_program {
 extern const struct volume_kind volume_empty_dir, volume_host_path, volume_config_map, volume_secret,
     volume_downward_api, volume_projected, volume_claim, volume_image, volume_nfs, volume_csi;
 
+/* Checks a hostPath against its type, and creates it if the type says so. */
+int host_path_prepare(const char *path, const char *type, struct err *err);
+/* Returns 1 if something is mounted on dir, which is in the pod's directory; 0; or an error. dir is not accessed. */
+int volume_is_mounted(const struct volume_request *req, const char *dir, struct err *err);
+/* Creates the directory or, for a block device, the file that a volume is mounted on. */
+int volume_create_mount_point(const char *path, bool device, struct err *err);
+
+/* ---- claim_link.c. The caller frees the paths. ---- */
+
+char *claim_link_path(const struct volume_request *req, const struct k8s_volume *v);
+char *claim_dir(const struct volume_request *req, const struct k8s_volume *v); /* of a local or NFS volume */
+/* The same, relative to the link. It is equal for all pods that use one PersistentVolume. */
+char *claim_dir_as_link_target(const struct volume_request *req, const struct k8s_volume *v);
+/* These two return 1, 0 or an error. They also recognize the work of an earlier release. */
+int claim_is_linked(const struct volume_request *req, const struct k8s_volume *v, const char *target, struct err *err);
+int claim_is_set_up(const struct volume_request *req, const struct k8s_volume *v, struct err *err);
+int claim_link_create(const struct volume_request *req, const struct k8s_volume *v, const char *target,
+                      struct err *err);
+/* Returns 1 and creates nothing if another pod has a link to target. */
+int claim_link_create_exclusive(const struct volume_request *req, const struct k8s_volume *v, const char *target,
+                                struct err *err);
+
+/* ---- claim.c ---- */
+
 /* The PersistentVolume behind a claim; NULL: v is none, or it is not known. */
 const struct k8s_persistent_volume *volume_claimed(const struct volume_request *req, const struct k8s_volume *v);
 /* As messages name it: after the PersistentVolume, where there is one. */
@@ -111,6 +135,8 @@ bool volume_group_of(const struct k8s_pod *pod, gid_t *ret);
 mode_t volume_group_mode(mode_t mode, bool readonly);
 /* Gives all of dir to the group. on_root_mismatch: nothing is done when dir itself is its own already. */
 int volume_own(const char *dir, gid_t gid, bool readonly, bool on_root_mismatch, struct err *err);
+/* Does the same to a persistent volume, if the pod has an fsGroup. Refused changes are counted in req->refusals. */
+int volume_apply_fs_group(const struct volume_request *req, int root_fd, struct err *err);
 
 struct tmpfs_opts {
     int64_t size_bytes; /* 0: half of the machine's memory, the kernel's default */
@@ -125,6 +151,10 @@ bool is_root_of_mount(int fd);                        /* the same of an open fol
 bool mount_shows_file(const char *point, const struct stat *file);
 /* Also dir itself. but: mounts whose path contains this stay; NULL: none. The rest is as for volumes_unmount(). */
 int unmount_below(const char *dir, const char *but, bool external, struct err *err);
+/* Unmounts path and removes it, unless it is a directory with files of its own. A missing path is no error. */
+int mount_point_remove(const char *path, struct err *err);
+/* Releases the raw disks that a kubelet has mapped for the pod. The rest is as for volumes_unmount(). */
+int kubelet_disks_release(const char *root_dir, const char *uid, bool external, struct err *err);
 /* Unmounts a pod's Secret, downward API and projected volumes. Returns true only if it has proved that nothing else is
  * mounted in the pod's directory. Otherwise, and after any error, the caller must use unmount_below(). */
 bool unmount_content_volumes(const char *pods_dir, const char *uid);

@@ -182,15 +182,11 @@ static int host_path_create(const struct host_path_type *t, const char *path, st
     return fd < 0 && errno != EEXIST ? err_errno(err, errno, "create %s", path) : 0;
 }
 
-static int host_path_fill(const struct volume_request *req, const struct k8s_volume *v, const char *dir,
-                          struct err *err)
+int host_path_prepare(const char *path, const char *type, struct err *err)
 {
-    const char *path = v->host_path->path, *type = str_or(v->host_path->type, "");
     const struct host_path_type *t = NULL;
     struct stat st;
 
-    (void)req;
-    (void)dir;
     for (size_t i = 0; i < ARRAY_LEN(types); i++)
         if (str_eq(type, types[i].name))
             t = &types[i];
@@ -204,6 +200,13 @@ static int host_path_fill(const struct volume_request *req, const struct k8s_vol
     if (there || (t->format && (st.st_mode & S_IFMT) != t->format))
         return host_path_mismatch(t, path, there, st.st_mode, err);
     return 0;
+}
+
+static int host_path_fill(const struct volume_request *req, const struct k8s_volume *v, const char *dir,
+                          struct err *err)
+{
+    (void)req, (void)dir;
+    return host_path_prepare(v->host_path->path, str_or(v->host_path->type, ""), err);
 }
 
 const struct volume_kind volume_host_path = {

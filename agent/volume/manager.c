@@ -4,14 +4,15 @@
  *
  * A step has these stages:
  *
- *   prepare:  CSI drivers → a worker sets up the agent's own volumes → a child process sets up the external ones
- *             → programs mount disks and NFS (programs.h), after which the worker and the child run once more
+ *   prepare:  a worker sets up the agent's own volumes → CSI drivers → a child process sets up the external volumes
+ *             → programs mount disks and NFS (programs.h), after which the child runs once more
+ *   refresh:  a worker rewrites the volumes with content, also while a prepare waits in one of its later stages
  *   teardown: a worker unmounts, or a child process does if a mount is external → CSI drivers → a worker removes files
  *
- * Volumes without content are set up once, so a refresh accesses no external volume. The job is given objects, which
- * are immutable and referenced by the step until its end; a worker never counts references. A cancelled step ends at
- * once unless a worker, a driver or a program is at work. A teardown waits for a prepare's job, so that the two never
- * work on one directory at the same time.
+ * An error in one of the agent's own volumes does not stop the other volumes. Volumes without content are set up once,
+ * so a later prepare accesses no external volume. The job is given objects, which are immutable and referenced by the
+ * step until its end; a worker never counts references. A cancelled step ends at once unless a worker, a driver or a
+ * program is at work. A teardown waits for the other steps, so that two never work on one directory at the same time.
  */
 
 #include <errno.h>
@@ -58,6 +59,9 @@ struct step {
     char *uid;
     struct k8s_object *pod; /* NULL for a teardown */
     struct fetched_set objects;
+    char **refreshed; /* the names of the volumes that a refresh rewrites; NULL for other steps */
+    bool has_own;     /* a prepare: the worker has set up the agent's own volumes, with the result own_err */
+    struct err own_err;
     struct volume_brought *brought; /* by drivers */
     size_t brought_len;
     bool released;     /* a teardown: all but what drivers have brought is unmounted */
@@ -81,6 +85,7 @@ struct step {
 
 static void start_queued(struct pod_volumes *v);
 static void volumes_work(struct step *s);
+static void external_set_up(struct step *s);
 
 static void brought_free(struct step *s)
 {
@@ -101,6 +106,7 @@ static void step_free(struct step *s)
     list_remove(&s->node);
     fetched_done(&s->objects);
     strv_free(s->elsewhere);
+    strv_free(s->refreshed);
     k8s_object_unref(s->pod);
     free(s->uid);
     free(s);
@@ -200,6 +206,8 @@ static void select_pending(struct step *s, bool external)
     s->pending_len = 0;
     for (size_t i = 0; i < pod->spec.volumes.len; i++) {
         const char *name = pod->spec.volumes.items[i].name;
+        if (s->refreshed && !strv_has(s->refreshed, name))
+            continue;
         if ((pod_mounts_volume(pod, name) || pod_has_device(pod, name)) && !strv_has(ready, name) &&
             pod_volume_is_external(pod, name) == external)
             s->pending[s->pending_len++] = pod->spec.volumes.items[i];
@@ -230,7 +238,8 @@ static bool is_busy(const struct pod_volumes *v, const struct step *than)
     struct step *s;
 
     list_each(s, &v->steps, struct step, node) {
-        if (s != than && is_working(s) && str_eq(s->uid, than->uid))
+        const bool conflicts = than->refreshed && !s->teardown ? s->stage == STEP_WORKING : is_working(s);
+        if (s != than && conflicts && str_eq(s->uid, than->uid))
             return true;
     }
     for (size_t i = 0; i < than->found.len; i++)
@@ -293,6 +302,8 @@ static void volumes_end(struct step *s)
 {
     if (s->cancelled && !s->err.code)
         err_set(&s->err, -ECANCELED, "cancelled");
+    if (!s->err.code)
+        s->err = s->own_err;
     note_made(s);
     volumes_finish(s);
 }
@@ -309,7 +320,7 @@ static void volumes_on_programs(struct programs *p)
     if (s->teardown || s->err.code || s->cancelled)
         volumes_end(s);
     else
-        volumes_work(s);
+        external_set_up(s);
 }
 
 /* ---- drivers ---- */
@@ -356,21 +367,7 @@ static void volumes_on_set_up(void *user, const struct err *err)
         b->path = xstrdup(path);
         s->brought_len++;
     }
-    volumes_work(s);
-}
-
-/* The PersistentVolume behind a volume; NULL: there is none. */
-static struct k8s_object *persistent_of(const struct step *s, const struct k8s_volume *v)
-{
-    enum reference_kind kind = v->ephemeral ? REFERENCE_OWN_CLAIM : REFERENCE_CLAIM;
-    const char *name = v->ephemeral                 ? v->name
-                       : v->persistent_volume_claim ? v->persistent_volume_claim->claim_name
-                                                    : NULL;
-
-    for (size_t i = 0; name && i < s->objects.len; i++)
-        if (s->objects.items[i].kind == kind && str_eq(s->objects.items[i].name, name))
-            return s->objects.items[i].object;
-    return NULL;
+    external_set_up(s);
 }
 
 /* True: drivers are at work, and the job follows; or the step has failed. */
@@ -382,14 +379,14 @@ static bool volumes_set_up(struct step *s)
 
     for (size_t i = 0; i < pod->spec.volumes.len && s->port->csi; i++) {
         const struct k8s_volume *v = &pod->spec.volumes.items[i];
-        struct k8s_object *persistent = persistent_of(s, v);
+        struct k8s_object *persistent = fetched_persistent_volume(&s->objects, v);
         const struct k8s_persistent_volume *pv = K8S_OBJECT_AS(persistent, k8s_persistent_volume);
         bool used = pod_mounts_volume(pod, v->name) || pod_has_device(pod, v->name);
         if (!used || !(v->csi || (pv && pv->spec.csi)))
             continue;
         if (pv && volume_check_mode(pod, v, pv, &s->err) < 0) {
             (void)err_reason_default(&s->err, "FailedMount");
-            answer_soon(s);
+            volumes_end(s);
             return true;
         }
         wanted[len++] = (struct csi_volume){ .volume = v, .persistent = persistent };
@@ -428,25 +425,44 @@ static void volumes_run_tasks(struct step *s)
 struct set_up_result { /* The child writes one for each volume that it has tried. */
     int64_t took_ns;
     bool failed, needs_task;
+    struct ownership_refusals refusals;
 };
 
 static int external_set_up_run(struct isolated *child, struct err *err)
 {
     const struct step *s = container_of(child, struct step, child);
-    const struct volume_request request = step_request(s);
+    struct volume_request request = step_request(s);
 
+    if (volumes_create_pod_dir(&request, err) < 0)
+        return err->code;
     for (size_t i = 0; i < s->pending_len; i++) {
         const int64_t began_ns = clock_boot_ns();
-        int r = volume_set_up(&request, &s->pending[i], err);
+        struct set_up_result result = { .failed = false };
 
+        request.refusals = &result.refusals;
+        int r = volume_set_up(&request, &s->pending[i], err);
         if (r >= 0)
             r = volume_needs_task(&request, &s->pending[i], err);
-        struct set_up_result result = { .failed = r<0, .needs_task = r> 0, .took_ns = clock_boot_ns() - began_ns };
+        result.failed = r < 0;
+        result.needs_task = r > 0;
+        result.took_ns = clock_boot_ns() - began_ns;
         isolated_write(&result, sizeof(result));
         if (result.failed)
             return err->code;
     }
     return 0;
+}
+
+static void log_refusals(const struct k8s_pod *pod, const char *volume, const struct ownership_refusals *refusals)
+{
+    struct err first = ERR_INIT;
+
+    if (refusals->len == 0)
+        return;
+    (void)err_errno(&first, refusals->first_errnum, "%s", refusals->first_call);
+    log_warn(mod, "the file system refuses changes for fsGroup, ignoring",
+             "pod=%s/%s volume=%s refused=%zu error=" LOG_Q, str_or(pod->metadata.namespace, ""),
+             str_or(pod->metadata.name, ""), volume, refusals->len, LOG_QUOTE(first.msg));
 }
 
 static void external_on_set_up(struct isolated *child, const struct isolated_result *r)
@@ -458,6 +474,7 @@ static void external_on_set_up(struct isolated *child, const struct isolated_res
 
     for (size_t i = 0; i < len; i++) {
         volume_set_up_observe(&s->pending[i], results[i].took_ns, results[i].failed);
+        log_refusals(request.pod, s->pending[i].name, &results[i].refusals);
         if (results[i].needs_task)
             volume_tasks_add(&s->found, &request, &s->pending[i]);
         else if (!results[i].failed)
@@ -503,23 +520,35 @@ static void external_start(struct step *s, isolated_run_fn run, isolated_done_fn
         done(&s->child, &(struct isolated_result){ .err = &err });
 }
 
-/* ---- the worker's part ---- */
-
-static void volumes_on_prepared(struct worker_job *job)
+static void external_set_up(struct step *s)
 {
-    struct step *s = container_of(job, struct step, job);
-
-    if (s->err.code || s->cancelled) {
-        volumes_end(s);
-        return;
-    }
-    for (size_t i = 0; i < s->pending_len; i++)
-        mark_volume_ready(s, &s->pending[i]);
+    volume_tasks_done(&s->found);
     select_pending(s, true);
     if (s->pending_len > 0)
         external_start(s, external_set_up_run, external_on_set_up);
     else
         volumes_end(s);
+}
+
+/* ---- the worker's part ---- */
+
+static void volumes_on_prepared(struct worker_job *job)
+{
+    struct step *s = container_of(job, struct step, job);
+    struct pod_volumes *port = s->port;
+
+    if (s->cancelled || s->refreshed) {
+        volumes_end(s);
+        return;
+    }
+    for (size_t i = 0; i < s->pending_len && !s->err.code; i++)
+        mark_volume_ready(s, &s->pending[i]);
+    const bool resumes = TAKE(s->has_own, true);
+    if (!resumes)
+        s->own_err = TAKE(s->err, (struct err)ERR_INIT);
+    if (resumes || !volumes_set_up(s))
+        external_set_up(s);
+    start_queued(port); /* A refresh may have waited for the worker. */
 }
 
 static void volumes_on_torn_down(struct worker_job *job)
@@ -546,14 +575,14 @@ static void volumes_work(struct step *s)
         worker_submit(s->port->loop, WORKER_RUNTIME, &s->job, run_teardown, volumes_on_torn_down);
         return;
     }
-    select_pending(s, false);
+    /* A step that has waited for a disk resumes here. A refresh may have written newer contents meanwhile. */
+    if (s->has_own) {
+        s->pending_len = 0;
+    } else {
+        select_pending(s, false);
+        prepared_pod_of(s)->content = 0;
+    }
     worker_submit(s->port->loop, WORKER_RUNTIME, &s->job, volumes_run_prepare, volumes_on_prepared);
-}
-
-static void volumes_begin(struct step *s)
-{
-    if (s->teardown || s->brought || !volumes_set_up(s))
-        volumes_work(s);
 }
 
 static void start_queued(struct pod_volumes *v)
@@ -562,7 +591,7 @@ static void start_queued(struct pod_volumes *v)
 
     list_each(s, &v->steps, struct step, node) {
         if (s->stage == STEP_QUEUED && !is_busy(v, s))
-            volumes_begin(s);
+            volumes_work(s);
     }
 }
 
@@ -570,7 +599,7 @@ static void volumes_queue(struct step *s)
 {
     s->stage = STEP_QUEUED;
     if (!is_busy(s->port, s))
-        volumes_begin(s);
+        volumes_work(s);
 }
 
 static struct step *step_new(struct pod_volumes *v, const char *uid, pod_done_fn done, void *user)
@@ -614,6 +643,21 @@ void pod_volumes_prepare(struct pod_volumes *v, struct k8s_object *pod, struct f
         answer_soon(s);
     else
         volumes_queue(s);
+}
+
+void pod_volumes_refresh(struct pod_volumes *v, struct k8s_object *pod, struct fetched_set *objects, char **names,
+                         pod_done_fn done, void *user)
+{
+    struct step *s = step_new(v, k8s_object_metadata(pod)->uid, done, user), *other;
+
+    s->pod = k8s_object_ref(pod);
+    s->objects = TAKE(*objects, ((struct fetched_set){ .len = 0 }));
+    s->refreshed = names;
+    list_each(other, &v->steps, struct step, node) {
+        if (str_eq(other->uid, s->uid)) /* The hash of a waiting prepare no longer describes the files. */
+            other->content = 0;
+    }
+    volumes_queue(s);
 }
 
 static void cancel_step(struct step *s)

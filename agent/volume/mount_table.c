@@ -37,7 +37,8 @@ bool mount_entry_parse(char *line, struct mount_entry *ret)
     for (size_t i = 0; i < FIELDS; i++)
         fields[i] = strsep(&line, " ");
     type = line ? strstr(line, " - ") : NULL;
-    if (!type || str_to_u64(fields[ID], UINT64_MAX, &ret->id) < 0)
+    if (!type || str_to_u64(fields[ID], UINT64_MAX, &ret->id) < 0 ||
+        str_to_u64(fields[PARENT], UINT64_MAX, &ret->parent_id) < 0)
         return false;
     type += strlen(" - ");
     unescape_octal(fields[POINT]);

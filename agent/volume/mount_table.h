@@ -8,7 +8,7 @@
 struct err;
 
 struct mount_entry { /* The strings are borrowed during the callback. */
-    uint64_t id;
+    uint64_t id, parent_id;
     const char *device; /* "MAJOR:MINOR", which identifies the file system */
     const char *point, *type;
 };

@@ -17,7 +17,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/cached_stat.h"
 #include "base/effect.h"
 #include "base/err.h"
 #include "base/file.h"
@@ -158,36 +157,19 @@ static int make_target(const char *target, bool folder, struct err *err)
     return fd < 0 ? err_errno(err, errno, "create %s", target) : 0;
 }
 
-/* Removes the mount of an earlier run of the container, unless it still shows the wanted file. */
-static int clear_target(const char *target, const struct stat *wanted, bool *ret_done, struct err *err)
-{
-    struct stat st;
-
-    *ret_done = mount_shows_file(target, wanted);
-    if (*ret_done || (cached_stat(AT_FDCWD, target, AT_SYMLINK_NOFOLLOW, &st) < 0 && errno == ENOENT))
-        return 0;
-    effect("unmount subPath");
-    while (umount2(target, MNT_DETACH | UMOUNT_NOFOLLOW) == 0)
-        ;
-    if (unlink(target) < 0 && errno != ENOENT && rmdir(target) < 0)
-        return err_errno(err, errno, "remove %s", target);
-    return 0;
-}
-
 int volume_subpath_mount(const char *volume, const char *path, const char *target, struct err *err)
 {
     AUTO(close) int fd = -1;
     struct stat st;
     char self[32];
-    bool done;
 
     if (open_part(volume, path, &fd, err) < 0)
         return err->code;
     if (fstat(fd, &st) < 0)
         return err_errno(err, errno, "look at %s", path);
-    if (clear_target(target, &st, &done, err) < 0 || done)
-        return err->code;
-    if (make_target(target, S_ISDIR(st.st_mode), err) < 0)
+    if (mount_shows_file(target, &st)) /* The mount of the container's last run is still right. */
+        return 0;
+    if (mount_point_remove(target, err) < 0 || make_target(target, S_ISDIR(st.st_mode), err) < 0)
         return err->code;
     (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
     effect("mount subPath");

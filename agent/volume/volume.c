@@ -73,9 +73,16 @@ static char *volume_path_of(const struct volume_request *req, const struct volum
 {
     if (!kind->folder)
         return xstrdup(kind->host_path(v));
-    return xasprintf("%s/pods/%s/%s/%s/%s%s", req->root_dir, req->pod->metadata.uid,
-                     pod_has_device(req->pod, v->name) ? "volumeDevices" : "volumes", kind->folder, v->name,
+    if (kind == &volume_claim)
+        return claim_link_path(req, v);
+    return xasprintf("%s/pods/%s/volumes/%s/%s%s", req->root_dir, req->pod->metadata.uid, kind->folder, v->name,
                      str_or(kind->within, ""));
+}
+
+/* The path on which the volume is mounted. It differs from volume_path_of() only for a claim. */
+static char *volume_dir_of(const struct volume_request *req, const struct volume_kind *kind, const struct k8s_volume *v)
+{
+    return kind == &volume_claim ? claim_dir(req, v) : volume_path_of(req, kind, v);
 }
 
 void volumes_paths(const struct volume_request *req, struct volume_paths *ret)
@@ -125,16 +132,16 @@ static int make_folder(const char *dir, mode_t mode, gid_t gid, struct err *err)
     return 0;
 }
 
-/* What a block device is bound on. */
-static int make_device_file(const char *path, struct err *err)
+int volume_create_mount_point(const char *path, bool device, struct err *err)
 {
     AUTO(free) char *parent = xstrndup(path, (size_t)(strrchr(path, '/') - path));
 
-    effect("make device file");
-    if (path_mkdirs(parent, 0755, err) < 0)
+    effect("create mount point");
+    if (path_mkdirs(parent, 0750, err) < 0)
         return err->code;
-    AUTO(close) int fd = open(path, O_CREAT | O_WRONLY | O_NOFOLLOW | O_CLOEXEC, 0600);
-    return fd < 0 ? err_errno(err, errno, "create %s", path) : 0;
+    if ((device ? mknod(path, S_IFREG | 0600, 0) : mkdir(path, 0750)) < 0 && errno != EEXIST)
+        return err_errno(err, errno, "create %s", path);
+    return 0;
 }
 
 /* The first folder of path below mount, when other mounts of the container lie on the way; else path itself. */
@@ -179,8 +186,8 @@ static void match_mount_point(const struct mount_entry *m, void *user)
     s->found = s->found || str_has_suffix(m->point, s->suffix);
 }
 
-/* Returns 1, 0 or an error. It reads the mount table, because the directory's server may be unreachable. */
-static int is_mounted(const struct volume_request *req, const char *dir, struct err *err)
+/* It reads the mount table, because the directory's server may be unreachable. */
+int volume_is_mounted(const struct volume_request *req, const char *dir, struct err *err)
 {
     AUTO(free) char *pod = xasprintf("%s/pods/%s", req->root_dir, req->pod->metadata.uid);
     struct mount_search s = { .suffix = dir + strlen(pod) }; /* The pod's directory may have another name there. */
@@ -195,23 +202,21 @@ int volume_needs_task(const struct volume_request *req, const struct k8s_volume 
 
     if (!kind || !kind->needs_task || !kind->needs_task(req, v))
         return 0;
-    AUTO(free) char *dir = volume_path_of(req, kind, v);
-    const int mounted = is_mounted(req, dir, err);
+    AUTO(free) char *dir = volume_dir_of(req, kind, v);
+    const int mounted = volume_is_mounted(req, dir, err);
     return mounted < 0 ? volume_set_up_failed(req, v, err) : !mounted;
 }
 
 void volume_tasks_add(struct volume_tasks *t, const struct volume_request *req, const struct k8s_volume *v)
 {
     const struct volume_kind *kind = volume_kind_of(v);
-    AUTO(free) char *dir = volume_path_of(req, kind, v);
+    AUTO(free) char *dir = volume_dir_of(req, kind, v);
 
     t->items = xrealloc(t->items, (t->len + 1) * sizeof(*t->items));
     kind->task(req, v, dir, &t->items[t->len++]);
-}
-
-bool volume_has_content(const struct k8s_volume *v)
-{
-    return v->config_map || v->secret || v->downward_api || v->projected;
+    for (size_t i = 0; i + 1 < t->len; i++) /* A pod can name one claim in several volumes. */
+        if (str_eq(t->items[i].place, t->items[t->len - 1].place))
+            volume_tasks_remove(t, t->len - 1);
 }
 
 static const struct volume_brought *brought_as(const struct volume_request *req, const struct k8s_volume *v)
@@ -235,27 +240,20 @@ static const char *volume_source(const struct volume_request *req, const struct 
     return pv && pv->spec.host_path ? str_or(pv->spec.host_path->path, dir) : dir;
 }
 
-/* A driver has its own folders, which are called after the PersistentVolume: the pod's volume leads there. Its
- * files are given to the pod's group before that, so once. */
-static int volume_take_brought(const struct volume_request *req, const struct volume_brought *b, const char *dir,
-                               struct err *err)
+/* The link of a claim is created last, so its files are given to the pod's group only once. */
+static int volume_take_brought(const struct volume_request *req, const struct k8s_volume *v,
+                               const struct volume_brought *b, struct err *err)
 {
-    const struct k8s_pod_security_context *psc = req->pod->spec.security_context;
-    bool on_root_mismatch = psc && str_eq(psc->fs_group_change_policy, "OnRootMismatch");
-    AUTO(free) char *parent = xstrndup(dir, (size_t)(strrchr(dir, '/') - dir));
-    char target[1];
-    gid_t gid;
+    const int owned = !b->to_own ? 1 : v->csi ? 0 : claim_is_linked(req, v, b->path, err);
 
-    if (readlink(dir, target, sizeof(target)) > 0)
-        return 0;
-    if (b->to_own && volume_group_of(req->pod, &gid) && volume_own(b->path, gid, false, on_root_mismatch, err) < 0)
-        return err_wrap(err, "applyFSGroup failed");
-    if (str_eq(dir, b->path))
-        return 0;
-    effect("link volume");
-    if (path_mkdirs(parent, 0755, err) < 0)
+    if (owned < 0)
+        return owned;
+    AUTO(close) int fd = owned ? -1 : open(b->path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    if (!owned && fd < 0 && errno != ENOENT)
+        return err_errno(err, errno, "applyFSGroup failed: open %s", b->path);
+    if (fd >= 0 && volume_apply_fs_group(req, fd, err) < 0)
         return err->code;
-    return symlink(b->path, dir) < 0 ? err_errno(err, errno, "link %s", dir) : 0;
+    return v->csi ? 0 : claim_link_create(req, v, b->path, err);
 }
 
 static int volume_prepare(const struct volume_request *req, const struct k8s_volume *v, struct err *err)
@@ -265,23 +263,20 @@ static int volume_prepare(const struct volume_request *req, const struct k8s_vol
 
     if (!kind)
         return err_set(err, -ENOTSUP, "volumes of this kind are not supported by this node");
-    if (!path_is_name(v->name))
+    if (!path_is_name(v->name) || !path_is_name(volume_shown_name(req, v)))
         return err_set(err, -EINVAL, "the name is not a file name");
-    AUTO(free) char *dir = volume_path_of(req, kind, v);
-    const int mounted = volume_nfs_of(req, v) ? is_mounted(req, dir, err) : 0;
-    if (mounted != 0)
-        return mounted < 0 ? mounted : 0;
+    AUTO(free) char *dir = volume_dir_of(req, kind, v);
+    if (volume_nfs_of(req, v)) /* The directory is not accessed, because its server may be unreachable. */
+        return kind->fill(req, v, dir, err);
     if (isolated_enter(volume_source(req, v, dir), err) < 0)
         return err->code;
     if (brought_as(req, v))
-        return volume_take_brought(req, brought_as(req, v), dir, err);
-    if (pod_has_device(req->pod, v->name)) {
-        if (kind != &volume_claim)
-            return err_set(err, -EINVAL,
-                           "can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode");
-        return path_presence(dir, NULL) == PATH_ABSENT && make_device_file(dir, err) < 0 ? err->code
-                                                                                         : kind->fill(req, v, dir, err);
-    }
+        return volume_take_brought(req, v, brought_as(req, v), err);
+    if (kind == &volume_claim)
+        return kind->fill(req, v, dir, err);
+    if (pod_has_device(req->pod, v->name))
+        return err_set(err, -EINVAL,
+                       "can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode");
     struct tmpfs_opts root = { .size_bytes = req->memory_limit_bytes, .mode = kind->mode ? kind->mode(v) : 0755 };
     if (volume_group_of(req->pod, &root.gid))
         root.mode = volume_group_mode(S_IFDIR | root.mode, kind->readonly) & 07777;
@@ -304,17 +299,15 @@ static int check_claimed(const struct volume_request *req, const struct k8s_volu
 
     for (const char *const *name = pv ? req->elsewhere : NULL; name && *name; name++)
         elsewhere = elsewhere || str_eq(*name, pv->metadata.name);
-    AUTO(free) char *dir = elsewhere || *options ? volume_path_of(req, &volume_claim, v) : NULL;
-    const int mounted = dir ? is_mounted(req, dir, err) : 0;
-    if (mounted < 0)
+    const int accepted = elsewhere || *options ? claim_is_set_up(req, v, err) : 1;
+    if (accepted < 0)
         return volume_set_up_failed(req, v, err);
-    return dir && !mounted
-               ? err_set_reason(err, elsewhere ? -EXDEV : -ENOTSUP, "FailedMount",
-                                "%s.%s check failed for volume \"%s\" : %s", device ? "MapVolume" : "MountVolume",
-                                elsewhere ? "NodeAffinity" : "MountOptionSupport", pv->metadata.name,
-                                elsewhere ? "no matching NodeSelectorTerms"
-                                          : "mount options are not supported for this volume type")
-               : 0;
+    return !accepted ? err_set_reason(err, elsewhere ? -EXDEV : -ENOTSUP, "FailedMount",
+                                      "%s.%s check failed for volume \"%s\" : %s", device ? "MapVolume" : "MountVolume",
+                                      elsewhere ? "NodeAffinity" : "MountOptionSupport", pv->metadata.name,
+                                      elsewhere ? "no matching NodeSelectorTerms"
+                                                : "mount options are not supported for this volume type")
+                     : 0;
 }
 
 static const struct metric_bound volume_bounds[] = { LE(0.1), LE(0.25), LE(0.5), LE(1),           LE(2.5),
@@ -341,7 +334,7 @@ int volume_set_up(const struct volume_request *req, const struct k8s_volume *v, 
     return volume_prepare(req, v, err) < 0 ? volume_set_up_failed(req, v, err) : 0;
 }
 
-int volumes_prepare(const struct volume_request *req, struct err *err)
+int volumes_create_pod_dir(const struct volume_request *req, struct err *err)
 {
     const char *uid = req->pod->metadata.uid;
     AUTO(free) char *dir = xasprintf("%s/pods/%s", req->root_dir, uid);
@@ -351,18 +344,26 @@ int volumes_prepare(const struct volume_request *req, struct err *err)
     effect("make pod folder");
     if (path_mkdirs(dir, 0750, err) < 0) /* other users of the node must not look into the volumes of pods */
         return err_reason_default(err, "FailedMount");
-    /* A volume that fails must not keep the tokens and certificates in later volumes from being refreshed. */
-    int first = 0;
+    return 0;
+}
+
+int volumes_prepare(const struct volume_request *req, struct err *err)
+{
+    int first = volumes_create_pod_dir(req, err);
+
+    if (first < 0)
+        return first;
     for (size_t i = 0; i < req->pod->spec.volumes.len; i++) {
         const struct k8s_volume *v = &req->pod->spec.volumes.items[i];
-        struct err later = ERR_INIT;
-        if (first < 0 && !volume_has_content(v))
-            continue;
         const int64_t began_ns = clock_boot_ns();
-        const int r = volume_set_up(req, v, first < 0 ? &later : err);
+        struct err own = ERR_INIT;
+        const int r = volume_set_up(req, v, &own);
+
         volume_set_up_observe(v, clock_boot_ns() - began_ns, r < 0);
-        if (r < 0 && first == 0)
+        if (r < 0 && first == 0) {
             first = r;
+            err_copy(err, &own);
+        }
     }
     return first;
 }
@@ -384,6 +385,9 @@ int volumes_unmount(const char *root_dir, const char *uid, unsigned flags, struc
 
     if (str_empty(root_dir) || !path_is_name(uid))
         return err_set(err, -EINVAL, "teardown of volumes: \"%s\" is not a pod's uid", str_or(uid, ""));
+    const int r = kubelet_disks_release(root_dir, uid, flags & VOLUMES_ALSO_EXTERNAL, err);
+    if (r != 0)
+        return r;
     AUTO(free) char *pods_dir = xasprintf("%s/pods", root_dir);
     if (flags == 0 && unmount_content_volumes(pods_dir, uid))
         return 0;
@@ -398,7 +402,11 @@ int volumes_teardown(const char *root_dir, const char *uid, struct err *err)
         return r;
     AUTO(free) char *dir = xasprintf("%s/pods/%s", root_dir, uid);
     effect("remove pod folder");
-    return path_remove_tree(dir, err);
+    const int removed = path_remove_tree(dir, err);
+    if (removed != -EBUSY)
+        return removed;
+    err_clear(err); /* A copy of one of the pod's mounts is left under another path. */
+    return VOLUMES_EXTERNAL_MOUNTS;
 }
 
 /* The source that a volume of no kind of ours has, "nfs"; "" when not even the API lists it any more. */

@@ -183,8 +183,7 @@ struct k8s_list_decoder *k8s_list_decoder_new(const struct json_type *item_type,
     struct k8s_list_decoder *d = NEW(struct k8s_list_decoder);
     struct json_decode_opts opts = {
         .max_bytes = LIMIT_K8S_LIST_BYTES,
-        .unknown_below = k8s_kind_of_type(item_type) ? "spec"
-                                                     : NULL, /* a smaller table leaves fields out on purpose */
+        .unknown_below = k8s_kind_of_type(item_type) ? "spec" : NULL, /* a smaller table leaves fields out on purpose */
         .each_type = item_type,
         .each = take_item,
         .user = d,

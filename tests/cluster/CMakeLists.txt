@@ -6,7 +6,7 @@ foreach(part ${parts})
   add_subdirectory(${folder})
 endforeach()
 
-foreach(behaviour workloads logs metrics autoscaling streaming restart probes hooks static outages configuration identity joining reboot security users network ranges services cni volumes hugepages claims csi devices images disk eviction
+foreach(behaviour workloads logs metrics autoscaling streaming restart probes hooks static outages configuration identity joining reboot security users network ranges services cni volumes hugepages claims persistent csi devices images disk eviction
     joining-network
     default-handler missing-programs damage full-start recovery
     pod-certificates rotation skew

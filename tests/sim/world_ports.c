@@ -108,6 +108,15 @@ void pod_volumes_prepare(struct pod_volumes *v, struct k8s_object *pod, struct f
     a->uid = xstrdup(k8s_object_metadata(pod)->uid);
 }
 
+void pod_volumes_refresh(struct pod_volumes *v, struct k8s_object *pod, struct fetched_set *objects, char **names,
+                         pod_done_fn done, void *user)
+{
+    (void)objects;
+    strv_free(names);
+    struct answer *a = answer_new(container_of(v, struct world, volumes), CALL_VOLUMES_PREPARE, 20, done, user);
+    a->uid = xstrdup(k8s_object_metadata(pod)->uid);
+}
+
 void pod_volumes_cancel(struct pod_volumes *v, const char *uid)
 {
     struct answer *a;

@@ -105,7 +105,7 @@ static int bind_claim(struct claims *c, const struct manifest *m, const char *di
     const struct k8s_object_reference claim = { .namespace = namespace_, .name = name };
     AUTO(free) char *folder = xasprintf("%s/%s/%s", dir, namespace_, name);
     AUTO(free)
-    char *own = xasprintf("%s/%s", namespace_, name); /* an invalid name for a PersistentVolume: it is unique */
+    char *own = xasprintf("%s_%s", namespace_, name); /* No PersistentVolume can have it, but a directory can. */
     const struct k8s_local_volume_source local = { .path = folder };
     struct k8s_persistent_volume pv = { .metadata.name = own, .spec.local = &local };
 

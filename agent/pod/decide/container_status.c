@@ -539,6 +539,11 @@ bool pod_has_device(const struct k8s_pod *pod, const char *volume)
     return false;
 }
 
+bool volume_has_content(const struct k8s_volume *v)
+{
+    return v->config_map || v->secret || v->downward_api || v->projected;
+}
+
 bool pod_volume_is_external(const struct k8s_pod *pod, const char *volume)
 {
     for (size_t i = 0; i < pod->spec.volumes.len; i++) {

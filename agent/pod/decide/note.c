@@ -136,7 +136,10 @@ void note_begin(struct pod_record *r, const struct k8s_pod *pod, const struct po
         break;
     case ACT_VOLUMES_LAY:
     case ACT_VOLUMES_PREPARE:
-        r->live.volumes_stale = false;
+        r->live.volumes_stale = r->live.contents_stale = false;
+        break;
+    case ACT_VOLUMES_REFRESH:
+        r->live.contents_stale = false;
         break;
     case ACT_SANDBOX_CREATE:
         if (r->had_sandbox)
@@ -298,6 +301,7 @@ static void end_volumes(const struct noted *n, const struct pod_result *result)
     bool making = result->act != ACT_VOLUMES_TEARDOWN, lays = result->act == ACT_VOLUMES_LAY;
     struct retry *retry = making ? &live->volumes : &live->volumes_gone;
     live->volumes_stale = making && (live->volumes_stale || result->code != 0);
+    live->contents_stale = making && (live->contents_stale || result->code != 0);
     live->volumes_laid = lays && result->code == 0;
     live->volumes_ready = making && (live->volumes_ready || (!lays && result->code == 0));
     if (result->code == 0) {

@@ -594,14 +594,29 @@ static bool volumes_can_be_laid(const struct planner *p)
     return true;
 }
 
+/* A refresh is not retried and reports no error, because a prepare of all volumes follows it. */
+static void plan_contents(struct planner *p)
+{
+    const struct pod_live *live = &p->r->live;
+    bool has_content = false;
+    if (!live->contents_stale || !p->seen->containers_len || p->seen->refs != REFS_ALL ||
+        live->in_flight[LANE_CONTENTS] != ACT_NONE)
+        return;
+    for (size_t i = 0; i < p->pod->spec.volumes.len; i++)
+        has_content = has_content || volume_has_content(&p->pod->spec.volumes.items[i]);
+    if (has_content)
+        planner_add(p, (struct pod_action){ .act = ACT_VOLUMES_REFRESH });
+}
+
 static void plan_volumes(struct planner *p)
 {
     const struct pod_live *live = &p->r->live;
     const enum refs_known refs = p->seen->refs;
-    if ((live->volumes_ready && !live->volumes_stale) || !live->on_disk || live->in_flight[LANE_VOLUMES] != ACT_NONE ||
-        !planner_may_try(p, &live->volumes))
+    if ((live->volumes_ready && !live->volumes_stale) || !live->on_disk)
         return;
-    if (refs == REFS_ALL)
+    if (live->in_flight[LANE_VOLUMES] != ACT_NONE || !planner_may_try(p, &live->volumes))
+        plan_contents(p);
+    else if (refs == REFS_ALL)
         planner_add(p, (struct pod_action){ .act = ACT_VOLUMES_PREPARE });
     else if (refs == REFS_OBJECTS && volumes_can_be_laid(p))
         planner_add(p, (struct pod_action){ .act = ACT_VOLUMES_LAY });

@@ -182,6 +182,7 @@ static const struct {
     [ACT_RESIZE] = { "resize", LANE_RESIZE },
     [ACT_VOLUMES_LAY] = { "volumes.lay", LANE_VOLUMES },
     [ACT_VOLUMES_PREPARE] = { "volumes.prepare", LANE_VOLUMES },
+    [ACT_VOLUMES_REFRESH] = { "volumes.refresh", LANE_CONTENTS },
     [ACT_VOLUMES_TEARDOWN] = { "volumes.teardown", LANE_VOLUMES },
     [ACT_REMAINS_REMOVE] = { "remains.remove", LANE_REMAINS },
     [ACT_API_DELETE] = { "api.delete", LANE_API },

@@ -49,9 +49,37 @@ static void environment_reference_add_named(struct references *r, enum reference
             r, (struct reference){ .kind = kind, .name = name, .optional = optional.has && optional.value });
 }
 
+/* The name is NULL if the volume is not a claim. */
+static struct reference reference_of_claim(const struct k8s_volume *v)
+{
+    if (v->ephemeral)
+        return (struct reference){ .kind = REFERENCE_OWN_CLAIM, .name = v->name };
+    return (struct reference){ .kind = REFERENCE_CLAIM,
+                               .name = v->persistent_volume_claim ? v->persistent_volume_claim->claim_name : NULL };
+}
+
+static void references_add_claim(struct references *r, const struct k8s_volume *v)
+{
+    const struct reference ref = reference_of_claim(v);
+
+    environment_reference_add_named(r, ref.kind, ref.name, (struct opt_bool){ .has = false });
+}
+
+/* The mount point of a subPath is named after the PersistentVolume. */
+static void references_add_subpaths(struct references *r, const struct k8s_pod *pod, const struct k8s_container *c)
+{
+    for (size_t i = 0; i < c->volume_mounts.len; i++) {
+        const struct k8s_volume_mount *m = &c->volume_mounts.items[i];
+
+        for (size_t k = 0; k < pod->spec.volumes.len && !(str_empty(m->sub_path) && str_empty(m->sub_path_expr)); k++)
+            if (str_eq(pod->spec.volumes.items[k].name, m->name))
+                references_add_claim(r, &pod->spec.volumes.items[k]);
+    }
+}
+
 void references_of_container(struct references *r, const struct k8s_pod *pod, const struct k8s_container *c)
 {
-    (void)pod;
+    references_add_subpaths(r, pod, c);
     environment_reference_add(r, (struct reference){ .kind = REFERENCE_SERVICES, .optional = true });
     for (size_t i = 0; i < c->env_from.len; i++) {
         const struct k8s_env_from_source *from = &c->env_from.items[i];
@@ -97,18 +125,13 @@ static void environment_reference_add_projection(struct references *r, const str
 
 void references_of_volumes(struct references *r, const struct k8s_pod *pod)
 {
-    static const struct opt_bool required;
-
     for (size_t i = 0; i < pod->spec.volumes.len; i++) {
         const struct k8s_volume *v = &pod->spec.volumes.items[i];
         if (v->config_map)
             environment_reference_add_named(r, REFERENCE_CONFIG_MAP, v->config_map->name, v->config_map->optional);
         if (v->secret)
             environment_reference_add_named(r, REFERENCE_SECRET, v->secret->secret_name, v->secret->optional);
-        if (v->persistent_volume_claim)
-            environment_reference_add_named(r, REFERENCE_CLAIM, v->persistent_volume_claim->claim_name, required);
-        if (v->ephemeral)
-            environment_reference_add_named(r, REFERENCE_OWN_CLAIM, v->name, required);
+        references_add_claim(r, v);
         for (size_t k = 0; v->projected && k < v->projected->sources.len; k++)
             environment_reference_add_projection(r, v, k);
     }
@@ -186,6 +209,16 @@ const struct k8s_object *fetched_projection(const struct fetched_set *set, enum 
     for (size_t i = 0; i < set->len; i++)
         if (set->items[i].kind == kind && set->items[i].source_index == source_index &&
             str_eq(set->items[i].name, volume))
+            return set->items[i].object;
+    return NULL;
+}
+
+struct k8s_object *fetched_persistent_volume(const struct fetched_set *set, const struct k8s_volume *claim)
+{
+    const struct reference ref = reference_of_claim(claim);
+
+    for (size_t i = 0; ref.name && i < set->len; i++)
+        if (set->items[i].kind == ref.kind && str_eq(set->items[i].name, ref.name))
             return set->items[i].object;
     return NULL;
 }

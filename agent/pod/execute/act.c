@@ -439,6 +439,16 @@ static void on_ownership_slow(struct loop_timer *t)
         report_warning(call->worker, WORD_OWNERSHIP_SLOW, pod_volume_to_own(K8S_OBJECT_AS(call->object, k8s_pod)));
 }
 
+/* The owner of a PersistentVolume may have corrected it since it was read. */
+static void on_volumes_prepared(void *user, const struct err *err)
+{
+    struct pod_call *call = user;
+    struct pod_refs *refs = call->all->ports->refs;
+    if (call->worker && err && err->code != -ECANCELED && refs->ops->reread_claims)
+        refs->ops->reread_claims(refs, call->worker->record->uid);
+    act_on_done(call, err);
+}
+
 static void prepare_volumes(struct pod_call *call, bool tokens_follow)
 {
     const struct k8s_pod *pod = K8S_OBJECT_AS(call->object, k8s_pod);
@@ -458,7 +468,28 @@ static void prepare_volumes(struct pod_call *call, bool tokens_follow)
         loop_timer_init(&call->grace, call->all->ports->loop, "ownership of volumes", on_ownership_slow);
         loop_timer_start(&call->grace, OWNERSHIP_SLOW_MS);
     }
-    pod_volumes_prepare(call->all->ports->volumes, call->object, &set, tokens_follow, act_on_done, call);
+    pod_volumes_prepare(call->all->ports->volumes, call->object, &set, tokens_follow, on_volumes_prepared, call);
+}
+
+/* The objects are requested for each volume separately, so that an unavailable one holds back only its own volume. */
+static void refresh_volumes(struct pod_call *call)
+{
+    const struct k8s_pod *pod = K8S_OBJECT_AS(call->object, k8s_pod);
+    struct pod_refs *refs = call->all->ports->refs;
+    AUTO(fetched_done) struct fetched_set set = { .len = 0 };
+    char **names = strv_new();
+    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
+        const struct k8s_volume *v = &pod->spec.volumes.items[i];
+        AUTO(references_done) struct references want = { .len = 0 };
+        struct err ignored = ERR_INIT;
+        struct k8s_pod with_one_volume = *pod;
+        with_one_volume.spec.volumes.items = v;
+        with_one_volume.spec.volumes.len = 1;
+        references_of_volumes(&want, &with_one_volume);
+        if (volume_has_content(v) && refs->ops->get(refs, call->object, &want, &set, &ignored) == 0)
+            strv_push(&names, v->name);
+    }
+    pod_volumes_refresh(call->all->ports->volumes, call->object, &set, names, act_on_done, call);
 }
 
 /* ---- the end of a pod ---- */
@@ -561,6 +592,9 @@ void act_start(struct pod_worker *w, const struct pod_action *a)
     case ACT_VOLUMES_LAY:
     case ACT_VOLUMES_PREPARE:
         prepare_volumes(call, a->act == ACT_VOLUMES_LAY);
+        break;
+    case ACT_VOLUMES_REFRESH:
+        refresh_volumes(call);
         break;
     case ACT_VOLUMES_TEARDOWN:
         effect("volumes teardown");

@@ -287,7 +287,7 @@ void pods_set(struct pods *p, struct k8s_object *object)
     if (!spec_same)
         w->checked = false;
     if (known && !shows_the_same(known, pod))
-        w->record->live.volumes_stale = true;
+        w->record->live.volumes_stale = w->record->live.contents_stale = true;
     take_object(w, object);
     worker_index(w, false);
     report_check(w);
@@ -353,7 +353,7 @@ void pods_refs_changed(struct pods *p, const char *uid)
         w->record->containers[i].live.create.not_before_boot_ns = 0;
     w->record->live.volumes.not_before_boot_ns = 0;
     w->record->live.volumes_gone.not_before_boot_ns = 0;
-    w->record->live.volumes_stale = true;
+    w->record->live.volumes_stale = w->record->live.contents_stale = true;
     w->record->live.sandbox.not_before_boot_ns = 0;
     worker_dirty(w);
 }

@@ -397,7 +397,7 @@ static void grant_resize(struct pod_worker *w, struct arena *arena, struct pod_e
         k8s_object_unref(w->object);
         w->object = TAKE_PTR(w->desired);
         w->object_unsaved = true;
-        r->live.volumes_stale = true; /* they may show what was allocated */
+        r->live.volumes_stale = r->live.contents_stale = true; /* they may show what was allocated */
         pods_room(w->all);
     }
 }

@@ -350,8 +350,10 @@ static int translate_mount(const struct translate_container_in *in, const struct
         sub_path(env, m, &part, err) < 0)
         return err->code;
     if (part) {
+        const struct k8s_object *pv = fetched_persistent_volume(in->fetched, volume);
+        const char *name = str_or(pv ? k8s_object_metadata(pv)->name : NULL, m->name);
         const char *target = arena_printf(arena, "%s/pods/%s/volume-subpaths/%s/%s/%zu", in->settings->root_dir,
-                                          in->pod->metadata.uid, m->name, in->ref.spec->name, index);
+                                          in->pod->metadata.uid, name, in->ref.spec->name, index);
         ((struct pod_volume_part *)out->parts)[out->parts_len++] = (struct pod_volume_part){
             .volume = path,
             .path = part,
@@ -367,7 +369,7 @@ static int translate_mount(const struct translate_container_in *in, const struct
                            .host_path = path,
                            .readonly = m->read_only || is_readonly(volume),
                            .recursive_readonly = deep,
-                           .denied = volume->image ? RT_MOUNT_DATA : denied,
+                           .denied = volume->image ? denied | RT_MOUNT_NODEV | RT_MOUNT_NOSUID : denied,
                            .allowed = volume->empty_dir && str_eq(volume->empty_dir->medium, "Memory") ? RT_MOUNT_DATA
                                                                                                        : 0,
                            .mapped = volume->image,

@@ -119,7 +119,7 @@ static char *lend_to(const char *uid, const char *mode)
 
 static const char *in(const char *uid, const char *name)
 {
-    return fact_path("pods/%s/volumes/kubernetes.io~local-volume/v/%s", uid, name);
+    return fact_path("pods/%s/volumes/kubernetes.io~local-volume/pv/%s", uid, name);
 }
 
 static void take_from(const char *uid)

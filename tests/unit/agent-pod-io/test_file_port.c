@@ -38,6 +38,24 @@ FACT(a_resolver_file_that_is_not_there_is_named_as_a_kubelet_names_it)
     loop_free(a.loop);
 }
 
+static void on_tail(void *user, const char *text)
+{
+    on_resolver(user, NULL, text);
+}
+
+FACT(a_nul_byte_does_not_truncate_a_termination_message)
+{
+    struct answer a = { .loop = NULL };
+    assert_int_equal(loop_new(&a.loop, NULL), 0);
+    assert_int_equal(file_write_atomic(AT_FDCWD, fact_path("message"), "\0out of\0 luck", 13, 0600, 0, NULL), 0);
+    struct pod_files *files = pod_files_new(a.loop);
+    pod_files_read_tail(files, fact_path("message"), 4096, on_tail, &a);
+    loop_run(a.loop);
+    assert_string_equal(a.said, "out of luck");
+    pod_files_free(files);
+    loop_free(a.loop);
+}
+
 static void on_rotated(void *user, const struct err *err)
 {
     *(int *)user = err ? err->code : 0;

@@ -235,6 +235,28 @@ FACT(what_volumes_show_is_brought_up_to_date_and_failing_at_that_takes_nothing_a
     assert_string_equal(scene_plan(60000), "");
 }
 
+FACT(contents_are_refreshed_while_another_volume_waits_or_fails)
+{
+    const struct pod_result refreshed = { .act = ACT_VOLUMES_REFRESH, .code = -ENOSPC };
+    scene_use(SPEC("'volumes':[{'name':'v','configMap':{'name':'m'}}],'containers':[" C("a") "]"));
+    struct pod_live *live = &scene.record->live;
+    live->volumes_stale = live->contents_stale = true;
+    expect("s0 a=run", 0, "volumes.prepare");
+    scene_begin(0);
+    assert_string_equal(scene_plan(0), "");
+    live->volumes_stale = live->contents_stale = true;
+    assert_string_equal(scene_plan(0), "volumes.refresh");
+    scene_begin(0);
+    scene_end(refreshed, 0);
+    assert_string_equal(scene_plan(0), "");
+    scene_end((struct pod_result){ .act = ACT_VOLUMES_PREPARE, .code = -EIO, .message = "no token" }, 0);
+    assert_string_equal(scene_plan(0), "volumes.refresh");
+    scene_begin(0);
+    scene_end(refreshed, 0);
+    assert_string_equal(scene_plan(0), "");
+    assert_string_equal(scene_plan(60000), "volumes.prepare");
+}
+
 FACT(containers_come_in_the_order_of_the_spec)
 {
     scene_use(SPEC("'containers':[" C("z") "," C("a") "]"));

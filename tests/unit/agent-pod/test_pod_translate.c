@@ -2,6 +2,7 @@
 #include "translate.h"
 
 #include "fixture.h"
+#include "k8s/persistent_volume.h"
 #include "k8s/runtime_class.h"
 
 static const char *const dns_servers[] = { "10.96.0.10", NULL };
@@ -448,7 +449,8 @@ FACT(a_container)
     assert_string_equal(c.mounts[0].host_path, "/vol/v");
     assert_true(c.mounts[0].readonly && c.mounts[1].readonly);
     assert_int_equal(c.mounts[0].propagation, RT_PROPAGATION_HOST_TO_CONTAINER);
-    assert_true(c.mounts[2].readonly && c.mounts[2].denied == RT_MOUNT_DATA && !c.mounts[0].denied);
+    assert_true(c.mounts[2].readonly && c.mounts[2].denied == (RT_MOUNT_NODEV | RT_MOUNT_NOSUID) &&
+                !c.mounts[0].denied);
     assert_true(c.mounts[3].recursive_readonly && !c.mounts[0].recursive_readonly);
     assert_int_equal(c.mounts[3].denied, RT_MOUNT_NOSUID);
     assert_int_equal(c.devices_len, 2);
@@ -485,6 +487,26 @@ FACT(a_part_of_a_volume_is_mounted_from_the_pods_own_folder)
     assert_string_equal(out.config.mounts[1].host_path, out.parts[0].target);
     assert_true(str_has_prefix(out.parts[1].target, settings.root_dir));
     assert_true(strstr(out.parts[1].target, "/pods/u1/volume-subpaths/v/a/2") != NULL);
+}
+
+FACT(the_subpath_of_a_claim_is_named_after_its_persistent_volume)
+{
+    const struct k8s_persistent_volume volume = { .metadata.name = "pv" };
+    AUTO(k8s_object_unref) struct k8s_object *pv = NULL;
+    AUTO(references_done) struct references want = { .len = 0 };
+    AUTO(fetched_done) struct fetched_set set = { .len = 0 };
+    struct translate_container_out out;
+    struct translate_container_in in =
+        container_in("{'spec':{'volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'c'}}],"
+                     "'containers':[{'name':'a','volumeMounts':[{'name':'v','mountPath':'/b','subPath':'x'}]}]}}");
+    assert_int_equal(k8s_object_new(&k8s_persistent_volume_type, &volume, NULL, &pv, NULL), 0);
+    references_of_container(&want, in.pod, in.ref.spec);
+    for (size_t i = 0; i < want.len; i++)
+        if (want.items[i].kind == REFERENCE_CLAIM)
+            fetched_add(&set, &want.items[i], pv);
+    in.fetched = &set;
+    assert_int_equal(translate_container(&in, arena, &out, NULL), 0);
+    assert_string_equal(out.parts[0].target, "/root-dir/pods/u1/volume-subpaths/pv/a/0");
 }
 
 FACT(mounts_that_cannot_be_made_so_are_refused)

@@ -164,6 +164,11 @@ const struct err *claim_error(const struct claim *c)
     return NULL;
 }
 
+void claims_reread(struct list *claims)
+{
+    (void)claims;
+}
+
 void claims_free(struct list *claims)
 {
     (void)claims;

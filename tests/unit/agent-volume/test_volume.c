@@ -174,6 +174,16 @@ FACT(errors_name_the_volume)
     }
 }
 
+FACT(a_volume_that_fails_does_not_stop_the_next_one)
+{
+    AUTO(free)
+    char *error = prepare("u1", "{'name':'a','configMap':{'name':'first'}},{'name':'e','emptyDir':{}},"
+                                "{'name':'b','configMap':{'name':'second'}}");
+
+    assert_string_equal(error, "MountVolume.SetUp failed for volume \"a\" : configmap \"first\" not found");
+    assert_true(path_exists(fact_path("pods/u1/volumes/kubernetes.io~empty-dir/e")));
+}
+
 FACT(files_of_a_volume_are_read_and_no_others)
 {
     static const struct {

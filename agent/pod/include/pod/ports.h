@@ -63,6 +63,8 @@ struct pod_refs_ops {
      * needs it says so); an error is one of access or of the network, or that no answer came. The caller ends ret. */
     int (*get)(struct pod_refs *r, struct k8s_object *pod, const struct references *want, struct fetched_set *ret,
                struct err *err);
+    /* Reads the pod's PersistentVolumes again, because a node cannot watch them. It may be NULL. */
+    void (*reread_claims)(struct pod_refs *r, const char *uid);
     /* Credentials for an image, those out of the pull secrets in set first; NULL: there are none anywhere. done comes
      * later, once; its error: a secret cannot be read, and the message says which and why. pod: alive until then. */
     struct rt_op *(*auths)(struct pod_refs *r, const struct k8s_pod *pod, const char *image,
@@ -85,6 +87,10 @@ struct pod_volume_part { /* of a volume, for one mount of one container (subPath
  * teardown or pod_volumes_cancel() ends it early with -ECANCELED. objects: taken over. tokens_follow: they are not
  * among the objects yet, and the volumes are made without. */
 void pod_volumes_prepare(struct pod_volumes *v, struct k8s_object *pod, struct fetched_set *objects, bool tokens_follow,
+                         pod_done_fn done, void *user);
+/* Rewrites only the named volumes, which have content. It does not wait for the drivers or the external volumes of a
+ * prepare. It takes objects and names. */
+void pod_volumes_refresh(struct pod_volumes *v, struct k8s_object *pod, struct fetched_set *objects, char **names,
                          pod_done_fn done, void *user);
 void pod_volumes_cancel(struct pod_volumes *v, const char *uid);
 /* For how long a prepare has been giving files to the pod's group; 0: it is not, or does something else first. */

@@ -3,8 +3,8 @@
  * volume.h - the volumes of a pod on this node.
  *
  * Each kind is one file and one row of a table (kind.h). Everything lies where other programs look for it:
- * ROOT/pods/UID/volumes/kubernetes.io~KIND/NAME. Nothing is written down elsewhere: what a pod has mounted is
- * found again by its path, so a teardown works after any crash.
+ * ROOT/pods/UID/volumes/kubernetes.io~KIND/NAME, where a claim has the name of its PersistentVolume (claim_link.c).
+ * Nothing is recorded elsewhere. A pod's mounts are found by their paths, so a teardown works after any crash.
  *
  * All functions block. They are for workers, or for a child process (base/isolate.h) if they are given an external
  * volume (pod_volume_is_external()). The objects they are given are immutable and kept alive by the caller.
@@ -29,6 +29,12 @@ struct volume_brought { /* by a CSI driver, before the volumes are prepared */
     bool to_own;        /* its files go to the pod's group */
 };
 
+struct ownership_refusals { /* the changes for fsGroup that a file system has refused */
+    size_t len;
+    int first_errnum;
+    char first_call[128]; /* "chown NAME" */
+};
+
 struct volume_request {
     const char *root_dir; /* the kubelet's: "/var/lib/kubelet" */
     const struct k8s_pod *pod;
@@ -39,6 +45,7 @@ struct volume_request {
     const struct volume_brought *brought; /* by drivers */
     size_t brought_len;
     const char *const *elsewhere; /* PersistentVolumes that are for other nodes; NULL-terminated; NULL: none is */
+    struct ownership_refusals *refusals; /* A set-up adds to it. It may be NULL. */
 };
 
 struct volume_path {
@@ -59,16 +66,16 @@ void volumes_paths(const struct volume_request *req, struct volume_paths *ret);
 /*
  * Makes every volume of the pod, or brings its content up to date. What is there already stays.
  * err->reason FailedMount, message in the kubelet's form: MountVolume.SetUp failed for volume "x" : cause
+ * A volume that fails does not stop the others, and the first error is returned.
  * A killed or failed prepare leaves what volumes_teardown() removes.
  */
 int volumes_prepare(const struct volume_request *req, struct err *err);
+int volumes_create_pod_dir(const struct volume_request *req, struct err *err);
 /* The same for one volume, in a pod directory that exists. It updates no metric, so a child process can call it. */
 int volume_set_up(const struct volume_request *req, const struct k8s_volume *v, struct err *err);
 void volume_set_up_observe(const struct k8s_volume *v, int64_t took_ns, bool failed);
 /* Gives err the reason and the form of message that the errors of volume_set_up() have. Pure. */
 int volume_set_up_failed(const struct volume_request *req, const struct k8s_volume *v, struct err *err);
-/* Whether the agent writes the volume's files. All other volumes are set up only once. Pure. */
-bool volume_has_content(const struct k8s_volume *v);
 
 /*
  * Steps for programs, since they may take long, or hang for as long as another machine is away: mount.nfs, or those
@@ -126,8 +133,8 @@ bool volumes_have_drivers(const char *root_dir, const char *uid);
 
 enum { VOLUMES_KEEP_DRIVERS = 1, VOLUMES_ALSO_EXTERNAL = 2 }; /* flags */
 enum { VOLUMES_EXTERNAL_MOUNTS = 1 };                         /* a result */
-/* Unmounts everything below ROOT/pods/UID. Unmounting a file system that the agent has not created can hang. If there
- * is one, and VOLUMES_ALSO_EXTERNAL is not set, the function does nothing and returns VOLUMES_EXTERNAL_MOUNTS. */
+/* Unmounts everything below ROOT/pods/UID, and nothing else. Unmounting what the agent has not created can hang. If
+ * there is such a mount, and VOLUMES_ALSO_EXTERNAL is not set, the function returns VOLUMES_EXTERNAL_MOUNTS. */
 int volumes_unmount(const char *root_dir, const char *uid, unsigned flags, struct err *err);
 
 /* "operation_name,volume_plugin,status,migrated" */

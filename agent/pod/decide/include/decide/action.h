@@ -35,6 +35,8 @@ enum pod_act {
     ACT_VOLUMES_LAY, /* all but their tokens: containers can be made */
     ACT_VOLUMES_PREPARE,
     ACT_VOLUMES_TEARDOWN,
+    /* lane: the contents of volumes */
+    ACT_VOLUMES_REFRESH, /* It keeps ConfigMaps, Secrets and tokens current while another volume fails or waits. */
     /* lane: what is left on the node when nothing runs: folders */
     ACT_REMAINS_REMOVE,
     /* lane: the API */
@@ -49,6 +51,7 @@ enum pod_lane {
     LANE_SANDBOX,
     LANE_RESIZE,
     LANE_VOLUMES,
+    LANE_CONTENTS,
     LANE_REMAINS,
     LANE_API,
     LANE_NR,

@@ -61,6 +61,8 @@ bool pod_mounts_part_of(const struct k8s_pod *pod, const char *volume); /* subPa
 /* Whether the volume can be on a file system that hangs: the agent does not create its directory, or a container can
  * mount into it. Only a child process may access such a volume (base/isolate.h). */
 bool pod_volume_is_external(const struct k8s_pod *pod, const char *volume);
+/* Whether the agent writes the volume's files. All other volumes are set up only once. */
+bool volume_has_content(const struct k8s_volume *v);
 /* The first claim of a pod that has a group (fsGroup): all its files are given to that, which may take long. NULL:
  * none. */
 const char *pod_volume_to_own(const struct k8s_pod *pod);

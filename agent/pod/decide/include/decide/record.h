@@ -113,6 +113,7 @@ struct pod_live {
     bool volumes_ready;
     bool volumes_laid;                       /* containers can be made, and are started once they are ready */
     bool volumes_stale;                      /* something they show has changed since they were last prepared */
+    bool contents_stale;                     /* the same, but since they were last prepared or refreshed */
     struct retry volumes, sandbox;           /* of making them */
     struct retry volumes_gone, sandbox_gone; /* of taking them away, which never waits for a making that failed */
     struct retry api, remains, resize;

@@ -76,4 +76,5 @@ DEFINE_CLEANUP_DONE(struct fetched_set, fetched_done)
 const struct k8s_object *fetched_get(const struct fetched_set *set, enum reference_kind kind, const char *name);
 const struct k8s_object *fetched_projection(const struct fetched_set *set, enum reference_kind kind, const char *volume,
                                             size_t source_index);
+struct k8s_object *fetched_persistent_volume(const struct fetched_set *set, const struct k8s_volume *claim);
 const struct k8s_object *fetched_token(const struct fetched_set *set, const char *audience, int64_t expiration_s);
