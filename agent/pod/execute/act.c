@@ -492,6 +492,18 @@ static void refresh_volumes(struct pod_call *call)
     pod_volumes_refresh(call->all->ports->volumes, call->object, &set, names, act_on_done, call);
 }
 
+static void start_volume_action(struct pod_call *call)
+{
+    if (call->act == ACT_VOLUMES_TEARDOWN) {
+        effect("volumes teardown");
+        pod_volumes_teardown(call->all->ports->volumes, call->worker->record->uid, act_on_done, call);
+    } else if (call->act == ACT_VOLUMES_REFRESH) {
+        refresh_volumes(call);
+    } else {
+        prepare_volumes(call, call->act == ACT_VOLUMES_LAY);
+    }
+}
+
 /* ---- the end of a pod ---- */
 
 static void forget_pod(struct loop_timer *t);
@@ -591,14 +603,9 @@ void act_start(struct pod_worker *w, const struct pod_action *a)
         break;
     case ACT_VOLUMES_LAY:
     case ACT_VOLUMES_PREPARE:
-        prepare_volumes(call, a->act == ACT_VOLUMES_LAY);
-        break;
     case ACT_VOLUMES_REFRESH:
-        refresh_volumes(call);
-        break;
     case ACT_VOLUMES_TEARDOWN:
-        effect("volumes teardown");
-        pod_volumes_teardown(ports->volumes, w->record->uid, act_on_done, call);
+        start_volume_action(call);
         break;
     case ACT_REMAINS_REMOVE:
         ports->refs->ops->release(ports->refs, w->record->uid); /* as in the kubelet's SyncTerminatedPod */
