@@ -183,10 +183,10 @@ static int take_auth(struct image_pulling *p, const struct cri_auth_config *a)
 {
     size_t len;
 
-    p->auth = (struct rt_auth){ .username = a->username,
-                                .password = a->password,
-                                .identity_token = a->identity_token,
-                                .registry_token = a->registry_token };
+    p->auth = (struct rt_auth){ .username = str_or(a->username, NULL),
+                                .password = str_or(a->password, NULL),
+                                .identity_token = str_or(a->identity_token, NULL),
+                                .registry_token = str_or(a->registry_token, NULL) };
     if (str_empty(a->auth))
         return 0;
     if (str_base64_decode(a->auth, strlen(a->auth), &p->pair, &len) < 0)

@@ -237,6 +237,24 @@ static int protobuf_make_room(struct reader *r, const struct protobuf_field *fie
     return 0;
 }
 
+/* proto3 does not send empty strings. This also covers the embedded messages that are absent. */
+static void fill_absent_strings(const struct protobuf_type *type, char *record)
+{
+    size_t n;
+    const struct protobuf_field *fields = type->fields(&n);
+
+    for (size_t i = 0; i < n; i++) {
+        void *member = record + fields[i].offset;
+
+        if (fields[i].storage != PROTOBUF_IN_PLACE)
+            continue;
+        if (fields[i].type->shape == PROTOBUF_MESSAGE)
+            fill_absent_strings(fields[i].type, member);
+        else if (fields[i].type->shape == PROTOBUF_STRING && !*(const char **)member)
+            *(const char **)member = "";
+    }
+}
+
 static int read_message(struct reader *r, const struct protobuf_type *type, struct cursor c, char *record)
 {
     size_t n, counts[PROTOBUF_FIELDS_MAX] = { 0 };
@@ -263,6 +281,7 @@ static int read_message(struct reader *r, const struct protobuf_type *type, stru
             return err_wrap(r->err, "%s", f->name);
     }
     r->depth--;
+    fill_absent_strings(type, record);
     return 0;
 }
 

@@ -10,10 +10,10 @@
  *
  * A row is F(number, category, type, member), with the number of the field in the .proto file:
  *
- *   value     T      T member                    absent: NULL, 0, false, len 0
+ *   value     T      T member                    absent: "", 0, false, len 0
  *   values    T      struct { T const *items; size_t len; }
  *   object    stem   const struct stem *member   absent: NULL
- *   embed     stem   struct stem member          absent: all zero; always written
+ *   embed     stem   struct stem member          absent: each member is absent; always written
  *   objects   stem   struct { const struct stem *items; size_t len; }
  *
  * T says how a value is read and written: const char * (string), struct json_bytes (bytes), struct json_map
@@ -21,7 +21,8 @@
  *
  * A decoded message lies in the arena, and nothing points into the input. Unknown fields are skipped. If a field comes
  * twice, the last one wins, and messages merge. A map keeps the order of the wire, and a repeated key stays twice. A
- * string with a NUL in it, which a C string cannot carry, is refused.
+ * string with a NUL in it, which a C string cannot carry, is refused. A decoded string is never NULL; the encoder takes
+ * NULL as "".
  */
 #pragma once
 

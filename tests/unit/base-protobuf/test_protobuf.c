@@ -88,7 +88,7 @@ FACT(a_message_comes_back_as_it_was)
     assert_int_equal(back.shelf->shelves.len, 2);
     assert_int_equal(back.shelf->shelves.items[1].height, -2);
     assert_string_equal(back.first.name, "f");
-    assert_null(back.customer);
+    assert_string_equal(back.customer, "");
     assert_null(back.gift);
 }
 
@@ -102,6 +102,19 @@ FACT(unknown_fields_of_all_wire_types_are_skipped)
                             &order, NULL),
                      0);
     assert_true(order.paid);
+}
+
+FACT(absent_strings_are_empty_at_every_depth)
+{
+    struct shop_order order;
+
+    assert_int_equal(DECODE("\x42\x00\x52\x00\x82\x01\x00", &order, NULL), 0);
+    assert_string_equal(order.customer, "");
+    assert_string_equal(order.labels.items[0].key, "");
+    assert_string_equal(order.labels.items[0].value, "");
+    assert_string_equal(order.gift->name, "");
+    assert_string_equal(order.first.name, "");
+    assert_string_equal(order.items.items[0].name, "");
 }
 
 FACT(numbers_may_be_packed)
