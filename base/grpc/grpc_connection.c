@@ -189,19 +189,23 @@ static nghttp2_session *grpc_session_new(struct grpc_connection *c)
 {
     const nghttp2_settings_entry settings[] = { { NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, LIMIT_GRPC_STREAMS } };
     nghttp2_session_callbacks *callbacks;
+    nghttp2_option *option;
     nghttp2_session *session = NULL;
 
-    if (nghttp2_session_callbacks_new(&callbacks) != 0)
+    if (nghttp2_session_callbacks_new(&callbacks) != 0 || nghttp2_option_new(&option) != 0)
         out_of_memory();
+    /* grpc-go before 1.57 sends the socket's path as :authority, which HTTP forbids and Go's server accepts. */
+    nghttp2_option_set_no_http_messaging(option, 1);
     nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, grpc_on_begin_headers);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, grpc_on_header);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, grpc_on_data);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, grpc_on_frame);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, grpc_on_stream_close);
-    if (nghttp2_session_server_new(&session, callbacks, c) != 0 ||
+    if (nghttp2_session_server_new2(&session, callbacks, c, option) != 0 ||
         nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE, settings, ARRAY_LEN(settings)) != 0)
         out_of_memory();
     nghttp2_session_callbacks_del(callbacks);
+    nghttp2_option_del(option);
     return session;
 }
 

@@ -177,6 +177,16 @@ FACT(the_outcome_of_a_call_stands_in_the_trailers)
     check_ask(ask_for("nobody"), ECHO, "5", "there is no nobody");
 }
 
+FACT(the_authority_may_be_the_path_of_the_socket)
+{
+    struct ask a = ask_for("me");
+
+    ask_start(&a, ECHO, "Host: /var/lib/kubelet/device-plugins/kubelet.sock");
+    turn_until(NULL);
+    assert_non_null(strstr(buf_str(&a.trailers), "grpc-status: 0"));
+    ask_done(&a);
+}
+
 FACT(what_is_not_served_is_said_in_words)
 {
     check_ask(ask_for("me"), "/shop.v1.Shop/Buy", "12", "unknown method /shop.v1.Shop/Buy: the shop only echoes");
