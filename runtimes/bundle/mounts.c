@@ -622,6 +622,22 @@ int mount_prepare(const struct mount_context *context, const struct rt_container
     return needs_guard || context->users->len ? assemble_mounts(context, arena, ret, err) : 0;
 }
 
+int mount_create_tmpfs(const char *dir, size_t number, const char *options, struct arena *arena, const char **ret_path,
+                       struct err *err)
+{
+    const char *path = arena_printf(arena, "%s/" VOLUMES "/tmpfs-%zu", dir, number);
+
+    if (!path)
+        return err_set(err, -E2BIG, "the container's configuration is too large");
+    if (path_mkdirs(path, 0700, err) < 0)
+        return err->code;
+    effect("mount tmpfs");
+    if (mount("tmpfs", path, "tmpfs", 0, options) < 0)
+        return err_errno(err, errno, "mount a tmpfs with the options \"%s\"", options);
+    *ret_path = path;
+    return 0;
+}
+
 static int release_one(int dir_fd, const char *name, void *user)
 {
     AUTO(free) char *path = xasprintf("%s/%s", (const char *)user, name);

@@ -28,11 +28,15 @@ static int create_device(const struct oci_config *c, int root_fd, const char *pa
                          bool in_dev, struct err *err)
 {
     const mode_t mode = (mode_t)(d->file_mode.has ? d->file_mode.value & 07777 : 0666);
+    const mode_t type = str_eq(d->type, "b")   ? S_IFBLK
+                        : str_eq(d->type, "c") ? S_IFCHR
+                        : str_eq(d->type, "p") ? S_IFIFO
+                                               : 0;
     const char *name = strrchr(path, '/') + 1;
     AUTO(free) char *dir = xstrndup(path, (size_t)(name - 1 - path));
     AUTO(close) int dir_fd = -1; /* -1: the node is in root_fd itself */
 
-    if (!str_eq(d->type, "b") && !str_eq(d->type, "c"))
+    if (!type)
         return err_set(err, -EOPNOTSUPP, "linux.devices: %s has the unsupported type %s", d->path, d->type);
     if (*dir && init_open_or_create(root_fd, dir, false, &dir_fd, err) < 0)
         return err_wrap(err, "%s", d->path);
@@ -40,8 +44,7 @@ static int create_device(const struct oci_config *c, int root_fd, const char *pa
         return err_errno(err, errno, "chown the directory of %s", d->path);
     const int at = dir_fd >= 0 ? dir_fd : root_fd;
     const mode_t mask = umask(0);
-    int r = mknodat(at, name, (str_eq(d->type, "b") ? S_IFBLK : S_IFCHR) | mode,
-                    makedev((unsigned)d->major, (unsigned)d->minor));
+    int r = mknodat(at, name, type | mode, makedev((unsigned)d->major, (unsigned)d->minor));
 
     (void)umask(mask);
     if (r == 0) /* an id without a mapping becomes -1, which leaves the node's root as the owner */

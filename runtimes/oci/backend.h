@@ -137,9 +137,13 @@ int bundle_unmake(void *user, const struct rt_bundle *b, struct err *err);
 
 /* ---- cdi.c ---- */
 
+struct cdi_bind {
+    struct rt_mount mount;
+    const char *tmpfs_options; /* NULL: it binds mount.host_path */
+};
 struct cdi_parts { /* what devices bring, beside what a container has; strings in an arena */
     struct json_pair *envs;
-    struct rt_mount *mounts;
+    struct cdi_bind *mounts;
     struct spec_device *devices;
     struct spec_hook *hooks;
     int64_t *groups;
@@ -149,6 +153,11 @@ struct cdi_parts { /* what devices bring, beside what a container has; strings i
  * -ENOENT: one is in none. ret is to be ended in any case. Blocking. */
 int cdi_find(const char *const *dirs, const struct rt_strings *names, struct arena *arena, struct cdi_parts *ret,
              struct err *err);
+/* Adds the mounts to config; each replaces an earlier one at its path. A tmpfs is mounted in the bundle. Blocking. */
+int cdi_add_mounts(const struct cdi_parts *p, const char *bundle_dir, bool has_user_ns, struct arena *arena,
+                   struct rt_container_config *config, struct err *err);
+size_t cdi_replace_devices(struct spec_device *devices,
+                           size_t len); /* Keeps the last of each path; returns the count. */
 void cdi_parts_done(struct cdi_parts *p);
 
 /* The device nodes that a container gets beside the usual ones: those that the configuration names or, for a privileged

@@ -296,13 +296,11 @@ static int add_cdi_devices(struct request *q, struct arena *a, struct err *err)
     *c = *q->config;
     q->config = c;
     c->envs = array_join(a, c->envs, c->envs_len, cdi->envs, cdi->envs_len, sizeof(*c->envs));
-    c->mounts = array_join(a, c->mounts, c->mounts_len, cdi->mounts, cdi->mounts_len, sizeof(*c->mounts));
     security->supplemental_groups = array_join(a, security->supplemental_groups, security->supplemental_groups_len,
                                                cdi->groups, cdi->groups_len, sizeof(*cdi->groups));
-    if (!c->envs || !c->mounts || !security->supplemental_groups)
+    if (!c->envs || !security->supplemental_groups)
         return err_set(err, -E2BIG, "CDI devices bring too much");
     c->envs_len += cdi->envs_len;
-    c->mounts_len += cdi->mounts_len;
     security->supplemental_groups_len += cdi->groups_len;
     q->spec.hooks = cdi->hooks;
     q->spec.hooks_len = cdi->hooks_len;
@@ -316,9 +314,12 @@ static int find_devices(struct request *q, struct arena *a, struct err *err)
 
     if (devices_find(q->config, a, &found, &len, err) < 0)
         return err->code;
-    q->spec.devices = array_join(a, found, len, q->cdi.devices, q->cdi.devices_len, sizeof(*found));
-    q->spec.devices_len = len + q->cdi.devices_len;
-    return q->spec.devices ? 0 : err_set(err, -E2BIG, "too many devices");
+    struct spec_device *all = array_join(a, found, len, q->cdi.devices, q->cdi.devices_len, sizeof(*found));
+    if (!all)
+        return err_set(err, -E2BIG, "too many devices");
+    q->spec.devices = all;
+    q->spec.devices_len = q->cdi.devices_len ? cdi_replace_devices(all, len + q->cdi.devices_len) : len;
+    return 0;
 }
 
 /* ---- in a worker: the method ---- */
@@ -611,7 +612,8 @@ int bundle_make(struct rt_bundle *b, struct err *err)
     if (has_default_app_armor(q) && app_armor_reload(q->oci->app_armor_parser, q->oci->run_dir, err) < 0)
         return err->code;
     adapt_spec_to_runtime(b, q);
-    if (find_devices(q, b->arena, err) < 0)
+    if (find_devices(q, b->arena, err) < 0 ||
+        (q->cdi.mounts_len && cdi_add_mounts(&q->cdi, b->dir, users->len, b->arena, &q->with_devices, err) < 0))
         return err->code;
     AUTO(close) int root_fd = -1;
     if (make_seccomp(q, err) < 0 || rootfs_mount(q->rootfs, &q->image.lowerdirs, q->layer_dir, users, err) < 0 ||

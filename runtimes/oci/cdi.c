@@ -17,9 +17,12 @@
 #include "base/file.h"
 #include "base/json.h"
 #include "base/limits.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "base/yaml.h"
+#include "bundle/mounts.h"
 
 #define CDI_NODE_FIELDS(F)                                \
     F(value, const char *, path, "path", JSON_REQUIRED)   \
@@ -44,12 +47,14 @@ JSON_TYPE(cdi_mount, CDI_MOUNT_FIELDS);
 
 JSON_TYPE(spec_hook, SPEC_HOOK_FIELDS);
 
-#define CDI_EDITS_FIELDS(F)                       \
-    F(values, const char *, env, "env", 0)        \
-    F(objects, cdi_node, nodes, "deviceNodes", 0) \
-    F(objects, cdi_mount, mounts, "mounts", 0)    \
-    F(objects, spec_hook, hooks, "hooks", 0)      \
-    F(values, int64_t, groups, "additionalGids", 0)
+#define CDI_EDITS_FIELDS(F)                                  \
+    F(values, const char *, env, "env", 0)                   \
+    F(objects, cdi_node, nodes, "deviceNodes", 0)            \
+    F(objects, cdi_mount, mounts, "mounts", 0)               \
+    F(objects, spec_hook, hooks, "hooks", 0)                 \
+    F(values, int64_t, groups, "additionalGids", 0)          \
+    F(values, struct json_raw, net_devices, "netDevices", 0) \
+    F(value, struct json_raw, intel_rdt, "intelRdt", 0)
 JSON_STRUCT(cdi_edits, CDI_EDITS_FIELDS);
 JSON_TYPE(cdi_edits, CDI_EDITS_FIELDS);
 
@@ -93,25 +98,30 @@ static int cdi_read_file(struct files *f, const char *path, struct err *err)
     return 0;
 }
 
-static void cdi_read_directory(struct files *f, const char *dir)
+/* An invalid file is skipped. After a transient error, a file that overrides another one might be missing. */
+static int cdi_read_directory(struct files *f, const char *dir, struct err *err)
 {
     struct dirent **names = NULL;
-    int len = scandir(dir, &names, NULL, alphasort);
+    const int len = scandir(dir, &names, NULL, alphasort);
+    int r = len < 0 && errno != ENOENT && errno != ENOTDIR ? err_errno(err, errno, "list %s", dir) : 0;
 
     for (int i = 0; i < len; i++) {
         const char *end = strrchr(names[i]->d_name, '.');
         AUTO(free) char *path = xasprintf("%s/%s", dir, names[i]->d_name);
-        struct err err = ERR_INIT;
+        struct err why = ERR_INIT;
 
-        if ((str_eq(end, ".json") || str_eq(end, ".yaml")) && cdi_read_file(f, path, &err) < 0 && !f->first_error)
-            f->first_error = xstrdup(err.msg);
+        if (r == 0 && (str_eq(end, ".json") || str_eq(end, ".yaml")) && cdi_read_file(f, path, &why) < 0) {
+            r = errno_is_transient(why.code) ? err_set(err, why.code, "%s", why.msg) : 0;
+            f->first_error = f->first_error ? f->first_error : xstrdup(why.msg);
+        }
         free(names[i]);
     }
     free(names);
+    return r;
 }
 
 /* name: "vendor.com/class=name" */
-static const struct cdi_device *cdi_find_device(const struct files *f, const char *name, const struct cdi_file **ret)
+static const struct cdi_device *cdi_find_device(const struct files *f, const char *name, size_t *ret_file)
 {
     const char *equals = strchr(name, '=');
 
@@ -119,7 +129,7 @@ static const struct cdi_device *cdi_find_device(const struct files *f, const cha
         const struct cdi_file *file = f->items[i];
         if (strlen(file->kind) != (size_t)(equals - name) || !str_has_prefix(name, file->kind))
             continue;
-        *ret = file;
+        *ret_file = i;
         for (size_t k = 0; k < file->devices.len; k++)
             if (str_eq(file->devices.items[k].name, equals + 1))
                 return &file->devices.items[k];
@@ -135,46 +145,94 @@ struct editing {
     size_t envs_cap, mounts_cap, devices_cap, hooks_cap, groups_cap;
 };
 
-static int edit_mount(const struct cdi_mount *m, struct rt_mount *ret, struct err *err)
+static bool cdi_is_one_of(const char *word, const char *const *words)
 {
-    *ret = (struct rt_mount){ .host_path = m->host_path, .container_path = m->container_path, .external = true };
-    if (!str_empty(m->type) && !str_eq(m->type, "bind") && !str_eq(m->type, "none"))
+    return strv_has((char *const *)(uintptr_t)words, word);
+}
+
+/* A tmpfs gets the options that are not mount flags, so the kernel rejects unknown ones. */
+static int edit_mount(const struct cdi_mount *m, struct arena *arena, struct cdi_bind *ret, struct err *err)
+{
+    static const char *const follows[] = { "slave", "rslave", "shared", "rshared", NULL };
+    static const char *const defaults[] = { "defaults",    "rw",         "exec",      "dev",         "suid",
+                                            "private",     "rprivate",   "relatime",  "noatime",     "atime",
+                                            "strictatime", "nodiratime", "tmpcopyup", "notmpcopyup", NULL };
+    const bool is_tmpfs = str_eq(m->type, "tmpfs");
+    AUTO(buf_done) struct buf data = BUF_TEXT;
+    struct rt_mount *to = &ret->mount;
+
+    *ret = (struct cdi_bind){ .mount = { .host_path = m->host_path, .container_path = m->container_path } };
+    if (!is_tmpfs && !str_empty(m->type) && !str_eq(m->type, "bind") && !str_eq(m->type, "none"))
         return err_set(err, -ENOTSUP, "mount %s: type \"%s\" is not supported", m->container_path, m->type);
+    if (str_empty(m->host_path) || str_empty(m->container_path))
+        return err_set(err, -EINVAL, "a mount has an empty hostPath or containerPath");
     for (size_t i = 0; i < m->options.len; i++) {
         const char *option = m->options.items[i];
-        ret->readonly |= str_eq(option, "ro") || str_eq(option, "rro");
-        ret->recursive_readonly |= str_eq(option, "rro");
-        ret->denied |= str_eq(option, "noexec")   ? RT_MOUNT_NOEXEC
-                       : str_eq(option, "nodev")  ? RT_MOUNT_NODEV
-                       : str_eq(option, "nosuid") ? RT_MOUNT_NOSUID
-                                                  : 0u;
+
+        if (str_eq(option, "ro") || str_eq(option, "rro")) {
+            to->readonly = true;
+            to->recursive_readonly |= str_eq(option, "rro");
+        } else if (str_eq(option, "noexec") || str_eq(option, "nodev") || str_eq(option, "nosuid")) {
+            to->denied |= str_eq(option, "noexec")  ? RT_MOUNT_NOEXEC
+                          : str_eq(option, "nodev") ? RT_MOUNT_NODEV
+                                                    : RT_MOUNT_NOSUID;
+        } else if (cdi_is_one_of(option, follows)) {
+            to->propagation = RT_PROPAGATION_HOST_TO_CONTAINER;
+        } else if (!cdi_is_one_of(option, defaults)) {
+            buf_printf(&data, "%s%s", data.len ? "," : "", option);
+        }
     }
+    to->external = !is_tmpfs;
+    ret->tmpfs_options = is_tmpfs ? arena_strdup(arena, buf_str(&data)) : NULL;
     return 0;
 }
 
-/* Fields that the CDI file omits are taken from the node's device. */
+static char cdi_type_of(mode_t mode)
+{
+    return S_ISBLK(mode) ? 'b' : S_ISCHR(mode) ? 'c' : S_ISFIFO(mode) ? 'p' : '\0';
+}
+
+/* The host's node provides the type, numbers and mode that the CDI file omits. It need not exist otherwise. */
 static int edit_node(const struct cdi_node *n, struct spec_device *ret, struct err *err)
 {
     const char *host_path = str_or(n->host_path, n->path);
+    const char *permissions = str_eq(n->permissions, "none") ? "" : str_or(n->permissions, "rwm");
+    const char *type = str_eq(n->type, "u") ? "c" : str_or(n->type, "");
+    const bool is_complete = *type == 'p' || (*type && n->major.value);
     struct stat st = { .st_mode = 0 };
 
-    if ((str_empty(n->type) || !n->major.has || !n->minor.has) && cached_stat(AT_FDCWD, host_path, 0, &st) < 0)
+    if (!*n->path || strlen(type) > 1 || !strchr("bcp", *type) || permissions[strspn(permissions, "rwm")])
+        return err_set(err, -EINVAL, "device node \"%s\": invalid path, type or permissions", n->path);
+    if (cached_stat(AT_FDCWD, host_path, 0, &st) < 0 && (!is_complete || errno_is_transient(-errno)))
         return err_errno(err, errno, "device %s", host_path);
-    if (str_empty(n->type) && !S_ISBLK(st.st_mode) && !S_ISCHR(st.st_mode))
-        return err_set(err, -ENODEV, "%s is not a device", host_path);
+    const char host_type = cdi_type_of(st.st_mode);
+    if (!is_complete && (!host_type || (*type && *type != host_type)))
+        return err_set(err, -ENODEV, "%s is not a device%s%s", host_path, *type ? " of type " : "", type);
     *ret = (struct spec_device){
         .path = n->path,
-        .type = str_eq(n->type, "b") || (str_empty(n->type) && S_ISBLK(st.st_mode)) ? 'b' : 'c',
-        .major = n->major.has ? (uint32_t)n->major.value : major(st.st_rdev),
-        .minor = n->minor.has ? (uint32_t)n->minor.value : minor(st.st_rdev),
-        .mode = n->mode.has            ? (uint32_t)n->mode.value & 07777
-                : (st.st_mode & 07777) ? st.st_mode & 07777
-                                       : 0666,
-        .uid = n->uid.has ? (uint32_t)n->uid.value : st.st_uid,
-        .gid = n->gid.has ? (uint32_t)n->gid.value : st.st_gid,
-        .permissions = str_or(n->permissions, "rwm"),
+        .type = *type ? *type : host_type,
+        .major = n->major.value ? (uint32_t)n->major.value : major(st.st_rdev),
+        .minor = n->major.value ? (uint32_t)n->minor.value : minor(st.st_rdev),
+        .mode = n->mode.has ? (uint32_t)n->mode.value & 07777
+                : host_type ? st.st_mode & 07777
+                            : 0666,
+        .uid = (uint32_t)n->uid.value,
+        .gid = (uint32_t)n->gid.value,
+        .uid_of_user = !n->uid.has,
+        .gid_of_user = !n->gid.has,
+        .permissions = *type == 'p' || (!*type && host_type == 'p') ? "" : permissions,
     };
     return 0;
+}
+
+static int edit_hook(const struct spec_hook *hook, struct spec_hook *ret, struct err *err)
+{
+    static const char *const names[] = {
+        "prestart", "createRuntime", "createContainer", "startContainer", "poststart", "poststop", NULL
+    };
+
+    *ret = *hook;
+    return cdi_is_one_of(hook->name, names) ? 0 : err_set(err, -EINVAL, "invalid hook name \"%s\"", hook->name);
 }
 
 #define EDIT_ADD(e, list)                                                                                     \
@@ -183,6 +241,8 @@ static int edit_node(const struct cdi_node *n, struct spec_device *ret, struct e
 
 static int edit(struct editing *e, const struct cdi_edits *edits, struct err *err)
 {
+    if (edits->net_devices.len || edits->intel_rdt.text)
+        return err_set(err, -ENOTSUP, "%s is not supported", edits->net_devices.len ? "netDevices" : "intelRdt");
     for (size_t i = 0; i < edits->env.len; i++) {
         const char *equals = strchr(edits->env.items[i], '=');
         if (!equals || equals == edits->env.items[i])
@@ -192,13 +252,14 @@ static int edit(struct editing *e, const struct cdi_edits *edits, struct err *er
                                 equals + 1 };
     }
     for (size_t i = 0; i < edits->mounts.len; i++)
-        if (edit_mount(&edits->mounts.items[i], EDIT_ADD(e, mounts), err) < 0)
+        if (edit_mount(&edits->mounts.items[i], e->arena, EDIT_ADD(e, mounts), err) < 0)
             return err->code;
     for (size_t i = 0; i < edits->nodes.len; i++)
         if (edit_node(&edits->nodes.items[i], EDIT_ADD(e, devices), err) < 0)
             return err->code;
     for (size_t i = 0; i < edits->hooks.len; i++)
-        *EDIT_ADD(e, hooks) = edits->hooks.items[i];
+        if (edit_hook(&edits->hooks.items[i], EDIT_ADD(e, hooks), err) < 0)
+            return err->code;
     for (size_t i = 0; i < edits->groups.len; i++)
         if (edits->groups.items[i] > 0)
             *EDIT_ADD(e, groups) = edits->groups.items[i];
@@ -210,35 +271,86 @@ int cdi_find(const char *const *dirs, const struct rt_strings *names, struct are
 {
     AUTO(free) struct files *f = NEW(struct files);
     struct editing e = { .arena = arena, .to = ret };
-    const struct cdi_file *edited[64];
-    size_t edited_len = 0;
+    AUTO(map_done) struct map seen = MAP_INIT;
+    bool is_applied[FILES_MAX] = { false };
     int r = 0;
 
     f->arena = arena;
-    for (; names->len && dirs && *dirs; dirs++)
-        cdi_read_directory(f, *dirs);
+    for (; r == 0 && names->len && dirs && *dirs; dirs++)
+        r = cdi_read_directory(f, *dirs, err);
     for (size_t i = 0; r == 0 && i < names->len; i++) {
-        const struct cdi_file *file = NULL;
-        const struct cdi_device *device = cdi_find_device(f, names->items[i], &file);
-        bool known = false;
+        size_t file = 0;
 
+        if (map_put(&seen, names->items[i], f))
+            continue;
+        const struct cdi_device *device = cdi_find_device(f, names->items[i], &file);
         if (!device) {
             r = err_set(err, -ENOENT, "CDI device injection failed: unresolvable CDI devices %s%s%s", names->items[i],
                         f->first_error ? "; " : "", str_or(f->first_error, ""));
             break;
         }
-        for (size_t k = 0; k < edited_len; k++)
-            known |= edited[k] == file;
-        r = edit(&e, &device->edits, err);
-        if (r == 0 && !known && edited_len < ARRAY_LEN(edited)) {
-            edited[edited_len++] = file;
-            r = edit(&e, &file->edits, err);
-        }
-        if (r < 0)
+        /* The file's edits come first, so that a device overrides them. */
+        if ((!TAKE(is_applied[file], true) && edit(&e, &f->items[file]->edits, err) < 0) ||
+            edit(&e, &device->edits, err) < 0)
             r = err_wrap(err, "CDI device %s", names->items[i]);
     }
     free(f->first_error);
-    return r;
+    return r == 0 && arena_failed(arena) ? err_set(err, -E2BIG, "the CDI files are too large") : r;
+}
+
+/* ---- applying the edits ---- */
+
+static bool cdi_mount_is_replaced(const struct cdi_parts *p, size_t from, const char *container_path)
+{
+    AUTO(free) char *path = path_clean(container_path);
+
+    for (size_t i = from; i < p->mounts_len; i++) {
+        AUTO(free) char *other = path_clean(p->mounts[i].mount.container_path);
+        if (str_eq(path, other))
+            return true;
+    }
+    return false;
+}
+
+int cdi_add_mounts(const struct cdi_parts *p, const char *bundle_dir, bool has_user_ns, struct arena *arena,
+                   struct rt_container_config *config, struct err *err)
+{
+    struct rt_mount *all = arena_alloc(arena, (config->mounts_len + p->mounts_len + 1) * sizeof(*all));
+    size_t len = 0;
+
+    if (!all)
+        return err_set(err, -E2BIG, "the CDI devices have too many mounts");
+    for (size_t i = 0; i < config->mounts_len; i++)
+        if (!cdi_mount_is_replaced(p, 0, config->mounts[i].container_path))
+            all[len++] = config->mounts[i];
+    for (size_t i = 0; i < p->mounts_len; i++) {
+        const struct cdi_bind *m = &p->mounts[i];
+
+        if (cdi_mount_is_replaced(p, i + 1, m->mount.container_path))
+            continue;
+        all[len] = m->mount;
+        all[len].mapped = m->tmpfs_options && has_user_ns;
+        if (m->tmpfs_options &&
+            mount_create_tmpfs(bundle_dir, i, m->tmpfs_options, arena, &all[len].host_path, err) < 0)
+            return err_wrap(err, "CDI mount %s", m->mount.container_path);
+        len++;
+    }
+    config->mounts = all;
+    config->mounts_len = len;
+    return 0;
+}
+
+size_t cdi_replace_devices(struct spec_device *devices, size_t len)
+{
+    AUTO(map_done) struct map last = MAP_INIT;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < len; i++)
+        (void)map_put(&last, devices[i].path, &devices[i]);
+    for (size_t i = 0; i < len; i++)
+        if (map_get(&last, devices[i].path) == &devices[i])
+            devices[kept++] = devices[i];
+    return kept;
 }
 
 void cdi_parts_done(struct cdi_parts *p)

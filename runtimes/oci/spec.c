@@ -187,7 +187,8 @@ size_t spec_device_rules(const struct spec_input *in, struct rt_device_rule *ret
     for (size_t i = 0; !all && i < in->devices_len; i++) {
         const struct spec_device *d = &in->devices[i];
 
-        ret[len++] = (struct rt_device_rule){ true, d->type, d->major, d->minor, d->permissions };
+        if (*d->permissions)
+            ret[len++] = (struct rt_device_rule){ true, d->type, d->major, d->minor, d->permissions };
     }
     return len;
 }
@@ -310,8 +311,8 @@ static void spec_write_devices(const struct spec_input *in, struct json_writer *
         json_write_key_int(w, "major", d->major);
         json_write_key_int(w, "minor", d->minor);
         json_write_key_int(w, "fileMode", d->mode);
-        json_write_key_int(w, "uid", unmapped ? UINT32_MAX : d->uid);
-        json_write_key_int(w, "gid", unmapped ? UINT32_MAX : d->gid);
+        json_write_key_int(w, "uid", unmapped ? UINT32_MAX : d->uid_of_user ? in->user->uid : d->uid);
+        json_write_key_int(w, "gid", unmapped ? UINT32_MAX : d->gid_of_user ? in->user->gid : d->gid);
         json_write_end(w);
     }
     json_write_end(w);

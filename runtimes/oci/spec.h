@@ -22,12 +22,13 @@
 
 struct spec_device {
     const char *path; /* in the container */
-    char type;        /* 'c' or 'b' */
+    char type;        /* 'c', 'b' or 'p' */
     uint32_t major, minor;
     uint32_t mode;
     uint32_t uid, gid;
-    const char *permissions; /* "rwm" */
-    bool of_node;            /* the container has it only because it is privileged */
+    const char *permissions;       /* "rwm"; "": the cgroup gets no rule for it */
+    bool of_node;                  /* the container has it only because it is privileged */
+    bool uid_of_user, gid_of_user; /* The container's user or group owns it, instead of uid or gid. */
 };
 
 enum spec_seccomp_kind {

@@ -35,11 +35,11 @@ static void check_edits(const struct cdi_parts *p)
     for (size_t i = 0; i < p->envs_len; i++)
         assert(p->envs[i].key[0] && !strchr(p->envs[i].key, '=') && p->envs[i].value);
     for (size_t i = 0; i < p->mounts_len; i++)
-        assert(p->mounts[i].host_path && p->mounts[i].container_path);
+        assert(p->mounts[i].mount.host_path && p->mounts[i].mount.container_path);
     for (size_t i = 0; i < p->devices_len; i++) {
         const struct spec_device *d = &p->devices[i];
 
-        assert(d->path && d->permissions && (d->type == 'b' || d->type == 'c') && d->mode <= 07777);
+        assert(d->path && d->permissions && (d->type == 'b' || d->type == 'c' || d->type == 'p') && d->mode <= 07777);
     }
     for (size_t i = 0; i < p->hooks_len; i++)
         assert(p->hooks[i].name && p->hooks[i].path);

@@ -53,8 +53,8 @@ FACT(a_device_brings_what_its_file_says_of_it_and_of_all)
     assert_int_equal(parts.devices[1].major, 1);
     assert_int_equal(parts.devices[1].minor, 3);
     assert_int_equal(parts.mounts_len, 1); /* once, however many devices */
-    assert_true(parts.mounts[0].readonly);
-    assert_int_equal(parts.mounts[0].denied, RT_MOUNT_NOSUID);
+    assert_true(parts.mounts[0].mount.readonly);
+    assert_int_equal(parts.mounts[0].mount.denied, RT_MOUNT_NOSUID);
     assert_int_equal(parts.hooks_len, 1);
     assert_int_equal(parts.groups_len, 1);
     assert_int_equal(parts.groups[0], 44);
@@ -84,4 +84,74 @@ FACT(what_cannot_be_had_is_named)
     err_clear(&err);
     assert_int_equal(find("a.b/c=x", NULL, &err), -ENOTSUP);
     assert_string_equal(err.msg, "CDI device a.b/c=x: mount /b: type \"overlay\" is not supported");
+}
+
+static int find_with_edits(const char *edits, struct err *err)
+{
+    AUTO(free)
+    char *text = xasprintf("cdiVersion: 1.1.0\nkind: a.b/c\ndevices: [{name: x, containerEdits: {%s}}]\n"
+                           "containerEdits: {env: [V=file]}\n",
+                           edits);
+
+    cdi_parts_done(&parts);
+    fact_file("first/a.yaml", text);
+    return find("a.b/c=x", "a.b/c=x", err);
+}
+
+FACT(a_device_is_applied_once_and_after_its_file)
+{
+    assert_int_equal(find_with_edits("env: [V=device], hooks: [{hookName: poststop, path: /h}]", NULL), 0);
+    assert_int_equal(parts.hooks_len, 1);
+    assert_int_equal(parts.envs_len, 2);
+    assert_string_equal(parts.envs[1].value, "device");
+}
+
+FACT(a_node_has_the_type_owner_and_permissions_of_the_specification)
+{
+    assert_int_equal(find_with_edits("deviceNodes: [{path: /dev/null, gid: 0}, {path: /dev/fifo, type: p},"
+                                     " {path: /dev/null, type: u, major: 9, permissions: none}]",
+                                     NULL),
+                     0);
+    assert_true(parts.devices[0].uid_of_user && !parts.devices[0].gid_of_user);
+    assert_int_equal(parts.devices[1].type, 'p');
+    assert_string_equal(parts.devices[1].permissions, "");
+    assert_int_equal(cdi_replace_devices(parts.devices, parts.devices_len), 2);
+    assert_int_equal(parts.devices[1].type, 'c');
+    assert_int_equal(parts.devices[1].major, 9);
+    assert_int_equal(parts.devices[1].minor, 0);
+    assert_string_equal(parts.devices[1].permissions, "");
+}
+
+FACT(a_mount_replaces_an_earlier_one_at_its_path)
+{
+    const struct rt_mount own[] = { { "/kept", "/1" }, { "/lib", "/2" } };
+    struct rt_container_config config = { .mounts = own, .mounts_len = 2 };
+
+    assert_int_equal(find_with_edits("mounts: [{hostPath: tmpfs, containerPath: /lib, type: tmpfs, options: [nosuid, "
+                                     "rw, size=1m, mode=700]}, {hostPath: /3, containerPath: /lib/}]",
+                                     NULL),
+                     0);
+    assert_string_equal(parts.mounts[0].tmpfs_options, "size=1m,mode=700");
+    assert_int_equal(cdi_add_mounts(&parts, fact_path("bundle"), false, arena, &config, NULL), 0);
+    assert_int_equal(config.mounts_len, 2);
+    assert_string_equal(config.mounts[1].host_path, "/3");
+}
+
+FACT(an_edit_that_cannot_be_applied_is_an_error)
+{
+    static const char *const cases[][2] = {
+        { "netDevices: [{hostInterfaceName: a, name: b}]", "netDevices is not supported" },
+        { "intelRdt: {closID: a}", "intelRdt is not supported" },
+        { "deviceNodes: [{path: /dev/null, type: x}]", "invalid path, type or permissions" },
+        { "deviceNodes: [{path: /dev/null, permissions: rx}]", "invalid path, type or permissions" },
+        { "deviceNodes: [{path: /dev/null, type: b}]", "/dev/null is not a device of type b" },
+        { "hooks: [{hookName: later, path: /h}]", "invalid hook name" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct err err = ERR_INIT;
+
+        assert_true(find_with_edits(cases[i][0], &err) < 0);
+        assert_non_null(strstr(err.msg, cases[i][1]));
+    }
 }

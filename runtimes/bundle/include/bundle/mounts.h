@@ -56,6 +56,9 @@ struct mount_context {
  */
 int mount_prepare(const struct mount_context *context, const struct rt_container_config *config, struct arena *arena,
                   struct rt_container_config *ret, struct err *err);
+/* Mounts a new tmpfs in the bundle dir, as the source of a bind mount. mount_release() unmounts it. Blocking. */
+int mount_create_tmpfs(const char *dir, size_t number, const char *options, struct arena *arena, const char **ret_path,
+                       struct err *err);
 bool mount_has_volumes(const char *dir); /* whether mount_release() has anything to do */
 int mount_release(const char *dir, struct err *err);
 
