@@ -313,7 +313,8 @@ static int open_runner(struct daemon *d, struct err *err)
     const struct devices_opts devices_opts = { .client = d->client,
                                                .root_dir = d->config->root_dir,
                                                .node_name = d->facts.name,
-                                               .path = devices,
+                                               .checkpoint_path = devices,
+                                               .plugin_dir = DEVICE_PLUGIN_DIR,
                                                .changed = on_node_outdated,
                                                .pods = each_living_pod,
                                                .user = d };

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
+# agent_devices_plan is pure: it links no loop, clock, log or file access.
+oarsman_component(agent_devices_plan SOURCES messages.c plan.c LINK base base_json base_protobuf agent_pod_headers)
 oarsman_component(agent_devices
-  SOURCES claims.c drivers.c grants.c health.c messages.c plugins.c pod_resources.c store.c
+  SOURCES allocate.c checkpoint.c container.c devices.c dra_driver.c endpoint.c pod_resources.c prepare.c sockets.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base agent_plugins agent_pod_headers k8s_client k8s_types
-  LINK_PRIVATE agent_decide base_grpc base_http base_json base_state_file)
+  LINK_PRIVATE agent_devices_plan base_grpc base_http base_state_file)

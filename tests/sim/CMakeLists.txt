@@ -67,6 +67,7 @@ oarsman_writer_sim(sim_write_mirror COMPONENTS agent_static agent_pod_io LINK ag
   SOURCES static/mirrors.c static/static_pod.c pod/io/cluster.c events/events.c)
 oarsman_writer_sim(sim_write_csi_node COMPONENTS agent_csi SOURCES csi/node_info.c)
 oarsman_writer_sim(sim_write_token COMPONENTS agent_refs SOURCES refs/token.c)
+add_subdirectory(devices)
 
 add_test(NAME sim_planted_bugs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted/check)
 set_tests_properties(sim_planted_bugs PROPERTIES LABELS planted TIMEOUT 3000 ENVIRONMENT OARSMAN_BUILD=${CMAKE_BINARY_DIR})

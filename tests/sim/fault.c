@@ -32,6 +32,10 @@ static const char *const call_names[CALL_NR] = {
     [CALL_FILES_READ] = "read last words",
     [CALL_FILES_REMOVE] = "remove folders",
     [CALL_SAVE] = "save record",
+    [CALL_DEVICE_PLUGIN] = "call device plugin",
+    [CALL_DRA_DRIVER] = "call DRA driver",
+    [CALL_CLAIM_GET] = "get resource claim",
+    [CALL_DEVICE_CHECKPOINT] = "write devices.json",
     [CALL_PROBE] = "ask probe",
     [CALL_HOOK] = "run hook",
 };

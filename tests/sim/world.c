@@ -129,6 +129,8 @@ static void on_fact(void *user, const struct rt_fake_fact *fact)
 {
     struct world *w = user;
     log_fact(fact);
+    if (w->extension)
+        w->extension->fact(fact);
     bool asked = fact->kind == RT_FAKE_START_ASKED || fact->kind == RT_FAKE_STOP_ASKED;
     if (!w->dying || !asked) /* a dead agent asks for nothing */
         oracle_fact(w->oracle, fact);
@@ -162,6 +164,8 @@ void world_start_agent(struct world *w)
     w->hooks = hooks_new(w->loop, &w->checks, &w->cluster);
     w->ports.probes = w->probes;
     w->ports.hooks = w->hooks;
+    if (w->extension)
+        w->extension->start();
     if (pods_new(&w->settings, &w->ports, &w->pods, &err) < 0) {
         (void)fprintf(stderr, "pods_new: %s\n", err.msg);
         abort();
@@ -178,6 +182,8 @@ void world_kill_agent(struct world *w)
         return;
     rt_fake_agent_restart(w->fake);
     pods_stop(w->pods);
+    if (w->extension)
+        w->extension->kill();
     w->probes = probes_free(w->probes);
     w->hooks = hooks_free(w->hooks);
     list_each(a, &w->pending, struct answer, node) {
@@ -200,6 +206,8 @@ void world_cut_power(struct world *w)
     map_done(&w->mounted);
     sim_reboot();
     oracle_power_cut(w->oracle);
+    if (w->extension)
+        w->extension->power_cut();
 }
 
 static void on_reborn(struct loop_timer *t)
@@ -210,6 +218,8 @@ static void on_reborn(struct loop_timer *t)
 static void after_step(void *user)
 {
     struct world *w = user;
+    if (w->extension)
+        w->extension->step();
     if (!w->dying)
         return;
     world_kill_agent(w);

@@ -36,7 +36,17 @@ struct checks {
     char none;
 };
 
+/* A simulation that links more of the real agent starts, kills and watches those parts here. All members are set. */
+struct world_extension {
+    void (*start)(void);     /* before the pods start */
+    void (*kill)(void);      /* after they have stopped, and before the pending answers are dropped */
+    void (*power_cut)(void); /* after the kill */
+    void (*fact)(const struct rt_fake_fact *fact);
+    void (*step)(void); /* after each step */
+};
+
 struct world {
+    const struct world_extension *extension; /* NULL: none */
     struct loop *loop;
     struct rt_fake *fake;
     struct pods *pods; /* NULL: the agent is dead */

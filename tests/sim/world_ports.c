@@ -150,45 +150,53 @@ void pod_volumes_teardown(struct pod_volumes *v, const char *uid, pod_done_fn do
     a->uid = xstrdup(uid);
 }
 
-enum devices_answer pod_devices_ask(struct devices *d, const struct k8s_pod *pod, struct arena *arena, const char **why)
+/* The simulations that link agent/devices replace these functions. */
+#define NO_DEVICES __attribute__((weak))
+
+NO_DEVICES enum devices_answer pod_devices_ask(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
+                                               const char **why)
 {
     (void)d, (void)pod, (void)arena, (void)why;
     return DEVICES_GRANTED;
 }
 
-void pod_devices_release(struct devices *d, const char *uid)
+NO_DEVICES bool pod_devices_has_claims(const struct devices *d, const char *uid, const char **why)
 {
-    (void)d, (void)uid;
+    (void)d, (void)uid, (void)why;
+    return false;
 }
 
-void pod_devices_keep(struct devices *d, bool (*is_known)(void *user, const char *uid), void *user)
+NO_DEVICES void pod_devices_changed(struct devices *d)
 {
-    (void)d, (void)is_known, (void)user;
+    (void)d;
 }
 
-void pod_devices_listen(struct devices *d, pod_devices_fn fn, void *user)
+NO_DEVICES void pod_devices_listen(struct devices *d, const struct pod_devices_listener *listener)
 {
-    (void)d, (void)fn, (void)user;
+    (void)d, (void)listener;
 }
 
-int pod_devices_of(const struct devices *d, const struct k8s_pod *pod, const struct k8s_container *container,
-                   struct arena *arena, struct pod_device_parts *ret, struct err *err)
+NO_DEVICES int pod_devices_of(const struct devices *d, const struct k8s_pod *pod, const struct k8s_container *container,
+                              struct arena *arena, struct pod_device_parts *ret, struct err *err)
 {
     (void)d, (void)pod, (void)container, (void)arena, (void)err;
     *ret = (struct pod_device_parts){ .mounts = NULL };
     return 0;
 }
 
-const struct seen_devices *pod_devices_seen(const struct devices *d, const struct k8s_pod *pod, struct arena *arena)
+NO_DEVICES const struct seen_devices *pod_devices_seen(const struct devices *d, const struct k8s_pod *pod,
+                                                       struct arena *arena)
 {
     (void)d, (void)pod, (void)arena;
     return NULL;
 }
 
-bool pod_devices_start(struct devices *d, const char *uid, const char *container, pod_done_fn done, void *user)
+NO_DEVICES int pod_devices_pre_start(struct devices *d, const struct k8s_pod *pod,
+                                     const struct k8s_container *container, pod_done_fn done, void *user,
+                                     struct err *err)
 {
-    (void)d, (void)uid, (void)container, (void)done, (void)user;
-    return false;
+    (void)d, (void)pod, (void)container, (void)done, (void)user, (void)err;
+    return 0;
 }
 
 void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part *parts, size_t len, pod_done_fn done,

@@ -41,6 +41,8 @@ enum pod_stage pod_stage(const struct k8s_pod *pod, const struct pod_record *r, 
             return STAGE_CLEANING;
         if (!seen->in_source && seen->sources_ready)
             return STAGE_OVER;
+        if (seen->has_claims)
+            return STAGE_CLEANING;
         return pod && pod->metadata.deletion_timestamp.has && seen->has_api ? STAGE_REPORTING : STAGE_FINISHED;
     }
     if (r->verdict == VERDICT_NONE)
@@ -391,6 +393,7 @@ static void plan_make(struct planner *p, const struct container_ref *c, const st
     const char *what = p->seen->refs < REFS_OBJECTS ? "the ConfigMaps, Secrets and other objects that the pod refers to"
                        : !(p->r->live.volumes_ready || p->r->live.volumes_laid) ? "the pod's volumes"
                        : !image_ready(p, c, rec)                                ? "its image"
+                       : p->seen->awaits_devices                                ? "the pod's devices"
                        : !p->sandbox                                            ? "the pod's sandbox and network"
                        : resizes                                                ? "the pod's new resources"
                        : p->before == PROGRESS_NONE                             ? "the containers before it"
@@ -643,7 +646,7 @@ static void plan_active(struct planner *p)
     }
     bool users_are_noted = live->on_disk || !pod_has_own_users(p->pod);
     if (!p->sandbox && p->wants_sandbox && !p->seen->sandboxes_len && network_ready && p->seen->refs >= REFS_CLASS &&
-        volumes_can_be && users_are_noted && live->in_flight[LANE_SANDBOX] == ACT_NONE &&
+        volumes_can_be && users_are_noted && !p->seen->awaits_devices && live->in_flight[LANE_SANDBOX] == ACT_NONE &&
         planner_may_try(p, &live->sandbox))
         planner_add(p, (struct pod_action){ .act = ACT_SANDBOX_CREATE, .attempt = p->r->next_sandbox_attempt });
 }

@@ -407,7 +407,8 @@ static struct ending phase_of(const struct k8s_pod *pod, const struct pod_record
     if (phase_is_terminal(r->phase))
         return kept;
     bool stopping = r->stop != STOP_NONE;
-    bool alive = pod_is_alive(r, seen) || !seen->listed;
+    /* The control plane deallocates the claims of a pod whose phase is terminal. */
+    bool alive = pod_is_alive(r, seen) || !seen->listed || seen->has_claims;
     struct ending e;
     if (!alive && ending_of(r, arena, &e))
         return e;

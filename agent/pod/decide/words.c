@@ -66,6 +66,7 @@ static const struct word_text texts[WORD_NR] = {
     WARNING(WORD_CLAIMS_AWAITED, "FailedPrepareDynamicResources",
             "Failed to prepare dynamic resources: prepare dynamic resources: %s"),
     WARNING(WORD_DEVICES_AWAITED, "FailedPrepareDevices", "Waiting for devices: %s"),
+    WARNING(WORD_CLAIMS_REMAIN, "FailedUnprepareDynamicResources", "Failed to unprepare dynamic resources: %s"),
     WARNING(WORD_OWNERSHIP_SLOW, "VolumePermissionChangeInProgress",
             "Setting volume ownership for %s is taking longer than expected, consider using OnRootMismatch - "
             "https://kubernetes.io/docs/tasks/configure-pod-container/security-context/"

@@ -267,18 +267,22 @@ static void create_on_env_file(void *user, const char *text)
     create_read_env_files(call);
 }
 
-static void on_devices_told(void *user, const struct err *err)
+static void create_on_pre_start(void *user, const struct err *err)
 {
     struct pod_call *call = user;
     if (!create_has_failed(call, err))
         create_read_env_files(call);
 }
 
-static void create_tell_devices(struct pod_call *call)
+static void create_pre_start_devices(struct pod_call *call)
 {
-    if (!pod_devices_start(call->all->ports->devices, call->worker->record->uid, call->container, on_devices_told,
-                           call))
-        create_read_env_files(call);
+    const struct k8s_pod *pod = K8S_OBJECT_AS(call->object, k8s_pod);
+    struct container_ref ref;
+    struct err err = ERR_INIT;
+    (void)containers_find(pod, call->container, &ref); /* create_container() has found it. */
+    const int r = pod_devices_pre_start(call->all->ports->devices, pod, ref.spec, create_on_pre_start, call, &err);
+    if (r <= 0)
+        create_on_pre_start(call, r < 0 ? &err : NULL);
 }
 
 static void create_on_image(void *user, const struct err *err, const void *result)
@@ -293,7 +297,7 @@ static void create_on_image(void *user, const struct err *err, const void *resul
         call->image_uid = image->uid;
         call->image_username = arena_strdup(call->arena, image->username);
     }
-    create_tell_devices(call);
+    create_pre_start_devices(call);
 }
 
 void create_container(struct pod_call *call)
@@ -313,6 +317,6 @@ void create_container(struct pod_call *call)
         call->op = images->ops->status(images, str_or(rec ? rec->live.image_id : NULL, ""),
                                        &(struct rt_call){ .done = create_on_image, .user = call });
     } else {
-        create_tell_devices(call);
+        create_pre_start_devices(call);
     }
 }

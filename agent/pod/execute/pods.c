@@ -148,7 +148,7 @@ void worker_free(struct pod_worker *w)
         probes_set(w->all->ports->probes, w->object, NULL, 0);
     refs->ops->release(refs, w->record->uid);
     if (!w->all->stopped)
-        pod_devices_release(w->all->ports->devices, w->record->uid);
+        pod_devices_changed(w->all->ports->devices);
     observe_done(w);
     (void)map_remove(&w->all->workers, w->record->uid);
     name_unlink(w);
@@ -335,6 +335,7 @@ static void reconcile_active(struct pods *p)
 void pods_sources_ready(struct pods *p)
 {
     p->sources_ready = true;
+    pod_devices_changed(p->ports->devices);
     reconcile_active(p);
 }
 
@@ -382,12 +383,19 @@ static void pods_on_probed(void *user, const char *uid, const char *container, u
 
 static void pods_on_devices(void *user, const char *uid)
 {
-    struct pods *p = user;
-    struct pod_worker *w = uid ? worker_get(p, uid) : NULL;
+    struct pod_worker *w = worker_get(user, uid);
     if (w)
         worker_dirty(w);
-    else if (!uid)
-        reconcile_active(p);
+}
+
+/* A pod whose record was lost, or that a kubelet has run, is unknown until its source lists it. */
+static enum pod_liveness pods_liveness(void *user, const char *uid)
+{
+    const struct pods *p = user;
+    const struct pod_worker *w = worker_get(p, uid);
+    if (w ? w->has_ended : p->sources_ready)
+        return POD_ENDED;
+    return w && w->is_wanted && w->in_source ? POD_ACTIVE : POD_UNCERTAIN;
 }
 
 /* ---- start and end ---- */
@@ -474,11 +482,6 @@ static void find_running_pods(struct pods *p)
     reconcile_active(p);
 }
 
-static bool pods_know(void *user, const char *uid)
-{
-    return worker_get(user, uid);
-}
-
 int pods_new(const struct pod_settings *settings, const struct pod_ports *ports, struct pods **ret, struct err *err)
 {
     struct pods *p = NEW(struct pods);
@@ -499,9 +502,8 @@ int pods_new(const struct pod_settings *settings, const struct pod_ports *ports,
     }
     ports->runtime->set_events(ports->runtime, pods_on_event, p);
     probes_listen(ports->probes, pods_on_probed, p);
-    pod_devices_listen(ports->devices, pods_on_devices, p);
     find_running_pods(p);
-    pod_devices_keep(ports->devices, pods_know, p);
+    pod_devices_listen(ports->devices, &(struct pod_devices_listener){ pods_liveness, pods_on_devices, p });
     log_rotate_start(p);
     *ret = p;
     return 0;
@@ -514,7 +516,7 @@ void pods_stop(struct pods *p)
         return; /* the ports may be gone since */
     p->stopped = true;
     probes_listen(p->ports->probes, NULL, NULL);
-    pod_devices_listen(p->ports->devices, NULL, NULL);
+    pod_devices_listen(p->ports->devices, NULL);
     for (size_t i = 0; (w = worker_next(p, &i));)
         leave_calls(w);
     loop_defer_stop(&p->round);

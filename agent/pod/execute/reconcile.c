@@ -486,15 +486,44 @@ static void update_probes(struct pod_worker *w, struct arena *arena)
 }
 
 /* A pod that is ending starts nothing, so it needs neither its referenced objects and tokens nor its devices. */
-static enum refs_known ask_for_references(struct pod_worker *w, const struct pod_observed *seen, struct arena *arena)
+static void ask_for_references(struct pod_worker *w, struct pod_observed *seen, struct arena *arena)
 {
     struct pod_refs *refs = w->all->ports->refs;
     const enum pod_stage stage = pod_stage(worker_pod(w), w->record, seen);
     const char *why;
     if (stage != STAGE_ACTIVE && stage != STAGE_WAITING)
-        return REFS_NONE;
-    const enum refs_known known = refs->ops->known(refs, w->object);
-    return known == REFS_NONE || ask_for_devices(w, worker_pod(w), arena, &why) != DEVICES_GRANTED ? REFS_NONE : known;
+        return;
+    seen->refs = refs->ops->known(refs, w->object);
+    seen->awaits_devices = ask_for_devices(w, worker_pod(w), arena, &why) != DEVICES_GRANTED;
+}
+
+/* Devices are released after the sandbox has stopped, because a network interface stays in it until then. */
+static void update_liveness(struct pod_worker *w, const struct pod_observed *seen)
+{
+    if (!seen->listed)
+        return;
+    const enum pod_stage stage = pod_stage(worker_pod(w), w->record, seen);
+    const enum pod_act sandbox_act = w->record->live.in_flight[LANE_SANDBOX];
+    const bool is_wanted = w->in_source && stage < STAGE_STOPPING;
+    bool has_ended = stage > STAGE_STOPPING && sandbox_act != ACT_SANDBOX_CREATE && sandbox_act != ACT_SANDBOX_STOP;
+    for (size_t i = 0; i < seen->sandboxes_len; i++)
+        has_ended = has_ended && !seen->sandboxes[i].ready;
+    if (is_wanted != w->is_wanted || has_ended != w->has_ended)
+        pod_devices_changed(w->all->ports->devices);
+    w->is_wanted = is_wanted;
+    w->has_ended = has_ended;
+}
+
+static bool observe_claims(struct pod_worker *w)
+{
+    const char *why = NULL;
+    if (!pod_devices_has_claims(w->all->ports->devices, w->record->uid, &why))
+        return false;
+    if (w->has_ended && why && !str_eq(why, w->devices_awaited)) {
+        record_string(&w->devices_awaited, why);
+        report_warning(w, WORD_CLAIMS_REMAIN, why);
+    }
+    return true;
 }
 
 /* Only an event about the pod itself can give a finished pod something to do. */
@@ -523,9 +552,9 @@ void reconcile_pod(struct pod_worker *w)
         warn_of_unknown_fields(w, arena);
     }
     note_seen(w->record, worker_pod(w), &seen, policy, &now, &events);
-    if (w->object && seen.listed && phase_is_terminal(w->record->phase))
-        pod_devices_release(w->all->ports->devices, w->record->uid);
-    seen.refs = ask_for_references(w, &seen, arena);
+    update_liveness(w, &seen);
+    seen.has_claims = observe_claims(w);
+    ask_for_references(w, &seen, arena);
     if (seen.listed)
         grant_resize(w, arena, &events);
     enum pod_stage stage = pod_stage(worker_pod(w), w->record, &seen);

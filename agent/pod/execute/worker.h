@@ -69,6 +69,8 @@ struct pod_worker {
     uint64_t unknown_fields; /* hash of those that an event has named */
     bool has_checked_fields; /* An object from the source has been checked for unknown fields. */
     char *devices_awaited;   /* why it has to wait for devices, as somebody was told; NULL: it has not */
+    bool is_wanted;          /* At the last pass its source listed it, and it was not ending. */
+    bool has_ended;          /* Its containers and its sandbox had stopped for good at the last pass. */
     bool users_failed;       /* the last sandbox with a user namespace of its own, or a first container in it */
     bool forgotten;          /* nothing is begun any more; it is freed when its logs are gone */
 };

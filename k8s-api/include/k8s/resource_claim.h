@@ -6,11 +6,13 @@
 
 #include "k8s/meta.h"
 
-#define K8S_ALLOCATED_DEVICE_FIELDS(F)            \
-    F(value, const char *, request, "request", 0) \
-    F(value, const char *, driver, "driver", 0)   \
-    F(value, const char *, pool, "pool", 0)       \
-    F(value, const char *, device, "device", 0)
+#define K8S_ALLOCATED_DEVICE_FIELDS(F)             \
+    F(value, const char *, request, "request", 0)  \
+    F(value, const char *, driver, "driver", 0)    \
+    F(value, const char *, pool, "pool", 0)        \
+    F(value, const char *, device, "device", 0)    \
+    F(value, bool, admin_access, "adminAccess", 0) \
+    F(value, const char *, share_id, "shareID", 0)
 JSON_STRUCT(k8s_allocated_device, K8S_ALLOCATED_DEVICE_FIELDS);
 
 #define K8S_DEVICE_ALLOCATION_FIELDS(F) F(objects, k8s_allocated_device, results, "results", 0)

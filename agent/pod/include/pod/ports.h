@@ -108,23 +108,33 @@ const char *pod_volume_path(const char *root_dir, const struct k8s_pod *pod, con
 /* The first volume of a kind that cannot be had, as a path ("spec.volumes[2]"); NULL: none. Pure. */
 const char *pod_volumes_unsupported(const struct k8s_pod *pod);
 
-/* ---- devices that plugins bring (agent/devices). d may be NULL: there are none ---- */
+/* ---- device plugins and resource claims (agent/devices). d may be NULL: there are none ---- */
 
 struct devices;
 enum devices_answer {
-    DEVICES_GRANTED,    /* it has all that it asks for, or asks for none */
-    DEVICES_AWAITED,    /* of a plugin that is away, or has yet to answer: the listener hears of it */
-    DEVICES_UNPREPARED, /* likewise, those of a resource claim */
-    DEVICES_REFUSED,    /* *why, in the kubelet's words; it has none */
+    DEVICES_GRANTED,    /* The pod has all devices that it requests, or it requests none. */
+    DEVICES_AWAITED,    /* It waits for a device plugin. */
+    DEVICES_UNPREPARED, /* It waits for a resource claim. */
+    DEVICES_REFUSED,    /* The allocation has failed. It is retried until the pod ends. */
 };
-/* Asks the plugins for what the pod's containers still lack of theirs. */
+enum pod_liveness {
+    POD_ACTIVE,    /* A source lists the pod, and it is not being stopped. */
+    POD_UNCERTAIN, /* It may use its devices, but it is being stopped or no source has listed it yet. */
+    POD_ENDED,     /* Its containers and its sandbox have stopped, or there is no such pod. */
+};
+struct pod_devices_listener {
+    enum pod_liveness (*liveness)(void *user, const char *uid);
+    void (*wake)(void *user, const char *uid); /* A function below has a new result for this pod. */
+    void *user;
+};
+/* listener is copied. Without one, nothing is allocated or released. */
+void pod_devices_listen(struct devices *d, const struct pod_devices_listener *listener);
+void pod_devices_changed(struct devices *d); /* The liveness of a pod has changed. */
+/* Requests the pod's devices; they are released when it has ended. *why is NULL or in the arena. */
 enum devices_answer pod_devices_ask(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
                                     const char **why);
-void pod_devices_release(struct devices *d, const char *uid); /* it has ended */
-/* After a start: releases those that are not known any more. */
-void pod_devices_keep(struct devices *d, bool (*is_known)(void *user, const char *uid), void *user);
-typedef void (*pod_devices_fn)(void *user, const char *uid); /* uid NULL: any pod that waits may ask again */
-void pod_devices_listen(struct devices *d, pod_devices_fn fn, void *user); /* fn NULL: nobody */
+/* Returns whether a resource claim may be prepared for the pod. *why is the claim's last error, borrowed, or NULL. */
+bool pod_devices_has_claims(const struct devices *d, const char *uid, const char **why);
 /* What a container gets with its devices. In the arena. */
 struct pod_device_parts {
     struct json_map envs, annotations;
@@ -138,8 +148,10 @@ int pod_devices_of(const struct devices *d, const struct k8s_pod *pod, const str
                    struct arena *arena, struct pod_device_parts *ret, struct err *err);
 /* In the arena. */
 const struct seen_devices *pod_devices_seen(const struct devices *d, const struct k8s_pod *pod, struct arena *arena);
-/* Tells those plugins that want to know before each start. false: there is none, and done() does not come. */
-bool pod_devices_start(struct devices *d, const char *uid, const char *container, pod_done_fn done, void *user);
+/* Calls PreStartContainer where a plugin requires it. Returns 1 if done() will be called, 0 if no call is needed, or an
+ * error. pod and container must stay alive until done(). */
+int pod_devices_pre_start(struct devices *d, const struct k8s_pod *pod, const struct k8s_container *container,
+                          pod_done_fn done, void *user, struct err *err);
 
 /* ---- small files of the pod: hosts, resolv.conf, termination logs, links to logs (io/files.c) ---- */
 

@@ -64,6 +64,7 @@ enum word {
     WORD_OWNERSHIP_SLOW,  /* volume */
     WORD_CLAIMS_AWAITED,  /* why */
     WORD_DEVICES_AWAITED, /* what for */
+    WORD_CLAIMS_REMAIN,   /* why */
     WORD_DEADLINE_EVENT,
     /* reasons of waiting containers */
     WORD_CONTAINER_CREATING,

@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "plan.h"
+
+#include <errno.h>
+
+#include "base/mem.h"
+
+JSON_TYPE(allocation_record, ALLOCATION_RECORD_FIELDS);
+JSON_TYPE(claim_device, CLAIM_DEVICE_FIELDS);
+JSON_TYPE(claim_record, CLAIM_RECORD_FIELDS);
+
+/* ---- allocations ---- */
+
+/* Allocate has no inverse, so the record needs to be synced only before the container starts. */
+enum allocation_step allocation_plan(const struct allocation_record *r, const struct allocation_facts *f)
+{
+    if (f->in_flight)
+        return ALLOCATION_WAIT;
+    if (f->pod == POD_ENDED)
+        return ALLOCATION_RELEASE;
+    if (r->allocated)
+        return f->synced ? ALLOCATION_READY : ALLOCATION_AWAIT_CHECKPOINT;
+    if (!f->has_plugin)
+        return ALLOCATION_AWAIT_PLUGIN;
+    if (f->backs_off)
+        return ALLOCATION_BACK_OFF;
+    if (!f->requested || !f->has_turn)
+        return ALLOCATION_WAIT;
+    return f->selected ? ALLOCATION_ALLOCATE : ALLOCATION_SELECT;
+}
+
+/* If several allocations name a device, the highest value counts. */
+enum device_use { USE_FREE, USE_REUSABLE, USE_ENDING, USE_TAKEN };
+
+static enum device_use use_by_holder(const struct selection_input *in, size_t i)
+{
+    const struct allocation_record *self = in->holders[in->self].record, *other = in->holders[i].record;
+
+    if (!str_eq(other->pod_uid, self->pod_uid))
+        return in->holders[i].pod == POD_ACTIVE ? USE_TAKEN : USE_ENDING;
+    if (i < in->self)
+        return other->reusable ? USE_REUSABLE : USE_TAKEN;
+    return i == in->self || self->reusable ? USE_FREE : USE_TAKEN;
+}
+
+static void mark_device_uses(const struct selection_input *in, uint8_t *uses)
+{
+    const struct inventory *all = in->inventory;
+
+    for (size_t i = 0; i < all->len; i++)
+        uses[i] = device_is_healthy(&all->items[i]) ? USE_FREE : USE_TAKEN;
+    for (size_t i = 0; i < in->holders_len; i++) {
+        const enum device_use use = use_by_holder(in, i);
+
+        for (size_t k = 0; k < in->holders[i].record->ids.len; k++) {
+            const struct plugin_device *device = map_get(&all->by_id, in->holders[i].record->ids.items[k]);
+            if (device && uses[device - all->items] < use)
+                uses[device - all->items] = (uint8_t)use;
+        }
+    }
+}
+
+/* Appends the candidates that are available to ids, until that has in->count entries. Returns its new length. */
+static size_t take_devices(const struct selection_input *in, const char *const *candidates, size_t candidates_len,
+                           uint8_t *uses, const char **ids, size_t len)
+{
+    for (size_t i = 0; i < candidates_len && len < in->count; i++) {
+        const struct plugin_device *device = map_get(&in->inventory->by_id, candidates[i]);
+
+        if (device && uses[device - in->inventory->items] <= USE_REUSABLE) {
+            uses[device - in->inventory->items] = USE_TAKEN;
+            ids[len++] = device->id;
+        }
+    }
+    return len;
+}
+
+int allocation_select(const struct selection_input *in, struct arena *arena, struct selection *ret, struct err *err)
+{
+    const struct allocation_record *r = in->holders[in->self].record;
+    const struct inventory *all = in->inventory;
+    const char **available = arena_alloc(arena, (3 * all->len + 1) * sizeof(*available));
+    uint8_t *uses = arena_alloc(arena, all->len + 1);
+    size_t available_len = 0, reusable_len = 0, ending = 0;
+
+    if (!available || !uses)
+        return err_set(err, -E2BIG, "too many devices of %s", r->resource);
+    if (!all->healthy)
+        return err_set(err, -ENODEV, "no healthy devices present; cannot allocate unhealthy devices %s", r->resource);
+    const char **reusable = available + all->len, **ids = reusable + all->len;
+    mark_device_uses(in, uses);
+    for (size_t i = 0; i < all->len; i++) {
+        if (uses[i] <= USE_REUSABLE)
+            available[available_len++] = all->items[i].id;
+        if (uses[i] == USE_REUSABLE && reusable_len < in->count)
+            reusable[reusable_len++] = all->items[i].id;
+        ending += uses[i] == USE_ENDING;
+    }
+    if (available_len + ending < in->count)
+        return err_set(err, -ENODEV, "requested number of devices unavailable for %s. Requested: %zu, Available: %zu",
+                       r->resource, in->count, available_len);
+    if (available_len < in->count)
+        return err_set(err, -EBUSY, "a terminating pod still has the devices of %s", r->resource);
+    size_t len = in->preferred ? 0 : take_devices(in, r->ids.items, r->ids.len, uses, ids, 0);
+    const bool kept = len == in->count;
+    len = take_devices(in, reusable, reusable_len, uses, ids, len);
+    if (in->preferred)
+        len = take_devices(in, in->preferred->ids.items, in->preferred->ids.len, uses, ids, len);
+    len = take_devices(in, available, available_len, uses, ids, len);
+    *ret = (struct selection){ { ids, len }, { available, available_len }, { reusable, reusable_len }, kept };
+    return 0;
+}
+
+/* ---- resource claims ---- */
+
+/* Before a driver is called, the disk must show that the claim may be prepared, and that it may not be. */
+enum claim_step claim_plan(const struct claim_record *r, const struct claim_facts *f)
+{
+    if (f->ended && f->ended < r->pods.len)
+        return CLAIM_DETACH_ENDED_PODS;
+    if (f->in_flight)
+        return CLAIM_WAIT;
+    if (f->ended == r->pods.len) {
+        if (!r->called)
+            return CLAIM_FORGET;
+        return r->prepared ? CLAIM_MARK_UNPREPARED : f->synced ? CLAIM_UNPREPARE : CLAIM_AWAIT_CHECKPOINT;
+    }
+    if (r->prepared || !f->requested)
+        return CLAIM_WAIT;
+    if (f->responses == r->drivers.len)
+        return CLAIM_MARK_PREPARED;
+    return r->called <= f->responses ? CLAIM_MARK_CALLED : f->synced ? CLAIM_PREPARE : CLAIM_AWAIT_CHECKPOINT;
+}
+
+bool claim_has_pod(const struct claim_record *r, const char *uid)
+{
+    for (size_t i = 0; i < r->pods.len; i++)
+        if (str_eq(r->pods.items[i], uid))
+            return true;
+    return false;
+}
+
+char *claim_refusal(const struct k8s_resource_claim_object *claim, const char *pod_uid, const char *pod_name,
+                    bool generated)
+{
+    const struct k8s_object_meta *meta = &claim->metadata;
+    bool owned = !generated, reserved = false;
+
+    for (size_t i = 0; i < meta->owner_references.len; i++)
+        owned |= str_eq(meta->owner_references.items[i].uid, pod_uid);
+    for (size_t i = 0; i < claim->status.reserved_for.len; i++)
+        reserved |= str_eq(claim->status.reserved_for.items[i].uid, pod_uid);
+    if (!owned)
+        return xasprintf("ResourceClaim %s/%s was not created for pod %s/%s (pod is not owner)", meta->namespace,
+                         meta->name, meta->namespace, pod_name);
+    if (!reserved)
+        return xasprintf("pod %s (%s) is not allowed to use ResourceClaim %s (%s)", pod_name, pod_uid, meta->name,
+                         meta->uid);
+    return claim->status.allocation ? NULL : xasprintf("ResourceClaim %s: not allocated", meta->name);
+}
+
+/* Records of older releases and of a kubelet have only the devices that the drivers returned. */
+static bool claim_has_device(const struct claim_record *r, const struct k8s_allocated_device *x)
+{
+    for (size_t i = 0; i < r->results.len; i++) {
+        const struct k8s_allocated_device *y = &r->results.items[i];
+        if (str_eq(y->driver, x->driver) && str_eq(y->pool, x->pool) && str_eq(y->device, x->device))
+            return true;
+    }
+    for (size_t i = 0; i < r->devices.len; i++) {
+        const struct claim_device *y = &r->devices.items[i];
+        if (str_eq(y->driver, x->driver) && str_eq(y->pool, x->pool) && str_eq(y->device, x->device))
+            return true;
+    }
+    return false;
+}
+
+/* After a forced deletion the scheduler reuses a claim and its devices although they are still prepared here. */
+char *claim_conflict(const struct k8s_resource_claim_object *claim, const struct claim_record *r,
+                     const struct claim_facts *f)
+{
+    const struct k8s_device_allocation *wanted = &claim->status.allocation->devices;
+    const bool same = str_eq(r->namespace_, claim->metadata.namespace) && str_eq(r->name, claim->metadata.name);
+
+    if (same && !str_eq(r->uid, claim->metadata.uid))
+        return xasprintf("old ResourceClaim with same name %s and different UID %s still exists (previous pod "
+                         "force-deleted?!)",
+                         r->name, r->uid);
+    if (f->active)
+        return NULL;
+    bool outdated = f->ended == r->pods.len || r->results.len != wanted->results.len;
+    for (size_t i = 0; i < wanted->results.len; i++) {
+        const struct k8s_allocated_device *x = &wanted->results.items[i];
+
+        if (same)
+            outdated = outdated || !json_equal(&k8s_allocated_device_type, x, &r->results.items[i]);
+        else if (!x->admin_access && !x->share_id && claim_has_device(r, x))
+            return xasprintf("device %s/%s/%s is still prepared for ResourceClaim %s/%s", x->driver, x->pool, x->device,
+                             r->namespace_, r->name);
+    }
+    return same && outdated ? xasprintf("ResourceClaim %s is being unprepared", r->name) : NULL;
+}
+
+bool claim_ref_at(const struct k8s_pod *pod, size_t i, struct claim_ref *ret)
+{
+    const struct k8s_pod_extended_resource_claim_status *extended = pod->status.extended_resource_claim_status;
+
+    if (i >= pod->spec.resource_claims.len) {
+        *ret = (struct claim_ref){ .name = extended ? extended->resource_claim_name : NULL };
+        return extended && i == pod->spec.resource_claims.len;
+    }
+    const struct k8s_pod_resource_claim *c = &pod->spec.resource_claims.items[i];
+    *ret = (struct claim_ref){ str_or(c->resource_claim_name, NULL), c->name, str_empty(c->resource_claim_name) };
+    for (size_t n = 0; ret->generated && n < pod->status.resource_claim_statuses.len; n++)
+        if (str_eq(pod->status.resource_claim_statuses.items[n].name, c->name))
+            ret->name = str_or(pod->status.resource_claim_statuses.items[n].resource_claim_name, "");
+    return true;
+}
+
+/* A device without request names belongs to all requests. "gpu/large" is a subrequest of "gpu". */
+bool claim_device_matches(const struct claim_device *device, const char *request)
+{
+    for (size_t n = 0; !str_empty(request) && n < device->requests.len; n++)
+        if (str_has_prefix(device->requests.items[n], request) &&
+            strchr("/", device->requests.items[n][strlen(request)]))
+            return true;
+    return str_empty(request) || !device->requests.len;
+}

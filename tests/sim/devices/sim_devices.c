@@ -1,0 +1,322 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* sim_devices.c - named scenarios with device plugins and DRA drivers. bed.h checks its invariants in each. */
+#include "bed.h"
+#include "fact.h"
+
+static struct world *const w = &bed.world;
+static struct bed_plugin *const gpu = &bed.plugins[GPU];
+static struct bed_driver *const driver = &bed.drivers[0];
+
+static void run_s(int64_t seconds)
+{
+    sim_run_for(w->loop, seconds * 1000);
+}
+
+static void begin(void)
+{
+    log_set_level(LOG_LEVEL_ERROR);
+    bed_init(1);
+    world_start_agent(w);
+    run_s(30);
+}
+
+static void end(void)
+{
+    assert_int_equal(bed_done(), 0);
+}
+EACH_FACT(begin, end);
+
+static const char *with_gpus(unsigned count)
+{
+    return bed_create(&(struct bed_pod){ .counts = { count } });
+}
+
+/* Every such claim has the first device of the first driver. */
+static const char *with_claim(const char *name)
+{
+    struct bed_pod pod = { .claim.devices = { 0, NO_DEVICE } };
+
+    (void)snprintf(pod.claim.name, sizeof(pod.claim.name), "%s", name);
+    (void)snprintf(pod.claim.uid, sizeof(pod.claim.uid), "%s", name);
+    return bed_create(&pod);
+}
+
+static bool runs(const char *uid)
+{
+    return rt_fake_count_pod(w->fake, uid, true) > 0;
+}
+
+static const struct k8s_resource_status *reported(const char *uid)
+{
+    assert_int_equal(world_container(w, uid, "c")->allocated_resources_status.len, 1);
+    return world_container(w, uid, "c")->allocated_resources_status.items;
+}
+
+/* ---- device plugins ---- */
+
+FACT(the_node_offers_each_healthy_device_once)
+{
+    const char *pod = with_gpus(1);
+
+    run_s(5);
+    assert_string_equal(reported(pod)->resources.items[0].resource_id, "3"); /* the plugin's preference */
+    plugin_set_unhealthy(gpu, 1 | 8);
+    run_s(5);
+    assert_int_equal(gpu->shown.capacity, 4);
+    assert_int_equal(gpu->shown.allocatable, 2);
+    assert_string_equal(reported(pod)->resources.items[0].health, "Unhealthy");
+}
+
+FACT(a_pod_waits_for_a_plugin_that_is_not_back_however_long_that_takes)
+{
+    world_kill_agent(w);
+    plugin_set_up(gpu, false);
+    world_start_agent(w);
+    const char *pod = with_gpus(1);
+    run_s(10);
+    assert_int_equal(gpu->shown.allocatable, 0);
+    run_s(600);
+    assert_int_equal(gpu->shown.capacity, -1);
+    assert_false(runs(pod));
+    assert_int_equal(world_count_events(w, "the plugin of example.org/gpu has not registered yet"), 1);
+    plugin_set_up(gpu, true);
+    run_s(30);
+    assert_true(runs(pod));
+}
+
+FACT(register_waits_for_a_plugin_that_listens_late)
+{
+    plugin_set_up(gpu, false);
+    run_s(30);
+    gpu->up = gpu->deaf = gpu->registering = true;
+    endpoint_register(w->ports.devices, "/plugins", (struct grpc_call *)(void *)gpu,
+                      &(struct register_request){ "v1beta1", gpu->variable, gpu->resource });
+    run_s(2);
+    assert_true(gpu->registering);
+    gpu->deaf = false;
+    run_s(3);
+    assert_false(gpu->registering);
+    assert_int_equal(gpu->shown.allocatable, 4);
+}
+
+FACT(only_a_plugin_that_requires_pre_start_holds_up_a_restart)
+{
+    const char *waits = bed_create(&(struct bed_pod){ .image = "crash:1", .counts = { 1, 0 } });
+    const char *restarts = bed_create(&(struct bed_pod){ .image = "crash:1", .counts = { 0, 1 } });
+
+    run_s(1);
+    world_kill_agent(w);
+    plugin_set_up(gpu, false);
+    plugin_set_up(&bed.plugins[NIC], false);
+    world_start_agent(w);
+    run_s(60);
+    assert_int_equal(world_container(w, waits, "c")->restart_count, 0);
+    assert_true(world_saw_event(w, "requires PreStartContainer"));
+    assert_true(runs(restarts));
+    plugin_set_up(gpu, true);
+    run_s(200);
+    assert_true(runs(waits));
+}
+
+FACT(slow_allocations_are_made_one_at_a_time_in_order)
+{
+    const char *pods[4];
+
+    w->slower_ms[CALL_DEVICE_PLUGIN] = 5000;
+    for (size_t i = 0; i < ARRAY_LEN(pods); i++) {
+        pods[i] = with_gpus(1);
+        run_s(1);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(pods); i++) {
+        while (!runs(pods[i]) && sim_now_ms() < 300 * 1000)
+            run_s(1);
+        assert_true(runs(pods[i]));
+        assert_false(i + 1 < ARRAY_LEN(pods) && runs(pods[i + 1]));
+    }
+}
+
+FACT(a_successor_waits_for_the_devices_of_a_force_deleted_pod)
+{
+    const char *first = bed_create(&(struct bed_pod){ .image = "deaf:1", .counts = { 4 } });
+
+    run_s(5);
+    world_force_delete(w, first);
+    const char *second = with_gpus(4);
+    run_s(10);
+    assert_true(runs(second));
+    bed.may_refuse = true;
+    const char *third = with_gpus(1);
+    run_s(5);
+    assert_non_null(strstr(world_status(w, third)->message, "Requested: 1, Available: 0, which is unexpected"));
+}
+
+FACT(a_full_node_keeps_its_assignments_through_a_power_cut)
+{
+    const char *pod = bed_create(&(struct bed_pod){ .counts = { 3 }, .init_gpus = 3, .sidecar_gpus = 1 });
+
+    run_s(10);
+    AUTO(free) char *before = xstrdup(strstr(bed.checkpoint, "\"grants\""));
+    world_cut_power(w);
+    world_start_agent(w);
+    run_s(60);
+    assert_non_null(world_container(w, pod, "c")->state.running);
+    assert_string_equal(strstr(bed.checkpoint, "\"grants\""), before);
+}
+
+FACT(a_lost_checkpoint_is_rebuilt_from_the_status)
+{
+    const char *pod = with_gpus(2);
+
+    run_s(5);
+    world_kill_agent(w);
+    bed.checkpoint[0] = '\0';
+    gpu->options.get_preferred_allocation_available = false;
+    world_start_agent(w);
+    run_s(30);
+    const char *next = with_gpus(2);
+    run_s(5);
+    assert_true(runs(next));
+    assert_string_equal(reported(pod)->resources.items[0].resource_id, "3");
+}
+
+FACT(nothing_starts_until_the_checkpoint_is_written)
+{
+    bed.disk_full = true;
+    const char *plugged = with_gpus(1), *claiming = with_claim("one");
+    run_s(60);
+    assert_false(runs(plugged) || runs(claiming));
+    assert_int_equal(driver->prepares, 0);
+    assert_int_equal(world_count_events(w, "cannot write the device checkpoint"), 2);
+    bed.disk_full = false;
+    run_s(10);
+    assert_true(runs(plugged) && runs(claiming));
+}
+
+FACT(a_device_may_be_one_mib_of_a_gpu)
+{
+    gpu->devices = 45000;
+    plugin_set_unhealthy(gpu, 0);
+    run_s(1);
+    const char *a = with_gpus(8000), *b = with_gpus(8000);
+    run_s(5);
+    assert_true(runs(a) && runs(b));
+    assert_int_equal(world_container(w, a, "c")->allocated_resources_status.len, 0);
+    plugin_set_unhealthy(gpu, 2);
+    run_s(5);
+    assert_int_equal(reported(a)->resources.len, 1);
+}
+
+/* ---- resource claims ---- */
+
+FACT(a_pod_stays_until_its_claim_is_unprepared)
+{
+    const char *pod = with_claim("one");
+
+    run_s(5);
+    driver->fails_unprepare = true;
+    world_delete(w, pod, 5);
+    run_s(60);
+    assert_false(runs(pod));
+    assert_string_equal(world_phase(w, pod), "Running");
+    assert_true(world_saw_event(w, "FailedUnprepareDynamicResources"));
+    driver->fails_unprepare = false;
+    run_s(130);
+    bed_check_released();
+}
+
+FACT(a_device_is_not_prepared_twice_after_a_forced_deletion)
+{
+    const char *first = with_claim("one");
+
+    run_s(5);
+    driver->fails_unprepare = true;
+    world_force_delete(w, first);
+    const char *second = with_claim("two");
+    run_s(60);
+    assert_true(world_saw_event(w, "is still prepared for ResourceClaim default/one"));
+    driver->fails_unprepare = false;
+    run_s(130);
+    assert_true(runs(second));
+}
+
+FACT(a_shared_claim_is_prepared_once_and_unprepared_after_its_last_pod)
+{
+    const char *first = with_claim("shared"), *second = with_claim("shared");
+
+    run_s(5);
+    world_delete(w, first, 5);
+    run_s(10);
+    assert_string_equal(world_phase(w, first), "gone");
+    assert_int_equal(driver->unprepares, 0);
+    world_delete(w, second, 5);
+    run_s(10);
+    assert_int_equal(driver->prepares, 1);
+    bed_check_released();
+}
+
+FACT(a_claim_is_prepared_again_after_a_power_cut_without_the_api_server)
+{
+    const char *pod = with_claim("one");
+
+    run_s(10);
+    world_cut_power(w);
+    w->api_down = true;
+    world_start_agent(w);
+    run_s(60);
+    assert_true(runs(pod));
+    assert_int_equal(driver->prepares, 2);
+}
+
+FACT(each_health_report_expires_at_its_own_time)
+{
+    AUTO(free) char *message = xasprintf("%01023d\xc3\xa4", 0);
+    const struct device_health devices[] = { { { "pool", "1" }, 1, 5, "" }, { { "pool", "0" }, 2, 0, message } };
+    const char *pod = with_claim("one");
+
+    run_s(5);
+    driver->health->on_message(driver->health, &(struct health_report){ { devices, ARRAY_LEN(devices) } });
+    run_s(20);
+    assert_string_equal(reported(pod)->name, "claim:mine/it");
+    assert_string_equal(reported(pod)->resources.items[0].health, "Unhealthy");
+    assert_int_equal(strlen(reported(pod)->resources.items[0].message), 1023);
+    run_s(20);
+    assert_string_equal(reported(pod)->resources.items[0].health, "Unknown");
+}
+
+/* ---- the checkpoints of others ---- */
+
+FACT(the_claims_of_a_kubelet_are_taken_over_once)
+{
+    world_kill_agent(w);
+    const char *pod = with_claim("live");
+    bed.kubelet_claims =
+        "{\"Data\":\"{\\\"kind\\\":\\\"DRACheckpoint\\\",\\\"ClaimInfoStateList\\\":["
+        "{\\\"ClaimUID\\\":\\\"live\\\",\\\"ClaimName\\\":\\\"live\\\",\\\"Namespace\\\":\\\"default\\\",\\\"PodUIDs\\\":"
+        "{\\\"uid-1\\\":{}},\\\"DriverState\\\":{\\\"dra.example.org0\\\":{\\\"Devices\\\":null}}},"
+        "{\\\"ClaimUID\\\":\\\"old\\\",\\\"ClaimName\\\":\\\"old\\\",\\\"Namespace\\\":\\\"default\\\",\\\"PodUIDs\\\":"
+        "{\\\"gone\\\":{}},\\\"DriverState\\\":{\\\"dra.example.org0\\\":{\\\"Devices\\\":[{\\\"PoolName\\\":"
+        "\\\"pool\\\",\\\"DeviceName\\\":\\\"1\\\",\\\"ShareID\\\":null}]}}}]}\",\"Checksum\":4000000000}";
+    strcpy(driver->owners[0], "live");
+    strcpy(driver->owners[1], "old");
+    for (int start = 0; start < 2; start++) {
+        world_start_agent(w);
+        run_s(60);
+        assert_true(runs(pod));
+        assert_false(bed_is_prepared("old"));
+        assert_int_equal(driver->unprepares, 1);
+        world_kill_agent(w);
+    }
+}
+
+FACT(a_pod_waits_for_the_plugin_that_a_kubelet_knew)
+{
+    world_kill_agent(w);
+    free(TAKE_PTR(bed.checkpoint));
+    bed.kubelet_resources =
+        "{\"Data\":{\"PodDeviceEntries\":null,\"RegisteredDevices\":{\"example.org/gpu\":[\"0\"]}},\"Checksum\":1}";
+    plugin_set_up(gpu, false);
+    world_start_agent(w);
+    const char *pod = with_gpus(1);
+    run_s(30);
+    assert_false(runs(pod));
+}

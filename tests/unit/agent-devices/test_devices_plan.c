@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fact.h"
+#include "plan.h"
+
+static const struct k8s_allocated_device gpu = { "it", "d", "p", "gpu", false, NULL };
+
+static char *conflict(const char *name, const char *uid, struct k8s_allocated_device device, struct claim_facts facts)
+{
+    static const char *const pods[] = { "old" };
+    const struct k8s_allocation allocation = { { { &device, 1 } } };
+    const struct k8s_resource_claim_object claim = { .metadata = { .namespace = "n", .name = name, .uid = uid },
+                                                     .status.allocation = &allocation };
+    const struct claim_record record = { "n", "a", "1", { pods, 1 }, .results = { &gpu, 1 } };
+
+    return claim_conflict(&claim, &record, &facts);
+}
+
+FACT(a_claim_waits_only_for_an_exclusive_device_whose_pods_are_ending)
+{
+    const struct claim_facts active = { .active = 1 }, stopping = { .active = 0 }, ended = { .ended = 1 };
+    const struct k8s_allocated_device other = { "it", "d", "p", "other", false, NULL };
+    const struct {
+        const char *name, *uid;
+        struct k8s_allocated_device device;
+        struct claim_facts facts;
+        const char *expected;
+    } cases[] = {
+        { "b", "2", gpu, active, NULL },
+        { "b", "2", gpu, stopping, "still prepared" },
+        { "b", "2", other, ended, NULL },
+        { "b", "2", { "it", "d", "p", "gpu", true, NULL }, ended, NULL },
+        { "b", "2", { "it", "d", "p", "gpu", false, "share" }, ended, NULL },
+        { "a", "2", other, active, "different UID 1" },
+        { "a", "1", gpu, stopping, NULL },
+        { "a", "1", other, stopping, "being unprepared" },
+        { "a", "1", gpu, ended, "being unprepared" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(free) char *why = conflict(cases[i].name, cases[i].uid, cases[i].device, cases[i].facts);
+        if (cases[i].expected ? !strstr(str_or(why, ""), cases[i].expected) : why != NULL)
+            fail_msg("case %zu: %s", i, str_or(why, "no conflict"));
+    }
+}
+
+FACT(a_pod_needs_a_reservation_and_must_own_a_generated_claim)
+{
+    const struct k8s_claim_consumer consumer = { .uid = "u" };
+    const struct k8s_resource_claim_object claim = { .metadata = { .namespace = "n", .name = "c", .uid = "1" },
+                                                     .status.reserved_for = { &consumer, 1 } };
+    AUTO(free) char *unowned = claim_refusal(&claim, "u", "p", true);
+    AUTO(free) char *unreserved = claim_refusal(&claim, "v", "p", false);
+    AUTO(free) char *unallocated = claim_refusal(&claim, "u", "p", false);
+
+    assert_string_equal(unowned, "ResourceClaim n/c was not created for pod n/p (pod is not owner)");
+    assert_string_equal(unreserved, "pod p (v) is not allowed to use ResourceClaim c (1)");
+    assert_string_equal(unallocated, "ResourceClaim c: not allocated");
+}
+
+FACT(a_device_matches_its_request_and_without_one_matches_all)
+{
+    static const char *const requests[] = { "gpu/large" };
+    const struct claim_device named = { .requests = { requests, 1 } }, unnamed = { .driver = "d" };
+
+    assert_true(claim_device_matches(&named, "gpu"));
+    assert_true(claim_device_matches(&named, "gpu/large"));
+    assert_true(claim_device_matches(&named, NULL));
+    assert_false(claim_device_matches(&named, "gp"));
+    assert_true(claim_device_matches(&unnamed, "gpu"));
+}
