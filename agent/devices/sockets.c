@@ -59,7 +59,6 @@ static int device_socket_open(struct device_socket *s, const struct grpc_server_
 static int device_socket_check_standard(const struct device_sockets *all, struct err *err)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
-    AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     struct stat own, standard;
 
     if (str_eq(all->own.dir, all->standard.dir) ||
@@ -67,6 +66,7 @@ static int device_socket_check_standard(const struct device_sockets *all, struct
          own.st_ino == standard.st_ino))
         return 1;
     (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s/kubelet.sock", all->standard.dir);
+    AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd >= 0 && connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
         return err_set(err, -EADDRINUSE, "another program serves %s", address.sun_path);
     return errno == ENOENT || errno == ECONNREFUSED ? 0 : err_errno(err, errno, "connect to %s", address.sun_path);
