@@ -117,7 +117,7 @@ static int checkpoint_parse(void *user, const char *text, size_t len, struct err
         r.prepared = r.prepared && same_boot;
         r.called = r.called < r.drivers.len ? r.called : (uint32_t)r.drivers.len;
         if (r.uid) /* Older releases also stored claims that they had not fetched yet. */
-            (void)claims_add(d, &r);
+            (void)dra_claims_add(d, &r);
     }
     return 0;
 }
@@ -170,7 +170,7 @@ static void import_kubelet_claim(struct devices *d, const struct kubelet_claim *
                                                               .pool = driver->value.devices.items[i].pool,
                                                               .device = driver->value.devices.items[i].device };
     }
-    (void)claims_add(d, &r);
+    (void)dra_claims_add(d, &r);
 }
 
 static int parse_kubelet_claims(void *user, const char *text, size_t len, struct err *err)

@@ -33,7 +33,7 @@ size_t container_claimed_devices(const struct devices *d, const struct k8s_pod *
     size_t len = 0;
 
     for (size_t i = 0; d && claim_ref_at(pod, i, &ref); i++) {
-        const struct dra_claim_state *state = ref.name ? claims_find(d, pod->metadata.namespace, ref.name) : NULL;
+        const struct dra_claim_state *state = ref.name ? dra_claims_find(d, pod->metadata.namespace, ref.name) : NULL;
         const struct claim_record *r = state && claim_has_pod(state->record, pod->metadata.uid) ? state->record : NULL;
 
         if (r && !(all = array_join(arena, all, len, NULL, r->devices.len, sizeof(*all))))

@@ -15,7 +15,7 @@ static void devices_on_pass(struct loop_defer *pass)
     endpoints_reconcile(d);
     if (d->pods.liveness) {
         allocations_reconcile(d);
-        claims_reconcile(d);
+        dra_claims_reconcile(d);
     }
     checkpoint_write(d);
 }
@@ -112,7 +112,7 @@ enum devices_answer pod_devices_ask(struct devices *d, const struct k8s_pod *pod
     }
     struct outcome o = allocations_request(d, pod);
     if (o.answer == DEVICES_GRANTED)
-        o = claims_request(d, pod);
+        o = dra_claims_request(d, pod);
     *why = o.answer == DEVICES_REFUSED ? arena_printf(arena, "Allocate failed due to %s, which is unexpected", o.why)
                                        : arena_strdup(arena, o.why);
     return o.answer;
@@ -144,7 +144,7 @@ struct devices *devices_free(struct devices *d)
     if (!d)
         return NULL;
     pre_starts_done(d);
-    claims_done(d);
+    dra_claims_done(d);
     allocations_done(d);
     dra_drivers_done(d);
     endpoints_done(d);

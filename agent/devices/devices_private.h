@@ -154,13 +154,13 @@ struct dra_claim_state {
     struct failure failure;
     char *why; /* that it does not progress, as its pods were last told */
 };
-struct dra_claim_state *claims_find(const struct devices *d, const char *namespace_, const char *name);
-struct dra_claim_state *claims_add(struct devices *d, const struct claim_record *record); /* or the existing one */
-struct outcome claims_request(struct devices *d, const struct k8s_pod *pod);
+struct dra_claim_state *dra_claims_find(const struct devices *d, const char *namespace_, const char *name);
+struct dra_claim_state *dra_claims_add(struct devices *d, const struct claim_record *record); /* or the existing one */
+struct outcome dra_claims_request(struct devices *d, const struct k8s_pod *pod);
 /* Wakes the pods that use the driver. With retry, failed calls to it are repeated at once. */
-void claims_driver_changed(struct devices *d, const char *driver, bool retry);
-void claims_reconcile(struct devices *d);
-void claims_done(struct devices *d);
+void dra_claims_driver_changed(struct devices *d, const char *driver, bool retry);
+void dra_claims_reconcile(struct devices *d);
+void dra_claims_done(struct devices *d);
 
 /* ---- container.c, pod_resources.c, sockets.c ---- */
 

@@ -115,7 +115,7 @@ static void dra_health_on_expiry(struct loop_timer *t)
     }
     if (map_len(&v->health))
         loop_timer_start(t, next_ms - now_ms);
-    claims_driver_changed(v->d, v->name, false);
+    dra_claims_driver_changed(v->d, v->name, false);
 }
 
 static void dra_health_on_report(struct grpc_ask *stream, const void *message)
@@ -240,7 +240,7 @@ static void dra_driver_on_registered(void *user, const struct plugin *p)
             slice_wipe_free(w);
     plugins_answer(p, NULL);
     dra_health_watch(&v->retry);
-    claims_driver_changed(d, v->name, true);
+    dra_claims_driver_changed(d, v->name, true);
 }
 
 static void dra_driver_free(struct dra_driver *v)
@@ -266,7 +266,7 @@ static void dra_driver_on_deregistered(void *user, const struct plugin *p)
             dra_driver_free(v);
     if (!dra_driver_find(d, p->name))
         dra_wipe_slices_later(d, p->name);
-    claims_driver_changed(d, p->name, true);
+    dra_claims_driver_changed(d, p->name, true);
 }
 
 struct plugin_handler devices_plugin_handler(struct devices *d)

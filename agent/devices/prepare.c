@@ -22,7 +22,7 @@ struct claim_request { /* one pod's use of a claim */
     struct outcome outcome;
 };
 
-struct dra_claim_state *claims_find(const struct devices *d, const char *namespace_, const char *name)
+struct dra_claim_state *dra_claims_find(const struct devices *d, const char *namespace_, const char *name)
 {
     AUTO(free) char *key = xasprintf("%s/%s", namespace_, name);
 
@@ -36,7 +36,7 @@ static void claim_update(struct dra_claim_state *c, const struct claim_record *r
 }
 
 /* A loaded record is written again, because the last agent may have been killed before its fsync. */
-struct dra_claim_state *claims_add(struct devices *d, const struct claim_record *record)
+struct dra_claim_state *dra_claims_add(struct devices *d, const struct claim_record *record)
 {
     AUTO(free) char *key = xasprintf("%s/%s", record->namespace_, record->name);
     struct dra_claim_state *c = map_get(&d->claims, key);
@@ -213,7 +213,7 @@ static void claim_reconcile(struct dra_claim_state *c, const char *key)
     }
 }
 
-void claims_driver_changed(struct devices *d, const char *driver, bool retry)
+void dra_claims_driver_changed(struct devices *d, const char *driver, bool retry)
 {
     struct dra_claim_state *c;
 
@@ -308,7 +308,7 @@ static char *claim_request_join(struct claim_request *q)
     struct claim_record r = { q->namespace_, q->name, object->metadata.uid,
                               .drivers = { (const char *const *)drivers, strv_len(drivers) },
                               .results = { devices->results.items, devices->results.len } };
-    struct dra_claim_state *c = claims_add(q->d, &r);
+    struct dra_claim_state *c = dra_claims_add(q->d, &r);
     r = *c->record;
     r.pods.items = array_join(arena, r.pods.items, r.pods.len, &q->pod_uid, 1, sizeof(q->pod_uid));
     r.pods.len++;
@@ -322,7 +322,7 @@ static char *claim_request_join(struct claim_request *q)
 /* A pod that is in the claim's record needs no API server. Any other joins it only while its source wants it. */
 static void claim_request_reconcile(struct claim_request *q, enum pod_liveness pod)
 {
-    const struct dra_claim_state *c = claims_find(q->d, q->namespace_, q->name);
+    const struct dra_claim_state *c = dra_claims_find(q->d, q->namespace_, q->name);
     AUTO(free) char *conflict = NULL;
     const char *why = q->failure.message;
     bool ready = false;
@@ -340,7 +340,7 @@ static void claim_request_reconcile(struct claim_request *q, enum pod_liveness p
     outcome_set(q->d, &q->outcome, q->pod_uid, ready ? DEVICES_GRANTED : DEVICES_UNPREPARED, why);
 }
 
-void claims_reconcile(struct devices *d)
+void dra_claims_reconcile(struct devices *d)
 {
     const char *key;
     void *value;
@@ -379,7 +379,7 @@ static struct outcome claim_request_ensure(struct devices *d, const struct k8s_p
     return q->outcome;
 }
 
-struct outcome claims_request(struct devices *d, const struct k8s_pod *pod)
+struct outcome dra_claims_request(struct devices *d, const struct k8s_pod *pod)
 {
     struct outcome worst = { DEVICES_GRANTED, NULL };
     struct claim_ref ref;
@@ -395,7 +395,7 @@ struct outcome claims_request(struct devices *d, const struct k8s_pod *pod)
     return worst;
 }
 
-void claims_done(struct devices *d)
+void dra_claims_done(struct devices *d)
 {
     void *value;
 
