@@ -124,7 +124,7 @@ FACT(a_node_has_the_type_owner_and_permissions_of_the_specification)
 
 FACT(a_mount_replaces_an_earlier_one_at_its_path)
 {
-    const struct rt_mount own[] = { { "/kept", "/1" }, { "/lib", "/2" } };
+    const struct rt_mount own[] = { { "/kept", .host_path = "/1" }, { "/lib", .host_path = "/2" } };
     struct rt_container_config config = { .mounts = own, .mounts_len = 2 };
 
     assert_int_equal(find_with_edits("mounts: [{hostPath: tmpfs, containerPath: /lib, type: tmpfs, options: [nosuid, "
