@@ -25,7 +25,7 @@
 #include "k8s/object.h"
 #include "k8s/persistent_volume.h"
 #include "kind.h"
-#include "mount_table.h"
+#include "volume/mount_table.h"
 
 const struct k8s_persistent_volume *volume_claimed(const struct volume_request *req, const struct k8s_volume *v)
 {

@@ -151,8 +151,6 @@ bool is_root_of_mount(int fd);                        /* the same of an open fol
 bool mount_shows_file(const char *point, const struct stat *file);
 /* Also dir itself. but: mounts whose path contains this stay; NULL: none. The rest is as for volumes_unmount(). */
 int unmount_below(const char *dir, const char *but, bool external, struct err *err);
-/* Unmounts path and removes it, unless it is a directory with files of its own. A missing path is no error. */
-int mount_point_remove(const char *path, struct err *err);
 /* Releases the raw disks that a kubelet has mapped for the pod. The rest is as for volumes_unmount(). */
 int kubelet_disks_release(const char *root_dir, const char *uid, bool external, struct err *err);
 /* Unmounts a pod's Secret, downward API and projected volumes. Returns true only if it has proved that nothing else is

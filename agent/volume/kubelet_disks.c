@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * kubelet_disks.c - releases the raw local disks that a kubelet has mapped for a pod.
+ * kubelet_disks.c - releases the raw disks that a kubelet has mapped for a pod.
  *
- * A kubelet bind-mounts such a disk on MAPS_DIR/PV/UID, outside the pod's directory, and holds it open with a loop
- * device. This agent creates neither.
+ * A kubelet bind-mounts such a disk on LOCAL_MAPS/PV/UID or CSI_MAPS/PV/dev/UID, outside the pod's directory, and holds
+ * it open with a loop device. This agent creates neither.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,8 +21,10 @@
 #include "base/presence.h"
 #include "base/str.h"
 #include "kind.h"
+#include "volume/mount_table.h"
 
-#define MAPS_DIR "plugins/kubernetes.io~local-volume/volumeDevices"
+#define LOCAL_MAPS "plugins/kubernetes.io~local-volume/volumeDevices"
+#define CSI_MAPS   "plugins/kubernetes.io/csi/volumeDevices"
 
 struct loop_search {
     const char *backing_file; /* with a newline, as sysfs shows it */
@@ -47,7 +49,7 @@ static int detach_loop_if_backed_by(int dir_fd, const char *name, void *user)
 }
 
 struct map_search {
-    const char *maps_dir, *uid;
+    const char *maps_dir, *subdir, *uid;
     bool may_block;
     struct err *err;
 };
@@ -55,13 +57,15 @@ struct map_search {
 static int release_disk_map(int dir_fd, const char *name, void *user)
 {
     const struct map_search *search = user;
-    AUTO(free) char *dir = xasprintf("%s/%s", search->maps_dir, name);
+    AUTO(free) char *dir = xasprintf("%s/%s%s", search->maps_dir, name, search->subdir);
     AUTO(free) char *map = xasprintf("%s/%s", dir, search->uid);
     AUTO(free) char *backing_file = xasprintf("%s\n", map);
     struct loop_search loops = { backing_file, search->err };
     struct stat st;
 
     (void)dir_fd;
+    if (*search->subdir && (str_eq(name, "publish") || str_eq(name, "staging"))) /* These belong to the drivers. */
+        return 0;
     if (cached_stat(AT_FDCWD, map, AT_SYMLINK_NOFOLLOW, &st) < 0)
         return errno == ENOENT || errno == ENOTDIR ? 0 : err_errno(search->err, errno, "%s", map);
     if (!search->may_block)
@@ -75,13 +79,20 @@ static int release_disk_map(int dir_fd, const char *name, void *user)
     return r;
 }
 
-int kubelet_disks_release(const char *root_dir, const char *uid, bool external, struct err *err)
+static int release_disk_maps(const char *root_dir, const char *maps, struct map_search search)
 {
-    AUTO(free) char *maps_dir = xasprintf("%s/" MAPS_DIR, root_dir);
+    AUTO(free) char *maps_dir = xasprintf("%s/%s", root_dir, maps);
     AUTO(free) char *real = realpath(maps_dir, NULL);
-    struct map_search search = { real, uid, external, err };
 
     if (!real)
-        return errno == ENOENT ? 0 : err_errno(err, errno, "%s", maps_dir);
-    return path_each(real, release_disk_map, &search, err);
+        return errno == ENOENT ? 0 : err_errno(search.err, errno, "%s", maps_dir);
+    search.maps_dir = real;
+    return path_each(real, release_disk_map, &search, search.err);
+}
+
+int kubelet_disks_release(const char *root_dir, const char *uid, bool external, struct err *err)
+{
+    const int r = release_disk_maps(root_dir, LOCAL_MAPS, (struct map_search){ NULL, "", uid, external, err });
+
+    return r != 0 ? r : release_disk_maps(root_dir, CSI_MAPS, (struct map_search){ NULL, "/dev", uid, external, err });
 }

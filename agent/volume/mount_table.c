@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "mount_table.h"
+#include "volume/mount_table.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -43,6 +43,7 @@ bool mount_entry_parse(char *line, struct mount_entry *ret)
     type += strlen(" - ");
     unescape_octal(fields[POINT]);
     ret->device = fields[DEVICE];
+    ret->root = fields[ROOT];
     ret->point = fields[POINT];
     ret->type = strsep(&type, " ");
     return true;

@@ -24,6 +24,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "kind.h"
+#include "volume/mount_table.h"
 
 enum { LINKS_MAX = 40 }; /* as the kernel's */
 

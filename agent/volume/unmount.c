@@ -32,7 +32,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "kind.h"
-#include "mount_table.h"
+#include "volume/mount_table.h"
 
 struct mount_set {
     const char *top; /* the path on or below which the mounts are, without symbolic links */

@@ -22,7 +22,7 @@
 #include "decide/containers.h"
 #include "k8s/persistent_volume.h"
 #include "kind.h"
-#include "mount_table.h"
+#include "volume/mount_table.h"
 
 /* By the member of struct k8s_volume that is set. */
 #define SOURCE(member) offsetof(struct k8s_volume, member)

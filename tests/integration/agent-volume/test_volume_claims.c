@@ -18,7 +18,7 @@
 #include "fact_object.h"
 #include "k8s/persistent_volume.h"
 #include "kind.h"
-#include "mount_table.h"
+#include "volume/mount_table.h"
 
 #define LOCAL_DIR "root/pods/a/volumes/kubernetes.io~local-volume"
 #define CLAIM     "{'name':'v','persistentVolumeClaim':{'claimName':'c'}}"
