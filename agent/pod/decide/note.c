@@ -411,6 +411,11 @@ void note_nothing_created(struct pod_record *r)
     r->volumes_made = r->remains_made = false;
 }
 
+void note_directory_found(struct pod_record *r)
+{
+    r->volumes_made = r->remains_made = true;
+}
+
 void note_source_is_back(struct pod_record *r)
 {
     for (size_t i = 0; i < r->containers_len; i++)

@@ -348,6 +348,8 @@ static void admit(struct pod_worker *w, const struct now *now, struct arena *are
     if (answer == ADMISSION_PREEMPTS)
         return;
     note_verdict(r, refusal.reason, refusal.message);
+    if (has_pod_directory(w, arena))
+        note_directory_found(r);
     struct pod_cluster *cluster = w->all->ports->cluster;
     cluster->ops->refused(cluster, pod, refusal.reason, refusal.message);
     log_warn("pod", "refused", "pod=%s/%s reason=%s error=" LOG_Q, r->namespace_, r->name, refusal.reason,

@@ -31,6 +31,8 @@ bool note_probe(struct pod_record *r, const char *container, uint32_t attempt, e
 void note_verdict(struct pod_record *r, const char *reason, const char *message);
 /* The pod had ended before it was admitted and has no directory, so there is nothing to clean up. */
 void note_nothing_created(struct pod_record *r);
+/* The pod was rejected, but has a directory from a kubelet or a lost record. Its volumes must be torn down. */
+void note_directory_found(struct pod_record *r);
 
 /* The ids of the pod's own user namespace. Nothing is made for it before they are on disk. */
 void note_users(struct pod_record *r, const struct rt_ids *users);
