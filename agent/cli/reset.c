@@ -23,6 +23,7 @@
 #include "base/state_file.h"
 #include "base/str.h"
 #include "command.h"
+#include "csi/csi.h"
 #include "host/host.h"
 #include "host/place.h"
 #include "io/runner.h"
@@ -55,6 +56,7 @@ struct clear {
     struct loop_timer check, patience;
     struct host *host;
     struct refs_static *refs;
+    struct csi *csi;
     struct runner *runner;
     struct leftovers *leftovers;
     size_t left, ended; /* pods, at the last check */
@@ -90,6 +92,14 @@ static void clear_evict_all(struct clear *c)
         (void)pods_evict(c->runner->pods, view.uid, "Reset", "All pods of this machine are ended.", NULL, 0);
 }
 
+static void clear_report_volumes(struct clear *c)
+{
+    struct err err = ERR_INIT;
+
+    if (csi_progress(c->csi, &err) != 0)
+        clear_failed(c, err.code ? err.msg : "a CSI volume is still being unmounted");
+}
+
 static void clear_on_check(struct loop_timer *t)
 {
     struct clear *c = container_of(t, struct clear, check);
@@ -101,7 +111,7 @@ static void clear_on_check(struct loop_timer *t)
     }
     c->left = left;
     clear_evict_all(c); /* also those that the runtime alone knows, which come later */
-    if (left || leftovers_busy(c->leftovers))
+    if (left || leftovers_busy(c->leftovers) || csi_progress(c->csi, NULL) > 0)
         loop_timer_start(&c->check, CHECK_MS);
     else
         loop_stop(c->loop);
@@ -132,11 +142,15 @@ static int clear_begin(struct clear *c, const struct config *config, struct err 
     if (loop_new(&c->loop, err) < 0 || host_open(c->loop, config, &warn, &c->host, err) < 0)
         return err->code;
     c->refs = refs_static_new(c->loop, NULL, 0, NULL);
+    /* The drivers end with the other pods, so their volumes are unmounted without them, as by "kubeadm reset". */
+    c->csi = csi_new(&(struct csi_opts){ .loop = c->loop, .root_dir = config->root_dir, .node_name = "" });
+    csi_pods_known(c->csi);
     const struct runner_opts opts = {
         .config = config,
         .host = c->host,
         .cluster = &c->port,
         .refs = refs_static_port(c->refs),
+        .csi = c->csi,
         .node_name = "",
         .host_ips = no_ips,
         .record_dir = records,
@@ -170,12 +184,21 @@ static int remove_dead_link(int dir_fd, const char *name, void *user)
     return 0;
 }
 
+static int remove_empty_directory(int dir_fd, const char *name, void *user)
+{
+    (void)user;
+    (void)unlinkat(dir_fd, name, AT_REMOVEDIR);
+    return 0;
+}
+
 /* What a node has beside its pods. Folders that a kubelet shares go only when they are empty. */
 static void clear_node(const struct config *config)
 {
     AUTO(free) char *certificates = config_cert_dir(config);
     AUTO(free) char *devices = xasprintf("%s/devices.json", config->state_dir);
     AUTO(free) char *range = xasprintf("%s/pod-cidr", config->state_dir);
+    AUTO(free) char *drivers = xasprintf("%s/plugins/kubernetes.io/csi", config->root_dir);
+    AUTO(free) char *block_volumes = xasprintf("%s/volumeDevices", drivers);
     static const char *const sockets[] = { "/device-plugins/kubelet.sock", "/pod-resources/kubelet.sock" };
     static const char *const shared[] = { "/pods",
                                           "/device-plugins",
@@ -192,6 +215,8 @@ static void clear_node(const struct config *config)
     state_file_remove(range);
     certificate_forget_self_signed(certificates);
     (void)path_each(LINKS_DIR, remove_dead_link, NULL, NULL);
+    (void)path_each(block_volumes, remove_empty_directory, NULL, NULL);
+    (void)path_each(drivers, remove_empty_directory, NULL, NULL);
     for (size_t i = 0; i < ARRAY_LEN(sockets); i++) {
         AUTO(free) char *path = xasprintf("%s%s", config->root_dir, sockets[i]);
         (void)unlink(path);
@@ -216,6 +241,7 @@ static int clear_place(void *user, const struct host_place *place)
             clear_failed(&c, err.msg);
     } else {
         loop_run(c.loop);
+        clear_report_volumes(&c);
         loop_timer_stop(&c.check);
         loop_timer_stop(&c.patience);
         leftovers_free(c.leftovers);
@@ -228,6 +254,7 @@ static int clear_place(void *user, const struct host_place *place)
     if (!*c.failures)
         clear_node(config);
     runner_free(c.runner);
+    csi_free(c.csi);
     refs_static_free(c.refs);
     loop_free(c.loop);
     r->pods_ended += c.ended;

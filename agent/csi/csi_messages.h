@@ -1,9 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * csi_messages.h - private: the messages of the node's service of a CSI driver.
- *
- * Spec: github.com/container-storage-interface/spec, csi.proto
- */
+/* csi_messages.h - the messages of a driver's Node service, from csi.proto of the CSI specification. */
 #pragma once
 
 #include "base/protobuf.h"
@@ -14,21 +10,21 @@ PROTOBUF_STRUCT(csi_topology, CSI_TOPOLOGY_FIELDS);
 #define CSI_NODE_INFO_FIELDS(F)        \
     F(1, value, const char *, node_id) \
     F(2, value, int64_t, max_volumes)  \
-    F(3, object, csi_topology, topology)
+    F(3, embed, csi_topology, topology)
 PROTOBUF_STRUCT(csi_node_info, CSI_NODE_INFO_FIELDS);
 
-enum csi_can { /* what a driver can do */
-               CSI_CAN_STAGE = 1,
-               CSI_CAN_TELL_STATS = 2,
-               CSI_CAN_EXPAND = 3,
-               CSI_CAN_SINGLE_NODE_MULTI_WRITER = 5,
-               CSI_CAN_MOUNT_GROUP = 6,
+enum csi_rpc_type {
+    CSI_STAGE_UNSTAGE_VOLUME = 1,
+    CSI_GET_VOLUME_STATS = 2,
+    CSI_EXPAND_VOLUME = 3,
+    CSI_RPC_SINGLE_NODE_MULTI_WRITER = 5,
+    CSI_VOLUME_MOUNT_GROUP = 6,
 };
 
-#define CSI_CAPABILITY_RPC_FIELDS(F) F(1, value, int32_t, type)
-PROTOBUF_STRUCT(csi_capability_rpc, CSI_CAPABILITY_RPC_FIELDS);
+#define CSI_ENUM_FIELDS(F) F(1, value, int32_t, type) /* NodeServiceCapability.RPC and VolumeCapability.AccessMode */
+PROTOBUF_STRUCT(csi_enum, CSI_ENUM_FIELDS);
 
-#define CSI_CAPABILITY_FIELDS(F) F(1, object, csi_capability_rpc, rpc)
+#define CSI_CAPABILITY_FIELDS(F) F(1, object, csi_enum, rpc)
 PROTOBUF_STRUCT(csi_capability, CSI_CAPABILITY_FIELDS);
 
 #define CSI_CAPABILITIES_FIELDS(F) F(1, objects, csi_capability, items)
@@ -48,28 +44,26 @@ enum csi_access {
     F(3, value, const char *, volume_mount_group)
 PROTOBUF_STRUCT(csi_mount_volume, CSI_MOUNT_VOLUME_FIELDS);
 
-#define CSI_ACCESS_MODE_FIELDS(F) F(1, value, int32_t, mode)
-PROTOBUF_STRUCT(csi_access_mode, CSI_ACCESS_MODE_FIELDS);
-
 #define CSI_VOLUME_CAPABILITY_FIELDS(F)   \
     F(1, object, protobuf_nothing, block) \
     F(2, object, csi_mount_volume, mount) \
-    F(3, embed, csi_access_mode, access_mode)
+    F(3, embed, csi_enum, access_mode)
 PROTOBUF_STRUCT(csi_volume_capability, CSI_VOLUME_CAPABILITY_FIELDS);
+
+/* This is an entry of a map<string, string> on the wire. Its value may contain NUL bytes. */
+#define CSI_SECRET_FIELDS(F)       \
+    F(1, value, const char *, key) \
+    F(2, value, struct json_bytes, value)
+PROTOBUF_STRUCT(csi_secret, CSI_SECRET_FIELDS);
 
 #define CSI_STAGE_REQUEST_FIELDS(F)                \
     F(1, value, const char *, volume_id)           \
     F(2, value, struct json_map, publish_context)  \
     F(3, value, const char *, staging_target_path) \
     F(4, embed, csi_volume_capability, capability) \
-    F(5, value, struct json_map, secrets)          \
+    F(5, objects, csi_secret, secrets)             \
     F(6, value, struct json_map, volume_context)
 PROTOBUF_STRUCT(csi_stage_request, CSI_STAGE_REQUEST_FIELDS);
-
-#define CSI_UNSTAGE_REQUEST_FIELDS(F)    \
-    F(1, value, const char *, volume_id) \
-    F(2, value, const char *, staging_target_path)
-PROTOBUF_STRUCT(csi_unstage_request, CSI_UNSTAGE_REQUEST_FIELDS);
 
 #define CSI_PUBLISH_REQUEST_FIELDS(F)              \
     F(1, value, const char *, volume_id)           \
@@ -78,14 +72,15 @@ PROTOBUF_STRUCT(csi_unstage_request, CSI_UNSTAGE_REQUEST_FIELDS);
     F(4, value, const char *, target_path)         \
     F(5, embed, csi_volume_capability, capability) \
     F(6, value, bool, readonly)                    \
-    F(7, value, struct json_map, secrets)          \
+    F(7, objects, csi_secret, secrets)             \
     F(8, value, struct json_map, volume_context)
 PROTOBUF_STRUCT(csi_publish_request, CSI_PUBLISH_REQUEST_FIELDS);
 
-#define CSI_UNPUBLISH_REQUEST_FIELDS(F)  \
+/* NodeUnpublishVolume and NodeUnstageVolume have requests of the same shape. */
+#define CSI_RELEASE_REQUEST_FIELDS(F)    \
     F(1, value, const char *, volume_id) \
-    F(2, value, const char *, target_path)
-PROTOBUF_STRUCT(csi_unpublish_request, CSI_UNPUBLISH_REQUEST_FIELDS);
+    F(2, value, const char *, path)
+PROTOBUF_STRUCT(csi_release_request, CSI_RELEASE_REQUEST_FIELDS);
 
 #define CSI_CAPACITY_RANGE_FIELDS(F)     \
     F(1, value, int64_t, required_bytes) \
@@ -98,11 +93,8 @@ PROTOBUF_STRUCT(csi_capacity_range, CSI_CAPACITY_RANGE_FIELDS);
     F(3, embed, csi_capacity_range, capacity_range) \
     F(4, value, const char *, staging_target_path)  \
     F(5, embed, csi_volume_capability, capability)  \
-    F(6, value, struct json_map, secrets)
+    F(6, objects, csi_secret, secrets)
 PROTOBUF_STRUCT(csi_expand_request, CSI_EXPAND_REQUEST_FIELDS);
-
-#define CSI_EXPAND_RESPONSE_FIELDS(F) F(1, value, int64_t, capacity_bytes)
-PROTOBUF_STRUCT(csi_expand_response, CSI_EXPAND_RESPONSE_FIELDS);
 
 #define CSI_STATS_REQUEST_FIELDS(F)        \
     F(1, value, const char *, volume_id)   \

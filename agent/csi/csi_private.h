@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* csi_private.h - what the files of csi/ share. */
+/* csi_private.h - the declarations that the files of agent/csi share. */
 #pragma once
+
+#include "plan.h"
+#include "vol_data.h"
 
 #include "base/arena.h"
 #include "base/grpc.h"
-#include "base/list.h"
+#include "base/isolate.h"
 #include "base/loop.h"
-#include "base/work.h"
+#include "base/map.h"
 #include "csi/csi.h"
-#include "csi_messages.h"
 #include "k8s/backoff.h"
+#include "k8s/persistent_volume.h"
+#include "k8s/pod.h"
 #include "k8s/rest.h"
 #include "k8s/storage.h"
 #include "k8s/watch.h"
@@ -19,51 +23,32 @@
 
 enum { CSI_TIMEOUT_MS = 120 * 1000 }; /* of each call of a driver */
 
-/* ---- drivers.c: which are here ---- */
+/* ---- drivers.c ---- */
 
 enum csi_driver_state {
-    CSI_DRIVER_ASKED,     /* for the id of this machine */
-    CSI_DRIVER_PUBLISHED, /* its id is on the way to the API server */
+    CSI_DRIVER_ASKED,     /* NodeGetInfo is in flight. */
+    CSI_DRIVER_PUBLISHED, /* Its result is being written to the API server. */
     CSI_DRIVER_READY,
 };
 
 struct csi_driver {
     struct list node;
     struct csi *csi;
-    const struct plugin *plugin; /* its name and endpoint; lives as long as this */
+    const struct plugin *plugin;
     enum csi_driver_state state;
-    uint64_t version; /* the highest it supports; ordered */
-    struct grpc_ask ask;
-    struct loop_timer refresh; /* it is asked again, where the CSIDriver says so */
-    struct arena *arena;       /* of the next two */
+    uint64_t version; /* the highest that it supports */
+    struct grpc_ask get_info;
+    struct loop_timer refresh; /* It repeats NodeGetInfo, if the CSIDriver has an update period. */
+    struct arena *arena;       /* It holds the next two. */
     const char *node_id;
     struct json_map topology; /* sorted */
-    int64_t max_volumes;      /* 0: not known */
-    bool on_the_way;          /* the run of node_info.c that is under way has it */
+    int64_t max_volumes;      /* 0: unknown */
+    bool on_the_way;          /* The current run of node_info.c includes it. */
 };
-struct csi_driver *csi_driver_find(const struct csi *c, const char *name); /* that is ready; NULL: there is none */
-const struct k8s_csi_driver *csi_driver_object(const struct csi *c, const char *name); /* NULL: there is none */
-void csi_driver_ask_again(struct csi *c, const char *name);                            /* how many volumes it takes */
-bool csi_is_attachable(const struct csi *c, const char *name);
-struct csi_method {
-    const char *name; /* of the Node service */
-    const struct protobuf_type *request, *response;
-};
-void csi_call(struct csi *c, const char *driver, struct grpc_ask *ask, grpc_done_fn done,
-              const struct csi_method *method, const void *request);
-uint32_t csi_can(const struct csi_capabilities *c); /* a set for csi_has() */
-/* The driver may still be at it, or have done it. */
-static inline bool csi_is_uncertain(enum grpc_code code)
-{
-    return code == GRPC_CANCELLED || code == GRPC_DEADLINE_EXCEEDED || code == GRPC_UNAVAILABLE ||
-           code == GRPC_RESOURCE_EXHAUSTED || code == GRPC_ABORTED;
-}
-static inline bool csi_has(uint32_t can, enum csi_can one)
-{
-    return can & 1u << one;
-}
-/* From node_info.c: what a driver has said about this node is known to the API server, or why not. */
-void csi_driver_on_published(struct csi_driver *d, const struct err *err);
+struct csi_driver *csi_driver_find(const struct csi *c, const char *name); /* NULL: no such driver is ready. */
+const struct k8s_csi_driver *csi_driver_object(const struct csi *c, const char *name); /* It may be NULL. */
+void csi_driver_get_info(struct csi_driver *d);
+void csi_driver_on_published(struct csi_driver *d, const struct err *err); /* node_info.c reports its result. */
 
 /* ---- node_info.c: what the API server knows of them ---- */
 
@@ -98,151 +83,7 @@ void csi_publish_without(struct csi *c, const char *driver);
 /* A map that stays sorted. value NULL: the key goes. */
 void csi_map_set(struct json_map *map, const char *key, const char *value, struct arena *arena);
 
-/* ---- places.c: folders and notes of volumes. Blocking, but for the paths ---- */
-
-#define CSI_DATA_FIELDS(F)                                   \
-    F(value, const char *, spec_name, "specVolID", 0)        \
-    F(value, const char *, volume_handle, "volumeHandle", 0) \
-    F(value, const char *, driver, "driverName", 0)          \
-    F(value, const char *, node_name, "nodeName", 0)         \
-    F(value, const char *, attachment, "attachmentID", 0)    \
-    F(value, const char *, lifecycle, "volumeLifecycleMode", 0)
-JSON_STRUCT(csi_data, CSI_DATA_FIELDS);
-
-struct csi_place {
-    char *dir;  /* of the note; NULL: a link is the note */
-    char *path; /* what a driver is told */
-    char *link; /* to a pod's disk; NULL: it has files */
-    bool staging;
-};
-void csi_place_done(struct csi_place *p);
-void csi_place_staging(struct csi_place *ret, const char *root, const struct csi_data *data, bool block);
-void csi_place_publishing(struct csi_place *ret, const char *root, const char *uid, const char *name, bool block);
-int csi_place_record(const struct csi_place *p, const struct csi_data *data, struct err *err);
-int csi_place_forget(const struct csi_place *p, struct err *err); /* -EBUSY: it is still mounted */
-char *csi_hash(const char *text);                                 /* SHA-256 in hex; caller owns */
-
-struct csi_found {
-    const char *uid, *name; /* of the pod, NULL: for all; of the volume as its folder has it */
-    const char *dir;        /* of its note */
-    struct csi_data data;
-    bool block;
-};
-struct csi_found_list { /* strings lie in the arena */
-    struct arena *arena;
-    struct csi_found *items;
-    size_t len, cap;
-    bool has_damaged; /* A volume is missing from the list, because its vol_data.json is damaged. */
-};
-void csi_found_done(struct csi_found_list *l);
-/* The caller releases *ret also after an error. uid NULL: of all pods. */
-int csi_find_published(const char *root, const char *uid, struct csi_found_list *ret, struct err *err);
-int csi_find_staged(const char *root, struct csi_found_list *ret, struct err *err);
-
-/* ---- take_down.c: volumes of the node, and how they go ---- */
-
-struct csi_device { /* a volume on this node, for however many pods */
-    struct list node;
-    struct csi *csi;
-    char *driver, *handle;
-    char *name; /* as the Node's status has it */
-    struct csi_place place;
-    size_t holds;        /* volumes of pods that are it */
-    bool busy;           /* it is being staged, or taken away */
-    bool noted;          /* its note is on the disk: the driver may have staged it */
-    bool staged;         /* for certain: since this agent has started, and nobody has asked to unstage it */
-    int64_t bytes;       /* as large as its file system is on this node; 0: nobody has looked yet */
-    struct grpc_ask ask; /* to take it away */
-    struct loop_timer retry;
-    struct backoff backoff;
-};
-struct csi_device *csi_device_hold(struct csi *c, const struct csi_data *data, bool block);
-void csi_devices_load(struct csi *c);
-void csi_tidy(struct csi *c); /* what no pod has goes, soon */
-
-/* place, data: copied. data NULL: the note is removed. */
-void csi_places_start(struct csi *c, const struct csi_place *place, const struct csi_data *data, work_done_fn done,
-                      void *user);
-
-struct csi_take_down {
-    struct list node;
-    struct csi *csi;
-    char *uid;
-    csi_done_fn done;
-    void *user;
-    struct tidying *search; /* under way */
-    struct csi_unpublishing *items;
-    size_t len, left;
-    struct err err;
-};
-void csi_take_down_wake(struct csi_take_down *t);
-void csi_volumes_done(struct csi *c); /* the end of it all */
-
-/* ---- set_up.c: volumes of pods ---- */
-
-struct csi_set_up { /* a call of csi_set_up() */
-    size_t left;
-    struct err err;
-    struct loop_defer answer;
-    csi_done_fn done;
-    void *user;
-};
-
-enum { CSI_IDLE = 1000 };
-
-struct csi_use { /* a volume of a pod, until that is taken down */
-    struct list node;
-    struct csi *csi;
-    struct k8s_object *pod, *persistent; /* the latter NULL: an inline volume */
-    const struct k8s_volume *volume;     /* in pod, as uid and name are */
-    const char *uid, *name;
-    bool block, read_only;
-    struct arena *lasting;
-    struct csi_data data;
-    struct csi_place place;
-    struct csi_device *device; /* NULL: not yet, or inline */
-    bool published, to_own, republishes;
-    bool lacks_driver;
-
-    struct csi_set_up *owner; /* NULL: nobody waits for it */
-    size_t step;              /* CSI_IDLE: none is under way */
-    bool waits;               /* for a change */
-    bool cancelled;
-    bool stages; /* it has made its device busy */
-    struct k8s_call call;
-    struct grpc_ask ask;
-    struct loop_timer deadline; /* of waiting */
-    struct loop_timer again;    /* to be looked at, and perhaps published again */
-    bool first_look;            /* soon after it was published: that is not repeated yet */
-    uint32_t can;               /* what its driver can do */
-    struct k8s_object *claim;   /* it has grown, and its file system is to follow; else NULL */
-    bool grown_elsewhere;       /* another node has told the claim already */
-    bool cannot_grow;           /* while it is in use */
-    bool has_room;              /* the next one is known */
-    struct volume_room room;
-    struct arena *arena; /* of this way, like all that follows */
-    struct json_map publish_context, secrets, tokens;
-    size_t tokens_len;
-    const char *secret_for, *secret_namespace, *secret_name;
-    const char *failed_doing, *failure;
-};
-enum csi_pace { CSI_GOES_ON, CSI_UNDER_WAY, CSI_WAITS, CSI_FAILED }; /* what a step answers */
-void csi_use_next(struct csi_use *u);                                /* a step that was under way has succeeded */
-/* done gets the answer, and calls csi_use_next(). A request that cannot be made ends the way. */
-enum csi_pace csi_use_request(struct csi_use *u, k8s_done_fn done, const struct k8s_request *request);
-struct csi_volume_capability csi_use_capability(const struct csi_use *u);
-struct csi_use *csi_use_find(const struct csi *c, const char *uid, const char *name);
-void csi_use_wake(struct csi_use *u);
-void csi_use_cancel(struct csi_use *u);
-void csi_use_free(struct csi_use *u);
-
-/* ---- size.c: its last steps ---- */
-
-enum csi_pace csi_expand_look(struct csi_use *u);
-enum csi_pace csi_expand_announce(struct csi_use *u);
-enum csi_pace csi_expand(struct csi_use *u);
-enum csi_pace csi_expand_finish(struct csi_use *u);
-enum csi_pace csi_ask_room(struct csi_use *u);
+/* ---- volumes.c ---- */
 
 struct csi {
     struct csi_opts opts;
@@ -251,15 +92,92 @@ struct csi {
     struct list drivers;
     struct k8s_watch objects; /* CSIDriver */
     struct csi_node_publisher publisher;
-    char **node_in_use, **node_attached; /* volumes that the API server has for this node */
-    struct list devices, uses, takes_down;
-    char **failed; /* pods whose volumes could not be taken down */
-    struct list works;
-    struct tidying *tidying; /* NULL: none is under way */
-    bool tidy_again;
-    bool devices_loaded;          /* The staged volumes have been read from the disk. */
-    struct loop_timer tidy_retry; /* after an error in reading the disk */
-    bool pods_known;
-    struct loop_defer wake;
+    char **node_in_use, **node_attached;  /* These are NULL until the Node is known. */
+    struct map volumes, pods;             /* by the name in volumesInUse, and by UID */
+    struct csi_node_volume *unidentified; /* It has the paths whose volume is unknown. Its name is empty. */
+    struct list mounts, works;
+    struct loop_timer scan_retry;
+    struct err scan_err;    /* While this is set, the records are unknown and nothing is changed. */
+    struct err release_err; /* of the last failed teardown */
+    int64_t registration_ms;
+    bool pods_known, may_identify; /* The latter is set when there is news about unidentified paths. */
 };
-void csi_wake(struct csi *c); /* whoever waits looks again, soon */
+void csi_volumes_init(struct csi *c);
+void csi_volumes_done(struct csi *c);
+void csi_volumes_retry(struct csi *c, const char *driver); /* The driver has registered. */
+void csi_wake(struct csi *c);                              /* The Node or a CSIDriver has changed. */
+
+struct csi_node_volume {
+    struct csi_volume_state state;
+    struct csi *csi;
+    char *name, *driver, *id; /* The name is that in volumesInUse. */
+    bool is_inline;
+    bool is_reported; /* Every update of volumesInUse that can still be in flight includes it. */
+    bool is_ours;     /* An agent has staged or used it, and not only a kubelet. */
+    struct k8s_object *attachment;
+    struct json_map publish_context; /* It points into the attachment. */
+    int64_t size_bytes;              /* the size of its file system on this node; 0: unknown */
+    struct csi_operation *operation;
+    struct loop_defer pass;
+    struct loop_timer wake;
+};
+
+struct csi_mount { /* a staging path or a target path */
+    struct csi_path path;
+    struct list node;
+    struct csi_node_volume *volume;
+    struct arena *arena;
+    struct csi_record record;
+    /* A target has these. */
+    struct csi_pod *owner;
+    struct list pod_node;
+    /* A target has these after its pod's first set-up. */
+    struct k8s_object *pod, *persistent;
+    const struct k8s_persistent_volume_spec *spec;  /* It is NULL for an inline volume. */
+    struct k8s_csi_persistent_volume_source source; /* That of an inline volume is converted. */
+    struct k8s_secret_reference inline_secret;
+    char **names; /* A pod can have several volumes with the same claim. */
+    bool is_read_only, needs_fs_group, has_stats;
+    struct volume_room stats;
+};
+
+/* ---- operation.c ---- */
+
+struct csi_operation {
+    struct csi_action action;
+    struct csi_node_volume *volume;
+    struct csi_mount *mount, *target; /* These contain the action's paths. */
+    size_t step;
+    bool is_committed;   /* It may have had an effect, so it cannot be abandoned. */
+    enum grpc_code code; /* of its call */
+    struct err err;
+    struct k8s_call request;
+    struct grpc_ask call;
+    struct isolated child;
+    struct arena *arena; /* It holds the results of earlier steps, which follow. */
+    struct csi_secret *secrets;
+    size_t secrets_len, tokens_len;
+    const char *secret_field, *tokens, *expand_error;
+    struct k8s_object *claim; /* It is set if the file system must grow. */
+    bool has_grown_elsewhere; /* Another node has already updated the claim. */
+    bool node_is_full;
+};
+
+void csi_operation_start(struct csi_node_volume *v, const struct csi_action *action);
+void csi_operation_free(struct csi_operation *op);
+void csi_volume_on_outcome(const struct csi_operation *op); /* volumes.c gets the result, before op is freed. */
+
+/* A step returns one of these, or an error in op->err. After CSI_PENDING, a callback calls csi_resume(). */
+enum { CSI_CONTINUE, CSI_PENDING, CSI_FINISHED };
+void csi_resume(struct csi_operation *op);
+int csi_request(struct csi_operation *op, k8s_done_fn done, const struct k8s_request *request);
+int csi_call(struct csi_operation *op, const char *method, const struct protobuf_type *type, const void *message);
+const char *csi_staging_path(const struct csi_node_volume *v); /* NULL: the driver does not stage. */
+bool csi_has_access_mode(const struct csi_mount *target, const char *mode);
+struct csi_volume_capability csi_capability_of(const struct csi_operation *op);
+
+/* These are the steps of CSI_EXPAND (expand.c). */
+int csi_expand_get_claim(struct csi_operation *op);
+int csi_expand_mark_in_progress(struct csi_operation *op);
+int csi_expand_call(struct csi_operation *op);
+int csi_expand_report(struct csi_operation *op);

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * migrated.c - the translation is the cluster's: its controllers attach a volume under the name that comes out here.
- */
+/* migrated.c - CSI migration. The handles must match those under which the cluster's controllers attach volumes. */
 #include "csi/migrated.h"
 
 #include <errno.h>
@@ -14,10 +12,10 @@
 #include "k8s/object.h"
 #include "k8s/persistent_volume.h"
 
-struct migration { /* of one volume */
+struct migration {
     const struct k8s_persistent_volume *pv;
     const struct k8s_in_tree_volume_source *from;
-    struct k8s_csi_persistent_volume_source *to; /* volume_handle NULL: it has none */
+    struct k8s_csi_persistent_volume_source *to; /* volume_handle stays NULL if the source is invalid. */
     struct arena *arena;
 };
 

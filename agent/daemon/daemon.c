@@ -282,7 +282,8 @@ static void open_plugins(struct daemon *d)
 {
     AUTO(free) char *dir = xasprintf("%s/plugins_registry", d->config->root_dir);
 
-    d->csi = csi_new(&(struct csi_opts){ .client = d->client,
+    d->csi = csi_new(&(struct csi_opts){ .loop = d->loop,
+                                         .client = d->client,
                                          .events = d->events,
                                          .root_dir = d->config->root_dir,
                                          .node_name = d->facts.name,

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* migrated.h - volumes of plugins that were a part of Kubernetes once, as volumes of their CSI drivers. */
+/* migrated.h - translates in-tree volume types to their CSI drivers. */
 #pragma once
 
 struct err;
 struct k8s_object;
 
-/* A PersistentVolume with "csi" in place of "awsElasticBlockStore" and its like; any other one is returned as it is.
- * Caller's reference. NULL: it names no volume that a driver could know. Pure */
+/* Returns a new reference to a PersistentVolume that has "csi" in place of a migrated type, such as
+ * "awsElasticBlockStore". Other volumes are returned unchanged. Returns NULL if the source is invalid. Pure. */
 struct k8s_object *csi_migrated(struct k8s_object *volume, struct err *err);

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * expand.c - grows a volume's file system with NodeExpandVolume, and reports the progress in its claim.
+ *
+ * A node may not watch claims, so it polls them. A ReadWriteMany volume grows on each of its nodes, and only the first
+ * updates the claim. A failed expansion does not keep a pod from starting.
+ */
+#include <errno.h>
+
+#include "base/array.h"
+#include "base/clock.h"
+#include "base/effect.h"
+#include "base/str.h"
+#include "csi_private.h"
+#include "events/events.h"
+#include "k8s/patch.h"
+
+#define IN_PROGRESS       "NodeResizeInProgress"
+#define PENDING_CONDITION "FileSystemResizePending"
+#define ERROR_CONDITION   "NodeResizeError"
+#define NEEDS_NO_NODE     "volume.kubernetes.io/node-expansion-not-required"
+
+static const struct k8s_persistent_volume_claim *claim_of(const struct csi_operation *op)
+{
+    return K8S_OBJECT_AS(op->claim, k8s_persistent_volume_claim);
+}
+
+static bool is_expansion_pending(const struct k8s_persistent_volume_claim_status *s)
+{
+    const char *status = json_map_get(&s->allocated_resource_statuses, "storage");
+
+    for (size_t i = 0; !status && i < s->conditions.len; i++) /* Older resizers set only the condition. */
+        if (str_eq(s->conditions.items[i].type, PENDING_CONDITION) && str_eq(s->conditions.items[i].status, "True"))
+            return true;
+    return str_eq(status, "NodeResizePending") || str_eq(status, IN_PROGRESS);
+}
+
+static int64_t storage_bytes(const struct k8s_resource_list *list)
+{
+    const struct k8s_quantity *q = k8s_resource_list_get(list, "storage");
+
+    return q ? k8s_quantity_value(q) : 0;
+}
+
+static bool has_grown_elsewhere(const struct csi_operation *op, const struct k8s_persistent_volume_claim *claim)
+{
+    return csi_has_access_mode(op->target, "ReadWriteMany") && op->volume->size_bytes &&
+           storage_bytes(&claim->status.capacity) > op->volume->size_bytes &&
+           !json_map_get(&claim->metadata.annotations, NEEDS_NO_NODE);
+}
+
+static const struct k8s_quantity *wanted_size(const struct k8s_persistent_volume_claim *claim)
+{
+    const struct k8s_quantity *q = k8s_resource_list_get(&claim->status.allocated_resources, "storage");
+
+    return q ? q : k8s_resource_list_get(&claim->spec.resources.requests, "storage");
+}
+
+static void expand_on_claim(struct k8s_call *request, const struct k8s_result *r)
+{
+    struct csi_operation *op = container_of(request, struct csi_operation, request);
+    const struct k8s_persistent_volume_claim *claim = K8S_OBJECT_AS(r->object, k8s_persistent_volume_claim);
+    const bool is_pending = claim && is_expansion_pending(&claim->status);
+
+    op->has_grown_elsewhere = claim && !is_pending && has_grown_elsewhere(op, claim);
+    if ((is_pending || op->has_grown_elsewhere) && wanted_size(claim))
+        op->claim = k8s_object_ref(r->object);
+    else if (claim && !op->volume->size_bytes)
+        op->volume->size_bytes = storage_bytes(&claim->status.capacity);
+    csi_resume(op);
+}
+
+int csi_expand_get_claim(struct csi_operation *op)
+{
+    const struct k8s_object_reference *ref = op->target->spec->claim_ref;
+
+    return csi_request(op, expand_on_claim,
+                       &(struct k8s_request){ .verb = K8S_GET,
+                                              .kind = K8S_KIND_PERSISTENT_VOLUME_CLAIM,
+                                              .namespace = ref->namespace,
+                                              .name = ref->name });
+}
+
+static void expand_on_patched(struct k8s_call *request, const struct k8s_result *r)
+{
+    struct csi_operation *op = container_of(request, struct csi_operation, request);
+
+    if (r->outcome != K8S_OK)
+        err_set(&op->err, -EIO, "cannot update the claim: %s", r->err.msg);
+    csi_resume(op);
+}
+
+static int patch_claim_status(struct csi_operation *op, const struct k8s_persistent_volume_claim_status *after)
+{
+    const struct k8s_persistent_volume_claim *claim = claim_of(op);
+    AUTO(buf_done) struct buf patch = BUF_TEXT;
+
+    if (op->has_grown_elsewhere ||
+        !k8s_patch_status(&k8s_persistent_volume_claim_status_type, &claim->status, after, claim->metadata.uid, &patch))
+        return CSI_CONTINUE;
+    effect("csi claim status");
+    return csi_request(op, expand_on_patched,
+                       &(struct k8s_request){ .verb = K8S_PATCH,
+                                              .kind = K8S_KIND_PERSISTENT_VOLUME_CLAIM,
+                                              .namespace = claim->metadata.namespace,
+                                              .name = claim->metadata.name,
+                                              .subresource = "status",
+                                              .body = buf_str(&patch),
+                                              .body_len = patch.len });
+}
+
+/* failure is the driver's error, or NULL. The claim keeps the first one. */
+static int patch_resize_state(struct csi_operation *op, const char *state, const char *failure)
+{
+    struct k8s_persistent_volume_claim_status after = claim_of(op)->status;
+
+    if (json_map_get(&after.allocated_resource_statuses, "storage")) /* Older resizers do not know these states. */
+        csi_map_set(&after.allocated_resource_statuses, "storage", state, op->arena);
+    for (size_t i = 0; i < after.conditions.len; i++)
+        if (str_eq(after.conditions.items[i].type, ERROR_CONDITION))
+            failure = NULL;
+    if (failure) {
+        struct k8s_persistent_volume_claim_condition added = { .type = ERROR_CONDITION, .status = "True" };
+        added.last_transition_time = k8s_time_at(clock_wall_ns());
+        added.message = arena_printf(op->arena, "failed to expand pvc with %s", failure);
+        after.conditions.items =
+            array_join(op->arena, after.conditions.items, after.conditions.len, &added, 1, sizeof(added));
+        after.conditions.len++;
+    }
+    return patch_claim_status(op, &after);
+}
+
+int csi_expand_mark_in_progress(struct csi_operation *op)
+{
+    return op->claim ? patch_resize_state(op, IN_PROGRESS, NULL) : CSI_FINISHED;
+}
+
+static int64_t expansion_bytes(const struct csi_operation *op)
+{
+    return op->has_grown_elsewhere ? storage_bytes(&claim_of(op)->status.capacity)
+                                   : k8s_quantity_value(wanted_size(claim_of(op)));
+}
+
+int csi_expand_call(struct csi_operation *op)
+{
+    const struct csi_expand_request request = { .volume_id = op->volume->id,
+                                                .volume_path = op->target->record.path,
+                                                .capacity_range.required_bytes = expansion_bytes(op),
+                                                .staging_target_path = csi_staging_path(op->volume),
+                                                .capability = csi_capability_of(op),
+                                                .secrets = { op->secrets, op->secrets_len } };
+
+    return csi_call(op, "NodeExpandVolume", &csi_expand_request_message, &request);
+}
+
+static struct k8s_object_reference expand_event_object(const char *kind, const struct k8s_object *object)
+{
+    const struct k8s_object_meta *m = k8s_object_metadata(object);
+
+    return (struct k8s_object_reference){ .kind = kind, .namespace = m->namespace, .name = m->name, .uid = m->uid };
+}
+
+static int report_failed_expansion(struct csi_operation *op, const struct k8s_object_reference *pod)
+{
+    const enum grpc_code code = op->code;
+    const char *failure =
+        arena_printf(op->arena, "Expander.NodeExpand failed to expand the volume : %s", op->expand_error);
+    /* The resizer starts on another requested size only after this one has been marked as infeasible. */
+    const int64_t requested = storage_bytes(&claim_of(op)->spec.resources.requests);
+    const bool is_infeasible = code == GRPC_INVALID_ARGUMENT || code == GRPC_OUT_OF_RANGE || code == GRPC_NOT_FOUND ||
+                               (requested && requested != expansion_bytes(op));
+
+    events_record(op->volume->csi->opts.events, pod, EVENT_WARNING, "VolumeResizeFailed",
+                  "NodeExpandVolume.NodeExpandVolume failed for volume \"%s\" : %s", op->target->record.name, failure);
+    if (csi_is_uncertain(code))
+        return CSI_CONTINUE;
+    return patch_resize_state(op, is_infeasible ? "NodeResizeInfeasible" : IN_PROGRESS, failure);
+}
+
+static bool is_resize_condition(const char *type)
+{
+    return str_eq(type, PENDING_CONDITION) || str_eq(type, ERROR_CONDITION) || str_eq(type, "Resizing") ||
+           str_eq(type, "ControllerResizeError");
+}
+
+int csi_expand_report(struct csi_operation *op)
+{
+    const struct csi_opts *opts = &op->volume->csi->opts;
+    const struct k8s_object_reference about[] = { expand_event_object("Pod", op->target->pod),
+                                                  expand_event_object("PersistentVolumeClaim", op->claim) };
+    struct k8s_persistent_volume_claim_status after = claim_of(op)->status;
+    struct k8s_persistent_volume_claim_condition *conditions =
+        arena_alloc(op->arena, (after.conditions.len + 1) * sizeof(*conditions));
+    const struct k8s_resource capacity = { .name = "storage", .quantity = *wanted_size(claim_of(op)) };
+    size_t len = 0;
+
+    if (op->expand_error && !(op->has_grown_elsewhere && op->code == GRPC_UNIMPLEMENTED))
+        return report_failed_expansion(op, &about[0]);
+    op->volume->size_bytes = expansion_bytes(op);
+    for (size_t i = 0; i < after.conditions.len; i++)
+        if (!is_resize_condition(after.conditions.items[i].type))
+            conditions[len++] = after.conditions.items[i];
+    after.conditions.items = conditions;
+    after.conditions.len = len;
+    after.capacity.items = &capacity;
+    after.capacity.len = 1;
+    csi_map_set(&after.allocated_resource_statuses, "storage", NULL, op->arena);
+    for (size_t i = 0; i < ARRAY_LEN(about); i++)
+        events_record(opts->events, &about[i], EVENT_NORMAL, "FileSystemResizeSuccessful",
+                      "MountVolume.NodeExpandVolume succeeded for volume \"%s\" %s", op->target->record.name,
+                      opts->node_name);
+    return patch_claim_status(op, &after);
+}

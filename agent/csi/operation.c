@@ -1,0 +1,528 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * operation.c - executes one action of plan.h as a fixed list of steps.
+ *
+ * The first steps only fetch the inputs of a call, and are abandoned if the plan changes.
+ */
+#include <errno.h>
+
+#include "base/effect.h"
+#include "base/str.h"
+#include "base/utf8.h"
+#include "base/work.h"
+#include "csi_private.h"
+#include "k8s/secret.h"
+#include "k8s/token_request.h"
+#include "volume/mount_table.h"
+
+#define POD_INFO "csi.storage.k8s.io/"
+
+static const struct k8s_csi_driver_spec *driver_spec_of(const struct csi_operation *op)
+{
+    static const struct k8s_csi_driver_spec defaults;
+    const struct k8s_csi_driver *object = csi_driver_object(op->volume->csi, op->volume->driver);
+
+    return object ? &object->spec : &defaults;
+}
+
+int csi_request(struct csi_operation *op, k8s_done_fn done, const struct k8s_request *request)
+{
+    k8s_call_init(&op->request, done);
+    const int r = k8s_call_start(&op->request, op->volume->csi->opts.client, request, &op->err);
+    return r < 0 ? r : CSI_PENDING;
+}
+
+static void store_capabilities(struct csi_volume_state *v, const struct csi_capabilities *list)
+{
+    v->has_capabilities = true;
+    v->capabilities = 0;
+    for (size_t i = 0; i < list->items.len; i++)
+        if (list->items.items[i].rpc && (uint32_t)list->items.items[i].rpc->type < 32)
+            v->capabilities |= 1U << list->items.items[i].rpc->type;
+}
+
+static void store_stats(struct csi_mount *t, const struct csi_stats_response *stats)
+{
+    struct csi_usage bytes = { -1, -1, -1, 0 }, inodes = bytes;
+
+    for (size_t i = 0; i < stats->usage.len; i++) {
+        bytes = stats->usage.items[i].unit == CSI_BYTES ? stats->usage.items[i] : bytes;
+        inodes = stats->usage.items[i].unit == CSI_INODES ? stats->usage.items[i] : inodes;
+    }
+    t->stats =
+        (struct volume_room){ bytes.total, bytes.available, bytes.used, inodes.total, inodes.available, inodes.used };
+    t->has_stats = true;
+}
+
+static void on_driver_response(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+{
+    struct csi_operation *op = container_of(call, struct csi_operation, call);
+    AUTO(free) char *text = response ? NULL : grpc_status_text(status);
+
+    op->code = status->code;
+    if (!response && op->action.op == CSI_EXPAND) /* The next step reports it. */
+        op->expand_error = arena_strdup(op->arena, text);
+    else if (!response)
+        err_set(&op->err, -EIO, "%s", text);
+    else if (op->action.op == CSI_GET_CAPABILITIES)
+        store_capabilities(&op->volume->state, response);
+    else if (op->action.op == CSI_GET_STATS)
+        store_stats(op->target, response);
+    csi_resume(op);
+}
+
+int csi_call(struct csi_operation *op, const char *method, const struct protobuf_type *type, const void *message)
+{
+    const struct csi *c = op->volume->csi;
+    const struct csi_driver *d = csi_driver_find(c, op->volume->driver);
+    /* A teardown does not wait for the registrar, and tries the usual socket instead. */
+    const struct grpc_request request = {
+        .socket = d ? d->plugin->endpoint
+                    : arena_printf(op->arena, "%s/plugins/%s/csi.sock", c->opts.root_dir, op->volume->driver),
+        .method = arena_printf(op->arena, "/csi.v1.Node/%s", method),
+        .type = type,
+        .response_type = op->action.op == CSI_GET_CAPABILITIES ? &csi_capabilities_message
+                         : op->action.op == CSI_GET_STATS      ? &csi_stats_response_message
+                                                               : &protobuf_nothing_message,
+        .message = message,
+        .timeout_ms = CSI_TIMEOUT_MS,
+    };
+
+    op->is_committed = request.response_type == &protobuf_nothing_message; /* The other calls only read. */
+    if (op->is_committed)
+        effect(method);
+    grpc_ask_init(&op->call, NULL, on_driver_response);
+    return grpc_ask_start(&op->call, c->pool, &request, &op->err) < 0 ? op->err.code : CSI_PENDING;
+}
+
+static int get_capabilities(struct csi_operation *op)
+{
+    return csi_call(op, "NodeGetCapabilities", &protobuf_nothing_message, &(struct protobuf_nothing){ false });
+}
+
+static void on_attachment(struct k8s_call *request, const struct k8s_result *r)
+{
+    struct csi_operation *op = container_of(request, struct csi_operation, request);
+    struct csi_node_volume *v = op->volume;
+    const struct k8s_volume_attachment *a = K8S_OBJECT_AS(r->object, k8s_volume_attachment);
+    const char *name = op->target->record.data.attachment;
+    const struct k8s_volume_error *error = a ? a->status.attach_error : NULL;
+
+    if (op->action.op == CSI_FAIL_TIMEOUT) {
+        op->node_is_full = error && error->error_code.value == GRPC_RESOURCE_EXHAUSTED;
+    } else if (!a) {
+        err_set(&op->err, -EIO, "volume %s has GET error for volume attachment %s: %s", v->id, name, r->err.msg);
+    } else if (a->metadata.deletion_timestamp.has) {
+        err_set(&op->err, -EIO, "volume attachment is being deleted");
+    } else if (!a->status.attached && error) {
+        err_set(&op->err, -EIO, "%s", str_or(error->message, ""));
+    } else if (!a->status.attached) {
+        err_set(&op->err, -EIO, "volume %s is not attached for volume attachment %s", v->id, name);
+    } else {
+        k8s_object_unref(TAKE(v->attachment, k8s_object_ref(r->object)));
+        v->publish_context = a->status.attachment_metadata;
+        const uint64_t context = json_hash(&json_map_type, &v->publish_context);
+        csi_note_attachment(&v->state, json_hash_mix(context, json_hash_string(a->metadata.uid)) | 1);
+    }
+    if (op->err.code && (a || r->outcome == K8S_NOT_FOUND))
+        csi_note_attachment(&v->state, 0);
+    csi_resume(op);
+}
+
+/* A timeout needs it only if the driver's volume limit can change: the scheduler may have sent one pod too many. */
+static int get_attachment(struct csi_operation *op)
+{
+    const char *name = op->target->record.data.attachment;
+
+    if (op->action.op == CSI_FAIL_TIMEOUT && driver_spec_of(op)->node_allocatable_update_period_seconds.value <= 0)
+        return CSI_CONTINUE;
+    return csi_request(op, on_attachment,
+                       &(struct k8s_request){ .verb = K8S_GET, .kind = K8S_KIND_VOLUME_ATTACHMENT, .name = name });
+}
+
+/* ---- secrets and tokens ---- */
+
+static void add_secret(struct csi_operation *op, const char *key, const unsigned char *value, size_t len)
+{
+    for (size_t at = 0, n = 1; at < len && !op->err.code; at += n)
+        if (!(n = utf8_length(value + at, len - at)))
+            err_set(&op->err, -EINVAL, "key \"%s\" of %s is not valid UTF-8, which CSI requires", key,
+                    op->secret_field);
+    op->secrets = xrealloc(op->secrets, (op->secrets_len + 1) * sizeof(*op->secrets));
+    op->secrets[op->secrets_len++] =
+        (struct csi_secret){ arena_strdup(op->arena, key), { len ? arena_copy(op->arena, value, len) : NULL, len } };
+}
+
+static void on_driver_secret(struct k8s_call *request, const struct k8s_result *r)
+{
+    struct csi_operation *op = container_of(request, struct csi_operation, request);
+    const struct k8s_secret *secret = K8S_OBJECT_AS(r->object, k8s_secret);
+
+    if (!secret)
+        err_set(&op->err, -EIO, "fetching %s failed: %s", op->secret_field, r->err.msg);
+    for (size_t i = 0; secret && i < secret->data.len; i++)
+        add_secret(op, secret->data.items[i].key, secret->data.items[i].value.data, secret->data.items[i].value.len);
+    csi_resume(op);
+}
+
+static int get_driver_secret(struct csi_operation *op)
+{
+    const struct k8s_csi_persistent_volume_source *source = &op->target->source;
+    const enum csi_op kind = op->action.op;
+    const char *field = kind == CSI_STAGE ? "Stage" : kind == CSI_PUBLISH ? "Publish" : "Expand";
+    const struct k8s_secret_reference *ref = kind == CSI_STAGE     ? source->node_stage_secret_ref
+                                             : kind == CSI_PUBLISH ? source->node_publish_secret_ref
+                                                                   : source->node_expand_secret_ref;
+
+    if (!ref || str_empty(ref->name) || (kind == CSI_STAGE && !csi_staging_path(op->volume)))
+        return CSI_CONTINUE;
+    op->secret_field = arena_printf(op->arena, "Node%sSecretRef %s/%s", field, str_or(ref->namespace, ""), ref->name);
+    return csi_request(op, on_driver_secret,
+                       &(struct k8s_request){
+                           .verb = K8S_GET, .kind = K8S_KIND_SECRET, .namespace = ref->namespace, .name = ref->name });
+}
+
+/* op->tokens collects the members of {"AUDIENCE":{"token":…,"expirationTimestamp":…},…}. */
+static void on_driver_token(struct k8s_call *request, const struct k8s_result *r)
+{
+    struct csi_operation *op = container_of(request, struct csi_operation, request);
+    const struct k8s_token_request *token = K8S_OBJECT_AS(r->object, k8s_token_request);
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+
+    if (token) {
+        (void)json_encode(&k8s_token_request_status_type, &token->status, &text);
+        op->tokens = arena_printf(op->arena, "%s:%s", op->tokens, buf_str(&text));
+        op->step--; /* The step runs again for the next audience. */
+    } else {
+        err_set(&op->err, -EIO, CSI_LOG "mounter.SetUpAt failed to get service accoount token attributes: %s",
+                r->err.msg);
+    }
+    csi_resume(op);
+}
+
+static int get_driver_tokens(struct csi_operation *op)
+{
+    const struct k8s_csi_driver_spec *driver = driver_spec_of(op);
+    const struct k8s_pod *pod = K8S_OBJECT_AS(op->target->pod, k8s_pod);
+    AUTO(buf_done) struct buf key = BUF_TEXT;
+
+    if (op->tokens_len >= driver->token_requests.len)
+        return CSI_CONTINUE;
+    const struct k8s_csi_token_request *wanted = &driver->token_requests.items[op->tokens_len++];
+    const char *audience = str_or(wanted->audience, "");
+    const struct k8s_token_want want = { .namespace = pod->metadata.namespace,
+                                         .account = pod->spec.service_account_name,
+                                         .pod_name = pod->metadata.name,
+                                         .pod_uid = pod->metadata.uid,
+                                         .audience = str_or(audience, NULL),
+                                         .expiration_s = wanted->expiration_seconds.value };
+    (void)json_encode(&json_string_type, &audience, &key);
+    op->tokens = arena_printf(op->arena, "%s%s%s", str_or(op->tokens, ""), op->tokens ? "," : "", buf_str(&key));
+    k8s_call_init(&op->request, on_driver_token);
+    const int r = k8s_call_for_token(&op->request, op->volume->csi->opts.client, &want, &op->err);
+    return r < 0 ? r : CSI_PENDING;
+}
+
+/* ---- records ---- */
+
+struct record_work { /* Its strings belong to mounts, which outlive their operation. */
+    struct work work;
+    struct csi_record record;
+    struct csi_data data; /* Without a driver, the record is removed. */
+};
+
+static int record_work_run(void *request, struct err *err)
+{
+    const struct record_work *w = request;
+
+    return w->data.driver ? csi_record_write(&w->record, &w->data, err) : csi_record_remove(&w->record, err);
+}
+
+static int unmount_in_child(struct isolated *child, struct err *err)
+{
+    const struct csi_record *record = &container_of(child, struct csi_operation, child)->mount->record;
+
+    /* Only a driver could remove the files in a staging path. They do not keep an unmounted volume in use. */
+    if (mount_point_remove(record->path, err) == 0 && csi_record_remove(record, err) == -ENOTEMPTY && !record->pod_uid)
+        err_clear(err);
+    return err->code;
+}
+
+static void on_record_updated(struct isolated *child, const struct isolated_result *r)
+{
+    struct csi_operation *op = container_of(child, struct csi_operation, child);
+
+    if (r->err)
+        op->err = *r->err;
+    csi_resume(op);
+}
+
+/* The agent unmounts what NodeUnpublishVolume has left. If NodeUnstageVolume leaves a mount, it is called again. */
+static void on_record_work(void *user, const struct err *err)
+{
+    struct csi_operation *op = user;
+    struct loop *loop = op->volume->csi->loop;
+    const bool may_unmount = op->action.op == CSI_UNPUBLISH || op->action.op == CSI_UNMOUNT;
+
+    if (!err || !may_unmount || (err->code != -EBUSY && err->code != -ENOTEMPTY))
+        on_record_updated(&op->child, &(struct isolated_result){ .err = err });
+    else if (isolated_check_path(loop, op->mount->record.path, &op->err) < 0 ||
+             isolated_start(&op->child, loop, ISOLATED_DEADLINE_MS, unmount_in_child, on_record_updated, &op->err) < 0)
+        csi_resume(op);
+}
+
+/* A set-up writes the path's record, and a teardown removes it. */
+static int update_record(struct csi_operation *op)
+{
+    if (op->target && op->action.path->state == CSI_MOUNTED)
+        return CSI_CONTINUE;
+    struct record_work *w = work_new(sizeof(*w));
+    w->record = op->mount->record;
+    w->data = op->target ? op->target->record.data : (struct csi_data){ .driver = NULL };
+    op->is_committed = true;
+    list_push_back(&op->volume->csi->works, &w->work.node);
+    work_start(&w->work, op->volume->csi->loop, WORKER_RUNTIME, record_work_run, on_record_work, op);
+    return CSI_PENDING;
+}
+
+/* ---- the calls of the Node service ---- */
+
+const char *csi_staging_path(const struct csi_node_volume *v)
+{
+    const struct csi_mount *staging = list_first(&v->state.stagings, struct csi_mount, path.node);
+
+    return staging && csi_supports(&v->state, CSI_STAGE_UNSTAGE_VOLUME) ? staging->record.path : NULL;
+}
+
+bool csi_has_access_mode(const struct csi_mount *target, const char *mode)
+{
+    for (size_t i = 0; target->spec && i < target->spec->access_modes.len; i++)
+        if (str_eq(target->spec->access_modes.items[i], mode))
+            return true;
+    return false;
+}
+
+static int32_t access_mode_of(const struct csi_operation *op)
+{
+    const struct k8s_persistent_volume_spec *pv = op->target->spec;
+    const char *mode = pv && pv->access_modes.len ? pv->access_modes.items[0] : "ReadWriteOnce";
+
+    if (str_eq(mode, "ReadOnlyMany"))
+        return CSI_MULTI_NODE_READER_ONLY;
+    if (str_eq(mode, "ReadWriteMany"))
+        return CSI_MULTI_NODE_MULTI_WRITER;
+    if (!csi_supports(&op->volume->state, CSI_RPC_SINGLE_NODE_MULTI_WRITER))
+        return CSI_SINGLE_NODE_WRITER;
+    return str_eq(mode, "ReadWriteOncePod") ? CSI_SINGLE_NODE_SINGLE_WRITER : CSI_SINGLE_NODE_MULTI_WRITER;
+}
+
+struct csi_volume_capability csi_capability_of(const struct csi_operation *op)
+{
+    static const struct protobuf_nothing block;
+    const struct k8s_persistent_volume_spec *pv = op->target->spec;
+    const struct k8s_pod_security_context *psc = K8S_OBJECT_AS(op->target->pod, k8s_pod)->spec.security_context;
+    struct csi_mount_volume *mount = ARENA_NEW(op->arena, struct csi_mount_volume);
+
+    if (op->target->record.is_block)
+        return (struct csi_volume_capability){ .block = &block, .access_mode = { access_mode_of(op) } };
+    mount->fs_type = op->target->source.fs_type;
+    mount->mount_flags.items = pv ? pv->mount_options.items : NULL;
+    mount->mount_flags.len = pv ? pv->mount_options.len : 0;
+    if (csi_supports(&op->volume->state, CSI_VOLUME_MOUNT_GROUP) && psc && psc->fs_group.has)
+        mount->volume_mount_group = arena_printf(op->arena, "%lld", (long long)psc->fs_group.value);
+    return (struct csi_volume_capability){ .mount = mount, .access_mode = { access_mode_of(op) } };
+}
+
+static int call_stage(struct csi_operation *op)
+{
+    const struct csi_stage_request request = { .volume_id = op->volume->id,
+                                               .publish_context = op->volume->publish_context,
+                                               .staging_target_path = csi_staging_path(op->volume),
+                                               .capability = csi_capability_of(op),
+                                               .secrets = { op->secrets, op->secrets_len },
+                                               .volume_context = op->target->source.volume_attributes };
+
+    return request.staging_target_path ? csi_call(op, "NodeStageVolume", &csi_stage_request_message, &request)
+                                       : CSI_CONTINUE;
+}
+
+static int check_lifecycle_mode(struct csi_operation *op)
+{
+    const struct k8s_csi_driver *object = csi_driver_object(op->volume->csi, op->volume->driver);
+    const char *modes = "";
+
+    for (size_t i = 0; object && i < object->spec.volume_lifecycle_modes.len; i++) {
+        const char *mode = object->spec.volume_lifecycle_modes.items[i];
+        modes = arena_printf(op->arena, "%s%s\"%s\"", modes, i ? " " : "", mode);
+    }
+    if (!op->volume->is_inline || strstr(modes, "\"Ephemeral\""))
+        return CSI_CONTINUE;
+    return err_set(&op->err, -EINVAL,
+                   CSI_LOG "mounter.SetupAt failed to check volume lifecycle mode: volume mode \"Ephemeral\" not "
+                           "supported by driver %s (%s)",
+                   op->volume->driver,
+                   object ? arena_printf(op->arena, "only supports [%s]", modes) : "no CSIDriver object");
+}
+
+static bool agent_applies_fs_group(const struct csi_operation *op)
+{
+    const struct csi_mount *t = op->target;
+    const char *policy = driver_spec_of(op)->fs_group_policy;
+    const bool is_local = !t->spec || csi_has_access_mode(t, "ReadWriteOnce") ||
+                          csi_has_access_mode(t, "ReadWriteOncePod");
+
+    return !t->record.is_block && !t->is_read_only && !csi_supports(&op->volume->state, CSI_VOLUME_MOUNT_GROUP) &&
+           !str_eq(policy, "None") && (str_eq(policy, "File") || (is_local && !str_empty(t->source.fs_type)));
+}
+
+static int call_publish(struct csi_operation *op)
+{
+    struct csi_mount *t = op->target;
+    const struct k8s_csi_driver_spec *driver = driver_spec_of(op);
+    const struct k8s_pod *pod = K8S_OBJECT_AS(t->pod, k8s_pod);
+    const char *tokens = op->tokens ? arena_printf(op->arena, "{%s}", op->tokens) : NULL;
+    struct json_map context = t->source.volume_attributes;
+    const struct json_pair info[] = { { POD_INFO "pod.name", pod->metadata.name },
+                                      { POD_INFO "pod.namespace", pod->metadata.namespace },
+                                      { POD_INFO "pod.uid", pod->metadata.uid },
+                                      { POD_INFO "serviceAccount.name", str_or(pod->spec.service_account_name, "") },
+                                      { POD_INFO "ephemeral", op->volume->is_inline ? "true" : "false" } };
+
+    for (size_t i = 0; driver->pod_info_on_mount.value && i < ARRAY_LEN(info); i++)
+        csi_map_set(&context, info[i].key, info[i].value, op->arena);
+    if (tokens && driver->service_account_token_in_secrets.value)
+        add_secret(op, POD_INFO "serviceAccount.tokens", (const unsigned char *)tokens, strlen(tokens));
+    else if (tokens)
+        csi_map_set(&context, POD_INFO "serviceAccount.tokens", tokens, op->arena);
+    t->needs_fs_group = agent_applies_fs_group(op);
+    const struct csi_publish_request request = { .volume_id = op->volume->id,
+                                                 .publish_context = op->volume->publish_context,
+                                                 .staging_target_path = csi_staging_path(op->volume),
+                                                 .target_path = t->record.path,
+                                                 .capability = csi_capability_of(op),
+                                                 .readonly = t->is_read_only,
+                                                 .secrets = { op->secrets, op->secrets_len },
+                                                 .volume_context = context };
+    return csi_call(op, "NodePublishVolume", &csi_publish_request_message, &request);
+}
+
+static int call_get_stats(struct csi_operation *op)
+{
+    const struct csi_stats_request request = { op->volume->id, op->target->record.path, csi_staging_path(op->volume) };
+
+    return csi_call(op, "NodeGetVolumeStats", &csi_stats_request_message, &request);
+}
+
+static int call_release(struct csi_operation *op)
+{
+    if (op->action.op == CSI_UNSTAGE && !csi_staging_path(op->volume))
+        return CSI_CONTINUE;
+    return csi_call(op, op->action.op == CSI_UNSTAGE ? "NodeUnstageVolume" : "NodeUnpublishVolume",
+                    &csi_release_request_message,
+                    &(struct csi_release_request){ op->volume->id, op->mount->record.path });
+}
+
+/* ---- failures that the plan has decided ---- */
+
+static int fail_unregistered(struct csi_operation *op)
+{
+    return err_set(&op->err, -ENOENT, CSI_LOG "%s: driver name %s not found in the list of registered CSI drivers",
+                   op->volume->is_inline ? "mounter.SetUpAt failed to get CSI client"
+                                         : "attacher.MountDevice failed to create newCsiDriverClient",
+                   op->volume->driver);
+}
+
+static int fail_in_use(struct csi_operation *op)
+{
+    return err_set(&op->err, -EBUSY,
+                   "volume uses the ReadWriteOncePod access mode and is already in use by another pod");
+}
+
+static int fail_timeout(struct csi_operation *op)
+{
+    struct csi_driver *d = csi_driver_find(op->volume->csi, op->volume->driver);
+
+    if (op->node_is_full && d)
+        csi_driver_get_info(d);
+    return err_set_reason(
+        &op->err, -ETIMEDOUT, op->node_is_full ? "VolumeAttachmentLimitExceeded" : "FailedMount",
+        "%s unmounted volumes=[%s], unattached volumes=[%s], failed to process volumes=[]: timed out waiting for the condition",
+        op->node_is_full ? "Node has reached its volume attachment limit, rejecting pod."
+                         : "Unable to attach or mount volumes:",
+        op->target->names[0], op->target->names[0]);
+}
+
+/* ---- the operations ---- */
+
+static int (*const operation_steps[CSI_OP_NR][6])(struct csi_operation *op) = {
+    [CSI_GET_CAPABILITIES] = { get_capabilities },
+    [CSI_GET_ATTACHMENT] = { get_attachment },
+    [CSI_STAGE] = { get_driver_secret, update_record, call_stage },
+    [CSI_PUBLISH] = { check_lifecycle_mode, get_driver_tokens, get_driver_secret, update_record, call_publish },
+    [CSI_EXPAND] = { csi_expand_get_claim, csi_expand_mark_in_progress, get_driver_secret, csi_expand_call,
+                     csi_expand_report },
+    [CSI_GET_STATS] = { call_get_stats },
+    [CSI_UNPUBLISH] = { call_release, update_record },
+    [CSI_UNSTAGE] = { call_release, update_record },
+    [CSI_UNMOUNT] = { update_record },
+    [CSI_REMOVE_RECORD] = { update_record },
+    [CSI_FAIL_UNREGISTERED] = { fail_unregistered },
+    [CSI_FAIL_IN_USE] = { fail_in_use },
+    [CSI_FAIL_TIMEOUT] = { get_attachment, fail_timeout },
+};
+
+/* The messages have the kubelet's form, such as: MountVolume.SetUp failed for volume "x" : cause */
+static void describe_failure(struct csi_operation *op)
+{
+    const enum csi_op kind = op->action.op;
+    const bool block = op->mount->record.is_block;
+    const bool for_pod = op->volume->is_inline || kind == CSI_PUBLISH || kind == CSI_FAIL_IN_USE;
+    const char *phase = kind == CSI_GET_ATTACHMENT ? "WaitForAttach"
+                        : kind == CSI_EXPAND       ? "NodeExpandVolume"
+                        : for_pod                  ? (block ? "MapPodDevice" : "SetUp")
+                                                   : (block ? "SetUpDevice" : "MountDevice");
+
+    if (!op->target) {
+        err_wrap(&op->err, CSI_LOG "%s failed", op->mount->owner ? "Unmounter.TearDownAt" : "attacher.UnmountDevice");
+    } else if (kind != CSI_FAIL_TIMEOUT) {
+        op->err.reason = block ? "FailedMapVolume" : "FailedMount";
+        err_wrap(&op->err, "%s.%s failed for volume \"%s\" ", block ? "MapVolume" : "MountVolume", phase,
+                 op->target->record.name);
+    }
+}
+
+void csi_resume(struct csi_operation *op)
+{
+    int r = op->err.code;
+
+    while (r == CSI_CONTINUE && operation_steps[op->action.op][op->step])
+        r = operation_steps[op->action.op][op->step++](op);
+    if (r == CSI_PENDING)
+        return;
+    if (r < 0)
+        describe_failure(op);
+    csi_volume_on_outcome(op);
+    csi_operation_free(op);
+}
+
+void csi_operation_start(struct csi_node_volume *v, const struct csi_action *action)
+{
+    struct csi_operation *op = v->operation = NEW(struct csi_operation);
+
+    *op = (struct csi_operation){ .action = *action, .volume = v, .arena = arena_new(SIZE_MAX) };
+    op->mount = container_of(action->path, struct csi_mount, path);
+    op->target = action->target ? container_of(action->target, struct csi_mount, path) : NULL;
+    csi_resume(op);
+}
+
+void csi_operation_free(struct csi_operation *op)
+{
+    op->volume->operation = NULL;
+    k8s_call_cancel(&op->request);
+    grpc_ask_cancel(&op->call);
+    isolated_cancel(&op->child);
+    k8s_object_unref(op->claim);
+    arena_unref(op->arena);
+    free(op->secrets);
+    free(op);
+}
