@@ -25,6 +25,7 @@ endforeach()
 oarsman_sim(sim_scale "sim_story;operations")
 oarsman_sim(sim_crash sim_world)
 oarsman_sim(sim_random sim_world)
+add_subdirectory(csi)
 oarsman_sim(sim_token sim_story) # which stands in for the client of the API server
 target_sources(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/refs/token.c ${PROJECT_SOURCE_DIR}/k8s-api/client/token.c
   ${PROJECT_SOURCE_DIR}/k8s-api/client/backoff.c)
