@@ -169,8 +169,10 @@ FACT(an_nfs_claim_is_mounted_once_and_never_on_an_inline_volume)
     use_volume("", "nfs");
     assert_int_equal(set_up_with("a", twice, &tasks), 0);
     assert_int_equal(tasks.len, 1);
-    assert_string_equal(tasks.items[0].place, fact_path("root/pods/a/volumes/kubernetes.io~nfs/pv"));
-    assert_string_equal(tasks.items[0].options, "rw");
+    for (size_t i = 0; i < tasks.len; i++) {
+        assert_string_equal(tasks.items[i].place, fact_path("root/pods/a/volumes/kubernetes.io~nfs/pv"));
+        assert_string_equal(tasks.items[i].options, "rw");
+    }
     volume_tasks_done(&tasks);
     assert_int_equal(set_up_with("b", CLAIM ",{'name':'pv','nfs':{'server':'other','path':'/'}}", &tasks), 0);
     assert_int_equal(tasks.len, 2);
