@@ -174,7 +174,7 @@ static int parse_volume_data(void *user, const char *text, size_t len, struct er
 }
 
 /* An entry without a readable file is listed too, because it may stand for a mounted volume. */
-static int scan_add(struct scan *s, struct csi_record r, const char *dir)
+static int scan_path(struct scan *s, struct csi_record r, const char *dir)
 {
     const char *const paths[] = { arena_printf(s->arena, "%s/" DATA_FILE, dir), r.copy };
 
@@ -202,7 +202,7 @@ static int scan_staging(struct scan *s, const char *driver, const char *name)
     if (!block && !str_eq(driver, "pv") && strspn(name, "0123456789abcdef") != HASH_CHARS)
         return 0;
     const int presence = path_presence(is_ambiguous ? arena_printf(s->arena, "%s/" DATA_FILE, r.dir) : r.dir, s->err);
-    return presence == PATH_PRESENT ? scan_add(s, r, r.dir) : presence < 0 ? presence : 0;
+    return presence == PATH_PRESENT ? scan_path(s, r, r.dir) : presence < 0 ? presence : 0;
 }
 
 static int scan_inner(int dir_fd, const char *inner, void *user)
@@ -219,7 +219,7 @@ static int scan_inner(int dir_fd, const char *inner, void *user)
     const int presence = path_presence(arena_printf(s->arena, "%s/pods/%s", s->root, uid), s->err);
     r.is_orphan = presence == PATH_ABSENT;
     return presence < 0 ? presence
-                        : scan_add(s, r, r.dir ? r.dir : staging_record_in(s->root, NULL, name, s->arena).dir);
+                        : scan_path(s, r, r.dir ? r.dir : staging_record_in(s->root, NULL, name, s->arena).dir);
 }
 
 static int scan_outer(int dir_fd, const char *outer, void *user)

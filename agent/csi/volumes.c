@@ -93,7 +93,7 @@ static struct csi_pod *csi_pod_get(struct csi *c, const char *uid)
 }
 
 /* Finds a target by its path, or by the name of a volume of the pod. */
-static struct csi_mount *find_target(const struct csi *c, const char *uid, const char *path, const char *name)
+static struct csi_mount *find_pod_path(const struct csi *c, const char *uid, const char *path, const char *name)
 {
     const struct csi_pod *pod = map_get(&c->pods, uid);
     struct csi_mount *t;
@@ -421,7 +421,7 @@ static void recover_paths(struct loop_timer *t)
         loop_timer_start(&c->scan_retry, SCAN_RETRY_MS);
     }
     for (; r; r = r->next)
-        if (!r->pod_uid || !find_target(c, r->pod_uid, r->path, NULL))
+        if (!r->pod_uid || !find_pod_path(c, r->pod_uid, r->path, NULL))
             recover_path(c, r, arena);
     notify_in_use(c);
 }
@@ -570,7 +570,7 @@ static int add_wanted_target(struct csi_pod *pod, const struct csi_volume *wante
     const struct csi_data data = volume_data_of(pod, wanted, arena);
     const struct csi_record record = csi_target_record(c->opts.root_dir, pod->uid, data.spec_name, block, arena);
     const struct csi_mount *staging = find_unidentified_staging(c, &data, block);
-    struct csi_mount *t = find_target(c, pod->uid, record.path, NULL);
+    struct csi_mount *t = find_pod_path(c, pod->uid, record.path, NULL);
     struct csi_node_volume *v = node_volume_get(c, &data);
     void *copy = NULL;
 
@@ -619,7 +619,7 @@ void csi_set_up(struct csi *c, struct k8s_object *object, const struct csi_volum
     struct csi_pod *pod = begin_request(c, k8s_object_metadata(object)->uid, CSI_SET_UP, done, user);
 
     for (const struct csi_volume *wanted = volumes; wanted < volumes + len && !pod->err.code; wanted++) {
-        struct csi_mount *t = find_target(c, pod->uid, NULL, wanted->volume->name);
+        struct csi_mount *t = find_pod_path(c, pod->uid, NULL, wanted->volume->name);
         if (!t && add_wanted_target(pod, wanted, &t) < 0)
             break;
         update_target(t, object, wanted);
@@ -659,7 +659,7 @@ bool csi_knows(const struct csi *c, const char *uid)
 
 const char *csi_published(const struct csi *c, const char *uid, const char *name, bool *ret_to_own)
 {
-    const struct csi_mount *t = find_target(c, uid, NULL, name);
+    const struct csi_mount *t = find_pod_path(c, uid, NULL, name);
 
     if (!t || t->path.state != CSI_MOUNTED || t->path.goal == CSI_TEAR_DOWN)
         return NULL;
@@ -669,7 +669,7 @@ const char *csi_published(const struct csi *c, const char *uid, const char *name
 
 bool csi_volume_stats(const struct csi *c, const char *uid, const char *name, struct volume_room *ret)
 {
-    const struct csi_mount *t = find_target(c, uid, NULL, name);
+    const struct csi_mount *t = find_pod_path(c, uid, NULL, name);
 
     if (t && t->has_stats)
         *ret = t->stats;

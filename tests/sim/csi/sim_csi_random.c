@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sim_csi_random.c - runs agent/csi through random histories of pods and faults, and checks its invariants after each step.
+ * sim_csi_random.c - runs agent/csi through random histories of pods and faults, and checks its invariants.
  *
  * A run has three phases. Pods come and go under faults. Then the faults stop, and every pod that can run must start.
  * Then all pods are deleted, and nothing may be left.
@@ -466,7 +466,7 @@ static void create_pod(struct sim_pod *pod, size_t n)
     loop_timer_init(&pod->step, world.loop, "pod", pod_on_step);
 }
 
-/* A kubelet syncs no record, names no PersistentVolume in a staging record, and writes none if the driver does not stage. */
+/* A kubelet syncs no record. Its staging record names no PersistentVolume, and exists only if the driver stages. */
 static void mount_as_kubelet(struct sim_volume *v, size_t n)
 {
     AUTO(free) char *brief = xasprintf("{\"driverName\":\"" DRIVER_NAME "\",\"volumeHandle\":\"%s\"}", v->handle);
