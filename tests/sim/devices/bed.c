@@ -9,6 +9,7 @@ struct bed_container { /* what the agent has passed to the runtime */
     uint32_t masks[PLUGINS];
     int claimed[DRIVERS];
     const struct bed_pod *pod;
+    char name;
 };
 
 static struct rt_containers_ops watched_ops;
@@ -94,7 +95,7 @@ static struct rt_op *watch_create(struct rt_containers *s, const struct rt_conta
 
     if (!c)
         (void)map_put(&bed.configs, key, c = NEW(struct bed_container));
-    *c = (struct bed_container){ .claimed = { NO_DEVICE, NO_DEVICE }, .pod = c->pod };
+    *c = (struct bed_container){ .claimed = { NO_DEVICE, NO_DEVICE }, .pod = c->pod, .name = config->name[0] };
     for (size_t p = 0; p < PLUGINS; p++) {
         struct bed_plugin *plugin = &bed.plugins[p];
 
@@ -126,7 +127,7 @@ static void check_plugin_devices(const struct bed_container *c, const char *name
     if (c->masks[p] & ~bed.plugins[p].allocated)
         bed_violate("%s/%s starts with devices that were not allocated since the boot", pod->uid, name);
     for (size_t i = 0; (other = map_next_value(&bed.running, &i));)
-        if (other->masks[p] & c->masks[p])
+        if (other->masks[p] & c->masks[p] && (other->pod != pod || other->name != *name))
             bed_violate("%s/%s starts with a device of %s", pod->uid, name, other->pod->uid);
 }
 
