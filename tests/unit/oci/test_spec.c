@@ -98,7 +98,7 @@ FACT(an_ordinary_container)
 
 FACT(a_privileged_container)
 {
-    const struct spec_device devices[] = { { "/dev/vda", 'b', 254, 0, 0660, 0, 6, "rwm", true } };
+    const struct spec_device devices[] = { { "/dev/vda", 'b', 254, 0, 0660, 0, 6, "rwm", true, false, false } };
     struct fixture f;
     fill(&f);
     f.config.security.privileged = true;
@@ -110,7 +110,7 @@ FACT(a_privileged_container)
 
 FACT(a_container_of_the_node)
 {
-    const struct spec_device devices[] = { { "/dev/kvm", 'c', 10, 232, 0660, 0, 0, "rw", false } };
+    const struct spec_device devices[] = { { "/dev/kvm", 'c', 10, 232, 0660, 0, 0, "rw", false, false, false } };
     struct fixture f;
     fill(&f);
     f.place.net_ns = f.place.ipc_ns = f.place.uts_ns = NULL;
