@@ -82,11 +82,12 @@ void outcome_set(struct devices *d, struct outcome *o, const char *pod_uid, enum
 /* The size of a record is limited by the messages that it is built from. */
 const void *record_replace(struct arena **arena, const struct json_type *type, const void *record)
 {
-    AUTO(arena_unref) struct arena *old = TAKE(*arena, arena_new(SIZE_MAX));
+    struct arena *old = TAKE(*arena, arena_new(SIZE_MAX)); /* The record may point into it. */
     void *copy;
 
     if (json_copy(type, record, 0, *arena, &copy) < 0)
         out_of_memory();
+    (void)arena_unref(old);
     return copy;
 }
 
