@@ -29,6 +29,7 @@ from results import FAILED, NOT_RUN, PASSED, Result
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 LOG_TAIL_LINES = 300
+EXCERPTS_MAX = 5
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -108,6 +109,14 @@ class Run:
             say(f"retrying {test.name} alone, because it is listed as flaky: {test.flaky}")
             self.executor.run([test], self._record)
         drain_pool(self.executor.pool)
+
+    def repeat_failures(self, tests: Sequence[Test]) -> None:
+        """CI services often keep only the end of the output, so the cause of each failure must be there too."""
+        failed = [test for test in tests if self.results.get(test.name, Result(NOT_RUN)).status == FAILED]
+        for test in failed[:EXCERPTS_MAX]:
+            say(f"from the output of {test.name}:")
+            lines = results.excerpt(self.executor.log_of(test).read_text(errors="replace"))
+            print("".join(f"    {line}\n" for line in lines), end="", flush=True)
 
     def _record(self, test: Test, attempt: results.Attempt) -> Result:
         log = self.executor.log_of(test)
@@ -189,6 +198,7 @@ def main() -> int:
             signal.signal(number, lambda *_: setattr(executor, "interrupted", True))
         run = Run(executor, journal, earlier)
         build_and_run(plan, pending, run, arguments)
+        run.repeat_failures(pending)
 
     resume = "; the same command resumes" if journal else ""
     say(

@@ -16,6 +16,9 @@ PASSED, FAILED, SKIPPED, NOT_RUN = "passed", "failed", "skipped", "did not run"
 FAILURE_LINE = re.compile(r"^(\[  FAILED  \] GROUP TEARDOWN|BROKEN: ).*", re.MULTILINE)
 # With these lines cmocka, unittest and the shell tests report the cases that they left out.
 SKIPPED_CASE_LINE = re.compile(r"^(\[  SKIPPED \] |OK \(skipped=|not checked: )", re.MULTILINE)
+# With these lines the shell tests, cmocka, unittest, ginkgo and the sanitizers begin the report of a failure.
+COMPLAINT_LINE = re.compile(r"^(BROKEN: |\[  ERROR   \]|FAIL: |ERROR: |==\d+==ERROR: )|\[FAILED\]|: runtime error: ")
+EXCERPT_LINES, EXCERPT_COLUMNS = 15, 400
 
 
 @dataclasses.dataclass(frozen=True)
@@ -65,6 +68,15 @@ def may_retry(test: Test, attempt: Attempt) -> bool:
     """A failed test gets a second attempt only if it is listed as flaky and it is certain that nothing crashed."""
     died = attempt.code < 0 and not attempt.timed_out
     return bool(test.flaky) and attempt.watched and not attempt.crashes and not died and attempt.code != test.skip_code
+
+
+def excerpt(output: str) -> list[str]:
+    """Returns the lines that best explain a failure: the seed and the first complaint, or else the last lines."""
+    lines = output.splitlines()
+    complaints = [number for number, line in enumerate(lines) if COMPLAINT_LINE.search(line)]
+    start = complaints[0] if complaints else max(len(lines) - EXCERPT_LINES, 0)
+    seeds = [line for line in lines[:start] if "the seed is" in line]
+    return [line[:EXCERPT_COLUMNS] for line in seeds[:1] + lines[start : start + EXCERPT_LINES]]
 
 
 def duration(seconds: float) -> str:

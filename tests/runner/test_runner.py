@@ -96,6 +96,10 @@ class Runner(unittest.TestCase):
         self.register("good", "long", "true")
         self.expect(1, "long", "failed: steady (exit code 1)", "1 passed, 1 failed, 0 skipped")
 
+    def test_the_first_complaint_of_a_failure_is_repeated_at_the_end(self):
+        self.register("noisy", "long", "echo the seed is 7; seq 50; echo BROKEN: the cause; seq 400; exit 1")
+        self.expect(1, "long", "from the output of noisy:", "    the seed is 7\n    BROKEN: the cause\n    1\n")
+
     def test_a_listed_test_is_retried_and_named(self):
         self.register("flaky", "long", FAILS_ONCE)
         self.expect(0, "long", "listed as flaky: a race", "passed: flaky (only after it had failed)")
