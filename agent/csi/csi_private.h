@@ -26,9 +26,9 @@ enum { CSI_TIMEOUT_MS = 120 * 1000 }; /* of each call of a driver */
 /* ---- drivers.c ---- */
 
 enum csi_driver_state {
-    CSI_DRIVER_ASKED,     /* NodeGetInfo is in flight. */
-    CSI_DRIVER_PUBLISHED, /* Its result is being written to the API server. */
-    CSI_DRIVER_READY,
+    CSI_DRIVER_GETTING_INFO, /* NodeGetInfo is in flight. */
+    CSI_DRIVER_REPORTING,    /* Its result is being written to the API server. */
+    CSI_DRIVER_REGISTERED,
 };
 
 struct csi_driver {
@@ -43,16 +43,16 @@ struct csi_driver {
     const char *node_id;
     struct json_map topology; /* sorted */
     int64_t max_volumes;      /* 0: unknown */
-    bool on_the_way;          /* The current run of node_info.c includes it. */
+    bool is_in_run;           /* The current run of node_info.c includes it. */
 };
 struct csi_driver *csi_driver_find(const struct csi *c, const char *name); /* NULL: no such driver is ready. */
 const struct k8s_csi_driver *csi_driver_object(const struct csi *c, const char *name); /* It may be NULL. */
 void csi_driver_get_info(struct csi_driver *d);
-void csi_driver_on_published(struct csi_driver *d, const struct err *err); /* node_info.c reports its result. */
+void csi_driver_on_reported(struct csi_driver *d, const struct err *err); /* node_info.c reports its result. */
 
-/* ---- node_info.c: what the API server knows of them ---- */
+/* ---- node_info.c ---- */
 
-struct csi_node_publisher {
+struct csi_reporter {
     struct k8s_call call;
     enum csi_node_step {
         CSI_GET_NODE,
@@ -62,25 +62,25 @@ struct csi_node_publisher {
         CSI_CREATE_CSI_NODE,
         CSI_PATCH_CSI_NODE,
     } step;
-    bool known;         /* the CSINode is there */
-    bool wanted;        /* something has changed */
-    bool running;       /* through the steps */
-    bool replaces;      /* entries that may not change are taken out first */
-    bool has_replaced;  /* This run has taken them out. */
+    bool known;         /* The CSINode exists. */
+    bool wanted;        /* Another run is needed. */
+    bool running;       /* A run is in progress. */
+    bool replaces;      /* The run removes immutable entries, and then adds them again. */
+    bool has_replaced;  /* This run has removed them. */
     bool fixed_limit;   /* The server has refused to change a driver's volume limit in this run. */
-    char **removed;     /* names of drivers that have gone */
-    size_t removed_len; /* of them those that this run takes out */
-    char *node_uid;     /* NULL: the node is not registered yet */
-    unsigned tries;
+    char **removed;     /* the names of deregistered drivers */
+    size_t removed_len; /* This run removes so many of them. */
+    char *node_uid;     /* It is NULL until the node is registered. */
+    struct backoff backoff;
     struct loop_timer retry;
     struct k8s_writer writer; /* limits how often a run starts */
 };
-void csi_publish_init(struct csi *c);
-void csi_publish_done(struct csi *c);
-void csi_publish(struct csi *c); /* soon, if it is not under way */
-void csi_publish_without(struct csi *c, const char *driver);
+void csi_report_init(struct csi *c);
+void csi_report_done(struct csi *c);
+void csi_report(struct csi *c); /* Starts a run, now or after the current one. */
+void csi_report_without(struct csi *c, const char *driver);
 
-/* A map that stays sorted. value NULL: the key goes. */
+/* Replaces the map with a sorted copy. A NULL value removes the key. */
 void csi_map_set(struct json_map *map, const char *key, const char *value, struct arena *arena);
 
 /* ---- volumes.c ---- */
@@ -91,7 +91,7 @@ struct csi {
     struct http_pool *pool;
     struct list drivers;
     struct k8s_watch objects; /* CSIDriver */
-    struct csi_node_publisher publisher;
+    struct csi_reporter reporter;
     char **node_in_use, **node_attached;  /* These are NULL until the Node is known. */
     struct map volumes, pods;             /* by the name in volumesInUse, and by UID */
     struct csi_node_volume *unidentified; /* It has the paths whose volume is unknown. Its name is empty. */

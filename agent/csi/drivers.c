@@ -15,7 +15,7 @@ struct csi_driver *csi_driver_find(const struct csi *c, const char *name)
     struct csi_driver *d;
 
     list_each(d, &c->drivers, struct csi_driver, node) {
-        if (d->state == CSI_DRIVER_READY && str_eq(d->plugin->name, name))
+        if (d->state == CSI_DRIVER_REGISTERED && str_eq(d->plugin->name, name))
             return d;
     }
     return NULL;
@@ -80,9 +80,9 @@ static void driver_store_info(struct csi_driver *d, const struct csi_node_info *
                     arena_strdup(d->arena, info->topology.segments.items[i].value), d->arena);
     d->node_id = arena_strdup(d->arena, info->node_id);
     d->max_volumes = info->max_volumes > 0 ? info->max_volumes : 0;
-    if (d->state == CSI_DRIVER_ASKED)
-        d->state = CSI_DRIVER_PUBLISHED;
-    csi_publish(d->csi);
+    if (d->state == CSI_DRIVER_GETTING_INFO)
+        d->state = CSI_DRIVER_REPORTING;
+    csi_report(d->csi);
 }
 
 static void driver_refresh_later(struct csi_driver *d)
@@ -111,7 +111,7 @@ static void driver_on_info(struct grpc_ask *call, const struct grpc_status *stat
         err_set(&err, -E2BIG, "driver returned more than %d topology keys", TOPOLOGY_KEYS_MAX);
     else
         driver_store_info(d, info);
-    if (err.code && d->state == CSI_DRIVER_READY) /* The previous result stays valid. */
+    if (err.code && d->state == CSI_DRIVER_REGISTERED) /* The previous result stays valid. */
         log_warn("csi", "cannot refresh a driver's volume limit", "driver=%s error=" LOG_Q, d->plugin->name,
                  LOG_QUOTE(err.msg));
     else if (err.code)
@@ -139,12 +139,12 @@ static void driver_on_refresh(struct loop_timer *t)
     csi_driver_get_info(container_of(t, struct csi_driver, refresh));
 }
 
-void csi_driver_on_published(struct csi_driver *d, const struct err *err)
+void csi_driver_on_reported(struct csi_driver *d, const struct err *err)
 {
-    if (d->state == CSI_DRIVER_READY)
+    if (d->state == CSI_DRIVER_REGISTERED)
         return;
     if (!err) {
-        d->state = CSI_DRIVER_READY;
+        d->state = CSI_DRIVER_REGISTERED;
         csi_volumes_retry(d->csi, d->plugin->name);
     }
     plugins_answer(d->plugin, err);
@@ -178,14 +178,14 @@ static void driver_deregister(void *user, const struct plugin *p)
 
     list_each(d, &c->drivers, struct csi_driver, node) {
         if (d->plugin == p) {
-            known = d->state != CSI_DRIVER_ASKED;
+            known = d->state != CSI_DRIVER_GETTING_INFO;
             driver_free(d);
         } else {
             another = another || str_eq(d->plugin->name, p->name);
         }
     }
     if (known && !another)
-        csi_publish_without(c, p->name);
+        csi_report_without(c, p->name);
 }
 
 struct plugin_handler csi_plugin_handler(struct csi *c)
@@ -213,7 +213,7 @@ static void drivers_on_object(struct k8s_watch *w, struct k8s_object *before, st
 
     (void)before;
     list_each(d, &c->drivers, struct csi_driver, node) {
-        if (after && d->state == CSI_DRIVER_READY && str_eq(d->plugin->name, k8s_object_metadata(last)->name))
+        if (after && d->state == CSI_DRIVER_REGISTERED && str_eq(d->plugin->name, k8s_object_metadata(last)->name))
             driver_refresh_later(d);
     }
     drivers_on_listed(w, false);
@@ -227,7 +227,7 @@ struct csi *csi_new(const struct csi_opts *opts)
     c->loop = opts->loop;
     c->pool = grpc_pool_new(c->loop, "csi");
     list_init(&c->drivers);
-    csi_publish_init(c);
+    csi_report_init(c);
     csi_volumes_init(c);
     k8s_watch_init(&c->objects, drivers_on_object, drivers_on_listed, NULL);
     if (opts->client)
@@ -247,7 +247,7 @@ struct csi *csi_free(struct csi *c)
     list_each(d, &c->drivers, struct csi_driver, node)
         driver_free(d);
     k8s_watch_stop(&c->objects);
-    csi_publish_done(c);
+    csi_report_done(c);
     http_pool_free(c->pool);
     free(c);
     return NULL;

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * node_info.c - what the API server knows of this node's drivers.
+ * node_info.c - reports the drivers' NodeGetInfo results to the API server.
  *
- * The Node has their ids of this machine as an annotation and their topology as labels, for controllers; the CSINode
- * has both and how many volumes each takes, for the scheduler. A run compares both objects with the drivers that are
- * here, one request after the other. Entries of drivers that are not here stay until their driver was seen to go:
- * after a restart of the agent they are about to register again.
+ * The Node has their node IDs as an annotation and their topology as labels. The CSINode has both, and their volume
+ * limits. A run compares both objects with the registered drivers, one request after the other. The entry of a driver
+ * stays until that driver deregisters, because after a restart of the agent it is about to register again.
  *
  * Only a driver or a new Node starts a run, and a run has a bounded number of requests, whatever the server stores.
  */
@@ -24,18 +23,13 @@
 #include "k8s/patch.h"
 
 #define NODE_IDS "csi.volume.kubernetes.io/nodeid"
-/* Volumes of these old plugins go to CSI drivers: the scheduler counts them so where a node says that it does the
- * same. */
+/* The scheduler counts volumes of these in-tree plugins as CSI volumes on the nodes that have this annotation. */
 #define MIGRATED "storage.alpha.kubernetes.io/migrated-plugins"
 #define MIGRATED_PLUGINS                                                                            \
     "kubernetes.io/aws-ebs,kubernetes.io/azure-disk,kubernetes.io/azure-file,kubernetes.io/cinder," \
     "kubernetes.io/gce-pd,kubernetes.io/portworx-volume,kubernetes.io/vsphere-volume"
 
-enum { TRIES = 4, AGAIN_MS = 10000 };
-
-static void publisher_get(struct csi *c, enum csi_node_step step);
-
-/* ---- maps that stay sorted ---- */
+enum { RETRIES = 3, FIRST_RETRY_MS = 30, NEXT_RUN_MS = 10000 };
 
 void csi_map_set(struct json_map *map, const char *key, const char *value, struct arena *arena)
 {
@@ -57,73 +51,85 @@ void csi_map_set(struct json_map *map, const char *key, const char *value, struc
     *map = (struct json_map){ items, len };
 }
 
-static bool is_here(const struct csi *c, const char *name)
+/* If two drivers have the same name, the newer one is reported. */
+static const struct csi_driver *find_in_run(const struct csi *c, const char *name)
 {
     struct csi_driver *d;
 
     list_each(d, &c->drivers, struct csi_driver, node) {
-        if (d->on_the_way && str_eq(d->plugin->name, name))
-            return true;
+        if (d->is_in_run && str_eq(d->plugin->name, name))
+            return d;
     }
-    return false;
+    return NULL;
 }
 
 static bool is_removed(const struct csi *c, const char *name)
 {
-    for (size_t i = 0; i < c->publisher.removed_len; i++)
-        if (str_eq(c->publisher.removed[i], name))
-            return !is_here(c, name);
+    for (size_t i = 0; i < c->reporter.removed_len; i++)
+        if (str_eq(c->reporter.removed[i], name))
+            return !find_in_run(c, name);
     return false;
 }
 
-/* ---- the end of a run ---- */
-
-static void publisher_end(struct csi *c, const struct err *err)
+static void reporter_send(struct csi *c, enum csi_node_step step, const struct buf *patch, struct k8s_request request)
 {
-    struct csi_node_publisher *p = &c->publisher;
+    request.kind = step <= CSI_PATCH_NODE ? K8S_KIND_NODE : K8S_KIND_CSI_NODE;
+    request.name = request.verb == K8S_CREATE ? NULL : c->opts.node_name;
+    request.body = patch ? buf_str(patch) : NULL;
+    request.body_len = patch ? patch->len : 0;
+    c->reporter.step = step;
+    if (request.verb != K8S_GET)
+        effect("csi node info");
+    (void)k8s_call_start(&c->reporter.call, c->opts.client, &request, NULL);
+}
+
+static void reporter_get(struct csi *c, enum csi_node_step step)
+{
+    reporter_send(c, step, NULL, (struct k8s_request){ .verb = K8S_GET });
+}
+
+static void reporter_end(struct csi *c, const struct err *err)
+{
+    struct csi_reporter *p = &c->reporter;
     struct csi_driver *d;
 
     if (!err && TAKE(p->replaces, false) && !TAKE(p->has_replaced, true)) {
-        publisher_get(c, CSI_GET_CSI_NODE);
+        reporter_get(c, CSI_GET_CSI_NODE);
         return;
     }
     p->has_replaced = false;
-    if (err && ++p->tries < TRIES) {
-        loop_timer_start(&p->retry, 10LL << 2 * (p->tries - 1));
+    if (err && p->backoff.failures < RETRIES) { /* If the failure lasts, each later run makes one attempt. */
+        loop_timer_start(&p->retry, backoff_next_ms(&p->backoff, 0));
         return;
     }
-    p->tries = err ? TRIES - 1 : 0; /* While the failure lasts, each run makes one attempt. */
     p->running = false;
-    if (err)
+    if (err) {
         log_warn("csi", "the API server does not know this node's drivers", "node=%s error=" LOG_Q, c->opts.node_name,
                  LOG_QUOTE(err->msg));
-    if (!err) { /* others may have gone meanwhile */
-        char **left = strv_copy((const char *const *)p->removed + p->removed_len);
-        strv_free(p->removed);
-        p->removed = left;
+    } else {
+        backoff_reset(&p->backoff);
+        /* Other drivers may have deregistered during the run. */
+        strv_free(TAKE(p->removed, strv_copy((const char *const *)p->removed + p->removed_len)));
         p->removed_len = 0;
-    }
-    if (!err && !p->known) {
-        p->known = true;
-        if (c->opts.in_use_changed)
+        if (!TAKE(p->known, true) && c->opts.in_use_changed)
             c->opts.in_use_changed(c->opts.user);
     }
     list_each(d, &c->drivers, struct csi_driver, node) {
-        if (TAKE(d->on_the_way, false))
-            csi_driver_on_published(d, err);
+        if (TAKE(d->is_in_run, false))
+            csi_driver_on_reported(d, err);
     }
     if (err)
-        loop_timer_start(&p->retry, AGAIN_MS);
+        loop_timer_start(&p->retry, NEXT_RUN_MS);
     else if (p->wanted)
-        csi_publish(c);
+        csi_report(c);
 }
 
-static void publisher_fail(struct csi *c, const struct err *cause)
+static void reporter_fail(struct csi *c, const struct err *cause)
 {
     struct err err = *cause;
 
     err_wrap(&err, "error updating CSINode object with CSI driver node info");
-    publisher_end(c, &err);
+    reporter_end(c, &err);
 }
 
 /* ---- the Node ---- */
@@ -144,7 +150,7 @@ static int add_topology(const struct csi_driver *d, const struct json_map *label
     return 0;
 }
 
-/* The annotation, a JSON map of its own, with the drivers that are here and without those that have gone. */
+/* Returns the new value of the annotation, which is a JSON map from driver names to node IDs. */
 static const char *ids_after(const struct csi *c, const char *before, struct arena *arena)
 {
     struct json_map ids = { .len = 0 };
@@ -153,18 +159,18 @@ static const char *ids_after(const struct csi *c, const char *before, struct are
 
     if (before)
         (void)json_decode(&json_map_type, before, strlen(before), NULL, arena, &ids, NULL);
-    for (size_t i = 0; i < c->publisher.removed_len; i++)
-        if (is_removed(c, c->publisher.removed[i]))
-            csi_map_set(&ids, c->publisher.removed[i], NULL, arena);
+    for (size_t i = 0; i < c->reporter.removed_len; i++)
+        if (is_removed(c, c->reporter.removed[i]))
+            csi_map_set(&ids, c->reporter.removed[i], NULL, arena);
     list_each(d, &c->drivers, struct csi_driver, node) {
-        if (d->on_the_way)
+        if (find_in_run(c, d->plugin->name) == d)
             csi_map_set(&ids, d->plugin->name, d->node_id, arena);
     }
     (void)json_encode(&json_map_type, &ids, &text);
     return ids.len ? arena_strdup(arena, buf_str(&text)) : NULL;
 }
 
-static void publisher_patch_node(struct csi *c, const struct k8s_node *now)
+static void reporter_patch_node(struct csi *c, const struct k8s_node *now)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
     AUTO(buf_done) struct buf patch = BUF_TEXT;
@@ -175,9 +181,9 @@ static void publisher_patch_node(struct csi *c, const struct k8s_node *now)
 
     list_each(d, &c->drivers, struct csi_driver, node) {
         struct err err = ERR_INIT;
-        if (d->on_the_way && add_topology(d, labels, &after.metadata.labels, arena, &err) < 0) {
-            d->on_the_way = false; /* this driver alone is refused */
-            csi_driver_on_published(d, &err);
+        if (d->is_in_run && add_topology(d, labels, &after.metadata.labels, arena, &err) < 0) {
+            d->is_in_run = false; /* Only this driver is refused. */
+            csi_driver_on_reported(d, &err);
         }
     }
     if (ids)
@@ -185,19 +191,10 @@ static void publisher_patch_node(struct csi *c, const struct k8s_node *now)
     ids = ids_after(c, ids, arena);
     if (ids)
         csi_map_set(&after.metadata.annotations, NODE_IDS, ids, arena);
-    if (!k8s_patch_diff(K8S_STRATEGIC_MERGE_PATCH, &k8s_node_type, &before, &after, &patch)) {
-        publisher_get(c, CSI_GET_CSI_NODE);
-        return;
-    }
-    c->publisher.step = CSI_PATCH_NODE;
-    effect("csi node ids");
-    (void)k8s_call_start(&c->publisher.call, c->opts.client,
-                         &(struct k8s_request){ .verb = K8S_PATCH,
-                                                .kind = K8S_KIND_NODE,
-                                                .name = c->opts.node_name,
-                                                .body = buf_str(&patch),
-                                                .body_len = patch.len },
-                         NULL);
+    if (k8s_patch_diff(K8S_STRATEGIC_MERGE_PATCH, &k8s_node_type, &before, &after, &patch))
+        reporter_send(c, CSI_PATCH_NODE, &patch, (struct k8s_request){ .verb = K8S_PATCH });
+    else
+        reporter_get(c, CSI_GET_CSI_NODE);
 }
 
 /* ---- the CSINode ---- */
@@ -226,159 +223,120 @@ static bool may_replace(const struct csi *c, const struct k8s_csi_node_driver *n
 {
     struct k8s_csi_node_driver same = *after;
 
-    if (!c->publisher.fixed_limit)
+    if (!c->reporter.fixed_limit)
         same.allocatable = now->allocatable;
     return json_equal(&k8s_csi_node_driver_type, now, &same);
 }
 
-/* The entries as they should be; *ret_replaces: some were left out, to come back changed in another run. */
-static void entries_after(const struct csi *c, const struct k8s_csi_node_spec *now, struct k8s_csi_node_spec *ret,
-                          bool *ret_replaces, struct arena *arena)
+/* Returns the desired entries. One that cannot be changed is omitted, and the run adds it again afterwards. */
+static struct k8s_csi_node_spec entries_after(struct csi *c, const struct k8s_csi_node_spec *now, struct arena *arena)
 {
-    struct k8s_csi_node_driver *items;
+    struct k8s_csi_node_driver *items =
+        arena_alloc(arena, (now->drivers.len + list_len(&c->drivers) + 1) * sizeof(*items));
     size_t len = 0;
-    struct csi_driver *d;
+    const struct csi_driver *d;
 
-    items = arena_alloc(arena, (now->drivers.len + list_len(&c->drivers) + 1) * sizeof(*items));
-    *ret_replaces = false;
+    c->reporter.replaces = false;
     for (size_t i = 0; i < now->drivers.len; i++) {
-        const struct k8s_csi_node_driver *entry = &now->drivers.items[i], *after = entry;
-        list_each(d, &c->drivers, struct csi_driver, node) {
-            if (d->on_the_way && str_eq(d->plugin->name, entry->name))
-                after = csi_entry_of(d, arena);
-        }
+        const struct k8s_csi_node_driver *entry = &now->drivers.items[i];
+        d = find_in_run(c, entry->name);
+        const struct k8s_csi_node_driver *after = d ? csi_entry_of(d, arena) : entry;
         if (!may_replace(c, entry, after))
-            *ret_replaces = true;
+            c->reporter.replaces = true;
         else if (!is_removed(c, entry->name))
             items[len++] = *after;
     }
     list_each(d, &c->drivers, struct csi_driver, node) {
-        bool known = !d->on_the_way;
+        bool is_new = find_in_run(c, d->plugin->name) == d;
         for (size_t i = 0; i < now->drivers.len; i++)
-            known = known || str_eq(now->drivers.items[i].name, d->plugin->name);
-        if (!known)
+            is_new &= !str_eq(now->drivers.items[i].name, d->plugin->name);
+        if (is_new)
             items[len++] = *csi_entry_of(d, arena);
     }
-    ret->drivers.items = items;
-    ret->drivers.len = len;
+    return (struct k8s_csi_node_spec){ .drivers = { .items = items, .len = len } };
 }
 
-static void publisher_create_csi_node(struct csi *c)
+static void reporter_create_csi_node(struct csi *c)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
     const struct json_pair migrated = { MIGRATED, MIGRATED_PLUGINS };
     const struct k8s_owner_reference owner = {
-        .api_version = "v1", .kind = "Node", .name = c->opts.node_name, .uid = c->publisher.node_uid
+        .api_version = "v1", .kind = "Node", .name = c->opts.node_name, .uid = c->reporter.node_uid
     };
-    const struct k8s_csi_node_spec none = { .drivers.len = 0 };
-    struct k8s_csi_node made = { .metadata.name = c->opts.node_name };
+    const struct k8s_csi_node object = {
+        .metadata = { .name = c->opts.node_name, .annotations = { &migrated, 1 }, .owner_references = { &owner, 1 } },
+        .spec = entries_after(c, &(struct k8s_csi_node_spec){ .drivers.len = 0 }, arena),
+    };
 
-    made.metadata.annotations = (struct json_map){ &migrated, 1 };
-    made.metadata.owner_references.items = &owner;
-    made.metadata.owner_references.len = 1;
-    entries_after(c, &none, &made.spec, &c->publisher.replaces, arena);
-    c->publisher.step = CSI_CREATE_CSI_NODE;
-    effect("csi node create");
-    (void)k8s_call_start(&c->publisher.call, c->opts.client,
-                         &(struct k8s_request){ .verb = K8S_CREATE, .kind = K8S_KIND_CSI_NODE, .object = &made }, NULL);
+    reporter_send(c, CSI_CREATE_CSI_NODE, NULL, (struct k8s_request){ .verb = K8S_CREATE, .object = &object });
 }
 
-static void publisher_patch_csi_node(struct csi *c, const struct k8s_csi_node *now)
+static void reporter_patch_csi_node(struct csi *c, const struct k8s_csi_node *now)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
     AUTO(buf_done) struct buf patch = BUF_TEXT;
-    struct k8s_csi_node before = { .spec = now->spec }, after = { .metadata = { 0 } };
+    struct k8s_csi_node before = { .spec = now->spec }, after = { .spec = entries_after(c, &now->spec, arena) };
 
     csi_map_set(&after.metadata.annotations, MIGRATED, MIGRATED_PLUGINS, arena);
     if (str_eq(json_map_get(&now->metadata.annotations, MIGRATED), MIGRATED_PLUGINS))
         before.metadata.annotations = after.metadata.annotations;
-    entries_after(c, &now->spec, &after.spec, &c->publisher.replaces, arena);
-    if (!k8s_patch_diff(K8S_MERGE_PATCH, &k8s_csi_node_type, &before, &after, &patch)) {
-        publisher_end(c, NULL);
-        return;
-    }
-    c->publisher.step = CSI_PATCH_CSI_NODE;
-    effect("csi node patch");
-    (void)k8s_call_start(&c->publisher.call, c->opts.client,
-                         &(struct k8s_request){ .verb = K8S_PATCH,
-                                                .kind = K8S_KIND_CSI_NODE,
-                                                .name = c->opts.node_name,
-                                                .patch_type = K8S_MERGE_PATCH,
-                                                .body = buf_str(&patch),
-                                                .body_len = patch.len },
-                         NULL);
-}
-
-static void publisher_delete_csi_node(struct csi *c, const char *uid)
-{
-    c->publisher.step = CSI_DELETE_CSI_NODE;
-    effect("csi node delete");
-    (void)k8s_call_start(
-        &c->publisher.call, c->opts.client,
-        &(struct k8s_request){
-            .verb = K8S_DELETE, .kind = K8S_KIND_CSI_NODE, .name = c->opts.node_name, .delete_opts.uid = uid },
-        NULL);
+    if (k8s_patch_diff(K8S_MERGE_PATCH, &k8s_csi_node_type, &before, &after, &patch))
+        reporter_send(c, CSI_PATCH_CSI_NODE, &patch,
+                      (struct k8s_request){ .verb = K8S_PATCH, .patch_type = K8S_MERGE_PATCH });
+    else
+        reporter_end(c, NULL);
 }
 
 /* ---- a run ---- */
 
-static void publisher_get(struct csi *c, enum csi_node_step step)
-{
-    c->publisher.step = step;
-    (void)k8s_call_start(&c->publisher.call, c->opts.client,
-                         &(struct k8s_request){ .verb = K8S_GET,
-                                                .kind = step == CSI_GET_NODE ? K8S_KIND_NODE : K8S_KIND_CSI_NODE,
-                                                .name = c->opts.node_name },
-                         NULL);
-}
-
-/* One that belonged to an earlier Node of this name goes with it. */
+/* The CSINode of an earlier Node with this name is about to be garbage-collected. */
 static bool is_csi_node_ours(const struct csi *c, const struct k8s_csi_node *now)
 {
     const struct k8s_owner_reference *owner = now->metadata.owner_references.items;
 
     return now->metadata.owner_references.len == 1 && str_eq(owner->kind, "Node") &&
-           str_eq(owner->uid, c->publisher.node_uid);
+           str_eq(owner->uid, c->reporter.node_uid);
 }
 
-static void publisher_on_answer(struct k8s_call *call, const struct k8s_result *r)
+static void csi_reporter_on_response(struct k8s_call *call, const struct k8s_result *r)
 {
-    struct csi *c = container_of(call, struct csi, publisher.call);
+    struct csi *c = container_of(call, struct csi, reporter.call);
     const struct k8s_csi_node *csi_node = K8S_OBJECT_AS(r->object, k8s_csi_node);
-    enum csi_node_step step = c->publisher.step;
+    enum csi_node_step step = c->reporter.step;
     bool absent = r->outcome == K8S_NOT_FOUND, deleted = step == CSI_DELETE_CSI_NODE && r->outcome == K8S_OK;
 
     if (deleted || (absent && (step == CSI_GET_CSI_NODE || step == CSI_DELETE_CSI_NODE)))
-        publisher_create_csi_node(c);
-    else if (step == CSI_PATCH_CSI_NODE && r->outcome == K8S_INVALID && !TAKE(c->publisher.fixed_limit, true))
-        publisher_get(c, CSI_GET_CSI_NODE);
+        reporter_create_csi_node(c);
+    else if (step == CSI_PATCH_CSI_NODE && r->outcome == K8S_INVALID && !TAKE(c->reporter.fixed_limit, true))
+        reporter_get(c, CSI_GET_CSI_NODE);
     else if (r->outcome != K8S_OK)
-        publisher_fail(c, &r->err);
+        reporter_fail(c, &r->err);
     else if (step == CSI_GET_NODE)
-        publisher_patch_node(c, K8S_OBJECT_AS(r->object, k8s_node));
+        reporter_patch_node(c, K8S_OBJECT_AS(r->object, k8s_node));
     else if (step == CSI_PATCH_NODE)
-        publisher_get(c, CSI_GET_CSI_NODE);
+        reporter_get(c, CSI_GET_CSI_NODE);
     else if (step == CSI_GET_CSI_NODE && !is_csi_node_ours(c, csi_node))
-        publisher_delete_csi_node(c, csi_node->metadata.uid);
+        reporter_send(c, CSI_DELETE_CSI_NODE, NULL,
+                      (struct k8s_request){ .verb = K8S_DELETE, .delete_opts.uid = csi_node->metadata.uid });
     else if (step == CSI_GET_CSI_NODE)
-        publisher_patch_csi_node(c, csi_node);
+        reporter_patch_csi_node(c, csi_node);
     else
-        publisher_end(c, NULL);
+        reporter_end(c, NULL);
 }
 
-static void publisher_on_retry(struct loop_timer *t)
+static void reporter_on_retry(struct loop_timer *t)
 {
-    struct csi *c = container_of(t, struct csi, publisher.retry);
+    struct csi *c = container_of(t, struct csi, reporter.retry);
 
-    if (c->publisher.running)
-        publisher_get(c, CSI_GET_NODE);
+    if (c->reporter.running)
+        reporter_get(c, CSI_GET_NODE);
     else
-        csi_publish(c);
+        csi_report(c);
 }
 
-void csi_publish(struct csi *c)
+void csi_report(struct csi *c)
 {
-    struct csi_node_publisher *p = &c->publisher;
+    struct csi_reporter *p = &c->reporter;
     struct csi_driver *d;
 
     p->wanted = p->running || !p->node_uid;
@@ -395,15 +353,15 @@ void csi_publish(struct csi *c)
     p->fixed_limit = false;
     p->removed_len = strv_len(p->removed);
     list_each(d, &c->drivers, struct csi_driver, node)
-        d->on_the_way = d->state != CSI_DRIVER_ASKED;
+        d->is_in_run = d->state != CSI_DRIVER_GETTING_INFO;
     loop_timer_stop(&p->retry);
-    publisher_get(c, CSI_GET_NODE);
+    reporter_get(c, CSI_GET_NODE);
 }
 
-void csi_publish_without(struct csi *c, const char *driver)
+void csi_report_without(struct csi *c, const char *driver)
 {
-    strv_push(&c->publisher.removed, driver);
-    csi_publish(c);
+    strv_push(&c->reporter.removed, driver);
+    csi_report(c);
 }
 
 void csi_set_node(struct csi *c, const struct k8s_node *node)
@@ -419,30 +377,31 @@ void csi_set_node(struct csi *c, const struct k8s_node *node)
     for (size_t i = 0; i < status->volumes_attached.len; i++)
         strv_push(&c->node_attached, status->volumes_attached.items[i].name);
     csi_wake(c);
-    if (str_eq(c->publisher.node_uid, node->metadata.uid))
+    if (str_eq(c->reporter.node_uid, node->metadata.uid))
         return;
-    free(c->publisher.node_uid);
-    c->publisher.node_uid = xstrdup(node->metadata.uid);
-    c->publisher.known = false;
-    csi_publish(c);
+    free(c->reporter.node_uid);
+    c->reporter.node_uid = xstrdup(node->metadata.uid);
+    c->reporter.known = false;
+    csi_report(c);
 }
 
 bool csi_node_is_known(const struct csi *c)
 {
-    return c->publisher.known;
+    return c->reporter.known;
 }
 
-void csi_publish_init(struct csi *c)
+void csi_report_init(struct csi *c)
 {
-    c->publisher.removed = strv_new();
-    k8s_call_init(&c->publisher.call, publisher_on_answer);
-    loop_timer_init(&c->publisher.retry, c->loop, "csi node", publisher_on_retry);
+    c->reporter.removed = strv_new();
+    c->reporter.backoff = (struct backoff){ .first_ms = FIRST_RETRY_MS, .max_ms = NEXT_RUN_MS };
+    k8s_call_init(&c->reporter.call, csi_reporter_on_response);
+    loop_timer_init(&c->reporter.retry, c->loop, "csi node", reporter_on_retry);
 }
 
-void csi_publish_done(struct csi *c)
+void csi_report_done(struct csi *c)
 {
-    k8s_call_cancel(&c->publisher.call);
-    loop_timer_stop(&c->publisher.retry);
-    strv_free(c->publisher.removed);
-    free(c->publisher.node_uid);
+    k8s_call_cancel(&c->reporter.call);
+    loop_timer_stop(&c->reporter.retry);
+    strv_free(c->reporter.removed);
+    free(c->reporter.node_uid);
 }

@@ -643,7 +643,7 @@ void csi_cancel(struct csi *c, const char *uid)
     loop_defer_start(&pod->check);
 }
 
-void csi_take_down(struct csi *c, const char *uid, csi_done_fn done, void *user)
+void csi_tear_down(struct csi *c, const char *uid, csi_done_fn done, void *user)
 {
     struct csi_pod *pod = begin_request(c, uid, CSI_TEAR_DOWN, done, user);
     struct csi_mount *t;

@@ -561,7 +561,7 @@ static void volumes_on_torn_down(struct worker_job *job)
         external_start(s, external_unmount_run, external_on_unmounted);
     } else if (is_to_take_down(s)) {
         s->stage = STEP_DRIVERS;
-        csi_take_down(s->port->csi, s->uid, volumes_on_taken_down, s);
+        csi_tear_down(s->port->csi, s->uid, volumes_on_taken_down, s);
     } else {
         volumes_run_tasks(s);
     }

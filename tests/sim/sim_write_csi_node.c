@@ -15,7 +15,7 @@ void csi_wake(struct csi *c)
     (void)c;
 }
 
-void csi_driver_on_published(struct csi_driver *d, const struct err *err)
+void csi_driver_on_reported(struct csi_driver *d, const struct err *err)
 {
     (void)d;
     last_result = err ? err->code : 0;
@@ -28,17 +28,17 @@ static void setup(void)
     api_server_start(1);
     api_patch(K8S_KIND_NODE, "{'metadata':{'name':'n1'}}");
     csi = (struct csi){ .opts = { .node_name = "n1" }, .loop = api.loop };
-    driver = (struct csi_driver){ .plugin = &plugin, .state = CSI_DRIVER_PUBLISHED, .node_id = "id", .max_volumes = 8 };
+    driver = (struct csi_driver){ .plugin = &plugin, .state = CSI_DRIVER_REPORTING, .node_id = "id", .max_volumes = 8 };
     last_result = 1;
     list_init(&csi.drivers);
     list_push_back(&csi.drivers, &driver.node);
-    csi_publish_init(&csi);
+    csi_report_init(&csi);
     csi_set_node(&csi, API_OBJECT(K8S_KIND_NODE, k8s_node));
 }
 
 static void teardown(void)
 {
-    csi_publish_done(&csi);
+    csi_report_done(&csi);
     strv_free(csi.node_in_use);
     strv_free(csi.node_attached);
     api_server_stop();
@@ -71,7 +71,7 @@ FACT(a_run_ends_whatever_the_server_stores)
         for (int run = 0; run < 2; run++) { /* The first run creates the object, and the second finds it. */
             assert_in_range(api_requests_during(K8S_KIND_CSI_NODE, 10LL * MINUTE_MS), 1, 4);
             assert_int_equal(TAKE(last_result, 1), 0);
-            csi_publish(&csi);
+            csi_report(&csi);
         }
     }
 }
@@ -88,17 +88,17 @@ FACT(an_entry_is_replaced_if_its_volume_limit_is_immutable)
     api.kinds[K8S_KIND_CSI_NODE].validate = reject_changed_limit;
     sim_run_for(api.loop, SECOND_MS);
     driver.max_volumes = 16;
-    csi_publish(&csi);
+    csi_report(&csi);
     assert_int_equal(api_requests_during(K8S_KIND_CSI_NODE, 10LL * MINUTE_MS), 6);
     assert_int_equal(volume_limit(api.kinds[K8S_KIND_CSI_NODE].object), 16);
     assert_int_equal(last_result, 0);
 }
 
-FACT(a_driver_that_changes_constantly_is_published_at_a_limited_rate)
+FACT(a_driver_that_changes_constantly_is_reported_at_a_limited_rate)
 {
     for (int i = 0; i < 1000; i++) {
         driver.max_volumes++;
-        csi_publish(&csi);
+        csi_report(&csi);
         sim_run_for(api.loop, 10);
     }
     sim_run_for(api.loop, SECOND_MS);

@@ -289,26 +289,26 @@ void csi_set_node(struct csi *c, const struct k8s_node *node)
     csi_wake(c);
 }
 
-void csi_publish(struct csi *c)
+void csi_report(struct csi *c)
 {
     struct csi_driver *d;
 
     list_each(d, &c->drivers, struct csi_driver, node)
-        csi_driver_on_published(d, NULL);
+        csi_driver_on_reported(d, NULL);
 }
 
-void csi_publish_without(struct csi *c, const char *driver)
+void csi_report_without(struct csi *c, const char *driver)
 {
     (void)c;
     trace("%s leaves the CSINode", driver);
 }
 
-void csi_publish_init(struct csi *c)
+void csi_report_init(struct csi *c)
 {
     (void)c;
 }
 
-void csi_publish_done(struct csi *c)
+void csi_report_done(struct csi *c)
 {
     (void)c;
 }

@@ -200,7 +200,7 @@ static void pod_on_step(struct loop_timer *t)
     } else if (disk_has(pod->dir)) {
         pod->is_running = pod->is_ready = false;
         pod->request = POD_TEARS_DOWN;
-        csi_take_down(world.csi, pod->uid, pod_on_done, pod);
+        csi_tear_down(world.csi, pod->uid, pod_on_done, pod);
     }
 }
 

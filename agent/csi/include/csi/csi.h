@@ -58,5 +58,5 @@ const char *csi_published(const struct csi *c, const char *uid, const char *name
 /* Returns the last result of NodeGetVolumeStats, which is called about once a minute, or false if there is none. */
 bool csi_volume_stats(const struct csi *c, const char *uid, const char *name, struct volume_room *ret);
 /* Unpublishes all volumes of a pod whose containers are gone. After an error, the retries continue. */
-void csi_take_down(struct csi *c, const char *uid, csi_done_fn done, void *user);
-bool csi_knows(const struct csi *c, const char *uid); /* The pod needs csi_take_down(). */
+void csi_tear_down(struct csi *c, const char *uid, csi_done_fn done, void *user);
+bool csi_knows(const struct csi *c, const char *uid); /* The pod needs csi_tear_down(). */
