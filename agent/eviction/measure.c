@@ -369,8 +369,6 @@ struct measurer *measurer_free(struct measurer *m)
         arena_unref(job->work.arena);
     }
     works_forget(&m->works);
-    while (!list_empty(&m->works))
-        list_remove(m->works.next);
     notifier_close(&m->stalls);
     notifier_close(&m->alarm);
     free(m);

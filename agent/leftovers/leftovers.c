@@ -236,13 +236,9 @@ struct leftovers *leftovers_new(struct loop *loop, const struct leftovers_opts *
 
 struct leftovers *leftovers_free(struct leftovers *l)
 {
-    struct work *work;
-
     if (!l)
         return NULL;
     works_forget(&l->works);
-    list_each(work, &l->works, struct work, node)
-        list_remove(&work->node);
     loop_timer_stop(&l->retry);
     map_done(&l->queue);
     map_done(&l->reported);

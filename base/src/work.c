@@ -44,6 +44,8 @@ void works_forget(struct list *works)
 {
     struct work *w;
 
-    list_each(w, works, struct work, node)
+    list_each(w, works, struct work, node) {
         w->done = NULL;
+        list_remove(&w->node); /* The list may be freed before the work ends. */
+    }
 }

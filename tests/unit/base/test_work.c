@@ -107,8 +107,8 @@ FACT(work_whose_owner_has_gone_runs_to_its_end_and_does_not_answer)
         work_start(&g->work, loop, WORKER_RUNTIME, greet, never, NULL);
     }
     works_forget(&works);
+    assert_true(list_empty(&works));
     worker_drain(loop);
     for (size_t i = 0; i < ARRAY_LEN(runs); i++)
         assert_int_equal(runs[i], 1);
-    assert_true(list_empty(&works));
 }
