@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/arena.h"
+#include "base/backoff.h"
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
@@ -232,9 +233,6 @@ int32_t job_next_index(const struct job_run *runs, size_t len)
 int64_t job_wait_ms(const struct job_run *runs, size_t len)
 {
     int32_t failed = count_runs(runs, len).failed;
-    int64_t wait_ms = failed ? FIRST_WAIT_MS : 0;
 
-    for (; failed > 1 && wait_ms < LONGEST_WAIT_MS; failed--)
-        wait_ms *= 2;
-    return wait_ms < LONGEST_WAIT_MS ? wait_ms : LONGEST_WAIT_MS;
+    return failed ? backoff_delay_ms(FIRST_WAIT_MS, LONGEST_WAIT_MS, (unsigned)failed - 1) : 0;
 }
