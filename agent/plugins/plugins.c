@@ -64,7 +64,6 @@ struct plugins {
     struct loop_timer settle;
     struct scan *scan; /* NULL: none is under way */
     bool again;        /* something has changed since it began */
-    char **folders;    /* that are watched */
     struct list sockets;
 };
 
@@ -232,7 +231,6 @@ struct scan {
     const char *dir; /* that is being read */
     struct found_socket *sockets;
     size_t len, cap;
-    char **folders;
     unsigned depth;
     bool unwatched; /* Changes of some directory are not noticed, so the scan is repeated. */
 };
@@ -270,7 +268,6 @@ static int scan_folder(struct scan *s, const char *dir, struct err *err)
 
     s->dir = dir;
     s->depth++;
-    strv_push(&s->folders, dir);
     /* Before it is read, so that no change is missed. */
     if (inotify_add_watch(s->all->inotify_fd, dir, IN_CREATE | IN_DELETE | IN_MOVED_TO | IN_MOVED_FROM | IN_ONLYDIR) <
         0)
@@ -341,7 +338,6 @@ static void plugins_on_scan(void *user, const struct err *err)
     if (!err || err->code == -E2BIG) /* else it is not known which are there */
         plugins_take(all, s);
     free(s->sockets);
-    strv_free(s->folders);
     if (TAKE(all->again, false))
         loop_timer_start(&all->settle, SETTLE_MS);
     else if (s->unwatched || (err && errno_is_transient(err->code)))
@@ -357,7 +353,6 @@ static void plugins_on_settled(struct loop_timer *t)
         return;
     struct scan *s = all->scan = work_new(sizeof(*s));
     s->all = all;
-    s->folders = strv_new();
     work_start(&s->work, all->loop, WORKER_READ, scan_run, plugins_on_scan, s);
 }
 
