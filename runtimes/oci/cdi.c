@@ -74,32 +74,57 @@ JSON_TYPE(cdi_file, CDI_FILE_FIELDS);
 
 /* ---- files ---- */
 
-enum { FILES_MAX = 1024 };
-
-struct files {
+struct cdi_source { /* a file that defines a requested device */
+    const struct cdi_file *file;
+    const char *path;
+    size_t directory;
+    bool is_applied;
+};
+struct cdi_match {
+    struct cdi_source *source; /* NULL: no file defines the device. */
+    const struct cdi_device *device;
+    const char *rival; /* the path of another file of the same directory that defines it too */
+};
+struct cdi_search {
     struct arena *arena;
-    const struct cdi_file *items[FILES_MAX]; /* a later file overrides an earlier one */
-    size_t len;
-    char *first_error; /* the first error of an unreadable file; it is reported if a device is not found */
+    struct map matches; /* by requested name, "vendor.com/class=name": struct cdi_match */
+    size_t directory;   /* the index of the one that is being read; a later one takes precedence */
+    char *first_error;  /* the first error of an unreadable file; it is reported if a device is not found */
 };
 
-static int cdi_read_file(struct files *f, const char *path, struct err *err)
+/* Only the files of requested devices are kept, because drivers write one for each claim and sometimes leak them. */
+static int cdi_read_file(struct cdi_search *f, const char *path, struct err *err)
 {
+    AUTO(arena_unref) struct arena *scratch = arena_new(LIMIT_JSON_ARENA_BYTES);
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
     AUTO(buf_done) struct buf json = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
-    struct cdi_file *file = ARENA_NEW(f->arena, struct cdi_file);
+    struct cdi_source *source = NULL;
+    struct cdi_file file;
 
-    if (f->len == FILES_MAX || !file)
-        return err_set(err, -E2BIG, "%s: there are too many files", path);
     if (file_read(AT_FDCWD, path, &text, err) < 0 || yaml_to_json(path, text.data, text.len, &json, err) != 0 ||
-        json_decode(&cdi_file_type, json.data, json.len, NULL, f->arena, file, err) < 0)
+        json_decode(&cdi_file_type, json.data, json.len, NULL, scratch, &file, err) < 0)
         return err->code ? err_wrap(err, "%s", path) : err_set(err, -EINVAL, "%s: it is empty", path);
-    f->items[f->len++] = file;
+    for (size_t i = 0; i < file.devices.len; i++) {
+        AUTO(free) char *name = xasprintf("%s=%s", file.kind, file.devices.items[i].name);
+        struct cdi_match *m = map_get(&f->matches, name);
+        void *copy;
+
+        if (!m)
+            continue;
+        if (!source) {
+            source = ARENA_NEW(f->arena, struct cdi_source);
+            if (!source || json_copy(&cdi_file_type, &file, 0, f->arena, &copy) < 0)
+                return err_set(err, -E2BIG, "%s: it is too large", path);
+            *source = (struct cdi_source){ copy, arena_strdup(f->arena, path), f->directory, false };
+        }
+        const char *rival = m->source && m->source->directory == f->directory ? m->source->path : NULL;
+        *m = (struct cdi_match){ source, &source->file->devices.items[i], rival };
+    }
     return 0;
 }
 
 /* An invalid file is skipped. After a transient error, a file that overrides another one might be missing. */
-static int cdi_read_directory(struct files *f, const char *dir, struct err *err)
+static int cdi_read_directory(struct cdi_search *f, const char *dir, struct err *err)
 {
     struct dirent **names = NULL;
     const int len = scandir(dir, &names, NULL, alphasort);
@@ -118,23 +143,6 @@ static int cdi_read_directory(struct files *f, const char *dir, struct err *err)
     }
     free(names);
     return r;
-}
-
-/* name: "vendor.com/class=name" */
-static const struct cdi_device *cdi_find_device(const struct files *f, const char *name, size_t *ret_file)
-{
-    const char *equals = strchr(name, '=');
-
-    for (size_t i = f->len; equals && i-- > 0;) {
-        const struct cdi_file *file = f->items[i];
-        if (strlen(file->kind) != (size_t)(equals - name) || !str_has_prefix(name, file->kind))
-            continue;
-        *ret_file = i;
-        for (size_t k = 0; k < file->devices.len; k++)
-            if (str_eq(file->devices.items[k].name, equals + 1))
-                return &file->devices.items[k];
-    }
-    return NULL;
 }
 
 /* ---- edits ---- */
@@ -266,35 +274,38 @@ static int edit(struct editing *e, const struct cdi_edits *edits, struct err *er
     return 0;
 }
 
+/* The file's edits come first, so that a device overrides them. */
+static int edit_device(struct editing *e, const struct cdi_match *m, struct err *err)
+{
+    if (m->rival)
+        return err_set(err, -EEXIST, "both %s and %s define it", m->rival, m->source->path);
+    if (!TAKE(m->source->is_applied, true) && edit(e, &m->source->file->edits, err) < 0)
+        return err->code;
+    return edit(e, &m->device->edits, err);
+}
+
 int cdi_find(const char *const *dirs, const struct rt_strings *names, struct arena *arena, struct cdi_parts *ret,
              struct err *err)
 {
-    AUTO(free) struct files *f = NEW(struct files);
+    AUTO(free) struct cdi_match *matches = xcalloc(names->len + 1, sizeof(*matches));
+    struct cdi_search f = { .arena = arena, .matches = MAP_INIT };
     struct editing e = { .arena = arena, .to = ret };
-    AUTO(map_done) struct map seen = MAP_INIT;
-    bool is_applied[FILES_MAX] = { false };
+    const char *name;
+    void *match;
     int r = 0;
 
-    f->arena = arena;
-    for (; r == 0 && names->len && dirs && *dirs; dirs++)
-        r = cdi_read_directory(f, *dirs, err);
-    for (size_t i = 0; r == 0 && i < names->len; i++) {
-        size_t file = 0;
-
-        if (map_put(&seen, names->items[i], f))
-            continue;
-        const struct cdi_device *device = cdi_find_device(f, names->items[i], &file);
-        if (!device) {
-            r = err_set(err, -ENOENT, "CDI device injection failed: unresolvable CDI devices %s%s%s", names->items[i],
-                        f->first_error ? "; " : "", str_or(f->first_error, ""));
-            break;
-        }
-        /* The file's edits come first, so that a device overrides them. */
-        if ((!TAKE(is_applied[file], true) && edit(&e, &f->items[file]->edits, err) < 0) ||
-            edit(&e, &device->edits, err) < 0)
-            r = err_wrap(err, "CDI device %s", names->items[i]);
-    }
-    free(f->first_error);
+    for (size_t i = 0; i < names->len; i++)
+        (void)map_put(&f.matches, names->items[i], &matches[i]);
+    for (; r == 0 && names->len && dirs && dirs[f.directory]; f.directory++)
+        r = cdi_read_directory(&f, dirs[f.directory], err);
+    for (size_t i = 0; r == 0 && map_next(&f.matches, &i, &name, &match);)
+        if (!((struct cdi_match *)match)->source)
+            r = err_set(err, -ENOENT, "CDI device injection failed: unresolvable CDI devices %s%s%s", name,
+                        f.first_error ? "; " : "", str_or(f.first_error, ""));
+        else if (edit_device(&e, match, err) < 0)
+            r = err_wrap(err, "CDI device %s", name);
+    map_done(&f.matches);
+    free(f.first_error);
     return r == 0 && arena_failed(arena) ? err_set(err, -E2BIG, "the CDI files are too large") : r;
 }
 

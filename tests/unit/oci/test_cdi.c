@@ -9,8 +9,8 @@ static const char *dirs[3];
 static void cdi_begin(void)
 {
     arena = arena_new(MIB);
-    dirs[0] = fact_path("first");
-    dirs[1] = fact_path("second");
+    dirs[0] = arena_strdup(arena, fact_path("first"));
+    dirs[1] = arena_strdup(arena, fact_path("second"));
 }
 static void cdi_end(void)
 {
@@ -66,6 +66,29 @@ FACT(the_later_folder_counts)
     fact_file("second/a.yaml", "cdiVersion: 0.5.0\nkind: a.b/c\ndevices: [{name: x, containerEdits: {env: [V=2]}}]\n");
     assert_int_equal(find("a.b/c=x", NULL, NULL), 0);
     assert_string_equal(parts.envs[0].value, "2");
+}
+
+FACT(a_device_in_two_files_of_a_directory_is_ambiguous)
+{
+    static const char text[] = "cdiVersion: 0.5.0\nkind: a.b/c\ndevices: [{name: x}]\n";
+    struct err err = ERR_INIT;
+
+    fact_file("first/new.yaml", text);
+    fact_file("first/old.yaml", text);
+    assert_int_equal(find("a.b/c=x", NULL, &err), -EEXIST);
+    assert_true(strstr(err.msg, "first/new.yaml") && strstr(err.msg, "first/old.yaml"));
+    fact_file("second/a.yaml", text);
+    assert_int_equal(find("a.b/c=x", NULL, NULL), 0);
+}
+
+FACT(the_files_that_a_driver_has_leaked_hide_no_device)
+{
+    for (int i = 0; i <= 1100; i++) {
+        AUTO(free) char *name = xasprintf("first/claim-%04d.yaml", i);
+        AUTO(free) char *text = xasprintf("cdiVersion: 0.5.0\nkind: a.b/c\ndevices: [{name: x%d}]\n", i);
+        fact_file(name, text);
+    }
+    assert_int_equal(find("a.b/c=x1100", NULL, NULL), 0);
 }
 
 FACT(what_cannot_be_had_is_named)
