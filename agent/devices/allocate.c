@@ -12,17 +12,9 @@
 #include "k8s/quantity.h"
 
 static const struct rpc allocate_rpc = { "/v1beta1.DevicePlugin/Allocate", &device_id_lists_message,
-                                         &allocate_response_message, 5 * 60 * 1000 };
+                                         &allocate_response_message, .timeout_ms = 5 * 60 * 1000 };
 static const struct rpc preference_rpc = { "/v1beta1.DevicePlugin/GetPreferredAllocation", &preference_request_message,
-                                           &device_id_lists_message, 30 * 1000 };
-
-static struct allocation *allocation_find(const struct devices *d, const char *pod_uid, const char *container,
-                                          const char *resource)
-{
-    AUTO(free) char *key = strchr(resource, '/') ? xasprintf("%s/%s/%s", pod_uid, container, resource) : NULL;
-
-    return key ? map_get(&d->allocations, key) : NULL;
-}
+                                           &device_id_lists_message, .timeout_ms = 30 * 1000 };
 
 struct allocation *allocation_add(struct devices *d, const struct allocation_record *record)
 {
@@ -34,9 +26,7 @@ struct allocation *allocation_add(struct devices *d, const struct allocation_rec
     a = NEW(struct allocation);
     *a = (struct allocation){ .d = d, .resource = plugin_resource_add(d, record->resource) };
     a->record = record_replace(&a->arena, &allocation_record_type, record);
-    a->outcome.answer = DEVICES_AWAITED;
     (void)map_put(&d->allocations, key, a);
-    devices_schedule(d);
     return a;
 }
 
@@ -45,8 +35,11 @@ struct allocation *allocation_next(const struct devices *d, const struct k8s_pod
 {
     struct allocation *a = NULL;
 
-    while (d && !a && *i < c->resources.limits.len)
-        a = allocation_find(d, pod->metadata.uid, c->name, c->resources.limits.items[(*i)++].name);
+    while (d && !a && *i < c->resources.limits.len && map_len(&d->allocations)) {
+        AUTO(free)
+        char *key = xasprintf("%s/%s/%s", pod->metadata.uid, c->name, c->resources.limits.items[(*i)++].name);
+        a = map_get(&d->allocations, key);
+    }
     return a;
 }
 
@@ -55,7 +48,6 @@ static void allocation_free(struct allocation *a)
     grpc_ask_cancel(&a->call);
     failure_clear(&a->failure);
     arena_unref(a->arena);
-    free(a->outcome.why);
     free(a);
 }
 
@@ -68,22 +60,17 @@ static void allocation_fail(struct allocation *a, char *message, bool refused)
     failure_note(a->d, &a->failure, a->record->resource, message, RETRY_MAX_MS);
 }
 
-static void allocation_call(struct allocation *a, const struct rpc *rpc, const void *message, grpc_done_fn done)
+static void allocation_call(struct allocation *a, const struct rpc *rpc, const void *message, grpc_done_fn on_done)
 {
-    struct err err = ERR_INIT;
-
-    grpc_ask_init(&a->call, NULL, done);
-    if (devices_call(a->d, &a->call, a->resource->endpoint->socket, rpc, message, &err) < 0)
-        allocation_fail(a, xstrdup(err.msg), false);
-    else
-        a->in_flight = a->resource->is_busy = true;
+    a->resource->caller = a;
+    devices_call(a->d, &a->call, a->resource->endpoint->socket, rpc, message, on_done);
 }
 
 static struct allocation *allocation_of_call(struct grpc_ask *call)
 {
     struct allocation *a = container_of(call, struct allocation, call);
 
-    a->in_flight = a->resource->is_busy = false;
+    a->resource->caller = NULL;
     devices_schedule(a->d);
     return a;
 }
@@ -133,7 +120,7 @@ static void allocation_reserve(struct allocation *a, const struct device_ids *pr
     struct selection s;
     const struct allocation *other;
 
-    for (size_t i = 0; (other = map_next_value(&d->allocations, &i));) {
+    map_each(other, &d->allocations) {
         in.self = other == a ? in.holders_len : in.self;
         if (other->resource == a->resource)
             holders[in.holders_len++] =
@@ -159,57 +146,36 @@ static void allocation_reserve(struct allocation *a, const struct device_ids *pr
 /* ---- the pass ---- */
 
 /* The containers of a pod get their devices in order, because later ones reuse those of init containers. */
-static bool allocation_has_turn(const struct allocation *a)
+static bool allocation_has_turn(struct allocation *a, struct map *pending)
 {
-    void *value;
+    AUTO(free) char *key = xasprintf("%s/%s", a->record->pod_uid, a->record->resource);
 
-    if (a->resource->is_busy)
-        return false;
-    for (size_t i = 0; map_next(&a->d->allocations, &i, NULL, &value) && value != a;) {
-        const struct allocation *other = value;
-        if (other->resource == a->resource && !other->record->allocated &&
-            str_eq(other->record->pod_uid, a->record->pod_uid))
-            return false;
-    }
-    return true;
-}
-
-static void allocation_report(struct allocation *a, enum allocation_step step)
-{
-    AUTO(free) char *absent = NULL;
-    enum devices_answer answer = step == ALLOCATION_READY ? DEVICES_GRANTED : DEVICES_AWAITED;
-    const char *why = step == ALLOCATION_AWAIT_CHECKPOINT ? a->d->checkpoint.failure.message : NULL;
-
-    if (step == ALLOCATION_AWAIT_PLUGIN)
-        why = absent = xasprintf("the plugin of %s has not registered yet", a->record->resource);
-    if (step == ALLOCATION_BACK_OFF) {
-        why = a->failure.message;
-        answer = a->refused ? DEVICES_REFUSED : answer;
-    }
-    outcome_set(a->d, &a->outcome, a->record->pod_uid, answer, why);
+    return !map_put(pending, key, a) && !a->resource->caller;
 }
 
 /* A pass selects devices only once, because that takes milliseconds if a plugin has very many. */
 void allocations_reconcile(struct devices *d)
 {
+    AUTO(map_done) struct map pending = MAP_INIT;
     bool has_selected = false, has_released = false;
     const char *key;
     void *value;
 
     for (size_t i = 0; map_next(&d->allocations, &i, &key, &value);) {
         struct allocation *a = value;
-        const bool may_call = !a->record->allocated && a->resource->endpoint && !has_selected;
+        const bool has_turn = !a->record->allocated && allocation_has_turn(a, &pending);
         const struct allocation_facts facts = { .pod = d->pods.liveness(d->pods.user, a->record->pod_uid),
                                                 .requested = a->count > 0,
                                                 .selected = a->selected,
                                                 .synced = a->revision <= d->checkpoint.synced,
-                                                .in_flight = a->in_flight,
+                                                .in_flight = a->resource->caller == a || a->pre_start.pod,
                                                 .backs_off = devices_is_before(d, a->failure.retry_boot_ms),
                                                 .has_plugin = a->resource->endpoint,
-                                                .has_turn = may_call && allocation_has_turn(a) };
+                                                .has_turn = has_turn && !has_selected };
         const enum allocation_step step = allocation_plan(a->record, &facts);
 
-        allocation_report(a, step);
+        if (TAKE(a->step, step) != step || (step == ALLOCATION_AWAIT_CHECKPOINT && d->checkpoint.failure.message))
+            d->pods.wake(d->pods.user, a->record->pod_uid);
         if (step == ALLOCATION_SELECT) {
             allocation_reserve(a, NULL);
             has_selected = true;
@@ -230,18 +196,14 @@ void allocations_reconcile(struct devices *d)
 
 void allocations_resource_changed(struct devices *d, const struct plugin_resource *resource)
 {
-    void *value;
+    struct allocation *a;
 
-    for (size_t i = 0; d->pods.wake && map_next(&d->allocations, &i, NULL, &value);) {
-        struct allocation *a = value;
-
-        if (a->resource != resource)
-            continue;
-        a->failure.retry_boot_ms = 0;
-        a->selected = a->selected && a->in_flight;
-        d->pods.wake(d->pods.user, a->record->pod_uid); /* Its status shows the health of its devices. */
-    }
-    devices_schedule(d);
+    map_each(a, &d->allocations)
+        if (a->resource == resource && d->pods.wake) {
+            a->failure.retry_boot_ms = 0;
+            a->selected = a->selected && resource->caller == a;
+            d->pods.wake(d->pods.user, a->record->pod_uid); /* Its status shows the health of its devices. */
+        }
 }
 
 /* ---- requests of pods ---- */
@@ -275,50 +237,57 @@ static const struct k8s_resource_status *reported_devices(const struct k8s_pod *
 static struct allocation *allocation_for_limit(struct devices *d, const struct k8s_pod *pod,
                                                const struct container_ref *c, const struct k8s_resource *limit)
 {
-    struct allocation *a = allocation_find(d, pod->metadata.uid, c->spec->name, limit->name);
     const int64_t count = k8s_quantity_value(&limit->quantity);
 
     if (count <= 0 || !strchr(limit->name, '/') || resource_is_claim_backed(pod, c->spec->name, limit->name) ||
         (!map_get(&d->resources, limit->name) && !reported_devices(pod, NULL, limit->name)))
         return NULL;
-    if (!a) {
-        const struct k8s_resource_status *old = reported_devices(pod, c->spec->name, limit->name);
-        const size_t len = old ? old->resources.len : 0;
-        AUTO(free) const char **ids = xcalloc(len + 1, sizeof(*ids));
-
-        for (size_t i = 0; i < len; i++)
-            ids[i] = str_or(old->resources.items[i].resource_id, "");
-        a = allocation_add(
-            d,
-            &(struct allocation_record){
-                pod->metadata.uid, c->spec->name, limit->name, { ids, len }, .reusable = c->kind == CONTAINER_INIT });
-    }
+    const struct k8s_resource_status *old = reported_devices(pod, c->spec->name, limit->name);
+    struct allocation_record r = { pod->metadata.uid, c->spec->name, limit->name,
+                                   .reusable = c->kind == CONTAINER_INIT };
+    AUTO(free) const char **ids = xcalloc(old ? old->resources.len + 1 : 1, sizeof(*ids));
+    for (r.ids.items = ids; old && r.ids.len < old->resources.len; r.ids.len++)
+        ids[r.ids.len] = str_or(old->resources.items[r.ids.len].resource_id, "");
+    struct allocation *a = allocation_add(d, &r);
     if (!TAKE(a->count, (size_t)count))
         devices_schedule(d);
     return a;
 }
 
-struct outcome allocations_request(struct devices *d, const struct k8s_pod *pod)
+static const char *allocation_why(const struct allocation *a, struct arena *arena)
 {
-    struct outcome worst = { DEVICES_GRANTED, NULL };
+    if (a->step == ALLOCATION_AWAIT_PLUGIN)
+        return arena_printf(arena, "the plugin of %s has not registered yet", a->record->resource);
+    return a->step == ALLOCATION_BACK_OFF           ? a->failure.message
+           : a->step == ALLOCATION_AWAIT_CHECKPOINT ? a->d->checkpoint.failure.message
+                                                    : NULL;
+}
 
+enum devices_answer allocations_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
+                                        const char **why)
+{
+    enum devices_answer answer = DEVICES_GRANTED;
+
+    *why = NULL;
     for (size_t i = 0; i < containers_len(pod); i++) {
         const struct container_ref c = containers_at(pod, i);
 
         for (size_t k = 0; k < c.spec->resources.limits.len; k++) {
             const struct allocation *a = allocation_for_limit(d, pod, &c, &c.spec->resources.limits.items[k]);
-            if (a && (a->outcome.answer > worst.answer || (a->outcome.answer == worst.answer && !worst.why)))
-                worst = a->outcome;
+            if (!a || a->step == ALLOCATION_READY || answer == DEVICES_REFUSED)
+                continue;
+            answer = a->step == ALLOCATION_BACK_OFF && a->refused ? DEVICES_REFUSED : DEVICES_AWAITED;
+            *why = *why && answer == DEVICES_AWAITED ? *why : allocation_why(a, arena);
         }
     }
-    return worst;
+    return answer;
 }
 
 void allocations_done(struct devices *d)
 {
-    void *a;
+    struct allocation *a;
 
-    for (size_t i = 0; map_next(&d->allocations, &i, NULL, &a);)
+    map_each(a, &d->allocations)
         allocation_free(a);
     map_done(&d->allocations);
 }

@@ -37,11 +37,11 @@ static int checkpoint_encode(const struct devices *d, struct buf *ret)
                                      { names, 0 },       { allocations, 0 }, { claims, 0 } };
     void *value;
 
-    for (size_t i = 0; map_next(&d->resources, &i, NULL, &value);)
+    map_each(value, &d->resources)
         names[all.resources.len++] = ((struct plugin_resource *)value)->name;
-    for (size_t i = 0; map_next(&d->allocations, &i, NULL, &value);)
+    map_each(value, &d->allocations)
         allocations[all.allocations.len++] = *((struct allocation *)value)->record;
-    for (size_t i = 0; map_next(&d->claims, &i, NULL, &value);)
+    map_each(value, &d->claims)
         claims[all.claims.len++] = *((struct dra_claim_state *)value)->record;
     return json_encode(&device_checkpoint_type, &all, ret);
 }

@@ -2,11 +2,10 @@
 /* container.c - a container's devices: its runtime configuration, PreStartContainer, and its status. */
 #include <errno.h>
 
-#include "base/array.h"
 #include "devices_private.h"
 
 static const struct rpc pre_start_rpc = { "/v1beta1.DevicePlugin/PreStartContainer", &device_ids_message,
-                                          &protobuf_nothing_message, 30 * 1000 };
+                                          &protobuf_nothing_message, .timeout_ms = 30 * 1000 };
 enum { STATUS_DEVICES_MAX = 1000 }; /* A Pod object has a limited size, and a device can be one MiB of a GPU. */
 
 static bool container_uses_device(const struct k8s_pod *pod, const struct k8s_container *c, const char *alias,
@@ -25,201 +24,156 @@ static bool container_uses_device(const struct k8s_pod *pod, const struct k8s_co
     return false;
 }
 
-size_t container_claimed_devices(const struct devices *d, const struct k8s_pod *pod, const struct k8s_container *c,
-                                 struct arena *arena, const struct claimed_device **ret)
+struct claim_record container_claim(const struct devices *d, const struct k8s_pod *pod, const struct k8s_container *c,
+                                    const struct claim_ref *ref, struct arena *arena)
 {
-    struct claimed_device *all = NULL;
-    struct claim_ref ref;
+    const struct dra_claim_state *state = dra_claims_find(d, pod->metadata.namespace, ref->name, pod->metadata.uid);
+    struct claim_record r = state ? *state->record : (struct claim_record){ .name = NULL };
+    struct claim_device *used = arena_alloc(arena, (r.devices.len + 1) * sizeof(*used));
     size_t len = 0;
 
-    for (size_t i = 0; d && claim_ref_at(pod, i, &ref); i++) {
-        const struct dra_claim_state *state = ref.name ? dra_claims_find(d, pod->metadata.namespace, ref.name) : NULL;
-        const struct claim_record *r = state && claim_has_pod(state->record, pod->metadata.uid) ? state->record : NULL;
-
-        if (r && !(all = array_join(arena, all, len, NULL, r->devices.len, sizeof(*all))))
-            return 0;
-        for (size_t n = 0; r && n < r->devices.len; n++)
-            if (container_uses_device(pod, c, ref.alias, &r->devices.items[n]))
-                all[len++] = (struct claimed_device){ r, ref.alias, &r->devices.items[n] };
-    }
-    *ret = all;
-    return len;
+    for (size_t i = 0; used && i < r.devices.len; i++)
+        if (container_uses_device(pod, c, ref->alias, &r.devices.items[i]))
+            used[len++] = r.devices.items[i];
+    r.devices.items = used;
+    r.devices.len = len;
+    return r;
 }
 
 /* ---- the runtime configuration ---- */
 
-struct parts_builder {
-    struct arena *arena;
-    struct map seen; /* by "KIND:KEY" */
-    struct buf envs, annotations, mounts, devices, cdi;
-};
-
-/* If two plugins set the same key, the first one counts, as in the kubelet. */
-static void parts_add(struct parts_builder *b, struct buf *list, const char *key, const void *item, size_t size)
+/* If a key is set twice, the first value counts. The pod's own mounts come first, as in the kubelet. */
+static bool is_first_use(struct map *seen, const char *kind, const char *key)
 {
-    AUTO(free) char *seen = xasprintf("%td:%s", list - &b->envs, key);
+    AUTO(free) char *both = xasprintf("%s:%s", kind, key);
 
-    if (!map_put(&b->seen, seen, b))
-        buf_add(list, item, size);
+    return !map_put(seen, both, seen);
 }
 
-static void parts_add_cdi(struct parts_builder *b, const char *name, size_t len)
+static void parts_convert(const struct container_response *r, const struct k8s_container *c, struct arena *arena,
+                          struct pod_device_parts *to)
 {
-    const char *copy = arena_strndup(b->arena, name, len);
+    struct json_pair *envs = arena_alloc(arena, (r->envs.len + 1) * sizeof(*envs));
+    struct json_pair *annotations = arena_alloc(arena, (r->annotations.len + 1) * sizeof(*annotations));
+    struct rt_mount *mounts = arena_alloc(arena, (r->mounts.len + 1) * sizeof(*mounts));
+    struct rt_device *devices = arena_alloc(arena, (r->devices.len + 1) * sizeof(*devices));
+    AUTO(map_done) struct map seen = MAP_INIT;
 
-    if (copy && len)
-        parts_add(b, &b->cdi, copy, &copy, sizeof(copy));
-}
-
-static void parts_add_response(struct parts_builder *b, const struct container_response *r)
-{
-    for (size_t i = 0; i < r->envs.len; i++)
-        if (*r->envs.items[i].key)
-            parts_add(b, &b->envs, r->envs.items[i].key, &r->envs.items[i], sizeof(struct json_pair));
-    for (size_t i = 0; i < r->mounts.len; i++) {
+    *to = (struct pod_device_parts){ { envs, 0 }, { annotations, 0 }, .mounts = mounts, .devices = devices };
+    for (size_t i = 0; envs && i < r->envs.len; i++)
+        if (*r->envs.items[i].key && is_first_use(&seen, "env", r->envs.items[i].key))
+            envs[to->envs.len++] = r->envs.items[i];
+    for (size_t i = 0; annotations && i < r->annotations.len; i++)
+        if (is_first_use(&seen, "annotation", r->annotations.items[i].key))
+            annotations[to->annotations.len++] = r->annotations.items[i];
+    for (size_t i = 0; i < c->volume_mounts.len; i++)
+        (void)is_first_use(&seen, "mount", str_or(c->volume_mounts.items[i].mount_path, ""));
+    for (size_t i = 0; mounts && i < r->mounts.len; i++) {
         const struct plugin_mount *m = &r->mounts.items[i];
-        const struct rt_mount mount = { m->container_path, m->host_path, .readonly = m->read_only };
-        parts_add(b, &b->mounts, m->container_path, &mount, sizeof(mount));
+        mounts[to->mounts_len] = (struct rt_mount){ m->container_path, m->host_path, .readonly = m->read_only };
+        to->mounts_len += is_first_use(&seen, "mount", m->container_path);
     }
-    for (size_t i = 0; i < r->devices.len; i++) {
+    for (size_t i = 0; devices && i < r->devices.len; i++) {
         const struct device_spec *s = &r->devices.items[i];
-        const struct rt_device device = { .container_path = str_or(s->container_path, s->host_path),
-                                          .host_path = s->host_path,
-                                          .permissions = s->permissions };
-        parts_add(b, &b->devices, device.container_path, &device, sizeof(device));
-    }
-    for (size_t i = 0; i < r->cdi_devices.len; i++)
-        parts_add_cdi(b, r->cdi_devices.items[i].name, strlen(r->cdi_devices.items[i].name));
-    for (size_t i = 0; i < r->annotations.len; i++) {
-        const struct json_pair *a = &r->annotations.items[i];
-
-        parts_add(b, &b->annotations, a->key, a, sizeof(*a));
-        for (const char *name = a->value; str_has_prefix(a->key, "cdi.k8s.io/") && *name; name += *name == ',') {
-            parts_add_cdi(b, name, strcspn(name, ","));
-            name += strcspn(name, ",");
-        }
+        const char *path = str_or(s->container_path, s->host_path);
+        devices[to->devices_len] =
+            (struct rt_device){ .container_path = path, .host_path = s->host_path, .permissions = s->permissions };
+        to->devices_len += is_first_use(&seen, "device", path);
     }
 }
 
-static const void *parts_take(struct parts_builder *b, struct buf *list, size_t size, size_t *ret_len)
+static void cdi_names_add(struct map *names, const char *comma_separated)
 {
-    const void *items = list->len ? arena_copy(b->arena, list->data, list->len) : NULL;
+    AUTO(strv_free) char **all = strv_split(comma_separated, ',');
 
-    *ret_len = list->len / size;
-    buf_done(list);
-    return items;
+    for (char **name = all; *name; name++)
+        if (**name)
+            (void)map_put(names, *name, names);
 }
 
+/* The concatenation of protobuf messages is a message with the entries of all of them. */
 int pod_devices_of(const struct devices *d, const struct k8s_pod *pod, const struct k8s_container *container,
                    struct arena *arena, struct pod_device_parts *ret, struct err *err)
 {
-    struct parts_builder b = { arena, MAP_INIT, BUF_TEXT, BUF_TEXT, BUF_TEXT, BUF_TEXT, BUF_TEXT };
-    const struct claimed_device *claimed = NULL;
-    const size_t len = container_claimed_devices(d, pod, container, arena, &claimed);
+    AUTO(buf_done) struct buf responses = BUF_TEXT;
+    AUTO(map_done) struct map cdi = MAP_INIT;
+    struct container_response all;
     const struct allocation *a;
-    int r = 0;
+    struct claim_ref ref;
 
-    for (size_t i = 0; r == 0 && (a = allocation_next(d, pod, container, &i));) {
-        const struct json_bytes *bytes = &a->record->response;
-        struct container_response response;
+    for (size_t i = 0; (a = allocation_next(d, pod, container, &i));)
+        buf_add(&responses, a->record->response.data, a->record->response.len);
+    if (protobuf_decode(&container_response_message, buf_str(&responses), responses.len, arena, &all, err) < 0)
+        return err_wrap(err, "the responses of the device plugins");
+    parts_convert(&all, container, arena, ret);
+    for (size_t i = 0; i < all.cdi_devices.len; i++)
+        cdi_names_add(&cdi, all.cdi_devices.items[i].name);
+    for (size_t i = 0; i < all.annotations.len; i++)
+        if (str_has_prefix(all.annotations.items[i].key, "cdi.k8s.io/"))
+            cdi_names_add(&cdi, all.annotations.items[i].value);
+    for (size_t i = 0; d && claim_ref_at(pod, i, &ref); i++) {
+        const struct claim_record r = container_claim(d, pod, container, &ref, arena);
 
-        if (protobuf_decode(&container_response_message, bytes->len ? bytes->data : (const void *)"", bytes->len, arena,
-                            &response, err) < 0)
-            r = err_wrap(err, "the Allocate response for %s", a->record->resource);
-        else
-            parts_add_response(&b, &response);
+        for (size_t n = 0; n < r.devices.len; n++)
+            for (size_t k = 0; k < r.devices.items[n].cdi.len; k++)
+                cdi_names_add(&cdi, r.devices.items[n].cdi.items[k]);
     }
-    for (size_t i = 0; i < len; i++)
-        for (size_t k = 0; k < claimed[i].device->cdi.len; k++)
-            parts_add_cdi(&b, claimed[i].device->cdi.items[k], strlen(claimed[i].device->cdi.items[k]));
-    ret->envs.items = parts_take(&b, &b.envs, sizeof(struct json_pair), &ret->envs.len);
-    ret->annotations.items = parts_take(&b, &b.annotations, sizeof(struct json_pair), &ret->annotations.len);
-    ret->mounts = parts_take(&b, &b.mounts, sizeof(*ret->mounts), &ret->mounts_len);
-    ret->devices = parts_take(&b, &b.devices, sizeof(*ret->devices), &ret->devices_len);
-    ret->cdi.items = parts_take(&b, &b.cdi, sizeof(*ret->cdi.items), &ret->cdi.len);
-    map_done(&b.seen);
-    return r == 0 && arena_failed(arena) ? err_set(err, -E2BIG, "the container has too many devices") : r;
+    const char **names = arena_alloc(arena, (map_len(&cdi) + 1) * sizeof(*names)), *name;
+    for (size_t i = 0; names && map_next(&cdi, &i, &name, NULL);)
+        names[ret->cdi.len++] = arena_strdup(arena, name);
+    ret->cdi.items = names;
+    return arena_failed(arena) ? err_set(err, -E2BIG, "the container has too many devices") : 0;
 }
 
 /* ---- PreStartContainer ---- */
 
-struct pre_start {
-    struct list node;
-    struct devices *d;
-    const struct k8s_pod *pod;
-    const struct k8s_container *container;
-    size_t next; /* for allocation_next() */
-    struct grpc_ask call;
-    pod_done_fn done;
-    void *user;
-};
+static void pre_start_on_response(struct grpc_ask *call, const struct grpc_status *status, const void *response);
 
-static void pre_start_free(struct pre_start *s)
+/* Returns 1 if a call is in flight. */
+static int pre_start_continue(struct devices *d, struct pre_start s, struct err *err)
 {
-    grpc_ask_cancel(&s->call);
-    list_remove(&s->node);
-    free(s);
-}
-
-/* Returns 1 if a call is in flight. Otherwise it frees s. */
-static int pre_start_continue(struct pre_start *s, struct err *err)
-{
-    const struct allocation *a;
-    int r = 0;
-
-    while (r == 0 && (a = allocation_next(s->d, s->pod, s->container, &s->next))) {
+    for (struct allocation *a; (a = allocation_next(d, s.pod, s.container, &s.next));) {
         const struct endpoint *e = a->resource->endpoint;
         const struct device_ids ids = { { a->record->ids.items, a->record->ids.len } };
 
+        if (!a->record->allocated || a->pre_start.pod)
+            return err_set(err, -EAGAIN, "the devices of %s are not ready", a->record->resource);
         if (!e && a->record->pre_start)
-            r = err_set(err, -EAGAIN, "the plugin of %s requires PreStartContainer, and is not registered",
-                        a->record->resource);
-        else if (e && e->options.pre_start_required &&
-                 (r = devices_call(s->d, &s->call, e->socket, &pre_start_rpc, &ids, err)) == 0)
+            return err_set(err, -EAGAIN, "the plugin of %s requires PreStartContainer, and is not registered",
+                           a->record->resource);
+        if (e && e->options.pre_start_required) {
+            a->pre_start = s;
+            devices_call(d, &a->call, e->socket, &pre_start_rpc, &ids, pre_start_on_response);
             return 1;
+        }
     }
-    pre_start_free(s);
-    return r;
+    return 0;
 }
 
 static void pre_start_on_response(struct grpc_ask *call, const struct grpc_status *status, const void *response)
 {
-    struct pre_start *s = container_of(call, struct pre_start, call);
-    const struct pre_start caller = *s;
+    struct allocation *a = container_of(call, struct allocation, call);
+    const struct pre_start s = a->pre_start;
+    AUTO(free) char *text = grpc_status_text(status);
     struct err err = ERR_INIT;
 
-    if (!response) {
-        AUTO(free) char *text = grpc_status_text(status);
-        (void)err_set(&err, -EIO, "device plugin PreStartContainer rpc failed with err: %s", text);
-        pre_start_free(s);
-    }
-    if (!response || pre_start_continue(s, &err) <= 0)
-        caller.done(caller.user, err.code ? &err : NULL);
+    a->pre_start.pod = NULL;
+    devices_schedule(a->d);
+    const int r = response ? pre_start_continue(a->d, s, &err)
+                           : err_set(&err, -EIO, "device plugin PreStartContainer rpc failed with err: %s", text);
+    if (r <= 0)
+        s.done(s.user, r < 0 ? &err : NULL);
 }
 
 int pod_devices_pre_start(struct devices *d, const struct k8s_pod *pod, const struct k8s_container *container,
                           pod_done_fn done, void *user, struct err *err)
 {
-    if (!d)
-        return 0;
-    struct pre_start *s = NEW(struct pre_start);
-    *s = (struct pre_start){ .d = d, .pod = pod, .container = container, .done = done, .user = user };
-    list_push_back(&d->pre_starts, &s->node);
-    grpc_ask_init(&s->call, NULL, pre_start_on_response);
-    return pre_start_continue(s, err);
-}
-
-void pre_starts_done(struct devices *d)
-{
-    struct pre_start *s;
-
-    list_each(s, &d->pre_starts, struct pre_start, node)
-        pre_start_free(s);
+    return pre_start_continue(d, (struct pre_start){ pod, container, 0, done, user }, err);
 }
 
 /* ---- allocatedResourcesStatus ---- */
 
-/* Of too many devices, only the unhealthy ones are shown. */
+/* Of too many devices, only the unhealthy ones are shown. A restart of the agent alone changes no health. */
 static struct k8s_resource_status allocation_status(const struct allocation *a, struct arena *arena)
 {
     const struct allocation_record *r = a->record;
@@ -230,26 +184,26 @@ static struct k8s_resource_status allocation_status(const struct allocation *a, 
 
     for (size_t i = 0; all && r->allocated && i < r->ids.len && len < max; i++) {
         const struct plugin_device *device = e ? map_get(&e->inventory.by_id, r->ids.items[i]) : NULL;
-        const bool healthy = device ? device_is_healthy(device) : !a->resource->was_listed;
+        const bool unhealthy = e && !(device && device_is_healthy(device));
+        const char *health = unhealthy ? "Unhealthy" : e || !a->resource->capacity ? "Healthy" : "Unknown";
 
-        if (*r->ids.items[i] && (!healthy || r->ids.len == max))
-            all[len++] = (struct k8s_resource_health){ r->ids.items[i], .health = healthy ? "Healthy" : "Unhealthy" };
+        if (*r->ids.items[i] && (unhealthy || r->ids.len == max))
+            all[len++] = (struct k8s_resource_health){ r->ids.items[i], .health = health };
     }
     return (struct k8s_resource_status){ r->resource, { all, len } };
 }
 
 /* Devices with the same CDI name are shown as one. */
 static struct k8s_resource_status claim_status(const struct devices *d, const struct k8s_resource_claim *use,
-                                               const struct claimed_device *claimed, size_t claimed_len,
-                                               struct arena *arena)
+                                               const struct claim_record *r, struct arena *arena)
 {
-    struct k8s_resource_health *all = arena_alloc(arena, (claimed_len + 1) * sizeof(*all));
+    struct k8s_resource_health *all = arena_alloc(arena, (r->devices.len + 1) * sizeof(*all));
     AUTO(map_done) struct map seen = MAP_INIT;
     size_t len = 0;
 
-    for (size_t i = 0; all && i < claimed_len && len < STATUS_DEVICES_MAX; i++) {
-        const struct claim_device *x = claimed[i].device;
-        if (!str_eq(claimed[i].alias, use->name) || !claim_device_matches(x, use->request))
+    for (size_t i = 0; all && i < r->devices.len && len < STATUS_DEVICES_MAX; i++) {
+        const struct claim_device *x = &r->devices.items[i];
+        if (!claim_device_matches(x, use->request))
             continue;
         all[len] = dra_device_health(d, x);
         all[len].resource_id = x->cdi.len ? x->cdi.items[0]
@@ -262,26 +216,36 @@ static struct k8s_resource_status claim_status(const struct devices *d, const st
                                          { all, len } };
 }
 
+static struct seen_devices container_devices_status(const struct devices *d, const struct k8s_pod *pod,
+                                                    const struct k8s_container *c, struct arena *arena)
+{
+    const size_t max = c->resources.limits.len + c->resources.claims.len;
+    struct k8s_resource_status *all = arena_alloc(arena, (max + 1) * sizeof(*all));
+    const struct allocation *a;
+    struct claim_ref ref;
+    size_t len = 0;
+
+    for (size_t i = 0; all && (a = allocation_next(d, pod, c, &i)); len += all[len].resources.len > 0)
+        all[len] = allocation_status(a, arena);
+    for (size_t i = 0; all && claim_ref_at(pod, i, &ref); i++) {
+        const struct claim_record r = container_claim(d, pod, c, &ref, arena);
+
+        for (size_t k = 0; k < c->resources.claims.len && len < max; k++)
+            if (str_eq(ref.alias, c->resources.claims.items[k].name)) {
+                all[len] = claim_status(d, &c->resources.claims.items[k], &r, arena);
+                len += all[len].resources.len > 0;
+            }
+    }
+    return (struct seen_devices){ all, len };
+}
+
 /* The result borrows from the records, which change only in callbacks of this component. */
 const struct seen_devices *pod_devices_seen(const struct devices *d, const struct k8s_pod *pod, struct arena *arena)
 {
     if (!d || map_len(&d->allocations) + map_len(&d->claims) == 0)
         return NULL;
     struct seen_devices *seen = arena_alloc(arena, (pod->spec.containers.len + 1) * sizeof(*seen));
-    for (size_t n = 0; seen && n < pod->spec.containers.len; n++) {
-        const struct k8s_container *c = &pod->spec.containers.items[n];
-        const struct claimed_device *claimed = NULL;
-        const size_t claimed_len = container_claimed_devices(d, pod, c, arena, &claimed);
-        struct k8s_resource_status *all =
-            arena_alloc(arena, (c->resources.limits.len + c->resources.claims.len + 1) * sizeof(*all));
-        const struct allocation *a;
-        size_t len = 0;
-
-        for (size_t i = 0; all && (a = allocation_next(d, pod, c, &i)); len += all[len].resources.len > 0)
-            all[len] = allocation_status(a, arena);
-        for (size_t i = 0; all && i<c->resources.claims.len; i++, len += all[len].resources.len> 0)
-            all[len] = claim_status(d, &c->resources.claims.items[i], claimed, claimed_len, arena);
-        seen[n] = (struct seen_devices){ all, len };
-    }
+    for (size_t i = 0; seen && i < pod->spec.containers.len; i++)
+        seen[i] = container_devices_status(d, pod, &pod->spec.containers.items[i], arena);
     return seen;
 }

@@ -13,6 +13,7 @@ static void devices_on_pass(struct loop_defer *pass)
 
     loop_timer_stop(&d->timer);
     endpoints_reconcile(d);
+    dra_drivers_reconcile(d);
     if (d->pods.liveness) {
         allocations_reconcile(d);
         dra_claims_reconcile(d);
@@ -25,17 +26,17 @@ static void devices_on_timer(struct loop_timer *t)
     devices_schedule(container_of(t, struct devices, timer));
 }
 
-int devices_call(struct devices *d, struct grpc_ask *call, const char *socket, const struct rpc *rpc,
-                 const void *message, struct err *err)
+/* A call to a unix socket cannot fail to start. */
+void devices_call(struct devices *d, struct grpc_ask *call, const char *socket, const struct rpc *rpc,
+                  const void *message, grpc_done_fn on_done)
 {
-    const struct grpc_request request = { socket,         NULL,
-                                          rpc->method,    message ? rpc->request : &protobuf_nothing_message,
-                                          rpc->response,  message,
-                                          rpc->timeout_ms };
+    const struct protobuf_type *type = message ? rpc->request : &protobuf_nothing_message;
+    const struct grpc_request request = { socket, NULL, rpc->method, type, rpc->response, message, rpc->timeout_ms };
 
     if (message)
         effect(strrchr(rpc->method, '/') + 1);
-    return grpc_ask_start(call, d->pool, &request, err);
+    grpc_ask_init(call, rpc->on_message, on_done);
+    (void)grpc_ask_start(call, d->pool, &request, NULL);
 }
 
 void devices_schedule(struct devices *d)
@@ -54,29 +55,30 @@ bool devices_is_before(struct devices *d, int64_t boot_ms)
     return left_ms > 0;
 }
 
+void deadline_set(struct devices *d, int64_t *deadline, int64_t delay_ms)
+{
+    *deadline = clock_boot_ms() + delay_ms;
+    devices_schedule(d);
+}
+
+bool deadline_is_due(struct devices *d, int64_t *deadline)
+{
+    return !devices_is_before(d, *deadline) && TAKE(*deadline, 0);
+}
+
 void failure_note(struct devices *d, struct failure *f, const char *subject, char *message, int64_t max_ms)
 {
     if (!str_eq(f->message, message))
         log_warn(LOG_MODULE, "a step has failed", "subject=%s error=" LOG_Q, subject, LOG_QUOTE(message));
     free(f->message);
     f->message = message;
-    f->retry_boot_ms = clock_boot_ms() + backoff_delay_ms(RETRY_FIRST_MS, max_ms, f->count++);
-    devices_schedule(d);
+    deadline_set(d, &f->retry_boot_ms, backoff_delay_ms(RETRY_FIRST_MS, max_ms, f->count++));
 }
 
 void failure_clear(struct failure *f)
 {
     free(f->message);
     *f = (struct failure){ .message = NULL };
-}
-
-void outcome_set(struct devices *d, struct outcome *o, const char *pod_uid, enum devices_answer answer, const char *why)
-{
-    if (o->answer == answer && str_eq(o->why, why))
-        return;
-    free(o->why);
-    *o = (struct outcome){ answer, xstrdup(why) };
-    d->pods.wake(d->pods.user, pod_uid);
 }
 
 /* The size of a record is limited by the messages that it is built from. */
@@ -111,12 +113,12 @@ enum devices_answer pod_devices_ask(struct devices *d, const struct k8s_pod *pod
         *why = pod->spec.resource_claims.len ? "there is no cluster that allocates resource claims" : NULL;
         return *why ? DEVICES_AWAITED : DEVICES_GRANTED;
     }
-    struct outcome o = allocations_request(d, pod);
-    if (o.answer == DEVICES_GRANTED)
-        o = dra_claims_request(d, pod);
-    *why = o.answer == DEVICES_REFUSED ? arena_printf(arena, "Allocate failed due to %s, which is unexpected", o.why)
-                                       : arena_strdup(arena, o.why);
-    return o.answer;
+    enum devices_answer answer = allocations_request(d, pod, arena, why);
+    if (answer == DEVICES_GRANTED && !dra_claims_request(d, pod, why))
+        answer = DEVICES_UNPREPARED;
+    *why = answer == DEVICES_REFUSED ? arena_printf(arena, "Allocate failed due to %s, which is unexpected", *why)
+                                     : arena_strdup(arena, *why);
+    return answer;
 }
 
 int devices_new(struct loop *loop, const struct devices_opts *opts, struct devices **ret, struct err *err)
@@ -127,14 +129,12 @@ int devices_new(struct loop *loop, const struct devices_opts *opts, struct devic
     d->checkpoint.path = xstrdup(opts->checkpoint_path);
     list_init(&d->endpoints);
     list_init(&d->drivers);
-    list_init(&d->slice_wipes);
-    list_init(&d->pre_starts);
     list_init(&d->checkpoint.works);
     loop_defer_init(&d->pass, loop, LOG_MODULE, devices_on_pass);
     loop_timer_init(&d->timer, loop, LOG_MODULE, devices_on_timer);
     if (checkpoint_load(d, err) < 0 || device_sockets_open(d, err) < 0)
         return err->code;
-    dra_wipe_slices_later(d, NULL);
+    (void)dra_driver_new(d, NULL);
     *ret = TAKE_PTR(d);
     return 0;
 }
@@ -144,7 +144,6 @@ struct devices *devices_free(struct devices *d)
 {
     if (!d)
         return NULL;
-    pre_starts_done(d);
     dra_claims_done(d);
     allocations_done(d);
     dra_drivers_done(d);

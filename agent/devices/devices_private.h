@@ -11,23 +11,28 @@
 #include "devices/devices.h"
 #include "plan.h"
 
-#define LOG_MODULE "devices"
+#define LOG_MODULE   "devices"
+#define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 static inline void *map_next_value(const struct map *m, size_t *i)
 {
     void *value;
     return map_next(m, i, NULL, &value) ? value : NULL;
 }
+#define map_each(it, m) for (size_t i_##it = 0; ((it) = map_next_value(m, &i_##it));)
 
 struct failure { /* of a step that is retried; all zero: there is none */
     char *message;
     unsigned count;
     int64_t retry_boot_ms;
 };
-struct outcome { /* what the last pass has found for a pod */
-    enum devices_answer answer;
-    char *why;
+
+struct device_socket {
+    struct devices *d;
+    char *dir;
+    struct grpc_server *server; /* NULL: it is not open */
 };
+enum { SOCKET_OWN, SOCKET_STANDARD, SOCKET_POD_RESOURCES, SOCKETS };
 
 struct devices {
     struct loop *loop;
@@ -39,7 +44,7 @@ struct devices {
     int64_t timer_boot_ms;
     struct map resources, allocations; /* by name; by "POD-UID/CONTAINER/RESOURCE", oldest first */
     struct map claims, requests;       /* by "NAMESPACE/NAME"; by "POD-UID/NAME" */
-    struct list endpoints, drivers, slice_wipes, pre_starts;
+    struct list endpoints, drivers;
     struct {
         char *path;
         uint64_t revision, writing, synced; /* Each change has a revision. writing is 0 between writes. */
@@ -47,7 +52,8 @@ struct devices {
         struct failure failure;
         struct list works;
     } checkpoint;
-    struct device_sockets *sockets;
+    struct device_socket sockets[SOCKETS];
+    struct write_retry sockets_retry;
     struct device_resource *shown;
 };
 
@@ -58,17 +64,19 @@ struct rpc {
     const char *method;
     const struct protobuf_type *request, *response;
     int64_t timeout_ms;
+    grpc_message_fn on_message; /* of a stream */
 };
-/* call must be initialized. message NULL is an empty message. */
-int devices_call(struct devices *d, struct grpc_ask *call, const char *socket, const struct rpc *rpc,
-                 const void *message, struct err *err);
+/* message NULL is an empty message. */
+void devices_call(struct devices *d, struct grpc_ask *call, const char *socket, const struct rpc *rpc,
+                  const void *message, grpc_done_fn on_done);
 void devices_schedule(struct devices *d);
 bool devices_is_before(struct devices *d, int64_t boot_ms); /* If so, a pass runs at that time. */
+/* A deadline is a boot time in ms, or 0. It is due in one pass, which clears it. */
+void deadline_set(struct devices *d, int64_t *deadline, int64_t delay_ms);
+bool deadline_is_due(struct devices *d, int64_t *deadline);
 /* Takes message, and logs it unless it is the same as the last one. */
 void failure_note(struct devices *d, struct failure *f, const char *subject, char *message, int64_t max_ms);
 void failure_clear(struct failure *f);
-void outcome_set(struct devices *d, struct outcome *o, const char *pod_uid, enum devices_answer answer,
-                 const char *why);
 /* Replaces *arena with a new one that holds a copy of the record, which may point into the old one. */
 const void *record_replace(struct arena **arena, const struct json_type *type, const void *record);
 
@@ -87,9 +95,8 @@ struct endpoint { /* a registered device plugin */
     char *socket;
     struct grpc_call *registration; /* the Register call that awaits the connection */
     const struct plugin *registry;  /* NULL unless it has registered in plugins_registry */
-    int64_t deadline_boot_ms;
-    unsigned dials;
-    struct loop_timer redial;
+    int64_t dial_deadline, give_up_boot_ms;
+    unsigned redials;
     struct grpc_ask call;
     struct plugin_options options;
     struct arena *arena; /* of the inventory; NULL until the first list */
@@ -97,10 +104,10 @@ struct endpoint { /* a registered device plugin */
 };
 struct plugin_resource {
     char *name;
-    struct endpoint *endpoint; /* the newest that has listed its devices; NULL: there is none */
-    size_t capacity;           /* as last listed */
-    bool was_listed, is_busy;  /* since the start; Allocate or GetPreferredAllocation is in flight */
-    int64_t expiry_boot_ms;    /* Without an endpoint, the resource is removed from the Node then; 0: it has been. */
+    struct endpoint *endpoint;       /* the newest that has listed its devices; NULL: there is none */
+    size_t capacity;                 /* as last listed since the start */
+    const struct allocation *caller; /* Its Allocate or GetPreferredAllocation is in flight. */
+    int64_t expiry_deadline; /* Without an endpoint, the resource is removed from the Node then; 0: it has been. */
     uint64_t revision;
 };
 struct plugin_resource *plugin_resource_add(struct devices *d, const char *name); /* or the existing one */
@@ -117,27 +124,37 @@ struct allocation {
     const struct allocation_record *record;
     uint64_t revision;
     size_t count; /* of the devices that the pod requests; 0: it has not asked this process yet */
-    bool selected, in_flight, refused;
+    bool selected, refused;
     struct grpc_ask call;
     struct failure failure;
-    struct outcome outcome;
+    enum allocation_step step; /* of the last pass */
+    struct pre_start {
+        const struct k8s_pod *pod; /* NULL: no PreStartContainer is in flight */
+        const struct k8s_container *container;
+        size_t next; /* for allocation_next() */
+        pod_done_fn done;
+        void *user;
+    } pre_start;
 };
 struct allocation *allocation_add(struct devices *d, const struct allocation_record *record); /* or the existing one */
 /* Iterates over the allocations of a container, from *i = 0. */
 struct allocation *allocation_next(const struct devices *d, const struct k8s_pod *pod, const struct k8s_container *c,
                                    size_t *i);
-struct outcome allocations_request(struct devices *d, const struct k8s_pod *pod);
+enum devices_answer allocations_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
+                                        const char **why);
 void allocations_resource_changed(struct devices *d, const struct plugin_resource *resource);
 void allocations_reconcile(struct devices *d);
 void allocations_done(struct devices *d);
 
 /* ---- dra_driver.c ---- */
 
-/* Calls a method of the DRAPlugin service. -ENOENT: the driver is not registered. */
-int dra_driver_call(struct devices *d, const char *name, struct rpc rpc, const void *message, struct grpc_ask *call,
-                    struct err *err);
+/* Returns the newest reachable instance, or NULL. */
+const struct dra_driver *dra_driver_find(const struct devices *d, const char *name);
+void dra_driver_call(const struct dra_driver *v, struct grpc_ask *call, struct rpc rpc, const void *message,
+                     grpc_done_fn on_done);
 struct k8s_resource_health dra_device_health(const struct devices *d, const struct claim_device *device); /* borrowed */
-void dra_wipe_slices_later(struct devices *d, const char *driver); /* NULL: of all drivers that are not registered */
+struct dra_driver *dra_driver_new(struct devices *d, const char *name); /* NULL stands for all that are absent. */
+void dra_drivers_reconcile(struct devices *d);
 void dra_drivers_done(struct devices *d);
 
 /* ---- prepare.c ---- */
@@ -146,17 +163,17 @@ struct dra_claim_state {
     struct devices *d;
     struct arena *arena;
     const struct claim_record *record;
-    uint64_t revision;
+    uint64_t revision, join_revision; /* of the last change, and of the last one that added a pod */
     size_t responses;
-    enum claim_step last_call;
-    bool in_flight;
+    bool requested, unprepares, in_flight, ready;
     struct grpc_ask call;
     struct failure failure;
     char *why; /* that it does not progress, as its pods were last told */
 };
-struct dra_claim_state *dra_claims_find(const struct devices *d, const char *namespace_, const char *name);
+struct dra_claim_state *dra_claims_find(const struct devices *d, const char *namespace_, const char *name,
+                                        const char *pod_uid); /* NULL unless the pod is in its record */
 struct dra_claim_state *dra_claims_add(struct devices *d, const struct claim_record *record); /* or the existing one */
-struct outcome dra_claims_request(struct devices *d, const struct k8s_pod *pod);
+bool dra_claims_request(struct devices *d, const struct k8s_pod *pod, const char **why);      /* true: all are ready */
 /* Wakes the pods that use the driver. With retry, failed calls to it are repeated at once. */
 void dra_claims_driver_changed(struct devices *d, const char *driver, bool retry);
 void dra_claims_reconcile(struct devices *d);
@@ -164,14 +181,9 @@ void dra_claims_done(struct devices *d);
 
 /* ---- container.c, pod_resources.c, sockets.c ---- */
 
-struct claimed_device {
-    const struct claim_record *claim;
-    const char *alias; /* as in struct claim_ref */
-    const struct claim_device *device;
-};
-size_t container_claimed_devices(const struct devices *d, const struct k8s_pod *pod, const struct k8s_container *c,
-                                 struct arena *arena, const struct claimed_device **ret);
-void pre_starts_done(struct devices *d);
+/* Returns the claim's record with only the devices that the container uses. They are in the arena. */
+struct claim_record container_claim(const struct devices *d, const struct k8s_pod *pod, const struct k8s_container *c,
+                                    const struct claim_ref *ref, struct arena *arena);
 struct grpc_server_opts pod_resources_service(struct devices *d);
 int device_sockets_open(struct devices *d, struct err *err);
 void device_sockets_close(struct devices *d);

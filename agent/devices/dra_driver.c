@@ -8,160 +8,161 @@
 
 enum {
     WIPE_DELAY_MS = 30 * 1000, /* A driver that is being updated returns within this time. */
-    HEALTH_RETRY_MS = 5 * 1000,
+    WATCH_INTERVAL_MS = 5 * 1000,
     HEALTH_TIMEOUT_S = 30,       /* unless the driver sets another */
     HEALTH_MESSAGE_BYTES = 1024, /* The API server rejects a status with a longer message. */
+    HEALTH_DEVICES_MAX = 16384,
 };
 
-struct dra_driver {
+struct dra_driver { /* one instance; during a rolling update there are two */
     struct list node;
     struct devices *d;
-    const struct plugin *plugin; /* only compared, because the registry is freed first */
-    char *name, *socket;
+    const struct plugin *plugin; /* only compared; NULL: it has deregistered, and stays until its slices are deleted */
+    char *name, *socket;         /* name NULL stands for the drivers that have not returned since the start. */
     const char *version, *health_method;
-    struct grpc_ask stream;
-    struct loop_timer retry, expiry;
-    struct arena *arena;
-    struct map health; /* by "POOL/DEVICE": struct health_entry, in the arena */
+    bool reachable;
+    struct grpc_ask watch;
+    struct k8s_call wipe;
+    unsigned wipe_failures;
+    int64_t watch_deadline, health_deadline, wipe_deadline;
+    struct map health; /* by "POOL/DEVICE": struct health_entry */
 };
 struct health_entry {
-    struct k8s_resource_health status;
     int64_t expiry_boot_ms;
+    const char *health;
+    char message[];
 };
-struct slice_wipe {
-    struct list node;
-    struct devices *d;
-    char *driver;
-    struct loop_timer timer;
-    struct k8s_call call;
-    struct backoff backoff;
-};
+
+const struct dra_driver *dra_driver_find(const struct devices *d, const char *name)
+{
+    struct dra_driver *v;
+
+    list_each(v, &d->drivers, struct dra_driver, node) /* The newest instance is the first. */
+        if (v->reachable && str_eq(v->name, name))
+            return v;
+    return NULL;
+}
+
+void dra_driver_call(const struct dra_driver *v, struct grpc_ask *call, struct rpc rpc, const void *message,
+                     grpc_done_fn on_done)
+{
+    AUTO(free) char *method = xasprintf("/k8s.io.kubelet.pkg.apis.dra.%s.DRAPlugin/%s", v->version, rpc.method);
+
+    rpc.method = method;
+    devices_call(v->d, call, v->socket, &rpc, message, on_done);
+}
+
+static void dra_driver_set_reachable(struct dra_driver *v, bool reachable)
+{
+    if (TAKE(v->reachable, reachable) == reachable)
+        return;
+    log_info(LOG_MODULE, "a DRA driver's connection has changed", "driver=%s reachable=%d", v->name, reachable);
+    deadline_set(v->d, &v->wipe_deadline, WIPE_DELAY_MS); /* The pass clears it while an instance is reachable. */
+    dra_claims_driver_changed(v->d, v->name, true);
+}
 
 /* ---- ResourceSlices, which would make the scheduler allocate devices that nobody can prepare ---- */
 
-static void slice_wipe_free(struct slice_wipe *w)
+static void slices_on_deleted(struct k8s_call *call, const struct k8s_result *r)
 {
-    loop_timer_stop(&w->timer);
-    k8s_call_cancel(&w->call);
-    list_remove(&w->node);
-    free(w->driver);
-    free(w);
-}
+    struct dra_driver *v = container_of(call, struct dra_driver, wipe);
 
-static void slice_wipe_on_deleted(struct k8s_call *call, const struct k8s_result *r)
-{
-    struct slice_wipe *w = container_of(call, struct slice_wipe, call);
-
-    if (r->outcome == K8S_OK || r->outcome == K8S_NOT_FOUND) {
-        slice_wipe_free(w);
+    devices_schedule(v->d);
+    if (r->outcome == K8S_OK || r->outcome == K8S_NOT_FOUND)
         return;
-    }
     if (r->outcome != K8S_UNREACHABLE) /* The watches report that. */
         log_warn(LOG_MODULE, "cannot delete the ResourceSlices of an absent driver, retrying", "driver=%s error=" LOG_Q,
-                 str_or(w->driver, "any"), LOG_QUOTE(r->err.msg));
-    loop_timer_start(&w->timer, backoff_next_ms(&w->backoff, 0));
+                 str_or(v->name, "any"), LOG_QUOTE(r->err.msg));
+    deadline_set(v->d, &v->wipe_deadline, backoff_delay_ms(1000, 300 * 1000, v->wipe_failures++));
 }
 
-static void slice_wipe_on_timer(struct loop_timer *t)
+static void slices_delete(struct dra_driver *v)
 {
-    struct slice_wipe *w = container_of(t, struct slice_wipe, timer);
     AUTO(buf_done) struct buf query = BUF_TEXT;
     struct k8s_result failed = { .outcome = K8S_INVALID };
-    struct dra_driver *v;
+    struct dra_driver *other;
 
-    buf_printf(&query, "fieldSelector=spec.nodeName%%3D%s", w->d->opts.node_name);
-    if (w->driver)
-        buf_printf(&query, "%%2Cspec.driver%%3D%s", w->driver);
-    list_each(v, &w->d->drivers, struct dra_driver, node)
-        if (!w->driver)
-            buf_printf(&query, "%%2Cspec.driver%%21%%3D%s", v->name);
+    buf_printf(&query, "fieldSelector=spec.nodeName%%3D%s", v->d->opts.node_name);
+    if (v->name)
+        buf_printf(&query, "%%2Cspec.driver%%3D%s", v->name);
+    list_each(other, &v->d->drivers, struct dra_driver, node)
+        if (!v->name && other->name)
+            buf_printf(&query, "%%2Cspec.driver%%21%%3D%s", other->name);
     const struct k8s_request request = {
         .verb = K8S_DELETE, .kind = K8S_KIND_RESOURCE_CLAIM, .resource = "resourceslices", .query = buf_str(&query)
     };
     effect("delete resource slices");
-    if (k8s_call_start(&w->call, w->d->opts.client, &request, &failed.err) < 0)
-        slice_wipe_on_deleted(&w->call, &failed);
+    if (k8s_call_start(&v->wipe, v->d->opts.client, &request, &failed.err) < 0)
+        slices_on_deleted(&v->wipe, &failed);
 }
 
-void dra_wipe_slices_later(struct devices *d, const char *driver)
+/* ---- the health of the driver and of its devices ---- */
+
+static void dra_health_expire(struct dra_driver *v, int64_t boot_ms)
 {
-    struct slice_wipe *w = NEW(struct slice_wipe);
-
-    *w =
-        (struct slice_wipe){ .d = d, .driver = xstrdup(driver), .backoff = { .first_ms = 1000, .max_ms = 300 * 1000 } };
-    k8s_call_init(&w->call, slice_wipe_on_deleted);
-    loop_timer_init(&w->timer, d->loop, "resource slices", slice_wipe_on_timer);
-    loop_timer_start(&w->timer, WIPE_DELAY_MS);
-    list_push_back(&d->slice_wipes, &w->node);
-}
-
-/* ---- device health ---- */
-
-static void dra_health_on_expiry(struct loop_timer *t)
-{
-    struct dra_driver *v = container_of(t, struct dra_driver, expiry);
-    const int64_t now_ms = clock_boot_ms();
-    int64_t next_ms = INT64_MAX;
     const char *key;
     void *value;
 
+    v->health_deadline = 0;
     for (size_t i = 0; map_next(&v->health, &i, &key, &value);) {
-        const int64_t expiry_ms = ((struct health_entry *)value)->expiry_boot_ms;
+        const int64_t expiry_boot_ms = ((struct health_entry *)value)->expiry_boot_ms;
 
-        if (expiry_ms <= now_ms)
-            (void)map_remove(&v->health, key);
-        else if (expiry_ms < next_ms)
-            next_ms = expiry_ms;
+        if (expiry_boot_ms <= boot_ms)
+            free(map_remove(&v->health, key));
+        else if (!v->health_deadline || expiry_boot_ms < v->health_deadline)
+            v->health_deadline = expiry_boot_ms;
     }
-    if (map_len(&v->health))
-        loop_timer_start(t, next_ms - now_ms);
     dra_claims_driver_changed(v->d, v->name, false);
 }
 
+/* A device that a report omits keeps its health until that expires. */
 static void dra_health_on_report(struct grpc_ask *stream, const void *message)
 {
-    struct dra_driver *v = container_of(stream, struct dra_driver, stream);
+    struct dra_driver *v = container_of(stream, struct dra_driver, watch);
     const struct health_report *report = message;
 
-    map_done(&v->health);
-    arena_unref(TAKE(v->arena, arena_new(SIZE_MAX)));
     for (size_t i = 0; i < report->devices.len; i++) {
         const struct device_health *h = &report->devices.items[i];
-        AUTO(free) char *key = xasprintf("%s/%s", h->device.pool_name, h->device.device_name);
-        struct health_entry *entry = ARENA_NEW(v->arena, struct health_entry);
-        const int64_t timeout_s = h->timeout_s <= 0          ? HEALTH_TIMEOUT_S
-                                  : h->timeout_s < INT32_MAX ? h->timeout_s
-                                                             : INT32_MAX;
+        AUTO(free) char *key = xasprintf("%.253s/%.63s", h->device.pool_name, h->device.device_name);
+        const int64_t timeout_s = h->timeout_s > 0 ? h->timeout_s : HEALTH_TIMEOUT_S;
         size_t len = strnlen(h->message, HEALTH_MESSAGE_BYTES);
 
+        if (map_len(&v->health) == HEALTH_DEVICES_MAX && !map_get(&v->health, key))
+            continue;
         while (len && (h->message[len] & 0xc0) == 0x80) /* A UTF-8 character is not cut in two. */
             len--;
-        entry->status.health = h->health == 1 ? "Healthy" : h->health == 2 ? "Unhealthy" : "Unknown";
-        entry->status.message = len ? arena_strndup(v->arena, h->message, len) : NULL;
-        entry->expiry_boot_ms = clock_boot_ms() + timeout_s * 1000;
-        (void)map_put(&v->health, key, entry);
+        struct health_entry *entry = xcalloc(1, sizeof(*entry) + len + 1);
+        entry->expiry_boot_ms = clock_boot_ms() + (timeout_s < INT32_MAX ? timeout_s : INT32_MAX) * 1000;
+        entry->health = h->health == 1 ? "Healthy" : h->health == 2 ? "Unhealthy" : "Unknown";
+        memcpy(entry->message, h->message, len);
+        free(map_put(&v->health, key, entry));
     }
-    dra_health_on_expiry(&v->expiry);
+    dra_health_expire(v, clock_boot_ms());
 }
 
-static void dra_health_on_end(struct grpc_ask *stream, const struct grpc_status *status, const void *response)
+static void dra_driver_on_watch_end(struct grpc_ask *call, const struct grpc_status *status, const void *response)
 {
-    struct dra_driver *v = container_of(stream, struct dra_driver, stream);
+    struct dra_driver *v = container_of(call, struct dra_driver, watch);
 
     (void)response;
     if (map_len(&v->health))
-        dra_health_on_report(stream, &(struct health_report){ { NULL, 0 } });
-    if (status->code != GRPC_UNIMPLEMENTED)
-        loop_timer_start(&v->retry, HEALTH_RETRY_MS);
+        dra_health_expire(v, INT64_MAX);
+    if (call->on_message && status->code == GRPC_UNIMPLEMENTED)
+        v->health_method = NULL;
+    dra_driver_set_reachable(v, status->error != -ECONNREFUSED && status->error != -ENOENT);
+    deadline_set(v->d, &v->watch_deadline, WATCH_INTERVAL_MS);
 }
 
-static void dra_health_watch(struct loop_timer *t)
+/* A driver that crashes leaves its registration socket behind. So one without a health stream is probed, and any
+ * response, including "unimplemented", shows that it is there. */
+static void dra_driver_watch(struct dra_driver *v)
 {
-    struct dra_driver *v = container_of(t, struct dra_driver, retry);
-    const struct rpc rpc = { v->health_method, NULL, &health_report_message, 0 };
+    const struct rpc stream = { v->health_method, NULL, &health_report_message, 0, dra_health_on_report };
+    const struct rpc probe = { "/grpc.health.v1.Health/Check", NULL, &protobuf_nothing_message, WATCH_INTERVAL_MS,
+                               NULL };
 
-    if (v->health_method && devices_call(v->d, &v->stream, v->socket, &rpc, NULL, NULL) < 0)
-        loop_timer_start(t, HEALTH_RETRY_MS);
+    devices_call(v->d, &v->watch, v->socket, v->reachable && v->health_method ? &stream : &probe, NULL,
+                 dra_driver_on_watch_end);
 }
 
 struct k8s_resource_health dra_device_health(const struct devices *d, const struct claim_device *device)
@@ -171,102 +172,62 @@ struct k8s_resource_health dra_device_health(const struct devices *d, const stru
     struct dra_driver *v;
 
     list_each(v, &d->drivers, struct dra_driver, node)
-        if (str_eq(v->name, device->driver) && (entry = map_get(&v->health, key)))
-            return entry->status;
+        if (v->reachable && str_eq(v->name, device->driver) && (entry = map_get(&v->health, key)))
+            return (struct k8s_resource_health){ .health = entry->health, .message = str_or(entry->message, NULL) };
     return (struct k8s_resource_health){ .health = "Unknown" };
 }
 
 /* ---- registration ---- */
 
-/* During a rolling update this returns the newer of two. */
-static const struct dra_driver *dra_driver_find(const struct devices *d, const char *name)
-{
-    struct dra_driver *v;
-
-    list_each(v, &d->drivers, struct dra_driver, node)
-        if (str_eq(v->name, name))
-            return v;
-    return NULL;
-}
-
-int dra_driver_call(struct devices *d, const char *name, struct rpc rpc, const void *message, struct grpc_ask *call,
-                    struct err *err)
-{
-    const struct dra_driver *v = dra_driver_find(d, name);
-
-    if (!v)
-        return err_set(err, -ENOENT, "DRA driver %s is not registered", name);
-    AUTO(free) char *method = xasprintf("/k8s.io.kubelet.pkg.apis.dra.%s.DRAPlugin/%s", v->version, rpc.method);
-    rpc.method = method;
-    return devices_call(d, call, v->socket, &rpc, message, err);
-}
-
-static bool plugin_serves(const struct plugin *p, const char *service)
-{
-    for (size_t i = 0; i < p->versions_len; i++)
-        if (str_eq(p->versions[i], service))
-            return true;
-    return false;
-}
-
 static int dra_driver_validate(void *user, const struct plugin *p, struct err *err)
 {
     (void)user;
-    if (!*p->name || p->name[strspn(p->name, "abcdefghijklmnopqrstuvwxyz0123456789.-")]) /* It is used in a URL. */
+    if (!*p->name || p->name[strspn(p->name, ALPHANUMERIC ".-")]) /* It is used in a URL. */
         return err_set(err, -EINVAL, "the driver's name \"%s\" is not a DNS subdomain", p->name);
-    if (plugin_serves(p, "v1.DRAPlugin") || plugin_serves(p, "v1beta1.DRAPlugin"))
+    if (strings_have(p->versions, p->versions_len, "v1.DRAPlugin") ||
+        strings_have(p->versions, p->versions_len, "v1beta1.DRAPlugin"))
         return 0;
     return err_set(err, -EINVAL, "none of its services is supported: v1.DRAPlugin, v1beta1.DRAPlugin");
 }
 
-static void dra_driver_on_registered(void *user, const struct plugin *p)
+struct dra_driver *dra_driver_new(struct devices *d, const char *name)
 {
-    struct devices *d = user;
     struct dra_driver *v = NEW(struct dra_driver);
-    struct slice_wipe *w;
 
-    *v = (struct dra_driver){ .d = d, .plugin = p, .name = xstrdup(p->name), .socket = xstrdup(p->endpoint) };
-    v->version = plugin_serves(p, "v1.DRAPlugin") ? "v1" : "v1beta1";
-    if (plugin_serves(p, "v1.DRAResourceHealth"))
-        v->health_method = "/v1.DRAResourceHealth/NodeWatchResources";
-    else if (plugin_serves(p, "v1alpha1.DRAResourceHealth"))
-        v->health_method = "/v1alpha1.DRAResourceHealth/NodeWatchResources";
-    loop_timer_init(&v->retry, d->loop, "device health", dra_health_watch);
-    loop_timer_init(&v->expiry, d->loop, "device health", dra_health_on_expiry);
-    grpc_ask_init(&v->stream, dra_health_on_report, dra_health_on_end);
+    *v = (struct dra_driver){ .d = d, .name = xstrdup(name) };
+    deadline_set(d, &v->wipe_deadline, WIPE_DELAY_MS);
+    k8s_call_init(&v->wipe, slices_on_deleted);
     list_push_front(&d->drivers, &v->node);
-    list_each(w, &d->slice_wipes, struct slice_wipe, node)
-        if (str_eq(w->driver, p->name))
-            slice_wipe_free(w);
-    plugins_answer(p, NULL);
-    dra_health_watch(&v->retry);
-    dra_claims_driver_changed(d, v->name, true);
+    return v;
 }
 
-static void dra_driver_free(struct dra_driver *v)
+static void dra_driver_on_registered(void *user, const struct plugin *p)
 {
-    loop_timer_stop(&v->retry);
-    loop_timer_stop(&v->expiry);
-    grpc_ask_cancel(&v->stream);
-    map_done(&v->health);
-    arena_unref(v->arena);
-    list_remove(&v->node);
-    free(v->name);
-    free(v->socket);
-    free(v);
+    struct dra_driver *v = dra_driver_new(user, p->name);
+
+    v->plugin = p;
+    v->socket = xstrdup(p->endpoint);
+    v->version = strings_have(p->versions, p->versions_len, "v1.DRAPlugin") ? "v1" : "v1beta1";
+    if (strings_have(p->versions, p->versions_len, "v1.DRAResourceHealth"))
+        v->health_method = "/v1.DRAResourceHealth/NodeWatchResources";
+    else if (strings_have(p->versions, p->versions_len, "v1alpha1.DRAResourceHealth"))
+        v->health_method = "/v1alpha1.DRAResourceHealth/NodeWatchResources";
+    plugins_answer(p, NULL);
+    dra_driver_set_reachable(v, true);
+    dra_driver_watch(v);
 }
 
 static void dra_driver_on_deregistered(void *user, const struct plugin *p)
 {
-    struct devices *d = user;
     struct dra_driver *v;
 
-    list_each(v, &d->drivers, struct dra_driver, node)
-        if (v->plugin == p)
-            dra_driver_free(v);
-    if (!dra_driver_find(d, p->name))
-        dra_wipe_slices_later(d, p->name);
-    dra_claims_driver_changed(d, p->name, true);
+    list_each(v, &((struct devices *)user)->drivers, struct dra_driver, node)
+        if (v->plugin == p) {
+            v->plugin = NULL;
+            v->watch_deadline = 0;
+            grpc_ask_cancel(&v->watch);
+            dra_driver_set_reachable(v, false);
+        }
 }
 
 struct plugin_handler devices_plugin_handler(struct devices *d)
@@ -275,13 +236,42 @@ struct plugin_handler devices_plugin_handler(struct devices *d)
                                     dra_driver_on_deregistered, d };
 }
 
+static void dra_driver_free(struct dra_driver *v)
+{
+    grpc_ask_cancel(&v->watch);
+    k8s_call_cancel(&v->wipe);
+    dra_health_expire(v, INT64_MAX);
+    map_done(&v->health);
+    list_remove(&v->node);
+    free(v->name);
+    free(v->socket);
+    free(v);
+}
+
+void dra_drivers_reconcile(struct devices *d)
+{
+    struct dra_driver *v;
+
+    list_each(v, &d->drivers, struct dra_driver, node) {
+        if (dra_driver_find(d, v->name)) {
+            v->wipe_deadline = 0;
+            k8s_call_cancel(&v->wipe);
+        }
+        if (deadline_is_due(d, &v->wipe_deadline))
+            slices_delete(v);
+        if (deadline_is_due(d, &v->watch_deadline))
+            dra_driver_watch(v);
+        if (deadline_is_due(d, &v->health_deadline))
+            dra_health_expire(v, clock_boot_ms());
+        if (!v->plugin && !v->wipe_deadline && !k8s_call_running(&v->wipe))
+            dra_driver_free(v);
+    }
+}
+
 void dra_drivers_done(struct devices *d)
 {
     struct dra_driver *v;
-    struct slice_wipe *w;
 
     list_each(v, &d->drivers, struct dra_driver, node)
         dra_driver_free(v);
-    list_each(w, &d->slice_wipes, struct slice_wipe, node)
-        slice_wipe_free(w);
 }

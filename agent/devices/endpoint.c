@@ -23,24 +23,10 @@ struct plugin_resource *plugin_resource_add(struct devices *d, const char *name)
         return r;
     r = NEW(struct plugin_resource);
     *r = (struct plugin_resource){ .name = xstrdup(name),
-                                   .expiry_boot_ms = clock_boot_ms() + EXPIRY_MS,
+                                   .expiry_deadline = clock_boot_ms() + EXPIRY_MS,
                                    .revision = checkpoint_change(d) };
     (void)map_put(&d->resources, name, r);
     return r;
-}
-
-void endpoints_reconcile(struct devices *d)
-{
-    struct plugin_resource *r;
-
-    for (size_t i = 0; (r = map_next_value(&d->resources, &i));) {
-        if (r->revision && r->revision <= d->checkpoint.synced) {
-            r->revision = 0;
-            d->opts.changed(d->opts.user);
-        }
-        if (!r->endpoint && !devices_is_before(d, r->expiry_boot_ms) && TAKE(r->expiry_boot_ms, 0))
-            d->opts.changed(d->opts.user);
-    }
 }
 
 /* A resource is advertised once its name is on the disk. */
@@ -50,12 +36,11 @@ size_t devices_resources(struct devices *d, const struct device_resource **ret)
     const struct plugin_resource *r;
 
     *ret = d->shown = xrealloc(d->shown, (map_len(&d->resources) + 1) * sizeof(*d->shown));
-    for (size_t i = 0; (r = map_next_value(&d->resources, &i));) {
-        const struct endpoint *e = r->revision ? NULL : r->endpoint;
+    map_each(r, &d->resources) {
+        const int64_t capacity = r->endpoint || r->expiry_deadline ? (int64_t)r->capacity : -1;
+        const size_t allocatable = r->endpoint && !r->revision ? r->endpoint->inventory.healthy : 0;
 
-        d->shown[len++] = (struct device_resource){ r->name,
-                                                    r->endpoint || r->expiry_boot_ms ? (int64_t)r->capacity : -1,
-                                                    e ? (int64_t)e->inventory.healthy : 0 };
+        d->shown[len++] = (struct device_resource){ r->name, capacity, (int64_t)allocatable };
     }
     return len;
 }
@@ -63,20 +48,17 @@ size_t devices_resources(struct devices *d, const struct device_resource **ret)
 /* During a rolling update a resource has two endpoints. */
 static void plugin_resource_update(struct devices *d, struct plugin_resource *r)
 {
-    const size_t capacity = r->endpoint ? r->capacity : SIZE_MAX;
+    const struct endpoint *before = TAKE_PTR(r->endpoint);
     struct endpoint *e;
 
-    r->endpoint = NULL;
     list_each(e, &d->endpoints, struct endpoint, node)
         if (e->resource == r && e->arena)
             r->endpoint = e;
     r->capacity = r->endpoint ? r->endpoint->inventory.len : r->capacity;
-    r->was_listed = true;
-    r->expiry_boot_ms = clock_boot_ms() + EXPIRY_MS;
-    if (!r->endpoint)
-        log_info(LOG_MODULE, "a device plugin has disconnected", "resource=%s", r->name);
-    else if (r->capacity != capacity)
-        log_info(LOG_MODULE, "a plugin has listed its devices", "resource=%s devices=%zu", r->name, r->capacity);
+    if (r->endpoint != before)
+        log_info(LOG_MODULE, r->endpoint ? "a plugin has listed its devices" : "a device plugin has disconnected",
+                 "resource=%s devices=%zu", r->name, r->capacity);
+    deadline_set(d, &r->expiry_deadline, EXPIRY_MS);
     d->opts.changed(d->opts.user);
     allocations_resource_changed(d, r);
 }
@@ -85,10 +67,7 @@ static void endpoint_free(struct endpoint *e, const char *why)
 {
     if (e->registration)
         grpc_fail(e->registration, GRPC_UNKNOWN, "failed to dial device plugin: %s", why);
-    if (e->resource->endpoint == e)
-        e->resource->endpoint = NULL;
     grpc_ask_cancel(&e->call);
-    loop_timer_stop(&e->redial);
     list_remove(&e->node);
     map_done(&e->inventory.by_id);
     arena_unref(e->arena);
@@ -96,14 +75,20 @@ static void endpoint_free(struct endpoint *e, const char *why)
     free(e);
 }
 
-static struct endpoint *endpoint_find_older(const struct endpoint *e)
+/* A plugin that has restarted is connected twice: by the redial, and by its registration for the same or a new name. */
+static void endpoint_replace_older(struct endpoint *e)
 {
     struct endpoint *old;
 
-    list_each(old, &e->d->endpoints, struct endpoint, node)
-        if (old->resource == e->resource && str_eq(old->socket, e->socket))
-            return old == e ? NULL : old;
-    return NULL;
+    list_each(old, &e->d->endpoints, struct endpoint, node) {
+        if (old == e)
+            break;
+        if (!str_eq(old->socket, e->socket) || (old->resource != e->resource && !old->redials))
+            continue;
+        old->arena = arena_unref(old->arena);
+        plugin_resource_update(e->d, old->resource);
+        endpoint_free(old, "the plugin has registered again");
+    }
 }
 
 /* If an ID is listed twice, its last entry counts. */
@@ -138,57 +123,36 @@ static void endpoint_on_list(struct grpc_ask *call, const void *message)
                 arena_copy(e->arena, from->topology.nodes.items, nodes * sizeof(struct numa_node));
         all->healthy += device_is_healthy(to);
     }
-    struct endpoint *old; /* A plugin that has restarted is connected twice: by the redial and by its registration. */
-    while ((old = endpoint_find_older(e)))
-        endpoint_free(old, "the plugin has registered again");
+    endpoint_replace_older(e);
     plugin_resource_update(e->d, e->resource);
-}
-
-static void endpoint_on_end(struct grpc_ask *call, const struct grpc_status *status, const void *response);
-static void endpoint_on_options(struct grpc_ask *call, const struct grpc_status *status, const void *response);
-
-static void endpoint_call(struct endpoint *e, bool lists)
-{
-    static const struct rpc list = { "/v1beta1.DevicePlugin/ListAndWatch", NULL, &list_and_watch_message, 0 };
-    static const struct rpc options = { "/v1beta1.DevicePlugin/GetDevicePluginOptions", NULL, &plugin_options_message,
-                                        CONNECT_MS };
-    struct err err = ERR_INIT;
-
-    grpc_ask_init(&e->call, lists ? endpoint_on_list : NULL, lists ? endpoint_on_end : endpoint_on_options);
-    if (devices_call(e->d, &e->call, e->socket, lists ? &list : &options, NULL, &err) < 0)
-        e->call.on_done(&e->call, &(struct grpc_status){ GRPC_UNAVAILABLE, err.msg, err.code }, NULL);
-}
-
-static void endpoint_on_redial(struct loop_timer *t)
-{
-    endpoint_call(container_of(t, struct endpoint, redial), false);
 }
 
 /* A plugin does not register again unless it restarts, so a connection that has only broken is dialled again. */
 static void endpoint_on_end(struct grpc_ask *call, const struct grpc_status *status, const void *response)
 {
     struct endpoint *e = container_of(call, struct endpoint, call);
-    struct plugin_resource *r = e->resource;
-    struct devices *d = e->d;
-    const bool was_current = r->endpoint == e;
 
     (void)response;
-    e->dials = e->arena ? 0 : e->dials;
-    e->deadline_boot_ms = e->arena ? clock_boot_ms() + CONNECT_MS : e->deadline_boot_ms;
-    e->arena = arena_unref(e->arena);
-    if (was_current)
-        plugin_resource_update(d, r);
-    if (status->error && (e->registry || clock_boot_ms() < e->deadline_boot_ms)) {
-        loop_timer_start(&e->redial, backoff_delay_ms(100, 2000, e->dials++));
+    if (e->arena) {
+        e->redials = clock_boot_ms() < e->give_up_boot_ms ? e->redials : 0; /* A stream may break again and again. */
+        e->give_up_boot_ms = clock_boot_ms() + CONNECT_MS;
+        e->arena = arena_unref(e->arena);
+    }
+    if (e->resource->endpoint == e)
+        plugin_resource_update(e->d, e->resource);
+    if (e->registry || (status->error && clock_boot_ms() < e->give_up_boot_ms)) {
+        deadline_set(e->d, &e->dial_deadline, backoff_delay_ms(100, 2000, e->redials++));
         return;
     }
-    log_info(LOG_MODULE, "a device plugin is deregistered", "resource=%s socket=" LOG_Q " error=" LOG_Q, r->name,
-             LOG_QUOTE(e->socket), LOG_QUOTE(status->message));
+    log_info(LOG_MODULE, "a device plugin is deregistered", "resource=%s socket=" LOG_Q " error=" LOG_Q,
+             e->resource->name, LOG_QUOTE(e->socket), LOG_QUOTE(status->message));
     endpoint_free(e, status->message);
 }
 
 static void endpoint_on_options(struct grpc_ask *call, const struct grpc_status *status, const void *response)
 {
+    static const struct rpc list = { "/v1beta1.DevicePlugin/ListAndWatch", NULL, &list_and_watch_message, 0,
+                                     endpoint_on_list };
     struct endpoint *e = container_of(call, struct endpoint, call);
 
     if (!response) {
@@ -198,7 +162,25 @@ static void endpoint_on_options(struct grpc_ask *call, const struct grpc_status 
     e->options = *(const struct plugin_options *)response;
     if (e->registration)
         grpc_answer(TAKE_PTR(e->registration), &(struct protobuf_nothing){ false });
-    endpoint_call(e, true);
+    devices_call(e->d, call, e->socket, &list, NULL, endpoint_on_end);
+}
+
+void endpoints_reconcile(struct devices *d)
+{
+    static const struct rpc options = { "/v1beta1.DevicePlugin/GetDevicePluginOptions", NULL, &plugin_options_message,
+                                        CONNECT_MS, NULL };
+    struct plugin_resource *r;
+    struct endpoint *e;
+
+    list_each(e, &d->endpoints, struct endpoint, node)
+        if (deadline_is_due(d, &e->dial_deadline))
+            devices_call(d, &e->call, e->socket, &options, NULL, endpoint_on_options);
+    map_each(r, &d->resources) {
+        const bool is_new = r->revision <= d->checkpoint.synced && TAKE(r->revision, 0);
+
+        if ((!r->endpoint && deadline_is_due(d, &r->expiry_deadline)) || is_new)
+            d->opts.changed(d->opts.user);
+    }
 }
 
 /* This follows IsExtendedResourceName(): "requests.NAME" must be a qualified name outside kubernetes.io. */
@@ -208,7 +190,7 @@ static int endpoint_check(const struct devices *d, const char *name, struct err 
 
     if (!slash || slash == name || !slash[1] || strchr(slash + 1, '/') || strstr(name, "kubernetes.io/") ||
         str_has_prefix(name, "requests.") || strlen(slash + 1) > 63 || slash - name > 253 - 9 ||
-        name[strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./")])
+        name[strspn(name, ALPHANUMERIC "-_./")])
         return err_set(err, -EINVAL, "the ResourceName \"%s\" is invalid", name);
     if (list_len(&d->endpoints) >= LIMIT_DEVICE_PLUGINS)
         return err_set(err, -E2BIG, "%d device plugins are registered already", LIMIT_DEVICE_PLUGINS);
@@ -220,19 +202,14 @@ static int endpoint_check(const struct devices *d, const char *name, struct err 
 static void endpoint_add(struct devices *d, const char *name, const char *socket, struct grpc_call *registration,
                          const struct plugin *registry)
 {
-    struct plugin_resource *r = plugin_resource_add(d, name);
     struct endpoint *e = NEW(struct endpoint);
 
-    *e = (struct endpoint){ .d = d,
-                            .resource = r,
-                            .socket = xstrdup(socket),
-                            .registration = registration,
-                            .registry = registry,
-                            .deadline_boot_ms = clock_boot_ms() + CONNECT_MS };
+    *e = (struct endpoint){ .d = d, .socket = xstrdup(socket), .registration = registration, .registry = registry };
+    e->resource = plugin_resource_add(d, name);
+    e->give_up_boot_ms = clock_boot_ms() + CONNECT_MS;
     list_push_back(&d->endpoints, &e->node);
-    loop_timer_init(&e->redial, d->loop, "device plugin", endpoint_on_redial);
+    deadline_set(d, &e->dial_deadline, 0);
     log_info(LOG_MODULE, "a device plugin registers", "resource=%s socket=" LOG_Q, name, LOG_QUOTE(socket));
-    endpoint_call(e, false);
 }
 
 /* The response waits for the connection, so that a plugin can retry a failed registration. */
@@ -255,9 +232,8 @@ void endpoint_register(struct devices *d, const char *dir, struct grpc_call *cal
 
 static int endpoint_validate(void *user, const struct plugin *p, struct err *err)
 {
-    for (size_t i = 0; i < p->versions_len; i++)
-        if (str_eq(p->versions[i], PLUGIN_VERSION))
-            return endpoint_check(user, p->name, err);
+    if (strings_have(p->versions, p->versions_len, PLUGIN_VERSION))
+        return endpoint_check(user, p->name, err);
     return err_set(err, -EINVAL, "manager version, %s, is not among plugin supported versions", PLUGIN_VERSION);
 }
 
@@ -286,12 +262,14 @@ struct plugin_handler devices_registry_handler(struct devices *d)
 void endpoints_done(struct devices *d)
 {
     struct endpoint *e;
-    void *r;
+    struct plugin_resource *r;
 
     list_each(e, &d->endpoints, struct endpoint, node)
         endpoint_free(e, "the agent is stopping");
-    for (size_t i = 0; map_next(&d->resources, &i, NULL, &r); free(r))
-        free(((struct plugin_resource *)r)->name);
+    map_each(r, &d->resources) {
+        free(r->name);
+        free(r);
+    }
     map_done(&d->resources);
     free(d->shown);
 }

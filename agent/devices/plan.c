@@ -9,22 +9,28 @@ JSON_TYPE(allocation_record, ALLOCATION_RECORD_FIELDS);
 JSON_TYPE(claim_device, CLAIM_DEVICE_FIELDS);
 JSON_TYPE(claim_record, CLAIM_RECORD_FIELDS);
 
+bool strings_have(const char *const *items, size_t len, const char *s)
+{
+    for (size_t i = 0; i < len; i++)
+        if (str_eq(items[i], s))
+            return true;
+    return false;
+}
+
 /* ---- allocations ---- */
 
 /* Allocate has no inverse, so the record needs to be synced only before the container starts. */
 enum allocation_step allocation_plan(const struct allocation_record *r, const struct allocation_facts *f)
 {
-    if (f->in_flight)
-        return ALLOCATION_WAIT;
     if (f->pod == POD_ENDED)
-        return ALLOCATION_RELEASE;
+        return f->in_flight ? ALLOCATION_WAIT : ALLOCATION_RELEASE;
     if (r->allocated)
         return f->synced ? ALLOCATION_READY : ALLOCATION_AWAIT_CHECKPOINT;
     if (!f->has_plugin)
         return ALLOCATION_AWAIT_PLUGIN;
     if (f->backs_off)
         return ALLOCATION_BACK_OFF;
-    if (!f->requested || !f->has_turn)
+    if (f->in_flight || !f->requested || !f->has_turn)
         return ALLOCATION_WAIT;
     return f->selected ? ALLOCATION_ALLOCATE : ALLOCATION_SELECT;
 }
@@ -113,31 +119,32 @@ int allocation_select(const struct selection_input *in, struct arena *arena, str
 
 /* ---- resource claims ---- */
 
-/* Before a driver is called, the disk must show that the claim may be prepared, and that it may not be. */
-enum claim_step claim_plan(const struct claim_record *r, const struct claim_facts *f)
+const char *claim_next_driver(const struct claim_record *r, const struct claim_facts *f)
 {
-    if (f->ended && f->ended < r->pods.len)
-        return CLAIM_DETACH_ENDED_PODS;
-    if (f->in_flight)
-        return CLAIM_WAIT;
-    if (f->ended == r->pods.len) {
-        if (!r->called)
-            return CLAIM_FORGET;
-        return r->prepared ? CLAIM_MARK_UNPREPARED : f->synced ? CLAIM_UNPREPARE : CLAIM_AWAIT_CHECKPOINT;
-    }
-    if (r->prepared || !f->requested)
-        return CLAIM_WAIT;
-    if (f->responses == r->drivers.len)
-        return CLAIM_MARK_PREPARED;
-    return r->called <= f->responses ? CLAIM_MARK_CALLED : f->synced ? CLAIM_PREPARE : CLAIM_AWAIT_CHECKPOINT;
+    if (f->ended == r->pods.len)
+        return r->called ? r->drivers.items[r->called - 1] : NULL;
+    return f->responses < r->drivers.len ? r->drivers.items[f->responses] : NULL;
 }
 
-bool claim_has_pod(const struct claim_record *r, const char *uid)
+/* Before a driver is called, the disk must show that the claim may be prepared, and that it may not be. An absent
+ * driver is not marked as called, so it does not hold up the deletion of the pod. */
+enum claim_step claim_plan(const struct claim_record *r, const struct claim_facts *f)
 {
-    for (size_t i = 0; i < r->pods.len; i++)
-        if (str_eq(r->pods.items[i], uid))
-            return true;
-    return false;
+    const bool is_unused = f->ended == r->pods.len;
+
+    if (f->ended && !is_unused)
+        return CLAIM_DETACH_ENDED_PODS;
+    if (f->in_flight || (!is_unused && (r->prepared || !f->requested)))
+        return CLAIM_WAIT;
+    if (!claim_next_driver(r, f))
+        return is_unused ? CLAIM_FORGET : CLAIM_MARK_PREPARED;
+    if (r->prepared)
+        return CLAIM_MARK_UNPREPARED;
+    if (!f->has_driver)
+        return CLAIM_AWAIT_DRIVER;
+    if (!is_unused && r->called <= f->responses)
+        return CLAIM_MARK_CALLED;
+    return !f->synced ? CLAIM_AWAIT_CHECKPOINT : f->backs_off ? CLAIM_WAIT : CLAIM_CALL;
 }
 
 char *claim_refusal(const struct k8s_resource_claim_object *claim, const char *pod_uid, const char *pod_name,
@@ -164,10 +171,11 @@ static bool claim_has_device(const struct claim_record *r, const struct k8s_allo
 {
     for (size_t i = 0; i < r->results.len; i++) {
         const struct k8s_allocated_device *y = &r->results.items[i];
-        if (str_eq(y->driver, x->driver) && str_eq(y->pool, x->pool) && str_eq(y->device, x->device))
+        if (!y->admin_access && str_eq(y->driver, x->driver) && str_eq(y->pool, x->pool) &&
+            str_eq(y->device, x->device))
             return true;
     }
-    for (size_t i = 0; i < r->devices.len; i++) {
+    for (size_t i = 0; !r->results.len && i < r->devices.len; i++) {
         const struct claim_device *y = &r->devices.items[i];
         if (str_eq(y->driver, x->driver) && str_eq(y->pool, x->pool) && str_eq(y->device, x->device))
             return true;
@@ -188,17 +196,19 @@ char *claim_conflict(const struct k8s_resource_claim_object *claim, const struct
                          r->name, r->uid);
     if (f->active)
         return NULL;
-    bool outdated = f->ended == r->pods.len || r->results.len != wanted->results.len;
+    if (same) {
+        const struct k8s_device_allocation held = { { r->results.items, r->results.len } };
+        const bool reusable = f->ended < r->pods.len && json_equal(&k8s_device_allocation_type, wanted, &held);
+        return reusable ? NULL : xasprintf("ResourceClaim %s is being unprepared", r->name);
+    }
     for (size_t i = 0; i < wanted->results.len; i++) {
         const struct k8s_allocated_device *x = &wanted->results.items[i];
 
-        if (same)
-            outdated = outdated || !json_equal(&k8s_allocated_device_type, x, &r->results.items[i]);
-        else if (!x->admin_access && !x->share_id && claim_has_device(r, x))
+        if (!x->admin_access && !x->share_id && claim_has_device(r, x))
             return xasprintf("device %s/%s/%s is still prepared for ResourceClaim %s/%s", x->driver, x->pool, x->device,
                              r->namespace_, r->name);
     }
-    return same && outdated ? xasprintf("ResourceClaim %s is being unprepared", r->name) : NULL;
+    return NULL;
 }
 
 bool claim_ref_at(const struct k8s_pod *pod, size_t i, struct claim_ref *ret)

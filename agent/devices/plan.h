@@ -13,6 +13,9 @@
 #include "messages.h"
 #include "pod/ports.h"
 
+bool strings_have(const char *const *items, size_t len, const char *s);
+#define STRINGS_HAVE(list, s) strings_have((list).items, (list).len, s)
+
 /* ---- an allocation: the devices of one resource for one container ---- */
 
 #define ALLOCATION_RECORD_FIELDS(F)                                                                \
@@ -96,21 +99,22 @@ JSON_STRUCT(claim_record, CLAIM_RECORD_FIELDS);
 struct claim_facts {
     size_t active, ended; /* of the record's pods */
     size_t responses;     /* So many drivers have prepared it in the current attempt. */
-    bool requested, synced, in_flight;
+    bool requested, synced, in_flight, backs_off;
+    bool has_driver; /* claim_next_driver() is reachable. */
 };
 enum claim_step {
     CLAIM_WAIT,
+    CLAIM_AWAIT_DRIVER,
     CLAIM_AWAIT_CHECKPOINT,
     CLAIM_MARK_CALLED,
-    CLAIM_PREPARE, /* with drivers[responses] */
+    CLAIM_CALL, /* Prepares the claim, or unprepares it if all of its pods have ended. */
     CLAIM_MARK_PREPARED,
     CLAIM_DETACH_ENDED_PODS,
     CLAIM_MARK_UNPREPARED,
-    CLAIM_UNPREPARE, /* with drivers[called - 1] */
     CLAIM_FORGET,
 };
 enum claim_step claim_plan(const struct claim_record *r, const struct claim_facts *f);
-bool claim_has_pod(const struct claim_record *r, const char *uid);
+const char *claim_next_driver(const struct claim_record *r, const struct claim_facts *f); /* NULL: none */
 /* Returns why the pod may not use the claim, or NULL. The caller frees the result. */
 char *claim_refusal(const struct k8s_resource_claim_object *claim, const char *pod_uid, const char *pod_name,
                     bool generated);

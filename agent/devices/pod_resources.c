@@ -22,25 +22,33 @@ static struct container_devices device_entry(const struct plugin_resource *r, co
                                        device && device->topology.nodes.len ? &device->topology : NULL };
 }
 
-static struct container_resources list_container_resources(const struct pod_listing *l, const struct k8s_pod *pod,
-                                                           const struct k8s_container *spec)
+static struct dynamic_resource claim_entry(const struct claim_record *r, struct arena *arena)
 {
-    const struct claimed_device *claimed = NULL;
-    const size_t len = container_claimed_devices(l->d, pod, spec, l->arena, &claimed);
-    struct dynamic_resource *claims = arena_alloc(l->arena, (len + 1) * sizeof(*claims));
-    struct claim_resource *resources = arena_alloc(l->arena, (len + 1) * sizeof(*resources));
-    struct container_resources c = { .name = spec->name, .dynamic_resources = { claims, len } };
-    const struct allocation *a;
+    struct claim_resource *all = arena_alloc(arena, (r->devices.len + 1) * sizeof(*all));
 
-    for (size_t i = 0; claims && resources && i < len; i++) {
-        const struct claim_device *x = claimed[i].device;
-        struct cdi_name *cdi = arena_alloc(l->arena, (x->cdi.len + 1) * sizeof(*cdi));
+    for (size_t i = 0; all && i < r->devices.len; i++) {
+        const struct claim_device *x = &r->devices.items[i];
+        struct cdi_name *cdi = arena_alloc(arena, (x->cdi.len + 1) * sizeof(*cdi));
 
         for (size_t n = 0; cdi && n < x->cdi.len; n++)
             cdi[n].name = x->cdi.items[n];
-        resources[i] = (struct claim_resource){ { cdi, x->cdi.len }, x->driver, x->pool, x->device, x->share_id };
-        claims[i] =
-            (struct dynamic_resource){ claimed[i].claim->name, claimed[i].claim->namespace_, { &resources[i], 1 } };
+        all[i] = (struct claim_resource){ { cdi, x->cdi.len }, x->driver, x->pool, x->device, x->share_id };
+    }
+    return (struct dynamic_resource){ r->name, r->namespace_, { all, r->devices.len } };
+}
+
+static struct container_resources list_container_resources(const struct pod_listing *l, const struct k8s_pod *pod,
+                                                           const struct k8s_container *spec)
+{
+    struct dynamic_resource *claims = arena_alloc(l->arena, (pod->spec.resource_claims.len + 1) * sizeof(*claims));
+    struct container_resources c = { .name = spec->name, .dynamic_resources.items = claims };
+    const struct allocation *a;
+    struct claim_ref ref;
+
+    for (size_t i = 0; claims && claim_ref_at(pod, i, &ref); i++) {
+        const struct claim_record r = container_claim(l->d, pod, spec, &ref, l->arena);
+        if (r.devices.len)
+            claims[c.dynamic_resources.len++] = claim_entry(&r, l->arena);
     }
     for (size_t i = 0; !arena_failed(l->arena) && (a = allocation_next(l->d, pod, spec, &i));) {
         struct container_devices *all =
@@ -96,16 +104,16 @@ static void pod_resources_allocatable(void *user, struct grpc_call *call, const 
     const struct devices *d = user;
     AUTO(free) struct container_devices *all = NULL;
     size_t len = 0, cap = 0;
-    void *value;
+    const struct plugin_resource *r;
 
     (void)request;
-    for (size_t i = 0; map_next(&d->resources, &i, NULL, &value);) {
-        const struct endpoint *e = ((struct plugin_resource *)value)->endpoint;
+    map_each(r, &d->resources) {
+        const struct endpoint *e = r->endpoint;
 
         all = xgrow(all, &cap, len + 1 + (e ? e->inventory.healthy : 0), sizeof(*all));
         for (size_t n = 0; e && n < e->inventory.len; n++)
             if (device_is_healthy(&e->inventory.items[n]))
-                all[len++] = device_entry(value, &e->inventory.items[n].id);
+                all[len++] = device_entry(r, &e->inventory.items[n].id);
     }
     grpc_answer(call, &(struct allocatable_response){ { all, len } });
 }

@@ -10,16 +10,6 @@
 #include "base/transient.h"
 #include "devices_private.h"
 
-struct device_socket {
-    struct devices *d;
-    char *dir;
-    struct grpc_server *server; /* NULL: it is not open */
-};
-struct device_sockets {
-    struct device_socket own, standard, pod_resources;
-    struct write_retry retry;
-};
-
 static void device_socket_register(void *user, struct grpc_call *call, const void *request)
 {
     const struct device_socket *s = user;
@@ -55,61 +45,51 @@ static int device_socket_open(struct device_socket *s, const struct grpc_server_
     return grpc_server_new(s->d->loop, service ? service : &registration, -1, path, &s->server, err);
 }
 
-/* Returns 1 if the standard directory is the agent's own. A kubelet or a second agent that serves there keeps it. */
-static int device_socket_check_standard(const struct device_sockets *all, struct err *err)
+/* A kubelet or a second agent that serves the standard directory keeps it. */
+static int device_socket_open_standard(struct device_socket *s, struct err *err)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
-    struct stat own, standard;
 
-    if (str_eq(all->own.dir, all->standard.dir) ||
-        (stat(all->own.dir, &own) == 0 && stat(all->standard.dir, &standard) == 0 && own.st_dev == standard.st_dev &&
-         own.st_ino == standard.st_ino))
-        return 1;
-    (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s/kubelet.sock", all->standard.dir);
+    (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s/kubelet.sock", s->dir);
     AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd >= 0 && connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
-        return err_set(err, -EADDRINUSE, "another program serves %s", address.sun_path);
-    return errno == ENOENT || errno == ECONNREFUSED ? 0 : err_errno(err, errno, "connect to %s", address.sun_path);
+        return err_set(err, -EADDRINUSE, "%s is served already", address.sun_path);
+    if (errno != ENOENT && errno != ECONNREFUSED)
+        return err_errno(err, errno, "connect to %s", address.sun_path);
+    return device_socket_open(s, NULL, err);
 }
 
 static int device_sockets_try(struct write_retry *retry, struct err *err)
 {
-    struct device_sockets *all = container_of(retry, struct device_sockets, retry);
-    const struct grpc_server_opts pod_resources = pod_resources_service(all->own.d);
+    struct devices *d = container_of(retry, struct devices, sockets_retry);
+    struct device_socket *own = &d->sockets[SOCKET_OWN], *standard = &d->sockets[SOCKET_STANDARD];
+    const struct grpc_server_opts pod_resources = pod_resources_service(d);
 
-    if (device_socket_open(&all->own, NULL, err) < 0 ||
-        device_socket_open(&all->pod_resources, &pod_resources, err) < 0)
+    if (device_socket_open(own, NULL, err) < 0 ||
+        device_socket_open(&d->sockets[SOCKET_POD_RESOURCES], &pod_resources, err) < 0)
         return err->code;
-    int r = device_socket_check_standard(all, err);
-    if (r == 0)
-        r = device_socket_open(&all->standard, NULL, err);
-    if (r >= 0 || errno_is_transient(r) || state_file_disk_refuses(r))
-        return r < 0 ? r : 0;
-    log_warn(LOG_MODULE, "device plugins can register only in the root directory", "dir=%s error=" LOG_Q, all->own.dir,
+    const int r = str_eq(own->dir, standard->dir) ? 0 : device_socket_open_standard(standard, err);
+    if (r == 0 || errno_is_transient(r) || state_file_disk_refuses(r))
+        return r;
+    log_warn(LOG_MODULE, "device plugins can register only in the root directory", "dir=%s error=" LOG_Q, own->dir,
              LOG_QUOTE(err->msg));
     return 0;
 }
 
 int device_sockets_open(struct devices *d, struct err *err)
 {
-    struct device_sockets *all = d->sockets = NEW(struct device_sockets);
-
-    all->own = (struct device_socket){ .d = d, .dir = xasprintf("%s/device-plugins", d->opts.root_dir) };
-    all->standard = (struct device_socket){ .d = d, .dir = xstrdup(d->opts.plugin_dir) };
-    all->pod_resources = (struct device_socket){ .d = d, .dir = xasprintf("%s/pod-resources", d->opts.root_dir) };
-    return write_retry_start(&all->retry, d->loop, "device plugin sockets", device_sockets_try, err);
+    d->sockets[SOCKET_OWN] = (struct device_socket){ d, .dir = xasprintf("%s/device-plugins", d->opts.root_dir) };
+    d->sockets[SOCKET_STANDARD] = (struct device_socket){ d, .dir = xstrdup(d->opts.plugin_dir) };
+    d->sockets[SOCKET_POD_RESOURCES] =
+        (struct device_socket){ d, .dir = xasprintf("%s/pod-resources", d->opts.root_dir) };
+    return write_retry_start(&d->sockets_retry, d->loop, "device plugin sockets", device_sockets_try, err);
 }
 
 void device_sockets_close(struct devices *d)
 {
-    AUTO(free) struct device_sockets *all = TAKE_PTR(d->sockets);
-
-    if (!all)
-        return;
-    struct device_socket *const sockets[] = { &all->own, &all->standard, &all->pod_resources };
-    write_retry_stop(&all->retry);
-    for (size_t i = 0; i < ARRAY_LEN(sockets); i++) {
-        grpc_server_free(sockets[i]->server);
-        free(sockets[i]->dir);
+    write_retry_stop(&d->sockets_retry);
+    for (size_t i = 0; i < SOCKETS; i++) {
+        grpc_server_free(d->sockets[i].server);
+        free(d->sockets[i].dir);
     }
 }

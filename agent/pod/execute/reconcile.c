@@ -204,6 +204,27 @@ static bool waits_for_source(const struct pod_worker *w)
            !w->all->sources_ready;
 }
 
+/* A pod that has ended has released its devices. Its status keeps their last health, which may explain a failure. */
+static const struct seen_devices *observe_devices(const struct pod_worker *w, struct arena *arena)
+{
+    const struct k8s_pod *pod = worker_pod(w);
+    if (!w->has_ended && !phase_is_terminal(w->record->phase))
+        return pod_devices_seen(w->all->ports->devices, pod, arena);
+    const struct k8s_pod_status *last = w->status.status ? w->status.status : &pod->status;
+    struct seen_devices *seen = arena_alloc(arena, (pod->spec.containers.len + 1) * sizeof(*seen));
+    for (size_t i = 0; seen && i < last->container_statuses.len; i++) {
+        const struct k8s_container_status *s = &last->container_statuses.items[i];
+        struct container_ref c;
+        void *copy; /* The next report frees the last one. */
+        if (!s->allocated_resources_status.len || !containers_find(pod, s->name, &c) || c.kind != CONTAINER_MAIN ||
+            json_copy(&k8s_container_status_type, s, 0, arena, &copy) < 0)
+            continue;
+        s = copy;
+        seen[c.index] = (struct seen_devices){ s->allocated_resources_status.items, s->allocated_resources_status.len };
+    }
+    return seen;
+}
+
 static struct pod_observed observe(struct pod_worker *w, struct arena *arena)
 {
     const struct pods *p = w->all;
@@ -213,7 +234,7 @@ static struct pod_observed observe(struct pod_worker *w, struct arena *arena)
     struct rt_health health = p->ports->runtime->health(p->ports->runtime);
     struct pod_observed seen = {
         .containers = shown,
-        .devices = w->object ? pod_devices_seen(p->ports->devices, worker_pod(w), arena) : NULL,
+        .devices = w->object ? observe_devices(w, arena) : NULL,
         .sources_ready = p->sources_ready || w->unwanted,
         .in_source = w->in_source,
         .has_api = p->ports->cluster->ops->status,

@@ -23,7 +23,7 @@ struct bed_plugin {
     struct plugin_options options;
     size_t devices;
     bool up, deaf; /* A deaf plugin registers, but does not listen yet. */
-    bool registering, advertised;
+    bool registering, advertised, fails_options;
     uint32_t unhealthy, allocated, pre_started; /* bit masks */
     unsigned allocations;
     struct grpc_ask *streams[8];
@@ -64,6 +64,7 @@ struct bed {
     bool may_refuse;             /* Something has happened that allows the agent to reject a pod. */
     size_t violations;
     bool had_power_cut;
+    char deleted_slices[256]; /* the query of the last deletion of ResourceSlices */
     /* The disk. */
     char *checkpoint, *synced_checkpoint;
     const char *kubelet_claims, *kubelet_resources;
@@ -90,3 +91,4 @@ void plugin_set_up(struct bed_plugin *p, bool up);
 void plugin_set_unhealthy(struct bed_plugin *p, uint32_t mask);
 void plugin_break_stream(struct bed_plugin *p);
 void driver_set_up(struct bed_driver *v, bool up);
+void driver_crash(struct bed_driver *v); /* Its registration socket stays. */

@@ -12,7 +12,7 @@
 #include "k8s/rest.h"
 #include "world_private.h"
 
-enum method { OPTIONS, PREFER, ALLOCATE, PRE_START, PREPARE, UNPREPARE };
+enum method { OPTIONS, PREFER, ALLOCATE, PRE_START, PREPARE, UNPREPARE, WATCH };
 enum { METHOD, PEER, DEVICE }; /* the indexes of answer.numbers */
 
 /* ---- device plugins ---- */
@@ -112,6 +112,8 @@ static void plugin_apply(struct answer *a)
 
     if (!p->up || p->deaf) {
         (void)err_set(&a->err, -ECONNREFUSED, "connection refused");
+    } else if (a->numbers[METHOD] == OPTIONS && p->fails_options) {
+        (void)err_set(&a->err, -EIO, "the hardware is not ready");
     } else if (a->numbers[METHOD] == ALLOCATE) {
         p->allocated |= mask;
         p->allocations++;
@@ -168,7 +170,7 @@ static int driver_check_call(const struct bed_driver *v, enum method method, con
     if (!recorded || (method == UNPREPARE && r->prepared))
         bed_violate("%s is called for claim %s before the checkpoint is synced", v->plugin.name, uid);
     for (size_t i = 0; r && i < bed.pods_len; i++)
-        if (claim_has_pod(r, bed.pods[i].uid))
+        if (STRINGS_HAVE(r->pods, bed.pods[i].uid))
             return bed.pods[i].claim.devices[v - bed.drivers];
     return NO_DEVICE;
 }
@@ -178,8 +180,10 @@ static void driver_apply(struct answer *a)
     struct bed_driver *v = &bed.drivers[a->numbers[PEER]];
     const int64_t device = a->numbers[DEVICE];
 
-    if (!v->up) {
+    if (!v->up || str_has_prefix(a->more, "crashed")) {
         (void)err_set(&a->err, -ECONNREFUSED, "connection refused");
+    } else if (a->numbers[METHOD] == WATCH) {
+        (void)err_set(&a->err, -ENOSYS, "unknown service");
     } else if (a->numbers[METHOD] == PREPARE) {
         if (v->owners[device][0] && !str_eq(v->owners[device], a->uid))
             bed_violate("a device is prepared for %s before it is unprepared for %s", a->uid, v->owners[device]);
@@ -227,8 +231,18 @@ static void driver_on_registration(struct loop_timer *t)
         handler.come(handler.user, &v->plugin);
 }
 
+void driver_crash(struct bed_driver *v)
+{
+    struct grpc_ask *stream = TAKE_PTR(v->health);
+
+    v->up = false;
+    if (stream)
+        stream->on_done(stream, &(struct grpc_status){ GRPC_UNAVAILABLE, "EOF", -ECONNRESET }, NULL);
+}
+
 void driver_set_up(struct bed_driver *v, bool up)
 {
+    driver_crash(v);
     v->up = up;
     if (bed.world.ports.devices)
         loop_timer_start(&v->registration, (int64_t)sim_random(sim_chance(10) ? 20000 : 300));
@@ -244,7 +258,7 @@ void plugins_answer(const struct plugin *p, const struct err *err)
 static void grpc_deliver(struct answer *a)
 {
     struct grpc_ask *call = a->user;
-    const bool is_driver = a->numbers[METHOD] >= PREPARE;
+    const bool is_driver = a->numbers[METHOD] == PREPARE || a->numbers[METHOD] == UNPREPARE;
     struct grpc_status status = { a->err.code ? GRPC_UNKNOWN : GRPC_OK, a->err.msg, 0 };
 
     if (!call)
@@ -259,6 +273,8 @@ static void grpc_deliver(struct answer *a)
         plugin_register_soon(&bed.plugins[a->numbers[PEER]]);
     log_debug("grpc", "response", "method=%d peer=%d claim=%s devices=%s error=" LOG_Q, (int)a->numbers[METHOD],
               (int)a->numbers[PEER], str_or(a->uid, ""), str_or(a->text, ""), LOG_QUOTE(a->err.msg));
+    if (a->err.code == -ECONNREFUSED)
+        status.error = -ECONNREFUSED;
     if (is_driver && !status.error && (!a->err.code || sim_chance(50)))
         driver_respond(a, call, &(struct grpc_status){ GRPC_OK, "", 0 });
     else if (a->err.code)
@@ -286,7 +302,7 @@ static enum method method_of(const char *path)
     };
     size_t i = 0;
 
-    while (!str_has_suffix(path, names[i]))
+    while (i < WATCH && !str_has_suffix(path, names[i]))
         i++;
     return (enum method)i;
 }
@@ -296,11 +312,11 @@ int grpc_ask_start(struct grpc_ask *call, struct http_pool *pool, const struct g
     const size_t peer = str_has_suffix(r->socket, "NIC") || str_has_suffix(r->socket, "1");
 
     (void)pool, (void)err;
-    if (str_eq(r->method, "/v1.DRAResourceHealth/NodeWatchResources")) {
+    if (str_eq(r->method, "/v1.DRAResourceHealth/NodeWatchResources") && bed.drivers[peer].up) {
         bed.drivers[peer].health = call;
         return 0;
     }
-    if (call->on_message) {
+    if (str_has_suffix(r->method, "/ListAndWatch")) {
         size_t i = 0;
 
         while (bed.plugins[peer].streams[i])
@@ -317,7 +333,8 @@ int grpc_ask_start(struct grpc_ask *call, struct http_pool *pool, const struct g
     a->effect = method >= PREPARE ? driver_apply : plugin_apply;
     a->numbers[METHOD] = method;
     a->numbers[PEER] = (int64_t)peer;
-    if (method >= PREPARE) {
+    a->more = xstrdup(r->socket);
+    if (method == PREPARE || method == UNPREPARE) {
         a->uid = xstrdup(((const struct dra_request *)r->message)->claims.items[0].uid);
         a->numbers[DEVICE] = bed.world.dying ? 0 : driver_check_call(&bed.drivers[peer], method, a->uid);
         if (method == PREPARE && a->numbers[DEVICE] == NO_DEVICE)
@@ -333,6 +350,8 @@ int grpc_ask_start(struct grpc_ask *call, struct http_pool *pool, const struct g
 
 void grpc_ask_init(struct grpc_ask *a, grpc_message_fn on_message, grpc_done_fn on_done)
 {
+    if (a->impl)
+        bed_violate("a call is started while it is in flight");
     *a = (struct grpc_ask){ .on_message = on_message, .on_done = on_done };
 }
 
@@ -342,6 +361,8 @@ void grpc_ask_cancel(struct grpc_ask *call)
 
     if (a)
         a->user = NULL;
+    if (bed.drivers[0].health == call)
+        bed.drivers[0].health = NULL;
     for (size_t p = 0; p < PLUGINS; p++)
         for (size_t i = 0; i < ARRAY_LEN(bed.plugins[p].streams); i++)
             if (bed.plugins[p].streams[i] == call)
@@ -440,6 +461,8 @@ int k8s_call_start(struct k8s_call *c, struct k8s_client *client, const struct k
     a->effect = api_apply;
     a->tell = api_deliver;
     a->text = xstrdup(request->name);
+    if (request->verb == K8S_DELETE)
+        (void)snprintf(bed.deleted_slices, sizeof(bed.deleted_slices), "%s", request->query);
     return 0;
 }
 

@@ -99,6 +99,44 @@ FACT(register_waits_for_a_plugin_that_listens_late)
     assert_int_equal(gpu->shown.allocatable, 4);
 }
 
+FACT(a_plugin_in_the_registry_is_dialled_until_it_responds)
+{
+    static const char *const versions[] = { "v1beta1" };
+    const struct plugin plugin = { "DevicePlugin", gpu->resource, gpu->variable, versions, 1 };
+    const struct plugin_handler handler = devices_registry_handler(w->ports.devices);
+
+    plugin_set_up(gpu, false);
+    run_s(30);
+    gpu->up = gpu->fails_options = gpu->registering = true; /* It never calls Register. */
+    assert_int_equal(handler.check(handler.user, &plugin, NULL), 0);
+    handler.come(handler.user, &plugin);
+    run_s(60);
+    assert_int_equal(gpu->shown.allocatable, 0);
+    gpu->fails_options = false;
+    run_s(5);
+    assert_int_equal(gpu->shown.allocatable, 4);
+}
+
+FACT(a_plugin_that_restarts_with_another_resource_name_loses_the_old_one)
+{
+    plugin_break_stream(gpu);
+    run_s(1);
+    endpoint_register(w->ports.devices, "/plugins", (struct grpc_call *)(void *)gpu,
+                      &(struct register_request){ "v1beta1", gpu->variable, "example.org/renamed" });
+    run_s(5);
+    assert_int_equal(gpu->shown.allocatable, 0);
+}
+
+FACT(the_health_of_a_device_is_unknown_while_its_plugin_is_away)
+{
+    const char *pod = with_gpus(1);
+
+    run_s(5);
+    plugin_set_up(gpu, false);
+    run_s(5);
+    assert_string_equal(reported(pod)->resources.items[0].health, "Unknown");
+}
+
 FACT(only_a_plugin_that_requires_pre_start_holds_up_a_restart)
 {
     const char *waits = bed_create(&(struct bed_pod){ .image = "crash:1", .counts = { 1, 0 } });
@@ -224,6 +262,63 @@ FACT(a_pod_stays_until_its_claim_is_unprepared)
     bed_check_released();
 }
 
+FACT(a_pod_whose_driver_was_never_called_is_deleted_without_it)
+{
+    driver_set_up(driver, false);
+    run_s(30);
+    const char *pod = with_claim("one");
+    run_s(10);
+    assert_true(world_saw_event(w, "DRA driver dra.example.org0 is not registered"));
+    world_delete(w, pod, 5);
+    run_s(10);
+    bed_check_released();
+}
+
+FACT(a_crashed_driver_loses_its_resource_slices_unless_it_returns_in_time)
+{
+    run_s(10);
+    assert_non_null(strstr(bed.deleted_slices, "node-1%2Cspec.driver%21%3Ddra.example.org")); /* after the start */
+    for (struct bed_driver *v = bed.drivers; v < bed.drivers + DRIVERS; v++) {
+        bed.deleted_slices[0] = '\0';
+        driver_crash(v);
+        run_s(20);
+        v->up = true;
+        run_s(60);
+        assert_string_equal(bed.deleted_slices, "");
+        driver_crash(v);
+        run_s(40);
+        assert_true(str_has_prefix(bed.deleted_slices, "fieldSelector=spec.nodeName%3Dnode-1%2Cspec.driver%3D"));
+        assert_true(str_has_suffix(bed.deleted_slices, v->plugin.name));
+    }
+}
+
+FACT(a_driver_that_leaves_soon_after_the_start_has_its_full_time_to_return)
+{
+    world_kill_agent(w);
+    world_start_agent(w);
+    run_s(25);
+    const struct plugin_handler handler = devices_plugin_handler(w->ports.devices);
+    handler.gone(handler.user, &driver->plugin);
+    bed.deleted_slices[0] = '\0';
+    run_s(10);
+    assert_non_null(strstr(bed.deleted_slices, "spec.driver%21%3Ddra.example.org0"));
+}
+
+FACT(the_older_instance_of_a_driver_is_called_if_the_newer_one_has_crashed)
+{
+    static const char *const versions[] = { "v1.DRAPlugin" };
+    const struct plugin newer = { "DRAPlugin", driver->plugin.name, "crashed0", versions, 1 };
+    const struct plugin_handler handler = devices_plugin_handler(w->ports.devices);
+
+    run_s(10);
+    bed.deleted_slices[0] = '\0';
+    handler.come(handler.user, &newer);
+    const char *pod = with_claim("one");
+    run_s(60);
+    assert_true(runs(pod));
+    assert_string_equal(bed.deleted_slices, "");
+}
+
 FACT(a_device_is_not_prepared_twice_after_a_forced_deletion)
 {
     const char *first = with_claim("one");
@@ -275,12 +370,35 @@ FACT(each_health_report_expires_at_its_own_time)
 
     run_s(5);
     driver->health->on_message(driver->health, &(struct health_report){ { devices, ARRAY_LEN(devices) } });
-    run_s(20);
+    run_s(10);
+    driver->health->on_message(driver->health, &(struct health_report){ { devices, 1 } }); /* without device 0 */
+    run_s(10);
     assert_string_equal(reported(pod)->name, "claim:mine/it");
     assert_string_equal(reported(pod)->resources.items[0].health, "Unhealthy");
     assert_int_equal(strlen(reported(pod)->resources.items[0].message), 1023);
     run_s(20);
     assert_string_equal(reported(pod)->resources.items[0].health, "Unknown");
+}
+
+FACT(a_failed_pod_shows_the_last_health_of_its_devices)
+{
+    const struct device_health broken = { { "pool", "0" }, 2, 0, "" };
+    const char *pod = bed_create(&(struct bed_pod){
+        .image = "crash:1", .policy = "Never", .counts = { 1 }, .claim = { "one", "one", { 0, NO_DEVICE } } });
+
+    run_s(1);
+    driver->health->on_message(driver->health, &(struct health_report){ { &broken, 1 } });
+    plugin_set_unhealthy(gpu, 8);
+    for (int start = 0; start < 2; start++) {
+        run_s(60);
+        const struct k8s_container_status *c = world_container(w, pod, "c");
+        assert_string_equal(world_phase(w, pod), "Failed");
+        assert_int_equal(c->allocated_resources_status.len, 2);
+        for (size_t i = 0; i < 2; i++)
+            assert_string_equal(c->allocated_resources_status.items[i].resources.items[0].health, "Unhealthy");
+        world_kill_agent(w);
+        world_start_agent(w);
+    }
 }
 
 /* ---- the checkpoints of others ---- */

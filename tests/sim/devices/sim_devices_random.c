@@ -120,6 +120,8 @@ static void something_happens(void)
         restart_agent(sim_chance(40));
     else if (event == 4)
         plugin_set_up(plugin, sim_chance(65));
+    else if (event == 5 && sim_chance(15))
+        driver_crash(driver);
     else if (event == 5)
         driver_set_up(driver, sim_chance(65));
     else if (event == 6)

@@ -43,6 +43,24 @@ FACT(a_claim_waits_only_for_an_exclusive_device_whose_pods_are_ending)
     }
 }
 
+FACT(a_claim_with_admin_access_holds_up_no_other)
+{
+    static const char *const pods[] = { "old" };
+    const struct k8s_allocated_device watched = { "it", "d", "p", "gpu", true, NULL };
+    const struct claim_device prepared = { .driver = "d", .pool = "p", .device = "gpu" };
+    const struct k8s_allocation allocation = { { { &gpu, 1 } } };
+    const struct k8s_resource_claim_object claim = { .metadata = { .namespace = "n", .name = "b", .uid = "2" },
+                                                     .status.allocation = &allocation };
+    struct claim_record record = {
+        "n", "a", "1", { pods, 1 }, .results = { &watched, 1 }, .devices = { &prepared, 1 }
+    };
+
+    assert_null(claim_conflict(&claim, &record, &(struct claim_facts){ .ended = 1 }));
+    record.results.len = 0; /* as in the checkpoint of an older release */
+    AUTO(free) char *why = claim_conflict(&claim, &record, &(struct claim_facts){ .ended = 1 });
+    assert_non_null(why);
+}
+
 FACT(a_pod_needs_a_reservation_and_must_own_a_generated_claim)
 {
     const struct k8s_claim_consumer consumer = { .uid = "u" };

@@ -42,7 +42,7 @@ static void begin(void)
 {
     const char *pod = fact_json("{'metadata':{'name':'p','namespace':'n','uid':'u'},'spec':{'resourceClaims':[{'name':"
                                 "'mine','resourceClaimName':'claim'}],'containers':[{'name':'c','resources':{'limits':"
-                                "{'a.b/c':'1'},'claims':[{'name':'mine'}]}}]}}");
+                                "{'a.b/c':'1'},'claims':[{'name':'mine'}]},'volumeMounts':[{'mountPath':'/own'}]}]}}");
 
     arena = arena_new(MIB);
     assert_int_equal(loop_new(&loop, NULL), 0);
@@ -79,11 +79,14 @@ static enum devices_answer ask_after_start(const char *boot_id, const char *allo
     return pod_devices_ask(d, K8S_OBJECT_AS(object, k8s_pod), arena, &why);
 }
 
-FACT(a_released_checkpoint_gives_a_container_all_its_cdi_devices_once)
+FACT(a_released_checkpoint_gives_a_container_its_mounts_and_cdi_devices_once)
 {
     const struct json_pair env = { "MODE", "" }, annotation = { "cdi.k8s.io/gpus_0", "a.b/c=0,a.b/c=1" };
     const struct cdi_name name = { "a.b/c=1" };
-    const struct container_response response = { { &env, 1 }, .annotations = { &annotation, 1 }, { &name, 1 } };
+    const struct plugin_mount mounts[] = { { "/own", "/a", false }, { "/lib", "/b", true }, { "/lib", "/c", false } };
+    const struct container_response response = {
+        { &env, 1 }, { mounts, 3 }, .annotations = { &annotation, 1 }, { &name, 1 }
+    };
     const struct k8s_pod *pod = K8S_OBJECT_AS(object, k8s_pod);
     AUTO(buf_done) struct buf encoded = BUF_TEXT;
     struct pod_device_parts parts;
@@ -94,6 +97,8 @@ FACT(a_released_checkpoint_gives_a_container_all_its_cdi_devices_once)
                      DEVICES_GRANTED);
     assert_int_equal(pod_devices_of(d, pod, pod->spec.containers.items, arena, &parts, NULL), 0);
     assert_string_equal(json_map_get(&parts.envs, "MODE"), "");
+    assert_int_equal(parts.mounts_len, 1);
+    assert_string_equal(parts.mounts[0].host_path, "/b");
     assert_int_equal(parts.cdi.len, 3);
     assert_string_equal(parts.cdi.items[0], "a.b/c=1");
     assert_string_equal(parts.cdi.items[1], "a.b/c=0");
