@@ -7,5 +7,7 @@ target_sources(sim_csi_random PRIVATE cluster.c disk.c driver.c
   ${PROJECT_SOURCE_DIR}/base/src/work.c ${PROJECT_SOURCE_DIR}/base/state_file/state_file.c
   ${PROJECT_SOURCE_DIR}/k8s-api/client/backoff.c ${PROJECT_SOURCE_DIR}/k8s-api/client/patch.c)
 target_include_directories(sim_csi_random PRIVATE ${csi} $<TARGET_PROPERTY:agent_csi,INCLUDE_DIRECTORIES>)
+# The sanitizers call mkdir() before main(), and the linker's --wrap would redirect that too.
+target_compile_definitions(sim_csi_random PRIVATE mkdir=sim_mkdir)
 target_link_options(sim_csi_random PRIVATE
-  -Wl,--wrap=mkdir,--wrap=rmdir,--wrap=unlink,--wrap=remove,--wrap=symlink,--wrap=rename)
+  -Wl,--wrap=rmdir,--wrap=unlink,--wrap=remove,--wrap=symlink,--wrap=rename)

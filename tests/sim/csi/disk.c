@@ -2,6 +2,7 @@
 /* disk.c - a file system in memory, a mount table and child processes. Each call can fail, or be the agent's last. */
 #include <errno.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "base/file.h"
 #include "base/isolate.h"
@@ -165,9 +166,8 @@ const char *disk_find_leftover(void)
     return NULL;
 }
 
-/* ---- libc, through the linker's --wrap ---- */
+/* ---- libc, as redirected by CMakeLists.txt ---- */
 
-int __wrap_mkdir(const char *path, mode_t mode);
 int __wrap_rmdir(const char *path);
 int __wrap_unlink(const char *path);
 int __wrap_remove(const char *path);
@@ -210,7 +210,7 @@ static int remove_entry(const char *path, bool is_directory)
     return 0;
 }
 
-int __wrap_mkdir(const char *path, mode_t mode)
+int sim_mkdir(const char *path, mode_t mode)
 {
     (void)mode;
     return create_entry(path, true);
