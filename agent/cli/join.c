@@ -178,9 +178,9 @@ static int take_settings(struct join *j, struct err *err)
 {
     /* join writes these itself, or they hold only for the cluster's own machines: kind's have a control group /kubelet.
      * */
-    static const char *const own[] = {
-        "authentication", "authorization", "rotateCertificates", "staticPodPath", "cgroupRoot", "resolvConf", NULL
-    };
+    static const char *const own[] = { "authentication",     "authorization",        "rotateCertificates",
+                                       "staticPodPath",      "cgroupRoot",           "resolvConf",
+                                       "kubeReservedCgroup", "systemReservedCgroup", NULL };
     struct err why = ERR_INIT;
     AUTO(k8s_object_unref)
     struct k8s_object *o = join_read(j, join_access(j, j->authority, j->token, &why), K8S_KIND_CONFIG_MAP,

@@ -92,8 +92,9 @@ static int run_as_kubelet(int argc, char **argv)
 
     config_init(&config);
     config.register_taint = false;
-    if (argc > 1 && (str_eq(argv[1], "--version") || str_eq(argv[1], "--version=true")))
-        return kubelet_version_print();
+    for (int i = 1; i < argc; i++) /* Any other value of --version is the version that a kubelet is to report. */
+        if (str_eq(argv[i], "--version") || str_eq(argv[i], "--version=true") || str_eq(argv[i], "--version=raw"))
+            return kubelet_version_print();
     return run_agent_on(&config, argc, argv);
 }
 

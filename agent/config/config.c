@@ -160,7 +160,8 @@ static void take_flag(struct config *c, const struct flag *f, bool again, struct
     if (s && setting_is_unset(s, f->value, true)) {
         setting_set_default(s, c);
     } else if (s && (again && adds_up(c, s, f->value) ? setting_append : setting_set)(s, c, f->value, &why) < 0) {
-        findings_refuse(findings, at, "%s", why.msg);
+        (s->lenient ? findings_warn : findings_refuse)(findings, at, "%s%s", s->lenient ? "not honoured: " : "",
+                                                       why.msg);
     } else if (f->field && (!s || s->document == DOC_KUBELET)) {
         AUTO(strv_free) char **values = strv_split(f->value, ',');
         unsupported_check(f->field, values, at, findings);

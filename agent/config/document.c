@@ -142,7 +142,8 @@ static bool set_value(const struct document *d, const struct setting *s, const s
     if (n->kind == YAML_NULL || (empty && !s->explicit_zero)) /* tools write empty values */
         set_default(d, s);
     else if ((ways[s->kind] ? ways[s->kind] : set_scalar)(d, s, n, &why) < 0)
-        findings_refuse(d->findings, place_of(d, n), "%s: %s", s->path, why.msg);
+        (s->lenient ? findings_warn : findings_refuse)(d->findings, place_of(d, n), "%s: %s%s", s->path,
+                                                       s->lenient ? "not honoured: " : "", why.msg);
     return why.code == 0;
 }
 

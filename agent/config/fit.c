@@ -32,14 +32,26 @@ static bool gate_is_honoured(const struct config_pair *gate)
     return str_eq(gate->key, MEMORY_QOS);
 }
 
-bool config_has_memory_qos(const struct config *c)
+static bool memory_qos_gate_or(const struct config *c, bool fallback)
 {
-    bool enabled = true;
+    bool enabled = fallback;
 
     for (size_t i = 0; i < c->feature_gates.len; i++)
         if (str_eq(c->feature_gates.items[i].key, MEMORY_QOS))
             (void)bool_parse(c->feature_gates.items[i].value, &enabled);
     return enabled;
+}
+
+bool config_has_memory_qos(const struct config *c)
+{
+    return memory_qos_gate_or(c, true);
+}
+
+/* Files that list all defaults of a kubelet before 1.37 have the factor 0.9, which its disabled gate made harmless. */
+static bool throttles_by_an_old_default(const struct config *c)
+{
+    return c->memory_throttling_factor > 0.899 && c->memory_throttling_factor < 0.901 && config_has_memory_qos(c) &&
+           !memory_qos_gate_or(c, false);
 }
 
 static void warn_of_memory_qos(const struct config *c, const char *reason, struct findings *findings)
@@ -52,6 +64,7 @@ static void warn_of_memory_qos(const struct config *c, const char *reason, struc
 
 void feature_gates_check(const struct config *c, struct findings *findings)
 {
+    enum { LIST_BYTES = 256 }; /* A longer list continues in another warning, which would otherwise be cut off. */
     AUTO(buf_done) struct buf ignored = BUF_TEXT;
 
     for (size_t i = 0; i < c->feature_gates.len; i++) {
@@ -59,10 +72,12 @@ void feature_gates_check(const struct config *c, struct findings *findings)
 
         if (!gate_is_honoured(gate))
             buf_printf(&ignored, "%s%s=%s", ignored.len ? ", " : "", gate->key, gate->value);
+        if (ignored.len >= LIST_BYTES || (ignored.len && i + 1 == c->feature_gates.len)) {
+            findings_warn_value(findings, c, &c->feature_gates, "not honoured: only " MEMORY_QOS " can be switched: %s",
+                                buf_str(&ignored));
+            buf_clear(&ignored);
+        }
     }
-    if (ignored.len)
-        findings_warn_value(findings, c, &c->feature_gates, "not honoured: only " MEMORY_QOS " can be switched: %s",
-                            buf_str(&ignored));
     if (!config_has_memory_qos(c))
         warn_of_memory_qos(c, "the feature gate " MEMORY_QOS " is disabled", findings);
 }
@@ -81,6 +96,10 @@ void config_check_machine(const struct config *c, const struct config_machine *m
                             "not honoured: LimitedSwap needs cgroup v2, so NoSwap applies");
     if (!machine->cgroup_v2 && config_has_memory_qos(c))
         warn_of_memory_qos(c, "memory QoS needs cgroup v2", &findings);
+    if (machine->cgroup_v2 && throttles_by_an_old_default(c))
+        findings_warn_value(&findings, c, &c->memory_throttling_factor,
+                            "0.9 throttles containers, but had no effect by default before Kubernetes 1.37: remove the "
+                            "field, or enable the feature gate " MEMORY_QOS " to confirm it");
     if (!machine->cgroup_v2 && c->fail_cgroup_v1)
         findings_warn_value(&findings, c, &c->fail_cgroup_v1,
                             "not honoured: the agent runs although this is cgroup v1");

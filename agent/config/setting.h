@@ -45,6 +45,8 @@ struct setting {
     bool value_optional;  /* a map whose flag takes "k" for "k=" */
     bool last_counts;     /* a list of which only the last flag counts, as with a kubelet */
     bool flag_merges;     /* a map whose flag adds to the entries of the files */
+    bool lenient;         /* an invalid value is a warning, because released agents start with any value */
+    bool may_be_empty;    /* a bool for which "" means "not set", for the same reason */
     const char *help;
 };
 

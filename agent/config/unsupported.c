@@ -127,6 +127,7 @@ static const struct unsupported table[] = {
     ONLY_FLAG("housekeeping-interval", "", NO_CADVISOR),
 
     ONLY_FLAG("pod-sysctls", "", "sysctls come from the pod alone"), /* GKE's kubelet has it. */
+    ONLY_FLAG("version", "false", "the node reports the version of Kubernetes that the agent implements"),
 
     /* Gone from the kubelet; scripts still carry them. */
     ONLY_FLAG("allow-privileged", "true", "the cluster's admission decides about privileged containers", .refuse = true,

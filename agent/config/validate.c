@@ -191,6 +191,15 @@ static bool is_restricted_label(const char *key)
     return true;
 }
 
+/* OpenShift's kubelet and API server let a node set its role, and all its nodes have that label of their system. */
+static bool is_openshift_role(const struct config_map *labels, const char *key)
+{
+    for (size_t i = 0; i < labels->len; i++)
+        if (str_eq(labels->items[i].key, "node.openshift.io/os_id"))
+            return str_has_prefix(key, "node-role.kubernetes.io/");
+    return false;
+}
+
 static void check_labels(const struct check *k)
 {
     const struct config *c = k->c;
@@ -199,7 +208,7 @@ static void check_labels(const struct check *k)
         const struct config_pair *l = &c->node_labels.items[i];
         if (!is_label_key(l->key) || !is_label_value(l->value))
             REFUSE(k, node_labels, "\"%s=%s\" is not a label", l->key, l->value);
-        else if (is_restricted_label(l->key))
+        else if (is_restricted_label(l->key) && !is_openshift_role(&c->node_labels, l->key))
             REFUSE(k, node_labels, "a node may not set the label \"%s\" on itself", l->key);
     }
     for (size_t i = 0; i < c->register_with_taints.len; i++) {

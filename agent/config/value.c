@@ -114,7 +114,7 @@ bool setting_is_unset(const struct setting *s, const char *text, bool by_flag)
         return false;
     if (s->kind == SETTING_INT || s->kind == SETTING_DURATION || s->kind == SETTING_BYTES)
         return (!by_flag || s->min > 0) && parse_number(s, text, &value) == 0 && value == 0;
-    return s->kind == SETTING_STRING && str_empty(text);
+    return (s->kind == SETTING_STRING || s->may_be_empty) && str_empty(text);
 }
 
 /* value NULL: no longer in it. */

@@ -38,17 +38,70 @@ FACT(memory_settings_are_read_and_shown_with_the_kubelets_types)
     assert_non_null(strstr(buf_str(&json), fact_json("'featureGates':{'NodeSwap':true}")));
 }
 
-FACT(the_throttling_factor_is_above_0_and_at_most_1)
+/* Released agents start with each of these. */
+FACT(invalid_values_of_settings_that_were_once_ignored_are_warnings)
 {
-    static const char *const invalid[] = { "0", "-0.5", "1.01", "nan", "half", "0.5x", "''" };
+    static const struct {
+        const char *fields, *flag, *warning;
+    } cases[] = {
+        { "memoryThrottlingFactor: 0\n", NULL, "memoryThrottlingFactor: not honoured: expected a number above 0" },
+        { "memoryThrottlingFactor: -0.5\n", NULL, "at most 1, got \"-0.5\"" },
+        { "memoryThrottlingFactor: 1.01\n", NULL, "at most 1, got \"1.01\"" },
+        { "memoryThrottlingFactor: nan\n", NULL, "at most 1, got \"nan\"" },
+        { "memoryThrottlingFactor: 0.5x\n", NULL, "at most 1, got \"0.5x\"" },
+        { "memoryThrottlingFactor: [0.5]\n", NULL, "at most 1, got a list" },
+        { "memoryReservationPolicy: HardReservation\n", NULL, "memoryReservationPolicy: not honoured: expected one" },
+        { "logging: {format: JSON}\n", NULL, "logging.format: not honoured: expected one of text|json" },
+        { "", "--logging-format=klog", "--logging-format: not honoured: expected one of text|json" },
+        { "featureGates: [A=true]\n", NULL, "featureGates: not honoured: expected a map" },
+        { "featureGates: A=true\n", NULL, "featureGates: not honoured: expected a map" },
+        { "", "--feature-gates==true", "--feature-gates: not honoured: expected key=value" },
+        { "failSwapOn: ''\nfailCgroupV1: ''\nmakeIPTablesUtilChains: ''\n", "--fail-swap-on=", "" },
+    };
 
-    for (size_t i = 0; i < ARRAY_LEN(invalid); i++) {
-        AUTO(free) char *text = xasprintf(KUBELET "memoryThrottlingFactor: %s\n", invalid[i]);
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(buf_done) struct buf warnings = BUF_TEXT;
         AUTO(config_done) struct config c;
         struct err err = ERR_INIT;
 
-        assert_int_equal(parse(&c, text, NULL, &err), -EINVAL);
-        assert_true(str_has_prefix(err.msg, "FILE:3: memoryThrottlingFactor: expected a number above 0 and at most 1"));
+        if (parse_file(&c, cases[i].fields, cases[i].flag, &warnings, &err) < 0 ||
+            !strstr(buf_str(&warnings), cases[i].warning))
+            fail_msg("case %zu: %s%s", i, err.msg, buf_str(&warnings));
+        assert_false(c.memory_throttling_factor > 0);
+        assert_string_equal(c.memory_reservation_policy, "None");
+        assert_string_equal(c.log_format, "text");
+    }
+}
+
+FACT(each_gate_of_a_long_list_is_named)
+{
+    enum { GATES = 100 };
+    AUTO(buf_done) struct buf warnings = BUF_TEXT;
+    AUTO(buf_done) struct buf fields = BUF_TEXT;
+    AUTO(config_done) struct config c;
+
+    buf_puts(&fields, "featureGates:\n");
+    for (int i = 0; i < GATES; i++)
+        buf_printf(&fields, "  GateOfADistribution%d: true\n", i);
+    assert_int_equal(parse_file(&c, buf_str(&fields), NULL, &warnings, NULL), 0);
+    for (int i = 0; i < GATES; i++) {
+        AUTO(free) char *gate = xasprintf("GateOfADistribution%d=true", i);
+        assert_non_null(strstr(buf_str(&warnings), gate));
+    }
+}
+
+FACT(the_former_default_factor_gets_a_warning_unless_the_gate_confirms_it)
+{
+    static const struct config_machine machine = { .cgroup_v2 = true };
+    static const char *const flags[] = { NULL, "--feature-gates=MemoryQoS=true" };
+
+    for (size_t i = 0; i < ARRAY_LEN(flags); i++) {
+        AUTO(buf_done) struct buf warnings = BUF_TEXT;
+        AUTO(config_done) struct config c;
+
+        assert_int_equal(parse_file(&c, "memoryThrottlingFactor: 0.9\n", flags[i], &warnings, NULL), 0);
+        config_check_machine(&c, &machine, &(struct config_warn){ collect_warning, &warnings });
+        assert_int_equal(str_has_prefix(buf_str(&warnings), "memoryThrottlingFactor: 0.9 throttles"), !flags[i]);
     }
 }
 
