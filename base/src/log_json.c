@@ -10,13 +10,14 @@
 
 #define KEY_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 #define CUT_STRING_END "...\""
+#define OBJECT_END     "}"
 #define LINE_END       "}\n"
 
 enum { KEY_MAX = 40 };
 
 struct json_line {
     char *text;
-    size_t len, limit; /* Beyond the limit there is space to end a string and the line. */
+    size_t len, limit; /* Beyond the limit there is space to end a string, an object and the line. */
     bool full;
 };
 
@@ -77,17 +78,37 @@ static size_t line_append_escape(struct json_line *l, const char *s, size_t len)
     return is_hex ? 4 : 2;
 }
 
-static void line_append_member(struct json_line *l, const char *key, const char *value, size_t len, bool has_escapes)
+/* Appends the rest of a string whose opening quote is already in the line. */
+static void line_finish_string(struct json_line *l, const char *value, size_t len, bool has_escapes)
 {
-    char start[KEY_MAX + 8];
-
-    if (!line_append(l, start, (size_t)snprintf(start, sizeof(start), ",\"%s\":\"", key)))
-        return;
     for (size_t at = 0; at < len && !l->full;)
         at += has_escapes && value[at] == '\\' && at + 1 < len ? line_append_escape(l, value + at, len - at)
                                                                : line_append_character(l, value + at, len - at);
     if (!line_append(l, "\"", 1))
         line_append_reserved(l, CUT_STRING_END);
+}
+
+static void line_append_member(struct json_line *l, const char *key, const char *value, size_t len, bool has_escapes)
+{
+    char start[KEY_MAX + 8];
+
+    if (line_append(l, start, (size_t)snprintf(start, sizeof(start), ",\"%s\":\"", key)))
+        line_finish_string(l, value, len, has_escapes);
+}
+
+/* value is "NAMESPACE/NAME" or "NAME". A kubelet logs it as an object, and an index cannot hold two types for a key. */
+static void line_append_reference(struct json_line *l, const char *key, const char *value, size_t len, bool has_escapes)
+{
+    const char *slash = memchr(value, '/', len), *name = slash ? slash + 1 : value;
+    char start[KEY_MAX + 16];
+
+    if (!line_append(l, start, (size_t)snprintf(start, sizeof(start), ",\"%s\":{\"name\":\"", key)))
+        return;
+    line_finish_string(l, name, len - (size_t)(name - value), has_escapes);
+    if (slash)
+        line_append_member(l, "namespace", value, (size_t)(slash - value), has_escapes);
+    if (!line_append(l, OBJECT_END, strlen(OBJECT_END)))
+        line_append_reserved(l, OBJECT_END);
 }
 
 /* Returns the length of the key if s begins with "key=", and 0 otherwise. */
@@ -98,10 +119,10 @@ static size_t key_length(const char *s)
     return len < KEY_MAX && s[len] == '=' ? len : 0;
 }
 
-/* A field may not replace a member that every line has, so such a name gets a suffix. */
+/* A name gets a suffix if every line has such a member, or if it is a list of objects in a kubelet's log. */
 static void member_name(const char *key, size_t len, char ret[KEY_MAX + 1])
 {
-    static const char *const reserved[] = { "ts", "caller", "level", "msg", "v" };
+    static const char *const reserved[] = { "ts", "caller", "level", "msg", "v", "pods" };
 
     (void)snprintf(ret, KEY_MAX + 1, "%.*s", (int)len, key);
     if (strcmp(ret, "error") == 0)
@@ -144,14 +165,17 @@ static const char *line_append_field(struct json_line *l, const char *s)
     const char *value = s + quoted;
     const size_t len = quoted ? quoted_length(value) : unquoted_length(value);
 
-    line_append_member(l, name, value, len, quoted);
+    if (strcmp(name, "pod") == 0 || strcmp(name, "node") == 0)
+        line_append_reference(l, name, value, len, quoted);
+    else
+        line_append_member(l, name, value, len, quoted);
     s = value + len + (quoted && value[len]);
     return s + strspn(s, " ");
 }
 
 size_t log_json_format(const struct log_entry *entry, char *line, size_t size)
 {
-    struct json_line l = { .text = line, .limit = size - strlen(CUT_STRING_END LINE_END) };
+    struct json_line l = { .text = line, .limit = size - strlen(CUT_STRING_END OBJECT_END LINE_END) };
     const long long us = entry->wall_ns > 0 ? entry->wall_ns / 1000 : 0;
     char number[48];
 

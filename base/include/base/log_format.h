@@ -3,9 +3,9 @@
  * log_format.h - selects the format of log lines.
  *
  * The JSON format has the keys of Kubernetes components, and "level":
- *   {"ts":1767323045678.901,"caller":"pod","level":"info","msg":"container started","v":0,"pod":"default/web"}
- * "ts" counts milliseconds, an error has no "v", and the field "error" is called "err". The values of all fields are
- * strings, so that a log store never sees two types for one key.
+ *   {"ts":1767323045678.901,"caller":"pod","level":"info","msg":"gone","v":0,"pod":{"name":"web","namespace":"a"}}
+ * "ts" counts milliseconds, an error has no "v", and the field "error" is called "err". "pod" and "node" are objects,
+ * and the values of all other fields are strings, so that a log store never sees two types for one key.
  */
 #pragma once
 

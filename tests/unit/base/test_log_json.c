@@ -34,13 +34,15 @@ FACT(fields_become_members)
         const char *fields, *members;
     } cases[] = {
         { "", "" },
-        { "pod=default/web took_ms=12", ",'pod':'default/web','took_ms':'12'" },
+        { "pod=default/web took_ms=12", ",'pod':{'name':'web','namespace':'default'},'took_ms':'12'" },
+        { "node=n1 pod=\"a\\n/\" pods=2",
+          ",'node':{'name':'n1'},'pod':{'name':'','namespace':'a\\u000a'},'pods_':'2'" },
         { "a= b=\"\" c=", ",'a':'','b':'','c':''" },
         { "source=kernel log took_ms=1", ",'source':'kernel log','took_ms':'1'" },
         { "error=\"no a=b\" errors=2", ",'err':'no a=b','errors':'2'" },
         { "a=\"\\\"\\\\\\n\\x1b\" b=\\n", ",'a':'\\'\\\\\\u000a\\u001b','b':'\\\\n'" },
         { "a=\xc3\xa9\xff\n", ",'a':'\xc3\xa9\xef\xbf\xbd\\u000a'" },
-        { "pod=x msg=forged level=error", ",'pod':'x','msg_':'forged','level_':'error'" },
+        { "a=x msg=forged level=error", ",'a':'x','msg_':'forged','level_':'error'" },
         { "no key a=1", ",'text':'no key','a':'1'" },
         { "a=\"unfinished\\", ",'a':'unfinished\\\\'" },
     };
@@ -54,11 +56,12 @@ FACT(fields_become_members)
 
 FACT(a_line_is_valid_wherever_it_is_cut)
 {
-    static const char fields[] = "a=\"\\\"\xe2\x82\xac\\x01\\\\\" long_key=plain text b=\xf0\x9f\x98\x80\"";
+    static const char fields[] =
+        "a=\"\\\"\xe2\x82\xac\\x01\\\\\" pod=space/name long_key=plain text b=\xf0\x9f\x98\x80\"";
 
-    for (size_t size = 64; size < 200; size++)
+    for (size_t size = 64; size < 240; size++)
         (void)format_line(fields, size);
-    assert_true(str_has_suffix(format_line("a=0123456789", strlen(HEAD ",\"a\":\"012...\"}\n")), "\"012...\"}\n"));
+    assert_true(str_has_suffix(format_line("a=0123456789", strlen(HEAD ",\"a\":\"012...\"}}\n")), "\"012...\"}\n"));
 }
 
 FACT(the_log_writes_json_and_an_error_has_no_verbosity)
