@@ -37,33 +37,28 @@ static bool parse_victim(const char *text, size_t len, struct oom_victim *ret)
  * A record is "PRIORITY,SEQUENCE,TIME,FLAGS;MESSAGE\n". A report of the OOM killer has these messages, among others:
  *
  *   NAME invoked oom-killer: gfp_mask=…
- *   oom-kill:constraint=…,oom_memcg=CGROUP,task_memcg=…      with global_oom in place of oom_memcg for the machine
+ *   oom-kill:constraint=…
  *   Out of memory: Killed process PID (NAME) total-vm:…      or "Memory cgroup out of memory: …"
+ *   Tasks in CGROUP are going to be killed due to memory.oom.group set
  *
- * With memory.oom.group, a "Killed process" follows for each other process of the victim's cgroup.
+ * After the last one, a "Killed process" follows for each process of that cgroup. The first two cannot be relied on:
+ * the kernel rate-limits them, and a long list of tasks can push them out of its buffer.
  */
 bool oom_parser_take(struct oom_parser *p, const char *record, struct oom_victim *ret)
 {
-    static const char killed[] = "Killed process ";
+    static const char killed[] = ": Killed process ";
     const char *separator = strchr(record, ';');
     const char *message = separator ? separator + 1 : "";
-
-    if (strstr(message, "invoked oom-killer:")) {
-        p->in_report = true;
-        return false;
-    }
-    if (!p->in_report)
-        return false;
-    if (str_has_prefix(message, "oom-kill:")) {
-        p->in_report = strstr(message, ",global_oom,") || !strstr(message, ",oom_memcg=");
-        return false;
-    }
     const char *victim = strstr(message, killed);
 
-    if (!victim || !parse_victim(victim + strlen(killed), strcspn(victim + strlen(killed), "\n"), ret))
+    if (str_has_prefix(message, "Tasks in ") && strstr(message, "memory.oom.group"))
+        p->in_group_kill = true;
+    else if (str_has_prefix(message, "oom-kill:") || strstr(message, " invoked oom-killer:"))
+        p->in_group_kill = false;
+    if (p->in_group_kill || !victim || !str_has_prefix(message, "Out of memory"))
         return false;
-    p->in_report = false;
-    return !str_has_prefix(message, "Memory cgroup");
+    victim += strlen(killed);
+    return parse_victim(victim, strcspn(victim, "\n"), ret);
 }
 
 struct oom_watcher {

@@ -14,6 +14,7 @@
 #define KILLED(victim) "Killed process " victim " total-vm:9kB, anon-rss:8kB, UID:0 pgtables:4kB oom_score_adj:1000\n"
 #define GLOBAL(victim) "3,902,3,-;Out of memory: " KILLED(victim)
 #define MEMCG(victim)  "3,902,3,-;Memory cgroup out of memory: " KILLED(victim)
+#define WHOLE_CGROUP   "6,903,4,-;Tasks in /kubepods/a are going to be killed due to memory.oom.group set\n"
 
 FACT(only_the_first_victim_of_a_system_wide_kill_is_reported)
 {
@@ -22,18 +23,24 @@ FACT(only_the_first_victim_of_a_system_wide_kill_is_reported)
     } cases[] = {
         { { INVOKED, "4,1,1,-;Mem-Info:\n", SUMMARY("global_oom"), GLOBAL("7 (tail)") }, "7 tail;" },
         { { INVOKED, SUMMARY("oom_memcg=/kubepods"), MEMCG("7 (tail)") }, "" },
-        { { INVOKED, MEMCG("7 (tail)"), GLOBAL("8 (sh)") }, "" },
-        { { INVOKED, SUMMARY("global_oom"), GLOBAL("7 (tail)"), GLOBAL("6 (sh)"), GLOBAL("7 (tail)") }, "7 tail;" },
+        { { INVOKED, MEMCG("7 (tail)"), WHOLE_CGROUP, MEMCG("8 (sh)"), SUMMARY("global_oom"), GLOBAL("9 (a)") },
+          "9 a;" },
+        { { INVOKED, SUMMARY("global_oom"), GLOBAL("7 (tail)"), WHOLE_CGROUP, GLOBAL("6 (sh)"), GLOBAL("7 (tail)") },
+          "7 tail;" },
         { { INVOKED, GLOBAL("7 (a)"), INVOKED, MEMCG("8 (b)"), INVOKED, GLOBAL("9 (c)") }, "7 a;9 c;" },
         { { INVOKED, GLOBAL("7 ((sd-pam) x;y)") " KEY=(value)\n" }, "7 (sd-pam) x;y;" },
         { { INVOKED, GLOBAL("7 ()") }, "7 ;" },
-        { { GLOBAL("7 (tail)") }, "" },
-        { { INVOKED, GLOBAL("(tail)"), GLOBAL("99999999999 (tail)"), "3,1,1,-;Killed process 7 (", "", ";" }, "" },
+        { { GLOBAL("7 (header lost)"), GLOBAL("8 (rate limit)") }, "7 header lost;8 rate limit;" },
+        { { "3,1,1,-;Out of memory (oom_kill_allocating_task): " KILLED("7 (a)") }, "7 a;" },
+        { { MEMCG("7 (Out of memory)"), "6,1,1,-;oom_reaper: reaped process 7 (a), now anon-rss:0kB\n" }, "" },
+        { { INVOKED, GLOBAL("(tail)"), GLOBAL("99999999999 (tail)"), "3,1,1,-;Out of memory: Killed process 7 (", "",
+            ";" },
+          "" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         AUTO(buf_done) struct buf victims = BUF_TEXT;
-        struct oom_parser parser = { .in_report = false };
+        struct oom_parser parser = { .in_group_kill = false };
         struct oom_victim victim;
 
         for (const char *const *record = cases[i].records; *record; record++)

@@ -14,8 +14,8 @@ struct oom_victim {
     int64_t pid;
 };
 
-struct oom_parser { /* It starts zeroed. */
-    bool in_report; /* The OOM killer was invoked, and its first victim has not been named yet. */
+struct oom_parser {     /* It starts zeroed. */
+    bool in_group_kill; /* The kernel is killing the other processes of its victim's cgroup. */
 };
 /* Takes the next record of /dev/kmsg. Returns true if it names the victim of a system-wide OOM kill. Pure. */
 bool oom_parser_take(struct oom_parser *p, const char *record, struct oom_victim *ret);
