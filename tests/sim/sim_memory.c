@@ -139,3 +139,19 @@ FACT(a_container_with_swap_keeps_its_request_but_may_change_its_limit)
     assert_int_equal(container_resources(uid).memory_bytes, 256 * MIB);
     assert_int_equal(container_resources(uid).swap_bytes, 32 * MIB);
 }
+
+FACT(a_new_request_of_a_container_with_swap_is_infeasible_also_on_a_full_node)
+{
+    const struct k8s_resource items[] = { { "memory", k8s_quantity_from_value(160 * MIB, K8S_BINARY_SI) },
+                                          { "pods", k8s_quantity_from_value(10, K8S_DECIMAL_SI) } };
+    const struct k8s_resource_list allocatable = { items, ARRAY_LEN(items) };
+
+    world.settings.node.allocatable = &allocatable;
+    world.settings.compute.memory.limited_swap = true;
+    const char *uid = start_burstable_pod();
+
+    (void)start_pod("neighbour", "'requests':{'memory':'96Mi'}");
+    resize_memory(uid, 96 * MIB, 128 * MIB);
+    assert_true(world_saw_event(&world, "burstable/ ResizeInfeasible Pod resize Infeasible: "));
+    world.settings.node.allocatable = NULL;
+}

@@ -405,15 +405,16 @@ static void grant_resize(struct pod_worker *w, struct arena *arena, struct pod_e
         note_resize_waits(r, NULL, NULL, events);
     if (!desired || r->live.in_flight[LANE_RESIZE] != ACT_NONE || r->stop != STOP_NONE || phase_is_terminal(r->phase))
         return;
-    enum admission_answer answer = admission_resize_is_infeasible(desired, &w->all->settings->node, arena, &refusal)
-                                       ? ADMISSION_REFUSES
-                                       : ask_admission(w, desired, arena, &refusal);
+    const bool affects_swap = memory_resize_affects_swap(worker_pod(w), desired, &w->all->settings->compute.memory);
+    if (affects_swap)
+        refusal = (struct refusal){ word_reason(WORD_INFEASIBLE), MEMORY_SWAP_RESIZE_MESSAGE };
+    enum admission_answer answer =
+        affects_swap || admission_resize_is_infeasible(desired, &w->all->settings->node, arena, &refusal)
+            ? ADMISSION_REFUSES
+            : ask_admission(w, desired, arena, &refusal);
     if (answer == ADMISSION_ASKS_AGAIN) {
         w->all->doubt(w->all->doubt_user);
     } else if (answer != ADMISSION_ADMITS) { /* nobody has to go for what runs already */
-        note_resize_waits(r, desired, &refusal, events);
-    } else if (memory_resize_affects_swap(worker_pod(w), desired, &w->all->settings->compute.memory)) {
-        refusal = (struct refusal){ word_reason(WORD_INFEASIBLE), MEMORY_SWAP_RESIZE_MESSAGE };
         note_resize_waits(r, desired, &refusal, events);
     } else {
         note_resize(r, worker_pod(w), desired, events);
