@@ -103,10 +103,12 @@ struct daemon {
     struct daemon_memory memory;
     bool terminating;
     struct oom_watcher *oom_watcher; /* NULL: the kernel's log cannot be read */
-    struct unit_memory *unit_memory; /* NULL: the pods are in no systemd unit */
+    struct unit_memory *unit_memory; /* NULL: cgroup v1, or the pods are in no systemd unit */
     struct proc system_state;        /* machine.c */
     struct pods_group *shutdown_groups;
     size_t shutdown_groups_len; /* 0: pods run on */
+    struct loop_timer last_status;
+    int64_t last_status_until_ms;
 };
 
 /* Ends the loop. If the machine shuts down and pods have time for that, it ends them first. */

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/local_addresses.h"
@@ -29,6 +30,8 @@ static const char mod[] = "agent";
 enum {
     SETTLES_MS = 500, /* a lease brings an address, and then a route */
     SYSTEMCTL_MS = 5000,
+    NODE_STATUS_MS = 5000, /* how long a shutdown waits for the node's last status */
+    NODE_STATUS_POLL_MS = 100,
     STOP_MARGIN_S = 30, /* for the agent's own exit after the last grace period */
 };
 
@@ -139,7 +142,8 @@ int daemon_protect_machine(struct daemon *d, struct err *err)
     if (file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", score, &refused) < 0)
         log_warn(mod, "oomScoreAdj cannot be set", "error=" LOG_Q, LOG_QUOTE(refused.msg));
     pods_on_limited(d->runner->pods, on_pods_limited, d);
-    d->unit_memory = unit_memory_new(d->loop, host_cgroup_prefix(d->host));
+    if (host_has_cgroup_v2(d->host))
+        d->unit_memory = unit_memory_new(d->loop, host_cgroup_prefix(d->host));
     pods_on_protected(d->runner->pods, on_pods_protected, d);
     if (limit_reserved(d, "system-reserved", "system reserved", c->system_reserved_cgroup, &c->system_reserved, err) <
         0)
@@ -214,10 +218,30 @@ void daemon_watch_machine(struct daemon *d)
  * Pods run on after the agent's end, except when the machine shuts down and the configuration gives them time to end
  * first. systemd sends the same signal for an upgrade, so the agent asks it for the system's state. */
 
-static void daemon_end(void *user)
+static void daemon_end(struct daemon *d)
+{
+    loop_stop(d->loop);
+}
+
+/* The last status says that the node is not ready, and releases its volumes, which other nodes may be waiting for. */
+static void end_after_node_status(struct loop_timer *t)
+{
+    struct daemon *d = container_of(t, struct daemon, last_status);
+
+    if (node_status_is_stored(d->node) || clock_boot_ms() >= d->last_status_until_ms)
+        daemon_end(d);
+    else
+        loop_timer_start(t, NODE_STATUS_POLL_MS);
+}
+
+static void on_pods_shut_down(void *user)
 {
     struct daemon *d = user;
-    loop_stop(d->loop);
+
+    d->last_status_until_ms = clock_boot_ms() + NODE_STATUS_MS;
+    node_status_soon(d->node);
+    loop_timer_init(&d->last_status, d->loop, "last status", end_after_node_status);
+    loop_timer_start(&d->last_status, 0);
 }
 
 /* Without this, systemd kills the agent after the unit's TimeoutStopSec. It never shortens that time. */
@@ -244,7 +268,7 @@ static void on_system_state(struct proc *p, const struct proc_exit *exit)
     extend_stop_timeout(d);
     events_record(d->events, &node, EVENT_NORMAL, "Shutdown", "Shutdown manager detected shutdown event");
     node_shuts_down(d->node);
-    pods_shut_down(d->runner->pods, d->shutdown_groups, d->shutdown_groups_len, daemon_end, d);
+    pods_shut_down(d->runner->pods, d->shutdown_groups, d->shutdown_groups_len, on_pods_shut_down, d);
 }
 
 void daemon_terminate(struct daemon *d)

@@ -110,6 +110,16 @@ static uint64_t status_difference(const struct node *n, const struct k8s_node_st
     return json_hash_string(buf_str(&patch));
 }
 
+bool node_status_is_stored(const struct node *n)
+{
+    const struct k8s_node *stored = node_of(n->object);
+
+    if (!stored)
+        return false;
+    const uint64_t difference = status_difference(n, &stored->status);
+    return !difference || difference == n->writers[NODE_PATCHES_STATUS].persistent;
+}
+
 void node_build_status(struct node *n, bool beat)
 {
     const struct k8s_node *now = node_of(n->object);

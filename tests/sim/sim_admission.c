@@ -132,3 +132,28 @@ FACT(a_machine_that_goes_down_ends_its_pods_those_of_the_system_last)
     assert_true(before->ended_ms <= oracle_run(world.oracle, last, "c", 0)->stop_ms);
     assert_in_range(over_ms - began_ms, 14000, 16000);
 }
+
+struct at_exit {
+    const char *uid;
+    bool failed;
+};
+
+static void note_phase_at_exit(void *user)
+{
+    struct at_exit *at_exit = user;
+    at_exit->failed = str_eq(world_phase(&world, at_exit->uid), "Failed");
+}
+
+FACT(a_pod_that_is_killed_at_the_end_of_a_shutdown_is_reported_before_the_agent_exits)
+{
+    static const struct pods_group groups[] = { { 0, 30000 }, { 2000000000, 0 } };
+    rt_fake_script(world.fake, "deaf:1", &(struct rt_fake_script){ .present = true, .ignores_stop = true });
+    const char *uid = world_create(
+        &world, fact_json("{'metadata':{'name':'p'},'spec':{'containers':[{'name':'c','image':'deaf:1'}]}}"));
+    struct at_exit at_exit = { .uid = uid };
+    sim_run_for(world.loop, 2000);
+    oracle_evicts(world.oracle, uid, 30000);
+    pods_shut_down(world.pods, groups, ARRAY_LEN(groups), note_phase_at_exit, &at_exit);
+    sim_run_for(world.loop, 40000);
+    assert_true(at_exit.failed);
+}

@@ -2,12 +2,12 @@
 /*
  * shutdown.c - the machine goes down: pods end in groups, the least important first. Each group has its time; the next
  * begins as soon as all of one have ended, their volumes are unmounted (whoever serves these may be of the next) and
- * the cluster knows.
+ * the cluster knows. A pod that needs all of its time is killed only then, so a short wait for its status follows.
  */
 #include "base/clock.h"
 #include "worker.h"
 
-enum { SHUTDOWN_POLL_MS = 100 };
+enum { SHUTDOWN_POLL_MS = 100, LAST_STATUS_MS = 5000 };
 
 static size_t group_of(const struct pods *p, const struct k8s_pod *pod)
 {
@@ -18,10 +18,12 @@ static size_t group_of(const struct pods *p, const struct k8s_pod *pod)
     return at;
 }
 
+/* After the last group it is the turn of all pods. */
 static bool is_its_turn(const struct pod_worker *w)
 {
+    const struct pods *p = w->all;
     return w->object && !w->forgotten && w->record->verdict == VERDICT_ADMITTED &&
-           group_of(w->all, worker_pod(w)) == w->all->shutdown.group;
+           (p->shutdown.group == p->shutdown.groups_len || group_of(p, worker_pod(w)) == p->shutdown.group);
 }
 
 static bool group_is_over(const struct pods *p)
@@ -52,15 +54,17 @@ static void group_end(struct pods *p)
 static void shutdown_on_timer(struct loop_timer *t)
 {
     struct pods *p = container_of(t, struct pods, shutdown.timer);
-    while (p->shutdown.group < p->shutdown.groups_len &&
-           (group_is_over(p) || clock_boot_ms() >= p->shutdown.until_boot_ms)) {
+    while (group_is_over(p) || clock_boot_ms() >= p->shutdown.until_boot_ms) {
+        if (p->shutdown.group == p->shutdown.groups_len) {
+            p->shutdown.done(p->shutdown.user);
+            return;
+        }
         if (++p->shutdown.group < p->shutdown.groups_len)
             group_end(p);
+        else
+            p->shutdown.until_boot_ms = clock_boot_ms() + LAST_STATUS_MS;
     }
-    if (p->shutdown.group < p->shutdown.groups_len)
-        loop_timer_start(t, SHUTDOWN_POLL_MS);
-    else
-        p->shutdown.done(p->shutdown.user);
+    loop_timer_start(t, SHUTDOWN_POLL_MS);
 }
 
 void pods_shut_down(struct pods *p, const struct pods_group *groups, size_t len, void (*done)(void *user), void *user)

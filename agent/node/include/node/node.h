@@ -57,6 +57,8 @@ DEFINE_CLEANUP(struct node *, node_free)
 /* For a change of what the status contains (health, images, handlers): it is computed again at once. */
 void node_status_soon(struct node *n);
 void node_shuts_down(struct node *n); /* it is not ready from now on */
+/* Returns whether the API server has the current status, as far as it stores it. */
+bool node_status_is_stored(const struct node *n);
 /* The node is not ready, with this message, until the next call. message is copied; NULL: the stall is over. */
 void node_set_stall(struct node *n, const char *message);
 void node_images_changed(struct node *n); /* the list is read again with the next status, at its usual time */
