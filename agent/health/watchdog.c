@@ -73,9 +73,8 @@ static void *feed_watchdog_during_startup(void *unused)
     struct pollfd ended = { .fd = service_manager.startup_ended_fd, .events = POLLIN };
 
     (void)unused;
-    do
+    while (poll(&ended, 1, interval_ms < INT32_MAX ? (int)interval_ms : INT32_MAX) <= 0)
         (void)service_manager_notify("WATCHDOG=1", NULL); /* The loop reports a socket that keeps failing. */
-    while (poll(&ended, 1, interval_ms < INT32_MAX ? (int)interval_ms : INT32_MAX) <= 0);
     return NULL;
 }
 
