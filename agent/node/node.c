@@ -252,6 +252,7 @@ struct node *node_new(const struct node_opts *opts)
     n->started_ms = clock_boot_ms();
     n->reported_ms = n->started_ms - n->config->status_report_ms; /* the first status is sent in any case */
     n->backoff = (struct backoff){ .first_ms = 100, .max_ms = 2000, .jitter_percent = 30 };
+    n->labels_backoff = (struct backoff){ .first_ms = 1000, .max_ms = 60000, .jitter_percent = 30 };
     n->images_dirty = true;
     n->annotations.waiting_percent = n->annotations_sent.waiting_percent = -1;
     loop_timer_init(&n->timer, loop, "node", node_on_timer);

@@ -274,6 +274,8 @@ struct node {
     struct loop_timer read_again;
     int64_t read_began_ns, read_boot_ns;
     struct backoff backoff;
+    struct backoff labels_backoff; /* Failing label patches must leave room for the status. */
+    int64_t labels_retry_ms;
     char *labelled_uid; /* of the object whose labels are as they should be */
     struct node_annotations annotations, annotations_sent;
     struct node_energy energy;

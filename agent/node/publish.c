@@ -174,6 +174,9 @@ static void node_fail(struct node *n, const struct err *why)
     static const char *const doing[] = { "registration", "labels", "status" };
     int64_t wait_ms = backoff_next_ms(&n->backoff, backoff_chance(n->facts->name));
     k8s_writer_forget(&n->writers[n->doing]);
+    if (n->doing == NODE_PATCHES_LABELS)
+        n->labels_retry_ms =
+            clock_boot_ms() + wait_ms + backoff_next_ms(&n->labels_backoff, backoff_chance(n->facts->name));
     loop_timer_start(&n->timer, wait_ms);
     if (!n->failing)
         log_warn("node", "failed, trying again", "node=%s doing=%s retry_ms=%lld error=" LOG_Q, n->facts->name,
@@ -203,14 +206,15 @@ static void node_send(struct node *n, enum node_doing doing, const struct k8s_re
         node_fail(n, &err);
 }
 
-static void send_patch(struct node *n, enum node_doing doing, const char *subresource, const struct buf *patch)
+/* Labels also go through the status subresource, as a kubelet's do. Webhooks for "nodes" do not intercept that. */
+static void send_patch(struct node *n, enum node_doing doing, const struct buf *patch)
 {
     node_send(n, doing,
               &(struct k8s_request){ .verb = K8S_PATCH,
                                      .purpose = K8S_FOR_HEARTBEAT,
                                      .kind = K8S_KIND_NODE,
                                      .name = n->facts->name,
-                                     .subresource = subresource,
+                                     .subresource = "status",
                                      .body = buf_str(patch),
                                      .body_len = patch->len });
 }
@@ -246,6 +250,7 @@ static void labels_are_sent(struct node *n, const struct k8s_node *node)
     free(n->labelled_uid);
     n->labelled_uid = node ? xstrdup(node->metadata.uid) : NULL;
     n->annotations_sent = n->annotations;
+    backoff_reset(&n->labels_backoff);
 }
 
 bool node_patch_labels(struct node *n, const struct k8s_node *now)
@@ -256,6 +261,8 @@ bool node_patch_labels(struct node *n, const struct k8s_node *now)
     struct k8s_node before = { .metadata.labels = now->metadata.labels }, after = before;
     if (str_eq(n->labelled_uid, now->metadata.uid) &&
         memcmp(&n->annotations, &n->annotations_sent, sizeof n->annotations) == 0)
+        return false;
+    if (clock_boot_ms() < n->labels_retry_ms)
         return false;
     node_labels(n->facts, n->config, rt->handlers, rt->handlers_len, &now->metadata.labels, arena,
                 &after.metadata.labels);
@@ -268,7 +275,7 @@ bool node_patch_labels(struct node *n, const struct k8s_node *now)
         const uint64_t desired = json_hash_mix(json_hash_string(buf_str(&patch)), json_hash_string(now->metadata.uid));
         if (!node_take_turn(n, NODE_PATCHES_LABELS, desired, 0))
             return false;
-        send_patch(n, NODE_PATCHES_LABELS, NULL, &patch);
+        send_patch(n, NODE_PATCHES_LABELS, &patch);
         return true;
     }
     labels_are_sent(n, now);
@@ -291,7 +298,7 @@ bool node_patch_status(struct node *n, const struct k8s_node *now)
     const uint64_t desired = json_hash_mix(status_difference(n, &no_status), json_hash_string(now->metadata.uid));
     if (!node_take_turn(n, NODE_PATCHES_STATUS, desired, difference))
         return desired != writer->desired;
-    send_patch(n, NODE_PATCHES_STATUS, "status", &patch);
+    send_patch(n, NODE_PATCHES_STATUS, &patch);
     return true;
 }
 

@@ -248,6 +248,28 @@ FACT(rejected_writes_back_off)
     assert_true(node_status_ready(stored_status()));
 }
 
+static enum k8s_outcome fail_on_labels(const struct k8s_object *stored, const struct k8s_object *written)
+{
+    (void)stored;
+    return k8s_object_metadata(written)->labels.len ? K8S_SERVER_ERROR : K8S_OK;
+}
+
+FACT(a_failing_label_patch_does_not_block_the_status)
+{
+    api_patch(K8S_KIND_NODE, "{'metadata':{'name':'n1'}}");
+    api.kinds[K8S_KIND_NODE].validate = fail_on_labels;
+    sim_run_for(api.loop, SECOND_MS);
+    assert_true(node_status_ready(stored_status()));
+    assert_in_range(api_requests_during(K8S_KIND_NODE, 10LL * MINUTE_MS), 8, 20);
+    node_set_stall(node, "stalled");
+    sim_run_for(api.loop, SECOND_MS);
+    assert_false(node_status_ready(stored_status()));
+
+    api.kinds[K8S_KIND_NODE].validate = NULL;
+    sim_run_for(api.loop, 2LL * MINUTE_MS);
+    assert_non_null(json_map_get(&API_OBJECT(K8S_KIND_NODE, k8s_node)->metadata.labels, "kubernetes.io/hostname"));
+}
+
 /* ---- the Lease and events ---- */
 
 FACT(a_lease_is_renewed_every_ten_seconds_whatever_the_server_stores)
