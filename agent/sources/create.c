@@ -280,29 +280,31 @@ static bool is_unread(void *user, const struct yaml_node *node)
 }
 
 struct k8s_object *object_create(const struct yaml_node *typed, const struct json_type *type, bool has_namespace,
-                                 struct faults *faults)
+                                 struct faults *faults, struct faults *unknown)
 {
     AUTO(buf_done) struct buf json = BUF_INIT(LIMIT_K8S_OBJECT_BYTES);
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     struct creation c = { .type = type, .arena = arena, .faults = faults };
     struct unread unread = { .faults = faults, .status = yaml_get(typed, "status") };
+    struct json_paths ignored = { .len = 0 };
+    const struct json_decode_opts opts = { .unknown_below = "spec", .ret_unknown = &ignored };
     struct k8s_object *object = NULL;
     struct err err = ERR_INIT;
 
-    strict_check(typed, type, faults);
+    strict_check(typed, type, faults, unknown);
     c.value = arena_alloc(arena, type->size);
     if (!c.value || yaml_write_json(typed, is_unread, &unread, &json) < 0) {
         refuse_too_large(&c);
         return NULL;
     }
-    if (json_decode(type, buf_str(&json), json.len, NULL, arena, c.value, &err) < 0) {
+    if (json_decode(type, buf_str(&json), json.len, &opts, arena, c.value, &err) < 0) {
         faults_add(faults, "", "", "%s", err.msg);
         return NULL;
     }
     c.metadata = metadata_in(type, c.value);
     create_metadata(&c, has_namespace);
     create_kind(&c);
-    if (k8s_object_new(type, c.value, NULL, &object, &err) < 0)
+    if (k8s_object_new(type, c.value, unknown->len ? &ignored : NULL, &object, &err) < 0)
         refuse_too_large(&c);
     return object;
 }

@@ -20,15 +20,17 @@ struct yaml_node;
 /*
  * The object as it would be stored: without fields that only a server sets, with a name and a namespace, validated,
  * with defaults. faults: of the text and its meaning. Returns an object in spite of faults if possible, else NULL.
+ * unknown receives the unknown fields, and may be the same list as faults.
  */
 struct k8s_object *object_create(const struct yaml_node *typed, const struct json_type *type, bool has_namespace,
-                                 struct faults *faults);
+                                 struct faults *faults, struct faults *unknown);
 
 /* ---- strict.c: unknown fields and values of a wrong type ----
  *
  * An API server accepts unknown fields, which newer clients send; kubectl asks it to be strict with people. The answers
  * suggest the nearest field, the place that has one of this name, or the way round a trap of YAML. */
-void strict_check(const struct yaml_node *root, const struct json_type *type, struct faults *faults);
+void strict_check(const struct yaml_node *root, const struct json_type *type, struct faults *faults,
+                  struct faults *unknown);
 
 /* ---- validate.c, container_validate.c, pod_validate.c: what an API server would refuse, in its words, as far as a
  * node cares. Pure. at: the path of the object, field: what follows it (".name"). ---- */

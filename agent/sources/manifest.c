@@ -155,22 +155,24 @@ static const char *text_of(const struct yaml_node *map, const char *key)
     return node && node->kind == YAML_STRING ? node->text : "";
 }
 
-static void add_faults(const struct document *d, const char *name, const struct faults *faults)
+static void add_faults(const struct document *d, const char *name, const struct faults *faults, char ***lines)
 {
     for (size_t i = 0; i < faults->len; i++) {
         const struct fault *f = &faults->items[i];
-        strv_pushf(&d->manifest->faults, "%s:%zu: %s%s%s%s: %s", d->file, yaml_nearest(d->root, f->path)->line, d->kind,
+        strv_pushf(lines, "%s:%zu: %s%s%s%s: %s", d->file, yaml_nearest(d->root, f->path)->line, d->kind,
                    *name ? " \"" : "", name, *name ? "\"" : "", f->text);
     }
     if (faults->more)
-        strv_pushf(&d->manifest->faults, "%s:%zu: %s: and %zu more", d->file, d->root->line, d->kind, faults->more);
+        strv_pushf(lines, "%s:%zu: %s: and %zu more", d->file, d->root->line, d->kind, faults->more);
 }
 
 static void add_object(const struct document *d, const struct manifest_kind *kind)
 {
     AUTO(faults_done) struct faults faults = { .items = NULL };
+    AUTO(faults_done) struct faults ignored = { .items = NULL };
     struct manifest *m = d->manifest;
-    struct k8s_object *object = object_create(d->root, kind->type, kind->has_namespace, &faults);
+    struct k8s_object *object =
+        object_create(d->root, kind->type, kind->has_namespace, &faults, m->ignore_unknown_fields ? &ignored : &faults);
     const char *name = text_of(yaml_get(d->root, "metadata"), "name");
 
     for (size_t i = 0; object && i < m->len && !faults.len; i++) {
@@ -182,7 +184,8 @@ static void add_object(const struct document *d, const struct manifest_kind *kin
     if (kind->is_past)
         strv_pushf(&m->notes, "%s:%zu: %s of %s is read as that of today's version", d->file, d->root->line, d->kind,
                    d->api_version);
-    add_faults(d, name, &faults);
+    add_faults(d, name, &faults, &m->faults);
+    add_faults(d, name, &ignored, &m->notes);
     if (!object || faults.len) {
         k8s_object_unref(object);
         return;

@@ -18,7 +18,7 @@ enum { FIELDS_MAX = 256 };
 
 struct strict {
     const struct json_type *root;
-    struct faults *faults;
+    struct faults *faults, *unknown;
 };
 
 /* The path of a value; printed only for a fault. */
@@ -122,7 +122,7 @@ static void unknown_field(struct strict *s, const struct place *at, const struct
 
     if (strstr(at->field, "\u00a0")) {
         faults_take(
-            s->faults, path,
+            s->unknown, path,
             xasprintf("unknown field \"%s\": there are no-break spaces before or in it, as web pages have them: "
                       "write ordinary ones",
                       path),
@@ -135,7 +135,7 @@ static void unknown_field(struct strict *s, const struct place *at, const struct
                  : e.path ? xasprintf("unknown field \"%s\": there is a %s; is the indent right?", path, e.path)
                           : xasprintf("unknown field \"%s\"", path);
     free(e.path);
-    faults_take(s->faults, path, text, NULL);
+    faults_take(s->unknown, path, text, NULL);
 }
 
 /* ---- values ---- */
@@ -305,9 +305,10 @@ static void check_value(struct strict *s, const struct place *at, const struct j
         refuse_nul(s, at, n);
 }
 
-void strict_check(const struct yaml_node *root, const struct json_type *type, struct faults *faults)
+void strict_check(const struct yaml_node *root, const struct json_type *type, struct faults *faults,
+                  struct faults *unknown)
 {
-    struct strict s = { .root = type, .faults = faults };
+    struct strict s = { .root = type, .faults = faults, .unknown = unknown };
     const struct place at = { .in = NULL };
 
     check_value(&s, &at, type, JSON_IN_PLACE, root);

@@ -140,7 +140,7 @@ int static_pod_make(const struct k8s_object *read, const struct static_origin *o
     (void)k8s_time_print(o->seen_wall_ns, 9, seen);
     const struct json_pair marks[] = { { HASH, pod.metadata.uid }, { SEEN, seen }, { POD_SOURCE, o->source } };
     if (!pod.metadata.uid || !annotate(&pod.metadata.annotations, marks, ARRAY_LEN(marks), arena) ||
-        k8s_object_new(&k8s_pod_type, &pod, NULL, ret, err) < 0)
+        k8s_object_new(&k8s_pod_type, &pod, k8s_object_unknown(read), ret, err) < 0)
         return err_set(err, -E2BIG, "the pod is too large");
     return 0;
 }

@@ -120,6 +120,7 @@ static void manifest_files_done(struct manifest_files *f)
 
 #define SETTLE_MS       50 /* one change of a folder is mostly followed by others */
 #define HTTP_TIMEOUT_MS 10000
+#define NOTES_MAX       10 /* logged for one manifest */
 
 static const char mod[] = "static";
 
@@ -333,13 +334,15 @@ static struct place *place_get(struct static_pods *s, const char *name)
 static int place_read(const struct static_pods *s, struct place *p, const char *source, const struct buf *text,
                       struct err *err)
 {
-    AUTO(manifest_done) struct manifest m = { .len = 0 };
+    AUTO(manifest_done) struct manifest m = { .ignore_unknown_fields = true }; /* as a kubelet does */
     struct place next = { .pods = NULL };
     struct static_origin origin = {
         .source = source, .place = p->name, .node_name = s->opts.node_name, .seen_wall_ns = clock_wall_ns()
     };
     int r = manifest_parse(&m, p->name, buf_str(text), text->len, err);
 
+    for (size_t i = 0; i < strv_len(m.notes) && i < NOTES_MAX; i++)
+        log_warn(mod, "a part of a manifest is ignored", "warning=" LOG_Q, LOG_QUOTE(m.notes[i]));
     next.pods = xcalloc(m.len + 1, sizeof(*next.pods));
     for (size_t i = 0; r == 0 && i < m.len; i++) {
         origin.text_hash = m.hashes[i];

@@ -7,7 +7,7 @@
 
 static int make(const char *place, const char *spec, struct k8s_object **ret, struct err *err)
 {
-    AUTO(manifest_done) struct manifest m = { .len = 0 };
+    AUTO(manifest_done) struct manifest m = { .ignore_unknown_fields = true };
     char text[1024];
     (void)snprintf(text, sizeof(text),
                    "kind: Pod\napiVersion: v1\nmetadata: {name: api, annotations: {a: b}}\nspec: {%s}\n", spec);
@@ -61,6 +61,30 @@ FACT(another_text_or_place_is_another_pod)
         assert_int_equal(make(cases[i].place, cases[i].spec, &other, NULL), 0);
         assert_int_equal(str_eq(k8s_object_metadata(first)->uid, k8s_object_metadata(other)->uid), cases[i].same);
     }
+}
+
+FACT(unknown_fields_are_kept_for_the_warning_event)
+{
+    AUTO(k8s_object_unref) struct k8s_object *object = NULL;
+
+    assert_int_equal(make("/m", "newPolicy: {a: 1}, containers: [{name: a, image: i, newLimit: 2}]", &object, NULL), 0);
+    const struct json_paths *unknown = k8s_object_unknown(object);
+    assert_int_equal(unknown->len, 2);
+    assert_string_equal(unknown->items[0], "spec.newPolicy");
+    assert_string_equal(unknown->items[1], "spec.containers[0].newLimit");
+}
+
+FACT(only_unknown_fields_become_warnings)
+{
+    static const char text[] = "kind: Pod\napiVersion: v1\nmetadata: {name: a, newMeta: 1}\n"
+                               "spec: {hostNetwork: 1, containers: [{name: a, image: i}]}\n";
+    AUTO(manifest_done) struct manifest m = { .ignore_unknown_fields = true };
+
+    assert_int_equal(manifest_parse(&m, "m", text, strlen(text), NULL), -EINVAL);
+    assert_int_equal(strv_len(m.faults), 1);
+    assert_non_null(strstr(m.faults[0], "spec.hostNetwork: expected boolean"));
+    assert_int_equal(strv_len(m.notes), 1);
+    assert_non_null(strstr(m.notes[0], "m:3: Pod \"a\": unknown field \"metadata.newMeta\""));
 }
 
 FACT(references_to_api_objects_are_refused)

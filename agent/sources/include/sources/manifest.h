@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -20,6 +21,7 @@ struct k8s_pod_spec;
 struct yaml_node;
 
 struct manifest {
+    bool ignore_unknown_fields; /* Set by the caller: they are listed in notes instead of faults. */
     /* Pod, ConfigMap, Secret, Service, PersistentVolume and its claims, RuntimeClass, and what makes pods (workload.h),
      * in the order of the text; owned */
     struct k8s_object **objects;
