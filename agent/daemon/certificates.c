@@ -190,12 +190,33 @@ static bool daemon_has_identity(const struct daemon *d, const char *path)
                         pki_check_stored_identity(NULL, path, d->facts.name, now_s) == PKI_STORED_ISSUED);
 }
 
-int daemon_bootstrap(struct daemon *d, struct err *err)
+static void daemon_rotate_identity(struct daemon *d);
+
+static void on_bootstrapped(void *user, const struct err *failure)
+{
+    struct daemon *d = user;
+    struct k8s_access *access = NULL;
+    struct err err = ERR_INIT;
+
+    if (failure || k8s_kubeconfig_load(d->config->kubeconfig, NULL, &access, &err) < 0) {
+        log_error(mod, "the kubeconfig cannot be created: the agent ends, and its next start retries", "error=" LOG_Q,
+                  LOG_QUOTE(failure ? failure->msg : err.msg));
+        loop_stop(d->loop);
+        return;
+    }
+    d->trust.bootstrap = pki_bootstrapper_free(d->trust.bootstrap);
+    k8s_client_resume(d->client, access);
+    daemon_rotate_identity(d);
+}
+
+/* The start does not wait for the certificate, because the API server may be one of this node's static pods. That is
+ * the case in "kubeadm join --control-plane". */
+static int daemon_bootstrap(struct daemon *d, struct err *err)
 {
     const struct config *c = d->config;
     AUTO(free) char *path = client_certificate_path(c), *records = host_records_dir(c);
     AUTO(free) char *range = daemon_range_path(d);
-    struct k8s_access *access = NULL;
+    AUTO(k8s_access_free) struct k8s_access *access = NULL;
 
     pki_store_mend(path);
     if (pki_store_check(path, err) < 0)
@@ -207,10 +228,17 @@ int daemon_bootstrap(struct daemon *d, struct err *err)
     if (runner_forget_objects(records, err) < 0) /* the pods that are known may be another cluster's */
         return err->code;
     (void)unlink(range);
-    return pki_bootstrap(access, c->kubeconfig, path, d->facts.name, err);
+    const struct pki_bootstrap_opts opts = { .credentials = TAKE_PTR(access),
+                                             .kubeconfig = c->kubeconfig,
+                                             .pem_path = path,
+                                             .node_name = d->facts.name,
+                                             .done = on_bootstrapped,
+                                             .user = d };
+    return pki_bootstrapper_new(d->loop, &opts, &d->trust.bootstrap, err);
 }
 
-void daemon_choose_identity(struct daemon *d, struct k8s_access *access)
+/* Sets trust.identity_path. With rotateCertificates, a certificate issued earlier replaces that of access. */
+static void daemon_choose_identity(struct daemon *d, struct k8s_access *access)
 {
     struct trust *t = &d->trust;
     struct err err = ERR_INIT;
@@ -238,6 +266,25 @@ void daemon_choose_identity(struct daemon *d, struct k8s_access *access)
     t->identity_is_copy = stored != PKI_STORED_NONE;
     if (stored == PKI_STORED_STALE && pki_copy_identity(&configured, t->identity_path, &err) < 0)
         log_warn(mod, "the kubeconfig's client certificate cannot be stored", "error=" LOG_Q, LOG_QUOTE(err.msg));
+}
+
+int daemon_open_client(struct daemon *d, const struct k8s_client_opts *opts, struct err *err)
+{
+    const struct config *c = d->config;
+    struct trust *t = &d->trust;
+    struct k8s_access *access = NULL;
+
+    if (daemon_bootstrap(d, err) < 0 ||
+        k8s_kubeconfig_load(t->bootstrap ? c->bootstrap_kubeconfig : c->kubeconfig, NULL, &access, err) < 0)
+        return err->code;
+    if (t->bootstrap)
+        t->identity_path = client_certificate_path(c);
+    else
+        daemon_choose_identity(d, access);
+    d->client = k8s_client_new(d->loop, access, opts);
+    if (t->bootstrap)
+        k8s_client_suspend(d->client, "the cluster has not issued this node's client certificate yet");
+    return 0;
 }
 
 /* The kubeconfig's credentials stay in use until the cluster has issued a certificate. From then on the client checks
@@ -277,6 +324,14 @@ static struct pki *renew(struct daemon *d, enum pki_use use, const char *path,
         .renew_at_once = use == PKI_CLIENT && d->trust.renew_identity_at_once,
         .usable = usable,
         .user = d });
+}
+
+static void daemon_rotate_identity(struct daemon *d)
+{
+    struct trust *t = &d->trust;
+
+    if (d->config->rotate_certificates && t->identity_path && !t->bootstrap)
+        t->client = renew(d, PKI_CLIENT, t->identity_path, on_client_certificate);
 }
 
 /* Reports each problem once. */
@@ -333,8 +388,7 @@ void daemon_renew_certificates(struct daemon *d)
 
     loop_timer_init(&t->check, d->loop, "identity", check_node_identity);
     loop_timer_start(&t->check, FIRST_CHECK_MS);
-    if (d->config->rotate_certificates && t->identity_path)
-        t->client = renew(d, PKI_CLIENT, t->identity_path, on_client_certificate);
+    daemon_rotate_identity(d);
     if (d->config->server_tls_bootstrap && d->config->enable_server)
         renew_serving(d);
 }

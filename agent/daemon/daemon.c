@@ -211,7 +211,6 @@ static void on_identity(void *user, const struct err *err)
 
 static int open_cluster(struct daemon *d, struct err *err)
 {
-    struct k8s_access *access = NULL;
     const struct k8s_client_opts opts = {
         .user_agent = "oarsman/" OARSMAN_VERSION,
         .rates = { [K8S_FOR_ANYTHING] = { d->config->api_qps, d->config->api_burst },
@@ -231,10 +230,8 @@ static int open_cluster(struct daemon *d, struct err *err)
 
     if (str_empty(d->config->kubeconfig))
         return err_set(err, -EINVAL, "--kubeconfig: expected a file (without a cluster: oarsman play)");
-    if (daemon_bootstrap(d, err) < 0 || k8s_kubeconfig_load(d->config->kubeconfig, NULL, &access, err) < 0)
+    if (daemon_open_client(d, &opts, err) < 0)
         return err->code;
-    daemon_choose_identity(d, access);
-    d->client = k8s_client_new(d->loop, access, &opts);
     d->events = events_new(&(struct events_opts){ .client = d->client, .component = "kubelet", .host = d->facts.name });
     d->cluster = cluster_api_new(d->client, d->events, on_status_reported, d);
     d->mirrors = mirrors_new(d->client, cluster_api_port(d->cluster));

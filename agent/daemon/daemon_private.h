@@ -36,16 +36,17 @@ struct trust {
     struct file_stamp cert_seen, key_seen;
     char *client_ca; /* NULL: clients cannot authenticate by certificate */
     struct file_stamp client_ca_seen;
-    char *identity_path;          /* the file with the client certificate and its key; NULL: there is none */
-    bool identity_is_copy;        /* At the start, that file got a copy of the kubeconfig's certificate. */
-    bool renew_identity_at_once;  /* The kubeconfig embeds the certificate that is in use. */
-    struct pki *client, *serving; /* NULL: not renewed here */
-    bool issued;                  /* the server uses a certificate that the cluster has signed */
-    int64_t issued_until_s;       /* how long that is valid */
-    int64_t own_checked_ms;       /* when the self-signed certificate was checked */
-    struct loop_timer check;      /* of the identity and the clock */
-    char *expired;                /* the reported message about an expired identity; NULL: it is valid */
-    int64_t ahead_s;              /* how far our clock is ahead of the cluster's, as it was reported */
+    char *identity_path;                /* the file with the client certificate and its key; NULL: there is none */
+    bool identity_is_copy;              /* At the start, that file got a copy of the kubeconfig's certificate. */
+    bool renew_identity_at_once;        /* The kubeconfig embeds the certificate that is in use. */
+    struct pki_bootstrapper *bootstrap; /* NULL: the node has an identity */
+    struct pki *client, *serving;       /* NULL: not renewed here */
+    bool issued;                        /* the server uses a certificate that the cluster has signed */
+    int64_t issued_until_s;             /* how long that is valid */
+    int64_t own_checked_ms;             /* when the self-signed certificate was checked */
+    struct loop_timer check;            /* of the identity and the clock */
+    char *expired;                      /* the reported message about an expired identity; NULL: it is valid */
+    int64_t ahead_s;                    /* how far our clock is ahead of the cluster's, as it was reported */
 };
 
 /* ---- memory.c ---- */
@@ -115,10 +116,8 @@ struct daemon {
 void daemon_terminate(struct daemon *d);
 /* Reads the kubelet API's certificates, before anything of the machine is changed. */
 int daemon_read_certificates(struct daemon *d, struct err *err);
-/* An identity for --kubeconfig, if it has none and --bootstrap-kubeconfig is given. */
-int daemon_bootstrap(struct daemon *d, struct err *err);
-/* Sets trust.identity_path. With rotateCertificates, a certificate issued earlier replaces that of access. */
-void daemon_choose_identity(struct daemon *d, struct k8s_access *access);
+/* Creates the API client. If --kubeconfig has no identity, it is suspended until --bootstrap-kubeconfig has got one. */
+int daemon_open_client(struct daemon *d, const struct k8s_client_opts *opts, struct err *err);
 /* Of the file with the last spec.podCIDR. Caller owns. */
 char *daemon_range_path(const struct daemon *d);
 /* Starts to renew the certificates that the cluster signs. */

@@ -220,6 +220,7 @@ void daemon_stop_serving(struct daemon *d)
 {
     pki_free(d->trust.client);
     pki_free(d->trust.serving);
+    pki_bootstrapper_free(d->trust.bootstrap);
     free(d->trust.identity_path);
     free(d->trust.expired);
     loop_timer_stop(&d->trust.check);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* bootstrap.c - a node's first identity, before the daemon runs, and the verification of the cluster that signs it. */
+/* bootstrap.c - a node's first identity, and the verification of the cluster that signs it. */
 #include "pki/pki.h"
 
 #include <errno.h>
@@ -116,34 +116,103 @@ bool pki_is_bootstrapped(const char *kubeconfig, const char *node_name)
             certificate_plan(&facts, clock_wall_ns() / NS_PER_S).usable);
 }
 
+struct pki_bootstrapper {
+    struct k8s_client *client;
+    struct pki *pki;
+    char *kubeconfig;
+    struct buf text; /* of the kubeconfig */
+    void (*done)(void *user, const struct err *err);
+    void *user;
+};
+
 static void bootstrap_on_usable(void *user, const struct certificate *c)
 {
+    struct pki_bootstrapper *b = user;
+    struct err err = ERR_INIT;
+
     (void)c;
-    loop_stop(user);
+    b->pki = pki_free(b->pki);
+    const int r = file_write_atomic(AT_FDCWD, b->kubeconfig, b->text.data, b->text.len, 0600, FILE_SYNC, &err);
+    b->done(b->user, r < 0 ? &err : NULL);
+}
+
+struct pki_bootstrapper *pki_bootstrapper_free(struct pki_bootstrapper *b)
+{
+    if (!b)
+        return NULL;
+    pki_free(b->pki);
+    k8s_client_free(b->client);
+    buf_done(&b->text);
+    free(b->kubeconfig);
+    free(b);
+    return NULL;
+}
+
+int pki_bootstrapper_new(struct loop *loop, const struct pki_bootstrap_opts *opts, struct pki_bootstrapper **ret,
+                         struct err *err)
+{
+    AUTO(free) char *pem_dir = xstrdup(opts->pem_path), *config_dir = xstrdup(opts->kubeconfig);
+    struct pki_bootstrapper *b = NEW(struct pki_bootstrapper);
+
+    log_info(mod, "this node has no certificate yet and requests one", "node=%s server=%s", opts->node_name,
+             opts->credentials->server);
+    *b = (struct pki_bootstrapper){ .kubeconfig = xstrdup(opts->kubeconfig),
+                                    .text = BUF_INIT(LIMIT_KUBECONFIG_BYTES),
+                                    .done = opts->done,
+                                    .user = opts->user };
+    k8s_kubeconfig_write(opts->credentials, opts->pem_path, &b->text);
+    b->client = k8s_client_new(loop, opts->credentials, NULL);
+    const int r = buf_too_large(&b->text) ? err_set(err, -E2BIG, "%s would be too large", opts->kubeconfig) : 0;
+    if (r < 0 || path_mkdirs(dirname(pem_dir), 0755, err) < 0 || path_mkdirs(dirname(config_dir), 0755, err) < 0) {
+        pki_bootstrapper_free(b);
+        return err->code;
+    }
+    b->pki = pki_new(&(struct pki_opts){ .client = b->client,
+                                         .subject = { .use = PKI_CLIENT, .node_name = opts->node_name },
+                                         .path = opts->pem_path,
+                                         .usable = bootstrap_on_usable,
+                                         .user = b });
+    *ret = b;
+    return 0;
+}
+
+struct blocking_bootstrap {
+    struct loop *loop;
+    struct err *err;
+    int result;
+};
+
+static void bootstrap_on_done(void *user, const struct err *err)
+{
+    struct blocking_bootstrap *blocking = user;
+
+    if (err) {
+        err_copy(blocking->err, err);
+        blocking->result = err->code;
+    }
+    loop_stop(blocking->loop);
 }
 
 int pki_bootstrap(struct k8s_access *credentials, const char *kubeconfig, const char *pem_path, const char *node_name,
                   struct err *err)
 {
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_KUBECONFIG_BYTES);
-    AUTO(free) char *pem_dir = xstrdup(pem_path), *config_dir = xstrdup(kubeconfig);
     AUTO(loop_free) struct loop *loop = NULL;
+    struct pki_bootstrapper *b = NULL;
 
-    log_info(mod, "this node has no certificate yet and requests one", "node=%s server=%s", node_name,
-             credentials->server);
-    k8s_kubeconfig_write(credentials, pem_path, &text);
-    if (buf_too_large(&text) || path_mkdirs(dirname(pem_dir), 0755, err) < 0 ||
-        path_mkdirs(dirname(config_dir), 0755, err) < 0 || loop_new(&loop, err) < 0) {
+    if (loop_new(&loop, err) < 0) {
         k8s_access_free(credentials);
-        return buf_too_large(&text) ? err_set(err, -E2BIG, "%s would be too large", kubeconfig) : err->code;
+        return err->code;
     }
-    AUTO(k8s_client_free) struct k8s_client *client = k8s_client_new(loop, credentials, NULL);
-    struct pki *p = pki_new(&(struct pki_opts){ .client = client,
-                                                .subject = { .use = PKI_CLIENT, .node_name = node_name },
-                                                .path = pem_path,
-                                                .usable = bootstrap_on_usable,
-                                                .user = loop });
+    struct blocking_bootstrap blocking = { .loop = loop, .err = err };
+    const struct pki_bootstrap_opts opts = { .credentials = credentials,
+                                             .kubeconfig = kubeconfig,
+                                             .pem_path = pem_path,
+                                             .node_name = node_name,
+                                             .done = bootstrap_on_done,
+                                             .user = &blocking };
+    if (pki_bootstrapper_new(loop, &opts, &b, err) < 0)
+        return err->code;
     loop_run(loop);
-    pki_free(p);
-    return file_write_atomic(AT_FDCWD, kubeconfig, text.data, text.len, 0600, FILE_SYNC, err);
+    pki_bootstrapper_free(b);
+    return blocking.result;
 }

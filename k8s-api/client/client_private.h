@@ -94,7 +94,7 @@ struct credentials_wait {
     void (*fn)(struct credentials_wait *w, const struct err *err); /* NULL: ask again, there are some */
     struct list node;                                              /* list_remove(): the owner waits no longer */
 };
-/* false: they are being asked for, and fn is called when the program has ended. */
+/* false: fn is called when the plugin has ended, or when a suspended client resumes. */
 bool client_has_credentials(struct k8s_client *c, struct credentials_wait *w);
 uint64_t client_credentials_version(const struct k8s_client *c);
 void client_credentials_accepted(struct k8s_client *c);
@@ -123,6 +123,8 @@ struct k8s_client {
     void *user;
     struct moment server_time; /* of the last answer that was used for it; all zero: none */
     char *trouble;             /* NULL: none */
+    bool suspended;
+    struct list waiting; /* struct credentials_wait, while it is suspended */
 };
 
 /* Credentials for the next request, after access_renew(). Borrowed until the next call. */

@@ -73,3 +73,24 @@ int k8s_client_use_identity_file(struct k8s_client *c, const char *path, struct 
         http_pool_retire(c->pools[i]);
     return 0;
 }
+
+void k8s_client_suspend(struct k8s_client *c, const char *reason)
+{
+    c->suspended = true;
+    list_init(&c->waiting);
+    client_note_trouble(c, reason);
+}
+
+void k8s_client_resume(struct k8s_client *c, struct k8s_access *access)
+{
+    struct credentials_wait *w;
+
+    k8s_access_free(c->access);
+    c->access = access;
+    c->suspended = false;
+    client_note_trouble(c, NULL);
+    while ((w = list_first(&c->waiting, struct credentials_wait, node))) {
+        list_remove(&w->node);
+        w->fn(w, NULL);
+    }
+}

@@ -227,6 +227,10 @@ bool client_has_credentials(struct k8s_client *c, struct credentials_wait *w)
 {
     struct plugin *p = c->access->identity->plugin;
     const int64_t now_ms = clock_boot_ms();
+    if (c->suspended) {
+        list_push_back(&c->waiting, &w->node);
+        return false;
+    }
     if (!p || now_ms < p->until_ms)
         return true;
     if (!p->client) {

@@ -17,3 +17,8 @@ int k8s_access_get_certificate(const struct k8s_access *a, struct certificate *r
 int k8s_access_use_identity_file(struct k8s_access *a, const char *path, struct err *err);
 /* The same for a client. Running requests finish on their old connections. */
 int k8s_client_use_identity_file(struct k8s_client *c, const char *path, struct err *err);
+
+/* This is for a new client whose node has no certificate yet. Watches wait, and so do requests until their timeout. */
+void k8s_client_suspend(struct k8s_client *c, const char *reason);
+/* Sends the waiting requests with access, which is taken and must name the same server. */
+void k8s_client_resume(struct k8s_client *c, struct k8s_access *access);

@@ -19,6 +19,7 @@ struct certificate;
 struct err;
 struct k8s_access;
 struct k8s_client;
+struct loop;
 
 enum pki_use { PKI_CLIENT, PKI_SERVING };
 
@@ -47,10 +48,21 @@ DEFINE_CLEANUP(struct pki *, pki_free)
 
 /* ---- bootstrap.c: the first identity of a node ---- */
 
-/*
- * Requests the identity with other credentials (taken), and writes a kubeconfig that names pem_path. Blocks until the
- * cluster has signed it, because a node can do nothing without an identity.
- */
+struct pki_bootstrap_opts {
+    struct k8s_access *credentials; /* taken, also on failure */
+    const char *kubeconfig, *pem_path;
+    const char *node_name; /* borrowed until pki_bootstrapper_free() */
+    /* It is called once, when the cluster has signed. err: the kubeconfig cannot be written. It may free the object. */
+    void (*done)(void *user, const struct err *err);
+    void *user;
+};
+
+/* Requests the identity with other credentials, and then writes a kubeconfig that names pem_path. */
+struct pki_bootstrapper;
+int pki_bootstrapper_new(struct loop *loop, const struct pki_bootstrap_opts *opts, struct pki_bootstrapper **ret,
+                         struct err *err);
+struct pki_bootstrapper *pki_bootstrapper_free(struct pki_bootstrapper *b); /* NULL */
+/* Does the same, and blocks until the cluster has signed. */
 int pki_bootstrap(struct k8s_access *credentials, const char *kubeconfig, const char *pem_path, const char *node_name,
                   struct err *err);
 /* Does kubeconfig exist, and is the certificate that it names, if any, valid for this node today? Blocking (small
