@@ -35,6 +35,9 @@ enum pki_stored_identity pki_compare_identities(const struct certificate *config
     if (certificate_is_pair(&(struct certificate){ .cert = stored->cert, .key = configured->key }) &&
         stored_facts.until_s == configured_facts.until_s)
         return PKI_STORED_COPY;
+    /* kubeadm dates all certificates from the creation of the CA, so only the expiry shows that one was reissued. */
+    if (configured_facts.from_s == stored_facts.from_s && configured_facts.until_s > stored_facts.until_s)
+        return PKI_STORED_STALE;
     /* The administrator has replaced the kubeconfig, perhaps with one for another cluster. */
     return configured_facts.from_s > stored_facts.from_s + BACKDATING_S ? PKI_STORED_STALE : PKI_STORED_ISSUED;
 }

@@ -64,6 +64,27 @@ FACT(the_stored_certificate_wins_unless_it_is_invalid_or_older)
     }
 }
 
+FACT(a_certificate_that_kubeadm_has_reissued_replaces_the_copy_of_its_predecessor)
+{
+    struct pki_pair first = { 0 }, reissued = { 0 };
+    int64_t first_from_s = 0, reissued_from_s = 1, until_s;
+
+    while (first_from_s != reissued_from_s) { /* They differ if the second changes in between. */
+        pki_done(&first);
+        pki_done(&reissued);
+        first = pki_make(&(struct pki_wish){ .name = "system:node:n1", .from_s = -DAY_S });
+        reissued = pki_make(&(struct pki_wish){ .name = "system:node:n1", .from_s = -DAY_S, .until_s = DAY_S });
+        assert_true(certificate_life(first.cert, &first_from_s, &until_s));
+        assert_true(certificate_life(reissued.cert, &reissued_from_s, &until_s));
+    }
+    const struct certificate older = { .cert = first.cert, .key = first.key };
+    const struct certificate newer = { .cert = reissued.cert, .key = reissued.key };
+    assert_int_equal(pki_compare_identities(&newer, &older, "n1", now_s), PKI_STORED_STALE);
+    assert_int_equal(pki_compare_identities(&older, &newer, "n1", now_s), PKI_STORED_ISSUED);
+    pki_done(&first);
+    pki_done(&reissued);
+}
+
 FACT(an_embedded_certificate_is_copied_and_then_replaced_by_the_file)
 {
     AUTO(free) char *cert = str_base64_encode(samples[CURRENT].cert, strlen(samples[CURRENT].cert));
