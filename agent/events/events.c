@@ -100,7 +100,8 @@ static int send_new(struct events *e, struct err *err)
                                                  .purpose = K8S_FOR_EVENTS,
                                                  .kind = K8S_KIND_EVENT,
                                                  .namespace = namespace,
-                                                 .object = &event },
+                                                 .object = &event,
+                                                 .discard_response = true },
                           err);
 }
 
@@ -122,7 +123,8 @@ static int send_count(struct events *e, struct err *err)
                                                  .namespace = str_or(q->about.namespace, "default"),
                                                  .name = e->decision.name,
                                                  .body = buf_str(&patch),
-                                                 .body_len = patch.len },
+                                                 .body_len = patch.len,
+                                                 .discard_response = true },
                           err);
 }
 

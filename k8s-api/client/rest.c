@@ -26,6 +26,9 @@
 #define URL_BYTES   (8 * KIB)
 #define RETRIES_MAX 10
 
+/* The API has no empty response to a write. Errors, and servers that cannot convert, use the second type. */
+#define ACCEPT_METADATA "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json"
+
 struct request {
     struct http_call http;
     struct k8s_call *call;
@@ -42,6 +45,7 @@ struct request {
     struct credentials_wait wait;
     uint64_t credentials; /* their version */
     bool rejected;        /* once already */
+    bool discard_response;
 };
 
 static const char *const methods[] = {
@@ -171,7 +175,7 @@ static void rest_on_answer(struct http_call *c, const struct err *err)
     api_error(result.outcome, result.http_status, result.status, request, buf_str(body), &result.err);
     client_explain(r->client, result.outcome, &result.err);
     client_note_trouble(r->client, result.outcome == K8S_UNAUTHORIZED ? result.err.msg : NULL);
-    if (result.outcome == K8S_OK &&
+    if (result.outcome == K8S_OK && !r->discard_response &&
         k8s_decode(answer_type(r, body), buf_str(body), body->len, &result.object, &result.err) < 0) {
         err_wrap(&result.err, "%s", request);
         result.outcome = K8S_BAD_ANSWER;
@@ -197,7 +201,8 @@ static void request_on_credentials(struct credentials_wait *w, const struct err 
 
 static int request_start_http(struct request *r, struct err *err)
 {
-    const struct http_header headers[] = { { "Accept", "application/json" }, { "Content-Type", r->content_type } };
+    const struct http_header headers[] = { { "Accept", r->discard_response ? ACCEPT_METADATA : "application/json" },
+                                           { "Content-Type", r->content_type } };
     int64_t left_ms = r->deadline_ms - clock_boot_ms();
     if (!client_has_credentials(r->client, &r->wait)) {
         loop_timer_start(&r->timer, left_ms);
@@ -328,6 +333,7 @@ static int rest_request_start(struct k8s_call *c, struct k8s_client *client, con
     r->client = client;
     r->purpose = q->purpose;
     r->verb = q->verb;
+    r->discard_response = q->discard_response;
     r->kind = kind;
     r->method = methods[q->verb];
     r->deadline_ms = now_ms + (q->timeout_ms > 0 ? q->timeout_ms : client_purposes[q->purpose].timeout_ms);

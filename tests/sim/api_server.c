@@ -269,7 +269,8 @@ int k8s_call_start(struct k8s_call *c, struct k8s_client *client, const struct k
 
     (void)client, (void)err;
     kind->requests[request->verb]++;
-    respond(c, outcome, outcome == K8S_OK && kind->object ? k8s_object_ref(kind->object) : NULL);
+    const bool has_object = outcome == K8S_OK && kind->object && !request->discard_response;
+    respond(c, outcome, has_object ? k8s_object_ref(kind->object) : NULL);
     if (outcome == K8S_OK && request->verb != K8S_GET && kind->object && kind->controller)
         kind->controller();
     return 0;

@@ -136,6 +136,17 @@ FACT(a_status_that_changes_constantly_is_written_at_a_limited_rate)
     assert_true(is_ready(uid));
 }
 
+FACT(the_deletion_of_a_pod_that_stops_at_once_takes_one_status_write)
+{
+    for (int i = 0; i < 20; i++) {
+        const char *uid = story_pod("web", "server:1", "Always");
+        sim_run_for(world.loop, 5LL * SECOND_MS);
+        world_delete(&world, uid, 30);
+        assert_int_equal(writes_during(uid, MINUTE_MS), 1);
+        assert_string_equal(world_phase(&world, uid), "gone");
+    }
+}
+
 FACT(a_pod_with_unknown_fields_runs_and_gets_one_warning)
 {
     const char *uid = world_create(&world, "{'metadata':{'name':'web'},'spec':{'newPolicy':'Default','containers':"

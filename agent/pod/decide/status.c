@@ -647,6 +647,24 @@ int64_t pod_status_may_wait_ms(const struct pod_record *r, const struct k8s_pod_
     return MAKING_MS;
 }
 
+static bool any_is_running(const struct k8s_container_status *items, size_t len)
+{
+    for (size_t i = 0; i < len; i++)
+        if (items[i].state.running)
+            return true;
+    return false;
+}
+
+/* A deletion changes the observed generation, then the containers' states, and then the phase. Each write comes back
+ * as a whole pod in the watch, so the first two wait for the third. */
+int64_t pod_status_deleted_may_wait_ms(const struct k8s_pod_status *a, const struct k8s_pod_status *b)
+{
+    const bool running = any_is_running(b->container_statuses.items, b->container_statuses.len) ||
+                         any_is_running(b->init_container_statuses.items, b->init_container_statuses.len);
+
+    return phase_is_terminal(phase_from_name(b->phase)) || (running && is_news(a, b)) ? 0 : MAKING_MS;
+}
+
 /* Since when one run of a container takes the place of another; 0: none does. One that ends by itself has its end
  * reported first, and its wait; one that had to go for the next is reported when that one runs. */
 static int64_t makes_place_since(const struct k8s_pod *pod, const struct container_ref *ref,

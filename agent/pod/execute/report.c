@@ -238,8 +238,8 @@ static bool server_has_revision(const struct pod_worker *w, const struct report 
     return w->server.status && w->server.revision == report->revision;
 }
 
-/* What nobody waits for is held back for a moment, for what comes with it; the end of a pod's object waits for all.
- * Every request also waits for the writer's turn. */
+/* A status that no client waits for is held back briefly, so that it is combined with the next one. Every request also
+ * waits for the writer's turn. */
 int64_t report_held_until(const struct pod_worker *w)
 {
     const struct report *next = w->sent.status ? &w->sent : &w->status;
@@ -247,7 +247,7 @@ int64_t report_held_until(const struct pod_worker *w)
         return 0;
     const int64_t turn_ns = k8s_writer_due_ms(&w->status_writer, next->revision, 0) * NS_PER_MS;
     const int64_t wait_ms = worker_pod(w)->metadata.deletion_timestamp.has
-                                ? 0
+                                ? pod_status_deleted_may_wait_ms(server_status(w), w->status.status)
                                 : pod_status_may_wait_ms(w->record, server_status(w), w->status.status);
     const int64_t held_ns = wait_ms ? w->status_since_boot_ns + wait_ms * NS_PER_MS : 0;
     return turn_ns > held_ns ? turn_ns : held_ns;

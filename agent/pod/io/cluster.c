@@ -105,6 +105,7 @@ static void cluster_status(struct pod_cluster *port, struct k8s_object *object, 
         .name = pod->metadata.name,
         .subresource = "status",
         .patch_type = K8S_STRATEGIC_MERGE_PATCH,
+        .discard_response = true,
     };
     struct k8s_request with_body = request;
 
@@ -130,6 +131,7 @@ static void remove_object(struct pod_cluster *port, struct k8s_object *object, p
         .namespace = meta->namespace,
         .name = meta->name,
         .delete_opts = { .grace_seconds = { .has = true, .value = 0 }, .uid = meta->uid },
+        .discard_response = true,
     };
 
     effect("delete pod object");

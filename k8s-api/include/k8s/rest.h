@@ -81,8 +81,9 @@ struct k8s_request {
     size_t body_len;
     enum k8s_patch_type patch_type;
     struct k8s_delete_opts delete_opts;
-    const char *query;  /* further parameters, already escaped: "resourceVersion=0"; NULL: none */
-    int64_t timeout_ms; /* of all tries together; 0: that of the purpose */
+    const char *query;     /* further parameters, already escaped: "resourceVersion=0"; NULL: none */
+    int64_t timeout_ms;    /* of all tries together; 0: that of the purpose */
+    bool discard_response; /* The server is asked for metadata only, and the result has no object. */
 };
 
 struct k8s_call;

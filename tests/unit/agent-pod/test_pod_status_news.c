@@ -62,6 +62,34 @@ FACT(what_somebody_waits_for_is_news_and_the_rest_is_not)
     }
 }
 
+FACT(the_status_of_a_deleted_pod_waits_for_the_terminal_phase_unless_a_running_pod_has_changed)
+{
+    static const char ready[] = "{'phase':'Running','containerStatuses':[{'ready':true,'state':{'running':{}}}]}";
+    static const struct {
+        const char *after;
+        int64_t may_wait_ms;
+    } cases[] = {
+        { "{'phase':'Running','observedGeneration':2,'containerStatuses':[{'ready':true,'state':{'running':{}}}]}",
+          1000 },
+        { "{'phase':'Running','containerStatuses':[{'state':{'running':{}}}]}", 0 },
+        { "{'phase':'Running','containerStatuses':[{'state':{'terminated':{}}}]}", 1000 },
+        { "{'phase':'Running','containerStatuses':[{'state':{'terminated':{}}}],"
+          "'initContainerStatuses':[{'state':{'running':{}}}]}",
+          0 },
+        { "{'phase':'Failed','containerStatuses':[{'state':{'terminated':{}}}]}", 0 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(arena_unref) struct arena *arena = arena_new(1 << 16);
+        struct k8s_pod_status before, after;
+
+        decode(ready, arena, &before);
+        decode(cases[i].after, arena, &after);
+        if (pod_status_deleted_may_wait_ms(&before, &after) != cases[i].may_wait_ms)
+            fail_msg("%s", cases[i].after);
+    }
+}
+
 FACT(what_was_told_stands_while_one_run_takes_the_place_of_another)
 {
     static const enum rt_container_state ended = RT_CONTAINER_EXITED, made = RT_CONTAINER_CREATED,

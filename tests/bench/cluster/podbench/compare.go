@@ -62,7 +62,7 @@ var budgets = []budget{
 	{"API requests per pod start", "", of(apiUse, func(t *apiTraffic) float64 { return t.PodStart.Requests }), limit{share: 1}},
 	{"API traffic per pod start", "KiB", of(apiUse, func(t *apiTraffic) float64 { return t.PodStart.KiB }), limit{share: 1}},
 	{"API requests per pod deletion", "", of(apiUse, func(t *apiTraffic) float64 { return t.PodDeletion.Requests }), limit{share: 1}},
-	{"API traffic per pod deletion", "KiB", of(apiUse, func(t *apiTraffic) float64 { return t.PodDeletion.KiB }), shownOnly},
+	{"API traffic per pod deletion", "KiB", of(apiUse, func(t *apiTraffic) float64 { return t.PodDeletion.KiB }), limit{share: 1}},
 	{"agent without pods, private", "MiB", of(idle, func(u *usage) float64 { return measure.MiB(u.Agent.Private) }), limit{absolute: 4}},
 	{"agent without pods, RSS", "MiB", of(idle, func(u *usage) float64 { return measure.MiB(u.Agent.RSS) }), limit{absolute: 12}},
 	{"agent with 50 pods, private", "MiB", of(full, func(u *usage) float64 { return measure.MiB(u.Agent.Private) }), limit{absolute: 10}},

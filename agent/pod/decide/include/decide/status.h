@@ -30,6 +30,8 @@ bool pod_status_is_final(const struct k8s_pod *pod, const struct pod_record *r, 
 /* How long b may wait for what comes next, when a was reported; 0: it says something that somebody waits for. */
 int64_t pod_status_may_wait_ms(const struct pod_record *r, const struct k8s_pod_status *a,
                                const struct k8s_pod_status *b);
+/* Returns the same for a pod that is being deleted. */
+int64_t pod_status_deleted_may_wait_ms(const struct k8s_pod_status *a, const struct k8s_pod_status *b);
 /* Between two runs of a container what was reported stands until the next one runs, or has taken a second: boot
  * time; 0: it does not stand. */
 int64_t pod_status_stands_until(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_policy *policy,
