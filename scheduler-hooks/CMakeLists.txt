@@ -6,5 +6,5 @@ oarsman_component(hooks
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
   LINK k8s_types base base_io base_json base_yaml m
   LINK_PRIVATE rt_image)
-oarsman_program(oarsman-hooks SOURCES cluster_view.c main.c planner.c serve.c webhook.c
+oarsman_program(oarsman-hooks SOURCES cluster_view.c labeller.c main.c planner.c serve.c webhook.c
   LINK hooks k8s_client base_certificate base_httpd)

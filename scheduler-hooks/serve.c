@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/metric_labels.h"
 #include "base/str.h"
+#include "labeller.h"
 #include "service.h"
 
 enum { FOR_SCHEDULER, FOR_OBSERVERS, FOR_API_SERVER }; /* listeners */
@@ -28,8 +29,7 @@ struct service {
     struct loop_signal terminate;
     struct webhook webhook;
     struct planner planner;
-    struct k8s_call labelling;   /* one node at a time; others follow at their next change */
-    struct loop_timer label_all; /* or at the next round over all */
+    struct labeller labeller;
     struct prioritize_stats stats;
     int64_t busy_ns;
 };
@@ -147,28 +147,11 @@ static int service_listen(struct service *s, unsigned id, const char *address, s
     return r;
 }
 
-/* ---- labels for the runtimes of kubelets ---- */
-
-#define LABEL_ALL_MS 10000
-
-static bool label_node(struct service *s, const struct hook_node *node)
-{
-    AUTO(buf_done) struct buf patch = BUF_TEXT;
-    if (k8s_call_running(&s->labelling) || !runtime_labels_patch(node, &patch))
-        return false;
-    const struct k8s_request request = { .verb = K8S_PATCH,
-                                         .patch_type = K8S_MERGE_PATCH,
-                                         .kind = K8S_KIND_NODE,
-                                         .name = node->metadata.name,
-                                         .body = buf_str(&patch),
-                                         .body_len = patch.len };
-    effect("label node");
-    return k8s_call_start(&s->labelling, s->view.client, &request, NULL) == 0;
-}
+/* ---- events of the cluster ---- */
 
 static void service_on_node(struct cluster_view *view, const struct hook_node *now)
 {
-    (void)label_node(container_of(view, struct service, view), now);
+    labeller_on_node(&container_of(view, struct service, view)->labeller, now);
 }
 
 static void service_on_pod(struct cluster_view *view, const struct hook_pod *now)
@@ -181,25 +164,6 @@ static void service_on_plan(struct planner *p, const struct err *err)
     (void)p;
     if (err)
         log_warn("hooks", "pods cannot be planned, trying again", "error=" LOG_Q, LOG_QUOTE(err->msg));
-}
-
-static void service_on_label_all(struct loop_timer *t)
-{
-    struct service *s = container_of(t, struct service, label_all);
-    struct k8s_object *o;
-    for (size_t i = 0; k8s_watch_next(&s->view.nodes, &i, &o);)
-        if (label_node(s, K8S_OBJECT_AS(o, hook_node)))
-            break;
-    loop_timer_start(t, LABEL_ALL_MS);
-}
-
-static void service_on_labelled(struct k8s_call *c, const struct k8s_result *result)
-{
-    struct service *s = container_of(c, struct service, labelling);
-    if (result->outcome != K8S_OK)
-        log_warn("hooks", "a node cannot be labelled", "error=" LOG_Q, LOG_QUOTE(result->err.msg));
-    else
-        loop_timer_start(&s->label_all, 50); /* the watch reports this one first */
 }
 
 static void service_on_listed(struct cluster_view *s)
@@ -229,8 +193,6 @@ static int service_start(struct service *s, const struct options *o, struct err 
     s->view.on_trouble = service_on_trouble;
     s->view.on_node = o->label_runtimes ? service_on_node : NULL;
     s->view.on_pod = o->gate ? service_on_pod : NULL;
-    if (o->label_runtimes)
-        loop_timer_start(&s->label_all, LABEL_ALL_MS);
     return r;
 }
 
@@ -242,8 +204,7 @@ int service_run(const struct options *o, struct err *err)
     if (r == 0)
         r = httpd_new(s.view.loop, &opts, &s.httpd, err);
     if (r == 0) {
-        k8s_call_init(&s.labelling, service_on_labelled);
-        loop_timer_init(&s.label_all, s.view.loop, "labels", service_on_label_all);
+        labeller_init(&s.labeller, s.view.client);
         planner_init(&s.planner, &s.view);
         s.planner.on_idle = service_on_plan;
         r = service_start(&s, o, err);
@@ -252,8 +213,7 @@ int service_run(const struct options *o, struct err *err)
         webhook_stop(&s.webhook);
         planner_stop(&s.planner);
         loop_signal_stop(&s.terminate);
-        loop_timer_stop(&s.label_all);
-        k8s_call_cancel(&s.labelling);
+        labeller_done(&s.labeller);
     }
     httpd_free(s.httpd);
     cluster_view_done(&s.view);

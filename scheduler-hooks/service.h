@@ -6,6 +6,7 @@
 #include "base/httpd.h"
 #include "k8s/client.h"
 #include "k8s/watch.h"
+#include "k8s/writer.h"
 #include "world.h"
 
 /* ---- main.c: commands and flags ---- */
@@ -91,6 +92,7 @@ struct webhook {
     char *address;
     struct k8s_watch watch;
     struct k8s_call call;
+    struct k8s_writer writer; /* A CA injector or a GitOps tool may undo each write. */
     struct loop_timer again;
     struct certificate certificate;
     char *host; /* of the certificate; NULL: not known yet */

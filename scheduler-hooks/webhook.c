@@ -53,13 +53,19 @@ static int webhook_certify(struct webhook *w, const char *host, struct err *err)
     return 0;
 }
 
-static int webhook_publish(struct webhook *w, const struct k8s_mutating_webhook_configuration *c, struct err *err)
+/* Returns the delay before the next check. */
+static int64_t webhook_publish(struct webhook *w, const struct k8s_mutating_webhook_configuration *c, struct err *err)
 {
     const struct json_bytes *before = &c->webhooks.items[0].client.ca_bundle;
     AUTO(buf_done) struct buf bundle = BUF_TEXT, body = BUF_TEXT;
     struct json_writer j = JSON_WRITER(&body);
     if (before->len && memmem(before->data, before->len, w->certificate.cert, strlen(w->certificate.cert)))
-        return 0;
+        return DAY_MS;
+    const uint64_t desired = json_hash_string(w->certificate.cert);
+    const int64_t now_ms = clock_boot_ms(), due_ms = k8s_writer_due_ms(&w->writer, desired, 0);
+    if (due_ms > now_ms)
+        return due_ms - now_ms;
+    k8s_writer_sent(&w->writer, desired, 0, now_ms);
     gate_authorities(w->certificate.cert, (const char *)before->data, before->len, &bundle);
     json_write_object(&j);
     json_write_key_object(&j, "metadata");
@@ -79,7 +85,7 @@ static int webhook_publish(struct webhook *w, const struct k8s_mutating_webhook_
                                          .body = buf_str(&body),
                                          .body_len = body.len };
     effect("certificate for the API server");
-    return k8s_call_start(&w->call, w->client, &request, err);
+    return k8s_call_start(&w->call, w->client, &request, err) < 0 ? RETRY_MS : DAY_MS;
 }
 
 static void webhook_check(struct webhook *w)
@@ -91,11 +97,12 @@ static void webhook_check(struct webhook *w)
         return; /* there will be no requests; or the answer calls this again */
     AUTO(free) char *host = webhook_host(&c->webhooks.items[0].client);
     bool fits = str_eq(host, w->host) && clock_boot_ms() - w->made_ms < RENEW_MS;
+    int64_t wait_ms = DAY_MS;
     if (host && (fits || webhook_certify(w, host, &err) == 0))
-        (void)webhook_publish(w, c, &err);
+        wait_ms = webhook_publish(w, c, &err);
     if (err.code)
         log_warn("hooks", "the API server cannot reach this webhook", "error=" LOG_Q, LOG_QUOTE(err.msg));
-    loop_timer_start(&w->again, err.code ? RETRY_MS : DAY_MS);
+    loop_timer_start(&w->again, err.code ? RETRY_MS : wait_ms);
 }
 
 static void webhook_on_change(struct k8s_watch *watch, struct k8s_object *before, struct k8s_object *after,
@@ -123,7 +130,10 @@ static void webhook_on_published(struct k8s_call *c, const struct k8s_result *re
     struct webhook *w = container_of(c, struct webhook, call);
     if (result->outcome != K8S_OK && result->outcome != K8S_CONFLICT)
         log_warn("hooks", "the API server does not trust this webhook yet", "error=" LOG_Q, LOG_QUOTE(result->err.msg));
-    loop_timer_start(&w->again, result->outcome == K8S_OK ? DAY_MS : result->outcome == K8S_CONFLICT ? 100 : RETRY_MS);
+    if (result->outcome != K8S_OK)
+        k8s_writer_forget(&w->writer);
+    /* A check also follows a success, because the watch may have shown another change during the request. */
+    loop_timer_start(&w->again, result->outcome == K8S_CONFLICT ? 100 : RETRY_MS);
 }
 
 void webhook_start(struct webhook *w, struct k8s_client *client, struct httpd *httpd, const struct httpd_listen *listen)

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * accounts.c - first the account, then a token for it that is bound to the pod. A token is used for four fifths of its
- * life. Right after a binding the server may not know yet that the pod is ours: 403 and 404 are tried again for a
- * second.
+ * life. Right after a binding the server may not know yet that the pod is ours: 403 and 404 are retried with a
+ * back-off for about a second.
  */
 #include "refs/accounts.h"
 
 #include <stdlib.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/list.h"
@@ -40,6 +41,7 @@ struct account_ask {
     char *audience;
     struct k8s_object *account; /* NULL: not known yet */
     int64_t begun_boot_ms;
+    struct backoff backoff;
     struct k8s_call call;
     struct loop_timer retry;
     void (*done)(void *user, const struct err *err, const struct credentials_account *account);
@@ -157,7 +159,7 @@ static void account_on_answer(struct k8s_call *c, const struct k8s_result *resul
         a->account = k8s_object_ref(result->object);
         account_next(a);
     } else if (lagging && clock_boot_ms() - a->begun_boot_ms < ACCOUNT_QUIET_MS) {
-        loop_timer_start(&a->retry, ACCOUNT_RETRY_MS);
+        loop_timer_start(&a->retry, backoff_next_ms(&a->backoff, 0));
     } else {
         account_answer(a, &result->err, NULL);
     }
@@ -174,6 +176,7 @@ static void accounts_ask(struct credentials_accounts *port, const struct k8s_pod
                                .pod = pod,
                                .audience = xstrdup(audience),
                                .begun_boot_ms = clock_boot_ms(),
+                               .backoff = { .first_ms = ACCOUNT_RETRY_MS, .max_ms = ACCOUNT_QUIET_MS / 2 },
                                .done = done,
                                .user = user };
     k8s_call_init(&a->call, account_on_answer);

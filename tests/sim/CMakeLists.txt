@@ -67,7 +67,8 @@ oarsman_writer_sim(sim_write_node COMPONENTS agent_node LINK rt_fake agent_confi
 oarsman_writer_sim(sim_write_mirror COMPONENTS agent_static agent_pod_io LINK agent_decide agent_environment
   SOURCES static/mirrors.c static/static_pod.c pod/io/cluster.c events/events.c)
 oarsman_writer_sim(sim_write_csi_node COMPONENTS agent_csi SOURCES csi/node_info.c)
-oarsman_writer_sim(sim_write_token COMPONENTS agent_refs SOURCES refs/token.c)
+oarsman_writer_sim(sim_write_token COMPONENTS agent_refs SOURCES refs/accounts.c refs/token.c)
+oarsman_writer_sim(sim_write_hooks COMPONENTS k8s_client LINK hooks SOURCES ../scheduler-hooks/labeller.c)
 add_subdirectory(devices)
 
 add_test(NAME sim_planted_bugs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted/check)

@@ -2,6 +2,7 @@
 /* sim_write_token.c - token requests have a minimum interval, whatever the API server grants. */
 #include "api_server.h"
 #include "fact.h"
+#include "refs/accounts.h"
 #include "refs_private.h"
 
 enum { MINUTE_MS = 60000 };
@@ -77,4 +78,26 @@ FACT(a_rejected_renewal_is_not_retried_quickly)
     api.kinds[K8S_KIND_TOKEN_REQUEST].validate = reject;
     sim_run_for(api.loop, 10LL * MINUTE_MS);
     assert_in_range(api_requests_during(K8S_KIND_TOKEN_REQUEST, 10LL * MINUTE_MS), 20, 40);
+}
+
+static void on_account(void *user, const struct err *err, const struct credentials_account *account)
+{
+    (void)account;
+    *(int *)user = err ? err->code : 1;
+}
+
+FACT(a_rejected_token_for_an_image_pull_takes_few_requests)
+{
+    static const struct k8s_pod pod = { .metadata = { .name = "p", .namespace = "ns", .uid = "u" },
+                                        .spec.service_account_name = "default" };
+    struct accounts *accounts = accounts_new(NULL);
+    struct credentials_accounts *port = accounts_port(accounts);
+    int result = 0;
+
+    api_patch(K8S_KIND_SERVICE_ACCOUNT, "{'metadata':{'name':'default'}}");
+    api.kinds[K8S_KIND_TOKEN_REQUEST].validate = reject;
+    port->ask(port, &pod, "registry", on_account, &result);
+    assert_in_range(api_requests_during(K8S_KIND_TOKEN_REQUEST, MINUTE_MS), 4, 6);
+    assert_int_equal(result, -EPERM);
+    accounts_free(accounts);
 }
