@@ -4,6 +4,8 @@ set_tests_properties(kind_joining PROPERTIES LABELS kind TIMEOUT 600 SKIP_RETURN
   ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
 add_test(NAME kind_kubeadm_init COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubeadm-init ${CMAKE_BINARY_DIR})
 set_tests_properties(kind_kubeadm_init PROPERTIES LABELS kind TIMEOUT 900 SKIP_RETURN_CODE 77)
+add_test(NAME kind_kubeadm_upgrade COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubeadm-upgrade ${CMAKE_BINARY_DIR})
+set_tests_properties(kind_kubeadm_upgrade PROPERTIES LABELS kind TIMEOUT 1200 SKIP_RETURN_CODE 77)
 add_test(NAME kind_node COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/node ${CMAKE_BINARY_DIR})
 set_tests_properties(kind_node PROPERTIES LABELS kind TIMEOUT 1800 SKIP_RETURN_CODE 77)
 add_test(NAME kind_quick_start COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/quick-start ${CMAKE_BINARY_DIR}-package)
