@@ -17,7 +17,8 @@ all_ready() { [[ $(k get pods -A -o 'jsonpath={.items[*].status.containerStatuse
 
 box_end() {
 	local status=$?
-	trap - EXIT
+	trap - EXIT ERR
+	[[ $broken_facts -eq 0 ]] || status=1
 	[[ $status -eq 0 ]] || there journalctl --no-pager -n 40 -u kubelet >&2 || true
 	[[ $status -eq 0 ]] || k get pods -A -o wide --request-timeout=10s >&2 || true
 	engine rm -f -t 2 --all >/dev/null 2>&1 || true
