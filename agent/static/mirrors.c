@@ -70,6 +70,16 @@ static void mirror_reconcile(struct mirror *m);
 
 /* ---- requests ---- */
 
+/* After an outage of the API server, the next attempt comes as soon as a kubelet's. "kubeadm upgrade" waits for it. */
+static int64_t mirror_retry_ms(struct mirror *m, int error)
+{
+    const int64_t delay_ms = backoff_next_ms(&m->backoff, backoff_chance(m->name));
+    const bool rejected = error == -EPERM || error == -EINVAL || error == -EEXIST || error == -ENOENT ||
+                          error == -E2BIG;
+
+    return rejected || delay_ms < K8S_WRITER_REPEAT_INTERVAL_MS ? delay_ms : K8S_WRITER_REPEAT_INTERVAL_MS;
+}
+
 static void mirror_step_end(struct mirror *m, const struct err *err)
 {
     m->busy = false;
@@ -82,7 +92,7 @@ static void mirror_step_end(struct mirror *m, const struct err *err)
     if (err->code != -EEXIST || m->backoff.failures) /* After a restart, the watch has yet to show the mirror. */
         log_warn("static", "the mirror of a static pod cannot be kept, trying again", "pod=%s error=" LOG_Q, m->name,
                  LOG_QUOTE(err->msg));
-    loop_timer_start(&m->retry, backoff_next_ms(&m->backoff, backoff_chance(m->name)));
+    loop_timer_start(&m->retry, mirror_retry_ms(m, err->code));
 }
 
 static void mirror_on_done(void *user, const struct err *err)

@@ -147,6 +147,20 @@ FACT(the_deletion_of_a_pod_that_stops_at_once_takes_one_status_write)
     }
 }
 
+FACT(a_terminal_phase_arrives_ten_seconds_after_a_long_outage)
+{
+    for (int i = 0; i < 4; i++) {
+        const char *uid = story_pod("job", "job:1", "Never");
+        sim_run_for(world.loop, 300);
+        world.api_down = true;
+        sim_run_for(world.loop, 5LL * MINUTE_MS + 15LL * SECOND_MS * i);
+        assert_string_not_equal(world_phase(&world, uid), "Succeeded");
+        world.api_down = false;
+        sim_run_for(world.loop, 11LL * SECOND_MS);
+        assert_string_equal(world_phase(&world, uid), "Succeeded");
+    }
+}
+
 FACT(a_pod_with_unknown_fields_runs_and_gets_one_warning)
 {
     const char *uid = world_create(&world, "{'metadata':{'name':'web'},'spec':{'newPolicy':'Default','containers':"

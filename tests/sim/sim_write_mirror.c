@@ -170,6 +170,25 @@ FACT(a_missing_namespace_causes_a_back_off)
     assert_true(shows_running());
 }
 
+static enum k8s_outcome be_unreachable(const struct k8s_object *stored, const struct k8s_object *written)
+{
+    (void)stored, (void)written;
+    return K8S_UNREACHABLE;
+}
+
+FACT(a_mirror_is_current_ten_seconds_after_a_long_outage)
+{
+    for (uint64_t i = 1; i <= 5; i++) {
+        api.kinds[K8S_KIND_POD].validate = be_unreachable;
+        run_static_pod(i);
+        assert_in_range(api_requests_during(K8S_KIND_POD, 5LL * MINUTE_MS), 5, 40);
+        assert_false(shows_running());
+        api.kinds[K8S_KIND_POD].validate = NULL;
+        sim_run_for(api.loop, 11LL * SECOND_MS);
+        assert_true(shows_running());
+    }
+}
+
 FACT(an_ordinary_pod_of_the_same_name_causes_a_back_off)
 {
     api_patch(K8S_KIND_POD, "{'metadata':{'name':'web-n1','namespace':'ns'}}");

@@ -88,6 +88,16 @@ static void status_taken(struct pod_worker *w)
     worker_dirty(w);
 }
 
+/* An outage of the API server must not delay a status for longer than a kubelet's next attempt would. */
+static void status_retry_later(struct pod_worker *w, int error, const struct now *now)
+{
+    const int64_t latest_ns = now->boot_ns + K8S_WRITER_REPEAT_INTERVAL_MS * NS_PER_MS;
+
+    backoff_fail(&w->status_retry, BACKOFF_STEP, &w->all->settings->policy, now, NULL, NULL);
+    if (error != -EINVAL && error != -EPERM && w->status_retry.not_before_boot_ns > latest_ns)
+        w->status_retry.not_before_boot_ns = latest_ns;
+}
+
 static void on_reported(void *user, const struct err *err)
 {
     struct pod_call *call = user;
@@ -104,7 +114,7 @@ static void on_reported(void *user, const struct err *err)
             k8s_writer_forget(&w->status_writer);
             log_warn("pod", "status cannot be reported, trying again", "pod=%s/%s error=" LOG_Q, w->record->namespace_,
                      w->record->name, LOG_QUOTE(err->msg));
-            backoff_fail(&w->status_retry, BACKOFF_STEP, &w->all->settings->policy, &now, NULL, NULL);
+            status_retry_later(w, err->code, &now);
             if (err->code == -EINVAL) /* refused; else the server may have taken it, or may not: it is sent again */
                 report_done(&w->sent);
             worker_dirty(w);
