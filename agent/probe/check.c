@@ -52,6 +52,16 @@ void check_end_later(struct check *c, enum check_answer answer, char *text)
     loop_defer_start(&c->later);
 }
 
+char *check_message(const char *output, size_t len)
+{
+    char *message = xcalloc(len + 1, 1), *end = message;
+
+    for (size_t i = 0; i < len; i++)
+        if (output[i])
+            *end++ = output[i];
+    return message;
+}
+
 enum check_answer check_failure(int code)
 {
     return errno_is_shortage(code) ? CHECK_SHORTAGE : CHECK_BAD;
@@ -129,7 +139,7 @@ static void exec_check_on_done(void *user, const struct err *err, const void *re
 {
     const struct rt_exec_result *r = result;
     struct exec_check *x = user;
-    AUTO(free) char *text = r ? xstrndup(r->output, r->output_len) : NULL;
+    AUTO(free) char *text = r ? check_message(r->output, r->output_len) : NULL;
 
     x->op = NULL;
     rt_call_note("exec_sync", clock_boot_ns() - x->began_boot_ns, err);

@@ -80,6 +80,7 @@ static void http_check_drop_header(struct http_check *h, const char *name)
 
 static void http_check_judge(struct http_check *h, int status)
 {
+    AUTO(free) char *body = check_message(h->body.data, h->body.len);
     AUTO(free) char *text = NULL;
 
     if (h->fell_back) {
@@ -87,9 +88,9 @@ static void http_check_judge(struct http_check *h, int status)
             xasprintf("request to HTTPS lifecycle hook %s got HTTP response, retry with HTTP succeeded", h->authority);
         check_end(&h->check, CHECK_WARNING, text);
     } else if (h->hook || (status >= 200 && status < 300)) {
-        check_end(&h->check, CHECK_GOOD, buf_str(&h->body));
+        check_end(&h->check, CHECK_GOOD, body);
     } else if (status >= 300 && status < 400) {
-        text = xasprintf("Probe terminated redirects, Response body: %s", buf_str(&h->body));
+        text = xasprintf("Probe terminated redirects, Response body: %s", body);
         check_end(&h->check, CHECK_WARNING, text);
     } else {
         text = xasprintf("HTTP probe failed with statuscode: %d", status);

@@ -32,6 +32,8 @@ void check_init(struct check *c, struct checks *all, void (*free)(struct check *
 void check_end(struct check *c, enum check_answer answer, const char *text); /* reports the result, frees */
 /* The same in the next round, from within start(). text: taken. */
 void check_end_later(struct check *c, enum check_answer answer, char *text);
+/* Returns output as a message, without the NUL bytes that would truncate it. The caller frees it. Pure. */
+char *check_message(const char *output, size_t len);
 /* Returns the result for a connection error. A shortage on the node says nothing about the container. Pure. */
 enum check_answer check_failure(int code);
 

@@ -36,6 +36,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         path, _, rest = self.path[1:].partition("/")
         if path == "status":
             self.answer(int(rest), b"body")
+        elif path == "nul":
+            self.answer(int(rest), b"before\0after")
         elif path.startswith("to"):  # /to/URL, /to308/URL
             asked[rest] = asked.get(rest, 0) + 1
             self.answer(int(path[2:] or 302), b"moved", Location=rest.replace("PORT", str(self.server.server_port)))

@@ -127,6 +127,7 @@ FACT(http_is_judged_by_its_status)
     static const struct expected cases[] = {
         { GET("\"path\":\"/status/200\""), CHECK_GOOD, "body" },
         { GET("\"path\":\"/status/399\""), CHECK_WARNING, "Probe terminated redirects, Response body: body" },
+        { GET("\"path\":\"/nul/399\""), CHECK_WARNING, "Probe terminated redirects, Response body: beforeafter" },
         { GET("\"path\":\"/status/400\""), CHECK_BAD, "HTTP probe failed with statuscode: 400" },
         { GET("\"path\":\"/status/503\""), CHECK_BAD, "HTTP probe failed with statuscode: 503" },
         { "{\"httpGet\":{\"port\":$1,\"scheme\":\"HTTPS\",\"path\":\"/status/200\"}}", CHECK_GOOD, "body" },
