@@ -75,10 +75,11 @@ struct pod_certificate_plan pod_certificate_plan(const struct pod_certificate_st
     const int64_t wall_ms = now->wall_ns / NS_PER_MS, boot_ms = now->boot_ns / NS_PER_MS;
     struct pod_certificate_plan plan = { .wake_ms = INT64_MAX };
 
+    /* After a rejected refresh the pod keeps its certificate, which still expires. */
+    plan.report_expiry = !s->reported_expiry && pod_certificate_is_due(&plan, s->expiry_wall_ms, wall_ms);
     if (s->phase == POD_CERTIFICATE_DENIED || s->phase == POD_CERTIFICATE_FAILED)
         return plan;
     plan.report_overdue = !s->reported_overdue && pod_certificate_is_due(&plan, pod_certificate_overdue_ms(s), wall_ms);
-    plan.report_expiry = !s->reported_expiry && pod_certificate_is_due(&plan, s->expiry_wall_ms, wall_ms);
     plan.abandon_request = s->request == POD_REQUEST_CREATED &&
                            pod_certificate_is_due(&plan, s->created_boot_ms + POD_CERTIFICATE_ABANDON_MS, boot_ms);
     plan.send_request =
@@ -124,6 +125,12 @@ enum pod_certificate_phase pod_certificate_decision(const struct k8s_pod_certifi
         }
     }
     return POD_CERTIFICATE_NOT_ISSUED;
+}
+
+char *pod_certificate_describe_condition(const struct k8s_condition *condition, const char *separator)
+{
+    return xasprintf("reason=\"%s\"%smessage=\"%s\"", str_or(condition->reason, ""), separator,
+                     str_or(condition->message, ""));
 }
 
 /* The API server has compared the certificate with the key in the stored request. A mutating webhook may have replaced

@@ -65,6 +65,8 @@ const char *pod_certificate_metric_state(const struct pod_certificate_state *s, 
 /* Returns the signer's decision, and its condition unless the request is pending. */
 enum pod_certificate_phase pod_certificate_decision(const struct k8s_pod_certificate_request_status *status,
                                                     const struct k8s_condition **ret_condition);
+/* Returns the condition's reason and message in the kubelet's format. The caller frees the text. */
+char *pod_certificate_describe_condition(const struct k8s_condition *condition, const char *separator);
 /* Writes the chain as canonical PEM. It fails if the first certificate is missing or is for another public key. */
 int pod_certificate_clean_chain(const char *chain, const struct json_bytes *public_key, struct buf *out,
                                 struct err *err);

@@ -155,18 +155,17 @@ static void pod_certificate_reject(struct pod_certificate *c, enum pod_certifica
                                    const struct k8s_condition *condition)
 {
     const bool denied = phase == POD_CERTIFICATE_DENIED;
-    const char *reason = str_or(condition->reason, ""), *message = str_or(condition->message, "");
+    AUTO(free) char *for_event = pod_certificate_describe_condition(condition, ", ");
+    AUTO(free) char *for_volume = pod_certificate_describe_condition(condition, " ");
     AUTO(free)
-    char *event = xasprintf("PodCertificateRequest %s/%s %s, reason=\"%s\", message=\"%s\"",
-                            certificate_pod(c)->metadata.namespace, c->request_name, denied ? "was denied" : "failed",
-                            reason, message);
+    char *event = xasprintf("PodCertificateRequest %s/%s %s, %s", certificate_pod(c)->metadata.namespace,
+                            c->request_name, denied ? "was denied" : "failed", for_event);
 
     c->state.phase = phase;
     c->state.request = POD_REQUEST_NONE;
     pod_certificate_warn(c, denied ? "Denied" : "Failed", event);
-    pod_certificate_publish(
-        c, projected_pem_failed("PodCertificateRequest was permanently %s: reason=\"%s\" message=\"%s\"",
-                                denied ? "denied" : "failed", reason, message));
+    pod_certificate_publish(c, projected_pem_failed("PodCertificateRequest was permanently %s: %s",
+                                                    denied ? "denied" : "failed", for_volume));
     pod_certificate_end_request(c);
 }
 

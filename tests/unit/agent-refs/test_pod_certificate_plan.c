@@ -34,8 +34,8 @@ FACT(the_plan_follows_the_times_of_the_certificate)
         { POD_CERTIFICATE_NOT_ISSUED, POD_REQUEST_NONE, 5 * MINUTE, "send ", 35 * MINUTE },
         { POD_CERTIFICATE_NOT_ISSUED, POD_REQUEST_CREATED, 9 * MINUTE, "", MINUTE },
         { POD_CERTIFICATE_NOT_ISSUED, POD_REQUEST_CREATED, 10 * MINUTE, "abandon ", 30 * MINUTE },
-        { POD_CERTIFICATE_DENIED, POD_REQUEST_NONE, 60 * MINUTE, "", NEVER },
-        { POD_CERTIFICATE_FAILED, POD_REQUEST_NONE, 60 * MINUTE, "", NEVER },
+        { POD_CERTIFICATE_DENIED, POD_REQUEST_NONE, 45 * MINUTE, "", 15 * MINUTE },
+        { POD_CERTIFICATE_FAILED, POD_REQUEST_NONE, 60 * MINUTE, "expired ", NEVER },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
