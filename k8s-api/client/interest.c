@@ -217,8 +217,9 @@ void k8s_interest_stop(struct k8s_interest *i)
         return;
     i->entry = NULL;
     list_remove(&i->node);
+    /* An immutable object has no watch, and it may be deleted and created again before the next pod needs it. */
     if (list_empty(&e->notified) && list_empty(&e->unnotified))
-        loop_timer_start(&e->linger, K8S_INTEREST_LINGER_MS);
+        loop_timer_start(&e->linger, is_immutable(e->object) ? 0 : K8S_INTEREST_LINGER_MS);
 }
 
 enum k8s_interest_state k8s_interest_state(const struct k8s_interest *i)
