@@ -354,7 +354,8 @@ static int held_answer(struct held *h, const struct reference *ref, struct k8s_o
     if (h->kept_arena) /* also while a server that has just started forbids it: it does not know the node's pods yet */
         return kept_answer(h, ref, ret_object, err);
 out:
-    if (answer < 0 && ref->optional)
+    /* An error does not mean that an optional object is absent. A static pod, however, can never read one. */
+    if (answer < 0 && (ref->best_effort || (ref->optional && pod_is_static(K8S_OBJECT_AS(h->pod, k8s_pod)))))
         return 1;
     if (answer < 0)
         err_copy(err, &why);
@@ -405,7 +406,7 @@ static int held_collect(struct held *h, const struct references *want, struct fe
             return answer;
         ret->remembered = ret->remembered || answer == REMEMBERED;
         if (object)
-            fetched_add(ret, ref, object);
+            (answer == REMEMBERED ? fetched_add : fetched_add_current)(ret, ref, object);
         if (ref->kind != REFERENCE_SERVICES)
             continue;
         for (size_t n = 0; k8s_watch_next(&r->services, &n, &object);)

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 oarsman_component(agent_volume
-  SOURCES volume.c kinds.c claim.c claim_link.c contents.c kubelet_disks.c mount.c mount_table.c ownership.c
-          projected_pem.c stats.c subpath.c unmount.c unmount_content.c
+  SOURCES volume.c kinds.c claim.c claim_link.c contents.c kubelet_disks.c mount.c mount_table.c old_content.c
+          ownership.c projected_pem.c stats.c subpath.c unmount.c unmount_content.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base_io k8s_types agent_environment agent_pod_headers agent_decide
   LINK_PRIVATE Threads::Threads)
 
 # The manager is a target of its own because it uses agent_csi, which uses agent_volume.
 oarsman_component(agent_volume_manager
-  SOURCES access.c manager.c programs.c
+  SOURCES access.c expiry.c manager.c programs.c
   LINK agent_volume
   LINK_PRIVATE agent_csi)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * access.c - accesses files in prepared volumes for a new container: it mounts subPaths and reads fileKeyRef files.
+ * access.c - accesses files in prepared volumes for a new container: subPaths, hostPaths and fileKeyRef files.
  *
  * A request runs on a worker, or in a child process if one of its volumes is external. The causes of errors can name
- * files of the node, so they go to the log, and not to the pod's events.
+ * files in a volume, so they go to the log, and not to the pod's events.
  */
 #include <errno.h>
 
@@ -104,7 +104,8 @@ static int subpaths_mount(void *request, struct err *err)
 
     for (const struct pod_volume_part *part = a->parts; part < a->parts + a->parts_len; part++) {
         if (isolated_enter_below(part->volume, part->path, err) < 0 ||
-            volume_subpath_mount(part->volume, part->path, part->target, err) < 0)
+            (part->host_path && volume_host_path_restore(part->host_path, part->host_path_type, err) < 0) ||
+            (part->target && volume_subpath_mount(part->volume, part->path, part->target, err) < 0))
             return err->code;
         access_write(a, "", 1);
     }
@@ -121,6 +122,12 @@ static void subpaths_finish(struct volume_access *a, const struct err *err, cons
         return;
     }
     const struct pod_volume_part *part = &a->parts[mounted];
+    if (!part->target) {
+        err_set(&shown, err->code, "volumeMount \"%s\" of container \"%s\": %s", part->mount, part->container,
+                err->msg);
+        a->mounted(a->user, &shown);
+        return;
+    }
     const bool hangs = err->code == -ETIMEDOUT;
     log_warn(mod, "cannot mount a subPath", "container=%s volume=%s error=" LOG_Q, part->container, part->mount,
              LOG_QUOTE(err->msg));
@@ -143,6 +150,8 @@ void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part
             .volume = arena_strdup(arena, parts[i].volume),
             .path = arena_strdup(arena, parts[i].path),
             .target = arena_strdup(arena, parts[i].target),
+            .host_path = arena_strdup(arena, parts[i].host_path),
+            .host_path_type = arena_strdup(arena, parts[i].host_path_type),
             .mount = arena_strdup(arena, parts[i].mount),
             .container = arena_strdup(arena, parts[i].container),
         };

@@ -418,6 +418,21 @@ static int set_mount_options(int fd, struct mount_attr *attr, const char *path, 
     return 0;
 }
 
+/* Only the first of the pods that share a volume changes its group, because the others would lock that pod out. */
+static int local_apply_fs_group(const struct volume_request *req, const char *path, int mount_fd, struct err *err)
+{
+    struct stat root;
+    gid_t gid;
+
+    if (!volume_group_of(req->pod, &gid))
+        return 0;
+    if (!volume_is_lent(req->root_dir, path))
+        return volume_apply_fs_group(req, mount_fd, err);
+    if (req->refusals)
+        req->refusals->is_shared = fstat(mount_fd, &root) == 0 && root.st_gid != gid;
+    return 0;
+}
+
 /*
  * fd is path, which is a directory, a raw device or the mount point of a disk. As with a kubelet, the mounts below it
  * are left out. The new mount gets its group and its options before it is attached, so the change of ownership sees
@@ -440,8 +455,7 @@ static int bind_local(const struct volume_request *req, const struct k8s_volume 
     const int r = set_mount_options(mount_fd, &attr, path, err);
     if (r < 0 || bound)
         return r;
-    if (!(attr.attr_set & MOUNT_ATTR_RDONLY) && !device && !volume_is_lent(req->root_dir, path) &&
-        volume_apply_fs_group(req, mount_fd, err) < 0)
+    if (!(attr.attr_set & MOUNT_ATTR_RDONLY) && !device && local_apply_fs_group(req, path, mount_fd, err) < 0)
         return err->code;
     if (mount_point_remove(dir, err) < 0 || volume_create_mount_point(dir, device, err) < 0)
         return err->code;

@@ -22,6 +22,9 @@
 #include "k8s/token_request.h"
 #include "kind.h"
 
+/* Any single ConfigMap or Secret fits. Only a volume that projects one many times can reach these limits. */
+enum { PAYLOAD_MAX_MIB = 64, PAYLOAD_MAX_FILES = 200000 };
+
 static int contents_add(const struct payload_args *a, const char *path, const void *data, size_t len,
                         struct opt_i32 mode, struct opt_i64 user, struct err *err)
 {
@@ -221,12 +224,43 @@ int payload_add_projected(const struct payload_args *args, const struct k8s_proj
     AUTO(buf_done) struct buf missing = BUF_TEXT;
     size_t failed = 0;
 
-    for (size_t i = 0; i < s->sources.len; i++)
-        if (sources_add_projection(args, &s->sources.items[i], i, err) < 0)
+    for (size_t i = 0; i < s->sources.len; i++) {
+        const int r = sources_add_projection(args, &s->sources.items[i], i, err);
+
+        if (r == -E2BIG)
+            return r;
+        if (r < 0)
             buf_printf(&missing, "%s%s", failed++ ? ", " : "", err->msg);
+    }
     if (failed > 1) /* all at once, as the kubelet lists them */
         return err_set(err, err->code, "[%s]", buf_str(&missing));
     return failed ? err->code : 0;
+}
+
+/* An object that is missing from a set with remembered objects may be unknown rather than absent. */
+static bool has_remembered_source(const struct fetched_set *set, const struct k8s_volume *v)
+{
+    AUTO(references_done) struct references sources = { .len = 0 };
+
+    if (!set->remembered)
+        return false;
+    references_of_volume(&sources, v);
+    for (size_t i = 0; i < sources.len; i++)
+        if (!fetched_is_current(set, &sources.items[i]))
+            return true;
+    return false;
+}
+
+static int contents_write(const struct volume_request *req, const char *dir, const struct payload *p, struct err *err)
+{
+    AUTO(free) char *link = xasprintf("%s/..data", dir);
+    char before[NAME_MAX + 1] = "", after[NAME_MAX + 1] = "";
+    const bool had_content = req->old_contents && readlink(link, before, sizeof(before) - 1) > 0;
+    const int r = payload_write(dir, p, err);
+
+    if (had_content && readlink(link, after, sizeof(after) - 1) > 0 && !str_eq(before, after) && path_is_name(before))
+        strv_pushf(req->old_contents, "%s/%s", dir, before);
+    return r;
 }
 
 static int contents_fill(const struct volume_request *req, const struct k8s_volume *v, const char *dir, struct err *err)
@@ -253,7 +287,7 @@ static int contents_fill(const struct volume_request *req, const struct k8s_volu
     int r;
 
     /* An earlier write is better than remembered objects, and than a payload without its tokens. */
-    if ((!fields && req->fetched->remembered) || (projected && req->tokens_follow)) {
+    if (has_remembered_source(req->fetched, v) || (projected && req->tokens_follow)) {
         r = payload_presence(dir, err);
         if (r != PATH_ABSENT)
             return r;
@@ -268,7 +302,7 @@ static int contents_fill(const struct volume_request *req, const struct k8s_volu
         r = payload_add_downward_api(&args, fields->items.items, fields->items.len, err);
     else
         r = payload_add_projected(&args, projected, err);
-    return r < 0 ? err->code : payload_write(dir, &payload, err);
+    return r < 0 ? err->code : contents_write(req, dir, &payload, err);
 }
 
 const struct volume_kind volume_config_map = {
@@ -339,6 +373,11 @@ int payload_add(struct payload *p, const char *path, const void *data, size_t le
 
     if (!clean)
         return err_set(err, -EINVAL, "invalid path \"%s\": must be relative, without \"..\"", str_or(path, ""));
+    if (p->added_files == PAYLOAD_MAX_FILES || len > PAYLOAD_MAX_MIB * MIB - p->added_bytes)
+        return err_set(err, -E2BIG, "with the file \"%s\", the volume's sources exceed %d MiB or %d files", clean,
+                       PAYLOAD_MAX_MIB, PAYLOAD_MAX_FILES);
+    p->added_files++;
+    p->added_bytes += len;
     if (!f) {
         p->files = xgrow(p->files, &p->cap, p->len + 1, sizeof(*p->files));
         f = &p->files[p->len++];
@@ -463,7 +502,7 @@ static int sweep_entry(int dirfd, const char *name, void *user)
         (void)unlinkat(dirfd, name, 0); /* the next write tries again */
     } else if (str_has_prefix(name, "..") && S_ISDIR(st.st_mode)) {
         AUTO(free) char *path = xasprintf("%s/%s", s->dir, name);
-        (void)path_remove_tree(path, NULL);
+        (void)volume_remove_old_content(path, NULL);
     }
     return 0;
 }

@@ -21,8 +21,8 @@
  *
  * The writer keeps the layout that programs rely on to notice changes: the files lie in a folder named
  * "..<time>", "..data" is a symbolic link to it that is replaced by one rename, and each visible name is a link
- * to "..data/<name>". Readers see all of the old content or all of the new. The folder shown before stays until
- * the next write, for readers that have already opened the old path.
+ * to "..data/<name>". Readers see all of the old content or all of the new. The previous directory stays for
+ * readers that have already followed the link. The next write removes it, unless expiry.c has done so.
  */
 
 struct payload_file {
@@ -36,14 +36,16 @@ struct payload_file {
 struct payload {
     struct payload_file *files;
     size_t len, cap;
-    struct map by_path; /* number of a file, from 1 */
-    bool has_gid;       /* all of it belongs to this group, which may read it */
+    struct map by_path;              /* number of a file, from 1 */
+    size_t added_files, added_bytes; /* They include the files that were replaced, which also cost time. */
+    bool has_gid;                    /* all of it belongs to this group, which may read it */
     gid_t gid;
 };
 void payload_done(struct payload *p);
 DEFINE_CLEANUP_DONE(struct payload, payload_done)
 /* Copies. A path that is there already is replaced (later sources win).
- * -EINVAL: the path is empty, absolute, has "..", or a first component that begins with "..". */
+ * -EINVAL: the path is empty, absolute, has "..", or a first component that begins with "..".
+ * -E2BIG: the payload would exceed its limits. */
 int payload_add(struct payload *p, const char *path, const void *data, size_t len, mode_t mode, struct err *err);
 const struct payload_file *payload_find(const struct payload *p, const char *path); /* NULL: none. Pure */
 

@@ -6,6 +6,7 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 
+#include "base/cached_stat.h"
 #include "base/counted.h"
 #include "base/effect.h"
 #include "base/err.h"
@@ -200,6 +201,13 @@ int host_path_prepare(const char *path, const char *type, struct err *err)
     if (there || (t->format && (st.st_mode & S_IFMT) != t->format))
         return host_path_mismatch(t, path, there, st.st_mode, err);
     return 0;
+}
+
+int volume_host_path_restore(const char *path, const char *type, struct err *err)
+{
+    struct stat st;
+
+    return cached_stat(AT_FDCWD, path, 0, &st) < 0 && errno == ENOENT ? host_path_prepare(path, type, err) : 0;
 }
 
 static int host_path_fill(const struct volume_request *req, const struct k8s_volume *v, const char *dir,

@@ -59,8 +59,9 @@ struct step {
     char *uid;
     struct k8s_object *pod; /* NULL for a teardown */
     struct fetched_set objects;
-    char **refreshed; /* the names of the volumes that a refresh rewrites; NULL for other steps */
-    bool has_own;     /* a prepare: the worker has set up the agent's own volumes, with the result own_err */
+    char **refreshed;    /* the names of the volumes that a refresh rewrites; NULL for other steps */
+    char **old_contents; /* The worker adds the versions of content that it has replaced. */
+    bool has_own;        /* a prepare: the worker has set up the agent's own volumes, with the result own_err */
     struct err own_err;
     struct volume_brought *brought; /* by drivers */
     size_t brought_len;
@@ -281,6 +282,8 @@ static void volumes_run_prepare(struct worker_job *job)
     pod.spec.volumes.items = s->pending;
     pod.spec.volumes.len = s->pending_len;
     request.pod = &pod;
+    s->old_contents = strv_new();
+    request.old_contents = &s->old_contents;
     (void)volumes_prepare(&request, &s->err);
 }
 
@@ -457,6 +460,9 @@ static void log_refusals(const struct k8s_pod *pod, const char *volume, const st
 {
     struct err first = ERR_INIT;
 
+    if (refusals->is_shared)
+        log_warn(mod, "another pod uses the volume with a different group, so fsGroup is not applied",
+                 "pod=%s/%s volume=%s", str_or(pod->metadata.namespace, ""), str_or(pod->metadata.name, ""), volume);
     if (refusals->len == 0)
         return;
     (void)err_errno(&first, refusals->first_errnum, "%s", refusals->first_call);
@@ -537,6 +543,7 @@ static void volumes_on_prepared(struct worker_job *job)
     struct step *s = container_of(job, struct step, job);
     struct pod_volumes *port = s->port;
 
+    content_expiry_start(port, TAKE_PTR(s->old_contents));
     if (s->cancelled || s->refreshed) {
         volumes_end(s);
         return;
@@ -727,6 +734,7 @@ struct pod_volumes *pod_volumes_new(struct loop *loop, const struct pod_settings
     list_init(&v->steps);
     list_init(&v->isolated);
     list_init(&v->works);
+    list_init(&v->expiries);
     return v;
 }
 
@@ -742,6 +750,7 @@ struct pod_volumes *pod_volumes_free(struct pod_volumes *v)
         s->done = NULL;
     volume_accesses_cancel(v);
     worker_drain(v->loop);
+    content_expiries_free(v);
     list_each(s, &v->steps, struct step, node)
         step_free(s);
     for (size_t i = 0; map_next(&v->prepared, &i, &uid, &prepared);)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* manager_private.h - the state that manager.c and access.c share. */
+/* manager_private.h - the state that manager.c, access.c and expiry.c share. */
 #pragma once
 
 #include "base/list.h"
@@ -13,6 +13,11 @@ struct pod_volumes {
     struct list steps;
     struct list works;    /* the requests of access.c that are on a worker */
     struct list isolated; /* the requests of access.c that are in a child process */
+    struct list expiries;
 };
 
 void volume_accesses_cancel(struct pod_volumes *v); /* No callback runs afterwards. */
+
+/* Removes these old versions of content after a short delay. It takes the list, which may be empty. */
+void content_expiry_start(struct pod_volumes *v, char **paths);
+void content_expiries_free(struct pod_volumes *v); /* The workers must have been drained. */

@@ -41,6 +41,7 @@ bool mount_entry_parse(char *line, struct mount_entry *ret)
         str_to_u64(fields[PARENT], UINT64_MAX, &ret->parent_id) < 0)
         return false;
     type += strlen(" - ");
+    unescape_octal(fields[ROOT]);
     unescape_octal(fields[POINT]);
     ret->device = fields[DEVICE];
     ret->root = fields[ROOT];

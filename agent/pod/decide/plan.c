@@ -4,7 +4,7 @@
  *
  *   stage (derived)      what is planned
  *   ACTIVE               sandbox, volumes and each container by its situation
- *   STOPPING             stop what runs: main containers together, then sidecars in reverse order
+ *   STOPPING             stop what runs: main containers together, then sidecars in reverse order; renew credentials
  *   CLEANING             sandbox stopped, containers removed, volumes torn down, sandbox removed, folders removed
  *   REPORTING            once the end has been reported, the object is deleted
  *   OVER                 the record is forgotten
@@ -597,16 +597,32 @@ static bool volumes_can_be_laid(const struct planner *p)
     return true;
 }
 
-/* A refresh is not retried and reports no error, because a prepare of all volumes follows it. */
+static bool has_expiring_source(const struct k8s_projected_volume_source *projected)
+{
+    for (size_t i = 0; projected && i < projected->sources.len; i++) {
+        const struct k8s_volume_projection *s = &projected->sources.items[i];
+        if (s->service_account_token || s->pod_certificate || s->cluster_trust_bundle)
+            return true;
+    }
+    return false;
+}
+
+/* A terminating pod's ConfigMaps and Secrets are often deleted with it, so only its credentials are kept current. */
+bool pod_refreshes_volume(const struct k8s_pod *pod, const struct pod_record *r, const struct k8s_volume *v)
+{
+    return pod_ends(pod, r) ? has_expiring_source(v->projected) : volume_has_content(v);
+}
+
+/* A refresh is not retried and reports no error, because a prepare of all volumes follows it unless the pod ends. */
 static void plan_contents(struct planner *p)
 {
     const struct pod_live *live = &p->r->live;
     bool has_content = false;
-    if (!live->contents_stale || !p->seen->containers_len || p->seen->refs != REFS_ALL ||
+    if (!p->pod || !live->contents_stale || !p->seen->containers_len || p->seen->refs != REFS_ALL ||
         live->in_flight[LANE_CONTENTS] != ACT_NONE)
         return;
     for (size_t i = 0; i < p->pod->spec.volumes.len; i++)
-        has_content = has_content || volume_has_content(&p->pod->spec.volumes.items[i]);
+        has_content = has_content || pod_refreshes_volume(p->pod, p->r, &p->pod->spec.volumes.items[i]);
     if (has_content)
         planner_add(p, (struct pod_action){ .act = ACT_VOLUMES_REFRESH });
 }
@@ -664,6 +680,7 @@ void pod_plan(const struct k8s_pod *pod, const struct pod_record *r, const struc
         break;
     case STAGE_STOPPING:
         plan_stopping(&p);
+        plan_contents(&p);
         break;
     case STAGE_CLEANING:
         plan_cleaning(&p);

@@ -35,6 +35,7 @@ static void environment_reference_add(struct references *r, struct reference ref
     for (size_t i = 0; i < r->len; i++)
         if (is_same(&r->items[i], &ref)) {
             r->items[i].optional = r->items[i].optional && ref.optional;
+            r->items[i].best_effort = r->items[i].best_effort && ref.best_effort;
             return;
         }
     r->items = xgrow(r->items, &r->cap, r->len + 1, sizeof(*r->items));
@@ -65,13 +66,14 @@ static void references_add_claim(struct references *r, const struct k8s_volume *
     environment_reference_add_named(r, ref.kind, ref.name, (struct opt_bool){ .has = false });
 }
 
-/* The mount point of a subPath is named after the PersistentVolume. */
-static void references_add_subpaths(struct references *r, const struct k8s_pod *pod, const struct k8s_container *c)
+/* The PersistentVolume names the mount point of a subPath, and its hostPath is checked for each container. */
+static void references_add_mounted_claims(struct references *r, const struct k8s_pod *pod,
+                                          const struct k8s_container *c)
 {
     for (size_t i = 0; i < c->volume_mounts.len; i++) {
         const struct k8s_volume_mount *m = &c->volume_mounts.items[i];
 
-        for (size_t k = 0; k < pod->spec.volumes.len && !(str_empty(m->sub_path) && str_empty(m->sub_path_expr)); k++)
+        for (size_t k = 0; k < pod->spec.volumes.len; k++)
             if (str_eq(pod->spec.volumes.items[k].name, m->name))
                 references_add_claim(r, &pod->spec.volumes.items[k]);
     }
@@ -79,7 +81,7 @@ static void references_add_subpaths(struct references *r, const struct k8s_pod *
 
 void references_of_container(struct references *r, const struct k8s_pod *pod, const struct k8s_container *c)
 {
-    references_add_subpaths(r, pod, c);
+    references_add_mounted_claims(r, pod, c);
     environment_reference_add(r, (struct reference){ .kind = REFERENCE_SERVICES, .optional = true });
     for (size_t i = 0; i < c->env_from.len; i++) {
         const struct k8s_env_from_source *from = &c->env_from.items[i];
@@ -123,26 +125,32 @@ static void environment_reference_add_projection(struct references *r, const str
     }
 }
 
+void references_of_volume(struct references *r, const struct k8s_volume *v)
+{
+    if (v->config_map)
+        environment_reference_add_named(r, REFERENCE_CONFIG_MAP, v->config_map->name, v->config_map->optional);
+    if (v->secret)
+        environment_reference_add_named(r, REFERENCE_SECRET, v->secret->secret_name, v->secret->optional);
+    references_add_claim(r, v);
+    for (size_t i = 0; v->projected && i < v->projected->sources.len; i++)
+        environment_reference_add_projection(r, v, i);
+}
+
 void references_of_volumes(struct references *r, const struct k8s_pod *pod)
 {
-    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
-        const struct k8s_volume *v = &pod->spec.volumes.items[i];
-        if (v->config_map)
-            environment_reference_add_named(r, REFERENCE_CONFIG_MAP, v->config_map->name, v->config_map->optional);
-        if (v->secret)
-            environment_reference_add_named(r, REFERENCE_SECRET, v->secret->secret_name, v->secret->optional);
-        references_add_claim(r, v);
-        for (size_t k = 0; v->projected && k < v->projected->sources.len; k++)
-            environment_reference_add_projection(r, v, k);
-    }
+    for (size_t i = 0; i < pod->spec.volumes.len; i++)
+        references_of_volume(r, &pod->spec.volumes.items[i]);
 }
 
 void references_of_pull_secrets(struct references *r, const struct k8s_pod *pod)
 {
-    static const struct opt_bool optional = { .has = true, .value = true };
+    struct reference ref = { .kind = REFERENCE_SECRET, .optional = true, .best_effort = true };
 
-    for (size_t i = 0; i < pod->spec.image_pull_secrets.len; i++)
-        environment_reference_add_named(r, REFERENCE_SECRET, pod->spec.image_pull_secrets.items[i].name, optional);
+    for (size_t i = 0; i < pod->spec.image_pull_secrets.len; i++) {
+        ref.name = pod->spec.image_pull_secrets.items[i].name;
+        if (!str_empty(ref.name))
+            environment_reference_add(r, ref);
+    }
 }
 
 void references_of_sandbox(struct references *r, const struct k8s_pod *pod)
@@ -175,6 +183,12 @@ void fetched_add(struct fetched_set *set, const struct reference *ref, struct k8
     set->items = items;
 }
 
+void fetched_add_current(struct fetched_set *set, const struct reference *ref, struct k8s_object *object)
+{
+    fetched_add(set, ref, object);
+    ((struct fetched *)(uintptr_t)set->items)[set->len - 1].is_current = true;
+}
+
 void fetched_add_service(struct fetched_set *set, struct k8s_object *service)
 {
     struct k8s_object **services =
@@ -193,6 +207,18 @@ void fetched_done(struct fetched_set *set)
     free((void *)(uintptr_t)set->items);
     free((void *)(uintptr_t)set->services);
     *set = (struct fetched_set){ .len = 0 };
+}
+
+bool fetched_is_current(const struct fetched_set *set, const struct reference *ref)
+{
+    for (size_t i = 0; i < set->len; i++) {
+        const struct fetched *f = &set->items[i];
+
+        if (f->kind == ref->kind && str_eq(f->name, ref->name) && str_eq(f->audience, ref->audience) &&
+            f->expiration_s == ref->expiration_s && f->source_index == ref->source_index)
+            return f->is_current;
+    }
+    return false;
 }
 
 const struct k8s_object *fetched_get(const struct fetched_set *set, enum reference_kind kind, const char *name)

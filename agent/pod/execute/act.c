@@ -482,11 +482,9 @@ static void refresh_volumes(struct pod_call *call)
         const struct k8s_volume *v = &pod->spec.volumes.items[i];
         AUTO(references_done) struct references want = { .len = 0 };
         struct err ignored = ERR_INIT;
-        struct k8s_pod with_one_volume = *pod;
-        with_one_volume.spec.volumes.items = v;
-        with_one_volume.spec.volumes.len = 1;
-        references_of_volumes(&want, &with_one_volume);
-        if (volume_has_content(v) && refs->ops->get(refs, call->object, &want, &set, &ignored) == 0)
+        references_of_volume(&want, v);
+        if (pod_refreshes_volume(pod, call->worker->record, v) &&
+            refs->ops->get(refs, call->object, &want, &set, &ignored) == 0)
             strv_push(&names, v->name);
     }
     pod_volumes_refresh(call->all->ports->volumes, call->object, &set, names, act_on_done, call);

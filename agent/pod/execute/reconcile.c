@@ -509,12 +509,14 @@ static void update_probes(struct pod_worker *w, struct arena *arena)
     w->probed = len;
 }
 
-/* A pod that is ending starts nothing, so it needs neither its referenced objects and tokens nor its devices. */
+/* A pod that is ending starts nothing, so it needs no devices. It needs its tokens until its containers stop. */
 static void ask_for_references(struct pod_worker *w, struct pod_observed *seen, struct arena *arena)
 {
     struct pod_refs *refs = w->all->ports->refs;
     const enum pod_stage stage = pod_stage(worker_pod(w), w->record, seen);
     const char *why;
+    if (stage == STAGE_STOPPING && w->object && seen->in_source)
+        seen->refs = refs->ops->known(refs, w->object);
     if (stage != STAGE_ACTIVE && stage != STAGE_WAITING)
         return;
     seen->refs = refs->ops->known(refs, w->object);

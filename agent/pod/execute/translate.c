@@ -10,6 +10,7 @@
 #include "decide/app_armor.h"
 #include "environment/environment.h"
 #include "k8s/duration.h"
+#include "k8s/persistent_volume.h"
 #include "k8s/quantity.h"
 #include "k8s/runtime_class.h"
 #include "wasm/wasm.h"
@@ -349,20 +350,25 @@ static int translate_mount(const struct translate_container_in *in, const struct
     if (mount_recursive_readonly(m, &deep, err) < 0 || denied_by(m, &denied, err) < 0 ||
         sub_path(env, m, &part, err) < 0)
         return err->code;
-    if (part) {
-        const struct k8s_object *pv = fetched_persistent_volume(in->fetched, volume);
-        const char *name = str_or(pv ? k8s_object_metadata(pv)->name : NULL, m->name);
-        const char *target = arena_printf(arena, "%s/pods/%s/volume-subpaths/%s/%s/%zu", in->settings->root_dir,
-                                          in->pod->metadata.uid, name, in->ref.spec->name, index);
+    const struct k8s_persistent_volume *pv =
+        K8S_OBJECT_AS(fetched_persistent_volume(in->fetched, volume), k8s_persistent_volume);
+    const struct k8s_host_path_volume_source *host = pv ? pv->spec.host_path : volume->host_path;
+    if (part || host) {
+        const char *name = str_or(pv ? pv->metadata.name : NULL, m->name);
+        const char *target = part ? arena_printf(arena, "%s/pods/%s/volume-subpaths/%s/%s/%zu", in->settings->root_dir,
+                                                 in->pod->metadata.uid, name, in->ref.spec->name, index)
+                                  : NULL;
         ((struct pod_volume_part *)out->parts)[out->parts_len++] = (struct pod_volume_part){
             .volume = path,
-            .path = part,
+            .path = str_or(part, ""),
             .target = target,
+            .host_path = host ? arena_strdup(arena, host->path) : NULL,
+            .host_path_type = host ? arena_strdup(arena, str_or(host->type, "")) : NULL,
             .mount = m->name,
             .container = in->ref.spec->name,
             .external = external,
         };
-        path = target;
+        path = part ? target : path;
     }
     *ret =
         (struct rt_mount){ .container_path = m->mount_path,

@@ -306,7 +306,52 @@ FACT(the_mounts_of_drivers_stay_when_nested_mounts_are_removed)
     fact_file_says("root/pods/a/volumes/kubernetes.io~csi/pv/mount/list", "films");
 }
 
+FACT(a_root_directory_that_is_a_symbolic_link_does_not_block_a_teardown)
+{
+    assert_int_equal(mkdir(fact_path("elsewhere"), 0755) | symlink("elsewhere", root_dir), 0);
+    use_volume("", "local");
+    set_up("a");
+    assert_int_equal(volume_subpath_mount(fact_path("root/pods/a/claims/v"), "file",
+                                          fact_path("root/pods/a/volume-subpaths/pv/c/0"), NULL),
+                     0);
+    tear_down("a");
+    assert_int_equal(count_mounts_of_pods(), 0);
+    fact_file_says("media/file", "precious");
+}
+
+/* ---- subPaths of content ---- */
+
+FACT(old_content_is_removed_except_for_the_entries_that_subpaths_have_mounted)
+{
+#define OLD_CONTENT "root/pods/a/volumes/kubernetes.io~configmap/v/..2026_01_01"
+    (void)fact_file(OLD_CONTENT "/with space/deep/file", "mounted");
+    (void)fact_file(OLD_CONTENT "/with/file", "unused");
+    bind_directory(OLD_CONTENT, "root/pods/a/volume-subpaths/v/c/0");
+    bind_directory(OLD_CONTENT "/with space/deep", "root/pods/a/volume-subpaths/v/c/1");
+    assert_int_equal(volume_remove_old_content(fact_path(OLD_CONTENT), NULL), 0);
+    fact_file_says(OLD_CONTENT "/with/file", "unused");
+    assert_int_equal(umount(fact_path("root/pods/a/volume-subpaths/v/c/0")), 0);
+    assert_int_equal(volume_remove_old_content(fact_path(OLD_CONTENT), NULL), 0);
+    assert_false(path_exists(fact_path(OLD_CONTENT "/with")));
+    fact_file_says("root/pods/a/volume-subpaths/v/c/1/file", "mounted");
+    assert_int_equal(umount(fact_path("root/pods/a/volume-subpaths/v/c/1")), 0);
+    assert_int_equal(volume_remove_old_content(fact_path(OLD_CONTENT), NULL), 0);
+    assert_false(path_exists(fact_path(OLD_CONTENT)));
+}
+
 /* ---- fsGroup ---- */
+
+FACT(a_second_pod_does_not_change_the_group_of_a_local_volume_and_that_is_reported)
+{
+    use_volume("", "local");
+    set_up("a");
+    set_up("b");
+    assert_false(refusals.is_shared);
+    assert_int_equal(chown(fact_path("media"), 0, FS_GROUP + 1), 0);
+    set_up("c");
+    assert_true(refusals.is_shared);
+    assert_int_equal(group_of("media"), FS_GROUP + 1);
+}
 
 FACT(fs_group_does_not_reach_a_disk_that_the_pod_does_not_see)
 {

@@ -257,6 +257,17 @@ FACT(contents_are_refreshed_while_another_volume_waits_or_fails)
     assert_string_equal(scene_plan(60000), "volumes.prepare");
 }
 
+FACT(only_the_credentials_of_a_terminating_pod_are_refreshed)
+{
+    scene_use(DELETED("'volumes':[{'name':'v','configMap':{'name':'m'}}],'containers':[" C("a") "]"));
+    scene.record->live.contents_stale = true;
+    expect("s0 a=run +saved", 0, "container.stop a");
+    scene_use(DELETED("'volumes':[{'name':'v','projected':{'sources':[{'serviceAccountToken':{'path':'t'}}]}}],"
+                      "'containers':[" C("a") "]"));
+    scene.record->live.contents_stale = true;
+    expect("s0 a=run +saved", 0, "container.stop a, volumes.refresh");
+}
+
 FACT(containers_come_in_the_order_of_the_spec)
 {
     scene_use(SPEC("'containers':[" C("z") "," C("a") "]"));

@@ -509,6 +509,20 @@ FACT(the_subpath_of_a_claim_is_named_after_its_persistent_volume)
     assert_string_equal(out.parts[0].target, "/root-dir/pods/u1/volume-subpaths/pv/a/0");
 }
 
+FACT(a_host_path_is_checked_for_each_container)
+{
+    struct translate_container_out out;
+    struct translate_container_in in =
+        container_in("{'spec':{'volumes':[{'name':'v','hostPath':{'path':'/run/socket','type':'Socket'}}],"
+                     "'containers':[{'name':'a','volumeMounts':[{'name':'v','mountPath':'/b'}]}]}}");
+    assert_int_equal(translate_container(&in, arena, &out, NULL), 0);
+    assert_int_equal(out.parts_len, 1);
+    assert_null(out.parts[0].target);
+    assert_string_equal(out.parts[0].host_path, "/run/socket");
+    assert_string_equal(out.parts[0].host_path_type, "Socket");
+    assert_string_equal(out.config.mounts[0].host_path, out.parts[0].volume);
+}
+
 FACT(mounts_that_cannot_be_made_so_are_refused)
 {
     static const struct {

@@ -275,17 +275,31 @@ FACT(an_object_is_taken_as_it_is_at_that_moment)
     k8s_object_unref(old);
 }
 
-FACT(what_cannot_be_had_is_an_error_unless_it_is_optional)
+FACT(an_error_does_not_make_an_optional_object_absent)
 {
     AUTO(fetched_done) struct fetched_set set = { .len = 0 };
     struct err err = ERR_INIT;
     (void)port->ops->known(port, pod);
     server.states[K8S_KIND_CONFIG_MAP] = K8S_INTEREST_FAILED;
     (void)err_set(&server.why, -EACCES, "configmaps \"m\" is forbidden");
-    assert_int_equal(get_map(true, &set, &err), 0);
-    assert_int_equal(set.len, 0);
+    assert_int_equal(get_map(true, &set, &err), -EACCES);
     assert_int_equal(get_map(false, &set, &err), -EACCES);
     assert_string_equal(err.msg, "configmaps \"m\" is forbidden");
+}
+
+FACT(a_pull_secret_that_cannot_be_read_is_left_out)
+{
+    AUTO(references_done) struct references want = { .len = 0 };
+    AUTO(fetched_done) struct fetched_set set = { .len = 0 };
+
+    k8s_object_unref(pod);
+    pod = fact_object(&k8s_pod_type, "{'metadata':{'uid':'u'},'spec':{'imagePullSecrets':[{'name':'s'}]}}");
+    server.states[K8S_KIND_SECRET] = K8S_INTEREST_FAILED;
+    (void)err_set(&server.why, -EACCES, "forbidden");
+    references_of_pull_secrets(&want, K8S_OBJECT_AS(pod, k8s_pod));
+    assert_int_equal(want.len, 1);
+    assert_int_equal(port->ops->get(port, pod, &want, &set, NULL), 0);
+    assert_int_equal(set.len, 0);
 }
 
 FACT(a_server_that_does_not_answer_is_an_error_after_ten_seconds)
@@ -343,7 +357,13 @@ FACT(without_a_server_a_pod_gets_what_it_was_given_last)
     assert_null(K8S_OBJECT_AS(fetched_token(&set, NULL, 3600), k8s_token_request)->status.token);
 
     err_set(&server.why, -EPERM, "forbidden"); /* by a server that does not know the pod yet */
+    const struct reference map = { .kind = REFERENCE_CONFIG_MAP, .name = "m" };
     assert_int_equal(get_map(false, &set, &err), 0);
+    assert_false(fetched_is_current(&set, &map));
+    server.states[K8S_KIND_CONFIG_MAP] = K8S_INTEREST_PRESENT;
+    fetched_done(&set);
+    assert_int_equal(get_map(false, &set, &err), 0);
+    assert_true(fetched_is_current(&set, &map));
     server.states[K8S_KIND_CONFIG_MAP] = K8S_INTEREST_ABSENT; /* an answer */
     fetched_done(&set);
     assert_int_equal(get_map(false, &set, &err), 0);

@@ -345,6 +345,41 @@ FACT(what_a_volume_shows_is_as_new_as_what_the_node_remembers)
     fact_file_says(path, "new");
 }
 
+FACT(a_remembered_object_holds_back_only_its_own_volume_and_replaced_content_is_reported)
+{
+    AUTO(k8s_object_unref)
+    struct k8s_object *o = pod_with("u", "{'name':'a','configMap':{'name':'a'}},{'name':'b','configMap':{'name':'b'}}"),
+                      *first = fact_object(&k8s_config_map_type, "{'data':{'k':'first'}}"),
+                      *second = fact_object(&k8s_config_map_type, "{'data':{'k':'second'}}");
+    struct fetched maps[] = { { .kind = REFERENCE_CONFIG_MAP, .name = "a", .object = first },
+                              { .kind = REFERENCE_CONFIG_MAP, .name = "b", .object = first, .is_current = true } };
+    const struct fetched_set set = { .items = maps, .len = ARRAY_LEN(maps), .remembered = true };
+    AUTO(strv_free) char **old_contents = strv_new();
+    struct volume_request req = request(o);
+
+    req.fetched = &set;
+    req.old_contents = &old_contents;
+    assert_int_equal(volumes_prepare(&req, NULL), 0);
+    AUTO(free) char *old_file = realpath(fact_path("pods/u/volumes/kubernetes.io~configmap/b/k"), NULL);
+    maps[0].object = maps[1].object = second;
+    assert_int_equal(volumes_prepare(&req, NULL), 0);
+    assert_int_equal(strv_len(old_contents), 1);
+    assert_true(path_exists(old_file));
+    assert_int_equal(volume_remove_old_content(old_contents[0], NULL), 0);
+    assert_false(path_exists(old_file));
+    fact_file_says("pods/u/volumes/kubernetes.io~configmap/a/k", "first");
+    fact_file_says("pods/u/volumes/kubernetes.io~configmap/b/k", "second");
+}
+
+FACT(a_missing_host_path_is_restored_only_if_its_type_allows_it)
+{
+    assert_int_equal(volume_host_path_restore(fact_path("directory"), "", NULL), 0);
+    assert_true(path_exists(fact_path("directory/.")));
+    assert_int_equal(volume_host_path_restore(fact_path("directory"), "File", NULL), 0); /* It is not missing. */
+    assert_int_equal(volume_host_path_restore(fact_path("socket"), "Socket", NULL), -EINVAL);
+    assert_false(path_exists(fact_path("socket")));
+}
+
 FACT(a_failed_volume_does_not_stop_the_refresh_of_later_ones)
 {
     AUTO(k8s_object_unref)

@@ -262,3 +262,19 @@ FACT(bytes_are_bytes)
     assert_int_equal(stat(path, &st), 0);
     assert_int_equal(st.st_size, 4);
 }
+
+FACT(the_bytes_and_files_of_a_payload_are_limited_also_if_they_replace_each_other)
+{
+    const size_t mebibyte = 1 << 20;
+    AUTO(payload_done) struct payload large = { 0 }, many = { 0 };
+    AUTO(free) char *data = xcalloc(mebibyte, 1);
+    struct err err = ERR_INIT;
+
+    for (int i = 0; i < 64; i++)
+        assert_int_equal(payload_add(&large, "a", data, mebibyte, 0644, NULL), 0);
+    assert_int_equal(payload_add(&large, "b", data, 1, 0644, &err), -E2BIG);
+    assert_string_equal(err.msg, "with the file \"b\", the volume's sources exceed 64 MiB or 200000 files");
+    many.added_files = 200000 - 1;
+    add(&many, "a", "", 0644);
+    assert_int_equal(payload_add(&many, "a", "", 0, 0644, NULL), -E2BIG);
+}

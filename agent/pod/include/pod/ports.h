@@ -78,8 +78,10 @@ struct pod_volumes;
 struct pod_volume_part { /* of a volume, for one mount of one container (subPath) */
     const char *volume;  /* where the volume is on the host */
     const char *path;    /* relative, below it */
-    const char *target;  /* where the part is to be found, below the pod's folder */
-    const char *mount;   /* name of the volume mount, for people */
+    const char *target;  /* where the part is to be found, below the pod's folder; NULL: there is no subPath */
+    /* If the volume is a hostPath, it is checked first, because it may have been removed since the set-up. */
+    const char *host_path, *host_path_type;
+    const char *mount; /* name of the volume mount, for people */
     const char *container;
     bool external; /* see pod_volume_is_external() */
 };

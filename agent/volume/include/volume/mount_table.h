@@ -10,7 +10,7 @@ struct err;
 struct mount_entry { /* The strings are borrowed during the callback. */
     uint64_t id, parent_id;
     const char *device; /* "MAJOR:MINOR", which identifies the file system */
-    const char *root;   /* the mounted directory of that file system, still escaped */
+    const char *root;   /* the mounted directory of that file system */
     const char *point, *type;
 };
 

@@ -33,6 +33,7 @@ struct ownership_refusals { /* the changes for fsGroup that a file system has re
     size_t len;
     int first_errnum;
     char first_call[128]; /* "chown NAME" */
+    bool is_shared;       /* Another pod uses the volume with a different group, so nothing was changed. */
 };
 
 struct volume_request {
@@ -46,6 +47,7 @@ struct volume_request {
     size_t brought_len;
     const char *const *elsewhere; /* PersistentVolumes that are for other nodes; NULL-terminated; NULL: none is */
     struct ownership_refusals *refusals; /* A set-up adds to it. It may be NULL. */
+    char ***old_contents; /* A set-up adds the versions of content that it has replaced. It may be NULL. */
 };
 
 struct volume_path {
@@ -74,6 +76,8 @@ int volumes_create_pod_dir(const struct volume_request *req, struct err *err);
 /* The same for one volume, in a pod directory that exists. It updates no metric, so a child process can call it. */
 int volume_set_up(const struct volume_request *req, const struct k8s_volume *v, struct err *err);
 void volume_set_up_observe(const struct k8s_volume *v, int64_t took_ns, bool failed);
+/* Removes one of the old_contents of a request, except the entries that a subPath has mounted. */
+int volume_remove_old_content(const char *path, struct err *err);
 /* Gives err the reason and the form of message that the errors of volume_set_up() have. Pure. */
 int volume_set_up_failed(const struct volume_request *req, const struct k8s_volume *v, struct err *err);
 
@@ -118,6 +122,9 @@ int volume_task_next(struct volume_task *t, const struct volume_answer *answer, 
  * from an earlier run is replaced when path leads elsewhere now.
  */
 int volume_subpath_mount(const char *volume, const char *path, const char *target, struct err *err);
+
+/* Treats a hostPath that has disappeared since the set-up as its type demands. Any other path is left alone. */
+int volume_host_path_restore(const char *path, const char *type, struct err *err);
 
 /* Reads a file that a container has left in a volume: path is resolved within it. */
 int volume_file_read(const char *volume, const char *path, struct buf *ret, struct err *err);

@@ -24,6 +24,8 @@ enum pod_stage {
 };
 const char *stage_name(enum pod_stage stage);
 enum pod_stage pod_stage(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *seen);
+/* Returns true if ACT_VOLUMES_REFRESH rewrites this volume. */
+bool pod_refreshes_volume(const struct k8s_pod *pod, const struct pod_record *r, const struct k8s_volume *v);
 
 struct pod_plan {
     struct pod_action *actions; /* heap; strings borrowed from the arguments */

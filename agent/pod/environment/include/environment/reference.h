@@ -34,6 +34,7 @@ struct reference {
     enum reference_kind kind;
     const char *name;     /* NULL for services and tokens */
     bool optional;        /* its absence is fine for everybody who asks */
+    bool best_effort;     /* An error counts as its absence too. */
     const char *audience; /* of a token; NULL: the API server's */
     int64_t expiration_s;
     const struct k8s_volume_projection *projection; /* of a trust bundle or a pod certificate */
@@ -47,6 +48,7 @@ void references_done(struct references *r);
 DEFINE_CLEANUP_DONE(struct references, references_done)
 
 void references_of_container(struct references *r, const struct k8s_pod *pod, const struct k8s_container *c);
+void references_of_volume(struct references *r, const struct k8s_volume *v);
 void references_of_volumes(struct references *r, const struct k8s_pod *pod);
 void references_of_pull_secrets(struct references *r, const struct k8s_pod *pod);
 void references_of_sandbox(struct references *r, const struct k8s_pod *pod); /* its runtime class */
@@ -59,6 +61,7 @@ struct fetched {
     int64_t expiration_s;
     size_t source_index;
     struct k8s_object *object; /* ConfigMap, Secret, RuntimeClass, PersistentVolume, or TokenRequest with its status */
+    bool is_current;           /* It has come from the API server. This matters only in a set that is remembered. */
 };
 struct fetched_set { /* what is not there is not in it */
     const struct fetched *items;
@@ -69,9 +72,11 @@ struct fetched_set { /* what is not there is not in it */
     size_t cap, services_cap; /* of a set that was filled by the functions below; it holds its objects */
 };
 void fetched_add(struct fetched_set *set, const struct reference *ref, struct k8s_object *object);
+void fetched_add_current(struct fetched_set *set, const struct reference *ref, struct k8s_object *object);
 void fetched_add_service(struct fetched_set *set, struct k8s_object *service);
 void fetched_done(struct fetched_set *set);
 DEFINE_CLEANUP_DONE(struct fetched_set, fetched_done)
+bool fetched_is_current(const struct fetched_set *set, const struct reference *ref);
 /* NULL: absent. */
 const struct k8s_object *fetched_get(const struct fetched_set *set, enum reference_kind kind, const char *name);
 const struct k8s_object *fetched_projection(const struct fetched_set *set, enum reference_kind kind, const char *volume,
