@@ -38,6 +38,7 @@ enum { RATE_NS = 1000000000, FORGET_MS = 600000, WALK_AGAIN_MS = 60000, WALK_SHA
 
 struct look { /* at a group, or at a tree of files */
     int64_t asked_ms;
+    bool is_tree;
     uint64_t cpu_ns, rate;                    /* rate: nanoseconds a second */
     int64_t wall_ns;                          /* when cpu_ns was so much */
     int64_t walked_ms, took_ms, bytes, files; /* walked_ms 0: never */
@@ -57,17 +58,22 @@ static struct look *look_at(const char *path, int64_t now_ms)
     return l;
 }
 
-/* Drops the earlier measurements of cgroups and directories that no page has contained for a while. */
-static void expire_looks(void)
+/*
+ * Drops the measurements that a page has not used, because their pods or containers are gone. A brief page has no
+ * directories, so it drops only those that no page has contained for a while.
+ */
+static void expire_looks(int64_t page_began_ms, bool brief)
 {
-    const int64_t now_ms = clock_boot_ms();
     const char *key;
     void *value;
 
     (void)pthread_mutex_lock(&looks_mutex);
-    for (size_t i = 0; map_next(&looks, &i, &key, &value);)
-        if (now_ms - ((struct look *)value)->asked_ms > FORGET_MS)
+    for (size_t i = 0; map_next(&looks, &i, &key, &value);) {
+        const struct look *l = value;
+
+        if (page_began_ms - l->asked_ms > (brief && l->is_tree ? FORGET_MS : 0))
             free(map_remove(&looks, key));
+    }
     (void)pthread_mutex_unlock(&looks_mutex);
 }
 
@@ -100,6 +106,7 @@ static struct tree tree_use(const char *path, int64_t *left_ms)
 
     (void)pthread_mutex_lock(&looks_mutex);
     struct look *l = look_at(path, now_ms);
+    l->is_tree = true;
     bool due = !l->walked_ms || now_ms - l->walked_ms > WALK_AGAIN_MS + WALK_SHARE * l->took_ms;
     t = l->walked_ms ? (struct tree){ l->bytes, l->files } : (struct tree){ -1, -1 };
     (void)pthread_mutex_unlock(&looks_mutex);
@@ -112,7 +119,8 @@ static struct tree tree_use(const char *path, int64_t *left_ms)
     if (errno_is_transient(r)) /* The earlier result stands, and the next page tries again. */
         return t;
     (void)pthread_mutex_lock(&looks_mutex);
-    l = look_at(path, now_ms);
+    l = look_at(path, now_ms + took_ms); /* Another page may have dropped the entry meanwhile. */
+    l->is_tree = true;
     l->took_ms = took_ms;
     l->walked_ms = now_ms;
     l->bytes = measured.bytes;
@@ -486,6 +494,7 @@ static void write_summary(struct page *p)
     struct json_writer w = JSON_WRITER(&p->out);
     struct volume_room nodefs = { -1, -1, -1, -1, -1, -1 };
     AUTO(map_done) struct map first_volumes = MAP_INIT; /* by pod UID */
+    const int64_t began_ms = clock_boot_ms();
     int64_t left_ms = WALKS_MS;
 
     for (size_t i = p->usage.volumes_len; i-- > 0;)
@@ -500,7 +509,7 @@ static void write_summary(struct page *p)
         write_pod(&w, p, &p->usage.pods->pods[i], &first_volumes, &nodefs, &left_ms);
     json_write_end(&w);
     json_write_end(&w);
-    expire_looks();
+    expire_looks(began_ms, p->brief);
 }
 
 void serve_summary(struct server *s, struct httpd_request *r)

@@ -2,10 +2,13 @@
 /* test_server_usage.c - the pages about use, in the form that metrics-server and the usual dashboards read. The groups
  * are plain files. */
 #include <fcntl.h>
+#include <unistd.h>
 
+#include "base/clock.h"
 #include "base/file.h"
 #include "config/config.h"
 #include "fixture.h"
+#include "oci/oci.h"
 #include "sandbox/usage.h"
 #include "volume/volume.h"
 
@@ -227,6 +230,46 @@ FACT(the_summary_is_for_those_with_a_right_to_statistics)
     assert_non_null(strstr(brief.body, "\"usageCoreNanoSeconds\":1500000000"));
     free(a.body);
     free(brief.body);
+}
+
+/* Returns the number of inodes in the running container's writable layer, or -1 if the summary has none. */
+static long summary_layer_inodes(const char *request)
+{
+    static const char field[] = "\"inodesUsed\":";
+    const int64_t began_ms = clock_boot_ms();
+
+    while (clock_boot_ms() == began_ms) /* The cache tells requests apart by their time. */
+        (void)usleep(100);
+    f.reviewer.token = "ada", f.reviewer.allowed = "stats";
+    struct answer a = fixture_ask(NULL, "ada", request);
+    const char *layer = strstr(a.body, "\"rootfs\""), *used = layer ? strstr(layer, field) : NULL;
+    const long inodes = used ? strtol(used + strlen(field), NULL, 10) : -1;
+
+    free(a.body);
+    return inodes;
+}
+
+static void request_summary_without_the_container(void)
+{
+    assert_int_equal(rename(fact_path(RT_OCI_LAYER, "c1"), fact_path("layer")), 0);
+    assert_int_equal(rename(fact_path("fs/p/c1"), fact_path("cgroup")), 0);
+    assert_int_equal(summary_layer_inodes("GET /stats/summary"), -1);
+    assert_int_equal(rename(fact_path("layer"), fact_path(RT_OCI_LAYER, "c1")), 0);
+    assert_int_equal(rename(fact_path("cgroup"), fact_path("fs/p/c1")), 0);
+}
+
+FACT(a_directory_size_is_cached_until_a_summary_no_longer_contains_it)
+{
+    put("containers/c1/first", "");
+    request_summary_without_the_container(); /* An earlier test may have filled the cache. */
+    assert_int_equal(summary_layer_inodes("GET /stats/summary"), 2);
+
+    put("containers/c1/second", "");
+    assert_int_equal(summary_layer_inodes("GET /stats/summary?only_cpu_and_memory=true"), -1);
+    assert_int_equal(summary_layer_inodes("GET /stats/summary"), 2);
+
+    request_summary_without_the_container();
+    assert_int_equal(summary_layer_inodes("GET /stats/summary"), 3);
 }
 
 FACT(interfaces_are_read_with_their_counters)
