@@ -99,15 +99,24 @@ def objects(node):
     return {kind: collections.Counter(map(normalized, names)) for kind, names in found.items()}
 
 
-def usage(node):
-    """Returns the agent's memory and CPU time, or None if it does not respond."""
+def connections(node):
+    return sum(target in CONNECTIONS for target in descriptors(node.agent_pid()))
+
+
+def page(node, path):
+    """Returns a page of the kubelet API, or None if the agent does not serve it."""
     try:
-        status, page = node.kubelet_api.request("GET", "/metrics")
+        status, body = node.kubelet_api.request("GET", path)
     except NETWORK_ERRORS:
         return None
-    if status != 200:
+    return body.decode() if status == 200 else None
+
+
+def usage(node):
+    """Returns the agent's memory and CPU time, or None if it does not respond."""
+    if not (metrics := page(node, "/metrics")):
         return None
-    values = dict(re.findall(r"^(\w+) (\S+)$", page.decode(), re.MULTILINE))
+    values = dict(re.findall(r"^(\w+) (\S+)$", metrics, re.MULTILINE))
     return {"heap_bytes": int(float(values["oarsman_heap_allocated_bytes"])),
             "resident_bytes": int(float(values["process_resident_memory_bytes"])),
             "cpu_seconds": round(float(values["process_cpu_seconds_total"]), 1)}

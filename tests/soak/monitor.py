@@ -10,7 +10,7 @@ import schedule
 import verdict
 from journal import PATIENCE_S, Violation
 
-SAMPLES_AT_REST, RECONNECT_S = 4, 5
+SAMPLES_AT_REST, RECONNECT_S = 5, 5
 
 
 class Monitor:
@@ -51,22 +51,27 @@ class Monitor:
             self.resident.deploy()
         for reference in node.small_images():
             node.remove_image(reference)
+        # The agent caches measurements of the pods in its last summary.
+        self.journal.poll(f"the summary of {node.name}", lambda: inventory.page(node, "/stats/summary"))
         node.kubelet_api.close_idle()
         self.journal.pause(began + schedule.REST_S - RECONNECT_S - SAMPLES_AT_REST - time.monotonic())
 
-        usage, objects = self._lowest()
+        usage, connections, objects = self._measure_rest()
         self._add_row("rest", usage, objects)
-        self.rests.append(verdict.Rest(self.journal.pods[node.name], usage["heap_bytes"], objects))
+        self.rests.append(verdict.Rest(self.journal.pods[node.name], usage["heap_bytes"], connections, objects))
         self.journal.log(f"rest {len(self.rests) - 1} of {node.name}: {self.rests[-1].pods} pods so far, "
-                         f"heap {usage['heap_bytes'] // 1024} KiB, {objects['descriptors'].total()} descriptors, "
-                         f"{objects['connections'].total()} connections")
+                         f"heap {usage['heap_bytes'] // 1024} KiB with {connections} connections, "
+                         f"{objects['descriptors'].total()} descriptors")
         self._check_node_is_ready()
         self.renewals.observe()
         self.renewals.confirm()
         self._resting = False
 
-    def _lowest(self):
-        """Returns the objects that all samples have: a probe comes and goes, but a leak stays."""
+    def _measure_rest(self):
+        """Returns the usage and connections of the sample with the median heap, and the objects that all samples have.
+
+        A probe comes and goes, but a leak stays.
+        """
         deadline, usages, objects = time.monotonic() + PATIENCE_S / 2, [], None
         allowed = self.rests and verdict.accounted_for(self.rests)
         while not objects or (allowed and verdict.surplus(allowed, objects) and time.monotonic() < deadline):
@@ -76,10 +81,11 @@ class Monitor:
                 self.journal.pause(0.9)
                 sample = inventory.objects(self.node)
                 objects = {kind: names & (objects or sample)[kind] for kind, names in sample.items()}
-                usages.append(self.journal.poll(f"the metrics of {self.node.name}", lambda: inventory.usage(self.node)))
+                usage = self.journal.poll(f"the metrics of {self.node.name}", lambda: inventory.usage(self.node))
+                usages.append((usage, inventory.connections(self.node)))
         for kind, names in verdict.surplus(allowed or objects, objects).items():
             self.journal.log(f"{self.node.name} has leaked {kind}: {dict(names.most_common(verdict.EXAMPLES))}")
-        return min(usages, key=lambda usage: usage["heap_bytes"]), objects
+        return *sorted(usages, key=lambda each: each[0]["heap_bytes"])[len(usages) // 2], objects
 
     def _check_node_is_ready(self):
         status = self.node.testbed.api.call("GET", f"/api/v1/nodes/{self.node.name}")["status"]

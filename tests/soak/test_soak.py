@@ -16,10 +16,16 @@ import story
 import verdict
 from verdict import KIB
 
+# These are the pods, the heap in KiB and the connections at the rests of a real hour without a leak.
+REAL_HOUR = [(34, 1322, 20), (368, 1713, 20), (674, 1733, 21), (901, 1750, 20), (1103, 1770, 20), (1340, 1596, 18),
+             (1583, 1741, 20), (1750, 1756, 20), (1916, 2492, 27), (2083, 1765, 20), (2337, 1774, 20),
+             (2612, 1782, 20), (2949, 1794, 20)]
 
-def rest(pods=0, heap_kib=2000, **objects):
+
+def rest(pods=0, heap_kib=2000, heap_connections=20, **objects):
     names = {"descriptors": ["pipe", "pipe"], "connections": ["TCP"], "mounts": []} | objects
-    return verdict.Rest(pods, heap_kib * KIB, {kind: collections.Counter(each) for kind, each in names.items()})
+    return verdict.Rest(pods, heap_kib * KIB, heap_connections,
+                        {kind: collections.Counter(each) for kind, each in names.items()})
 
 
 def heaps(*kibs, pods_per_round=400):
@@ -74,7 +80,23 @@ class Verdict(unittest.TestCase):
 
     def test_fifty_bytes_for_each_pod_are_found_in_an_hour(self):
         self.assertEqual(failures(heaps(*(2000 + number * 20 for number in range(13)))), [
-            "a: the heap grew from 2020 KiB after 440 pods to 2140 KiB after 2840 pods; the limit is 96 KiB more"])
+            "a: the heap grew from 2060 KiB after 1240 pods to 2180 KiB after 3640 pods; the limit is 96 KiB more"])
+
+    def test_a_real_hour_passes_but_not_with_a_small_leak(self):
+        self.assertEqual(failures([rest(*each) for each in REAL_HOUR]), [])
+        leaking = [rest(pods, kib + pods * 75 // KIB, connections) for pods, kib, connections in REAL_HOUR]
+        self.assertEqual(len(failures(leaking)), 1)
+
+    def test_no_single_rest_decides_an_hour(self):
+        for leak_kib, number, error_kib in itertools.product([0, 25], range(1, 13), [-400, 400]):
+            with self.subTest(leak_kib=leak_kib, number=number, error_kib=error_kib):
+                kibs = [2000 + each * leak_kib + error_kib * (each == number) for each in range(13)]
+                self.assertEqual(bool(failures(heaps(*kibs))), leak_kib > 0)
+
+    def test_a_connection_explains_only_its_own_buffers(self):
+        for heap_kib, connections, count in (2150, 20, 1), (2150, 21, 0), (2250, 21, 1), (2050, 18, 0), (2150, 18, 1):
+            with self.subTest(heap_kib=heap_kib, connections=connections):
+                self.assertEqual(len(failures([rest(), rest(400), rest(800, heap_kib, connections)])), count)
 
     def test_a_large_leak_is_found_before_the_caches_are_full(self):
         self.assertEqual(len(failures(heaps(1500, 2600, 3700, pods_per_round=50))), 1)

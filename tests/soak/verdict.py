@@ -3,6 +3,7 @@
 
 import collections
 import dataclasses
+import itertools
 
 KIB = 1024
 # The agent's HTTP clients keep a few idle connections. All other kinds of objects must not exceed the baseline at all.
@@ -11,6 +12,8 @@ SPARE_CONNECTIONS = 8
 CACHES_FULL_PODS = 300
 CACHES_BYTES = 1024 * KIB
 HEAP_NOISE_BYTES = 96 * KIB
+# A TLS connection with HTTP/2 holds about 105 KiB of buffers, and the number of such connections varies between rests.
+CONNECTION_BYTES = 112 * KIB
 EXAMPLES = 5
 
 
@@ -20,6 +23,7 @@ class Rest:
 
     pods: int
     heap_bytes: int
+    heap_connections: int  # The number of connections at the time of heap_bytes.
     objects: dict
 
 
@@ -57,15 +61,25 @@ def leaks(rests):
             yield f"rest {number}: {kind}: {names.total()} more than before: {examples}"
 
 
+def unexplained_bytes(before, after):
+    """Returns the heap's growth between two rests, less the buffers of additional connections."""
+    connections = max(after.heap_connections - before.heap_connections, 0)
+    return after.heap_bytes - before.heap_bytes - connections * CONNECTION_BYTES
+
+
 def heap_growth(rests):
-    """Compares minimums, because an idle connection or a request in flight can only add to a sample."""
+    """Compares each earlier rest with each later one. The median pair decides, because a leak shows in all pairs.
+
+    A single rest can lie far off in both directions: it is higher with a request in flight, and lower while the agent
+    has not yet restarted its watches.
+    """
     full = [rest for rest in rests if rest.pods >= CACHES_FULL_PODS]
     comparisons = [(rests[:1], rests[1:][-2:], CACHES_BYTES),
                    (full[:len(full) // 2], full[len(full) // 2:], HEAP_NOISE_BYTES)]
     for early, late, limit in comparisons:
-        if early and late:
-            before, after = (min(part, key=lambda rest: rest.heap_bytes) for part in (early, late))
-            if after.heap_bytes - before.heap_bytes > limit:
+        if pairs := sorted(itertools.product(early, late), key=lambda pair: unexplained_bytes(*pair)):
+            before, after = pairs[(len(pairs) - 1) // 2]
+            if unexplained_bytes(before, after) > limit:
                 yield (f"the heap grew from {before.heap_bytes // KIB} KiB after {before.pods} pods to "
                        f"{after.heap_bytes // KIB} KiB after {after.pods} pods; the limit is {limit // KIB} KiB more")
 
