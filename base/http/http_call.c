@@ -296,6 +296,8 @@ static int set_url(struct transfer *t, struct err *err)
         ret = set_server_name(t, url, err);
     else
         (void)curl_easy_setopt(t->easy, CURLOPT_URL, t->url);
+    if (https && !t->tls)
+        t->tls = http_tls_ref(system_cas_get(&t->pool->system_cas, t->easy));
     (void)curl_easy_setopt(t->easy, CURLOPT_PROTOCOLS_STR, "http,https");
     (void)curl_easy_setopt(t->easy, CURLOPT_REDIR_PROTOCOLS_STR, https ? "https" : "http,https");
     curl_free(scheme);

@@ -269,6 +269,7 @@ struct http_pool *http_pool_free(struct http_pool *pool)
     for (struct channel *c; (c = list_first(&pool->channels, struct channel, node));)
         channel_free(c);
     loop_defer_stop(&pool->queue_run);
+    http_tls_unref(pool->system_cas.tls);
     free(pool->user_agent);
     free(pool->proxy);
     free(pool);

@@ -24,6 +24,11 @@
 #include "base/http.h"
 #include "base/list.h"
 
+struct system_cas {
+    struct http_tls *tls; /* NULL: they have not been collected */
+    int64_t file_changed_ns, directory_changed_ns;
+};
+
 struct http_pool {
     struct loop *loop;
     const char *name;
@@ -31,6 +36,7 @@ struct http_pool {
     char *proxy;
     unsigned connections_max;
     bool http1_only, http2_only, single_use;
+    struct system_cas system_cas;
     struct list channels;
     struct loop_defer queue_run;
     struct list queue;     /* transfers by queue_node */
@@ -91,6 +97,14 @@ struct transfer *transfer_free(struct transfer *t);
 
 /* http_tls.c */
 int tls_apply(const struct http_tls *tls, CURL *easy);
+struct http_tls *http_tls_of_valid_cas(const struct buf *pem); /* It returns NULL if descriptors or memory are short. */
+
+/* http_system_cas.c */
+/* Returns the cached CAs, which follow changes of the system's CA bundle and directory. The result is borrowed. If it
+ * is NULL, libcurl has to load the system's CAs itself. */
+struct http_tls *system_cas_get(struct system_cas *cas, CURL *easy);
+/* Appends each valid certificate of the file and the directory once. Returns 0 or a negative errno. */
+int system_cas_collect(const char *file, const char *directory, struct buf *ret);
 
 /* http_error.c: fills err from how a transfer ended; CURLE_OK clears it. */
 void transfer_error(const struct transfer *t, CURLcode result, struct err *err);

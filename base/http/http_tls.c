@@ -94,6 +94,17 @@ int http_tls_new(const struct http_tls_opts *o, struct http_tls **ret_tls, struc
     return 0;
 }
 
+struct http_tls *http_tls_of_valid_cas(const struct buf *pem)
+{
+    struct http_tls *tls = NEW(struct http_tls);
+    struct err ignored = ERR_INIT;
+
+    *tls = (struct http_tls){ .refs = 1, .ca_fd = -1, .cert_fd = -1, .key_fd = -1 };
+    if (http_tls_keep("ca", pem->data, pem->len, &tls->ca_fd, &tls->ca_path, &ignored) < 0)
+        return http_tls_unref(tls);
+    return tls;
+}
+
 struct http_tls *http_tls_ref(struct http_tls *tls)
 {
     if (tls)

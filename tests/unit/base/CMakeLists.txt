@@ -14,5 +14,6 @@ oarsman_unit_test(test_effect SOURCES ../../../base/src/effect.c LINK base_io)
 target_compile_definitions(test_effect PRIVATE OARSMAN_CRASH_POINTS)
 
 oarsman_unit_test(test_http_proxy LINK base_http INCLUDE ${PROJECT_SOURCE_DIR}/base/http)
+oarsman_unit_test(test_http_system_cas LINK base_http INCLUDE ${PROJECT_SOURCE_DIR}/base/http)
 oarsman_unit_test(test_path_measure LINK base_io)
 target_link_options(test_path_measure PRIVATE -Wl,--wrap=statx)
