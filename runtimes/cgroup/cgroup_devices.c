@@ -153,8 +153,11 @@ static int write_device_rules_v1(const struct cgroup_hierarchy *h, const char *c
 }
 
 /* A new cpuset cgroup has no CPUs and no memory nodes, so no process can join it. It inherits those of the nearest
- * ancestor that has some, and so do the cgroups in between. */
-static int inherit_cpuset(const struct cgroup_hierarchy *h, const char *cgroup, const char *file)
+ * ancestor that has some, and so do the cgroups in between.
+ *
+ * Each such write makes the kernel rebuild its scheduling domains from all cpusets. With cgroup.clone_children, which
+ * is inherited, it copies both sets into later cgroups without that. */
+static int inherit_cpuset(const struct cgroup_hierarchy *h, const char *cgroup, const char *file, bool is_last)
 {
     AUTO(free) char *level = xstrdup(cgroup);
     AUTO(buf_done) struct buf set = BUF_INIT(4 * KIB);
@@ -168,6 +171,8 @@ static int inherit_cpuset(const struct cgroup_hierarchy *h, const char *cgroup, 
         level[at] = '/';
         at += 1 + strcspn(cgroup + at + 1, "/");
         r = cgroup_files_access.write(h, level, file, buf_str(&set));
+        if (r == 0 && is_last && cgroup[at])
+            (void)cgroup_files_access.write(h, level, "cgroup.clone_children", "1"); /* This only saves time. */
     }
     return r;
 }
@@ -180,9 +185,9 @@ static int create_in_hierarchy(const struct cgroup_hierarchy *h, const char *cgr
     effect("cgroup mkdir");
     r = cgroup_files_access.make(h, cgroup);
     if (r == 0 && sets)
-        r = inherit_cpuset(h, cgroup, "cpuset.cpus");
+        r = inherit_cpuset(h, cgroup, "cpuset.cpus", false);
     if (r == 0 && sets)
-        r = inherit_cpuset(h, cgroup, "cpuset.mems");
+        r = inherit_cpuset(h, cgroup, "cpuset.mems", true);
     return r < 0 ? err_errno(err, -r, "create cgroup %s%s", h->mount, cgroup) : 0;
 }
 

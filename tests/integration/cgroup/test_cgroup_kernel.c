@@ -282,6 +282,29 @@ FACT(the_kernel_tells_when_memory_runs_out)
     assert_int_equal(rt_cgroup_memory_alarm(cgroups, "/none", 1, NULL), -ENOENT);
 }
 
+FACT(later_cpusets_get_their_cpus_and_memory_nodes_without_a_write)
+{
+    static const char *const files[] = { "cpuset.cpus", "cpuset.mems" };
+    const struct cgroup_hierarchy *h = cgroups->items;
+
+    while (h < cgroups->items + cgroups->len && !str_eq(h->name, "cpuset"))
+        h++;
+    if (h == cgroups->items + cgroups->len)
+        skip();
+    assert_int_equal(rt_cgroup_make(cgroups, POD "/c", NULL, NULL), 0);
+    assert_int_equal(rt_cgroup_make_rest(cgroups, POD "/c", NULL, 0, false, NULL), 0);
+    AUTO(free) char *later = cgroup_path_in(cgroups, h, "/kubepods/burstable/podY/c", NULL);
+    assert_int_equal(path_mkdirs(later, 0755, NULL), 0);
+    for (size_t i = 0; i < ARRAY_LEN(files); i++) {
+        AUTO(free) char *path = xasprintf("%s/%s", later, files[i]);
+        AUTO(buf_done) struct buf root = BUF_INIT(4096), inherited = BUF_INIT(4096);
+
+        assert_int_equal(cgroup_files_access.read(h, "", files[i], &root), 0);
+        assert_int_equal(file_read(AT_FDCWD, path, &inherited, NULL), 0);
+        assert_string_equal(buf_str(&inherited), buf_str(&root));
+    }
+}
+
 /* As an OCI runtime does: a group in every hierarchy below the pod's, with processes in all of
  * them. */
 static void make_like_a_runtime(const char *path, pid_t pid)
