@@ -16,7 +16,7 @@
 #include "cgroup_internal.h"
 
 #define FILE_BYTES (64 * KIB) /* memory.stat has 2 to 5 KiB */
-enum { READ_BYTES = 8192 };
+enum { READ_BYTES = 8192, NS_PER_TICK = 10000000 /* USER_HZ is 100. */ };
 
 struct cgroup_raw {
     struct rt_cgroup_usage usage;
@@ -28,14 +28,14 @@ struct cgroup_raw {
 /* kernel.org: admin-guide/cgroup-v1/memory.rst: "total_" includes the groups below. */
 const struct cgroup_counter cgroup_counters_v1[] = {
     { CGROUP_CPUACCT, "cpuacct.usage", NULL, AT(usage.cpu_usage_ns), 1, RT_CGROUP_TOTALS },
-    { CGROUP_CPUACCT, "cpuacct.usage_user", NULL, AT(usage.cpu_user_ns), 1, RT_CGROUP_DETAILS },
-    { CGROUP_CPUACCT, "cpuacct.usage_sys", NULL, AT(usage.cpu_system_ns), 1, RT_CGROUP_DETAILS },
+    { CGROUP_CPUACCT, "cpuacct.stat", "user", AT(usage.cpu_user_ns), NS_PER_TICK, RT_CGROUP_DETAILS },
+    { CGROUP_CPUACCT, "cpuacct.stat", "system", AT(usage.cpu_system_ns), NS_PER_TICK, RT_CGROUP_DETAILS },
     { CGROUP_CPU, "cpu.stat", "nr_periods", AT(usage.cpu_periods), 1, RT_CGROUP_THROTTLING },
     { CGROUP_CPU, "cpu.stat", "nr_throttled", AT(usage.cpu_throttled_periods), 1, RT_CGROUP_THROTTLING },
     { CGROUP_CPU, "cpu.stat", "throttled_time", AT(usage.cpu_throttled_ns), 1, RT_CGROUP_THROTTLING },
     { CGROUP_MEMORY, "memory.usage_in_bytes", NULL, AT(usage.memory_usage_bytes), 1, RT_CGROUP_TOTALS },
     { CGROUP_MEMORY, "memory.max_usage_in_bytes", NULL, AT(usage.memory_peak_bytes), 1, RT_CGROUP_DETAILS },
-    { CGROUP_MEMORY, "memory.limit_in_bytes", NULL, AT(usage.memory_limit_bytes), 1, RT_CGROUP_SUMMARY },
+    { CGROUP_MEMORY, "memory.limit_in_bytes", NULL, AT(usage.memory_limit_bytes), 1, RT_CGROUP_MEMORY_LIMIT },
     { CGROUP_MEMORY, "memory.stat", "total_rss", AT(usage.memory_rss_bytes), 1, RT_CGROUP_TOTALS },
     { CGROUP_MEMORY, "memory.stat", "total_inactive_file", AT(inactive_file_bytes), 1, RT_CGROUP_TOTALS },
     { CGROUP_MEMORY, "memory.stat", "total_cache", AT(usage.memory_cache_bytes), 1, RT_CGROUP_TOTALS },
@@ -44,7 +44,7 @@ const struct cgroup_counter cgroup_counters_v1[] = {
     { CGROUP_MEMORY, "memory.stat", "total_pgfault", AT(usage.page_faults), 1, RT_CGROUP_TOTALS },
     { CGROUP_MEMORY, "memory.stat", "total_pgmajfault", AT(usage.major_page_faults), 1, RT_CGROUP_TOTALS },
     { CGROUP_MEMORY, "memory.oom_control", "oom_kill", AT(usage.oom_kills), 1, RT_CGROUP_DETAILS },
-    { CGROUP_PIDS, "pids.current", NULL, AT(usage.pids), 1, RT_CGROUP_SUMMARY },
+    { CGROUP_PIDS, "pids.current", NULL, AT(usage.pids), 1, RT_CGROUP_PIDS },
     { .file = NULL },
 };
 
@@ -59,7 +59,7 @@ const struct cgroup_counter cgroup_counters_v2[] = {
     { CGROUP_MEMORY, "memory.current", NULL, AT(usage.memory_usage_bytes), 1, RT_CGROUP_TOTALS },
     { CGROUP_MEMORY, "memory.peak", NULL, AT(usage.memory_peak_bytes), 1, RT_CGROUP_DETAILS },
     { CGROUP_MEMORY, "memory.swap.current", NULL, AT(usage.memory_swap_bytes), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.max", NULL, AT(usage.memory_limit_bytes), 1, RT_CGROUP_SUMMARY },
+    { CGROUP_MEMORY, "memory.max", NULL, AT(usage.memory_limit_bytes), 1, RT_CGROUP_MEMORY_LIMIT },
     { CGROUP_MEMORY, "memory.stat", "anon", AT(usage.memory_rss_bytes), 1, RT_CGROUP_TOTALS },
     { CGROUP_MEMORY, "memory.stat", "inactive_file", AT(inactive_file_bytes), 1, RT_CGROUP_TOTALS },
     { CGROUP_MEMORY, "memory.stat", "file", AT(usage.memory_cache_bytes), 1, RT_CGROUP_TOTALS },
@@ -67,7 +67,7 @@ const struct cgroup_counter cgroup_counters_v2[] = {
     { CGROUP_MEMORY, "memory.stat", "pgfault", AT(usage.page_faults), 1, RT_CGROUP_TOTALS },
     { CGROUP_MEMORY, "memory.stat", "pgmajfault", AT(usage.major_page_faults), 1, RT_CGROUP_TOTALS },
     { CGROUP_MEMORY, "memory.events", "oom_kill", AT(usage.oom_kills), 1, RT_CGROUP_DETAILS },
-    { CGROUP_PIDS, "pids.current", NULL, AT(usage.pids), 1, RT_CGROUP_SUMMARY },
+    { CGROUP_PIDS, "pids.current", NULL, AT(usage.pids), 1, RT_CGROUP_PIDS },
     { .file = NULL },
 };
 
@@ -229,10 +229,10 @@ static void read_pressures(struct rt_cgroup_reader *reader, const char *path, st
 int rt_cgroup_usage(const struct rt_cgroups *c, const char *path, struct rt_cgroup_usage *ret, struct err *err)
 {
     AUTO(rt_cgroup_reader_free) struct rt_cgroup_reader *reader = rt_cgroup_reader_new(c);
-    return rt_cgroup_read_usage(reader, path, RT_CGROUP_THROTTLING, ret, err);
+    return rt_cgroup_read_usage(reader, path, RT_CGROUP_EVERYTHING, ret, err);
 }
 
-int rt_cgroup_read_usage(struct rt_cgroup_reader *reader, const char *path, enum rt_cgroup_detail detail,
+int rt_cgroup_read_usage(struct rt_cgroup_reader *reader, const char *path, unsigned details,
                          struct rt_cgroup_usage *ret, struct err *err)
 {
     struct cgroup_raw raw = { .usage = { .cpu_usage_ns = 0 } };
@@ -242,7 +242,7 @@ int rt_cgroup_read_usage(struct rt_cgroup_reader *reader, const char *path, enum
     if (r < 0)
         return r;
     for (const struct cgroup_counter *k = c->version->counters, *last = NULL; k->file; last = k++) {
-        if (k->detail > detail)
+        if (k->detail & ~details)
             continue;
         if (!last || !str_eq(last->file, k->file))
             r = read_counters(reader, k->controller, path, k->file);
@@ -255,7 +255,7 @@ int rt_cgroup_read_usage(struct rt_cgroup_reader *reader, const char *path, enum
     if (r < 0)
         return r;
     struct rt_cgroup_usage *u = &raw.usage;
-    if (c->version->number == 2 && detail >= RT_CGROUP_SUMMARY)
+    if (c->version->number == 2 && (details & RT_CGROUP_PRESSURES))
         read_pressures(reader, path, u);
     u->memory_working_set_bytes =
         u->memory_usage_bytes > raw.inactive_file_bytes ? u->memory_usage_bytes - raw.inactive_file_bytes : 0;

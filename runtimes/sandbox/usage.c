@@ -74,13 +74,12 @@ struct rt_usage *rt_usage_list(struct arena *arena, const struct rt_cgroups *cgr
 /* ---- on a worker ---- */
 
 static struct rt_usage_group measure_cgroup(const struct rt_cgroups *cgroups, struct rt_cgroup_reader *reader,
-                                            const char *path, struct arena *arena, enum rt_cgroup_detail detail,
-                                            bool io)
+                                            const char *path, struct arena *arena, unsigned details, bool io)
 {
     AUTO(free) char *name = rt_cgroup_name(cgroups, path);
     struct rt_usage_group g = { .path = arena_strdup(arena, name), .wall_ns = clock_wall_ns() };
 
-    g.known = rt_cgroup_read_usage(reader, path, detail, &g.used, NULL) == 0;
+    g.known = rt_cgroup_read_usage(reader, path, details, &g.used, NULL) == 0;
     if (g.known && io)
         g.io_len = rt_cgroup_read_io(reader, path, arena, &g.io);
     return g;
@@ -90,7 +89,7 @@ struct rt_usage_group rt_usage_group(const struct rt_cgroups *cgroups, const cha
 {
     AUTO(rt_cgroup_reader_free) struct rt_cgroup_reader *reader = rt_cgroup_reader_new(cgroups);
 
-    return measure_cgroup(cgroups, reader, path, arena, RT_CGROUP_THROTTLING, io);
+    return measure_cgroup(cgroups, reader, path, arena, RT_CGROUP_EVERYTHING, io);
 }
 
 size_t rt_usage_interfaces(const char *text, struct arena *arena, const struct rt_usage_interface **ret)
@@ -130,15 +129,25 @@ static void measure_network(struct rt_usage_pod *pod, struct arena *arena)
     }
 }
 
-static void measure_member(const struct rt_usage *u, struct rt_cgroup_reader *reader, unsigned what,
-                           const struct rt_resources *resources, struct rt_usage_group *g)
+static unsigned details_to_read(unsigned what, const struct rt_resources *resources, bool is_pod)
 {
-    const enum rt_cgroup_detail detail = what & RT_USAGE_ONLY_TOTALS    ? RT_CGROUP_TOTALS
-                                         : what & RT_USAGE_ONLY_SUMMARY ? RT_CGROUP_SUMMARY
-                                         : resources->cpu_quota_us > 0  ? RT_CGROUP_THROTTLING
-                                                                        : RT_CGROUP_DETAILS;
+    const unsigned limit = resources->memory_bytes < 0 ? 0 : RT_CGROUP_MEMORY_LIMIT;
 
-    *g = measure_cgroup(u->cgroups, reader, g->path, u->arena, detail, what & RT_USAGE_IO);
+    if (what & RT_USAGE_ONLY_TOTALS)
+        return RT_CGROUP_TOTALS;
+    if (what & RT_USAGE_ONLY_SUMMARY)
+        return limit | RT_CGROUP_PRESSURES | (is_pod ? RT_CGROUP_PIDS : 0);
+    return limit | RT_CGROUP_PRESSURES | RT_CGROUP_PIDS | RT_CGROUP_DETAILS |
+           (resources->cpu_quota_us > 0 ? RT_CGROUP_THROTTLING : 0);
+}
+
+static void measure_member(const struct rt_usage *u, struct rt_cgroup_reader *reader, unsigned what,
+                           const struct rt_resources *resources, bool is_pod, struct rt_usage_group *g)
+{
+    *g = measure_cgroup(u->cgroups, reader, g->path, u->arena, details_to_read(what, resources, is_pod),
+                        what & RT_USAGE_IO);
+    if (resources->memory_bytes < 0)
+        g->used.memory_limit_bytes = UINT64_MAX;
 }
 
 void rt_usage_measure(struct rt_usage *u, unsigned what)
@@ -148,10 +157,10 @@ void rt_usage_measure(struct rt_usage *u, unsigned what)
     for (size_t i = 0; i < u->len; i++) {
         struct rt_usage_pod *pod = &u->pods[i];
         if (what & RT_USAGE_PODS)
-            measure_member(u, reader, what, &pod->resources, &pod->group);
+            measure_member(u, reader, what, &pod->resources, true, &pod->group);
         if (what & RT_USAGE_NETWORK)
             measure_network(pod, u->arena);
         for (size_t k = 0; (what & RT_USAGE_CONTAINERS) && k < pod->containers_len; k++)
-            measure_member(u, reader, what, &pod->containers[k].resources, &pod->containers[k].group);
+            measure_member(u, reader, what, &pod->containers[k].resources, false, &pod->containers[k].group);
     }
 }

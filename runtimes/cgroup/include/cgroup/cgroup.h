@@ -110,19 +110,22 @@ struct rt_cgroup_usage { /* a value that the kernel does not give is 0 */
                            its children) */
 };
 int rt_cgroup_usage(const struct rt_cgroups *c, const char *path, struct rt_cgroup_usage *ret, struct err *err);
-/* Each value is a file to open, so callers that measure every pod ask for less. A level includes those before it. */
+/* Each value is a file to open, so callers that measure every pod select only what they need. */
 enum rt_cgroup_detail {
-    RT_CGROUP_TOTALS,     /* the CPU time, the memory and swap in use, and page faults */
-    RT_CGROUP_SUMMARY,    /* the memory limit, the pids and the pressures */
-    RT_CGROUP_DETAILS,    /* user and system time, the memory's peak and OOM kills */
-    RT_CGROUP_THROTTLING, /* the counters of the CPU quota, which completes the struct */
+    RT_CGROUP_TOTALS = 0, /* the CPU time, the memory and swap in use, and page faults, which are always read */
+    RT_CGROUP_MEMORY_LIMIT = 1,
+    RT_CGROUP_PIDS = 2,
+    RT_CGROUP_PRESSURES = 4,
+    RT_CGROUP_DETAILS = 8,     /* user and system time, the memory's peak and OOM kills */
+    RT_CGROUP_THROTTLING = 16, /* the counters of the CPU quota */
+    RT_CGROUP_EVERYTHING = 31,
 };
 /* A reader measures many cgroups in a row. It keeps their parent open, because the lookup of a path is costly. */
 struct rt_cgroup_reader;
 struct rt_cgroup_reader *rt_cgroup_reader_new(const struct rt_cgroups *c);
 struct rt_cgroup_reader *rt_cgroup_reader_free(struct rt_cgroup_reader *reader);
 DEFINE_CLEANUP(struct rt_cgroup_reader *, rt_cgroup_reader_free)
-int rt_cgroup_read_usage(struct rt_cgroup_reader *reader, const char *path, enum rt_cgroup_detail detail,
+int rt_cgroup_read_usage(struct rt_cgroup_reader *reader, const char *path, unsigned details,
                          struct rt_cgroup_usage *ret, struct err *err);
 struct rt_cgroup_io { /* with one block device */
     unsigned major, minor;

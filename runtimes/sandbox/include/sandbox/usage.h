@@ -66,9 +66,9 @@ enum {
     RT_USAGE_NETWORK = 4,
     RT_USAGE_IO = 8,            /* the I/O of the measured cgroups */
     RT_USAGE_ONLY_TOTALS = 16,  /* of each cgroup only RT_CGROUP_TOTALS */
-    RT_USAGE_ONLY_SUMMARY = 32, /* of each cgroup only RT_CGROUP_SUMMARY */
+    RT_USAGE_ONLY_SUMMARY = 32, /* of each cgroup also the memory limit and the pressures, and the pids of a pod */
 };
-/* The counters of a CPU quota are read only for the pods and containers that have one. */
+/* The memory limit and the counters of a CPU quota are read only for the pods and containers that have one. */
 void rt_usage_measure(struct rt_usage *u, unsigned what);
 /* Measures one cgroup. path has no prefix, as in "/kubepods". */
 struct rt_usage_group rt_usage_group(const struct rt_cgroups *cgroups, const char *path, struct arena *arena, bool io);
