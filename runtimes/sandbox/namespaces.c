@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "base/effect.h"
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
@@ -47,6 +48,7 @@ struct plan { /* computed before; the child writes descriptors, step and detail 
     size_t sysctls_len;
     bool ipv4_only;
     char groups_that_ping[24];
+    int proc_fd;      /* is the root of a procfs, for the defaults of a new network namespace */
     const char *step; /* what failed */
     const char *detail;
 };
@@ -101,7 +103,7 @@ static void set_network_defaults(const struct plan *p)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(defaults) - !p->ipv4_only; i++)
-        (void)write_sysctl(&defaults[i]);
+        (void)file_write_value(p->proc_fd, defaults[i].path + strlen("/proc/"), defaults[i].value, NULL);
 }
 
 static int arrange(struct plan *p, int flags)
@@ -218,6 +220,22 @@ static int sandbox_namespaces_run(struct plan *p, struct err *err)
     return 0;
 }
 
+/*
+ * The entries of /proc/sys/net have the same names in all network namespaces, so the kernel's dentry cache keeps them
+ * in one hash chain, which grows with each pod. A new procfs has chains of its own, and takes them along when it goes.
+ */
+static int open_private_procfs(struct err *err)
+{
+    AUTO(close) int context_fd = fsopen("proc", FSOPEN_CLOEXEC);
+    int fd = -1;
+
+    if (context_fd >= 0 && fsconfig(context_fd, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0)
+        fd = fsmount(context_fd, FSMOUNT_CLOEXEC, MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC);
+    if (fd < 0) /* A node in a user namespace may not be allowed to create one. */
+        fd = open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    return fd < 0 ? err_errno(err, errno, "open /proc") : fd;
+}
+
 static int namespaces_hold(const struct held *h, struct err *err)
 {
     char source[32];
@@ -240,6 +258,9 @@ int namespaces_make(const struct namespaces_request *req, struct err *err)
 
     (void)snprintf(p.groups_that_ping, sizeof(p.groups_that_ping), "0 %u",
                    req->user_path ? req->users.len - 1 : INT32_MAX);
+    AUTO(close) int proc_fd = p.proc_fd = r == 0 && req->net_path ? open_private_procfs(err) : -1;
+    if (r == 0 && req->net_path && proc_fd < 0)
+        r = proc_fd;
     if (r == 0 && req->user_path)
         r = proc_user_ns(req->users.first, req->users.len, &p.held[HELD_USER].fd, err);
     if (r == 0 && (req->net_path || req->ipc_path || req->uts_path))
