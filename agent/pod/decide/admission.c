@@ -280,18 +280,28 @@ static int64_t node_capacity(const struct admission_node *node, const char *reso
     return str_eq(resource, "cpu") ? k8s_quantity_milli(q) : k8s_quantity_value(q);
 }
 
+static const char *const summed[ADMISSION_RESOURCES_NR] = { "cpu", "memory", "ephemeral-storage", "hugepages-1Gi",
+                                                            "hugepages-2Mi" };
+
+struct admission_requests admission_requests_of(const struct k8s_pod *pod)
+{
+    struct admission_requests requests;
+    for (size_t i = 0; i < ARRAY_LEN(summed); i++)
+        requests.of[i] = pod_request(pod, summed[i]);
+    return requests;
+}
+
 static bool resources(const struct admission *a, struct refusal *ret)
 {
-    static const char *const counted[] = { "cpu", "memory", "ephemeral-storage", "hugepages-1Gi", "hugepages-2Mi" };
     if (!a->node->allocatable)
         return false;
     if (out_of(a, "pods", 1, (int64_t)a->others_len, node_capacity(a->node, "pods"), ret))
         return true;
-    for (size_t i = 0; i < ARRAY_LEN(counted); i++) {
-        int64_t need = pod_request(a->pod, counted[i]), used = 0;
+    for (size_t i = 0; i < ARRAY_LEN(summed); i++) {
+        int64_t need = pod_request(a->pod, summed[i]), used = 0;
         for (size_t n = 0; need && n < a->others_len; n++)
-            used += pod_request(a->others[n].pod, counted[i]);
-        if (out_of(a, counted[i], need, used, node_capacity(a->node, counted[i]), ret))
+            used += a->others[n].requests ? a->others[n].requests->of[i] : pod_request(a->others[n].pod, summed[i]);
+        if (out_of(a, summed[i], need, used, node_capacity(a->node, summed[i]), ret))
             return true;
     }
     return false;

@@ -291,6 +291,14 @@ static const struct k8s_pod *pod_holding_resources(const struct pod_worker *w)
     return runs ? worker_pod(w) : NULL;
 }
 
+/* An admitted pod's requests change only in its own pass, when a resize is granted. */
+static void cache_requests(struct pod_worker *w)
+{
+    w->has_requests = holds_resources(w);
+    if (w->has_requests)
+        w->requests = admission_requests_of(worker_pod(w));
+}
+
 static enum admission_answer ask_admission(const struct pod_worker *w, const struct k8s_pod *pod, struct arena *arena,
                                            struct refusal *ret)
 {
@@ -301,8 +309,9 @@ static enum admission_answer ask_admission(const struct pod_worker *w, const str
     const struct pod_worker *other;
     for (size_t i = 0; others && (other = worker_next_active(p, &i));)
         if (other != w && holds_resources(other))
-            others[len++] =
-                (struct admission_pod){ .pod = worker_pod(other), .goes = other->record->stop != STOP_NONE };
+            others[len++] = (struct admission_pod){ .pod = worker_pod(other),
+                                                    .requests = other->has_requests ? &other->requests : NULL,
+                                                    .goes = other->record->stop != STOP_NONE };
     node.shuts_down = p->shutdown.begun;
     node.may_be_old = p->doubt && p->settings->node_read_boot_ns < w->came_boot_ns;
     enum admission_answer answer = admission_answer(pod, &node, others, len, arena, ret);
@@ -598,6 +607,7 @@ void reconcile_pod(struct pod_worker *w)
         arm(w, &plan, &now);
     }
     qos_groups_set_request(w, pod_holding_resources(w));
+    cache_requests(w);
     worker_index(w, is_finished(w, stage));
     update_probes(w, arena);
     metric_observe(&pods_work_seconds, (double)(clock_boot_ns() - now.boot_ns) / NS_PER_S, "sync");

@@ -11,6 +11,7 @@
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/map.h"
+#include "decide/admission.h"
 #include "decide/note.h"
 #include "decide/plan.h"
 #include "decide/resources.h"
@@ -45,6 +46,8 @@ struct pod_worker {
     struct list calls;
     int64_t qos_group_milli;                 /* what it adds to the group of its class, as of the last pass */
     struct memory_controls qos_group_memory; /* likewise */
+    struct admission_requests requests;      /* as of the last pass, if has_requests */
+    bool has_requests;
 
     struct report status, sent, server; /* see report.c */
     bool status_in_object;              /* The object shows the final status, so the three reports are empty. */

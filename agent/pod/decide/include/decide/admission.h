@@ -25,11 +25,19 @@ struct admission_node {
     bool may_be_old;                                   /* labels and taints were read before the pod came */
 };
 
+/* A pod's requests for the resources that admission adds up. */
+enum { ADMISSION_RESOURCES_NR = 5 };
+struct admission_requests {
+    int64_t of[ADMISSION_RESOURCES_NR];
+};
+struct admission_requests admission_requests_of(const struct k8s_pod *pod);
+
 /* One admitted pod that still holds its resources. */
 struct admission_pod {
     const struct k8s_pod *pod;
-    bool goes;   /* it is being stopped: what it holds will be free */
-    bool victim; /* set by preemption_choose(): it has to go */
+    const struct admission_requests *requests; /* NULL: they are computed from the pod, which is slower */
+    bool goes;                                 /* it is being stopped: what it holds will be free */
+    bool victim;                               /* set by preemption_choose(): it has to go */
 };
 
 struct refusal {
