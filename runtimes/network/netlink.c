@@ -340,6 +340,8 @@ int netlink_add_veth(struct netlink *nl, const struct netlink_veth *veth, struct
     mnl_attr_nest_end(h, data);
     mnl_attr_nest_end(h, info);
     int r = talk(nl, h, NULL, NULL);
+    if (r == -EXFULL)
+        return err_set(err, r, "the bridge is full: Linux allows 1023 ports, and each pod needs one");
     return r < 0 ? err_errno(err, -r, "make the pod's network interface %s (%s outside)", veth->peer_name, veth->name)
                  : 0;
 }
