@@ -3,10 +3,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/effect.h"
 #include "base/err.h"
 #include "base/file.h"
@@ -17,6 +19,7 @@
 #include "base/work.h"
 #include "layer.h"
 
+#define RETRY_MS      1000
 #define SCRATCH_TRIES 16
 #define SYNC_DELAY_MS 1000
 #define TIDY_DELAY_MS (10 * 60 * 1000)
@@ -376,7 +379,12 @@ static int run_discard(void *request, struct err *err)
 {
     const struct discard *d = request;
     effect("image.discard");
-    return path_remove_tree(d->path, err);
+    const int rc = path_remove_tree(d->path, err);
+    const char *name = strrchr(d->path, '/') + 1;
+    AUTO(free) char *gone = xasprintf("%.*sgone-temp-%s", (int)(name - d->path), d->path, name);
+    if (rc < 0)
+        (void)rename(d->path, gone); /* The next collection removes what has such a name in the scratch directory. */
+    return rc;
 }
 
 void discard_tree(struct loop *loop, const char *path)
@@ -390,14 +398,18 @@ void discard_tree(struct loop *loop, const char *path)
 
 static void store_run_collect(struct worker_job *job)
 {
-    const struct store *s = container_of(job, struct store, collect_job);
-    (void)store_collect_run(s->root, s->root_fd, s->collect_scratch, false);
+    struct store *s = container_of(job, struct store, collect_job);
+    s->collect_failed = store_collect_run(s->root, s->root_fd, s->collect_scratch, false);
 }
 
 static void store_collect_done(struct worker_job *job)
 {
     struct store *s = container_of(job, struct store, collect_job);
     s->collecting = false;
+    if (s->collect_failed)
+        loop_timer_start(&s->collect_retry, backoff_delay_ms(RETRY_MS, TIDY_DELAY_MS, s->collect_failures++));
+    else
+        s->collect_failures = 0;
     if (s->collect_again)
         store_collect(s);
     s->on_change(s->user);
@@ -411,6 +423,11 @@ void store_collect(struct store *s)
     s->collecting = true;
     s->collect_scratch = s->scratch;
     worker_submit(s->loop, WORKER_DISK, &s->collect_job, store_run_collect, store_collect_done);
+}
+
+static void on_collect_retry(struct loop_timer *t)
+{
+    store_collect(container_of(t, struct store, collect_retry));
 }
 
 /* ---- telling the disk ---- */
@@ -542,6 +559,7 @@ int store_open(struct store *s, struct loop *loop, const char *root, bool read_o
     list_init(&s->changes);
     loop_timer_init(&s->sync_timer, loop, "image sync", on_sync_timer);
     loop_timer_init(&s->tidy_timer, loop, "image leftovers", on_tidy_timer);
+    loop_timer_init(&s->collect_retry, loop, "image collection", on_collect_retry);
     int rc = store_start(s, err);
     if (rc < 0) {
         store_close(s);
@@ -570,6 +588,7 @@ void store_close(struct store *s)
     }
     loop_timer_stop(&s->sync_timer);
     loop_timer_stop(&s->tidy_timer);
+    loop_timer_stop(&s->collect_retry);
     image_set_done(&s->images);
     for (size_t i = 0; map_next(&s->held, &i, &key, &value);) {
         (void)close(((struct store_held *)value)->fd);

@@ -46,9 +46,10 @@ struct store {
     struct list changes; /* struct store_change, the first is being written */
     struct worker_job write_job, sync_job, collect_job;
     char **syncing_ids; /* images whose notes go when the disk has answered; NULL: it is not asked */
-    bool writing, sync_failed, unreadable, collecting, collect_again;
+    bool writing, sync_failed, unreadable, collecting, collect_again, collect_failed;
+    unsigned collect_failures;     /* in a row */
     struct index_reading *reading; /* of an index that another process has changed; NULL: none under way */
-    struct loop_timer sync_timer, tidy_timer;
+    struct loop_timer sync_timer, tidy_timer, collect_retry;
     void (*on_change)(void *user); /* images or layers have changed */
     void *user;
 };
@@ -110,8 +111,8 @@ int store_read_images(const char *root, int root_fd, bool read_only, struct imag
                       struct err *err);
 
 /* Removes whatever is neither in the index, held nor mounted. scratch: the caller's own directory in ingest/, or
- * NULL. A quick run only makes all that unusable, and the next run deletes it. Returns whether it has found any.
- * Blocking. */
+ * NULL. A quick run only makes all that unusable, and the next run deletes it. Returns true if another run is
+ * needed, for that reason or after a transient error. Blocking. */
 bool store_collect_run(const char *root, int root_fd, const char *scratch, bool quick);
 
 /*

@@ -284,12 +284,19 @@ struct collection {
     const char *root, *scratch;
     bool quick;        /* Nothing is deleted but single files. */
     bool found;        /* There is something to collect. */
+    bool incomplete;   /* A step has failed with a transient error. */
     unsigned serial;   /* of what is put into scratch/gone */
     struct map wanted; /* paths that the index refers to */
     char *mounts;      /* the kernel's list; NULL: not read yet */
     char *folder;      /* that is being gone through */
     bool layers;       /* its entries are directories of layers */
 };
+
+static int note_result(struct collection *c, int rc)
+{
+    c->incomplete = c->incomplete || errno_is_transient(rc);
+    return rc;
+}
 
 static void want(struct collection *c, char *path) /* takes path */
 {
@@ -304,8 +311,10 @@ static void want_index(struct collection *c, const char *digest, unsigned depth)
     AUTO(buf_done) struct buf data = BUF_INIT(LIMIT_IMAGE_MANIFEST_BYTES);
     AUTO(free) char *path = blob_file_path(c->root, digest);
     struct image_document index;
-    if (depth > LIMIT_IMAGE_INDEX_DEPTH || file_read(AT_FDCWD, path, &data, NULL) < 0 ||
-        manifest_decode(buf_str(&data), data.len, arena, &index, NULL) < 0 || !manifest_is_index(&index))
+    const int rc = depth > LIMIT_IMAGE_INDEX_DEPTH ? -ELOOP : note_result(c, file_read(AT_FDCWD, path, &data, NULL));
+    if (errno_is_transient(rc))
+        want(c, TAKE_PTR(path));
+    if (rc < 0 || manifest_decode(buf_str(&data), data.len, arena, &index, NULL) < 0 || !manifest_is_index(&index))
         return;
     want(c, TAKE_PTR(path));
     for (size_t i = 0; i < index.manifests.len; i++)
@@ -342,13 +351,13 @@ static int read_wanted(struct collection *c)
 
 /* On a full disk there may be no scratch directory, or no block for another name in it. A layer first loses its lower
  * directory in one step, so that no pull can take a partly deleted one. */
-static void collect_in_place(const struct collection *c, const char *path, const char *fs)
+static void collect_in_place(struct collection *c, const char *path, const char *fs)
 {
     AUTO(free) char *gone = xasprintf("%s/rm", path);
-    if (c->layers && rename(fs, gone) < 0 && errno != ENOENT)
+    if (c->layers && rename(fs, gone) < 0 && note_result(c, -errno) != -ENOENT)
         return;
     if (unlink(path) < 0 && !c->quick)
-        (void)path_remove_tree(path, NULL); /* The next collection tries again. */
+        (void)note_result(c, path_remove_tree(path, NULL));
 }
 
 static int collect_one(int dirfd, const char *name, void *user)
@@ -361,11 +370,12 @@ static int collect_one(int dirfd, const char *name, void *user)
     if (map_get(&c->wanted, path))
         return 0;
     /* First the lock, then the mounts: a process that mounts a layer holds it until the kernel's list has it. */
-    int rc = file_hold(c->layers ? fs : path, true, &fd);
+    int rc = note_result(c, file_hold(c->layers ? fs : path, true, &fd));
     if (rc < 0 && !(c->layers && rc == -ENOENT)) /* half a layer can go */
         return 0;
     if (c->layers && !c->mounts)
         c->mounts = mounted_read();
+    c->incomplete = c->incomplete || (c->layers && !c->mounts);
     if (c->layers && (!c->mounts || mounted_layer_in(c->mounts, fs)))
         return 0;
     /* Into a folder of our own, at once: whatever is there is gone for others, and can be removed in peace. */
@@ -379,12 +389,12 @@ static int collect_one(int dirfd, const char *name, void *user)
 
 static int discard_gone(int dirfd, const char *name, void *user)
 {
-    const struct collection *c = user;
+    struct collection *c = user;
     AUTO(free) char *path = xasprintf("%s/%s", c->scratch, name);
     (void)dirfd;
     effect("image.discard");
     if (str_has_prefix(name, "gone-"))
-        (void)path_remove_tree(path, NULL); /* the end of this process takes it */
+        (void)note_result(c, path_remove_tree(path, NULL));
     return 0;
 }
 
@@ -398,19 +408,19 @@ bool store_collect_run(const char *root, int root_fd, const char *scratch, bool 
     int turn_fd = -1;
     if (discards) /* These are left by a quick run. */
         (void)path_each(scratch, discard_gone, &c, NULL);
-    if (store_take_turn(root_fd, &turn_fd, NULL) < 0)
-        return false;
-    int rc = read_wanted(&c);
+    if (note_result(&c, store_take_turn(root_fd, &turn_fd, NULL)) < 0)
+        return c.incomplete;
+    int rc = note_result(&c, read_wanted(&c));
     for (size_t i = 0; rc == 0 && i < ARRAY_LEN(folders); i++) {
         c.folder = xasprintf("%s/%s", root, folders[i]);
         c.layers = i == 0;
-        (void)path_each(c.folder, collect_one, &c, NULL);
+        (void)note_result(&c, path_each(c.folder, collect_one, &c, NULL));
         free(c.folder);
     }
     (void)close(turn_fd);
     if (discards)
-        (void)path_each(scratch, discard_gone, &c, NULL);
+        (void)note_result(&c, path_each(scratch, discard_gone, &c, NULL));
     map_done(&c.wanted);
     free(c.mounts);
-    return c.found;
+    return c.incomplete || (quick && c.found);
 }

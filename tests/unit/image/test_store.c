@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <fcntl.h>
+#include <sys/resource.h>
+
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -35,4 +38,21 @@ FACT(a_failed_pull_keeps_only_the_parts_that_no_stored_image_has)
     assert_int_equal(map_len(&s.held), 0);
     assert_null(s.lingering);
     map_done(&s.held);
+}
+
+FACT(a_collection_that_lacks_descriptors_asks_for_another_run)
+{
+    AUTO(free) char *root = xstrdup(fact_path("store"));
+    AUTO(free) char *blob = xstrdup(fact_file("store/blobs/sha256/unused", "x"));
+    AUTO(close) int root_fd = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct rlimit limit;
+
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, limit.rlim_max }), 0);
+    const bool again = store_collect_run(root, root_fd, NULL, false);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
+    assert_true(again);
+    assert_true(path_exists(blob));
+    assert_false(store_collect_run(root, root_fd, NULL, false));
+    assert_false(path_exists(blob));
 }
