@@ -371,19 +371,16 @@ static int share_root(struct host *h, const struct config *config, struct err *e
 {
     AUTO(free) char *note = xasprintf("%s/" SHARED_NOTE, config->run_dir);
     const int presence = path_presence(note, err);
-    bool noted = presence == PATH_PRESENT, made = false;
+    const int shared = presence < 0 ? presence : rt_run_dir_check_shared(h->root_dir, err);
+    bool made;
 
-    if (presence < 0)
-        return presence;
-    if (record_shared_root(h, err) < 0 && !state_file_disk_refuses(err->code))
+    if (shared < 0)
+        return shared;
+    h->root_shared = presence == PATH_PRESENT || !shared || config->guest;
+    if (h->root_shared && record_shared_root(h, err) < 0 && !state_file_disk_refuses(err->code))
         return err->code;
     err_clear(err);
-    const int r = rt_run_dir_share(h->root_dir, &made, err);
-    h->root_shared = noted || made || config->guest;
-    /* The record goes after an error too, or the next start would take another program's mount for its own. */
-    if (!h->root_shared && path_presence(note, NULL) != PATH_ABSENT && path_unlink(note, r < 0 ? NULL : err) < 0)
-        return err->code;
-    return r;
+    return shared ? 0 : rt_run_dir_share(h->root_dir, &made, err);
 }
 
 static int write_run_files(struct write_retry *retry, struct err *err)

@@ -110,7 +110,7 @@ bool run_dir_is_ours(const char *mountinfo, uint64_t mount_id)
     return strv_len(fields) > 3 && (!str_eq(fields[3], "/") || strstr(line, " - tmpfs oarsman "));
 }
 
-int rt_run_dir_share(const char *path, bool *ret_made, struct err *err)
+int rt_run_dir_check_shared(const char *path, struct err *err)
 {
     AUTO(buf_done) struct buf mountinfo = BUF_INIT(16 * MIB);
     struct statx st;
@@ -122,7 +122,16 @@ int rt_run_dir_share(const char *path, bool *ret_made, struct err *err)
         return r;
     if (statx(AT_FDCWD, path, AT_NO_AUTOMOUNT, STATX_MNT_ID, &st) < 0)
         return err_errno(err, errno, "%s", path);
-    *ret_made = !run_dir_is_shared(buf_str(&mountinfo), st.stx_mnt_id);
+    return run_dir_is_shared(buf_str(&mountinfo), st.stx_mnt_id);
+}
+
+int rt_run_dir_share(const char *path, bool *ret_made, struct err *err)
+{
+    const int shared = rt_run_dir_check_shared(path, err);
+
+    if (shared < 0)
+        return shared;
+    *ret_made = !shared;
     return *ret_made ? run_dir_prepare(path, false, err) : 0;
 }
 

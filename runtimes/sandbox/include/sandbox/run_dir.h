@@ -17,6 +17,8 @@ int rt_run_dir_cover_if_full(const char *path, struct err *err);
 /* The same as rt_run_dir_prepare() for a directory whose files stay where they are; nothing is done when mounts there
  * are shared already, as systemd has it (*ret_made is false then). Blocking. */
 int rt_run_dir_share(const char *path, bool *ret_made, struct err *err);
+/* Creates the directory, and returns 1 if mounts there are shared already, 0 if not, or an error. Blocking. */
+int rt_run_dir_check_shared(const char *path, struct err *err);
 /* Takes back what the above has made, unless something is mounted below. */
 void rt_run_dir_unshare(const char *path);
 /* Takes that mount away, with all below it; nothing there is fine, and a file system that was there before stays. For
