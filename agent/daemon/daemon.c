@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "base/worker.h"
 #include "daemon_private.h"
 #include "health/service_manager.h"
 #include "host/unit_memory.h"
@@ -59,7 +60,8 @@ static void daemon_on_terminate(struct loop_signal *s, int signum)
 static void on_refs_changed(void *user, const char *uid)
 {
     struct daemon *d = user;
-    pods_refs_changed(d->runner->pods, uid);
+    if (d->runner) /* A failed start can run the loop without one. */
+        pods_refs_changed(d->runner->pods, uid);
 }
 
 static void on_refs_warning(void *user, const struct k8s_pod *pod, const char *reason, const char *message)
@@ -455,9 +457,14 @@ static int daemon_start(struct daemon *d, struct err *err)
     return 0;
 }
 
-/* Clients go first, then servers, then what both use. */
+/* Clients go first, then servers, then what both use. Many destructors run the loop while any worker is busy, and its
+ * callbacks would then meet freed parts. The workers therefore finish before anything is freed. */
 static void daemon_stop(struct daemon *d)
 {
+    if (d->runner)
+        pods_stop(d->runner->pods);
+    if (d->loop)
+        worker_drain(d->loop);
     loop_signal_stop(&d->terminate);
     loop_signal_stop(&d->interrupt);
     loop_timer_stop(&d->memory.trim);
@@ -470,18 +477,18 @@ static void daemon_stop(struct daemon *d)
     proxy_free(d->proxy);
     rt_util_chains_free(d->util_chains);
     daemon_stop_serving(d);
-    if (d->runner) {
-        pods_stop(d->runner->pods);
+    if (d->runner)
         eviction_unwatch_node(d->runner->eviction);
-    }
-    if (d->host)
+    if (d->host) {
         host_on_image(d->host, NULL, NULL);
-    node_free(d->node);
+        rt_network_on_change(host_network(d->host), NULL, NULL);
+    }
+    node_free(TAKE_PTR(d->node));
     plugins_free(d->plugins);
     host_close(d->host);
     cluster_api_free(d->cluster);
     mirrors_free(d->mirrors);
-    runner_free(d->runner); /* its pods release their references */
+    runner_free(TAKE_PTR(d->runner)); /* its pods release their references */
     csi_free(d->csi);
     devices_free(d->devices);
     refs_api_free(d->refs);
