@@ -11,8 +11,8 @@ process_start_time() {
 	local stat fields
 	{ read -r stat <"/proc/$1/stat"; } 2>/dev/null || return 1
 	read -ra fields <<<"${stat##*) }"
-	# A zombie has ended: only its parent does not know yet.
-	[[ ${fields[0]} != Z ]] || return 1
+	# A zombie has ended, unless another of its threads still waits for a disk and keeps its locks and sockets open.
+	[[ ${fields[0]} != Z || ${fields[17]} -gt 1 ]] || return 1
 	printf '%s\n' "${fields[19]}"
 }
 

@@ -19,6 +19,7 @@ PODS = "/api/v1/namespaces/default/pods"
 SLOTS, SITE, ARMED_OFFSET = 1 << 15, struct.Struct("QII5I28s"), 8
 ERRORS = (errno.ENOSPC, errno.EMFILE, errno.ENOMEM, errno.EIO)  # in the order of the CAN_* bits
 INJECTED = re.compile(r"^injected (\d+) (\d+)$", re.MULTILINE)
+CRASHED = re.compile(r"^crashed \d+ (\d+)$", re.MULTILINE)
 STARTED = re.compile(r"started.* version=")
 STEP_S, SETTLE_S, PULL_S, POLL_S = 150, 20, 3, 0.25
 ADOPTION_S = 1.5  # A wrong conclusion about an adopted container has this long to reach the API.
@@ -99,12 +100,19 @@ class Sweep:
             return
         log, crashed = self.log_since(self.start_offset), self.sites.clean_exits() == self.clean_exits
         self.start_agent()
+        if frames := [hex(int(offset) - 1) for offset in CRASHED.findall(log)]:
+            raise node.Broken("the agent has crashed:\n" + node.run("addr2line", "-fspe", self.node.program, *frames))
         if crashed or STARTED.search(log) or not INJECTED.search(log):
             raise node.Broken(f"the agent has {'crashed' if crashed else 'exited'}: {log.splitlines()[-3:]}")
 
     def until(self, seconds, condition):
-        end = time.monotonic() + seconds
+        """The time limit counts from the last injected error, because the back-offs of several errors add up."""
+        end, offset = time.monotonic() + seconds, self.log.stat().st_size
         while (reason := condition()) is not True:
+            size = self.log.stat().st_size
+            if INJECTED.search(self.log_since(offset)):
+                end = time.monotonic() + seconds
+            offset = size
             if time.monotonic() > end:
                 raise node.Broken(reason)
             self.keep_agent_running()
@@ -151,6 +159,11 @@ class Sweep:
     def are_gone(self):
         return "\n    ".join(f"pod {name} stays: {pod['status']}" for name, pod in self.list_pods().items()) or True
 
+    def has_no_records(self):
+        """A pod's record is the last thing of it that the agent removes."""
+        left = [path.name for path in (self.node.dir / "state/pods").iterdir()]
+        return f"the records of these pods stay: {left}" if left else True
+
     def run_pods(self):
         lives = []
         for variant in self.variants:
@@ -196,6 +209,7 @@ class Sweep:
             self.until(STEP_S, self.agent_has_started)
             self.pull()
             self.run_pods()
+            self.until(SETTLE_S, self.has_no_records)
             self.keep_agent_running()
         except node.Broken as broken:
             reason = broken
@@ -206,8 +220,7 @@ class Sweep:
         if reason:
             self.report(reason, log)
         elif not self.before:
-            time.sleep(ADOPTION_S)
-            self.before = world.World(self.node).look()
+            self.before = world.World(self.node).baseline()
         self.node.kill()
         self.node.forget_image()
 

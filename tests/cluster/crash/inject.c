@@ -12,6 +12,7 @@
 #include <fcntl.h>
 #include <link.h>
 #include <linux/magic.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -229,11 +230,24 @@ static int find_ranges(struct dl_phdr_info *info, size_t size, void *user)
     return 0;
 }
 
+/* The handler has been reset, so the agent dies of the same signal when this returns. */
+static void report_crash(int signum)
+{
+    void *addresses[BACKTRACE_MAX];
+    const int len = backtrace(addresses, BACKTRACE_MAX);
+
+    for (int i = 0; i < len; i++)
+        if (contains(&program, addresses[i]))
+            (void)dprintf(STDERR_FILENO, "crashed %d %zu\n", signum, (size_t)((uintptr_t)addresses[i] - program.start));
+    (void)raise(signum);
+}
+
 static void __attribute__((constructor)) start(void)
 {
     const char *path = getenv("INJECT_TABLE");
     const int fd = path ? open(path, O_RDWR | O_CLOEXEC) : -1;
     void *mapped = mmap(NULL, SLOTS * sizeof(*table), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    const struct sigaction on_crash = { .sa_handler = report_crash, .sa_flags = (int)SA_RESETHAND };
     void *first;
 
     if (mapped == MAP_FAILED) {
@@ -244,6 +258,8 @@ static void __attribute__((constructor)) start(void)
     (void)unsetenv("LD_PRELOAD");
     (void)dl_iterate_phdr(find_ranges, NULL);
     (void)backtrace(&first, 1); /* The first call loads the unwinder. */
+    (void)sigaction(SIGSEGV, &on_crash, NULL);
+    (void)sigaction(SIGABRT, &on_crash, NULL);
     agent = getpid();
     table = mapped;
 }

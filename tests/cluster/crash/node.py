@@ -127,13 +127,14 @@ class Node:
         self.slow = cluster.dir / "slow"
         self.drivers = None
         self.wrap = ""  # The agent runs under this command.
-        self.foreign_mounts = {line.split()[4] for line in pathlib.Path("/proc/self/mountinfo").read_text().splitlines()}
-        self.foreign_mounts |= {"/var/lib/cni", "/var/log/containers"}
         flags = (["--runtime", self.write_runtime()] if oci else []) + (["--root-dir", ROOT] if usual_root else [])
         self.root = ROOT if usual_root else self.dir / "root"
         run(NODE_OARSMAN, "make", cluster.dir, "n1", "--v", "4", *flags,
             env=os.environ | {"NODE_PRIVATE": f"{ROOT} {CDI}" if usual_root else ""})
         self.holder = int((self.dir / "mounts.process").read_text().split()[0])
+        # The namespace has copies of the mounts of other tests, and a copy vanishes when its test ends.
+        mounts = pathlib.Path(f"/proc/{self.holder}/mountinfo").read_text().splitlines()
+        self.foreign_mounts = {line.split()[4] for line in mounts}
 
     def write_runtime(self):
         """A runtime that writes down which container it has started, takes its time when told so, and is crun."""
@@ -158,7 +159,8 @@ class Node:
             fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
         except (OSError, ValueError):
             return 0
-        return int(pid) if fields[0] != "Z" and fields[19] == ticks else 0
+        has_ended = fields[0] == "Z" and int(fields[17]) <= 1  # Any remaining thread keeps the agent's locks.
+        return int(pid) if not has_ended and fields[19] == ticks else 0
 
     def kill_after(self, effect, delay_s):
         """In the background: delay_s after this life has reached the effect, which is a number or a name."""

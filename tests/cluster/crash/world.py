@@ -4,6 +4,9 @@
 import os
 import re
 import subprocess
+import time
+
+BASELINE_S, BASELINE_TRIES = 1, 30
 
 
 def output(*command):
@@ -44,6 +47,16 @@ class World:
             "nft": set(self.nft()),
         }
 
+    def baseline(self):
+        """Returns the state once it has stopped changing. A snapshot alone may have a file or a child that is going."""
+        states = [self.look()]
+        while len(states) < 2 or states[-1] != states[-2]:
+            if len(states) == BASELINE_TRIES:
+                raise SystemExit("\n    ".join(["the idle node keeps changing:", *differences(*states[-2:])]))
+            time.sleep(BASELINE_S)
+            states.append(self.look())
+        return states[-1]
+
     def mounts(self):
         """But those of the set-up and of the machine, which go when others remove the folders they are on."""
         for line in read(f"/proc/{self.node.holder}/mountinfo").splitlines():
@@ -62,6 +75,8 @@ class World:
                     continue  # a folder for each maker, of a name by chance; a dead one's goes with the next start
                 folder = re.sub("(/images/ingest)/[^/]+", r"\1/*", folder)
                 for name in folders + files:
+                    if name.endswith(".backup") and name.removesuffix(".backup") in files:
+                        continue  # A backup is optional: after a failed write, the next save or start creates it.
                     yield f"{folder}/{name}".removeprefix(inner)
 
     def cgroups(self):
