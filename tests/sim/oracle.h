@@ -49,6 +49,9 @@ struct oracle_run {
     int64_t hook_took_ms;
     bool pre_stopped;  /* by the agent that lives */
     bool start_failed; /* its postStart hook has */
+    bool end_reported; /* The API server has shown its end. */
+    bool end_lost;     /* A power cut has left the agent without its exit code. */
+    bool unconfirmed;  /* It was created from a record that a power cut had rolled back. */
 };
 
 struct oracle;
@@ -73,8 +76,9 @@ void oracle_save_begins(struct oracle *o, const char *uid);
 void oracle_save_ends(struct oracle *o, const char *uid); /* the disk has it */
 void oracle_save_is_told(struct oracle *o, const char *uid, bool failed);
 void oracle_agent_died(struct oracle *o);
-void oracle_rebooted(struct oracle *o);  /* after that: crash loops are forgotten */
-void oracle_power_cut(struct oracle *o); /* The same, and the disk may have lost recent saves. */
+void oracle_rebooted(struct oracle *o);                     /* after that: crash loops are forgotten */
+void oracle_power_cut(struct oracle *o);                    /* The same, and the disk may have lost recent saves. */
+void oracle_rolled_back(struct oracle *o, const char *uid); /* The power cut has undone a save or a removal. */
 /* Nothing has gone wrong for so long that every wait for a second try is over. */
 void oracle_calm(struct oracle *o, const struct k8s_pod *pod, bool gone);
 

@@ -15,6 +15,7 @@ enum {
     GRACE_DEFAULT_S = 30,
     SLACK_MS = 1500,
     CALM_SLACK_MS = 3000,
+    FIRST_LIST_WAIT_MS = 5000, /* After a reboot, the API server has this long to correct the records. */
 };
 
 struct wait {
@@ -46,6 +47,8 @@ struct life { /* one pod */
     bool is_saving, disk_fails;         /* as far as the agent knows */
     int64_t unheard_ms;                 /* since when a new agent knows it from its disk alone; 0: it has heard of it */
     bool forgot;                        /* an agent has died before the disk had taken what it knew */
+    bool rolled_back;                   /* A power cut has undone a save, and the API server has not listed it since. */
+    int64_t power_cut_ms;
     unsigned learnt, saving_learnt, saved_learnt; /* how much the agent knows of its runs (oracle_run.again) */
     int64_t evicted_grace_ms;                     /* -1: it is not */
     char *sandbox_id;                             /* the newest; NULL: there was none */
@@ -69,6 +72,8 @@ struct oracle_run *run_last(const struct known *c);
 struct oracle_run *run_of(const struct known *c, uint32_t attempt);
 bool run_lives(const struct oracle_run *r);
 const struct k8s_pod *pod_heard(const struct life *l);
+/* Returns true if the agent has nothing but a rolled-back record, although it has waited for the API server. */
+bool runs_from_old_record(const struct life *l);
 void breach(const struct life *l, const char *container, const char *what);
 
 /* oracle_run.c */

@@ -99,6 +99,9 @@ static bool may_run_again(const struct life *l, const struct known *c, const str
                           const char *image)
 {
     bool changed = !str_eq(before->image, image);
+    /* Without its exit code, a run counts as killed by the reboot. */
+    if ((before->end_lost || runs_from_old_record(l)) && oracle_restarts(pod_heard(l), c->name, 255))
+        return true;
     return begins_anew(l, c, before) || before->again || (before->stop_ms >= 0 && changed) ||
            oracle_restarts(pod_heard(l), c->name, before->exit_code);
 }
@@ -125,7 +128,7 @@ static int64_t waited_already_ms(const struct known *c, const struct oracle_run 
     bool killed = before->again && (before->probes[PROBE_STARTUP].failed || before->probes[PROBE_LIVENESS].failed);
     for (const struct oracle_run *r = before; killed && r-- > c->runs;)
         if (r->ended_ms >= 0)
-            return before->ended_ms - r->ended_ms;
+            return r->end_lost ? -1 : before->ended_ms - r->ended_ms;
     return killed ? -1 : 0;
 }
 
@@ -144,7 +147,8 @@ static void see_created(struct life *l, const struct rt_container *rt)
             breach(l, rt->name, "a container that has ended for good is made again");
         else if (before->ended_ms >= 0 && sim_now_ms() < before->ended_ms + needed_ms)
             breach(l, rt->name, "a container does not wait before it is made again");
-        if (before->ended_ms >= 0 && waited_ms >= 0)
+        bool may_be_unknown = before->end_lost || before->unconfirmed || runs_from_old_record(l);
+        if (before->ended_ms >= 0 && waited_ms >= 0 && !may_be_unknown)
             wait_grow(&c->wait, before, rt->image, before->ended_ms + needed_ms);
         /* What could not be started has ended, too; and a wait may be remembered from before another image. */
         wait_grow(&c->longest, before, before->image, sim_now_ms());
@@ -158,6 +162,7 @@ static void see_created(struct life *l, const struct rt_container *rt)
                                              .stop_ms = -1,
                                              .pre_stop_ms = -1,
                                              .sandbox = l->sandboxes,
+                                             .unconfirmed = runs_from_old_record(l),
                                              .image = xstrdup(rt->image) };
 }
 
@@ -219,7 +224,7 @@ bool is_held_up(const struct life *l)
 
 static void see_start_asked(const struct life *l, const struct rt_container *rt)
 {
-    if (!is_wanted(l))
+    if (!is_wanted(l) && !runs_from_old_record(l))
         breach(l, rt->name, "a container is started for a pod that is to go");
     else if (!is_its_turn(l, rt->name))
         breach(l, rt->name, "a container is started before its turn");
@@ -351,7 +356,7 @@ static void see_signalled(const struct life *l, const struct rt_container *rt, i
     const struct oracle_run *r = run_of(known_find(l, rt->name), rt->attempt);
     if (is_wanted(l) && !deadline_may_be_over(l) && c && str_eq(c->image, rt->image) && !lost &&
         !is_outgrown(pod_heard(l), c, rt) && !(is_sidecar(c, init) && mains_are_done(l)) && !health_is_bad(r) &&
-        !r->again)
+        !r->again && !r->unconfirmed)
         breach(l, rt->name, "a container is stopped without a reason");
     if (c && c->lifecycle && c->lifecycle->pre_stop && r->pre_stop_ms < 0 && grace_ms > GRACE_MIN_MS)
         breach(l, rt->name, "a container is stopped without its preStop hook");

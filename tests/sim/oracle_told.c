@@ -50,6 +50,8 @@ static void check_state(const struct life *l, const struct k8s_container_status 
         health_check_told(l, told, r);
     if (!state->terminated)
         return;
+    if (r)
+        c->runs[r - c->runs].end_reported = true;
     if (!r)
         breach(l, told->name, "the end of a run is told that never was");
     else if (r->ended_ms < 0)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Random lives. Each seed is one world: pods of all sorts come, end, crash, are changed and deleted, while calls fail,
- * lie and hang, the API server goes away and the agent dies at any of them. The oracle watches all of it. Then the
- * trouble ends, and without any help everything has to be as it should.
+ * lie and hang, the API server goes away, the power fails and the agent dies at any call. The oracle watches all of it.
+ * Then the trouble ends, and without any help everything has to be as it should.
  *
  *   sim_random [LIVES [N]]    that many, from world N on, on all cores that it may use (taskset)
  *   sim_random --seed N       one world, with the log of every look and action
@@ -152,6 +152,18 @@ static void restart_agent(struct world *w, bool reboot)
     world_start_agent(w);
 }
 
+/* The pods that have just changed lose the most, and an agent without the API server has only their old records. */
+static void cut_power(struct world *w)
+{
+    sim_run_for(w->loop, (int64_t)sim_random(sim_chance(50) ? 3000 : 100));
+    world_cut_power(w);
+    sim_run_for(w->loop, sim_chance(50) ? 1000 : 1000 + (int64_t)sim_random(30000));
+    w->api_down = sim_chance(50);
+    world_start_agent(w);
+    sim_run_for(w->loop, (int64_t)sim_random(sim_chance(50) ? 15000 : 2500));
+    w->api_down = w->api_down && sim_chance(30);
+}
+
 static void change_image(struct world *w, const char *uid)
 {
     if (!world_pod(w, uid)->gone)
@@ -160,7 +172,7 @@ static void change_image(struct world *w, const char *uid)
 
 static void something_happens(struct world *w, const char *uid)
 {
-    switch (sim_random(12)) {
+    switch (sim_random(13)) {
     case 0:
         world_delete(w, uid, (int64_t)sim_random(40));
         break;
@@ -186,6 +198,10 @@ static void something_happens(struct world *w, const char *uid)
         break;
     case 7:
         change_image(w, uid);
+        break;
+    case 8:
+        if (sim_chance(30))
+            cut_power(w);
         break;
     default: /* steps in between, so that what comes next comes in the middle of anything */
         for (uint64_t n = sim_random(60); n > 0; n--)

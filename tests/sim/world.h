@@ -64,6 +64,7 @@ struct world {
 
     struct map objects;  /* by UID: struct world_pod */
     struct map disk;     /* by UID: struct world_record */
+    struct map removed;  /* likewise: the records whose removal a power cut may undo */
     struct map mounted;  /* by UID: volumes made */
     struct map refs_of;  /* by UID: how much is known of what the pod refers to */
     struct map texts;    /* by path: what containers left as their last words */

@@ -376,9 +376,14 @@ void world_lose_unsynced(struct world *w)
 {
     const char *uid;
     void *value;
+    for (size_t n = 0; map_next(&w->removed, &n, &uid, &value);)
+        record_free(map_put(&w->disk, uid, value));
+    map_done(&w->removed);
     for (size_t n = 0; map_next(&w->disk, &n, &uid, &value);) {
         struct world_record *r = value;
         record_sync_if_due(r);
+        if (!str_eq(r->record_json, r->synced_record_json) || !str_eq(r->pod_json, r->synced_pod_json))
+            oracle_rolled_back(w->oracle, uid);
         record_string(&r->pod_json, r->synced_pod_json);
         record_string(&r->record_json, r->synced_record_json);
         if (!r->record_json)
@@ -449,7 +454,14 @@ void pod_store_remove(struct pod_store *s, const char *uid)
     list_each(a, &w->pending, struct answer, node)
         if (a->effect == apply_save && str_eq(a->uid, uid))
             a->effect = NULL;
-    record_free(map_remove(&w->disk, uid));
+    struct world_record *r = map_remove(&w->disk, uid);
+    if (!r)
+        return;
+    record_sync_if_due(r);
+    record_string(&r->pod_json, NULL);
+    record_string(&r->record_json, NULL);
+    r->saved_ms = sim_now_ms();
+    record_free(map_put(&w->removed, uid, r));
 }
 
 void pod_store_remove_refs(struct pod_store *s, const char *uid)
@@ -463,9 +475,12 @@ void world_free_disk(struct world *w)
     void *value;
     for (size_t n = 0; map_next(&w->disk, &n, &uid, &value);)
         record_free(value);
+    for (size_t n = 0; map_next(&w->removed, &n, &uid, &value);)
+        record_free(value);
     for (size_t n = 0; map_next(&w->texts, &n, &uid, &value);)
         free(value);
     map_done(&w->disk);
+    map_done(&w->removed);
     map_done(&w->mounted);
     map_done(&w->texts);
     map_done(&w->refs_of);

@@ -6,6 +6,10 @@
  * A run that the runtime no longer lists has ended if it ran (its exit code will never be known), and never was if it
  * did not: so a reboot, a lost run directory and a removed container need no path of their own. A power cut can lose
  * the record of a start, so a created container that must not run twice counts as having run.
+ *
+ * A record that a power cut has rolled back can be behind the status in the API server. The status wins, because
+ * neither a restart count nor a final exit can be taken back. A run that was started from the old record in the
+ * meantime is then superseded: it does not become the current run, and the plan stops it.
  */
 #include "decide/note.h"
 
@@ -85,6 +89,18 @@ static bool comes_too_late(const struct pod_record *r, const struct container_re
            seen->state == RT_CONTAINER_CREATED && seen->attempt > c->current->attempt;
 }
 
+/* A run that a power cut has erased from the record shares its number with the next one. The API has whole seconds. */
+static bool is_same_run(const struct rt_container *a, const struct rt_container *b)
+{
+    return a->attempt == b->attempt && a->started_wall_ns / NS_PER_S == b->started_wall_ns / NS_PER_S;
+}
+
+static bool is_after_final_end(const struct container_record *c, const struct rt_container *seen)
+{
+    return c->live.end_is_final && seen->attempt >= c->current->attempt &&
+           !(seen->state == RT_CONTAINER_EXITED && is_same_run(c->current, seen));
+}
+
 static void see_container(struct pod_record *r, const struct k8s_pod *pod, const struct rt_container *seen)
 {
     struct container_record *c = pod_record_container(r, seen->name);
@@ -94,13 +110,12 @@ static void see_container(struct pod_record *r, const struct k8s_pod *pod, const
             (void)containers_find(pod, seen->name, &ref);
         c = pod_record_add_container(r, seen->name, ref.kind);
     }
-    if (seen->state == RT_CONTAINER_NONE || comes_too_late(r, c, seen))
+    if (seen->state == RT_CONTAINER_NONE || comes_too_late(r, c, seen) || is_after_final_end(c, seen))
         return;
+    bool known = c->current->state != RT_CONTAINER_NONE;
+    bool is_older = seen->attempt < (known ? c->current->attempt : c->next_attempt);
     if (seen->attempt >= c->next_attempt)
         c->next_attempt = seen->attempt + 1;
-    bool known = c->current->state != RT_CONTAINER_NONE;
-    bool is_older = known ? seen->attempt < c->current->attempt
-                          : c->previous->state != RT_CONTAINER_NONE && seen->attempt <= c->previous->attempt;
     if (is_older) {
         if (seen->state == RT_CONTAINER_EXITED &&
             (c->previous->state == RT_CONTAINER_NONE || seen->attempt >= c->previous->attempt))
@@ -304,11 +319,30 @@ static void adopt_run(struct container_record *c, const struct k8s_container_sta
     }
 }
 
+/* Makes room for the run that the status counts. */
+static void adopt_count(struct container_record *c, const struct k8s_container_status *reported, uint32_t attempt)
+{
+    const struct k8s_container_state_terminated *last = reported->last_state.terminated;
+    next_run(c);
+    c->next_attempt = attempt;
+    if (last && last != run_reported_end(reported) && attempt) {
+        struct rt_container run = run_of_end(last, attempt - 1);
+        record_run(&c->previous, rt_container_keep(&run));
+    }
+}
+
+/* Returns true if the exit code alone lets no other run follow. Init containers run again in each sandbox. */
+static bool code_ends_container(const struct k8s_pod *pod, const char *name, int exit_code)
+{
+    struct container_ref ref;
+    return containers_find(pod, name, &ref) && ref.kind == CONTAINER_MAIN && !container_restarts(pod, &ref, exit_code);
+}
+
 /*
- * An agent that dies between reporting and saving leaves a record that is older than the object's status, and one
- * whose disk was lost leaves none. In all other cases the status is the younger of the two in nothing.
+ * An agent that dies between reporting and saving leaves a record that is older than the object's status. So does a
+ * power cut, and a lost disk leaves no record. In all other cases the status has nothing that the record lacks.
  */
-static void adopt_status(struct pod_record *r, const struct k8s_container_status *reported)
+static void adopt_status(struct pod_record *r, const struct k8s_pod *pod, const struct k8s_container_status *reported)
 {
     struct container_record *c = pod_record_container(r, str_or(reported->name, ""));
     uint32_t attempt = reported->restart_count > 0 ? (uint32_t)reported->restart_count : 0;
@@ -316,36 +350,43 @@ static void adopt_status(struct pod_record *r, const struct k8s_container_status
     if (!c)
         return;
     if (!reported->container_id || (!end && !reported->state.running)) {
-        if (attempt > c->next_attempt) /* the next run has been counted already */
-            c->next_attempt = attempt;
+        if (attempt > (c->current->state == RT_CONTAINER_NONE ? c->next_attempt : c->current->attempt))
+            adopt_count(c, reported, attempt);
         return;
     }
-    bool newer = attempt >= c->next_attempt;
+    const bool newer = attempt >= c->next_attempt;
+    const bool exited = c->current->state == RT_CONTAINER_EXITED, same = c->current->attempt == attempt;
+    const bool code_ends = end && code_ends_container(pod, c->name, end->exit_code);
+    const bool is_final = code_ends && reported->state.terminated && !restart_all_may_be(pod);
     /* After a power cut, the API may know an exit code that the record has lost. */
-    bool corrects = end && is_unseen_end(c->current->reason) && !is_unseen_end(end->reason);
-    bool ended = end && c->current->attempt == attempt &&
-                 (corrects || c->current->state == RT_CONTAINER_RUNNING || c->current->state == RT_CONTAINER_CREATED);
-    if (!newer && !ended)
-        return;
-    if (newer) {
-        next_run(c);
+    const bool corrects = end && is_unseen_end(c->current->reason) && !is_unseen_end(end->reason);
+    /* While a run is being started, a reported end is that of a lost run with the same number. */
+    const bool ended = end && same && c->current->state != RT_CONTAINER_NONE && (corrects || !exited) &&
+                       c->live.in_flight != ACT_CONTAINER_START;
+    const bool overrules = is_final && !(same && exited && c->current->exit_code == end->exit_code);
+    if (newer)
+        adopt_count(c, reported, attempt);
+    if (newer || overrules)
         c->next_attempt = attempt + 1;
-        if (reported->last_state.terminated && reported->last_state.terminated != end && attempt) {
-            struct rt_container last = run_of_end(reported->last_state.terminated, attempt - 1);
-            record_run(&c->previous, rt_container_keep(&last));
-        }
-    }
-    adopt_run(c, reported, attempt);
+    if (overrules && c->previous->attempt >= attempt)
+        record_run(&c->previous, &rt_container_none);
+    if (newer || ended || overrules)
+        adopt_run(c, reported, attempt);
+    /* A container that waits despite its exit code was stopped for a probe, a new image or a resize. */
+    if ((newer || ended) && code_ends && reported->state.waiting)
+        c->replaced = true;
+    c->live.end_is_final = is_final;
 }
 
-static void adopt_reported(struct pod_record *r, const struct k8s_pod_status *reported)
+static void adopt_reported(struct pod_record *r, const struct k8s_pod *pod)
 {
+    const struct k8s_pod_status *reported = &pod->status;
     for (size_t i = 0; i < reported->init_container_statuses.len; i++)
-        adopt_status(r, &reported->init_container_statuses.items[i]);
+        adopt_status(r, pod, &reported->init_container_statuses.items[i]);
     for (size_t i = 0; i < reported->container_statuses.len; i++)
-        adopt_status(r, &reported->container_statuses.items[i]);
+        adopt_status(r, pod, &reported->container_statuses.items[i]);
     for (size_t i = 0; i < reported->ephemeral_container_statuses.len; i++)
-        adopt_status(r, &reported->ephemeral_container_statuses.items[i]);
+        adopt_status(r, pod, &reported->ephemeral_container_statuses.items[i]);
 }
 
 static void see_object(struct pod_record *r, const struct k8s_pod *pod, const struct now *now)
@@ -365,7 +406,7 @@ static void see_object(struct pod_record *r, const struct k8s_pod *pod, const st
         record_string(&r->reason, pod->status.reason);
         record_string(&r->message, pod->status.message);
     }
-    adopt_reported(r, &pod->status);
+    adopt_reported(r, pod);
     if (r->pod_ips || pod->spec.host_network || !pod->status.pod_ips.len)
         return;
     r->pod_ips = strv_new();

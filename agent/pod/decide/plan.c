@@ -445,6 +445,21 @@ static void plan_replace(struct planner *p, const struct container_ref *c, const
                         own ? probe->termination_grace_period_seconds.value * 1000 : spec_grace_ms(p->pod));
 }
 
+/* Stops a run that the API server's status has superseded (note_seen.c). Returns true if there is one. */
+static bool plan_superseded(struct planner *p, const struct container_record *rec)
+{
+    for (size_t i = 0; i < p->seen->containers_len; i++) {
+        const struct rt_container *seen = p->seen->containers[i];
+        const bool is_current = rec->current->state == RT_CONTAINER_RUNNING && seen->attempt == rec->current->attempt;
+        if (seen->state != RT_CONTAINER_RUNNING || is_current || !str_eq(seen->name, rec->name))
+            continue;
+        planner_wait(p, rec, "the end of a run that the pod's status has superseded");
+        plan_stop_container(p, rec, seen, spec_grace_ms(p->pod));
+        return true;
+    }
+    return false;
+}
+
 enum situation {
     SITUATION_NONE,
     SITUATION_CREATED,
@@ -522,6 +537,10 @@ static void plan_containers(struct planner *p)
             return; /* not folded in yet */
         enum situation s = situation_of(p, &c, rec);
         gate_open = gate_open || has_had_its_turn(p, rec);
+        if (plan_superseded(p, rec)) {
+            gate_open = gate_open && (p->initialized || !container_traits(c.kind)->blocks_next);
+            continue;
+        }
         if (!gate_open && c.kind != CONTAINER_EPHEMERAL && s != SITUATION_LOST) { /* who is lost goes in any case */
             planner_wait(p, rec, "the init containers and sidecars before it");
             continue;
@@ -694,8 +713,7 @@ void pod_plan(const struct k8s_pod *pod, const struct pod_record *r, const struc
         break;
     default:
         if (!seen->listed)
-            planner_wait(&p, NULL,
-                         "the last words of a container that has ended, or the first reading of its manifest");
+            planner_wait(&p, NULL, "the termination message of a container, or the first list of its source");
         break;
     }
     plan_wakes(&p);

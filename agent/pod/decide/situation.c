@@ -31,8 +31,10 @@ bool container_is_changed(const struct container_ref *c, const struct container_
 
 bool container_is_done(const struct k8s_pod *pod, const struct container_ref *c, const struct container_record *rec)
 {
-    if (!rec || rec->current->state != RT_CONTAINER_EXITED || rec->replaced)
+    if (!rec || rec->current->state != RT_CONTAINER_EXITED)
         return false;
+    if (rec->live.end_is_final || rec->replaced)
+        return rec->live.end_is_final;
     if (container_failed_probe(rec) != PROBE_KIND_NR)
         return !container_restarts_unhealthy(pod, c);
     return !container_restarts(pod, c, rec->current->exit_code);

@@ -413,6 +413,9 @@ static struct ending phase_of(const struct k8s_pod *pod, const struct pod_record
     if (!alive && ending_of(r, arena, &e))
         return e;
     struct ending derived = { .phase = pod_phase_derive(pod, r, stopping && !alive) };
+    /* No exit code explains this end. A kubelet leaves such a pod Pending for ever, so the reason is our own. */
+    if (r->stop == STOP_SANDBOX_LOST && !alive && !phase_is_terminal(derived.phase))
+        return (struct ending){ PHASE_FAILED, word_reason(WORD_SANDBOX_LOST), word_text(WORD_SANDBOX_LOST)->format };
     if (stopping && !alive && !phase_is_terminal(derived.phase))
         derived.phase = PHASE_FAILED; /* it never came to run */
     if (alive && phase_is_terminal(derived.phase))

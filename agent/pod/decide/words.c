@@ -112,6 +112,9 @@ static const struct word_text texts[WORD_NR] = {
     NORMAL(WORD_RESIZE_ERROR, "Error", "%s"),
 
     NORMAL(WORD_DEADLINE, "DeadlineExceeded", "Pod was active on the node longer than the specified deadline"),
+    WARNING(WORD_SANDBOX_LOST, "SandboxLost",
+            "Pod sandbox was lost, for example in a node reboot, before all containers had started. "
+            "It is not re-created, because restartPolicy is Never."),
     WARNING(WORD_NODE_CONDITION, "Evicted", "The node had condition: [%s]. "),
     WARNING(WORD_EVICTED, "Evicted", "%s"),
     WARNING(WORD_PREEMPTED, "Preempting", "Preempted in order to admit critical pod"),

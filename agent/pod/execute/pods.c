@@ -19,6 +19,7 @@
 #include "worker.h"
 
 enum { PASSES_PER_ROUND = 32 }; /* The loop serves its other sources between two rounds. */
+enum { FIRST_LIST_WAIT_MS = 5000 };
 
 /* ---- the index of names ---- */
 
@@ -332,9 +333,15 @@ static void reconcile_active(struct pods *p)
         worker_dirty(w);
 }
 
+static void on_first_list_overdue(struct loop_timer *t)
+{
+    reconcile_active(container_of(t, struct pods, first_list));
+}
+
 void pods_sources_ready(struct pods *p)
 {
     p->sources_ready = true;
+    loop_timer_stop(&p->first_list);
     pod_devices_changed(p->ports->devices);
     reconcile_active(p);
 }
@@ -491,6 +498,9 @@ int pods_new(const struct pod_settings *settings, const struct pod_ports *ports,
     list_init(&p->waiting);
     list_init(&p->calls);
     loop_defer_init(&p->round, ports->loop, "pods", pods_on_round);
+    loop_timer_init(&p->first_list, ports->loop, "first list of pods", on_first_list_overdue);
+    if (ports->cluster->ops->status)
+        loop_timer_start(&p->first_list, FIRST_LIST_WAIT_MS);
     qos_groups_init(p);
     struct load load = { .p = p, .err = err };
     int r = pod_store_load(ports->store, load_one, &load, err);
@@ -520,6 +530,7 @@ void pods_stop(struct pods *p)
     for (size_t i = 0; (w = worker_next(p, &i));)
         leave_calls(w);
     loop_defer_stop(&p->round);
+    loop_timer_stop(&p->first_list);
     if (p->rotate.loop)
         loop_timer_stop(&p->rotate);
     if (p->shutdown.timer.loop)

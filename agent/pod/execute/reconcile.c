@@ -197,11 +197,16 @@ static void observe_all_sandboxes(const struct pod_worker *w, struct pod_observe
     seen->sandboxes = items;
 }
 
-/* What a folder of this node says is known in a moment: until then a pod of its is not started again as it was. */
-static bool waits_for_source(const struct pod_worker *w)
+/* A stored pod may be out of date: it may have been deleted, or a power cut may have rolled its record back. A manifest
+ * is read in a moment, so its pod always waits. The API server may be unreachable, so its pods wait only for a while,
+ * and only if they would have to start from scratch. */
+static bool waits_for_source(const struct pod_worker *w, const struct pod_observed *seen)
 {
-    return w->object && str_eq(pod_source(worker_pod(w)), "file") && !w->in_source && !w->unwanted &&
-           !w->all->sources_ready;
+    if (!w->object || w->in_source || w->unwanted || w->all->sources_ready)
+        return false;
+    if (pod_is_static(worker_pod(w)))
+        return str_eq(pod_source(worker_pod(w)), "file");
+    return loop_timer_running(&w->all->first_list) && !(seen->sandboxes_len && seen->sandboxes[0].ready);
 }
 
 /* A pod that has ended has released its devices. Its status keeps their last health, which may explain a failure. */
@@ -249,7 +254,7 @@ static struct pod_observed observe(struct pod_worker *w, struct arena *arena)
             shown[seen.containers_len++] = c;
     }
     observe_all_sandboxes(w, &seen, arena);
-    seen.listed = all_known && seen.sandboxes && !waits_for_source(w);
+    seen.listed = all_known && seen.sandboxes && !waits_for_source(w, &seen);
     return seen;
 }
 

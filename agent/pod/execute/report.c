@@ -218,6 +218,8 @@ bool report_compute(struct pod_worker *w, const struct pod_observed *seen, const
     }
     if (!was_over && phase_is_terminal(w->record->phase))
         pods_room(w->all);
+    if (!was_over && str_eq(w->record->reason, word_reason(WORD_SANDBOX_LOST)))
+        report_warning(w, WORD_SANDBOX_LOST, NULL);
     if (!w->status.status || is_delivered(w))
         w->status_since_boot_ns = now->boot_ns;
     report_done(&w->status);

@@ -93,7 +93,8 @@ struct pods {
     struct list calls;      /* whose pod has gone */
     bool stopped;           /* nothing is begun any more */
     bool sources_ready;
-    struct { /* shutdown.c */
+    struct loop_timer first_list; /* While it runs, pods without a sandbox wait for the API server. */
+    struct {                      /* shutdown.c */
         bool begun;
         const struct pods_group *groups;
         size_t groups_len, group; /* whose turn it is */

@@ -9,7 +9,6 @@ struct bed_container { /* what the agent has passed to the runtime */
     uint32_t masks[PLUGINS];
     int claimed[DRIVERS];
     const struct bed_pod *pod;
-    char name;
 };
 
 static struct rt_containers_ops watched_ops;
@@ -95,7 +94,7 @@ static struct rt_op *watch_create(struct rt_containers *s, const struct rt_conta
 
     if (!c)
         (void)map_put(&bed.configs, key, c = NEW(struct bed_container));
-    *c = (struct bed_container){ .claimed = { NO_DEVICE, NO_DEVICE }, .pod = c->pod, .name = config->name[0] };
+    *c = (struct bed_container){ .claimed = { NO_DEVICE, NO_DEVICE }, .pod = c->pod };
     for (size_t p = 0; p < PLUGINS; p++) {
         struct bed_plugin *plugin = &bed.plugins[p];
 
@@ -127,7 +126,7 @@ static void check_plugin_devices(const struct bed_container *c, const char *name
     if (c->masks[p] & ~bed.plugins[p].allocated)
         bed_violate("%s/%s starts with devices that were not allocated since the boot", pod->uid, name);
     for (size_t i = 0; (other = map_next_value(&bed.running, &i));)
-        if (other->masks[p] & c->masks[p] && (other->pod != pod || other->name != *name))
+        if (other->masks[p] & c->masks[p])
             bed_violate("%s/%s starts with a device of %s", pod->uid, name, other->pod->uid);
 }
 
@@ -222,7 +221,6 @@ static void on_power_cut(void)
 {
     free(TAKE(bed.checkpoint, xstrdup(bed.synced_checkpoint)));
     map_done(&bed.running);
-    bed.had_power_cut = true;
     for (size_t p = 0; p < PLUGINS; p++)
         bed.plugins[p].allocated = bed.plugins[p].pre_started = 0;
     for (size_t v = 0; v < DRIVERS; v++)
@@ -270,8 +268,7 @@ size_t bed_done(void)
     world_kill_agent(&bed.world);
     peers_done();
     sim_run_for(bed.world.loop, 10); /* A write of the dead agent ends, and frees its memory. */
-    /* The pod oracle does not allow for the restart counts and deletions that a power cut takes from a pod's record. */
-    const size_t violations = bed.violations + (bed.had_power_cut ? 0 : world_broken(&bed.world));
+    const size_t violations = bed.violations + world_broken(&bed.world);
     world_done(&bed.world);
     for (size_t i = 0; (c = map_next_value(&bed.configs, &i));)
         free(c);

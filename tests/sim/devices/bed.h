@@ -63,7 +63,6 @@ struct bed {
     struct map configs, running; /* by "SANDBOX/NAME#ATTEMPT": struct bed_container, which configs owns */
     bool may_refuse;             /* Something has happened that allows the agent to reject a pod. */
     size_t violations;
-    bool had_power_cut;
     char deleted_slices[256]; /* the query of the last deletion of ResourceSlices */
     /* The disk. */
     char *checkpoint, *synced_checkpoint;

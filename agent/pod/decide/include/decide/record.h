@@ -69,6 +69,7 @@ struct container_live {
     bool reported_pull_backoff;
     bool reported_killing; /* Killing was said for the current instance */
     bool left;             /* its preStop hook has had its chance */
+    bool end_is_final;     /* The API server shows the end of the current run, and accepts no further run. */
 };
 
 struct container_record {
