@@ -39,6 +39,7 @@ enum { HELD_USER, HELD_NET, HELD_IPC, HELD_UTS, HELD_NR };
 struct sysctl_write {
     char path[SYSCTL_PATH_BYTES];
     const char *name, *value;
+    bool is_network;
 };
 
 struct plan { /* computed before; the child writes descriptors, step and detail alone */
@@ -97,13 +98,21 @@ static int write_sysctl(const struct sysctl_write *s)
 static void set_network_defaults(const struct plan *p)
 {
     const struct sysctl_write defaults[] = {
-        { "/proc/sys/net/ipv4/ip_unprivileged_port_start", NULL, "0" },
-        { "/proc/sys/net/ipv4/ping_group_range", NULL, p->groups_that_ping },
-        { "/proc/sys/net/ipv6/conf/default/disable_ipv6", NULL, "1" },
+        { "/proc/sys/net/ipv4/ip_unprivileged_port_start", NULL, "0", true },
+        { "/proc/sys/net/ipv4/ping_group_range", NULL, p->groups_that_ping, true },
+        { "/proc/sys/net/ipv6/conf/default/disable_ipv6", NULL, "1", true },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(defaults) - !p->ipv4_only; i++)
         (void)file_write_value(p->proc_fd, defaults[i].path + strlen("/proc/"), defaults[i].value, NULL);
+}
+
+static int write_pod_sysctls(struct plan *p, bool of_network)
+{
+    for (size_t i = 0; i < p->sysctls_len; i++)
+        if (p->sysctls[i].is_network == of_network && write_sysctl(&p->sysctls[i]) < 0)
+            return sandbox_namespaces_fail(p, "set sysctl", p->sysctls[i].name);
+    return 0;
 }
 
 static int arrange(struct plan *p, int flags)
@@ -114,10 +123,7 @@ static int arrange(struct plan *p, int flags)
         return sandbox_namespaces_fail(p, "bring up", "lo");
     if (flags & CLONE_NEWNET)
         set_network_defaults(p);
-    for (size_t i = 0; i < p->sysctls_len; i++)
-        if (write_sysctl(&p->sysctls[i]) < 0)
-            return sandbox_namespaces_fail(p, "set sysctl", p->sysctls[i].name);
-    return 0;
+    return write_pod_sysctls(p, false);
 }
 
 /* As its root: who stays the node's owns nothing there. By raw calls, because libc's would change our threads. */
@@ -200,19 +206,21 @@ static int plan_sysctls(struct plan *p, const struct namespaces_request *req, st
         s->value = req->sysctls[i].value;
         if (namespaces_sysctl_path(s->name, s->path, sizeof(s->path)) < 0)
             return err_set(err, -EINVAL, "sysctl %s is not a namespaced one", s->name);
-        if (!has_namespace(p, sysctl_namespace(s->path + strlen(SYSCTLS))))
+        const int flag = sysctl_namespace(s->path + strlen(SYSCTLS));
+        s->is_network = flag == CLONE_NEWNET;
+        if (!has_namespace(p, flag))
             return err_set(err, -EINVAL, "sysctl %s: the pod has no such namespace of its own", s->name);
     }
     return 0;
 }
 
-static int sandbox_namespaces_run(struct plan *p, struct err *err)
+static int sandbox_namespaces_run(struct plan *p, int (*in_child)(void *plan), struct err *err)
 {
     int result;
     int r;
 
     effect("namespaces");
-    r = proc_call(sandbox_namespaces_in_child, p, &result, err);
+    r = proc_call(in_child, p, &result, err);
     if (r < 0)
         return r;
     if (result < 0)
@@ -244,9 +252,9 @@ static int namespaces_hold(const struct held *h, struct err *err)
     return mount(source, h->target, NULL, MS_BIND, NULL) < 0 ? err_errno(err, errno, "hold %s", h->source) : 0;
 }
 
-int namespaces_make(const struct namespaces_request *req, struct err *err)
+static struct plan plan_of_request(const struct namespaces_request *req)
 {
-    struct plan p = {
+    return (struct plan){
         .held = { [HELD_USER] = { "/proc/self/ns/user", req->user_path, CLONE_NEWUSER, -1 },
                   [HELD_NET] = { "/proc/self/ns/net", req->net_path, CLONE_NEWNET, -1 },
                   [HELD_IPC] = { "/proc/self/ns/ipc", req->ipc_path, CLONE_NEWIPC, -1 },
@@ -254,6 +262,11 @@ int namespaces_make(const struct namespaces_request *req, struct err *err)
         .hostname = str_or(req->hostname, ""),
         .ipv4_only = req->ipv4_only,
     };
+}
+
+int namespaces_make(const struct namespaces_request *req, struct err *err)
+{
+    struct plan p = plan_of_request(req);
     int r = plan_sysctls(&p, req, err);
 
     (void)snprintf(p.groups_that_ping, sizeof(p.groups_that_ping), "0 %u",
@@ -264,7 +277,7 @@ int namespaces_make(const struct namespaces_request *req, struct err *err)
     if (r == 0 && req->user_path)
         r = proc_user_ns(req->users.first, req->users.len, &p.held[HELD_USER].fd, err);
     if (r == 0 && (req->net_path || req->ipc_path || req->uts_path))
-        r = sandbox_namespaces_run(&p, err);
+        r = sandbox_namespaces_run(&p, sandbox_namespaces_in_child, err);
     for (size_t i = 0; i < HELD_NR; i++) {
         const struct held *h = &p.held[i];
 
@@ -276,6 +289,49 @@ int namespaces_make(const struct namespaces_request *req, struct err *err)
     for (size_t i = 0; r < 0 && i < HELD_NR; i++)
         if (p.held[i].target)
             (void)namespaces_drop(p.held[i].target, NULL);
+    free(p.sysctls);
+    return r;
+}
+
+static int network_sysctls_in_child(void *arg)
+{
+    struct plan *p = arg;
+
+    if (p->held[HELD_USER].target && enter_users(&p->held[HELD_USER]) < 0)
+        return sandbox_namespaces_fail(p, "enter", "the user namespace");
+    if (setns(p->held[HELD_NET].fd, CLONE_NEWNET) < 0)
+        return sandbox_namespaces_fail(p, "enter", "the network namespace");
+    return write_pod_sysctls(p, true);
+}
+
+bool namespaces_have_network_sysctls(const struct rt_sysctl *sysctls, size_t len)
+{
+    char path[SYSCTL_PATH_BYTES];
+
+    for (size_t i = 0; i < len; i++)
+        if (namespaces_sysctl_path(sysctls[i].name, path, sizeof(path)) == 0 &&
+            sysctl_namespace(path + strlen(SYSCTLS)) == CLONE_NEWNET)
+            return true;
+    return false;
+}
+
+int namespaces_set_network_sysctls(const struct namespaces_request *req, struct err *err)
+{
+    struct plan p = plan_of_request(req);
+    int r = plan_sysctls(&p, req, err);
+
+    for (size_t i = HELD_USER; r == 0 && i <= HELD_NET; i++) {
+        struct held *h = &p.held[i];
+
+        h->fd = h->target ? open(h->target, O_RDONLY | O_CLOEXEC) : -1;
+        if (h->target && h->fd < 0)
+            r = err_errno(err, errno, "open %s", h->target);
+    }
+    if (r == 0)
+        r = sandbox_namespaces_run(&p, network_sysctls_in_child, err);
+    for (size_t i = HELD_USER; i <= HELD_NET; i++)
+        if (p.held[i].fd >= 0)
+            (void)close(p.held[i].fd);
     free(p.sysctls);
     return r;
 }

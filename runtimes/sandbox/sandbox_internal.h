@@ -114,8 +114,13 @@ struct namespaces_request {
     size_t sysctls_len;
     bool ipv4_only; /* interfaces that come later have no IPv6; the loopback keeps it */
 };
-/* One child makes them all: lo is up, the hostname and the sysctls are set. On failure nothing is held. */
+/* One child makes them all: lo is up, the hostname and the sysctls other than net.* are set. On failure nothing is
+ * held. */
 int namespaces_make(const struct namespaces_request *req, struct err *err);
+/* Sets the sysctls net.*. They must follow the attachment of the network, because they can name its interfaces, and
+ * because plugins write sysctls too: Calico turns off net.ipv4.ip_forward. */
+int namespaces_set_network_sysctls(const struct namespaces_request *req, struct err *err);
+bool namespaces_have_network_sysctls(const struct rt_sysctl *sysctls, size_t len); /* Pure. */
 /* Releases one; a path where nothing is held, or no file, is fine. The file stays. */
 int namespaces_drop(const char *path, struct err *err);
 /* "net.core.somaxconn" as "/proc/sys/net/core/somaxconn"; a name with '/' keeps its dots. -EINVAL: not a name,

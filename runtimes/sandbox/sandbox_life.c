@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The life of a sandbox, on the loop. Creation: the network is planned, the record, the parts (a worker), the network,
- * the record again.
+ * its sysctls (a worker), the record again.
  *
  * The end has two steps that may be asked for apart. Stop detaches the network and releases the namespaces; remove does
  * that too if need be, and then erases what is left. Both start from any state.
@@ -87,10 +87,32 @@ void sandbox_describe(struct rt_objects *all, const void *config, struct arena *
 
 /* ---- create ---- */
 
+static struct namespaces_request namespaces_request_of(const struct rt_operation *o)
+{
+    const struct sandbox *b = o->object;
+    const struct rt_sandbox_config *config = o->config;
+
+    return (struct namespaces_request){
+        .net_path = b->place.net_ns,
+        .ipc_path = b->place.ipc_ns,
+        .uts_path = b->place.uts_ns,
+        .user_path = b->place.user_ns,
+        .users = b->record.users,
+        .hostname = b->record.hostname,
+        .sysctls = config->sysctls,
+        .sysctls_len = config->sysctls_len,
+        .ipv4_only = b->s->network && rt_network_is_ipv4_only(b->s->network),
+    };
+}
+
 static void sandbox_created(struct rt_operation *o)
 {
     struct sandbox *b = o->object;
 
+    if (o->err.code < 0) {
+        rt_create_fail(o);
+        return;
+    }
     b->record.made = true;
     if (rt_object_save(b, &o->err) < 0) {
         b->record.made = false;
@@ -99,6 +121,23 @@ static void sandbox_created(struct rt_operation *o)
     }
     sandbox_watch_pause(b, false);
     sandbox_kind.view(o);
+}
+
+static void sandbox_set_network_sysctls(struct rt_operation *o)
+{
+    const struct namespaces_request req = namespaces_request_of(o);
+
+    (void)namespaces_set_network_sysctls(&req, &o->err);
+}
+
+static void sandbox_configure_network(struct rt_operation *o)
+{
+    const struct rt_sandbox_config *config = o->config;
+
+    if (namespaces_have_network_sysctls(config->sysctls, config->sysctls_len))
+        rt_operation_worker(o, WORKER_RUNTIME, sandbox_set_network_sysctls, sandbox_created);
+    else
+        sandbox_created(o);
 }
 
 static void sandbox_on_attached(void *user, const struct err *err, const void *result)
@@ -118,7 +157,7 @@ static void sandbox_on_attached(void *user, const struct err *err, const void *r
     b->record.ips.len = ips.len;
     b->record.network.text = arena_strndup(a, attachment->record.text, attachment->record.len);
     b->record.network.len = attachment->record.len;
-    sandbox_created(o);
+    sandbox_configure_network(o);
 }
 
 static int sandbox_plan_network(struct rt_operation *o)
@@ -164,7 +203,7 @@ static void sandbox_make_done(struct rt_operation *op)
         (void)rt_network_attach(b->s->network, b->record.id,
                                 &(struct rt_call){ .done = sandbox_on_attached, .user = &o->op });
     else
-        sandbox_created(&o->op);
+        sandbox_configure_network(&o->op);
 }
 
 void sandbox_build(struct rt_operation *o)
@@ -438,17 +477,7 @@ void sandbox_make(struct rt_operation *o)
     const struct sandbox *b = o->object;
     const struct rt_sandbox_config *config = o->config;
     struct err *err = &o->err;
-    struct namespaces_request req = {
-        .net_path = b->place.net_ns,
-        .ipc_path = b->place.ipc_ns,
-        .uts_path = b->place.uts_ns,
-        .user_path = b->place.user_ns,
-        .users = b->record.users,
-        .hostname = b->record.hostname,
-        .sysctls = config->sysctls,
-        .sysctls_len = config->sysctls_len,
-        .ipv4_only = b->s->network && rt_network_is_ipv4_only(b->s->network),
-    };
+    const struct namespaces_request req = namespaces_request_of(o);
     int r = make_places(b, err);
 
     if (r == 0)
