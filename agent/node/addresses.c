@@ -2,7 +2,8 @@
 /*
  * addresses.c - the node's addresses: those that were given, if they are ours and others can reach them; or the one
  * that the API server sees, since other nodes make routes to our pods over it; or the first global one of the interface
- * that the default route goes through (as the kubelet chooses), which 0.0.0.0 and :: ask for, too.
+ * that the default route goes through (as the kubelet chooses), which 0.0.0.0 and :: ask for, too. If that
+ * interface has none, as with unnumbered BGP, a global address of lo is used.
  */
 #include "node_private.h"
 
@@ -24,6 +25,8 @@
 #include "base/transient.h"
 
 #define ROUTES_BYTES (8 * MIB)
+
+enum { LOOPBACK_INDEX = 1 }; /* in every network namespace */
 
 #define ROUTE_UP     1u
 #define ROUTE_REJECT 0x200u
@@ -115,6 +118,47 @@ static int check_wanted(char *const *wanted, char ***ret, struct err *err)
     return 0;
 }
 
+/* kube-vip and keepalived add a virtual IP as a /32 within the interface's subnet. It moves between nodes, so this
+ * returns the address that has that subnet. Any other address is returned itself. */
+static const struct local_address *node_address_behind(const struct local_addresses *all, const struct local_address *a)
+{
+    for (size_t i = 0; a->family == AF_INET && a->prefix_len == 32 && i < all->len; i++) {
+        const struct local_address *other = &all->items[i];
+        if (other->family == AF_INET && other->interface_index == a->interface_index && other->prefix_len < 32 &&
+            local_address_covers(other, a->bytes))
+            return other;
+    }
+    return a;
+}
+
+static int replace_virtual_ip(char text[INET6_ADDRSTRLEN], struct err *err)
+{
+    AUTO(local_addresses_done) struct local_addresses all = { .len = 0 };
+    unsigned char bytes[4];
+
+    if (inet_pton(AF_INET, text, bytes) != 1)
+        return 0;
+    const int r = local_addresses_list(AF_INET, &all, err);
+    for (size_t i = 0; r == 0 && i < all.len; i++)
+        if (memcmp(all.items[i].bytes, bytes, sizeof(bytes)) == 0)
+            (void)inet_ntop(AF_INET, node_address_behind(&all, &all.items[i])->bytes, text, INET6_ADDRSTRLEN);
+    return r;
+}
+
+bool node_address_of_interface(const struct local_addresses *all, unsigned index, char *ret)
+{
+    const unsigned candidates[] = { index, LOOPBACK_INDEX };
+
+    for (size_t i = 0; i < ARRAY_LEN(candidates); i++)
+        for (size_t k = 0; k < all->len; k++) {
+            const struct local_address *a = node_address_behind(all, &all->items[k]);
+            if (a->interface_index == candidates[i] && inet_ntop(a->family, a->bytes, ret, INET6_ADDRSTRLEN) &&
+                is_global(a->family, ret))
+                return true;
+        }
+    return false;
+}
+
 /* Nothing is sent. Only for a server that is given by its address: names may take long at a machine's start. */
 static bool find_towards(const char *server, char out[INET6_ADDRSTRLEN])
 {
@@ -162,12 +206,8 @@ static int addresses_choose(bool six_first, char ***ret, struct err *err)
         const int listed = index ? local_addresses_list(ways[i].family, &all, err) : 0;
         if (listed < 0)
             return listed;
-        for (size_t k = 0; k < all.len; k++) {
-            const struct local_address *a = &all.items[k];
-            char text[INET6_ADDRSTRLEN];
-            if (a->interface_index != index || !inet_ntop(a->family, a->bytes, text, sizeof(text)) ||
-                !is_global(a->family, text))
-                continue;
+        char text[INET6_ADDRSTRLEN];
+        if (node_address_of_interface(&all, index, text)) {
             strv_push(ret, text);
             return 0;
         }
@@ -187,10 +227,10 @@ int node_addresses(char *const *wanted, const char *server, char ***ret, struct 
         r = addresses_choose(str_eq(only, "::"), &found, err);
     else if (wanted && wanted[0])
         r = check_wanted(wanted, &found, err);
-    else if (find_towards(server, towards))
-        strv_push(&found, towards);
-    else
+    else if (!find_towards(server, towards))
         r = addresses_choose(false, &found, err);
+    else if ((r = replace_virtual_ip(towards, err)) == 0)
+        strv_push(&found, towards);
     if (r == 0)
         *ret = TAKE_PTR(found);
     return r;

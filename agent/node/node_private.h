@@ -29,6 +29,10 @@ int node_addresses(char *const *given, const char *server, char ***ret, struct e
  * Pure. */
 char *default_route_v4(const char *route);
 char *default_route_v6(const char *ipv6_route); /* the same from /proc/net/ipv6_route */
+/* Writes the first global address of the interface, or else of lo, to ret, which holds INET6_ADDRSTRLEN bytes. Returns
+ * false if there is none. Pure. */
+struct local_addresses;
+bool node_address_of_interface(const struct local_addresses *all, unsigned index, char *ret);
 
 /* ---- facts.c: texts of the kernel and of /etc, parsed. Pure. ---- */
 

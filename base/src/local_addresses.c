@@ -35,7 +35,9 @@ static void add_address(const char *payload, size_t len, struct local_addresses 
     if (!found)
         return;
     ret->items = xgrow(ret->items, &ret->cap, ret->len + 1, sizeof(*ret->items));
-    ret->items[ret->len] = (struct local_address){ .family = message.ifa_family, .interface_index = message.ifa_index };
+    ret->items[ret->len] = (struct local_address){ .family = message.ifa_family,
+                                                   .interface_index = message.ifa_index,
+                                                   .prefix_len = message.ifa_prefixlen };
     memcpy(ret->items[ret->len++].bytes, found, bytes);
 }
 
@@ -98,6 +100,16 @@ int local_addresses_list(int family, struct local_addresses *ret, struct err *er
         r = dump_addresses(family, ret);
     }
     return r < 0 ? err_errno(err, -r, "list the machine's IP addresses") : 0;
+}
+
+bool local_address_covers(const struct local_address *a, const unsigned char *bytes)
+{
+    const unsigned bits = a->family == AF_INET ? 32 : 128;
+
+    for (unsigned i = 0; i < a->prefix_len && i < bits; i++)
+        if ((a->bytes[i / 8] ^ bytes[i / 8]) & (0x80U >> i % 8))
+            return false;
+    return true;
 }
 
 void local_addresses_done(struct local_addresses *a)

@@ -5,6 +5,7 @@
 #include <ifaddrs.h>
 
 #include "base/cleanup.h"
+#include "base/local_addresses.h"
 #include "fact.h"
 
 FACT(a_wrong_node_ip_is_named)
@@ -64,4 +65,23 @@ FACT(without_node_ip_it_is_the_address_that_the_server_sees)
         assert_string_equal(got[0], text);
     }
     freeifaddrs(all);
+}
+
+FACT(the_address_of_an_interface_is_no_virtual_ip_and_may_be_on_lo)
+{
+    struct local_address items[] = {
+        { AF_INET, 1, 8, { 127, 0, 0, 1 } },    { AF_INET, 1, 32, { 10, 0, 0, 9 } },
+        { AF_INET, 2, 32, { 192, 0, 2, 10 } },  { AF_INET, 2, 24, { 192, 0, 2, 13 } },
+        { AF_INET, 3, 32, { 203, 0, 113, 5 } }, { AF_INET, 3, 24, { 198, 51, 100, 1 } },
+        { AF_INET, 4, 16, { 169, 254, 0, 2 } },
+    };
+    static const char *const expected[] = { "192.0.2.13", "203.0.113.5", "10.0.0.9" };
+    struct local_addresses all = { .items = items, .len = ARRAY_LEN(items) };
+    char text[INET6_ADDRSTRLEN];
+    for (unsigned i = 0; i < ARRAY_LEN(expected); i++) {
+        assert_true(node_address_of_interface(&all, i + 2, text));
+        assert_string_equal(text, expected[i]);
+    }
+    all.len = 1;
+    assert_false(node_address_of_interface(&all, 2, text));
 }
