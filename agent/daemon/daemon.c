@@ -179,10 +179,21 @@ static void on_node_doubted(void *user)
     node_read(d->node);
 }
 
+static void report_skipped_cni_config(struct daemon *d)
+{
+    const char *error = rt_network_skipped_config(host_network(d->host));
+    const uint64_t hash = *error ? str_hash(error, strlen(error)) : 0;
+
+    if (TAKE(d->skipped_cni_config_hash, hash) != hash && hash)
+        log_warn(mod, "the first CNI configuration is invalid, so new pods get the network of a later file",
+                 "error=" LOG_Q, LOG_QUOTE(error));
+}
+
 static void on_network_changed(void *user)
 {
     struct daemon *d = user;
 
+    report_skipped_cni_config(d);
     if (rt_network_is_trusting(host_network(d->host)) && !TAKE(d->reported_trusting, true))
         log_warn(mod, "pods can use each other's addresses: this kernel has no NF_TABLES_BRIDGE", "bridge=%s",
                  d->config->bridge_name);
@@ -442,10 +453,14 @@ static int daemon_start(struct daemon *d, struct err *err)
     if (daemon_serve(d, err) < 0)
         return err->code;
     daemon_renew_certificates(d);
+    report_skipped_cni_config(d);
     if (str_eq(d->config->network_services, "builtin")) {
         AUTO(free) char *table = xasprintf("%s" RT_SERVICES_TABLE, d->config->bridge_name);
-        d->proxy = proxy_new(&(struct proxy_opts){
-            .client = d->client, .node_name = d->facts.name, .bridge = d->config->bridge_name, .table = table });
+        d->proxy = proxy_new(&(struct proxy_opts){ .client = d->client,
+                                                   .network = host_network(d->host),
+                                                   .node_name = d->facts.name,
+                                                   .bridge = d->config->bridge_name,
+                                                   .table = table });
     }
     if (pods_len(d->runner->pods) > 0) /* After a reboot, recorded pods start without the API server. */
         daemon_maintain_util_chains(d);

@@ -83,8 +83,9 @@ struct daemon {
     struct credentials *credentials;
     struct refs_api *refs;
     struct host *host;
-    char *range;            /* the last spec.podCIDR that the network was given; NULL: none */
-    bool reported_trusting; /* that pods can use each other's addresses */
+    char *range;                      /* the last spec.podCIDR that the network was given; NULL: none */
+    uint64_t skipped_cni_config_hash; /* of the last error that was logged; 0: there is none */
+    bool reported_trusting;           /* that pods can use each other's addresses */
     struct rt_util_chains *util_chains;
     struct devices *devices;
     struct runner *runner;

@@ -19,9 +19,12 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "cni_records.h"
 #include "netlink.h"
 #include "network_internal.h"
+
+enum { BUSY_RETRY_MS = 200, BUSY_RETRIES_MAX = 25 }; /* libcni also waits five seconds. */
 
 /* ---- a chain of plugins ---- */
 
@@ -53,10 +56,10 @@ static void cni_chain_start_next(struct cni_chain *c);
  * the plugin is still broken. */
 static bool may_reject_del(const struct cni_chain *c, const struct err *err)
 {
-    return c->ran < c->unused_plugins || (err->code == -EIO && strstr(err->msg, "not found"));
+    return c->ran < c->unused_plugins || cni_error_means_deleted(err, c->request.netns_path);
 }
 
-/* rejected: the plugin is not installed, or has reported an error itself. */
+/* rejected: the plugin cannot be executed, or has reported an error itself. */
 static void cni_chain_ended(struct cni_chain *c, struct err *err, bool rejected)
 {
     static const char *const verbs[] = { [CNI_ADD] = "add", [CNI_DEL] = "delete", [CNI_STATUS] = "status" };
@@ -129,8 +132,16 @@ static int cni_chain_run_plugin(struct cni_chain *c, struct err *err)
 static void cni_chain_start_next(struct cni_chain *c)
 {
     struct err err = ERR_INIT;
-    if (cni_chain_run_plugin(c, &err) < 0)
-        cni_chain_ended(c, &err, err.code == -ENOENT);
+    const int r = cni_chain_run_plugin(c, &err);
+    if (r == -ETXTBSY && c->busy_retries++ < BUSY_RETRIES_MAX)
+        loop_timer_start(&c->busy_timer, BUSY_RETRY_MS);
+    else if (r < 0)
+        cni_chain_ended(c, &err, !errno_is_transient(r) && r != -EAGAIN);
+}
+
+static void cni_chain_on_busy_timer(struct loop_timer *timer)
+{
+    cni_chain_start_next(container_of(timer, struct cni_chain, busy_timer));
 }
 
 static void cni_chain_on_later(struct loop_defer *d)
@@ -142,6 +153,8 @@ void cni_chain_start(struct cni_chain *c)
 {
     c->ran = 0;
     c->lacks_plugin = false;
+    c->busy_retries = 0;
+    loop_timer_init(&c->busy_timer, c->loop, "cni", cni_chain_on_busy_timer);
     proc_init(&c->proc, c->loop, "cni plugin", cni_chain_on_exit);
     err_clear(&c->err);
     c->arena = arena_new(LIMIT_JSON_ARENA_BYTES);
@@ -154,6 +167,7 @@ void cni_chain_done(struct cni_chain *c)
 {
     proc_done(&c->proc);
     loop_defer_stop(&c->later);
+    loop_timer_stop(&c->busy_timer);
     buf_done(&c->input);
     arena_unref(c->arena);
     c->arena = NULL;
@@ -168,6 +182,11 @@ static struct rt_network_health cni_health(struct rt_network *n)
         return (struct rt_network_health){ n->cni.status.failure.code == 0, n->cni.status.failure.msg };
     (void)snprintf(n->message, sizeof(n->message), "cni plugin not initialized: %.900s", found->message);
     return (struct rt_network_health){ false, n->message };
+}
+
+const char *rt_network_skipped_config(const struct rt_network *n)
+{
+    return n->cni.watch.found.arena ? n->cni.watch.found.message : "";
 }
 
 static int cni_plan(struct rt_network *n, struct network_record *want, struct arena *arena, struct err *err)

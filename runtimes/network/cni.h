@@ -72,6 +72,8 @@ void cni_request_capabilities(const struct rt_network_pod *pod, const char *cgro
 int cni_result_addresses(const char *text, size_t len, struct arena *arena, struct rt_strings *ret, struct err *err);
 /* The error of a failed plugin as one line: its JSON message and details, else its stderr, else its exit code. */
 void cni_result_error(const char *out, size_t out_len, const char *error_out, int exit_code, struct err *ret);
+/* Whether such an error of a DEL only says that there is nothing to delete. containerd matches the same texts. */
+bool cni_error_means_deleted(const struct err *err, const char *netns_path);
 
 /*
  * ---- cni.c: runs the plugins of a configuration one after the other, each a child with a deadline ----
@@ -96,6 +98,8 @@ struct cni_chain { /* embedded in its owner, who keeps it until fn */
     struct buf input;
     struct err err;
     struct loop_defer later;
+    struct loop_timer busy_timer; /* It runs while an installer is writing the plugin's file. */
+    unsigned busy_retries;
 };
 /* config and pod are borrowed until cni_chain_done(). The caller then sets fn and request.netns_path. */
 void cni_chain_fill(struct cni_chain *c, struct rt_network *n, enum cni_command command,
@@ -124,7 +128,7 @@ void cni_status_stop(struct rt_network *n);
 struct cni_found {       /* immutable */
     struct arena *arena; /* NULL: nothing */
     struct cni_config *config;
-    char message[ERR_MSG_MAX]; /* "" or why there is none */
+    char message[ERR_MSG_MAX]; /* "", or why there is none, or why the first file was skipped */
     bool incomplete;           /* A transient error has prevented a result. */
 };
 

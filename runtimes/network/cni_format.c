@@ -14,8 +14,8 @@
 
 /* ---- the configuration ---- */
 
-/* In rising order. Before 0.3.0 a result had another form. */
-static const char *const versions[] = { "0.3.0", "0.3.1", "0.4.0", "1.0.0", "1.1.0" };
+/* In rising order. A configuration that names no version has the first. */
+static const char *const versions[] = { "0.1.0", "0.2.0", "0.3.0", "0.3.1", "0.4.0", "1.0.0", "1.1.0" };
 
 JSON_DICT_TYPE(json_raw);
 
@@ -72,7 +72,7 @@ int cni_config_parse(const char *text, size_t len, struct arena *arena, struct c
         r = json_decode(&cni_list_json_type, whole.text, whole.len, &opts, arena, &list, err);
     if (r < 0)
         return r;
-    int best = rank(list.version);
+    int best = str_empty(list.version) && list.versions.len == 0 ? 0 : rank(list.version);
     for (size_t i = 0; i < list.versions.len; i++)
         if (rank(list.versions.items[i]) > best)
             best = rank(list.versions.items[i]);
@@ -158,7 +158,8 @@ JSON_STRUCT(cni_versioned, CNI_VERSIONED_FIELDS);
 JSON_TYPE(cni_versioned, CNI_VERSIONED_FIELDS);
 
 /* Plugins reject a result of another version than their configuration's. That is the case if the configuration has
- * changed since the ADD. Results have the same form from 0.3.0 on, so only the version is replaced. */
+ * changed since the ADD, or if the result names no version. Results have the same form from 0.3.0 on, so only the
+ * version is replaced. An older result then counts as empty, which a DEL accepts. */
 static void write_prev_result(struct json_writer *w, const struct cni_request *q, struct arena *arena)
 {
     const struct json_raw *result = &q->prev_result;
@@ -166,7 +167,7 @@ static void write_prev_result(struct json_writer *w, const struct cni_request *q
     struct cni_object members;
     json_write_key(w, "prevResult");
     if (json_decode(&cni_versioned_type, result->text, result->len, NULL, arena, &versioned, NULL) < 0 ||
-        str_empty(versioned.version) || str_eq(versioned.version, q->config->version) ||
+        str_eq(versioned.version, q->config->version) ||
         json_decode(&json_raw_dict_type, result->text, result->len, NULL, arena, &members, NULL) < 0) {
         json_write_raw(w, result->text, result->len);
         return;
@@ -192,8 +193,8 @@ static void write_ports(struct json_writer *w, const struct network_record *pod)
     json_write_end(w);
 }
 
-/* The capabilities that the plugin declares and the pod has. */
-static void write_runtime_config(struct json_writer *w, const struct cni_plugin *plugin,
+/* Writes the capabilities that the plugin declares and the pod has. Returns false if there are none. */
+static bool write_runtime_config(struct json_writer *w, const struct cni_plugin *plugin,
                                  const struct network_record *pod, const struct cni_object *values)
 {
     bool begun = false;
@@ -216,6 +217,7 @@ static void write_runtime_config(struct json_writer *w, const struct cni_plugin 
     }
     if (begun)
         json_write_end(w);
+    return begun;
 }
 
 int cni_request_config(const struct cni_request *q, size_t i, struct arena *arena, struct buf *ret, struct err *err)
@@ -223,6 +225,7 @@ int cni_request_config(const struct cni_request *q, size_t i, struct arena *aren
     const struct cni_plugin *plugin = &q->config->plugins[i];
     const struct json_raw *capabilities = &q->pod->cni_capabilities;
     struct json_writer w = JSON_WRITER(ret);
+    const struct json_raw *static_config = NULL;
     struct cni_object map, values = { .len = 0 };
     int r = json_decode(&json_raw_dict_type, plugin->config.text, plugin->config.len, NULL, arena, &map, err);
     if (r == 0 && capabilities->text)
@@ -232,6 +235,8 @@ int cni_request_config(const struct cni_request *q, size_t i, struct arena *aren
     json_write_object(&w);
     for (size_t k = 0; k < map.len; k++) {
         const char *key = map.items[k].key;
+        if (str_eq(key, "runtimeConfig") && map.items[k].value.text)
+            static_config = &map.items[k].value;
         if (str_eq(key, "name") || str_eq(key, "cniVersion") || str_eq(key, "prevResult") ||
             str_eq(key, "runtimeConfig") || !map.items[k].value.text)
             continue;
@@ -242,7 +247,10 @@ int cni_request_config(const struct cni_request *q, size_t i, struct arena *aren
     json_write_key_string(&w, "cniVersion", q->config->version);
     if (q->prev_result.text)
         write_prev_result(&w, q, arena);
-    write_runtime_config(&w, plugin, q->pod, &values);
+    if (!write_runtime_config(&w, plugin, q->pod, &values) && static_config) { /* libcni does the same. */
+        json_write_key(&w, "runtimeConfig");
+        json_write_raw(&w, static_config->text, static_config->len);
+    }
     json_write_end(&w);
     return buf_too_large(ret) ? err_set(err, -E2BIG, "configuration of plugin %s is too big", plugin->type) : 0;
 }
@@ -349,9 +357,16 @@ JSON_TYPE(cni_interface, CNI_INTERFACE_FIELDS);
 JSON_STRUCT(cni_ip, CNI_IP_FIELDS);
 JSON_TYPE(cni_ip, CNI_IP_FIELDS);
 
+/* Before version 0.3.0, a result had one address of each family. */
+#define CNI_LEGACY_IP_FIELDS(F) F(value, const char *, address, "ip", 0)
+JSON_STRUCT(cni_legacy_ip, CNI_LEGACY_IP_FIELDS);
+JSON_TYPE(cni_legacy_ip, CNI_LEGACY_IP_FIELDS);
+
 #define CNI_RESULT_FIELDS(F)                               \
     F(objects, cni_interface, interfaces, "interfaces", 0) \
-    F(objects, cni_ip, ips, "ips", 0)
+    F(objects, cni_ip, ips, "ips", 0)                      \
+    F(embed, cni_legacy_ip, ip4, "ip4", 0)                 \
+    F(embed, cni_legacy_ip, ip6, "ip6", 0)
 JSON_STRUCT(cni_result, CNI_RESULT_FIELDS);
 JSON_TYPE(cni_result, CNI_RESULT_FIELDS);
 
@@ -388,6 +403,11 @@ int cni_result_addresses(const char *text, size_t len, struct arena *arena, stru
     int r = json_decode(&cni_result_type, text, len, &opts, arena, &result, err);
     if (r < 0)
         return err_wrap(err, "CNI result");
+    const struct cni_ip legacy[] = { { .address = result.ip4.address }, { .address = result.ip6.address } };
+    if (result.ips.len == 0) {
+        result.ips.items = result.ip4.address ? legacy : legacy + 1;
+        result.ips.len = (size_t)(result.ip4.address != NULL) + (result.ip6.address != NULL);
+    }
     const char **items = arena_alloc(arena, (result.ips.len + 1) * sizeof(*items));
     unsigned char bytes[16];
     size_t n = 0;
@@ -419,4 +439,14 @@ void cni_result_error(const char *out, size_t out_len, const char *error_out, in
     else
         (void)err_set(ret, -EIO, "exit code %d without a message", exit_code);
     arena_unref(arena);
+}
+
+bool cni_error_means_deleted(const struct err *err, const char *netns_path)
+{
+    if (err->code != -EIO)
+        return false;
+    if (strstr(err->msg, "not found"))
+        return true;
+    /* A plugin that cannot connect to its daemon reports a missing file, too, but has not released anything. */
+    return str_empty(netns_path) && strstr(err->msg, "no such file or directory") && !strstr(err->msg, "dial unix");
 }

@@ -95,7 +95,8 @@ void cni_find(const char *dir, struct cni_found *ret)
     AUTO(strv_free) char **names = strv_new();
     struct cni_found found = { .config = NULL };
     found.incomplete = errno_is_transient(path_each(dir, cni_watch_collect, &names, NULL));
-    (void)snprintf(found.message, sizeof(found.message), "no configuration in %s", dir);
+    if (!*names)
+        (void)snprintf(found.message, sizeof(found.message), "no configuration in %s", dir);
     strv_sort(names);
     for (size_t i = 0; i < strv_len(names) && !found.arena && !found.incomplete; i++) {
         AUTO(free) char *path = xasprintf("%s/%s", dir, names[i]);
@@ -104,8 +105,6 @@ void cni_find(const char *dir, struct cni_found *ret)
             (void)snprintf(found.message, sizeof(found.message), "%.300s: %.600s", path, err.msg);
         found.incomplete = errno_is_transient(err.code); /* The next file would be another network. */
     }
-    if (found.arena)
-        found.message[0] = '\0';
     *ret = found;
 }
 
@@ -124,8 +123,8 @@ static void cni_watch_on_read(struct worker_job *job)
     struct cni_watch *w = container_of(job, struct cni_watch, job);
     struct cni_found old = w->found;
     bool both = old.arena && w->next.arena, one = old.arena || w->next.arena;
-    bool changed = both ? !str_eq(old.config->text.text, w->next.config->text.text)
-                        : one || !str_eq(old.message, w->next.message);
+    bool changed = (both ? !str_eq(old.config->text.text, w->next.config->text.text) : one) ||
+                   !str_eq(old.message, w->next.message);
     w->reading = false;
     if (w->next.incomplete) { /* The previous configuration stays in use. */
         if (!w->stopped)

@@ -8,7 +8,7 @@
     "\"prevResult\":1,\"nested\":{\"z\":[1.0,\"\\u00e4\"]}},{\"type\":\"b\",\"capabilities\":{"         \
     "\"portMappings\":true}},{\"type\":\"c\",\"capabilities\":{\"bandwidth\":true,\"cgroupPath\":true," \
     "\"dns\":false,\"io.kubernetes.cri.pod-annotations\":true,\"mac\":true}}]}"
-#define PREV "{\"ips\":[]}"
+#define PREV "{\"ips\":[],\"cniVersion\":\"1.0.0\"}"
 
 static struct network_port ports[] = { { RT_TCP, 80, 8080, NULL }, { RT_SCTP, 7, 9, "192.0.2.1" } };
 static struct network_record pod = {
@@ -35,6 +35,10 @@ static const struct {
     { "a result of another version gets the list's", 1, "{\"cniVersion\":\"0.4.0\",\"ips\":[]}",
       "{\"capabilities\":{\"portMappings\":true},\"type\":\"b\",\"name\":\"net\",\"cniVersion\":"
       "\"1.0.0\",\"prevResult\":{\"ips\":[],\"cniVersion\":\"1.0.0\"}}",
+      0 },
+    { "a result without a version gets the list's", 1, "{\"ips\":[]}",
+      "{\"capabilities\":{\"portMappings\":true},\"type\":\"b\",\"name\":\"net\",\"cniVersion\":"
+      "\"1.0.0\",\"prevResult\":" PREV "}",
       0 },
     { "no ports, no runtimeConfig", 1, NULL,
       "{\"capabilities\":{\"portMappings\":true},\"type\":\"b\",\"name\":\"net\",\"cniVersion\":"
@@ -113,4 +117,21 @@ FACT(a_name_cannot_smuggle_in_an_argument)
     AUTO(strv_free) char **env = cni_request_env(&q);
     assert_string_equal(env[4], "CNI_ARGS=IgnoreUnknown=1;K8S_POD_NAMESPACE=;K8S_POD_NAME=;"
                                 "K8S_POD_INFRA_CONTAINER_ID=sb;K8S_POD_UID=u");
+}
+
+FACT(a_runtime_config_in_the_file_stays_unless_the_pod_has_capability_arguments)
+{
+    const char *file =
+        fact_json("{'name':'n','type':'a','capabilities':{'portMappings':true},'runtimeConfig':{'x':1}}");
+    AUTO(arena_unref) struct arena *arena = arena_new(1 << 20);
+    struct cni_config config;
+    assert_int_equal(cni_config_parse(file, strlen(file), arena, &config, NULL), 0);
+    for (size_t len = 0; len < 2; len++) {
+        AUTO(buf_done) struct buf text = BUF_INIT(4096);
+        const struct network_record with_ports = { .ports = { ports, len } };
+        const struct cni_request q = { .command = CNI_ADD, .config = &config, .pod = &with_ports };
+        assert_int_equal(cni_request_config(&q, 0, arena, &text, NULL), 0);
+        assert_int_equal(strstr(buf_str(&text), "\"runtimeConfig\":{\"x\":1}") != NULL, len == 0);
+        assert_int_equal(strstr(buf_str(&text), "\"hostPort\"") != NULL, len == 1);
+    }
 }

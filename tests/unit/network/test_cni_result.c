@@ -9,6 +9,9 @@ static const struct {
 } cases[] = {
     { "0.3.1", "{'cniVersion':'0.3.1','ips':[{'version':'4','address':'10.1.2.3/24','gateway':'10.1.2.1'}]}", 0,
       "10.1.2.3 " },
+    { "0.2.0", "{'cniVersion':'0.2.0','ip4':{'ip':'10.1.2.3/24'},'ip6':{'ip':'fd00::3/64'}}", 0, "10.1.2.3 fd00::3 " },
+    { "0.2.0 with IPv6 only", "{'cniVersion':'0.2.0','ip6':{'ip':'fd00::3/64'}}", 0, "fd00::3 " },
+    { "0.2.0 without an address", "{'cniVersion':'0.2.0','ip4':{}}", -EINVAL, NULL },
     { "two families, and the bridge's own address",
       "{'cniVersion':'1.0.0','interfaces':[{'name':'br'},{'name':'eth0',"
       "'sandbox':'/x'}],'ips':[{'interface':0,'address':'10.1.2.1/24'},{'interface':1,'address':'10.1.2.3/24'},"
@@ -71,5 +74,26 @@ FACT(a_failure_has_the_plugins_message)
                          &err);
         assert_int_equal(err.code, -EIO);
         assert_string_equal(err.msg, errors[i].message);
+    }
+}
+
+FACT(some_errors_of_del_mean_that_nothing_is_left)
+{
+    static const struct {
+        const char *message, *netns;
+        int code;
+        bool is_deleted;
+    } dels[] = {
+        { "WorkloadEndpoint web not found", "/ns", -EIO, true },
+        { "stat netns path: no such file or directory", "", -EIO, true },
+        { "open /var/lib/state: no such file or directory", "/ns", -EIO, false },
+        { "dial unix /run/daemon.sock: connect: no such file or directory", "", -EIO, false },
+        { "connection refused", "", -EIO, false },
+        { "not found", "", -ENOENT, false },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(dels); i++) {
+        struct err err = ERR_INIT;
+        (void)err_set(&err, dels[i].code, "%s", dels[i].message);
+        assert_int_equal(cni_error_means_deleted(&err, dels[i].netns), dels[i].is_deleted);
     }
 }

@@ -21,6 +21,10 @@ FACT(the_first_good_file_by_name_is_taken)
     cni_find(fact_folder(), &found);
     assert_non_null(found.arena);
     assert_string_equal(found.config->name, "b");
+    assert_non_null(strstr(found.message, "10-a.json: "));
+    arena_unref(found.arena);
+    assert_int_equal(unlink(fact_path("10-a.json")), 0);
+    cni_find(fact_folder(), &found);
     assert_string_equal(found.message, "");
     arena_unref(found.arena);
 }
