@@ -29,6 +29,7 @@
 #include "io/runner.h"
 #include "join.h"
 #include "leftovers/leftovers.h"
+#include "network/collect.h"
 #include "refs/refs.h"
 
 #define DEFAULT_STATE_DIR "/var/lib/oarsman"
@@ -133,6 +134,13 @@ static void clear_on_patience(struct loop_timer *t)
     loop_stop(c->loop);
 }
 
+/* A plugin that cannot work any more must not keep the machine in its cluster. */
+static void clear_warn_of_attachment(void *user, const char *message)
+{
+    (void)user;
+    (void)fprintf(stderr, "oarsman reset: warning: %s\n", message);
+}
+
 static int clear_begin(struct clear *c, const struct config *config, struct err *err)
 {
     static const char *const no_ips[] = { NULL };
@@ -141,6 +149,7 @@ static int clear_begin(struct clear *c, const struct config *config, struct err 
 
     if (loop_new(&c->loop, err) < 0 || host_open(c->loop, config, &warn, &c->host, err) < 0)
         return err->code;
+    rt_network_release_all(host_network(c->host), clear_warn_of_attachment, NULL);
     c->refs = refs_static_new(c->loop, NULL, 0, NULL);
     /* The drivers end with the other pods, so their volumes are unmounted without them, as by "kubeadm reset". */
     c->csi = csi_new(&(struct csi_opts){ .loop = c->loop, .root_dir = config->root_dir, .node_name = "" });

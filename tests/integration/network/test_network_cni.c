@@ -10,6 +10,7 @@
 #include "base/loop.h"
 #include "base/worker.h"
 #include "fact.h"
+#include "network/collect.h"
 #include "node.h"
 
 #define CONF_DIR  "/tmp/etc/cni/net.d"
@@ -355,6 +356,60 @@ FACT(only_a_plugin_that_holds_nothing_may_reject_del)
     assert_no_record();
 }
 
+FACT(a_pod_ends_although_its_plugin_cannot_be_executed)
+{
+    write_file(BIN_DIR "/damaged", "\177ELF", 0755);
+    configure("10-x.conflist", LIST("1.0.0", "{'type':'first'},{'type':'damaged'}"));
+    start();
+    assert_int_equal(attach("a", NULL, 0).err.code, -ENOEXEC);
+    assert_no_record();
+}
+
+static int installer_fd;
+
+static void end_installation(struct loop_timer *timer)
+{
+    (void)timer;
+    (void)close(installer_fd);
+}
+
+FACT(a_plugin_is_retried_while_its_installer_writes_it)
+{
+    struct loop_timer timer;
+    configure("10-x.conflist", LIST("1.0.0", "{'type':'first'},{'type':'second'}"));
+    start();
+    installer_fd = open(BIN_DIR "/second", O_WRONLY | O_CLOEXEC);
+    assert_true(installer_fd >= 0);
+    loop_timer_init(&timer, loop, "installer", end_installation);
+    loop_timer_start(&timer, 700);
+    assert_int_equal(attach("a", NULL, 0).err.code, 0);
+    assert_false(loop_timer_running(&timer));
+}
+
+static void collect_message(void *user, const char *message)
+{
+    buf_printf(user, "%s\n", message);
+}
+
+FACT(releasing_all_attachments_abandons_those_that_fail)
+{
+    AUTO(buf_done) struct buf messages = BUF_TEXT;
+    write_file(BIN_DIR "/daemon", DAEMON, 0755);
+    configure("10-x.conflist", LIST("1.0.0", "{'type':'first'}"));
+    start();
+    assert_int_equal(attach("a", NULL, 0).err.code, 0);
+    configure("10-x.conflist", LIST("1.0.0", "{'type':'daemon'}"));
+    wait_for_change();
+    assert_int_equal(attach("b", NULL, 0).err.code, 0);
+    write_file(BIN_DIR "/down", "", 0644);
+    rt_network_release_all(network, collect_message, &messages);
+    assert_string_equal(buf_str(&messages),
+                        "pod default/web may keep its address: plugin type=\"daemon\" failed (delete): it is down\n");
+    assert_int_equal(node_sweep(loop, network, NULL).err.code, 0);
+    assert_int_equal(node_shell("test $(grep -c ^DEL /tmp/log) = 2"), 0);
+    assert_no_record();
+}
+
 FACT(a_sandbox_without_a_named_namespace_is_detached_with_its_own)
 {
     configure("10-x.conflist", LIST("1.0.0", "{'type':'first'}"));
@@ -457,4 +512,24 @@ FACT(debians_plugins_connect_pods)
     assert_int_equal(node_shell("ls /tmp/ipam/pods | grep -q 10.245"), 1);
     assert_no_record();
     node_drop_netns("a");
+}
+
+FACT(debians_plugins_work_with_configurations_before_version_0_3)
+{
+    static const char *const versions[] = { "\"cniVersion\":\"0.2.0\",", "" };
+    for (size_t i = 0; i < ARRAY_LEN(versions); i++) {
+        AUTO(free)
+        char *text = xasprintf("{%s\"name\":\"old\",\"type\":\"ptp\",\"ipam\":{\"type\":\"host-local\","
+                               "\"dataDir\":\"/tmp/ipam\",\"subnet\":\"10.246.0.0/24\"}}",
+                               versions[i]);
+        configure("10-old.conf", text);
+        start();
+        const struct node_result r = attach("old", NULL, 0);
+        assert_string_equal(r.err.msg, "");
+        assert_true(str_has_prefix(r.ip, "10.246.0."));
+        assert_int_equal(node_detach(loop, network, "old", NULL).err.code, 0);
+        assert_int_equal(node_shell("ls /tmp/ipam/old | grep -q 10.246"), 1);
+        node_drop_netns("old");
+        network = rt_network_free(network);
+    }
 }

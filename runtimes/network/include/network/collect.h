@@ -33,3 +33,10 @@ struct rt_network_collect_opts {
 void rt_network_collect(struct rt_network *n, const struct rt_network_collect_opts *opts);
 /* Returns true until DEL has been tried once for each attachment. */
 bool rt_network_is_collecting(const struct rt_network *n);
+
+/*
+ * Calls DEL for the attachments of all running sandboxes, and forgets them. It is for a process that is about to end
+ * all pods, because a plugin's daemon is one of those pods. failed() is called for each DEL that fails, and that
+ * attachment is abandoned. Call this before rt_network_collect(). It runs the loop until the plugins have ended.
+ */
+void rt_network_release_all(struct rt_network *n, void (*failed)(void *user, const char *message), void *user);
