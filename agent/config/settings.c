@@ -309,10 +309,13 @@ const struct setting settings[] = {
     { OARSMAN("network.bridge.name"), STRING(bridge_name), .flag = "bridge-name", .fallback = "oarsman0",
       .help = "interface name of the built-in bridge" },
     { OARSMAN("network.bridge.cidr"), STRING(bridge_cidr), .flag = "bridge-cidr",
-      .help = "pod IP range of the bridge if neither spec.podCIDR nor podCIDR is set; without a range the node is "
+      .help = "pod IP range of the bridge, which overrides spec.podCIDR and podCIDR; without a range the node is "
               "NotReady" },
     { OARSMAN("network.bridge.mtu"), INT(bridge_mtu, 0, 65535), .flag = "bridge-mtu", .fallback = "0",
       .help = "MTU of pods on the bridge; 0 means 1500, or the MTU of the node's interface if that is lower" },
+    { OARSMAN("network.bridge.nonMasqueradeCIDRs"), STRINGS(bridge_non_masquerade_cidrs),
+      .flag = "bridge-non-masquerade-cidrs",
+      .help = "IPv4 destinations that have a route to the node's pod CIDR; they see the pods' own addresses" },
     { OARSMAN("network.cni.confDir"), STRING(cni_conf_dir), .flag = "cni-conf-dir", .fallback = "/etc/cni/net.d",
       .help = "directory of the CNI configuration" },
     { OARSMAN("network.cni.binDirs"), STRINGS(cni_bin_dirs), .flag = "cni-bin-dir",

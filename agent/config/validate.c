@@ -91,6 +91,11 @@ static void check_network(const struct check *k)
         REFUSE(k, bridge_cidr, "expected a range such as 10.85.0.0/16, got \"%s\"", bridge_cidr);
     if (pod_cidr)
         REFUSE(k, pod_cidr, "expected a range such as 10.85.0.0/16, got \"%s\"", pod_cidr);
+    for (char **cidr = c->bridge_non_masquerade_cidrs; cidr && *cidr; cidr++) {
+        AUTO(free) char *invalid = find_no_cidr(*cidr);
+        if (invalid || !**cidr || strpbrk(*cidr, ":,"))
+            REFUSE(k, bridge_non_masquerade_cidrs, "expected an IPv4 CIDR such as 10.244.0.0/16, got \"%s\"", *cidr);
+    }
     for (char **r = c->insecure_registries; r && *r; r++)
         if (!**r || strpbrk(*r, "/ \t"))
             REFUSE(k, insecure_registries, "expected host[:port], got \"%s\"", *r);

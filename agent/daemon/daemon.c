@@ -27,6 +27,7 @@
 #include "daemon_private.h"
 #include "health/service_manager.h"
 #include "host/unit_memory.h"
+#include "k8s/node_network.h"
 #include "network/services.h"
 #include "network/util_chains.h"
 #include "node/oom_watcher.h"
@@ -154,7 +155,7 @@ static void on_node_changed(void *user)
     struct pod_settings *s = &d->runner->settings;
 
     if (node) {
-        use_range(d, node->spec.pod_cidr);
+        use_range(d, str_or(k8s_node_pod_cidr_v4(node), node->spec.pod_cidr));
         daemon_maintain_util_chains(d);
         mirrors_node(d->mirrors, node->metadata.uid);
         const struct json_map *labels = keep_copy(&d->labels, &json_map_type, &node->metadata.labels);

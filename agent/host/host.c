@@ -225,6 +225,7 @@ static int open_network(struct host *h, struct loop *loop, const struct config *
         .mode = bridge ? RT_NETWORK_BRIDGE : RT_NETWORK_CNI,
         .bridge = config->bridge_name,
         .mtu = (unsigned)config->bridge_mtu,
+        .non_masquerade_cidrs = strings_of(config->bridge_non_masquerade_cidrs),
         .guest = config->guest,
         .cidr = !str_empty(config->bridge_cidr) ? config->bridge_cidr
                 : !str_empty(config->pod_cidr)  ? config->pod_cidr

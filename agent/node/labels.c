@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/str.h"
+#include "k8s/node_network.h"
 
 static void labels_put(struct json_pair *items, size_t *len, const char *key, const char *value)
 {
@@ -113,6 +114,7 @@ struct json_map node_annotations_missing(const struct node_annotations *w, const
                                          const char *compiled, const struct json_map *before, struct arena *arena)
 {
     const char *was_compiled = json_map_get(before, "hooks.oarsman.dev/compiled");
+    const bool adds_routes = str_eq(config->network_services, "builtin");
     const struct json_pair all[] = {
         { NODE_PROVIDED_IPS, provided_ips(config, arena) },
         { "hooks.oarsman.dev/compiled", *compiled || was_compiled ? compiled : NULL },
@@ -123,6 +125,9 @@ struct json_map node_annotations_missing(const struct node_annotations *w, const
                                           ? NULL
                                           : arena_printf(arena, "good=%llu failed=%llu", (unsigned long long)w->good,
                                                          (unsigned long long)w->failed) },
+        { NODE_POD_ROUTES, adds_routes                             ? "true"
+                           : json_map_get(before, NODE_POD_ROUTES) ? "false"
+                                                                   : NULL },
         { ATTACH, json_map_get(before, ATTACH) ? NULL : "true" }, /* for the attach-detach controller */
     };
     struct json_pair *missing = arena_alloc(arena, sizeof all);

@@ -9,7 +9,9 @@
 #include <stdlib.h>
 
 #include "base/arena.h"
+#include "base/ip.h"
 #include "base/str.h"
+#include "k8s/node_network.h"
 
 enum { STICKY_DEFAULT_S = 10800 };
 
@@ -197,19 +199,59 @@ const struct rt_service *proxy_services(const struct k8s_service *const *service
     return arena_failed(arena) ? NULL : p.items;
 }
 
+struct rt_route proxy_route_to(const struct k8s_node *node)
+{
+    const char *cidr = k8s_node_pod_cidr_v4(node);
+
+    for (size_t i = 0; cidr && i < node->status.addresses.len; i++) {
+        const char *address = node->status.addresses.items[i].address;
+        if (str_eq(node->status.addresses.items[i].type, "InternalIP") && !str_empty(address) && !strchr(address, ':'))
+            return (struct rt_route){ cidr, address };
+    }
+    return (struct rt_route){ NULL, NULL };
+}
+
 size_t proxy_routes(const struct k8s_node *const *nodes, size_t nodes_len, const char *node_name, struct rt_route *ret)
 {
     size_t len = 0;
 
     for (size_t i = 0; i < nodes_len; i++) {
-        const struct k8s_node *n = nodes[i];
-        const char *cidr = n->spec.pod_cidr, *gateway = NULL;
-        for (size_t k = 0; k < n->status.addresses.len && !gateway; k++)
-            if (str_eq(n->status.addresses.items[k].type, "InternalIP") &&
-                !strchr(n->status.addresses.items[k].address, ':'))
-                gateway = n->status.addresses.items[k].address;
-        if (!str_eq(n->metadata.name, node_name) && !str_empty(cidr) && !strchr(cidr, ':') && gateway)
-            ret[len++] = (struct rt_route){ cidr, gateway };
+        const struct rt_route route = proxy_route_to(nodes[i]);
+        if (route.range && !str_eq(nodes[i]->metadata.name, node_name))
+            ret[len++] = route;
+    }
+    return len;
+}
+
+bool proxy_node_adds_routes(const struct k8s_node *node)
+{
+    return str_eq(json_map_get(&node->metadata.annotations, NODE_POD_ROUTES), "true");
+}
+
+static const struct local_address *find_local_address(const struct local_addresses *local, const char *text)
+{
+    unsigned char bytes[16];
+
+    if (ip_parse(text, bytes) != 4)
+        return NULL;
+    for (size_t i = 0; i < local->len; i++)
+        if (local->items[i].family == AF_INET && memcmp(local->items[i].bytes, bytes, 4) == 0)
+            return &local->items[i];
+    return NULL;
+}
+
+size_t proxy_peers(const struct k8s_node *const *nodes, size_t nodes_len, const struct k8s_node *self,
+                   const struct local_addresses *local, const char **ret)
+{
+    const struct local_address *own = find_local_address(local, proxy_route_to(self).gateway);
+    unsigned char bytes[16];
+    size_t len = 0;
+
+    for (size_t i = 0; own && i < nodes_len; i++) {
+        const struct rt_route route = proxy_route_to(nodes[i]);
+        if (nodes[i] != self && proxy_node_adds_routes(nodes[i]) && ip_parse(route.gateway, bytes) == 4 &&
+            local_address_covers(own, bytes))
+            ret[len++] = route.range;
     }
     return len;
 }

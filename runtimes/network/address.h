@@ -26,6 +26,12 @@ struct address_range {
 
 int address_parse(const char *text, uint32_t *ret); /* 0, -EINVAL */
 void address_text(uint32_t address, char out[ADDRESS_TEXT_BYTES]);
+struct address_cidr {
+    uint32_t network;
+    unsigned prefix_len;
+};
+/* Accepts any prefix length, and clears the bits beyond it. 0, -EINVAL */
+int address_cidr_parse(const char *text, struct address_cidr *ret);
 /* "10.85.0.0/16"; between /8 and /29. Bits beyond the prefix are refused. -EINVAL */
 int address_range_parse(const char *cidr, struct address_range *ret, struct err *err);
 

@@ -127,6 +127,7 @@ size_t bridge_strays(const struct rt_network *n, uint32_t **ret)
 
 void bridge_follow_range(struct rt_network *n)
 {
+    n->bridge.generation++;
     n->bridge.nft_ready = n->bridge.nft_coming = false;
     if (TAKE(n->bridge.link_ready, false) || n->bridge.repairing)
         bridge_repair(n);

@@ -7,7 +7,8 @@
 /* ---- bridge.c ---- */
 /* Pods that live on with an address of an older range. *ret is the caller's to free; NULL: only how many. */
 size_t bridge_strays(const struct rt_network *n, uint32_t **ret);
-void bridge_follow_range(struct rt_network *n); /* soon; the range has changed, or the last pod of an older one left */
+/* Updates the bridge and its table soon. The range or the peers have changed, or an older range has no pods left. */
+void bridge_follow_range(struct rt_network *n);
 
 void bridge_repair_run(struct net_op *op); /* for bridge_repair() */
 

@@ -120,7 +120,7 @@ static void on_batch(struct nft_batch *b, const struct err *err)
         n->bridge.trusting = !err;
         network_changed(n);
     }
-    if (op->nft.whole && !err && memcmp(&op->table_range, &n->bridge.range, sizeof(op->table_range)) == 0)
+    if (op->nft.whole && !err && op->table_generation == n->bridge.generation)
         n->bridge.nft_ready = true;
     if (!err) {
         bridge_localnet_follow(n);
@@ -158,11 +158,13 @@ void bridge_nft_replace(struct net_op *op, net_step_fn then)
     struct nft_table t = table_of(n, &ports);
     t.strays_len = bridge_strays(n, &strays);
     t.strays = strays;
+    t.unmasqueraded = n->bridge.masquerade.exempt;
+    t.unmasqueraded_len = bridge_masquerade_exempt_len(&n->bridge.masquerade, &n->bridge.range);
     int rc = nft_rules_replace(&t, &text);
     free(ports.items);
     free(strays);
     op->nft.whole = n->bridge.nft_coming = true;
-    op->table_range = n->bridge.range;
+    op->table_generation = n->bridge.generation;
     op->trusting = n->bridge.trusting;
     bridge_nft_submit(op, &text, rc, then);
 }

@@ -75,6 +75,8 @@ static int set_bridge(struct rt_network *n, const struct rt_network_config *c, s
         r = check_name("nft table", n->bridge.table, 64, err);
     if (r == 0 && c->mtu && (c->mtu < MTU_MIN || c->mtu > MTU_MAX))
         r = err_set(err, -EINVAL, "network: mtu %u: expected between %d and %d", n->bridge.mtu, MTU_MIN, MTU_MAX);
+    if (r == 0)
+        r = bridge_masquerade_init(&n->bridge.masquerade, c->non_masquerade_cidrs, err);
     return r == 0 && c->cidr ? rt_network_set_cidr(n, c->cidr, err) : r;
 }
 
@@ -131,6 +133,7 @@ static void network_free_now(struct loop_defer *d)
     free(n->cni.cgroup_prefix);
     free(n->cni.record_dir);
     free(n->cni.netns_dir);
+    bridge_masquerade_done(&n->bridge.masquerade);
     free(n->bridge.host);
     free(n->bridge.name);
     free(n->bridge.table);
@@ -162,6 +165,12 @@ int rt_network_set_cidr(struct rt_network *n, const char *cidr, struct err *err)
     bridge_follow_range(n);
     network_changed(n);
     return 0;
+}
+
+void rt_network_set_peers(struct rt_network *n, const char *routed_cidr, struct rt_strings peer_cidrs)
+{
+    if (bridge_masquerade_set_peers(&n->bridge.masquerade, routed_cidr, peer_cidrs))
+        bridge_follow_range(n);
 }
 
 void rt_network_set_host(struct rt_network *n, const char *address)
@@ -459,17 +468,32 @@ void address_text(uint32_t address, char out[ADDRESS_TEXT_BYTES])
     (void)inet_ntop(AF_INET, &in, out, ADDRESS_TEXT_BYTES);
 }
 
-int address_range_parse(const char *cidr, struct address_range *ret, struct err *err)
+static int address_split_cidr(const char *cidr, uint32_t *ret_address, int64_t *ret_prefix_len)
 {
     char text[ADDRESS_TEXT_BYTES];
     const char *slash = strchr(cidr, '/');
-    int64_t prefix_len;
-    uint32_t network;
     if (!slash || (size_t)(slash - cidr) >= sizeof(text))
-        return err_set(err, -EINVAL, "network range \"%.64s\": expected an IPv4 range such as 10.85.0.0/16", cidr);
+        return -EINVAL;
     memcpy(text, cidr, (size_t)(slash - cidr));
     text[slash - cidr] = '\0';
-    if (address_parse(text, &network) < 0 || str_to_i64(slash + 1, 0, 32, &prefix_len) < 0)
+    return address_parse(text, ret_address) < 0 || str_to_i64(slash + 1, 0, 32, ret_prefix_len) < 0 ? -EINVAL : 0;
+}
+
+int address_cidr_parse(const char *text, struct address_cidr *ret)
+{
+    int64_t prefix_len;
+    uint32_t address;
+    if (address_split_cidr(text, &address, &prefix_len) < 0)
+        return -EINVAL;
+    *ret = (struct address_cidr){ address & ~(uint32_t)(UINT64_C(0xffffffff) >> prefix_len), (unsigned)prefix_len };
+    return 0;
+}
+
+int address_range_parse(const char *cidr, struct address_range *ret, struct err *err)
+{
+    int64_t prefix_len;
+    uint32_t network;
+    if (address_split_cidr(cidr, &network, &prefix_len) < 0)
         return err_set(err, -EINVAL, "network range \"%.64s\": expected an IPv4 range such as 10.85.0.0/16", cidr);
     if (prefix_len < PREFIX_MIN || prefix_len > PREFIX_MAX)
         return err_set(err, -EINVAL, "network range \"%.64s\": the prefix must be between /%d and /%d", cidr,

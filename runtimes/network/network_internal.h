@@ -13,6 +13,7 @@
 #include "base/map.h"
 #include "base/worker.h"
 #include "bridge_link.h"
+#include "bridge_masquerade.h"
 #include "cni.h"
 #include "network/network.h"
 #include "network_record.h"
@@ -55,6 +56,8 @@ struct rt_network {
         struct loop_timer settling; /* another program's firewall */
         bool localnet, repairing, repair_again;
         struct address_range range;
+        struct bridge_masquerade masquerade;
+        unsigned generation; /* It grows when the whole table becomes outdated. */
         struct nft_runner nft;
         struct list unlink_waiting, unlinking; /* struct net_op.unlink_node */
         struct bridge_unlink unlink;
@@ -80,8 +83,8 @@ struct net_op {
     struct bridge_link link;
     struct list unlink_node;
     struct nft_batch nft;
-    struct address_range table_range; /* in the rules under way, if they make the whole table */
-    bool trusting;                    /* as that table is */
+    unsigned table_generation; /* of the rules under way, if they make the whole table */
+    bool trusting;             /* as that table is */
     struct cni_chain chain;
     bool tried_current; /* detach: the configuration in force has been tried, too */
     /* while it waits for the collection of stale attachments */

@@ -7,6 +7,7 @@
  *                                          (needs route_localnet on the bridge)
  *   pod → host port → pod                  the answer would bypass us on the bridge: marked on the way in (the packet
  *                                          alone, bit 13, as CNI's portmap does), then its source is exchanged
+ *   pod → the set "unmasqueraded"          the source stays, also if a Service's address has led there
  *   pod → anywhere else                    the source becomes the node's address
  *
  * route_localnet would let pods reach the node's loopback, and send from its addresses: "guard" drops packets from the
@@ -124,6 +125,24 @@ static void add_owners(const struct nft_table *t, struct buf *ret)
     buf_puts(ret, "\t}\n}\n");
 }
 
+/* The rule is inserted first, because the other rules of the chain masquerade. Pods of older ranges have no route. */
+static void add_unmasqueraded(const struct nft_table *t, struct buf *ret)
+{
+    char address[ADDRESS_TEXT_BYTES];
+
+    buf_printf(ret, "table inet %s {\n\tset unmasqueraded { type ipv4_addr; flags interval; auto-merge; elements = { ",
+               t->table);
+    for (size_t i = 0; i < t->unmasqueraded_len; i++) {
+        address_text(t->unmasqueraded[i].network, address);
+        buf_printf(ret, "%s%s/%u", i ? ", " : "", address, t->unmasqueraded[i].prefix_len);
+    }
+    address_text(t->range->network, address);
+    buf_printf(ret,
+               " }; }\n}\n"
+               "insert rule inet %s postrouting ip saddr %s/%u oifname != \"%s\" ip daddr @unmasqueraded accept\n",
+               t->table, address, t->range->prefix_len, t->bridge);
+}
+
 int nft_rules_replace(const struct nft_table *t, struct buf *ret)
 {
     AUTO(buf_done) struct buf all = BUF_TEXT; /* "10.85.0.0/16", and behind it the strays */
@@ -168,6 +187,8 @@ int nft_rules_replace(const struct nft_table *t, struct buf *ret)
                "\t\tip saddr %s ip daddr != { %s, 224.0.0.0/4 } oifname != \"%s\" masquerade\n"
                "\t}\n}\n",
                t->bridge, t->bridge, t->bridge, pods, pods, buf_str(&all), t->bridge);
+    if (t->unmasqueraded_len > 0)
+        add_unmasqueraded(t, ret);
     if (!t->trusting)
         add_owners(t, ret);
     if (t->guest)

@@ -37,6 +37,8 @@ struct nft_table {
     size_t ports_len;
     const uint32_t *strays; /* pods that live on with an address of an older range */
     size_t strays_len;
+    const struct address_cidr *unmasqueraded; /* destinations that have a route back to range; they may overlap */
+    size_t unmasqueraded_len;
 };
 
 /* All of the table. -E2BIG: ret is full. */

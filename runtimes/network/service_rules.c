@@ -5,7 +5,8 @@
  *   find          (from others: prerouting, from this node: output) address and port → the service's chain → dnat
  *   unserved      a packet that still goes to a service's address has no target: refused
  *   postrouting   where the answer would bypass us (caller and target share the bridge, or the target is elsewhere),
- *                 the source becomes the node's address. So the target does not see the caller's.
+ *                 the source becomes the node's address. So the target does not see the caller's. For a pod that calls
+ *                 a target elsewhere, the bridge's table decides that, as for all of the pod's traffic.
  *
  * Each target has a set of the callers that stay with it, so a change of other targets does not affect them.
  */
@@ -194,9 +195,10 @@ static void put_table(const struct rt_services_config *c, struct buf *ret)
         "\tchain unserved_here { type filter hook output priority 1; policy accept; ip daddr @addresses goto refuse; }\n"
         "\tchain postrouting {\n"
         "\t\ttype nat hook postrouting priority 99; policy accept;\n"
+        "\t\tiifname \"%s\" oifname != \"%s\" accept\n"
         "\t\tmeta mark & " MARK " == " MARK " ct status dnat masquerade\n"
         "\t}\n}\n",
-        c->table, c->table, c->table, c->loopback ? "" : "ip daddr != 127.0.0.0/8 ", c->bridge);
+        c->table, c->table, c->table, c->loopback ? "" : "ip daddr != 127.0.0.0/8 ", c->bridge, c->bridge, c->bridge);
 }
 
 static void put_removal(const char *table, const struct service_rule *r, bool replaced, enum kind pass, struct buf *ret)

@@ -169,6 +169,64 @@ FACT(pods_and_node_reach_services)
     rt_network_free(network);
 }
 
+#define PEER_POD "10.86.0.2"
+
+/* The call goes to the address itself and to a Service, and both must show the same source. */
+static void assert_source(const char *address, const char *service, const char *expected, int listener)
+{
+    assert_string_equal(str_or(node_reach("/tmp/ns/a", SOCK_STREAM, address, 8080, listener), "nobody"), expected);
+    assert_string_equal(str_or(node_reach("/tmp/ns/a", SOCK_STREAM, service, 80, listener), "nobody"), expected);
+}
+
+static void set_peers(struct rt_network *network, const char *routed_cidr, const char *peer)
+{
+    rt_network_set_peers(network, routed_cidr, (struct rt_strings){ &peer, 1 });
+    while (node_shell("nft list table inet oarsman0 | grep -q 10.86.0.0") != !str_eq(routed_cidr, NODE_CIDR))
+        (void)loop_once(loop, 20);
+}
+
+FACT(only_destinations_with_a_route_back_see_the_address_of_a_pod)
+{
+    static const char *const configured[] = { "10.87.0.0/16", "10.87.0.0/24" };
+    const struct rt_network_config config = { .mode = RT_NETWORK_BRIDGE,
+                                              .cidr = NODE_CIDR,
+                                              .non_masquerade_cidrs = { configured, ARRAY_LEN(configured) } };
+    static const struct rt_service_target targets[] = { { PEER_POD, 8080 },
+                                                        { "10.87.0.2", 8080 },
+                                                        { NODE_OUTSIDE, 8080 } };
+    static const struct rt_service services[] = { { "10.96.0.1", RT_TCP, 80, 0, false, &targets[0], 1 },
+                                                  { "10.96.0.2", RT_TCP, 80, 0, false, &targets[1], 1 },
+                                                  { "10.96.0.3", RT_TCP, 80, 0, false, &targets[2], 1 } };
+    struct rt_services *s = services_of("services");
+    struct rt_network *network = NULL;
+
+    assert_int_equal(node_start(loop, &config, &network, NULL), 0);
+    const struct node_result pod =
+        node_attach(loop, network, &(struct rt_network_pod){ .sandbox_id = "a", .netns_path = node_add_netns("a") });
+    assert_string_equal(pod.err.msg, "");
+    if (node_shell("ip link show up0 >/dev/null 2>&1") != 0)
+        node_add_outside();
+    assert_int_equal(node_shell("ip route replace default via " NODE_OUTSIDE
+                                " && nsenter --net=/tmp/ns/outside sh -ec '"
+                                "ip addr add " PEER_POD "/32 dev lo; ip addr add 10.87.0.2/32 dev lo;"
+                                "ip route add " NODE_CIDR " via " NODE_ADDRESS "'"),
+                     0);
+    set_services(s, services, ARRAY_LEN(services));
+    const int listener = node_listen("/tmp/ns/outside", SOCK_STREAM, 8080);
+    assert_source("10.87.0.2", "10.96.0.2", pod.ip, listener);
+    assert_source(PEER_POD, "10.96.0.1", NODE_ADDRESS, listener);
+    set_peers(network, NODE_CIDR, "10.86.0.0/24");
+    assert_source(PEER_POD, "10.96.0.1", pod.ip, listener);
+    assert_source(NODE_OUTSIDE, "10.96.0.3", NODE_ADDRESS, listener);
+    set_peers(network, "10.99.0.0/24", "10.86.0.0/24");
+    assert_source(PEER_POD, "10.96.0.1", NODE_ADDRESS, listener);
+    (void)close(listener);
+    rt_services_free(s, false);
+    (void)node_sweep(loop, network, NULL);
+    assert_int_equal(rt_network_uninstall(network, NULL), 0);
+    rt_network_free(network);
+}
+
 /* Conversations enough for more than one message to the kernel. */
 static void a_crowd_calls(const char *address)
 {

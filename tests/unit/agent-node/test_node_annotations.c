@@ -71,3 +71,20 @@ FACT(energy_counts_the_busy_time_of_processors)
     node_energy_measure(&e, "data/energy/after", "data/energy/after");
     assert_int_equal(node_energy_joules(&e), 15); /* 600 + 900 joules in 100 seconds of work */
 }
+
+FACT(a_node_announces_its_routes_and_withdraws_that)
+{
+    static char builtin[] = "builtin", external[] = "external";
+    static const char key[] = "node.oarsman.dev/pod-routes";
+    const struct config routing = { .network_services = builtin }, other = { .network_services = external };
+    const struct node_annotations measured = { .waiting_percent = -1 };
+    const struct json_map none = { .len = 0 };
+    AUTO(arena_unref) struct arena *arena = arena_new(100000);
+
+    const struct json_map never = node_annotations_missing(&measured, &other, "", &none, arena);
+    const struct json_map announced = node_annotations_missing(&measured, &routing, "", &none, arena);
+    const struct json_map withdrawn = node_annotations_missing(&measured, &other, "", &announced, arena);
+    assert_null(json_map_get(&never, key));
+    assert_string_equal(json_map_get(&announced, key), "true");
+    assert_string_equal(json_map_get(&withdrawn, key), "false");
+}

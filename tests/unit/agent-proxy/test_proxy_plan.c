@@ -2,6 +2,8 @@
 /* Who is behind a Service's addresses, and which routes lead to other nodes' pods. */
 #include "plan.h"
 
+#include <sys/socket.h>
+
 #include "base/yaml.h"
 #include "fact.h"
 #include "k8s/object.h"
@@ -123,6 +125,8 @@ FACT(routes_lead_to_the_pods_of_other_nodes)
         ("metadata: {name: there}\nspec: {podCIDR: 10.1.1.0/24}\n"
          "status: {addresses: [{type: Hostname, address: there}, {type: InternalIP, address: 192.0.2.2}]}\n"),
         "metadata: {name: new}\nspec: {podCIDR: 10.1.2.0/24}\n",
+        ("metadata: {name: dual}\nspec: {podCIDR: 'fd00::/64', podCIDRs: ['fd00::/64', 10.1.3.0/24]}\n"
+         "status: {addresses: [{type: InternalIP, address: 'fd77::3'}, {type: InternalIP, address: 192.0.2.3}]}\n"),
     };
     struct k8s_object *objects[ARRAY_LEN(texts)];
     const struct k8s_node *nodes[ARRAY_LEN(texts)];
@@ -131,9 +135,42 @@ FACT(routes_lead_to_the_pods_of_other_nodes)
         objects[i] = object(&k8s_node_type, texts[i]);
         nodes[i] = K8S_OBJECT_AS(objects[i], k8s_node);
     }
-    assert_int_equal(proxy_routes(nodes, ARRAY_LEN(nodes), "here", routes), 1);
+    assert_int_equal(proxy_routes(nodes, ARRAY_LEN(nodes), "here", routes), 2);
+    assert_string_equal(routes[1].range, "10.1.3.0/24");
+    assert_string_equal(routes[1].gateway, "192.0.2.3");
     assert_string_equal(routes[0].range, "10.1.1.0/24");
     assert_string_equal(routes[0].gateway, "192.0.2.2");
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+        k8s_object_unref(objects[i]);
+}
+
+FACT(peers_are_the_nodes_in_the_same_subnet_that_add_routes)
+{
+    static const struct {
+        const char *adds_routes, *address;
+    } all[] = { { "true", "192.0.2.1" },
+                { "true", "192.0.2.126" },
+                { "false", "192.0.2.3" },
+                { "true", "192.0.2.130" },
+                { "true", "fd77::5" } };
+    struct local_address items[] = { { .family = AF_INET, .prefix_len = 25, .bytes = { 192, 0, 2, 129 } },
+                                     { .family = AF_INET, .prefix_len = 25, .bytes = { 192, 0, 2, 1 } } };
+    struct k8s_object *objects[ARRAY_LEN(all)];
+    const struct k8s_node *nodes[ARRAY_LEN(all)];
+    const char *cidrs[ARRAY_LEN(all)];
+    for (size_t i = 0; i < ARRAY_LEN(all); i++) {
+        AUTO(free)
+        char *text = xasprintf("metadata: {name: n%zu, annotations: {node.oarsman.dev/pod-routes: '%s'}}\n"
+                               "spec: {podCIDR: 10.1.%zu.0/24}\n"
+                               "status: {addresses: [{type: InternalIP, address: '%s'}]}\n",
+                               i, all[i].adds_routes, i, all[i].address);
+        objects[i] = object(&k8s_node_type, text);
+        nodes[i] = K8S_OBJECT_AS(objects[i], k8s_node);
+    }
+    const struct local_addresses local = { .items = items, .len = ARRAY_LEN(items) };
+    assert_int_equal(proxy_peers(nodes, ARRAY_LEN(nodes), nodes[0], &local, cidrs), 1);
+    assert_string_equal(cidrs[0], "10.1.1.0/24");
+    assert_int_equal(proxy_peers(nodes, ARRAY_LEN(nodes), nodes[4], &local, cidrs), 0);
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
         k8s_object_unref(objects[i]);
 }

@@ -139,6 +139,7 @@ struct config {
     char *bridge_name, *bridge_cidr;
     int64_t bridge_mtu; /* 0: as the link with the node's address */
     bool guest;         /* no setting: the machine also has other uses (struct rt_network_config) */
+    char **bridge_non_masquerade_cidrs;
     char *cni_conf_dir;
     char **cni_bin_dirs;
     char **insecure_registries;

@@ -9,12 +9,14 @@
 
 struct k8s_client;
 struct proxy;
+struct rt_network;
 
 struct proxy_opts {
-    struct k8s_client *client; /* borrowed */
-    const char *node_name;     /* copied, as below */
-    const char *bridge;        /* of this node's pods */
-    const char *table;         /* of nftables */
+    struct k8s_client *client;  /* borrowed */
+    struct rt_network *network; /* borrowed */
+    const char *node_name;      /* copied, as below */
+    const char *bridge;         /* of this node's pods */
+    const char *table;          /* of nftables */
 };
 struct proxy *proxy_new(const struct proxy_opts *opts);
 /* The kernel's rules stay, so the agent's end stops no connection. */

@@ -42,6 +42,8 @@ struct rt_network_config {
     const char *nft_table; /* family inet; NULL: named as the bridge, so that two on one machine do
                               not collide */
     unsigned mtu;          /* 0: as rt_network_set_host() finds it */
+    /* Destinations that have a route back to the pods, so traffic to them keeps its source address. */
+    struct rt_strings non_masquerade_cidrs;
     /* The machine is for other things, too. Other machines reach pods by their host ports alone, and a machine that
      * does not forward packets forwards those of pods alone. The caller makes sure that no program of the machine
      * listens on a host port. */
@@ -72,6 +74,9 @@ int rt_network_set_cidr(struct rt_network *n, const char *cidr, struct err *err)
 /* bridge: the machine's own address. Where the configuration sets no MTU, pods get 1500, or that of the link with
  * this address, if it is less. It is read at each attachment. Copied. */
 void rt_network_set_host(struct rt_network *n, const char *address);
+/* bridge: the pod CIDRs of the nodes that have a route to routed_cidr. Traffic to them keeps its source address while
+ * that is the bridge's range. The call replaces the earlier ones. Invalid CIDRs are ignored. The strings are copied. */
+void rt_network_set_peers(struct rt_network *n, const char *routed_cidr, struct rt_strings peer_cidrs);
 /* Whether packets for this address come here: it is of the node's range, or CNI assigns the addresses. */
 bool rt_network_has_address(const struct rt_network *n, const char *address);
 
