@@ -14,6 +14,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -64,6 +65,7 @@ func serve(resource string) error {
 		response := &pluginapi.PreferredAllocationResponse{}
 		for _, wish := range r.ContainerRequests {
 			fmt.Printf("prefer %d of %d\n", wish.AllocationSize, len(wish.AvailableDeviceIDs))
+			slices.Sort(wish.AvailableDeviceIDs) // The kubelet sends them in random order.
 			last := wish.AvailableDeviceIDs[len(wish.AvailableDeviceIDs)-int(wish.AllocationSize):]
 			response.ContainerResponses = append(response.ContainerResponses, &pluginapi.ContainerPreferredAllocationResponse{DeviceIDs: last})
 		}
