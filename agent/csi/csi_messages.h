@@ -82,9 +82,7 @@ PROTOBUF_STRUCT(csi_publish_request, CSI_PUBLISH_REQUEST_FIELDS);
     F(2, value, const char *, path)
 PROTOBUF_STRUCT(csi_release_request, CSI_RELEASE_REQUEST_FIELDS);
 
-#define CSI_CAPACITY_RANGE_FIELDS(F)     \
-    F(1, value, int64_t, required_bytes) \
-    F(2, value, int64_t, limit_bytes)
+#define CSI_CAPACITY_RANGE_FIELDS(F) F(1, value, int64_t, required_bytes)
 PROTOBUF_STRUCT(csi_capacity_range, CSI_CAPACITY_RANGE_FIELDS);
 
 #define CSI_EXPAND_REQUEST_FIELDS(F)                \

@@ -19,34 +19,28 @@
 #include "k8s/watch.h"
 #include "k8s/writer.h"
 
-#define CSI_LOG "kubernetes.io/csi: " /* a kubelet's messages begin so */
+#define CSI_LOG "kubernetes.io/csi: " /* the prefix of the kubelet's messages */
 
-enum { CSI_TIMEOUT_MS = 120 * 1000 }; /* of each call of a driver */
+enum { CSI_TIMEOUT_MS = 120 * 1000 }; /* This limits each call to a driver. */
 
 /* ---- drivers.c ---- */
-
-enum csi_driver_state {
-    CSI_DRIVER_GETTING_INFO, /* NodeGetInfo is in flight. */
-    CSI_DRIVER_REPORTING,    /* Its result is being written to the API server. */
-    CSI_DRIVER_REGISTERED,
-};
 
 struct csi_driver {
     struct list node;
     struct csi *csi;
     const struct plugin *plugin;
-    enum csi_driver_state state;
     uint64_t version; /* the highest that it supports */
     struct grpc_ask get_info;
     struct loop_timer refresh; /* It repeats NodeGetInfo, if the CSIDriver has an update period. */
     struct arena *arena;       /* It holds the next two. */
-    const char *node_id;
-    struct json_map topology; /* sorted */
-    int64_t max_volumes;      /* 0: unknown */
-    bool is_in_run;           /* The current run of node_info.c includes it. */
+    const char *node_id;       /* It is NULL until NodeGetInfo has succeeded. */
+    struct json_map topology;  /* sorted */
+    int64_t max_volumes;       /* 0: unknown */
+    bool is_registered;        /* The API server has its NodeGetInfo result. */
+    bool is_in_run;            /* The current run of node_info.c includes it. */
 };
-struct csi_driver *csi_driver_find(const struct csi *c, const char *name); /* NULL: no such driver is ready. */
-const struct k8s_csi_driver *csi_driver_object(const struct csi *c, const char *name); /* It may be NULL. */
+struct csi_driver *csi_driver_find(const struct csi *c, const char *name); /* NULL: no such driver is registered. */
+const struct k8s_csi_driver_spec *csi_driver_spec(const struct csi *c, const char *name); /* or else the defaults */
 void csi_driver_get_info(struct csi_driver *d);
 void csi_driver_on_reported(struct csi_driver *d, const struct err *err); /* node_info.c reports its result. */
 
@@ -78,7 +72,6 @@ struct csi_reporter {
 void csi_report_init(struct csi *c);
 void csi_report_done(struct csi *c);
 void csi_report(struct csi *c); /* Starts a run, now or after the current one. */
-void csi_report_without(struct csi *c, const char *driver);
 
 /* Replaces the map with a sorted copy. A NULL value removes the key. */
 void csi_map_set(struct json_map *map, const char *key, const char *value, struct arena *arena);
@@ -87,7 +80,6 @@ void csi_map_set(struct json_map *map, const char *key, const char *value, struc
 
 struct csi {
     struct csi_opts opts;
-    struct loop *loop;
     struct http_pool *pool;
     struct list drivers;
     struct k8s_watch objects; /* CSIDriver */
@@ -105,14 +97,14 @@ struct csi {
 void csi_volumes_init(struct csi *c);
 void csi_volumes_done(struct csi *c);
 void csi_volumes_retry(struct csi *c, const char *driver); /* The driver has registered. */
-void csi_wake(struct csi *c);                              /* The Node or a CSIDriver has changed. */
+void csi_wake(struct csi *c);                              /* Plans all volumes, and volumesInUse, again. */
 
 struct csi_node_volume {
     struct csi_volume_state state;
     struct csi *csi;
     char *name, *driver, *id; /* The name is that in volumesInUse. */
     bool is_inline;
-    bool is_reported; /* Every update of volumesInUse that can still be in flight includes it. */
+    bool is_reported; /* No update of volumesInUse that lacks it can still take effect. */
     bool is_ours;     /* An agent has staged or used it, and not only a kubelet. */
     struct k8s_object *attachment;
     struct json_map publish_context; /* It points into the attachment. */
@@ -146,7 +138,8 @@ struct csi_mount { /* a staging path or a target path */
 struct csi_operation {
     struct csi_action action;
     struct csi_node_volume *volume;
-    struct csi_mount *mount, *target; /* These contain the action's paths. */
+    struct csi_mount *mount, *target;         /* These contain the action's paths. */
+    const struct k8s_csi_driver_spec *driver; /* It is set for a target, and is valid only during a step. */
     size_t step;
     bool is_committed;   /* It may have had an effect, so it cannot be abandoned. */
     enum grpc_code code; /* of its call */
@@ -158,8 +151,9 @@ struct csi_operation {
     struct csi_secret *secrets;
     size_t secrets_len, tokens_len;
     const char *secret_field, *tokens, *expand_error;
-    struct k8s_object *claim; /* It is set if the file system must grow. */
-    bool has_grown_elsewhere; /* Another node has already updated the claim. */
+    struct k8s_object *claim, *persistent; /* The claim is set if the file system must grow. */
+    const struct k8s_quantity *size;       /* The new size points into one of them. */
+    bool has_grown_elsewhere;              /* Another node has already updated the claim. */
     bool node_is_full;
 };
 
@@ -172,12 +166,14 @@ enum { CSI_CONTINUE, CSI_PENDING, CSI_FINISHED };
 void csi_resume(struct csi_operation *op);
 int csi_request(struct csi_operation *op, k8s_done_fn done, const struct k8s_request *request);
 int csi_call(struct csi_operation *op, const char *method, const struct protobuf_type *type, const void *message);
+int csi_get(struct csi_operation *op, k8s_done_fn done, enum k8s_kind_id kind, const char *namespace, const char *name);
 const char *csi_staging_path(const struct csi_node_volume *v); /* NULL: the driver does not stage. */
 bool csi_has_access_mode(const struct csi_mount *target, const char *mode);
 struct csi_volume_capability csi_capability_of(const struct csi_operation *op);
 
 /* These are the steps of CSI_EXPAND (expand.c). */
 int csi_expand_get_claim(struct csi_operation *op);
+int csi_expand_get_size(struct csi_operation *op);
 int csi_expand_mark_in_progress(struct csi_operation *op);
 int csi_expand_call(struct csi_operation *op);
 int csi_expand_report(struct csi_operation *op);

@@ -15,15 +15,18 @@ struct csi_driver *csi_driver_find(const struct csi *c, const char *name)
     struct csi_driver *d;
 
     list_each(d, &c->drivers, struct csi_driver, node) {
-        if (d->state == CSI_DRIVER_REGISTERED && str_eq(d->plugin->name, name))
+        if (d->is_registered && str_eq(d->plugin->name, name))
             return d;
     }
     return NULL;
 }
 
-const struct k8s_csi_driver *csi_driver_object(const struct csi *c, const char *name)
+const struct k8s_csi_driver_spec *csi_driver_spec(const struct csi *c, const char *name)
 {
-    return K8S_OBJECT_AS(k8s_watch_get(&c->objects, NULL, name), k8s_csi_driver);
+    static const struct k8s_csi_driver_spec defaults;
+    const struct k8s_csi_driver *object = K8S_OBJECT_AS(k8s_watch_get(&c->objects, NULL, name), k8s_csi_driver);
+
+    return object ? &object->spec : &defaults;
 }
 
 /* Parses "1.2.3", "v1.2" and the like into an ordered number. Returns 0 if there is no version 1.x. */
@@ -50,12 +53,7 @@ static int driver_check(void *user, const struct plugin *p, struct err *err)
 
     for (size_t i = 0; i < p->versions_len; i++)
         buf_printf(&versions, "%s\"%s\"", i ? " " : "", p->versions[i]);
-    if (!p->versions_len)
-        err_set(err, -EINVAL,
-                CSI_LOG "ValidatePlugin for CSI driver \"%s\" failed. Plugin returned an empty list for supported "
-                        "versions",
-                p->name);
-    else if (!version)
+    if (!version)
         err_set(err, -EINVAL,
                 CSI_LOG "ValidatePlugin for CSI driver \"%s\" failed. None of the versions specified [%s] are "
                         "supported. err=none of the versions are supported",
@@ -80,17 +78,15 @@ static void driver_store_info(struct csi_driver *d, const struct csi_node_info *
                     arena_strdup(d->arena, info->topology.segments.items[i].value), d->arena);
     d->node_id = arena_strdup(d->arena, info->node_id);
     d->max_volumes = info->max_volumes > 0 ? info->max_volumes : 0;
-    if (d->state == CSI_DRIVER_GETTING_INFO)
-        d->state = CSI_DRIVER_REPORTING;
     csi_report(d->csi);
 }
 
 static void driver_refresh_later(struct csi_driver *d)
 {
-    const struct k8s_csi_driver *object = csi_driver_object(d->csi, d->plugin->name);
+    const int64_t period_s = csi_driver_spec(d->csi, d->plugin->name)->node_allocatable_update_period_seconds.value;
 
-    if (object && object->spec.node_allocatable_update_period_seconds.value > 0)
-        loop_timer_start(&d->refresh, object->spec.node_allocatable_update_period_seconds.value * 1000);
+    if (period_s > 0 && period_s <= INT32_MAX)
+        loop_timer_start(&d->refresh, period_s * 1000);
 }
 
 static void driver_on_info(struct grpc_ask *call, const struct grpc_status *status, const void *response)
@@ -104,14 +100,12 @@ static void driver_on_info(struct grpc_ask *call, const struct grpc_status *stat
     if (!info)
         err_set(&err, -EIO, "%s", text);
     else if (str_empty(info->node_id))
-        err_set(
-            &err, -EIO,
-            "error updating CSINode object with CSI driver node info: error updating Node object with CSI driver node info: driver returned an empty node ID");
+        err_set(&err, -EIO, "error updating Node object with CSI driver node info: driver returned an empty node ID");
     else if (info->topology.segments.len > TOPOLOGY_KEYS_MAX)
         err_set(&err, -E2BIG, "driver returned more than %d topology keys", TOPOLOGY_KEYS_MAX);
     else
         driver_store_info(d, info);
-    if (err.code && d->state == CSI_DRIVER_REGISTERED) /* The previous result stays valid. */
+    if (err.code && d->is_registered) /* The previous result stays valid. */
         log_warn("csi", "cannot refresh a driver's volume limit", "driver=%s error=" LOG_Q, d->plugin->name,
                  LOG_QUOTE(err.msg));
     else if (err.code)
@@ -141,12 +135,11 @@ static void driver_on_refresh(struct loop_timer *t)
 
 void csi_driver_on_reported(struct csi_driver *d, const struct err *err)
 {
-    if (d->state == CSI_DRIVER_REGISTERED)
+    if (d->is_registered)
         return;
-    if (!err) {
-        d->state = CSI_DRIVER_REGISTERED;
+    d->is_registered = !err;
+    if (!err)
         csi_volumes_retry(d->csi, d->plugin->name);
-    }
     plugins_answer(d->plugin, err);
 }
 
@@ -156,7 +149,7 @@ static void driver_register(void *user, const struct plugin *p)
     struct csi_driver *d = NEW(struct csi_driver);
 
     *d = (struct csi_driver){ .csi = c, .plugin = p, .version = highest_version(p) };
-    loop_timer_init(&d->refresh, c->loop, "csi", driver_on_refresh);
+    loop_timer_init(&d->refresh, c->opts.loop, "csi", driver_on_refresh);
     list_push_front(&c->drivers, &d->node); /* The newest is used. */
     csi_driver_get_info(d);
 }
@@ -174,18 +167,13 @@ static void driver_deregister(void *user, const struct plugin *p)
 {
     struct csi *c = user;
     struct csi_driver *d;
-    bool another = false, known = false;
 
     list_each(d, &c->drivers, struct csi_driver, node) {
-        if (d->plugin == p) {
-            known = d->state != CSI_DRIVER_GETTING_INFO;
+        if (d->plugin == p)
             driver_free(d);
-        } else {
-            another = another || str_eq(d->plugin->name, p->name);
-        }
     }
-    if (known && !another)
-        csi_report_without(c, p->name);
+    strv_push(&c->reporter.removed, p->name);
+    csi_report(c);
 }
 
 struct plugin_handler csi_plugin_handler(struct csi *c)
@@ -197,26 +185,20 @@ struct plugin_handler csi_plugin_handler(struct csi *c)
 
 static void drivers_on_listed(struct k8s_watch *w, bool first)
 {
-    struct csi *c = container_of(w, struct csi, objects);
-
     (void)first;
-    csi_wake(c);
-    if (c->opts.in_use_changed && map_len(&c->volumes) > 1) /* attachRequired decides which of them are reported. */
-        c->opts.in_use_changed(c->opts.user);
+    csi_wake(container_of(w, struct csi, objects));
 }
 
 static void drivers_on_object(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
                               struct k8s_object *last)
 {
     struct csi *c = container_of(w, struct csi, objects);
-    struct csi_driver *d;
+    struct csi_driver *d = csi_driver_find(c, k8s_object_metadata(last)->name);
 
     (void)before;
-    list_each(d, &c->drivers, struct csi_driver, node) {
-        if (after && d->state == CSI_DRIVER_REGISTERED && str_eq(d->plugin->name, k8s_object_metadata(last)->name))
-            driver_refresh_later(d);
-    }
-    drivers_on_listed(w, false);
+    if (after && d)
+        driver_refresh_later(d);
+    csi_wake(c);
 }
 
 struct csi *csi_new(const struct csi_opts *opts)
@@ -224,8 +206,7 @@ struct csi *csi_new(const struct csi_opts *opts)
     struct csi *c = NEW(struct csi);
 
     c->opts = *opts;
-    c->loop = opts->loop;
-    c->pool = grpc_pool_new(c->loop, "csi");
+    c->pool = grpc_pool_new(c->opts.loop, "csi");
     list_init(&c->drivers);
     csi_report_init(c);
     csi_volumes_init(c);

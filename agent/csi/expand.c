@@ -49,13 +49,6 @@ static bool has_grown_elsewhere(const struct csi_operation *op, const struct k8s
            !json_map_get(&claim->metadata.annotations, NEEDS_NO_NODE);
 }
 
-static const struct k8s_quantity *wanted_size(const struct k8s_persistent_volume_claim *claim)
-{
-    const struct k8s_quantity *q = k8s_resource_list_get(&claim->status.allocated_resources, "storage");
-
-    return q ? q : k8s_resource_list_get(&claim->spec.resources.requests, "storage");
-}
-
 static void expand_on_claim(struct k8s_call *request, const struct k8s_result *r)
 {
     struct csi_operation *op = container_of(request, struct csi_operation, request);
@@ -63,10 +56,13 @@ static void expand_on_claim(struct k8s_call *request, const struct k8s_result *r
     const bool is_pending = claim && is_expansion_pending(&claim->status);
 
     op->has_grown_elsewhere = claim && !is_pending && has_grown_elsewhere(op, claim);
-    if ((is_pending || op->has_grown_elsewhere) && wanted_size(claim))
+    if (is_pending || op->has_grown_elsewhere) {
         op->claim = k8s_object_ref(r->object);
-    else if (claim && !op->volume->size_bytes)
+        op->size =
+            k8s_resource_list_get(is_pending ? &claim->status.allocated_resources : &claim->status.capacity, "storage");
+    } else if (claim && !op->volume->size_bytes) {
         op->volume->size_bytes = storage_bytes(&claim->status.capacity);
+    }
     csi_resume(op);
 }
 
@@ -74,11 +70,25 @@ int csi_expand_get_claim(struct csi_operation *op)
 {
     const struct k8s_object_reference *ref = op->target->spec->claim_ref;
 
-    return csi_request(op, expand_on_claim,
-                       &(struct k8s_request){ .verb = K8S_GET,
-                                              .kind = K8S_KIND_PERSISTENT_VOLUME_CLAIM,
-                                              .namespace = ref->namespace,
-                                              .name = ref->name });
+    return csi_get(op, expand_on_claim, K8S_KIND_PERSISTENT_VOLUME_CLAIM, ref->namespace, ref->name);
+}
+
+static void expand_on_volume(struct k8s_call *request, const struct k8s_result *r)
+{
+    struct csi_operation *op = container_of(request, struct csi_operation, request);
+    const struct k8s_persistent_volume *pv = K8S_OBJECT_AS(r->object, k8s_persistent_volume);
+
+    op->persistent = pv ? k8s_object_ref(r->object) : NULL;
+    op->size = pv ? k8s_resource_list_get(&pv->spec.capacity, "storage") : NULL;
+    csi_resume(op);
+}
+
+/* Older resizers record the new size only in the PersistentVolume. The claim may already request more. */
+int csi_expand_get_size(struct csi_operation *op)
+{
+    if (!op->claim || op->size)
+        return CSI_CONTINUE;
+    return csi_get(op, expand_on_volume, K8S_KIND_PERSISTENT_VOLUME, NULL, op->target->record.name);
 }
 
 static void expand_on_patched(struct k8s_call *request, const struct k8s_result *r)
@@ -132,20 +142,14 @@ static int patch_resize_state(struct csi_operation *op, const char *state, const
 
 int csi_expand_mark_in_progress(struct csi_operation *op)
 {
-    return op->claim ? patch_resize_state(op, IN_PROGRESS, NULL) : CSI_FINISHED;
-}
-
-static int64_t expansion_bytes(const struct csi_operation *op)
-{
-    return op->has_grown_elsewhere ? storage_bytes(&claim_of(op)->status.capacity)
-                                   : k8s_quantity_value(wanted_size(claim_of(op)));
+    return op->size ? patch_resize_state(op, IN_PROGRESS, NULL) : CSI_FINISHED;
 }
 
 int csi_expand_call(struct csi_operation *op)
 {
     const struct csi_expand_request request = { .volume_id = op->volume->id,
                                                 .volume_path = op->target->record.path,
-                                                .capacity_range.required_bytes = expansion_bytes(op),
+                                                .capacity_range.required_bytes = k8s_quantity_value(op->size),
                                                 .staging_target_path = csi_staging_path(op->volume),
                                                 .capability = csi_capability_of(op),
                                                 .secrets = { op->secrets, op->secrets_len } };
@@ -168,7 +172,7 @@ static int report_failed_expansion(struct csi_operation *op, const struct k8s_ob
     /* The resizer starts on another requested size only after this one has been marked as infeasible. */
     const int64_t requested = storage_bytes(&claim_of(op)->spec.resources.requests);
     const bool is_infeasible = code == GRPC_INVALID_ARGUMENT || code == GRPC_OUT_OF_RANGE || code == GRPC_NOT_FOUND ||
-                               (requested && requested != expansion_bytes(op));
+                               (requested && requested != k8s_quantity_value(op->size));
 
     events_record(op->volume->csi->opts.events, pod, EVENT_WARNING, "VolumeResizeFailed",
                   "NodeExpandVolume.NodeExpandVolume failed for volume \"%s\" : %s", op->target->record.name, failure);
@@ -191,12 +195,12 @@ int csi_expand_report(struct csi_operation *op)
     struct k8s_persistent_volume_claim_status after = claim_of(op)->status;
     struct k8s_persistent_volume_claim_condition *conditions =
         arena_alloc(op->arena, (after.conditions.len + 1) * sizeof(*conditions));
-    const struct k8s_resource capacity = { .name = "storage", .quantity = *wanted_size(claim_of(op)) };
+    const struct k8s_resource capacity = { .name = "storage", .quantity = *op->size };
     size_t len = 0;
 
     if (op->expand_error && !(op->has_grown_elsewhere && op->code == GRPC_UNIMPLEMENTED))
         return report_failed_expansion(op, &about[0]);
-    op->volume->size_bytes = expansion_bytes(op);
+    op->volume->size_bytes = k8s_quantity_value(op->size);
     for (size_t i = 0; i < after.conditions.len; i++)
         if (!is_resize_condition(after.conditions.items[i].type))
             conditions[len++] = after.conditions.items[i];

@@ -3,19 +3,15 @@
 #include "csi/migrated.h"
 
 #include <errno.h>
-#include <string.h>
 
-#include "base/err.h"
-#include "base/limits.h"
 #include "base/str.h"
 #include "csi_private.h"
-#include "k8s/object.h"
-#include "k8s/persistent_volume.h"
 
 struct migration {
     const struct k8s_persistent_volume *pv;
     const struct k8s_in_tree_volume_source *from;
-    struct k8s_csi_persistent_volume_source *to; /* volume_handle stays NULL if the source is invalid. */
+    struct k8s_csi_persistent_volume_source
+        *to; /* Its handle starts as the volumeID, and is NULL for an invalid source. */
     struct arena *arena;
 };
 
@@ -42,7 +38,7 @@ static void migrate_gce(const struct migration *m)
     const char *more = strstr(zones, "__");
     char *region = arena_strndup(m->arena, zones, more ? (size_t)(more - zones) : strlen(zones));
 
-    if (str_empty(m->from->pd_name) || !region)
+    if (str_empty(m->from->pd_name))
         return;
     if (more && strrchr(region, '-'))
         *strrchr(region, '-') = '\0';
@@ -76,7 +72,7 @@ static void migrate_azure_file(const struct migration *m)
     if (str_has_prefix(secret, prefix) && len > strlen(prefix) + strlen(suffix) &&
         str_eq(secret + len - strlen(suffix), suffix))
         account = arena_strndup(m->arena, secret + strlen(prefix), len - strlen(prefix) - strlen(suffix));
-    if (str_empty(m->from->share_name) || str_empty(namespace) || !ref)
+    if (str_empty(m->from->share_name) || str_empty(namespace))
         return;
     *ref = (struct k8s_secret_reference){ .name = secret, .namespace = namespace };
     m->to->fs_type = NULL;
@@ -84,11 +80,6 @@ static void migrate_azure_file(const struct migration *m)
     m->to->volume_handle = arena_printf(m->arena, "%s#%s#%s#%s#%s", str_or(group, ""), account, m->from->share_name,
                                         m->pv->metadata.name, namespace);
     set_attribute(m, "sharename", m->from->share_name);
-}
-
-static void migrate_cinder(const struct migration *m)
-{
-    m->to->volume_handle = m->from->volume_id;
 }
 
 static void migrate_vsphere(const struct migration *m)
@@ -103,9 +94,6 @@ static void migrate_portworx(const struct migration *m)
     const struct json_map *annotations = &m->pv->metadata.annotations;
     struct k8s_secret_reference *ref = ARENA_NEW(m->arena, struct k8s_secret_reference);
 
-    m->to->volume_handle = m->from->volume_id;
-    if (!ref)
-        return;
     *ref =
         (struct k8s_secret_reference){ .name = json_map_get(annotations, "openstorage.io/auth-secret-name"),
                                        .namespace = json_map_get(annotations, "openstorage.io/auth-secret-namespace") };
@@ -125,10 +113,10 @@ struct k8s_object *csi_migrated(struct k8s_object *volume, struct err *err)
                     { spec->gce_persistent_disk, "pd.csi.storage.gke.io", migrate_gce },
                     { spec->azure_disk, "disk.csi.azure.com", migrate_azure_disk },
                     { spec->azure_file, "file.csi.azure.com", migrate_azure_file },
-                    { spec->cinder, "cinder.csi.openstack.org", migrate_cinder },
+                    { spec->cinder, "cinder.csi.openstack.org", NULL },
                     { spec->vsphere_volume, "csi.vsphere.vmware.com", migrate_vsphere },
                     { spec->portworx_volume, "pxd.portworx.com", migrate_portworx } };
-    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     struct k8s_object *ret = NULL;
 
     for (size_t i = 0; i < ARRAY_LEN(plugins); i++) {
@@ -136,11 +124,13 @@ struct k8s_object *csi_migrated(struct k8s_object *volume, struct err *err)
         if (!from)
             continue;
         struct k8s_csi_persistent_volume_source to = { .driver = plugins[i].driver,
+                                                       .volume_handle = from->volume_id,
                                                        .fs_type = from->fs_type,
                                                        .read_only = from->read_only };
         struct k8s_persistent_volume migrated = *pv;
         migrated.spec.csi = &to;
-        plugins[i].migrate(&(struct migration){ pv, from, &to, arena });
+        if (plugins[i].migrate)
+            plugins[i].migrate(&(struct migration){ pv, from, &to, arena });
         if (str_empty(to.volume_handle))
             (void)err_set(err, -EINVAL, "PersistentVolume %s names no volume of the driver %s", pv->metadata.name,
                           to.driver);

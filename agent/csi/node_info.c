@@ -9,17 +9,13 @@
  * Only a driver or a new Node starts a run, and a run has a bounded number of requests, whatever the server stores.
  */
 #include <errno.h>
-#include <stdlib.h>
 
 #include "base/clock.h"
 #include "base/effect.h"
-#include "base/err.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/str.h"
 #include "csi_private.h"
-#include "k8s/client.h"
 #include "k8s/patch.h"
 
 #define NODE_IDS "csi.volume.kubernetes.io/nodeid"
@@ -35,19 +31,15 @@ void csi_map_set(struct json_map *map, const char *key, const char *value, struc
 {
     struct json_pair *items = arena_alloc(arena, (map->len + 1) * sizeof(*items));
     size_t len = 0;
-    bool done = !value;
 
-    for (size_t i = 0; i < map->len; i++) {
-        int order = strcmp(map->items[i].key, key);
-        if (order >= 0 && !done) {
-            items[len++] = (struct json_pair){ key, value };
-            done = true;
-        }
-        if (order)
+    for (size_t i = 0; i < map->len; i++)
+        if (strcmp(map->items[i].key, key) < 0)
             items[len++] = map->items[i];
-    }
-    if (!done)
+    if (value)
         items[len++] = (struct json_pair){ key, value };
+    for (size_t i = 0; i < map->len; i++)
+        if (strcmp(map->items[i].key, key) > 0)
+            items[len++] = map->items[i];
     *map = (struct json_map){ items, len };
 }
 
@@ -111,8 +103,8 @@ static void reporter_end(struct csi *c, const struct err *err)
         /* Other drivers may have deregistered during the run. */
         strv_free(TAKE(p->removed, strv_copy((const char *const *)p->removed + p->removed_len)));
         p->removed_len = 0;
-        if (!TAKE(p->known, true) && c->opts.in_use_changed)
-            c->opts.in_use_changed(c->opts.user);
+        if (!TAKE(p->known, true))
+            csi_wake(c);
     }
     list_each(d, &c->drivers, struct csi_driver, node) {
         if (TAKE(d->is_in_run, false))
@@ -122,14 +114,6 @@ static void reporter_end(struct csi *c, const struct err *err)
         loop_timer_start(&p->retry, NEXT_RUN_MS);
     else if (p->wanted)
         csi_report(c);
-}
-
-static void reporter_fail(struct csi *c, const struct err *cause)
-{
-    struct err err = *cause;
-
-    err_wrap(&err, "error updating CSINode object with CSI driver node info");
-    reporter_end(c, &err);
 }
 
 /* ---- the Node ---- */
@@ -304,17 +288,17 @@ static void csi_reporter_on_response(struct k8s_call *call, const struct k8s_res
     const struct k8s_csi_node *csi_node = K8S_OBJECT_AS(r->object, k8s_csi_node);
     enum csi_node_step step = c->reporter.step;
     bool absent = r->outcome == K8S_NOT_FOUND, deleted = step == CSI_DELETE_CSI_NODE && r->outcome == K8S_OK;
+    const bool is_limit_refused = step == CSI_PATCH_CSI_NODE && r->outcome == K8S_INVALID &&
+                                  !TAKE(c->reporter.fixed_limit, true);
 
     if (deleted || (absent && (step == CSI_GET_CSI_NODE || step == CSI_DELETE_CSI_NODE)))
         reporter_create_csi_node(c);
-    else if (step == CSI_PATCH_CSI_NODE && r->outcome == K8S_INVALID && !TAKE(c->reporter.fixed_limit, true))
+    else if (is_limit_refused || (step == CSI_PATCH_NODE && r->outcome == K8S_OK))
         reporter_get(c, CSI_GET_CSI_NODE);
     else if (r->outcome != K8S_OK)
-        reporter_fail(c, &r->err);
+        reporter_end(c, &r->err);
     else if (step == CSI_GET_NODE)
         reporter_patch_node(c, K8S_OBJECT_AS(r->object, k8s_node));
-    else if (step == CSI_PATCH_NODE)
-        reporter_get(c, CSI_GET_CSI_NODE);
     else if (step == CSI_GET_CSI_NODE && !is_csi_node_ours(c, csi_node))
         reporter_send(c, CSI_DELETE_CSI_NODE, NULL,
                       (struct k8s_request){ .verb = K8S_DELETE, .delete_opts.uid = csi_node->metadata.uid });
@@ -353,25 +337,17 @@ void csi_report(struct csi *c)
     p->fixed_limit = false;
     p->removed_len = strv_len(p->removed);
     list_each(d, &c->drivers, struct csi_driver, node)
-        d->is_in_run = d->state != CSI_DRIVER_GETTING_INFO;
+        d->is_in_run = d->node_id != NULL;
     loop_timer_stop(&p->retry);
     reporter_get(c, CSI_GET_NODE);
-}
-
-void csi_report_without(struct csi *c, const char *driver)
-{
-    strv_push(&c->reporter.removed, driver);
-    csi_report(c);
 }
 
 void csi_set_node(struct csi *c, const struct k8s_node *node)
 {
     const struct k8s_node_status *status = &node->status;
 
-    strv_free(c->node_in_use);
-    strv_free(c->node_attached);
-    c->node_in_use = strv_new();
-    c->node_attached = strv_new();
+    strv_free(TAKE(c->node_in_use, strv_new()));
+    strv_free(TAKE(c->node_attached, strv_new()));
     for (size_t i = 0; i < status->volumes_in_use.len; i++)
         strv_push(&c->node_in_use, status->volumes_in_use.items[i]);
     for (size_t i = 0; i < status->volumes_attached.len; i++)
@@ -379,8 +355,7 @@ void csi_set_node(struct csi *c, const struct k8s_node *node)
     csi_wake(c);
     if (str_eq(c->reporter.node_uid, node->metadata.uid))
         return;
-    free(c->reporter.node_uid);
-    c->reporter.node_uid = xstrdup(node->metadata.uid);
+    free(TAKE(c->reporter.node_uid, xstrdup(node->metadata.uid)));
     c->reporter.known = false;
     csi_report(c);
 }
@@ -395,7 +370,7 @@ void csi_report_init(struct csi *c)
     c->reporter.removed = strv_new();
     c->reporter.backoff = (struct backoff){ .first_ms = FIRST_RETRY_MS, .max_ms = NEXT_RUN_MS };
     k8s_call_init(&c->reporter.call, csi_reporter_on_response);
-    loop_timer_init(&c->reporter.retry, c->loop, "csi node", reporter_on_retry);
+    loop_timer_init(&c->reporter.retry, c->opts.loop, "csi node", reporter_on_retry);
 }
 
 void csi_report_done(struct csi *c)

@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "base/effect.h"
+#include "base/file.h"
 #include "base/str.h"
 #include "base/utf8.h"
 #include "base/work.h"
@@ -17,14 +18,6 @@
 
 #define POD_INFO "csi.storage.k8s.io/"
 
-static const struct k8s_csi_driver_spec *driver_spec_of(const struct csi_operation *op)
-{
-    static const struct k8s_csi_driver_spec defaults;
-    const struct k8s_csi_driver *object = csi_driver_object(op->volume->csi, op->volume->driver);
-
-    return object ? &object->spec : &defaults;
-}
-
 int csi_request(struct csi_operation *op, k8s_done_fn done, const struct k8s_request *request)
 {
     k8s_call_init(&op->request, done);
@@ -32,13 +25,21 @@ int csi_request(struct csi_operation *op, k8s_done_fn done, const struct k8s_req
     return r < 0 ? r : CSI_PENDING;
 }
 
+int csi_get(struct csi_operation *op, k8s_done_fn done, enum k8s_kind_id kind, const char *namespace, const char *name)
+{
+    const struct k8s_request request = { .verb = K8S_GET, .kind = kind, .namespace = namespace, .name = name };
+
+    return csi_request(op, done, &request);
+}
+
 static void store_capabilities(struct csi_volume_state *v, const struct csi_capabilities *list)
 {
-    v->has_capabilities = true;
-    v->capabilities = 0;
+    uint32_t bits = 0;
+
     for (size_t i = 0; i < list->items.len; i++)
         if (list->items.items[i].rpc && (uint32_t)list->items.items[i].rpc->type < 32)
-            v->capabilities |= 1U << list->items.items[i].rpc->type;
+            bits |= 1U << list->items.items[i].rpc->type;
+    csi_note_capabilities(v, bits);
 }
 
 static void store_stats(struct csi_mount *t, const struct csi_stats_response *stats)
@@ -132,12 +133,9 @@ static void on_attachment(struct k8s_call *request, const struct k8s_result *r)
 /* A timeout needs it only if the driver's volume limit can change: the scheduler may have sent one pod too many. */
 static int get_attachment(struct csi_operation *op)
 {
-    const char *name = op->target->record.data.attachment;
-
-    if (op->action.op == CSI_FAIL_TIMEOUT && driver_spec_of(op)->node_allocatable_update_period_seconds.value <= 0)
+    if (op->action.op == CSI_FAIL_TIMEOUT && op->driver->node_allocatable_update_period_seconds.value <= 0)
         return CSI_CONTINUE;
-    return csi_request(op, on_attachment,
-                       &(struct k8s_request){ .verb = K8S_GET, .kind = K8S_KIND_VOLUME_ATTACHMENT, .name = name });
+    return csi_get(op, on_attachment, K8S_KIND_VOLUME_ATTACHMENT, NULL, op->target->record.data.attachment);
 }
 
 /* ---- secrets and tokens ---- */
@@ -177,9 +175,7 @@ static int get_driver_secret(struct csi_operation *op)
     if (!ref || str_empty(ref->name) || (kind == CSI_STAGE && !csi_staging_path(op->volume)))
         return CSI_CONTINUE;
     op->secret_field = arena_printf(op->arena, "Node%sSecretRef %s/%s", field, str_or(ref->namespace, ""), ref->name);
-    return csi_request(op, on_driver_secret,
-                       &(struct k8s_request){
-                           .verb = K8S_GET, .kind = K8S_KIND_SECRET, .namespace = ref->namespace, .name = ref->name });
+    return csi_get(op, on_driver_secret, K8S_KIND_SECRET, ref->namespace, ref->name);
 }
 
 /* op->tokens collects the members of {"AUDIENCE":{"token":…,"expirationTimestamp":…},…}. */
@@ -202,13 +198,12 @@ static void on_driver_token(struct k8s_call *request, const struct k8s_result *r
 
 static int get_driver_tokens(struct csi_operation *op)
 {
-    const struct k8s_csi_driver_spec *driver = driver_spec_of(op);
     const struct k8s_pod *pod = K8S_OBJECT_AS(op->target->pod, k8s_pod);
     AUTO(buf_done) struct buf key = BUF_TEXT;
 
-    if (op->tokens_len >= driver->token_requests.len)
+    if (op->tokens_len >= op->driver->token_requests.len)
         return CSI_CONTINUE;
-    const struct k8s_csi_token_request *wanted = &driver->token_requests.items[op->tokens_len++];
+    const struct k8s_csi_token_request *wanted = &op->driver->token_requests.items[op->tokens_len++];
     const char *audience = str_or(wanted->audience, "");
     const struct k8s_token_want want = { .namespace = pod->metadata.namespace,
                                          .account = pod->spec.service_account_name,
@@ -238,10 +233,14 @@ static int record_work_run(void *request, struct err *err)
     return w->data.driver ? csi_record_write(&w->record, &w->data, err) : csi_record_remove(&w->record, err);
 }
 
-static int unmount_in_child(struct isolated *child, struct err *err)
+static int clean_up_in_child(struct isolated *child, struct err *err)
 {
-    const struct csi_record *record = &container_of(child, struct csi_operation, child)->mount->record;
+    const struct csi_operation *op = container_of(child, struct csi_operation, child);
+    const struct csi_record *record = &op->mount->record;
 
+    /* Drivers rely on the kubelet to delete their files in the staging path of a block volume. No mount is entered. */
+    if (op->action.op == CSI_UNSTAGE)
+        return path_remove_tree(record->path, err) < 0 ? err->code : csi_record_remove(record, err);
     /* Only a driver could remove the files in a staging path. They do not keep an unmounted volume in use. */
     if (mount_point_remove(record->path, err) == 0 && csi_record_remove(record, err) == -ENOTEMPTY && !record->pod_uid)
         err_clear(err);
@@ -261,13 +260,14 @@ static void on_record_updated(struct isolated *child, const struct isolated_resu
 static void on_record_work(void *user, const struct err *err)
 {
     struct csi_operation *op = user;
-    struct loop *loop = op->volume->csi->loop;
+    struct loop *loop = op->volume->csi->opts.loop;
     const bool may_unmount = op->action.op == CSI_UNPUBLISH || op->action.op == CSI_UNMOUNT;
+    const bool may_delete = op->action.op == CSI_UNSTAGE && op->mount->record.is_block;
 
-    if (!err || !may_unmount || (err->code != -EBUSY && err->code != -ENOTEMPTY))
+    if (!err || !(err->code == -EBUSY ? may_unmount : err->code == -ENOTEMPTY && (may_unmount || may_delete)))
         on_record_updated(&op->child, &(struct isolated_result){ .err = err });
     else if (isolated_check_path(loop, op->mount->record.path, &op->err) < 0 ||
-             isolated_start(&op->child, loop, ISOLATED_DEADLINE_MS, unmount_in_child, on_record_updated, &op->err) < 0)
+             isolated_start(&op->child, loop, ISOLATED_DEADLINE_MS, clean_up_in_child, on_record_updated, &op->err) < 0)
         csi_resume(op);
 }
 
@@ -281,7 +281,7 @@ static int update_record(struct csi_operation *op)
     w->data = op->target ? op->target->record.data : (struct csi_data){ .driver = NULL };
     op->is_committed = true;
     list_push_back(&op->volume->csi->works, &w->work.node);
-    work_start(&w->work, op->volume->csi->loop, WORKER_RUNTIME, record_work_run, on_record_work, op);
+    work_start(&w->work, op->volume->csi->opts.loop, WORKER_RUNTIME, record_work_run, on_record_work, op);
     return CSI_PENDING;
 }
 
@@ -348,26 +348,25 @@ static int call_stage(struct csi_operation *op)
 
 static int check_lifecycle_mode(struct csi_operation *op)
 {
-    const struct k8s_csi_driver *object = csi_driver_object(op->volume->csi, op->volume->driver);
-    const char *modes = "";
+    const char *wanted = op->target->record.data.lifecycle, *modes = NULL;
 
-    for (size_t i = 0; object && i < object->spec.volume_lifecycle_modes.len; i++) {
-        const char *mode = object->spec.volume_lifecycle_modes.items[i];
-        modes = arena_printf(op->arena, "%s%s\"%s\"", modes, i ? " " : "", mode);
+    for (size_t i = 0; i < op->driver->volume_lifecycle_modes.len; i++) {
+        const char *mode = op->driver->volume_lifecycle_modes.items[i];
+        modes = arena_printf(op->arena, "%s%s\"%s\"", str_or(modes, ""), i ? " " : "", mode);
     }
-    if (!op->volume->is_inline || strstr(modes, "\"Ephemeral\""))
+    if (strstr(str_or(modes, "Persistent"), wanted) || op->target->record.is_block)
         return CSI_CONTINUE;
     return err_set(&op->err, -EINVAL,
-                   CSI_LOG "mounter.SetupAt failed to check volume lifecycle mode: volume mode \"Ephemeral\" not "
+                   CSI_LOG "mounter.SetupAt failed to check volume lifecycle mode: volume mode \"%s\" not "
                            "supported by driver %s (%s)",
-                   op->volume->driver,
-                   object ? arena_printf(op->arena, "only supports [%s]", modes) : "no CSIDriver object");
+                   wanted, op->volume->driver,
+                   modes ? arena_printf(op->arena, "only supports [%s]", modes) : "no CSIDriver object");
 }
 
 static bool agent_applies_fs_group(const struct csi_operation *op)
 {
     const struct csi_mount *t = op->target;
-    const char *policy = driver_spec_of(op)->fs_group_policy;
+    const char *policy = op->driver->fs_group_policy;
     const bool is_local = !t->spec || csi_has_access_mode(t, "ReadWriteOnce") ||
                           csi_has_access_mode(t, "ReadWriteOncePod");
 
@@ -378,7 +377,6 @@ static bool agent_applies_fs_group(const struct csi_operation *op)
 static int call_publish(struct csi_operation *op)
 {
     struct csi_mount *t = op->target;
-    const struct k8s_csi_driver_spec *driver = driver_spec_of(op);
     const struct k8s_pod *pod = K8S_OBJECT_AS(t->pod, k8s_pod);
     const char *tokens = op->tokens ? arena_printf(op->arena, "{%s}", op->tokens) : NULL;
     struct json_map context = t->source.volume_attributes;
@@ -388,9 +386,9 @@ static int call_publish(struct csi_operation *op)
                                       { POD_INFO "serviceAccount.name", str_or(pod->spec.service_account_name, "") },
                                       { POD_INFO "ephemeral", op->volume->is_inline ? "true" : "false" } };
 
-    for (size_t i = 0; driver->pod_info_on_mount.value && i < ARRAY_LEN(info); i++)
+    for (size_t i = 0; op->driver->pod_info_on_mount.value && i < ARRAY_LEN(info); i++)
         csi_map_set(&context, info[i].key, info[i].value, op->arena);
-    if (tokens && driver->service_account_token_in_secrets.value)
+    if (tokens && op->driver->service_account_token_in_secrets.value)
         add_secret(op, POD_INFO "serviceAccount.tokens", (const unsigned char *)tokens, strlen(tokens));
     else if (tokens)
         csi_map_set(&context, POD_INFO "serviceAccount.tokens", tokens, op->arena);
@@ -454,13 +452,13 @@ static int fail_timeout(struct csi_operation *op)
 
 /* ---- the operations ---- */
 
-static int (*const operation_steps[CSI_OP_NR][6])(struct csi_operation *op) = {
+static int (*const operation_steps[CSI_OP_NR][7])(struct csi_operation *op) = {
     [CSI_GET_CAPABILITIES] = { get_capabilities },
     [CSI_GET_ATTACHMENT] = { get_attachment },
     [CSI_STAGE] = { get_driver_secret, update_record, call_stage },
     [CSI_PUBLISH] = { check_lifecycle_mode, get_driver_tokens, get_driver_secret, update_record, call_publish },
-    [CSI_EXPAND] = { csi_expand_get_claim, csi_expand_mark_in_progress, get_driver_secret, csi_expand_call,
-                     csi_expand_report },
+    [CSI_EXPAND] = { csi_expand_get_claim, csi_expand_get_size, csi_expand_mark_in_progress, get_driver_secret,
+                     csi_expand_call, csi_expand_report },
     [CSI_GET_STATS] = { call_get_stats },
     [CSI_UNPUBLISH] = { call_release, update_record },
     [CSI_UNSTAGE] = { call_release, update_record },
@@ -495,6 +493,7 @@ void csi_resume(struct csi_operation *op)
 {
     int r = op->err.code;
 
+    op->driver = op->target ? csi_driver_spec(op->volume->csi, op->volume->driver) : NULL;
     while (r == CSI_CONTINUE && operation_steps[op->action.op][op->step])
         r = operation_steps[op->action.op][op->step++](op);
     if (r == CSI_PENDING)
@@ -522,6 +521,7 @@ void csi_operation_free(struct csi_operation *op)
     grpc_ask_cancel(&op->call);
     isolated_cancel(&op->child);
     k8s_object_unref(op->claim);
+    k8s_object_unref(op->persistent);
     arena_unref(op->arena);
     free(op->secrets);
     free(op);

@@ -207,6 +207,17 @@ void csi_note_outcome(struct csi_volume_state *v, const struct csi_action *a, co
     }
 }
 
+void csi_note_capabilities(struct csi_volume_state *v, uint32_t capabilities)
+{
+    struct csi_path *staging = list_first(&v->stagings, struct csi_path, node);
+
+    /* An upgraded driver that has begun to stage would publish the empty staging directory. */
+    if ((capabilities & ~v->capabilities & 1U << CSI_STAGE_UNSTAGE_VOLUME) && staging && staging->state == CSI_MOUNTED)
+        staging->state = CSI_UNCERTAIN;
+    v->capabilities = capabilities;
+    v->has_capabilities = true;
+}
+
 void csi_note_attachment(struct csi_volume_state *v, uint64_t id)
 {
     struct csi_path *staging = list_first(&v->stagings, struct csi_path, node);

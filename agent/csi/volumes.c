@@ -87,7 +87,7 @@ static struct csi_pod *csi_pod_get(struct csi *c, const char *uid)
     pod = NEW(struct csi_pod);
     *pod = (struct csi_pod){ .csi = c, .uid = xstrdup(uid) };
     list_init(&pod->targets);
-    loop_defer_init(&pod->check, c->loop, "csi pod", csi_pod_on_check);
+    loop_defer_init(&pod->check, c->opts.loop, "csi pod", csi_pod_on_check);
     (void)map_put(&c->pods, uid, pod);
     return pod;
 }
@@ -130,10 +130,8 @@ static void mount_assign(struct csi_mount *m, struct csi_node_volume *v) /* v is
         v->csi->may_identify = true;
     }
     /* The unidentified paths have held back the release of all other volumes. */
-    if (old && old == old->csi->unidentified && list_empty(m->owner ? &old->state.targets : &old->state.stagings)) {
+    if (old && old == old->csi->unidentified && list_empty(m->owner ? &old->state.targets : &old->state.stagings))
         csi_wake(old->csi);
-        notify_in_use(old->csi);
-    }
 }
 
 static struct csi_mount *mount_new(struct csi_node_volume *v, const struct csi_record *record, struct arena *arena,
@@ -167,12 +165,13 @@ static void mount_free(struct csi_mount *m)
 /* ---- a pass ---- */
 
 static void identify_paths(struct csi *c);
+static struct csi_node_volume *node_volume_get(struct csi *c, const struct csi_data *data);
 
 static bool needs_attach(const struct csi_node_volume *v)
 {
-    const struct k8s_csi_driver *object = csi_driver_object(v->csi, v->driver);
+    const struct k8s_csi_driver_spec *driver = csi_driver_spec(v->csi, v->driver);
 
-    return !v->is_inline && (!object || !object->spec.attach_required.has || object->spec.attach_required.value);
+    return !v->is_inline && (!driver->attach_required.has || driver->attach_required.value);
 }
 
 static struct csi_action plan_node_volume(const struct csi_node_volume *v)
@@ -188,11 +187,10 @@ static struct csi_action plan_node_volume(const struct csi_node_volume *v)
     f.may_unstage &= c->opts.client || v->is_ours; /* A reset spares the volumes of a kubelet. */
     if (f.lacks_driver)
         return csi_plan(&v->state, &f);
-    const struct k8s_csi_driver *object = csi_driver_object(c, v->driver);
     f.knows_drivers = k8s_watch_listed(&c->objects);
     f.is_registered = csi_driver_find(c, v->driver);
     f.needs_attach = needs_attach(v);
-    f.needs_republish = object && object->spec.requires_republish.value;
+    f.needs_republish = csi_driver_spec(c, v->driver)->requires_republish.value;
     f.is_attached = v->is_reported && strv_has(c->node_in_use, v->name) && strv_has(c->node_attached, v->name);
     return csi_plan(&v->state, &f);
 }
@@ -226,7 +224,7 @@ static void node_volume_free(struct csi_node_volume *v)
     loop_defer_stop(&v->pass);
     loop_timer_stop(&v->wake);
     k8s_object_unref(v->attachment);
-    if (v->is_reported)
+    if (!v->is_inline)
         notify_in_use(v->csi);
     free(v->name);
     free(v->driver);
@@ -287,6 +285,9 @@ void csi_volume_on_outcome(const struct csi_operation *op)
     if (!op->err.code && op->action.op == CSI_UNMOUNT && v->csi->opts.client && m->record.source)
         log_warn("csi", "unmounted a volume whose driver is unknown", "path=" LOG_Q, LOG_QUOTE(m->record.path));
     csi_note_outcome(&v->state, &op->action, &outcome);
+    /* A directory with leftover files stays, but it is no mount, so it must not hold back the other volumes. */
+    if (v == v->csi->unidentified && op->action.op == CSI_UNMOUNT && op->err.code == -ENOTEMPTY)
+        mount_assign(m, node_volume_get(v->csi, &(struct csi_data){ .volume_handle = "leftovers" }));
     if (m->owner)
         loop_defer_start(&m->owner->check);
     loop_defer_start(&v->pass);
@@ -296,7 +297,7 @@ void csi_volume_on_outcome(const struct csi_operation *op)
 static struct csi_node_volume *node_volume_get(struct csi *c, const struct csi_data *data)
 {
     const char *driver = data->driver, *handle = data->volume_handle;
-    AUTO(free) char *name = driver ? xasprintf(NAME_PREFIX "%s^%s", driver, handle) : xstrdup("");
+    AUTO(free) char *name = driver ? xasprintf(NAME_PREFIX "%s^%s", driver, handle) : xstrdup(str_or(handle, ""));
     struct csi_node_volume *v = map_get(&c->volumes, name);
 
     if (v)
@@ -306,11 +307,11 @@ static struct csi_node_volume *node_volume_get(struct csi *c, const struct csi_d
     v->is_inline = str_eq(data->lifecycle, "Ephemeral");
     list_init(&v->state.targets);
     list_init(&v->state.stagings);
-    loop_defer_init(&v->pass, c->loop, "csi volume", node_volume_on_pass);
-    loop_timer_init(&v->wake, c->loop, "csi volume", node_volume_on_wake);
+    loop_defer_init(&v->pass, c->opts.loop, "csi volume", node_volume_on_pass);
+    loop_timer_init(&v->wake, c->opts.loop, "csi volume", node_volume_on_wake);
     (void)map_put(&c->volumes, v->name, v);
     loop_defer_start(&v->pass);
-    if (v->driver && !v->is_inline)
+    if (!v->is_inline)
         notify_in_use(c);
     return v;
 }
@@ -430,7 +431,7 @@ void csi_volumes_init(struct csi *c)
 {
     list_init(&c->mounts);
     list_init(&c->works);
-    loop_timer_init(&c->scan_retry, c->loop, "csi scan", recover_paths);
+    loop_timer_init(&c->scan_retry, c->opts.loop, "csi scan", recover_paths);
     c->registration_ms = clock_boot_ms() + REGISTRATION_MS;
     c->unidentified = node_volume_get(c, &(struct csi_data){ .driver = NULL });
     recover_paths(&c->scan_retry);
@@ -445,7 +446,7 @@ void csi_volumes_done(struct csi *c)
     c->opts.in_use_changed = NULL;
     c->opts.retry = NULL;
     works_forget(&c->works);
-    worker_drain(c->loop);
+    worker_drain(c->opts.loop);
     loop_timer_stop(&c->scan_retry);
     c->unidentified = NULL;
     list_each(m, &c->mounts, struct csi_mount, node)
@@ -470,6 +471,7 @@ void csi_wake(struct csi *c)
             csi_note_attachment(&v->state, 0);
         loop_defer_start(&v->pass);
     }
+    notify_in_use(c);
 }
 
 void csi_pods_known(struct csi *c)
@@ -492,24 +494,29 @@ void csi_volumes_retry(struct csi *c, const char *driver)
     csi_wake(c);
 }
 
-size_t csi_volumes_in_use(struct csi *c, const char **ret, size_t max)
+size_t csi_volumes_in_use(const struct csi *c, const char **ret, size_t max)
 {
     /* An unreadable record may stand for any volume, so none leaves the list meanwhile. */
     const bool keeps_all = c->scan_err.code || has_paths(c->unidentified);
     struct csi_node_volume *v;
     size_t len = 0;
 
-    for (size_t i = 0; (v = next_volume(c, &i));) {
-        if (!v->driver || !(needs_attach(v) || strv_has(c->node_attached, v->name)) || len++ >= max)
-            continue;
-        ret[len - 1] = v->name;
-        if (!TAKE(v->is_reported, true))
-            loop_defer_start(&v->pass);
-    }
+    for (size_t i = 0; (v = next_volume(c, &i));)
+        if (v->driver && (needs_attach(v) || strv_has(c->node_attached, v->name)) && len++ < max)
+            ret[len - 1] = v->name;
     for (char **name = c->node_in_use; keeps_all && name && *name; name++)
         if (!map_get(&c->volumes, *name) && len++ < max)
             ret[len - 1] = *name;
     return len;
+}
+
+void csi_in_use_settled(struct csi *c)
+{
+    struct csi_node_volume *v;
+
+    for (size_t i = 0; (v = next_volume(c, &i));)
+        if (!TAKE(v->is_reported, true))
+            loop_defer_start(&v->pass);
 }
 
 int csi_progress(const struct csi *c, struct err *err)
@@ -620,7 +627,7 @@ void csi_set_up(struct csi *c, struct k8s_object *object, const struct csi_volum
 
     for (const struct csi_volume *wanted = volumes; wanted < volumes + len && !pod->err.code; wanted++) {
         struct csi_mount *t = find_pod_path(c, pod->uid, NULL, wanted->volume->name);
-        if (!t && add_wanted_target(pod, wanted, &t) < 0)
+        if (!t && (add_wanted_target(pod, wanted, &t) < 0 || !t))
             break;
         update_target(t, object, wanted);
         set_target_goal(t, CSI_SET_UP);

@@ -273,6 +273,12 @@ static size_t daemon_volumes_in_use(void *user, const char **ret, size_t max)
     return csi_volumes_in_use(d->csi, ret, max);
 }
 
+static void on_in_use_settled(void *user)
+{
+    struct daemon *d = user;
+    csi_in_use_settled(d->csi);
+}
+
 static bool daemon_has_csi_node(void *user)
 {
     struct daemon *d = user;
@@ -391,6 +397,7 @@ static void open_node(struct daemon *d)
         .declared_features = d->config->enable_server ? features : &features[1],
         .changed = on_node_changed,
         .volumes_in_use = daemon_volumes_in_use,
+        .in_use_settled = on_in_use_settled,
         .has_csi_node = daemon_has_csi_node,
         .seen = on_node_seen,
         .pressures = eviction_conditions(d->runner->eviction),

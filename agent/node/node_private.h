@@ -302,6 +302,7 @@ struct node {
     char *compiled; /* names of those of them whose WebAssembly has been compiled here; NULL: to be asked */
     uint64_t compiled_version;
     bool ready, reboot_checked, failing;
+    bool in_use_pending; /* A patch of volumesInUse has had no successful response, but may have been stored. */
 };
 
 /* Outlives the node, since an answer always comes. */

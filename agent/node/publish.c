@@ -285,10 +285,12 @@ bool node_patch_labels(struct node *n, const struct k8s_node *now)
 bool node_patch_status(struct node *n, const struct k8s_node *now)
 {
     struct k8s_writer *writer = &n->writers[NODE_PATCHES_STATUS];
-    const bool beat = clock_boot_ms() - n->reported_ms >= n->config->status_report_ms;
+    const bool beat = n->in_use_pending || clock_boot_ms() - n->reported_ms >= n->config->status_report_ms;
     const uint64_t difference = status_difference(n, &now->status);
     AUTO(buf_done) struct buf patch = BUF_TEXT;
 
+    if (!n->in_use_pending && n->opts.in_use_settled)
+        n->opts.in_use_settled(n->opts.user);
     node_build_status(n, true);
     if ((!beat && !difference) ||
         !k8s_patch_status(&k8s_node_status_type, &now->status, &n->status, now->metadata.uid, &patch))
@@ -298,6 +300,7 @@ bool node_patch_status(struct node *n, const struct k8s_node *now)
     const uint64_t desired = json_hash_mix(status_difference(n, &no_status), json_hash_string(now->metadata.uid));
     if (!node_take_turn(n, NODE_PATCHES_STATUS, desired, difference))
         return desired != writer->desired;
+    n->in_use_pending |= strstr(buf_str(&patch), "\"volumesInUse\"") != NULL;
     send_patch(n, NODE_PATCHES_STATUS, &patch);
     return true;
 }
@@ -317,6 +320,7 @@ static void node_note_written(struct node *n, const struct k8s_node *stored)
         k8s_writer_note_remaining(&n->writers[NODE_PATCHES_STATUS], status_difference(n, &stored->status));
     node_status_events(before ? &before->status : &no_status, &n->status, node_record_status, n);
     n->reported_ms = clock_boot_ms();
+    n->in_use_pending = false;
 }
 
 void node_on_answer(struct k8s_call *c, const struct k8s_result *r)

@@ -392,6 +392,14 @@ static bool volumes_set_up(struct step *s)
             volumes_end(s);
             return true;
         }
+        /* A driver could create an empty volume on the wrong node. A pod that already has its volumes keeps them. */
+        if (pv && strv_has(s->elsewhere, pv->metadata.name) && !csi_knows(s->port->csi, s->uid)) {
+            err_set_reason(&s->err, -EXDEV, "FailedMount",
+                           "%s.NodeAffinity check failed for volume \"%s\" : no matching NodeSelectorTerms",
+                           pod_has_device(pod, v->name) ? "MapVolume" : "MountVolume", pv->metadata.name);
+            volumes_end(s);
+            return true;
+        }
         wanted[len++] = (struct csi_volume){ .volume = v, .persistent = persistent };
     }
     if (!len)

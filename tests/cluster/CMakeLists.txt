@@ -7,7 +7,7 @@ foreach(part ${parts})
 endforeach()
 
 foreach(behaviour workloads logs metrics autoscaling streaming restart probes hooks static outages configuration identity joining reboot security users network ranges services cni volumes hugepages claims persistent csi devices images disk eviction
-    joining-network csi-recovery csi-takeover
+    joining-network csi-corners csi-recovery csi-takeover
     default-handler missing-programs damage full-start recovery
     pod-certificates rotation skew
     health hung-mounts stale-mounts storage-limits

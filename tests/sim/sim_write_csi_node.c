@@ -27,8 +27,8 @@ static void setup(void)
 
     api_server_start(1);
     api_patch(K8S_KIND_NODE, "{'metadata':{'name':'n1'}}");
-    csi = (struct csi){ .opts = { .node_name = "n1" }, .loop = api.loop };
-    driver = (struct csi_driver){ .plugin = &plugin, .state = CSI_DRIVER_REPORTING, .node_id = "id", .max_volumes = 8 };
+    csi = (struct csi){ .opts = { .node_name = "n1", .loop = api.loop } };
+    driver = (struct csi_driver){ .plugin = &plugin, .node_id = "id", .max_volumes = 8 };
     last_result = 1;
     list_init(&csi.drivers);
     list_push_back(&csi.drivers, &driver.node);
@@ -105,6 +105,20 @@ FACT(a_driver_that_changes_constantly_is_reported_at_a_limited_rate)
     assert_in_range(api.kinds[K8S_KIND_CSI_NODE].requests[K8S_PATCH], 10,
                     K8S_WRITER_BURST + 11 * SECOND_MS / K8S_WRITER_INTERVAL_MS);
     assert_int_equal(volume_limit(api.kinds[K8S_KIND_CSI_NODE].object), driver.max_volumes);
+}
+
+FACT(the_newer_of_two_drivers_with_one_name_is_reported)
+{
+    struct csi_driver newer = { .plugin = driver.plugin, .node_id = "id", .max_volumes = 4 };
+
+    list_push_front(&csi.drivers, &newer.node);
+    csi_report(&csi);
+    sim_run_for(api.loop, MINUTE_MS);
+    api_delete(K8S_KIND_CSI_NODE);
+    csi_report(&csi);
+    sim_run_for(api.loop, MINUTE_MS);
+    assert_int_equal(API_OBJECT(K8S_KIND_CSI_NODE, k8s_csi_node)->spec.drivers.len, 1);
+    assert_int_equal(volume_limit(api.kinds[K8S_KIND_CSI_NODE].object), 4);
 }
 
 static enum k8s_outcome reject(const struct k8s_object *stored, const struct k8s_object *written)

@@ -73,6 +73,22 @@ static struct rt_fake *fake;
 static struct events *events;
 static struct node *node;
 
+static bool uses_volume, in_use_is_settled;
+
+static size_t volumes_in_use(void *user, const char **ret, size_t max)
+{
+    (void)user;
+    if (max)
+        *ret = "disk";
+    return uses_volume;
+}
+
+static void on_in_use_settled(void *user)
+{
+    (void)user;
+    in_use_is_settled = true;
+}
+
 static void start_node(void)
 {
     static char name[] = "n1", ip[] = "10.0.0.1";
@@ -91,6 +107,8 @@ static void start_node(void)
                                          .config = &config,
                                          .facts = &facts,
                                          .runtime = rt_fake_runtime(fake),
+                                         .volumes_in_use = volumes_in_use,
+                                         .in_use_settled = on_in_use_settled,
                                          .declared_features = features });
 }
 
@@ -99,6 +117,7 @@ static void setup(void)
     static uint64_t seed;
 
     api_server_start(++seed);
+    uses_volume = false;
     assert_int_equal(rt_fake_new(api.loop, &fake, NULL), 0);
     events = events_new(&(struct events_opts){ .component = "kubelet", .host = "n1" });
     start_node();
@@ -123,6 +142,48 @@ static bool reports_version(const char *version)
 {
     return str_has_prefix(stored_status()->node_info.kubelet_version, version) &&
            str_eq(node_kubernetes_version(node), version);
+}
+
+/* ---- volumesInUse ---- */
+
+static void set_volume_in_use(bool in_use)
+{
+    uses_volume = in_use;
+    in_use_is_settled = false;
+    node_status_soon(node);
+    sim_run_for(api.loop, SECOND_MS);
+}
+
+static enum k8s_outcome time_out(const struct k8s_object *stored, const struct k8s_object *written)
+{
+    (void)stored, (void)written;
+    return K8S_UNREACHABLE;
+}
+
+FACT(volumes_in_use_is_not_settled_while_a_failed_patch_may_have_changed_it)
+{
+    set_volume_in_use(true);
+    api.kinds[K8S_KIND_NODE].validate = time_out;
+    set_volume_in_use(false);
+    set_volume_in_use(true); /* The agent's Node is as desired again, but the server's may not be. */
+    assert_false(in_use_is_settled);
+    api.kinds[K8S_KIND_NODE].validate = NULL;
+    sim_run_for(api.loop, 5LL * SECOND_MS);
+    assert_true(in_use_is_settled);
+}
+
+FACT(volumes_in_use_is_written_at_once_although_the_server_rewrites_other_fields)
+{
+    api.kinds[K8S_KIND_NODE].mutation = DROPS_NEW_FIELDS;
+    sim_run_for(api.loop, MINUTE_MS);
+    for (size_t i = 1; i <= 9; i++) {
+        set_volume_in_use(i % 2);
+        assert_int_equal(stored_status()->volumes_in_use.len, i % 2);
+        assert_true(in_use_is_settled);
+    }
+    api_patch(K8S_KIND_NODE, "{'status':{'volumesInUse':null}}");
+    sim_run_for(api.loop, SECOND_MS);
+    assert_int_equal(stored_status()->volumes_in_use.len, 1);
 }
 
 /* ---- the Node ---- */

@@ -4,13 +4,13 @@
 
 driver=test.csi.oarsman.dev
 
-start_driver() { # start_driver NODE-TOOL NODE ROOT-DIR
+start_driver() { # start_driver NODE-TOOL NODE ROOT-DIR [CAPABILITY-NUMBERS]
 	local programs
 	programs=$("$tests/cluster/build-controlplane" --csi)
 	mkdir -p "$S/csi/volumes"
 	touch "$S/csi/calls"
 	k apply -f - >/dev/null <<<"{apiVersion: storage.k8s.io/v1, kind: CSIDriver, metadata: {name: $driver}, spec: {attachRequired: true, volumeLifecycleModes: [Persistent, Ephemeral]}}"
-	process_start "$S" csi-driver "$1" exec "$S" "$2" "$programs/csi-driver" -name "$driver" -root "$3" -data "$S/csi" -can 1
+	process_start "$S" csi-driver "$1" exec "$S" "$2" "$programs/csi-driver" -name "$driver" -root "$3" -data "$S/csi" -can "${4:-1}"
 	eventually 60 is csinode "$2" '{.spec.drivers[0].name}' "$driver"
 }
 

@@ -18,7 +18,8 @@ static struct {
     struct k8s_watch *watch;
     struct k8s_object *driver, *secret, *token;
     bool knows_node, knows_drivers;
-    unsigned patched; /* the bits of the volumes in the patch that is in flight */
+    bool is_pending;        /* A patch has had no successful response. */
+    unsigned seen, patched; /* the bits of volumesInUse in the agent's Node, and in its last patch */
 } cluster;
 
 /* ---- the Node ---- */
@@ -31,7 +32,9 @@ static void deliver_node(void)
 
     if (!agent_is_alive())
         return;
+    cluster.seen = 0;
     for (const struct sim_volume *v = world.volumes; v < world.volumes + PERSISTENT_VOLUMES; v++) {
+        cluster.seen |= (unsigned)v->is_in_use << (v - world.volumes);
         if (v->is_attached)
             attached[node.status.volumes_attached.len++] = (struct k8s_attached_volume){ .name = v->unique_name };
         if (v->is_in_use)
@@ -64,37 +67,43 @@ void cluster_on_status_outdated(void *user)
 static void on_status_due(struct loop_timer *t)
 {
     const char *names[VOLUMES];
-    unsigned now = 0;
 
     (void)t;
     if (!agent_is_alive() || !cluster.knows_node || loop_timer_running(&cluster.patch))
         return;
+    if (!cluster.is_pending)
+        csi_in_use_settled(world.csi);
     const size_t len = csi_volumes_in_use(world.csi, names, VOLUMES);
     cluster.patched = 0;
-    for (unsigned n = 0; n < PERSISTENT_VOLUMES; n++) {
-        now |= (unsigned)world.volumes[n].is_in_use << n;
+    for (unsigned n = 0; n < PERSISTENT_VOLUMES; n++)
         for (size_t i = 0; i < len; i++)
             cluster.patched |= (unsigned)str_eq(names[i], world.volumes[n].unique_name) << n;
-    }
     if ((size_t)__builtin_popcount(cluster.patched) != len)
         violation("volumesInUse has a duplicate or an inline volume");
-    if (cluster.patched != now)
+    cluster.is_pending |= cluster.patched != cluster.seen;
+    if (cluster.is_pending)
         start_once(&cluster.patch, draw_fault() ? 10000 : 30);
 }
 
+/* A patch can fail, or take effect although its response is lost. */
 static void on_patch_arrived(struct loop_timer *t)
 {
+    const bool fails = !agent_is_alive() || draw_fault();
+
     (void)t;
-    if (!agent_is_alive() || draw_fault()) {
+    if (!fails || sim_chance(50)) {
+        trace("volumesInUse is %#x", cluster.patched);
+        for (unsigned n = 0; n < PERSISTENT_VOLUMES; n++)
+            world.volumes[n].is_in_use = cluster.patched >> n & 1;
+        cluster_reconcile_soon();
+    }
+    if (fails) {
         loop_timer_start(&cluster.status, 1000);
         return;
     }
-    trace("volumesInUse is %#x", cluster.patched);
-    for (unsigned n = 0; n < PERSISTENT_VOLUMES; n++)
-        world.volumes[n].is_in_use = cluster.patched >> n & 1;
+    cluster.is_pending = false;
     deliver_node();
     cluster_on_status_outdated(NULL);
-    cluster_reconcile_soon();
 }
 
 /* ---- the controller ---- */
@@ -147,6 +156,12 @@ struct request {
 
 static struct k8s_object *claim_object(const struct sim_volume *v)
 {
+    if (world.has_old_resizer) /* The claim requests more than the controller has provided so far. */
+        return object_from(
+            &k8s_persistent_volume_claim_type,
+            "{\"metadata\":{\"name\":\"%s\"},\"spec\":{\"resources\":{\"requests\":{\"storage\":\"1Ti\"}}},\"status\":{"
+            "\"capacity\":{\"storage\":\"%lld\"},\"conditions\":[{\"type\":\"FileSystemResizePending\",\"status\":\"%s\"}]}}",
+            v->name, (long long)v->claim_bytes, v->claim_bytes < v->wanted_bytes ? "True" : "False");
     return object_from(&k8s_persistent_volume_claim_type,
                        "{\"metadata\":{\"name\":\"%s\",\"uid\":\"c\"},\"status\":{\"capacity\":{\"storage\":\"%lld\"},"
                        "\"allocatedResources\":{\"storage\":\"%lld\"},\"allocatedResourceStatuses\":{%s}}}",
@@ -163,6 +178,9 @@ static struct k8s_object *response_to(const struct request *r)
             v->claim_bytes = v->node_bytes;
         return claim_object(v);
     }
+    if (r->kind == K8S_KIND_PERSISTENT_VOLUME)
+        return object_from(&k8s_persistent_volume_type, "{\"spec\":{\"capacity\":{\"storage\":\"%lld\"}}}",
+                           (long long)v->wanted_bytes);
     if (r->kind != K8S_KIND_VOLUME_ATTACHMENT)
         return k8s_object_ref(r->kind == K8S_KIND_SECRET ? cluster.secret : cluster.token);
     if (!v || !v->is_attached)
@@ -293,24 +311,20 @@ void csi_report(struct csi *c)
 {
     struct csi_driver *d;
 
-    list_each(d, &c->drivers, struct csi_driver, node)
-        csi_driver_on_reported(d, NULL);
-}
-
-void csi_report_without(struct csi *c, const char *driver)
-{
-    (void)c;
-    trace("%s leaves the CSINode", driver);
+    list_each(d, &c->drivers, struct csi_driver, node) {
+        if (d->node_id)
+            csi_driver_on_reported(d, NULL);
+    }
 }
 
 void csi_report_init(struct csi *c)
 {
-    (void)c;
+    c->reporter.removed = strv_new();
 }
 
 void csi_report_done(struct csi *c)
 {
-    (void)c;
+    strv_free(c->reporter.removed);
 }
 
 /* No map of this world has more than one key. */
@@ -344,7 +358,7 @@ void cluster_start(void)
 
 void cluster_on_agent_start(void)
 {
-    cluster.knows_node = false;
+    cluster.knows_node = cluster.is_pending = false;
     loop_timer_stop(&cluster.patch);
     loop_timer_start(&cluster.node_watch, (int64_t)sim_random(draw_fault() ? 20000 : 50));
 }

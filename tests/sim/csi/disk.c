@@ -158,11 +158,14 @@ const char *disk_pick_record(void)
 /* A kill can leave the empty directories of a block volume, whose removal is not retried. */
 const char *disk_find_leftover(void)
 {
-    for (size_t i = 0; i < files_len; i++)
+    for (size_t i = 0; i < files_len; i++) {
+        if (str_has_prefix(files[i].path, ROOT "/pods/" STRAY_POD))
+            continue;
         if (!files[i].is_directory || str_has_prefix(files[i].path, ROOT "/pods/") ||
             str_has_prefix(files[i].path, PLUGIN_DIR "/" DRIVER_NAME "/") ||
             str_has_prefix(files[i].path, PLUGIN_DIR "/volumeDevices/staging/"))
             return files[i].path;
+    }
     return NULL;
 }
 
@@ -267,6 +270,18 @@ int path_unlink(const char *path, struct err *err)
     return remove_entry(path, false) < 0 && errno != ENOENT ? err_errno(err, errno, "unlink %s", path) : 0;
 }
 
+int path_remove_tree(const char *path, struct err *err)
+{
+    const int errnum = is_mounted(path) ? EBUSY : draw_disk_error();
+
+    if (errnum)
+        return err_errno(err, errnum, "remove %s", path);
+    if (find_path(path, NULL)->is_active)
+        violation("the files in %s are deleted while the volume is staged", path);
+    disk_remove_tree(path);
+    return 0;
+}
+
 int path_presence(const char *path, struct err *err)
 {
     const int errnum = draw_disk_error();
@@ -341,6 +356,8 @@ int mount_point_remove(const char *path, struct err *err)
     if (errnum)
         return err_errno(err, errnum, "unmount %s", path);
     trace("agent unmounts %s", path);
+    if (!at) /* This is the path of the stray pod. */
+        return 0;
     if (at->is_active)
         violation("%s is unmounted without its driver", path);
     if (at == &v->staging && is_published_anywhere(v))

@@ -61,6 +61,10 @@ static void apply_effect(const struct rpc *rpc)
     }
     if (rpc->method == STAGE)
         rpc->volume->staged_attachment = (unsigned)rpc->value;
+    if (rpc->method == STAGE && rpc->volume->is_block && sim_chance(30)) { /* NodeUnstageVolume may leave it. */
+        AUTO(free) char *file = xasprintf("%s/device", at->path);
+        disk_put_file(file, "");
+    }
     if (rpc->method == EXPAND)
         rpc->volume->node_bytes = rpc->value;
     if (rpc->method != UNPUBLISH && rpc->method != UNSTAGE)
@@ -180,6 +184,8 @@ static void check_request(struct rpc *rpc, const void *message)
         check_publish(rpc, publish);
     if (rpc->method == EXPAND)
         rpc->value = expand->capacity_range.required_bytes;
+    if (rpc->method == EXPAND && rpc->value > rpc->volume->wanted_bytes)
+        violation("%s is expanded beyond the size of its disk", rpc->volume->name);
     if (rpc->method == UNSTAGE && is_published_anywhere(rpc->volume))
         violation("%s is unstaged while it is published", rpc->volume->name);
     if ((rpc->method == STAGE || rpc->method == UNSTAGE) && !world.driver.stages)

@@ -24,7 +24,7 @@ struct world world;
 uint64_t counts[COUNTERS];
 
 static struct {
-    struct loop_timer agent_start, pods_listed, driver_start, pause;
+    struct loop_timer agent_start, pods_listed, driver_start, stray_teardown, pause;
     bool knows_pods;
 } node;
 
@@ -207,7 +207,8 @@ static void pod_on_step(struct loop_timer *t)
 static void on_retry(void *user, const char *uid)
 {
     (void)user;
-    loop_timer_start(&world.pods[uid[1] - '0'].step, 0);
+    if (!str_eq(uid, STRAY_POD))
+        loop_timer_start(&world.pods[uid[1] - '0'].step, 0);
 }
 
 static void pod_set_exists(struct sim_pod *pod, bool exists)
@@ -284,6 +285,21 @@ static void on_agent_start(struct loop_timer *t)
     }
 }
 
+static void stray_pod_on_done(void *user, const struct err *err)
+{
+    (void)user;
+    if (!err || !disk_has(STRAY_FILE))
+        violation("the file in the stray pod's target path is not protected");
+    loop_timer_start(&node.stray_teardown, 60000);
+}
+
+static void on_stray_teardown(struct loop_timer *t)
+{
+    (void)t;
+    if (world.has_stray_pod && agent_is_alive() && node.knows_pods)
+        csi_tear_down(world.csi, STRAY_POD, stray_pod_on_done, NULL);
+}
+
 static void on_pods_listed(struct loop_timer *t)
 {
     (void)t;
@@ -291,6 +307,7 @@ static void on_pods_listed(struct loop_timer *t)
         return;
     node.knows_pods = true;
     csi_pods_known(world.csi);
+    loop_timer_start(&node.stray_teardown, 0);
     for (struct sim_pod *pod = world.pods; pod < world.pods + PODS; pod++)
         if (!pod->exists)
             loop_timer_start(&pod->step, (int64_t)sim_random(100));
@@ -500,6 +517,9 @@ static void start_from_kubelet(void)
                 mount_as_kubelet(pod->volumes[i], n);
         pod_set_exists(pod, sim_chance(50));
     }
+    world.has_stray_pod = sim_chance(30);
+    if (world.has_stray_pod)
+        disk_put_file(STRAY_FILE, "");
     if (sim_chance(30))
         cut_power();
 }
@@ -512,6 +532,7 @@ static void create_world(uint64_t seed, bool is_tracing)
     (void)loop_new(&world.loop, NULL);
     world.is_tracing = is_tracing;
     world.fault_per_mille = 20 + (unsigned)sim_random(250);
+    world.has_old_resizer = sim_chance(30);
     world.driver.stages = sim_chance(80);
     world.driver.needs_attach = sim_chance(75);
     world.driver.republishes = sim_chance(20);
@@ -522,6 +543,7 @@ static void create_world(uint64_t seed, bool is_tracing)
     loop_timer_init(&node.agent_start, world.loop, "agent", on_agent_start);
     loop_timer_init(&node.pods_listed, world.loop, "pods", on_pods_listed);
     loop_timer_init(&node.driver_start, world.loop, "driver", on_driver_start);
+    loop_timer_init(&node.stray_teardown, world.loop, "stray pod", on_stray_teardown);
     loop_timer_init(&node.pause, world.loop, "pause", on_pause_over);
     disk_reset();
     driver_reset();

@@ -10,6 +10,9 @@
 #define ROOT        "/r"
 #define PLUGIN_DIR  ROOT "/plugins/kubernetes.io/csi"
 #define DRIVER_NAME "d"
+/* A kubelet has left this directory without a record, and with a file in its target path. */
+#define STRAY_POD  "stray"
+#define STRAY_FILE ROOT "/pods/" STRAY_POD "/volumes/kubernetes.io~csi/old/mount/file"
 
 enum { PODS = 6, PERSISTENT_VOLUMES = 3, VOLUMES = PERSISTENT_VOLUMES + PODS, POD_VOLUMES = 2, PATH_BYTES = 160 };
 
@@ -50,6 +53,7 @@ struct world {
     struct csi *csi;
     bool is_dying; /* The agent has been killed. Nothing that it does has an effect any more. */
     bool is_tracing, has_failed;
+    bool has_stray_pod, has_old_resizer;
     unsigned fault_per_mille;
     struct sim_volume volumes[VOLUMES];
     struct sim_pod pods[PODS];

@@ -140,6 +140,19 @@ FACT(a_new_attachment_is_staged_again_and_unstaged_first_if_no_pod_has_the_old_o
     }
 }
 
+FACT(a_driver_that_begins_to_stage_does_so_before_it_publishes_again)
+{
+    for (uint32_t before = 0; before < 2; before++) {
+        begin(CSI_MOUNTED);
+        volume.capabilities = before << CSI_STAGE_UNSTAGE_VOLUME;
+        request(&second, CSI_SET_UP);
+        csi_note_capabilities(&volume, 1U << CSI_STAGE_UNSTAGE_VOLUME);
+        if (!before)
+            expect(CSI_STAGE, &staging, GRPC_OK);
+        expect(CSI_PUBLISH, &second, GRPC_OK);
+    }
+}
+
 FACT(a_failing_teardown_backs_off_and_lets_other_pods_go_on)
 {
     begin(CSI_MOUNTED);

@@ -35,9 +35,10 @@ DEFINE_CLEANUP(struct csi *, csi_free)
 struct plugin_handler csi_plugin_handler(struct csi *c);
 void csi_set_node(struct csi *c, const struct k8s_node *node); /* Call it for each new version of the Node. */
 bool csi_node_is_known(const struct csi *c);                   /* The agent has found or created the CSINode. */
-/* Returns the number of volumes that must not be detached, and stores at most max borrowed names. The caller reports
- * them in status.volumesInUse, and has no earlier update of that field in flight. */
-size_t csi_volumes_in_use(struct csi *c, const char **ret, size_t max);
+/* Returns the number of volumes that must not be detached, and stores at most max borrowed names. */
+size_t csi_volumes_in_use(const struct csi *c, const char **ret, size_t max);
+/* The last Node shows the result of all earlier updates of volumesInUse. A new volume is staged only after this. */
+void csi_in_use_settled(struct csi *c);
 void csi_pods_known(struct csi *c); /* All pods of the node are known, so unused volumes may be unstaged. */
 /* Returns 1 while a volume has work to do, then 0, or the last error of a teardown that waits for its retry. */
 int csi_progress(const struct csi *c, struct err *err);

@@ -40,7 +40,8 @@ struct node_opts { /* all borrowed until node_free() */
     /* Names of the volumes that must not be detached from here, borrowed: at most max, and how many there are. NULL:
      * others write them. */
     size_t (*volumes_in_use)(void *user, const char **ret, size_t max);
-    bool (*has_csi_node)(void *user); /* NULL: it needs none */
+    void (*in_use_settled)(void *user); /* The last object of seen() shows all updates of that list. It may be NULL. */
+    bool (*has_csi_node)(void *user);   /* NULL: it needs none */
     /* Each newer version of the object. Borrowed. NULL: not wanted. */
     void (*seen)(void *user, const struct k8s_node *node);
     const bool *pressures; /* The conditions of agent/eviction, indexed by enum node_pressure. It may be NULL. */

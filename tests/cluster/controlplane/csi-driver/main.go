@@ -145,7 +145,11 @@ func (driver) NodeUnstageVolume(ctx context.Context, r *csi.NodeUnstageVolumeReq
 	if err := begin(ctx, "NodeUnstageVolume", r); err != nil {
 		return nil, err
 	}
-	return &csi.NodeUnstageVolumeResponse{}, unbind(r.StagingTargetPath)
+	// The node owns the staging directory, so files in it are no error.
+	if err := unbind(r.StagingTargetPath); err != nil && !errors.Is(err, unix.ENOTEMPTY) {
+		return nil, err
+	}
+	return &csi.NodeUnstageVolumeResponse{}, nil
 }
 
 func (driver) NodePublishVolume(ctx context.Context, r *csi.NodePublishVolumeRequest) (*csi.NodePublishVolumeResponse, error) {
