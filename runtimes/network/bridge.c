@@ -311,8 +311,10 @@ int rt_network_uninstall(struct rt_network *n, struct err *err)
         ;
     if (network_record_next(&n->records, &i))
         return err_set(err, -EBUSY, "pods are attached to the network");
-    if (n->mode == &network_cni && n->cni.netns_dir)
+    if (n->mode == &network_cni && n->cni.netns_dir) {
+        worker_drain(n->loop);         /* The files of stale attachments are removed in the background. */
         (void)rmdir(n->cni.netns_dir); /* It stays while another program has a namespace or a mount there. */
+    }
     if (netlink_open(&nl, err) < 0)
         return err->code;
     /* A guest has no routes: they belong to another agent beside it. */
