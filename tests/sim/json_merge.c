@@ -88,7 +88,9 @@ static void merge_array(struct merge *m, yajl_val original, yajl_val patch, cons
 
 static void merge_value(struct merge *m, yajl_val original, yajl_val patch, const char *name)
 {
-    if (patch->type == yajl_t_object)
+    if (!patch || patch->type == yajl_t_null)
+        json_write_null(&m->writer);
+    else if (patch->type == yajl_t_object)
         merge_object(m, original, patch);
     else if (patch->type == yajl_t_array)
         merge_array(m, original, patch, name);
@@ -96,8 +98,6 @@ static void merge_value(struct merge *m, yajl_val original, yajl_val patch, cons
         json_write_string(&m->writer, patch->u.string);
     else if (patch->type == yajl_t_number)
         json_write_raw(&m->writer, patch->u.number.r, strlen(patch->u.number.r));
-    else if (patch->type == yajl_t_null)
-        json_write_null(&m->writer);
     else
         json_write_bool(&m->writer, patch->type == yajl_t_true);
 }
