@@ -191,7 +191,7 @@ static size_t answer_volumes(void *user, struct arena *arena, const struct serve
             struct volume_room room;
             if (!path || v->host_path || v->image)
                 continue;
-            bool told = r->csi && csi_volume_stats(r->csi, view.uid, v->name, &room);
+            bool has_stats = r->csi && csi_volume_stats(r->csi, view.uid, v->name, &room);
             items[len++] = (struct server_volume){
                 .namespace_ = arena_strdup(arena, view.namespace_),
                 .pod_uid = arena_strdup(arena, view.uid),
@@ -202,7 +202,7 @@ static size_t answer_volumes(void *user, struct arena *arena, const struct serve
                                                     : NULL,
                 .on_node_disk = storage_is_ephemeral(v),
                 .external = pod_volume_is_external(view.pod, v->name),
-                .room = told ? arena_copy(arena, &room, sizeof(room)) : NULL,
+                .room = has_stats ? arena_copy(arena, &room, sizeof(room)) : NULL,
             };
         }
     *ret = items;
