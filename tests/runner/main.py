@@ -22,7 +22,7 @@ import crashes
 import results
 from execute import Executor
 from journal import Journal, source_id
-from plan import Plan, PlanError, Test, select
+from plan import Plan, PlanError, Step, Test, select
 from prerequisites import Builder, say
 from results import FAILED, NOT_RUN, PASSED, Result
 
@@ -42,6 +42,7 @@ def parse_arguments() -> argparse.Namespace:
         help="a tier (quick, the default; ci; release), a kind such as unit, or a pattern for names",
     )
     parser.add_argument("--list", action="store_true", help="print the selected tests instead of running them")
+    parser.add_argument("--build-only", action="store_true", help="build what the selected tests need, and run none")
     parser.add_argument("--restart", action="store_true", help="forget the results of an earlier release run")
     parser.add_argument("--failed", action="store_true", help="repeat the failed tests of an earlier release run")
     parser.add_argument("--build", default="build", help=argparse.SUPPRESS)
@@ -142,14 +143,27 @@ def by_kind(tests: Sequence[Test]) -> list[list[Test]]:
     return [list(group) for _, group in itertools.groupby(tests, key=lambda test: test.kind.name)]
 
 
-def build_and_run(plan: Plan, pending: Sequence[Test], run: Run, arguments: argparse.Namespace) -> None:
-    root, executor = arguments.root, run.executor
-    steps = plan.steps_for(pending)
+def possible_steps(plan: Plan, tests: Sequence[Test], root: pathlib.Path) -> list[Step]:
+    steps = plan.steps_for(tests)
     if (
         any(step.wasm for step in steps)
         and subprocess.run([root / "runtimes/wasm/engine/build", "check"], check=False).returncode
     ):
-        steps = [step for step in steps if not step.wasm]  # The Wasm tests will skip themselves, and say why.
+        return [step for step in steps if not step.wasm]  # The Wasm tests will skip themselves, and say why.
+    return steps
+
+
+def build_only(plan: Plan, tests: Sequence[Test], arguments: argparse.Namespace) -> int:
+    steps = possible_steps(plan, tests, arguments.root)
+    builder = Builder(arguments.root, arguments.build, lambda: False)
+    builder.announce(steps)
+    builder.run(steps)
+    return 1 if builder.failed else 0
+
+
+def build_and_run(plan: Plan, pending: Sequence[Test], run: Run, arguments: argparse.Namespace) -> None:
+    root, executor = arguments.root, run.executor
+    steps = possible_steps(plan, pending, root)
     builder = Builder(root, arguments.build, lambda: executor.interrupted)
     builder.announce(steps)
     # Building everything at once is fastest. A resumable run builds for one kind at a time, so that its first results
@@ -179,6 +193,8 @@ def main() -> int:
     if arguments.list:
         print("".join(f"{test.tier:<9}{test.kind.name:<13}{test.name}\n" for test in tests), end="")
         return 0
+    if arguments.build_only:
+        return build_only(plan, tests, arguments)
     if os.geteuid() != 0 and any(test.kind.root for test in tests):
         raise PlanError('these tests need root for namespaces, mounts and cgroups; "./dev test unit sim fuzz" does not')
 

@@ -180,6 +180,15 @@ class Runner(unittest.TestCase):
             1, "long", "7 min  the tool", "did not run: unbuilt (the build of broken failed)", "1 passed, 1 failed"
         )
 
+    def test_build_only_runs_no_test(self):
+        self.register("marks", "long", "touch ran")
+        self.register("unbuilt", "unit", "true")
+        (self.root / "tool-built").unlink()
+        self.expect(0, "--build-only marks", "the tool")
+        self.assertTrue((self.root / "tool-built").exists())
+        self.assertFalse((self.work / "ran").exists())
+        self.expect(1, "--build-only unbuilt", "FAILED to build the broken tool")
+
     def test_a_release_run_builds_for_one_kind_at_a_time(self):
         (self.root / "tool-built").unlink()
         self.register("small", "unit", "test ! -e ../tool-built")
