@@ -58,6 +58,15 @@ FACT(a_label_that_is_not_there_refuses_the_pod)
     assert_string_equal(world_status(&world, uid)->reason, "NodeAffinity");
 }
 
+FACT(a_pod_that_is_listed_before_the_node_waits_for_the_labels)
+{
+    world.settings.node.labels = NULL;
+    const char *uid = pod_for_gpu();
+    assert_string_equal(world_phase(&world, uid), "Pending");
+    node_is_read(&without);
+    assert_string_equal(world_phase(&world, uid), "Failed");
+}
+
 FACT(a_pod_in_doubt_can_be_deleted)
 {
     const char *uid = pod_for_gpu();

@@ -419,6 +419,9 @@ enum admission_answer admission_answer(const struct k8s_pod *pod, const struct a
 {
     struct admission a = { .pod = pod, .node = node, .others = others, .others_len = others_len, .arena = arena };
     enum admission_answer answer = ADMISSION_ADMITS;
+    /* After a start, the pods can be listed before the Node. Only a static pod must run without an API server. */
+    if (node->may_be_old && !node->labels && !pod_is_static(pod))
+        return ADMISSION_ASKS_AGAIN;
     for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
         struct refusal refusal;
         if (!rules[i].speaks_against(&a, &refusal))
