@@ -658,14 +658,17 @@ static bool any_is_running(const struct k8s_container_status *items, size_t len)
     return false;
 }
 
-/* A deletion changes the observed generation, then the containers' states, and then the phase. Each write comes back
- * as a whole pod in the watch, so the first two wait for the third. */
+/* A deletion changes the observed generation, the containers' states, the phase, and then the sandbox's condition.
+ * Each write comes back as a whole pod in the watch, so the first three wait for the last. */
 int64_t pod_status_deleted_may_wait_ms(const struct k8s_pod_status *a, const struct k8s_pod_status *b)
 {
     const bool running = any_is_running(b->container_statuses.items, b->container_statuses.len) ||
                          any_is_running(b->init_container_statuses.items, b->init_container_statuses.len);
+    const struct k8s_pod_condition *sandbox = condition_find(b, ready_to_start_type);
 
-    return phase_is_terminal(phase_from_name(b->phase)) || (running && is_news(a, b)) ? 0 : MAKING_MS;
+    if (phase_is_terminal(phase_from_name(b->phase)))
+        return sandbox && str_eq(sandbox->status, "True") ? MOMENT_MS : 0;
+    return running && is_news(a, b) ? 0 : MAKING_MS;
 }
 
 /* Since when one run of a container takes the place of another; 0: none does. One that ends by itself has its end

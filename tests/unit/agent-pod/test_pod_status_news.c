@@ -77,6 +77,8 @@ FACT(the_status_of_a_deleted_pod_waits_for_the_terminal_phase_unless_a_running_p
           "'initContainerStatuses':[{'state':{'running':{}}}]}",
           0 },
         { "{'phase':'Failed','containerStatuses':[{'state':{'terminated':{}}}]}", 0 },
+        { "{'phase':'Failed','conditions':[{'type':'PodReadyToStartContainers','status':'True'}]}", 200 },
+        { "{'phase':'Failed','conditions':[{'type':'PodReadyToStartContainers','status':'False'}]}", 0 },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
