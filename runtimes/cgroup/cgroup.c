@@ -114,14 +114,14 @@ static int cgroup_record_add(const struct rt_cgroups *c, const char *path, struc
         return r;
     AUTO(free) char *file = record_file(c, path);
     effect("cgroup record");
-    r = path_mkdirs(c->record_dir, 0700, err);
-    if (r == 0)
-        r = file_write_atomic(AT_FDCWD, file, record, sizeof(record) - 1, 0600, 0, err);
-    if (r == -ENOSPC) { /* Only the file's name is ever read, and an empty file needs no block. */
-        err_clear(err);
-        r = file_write_atomic(AT_FDCWD, file, "", 0, 0600, 0, err);
-    }
-    return r < 0 ? err_wrap(err, "record cgroup %s", path) : 0;
+    if (path_mkdirs(c->record_dir, 0700, err) < 0)
+        return err_wrap(err, "record cgroup %s", path);
+    /* Only the file's name is ever read. So it needs no temporary file, and it may stay empty on a full disk. */
+    AUTO(close) int fd = open(file, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return err_errno(err, errno, "record cgroup %s: create %s", path, file);
+    (void)file_write_all(fd, record, sizeof(record) - 1, NULL);
+    return 0;
 }
 
 /* A cgroup that exists already may belong to another program. */
