@@ -519,7 +519,7 @@ static void external_on_unmounted(struct isolated *child, const struct isolated_
         volumes_work(s);
         return;
     }
-    log_warn(mod, "cannot unmount a pod's volumes, retrying", "pod=%s error=" LOG_Q, s->uid, LOG_QUOTE(r->err->msg));
+    log_warn(mod, "cannot unmount a pod's volumes, retrying", "uid=%s error=" LOG_Q, s->uid, LOG_QUOTE(r->err->msg));
     err_copy(&s->err, r->err);
     volumes_end(s);
 }
