@@ -291,7 +291,6 @@ static void notifier_close(struct notifier *n)
 {
     loop_fd_stop(&n->watch);
     cleanup_close(&n->fd);
-    n->fd = -1;
 }
 
 static void notifier_on_event(struct loop_fd *watch, int events)

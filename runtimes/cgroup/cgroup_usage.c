@@ -119,10 +119,8 @@ struct rt_cgroup_reader *rt_cgroup_reader_new(const struct rt_cgroups *c)
 
 static void reader_close_base(struct rt_cgroup_reader *reader)
 {
-    for (size_t i = 0; i < reader->cgroups->len; i++) {
+    for (size_t i = 0; i < reader->cgroups->len; i++)
         cleanup_close(&reader->base_fds[i]);
-        reader->base_fds[i] = -1;
-    }
     free(TAKE_PTR(reader->base));
 }
 

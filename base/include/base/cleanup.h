@@ -37,10 +37,12 @@ static inline void cleanup_free(void *p)
     free(*(void **)p);
 }
 
-static inline void cleanup_close(const int *fd)
+/* The variable is reset, so that an early call and the end of its scope do not close a descriptor twice. */
+static inline void cleanup_close(int *fd)
 {
     if (*fd >= 0)
         (void)close(*fd);
+    *fd = -1;
 }
 
 static inline void cleanup_fclose(FILE **f)

@@ -113,6 +113,17 @@ FACT(magic_links_are_refused)
     assert_int_equal(path_open_beneath(proc_fd, "self/fd/0", O_RDONLY, 0, &fd, NULL), -ELOOP);
 }
 
+FACT(a_descriptor_that_is_closed_early_is_not_closed_again)
+{
+    int successor;
+    {
+        AUTO(close) int fd = dup(root_fd);
+        cleanup_close(&fd);
+        successor = dup(root_fd); /* It gets the same number. */
+    }
+    assert_int_equal(close(successor), 0);
+}
+
 FACT(files_are_created_beneath)
 {
     AUTO(close) int fd = -1;
