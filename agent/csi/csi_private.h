@@ -8,8 +8,8 @@
 #include "base/arena.h"
 #include "base/grpc.h"
 #include "base/isolate.h"
-#include "base/loop.h"
 #include "base/map.h"
+#include "base/pass.h"
 #include "csi/csi.h"
 #include "k8s/backoff.h"
 #include "k8s/persistent_volume.h"
@@ -48,23 +48,17 @@ void csi_driver_on_reported(struct csi_driver *d, const struct err *err); /* nod
 
 struct csi_reporter {
     struct k8s_call call;
-    enum csi_node_step {
-        CSI_GET_NODE,
-        CSI_PATCH_NODE,
-        CSI_GET_CSI_NODE,
-        CSI_DELETE_CSI_NODE,
-        CSI_CREATE_CSI_NODE,
-        CSI_PATCH_CSI_NODE,
-    } step;
-    bool known;         /* The CSINode exists. */
-    bool wanted;        /* Another run is needed. */
-    bool running;       /* A run is in progress. */
-    bool replaces;      /* The run removes immutable entries, and then adds them again. */
-    bool has_replaced;  /* This run has removed them. */
-    bool fixed_limit;   /* The server has refused to change a driver's volume limit in this run. */
-    char **removed;     /* the names of deregistered drivers */
-    size_t removed_len; /* This run removes so many of them. */
-    char *node_uid;     /* It is NULL until the node is registered. */
+    enum k8s_verb verb;    /* of the call */
+    enum k8s_kind_id kind; /* of the call: the Node or the CSINode */
+    bool known;            /* The CSINode exists. */
+    bool wanted;           /* Another run is needed. */
+    bool running;          /* A run is in progress. */
+    bool replaces;         /* The run removes immutable entries, and then adds them again. */
+    bool has_replaced;     /* This run has removed them. */
+    bool fixed_limit;      /* The server has refused to change a driver's volume limit in this run. */
+    char **removed;        /* the names of deregistered drivers */
+    size_t removed_len;    /* This run removes so many of them. */
+    char *node_uid;        /* It is NULL until the node is registered. */
     struct backoff backoff;
     struct loop_timer retry;
     struct k8s_writer writer; /* limits how often a run starts */
@@ -72,9 +66,6 @@ struct csi_reporter {
 void csi_report_init(struct csi *c);
 void csi_report_done(struct csi *c);
 void csi_report(struct csi *c); /* Starts a run, now or after the current one. */
-
-/* Replaces the map with a sorted copy. A NULL value removes the key. */
-void csi_map_set(struct json_map *map, const char *key, const char *value, struct arena *arena);
 
 /* ---- volumes.c ---- */
 
@@ -110,8 +101,7 @@ struct csi_node_volume {
     struct json_map publish_context; /* It points into the attachment. */
     int64_t size_bytes;              /* the size of its file system on this node; 0: unknown */
     struct csi_operation *operation;
-    struct loop_defer pass;
-    struct loop_timer wake;
+    struct pass pass;
 };
 
 struct csi_mount { /* a staging path or a target path */
@@ -151,9 +141,9 @@ struct csi_operation {
     struct csi_secret *secrets;
     size_t secrets_len, tokens_len;
     const char *secret_field, *tokens, *expand_error;
-    struct k8s_object *claim, *persistent; /* The claim is set if the file system must grow. */
-    const struct k8s_quantity *size;       /* The new size points into one of them. */
-    bool has_grown_elsewhere;              /* Another node has already updated the claim. */
+    const struct k8s_persistent_volume_claim *claim; /* It is set if the file system must grow. */
+    const struct k8s_quantity *size;                 /* the new size */
+    bool has_grown_elsewhere;                        /* Another node has already updated the claim. */
     bool node_is_full;
 };
 

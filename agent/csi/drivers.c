@@ -74,8 +74,8 @@ static void driver_store_info(struct csi_driver *d, const struct csi_node_info *
     arena_unref(TAKE(d->arena, arena_new(SIZE_MAX)));
     d->topology = (struct json_map){ .len = 0 };
     for (size_t i = 0; i < info->topology.segments.len; i++)
-        csi_map_set(&d->topology, arena_strdup(d->arena, info->topology.segments.items[i].key),
-                    arena_strdup(d->arena, info->topology.segments.items[i].value), d->arena);
+        json_map_set(&d->topology, arena_strdup(d->arena, info->topology.segments.items[i].key),
+                     arena_strdup(d->arena, info->topology.segments.items[i].value), d->arena);
     d->node_id = arena_strdup(d->arena, info->node_id);
     d->max_volumes = info->max_volumes > 0 ? info->max_volumes : 0;
     csi_report(d->csi);
@@ -114,18 +114,10 @@ static void driver_on_info(struct grpc_ask *call, const struct grpc_status *stat
 
 void csi_driver_get_info(struct csi_driver *d)
 {
-    const struct grpc_request request = {
-        .socket = d->plugin->endpoint,
-        .method = "/csi.v1.Node/NodeGetInfo",
-        .type = &protobuf_nothing_message,
-        .response_type = &csi_node_info_message,
-        .message = &(struct protobuf_nothing){ .unused = false },
-        .timeout_ms = CSI_TIMEOUT_MS,
-    };
+    const struct grpc_rpc rpc = { "/csi.v1.Node/NodeGetInfo", NULL, &csi_node_info_message, CSI_TIMEOUT_MS, NULL };
 
     grpc_ask_cancel(&d->get_info);
-    grpc_ask_init(&d->get_info, NULL, driver_on_info);
-    (void)grpc_ask_start(&d->get_info, d->csi->pool, &request, NULL);
+    grpc_ask_socket(&d->get_info, d->csi->pool, d->plugin->endpoint, &rpc, NULL, driver_on_info);
 }
 
 static void driver_on_refresh(struct loop_timer *t)
@@ -218,15 +210,12 @@ struct csi *csi_new(const struct csi_opts *opts)
 
 struct csi *csi_free(struct csi *c)
 {
-    struct csi_driver *d;
-
     if (!c)
         return NULL;
     csi_volumes_done(c);
     strv_free(c->node_in_use);
     strv_free(c->node_attached);
-    list_each(d, &c->drivers, struct csi_driver, node)
-        driver_free(d);
+    list_destroy(&c->drivers, struct csi_driver, node, driver_free);
     k8s_watch_stop(&c->objects);
     csi_report_done(c);
     http_pool_free(c->pool);

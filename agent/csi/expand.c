@@ -20,11 +20,6 @@
 #define ERROR_CONDITION   "NodeResizeError"
 #define NEEDS_NO_NODE     "volume.kubernetes.io/node-expansion-not-required"
 
-static const struct k8s_persistent_volume_claim *claim_of(const struct csi_operation *op)
-{
-    return K8S_OBJECT_AS(op->claim, k8s_persistent_volume_claim);
-}
-
 static bool is_expansion_pending(const struct k8s_persistent_volume_claim_status *s)
 {
     const char *status = json_map_get(&s->allocated_resource_statuses, "storage");
@@ -57,7 +52,7 @@ static void expand_on_claim(struct k8s_call *request, const struct k8s_result *r
 
     op->has_grown_elsewhere = claim && !is_pending && has_grown_elsewhere(op, claim);
     if (is_pending || op->has_grown_elsewhere) {
-        op->claim = k8s_object_ref(r->object);
+        op->claim = claim = json_dup(&k8s_persistent_volume_claim_type, claim, op->arena);
         op->size =
             k8s_resource_list_get(is_pending ? &claim->status.allocated_resources : &claim->status.capacity, "storage");
     } else if (claim && !op->volume->size_bytes) {
@@ -77,9 +72,9 @@ static void expand_on_volume(struct k8s_call *request, const struct k8s_result *
 {
     struct csi_operation *op = container_of(request, struct csi_operation, request);
     const struct k8s_persistent_volume *pv = K8S_OBJECT_AS(r->object, k8s_persistent_volume);
+    const struct k8s_quantity *size = pv ? k8s_resource_list_get(&pv->spec.capacity, "storage") : NULL;
 
-    op->persistent = pv ? k8s_object_ref(r->object) : NULL;
-    op->size = pv ? k8s_resource_list_get(&pv->spec.capacity, "storage") : NULL;
+    op->size = size ? json_dup(&k8s_quantity_type, size, op->arena) : NULL;
     csi_resume(op);
 }
 
@@ -102,7 +97,7 @@ static void expand_on_patched(struct k8s_call *request, const struct k8s_result 
 
 static int patch_claim_status(struct csi_operation *op, const struct k8s_persistent_volume_claim_status *after)
 {
-    const struct k8s_persistent_volume_claim *claim = claim_of(op);
+    const struct k8s_persistent_volume_claim *claim = op->claim;
     AUTO(buf_done) struct buf patch = BUF_TEXT;
 
     if (op->has_grown_elsewhere ||
@@ -122,10 +117,10 @@ static int patch_claim_status(struct csi_operation *op, const struct k8s_persist
 /* failure is the driver's error, or NULL. The claim keeps the first one. */
 static int patch_resize_state(struct csi_operation *op, const char *state, const char *failure)
 {
-    struct k8s_persistent_volume_claim_status after = claim_of(op)->status;
+    struct k8s_persistent_volume_claim_status after = op->claim->status;
 
     if (json_map_get(&after.allocated_resource_statuses, "storage")) /* Older resizers do not know these states. */
-        csi_map_set(&after.allocated_resource_statuses, "storage", state, op->arena);
+        json_map_set(&after.allocated_resource_statuses, "storage", state, op->arena);
     for (size_t i = 0; i < after.conditions.len; i++)
         if (str_eq(after.conditions.items[i].type, ERROR_CONDITION))
             failure = NULL;
@@ -157,20 +152,13 @@ int csi_expand_call(struct csi_operation *op)
     return csi_call(op, "NodeExpandVolume", &csi_expand_request_message, &request);
 }
 
-static struct k8s_object_reference expand_event_object(const char *kind, const struct k8s_object *object)
-{
-    const struct k8s_object_meta *m = k8s_object_metadata(object);
-
-    return (struct k8s_object_reference){ .kind = kind, .namespace = m->namespace, .name = m->name, .uid = m->uid };
-}
-
 static int report_failed_expansion(struct csi_operation *op, const struct k8s_object_reference *pod)
 {
     const enum grpc_code code = op->code;
     const char *failure =
         arena_printf(op->arena, "Expander.NodeExpand failed to expand the volume : %s", op->expand_error);
     /* The resizer starts on another requested size only after this one has been marked as infeasible. */
-    const int64_t requested = storage_bytes(&claim_of(op)->spec.resources.requests);
+    const int64_t requested = storage_bytes(&op->claim->spec.resources.requests);
     const bool is_infeasible = code == GRPC_INVALID_ARGUMENT || code == GRPC_OUT_OF_RANGE || code == GRPC_NOT_FOUND ||
                                (requested && requested != k8s_quantity_value(op->size));
 
@@ -190,25 +178,27 @@ static bool is_resize_condition(const char *type)
 int csi_expand_report(struct csi_operation *op)
 {
     const struct csi_opts *opts = &op->volume->csi->opts;
-    const struct k8s_object_reference about[] = { expand_event_object("Pod", op->target->pod),
-                                                  expand_event_object("PersistentVolumeClaim", op->claim) };
-    struct k8s_persistent_volume_claim_status after = claim_of(op)->status;
+    const struct k8s_object_meta *pod = k8s_object_metadata(op->target->pod), *claim = &op->claim->metadata;
+    const struct k8s_object_reference about[] = {
+        { "Pod", pod->namespace, pod->name, pod->uid, .api_version = "v1" },
+        { "PersistentVolumeClaim", claim->namespace, claim->name, claim->uid, .api_version = "v1" },
+    };
+    struct k8s_persistent_volume_claim_status after = op->claim->status;
     struct k8s_persistent_volume_claim_condition *conditions =
         arena_alloc(op->arena, (after.conditions.len + 1) * sizeof(*conditions));
     const struct k8s_resource capacity = { .name = "storage", .quantity = *op->size };
-    size_t len = 0;
 
     if (op->expand_error && !(op->has_grown_elsewhere && op->code == GRPC_UNIMPLEMENTED))
         return report_failed_expansion(op, &about[0]);
     op->volume->size_bytes = k8s_quantity_value(op->size);
-    for (size_t i = 0; i < after.conditions.len; i++)
-        if (!is_resize_condition(after.conditions.items[i].type))
-            conditions[len++] = after.conditions.items[i];
     after.conditions.items = conditions;
-    after.conditions.len = len;
+    after.conditions.len = 0;
+    for (size_t i = 0; i < op->claim->status.conditions.len; i++)
+        if (!is_resize_condition(op->claim->status.conditions.items[i].type))
+            conditions[after.conditions.len++] = op->claim->status.conditions.items[i];
     after.capacity.items = &capacity;
     after.capacity.len = 1;
-    csi_map_set(&after.allocated_resource_statuses, "storage", NULL, op->arena);
+    json_map_set(&after.allocated_resource_statuses, "storage", NULL, op->arena);
     for (size_t i = 0; i < ARRAY_LEN(about); i++)
         events_record(opts->events, &about[i], EVENT_NORMAL, "FileSystemResizeSuccessful",
                       "MountVolume.NodeExpandVolume succeeded for volume \"%s\" %s", op->target->record.name,

@@ -10,14 +10,13 @@
 struct migration {
     const struct k8s_persistent_volume *pv;
     const struct k8s_in_tree_volume_source *from;
-    struct k8s_csi_persistent_volume_source
-        *to; /* Its handle starts as the volumeID, and is NULL for an invalid source. */
+    struct k8s_csi_persistent_volume_source *to; /* Its handle starts as the volumeID; NULL: the source is invalid. */
     struct arena *arena;
 };
 
-static void set_attribute(const struct migration *m, const char *key, const char *value)
+static void set_attribute(const struct migration *m, const char *key, const char *value) /* NULL sets none. */
 {
-    csi_map_set(&m->to->volume_attributes, key, value, m->arena);
+    json_map_set(&m->to->volume_attributes, key, value, m->arena);
 }
 
 /* "vol-0123", or "aws://eu-west-1a/vol-0123" */
@@ -52,10 +51,8 @@ static void migrate_azure_disk(const struct migration *m)
 {
     m->to->volume_handle = m->from->disk_uri;
     set_attribute(m, "kind", "Managed");
-    if (m->from->caching_mode)
-        set_attribute(m, "cachingmode", m->from->caching_mode);
-    if (m->from->fs_type)
-        set_attribute(m, "fstype", m->from->fs_type);
+    set_attribute(m, "cachingmode", m->from->caching_mode);
+    set_attribute(m, "fstype", m->from->fs_type);
 }
 
 /* The account is a part of the Secret's name: "azure-storage-account-NAME-secret". */
@@ -69,8 +66,7 @@ static void migrate_azure_file(const struct migration *m)
     size_t len = strlen(secret);
     struct k8s_secret_reference *ref = ARENA_NEW(m->arena, struct k8s_secret_reference);
 
-    if (str_has_prefix(secret, prefix) && len > strlen(prefix) + strlen(suffix) &&
-        str_eq(secret + len - strlen(suffix), suffix))
+    if (str_has_prefix(secret, prefix) && len > strlen(prefix) + strlen(suffix) && str_has_suffix(secret, suffix))
         account = arena_strndup(m->arena, secret + strlen(prefix), len - strlen(prefix) - strlen(suffix));
     if (str_empty(m->from->share_name) || str_empty(namespace))
         return;
@@ -85,8 +81,7 @@ static void migrate_azure_file(const struct migration *m)
 static void migrate_vsphere(const struct migration *m)
 {
     m->to->volume_handle = m->from->volume_path;
-    if (!str_empty(m->from->storage_policy))
-        set_attribute(m, "storagepolicyname", m->from->storage_policy);
+    set_attribute(m, "storagepolicyname", str_or(m->from->storage_policy, NULL));
 }
 
 static void migrate_portworx(const struct migration *m)
@@ -94,9 +89,8 @@ static void migrate_portworx(const struct migration *m)
     const struct json_map *annotations = &m->pv->metadata.annotations;
     struct k8s_secret_reference *ref = ARENA_NEW(m->arena, struct k8s_secret_reference);
 
-    *ref =
-        (struct k8s_secret_reference){ .name = json_map_get(annotations, "openstorage.io/auth-secret-name"),
-                                       .namespace = json_map_get(annotations, "openstorage.io/auth-secret-namespace") };
+    ref->name = json_map_get(annotations, "openstorage.io/auth-secret-name");
+    ref->namespace = json_map_get(annotations, "openstorage.io/auth-secret-namespace");
     if (ref->name && ref->namespace)
         m->to->node_stage_secret_ref = m->to->node_publish_secret_ref = m->to->node_expand_secret_ref = ref;
 }

@@ -12,7 +12,6 @@
 
 #include "base/clock.h"
 #include "base/effect.h"
-#include "base/limits.h"
 #include "base/log.h"
 #include "base/str.h"
 #include "csi_private.h"
@@ -26,22 +25,6 @@
     "kubernetes.io/gce-pd,kubernetes.io/portworx-volume,kubernetes.io/vsphere-volume"
 
 enum { RETRIES = 3, FIRST_RETRY_MS = 30, NEXT_RUN_MS = 10000 };
-
-void csi_map_set(struct json_map *map, const char *key, const char *value, struct arena *arena)
-{
-    struct json_pair *items = arena_alloc(arena, (map->len + 1) * sizeof(*items));
-    size_t len = 0;
-
-    for (size_t i = 0; i < map->len; i++)
-        if (strcmp(map->items[i].key, key) < 0)
-            items[len++] = map->items[i];
-    if (value)
-        items[len++] = (struct json_pair){ key, value };
-    for (size_t i = 0; i < map->len; i++)
-        if (strcmp(map->items[i].key, key) > 0)
-            items[len++] = map->items[i];
-    *map = (struct json_map){ items, len };
-}
 
 /* If two drivers have the same name, the newer one is reported. */
 static const struct csi_driver *find_in_run(const struct csi *c, const char *name)
@@ -57,27 +40,25 @@ static const struct csi_driver *find_in_run(const struct csi *c, const char *nam
 
 static bool is_removed(const struct csi *c, const char *name)
 {
-    for (size_t i = 0; i < c->reporter.removed_len; i++)
-        if (str_eq(c->reporter.removed[i], name))
-            return !find_in_run(c, name);
-    return false;
+    return strings_have((const char *const *)c->reporter.removed, c->reporter.removed_len, name) &&
+           !find_in_run(c, name);
 }
 
-static void reporter_send(struct csi *c, enum csi_node_step step, const struct buf *patch, struct k8s_request request)
+static void reporter_send(struct csi *c, enum k8s_kind_id kind, const struct buf *patch, struct k8s_request request)
 {
-    request.kind = step <= CSI_PATCH_NODE ? K8S_KIND_NODE : K8S_KIND_CSI_NODE;
+    request.kind = c->reporter.kind = kind;
     request.name = request.verb == K8S_CREATE ? NULL : c->opts.node_name;
     request.body = patch ? buf_str(patch) : NULL;
     request.body_len = patch ? patch->len : 0;
-    c->reporter.step = step;
+    c->reporter.verb = request.verb;
     if (request.verb != K8S_GET)
         effect("csi node info");
     (void)k8s_call_start(&c->reporter.call, c->opts.client, &request, NULL);
 }
 
-static void reporter_get(struct csi *c, enum csi_node_step step)
+static void reporter_get(struct csi *c, enum k8s_kind_id kind)
 {
-    reporter_send(c, step, NULL, (struct k8s_request){ .verb = K8S_GET });
+    reporter_send(c, kind, NULL, (struct k8s_request){ .verb = K8S_GET });
 }
 
 static void reporter_end(struct csi *c, const struct err *err)
@@ -86,7 +67,7 @@ static void reporter_end(struct csi *c, const struct err *err)
     struct csi_driver *d;
 
     if (!err && TAKE(p->replaces, false) && !TAKE(p->has_replaced, true)) {
-        reporter_get(c, CSI_GET_CSI_NODE);
+        reporter_get(c, K8S_KIND_CSI_NODE);
         return;
     }
     p->has_replaced = false;
@@ -129,7 +110,7 @@ static int add_topology(const struct csi_driver *d, const struct json_map *label
                            "detected topology value collision: driver reported \"%s\":\"%s\" but existing label is "
                            "\"%s\":\"%s\"",
                            segment->key, segment->value, segment->key, now);
-        csi_map_set(after, segment->key, segment->value, arena);
+        json_map_set(after, segment->key, segment->value, arena);
     }
     return 0;
 }
@@ -144,11 +125,10 @@ static const char *ids_after(const struct csi *c, const char *before, struct are
     if (before)
         (void)json_decode(&json_map_type, before, strlen(before), NULL, arena, &ids, NULL);
     for (size_t i = 0; i < c->reporter.removed_len; i++)
-        if (is_removed(c, c->reporter.removed[i]))
-            csi_map_set(&ids, c->reporter.removed[i], NULL, arena);
+        json_map_set(&ids, c->reporter.removed[i], NULL, arena);
     list_each(d, &c->drivers, struct csi_driver, node) {
         if (find_in_run(c, d->plugin->name) == d)
-            csi_map_set(&ids, d->plugin->name, d->node_id, arena);
+            json_map_set(&ids, d->plugin->name, d->node_id, arena);
     }
     (void)json_encode(&json_map_type, &ids, &text);
     return ids.len ? arena_strdup(arena, buf_str(&text)) : NULL;
@@ -156,7 +136,7 @@ static const char *ids_after(const struct csi *c, const char *before, struct are
 
 static void reporter_patch_node(struct csi *c, const struct k8s_node *now)
 {
-    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     AUTO(buf_done) struct buf patch = BUF_TEXT;
     const struct json_map *labels = &now->metadata.labels;
     struct k8s_node before = { .metadata.labels = *labels }, after = before;
@@ -170,15 +150,12 @@ static void reporter_patch_node(struct csi *c, const struct k8s_node *now)
             csi_driver_on_reported(d, &err);
         }
     }
-    if (ids)
-        csi_map_set(&before.metadata.annotations, NODE_IDS, ids, arena);
-    ids = ids_after(c, ids, arena);
-    if (ids)
-        csi_map_set(&after.metadata.annotations, NODE_IDS, ids, arena);
+    json_map_set(&before.metadata.annotations, NODE_IDS, ids, arena);
+    json_map_set(&after.metadata.annotations, NODE_IDS, ids_after(c, ids, arena), arena);
     if (k8s_patch_diff(K8S_STRATEGIC_MERGE_PATCH, &k8s_node_type, &before, &after, &patch))
-        reporter_send(c, CSI_PATCH_NODE, &patch, (struct k8s_request){ .verb = K8S_PATCH });
+        reporter_send(c, K8S_KIND_NODE, &patch, (struct k8s_request){ .verb = K8S_PATCH });
     else
-        reporter_get(c, CSI_GET_CSI_NODE);
+        reporter_get(c, K8S_KIND_CSI_NODE);
 }
 
 /* ---- the CSINode ---- */
@@ -242,7 +219,7 @@ static struct k8s_csi_node_spec entries_after(struct csi *c, const struct k8s_cs
 
 static void reporter_create_csi_node(struct csi *c)
 {
-    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     const struct json_pair migrated = { MIGRATED, MIGRATED_PLUGINS };
     const struct k8s_owner_reference owner = {
         .api_version = "v1", .kind = "Node", .name = c->opts.node_name, .uid = c->reporter.node_uid
@@ -252,20 +229,20 @@ static void reporter_create_csi_node(struct csi *c)
         .spec = entries_after(c, &(struct k8s_csi_node_spec){ .drivers.len = 0 }, arena),
     };
 
-    reporter_send(c, CSI_CREATE_CSI_NODE, NULL, (struct k8s_request){ .verb = K8S_CREATE, .object = &object });
+    reporter_send(c, K8S_KIND_CSI_NODE, NULL, (struct k8s_request){ .verb = K8S_CREATE, .object = &object });
 }
 
 static void reporter_patch_csi_node(struct csi *c, const struct k8s_csi_node *now)
 {
-    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     AUTO(buf_done) struct buf patch = BUF_TEXT;
     struct k8s_csi_node before = { .spec = now->spec }, after = { .spec = entries_after(c, &now->spec, arena) };
 
-    csi_map_set(&after.metadata.annotations, MIGRATED, MIGRATED_PLUGINS, arena);
+    json_map_set(&after.metadata.annotations, MIGRATED, MIGRATED_PLUGINS, arena);
     if (str_eq(json_map_get(&now->metadata.annotations, MIGRATED), MIGRATED_PLUGINS))
         before.metadata.annotations = after.metadata.annotations;
     if (k8s_patch_diff(K8S_MERGE_PATCH, &k8s_csi_node_type, &before, &after, &patch))
-        reporter_send(c, CSI_PATCH_CSI_NODE, &patch,
+        reporter_send(c, K8S_KIND_CSI_NODE, &patch,
                       (struct k8s_request){ .verb = K8S_PATCH, .patch_type = K8S_MERGE_PATCH });
     else
         reporter_end(c, NULL);
@@ -286,23 +263,24 @@ static void csi_reporter_on_response(struct k8s_call *call, const struct k8s_res
 {
     struct csi *c = container_of(call, struct csi, reporter.call);
     const struct k8s_csi_node *csi_node = K8S_OBJECT_AS(r->object, k8s_csi_node);
-    enum csi_node_step step = c->reporter.step;
-    bool absent = r->outcome == K8S_NOT_FOUND, deleted = step == CSI_DELETE_CSI_NODE && r->outcome == K8S_OK;
-    const bool is_limit_refused = step == CSI_PATCH_CSI_NODE && r->outcome == K8S_INVALID &&
+    const enum k8s_verb verb = c->reporter.verb;
+    const bool is_node = c->reporter.kind == K8S_KIND_NODE, ok = r->outcome == K8S_OK;
+    const bool absent = !is_node && r->outcome == K8S_NOT_FOUND;
+    const bool is_limit_refused = !is_node && verb == K8S_PATCH && r->outcome == K8S_INVALID &&
                                   !TAKE(c->reporter.fixed_limit, true);
 
-    if (deleted || (absent && (step == CSI_GET_CSI_NODE || step == CSI_DELETE_CSI_NODE)))
+    if ((verb == K8S_GET && absent) || (verb == K8S_DELETE && (ok || absent)))
         reporter_create_csi_node(c);
-    else if (is_limit_refused || (step == CSI_PATCH_NODE && r->outcome == K8S_OK))
-        reporter_get(c, CSI_GET_CSI_NODE);
-    else if (r->outcome != K8S_OK)
+    else if (is_limit_refused || (is_node && verb == K8S_PATCH && ok))
+        reporter_get(c, K8S_KIND_CSI_NODE);
+    else if (!ok)
         reporter_end(c, &r->err);
-    else if (step == CSI_GET_NODE)
+    else if (is_node)
         reporter_patch_node(c, K8S_OBJECT_AS(r->object, k8s_node));
-    else if (step == CSI_GET_CSI_NODE && !is_csi_node_ours(c, csi_node))
-        reporter_send(c, CSI_DELETE_CSI_NODE, NULL,
+    else if (verb == K8S_GET && !is_csi_node_ours(c, csi_node))
+        reporter_send(c, K8S_KIND_CSI_NODE, NULL,
                       (struct k8s_request){ .verb = K8S_DELETE, .delete_opts.uid = csi_node->metadata.uid });
-    else if (step == CSI_GET_CSI_NODE)
+    else if (verb == K8S_GET)
         reporter_patch_csi_node(c, csi_node);
     else
         reporter_end(c, NULL);
@@ -313,7 +291,7 @@ static void reporter_on_retry(struct loop_timer *t)
     struct csi *c = container_of(t, struct csi, reporter.retry);
 
     if (c->reporter.running)
-        reporter_get(c, CSI_GET_NODE);
+        reporter_get(c, K8S_KIND_NODE);
     else
         csi_report(c);
 }
@@ -339,7 +317,7 @@ void csi_report(struct csi *c)
     list_each(d, &c->drivers, struct csi_driver, node)
         d->is_in_run = d->node_id != NULL;
     loop_timer_stop(&p->retry);
-    reporter_get(c, CSI_GET_NODE);
+    reporter_get(c, K8S_KIND_NODE);
 }
 
 void csi_set_node(struct csi *c, const struct k8s_node *node)

@@ -77,28 +77,24 @@ int csi_call(struct csi_operation *op, const char *method, const struct protobuf
     const struct csi *c = op->volume->csi;
     const struct csi_driver *d = csi_driver_find(c, op->volume->driver);
     /* A teardown does not wait for the registrar, and tries the usual socket instead. */
-    const struct grpc_request request = {
-        .socket = d ? d->plugin->endpoint
-                    : arena_printf(op->arena, "%s/plugins/%s/csi.sock", c->opts.root_dir, op->volume->driver),
-        .method = arena_printf(op->arena, "/csi.v1.Node/%s", method),
-        .type = type,
-        .response_type = op->action.op == CSI_GET_CAPABILITIES ? &csi_capabilities_message
-                         : op->action.op == CSI_GET_STATS      ? &csi_stats_response_message
-                                                               : &protobuf_nothing_message,
-        .message = message,
-        .timeout_ms = CSI_TIMEOUT_MS,
-    };
+    const char *socket = d ? d->plugin->endpoint
+                           : arena_printf(op->arena, "%s/plugins/%s/csi.sock", c->opts.root_dir, op->volume->driver);
+    const struct protobuf_type *response = op->action.op == CSI_GET_CAPABILITIES ? &csi_capabilities_message
+                                           : op->action.op == CSI_GET_STATS      ? &csi_stats_response_message
+                                                                                 : &protobuf_nothing_message;
+    const struct grpc_rpc rpc = { arena_printf(op->arena, "/csi.v1.Node/%s", method), type, response,
+                                  .timeout_ms = CSI_TIMEOUT_MS };
 
-    op->is_committed = request.response_type == &protobuf_nothing_message; /* The other calls only read. */
+    op->is_committed = response == &protobuf_nothing_message; /* The other calls only read. */
     if (op->is_committed)
         effect(method);
-    grpc_ask_init(&op->call, NULL, on_driver_response);
-    return grpc_ask_start(&op->call, c->pool, &request, &op->err) < 0 ? op->err.code : CSI_PENDING;
+    grpc_ask_socket(&op->call, c->pool, socket, &rpc, message, on_driver_response);
+    return CSI_PENDING;
 }
 
 static int get_capabilities(struct csi_operation *op)
 {
-    return csi_call(op, "NodeGetCapabilities", &protobuf_nothing_message, &(struct protobuf_nothing){ false });
+    return csi_call(op, "NodeGetCapabilities", NULL, NULL);
 }
 
 static void on_attachment(struct k8s_call *request, const struct k8s_result *r)
@@ -142,10 +138,8 @@ static int get_attachment(struct csi_operation *op)
 
 static void add_secret(struct csi_operation *op, const char *key, const unsigned char *value, size_t len)
 {
-    for (size_t at = 0, n = 1; at < len && !op->err.code; at += n)
-        if (!(n = utf8_length(value + at, len - at)))
-            err_set(&op->err, -EINVAL, "key \"%s\" of %s is not valid UTF-8, which CSI requires", key,
-                    op->secret_field);
+    if (!op->err.code && !utf8_is_valid(value, len))
+        err_set(&op->err, -EINVAL, "key \"%s\" of %s is not valid UTF-8, which CSI requires", key, op->secret_field);
     op->secrets = xrealloc(op->secrets, (op->secrets_len + 1) * sizeof(*op->secrets));
     op->secrets[op->secrets_len++] =
         (struct csi_secret){ arena_strdup(op->arena, key), { len ? arena_copy(op->arena, value, len) : NULL, len } };
@@ -296,10 +290,7 @@ const char *csi_staging_path(const struct csi_node_volume *v)
 
 bool csi_has_access_mode(const struct csi_mount *target, const char *mode)
 {
-    for (size_t i = 0; target->spec && i < target->spec->access_modes.len; i++)
-        if (str_eq(target->spec->access_modes.items[i], mode))
-            return true;
-    return false;
+    return target->spec && STRINGS_HAVE(target->spec->access_modes, mode);
 }
 
 static int32_t access_mode_of(const struct csi_operation *op)
@@ -387,11 +378,11 @@ static int call_publish(struct csi_operation *op)
                                       { POD_INFO "ephemeral", op->volume->is_inline ? "true" : "false" } };
 
     for (size_t i = 0; op->driver->pod_info_on_mount.value && i < ARRAY_LEN(info); i++)
-        csi_map_set(&context, info[i].key, info[i].value, op->arena);
+        json_map_set(&context, info[i].key, info[i].value, op->arena);
     if (tokens && op->driver->service_account_token_in_secrets.value)
         add_secret(op, POD_INFO "serviceAccount.tokens", (const unsigned char *)tokens, strlen(tokens));
     else if (tokens)
-        csi_map_set(&context, POD_INFO "serviceAccount.tokens", tokens, op->arena);
+        json_map_set(&context, POD_INFO "serviceAccount.tokens", tokens, op->arena);
     t->needs_fs_group = agent_applies_fs_group(op);
     const struct csi_publish_request request = { .volume_id = op->volume->id,
                                                  .publish_context = op->volume->publish_context,
@@ -520,8 +511,6 @@ void csi_operation_free(struct csi_operation *op)
     k8s_call_cancel(&op->request);
     grpc_ask_cancel(&op->call);
     isolated_cancel(&op->child);
-    k8s_object_unref(op->claim);
-    k8s_object_unref(op->persistent);
     arena_unref(op->arena);
     free(op->secrets);
     free(op);

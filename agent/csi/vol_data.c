@@ -77,13 +77,6 @@ struct csi_record csi_target_record(const char *root, const char *uid, const cha
     return r;
 }
 
-static int create_record_parent(const char *path, struct err *err)
-{
-    AUTO(free) char *parent = xstrndup(path, (size_t)(strrchr(path, '/') - path));
-
-    return path_mkdirs(parent, 0750, err);
-}
-
 /* An unchanged file is not written, so a restarted agent can take over its volumes on a full disk. */
 static int write_volume_data(const char *path, const struct csi_data *data, int flags, struct err *err)
 {
@@ -93,7 +86,7 @@ static int write_volume_data(const char *path, const struct csi_data *data, int 
     buf_putc(&text, '\n');
     if (file_read(AT_FDCWD, path, &old, NULL) == 0 && old.len == text.len && str_eq(buf_str(&old), buf_str(&text)))
         return 0;
-    const int r = create_record_parent(path, err);
+    const int r = path_mkdirs_parent(path, 0750, err);
     return r < 0 ? r : file_write_atomic(AT_FDCWD, path, text.data, text.len, 0644, flags, err);
 }
 
@@ -102,11 +95,11 @@ int csi_record_write(const struct csi_record *r, const struct csi_data *data, st
     AUTO(free) char *file = r->dir ? xasprintf("%s/" DATA_FILE, r->dir) : NULL;
 
     effect("record csi volume");
-    if (file ? write_volume_data(file, data, FILE_SYNC, err) < 0 : create_record_parent(r->link, err) < 0)
+    if (file ? write_volume_data(file, data, FILE_SYNC, err) < 0 : path_mkdirs_parent(r->link, 0750, err) < 0)
         return err->code;
     if (r->link && symlink(r->path, r->link) < 0 && errno != EEXIST)
         return err_errno(err, errno, "link %s", r->link);
-    if (create_record_parent(r->path, err) < 0)
+    if (path_mkdirs_parent(r->path, 0750, err) < 0)
         return err->code;
     if (r->copy)
         (void)write_volume_data(r->copy, data, 0, NULL);

@@ -29,13 +29,6 @@ struct csi_pod {
     struct loop_defer check;
 };
 
-static struct csi_node_volume *next_volume(const struct csi *c, size_t *i)
-{
-    void *v;
-
-    return map_next(&c->volumes, i, NULL, &v) ? v : NULL;
-}
-
 static void notify_in_use(const struct csi *c)
 {
     if (c->opts.in_use_changed)
@@ -126,7 +119,7 @@ static void mount_assign(struct csi_mount *m, struct csi_node_volume *v) /* v is
     list_remove(&m->path.node);
     if (v) {
         list_push_back(m->owner ? &v->state.targets : &v->state.stagings, &m->path.node);
-        loop_defer_start(&v->pass);
+        pass_schedule(&v->pass);
         v->csi->may_identify = true;
     }
     /* The unidentified paths have held back the release of all other volumes. */
@@ -221,8 +214,7 @@ static void node_volume_free(struct csi_node_volume *v)
     (void)map_remove(&v->csi->volumes, v->name);
     if (v->operation)
         csi_operation_free(v->operation);
-    loop_defer_stop(&v->pass);
-    loop_timer_stop(&v->wake);
+    pass_stop(&v->pass);
     k8s_object_unref(v->attachment);
     if (!v->is_inline)
         notify_in_use(v->csi);
@@ -232,9 +224,9 @@ static void node_volume_free(struct csi_node_volume *v)
     free(v);
 }
 
-static void node_volume_on_pass(struct loop_defer *d)
+static void node_volume_on_pass(struct pass *pass)
 {
-    struct csi_node_volume *v = container_of(d, struct csi_node_volume, pass);
+    struct csi_node_volume *v = container_of(pass, struct csi_node_volume, pass);
     struct csi_operation *op = v->operation;
 
     identify_paths(v->csi);
@@ -249,20 +241,14 @@ static void node_volume_on_pass(struct loop_defer *d)
         return;
     }
     const struct csi_action action = plan_node_volume(v);
-    loop_timer_stop(&v->wake);
     if (action.wake_ms != CSI_NEVER)
-        loop_timer_start(&v->wake, action.wake_ms - clock_boot_ms());
+        pass_schedule_at(&v->pass, action.wake_ms);
     if (v->operation)
         return;
     if (action.op == CSI_NONE || action.op == CSI_GET_STATS)
         v->state.has_capabilities = v->state.has_attachment = false;
     if (action.op != CSI_NONE)
         csi_operation_start(v, &action);
-}
-
-static void node_volume_on_wake(struct loop_timer *t)
-{
-    loop_defer_start(&container_of(t, struct csi_node_volume, wake)->pass);
 }
 
 void csi_volume_on_outcome(const struct csi_operation *op)
@@ -290,7 +276,7 @@ void csi_volume_on_outcome(const struct csi_operation *op)
         mount_assign(m, node_volume_get(v->csi, &(struct csi_data){ .volume_handle = "leftovers" }));
     if (m->owner)
         loop_defer_start(&m->owner->check);
-    loop_defer_start(&v->pass);
+    pass_schedule(&v->pass);
 }
 
 /* The caller gives a new volume a path, or else its first pass frees it. */
@@ -307,10 +293,9 @@ static struct csi_node_volume *node_volume_get(struct csi *c, const struct csi_d
     v->is_inline = str_eq(data->lifecycle, "Ephemeral");
     list_init(&v->state.targets);
     list_init(&v->state.stagings);
-    loop_defer_init(&v->pass, c->opts.loop, "csi volume", node_volume_on_pass);
-    loop_timer_init(&v->wake, c->opts.loop, "csi volume", node_volume_on_wake);
+    pass_init(&v->pass, c->opts.loop, "csi volume", node_volume_on_pass);
     (void)map_put(&c->volumes, v->name, v);
-    loop_defer_start(&v->pass);
+    pass_schedule(&v->pass);
     if (!v->is_inline)
         notify_in_use(c);
     return v;
@@ -439,24 +424,15 @@ void csi_volumes_init(struct csi *c)
 
 void csi_volumes_done(struct csi *c)
 {
-    struct csi_node_volume *v;
-    struct csi_mount *m;
-    void *pod;
-
     c->opts.in_use_changed = NULL;
     c->opts.retry = NULL;
     works_forget(&c->works);
     worker_drain(c->opts.loop);
     loop_timer_stop(&c->scan_retry);
     c->unidentified = NULL;
-    list_each(m, &c->mounts, struct csi_mount, node)
-        mount_free(m);
-    for (size_t i = 0; (v = next_volume(c, &i));)
-        node_volume_free(v);
-    for (size_t i = 0; map_next(&c->pods, &i, NULL, &pod);)
-        csi_pod_free(pod);
-    map_done(&c->volumes);
-    map_done(&c->pods);
+    list_destroy(&c->mounts, struct csi_mount, node, mount_free);
+    map_destroy(&c->volumes, node_volume_free);
+    map_destroy(&c->pods, csi_pod_free);
 }
 
 /* ---- the node ---- */
@@ -466,10 +442,10 @@ void csi_wake(struct csi *c)
     struct csi_node_volume *v;
 
     c->may_identify = true;
-    for (size_t i = 0; (v = next_volume(c, &i));) {
+    map_each(v, &c->volumes) {
         if (!strv_has(c->node_attached, v->name))
             csi_note_attachment(&v->state, 0);
-        loop_defer_start(&v->pass);
+        pass_schedule(&v->pass);
     }
     notify_in_use(c);
 }
@@ -501,7 +477,7 @@ size_t csi_volumes_in_use(const struct csi *c, const char **ret, size_t max)
     struct csi_node_volume *v;
     size_t len = 0;
 
-    for (size_t i = 0; (v = next_volume(c, &i));)
+    map_each(v, &c->volumes)
         if (v->driver && (needs_attach(v) || strv_has(c->node_attached, v->name)) && len++ < max)
             ret[len - 1] = v->name;
     for (char **name = c->node_in_use; keeps_all && name && *name; name++)
@@ -514,9 +490,9 @@ void csi_in_use_settled(struct csi *c)
 {
     struct csi_node_volume *v;
 
-    for (size_t i = 0; (v = next_volume(c, &i));)
+    map_each(v, &c->volumes)
         if (!TAKE(v->is_reported, true))
-            loop_defer_start(&v->pass);
+            pass_schedule(&v->pass);
 }
 
 int csi_progress(const struct csi *c, struct err *err)
@@ -524,7 +500,7 @@ int csi_progress(const struct csi *c, struct err *err)
     const struct csi_node_volume *v;
     bool waits = false;
 
-    for (size_t i = 0; (v = next_volume(c, &i));) {
+    map_each(v, &c->volumes) {
         const struct csi_action action = plan_node_volume(v);
         if (v->operation || action.op != CSI_NONE)
             return 1;
@@ -550,7 +526,7 @@ static struct csi_pod *begin_request(struct csi *c, const char *uid, enum csi_go
 static void set_target_goal(struct csi_mount *t, enum csi_goal goal)
 {
     csi_note_goal(&t->path, goal, clock_boot_ms());
-    loop_defer_start(&t->volume->pass);
+    pass_schedule(&t->volume->pass);
 }
 
 static struct csi_data volume_data_of(const struct csi_pod *pod, const struct csi_volume *wanted, struct arena *arena)
@@ -579,17 +555,15 @@ static int add_wanted_target(struct csi_pod *pod, const struct csi_volume *wante
     const struct csi_mount *staging = find_unidentified_staging(c, &data, block);
     struct csi_mount *t = find_pod_path(c, pod->uid, record.path, NULL);
     struct csi_node_volume *v = node_volume_get(c, &data);
-    void *copy = NULL;
 
     if (t && t->volume != v && (!t->record.is_missing || is_operated_on(t)))
         return err_set(&pod->err, -EEXIST, "%s is in use by another volume", record.path);
     if (staging && is_operated_on(staging))
         return err_set(&pod->err, -EAGAIN, "%s is being cleaned up", staging->record.path);
     *ret = t = t ? t : mount_new(v, &record, arena, CSI_ABSENT);
-    loop_defer_start(&t->volume->pass); /* Its previous volume may have no path left. */
+    pass_schedule(&t->volume->pass); /* Its previous volume may have no path left. */
     mount_assign(t, v);
-    (void)json_copy(&csi_data_type, &data, 0, t->arena, &copy);
-    t->record.data = *(const struct csi_data *)copy;
+    t->record.data = *(const struct csi_data *)json_dup(&csi_data_type, &data, t->arena);
     t->record.is_missing = false;
     t->is_read_only = (!*t->names || t->is_read_only) &&
                       (pv ? claim && claim->read_only : wanted->volume->csi->read_only.value);

@@ -11,10 +11,11 @@
 #include "devices_private.h"
 #include "k8s/quantity.h"
 
-static const struct rpc allocate_rpc = { "/v1beta1.DevicePlugin/Allocate", &device_id_lists_message,
-                                         &allocate_response_message, .timeout_ms = 5 * 60 * 1000 };
-static const struct rpc preference_rpc = { "/v1beta1.DevicePlugin/GetPreferredAllocation", &preference_request_message,
-                                           &device_id_lists_message, .timeout_ms = 30 * 1000 };
+static const struct grpc_rpc allocate_rpc = { "/v1beta1.DevicePlugin/Allocate", &device_id_lists_message,
+                                              &allocate_response_message, .timeout_ms = 5 * 60 * 1000 };
+static const struct grpc_rpc preference_rpc = { "/v1beta1.DevicePlugin/GetPreferredAllocation",
+                                                &preference_request_message, &device_id_lists_message,
+                                                .timeout_ms = 30 * 1000 };
 
 struct allocation *allocation_add(struct devices *d, const struct allocation_record *record)
 {
@@ -25,7 +26,7 @@ struct allocation *allocation_add(struct devices *d, const struct allocation_rec
         return a;
     a = NEW(struct allocation);
     *a = (struct allocation){ .d = d, .resource = plugin_resource_add(d, record->resource) };
-    a->record = record_replace(&a->arena, &allocation_record_type, record);
+    a->record = json_replace(&a->arena, &allocation_record_type, record);
     (void)map_put(&d->allocations, key, a);
     return a;
 }
@@ -46,7 +47,7 @@ struct allocation *allocation_next(const struct devices *d, const struct k8s_pod
 static void allocation_free(struct allocation *a)
 {
     grpc_ask_cancel(&a->call);
-    failure_clear(&a->failure);
+    pass_retry_clear(&a->failure);
     arena_unref(a->arena);
     free(a);
 }
@@ -60,7 +61,7 @@ static void allocation_fail(struct allocation *a, char *message, bool refused)
     failure_note(a->d, &a->failure, a->record->resource, message, RETRY_MAX_MS);
 }
 
-static void allocation_call(struct allocation *a, const struct rpc *rpc, const void *message, grpc_done_fn on_done)
+static void allocation_call(struct allocation *a, const struct grpc_rpc *rpc, const void *message, grpc_done_fn on_done)
 {
     a->resource->caller = a;
     devices_call(a->d, &a->call, a->resource->endpoint->socket, rpc, message, on_done);
@@ -71,7 +72,7 @@ static struct allocation *allocation_of_call(struct grpc_ask *call)
     struct allocation *a = container_of(call, struct allocation, call);
 
     a->resource->caller = NULL;
-    devices_schedule(a->d);
+    pass_schedule(&a->d->pass);
     return a;
 }
 
@@ -91,7 +92,7 @@ static void allocation_on_allocated(struct grpc_ask *call, const struct grpc_sta
     protobuf_encode(&container_response_message, &response->containers.items[0], &encoded);
     r.response = (struct json_bytes){ (const unsigned char *)encoded.data, encoded.len };
     r.allocated = true;
-    a->record = record_replace(&a->arena, &allocation_record_type, &r);
+    a->record = json_replace(&a->arena, &allocation_record_type, &r);
     a->revision = checkpoint_change(a->d);
 }
 
@@ -133,7 +134,7 @@ static void allocation_reserve(struct allocation *a, const struct device_ids *pr
     r.ids.items = s.ids.items;
     r.ids.len = s.ids.len;
     r.pre_start = e->options.pre_start_required;
-    a->record = record_replace(&a->arena, &allocation_record_type, &r);
+    a->record = json_replace(&a->arena, &allocation_record_type, &r);
     a->selected = true;
     if (preferred || s.kept || !e->options.get_preferred_allocation_available)
         return;
@@ -159,17 +160,16 @@ void allocations_reconcile(struct devices *d)
     AUTO(map_done) struct map pending = MAP_INIT;
     bool has_selected = false, has_released = false;
     const char *key;
-    void *value;
+    struct allocation *a;
 
-    for (size_t i = 0; map_next(&d->allocations, &i, &key, &value);) {
-        struct allocation *a = value;
+    map_each_entry(key, a, &d->allocations) {
         const bool has_turn = !a->record->allocated && allocation_has_turn(a, &pending);
         const struct allocation_facts facts = { .pod = d->pods.liveness(d->pods.user, a->record->pod_uid),
                                                 .requested = a->count > 0,
                                                 .selected = a->selected,
                                                 .synced = a->revision <= d->checkpoint.synced,
                                                 .in_flight = a->resource->caller == a || a->pre_start.pod,
-                                                .backs_off = devices_is_before(d, a->failure.retry_boot_ms),
+                                                .backs_off = pass_is_before(&d->pass, a->failure.retry_boot_ms),
                                                 .has_plugin = a->resource->endpoint,
                                                 .has_turn = has_turn && !has_selected };
         const enum allocation_step step = allocation_plan(a->record, &facts);
@@ -179,7 +179,7 @@ void allocations_reconcile(struct devices *d)
         if (step == ALLOCATION_SELECT) {
             allocation_reserve(a, NULL);
             has_selected = true;
-            devices_schedule(d);
+            pass_schedule(&d->pass);
         } else if (step == ALLOCATION_ALLOCATE) {
             const struct device_ids ids = { { a->record->ids.items, a->record->ids.len } };
             allocation_call(a, &allocate_rpc, &(struct device_id_lists){ { &ids, 1 } }, allocation_on_allocated);
@@ -189,9 +189,9 @@ void allocations_reconcile(struct devices *d)
             (void)checkpoint_change(d);
         }
     }
-    for (size_t i = 0; has_released && map_next(&d->allocations, &i, NULL, &value);)
-        if (!((struct allocation *)value)->refused)
-            ((struct allocation *)value)->failure.retry_boot_ms = 0;
+    map_each(a, &d->allocations)
+        if (has_released && !a->refused)
+            a->failure.retry_boot_ms = 0;
 }
 
 void allocations_resource_changed(struct devices *d, const struct plugin_resource *resource)
@@ -250,7 +250,7 @@ static struct allocation *allocation_for_limit(struct devices *d, const struct k
         ids[r.ids.len] = str_or(old->resources.items[r.ids.len].resource_id, "");
     struct allocation *a = allocation_add(d, &r);
     if (!TAKE(a->count, (size_t)count))
-        devices_schedule(d);
+        pass_schedule(&d->pass);
     return a;
 }
 
@@ -285,9 +285,5 @@ enum devices_answer allocations_request(struct devices *d, const struct k8s_pod 
 
 void allocations_done(struct devices *d)
 {
-    struct allocation *a;
-
-    map_each(a, &d->allocations)
-        allocation_free(a);
-    map_done(&d->allocations);
+    map_destroy(&d->allocations, allocation_free);
 }

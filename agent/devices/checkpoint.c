@@ -10,10 +10,6 @@
 
 enum { CHECKPOINT_VERSION = 1, WRITE_RETRY_MAX_MS = 4000 };
 
-#define FILE_FORMAT(stem, FIELDS) \
-    JSON_STRUCT(stem, FIELDS);    \
-    JSON_TYPE(stem, FIELDS)
-
 #define DEVICE_CHECKPOINT_FIELDS(F)                            \
     F(value, int64_t, version, "version", JSON_REQUIRED)       \
     F(value, const char *, boot_id, "bootID", 0)               \
@@ -21,7 +17,7 @@ enum { CHECKPOINT_VERSION = 1, WRITE_RETRY_MAX_MS = 4000 };
     F(values, const char *, resources, "resources", 0)         \
     F(objects, allocation_record, allocations, "grants", 0)    \
     F(objects, claim_record, claims, "claims", 0)
-FILE_FORMAT(device_checkpoint, DEVICE_CHECKPOINT_FIELDS);
+JSON_DEFINE(device_checkpoint, DEVICE_CHECKPOINT_FIELDS);
 
 struct checkpoint_work {
     struct work work;
@@ -66,9 +62,9 @@ static void checkpoint_on_written(void *user, const struct err *err)
                      xasprintf("cannot write the device checkpoint: %s", err->msg), WRITE_RETRY_MAX_MS);
         return;
     }
-    failure_clear(&d->checkpoint.failure);
+    pass_retry_clear(&d->checkpoint.failure);
     d->checkpoint.synced = revision;
-    devices_schedule(d);
+    pass_schedule(&d->pass);
 }
 
 void checkpoint_write(struct devices *d)
@@ -76,7 +72,7 @@ void checkpoint_write(struct devices *d)
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_JSON_BYTES);
 
     if (d->checkpoint.writing || d->checkpoint.synced == d->checkpoint.revision ||
-        devices_is_before(d, d->checkpoint.failure.retry_boot_ms))
+        pass_is_before(&d->pass, d->checkpoint.failure.retry_boot_ms))
         return;
     struct checkpoint_work *w = work_new(sizeof(*w));
     w->path = arena_strdup(w->work.arena, d->checkpoint.path);
@@ -88,7 +84,7 @@ void checkpoint_write(struct devices *d)
 
 uint64_t checkpoint_change(struct devices *d)
 {
-    devices_schedule(d);
+    pass_schedule(&d->pass);
     return ++d->checkpoint.revision;
 }
 
@@ -127,9 +123,9 @@ static int checkpoint_parse(void *user, const char *text, size_t len, struct err
 #define KUBELET_DEVICE_FIELDS(F)                \
     F(value, const char *, pool, "PoolName", 0) \
     F(value, const char *, device, "DeviceName", 0)
-FILE_FORMAT(kubelet_device, KUBELET_DEVICE_FIELDS);
+JSON_DEFINE(kubelet_device, KUBELET_DEVICE_FIELDS);
 #define KUBELET_DRIVER_FIELDS(F) F(objects, kubelet_device, devices, "Devices", 0)
-FILE_FORMAT(kubelet_driver, KUBELET_DRIVER_FIELDS);
+JSON_DEFINE(kubelet_driver, KUBELET_DRIVER_FIELDS);
 JSON_DICT(kubelet_driver);
 JSON_DICT_TYPE(kubelet_driver);
 #define KUBELET_CLAIM_FIELDS(F)                                             \
@@ -138,17 +134,17 @@ JSON_DICT_TYPE(kubelet_driver);
     F(value, const char *, namespace_, "Namespace", JSON_REQUIRED)          \
     F(dict, kubelet_driver, pods, "PodUIDs", 0) /* The values are empty. */ \
     F(dict, kubelet_driver, drivers, "DriverState", 0)
-FILE_FORMAT(kubelet_claim, KUBELET_CLAIM_FIELDS);
+JSON_DEFINE(kubelet_claim, KUBELET_CLAIM_FIELDS);
 #define KUBELET_DATA_FIELDS(F)                                 \
     F(objects, kubelet_claim, claims, "ClaimInfoStateList", 0) \
     F(value, struct json_multimap, resources, "RegisteredDevices", 0)
-FILE_FORMAT(kubelet_data, KUBELET_DATA_FIELDS);
+JSON_DEFINE(kubelet_data, KUBELET_DATA_FIELDS);
 #define KUBELET_DRA_FILE_FIELDS(F)                      \
     F(value, const char *, data, "Data", JSON_REQUIRED) \
     F(value, uint32_t, checksum, "Checksum", JSON_REQUIRED)
-FILE_FORMAT(kubelet_dra_file, KUBELET_DRA_FILE_FIELDS);
+JSON_DEFINE(kubelet_dra_file, KUBELET_DRA_FILE_FIELDS);
 #define KUBELET_PLUGIN_FILE_FIELDS(F) F(embed, kubelet_data, data, "Data", 0)
-FILE_FORMAT(kubelet_plugin_file, KUBELET_PLUGIN_FILE_FIELDS);
+JSON_DEFINE(kubelet_plugin_file, KUBELET_PLUGIN_FILE_FIELDS);
 
 /* The claim is prepared again for the pods that still exist, and unprepared if there are none. */
 static void import_kubelet_claim(struct devices *d, const struct kubelet_claim *k)

@@ -4,8 +4,8 @@
 
 #include "devices_private.h"
 
-static const struct rpc pre_start_rpc = { "/v1beta1.DevicePlugin/PreStartContainer", &device_ids_message,
-                                          &protobuf_nothing_message, .timeout_ms = 30 * 1000 };
+static const struct grpc_rpc pre_start_rpc = { "/v1beta1.DevicePlugin/PreStartContainer", &device_ids_message,
+                                               &protobuf_nothing_message, .timeout_ms = 30 * 1000 };
 enum { STATUS_DEVICES_MAX = 1000 }; /* A Pod object has a limited size, and a device can be one MiB of a GPU. */
 
 static bool container_uses_device(const struct k8s_pod *pod, const struct k8s_container *c, const char *alias,
@@ -158,7 +158,7 @@ static void pre_start_on_response(struct grpc_ask *call, const struct grpc_statu
     struct err err = ERR_INIT;
 
     a->pre_start.pod = NULL;
-    devices_schedule(a->d);
+    pass_schedule(&a->d->pass);
     const int r = response ? pre_start_continue(a->d, s, &err)
                            : err_set(&err, -EIO, "device plugin PreStartContainer rpc failed with err: %s", text);
     if (r <= 0)

@@ -7,25 +7,13 @@
 #include "base/grpc_server.h"
 #include "base/list.h"
 #include "base/log.h"
+#include "base/pass.h"
 #include "base/state_file.h"
 #include "devices/devices.h"
 #include "plan.h"
 
 #define LOG_MODULE   "devices"
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-
-static inline void *map_next_value(const struct map *m, size_t *i)
-{
-    void *value;
-    return map_next(m, i, NULL, &value) ? value : NULL;
-}
-#define map_each(it, m) for (size_t i_##it = 0; ((it) = map_next_value(m, &i_##it));)
-
-struct failure { /* of a step that is retried; all zero: there is none */
-    char *message;
-    unsigned count;
-    int64_t retry_boot_ms;
-};
 
 struct device_socket {
     struct devices *d;
@@ -39,9 +27,7 @@ struct devices {
     struct devices_opts opts;
     struct pod_devices_listener pods;
     struct http_pool *pool;
-    struct loop_defer pass;
-    struct loop_timer timer; /* for the next retry or expiry */
-    int64_t timer_boot_ms;
+    struct pass pass;
     struct map resources, allocations; /* by name; by "POD-UID/CONTAINER/RESOURCE", oldest first */
     struct map claims, requests;       /* by "NAMESPACE/NAME"; by "POD-UID/NAME" */
     struct list endpoints, drivers;
@@ -49,7 +35,7 @@ struct devices {
         char *path;
         uint64_t revision, writing, synced; /* Each change has a revision. writing is 0 between writes. */
         uint32_t kubelet_checksum;          /* of the kubelet's claim checkpoint that was imported last */
-        struct failure failure;
+        struct pass_retry failure;
         struct list works;
     } checkpoint;
     struct device_socket sockets[SOCKETS];
@@ -59,26 +45,12 @@ struct devices {
 
 /* ---- devices.c ---- */
 
-enum { RETRY_MAX_MS = 2 * 60 * 1000 };
-struct rpc {
-    const char *method;
-    const struct protobuf_type *request, *response;
-    int64_t timeout_ms;
-    grpc_message_fn on_message; /* of a stream */
-};
-/* message NULL is an empty message. */
-void devices_call(struct devices *d, struct grpc_ask *call, const char *socket, const struct rpc *rpc,
+enum { RETRY_FIRST_MS = 500, RETRY_MAX_MS = 2 * 60 * 1000 };
+/* message is NULL if the request is empty. Any other call is a crash point. */
+void devices_call(struct devices *d, struct grpc_ask *call, const char *socket, const struct grpc_rpc *rpc,
                   const void *message, grpc_done_fn on_done);
-void devices_schedule(struct devices *d);
-bool devices_is_before(struct devices *d, int64_t boot_ms); /* If so, a pass runs at that time. */
-/* A deadline is a boot time in ms, or 0. It is due in one pass, which clears it. */
-void deadline_set(struct devices *d, int64_t *deadline, int64_t delay_ms);
-bool deadline_is_due(struct devices *d, int64_t *deadline);
 /* Takes message, and logs it unless it is the same as the last one. */
-void failure_note(struct devices *d, struct failure *f, const char *subject, char *message, int64_t max_ms);
-void failure_clear(struct failure *f);
-/* Replaces *arena with a new one that holds a copy of the record, which may point into the old one. */
-const void *record_replace(struct arena **arena, const struct json_type *type, const void *record);
+void failure_note(struct devices *d, struct pass_retry *f, const char *subject, char *message, int64_t max_ms);
 
 /* ---- checkpoint.c ---- */
 
@@ -103,12 +75,12 @@ struct endpoint { /* a registered device plugin */
     struct inventory inventory;
 };
 struct plugin_resource {
-    char *name;
     struct endpoint *endpoint;       /* the newest that has listed its devices; NULL: there is none */
     size_t capacity;                 /* as last listed since the start */
     const struct allocation *caller; /* Its Allocate or GetPreferredAllocation is in flight. */
     int64_t expiry_deadline; /* Without an endpoint, the resource is removed from the Node then; 0: it has been. */
     uint64_t revision;
+    char name[];
 };
 struct plugin_resource *plugin_resource_add(struct devices *d, const char *name); /* or the existing one */
 void endpoint_register(struct devices *d, const char *dir, struct grpc_call *call, const struct register_request *q);
@@ -126,7 +98,7 @@ struct allocation {
     size_t count; /* of the devices that the pod requests; 0: it has not asked this process yet */
     bool selected, refused;
     struct grpc_ask call;
-    struct failure failure;
+    struct pass_retry failure;
     enum allocation_step step; /* of the last pass */
     struct pre_start {
         const struct k8s_pod *pod; /* NULL: no PreStartContainer is in flight */
@@ -150,7 +122,7 @@ void allocations_done(struct devices *d);
 
 /* Returns the newest reachable instance, or NULL. */
 const struct dra_driver *dra_driver_find(const struct devices *d, const char *name);
-void dra_driver_call(const struct dra_driver *v, struct grpc_ask *call, struct rpc rpc, const void *message,
+void dra_driver_call(const struct dra_driver *v, struct grpc_ask *call, struct grpc_rpc rpc, const void *message,
                      grpc_done_fn on_done);
 struct k8s_resource_health dra_device_health(const struct devices *d, const struct claim_device *device); /* borrowed */
 struct dra_driver *dra_driver_new(struct devices *d, const char *name); /* NULL stands for all that are absent. */
@@ -167,7 +139,7 @@ struct dra_claim_state {
     size_t responses;
     bool requested, unprepares, in_flight, ready;
     struct grpc_ask call;
-    struct failure failure;
+    struct pass_retry failure;
     char *why; /* that it does not progress, as its pods were last told */
 };
 struct dra_claim_state *dra_claims_find(const struct devices *d, const char *namespace_, const char *name,

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "base/effect.h"
+#include "base/utf8.h"
 #include "devices_private.h"
 #include "k8s/rest.h"
 
@@ -43,7 +44,7 @@ const struct dra_driver *dra_driver_find(const struct devices *d, const char *na
     return NULL;
 }
 
-void dra_driver_call(const struct dra_driver *v, struct grpc_ask *call, struct rpc rpc, const void *message,
+void dra_driver_call(const struct dra_driver *v, struct grpc_ask *call, struct grpc_rpc rpc, const void *message,
                      grpc_done_fn on_done)
 {
     AUTO(free) char *method = xasprintf("/k8s.io.kubelet.pkg.apis.dra.%s.DRAPlugin/%s", v->version, rpc.method);
@@ -57,7 +58,8 @@ static void dra_driver_set_reachable(struct dra_driver *v, bool reachable)
     if (TAKE(v->reachable, reachable) == reachable)
         return;
     log_info(LOG_MODULE, "a DRA driver's connection has changed", "driver=%s reachable=%d", v->name, reachable);
-    deadline_set(v->d, &v->wipe_deadline, WIPE_DELAY_MS); /* The pass clears it while an instance is reachable. */
+    /* The pass clears the deadline while an instance is reachable. */
+    pass_set_deadline(&v->d->pass, &v->wipe_deadline, WIPE_DELAY_MS);
     dra_claims_driver_changed(v->d, v->name, true);
 }
 
@@ -67,13 +69,13 @@ static void slices_on_deleted(struct k8s_call *call, const struct k8s_result *r)
 {
     struct dra_driver *v = container_of(call, struct dra_driver, wipe);
 
-    devices_schedule(v->d);
+    pass_schedule(&v->d->pass);
     if (r->outcome == K8S_OK || r->outcome == K8S_NOT_FOUND)
         return;
     if (r->outcome != K8S_UNREACHABLE) /* The watches report that. */
         log_warn(LOG_MODULE, "cannot delete the ResourceSlices of an absent driver, retrying", "driver=%s error=" LOG_Q,
                  str_or(v->name, "any"), LOG_QUOTE(r->err.msg));
-    deadline_set(v->d, &v->wipe_deadline, backoff_delay_ms(1000, 300 * 1000, v->wipe_failures++));
+    pass_set_deadline(&v->d->pass, &v->wipe_deadline, backoff_delay_ms(1000, 300 * 1000, v->wipe_failures++));
 }
 
 static void slices_delete(struct dra_driver *v)
@@ -101,16 +103,14 @@ static void slices_delete(struct dra_driver *v)
 static void dra_health_expire(struct dra_driver *v, int64_t boot_ms)
 {
     const char *key;
-    void *value;
+    const struct health_entry *entry;
 
     v->health_deadline = 0;
-    for (size_t i = 0; map_next(&v->health, &i, &key, &value);) {
-        const int64_t expiry_boot_ms = ((struct health_entry *)value)->expiry_boot_ms;
-
-        if (expiry_boot_ms <= boot_ms)
+    map_each_entry(key, entry, &v->health) {
+        if (entry->expiry_boot_ms <= boot_ms)
             free(map_remove(&v->health, key));
-        else if (!v->health_deadline || expiry_boot_ms < v->health_deadline)
-            v->health_deadline = expiry_boot_ms;
+        else if (!v->health_deadline || entry->expiry_boot_ms < v->health_deadline)
+            v->health_deadline = entry->expiry_boot_ms;
     }
     dra_claims_driver_changed(v->d, v->name, false);
 }
@@ -125,12 +125,10 @@ static void dra_health_on_report(struct grpc_ask *stream, const void *message)
         const struct device_health *h = &report->devices.items[i];
         AUTO(free) char *key = xasprintf("%.253s/%.63s", h->device.pool_name, h->device.device_name);
         const int64_t timeout_s = h->timeout_s > 0 ? h->timeout_s : HEALTH_TIMEOUT_S;
-        size_t len = strnlen(h->message, HEALTH_MESSAGE_BYTES);
+        const size_t len = utf8_prefix_length(h->message, HEALTH_MESSAGE_BYTES);
 
         if (map_len(&v->health) == HEALTH_DEVICES_MAX && !map_get(&v->health, key))
             continue;
-        while (len && (h->message[len] & 0xc0) == 0x80) /* A UTF-8 character is not cut in two. */
-            len--;
         struct health_entry *entry = xcalloc(1, sizeof(*entry) + len + 1);
         entry->expiry_boot_ms = clock_boot_ms() + (timeout_s < INT32_MAX ? timeout_s : INT32_MAX) * 1000;
         entry->health = h->health == 1 ? "Healthy" : h->health == 2 ? "Unhealthy" : "Unknown";
@@ -150,16 +148,16 @@ static void dra_driver_on_watch_end(struct grpc_ask *call, const struct grpc_sta
     if (call->on_message && status->code == GRPC_UNIMPLEMENTED)
         v->health_method = NULL;
     dra_driver_set_reachable(v, status->error != -ECONNREFUSED && status->error != -ENOENT);
-    deadline_set(v->d, &v->watch_deadline, WATCH_INTERVAL_MS);
+    pass_set_deadline(&v->d->pass, &v->watch_deadline, WATCH_INTERVAL_MS);
 }
 
 /* A driver that crashes leaves its registration socket behind. So one without a health stream is probed, and any
  * response, including "unimplemented", shows that it is there. */
 static void dra_driver_watch(struct dra_driver *v)
 {
-    const struct rpc stream = { v->health_method, NULL, &health_report_message, 0, dra_health_on_report };
-    const struct rpc probe = { "/grpc.health.v1.Health/Check", NULL, &protobuf_nothing_message, WATCH_INTERVAL_MS,
-                               NULL };
+    const struct grpc_rpc stream = { v->health_method, NULL, &health_report_message, 0, dra_health_on_report };
+    const struct grpc_rpc probe = { "/grpc.health.v1.Health/Check", NULL, &protobuf_nothing_message, WATCH_INTERVAL_MS,
+                                    NULL };
 
     devices_call(v->d, &v->watch, v->socket, v->reachable && v->health_method ? &stream : &probe, NULL,
                  dra_driver_on_watch_end);
@@ -195,7 +193,7 @@ struct dra_driver *dra_driver_new(struct devices *d, const char *name)
     struct dra_driver *v = NEW(struct dra_driver);
 
     *v = (struct dra_driver){ .d = d, .name = xstrdup(name) };
-    deadline_set(d, &v->wipe_deadline, WIPE_DELAY_MS);
+    pass_set_deadline(&d->pass, &v->wipe_deadline, WIPE_DELAY_MS);
     k8s_call_init(&v->wipe, slices_on_deleted);
     list_push_front(&d->drivers, &v->node);
     return v;
@@ -240,8 +238,7 @@ static void dra_driver_free(struct dra_driver *v)
 {
     grpc_ask_cancel(&v->watch);
     k8s_call_cancel(&v->wipe);
-    dra_health_expire(v, INT64_MAX);
-    map_done(&v->health);
+    map_destroy(&v->health, free);
     list_remove(&v->node);
     free(v->name);
     free(v->socket);
@@ -257,11 +254,11 @@ void dra_drivers_reconcile(struct devices *d)
             v->wipe_deadline = 0;
             k8s_call_cancel(&v->wipe);
         }
-        if (deadline_is_due(d, &v->wipe_deadline))
+        if (pass_is_due(&d->pass, &v->wipe_deadline))
             slices_delete(v);
-        if (deadline_is_due(d, &v->watch_deadline))
+        if (pass_is_due(&d->pass, &v->watch_deadline))
             dra_driver_watch(v);
-        if (deadline_is_due(d, &v->health_deadline))
+        if (pass_is_due(&d->pass, &v->health_deadline))
             dra_health_expire(v, clock_boot_ms());
         if (!v->plugin && !v->wipe_deadline && !k8s_call_running(&v->wipe))
             dra_driver_free(v);
@@ -270,8 +267,5 @@ void dra_drivers_reconcile(struct devices *d)
 
 void dra_drivers_done(struct devices *d)
 {
-    struct dra_driver *v;
-
-    list_each(v, &d->drivers, struct dra_driver, node)
-        dra_driver_free(v);
+    list_destroy(&d->drivers, struct dra_driver, node, dra_driver_free);
 }

@@ -21,10 +21,10 @@ struct plugin_resource *plugin_resource_add(struct devices *d, const char *name)
 
     if (r)
         return r;
-    r = NEW(struct plugin_resource);
-    *r = (struct plugin_resource){ .name = xstrdup(name),
-                                   .expiry_deadline = clock_boot_ms() + EXPIRY_MS,
-                                   .revision = checkpoint_change(d) };
+    r = xcalloc(1, sizeof(*r) + strlen(name) + 1);
+    memcpy(r->name, name, strlen(name) + 1);
+    r->expiry_deadline = clock_boot_ms() + EXPIRY_MS;
+    r->revision = checkpoint_change(d);
     (void)map_put(&d->resources, name, r);
     return r;
 }
@@ -58,7 +58,7 @@ static void plugin_resource_update(struct devices *d, struct plugin_resource *r)
     if (r->endpoint != before)
         log_info(LOG_MODULE, r->endpoint ? "a plugin has listed its devices" : "a device plugin has disconnected",
                  "resource=%s devices=%zu", r->name, r->capacity);
-    deadline_set(d, &r->expiry_deadline, EXPIRY_MS);
+    pass_set_deadline(&d->pass, &r->expiry_deadline, EXPIRY_MS);
     d->opts.changed(d->opts.user);
     allocations_resource_changed(d, r);
 }
@@ -141,7 +141,7 @@ static void endpoint_on_end(struct grpc_ask *call, const struct grpc_status *sta
     if (e->resource->endpoint == e)
         plugin_resource_update(e->d, e->resource);
     if (e->registry || (status->error && clock_boot_ms() < e->give_up_boot_ms)) {
-        deadline_set(e->d, &e->dial_deadline, backoff_delay_ms(100, 2000, e->redials++));
+        pass_set_deadline(&e->d->pass, &e->dial_deadline, backoff_delay_ms(100, 2000, e->redials++));
         return;
     }
     log_info(LOG_MODULE, "a device plugin is deregistered", "resource=%s socket=" LOG_Q " error=" LOG_Q,
@@ -151,8 +151,8 @@ static void endpoint_on_end(struct grpc_ask *call, const struct grpc_status *sta
 
 static void endpoint_on_options(struct grpc_ask *call, const struct grpc_status *status, const void *response)
 {
-    static const struct rpc list = { "/v1beta1.DevicePlugin/ListAndWatch", NULL, &list_and_watch_message, 0,
-                                     endpoint_on_list };
+    static const struct grpc_rpc list = { "/v1beta1.DevicePlugin/ListAndWatch", NULL, &list_and_watch_message, 0,
+                                          endpoint_on_list };
     struct endpoint *e = container_of(call, struct endpoint, call);
 
     if (!response) {
@@ -167,18 +167,18 @@ static void endpoint_on_options(struct grpc_ask *call, const struct grpc_status 
 
 void endpoints_reconcile(struct devices *d)
 {
-    static const struct rpc options = { "/v1beta1.DevicePlugin/GetDevicePluginOptions", NULL, &plugin_options_message,
-                                        CONNECT_MS, NULL };
+    static const struct grpc_rpc options = { "/v1beta1.DevicePlugin/GetDevicePluginOptions", NULL,
+                                             &plugin_options_message, CONNECT_MS, NULL };
     struct plugin_resource *r;
     struct endpoint *e;
 
     list_each(e, &d->endpoints, struct endpoint, node)
-        if (deadline_is_due(d, &e->dial_deadline))
+        if (pass_is_due(&d->pass, &e->dial_deadline))
             devices_call(d, &e->call, e->socket, &options, NULL, endpoint_on_options);
     map_each(r, &d->resources) {
         const bool is_new = r->revision <= d->checkpoint.synced && TAKE(r->revision, 0);
 
-        if ((!r->endpoint && deadline_is_due(d, &r->expiry_deadline)) || is_new)
+        if ((!r->endpoint && pass_is_due(&d->pass, &r->expiry_deadline)) || is_new)
             d->opts.changed(d->opts.user);
     }
 }
@@ -208,7 +208,7 @@ static void endpoint_add(struct devices *d, const char *name, const char *socket
     e->resource = plugin_resource_add(d, name);
     e->give_up_boot_ms = clock_boot_ms() + CONNECT_MS;
     list_push_back(&d->endpoints, &e->node);
-    deadline_set(d, &e->dial_deadline, 0);
+    pass_set_deadline(&d->pass, &e->dial_deadline, 0);
     log_info(LOG_MODULE, "a device plugin registers", "resource=%s socket=" LOG_Q, name, LOG_QUOTE(socket));
 }
 
@@ -262,14 +262,9 @@ struct plugin_handler devices_registry_handler(struct devices *d)
 void endpoints_done(struct devices *d)
 {
     struct endpoint *e;
-    struct plugin_resource *r;
 
     list_each(e, &d->endpoints, struct endpoint, node)
         endpoint_free(e, "the agent is stopping");
-    map_each(r, &d->resources) {
-        free(r->name);
-        free(r);
-    }
-    map_done(&d->resources);
+    map_destroy(&d->resources, free);
     free(d->shown);
 }

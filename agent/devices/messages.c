@@ -1,5 +1,3 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#define MESSAGE(stem, FIELDS)      \
-    PROTOBUF_STRUCT(stem, FIELDS); \
-    PROTOBUF_TYPE(stem, FIELDS)
+#define PROTOBUF_TABLES
 #include "messages.h"

@@ -4,64 +4,60 @@
 
 #include "base/protobuf.h"
 
-#ifndef MESSAGE /* messages.c also defines the tables. */
-#define MESSAGE PROTOBUF_STRUCT
-#endif
-
 /* ---- k8s.io/kubelet/pkg/apis/deviceplugin/v1beta1 ---- */
 
 #define PLUGIN_OPTIONS_FIELDS(F)          \
     F(1, value, bool, pre_start_required) \
     F(2, value, bool, get_preferred_allocation_available)
-MESSAGE(plugin_options, PLUGIN_OPTIONS_FIELDS);
+PROTOBUF_DECLARE(plugin_options, PLUGIN_OPTIONS_FIELDS);
 #define REGISTER_REQUEST_FIELDS(F)      \
     F(1, value, const char *, version)  \
     F(2, value, const char *, endpoint) \
     F(3, value, const char *, resource_name)
-MESSAGE(register_request, REGISTER_REQUEST_FIELDS);
+PROTOBUF_DECLARE(register_request, REGISTER_REQUEST_FIELDS);
 #define NUMA_NODE_FIELDS(F) F(1, value, int64_t, id)
-MESSAGE(numa_node, NUMA_NODE_FIELDS);
+PROTOBUF_DECLARE(numa_node, NUMA_NODE_FIELDS);
 #define TOPOLOGY_INFO_FIELDS(F) F(1, objects, numa_node, nodes)
-MESSAGE(topology_info, TOPOLOGY_INFO_FIELDS);
+PROTOBUF_DECLARE(topology_info, TOPOLOGY_INFO_FIELDS);
 #define PLUGIN_DEVICE_FIELDS(F)       \
     F(1, value, const char *, id)     \
     F(2, value, const char *, health) \
     F(3, embed, topology_info, topology)
-MESSAGE(plugin_device, PLUGIN_DEVICE_FIELDS);
+PROTOBUF_DECLARE(plugin_device, PLUGIN_DEVICE_FIELDS);
 #define LIST_AND_WATCH_FIELDS(F) F(1, objects, plugin_device, devices)
-MESSAGE(list_and_watch, LIST_AND_WATCH_FIELDS);
+PROTOBUF_DECLARE(list_and_watch, LIST_AND_WATCH_FIELDS);
 #define DEVICE_IDS_FIELDS(F) F(1, values, const char *, ids)
-MESSAGE(device_ids, DEVICE_IDS_FIELDS); /* also PreStartContainerRequest */
+PROTOBUF_DECLARE(device_ids, DEVICE_IDS_FIELDS); /* also PreStartContainerRequest */
 #define DEVICE_ID_LISTS_FIELDS(F) F(1, objects, device_ids, containers)
-MESSAGE(device_id_lists, DEVICE_ID_LISTS_FIELDS); /* AllocateRequest and PreferredAllocationResponse */
+PROTOBUF_DECLARE(device_id_lists, DEVICE_ID_LISTS_FIELDS); /* AllocateRequest and PreferredAllocationResponse */
 #define CONTAINER_PREFERENCE_FIELDS(F)       \
     F(1, values, const char *, available)    \
     F(2, values, const char *, must_include) \
     F(3, value, int32_t, size)
-MESSAGE(container_preference, CONTAINER_PREFERENCE_FIELDS);
+PROTOBUF_DECLARE(container_preference, CONTAINER_PREFERENCE_FIELDS);
 #define PREFERENCE_REQUEST_FIELDS(F) F(1, objects, container_preference, containers)
-MESSAGE(preference_request, PREFERENCE_REQUEST_FIELDS);
+PROTOBUF_DECLARE(preference_request, PREFERENCE_REQUEST_FIELDS);
 #define PLUGIN_MOUNT_FIELDS(F)                \
     F(1, value, const char *, container_path) \
     F(2, value, const char *, host_path)      \
     F(3, value, bool, read_only)
-MESSAGE(plugin_mount, PLUGIN_MOUNT_FIELDS);
+PROTOBUF_DECLARE(plugin_mount, PLUGIN_MOUNT_FIELDS);
 #define DEVICE_SPEC_FIELDS(F)                 \
     F(1, value, const char *, container_path) \
     F(2, value, const char *, host_path)      \
     F(3, value, const char *, permissions)
-MESSAGE(device_spec, DEVICE_SPEC_FIELDS);
+PROTOBUF_DECLARE(device_spec, DEVICE_SPEC_FIELDS);
 #define CDI_NAME_FIELDS(F) F(1, value, const char *, name)
-MESSAGE(cdi_name, CDI_NAME_FIELDS);
+PROTOBUF_DECLARE(cdi_name, CDI_NAME_FIELDS);
 #define CONTAINER_RESPONSE_FIELDS(F)          \
     F(1, value, struct json_map, envs)        \
     F(2, objects, plugin_mount, mounts)       \
     F(3, objects, device_spec, devices)       \
     F(4, value, struct json_map, annotations) \
     F(5, objects, cdi_name, cdi_devices)
-MESSAGE(container_response, CONTAINER_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(container_response, CONTAINER_RESPONSE_FIELDS);
 #define ALLOCATE_RESPONSE_FIELDS(F) F(1, objects, container_response, containers)
-MESSAGE(allocate_response, ALLOCATE_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(allocate_response, ALLOCATE_RESPONSE_FIELDS);
 
 /* ---- k8s.io/kubelet/pkg/apis/dra/v1 ---- */
 
@@ -69,49 +65,49 @@ MESSAGE(allocate_response, ALLOCATE_RESPONSE_FIELDS);
     F(1, value, const char *, namespace_) \
     F(2, value, const char *, uid)        \
     F(3, value, const char *, name)
-MESSAGE(dra_claim, DRA_CLAIM_FIELDS);
+PROTOBUF_DECLARE(dra_claim, DRA_CLAIM_FIELDS);
 #define DRA_REQUEST_FIELDS(F) F(1, objects, dra_claim, claims)
-MESSAGE(dra_request, DRA_REQUEST_FIELDS);
+PROTOBUF_DECLARE(dra_request, DRA_REQUEST_FIELDS);
 #define DRA_DEVICE_FIELDS(F)                   \
     F(1, values, const char *, request_names)  \
     F(2, value, const char *, pool_name)       \
     F(3, value, const char *, device_name)     \
     F(4, values, const char *, cdi_device_ids) \
     F(5, value, const char *, share_id)
-MESSAGE(dra_device, DRA_DEVICE_FIELDS);
+PROTOBUF_DECLARE(dra_device, DRA_DEVICE_FIELDS);
 #define PREPARE_RESULT_FIELDS(F)       \
     F(1, objects, dra_device, devices) \
     F(2, value, const char *, error)
-MESSAGE(prepare_result, PREPARE_RESULT_FIELDS);
+PROTOBUF_DECLARE(prepare_result, PREPARE_RESULT_FIELDS);
 #define PREPARE_ENTRY_FIELDS(F)    \
     F(1, value, const char *, uid) \
     F(2, embed, prepare_result, result)
-MESSAGE(prepare_entry, PREPARE_ENTRY_FIELDS);
+PROTOBUF_DECLARE(prepare_entry, PREPARE_ENTRY_FIELDS);
 #define PREPARE_RESPONSE_FIELDS(F) F(1, objects, prepare_entry, claims)
-MESSAGE(prepare_response, PREPARE_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(prepare_response, PREPARE_RESPONSE_FIELDS);
 #define UNPREPARE_RESULT_FIELDS(F) F(1, value, const char *, error)
-MESSAGE(unprepare_result, UNPREPARE_RESULT_FIELDS);
+PROTOBUF_DECLARE(unprepare_result, UNPREPARE_RESULT_FIELDS);
 #define UNPREPARE_ENTRY_FIELDS(F)  \
     F(1, value, const char *, uid) \
     F(2, embed, unprepare_result, result)
-MESSAGE(unprepare_entry, UNPREPARE_ENTRY_FIELDS);
+PROTOBUF_DECLARE(unprepare_entry, UNPREPARE_ENTRY_FIELDS);
 #define UNPREPARE_RESPONSE_FIELDS(F) F(1, objects, unprepare_entry, claims)
-MESSAGE(unprepare_response, UNPREPARE_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(unprepare_response, UNPREPARE_RESPONSE_FIELDS);
 
 /* ---- k8s.io/kubelet/pkg/apis/dra-health/v1 ---- */
 
 #define DEVICE_IDENTIFIER_FIELDS(F)      \
     F(1, value, const char *, pool_name) \
     F(2, value, const char *, device_name)
-MESSAGE(device_identifier, DEVICE_IDENTIFIER_FIELDS);
+PROTOBUF_DECLARE(device_identifier, DEVICE_IDENTIFIER_FIELDS);
 #define DEVICE_HEALTH_FIELDS(F)            \
     F(1, embed, device_identifier, device) \
     F(2, value, int32_t, health)           \
     F(4, value, int64_t, timeout_s)        \
     F(5, value, const char *, message)
-MESSAGE(device_health, DEVICE_HEALTH_FIELDS);
+PROTOBUF_DECLARE(device_health, DEVICE_HEALTH_FIELDS);
 #define HEALTH_REPORT_FIELDS(F) F(1, objects, device_health, devices)
-MESSAGE(health_report, HEALTH_REPORT_FIELDS);
+PROTOBUF_DECLARE(health_report, HEALTH_REPORT_FIELDS);
 
 /* ---- k8s.io/kubelet/pkg/apis/podresources/v1 ---- */
 
@@ -119,34 +115,34 @@ MESSAGE(health_report, HEALTH_REPORT_FIELDS);
     F(1, value, const char *, resource_name) \
     F(2, values, const char *, device_ids)   \
     F(3, object, topology_info, topology)
-MESSAGE(container_devices, CONTAINER_DEVICES_FIELDS);
+PROTOBUF_DECLARE(container_devices, CONTAINER_DEVICES_FIELDS);
 #define CLAIM_RESOURCE_FIELDS(F)           \
     F(1, objects, cdi_name, cdi_devices)   \
     F(2, value, const char *, driver_name) \
     F(3, value, const char *, pool_name)   \
     F(4, value, const char *, device_name) \
     F(5, value, const char *, share_id)
-MESSAGE(claim_resource, CLAIM_RESOURCE_FIELDS);
+PROTOBUF_DECLARE(claim_resource, CLAIM_RESOURCE_FIELDS);
 #define DYNAMIC_RESOURCE_FIELDS(F)             \
     F(2, value, const char *, claim_name)      \
     F(3, value, const char *, claim_namespace) \
     F(4, objects, claim_resource, resources)
-MESSAGE(dynamic_resource, DYNAMIC_RESOURCE_FIELDS);
+PROTOBUF_DECLARE(dynamic_resource, DYNAMIC_RESOURCE_FIELDS);
 #define CONTAINER_RESOURCES_FIELDS(F)         \
     F(1, value, const char *, name)           \
     F(2, objects, container_devices, devices) \
     F(5, objects, dynamic_resource, dynamic_resources)
-MESSAGE(container_resources, CONTAINER_RESOURCES_FIELDS);
+PROTOBUF_DECLARE(container_resources, CONTAINER_RESOURCES_FIELDS);
 #define POD_RESOURCES_FIELDS(F)           \
     F(1, value, const char *, name)       \
     F(2, value, const char *, namespace_) \
     F(3, objects, container_resources, containers)
-MESSAGE(pod_resources, POD_RESOURCES_FIELDS);
+PROTOBUF_DECLARE(pod_resources, POD_RESOURCES_FIELDS);
 #define POD_RESOURCES_LIST_FIELDS(F) F(1, objects, pod_resources, pods)
-MESSAGE(pod_resources_list, POD_RESOURCES_LIST_FIELDS); /* With one pod it is also the response of Get. */
+PROTOBUF_DECLARE(pod_resources_list, POD_RESOURCES_LIST_FIELDS); /* With one pod it is also the response of Get. */
 #define ALLOCATABLE_RESPONSE_FIELDS(F) F(1, objects, container_devices, devices)
-MESSAGE(allocatable_response, ALLOCATABLE_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(allocatable_response, ALLOCATABLE_RESPONSE_FIELDS);
 #define GET_POD_REQUEST_FIELDS(F)       \
     F(1, value, const char *, pod_name) \
     F(2, value, const char *, pod_namespace)
-MESSAGE(get_pod_request, GET_POD_REQUEST_FIELDS);
+PROTOBUF_DECLARE(get_pod_request, GET_POD_REQUEST_FIELDS);

@@ -9,14 +9,6 @@ JSON_TYPE(allocation_record, ALLOCATION_RECORD_FIELDS);
 JSON_TYPE(claim_device, CLAIM_DEVICE_FIELDS);
 JSON_TYPE(claim_record, CLAIM_RECORD_FIELDS);
 
-bool strings_have(const char *const *items, size_t len, const char *s)
-{
-    for (size_t i = 0; i < len; i++)
-        if (str_eq(items[i], s))
-            return true;
-    return false;
-}
-
 /* ---- allocations ---- */
 
 /* Allocate has no inverse, so the record needs to be synced only before the container starts. */

@@ -13,9 +13,6 @@
 #include "messages.h"
 #include "pod/ports.h"
 
-bool strings_have(const char *const *items, size_t len, const char *s);
-#define STRINGS_HAVE(list, s) strings_have((list).items, (list).len, s)
-
 /* ---- an allocation: the devices of one resource for one container ---- */
 
 #define ALLOCATION_RECORD_FIELDS(F)                                                                \

@@ -4,10 +4,10 @@
 #include "devices_private.h"
 #include "k8s/rest.h"
 
-static const struct rpc prepare_rpc = { "NodePrepareResources", &dra_request_message, &prepare_response_message,
-                                        .timeout_ms = 45 * 1000 };
-static const struct rpc unprepare_rpc = { "NodeUnprepareResources", &dra_request_message, &unprepare_response_message,
-                                          .timeout_ms = 45 * 1000 };
+static const struct grpc_rpc prepare_rpc = { "NodePrepareResources", &dra_request_message, &prepare_response_message,
+                                             .timeout_ms = 45 * 1000 };
+static const struct grpc_rpc unprepare_rpc = { "NodeUnprepareResources", &dra_request_message,
+                                               &unprepare_response_message, .timeout_ms = 45 * 1000 };
 enum { AUTHORIZER_LAG_MS = 1000, AUTHORIZER_RETRY_MS = 50 }; /* The Node authorizer sees a new pod a little later. */
 
 struct claim_request { /* of a pod that is not in the claim's record yet */
@@ -17,7 +17,7 @@ struct claim_request { /* of a pod that is not in the claim's record yet */
     bool generated;
     int64_t created_boot_ms;
     struct k8s_call get;
-    struct failure failure;
+    struct pass_retry failure;
 };
 
 struct dra_claim_state *dra_claims_find(const struct devices *d, const char *namespace_, const char *name,
@@ -31,7 +31,7 @@ struct dra_claim_state *dra_claims_find(const struct devices *d, const char *nam
 
 static void claim_update(struct dra_claim_state *c, const struct claim_record *r)
 {
-    c->record = record_replace(&c->arena, &claim_record_type, r);
+    c->record = json_replace(&c->arena, &claim_record_type, r);
     c->revision = checkpoint_change(c->d);
 }
 
@@ -53,7 +53,7 @@ struct dra_claim_state *dra_claims_add(struct devices *d, const struct claim_rec
 static void claim_state_free(struct dra_claim_state *c)
 {
     grpc_ask_cancel(&c->call);
-    failure_clear(&c->failure);
+    pass_retry_clear(&c->failure);
     arena_unref(c->arena);
     free(c->why);
     free(c);
@@ -75,7 +75,7 @@ static bool claim_call_has_succeeded(struct dra_claim_state *c, const struct grp
 
     c->in_flight = false;
     if (error && !*error)
-        failure_clear(&c->failure);
+        pass_retry_clear(&c->failure);
     else
         failure_note(c->d, &c->failure, name,
                      text     ? xasprintf("%s: %s", method, text)
@@ -148,10 +148,10 @@ static struct claim_facts claim_observe(struct dra_claim_state *c)
     if (!c->in_flight && c->unprepares != (f.ended == r->pods.len)) { /* The other direction starts afresh. */
         c->unprepares = !c->unprepares;
         c->responses = 0;
-        failure_clear(&c->failure);
+        pass_retry_clear(&c->failure);
     }
     f.responses = c->responses;
-    f.backs_off = devices_is_before(d, c->failure.retry_boot_ms);
+    f.backs_off = pass_is_before(&d->pass, c->failure.retry_boot_ms);
     f.has_driver = dra_driver_find(d, claim_next_driver(r, &f));
     return f;
 }
@@ -170,16 +170,15 @@ static void claim_detach_ended_pods(struct dra_claim_state *c)
     claim_update(c, &r);
 }
 
-/* Returns true if the claim is forgotten. */
-static bool claim_reconcile(struct dra_claim_state *c, const char *key)
+static void claim_reconcile(struct dra_claim_state *c, const char *key)
 {
     const struct claim_facts facts = claim_observe(c);
     const enum claim_step step = claim_plan(c->record, &facts);
     const char *driver = claim_next_driver(c->record, &facts);
     const bool has_joined = c->join_revision <= c->d->checkpoint.synced, ready = has_joined && c->record->prepared;
     AUTO(free) char *absent = step == CLAIM_AWAIT_DRIVER ? xasprintf("DRA driver %s is not registered", driver) : NULL;
-    const struct failure *failure = step == CLAIM_AWAIT_CHECKPOINT || !has_joined ? &c->d->checkpoint.failure
-                                                                                  : &c->failure;
+    const struct pass_retry *failure = step == CLAIM_AWAIT_CHECKPOINT || !has_joined ? &c->d->checkpoint.failure
+                                                                                     : &c->failure;
     const char *why = str_or(absent, failure->message);
     struct claim_record r = *c->record;
 
@@ -203,7 +202,6 @@ static bool claim_reconcile(struct dra_claim_state *c, const char *key)
         r.prepared = step == CLAIM_MARK_PREPARED;
         claim_update(c, &r);
     }
-    return step == CLAIM_FORGET;
 }
 
 void dra_claims_driver_changed(struct devices *d, const char *driver, bool retry)
@@ -215,7 +213,7 @@ void dra_claims_driver_changed(struct devices *d, const char *driver, bool retry
             c->failure.retry_boot_ms = retry ? 0 : c->failure.retry_boot_ms;
             claim_wake_pods(c);
         }
-    devices_schedule(d);
+    pass_schedule(&d->pass);
 }
 
 bool pod_devices_has_claims(const struct devices *d, const char *uid, const char **why)
@@ -224,7 +222,7 @@ bool pod_devices_has_claims(const struct devices *d, const char *uid, const char
     const struct dra_claim_state *c;
 
     *why = NULL;
-    for (size_t i = 0; d && !*why && (c = map_next_value(&d->claims, &i));)
+    for (size_t i = 0; d && !*why && (c = map_next_value(&d->claims, &i, NULL));)
         if (STRINGS_HAVE(c->record->pods, uid)) {
             *why = c->why;
             found = true;
@@ -237,7 +235,7 @@ bool pod_devices_has_claims(const struct devices *d, const char *uid, const char
 static void claim_request_free(struct claim_request *q)
 {
     k8s_call_cancel(&q->get);
-    failure_clear(&q->failure);
+    pass_retry_clear(&q->failure);
     arena_unref(q->arena);
     free(q);
 }
@@ -249,7 +247,7 @@ static char *claim_request_join(struct claim_request *q, const struct k8s_resour
     AUTO(strv_free) char **drivers = strv_new();
     struct dra_claim_state *c;
 
-    for (size_t i = 0; !why && (c = map_next_value(&q->d->claims, &i));) {
+    for (size_t i = 0; !why && (c = map_next_value(&q->d->claims, &i, NULL));) {
         const struct claim_facts facts = claim_observe(c);
         why = claim_conflict(object, c->record, &facts);
     }
@@ -277,11 +275,11 @@ static void claim_request_on_fetched(struct k8s_call *call, const struct k8s_res
 {
     struct claim_request *q = container_of(call, struct claim_request, get);
 
-    devices_schedule(q->d);
+    pass_schedule(&q->d->pass);
     if (!q->d->pods.liveness || q->d->pods.liveness(q->d->pods.user, q->pod_uid) != POD_ACTIVE)
         return;
     if (result->outcome == K8S_FORBIDDEN && clock_boot_ms() - q->created_boot_ms < AUTHORIZER_LAG_MS) {
-        deadline_set(q->d, &q->failure.retry_boot_ms, AUTHORIZER_RETRY_MS);
+        pass_set_deadline(&q->d->pass, &q->failure.retry_boot_ms, AUTHORIZER_RETRY_MS);
         return;
     }
     char *why = result->object ? claim_request_join(q, K8S_OBJECT_AS(result->object, k8s_resource_claim_object))
@@ -305,20 +303,20 @@ static void claim_request_fetch(struct claim_request *q)
 /* A claim that is forgotten may have been the one that a pod waits for. */
 void dra_claims_reconcile(struct devices *d)
 {
-    bool has_forgotten = false;
+    const size_t claims_len = map_len(&d->claims);
     const char *key;
-    void *value;
+    struct dra_claim_state *c;
+    struct claim_request *q;
 
-    for (size_t i = 0; map_next(&d->claims, &i, &key, &value);)
-        has_forgotten |= claim_reconcile(value, key);
-    for (size_t i = 0; map_next(&d->requests, &i, &key, &value);) {
-        struct claim_request *q = value;
+    map_each_entry(key, c, &d->claims)
+        claim_reconcile(c, key);
+    map_each_entry(key, q, &d->requests) {
         const enum pod_liveness pod = d->pods.liveness(d->pods.user, q->pod_uid);
 
-        q->failure.retry_boot_ms = has_forgotten ? 0 : q->failure.retry_boot_ms;
+        q->failure.retry_boot_ms = map_len(&d->claims) < claims_len ? 0 : q->failure.retry_boot_ms;
         if (pod == POD_ENDED || dra_claims_find(d, q->namespace_, q->name, q->pod_uid))
             claim_request_free(map_remove(&d->requests, key));
-        else if (pod == POD_ACTIVE && !k8s_call_running(&q->get) && !devices_is_before(d, q->failure.retry_boot_ms))
+        else if (pod == POD_ACTIVE && !k8s_call_running(&q->get) && !pass_is_before(&d->pass, q->failure.retry_boot_ms))
             claim_request_fetch(q);
     }
 }
@@ -340,7 +338,7 @@ static const char *claim_request_ensure(struct devices *d, const struct k8s_pod 
     q->name = arena_strdup(q->arena, ref->name);
     k8s_call_init(&q->get, claim_request_on_fetched);
     (void)map_put(&d->requests, key, q);
-    devices_schedule(d);
+    pass_schedule(&d->pass);
     return NULL;
 }
 
@@ -354,7 +352,7 @@ bool dra_claims_request(struct devices *d, const struct k8s_pod *pod, const char
         struct dra_claim_state *c = dra_claims_find(d, pod->metadata.namespace, ref.name, pod->metadata.uid);
 
         if (c && !TAKE(c->requested, true))
-            devices_schedule(d);
+            pass_schedule(&d->pass);
         if (c ? c->ready : str_eq(ref.name, ""))
             continue;
         ready = false;
@@ -365,12 +363,6 @@ bool dra_claims_request(struct devices *d, const struct k8s_pod *pod, const char
 
 void dra_claims_done(struct devices *d)
 {
-    void *value;
-
-    map_each(value, &d->requests)
-        claim_request_free(value);
-    map_each(value, &d->claims)
-        claim_state_free(value);
-    map_done(&d->requests);
-    map_done(&d->claims);
+    map_destroy(&d->requests, claim_request_free);
+    map_destroy(&d->claims, claim_state_free);
 }

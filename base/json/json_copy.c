@@ -238,3 +238,21 @@ int json_copy(const struct json_type *type, const void *obj, size_t head_bytes, 
     free(c.links);
     return block ? 0 : -E2BIG;
 }
+
+void *json_dup(const struct json_type *type, const void *obj, struct arena *arena)
+{
+    void *copy = NULL;
+
+    if (json_copy(type, obj, 0, arena, &copy) < 0)
+        out_of_memory();
+    return copy;
+}
+
+void *json_replace(struct arena **arena, const struct json_type *type, const void *obj)
+{
+    struct arena *old = TAKE(*arena, arena_new(SIZE_MAX));
+    void *copy = json_dup(type, obj, *arena);
+
+    (void)arena_unref(old);
+    return copy;
+}

@@ -58,6 +58,24 @@ const char *json_map_get(const struct json_map *map, const char *key)
     return NULL;
 }
 
+void json_map_set(struct json_map *map, const char *key, const char *value, struct arena *arena)
+{
+    struct json_pair *items = arena_alloc(arena, (map->len + 1) * sizeof(*items));
+    size_t len = 0;
+
+    if (!items)
+        return;
+    for (size_t i = 0; i < map->len; i++)
+        if (strcmp(map->items[i].key, key) < 0)
+            items[len++] = map->items[i];
+    if (value)
+        items[len++] = (struct json_pair){ key, value };
+    for (size_t i = 0; i < map->len; i++)
+        if (strcmp(map->items[i].key, key) > 0)
+            items[len++] = map->items[i];
+    *map = (struct json_map){ items, len };
+}
+
 const struct json_bytes *json_bytes_map_get(const struct json_bytes_map *map, const char *key)
 {
     for (size_t i = 0; i < map->len; i++)

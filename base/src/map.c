@@ -144,3 +144,10 @@ bool map_next(const struct map *m, size_t *i, const char **ret_key, void **ret_v
     }
     return false;
 }
+
+void *map_next_value(const struct map *m, size_t *i, const char **ret_key)
+{
+    void *value;
+
+    return map_next(m, i, ret_key, &value) ? value : NULL;
+}

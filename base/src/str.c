@@ -215,6 +215,14 @@ char **strv_copy(const char *const *v)
     return copy;
 }
 
+bool strings_have(const char *const *items, size_t len, const char *s)
+{
+    for (size_t i = 0; i < len; i++)
+        if (str_eq(items[i], s))
+            return true;
+    return false;
+}
+
 bool strv_has(char *const *v, const char *s)
 {
     for (; v && *v; v++)

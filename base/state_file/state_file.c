@@ -22,8 +22,7 @@
 enum { REPORTED_MAX = 256 };
 
 #define STATE_FILE_HEAD_FIELDS(F) F(value, int64_t, version, "version", 0)
-JSON_STRUCT(state_file_head, STATE_FILE_HEAD_FIELDS);
-JSON_TYPE(state_file_head, STATE_FILE_HEAD_FIELDS);
+JSON_DEFINE(state_file_head, STATE_FILE_HEAD_FIELDS);
 
 /* ---- setting a file aside ---- */
 

@@ -11,10 +11,12 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <sys/types.h>
 
 #include "base/buf.h"
+#include "base/mem.h"
 
 struct err;
 
@@ -32,6 +34,14 @@ int file_write_atomic(int dirfd, const char *path, const void *data, size_t len,
 int file_write_value(int dirfd, const char *path, const char *value, struct err *err);
 
 int path_mkdirs(const char *path, mode_t mode, struct err *err); /* like mkdir -p */
+/* The same for the directory that contains path. */
+static inline int path_mkdirs_parent(const char *path, mode_t mode, struct err *err)
+{
+    const char *slash = strrchr(path, '/');
+    AUTO(free) char *parent = slash && slash != path ? xstrndup(path, (size_t)(slash - path)) : NULL;
+
+    return parent ? path_mkdirs(parent, mode, err) : 0;
+}
 /* Opens path as seen with root_fd as "/": symlinks and ".." cannot leave it. flags and mode as
  * open(2). */
 int path_open_beneath(int root_fd, const char *path, int flags, mode_t mode, int *ret_fd, struct err *err);

@@ -72,5 +72,23 @@ void grpc_ask_init(struct grpc_ask *a, grpc_message_fn on_message, grpc_done_fn 
 int grpc_ask_start(struct grpc_ask *a, struct http_pool *pool, const struct grpc_request *request, struct err *err);
 void grpc_ask_cancel(struct grpc_ask *a); /* also when not in flight; afterwards the owner may be freed */
 
+struct grpc_rpc { /* a method, as its clients see it */
+    const char *method;
+    const struct protobuf_type *request, *response; /* request NULL: it is empty, and so the message is not used. */
+    int64_t timeout_ms;
+    grpc_message_fn on_message; /* of a stream */
+};
+
+/* Initialises and starts a call to a unix socket, which cannot fail. */
+static inline void grpc_ask_socket(struct grpc_ask *a, struct http_pool *pool, const char *socket,
+                                   const struct grpc_rpc *rpc, const void *message, grpc_done_fn on_done)
+{
+    const struct protobuf_type *type = rpc->request ? rpc->request : &protobuf_nothing_message;
+    const struct grpc_request request = { socket, NULL, rpc->method, type, rpc->response, message, rpc->timeout_ms };
+
+    grpc_ask_init(a, rpc->on_message, on_done);
+    (void)grpc_ask_start(a, pool, &request, NULL);
+}
+
 /* To be freed with http_pool_free(), after its calls were cancelled. name: static, for logs. */
 struct http_pool *grpc_pool_new(struct loop *loop, const char *name);

@@ -74,6 +74,9 @@ struct json_map {
     size_t len;
 };
 const char *json_map_get(const struct json_map *map, const char *key); /* NULL: absent */
+/* Replaces the map with a copy in the arena that has the key, or lacks it if value is NULL. A sorted map stays sorted.
+ * The strings are borrowed. If the arena is full, the map stays as it is. */
+void json_map_set(struct json_map *map, const char *key, const char *value, struct arena *arena);
 
 struct json_bytes { /* base64 on the wire */
     const unsigned char *data;
@@ -268,6 +271,10 @@ bool json_field_is_blank(const struct json_field *f, const void *member);
  * Returns 0; -E2BIG when the arena is full.
  */
 int json_copy(const struct json_type *type, const void *obj, size_t head_bytes, struct arena *arena, void **ret_copy);
+/* Returns a deep copy in an arena that has no maximum. It aborts without memory, as mem.h does. */
+void *json_dup(const struct json_type *type, const void *obj, struct arena *arena) __attribute__((returns_nonnull));
+/* Replaces *arena, which may be NULL, with a new one that holds a copy of obj. obj may point into the old one. */
+void *json_replace(struct arena **arena, const struct json_type *type, const void *obj);
 
 /* ---- comparing ---- */
 
@@ -317,6 +324,11 @@ void json_type_walk(const struct json_type *type, void (*fn)(void *user, const c
     const struct json_type stem##_type = {                                                        \
         .name = #stem, .shape = JSON_RECORD, .size = sizeof(struct stem), .fields = stem##_fields \
     }
+
+/* Both of the above, for a record that only one source file uses. */
+#define JSON_DEFINE(stem, FIELDS) \
+    JSON_STRUCT(stem, FIELDS);    \
+    JSON_TYPE(stem, FIELDS)
 
 /* A map from strings to records: struct stem_entry { const char *key; struct stem value; }. Use
  * after JSON_STRUCT. */

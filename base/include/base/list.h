@@ -76,3 +76,10 @@ static inline void list_remove(struct list *node) /* safe on a node that is in n
 #define list_each(it, head, type, member)                            \
     for (struct list *n_##it = (head)->next, *x_##it = n_##it->next; \
          n_##it != (head) && ((it) = list_entry(n_##it, type, member), true); n_##it = x_##it, x_##it = n_##it->next)
+/* Passes each entry to free_entry(), which removes it from the list. */
+#define list_destroy(head, type, member, free_entry) \
+    do {                                             \
+        type *entry_;                                \
+        list_each(entry_, head, type, member)        \
+            free_entry(entry_);                      \
+    } while (0)

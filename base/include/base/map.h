@@ -36,3 +36,18 @@ void *map_remove(struct map *m, const char *key);
 size_t map_len(const struct map *m);
 /* for (size_t i = 0; map_next(&m, &i, &key, &value);) … ; the body may remove the current entry. */
 bool map_next(const struct map *m, size_t *i, const char **ret_key, void **ret_value);
+/* The same, but it returns the value, or NULL at the end. ret_key may be NULL. */
+void *map_next_value(const struct map *m, size_t *i, const char **ret_key);
+
+/* These assign each value to the pointer `it`. The body may remove the current entry. */
+#define map_each(it, m)            for (size_t i_##it = 0; ((it) = map_next_value(m, &i_##it, NULL));)
+#define map_each_entry(key, it, m) for (size_t i_##it = 0; ((it) = map_next_value(m, &i_##it, &(key)));)
+
+/* Passes each value to free_value(), which may remove its entry, and then calls map_done(). */
+#define map_destroy(m, free_value) \
+    do {                           \
+        void *value_;              \
+        map_each(value_, m)        \
+            free_value(value_);    \
+        map_done(m);               \
+    } while (0)

@@ -8,6 +8,8 @@
  *   PROTOBUF_STRUCT(shop_order, SHOP_ORDER_FIELDS);   header: struct shop_order, shop_order_message
  *   PROTOBUF_TYPE(shop_order, SHOP_ORDER_FIELDS);     one source file: the table
  *
+ * PROTOBUF_DEFINE and PROTOBUF_DECLARE, below, do both with one line.
+ *
  * A row is F(number, category, type, member), with the number of the field in the .proto file:
  *
  *   value     T      T member                    absent: "", 0, false, len 0
@@ -88,6 +90,18 @@ void protobuf_encode(const struct protobuf_type *type, const void *message, stru
         FIELDS(PROTOBUF_MEMBER_)      \
     };                                \
     extern const struct protobuf_type stem##_message
+
+/* The struct and the table, for a message that only one source file uses. */
+#define PROTOBUF_DEFINE(stem, FIELDS) \
+    PROTOBUF_STRUCT(stem, FIELDS);    \
+    PROTOBUF_TYPE(stem, FIELDS)
+
+/* The same for a header. Its tables go into the source file that defines PROTOBUF_TABLES before its first #include. */
+#ifdef PROTOBUF_TABLES
+#define PROTOBUF_DECLARE PROTOBUF_DEFINE
+#else
+#define PROTOBUF_DECLARE PROTOBUF_STRUCT
+#endif
 
 #define PROTOBUF_TYPE(stem, FIELDS)                                                                            \
     static const struct protobuf_field *stem##_message_fields(size_t *ret_n)                                   \

@@ -28,6 +28,9 @@ void str_hex(const void *data, size_t len, char *out);
 char *str_base64_encode(const void *data, size_t len);
 int str_base64_decode(const char *s, size_t len, unsigned char **ret_data, size_t *ret_len); /* 0, -EINVAL */
 
+bool strings_have(const char *const *items, size_t len, const char *s);
+#define STRINGS_HAVE(list, s) strings_have((list).items, (list).len, s) /* for a struct with items and len */
+
 /* A NULL-terminated array of strings, all owned by it. */
 char **strv_new(void);
 void strv_push(char ***v, const char *s);

@@ -2,7 +2,9 @@
 /* utf8.h - validation of UTF-8. Pure. */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <string.h>
 
 #define UTF8_REPLACEMENT "\xEF\xBF\xBD" /* U+FFFD */
 
@@ -20,4 +22,24 @@ static inline size_t utf8_length(const unsigned char *s, size_t len)
         (s[0] == 0xF4 && s[1] > 0x8F))
         return 0;
     return n;
+}
+
+static inline bool utf8_is_valid(const unsigned char *s, size_t len)
+{
+    for (size_t at = 0, n = 0; at < len; at += n) {
+        n = utf8_length(s + at, len - at);
+        if (n == 0)
+            return false;
+    }
+    return true;
+}
+
+/* Returns the length of the longest prefix of s that has at most max bytes and does not end inside a character. */
+static inline size_t utf8_prefix_length(const char *s, size_t max)
+{
+    size_t len = strnlen(s, max);
+
+    while (len && ((unsigned char)s[len] & 0xC0) == 0x80)
+        len--;
+    return len;
 }

@@ -327,14 +327,6 @@ void csi_report_done(struct csi *c)
     strv_free(c->reporter.removed);
 }
 
-/* No map of this world has more than one key. */
-void csi_map_set(struct json_map *map, const char *key, const char *value, struct arena *arena)
-{
-    const struct json_pair pair = { key, value };
-
-    *map = (struct json_map){ arena_copy(arena, &pair, sizeof(pair)), value != NULL };
-}
-
 /* ---- start and end ---- */
 
 void cluster_start(void)

@@ -78,7 +78,7 @@ bool bed_claim_is_in_use(const char *claim_uid)
 {
     const struct bed_container *c;
 
-    for (size_t i = 0; (c = map_next_value(&bed.running, &i));)
+    map_each(c, &bed.running)
         if (str_eq(c->pod->claim.uid, claim_uid) && (c->claimed[0] != NO_DEVICE || c->claimed[1] != NO_DEVICE))
             return true;
     return false;
@@ -125,7 +125,7 @@ static void check_plugin_devices(const struct bed_container *c, const char *name
         bed_violate("%s/%s starts without its %u of %s", pod->uid, name, wanted, bed.plugins[p].resource);
     if (c->masks[p] & ~bed.plugins[p].allocated)
         bed_violate("%s/%s starts with devices that were not allocated since the boot", pod->uid, name);
-    for (size_t i = 0; (other = map_next_value(&bed.running, &i));)
+    map_each(other, &bed.running)
         if (other->masks[p] & c->masks[p])
             bed_violate("%s/%s starts with a device of %s", pod->uid, name, other->pod->uid);
 }
@@ -270,7 +270,7 @@ size_t bed_done(void)
     sim_run_for(bed.world.loop, 10); /* A write of the dead agent ends, and frees its memory. */
     const size_t violations = bed.violations + world_broken(&bed.world);
     world_done(&bed.world);
-    for (size_t i = 0; (c = map_next_value(&bed.configs, &i));)
+    map_each(c, &bed.configs)
         free(c);
     map_done(&bed.configs);
     map_done(&bed.running);

@@ -73,3 +73,18 @@ FACT(a_full_arena_is_an_error)
     assert_int_equal(json_copy(&shop_type, decode(arena, text, strlen(text)), 0, tight, &copy), -E2BIG);
     assert_null(copy);
 }
+
+FACT(a_changed_map_is_sorted_and_outlives_the_arena_that_it_replaces)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    AUTO(buf_done) struct buf out = BUF_TEXT;
+    struct json_map map = { .len = 0 };
+
+    json_map_set(&map, "c", "old", arena);
+    json_map_set(&map, "b", "removed", arena);
+    json_map_set(&map, "c", arena_strdup(arena, "new"), arena);
+    json_map_set(&map, "a", "first", arena);
+    json_map_set(&map, "b", NULL, arena);
+    assert_int_equal(json_encode(&json_map_type, json_replace(&arena, &json_map_type, &map), &out), 0);
+    assert_string_equal(buf_str(&out), "{\"a\":\"first\",\"c\":\"new\"}");
+}

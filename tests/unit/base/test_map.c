@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/map.h"
 
+#include "base/list.h"
 #include "fact.h"
 
 static int one = 1, two = 2;
@@ -63,4 +64,41 @@ FACT(a_random_life_agrees_with_an_array)
         assert_true(m.len == 0 || m.len < m.slot_cap); /* a search always ends */
     }
     assert_true(m.slot_cap <= 4 * KEYS); /* holes do not make it grow */
+}
+
+FACT(an_iteration_may_remove_the_current_entry)
+{
+    struct map m = MAP_INIT;
+    const char *key, *value;
+
+    (void)map_put(&m, "a", xstrdup("first"));
+    (void)map_put(&m, "b", xstrdup("second"));
+    map_each_entry(key, value, &m)
+        if (str_eq(value, "first"))
+            free(map_remove(&m, key));
+    assert_int_equal(map_len(&m), 1);
+    map_each(value, &m)
+        assert_string_equal(value, "second");
+    map_destroy(&m, free);
+    assert_int_equal(map_len(&m), 0);
+}
+
+struct item {
+    struct list node;
+};
+
+static void item_unlink(struct item *item)
+{
+    list_remove(&item->node);
+}
+
+FACT(a_destroyed_list_is_empty)
+{
+    struct list all = LIST_INIT(all);
+    struct item items[2];
+
+    list_push_back(&all, &items[0].node);
+    list_push_back(&all, &items[1].node);
+    list_destroy(&all, struct item, node, item_unlink);
+    assert_true(list_empty(&all));
 }

@@ -344,3 +344,11 @@ FACT(only_a_missing_file_counts_as_absent)
     assert_int_equal(file_read_optional(root_fd, "loop", &text, &err), -ELOOP);
     assert_int_equal(path_unlink(fact_path("loop/below"), &err), -ELOOP);
 }
+
+FACT(only_the_parents_of_a_path_are_created)
+{
+    assert_int_equal(path_mkdirs_parent(fact_path("a/b/file"), 0750, NULL), 0);
+    assert_true(there("a/b"));
+    assert_false(there("a/b/file"));
+    assert_int_equal(path_mkdirs_parent("file", 0750, NULL), 0);
+}

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
+#include "base/utf8.h"
 #include "fact.h"
 
 FACT(comparisons_accept_null)
@@ -173,4 +174,24 @@ FACT(a_list_of_strings_is_sorted_by_bytes)
     strv_sort(v);
     for (size_t i = 0; i < ARRAY_LEN(sorted); i++)
         assert_string_equal(v[i], sorted[i]);
+}
+
+FACT(a_string_is_found_only_within_the_length_of_an_array)
+{
+    static const char *const items[] = { "a", "b" };
+
+    assert_true(strings_have(items, 2, "b"));
+    assert_false(strings_have(items, 1, "b"));
+    assert_false(strings_have(NULL, 0, "b"));
+}
+
+FACT(utf8_is_validated_and_cut_between_characters)
+{
+    static const char text[] = "a\xC3\xA9z";
+
+    assert_true(utf8_is_valid((const unsigned char *)text, sizeof(text)));
+    assert_false(utf8_is_valid((const unsigned char *)text, 2));
+    assert_int_equal(utf8_prefix_length(text, 2), 1);
+    assert_int_equal(utf8_prefix_length(text, 3), 3);
+    assert_int_equal(utf8_prefix_length(text, 9), 4);
 }
