@@ -69,10 +69,9 @@ static void labeller_on_timer(struct loop_timer *t)
     const int64_t now_ms = clock_boot_ms();
     struct labelled_node *next = NULL;
     int64_t next_ms = INT64_MAX;
-    void *value;
+    struct labelled_node *node;
 
-    for (size_t i = 0; map_next(&l->nodes, &i, NULL, &value);) {
-        struct labelled_node *node = value;
+    map_each(node, &l->nodes) {
         const int64_t due_ms = labelled_node_due_ms(node);
         if (!node->patch && due_ms <= now_ms) {
             labeller_forget(l, node);

@@ -101,8 +101,7 @@ bool hook_number(const char *text, double *ret)
 #define SCHEDULER_REQUEST_FIELDS(F)   \
     F(embed, hook_pod, pod, "Pod", 0) \
     F(objects, hook_hash, names, "NodeNames", JSON_REQUIRED)
-JSON_STRUCT(scheduler_request, SCHEDULER_REQUEST_FIELDS);
-JSON_TYPE(scheduler_request, SCHEDULER_REQUEST_FIELDS);
+JSON_DEFINE(scheduler_request, SCHEDULER_REQUEST_FIELDS);
 
 int prioritize(struct world *w, const char *body, size_t len, int64_t now_ms, struct buf *answer,
                struct prioritize_stats *stats, struct err *err)

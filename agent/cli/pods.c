@@ -19,8 +19,7 @@
 #include "k8s/time.h"
 
 #define POD_LIST_FIELDS(F) F(objects, k8s_pod, items, "items", 0)
-JSON_STRUCT(pod_list, POD_LIST_FIELDS);
-JSON_TYPE(pod_list, POD_LIST_FIELDS);
+JSON_DEFINE(pod_list, POD_LIST_FIELDS);
 
 bool pod_arguments_parse(struct pod_arguments *a, const struct command *c, int argc, char **argv)
 {

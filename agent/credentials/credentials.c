@@ -318,12 +318,9 @@ int credentials_new(const struct credentials_opts *opts, struct credentials **re
 
 struct credentials *credentials_free(struct credentials *c)
 {
-    struct search *s;
-
     if (!c)
         return NULL;
-    list_each(s, &c->searches, struct search, node)
-        search_free(s);
+    list_destroy(&c->searches, struct search, node, search_free);
     for (size_t i = 0; i < c->providers_len; i++)
         provider_free(c->providers[i]);
     free(c->providers);

@@ -342,15 +342,10 @@ int provider_new(struct loop *loop, const char *folder, const struct provider_sp
 
 struct provider *provider_free(struct provider *p)
 {
-    struct provider_run *r;
-    struct provider_kept *k;
-
     if (!p)
         return NULL;
-    list_each(r, &p->runs, struct provider_run, node)
-        provider_run_free(r);
-    list_each(k, &p->kept, struct provider_kept, node)
-        kept_answer_free(k);
+    list_destroy(&p->runs, struct provider_run, node, provider_run_free);
+    list_destroy(&p->kept, struct provider_kept, node, kept_answer_free);
     free(p->path);
     free(p);
     return NULL;

@@ -12,8 +12,7 @@
 #define PROVIDER_AUTH_FIELDS(F)                     \
     F(value, const char *, username, "username", 0) \
     F(value, const char *, password, "password", 0)
-JSON_STRUCT(provider_auth, PROVIDER_AUTH_FIELDS);
-JSON_TYPE(provider_auth, PROVIDER_AUTH_FIELDS);
+JSON_DEFINE(provider_auth, PROVIDER_AUTH_FIELDS);
 JSON_DICT(provider_auth);
 JSON_DICT_TYPE(provider_auth);
 
@@ -23,8 +22,7 @@ JSON_DICT_TYPE(provider_auth);
     F(value, const char *, cache_key_type, "cacheKeyType", 0)  \
     F(value, const char *, cache_duration, "cacheDuration", 0) \
     F(dict, provider_auth, auth, "auth", 0)
-JSON_STRUCT(provider_response, PROVIDER_RESPONSE_FIELDS);
-JSON_TYPE(provider_response, PROVIDER_RESPONSE_FIELDS);
+JSON_DEFINE(provider_response, PROVIDER_RESPONSE_FIELDS);
 
 static int read_caching(const struct provider_spec *spec, const struct provider_response *response,
                         struct provider_caching *ret, struct err *err)

@@ -73,31 +73,25 @@ void cri_list_containers(void *user, struct grpc_call *call, const void *request
     F(value, const char *, type, "type", 0)               \
     F(value, const char *, source, "source", 0)           \
     F(values, const char *, options, "options", 0)
-JSON_STRUCT(spec_mount, SPEC_MOUNT_FIELDS);
-JSON_TYPE(spec_mount, SPEC_MOUNT_FIELDS);
+JSON_DEFINE(spec_mount, SPEC_MOUNT_FIELDS);
 
 #define SPEC_PROCESS_FIELDS(F)               \
     F(values, const char *, args, "args", 0) \
     F(values, const char *, env, "env", 0)
-JSON_STRUCT(spec_process, SPEC_PROCESS_FIELDS);
-JSON_TYPE(spec_process, SPEC_PROCESS_FIELDS);
+JSON_DEFINE(spec_process, SPEC_PROCESS_FIELDS);
 
 #define SPEC_DEVICE_FIELDS(F) F(value, bool, allow, "allow", 0)
-JSON_STRUCT(spec_device_rule, SPEC_DEVICE_FIELDS);
-JSON_TYPE(spec_device_rule, SPEC_DEVICE_FIELDS);
+JSON_DEFINE(spec_device_rule, SPEC_DEVICE_FIELDS);
 #define SPEC_RESOURCES_FIELDS(F) F(objects, spec_device_rule, devices, "devices", 0)
-JSON_STRUCT(spec_resources, SPEC_RESOURCES_FIELDS);
-JSON_TYPE(spec_resources, SPEC_RESOURCES_FIELDS);
+JSON_DEFINE(spec_resources, SPEC_RESOURCES_FIELDS);
 #define SPEC_LINUX_FIELDS(F) F(embed, spec_resources, resources, "resources", 0)
-JSON_STRUCT(spec_linux, SPEC_LINUX_FIELDS);
-JSON_TYPE(spec_linux, SPEC_LINUX_FIELDS);
+JSON_DEFINE(spec_linux, SPEC_LINUX_FIELDS);
 
 #define SPEC_BUNDLE_FIELDS(F)                     \
     F(embed, spec_process, process, "process", 0) \
     F(objects, spec_mount, mounts, "mounts", 0)   \
     F(embed, spec_linux, linux_, "linux", 0)
-JSON_STRUCT(spec_bundle, SPEC_BUNDLE_FIELDS);
-JSON_TYPE(spec_bundle, SPEC_BUNDLE_FIELDS);
+JSON_DEFINE(spec_bundle, SPEC_BUNDLE_FIELDS);
 
 /* text: as it is, for those who read it themselves. Nothing is known of a bundle that is being removed. */
 static void cri_read_spec(const struct cri *c, const struct rt_container *x, struct arena *arena, struct buf *text,
@@ -118,14 +112,6 @@ static bool spec_is_privileged(const struct spec_bundle *spec)
     return spec->linux_.resources.devices.len && spec->linux_.resources.devices.items[0].allow;
 }
 
-static bool mount_has_option(const struct spec_mount *m, const char *option)
-{
-    for (size_t i = 0; i < m->options.len; i++)
-        if (str_eq(m->options.items[i], option))
-            return true;
-    return false;
-}
-
 static void list_mounts(const struct spec_bundle *spec, struct arena *arena, struct cri_container_status *status)
 {
     enum { PRIVATE = 0, HOST_TO_CONTAINER = 1, BIDIRECTIONAL = 2 };
@@ -134,14 +120,14 @@ static void list_mounts(const struct spec_bundle *spec, struct arena *arena, str
     status->mounts.items = items;
     for (size_t i = 0; items && i < spec->mounts.len; i++) {
         const struct spec_mount *m = &spec->mounts.items[i];
-        if (mount_has_option(m, "bind") || mount_has_option(m, "rbind") || str_eq(m->type, "bind"))
+        if (STRINGS_HAVE(m->options, "bind") || STRINGS_HAVE(m->options, "rbind") || str_eq(m->type, "bind"))
             items[status->mounts.len++] = (struct cri_mount){
                 .container_path = m->destination,
                 .host_path = m->source,
-                .readonly = mount_has_option(m, "ro") || mount_has_option(m, "rro"),
-                .propagation = mount_has_option(m, "rshared")  ? BIDIRECTIONAL
-                               : mount_has_option(m, "rslave") ? HOST_TO_CONTAINER
-                                                               : PRIVATE,
+                .readonly = STRINGS_HAVE(m->options, "ro") || STRINGS_HAVE(m->options, "rro"),
+                .propagation = STRINGS_HAVE(m->options, "rshared")  ? BIDIRECTIONAL
+                               : STRINGS_HAVE(m->options, "rslave") ? HOST_TO_CONTAINER
+                                                                    : PRIVATE,
             };
     }
 }

@@ -14,60 +14,60 @@
     F(2, value, const char *, runtime_name)    \
     F(3, value, const char *, runtime_version) \
     F(4, value, const char *, runtime_api_version)
-PROTOBUF_STRUCT(cri_version_response, CRI_VERSION_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_version_response, CRI_VERSION_RESPONSE_FIELDS);
 
 #define CRI_RUNTIME_CONDITION_FIELDS(F) \
     F(1, value, const char *, type)     \
     F(2, value, bool, status)           \
     F(3, value, const char *, reason)   \
     F(4, value, const char *, message)
-PROTOBUF_STRUCT(cri_runtime_condition, CRI_RUNTIME_CONDITION_FIELDS);
+PROTOBUF_DECLARE(cri_runtime_condition, CRI_RUNTIME_CONDITION_FIELDS);
 
 #define CRI_RUNTIME_STATUS_FIELDS(F) F(1, objects, cri_runtime_condition, conditions)
-PROTOBUF_STRUCT(cri_runtime_status, CRI_RUNTIME_STATUS_FIELDS);
+PROTOBUF_DECLARE(cri_runtime_status, CRI_RUNTIME_STATUS_FIELDS);
 
 #define CRI_STATUS_REQUEST_FIELDS(F) F(1, value, bool, verbose)
-PROTOBUF_STRUCT(cri_status_request, CRI_STATUS_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_status_request, CRI_STATUS_REQUEST_FIELDS);
 
 #define CRI_RUNTIME_FEATURES_FIELDS(F) F(1, value, bool, supplemental_groups_policy)
-PROTOBUF_STRUCT(cri_runtime_features, CRI_RUNTIME_FEATURES_FIELDS);
+PROTOBUF_DECLARE(cri_runtime_features, CRI_RUNTIME_FEATURES_FIELDS);
 
 #define CRI_STATUS_RESPONSE_FIELDS(F)        \
     F(1, object, cri_runtime_status, status) \
     F(2, value, struct json_map, info)       \
     F(4, object, cri_runtime_features, features)
-PROTOBUF_STRUCT(cri_status_response, CRI_STATUS_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_status_response, CRI_STATUS_RESPONSE_FIELDS);
 
 #define CRI_LINUX_RUNTIME_CONFIGURATION_FIELDS(F) F(1, value, int32_t, cgroup_driver)
-PROTOBUF_STRUCT(cri_linux_runtime_configuration, CRI_LINUX_RUNTIME_CONFIGURATION_FIELDS);
+PROTOBUF_DECLARE(cri_linux_runtime_configuration, CRI_LINUX_RUNTIME_CONFIGURATION_FIELDS);
 
 #define CRI_RUNTIME_CONFIG_RESPONSE_FIELDS(F) F(1, object, cri_linux_runtime_configuration, linux_)
-PROTOBUF_STRUCT(cri_runtime_config_response, CRI_RUNTIME_CONFIG_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_runtime_config_response, CRI_RUNTIME_CONFIG_RESPONSE_FIELDS);
 
 #define CRI_UINT64_VALUE_FIELDS(F) F(1, value, uint64_t, value)
-PROTOBUF_STRUCT(cri_uint64_value, CRI_UINT64_VALUE_FIELDS);
+PROTOBUF_DECLARE(cri_uint64_value, CRI_UINT64_VALUE_FIELDS);
 
 #define CRI_INT64_VALUE_FIELDS(F) F(1, value, int64_t, value)
-PROTOBUF_STRUCT(cri_int64_value, CRI_INT64_VALUE_FIELDS);
+PROTOBUF_DECLARE(cri_int64_value, CRI_INT64_VALUE_FIELDS);
 
 #define CRI_POD_SANDBOX_METADATA_FIELDS(F) \
     F(1, value, const char *, name)        \
     F(2, value, const char *, uid)         \
     F(3, value, const char *, namespace_)  \
     F(4, value, uint32_t, attempt)
-PROTOBUF_STRUCT(cri_pod_sandbox_metadata, CRI_POD_SANDBOX_METADATA_FIELDS);
+PROTOBUF_DECLARE(cri_pod_sandbox_metadata, CRI_POD_SANDBOX_METADATA_FIELDS);
 
 #define CRI_POD_SANDBOX_STATE_VALUE_FIELDS(F) F(1, value, int32_t, state)
-PROTOBUF_STRUCT(cri_pod_sandbox_state_value, CRI_POD_SANDBOX_STATE_VALUE_FIELDS);
+PROTOBUF_DECLARE(cri_pod_sandbox_state_value, CRI_POD_SANDBOX_STATE_VALUE_FIELDS);
 
 #define CRI_POD_SANDBOX_FILTER_FIELDS(F)             \
     F(1, value, const char *, id)                    \
     F(2, object, cri_pod_sandbox_state_value, state) \
     F(3, value, struct json_map, label_selector)
-PROTOBUF_STRUCT(cri_pod_sandbox_filter, CRI_POD_SANDBOX_FILTER_FIELDS);
+PROTOBUF_DECLARE(cri_pod_sandbox_filter, CRI_POD_SANDBOX_FILTER_FIELDS);
 
 #define CRI_LIST_POD_SANDBOX_REQUEST_FIELDS(F) F(1, object, cri_pod_sandbox_filter, filter)
-PROTOBUF_STRUCT(cri_list_pod_sandbox_request, CRI_LIST_POD_SANDBOX_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_list_pod_sandbox_request, CRI_LIST_POD_SANDBOX_REQUEST_FIELDS);
 
 #define CRI_POD_SANDBOX_FIELDS(F)                   \
     F(1, value, const char *, id)                   \
@@ -77,35 +77,35 @@ PROTOBUF_STRUCT(cri_list_pod_sandbox_request, CRI_LIST_POD_SANDBOX_REQUEST_FIELD
     F(5, value, struct json_map, labels)            \
     F(6, value, struct json_map, annotations)       \
     F(7, value, const char *, runtime_handler)
-PROTOBUF_STRUCT(cri_pod_sandbox, CRI_POD_SANDBOX_FIELDS);
+PROTOBUF_DECLARE(cri_pod_sandbox, CRI_POD_SANDBOX_FIELDS);
 
 #define CRI_LIST_POD_SANDBOX_RESPONSE_FIELDS(F) F(1, objects, cri_pod_sandbox, items)
-PROTOBUF_STRUCT(cri_list_pod_sandbox_response, CRI_LIST_POD_SANDBOX_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_list_pod_sandbox_response, CRI_LIST_POD_SANDBOX_RESPONSE_FIELDS);
 
 #define CRI_POD_SANDBOX_STATUS_REQUEST_FIELDS(F) \
     F(1, value, const char *, pod_sandbox_id)    \
     F(2, value, bool, verbose)
-PROTOBUF_STRUCT(cri_pod_sandbox_status_request, CRI_POD_SANDBOX_STATUS_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_pod_sandbox_status_request, CRI_POD_SANDBOX_STATUS_REQUEST_FIELDS);
 
 #define CRI_POD_IP_FIELDS(F) F(1, value, const char *, ip)
-PROTOBUF_STRUCT(cri_pod_ip, CRI_POD_IP_FIELDS);
+PROTOBUF_DECLARE(cri_pod_ip, CRI_POD_IP_FIELDS);
 
 #define CRI_POD_SANDBOX_NETWORK_STATUS_FIELDS(F) \
     F(1, value, const char *, ip)                \
     F(2, objects, cri_pod_ip, additional_ips)
-PROTOBUF_STRUCT(cri_pod_sandbox_network_status, CRI_POD_SANDBOX_NETWORK_STATUS_FIELDS);
+PROTOBUF_DECLARE(cri_pod_sandbox_network_status, CRI_POD_SANDBOX_NETWORK_STATUS_FIELDS);
 
 #define CRI_NAMESPACE_OPTION_FIELDS(F) \
     F(1, value, int32_t, network)      \
     F(2, value, int32_t, pid)          \
     F(3, value, int32_t, ipc)
-PROTOBUF_STRUCT(cri_namespace_option, CRI_NAMESPACE_OPTION_FIELDS);
+PROTOBUF_DECLARE(cri_namespace_option, CRI_NAMESPACE_OPTION_FIELDS);
 
 #define CRI_NAMESPACE_FIELDS(F) F(2, object, cri_namespace_option, options)
-PROTOBUF_STRUCT(cri_namespace, CRI_NAMESPACE_FIELDS);
+PROTOBUF_DECLARE(cri_namespace, CRI_NAMESPACE_FIELDS);
 
 #define CRI_LINUX_POD_SANDBOX_STATUS_FIELDS(F) F(1, object, cri_namespace, namespaces)
-PROTOBUF_STRUCT(cri_linux_pod_sandbox_status, CRI_LINUX_POD_SANDBOX_STATUS_FIELDS);
+PROTOBUF_DECLARE(cri_linux_pod_sandbox_status, CRI_LINUX_POD_SANDBOX_STATUS_FIELDS);
 
 #define CRI_POD_SANDBOX_STATUS_FIELDS(F)                  \
     F(1, value, const char *, id)                         \
@@ -117,39 +117,39 @@ PROTOBUF_STRUCT(cri_linux_pod_sandbox_status, CRI_LINUX_POD_SANDBOX_STATUS_FIELD
     F(7, value, struct json_map, labels)                  \
     F(8, value, struct json_map, annotations)             \
     F(9, value, const char *, runtime_handler)
-PROTOBUF_STRUCT(cri_pod_sandbox_status, CRI_POD_SANDBOX_STATUS_FIELDS);
+PROTOBUF_DECLARE(cri_pod_sandbox_status, CRI_POD_SANDBOX_STATUS_FIELDS);
 
 #define CRI_POD_SANDBOX_STATUS_RESPONSE_FIELDS(F) \
     F(1, object, cri_pod_sandbox_status, status)  \
     F(2, value, struct json_map, info)
-PROTOBUF_STRUCT(cri_pod_sandbox_status_response, CRI_POD_SANDBOX_STATUS_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_pod_sandbox_status_response, CRI_POD_SANDBOX_STATUS_RESPONSE_FIELDS);
 
 #define CRI_STOP_POD_SANDBOX_REQUEST_FIELDS(F) F(1, value, const char *, pod_sandbox_id)
-PROTOBUF_STRUCT(cri_stop_pod_sandbox_request, CRI_STOP_POD_SANDBOX_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_stop_pod_sandbox_request, CRI_STOP_POD_SANDBOX_REQUEST_FIELDS);
 
 #define CRI_REMOVE_POD_SANDBOX_REQUEST_FIELDS(F) F(1, value, const char *, pod_sandbox_id)
-PROTOBUF_STRUCT(cri_remove_pod_sandbox_request, CRI_REMOVE_POD_SANDBOX_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_remove_pod_sandbox_request, CRI_REMOVE_POD_SANDBOX_REQUEST_FIELDS);
 
 #define CRI_IMAGE_SPEC_FIELDS(F) F(1, value, const char *, image)
-PROTOBUF_STRUCT(cri_image_spec, CRI_IMAGE_SPEC_FIELDS);
+PROTOBUF_DECLARE(cri_image_spec, CRI_IMAGE_SPEC_FIELDS);
 
 #define CRI_CONTAINER_METADATA_FIELDS(F) \
     F(1, value, const char *, name)      \
     F(2, value, uint32_t, attempt)
-PROTOBUF_STRUCT(cri_container_metadata, CRI_CONTAINER_METADATA_FIELDS);
+PROTOBUF_DECLARE(cri_container_metadata, CRI_CONTAINER_METADATA_FIELDS);
 
 #define CRI_CONTAINER_STATE_VALUE_FIELDS(F) F(1, value, int32_t, state)
-PROTOBUF_STRUCT(cri_container_state_value, CRI_CONTAINER_STATE_VALUE_FIELDS);
+PROTOBUF_DECLARE(cri_container_state_value, CRI_CONTAINER_STATE_VALUE_FIELDS);
 
 #define CRI_CONTAINER_FILTER_FIELDS(F)             \
     F(1, value, const char *, id)                  \
     F(2, object, cri_container_state_value, state) \
     F(3, value, const char *, pod_sandbox_id)      \
     F(4, value, struct json_map, label_selector)
-PROTOBUF_STRUCT(cri_container_filter, CRI_CONTAINER_FILTER_FIELDS);
+PROTOBUF_DECLARE(cri_container_filter, CRI_CONTAINER_FILTER_FIELDS);
 
 #define CRI_LIST_CONTAINERS_REQUEST_FIELDS(F) F(1, object, cri_container_filter, filter)
-PROTOBUF_STRUCT(cri_list_containers_request, CRI_LIST_CONTAINERS_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_list_containers_request, CRI_LIST_CONTAINERS_REQUEST_FIELDS);
 
 #define CRI_CONTAINER_FIELDS(F)                   \
     F(1, value, const char *, id)                 \
@@ -162,22 +162,22 @@ PROTOBUF_STRUCT(cri_list_containers_request, CRI_LIST_CONTAINERS_REQUEST_FIELDS)
     F(8, value, struct json_map, labels)          \
     F(9, value, struct json_map, annotations)     \
     F(10, value, const char *, image_id)
-PROTOBUF_STRUCT(cri_container, CRI_CONTAINER_FIELDS);
+PROTOBUF_DECLARE(cri_container, CRI_CONTAINER_FIELDS);
 
 #define CRI_LIST_CONTAINERS_RESPONSE_FIELDS(F) F(1, objects, cri_container, containers)
-PROTOBUF_STRUCT(cri_list_containers_response, CRI_LIST_CONTAINERS_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_list_containers_response, CRI_LIST_CONTAINERS_RESPONSE_FIELDS);
 
 #define CRI_CONTAINER_STATUS_REQUEST_FIELDS(F) \
     F(1, value, const char *, container_id)    \
     F(2, value, bool, verbose)
-PROTOBUF_STRUCT(cri_container_status_request, CRI_CONTAINER_STATUS_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_container_status_request, CRI_CONTAINER_STATUS_REQUEST_FIELDS);
 
 #define CRI_MOUNT_FIELDS(F)                   \
     F(1, value, const char *, container_path) \
     F(2, value, const char *, host_path)      \
     F(3, value, bool, readonly)               \
     F(5, value, int32_t, propagation)
-PROTOBUF_STRUCT(cri_mount, CRI_MOUNT_FIELDS);
+PROTOBUF_DECLARE(cri_mount, CRI_MOUNT_FIELDS);
 
 #define CRI_LINUX_CONTAINER_RESOURCES_FIELDS(F) \
     F(1, value, int64_t, cpu_period)            \
@@ -185,19 +185,19 @@ PROTOBUF_STRUCT(cri_mount, CRI_MOUNT_FIELDS);
     F(3, value, int64_t, cpu_shares)            \
     F(4, value, int64_t, memory_limit_in_bytes) \
     F(5, value, int64_t, oom_score_adj)
-PROTOBUF_STRUCT(cri_linux_container_resources, CRI_LINUX_CONTAINER_RESOURCES_FIELDS);
+PROTOBUF_DECLARE(cri_linux_container_resources, CRI_LINUX_CONTAINER_RESOURCES_FIELDS);
 
 #define CRI_CONTAINER_RESOURCES_FIELDS(F) F(1, object, cri_linux_container_resources, linux_)
-PROTOBUF_STRUCT(cri_container_resources, CRI_CONTAINER_RESOURCES_FIELDS);
+PROTOBUF_DECLARE(cri_container_resources, CRI_CONTAINER_RESOURCES_FIELDS);
 
 #define CRI_LINUX_CONTAINER_USER_FIELDS(F) \
     F(1, value, int64_t, uid)              \
     F(2, value, int64_t, gid)              \
     F(3, values, int64_t, supplemental_groups)
-PROTOBUF_STRUCT(cri_linux_container_user, CRI_LINUX_CONTAINER_USER_FIELDS);
+PROTOBUF_DECLARE(cri_linux_container_user, CRI_LINUX_CONTAINER_USER_FIELDS);
 
 #define CRI_CONTAINER_USER_FIELDS(F) F(1, object, cri_linux_container_user, linux_)
-PROTOBUF_STRUCT(cri_container_user, CRI_CONTAINER_USER_FIELDS);
+PROTOBUF_DECLARE(cri_container_user, CRI_CONTAINER_USER_FIELDS);
 
 #define CRI_CONTAINER_STATUS_FIELDS(F)                \
     F(1, value, const char *, id)                     \
@@ -218,24 +218,24 @@ PROTOBUF_STRUCT(cri_container_user, CRI_CONTAINER_USER_FIELDS);
     F(16, object, cri_container_resources, resources) \
     F(17, value, const char *, image_id)              \
     F(18, object, cri_container_user, user)
-PROTOBUF_STRUCT(cri_container_status, CRI_CONTAINER_STATUS_FIELDS);
+PROTOBUF_DECLARE(cri_container_status, CRI_CONTAINER_STATUS_FIELDS);
 
 #define CRI_CONTAINER_STATUS_RESPONSE_FIELDS(F) \
     F(1, object, cri_container_status, status)  \
     F(2, value, struct json_map, info)
-PROTOBUF_STRUCT(cri_container_status_response, CRI_CONTAINER_STATUS_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_container_status_response, CRI_CONTAINER_STATUS_RESPONSE_FIELDS);
 
 #define CRI_EXEC_SYNC_REQUEST_FIELDS(F)     \
     F(1, value, const char *, container_id) \
     F(2, values, const char *, cmd)         \
     F(3, value, int64_t, timeout)
-PROTOBUF_STRUCT(cri_exec_sync_request, CRI_EXEC_SYNC_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_exec_sync_request, CRI_EXEC_SYNC_REQUEST_FIELDS);
 
 #define CRI_EXEC_SYNC_RESPONSE_FIELDS(F)    \
     F(1, value, struct json_bytes, stdout_) \
     F(2, value, struct json_bytes, stderr_) \
     F(3, value, int32_t, exit_code)
-PROTOBUF_STRUCT(cri_exec_sync_response, CRI_EXEC_SYNC_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_exec_sync_response, CRI_EXEC_SYNC_RESPONSE_FIELDS);
 
 #define CRI_EXEC_REQUEST_FIELDS(F)          \
     F(1, value, const char *, container_id) \
@@ -244,7 +244,7 @@ PROTOBUF_STRUCT(cri_exec_sync_response, CRI_EXEC_SYNC_RESPONSE_FIELDS);
     F(4, value, bool, stdin_)               \
     F(5, value, bool, stdout_)              \
     F(6, value, bool, stderr_)
-PROTOBUF_STRUCT(cri_exec_request, CRI_EXEC_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_exec_request, CRI_EXEC_REQUEST_FIELDS);
 
 #define CRI_ATTACH_REQUEST_FIELDS(F)        \
     F(1, value, const char *, container_id) \
@@ -252,27 +252,27 @@ PROTOBUF_STRUCT(cri_exec_request, CRI_EXEC_REQUEST_FIELDS);
     F(3, value, bool, tty)                  \
     F(4, value, bool, stdout_)              \
     F(5, value, bool, stderr_)
-PROTOBUF_STRUCT(cri_attach_request, CRI_ATTACH_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_attach_request, CRI_ATTACH_REQUEST_FIELDS);
 
 #define CRI_PORT_FORWARD_REQUEST_FIELDS(F)    \
     F(1, value, const char *, pod_sandbox_id) \
     F(2, values, int32_t, port)
-PROTOBUF_STRUCT(cri_port_forward_request, CRI_PORT_FORWARD_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_port_forward_request, CRI_PORT_FORWARD_REQUEST_FIELDS);
 
 #define CRI_EXEC_RESPONSE_FIELDS(F) F(1, value, const char *, url)
-PROTOBUF_STRUCT(cri_exec_response, CRI_EXEC_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_exec_response, CRI_EXEC_RESPONSE_FIELDS);
 
 #define CRI_CONTAINER_ATTRIBUTES_FIELDS(F)        \
     F(1, value, const char *, id)                 \
     F(2, embed, cri_container_metadata, metadata) \
     F(3, value, struct json_map, labels)          \
     F(4, value, struct json_map, annotations)
-PROTOBUF_STRUCT(cri_container_attributes, CRI_CONTAINER_ATTRIBUTES_FIELDS);
+PROTOBUF_DECLARE(cri_container_attributes, CRI_CONTAINER_ATTRIBUTES_FIELDS);
 
 #define CRI_CPU_USAGE_FIELDS(F)     \
     F(1, value, int64_t, timestamp) \
     F(2, object, cri_uint64_value, usage_core_nano_seconds)
-PROTOBUF_STRUCT(cri_cpu_usage, CRI_CPU_USAGE_FIELDS);
+PROTOBUF_DECLARE(cri_cpu_usage, CRI_CPU_USAGE_FIELDS);
 
 #define CRI_MEMORY_USAGE_FIELDS(F)                    \
     F(1, value, int64_t, timestamp)                   \
@@ -281,54 +281,54 @@ PROTOBUF_STRUCT(cri_cpu_usage, CRI_CPU_USAGE_FIELDS);
     F(5, object, cri_uint64_value, rss_bytes)         \
     F(6, object, cri_uint64_value, page_faults)       \
     F(7, object, cri_uint64_value, major_page_faults)
-PROTOBUF_STRUCT(cri_memory_usage, CRI_MEMORY_USAGE_FIELDS);
+PROTOBUF_DECLARE(cri_memory_usage, CRI_MEMORY_USAGE_FIELDS);
 
 #define CRI_FILESYSTEM_IDENTIFIER_FIELDS(F) F(1, value, const char *, mountpoint)
-PROTOBUF_STRUCT(cri_filesystem_identifier, CRI_FILESYSTEM_IDENTIFIER_FIELDS);
+PROTOBUF_DECLARE(cri_filesystem_identifier, CRI_FILESYSTEM_IDENTIFIER_FIELDS);
 
 #define CRI_FILESYSTEM_USAGE_FIELDS(F)             \
     F(1, value, int64_t, timestamp)                \
     F(2, object, cri_filesystem_identifier, fs_id) \
     F(3, object, cri_uint64_value, used_bytes)     \
     F(4, object, cri_uint64_value, inodes_used)
-PROTOBUF_STRUCT(cri_filesystem_usage, CRI_FILESYSTEM_USAGE_FIELDS);
+PROTOBUF_DECLARE(cri_filesystem_usage, CRI_FILESYSTEM_USAGE_FIELDS);
 
 #define CRI_CONTAINER_STATS_FIELDS(F)                 \
     F(1, embed, cri_container_attributes, attributes) \
     F(2, object, cri_cpu_usage, cpu)                  \
     F(3, object, cri_memory_usage, memory)            \
     F(4, object, cri_filesystem_usage, writable_layer)
-PROTOBUF_STRUCT(cri_container_stats, CRI_CONTAINER_STATS_FIELDS);
+PROTOBUF_DECLARE(cri_container_stats, CRI_CONTAINER_STATS_FIELDS);
 
 #define CRI_CONTAINER_STATS_REQUEST_FIELDS(F) F(1, value, const char *, container_id)
-PROTOBUF_STRUCT(cri_container_stats_request, CRI_CONTAINER_STATS_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_container_stats_request, CRI_CONTAINER_STATS_REQUEST_FIELDS);
 
 #define CRI_CONTAINER_STATS_RESPONSE_FIELDS(F) F(1, object, cri_container_stats, stats)
-PROTOBUF_STRUCT(cri_container_stats_response, CRI_CONTAINER_STATS_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_container_stats_response, CRI_CONTAINER_STATS_RESPONSE_FIELDS);
 
 #define CRI_CONTAINER_STATS_FILTER_FIELDS(F)  \
     F(1, value, const char *, id)             \
     F(2, value, const char *, pod_sandbox_id) \
     F(3, value, struct json_map, label_selector)
-PROTOBUF_STRUCT(cri_container_stats_filter, CRI_CONTAINER_STATS_FILTER_FIELDS);
+PROTOBUF_DECLARE(cri_container_stats_filter, CRI_CONTAINER_STATS_FILTER_FIELDS);
 
 #define CRI_LIST_CONTAINER_STATS_REQUEST_FIELDS(F) F(1, object, cri_container_stats_filter, filter)
-PROTOBUF_STRUCT(cri_list_container_stats_request, CRI_LIST_CONTAINER_STATS_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_list_container_stats_request, CRI_LIST_CONTAINER_STATS_REQUEST_FIELDS);
 
 #define CRI_LIST_CONTAINER_STATS_RESPONSE_FIELDS(F) F(1, objects, cri_container_stats, stats)
-PROTOBUF_STRUCT(cri_list_container_stats_response, CRI_LIST_CONTAINER_STATS_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_list_container_stats_response, CRI_LIST_CONTAINER_STATS_RESPONSE_FIELDS);
 
 #define CRI_POD_SANDBOX_ATTRIBUTES_FIELDS(F)        \
     F(1, value, const char *, id)                   \
     F(2, embed, cri_pod_sandbox_metadata, metadata) \
     F(3, value, struct json_map, labels)            \
     F(4, value, struct json_map, annotations)
-PROTOBUF_STRUCT(cri_pod_sandbox_attributes, CRI_POD_SANDBOX_ATTRIBUTES_FIELDS);
+PROTOBUF_DECLARE(cri_pod_sandbox_attributes, CRI_POD_SANDBOX_ATTRIBUTES_FIELDS);
 
 #define CRI_PROCESS_USAGE_FIELDS(F) \
     F(1, value, int64_t, timestamp) \
     F(2, object, cri_uint64_value, process_count)
-PROTOBUF_STRUCT(cri_process_usage, CRI_PROCESS_USAGE_FIELDS);
+PROTOBUF_DECLARE(cri_process_usage, CRI_PROCESS_USAGE_FIELDS);
 
 #define CRI_NETWORK_INTERFACE_USAGE_FIELDS(F) \
     F(1, value, const char *, name)           \
@@ -336,13 +336,13 @@ PROTOBUF_STRUCT(cri_process_usage, CRI_PROCESS_USAGE_FIELDS);
     F(3, object, cri_uint64_value, rx_errors) \
     F(4, object, cri_uint64_value, tx_bytes)  \
     F(5, object, cri_uint64_value, tx_errors)
-PROTOBUF_STRUCT(cri_network_interface_usage, CRI_NETWORK_INTERFACE_USAGE_FIELDS);
+PROTOBUF_DECLARE(cri_network_interface_usage, CRI_NETWORK_INTERFACE_USAGE_FIELDS);
 
 #define CRI_NETWORK_USAGE_FIELDS(F)                              \
     F(1, value, int64_t, timestamp)                              \
     F(2, object, cri_network_interface_usage, default_interface) \
     F(3, objects, cri_network_interface_usage, interfaces)
-PROTOBUF_STRUCT(cri_network_usage, CRI_NETWORK_USAGE_FIELDS);
+PROTOBUF_DECLARE(cri_network_usage, CRI_NETWORK_USAGE_FIELDS);
 
 #define CRI_LINUX_POD_SANDBOX_STATS_FIELDS(F) \
     F(1, object, cri_cpu_usage, cpu)          \
@@ -350,35 +350,35 @@ PROTOBUF_STRUCT(cri_network_usage, CRI_NETWORK_USAGE_FIELDS);
     F(3, object, cri_network_usage, network)  \
     F(4, object, cri_process_usage, process)  \
     F(5, objects, cri_container_stats, containers)
-PROTOBUF_STRUCT(cri_linux_pod_sandbox_stats, CRI_LINUX_POD_SANDBOX_STATS_FIELDS);
+PROTOBUF_DECLARE(cri_linux_pod_sandbox_stats, CRI_LINUX_POD_SANDBOX_STATS_FIELDS);
 
 #define CRI_POD_SANDBOX_STATS_FIELDS(F)                 \
     F(1, embed, cri_pod_sandbox_attributes, attributes) \
     F(2, object, cri_linux_pod_sandbox_stats, linux_)
-PROTOBUF_STRUCT(cri_pod_sandbox_stats, CRI_POD_SANDBOX_STATS_FIELDS);
+PROTOBUF_DECLARE(cri_pod_sandbox_stats, CRI_POD_SANDBOX_STATS_FIELDS);
 
 #define CRI_POD_SANDBOX_STATS_REQUEST_FIELDS(F) F(1, value, const char *, pod_sandbox_id)
-PROTOBUF_STRUCT(cri_pod_sandbox_stats_request, CRI_POD_SANDBOX_STATS_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_pod_sandbox_stats_request, CRI_POD_SANDBOX_STATS_REQUEST_FIELDS);
 
 #define CRI_POD_SANDBOX_STATS_RESPONSE_FIELDS(F) F(1, object, cri_pod_sandbox_stats, stats)
-PROTOBUF_STRUCT(cri_pod_sandbox_stats_response, CRI_POD_SANDBOX_STATS_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_pod_sandbox_stats_response, CRI_POD_SANDBOX_STATS_RESPONSE_FIELDS);
 
 #define CRI_POD_SANDBOX_STATS_FILTER_FIELDS(F) \
     F(1, value, const char *, id)              \
     F(2, value, struct json_map, label_selector)
-PROTOBUF_STRUCT(cri_pod_sandbox_stats_filter, CRI_POD_SANDBOX_STATS_FILTER_FIELDS);
+PROTOBUF_DECLARE(cri_pod_sandbox_stats_filter, CRI_POD_SANDBOX_STATS_FILTER_FIELDS);
 
 #define CRI_LIST_POD_SANDBOX_STATS_REQUEST_FIELDS(F) F(1, object, cri_pod_sandbox_stats_filter, filter)
-PROTOBUF_STRUCT(cri_list_pod_sandbox_stats_request, CRI_LIST_POD_SANDBOX_STATS_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_list_pod_sandbox_stats_request, CRI_LIST_POD_SANDBOX_STATS_REQUEST_FIELDS);
 
 #define CRI_LIST_POD_SANDBOX_STATS_RESPONSE_FIELDS(F) F(1, objects, cri_pod_sandbox_stats, stats)
-PROTOBUF_STRUCT(cri_list_pod_sandbox_stats_response, CRI_LIST_POD_SANDBOX_STATS_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_list_pod_sandbox_stats_response, CRI_LIST_POD_SANDBOX_STATS_RESPONSE_FIELDS);
 
 #define CRI_IMAGE_FILTER_FIELDS(F) F(1, embed, cri_image_spec, image)
-PROTOBUF_STRUCT(cri_image_filter, CRI_IMAGE_FILTER_FIELDS);
+PROTOBUF_DECLARE(cri_image_filter, CRI_IMAGE_FILTER_FIELDS);
 
 #define CRI_LIST_IMAGES_REQUEST_FIELDS(F) F(1, object, cri_image_filter, filter)
-PROTOBUF_STRUCT(cri_list_images_request, CRI_LIST_IMAGES_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_list_images_request, CRI_LIST_IMAGES_REQUEST_FIELDS);
 
 #define CRI_IMAGE_FIELDS(F)                  \
     F(1, value, const char *, id)            \
@@ -387,20 +387,20 @@ PROTOBUF_STRUCT(cri_list_images_request, CRI_LIST_IMAGES_REQUEST_FIELDS);
     F(4, value, uint64_t, size)              \
     F(5, object, cri_int64_value, uid)       \
     F(6, value, const char *, username)
-PROTOBUF_STRUCT(cri_image, CRI_IMAGE_FIELDS);
+PROTOBUF_DECLARE(cri_image, CRI_IMAGE_FIELDS);
 
 #define CRI_LIST_IMAGES_RESPONSE_FIELDS(F) F(1, objects, cri_image, images)
-PROTOBUF_STRUCT(cri_list_images_response, CRI_LIST_IMAGES_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_list_images_response, CRI_LIST_IMAGES_RESPONSE_FIELDS);
 
 #define CRI_IMAGE_STATUS_REQUEST_FIELDS(F) \
     F(1, embed, cri_image_spec, image)     \
     F(2, value, bool, verbose)
-PROTOBUF_STRUCT(cri_image_status_request, CRI_IMAGE_STATUS_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_image_status_request, CRI_IMAGE_STATUS_REQUEST_FIELDS);
 
 #define CRI_IMAGE_STATUS_RESPONSE_FIELDS(F) \
     F(1, object, cri_image, image)          \
     F(2, value, struct json_map, info)
-PROTOBUF_STRUCT(cri_image_status_response, CRI_IMAGE_STATUS_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_image_status_response, CRI_IMAGE_STATUS_RESPONSE_FIELDS);
 
 #define CRI_AUTH_CONFIG_FIELDS(F)             \
     F(1, value, const char *, username)       \
@@ -409,20 +409,20 @@ PROTOBUF_STRUCT(cri_image_status_response, CRI_IMAGE_STATUS_RESPONSE_FIELDS);
     F(4, value, const char *, server_address) \
     F(5, value, const char *, identity_token) \
     F(6, value, const char *, registry_token)
-PROTOBUF_STRUCT(cri_auth_config, CRI_AUTH_CONFIG_FIELDS);
+PROTOBUF_DECLARE(cri_auth_config, CRI_AUTH_CONFIG_FIELDS);
 
 #define CRI_PULL_IMAGE_REQUEST_FIELDS(F) \
     F(1, embed, cri_image_spec, image)   \
     F(2, object, cri_auth_config, auth)
-PROTOBUF_STRUCT(cri_pull_image_request, CRI_PULL_IMAGE_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_pull_image_request, CRI_PULL_IMAGE_REQUEST_FIELDS);
 
 #define CRI_PULL_IMAGE_RESPONSE_FIELDS(F) F(1, value, const char *, image_ref)
-PROTOBUF_STRUCT(cri_pull_image_response, CRI_PULL_IMAGE_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_pull_image_response, CRI_PULL_IMAGE_RESPONSE_FIELDS);
 
 #define CRI_REMOVE_IMAGE_REQUEST_FIELDS(F) F(1, embed, cri_image_spec, image)
-PROTOBUF_STRUCT(cri_remove_image_request, CRI_REMOVE_IMAGE_REQUEST_FIELDS);
+PROTOBUF_DECLARE(cri_remove_image_request, CRI_REMOVE_IMAGE_REQUEST_FIELDS);
 
 #define CRI_IMAGE_FS_INFO_RESPONSE_FIELDS(F)               \
     F(1, objects, cri_filesystem_usage, image_filesystems) \
     F(2, objects, cri_filesystem_usage, container_filesystems)
-PROTOBUF_STRUCT(cri_image_fs_info_response, CRI_IMAGE_FS_INFO_RESPONSE_FIELDS);
+PROTOBUF_DECLARE(cri_image_fs_info_response, CRI_IMAGE_FS_INFO_RESPONSE_FIELDS);

@@ -21,11 +21,7 @@ struct victim {
 
 void victims_done(struct victims *v)
 {
-    void *victim;
-
-    for (size_t i = 0; map_next(&v->by_uid, &i, NULL, &victim);)
-        free(victim);
-    map_done(&v->by_uid);
+    map_destroy(&v->by_uid, free);
 }
 
 bool victims_contain(const struct victims *v, const char *uid)
@@ -84,11 +80,9 @@ bool victims_are_terminating(struct victims *v)
     const int64_t now_ms = clock_boot_ms();
     bool terminating = false;
     const char *uid;
-    void *value;
+    struct victim *victim;
 
-    for (size_t i = 0; map_next(&v->by_uid, &i, &uid, &value);) {
-        struct victim *victim = value;
-
+    map_each_entry(uid, victim, &v->by_uid) {
         if (victims_release(v, uid))
             continue;
         if (now_ms < victim->grace_ends_ms + CLEANUP_MS)
@@ -103,11 +97,9 @@ void victims_cut_grace(struct victims *v)
 {
     const int64_t ends_ms = clock_boot_ms() + EVICTION_MIN_GRACE_MS;
     const char *uid;
-    void *value;
+    struct victim *victim;
 
-    for (size_t i = 0; map_next(&v->by_uid, &i, &uid, &value);) {
-        struct victim *victim = value;
-
+    map_each_entry(uid, victim, &v->by_uid) {
         if (!TAKE(victim->has_soft_grace, false))
             continue;
         /* The pod is already stopping, so it keeps its reason and its message. */

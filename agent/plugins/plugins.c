@@ -42,14 +42,12 @@ enum { SETTLE_MS = 5, INFO_TIMEOUT_MS = 1000, NOTIFY_TIMEOUT_MS = 5000, FIRST_RE
     F(2, value, const char *, name)     \
     F(3, value, const char *, endpoint) \
     F(4, values, const char *, versions)
-PROTOBUF_STRUCT(plugin_info, PLUGIN_INFO_FIELDS);
-PROTOBUF_TYPE(plugin_info, PLUGIN_INFO_FIELDS);
+PROTOBUF_DEFINE(plugin_info, PLUGIN_INFO_FIELDS);
 
 #define PLUGIN_STATUS_FIELDS(F)   \
     F(1, value, bool, registered) \
     F(2, value, const char *, error)
-PROTOBUF_STRUCT(plugin_status, PLUGIN_STATUS_FIELDS);
-PROTOBUF_TYPE(plugin_status, PLUGIN_STATUS_FIELDS);
+PROTOBUF_DEFINE(plugin_status, PLUGIN_STATUS_FIELDS);
 
 /* ---- what is known ---- */
 
@@ -138,17 +136,11 @@ static void registration_on_notified(struct grpc_ask *ask, const struct grpc_sta
 static void registration_notify(struct registration *r)
 {
     const struct plugin_status status = { .registered = !r->refused, .error = r->refused };
-    const struct grpc_request request = {
-        .socket = r->path,
-        .method = "/pluginregistration.Registration/NotifyRegistrationStatus",
-        .type = &plugin_status_message,
-        .response_type = &protobuf_nothing_message,
-        .message = &status,
-        .timeout_ms = NOTIFY_TIMEOUT_MS,
-    };
+    static const struct grpc_rpc rpc = { "/pluginregistration.Registration/NotifyRegistrationStatus",
+                                         &plugin_status_message, &protobuf_nothing_message,
+                                         .timeout_ms = NOTIFY_TIMEOUT_MS };
 
-    grpc_ask_init(&r->ask, NULL, registration_on_notified);
-    (void)grpc_ask_start(&r->ask, r->all->pool, &request, NULL);
+    grpc_ask_socket(&r->ask, r->all->pool, r->path, &rpc, &status, registration_on_notified);
 }
 
 void plugins_answer(const struct plugin *p, const struct err *err)
@@ -198,17 +190,10 @@ static void registration_on_info(struct grpc_ask *ask, const struct grpc_status 
 
 static void registration_begin(struct registration *r)
 {
-    const struct grpc_request request = {
-        .socket = r->path,
-        .method = "/pluginregistration.Registration/GetInfo",
-        .type = &protobuf_nothing_message,
-        .response_type = &plugin_info_message,
-        .message = &(struct protobuf_nothing){ .unused = false },
-        .timeout_ms = INFO_TIMEOUT_MS,
-    };
+    static const struct grpc_rpc rpc = { "/pluginregistration.Registration/GetInfo", NULL, &plugin_info_message,
+                                         .timeout_ms = INFO_TIMEOUT_MS };
 
-    grpc_ask_init(&r->ask, NULL, registration_on_info);
-    (void)grpc_ask_start(&r->ask, r->all->pool, &request, NULL);
+    grpc_ask_socket(&r->ask, r->all->pool, r->path, &rpc, NULL, registration_on_info);
 }
 
 static void registration_on_retry(struct loop_timer *t)

@@ -206,15 +206,10 @@ struct accounts *accounts_new(struct k8s_client *client)
 
 struct accounts *accounts_free(struct accounts *a)
 {
-    struct account_token *t;
-    struct account_ask *ask;
-
     if (!a)
         return NULL;
-    list_each(ask, &a->asks, struct account_ask, node)
-        account_ask_free(ask);
-    list_each(t, &a->tokens, struct account_token, node)
-        account_token_free(t);
+    list_destroy(&a->asks, struct account_ask, node, account_ask_free);
+    list_destroy(&a->tokens, struct account_token, node, account_token_free);
     free(a);
     return NULL;
 }

@@ -24,12 +24,10 @@
     F(value, int64_t, expiration_s, "expirationSeconds", 0) \
     F(value, uint32_t, source_index, "sourceIndex", 0)      \
     F(value, struct json_raw, object, "object", 0)
-JSON_STRUCT(kept_object, KEPT_OBJECT_FIELDS);
-JSON_TYPE(kept_object, KEPT_OBJECT_FIELDS);
+JSON_DEFINE(kept_object, KEPT_OBJECT_FIELDS);
 
 #define KEPT_OBJECTS_FIELDS(F) F(objects, kept_object, items, "items", 0)
-JSON_STRUCT(kept_objects, KEPT_OBJECTS_FIELDS);
-JSON_TYPE(kept_objects, KEPT_OBJECTS_FIELDS);
+JSON_DEFINE(kept_objects, KEPT_OBJECTS_FIELDS);
 
 static const struct {
     const char *name;

@@ -521,13 +521,9 @@ struct refs_api *refs_api_new(struct k8s_client *client, const struct refs_event
 
 struct refs_api *refs_api_free(struct refs_api *r)
 {
-    void *held;
-
     if (!r)
         return NULL;
-    for (size_t i = 0; map_next(&r->held, &i, NULL, &held);)
-        held_free(held);
-    map_done(&r->held);
+    map_destroy(&r->held, held_free);
     trust_bundles_free(r->bundles);
     pod_certificates_free(r->certificates);
     k8s_watch_stop(&r->services);

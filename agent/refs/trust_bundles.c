@@ -76,11 +76,9 @@ static void trust_selection_on_merge(struct loop_timer *t)
 static void trust_bundles_on_change(struct certificates_watch *w, struct k8s_object *before, struct k8s_object *after)
 {
     const struct trust_bundles *all = container_of(w, struct trust_bundles, watch);
-    void *value;
+    struct trust_selection *s;
 
-    for (size_t i = 0; map_next(&all->selections, &i, NULL, &value);) {
-        struct trust_selection *s = value;
-
+    map_each(s, &all->selections) {
         if (!before && !after)
             loop_timer_start(&s->merge, 0);
         else if (!loop_timer_running(&s->merge) && (trust_selection_has(s, before) || trust_selection_has(s, after)))

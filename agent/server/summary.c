@@ -65,12 +65,10 @@ static struct look *look_at(const char *path, int64_t now_ms)
 static void expire_looks(int64_t page_began_ms, bool brief)
 {
     const char *key;
-    void *value;
+    const struct look *l;
 
     (void)pthread_mutex_lock(&looks_mutex);
-    for (size_t i = 0; map_next(&looks, &i, &key, &value);) {
-        const struct look *l = value;
-
+    map_each_entry(key, l, &looks) {
         if (page_began_ms - l->asked_ms > (brief && l->is_tree ? FORGET_MS : 0))
             free(map_remove(&looks, key));
     }

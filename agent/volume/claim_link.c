@@ -122,13 +122,12 @@ int claim_is_set_up(const struct volume_request *req, const struct k8s_volume *v
 int claim_link_create(const struct volume_request *req, const struct k8s_volume *v, const char *target, struct err *err)
 {
     AUTO(free) char *link = claim_link_path(req, v);
-    AUTO(free) char *parent = xstrndup(link, (size_t)(strrchr(link, '/') - link));
     const int linked = is_link_to(AT_FDCWD, link, target, err);
 
     if (linked != 0)
         return linked < 0 ? linked : 0;
     effect("link volume");
-    if (path_mkdirs(parent, 0750, err) < 0 || path_unlink(link, err) < 0)
+    if (path_mkdirs_parent(link, 0750, err) < 0 || path_unlink(link, err) < 0)
         return err->code;
     return symlink(target, link) < 0 ? err_errno(err, errno, "link %s", link) : 0;
 }

@@ -77,8 +77,5 @@ void content_expiry_start(struct pod_volumes *v, char **paths)
 
 void content_expiries_free(struct pod_volumes *v)
 {
-    struct content_expiry *e;
-
-    list_each(e, &v->expiries, struct content_expiry, node)
-        content_expiry_free(e);
+    list_destroy(&v->expiries, struct content_expiry, node, content_expiry_free);
 }

@@ -749,8 +749,6 @@ struct pod_volumes *pod_volumes_new(struct loop *loop, const struct pod_settings
 struct pod_volumes *pod_volumes_free(struct pod_volumes *v)
 {
     struct step *s;
-    const char *uid;
-    void *prepared;
 
     if (!v)
         return NULL;
@@ -761,9 +759,7 @@ struct pod_volumes *pod_volumes_free(struct pod_volumes *v)
     content_expiries_free(v);
     list_each(s, &v->steps, struct step, node)
         step_free(s);
-    for (size_t i = 0; map_next(&v->prepared, &i, &uid, &prepared);)
-        prepared_pod_free(prepared);
-    map_done(&v->prepared);
+    map_destroy(&v->prepared, prepared_pod_free);
     free(v);
     return NULL;
 }

@@ -180,11 +180,9 @@ static struct measured_volume *measured_volume_get(struct volume_stats *s, const
 static void forget_volumes(struct volume_stats *s, int64_t requested_before_ms, bool all)
 {
     const char *path;
-    void *value;
+    struct measured_volume *v;
 
-    for (size_t i = 0; map_next(&s->volumes, &i, &path, &value);) {
-        struct measured_volume *v = value;
-
+    map_each_entry(path, v, &s->volumes) {
         if (!all && (v->measuring || v->requested_ms >= requested_before_ms))
             continue;
         (void)map_remove(&s->volumes, v->path);
@@ -243,13 +241,10 @@ struct volume_stats *volume_stats_new(struct loop *loop)
 
 struct volume_stats *volume_stats_free(struct volume_stats *s)
 {
-    struct statfs_batch *m;
-
     if (!s)
         return NULL;
     stats_waiters_finish(s);
-    list_each(m, &s->batches, struct statfs_batch, node)
-        statfs_batch_free(m);
+    list_destroy(&s->batches, struct statfs_batch, node, statfs_batch_free);
     forget_volumes(s, 0, true);
     map_done(&s->volumes);
     free(s);

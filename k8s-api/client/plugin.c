@@ -31,15 +31,13 @@
     F(value, const char *, token, "token", 0)                       \
     F(value, const char *, certificate, "clientCertificateData", 0) \
     F(value, const char *, key, "clientKeyData", 0)
-JSON_STRUCT(exec_status, EXEC_STATUS_FIELDS);
-JSON_TYPE(exec_status, EXEC_STATUS_FIELDS);
+JSON_DEFINE(exec_status, EXEC_STATUS_FIELDS);
 
 #define EXEC_CREDENTIAL_FIELDS(F)                        \
     F(value, const char *, api_version, "apiVersion", 0) \
     F(value, const char *, kind, "kind", 0)              \
     F(object, exec_status, status, "status", 0)
-JSON_STRUCT(exec_credential, EXEC_CREDENTIAL_FIELDS);
-JSON_TYPE(exec_credential, EXEC_CREDENTIAL_FIELDS);
+JSON_DEFINE(exec_credential, EXEC_CREDENTIAL_FIELDS);
 
 void plugin_init(struct plugin *p)
 {

@@ -155,8 +155,6 @@ int volume_copy(const char *source, const char *target, struct err *err)
 {
     AUTO(free) char *names = xcalloc(XATTR_LIST_MAX, 1), *value = xcalloc(XATTR_SIZE_MAX, 1);
     struct tree_copy t = { .hard_links = MAP_INIT, .names = names, .value = value, .err = err };
-    const char *key;
-    void *path;
 
     effect("copy image volume");
     if (path_mkdirs(target, 0700, err) < 0)
@@ -165,8 +163,6 @@ int volume_copy(const char *source, const char *target, struct err *err)
     const int from = to < 0 ? -1 : open(source, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     const int r = from < 0 ? err_errno(err, errno, "copy to %s", target) : copy_directory(&t, from, to, target, 0);
 
-    for (size_t i = 0; map_next(&t.hard_links, &i, &key, &path);)
-        free(path);
-    map_done(&t.hard_links);
+    map_destroy(&t.hard_links, free);
     return r;
 }

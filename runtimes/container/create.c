@@ -164,14 +164,8 @@ static void create_launch(struct container_operation *o)
 
 static int make_log_dir(const char *log_path, struct err *err)
 {
-    AUTO(free) char *dir = xstrdup(log_path);
-    char *slash = strrchr(dir, '/');
-
-    if (!slash || slash == dir)
-        return 0;
-    *slash = '\0';
     effect("log folder");
-    return path_mkdirs(dir, 0755, err);
+    return path_mkdirs_parent(log_path, 0755, err);
 }
 
 static void make_bundle_run(struct rt_operation *op)

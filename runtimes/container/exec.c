@@ -126,8 +126,7 @@ static void console_finish(struct console *c)
 #define RUNTIME_LOG_LINE_FIELDS(F)            \
     F(value, const char *, message, "msg", 0) \
     F(value, const char *, level, "level", 0)
-JSON_STRUCT(runtime_log_line, RUNTIME_LOG_LINE_FIELDS);
-JSON_TYPE(runtime_log_line, RUNTIME_LOG_LINE_FIELDS);
+JSON_DEFINE(runtime_log_line, RUNTIME_LOG_LINE_FIELDS);
 
 /* The command inherits all process settings of the container's init process, except the arguments. */
 #define EXEC_PROCESS_FIELDS(F)                                      \
@@ -142,11 +141,9 @@ JSON_TYPE(runtime_log_line, RUNTIME_LOG_LINE_FIELDS);
     F(value, int64_t, oom_score_adj, "oomScoreAdj", 0)              \
     F(value, const char *, app_armor_profile, "apparmorProfile", 0) \
     F(value, const char *, selinux_label, "selinuxLabel", 0)
-JSON_STRUCT(exec_process, EXEC_PROCESS_FIELDS);
-JSON_TYPE(exec_process, EXEC_PROCESS_FIELDS);
+JSON_DEFINE(exec_process, EXEC_PROCESS_FIELDS);
 #define EXEC_BUNDLE_FIELDS(F) F(embed, exec_process, process, "process", JSON_REQUIRED)
-JSON_STRUCT(exec_bundle, EXEC_BUNDLE_FIELDS);
-JSON_TYPE(exec_bundle, EXEC_BUNDLE_FIELDS);
+JSON_DEFINE(exec_bundle, EXEC_BUNDLE_FIELDS);
 
 struct exec_command {
     struct rt_supervisor *s;

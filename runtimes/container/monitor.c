@@ -37,8 +37,7 @@
     F(value, int64_t, data, "data", JSON_REQUIRED) \
     F(value, const char *, message, "message", 0)  \
     F(value, bool, retry, "retry", 0)
-JSON_STRUCT(monitor_line, MONITOR_LINE_FIELDS);
-JSON_TYPE(monitor_line, MONITOR_LINE_FIELDS);
+JSON_DEFINE(monitor_line, MONITOR_LINE_FIELDS);
 
 static char **monitor_command_line(const char *program, const struct container *c,
                                    const struct rt_container_config *config)
@@ -362,8 +361,7 @@ int runtime_command_start(struct runtime_command *c, const struct rt_supervisor 
 }
 
 #define STATE_FIELDS(F) F(value, const char *, status, "status", JSON_REQUIRED)
-JSON_STRUCT(runtime_state, STATE_FIELDS);
-JSON_TYPE(runtime_state, STATE_FIELDS);
+JSON_DEFINE(runtime_state, STATE_FIELDS);
 
 int runtime_command_has_started(const struct rt_supervisor *s, const char *runtime, const char *id)
 {

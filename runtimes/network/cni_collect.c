@@ -165,15 +165,11 @@ static int scan_work_run(void *request, struct err *err)
 
 static void collector_add(struct cni_collector *c, const struct network_record *record)
 {
-    void *copy = NULL;
-
     if (map_get(&c->stale, record->sandbox_id) || network_record_get(&c->n->records, record->sandbox_id))
         return;
     struct stale_attachment *s = NEW(struct stale_attachment);
     s->collector = c;
-    s->arena = arena_new(SIZE_MAX);
-    (void)json_copy(&network_record_type, record, 0, s->arena, &copy); /* It fails only in a full arena. */
-    s->record = copy;
+    s->record = json_replace(&s->arena, &network_record_type, record);
     (void)map_put(&c->stale, record->sandbox_id, s);
 }
 
@@ -328,16 +324,14 @@ void cni_collect_before_add(struct net_op *op, void (*resume)(struct net_op *op)
 {
     struct cni_collector *c = op->n->cni.collector;
     const struct network_record *pod = network_record_get(&op->n->records, op->sandbox_id);
-    void *value;
+    struct stale_attachment *s;
 
     if (!c || (c->first_scan_ms && map_len(&c->stale) == 0)) {
         resume(op);
         return;
     }
-    for (size_t i = 0; map_next(&c->stale, &i, NULL, &value);) {
-        struct stale_attachment *s = value;
+    map_each(s, &c->stale)
         s->awaited = s->awaited || is_of_pod(s, pod);
-    }
     op->resume = resume;
     op->wait_until_ms = clock_boot_ms() + ADD_WAIT_MS;
     list_push_back(&c->waiting, &op->wait_node);
@@ -347,12 +341,11 @@ void cni_collect_before_add(struct net_op *op, void (*resume)(struct net_op *op)
 void cni_collect_hurry(struct rt_network *n)
 {
     struct cni_collector *c = n->cni.collector;
-    void *value;
+    struct stale_attachment *s;
 
     if (!c)
         return;
-    for (size_t i = 0; map_next(&c->stale, &i, NULL, &value);) {
-        struct stale_attachment *s = value;
+    map_each(s, &c->stale) {
         if (s->due_ms > s->failed_ms + RETRY_HURRIED_MS)
             s->due_ms = s->failed_ms + RETRY_HURRIED_MS;
     }
@@ -396,14 +389,13 @@ bool rt_network_is_collecting(const struct rt_network *n)
 void cni_collect_stop(struct rt_network *n)
 {
     struct cni_collector *c = TAKE_PTR(n->cni.collector);
-    void *value;
+    struct stale_attachment *s;
 
     if (!c)
         return;
     c->stopped = true;
     loop_timer_stop(&c->timer);
-    for (size_t i = 0; map_next(&c->stale, &i, NULL, &value);) {
-        struct stale_attachment *s = value;
+    map_each(s, &c->stale) {
         if (s->config_arena)
             stale_end_chain(s);
         stale_free(s);

@@ -22,8 +22,7 @@ JSON_DICT_TYPE(json_raw);
 #define CNI_PLUGIN_JSON_FIELDS(F)                       \
     F(value, const char *, type, "type", JSON_REQUIRED) \
     F(dict, json_raw, capabilities, "capabilities", 0)
-JSON_STRUCT(cni_plugin_json, CNI_PLUGIN_JSON_FIELDS);
-JSON_TYPE(cni_plugin_json, CNI_PLUGIN_JSON_FIELDS);
+JSON_DEFINE(cni_plugin_json, CNI_PLUGIN_JSON_FIELDS);
 
 #define CNI_LIST_JSON_FIELDS(F)                         \
     F(value, const char *, name, "name", JSON_REQUIRED) \
@@ -31,8 +30,7 @@ JSON_TYPE(cni_plugin_json, CNI_PLUGIN_JSON_FIELDS);
     F(values, const char *, versions, "cniVersions", 0) \
     F(value, const char *, type, "type", 0)             \
     F(values, struct json_raw, plugins, "plugins", 0)
-JSON_STRUCT(cni_list_json, CNI_LIST_JSON_FIELDS);
-JSON_TYPE(cni_list_json, CNI_LIST_JSON_FIELDS);
+JSON_DEFINE(cni_list_json, CNI_LIST_JSON_FIELDS);
 
 static int rank(const char *version) /* -1: unknown */
 {
@@ -106,8 +104,7 @@ int cni_config_parse(const char *text, size_t len, struct arena *arena, struct c
     F(value, const char *, name, "name", 0)                              \
     F(value, struct json_raw, only_inlined, "loadOnlyInlinedPlugins", 0) \
     F(values, struct json_raw, plugins, "plugins", 0)
-JSON_STRUCT(cni_list_sources, CNI_LIST_SOURCES_FIELDS);
-JSON_TYPE(cni_list_sources, CNI_LIST_SOURCES_FIELDS);
+JSON_DEFINE(cni_list_sources, CNI_LIST_SOURCES_FIELDS);
 
 const char *cni_config_plugin_dir(const struct buf *list, struct arena *arena)
 {
@@ -154,8 +151,7 @@ int cni_config_add_plugins(const struct buf *list, char *const *plugins, struct 
 /* ---- a plugin's input ---- */
 
 #define CNI_VERSIONED_FIELDS(F) F(value, const char *, version, "cniVersion", 0)
-JSON_STRUCT(cni_versioned, CNI_VERSIONED_FIELDS);
-JSON_TYPE(cni_versioned, CNI_VERSIONED_FIELDS);
+JSON_DEFINE(cni_versioned, CNI_VERSIONED_FIELDS);
 
 /* Plugins reject a result of another version than their configuration's. That is the case if the configuration has
  * changed since the ADD, or if the result names no version. Results have the same form from 0.3.0 on, so only the
@@ -348,34 +344,29 @@ enum { MESSAGE_BYTES = 600 };
 #define CNI_INTERFACE_FIELDS(F)             \
     F(value, const char *, name, "name", 0) \
     F(value, const char *, sandbox, "sandbox", 0)
-JSON_STRUCT(cni_interface, CNI_INTERFACE_FIELDS);
-JSON_TYPE(cni_interface, CNI_INTERFACE_FIELDS);
+JSON_DEFINE(cni_interface, CNI_INTERFACE_FIELDS);
 
 #define CNI_IP_FIELDS(F)                                      \
     F(value, const char *, address, "address", JSON_REQUIRED) \
     F(value, struct opt_i32, interface, "interface", 0)
-JSON_STRUCT(cni_ip, CNI_IP_FIELDS);
-JSON_TYPE(cni_ip, CNI_IP_FIELDS);
+JSON_DEFINE(cni_ip, CNI_IP_FIELDS);
 
 /* Before version 0.3.0, a result had one address of each family. */
 #define CNI_LEGACY_IP_FIELDS(F) F(value, const char *, address, "ip", 0)
-JSON_STRUCT(cni_legacy_ip, CNI_LEGACY_IP_FIELDS);
-JSON_TYPE(cni_legacy_ip, CNI_LEGACY_IP_FIELDS);
+JSON_DEFINE(cni_legacy_ip, CNI_LEGACY_IP_FIELDS);
 
 #define CNI_RESULT_FIELDS(F)                               \
     F(objects, cni_interface, interfaces, "interfaces", 0) \
     F(objects, cni_ip, ips, "ips", 0)                      \
     F(embed, cni_legacy_ip, ip4, "ip4", 0)                 \
     F(embed, cni_legacy_ip, ip6, "ip6", 0)
-JSON_STRUCT(cni_result, CNI_RESULT_FIELDS);
-JSON_TYPE(cni_result, CNI_RESULT_FIELDS);
+JSON_DEFINE(cni_result, CNI_RESULT_FIELDS);
 
 #define CNI_ERROR_FIELDS(F)               \
     F(value, int64_t, code, "code", 0)    \
     F(value, const char *, msg, "msg", 0) \
     F(value, const char *, details, "details", 0)
-JSON_STRUCT(cni_error, CNI_ERROR_FIELDS);
-JSON_TYPE(cni_error, CNI_ERROR_FIELDS);
+JSON_DEFINE(cni_error, CNI_ERROR_FIELDS);
 
 static bool is_sandboxed_eth0(const struct cni_interface *in)
 {

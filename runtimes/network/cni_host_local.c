@@ -19,12 +19,10 @@
 #define DEFAULT_DATA_DIR "/var/lib/cni/networks"
 
 #define HOST_LOCAL_IPAM_FIELDS(F) F(value, const char *, data_dir, "dataDir", 0)
-JSON_STRUCT(host_local_ipam, HOST_LOCAL_IPAM_FIELDS);
-JSON_TYPE(host_local_ipam, HOST_LOCAL_IPAM_FIELDS);
+JSON_DEFINE(host_local_ipam, HOST_LOCAL_IPAM_FIELDS);
 
 #define HOST_LOCAL_PLUGIN_FIELDS(F) F(object, host_local_ipam, ipam, "ipam", 0)
-JSON_STRUCT(host_local_plugin, HOST_LOCAL_PLUGIN_FIELDS);
-JSON_TYPE(host_local_plugin, HOST_LOCAL_PLUGIN_FIELDS);
+JSON_DEFINE(host_local_plugin, HOST_LOCAL_PLUGIN_FIELDS);
 
 struct host_local_listing {
     const char *dir;

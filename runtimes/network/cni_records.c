@@ -67,10 +67,8 @@ static int record_work_write(void *request, struct err *err)
 void cni_record_write_later(struct rt_network *n, const struct network_record *record, work_done_fn done, void *user)
 {
     struct record_work *w = record_work_new(n, record->sandbox_id);
-    void *copy = NULL;
 
-    (void)json_copy(&network_record_type, record, 0, w->work.arena, &copy); /* It fails only in a full arena. */
-    w->record = copy;
+    w->record = json_dup(&network_record_type, record, w->work.arena);
     work_start(&w->work, n->loop, WORKER_DISK, record_work_write, done, user);
 }
 
@@ -182,10 +180,9 @@ static int scan_attachment_file(int dir_fd, const char *name, void *user)
 static void record_live(struct cni_scan *scan)
 {
     const char *id;
-    void *value;
+    const struct json_raw *text;
 
-    for (size_t i = 0; map_next(&scan->live, &i, &id, &value);) {
-        const struct json_raw *text = value;
+    map_each_entry(id, text, &scan->live) {
         AUTO(free) char *path = xasprintf("%s/%s", scan->dir, id);
         struct err err = ERR_INIT;
         if (text->len > 0 && path_presence(path, NULL) != PATH_PRESENT)
@@ -214,13 +211,11 @@ static bool is_from_our_earlier_boot(const struct cni_scan *scan, const struct h
 
 static bool is_address_of_stale(const struct cni_scan *scan, const char *address)
 {
-    void *value;
+    const struct network_record *r;
 
-    for (size_t i = 0; map_next(&scan->stale, &i, NULL, &value);) {
-        const struct network_record *r = value;
-        for (size_t k = 0; k < r->addresses.len; k++)
-            if (str_eq(r->addresses.items[k], address))
-                return true;
+    map_each(r, &scan->stale) {
+        if (STRINGS_HAVE(r->addresses, address))
+            return true;
     }
     return false;
 }

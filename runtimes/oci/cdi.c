@@ -34,16 +34,14 @@
     F(value, const char *, permissions, "permissions", 0) \
     F(value, struct opt_i64, uid, "uid", 0)               \
     F(value, struct opt_i64, gid, "gid", 0)
-JSON_STRUCT(cdi_node, CDI_NODE_FIELDS);
-JSON_TYPE(cdi_node, CDI_NODE_FIELDS);
+JSON_DEFINE(cdi_node, CDI_NODE_FIELDS);
 
 #define CDI_MOUNT_FIELDS(F)                                                \
     F(value, const char *, host_path, "hostPath", JSON_REQUIRED)           \
     F(value, const char *, container_path, "containerPath", JSON_REQUIRED) \
     F(value, const char *, type, "type", 0)                                \
     F(values, const char *, options, "options", 0)
-JSON_STRUCT(cdi_mount, CDI_MOUNT_FIELDS);
-JSON_TYPE(cdi_mount, CDI_MOUNT_FIELDS);
+JSON_DEFINE(cdi_mount, CDI_MOUNT_FIELDS);
 
 JSON_TYPE(spec_hook, SPEC_HOOK_FIELDS);
 
@@ -55,22 +53,19 @@ JSON_TYPE(spec_hook, SPEC_HOOK_FIELDS);
     F(values, int64_t, groups, "additionalGids", 0)          \
     F(values, struct json_raw, net_devices, "netDevices", 0) \
     F(value, struct json_raw, intel_rdt, "intelRdt", 0)
-JSON_STRUCT(cdi_edits, CDI_EDITS_FIELDS);
-JSON_TYPE(cdi_edits, CDI_EDITS_FIELDS);
+JSON_DEFINE(cdi_edits, CDI_EDITS_FIELDS);
 
 #define CDI_DEVICE_FIELDS(F)                            \
     F(value, const char *, name, "name", JSON_REQUIRED) \
     F(embed, cdi_edits, edits, "containerEdits", 0)
-JSON_STRUCT(cdi_device, CDI_DEVICE_FIELDS);
-JSON_TYPE(cdi_device, CDI_DEVICE_FIELDS);
+JSON_DEFINE(cdi_device, CDI_DEVICE_FIELDS);
 
 #define CDI_FILE_FIELDS(F)                                       \
     F(value, const char *, version, "cdiVersion", JSON_REQUIRED) \
     F(value, const char *, kind, "kind", JSON_REQUIRED)          \
     F(objects, cdi_device, devices, "devices", 0)                \
     F(embed, cdi_edits, edits, "containerEdits", 0)
-JSON_STRUCT(cdi_file, CDI_FILE_FIELDS);
-JSON_TYPE(cdi_file, CDI_FILE_FIELDS);
+JSON_DEFINE(cdi_file, CDI_FILE_FIELDS);
 
 /* ---- files ---- */
 

@@ -20,8 +20,7 @@
     F(value, uint64_t, value, "value", JSON_ALWAYS) \
     F(value, uint64_t, two, "valueTwo", 0)          \
     F(value, const char *, op, "op", JSON_REQUIRED)
-JSON_STRUCT(profile_arg, PROFILE_ARG_FIELDS);
-JSON_TYPE(profile_arg, PROFILE_ARG_FIELDS);
+JSON_DEFINE(profile_arg, PROFILE_ARG_FIELDS);
 
 /* "name" is Docker's older form of "names". Docker's "includes" and "excludes" have no effect, as with containerd. */
 #define PROFILE_CALLS_FIELDS(F)                             \
@@ -34,8 +33,7 @@ JSON_TYPE(profile_arg, PROFILE_ARG_FIELDS);
     F(value, const char *, action, "action", JSON_REQUIRED) \
     F(value, struct opt_i64, errnum, "errnoRet", 0)         \
     F(objects, profile_arg, args, "args", 0)
-JSON_STRUCT(profile_calls, PROFILE_CALLS_FIELDS);
-JSON_TYPE(profile_calls, PROFILE_CALLS_FIELDS);
+JSON_DEFINE(profile_calls, PROFILE_CALLS_FIELDS);
 
 #define PROFILE_FIELDS(F)                                            \
     F(value, const char *, action, "defaultAction", JSON_REQUIRED)   \
@@ -47,8 +45,7 @@ JSON_TYPE(profile_calls, PROFILE_CALLS_FIELDS);
     F(ignored, none, errno_name, "defaultErrno", 0)                  \
     F(ignored, none, arch_map, "archMap", 0)                         \
     F(objects, profile_calls, calls, "syscalls", 0)
-JSON_STRUCT(profile, PROFILE_FIELDS);
-JSON_TYPE(profile, PROFILE_FIELDS);
+JSON_DEFINE(profile, PROFILE_FIELDS);
 
 enum { ARGS_MAX = 6 };
 

@@ -290,12 +290,9 @@ void followers_init(struct followers *f, struct loop *loop, struct pods *pods, v
 
 void followers_done(struct followers *f)
 {
-    struct follower *one;
-
     if (!f->loop)
         return;
-    list_each(one, &f->all, struct follower, node)
-        follower_free(one);
+    list_destroy(&f->all, struct follower, node, follower_free);
 }
 
 void followers_wake(struct followers *f, const struct k8s_pod *pod, const struct k8s_container_status *c)

@@ -19,6 +19,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/utf8.h"
 #include "decide/containers.h"
 #include "decide/resources.h"
 #include "k8s/duration.h"
@@ -169,9 +170,7 @@ static const char *last_words(const struct container_status_in *in, const char *
     size_t room = POD_LAST_WORDS_BYTES / containers_len(in->pod), len = message ? strlen(message) : 0;
     if (len <= room)
         return message;
-    while (room > 0 && ((unsigned char)message[room] & 0xc0) == 0x80)
-        room--;
-    return arena_strndup(in->arena, message, room);
+    return arena_strndup(in->arena, message, utf8_prefix_length(message, room));
 }
 
 static const struct k8s_container_state_terminated *terminated(const struct container_status_in *in,

@@ -61,21 +61,10 @@ static struct file_work *file_work_new(struct pod_files *f, const char *path)
 
 /* ---- write ---- */
 
-static int make_parent(const char *path, struct err *err)
-{
-    AUTO(free) char *parent = xstrdup(path);
-    char *slash = strrchr(parent, '/');
-
-    if (!slash || slash == parent)
-        return 0;
-    *slash = '\0';
-    return path_mkdirs(parent, 0755, err);
-}
-
 /* In place, as a kubelet does: another container of the pod may be mounting the file, which fails if it is replaced. */
 static int files_write_one(const struct pod_file *f, struct err *err)
 {
-    if (make_parent(f->path, err) < 0)
+    if (path_mkdirs_parent(f->path, 0755, err) < 0)
         return err->code;
     const int presence = f->only_if_absent ? path_presence(f->path, err) : PATH_ABSENT;
     if (presence != PATH_ABSENT)
@@ -125,7 +114,7 @@ int pod_files_link(const char *target, const char *path, struct err *err)
     effect("log link");
     int r = path_unlink(path, err); /* of an earlier run */
     if (r == 0)
-        r = make_parent(path, err);
+        r = path_mkdirs_parent(path, 0755, err);
     return r == 0 && symlink(target, path) < 0 ? err_errno(err, errno, "link %s", path) : r;
 }
 

@@ -435,10 +435,7 @@ struct pod_store *pod_store_free(struct pod_store *s)
     loop_timer_stop(&s->sync);
     map_done(&s->unsynced);
     map_done(&s->unremoved);
-    void *text;
-    for (size_t i = 0; map_next(&s->unwritten, &i, NULL, &text);)
-        free(text);
-    map_done(&s->unwritten);
+    map_destroy(&s->unwritten, free);
     map_done(&s->queues);
     free(s->dir);
     free(s);
