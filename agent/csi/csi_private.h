@@ -100,6 +100,7 @@ struct csi_node_volume {
     struct k8s_object *attachment;
     struct json_map publish_context; /* It points into the attachment. */
     int64_t size_bytes;              /* the size of its file system on this node; 0: unknown */
+    int64_t new_until_ms;            /* If attachRequired becomes false before then, it leaves volumesInUse for good. */
     struct csi_operation *operation;
     struct pass pass;
 };

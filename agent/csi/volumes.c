@@ -16,7 +16,7 @@
 
 #define NAME_PREFIX "kubernetes.io/csi/"
 
-enum { SCAN_RETRY_MS = 1000, REGISTRATION_MS = 30 * 1000 };
+enum { SCAN_RETRY_MS = 1000, REGISTRATION_MS = 30 * 1000, NEW_VOLUME_MS = 15 * 1000 };
 
 struct csi_pod {
     struct csi *csi;
@@ -165,6 +165,12 @@ static bool needs_attach(const struct csi_node_volume *v)
     const struct k8s_csi_driver_spec *driver = csi_driver_spec(v->csi, v->driver);
 
     return !v->is_inline && (!driver->attach_required.has || driver->attach_required.value);
+}
+
+/* A kubelet takes seconds to mount an attached volume, and gives up the attachment of one that it has not mounted. */
+static bool is_new(const struct csi_node_volume *v)
+{
+    return clock_boot_ms() < v->new_until_ms;
 }
 
 static struct csi_action plan_node_volume(const struct csi_node_volume *v)
@@ -445,6 +451,8 @@ void csi_wake(struct csi *c)
     map_each(v, &c->volumes) {
         if (!strv_has(c->node_attached, v->name))
             csi_note_attachment(&v->state, 0);
+        if (is_new(v) && !needs_attach(v))
+            v->new_until_ms = CSI_NEVER;
         pass_schedule(&v->pass);
     }
     notify_in_use(c);
@@ -478,7 +486,7 @@ size_t csi_volumes_in_use(const struct csi *c, const char **ret, size_t max)
     size_t len = 0;
 
     map_each(v, &c->volumes)
-        if (v->driver && (needs_attach(v) || strv_has(c->node_attached, v->name)) && len++ < max)
+        if (v->driver && (needs_attach(v) || (!is_new(v) && strv_has(c->node_attached, v->name))) && len++ < max)
             ret[len - 1] = v->name;
     for (char **name = c->node_in_use; keeps_all && name && *name; name++)
         if (!map_get(&c->volumes, *name) && len++ < max)
@@ -560,6 +568,8 @@ static int add_wanted_target(struct csi_pod *pod, const struct csi_volume *wante
         return err_set(&pod->err, -EEXIST, "%s is in use by another volume", record.path);
     if (staging && is_operated_on(staging))
         return err_set(&pod->err, -EAGAIN, "%s is being cleaned up", staging->record.path);
+    if (!has_paths(v))
+        v->new_until_ms = clock_boot_ms() + NEW_VOLUME_MS;
     *ret = t = t ? t : mount_new(v, &record, arena, CSI_ABSENT);
     pass_schedule(&t->volume->pass); /* Its previous volume may have no path left. */
     mount_assign(t, v);
