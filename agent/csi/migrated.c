@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* migrated.c - CSI migration. The handles must match those under which the cluster's controllers attach volumes. */
-#include "csi/migrated.h"
-
 #include <errno.h>
 
 #include "base/str.h"

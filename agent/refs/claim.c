@@ -7,7 +7,7 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "csi/migrated.h"
+#include "csi/csi.h"
 #include "k8s/backoff.h"
 #include "k8s/persistent_volume.h"
 #include "k8s/rest.h"

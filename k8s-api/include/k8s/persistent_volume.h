@@ -32,7 +32,7 @@ JSON_STRUCT(k8s_secret_reference, K8S_SECRET_REFERENCE_FIELDS);
     F(object, k8s_secret_reference, node_expand_secret_ref, "nodeExpandSecretRef", 0)
 JSON_STRUCT(k8s_csi_persistent_volume_source, K8S_CSI_PERSISTENT_VOLUME_SOURCE_FIELDS);
 
-/* Volumes of plugins that Kubernetes had itself once: drivers have them now (csi/migrated.h). Of each kind only some
+/* Volumes of plugins that Kubernetes had itself once: drivers have them now (csi/csi.h). Of each kind only some
  * fields are set. */
 #define K8S_IN_TREE_VOLUME_SOURCE_FIELDS(F)                        \
     F(value, const char *, volume_id, "volumeID", 0)               \

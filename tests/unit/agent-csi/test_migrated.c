@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_migrated.c - old volumes have the names under which the cluster's controllers attach them. */
-#include "csi/migrated.h"
+#include "csi/csi.h"
 #include "fact.h"
 #include "k8s/object.h"
 #include "k8s/persistent_volume.h"

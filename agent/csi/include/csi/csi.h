@@ -43,6 +43,10 @@ void csi_pods_known(struct csi *c); /* All pods of the node are known, so unused
 /* Returns 1 while a volume has work to do, then 0, or the last error of a teardown that waits for its retry. */
 int csi_progress(const struct csi *c, struct err *err);
 
+/* Returns a new reference to a PersistentVolume that has "csi" in place of a migrated type, such as
+ * "awsElasticBlockStore". Other volumes are returned unchanged. Returns NULL if the source is invalid. Pure. */
+struct k8s_object *csi_migrated(struct k8s_object *volume, struct err *err);
+
 /* ---- the volumes of a pod; it has at most one set-up or teardown pending, and done() is called later ---- */
 
 struct csi_volume {
