@@ -143,7 +143,7 @@ int init_state_start(const char *root, const struct init_state *s, struct err *e
         return err_set(err, r, "container %s has exited", s->id);
     if (r == -EALREADY)
         return err_set(err, r, "container %s is already running", s->id);
-    if (r == 0 && write(fifo, "s", 1) != 1)
+    if (r == 0 && write(fifo, "ss", 2) != 2) /* The second byte is never read; see state.h. */
         r = -errno;
     return r < 0 ? err_errno(err, -r, "start container %s", s->id) : 0;
 }

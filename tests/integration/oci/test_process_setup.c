@@ -221,7 +221,8 @@ FACT(the_processors_of_the_agent_are_not_inherited)
     assert_int_equal(sched_setaffinity(0, sizeof(all), &all), 0);
     assert_int_equal(sched_getaffinity((pid_t)a.pid, sizeof(seen), &seen), 0);
     assert_true(CPU_COUNT(&seen) >= CPU_COUNT(&all));
-    assert_int_equal(strtol(exec, NULL, 10), CPU_COUNT(&seen));
+    AUTO(free) char *count = xasprintf("%d\n", CPU_COUNT(&seen));
+    assert_string_equal(exec, count);
 }
 
 /* The test cannot enable a controller, which is a setting of the machine. So it calls the step that follows then. */

@@ -104,6 +104,22 @@ FACT(an_unread_byte_counts_as_started)
     (void)close(w->told_fd);
 }
 
+/* The init process can be preempted between its read and its close, and an exec must be accepted then. */
+FACT(a_process_that_has_read_its_byte_counts_as_started)
+{
+    char byte;
+    make_guest("a");
+    (void)kill(w->pid, SIGSTOP);
+    assert_int_equal(waitpid(w->pid, NULL, WUNTRACED), w->pid);
+    const int fifo_fd = open(fact_path("a/start"), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    assert_int_equal(init_state_start(fact_folder(), &w->state, NULL), 0);
+    assert_int_equal(read(fifo_fd, &byte, 1), 1);
+    assert_int_equal(status(), INIT_RUNNING);
+    assert_int_equal(init_state_start(fact_folder(), &w->state, NULL), -EALREADY);
+    (void)close(fifo_fd);
+    (void)close(w->told_fd);
+}
+
 FACT(a_written_state_is_read_back)
 {
     struct init_state read;

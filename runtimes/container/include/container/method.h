@@ -24,7 +24,7 @@ enum rt_cgroup_owner {
     RT_CGROUP_BY_RUNTIME, /* The runtime's "create" and "delete" do that. */
 };
 enum rt_start {
-    RT_START_FIFO,    /* The agent writes one byte to the container's FIFO. */
+    RT_START_FIFO,    /* The agent writes to the container's FIFO. */
     RT_START_COMMAND, /* The agent runs the runtime's "start". */
 };
 enum rt_feature {

@@ -113,7 +113,7 @@ int init_become_userns_root(struct err *err);
  *      ◀── the terminal, if there is one ────────── init_send_terminal()
  *      ◀── "R", or an error message ─────────────── init_child_ready(), init_child_fail()
  *      ── "K" ────────────────────────────────────▶ no longer dies with its parent
- *    start: one byte to the FIFO ─────────────────▶ init_child_await_start() returns
+ *    start: writing to the FIFO ──────────────────▶ init_child_await_start() returns
  */
 struct init_options;
 struct init_process {

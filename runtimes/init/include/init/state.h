@@ -4,7 +4,8 @@
  *
  * The directory is created first and removed last. The init process holds the only read end of the FIFO. It waits there
  * for one byte, and then closes it. A container is therefore waiting for its start while its FIFO has a reader and is
- * empty. No file records the start, because a kill could leave such a file wrong.
+ * empty. The start writes two bytes, so that the FIFO is not empty between that read and the close. No file records the
+ * start, because a kill could leave such a file wrong.
  */
 #pragma once
 
