@@ -67,11 +67,9 @@ static bool plan_stage(struct csi_planner *p, struct csi_path *staging, struct c
     const struct csi_path *holder = find_holder(p->v, NULL);
 
     /* A driver would accept the mount of the old device as staged, so that is unstaged first if no pod has it. */
-    if (staging->state == CSI_STALE && is_about_to_leave(holder))
-        return false;
     if (staging->state == CSI_STALE && !holder && p->facts->may_unstage && plan_release(p, staging, CSI_UNSTAGE))
         return true;
-    return choose_op(p, CSI_STAGE, staging, t);
+    return !(staging->state == CSI_STALE && is_about_to_leave(holder)) && choose_op(p, CSI_STAGE, staging, t);
 }
 
 static bool plan_publish(struct csi_planner *p, struct csi_path *t)
@@ -193,8 +191,8 @@ void csi_note_outcome(struct csi_volume_state *v, const struct csi_action *a, co
 {
     struct csi_path *t = a->op == CSI_UNPUBLISH ? a->path : a->target;
 
-    if (outcome->has_failed)
-        v->has_capabilities = v->has_attachment = false;
+    v->has_capabilities &= !outcome->has_failed;
+    v->has_attachment &= !outcome->has_failed && a->op != CSI_PUBLISH;
     if (a->target)
         note_target_outcome(v, a, outcome);
     else if (a->op != CSI_GET_CAPABILITIES)
@@ -228,8 +226,9 @@ void csi_note_attachment(struct csi_volume_state *v, uint64_t id)
     v->has_attachment = id != 0;
 }
 
-void csi_note_goal(struct csi_path *target, enum csi_goal goal, int64_t now_ms)
+void csi_note_goal(struct csi_volume_state *v, struct csi_path *target, enum csi_goal goal, int64_t now_ms)
 {
+    v->has_attachment &= goal != CSI_SET_UP || target->state == CSI_MOUNTED;
     if (target->goal == CSI_TEAR_DOWN && target->state == CSI_MOUNTED) /* NodeUnpublishVolume may be in flight. */
         target->state = CSI_UNCERTAIN;
     if (goal != CSI_SET_UP || target->state != CSI_MOUNTED)

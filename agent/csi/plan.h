@@ -41,8 +41,9 @@ struct csi_volume_state {
     struct list targets;  /* They take turns in this order. */
     struct list stagings; /* The first is in use. An inline volume has none, and only a kubelet leaves several. */
     uint32_t capabilities;
-    uint64_t attachment_id;                /* It identifies the last VolumeAttachment; 0: none. */
-    bool has_capabilities, has_attachment; /* These are fetched anew for each series of operations. */
+    uint64_t attachment_id; /* It identifies the last VolumeAttachment; 0: none. */
+    bool has_capabilities;  /* They are fetched anew for each series of operations. */
+    bool has_attachment;    /* It is fetched for each pod, because a watch can miss a detach that an attach follows. */
 };
 
 struct csi_facts {
@@ -91,7 +92,7 @@ struct csi_action csi_plan(const struct csi_volume_state *v, const struct csi_fa
 void csi_note_outcome(struct csi_volume_state *v, const struct csi_action *a, const struct csi_outcome *outcome);
 void csi_note_capabilities(struct csi_volume_state *v, uint32_t capabilities);
 void csi_note_attachment(struct csi_volume_state *v, uint64_t id); /* id is 0 if the volume is detached. */
-void csi_note_goal(struct csi_path *target, enum csi_goal goal, int64_t now_ms);
+void csi_note_goal(struct csi_volume_state *v, struct csi_path *target, enum csi_goal goal, int64_t now_ms);
 bool csi_is_uncertain(enum grpc_code code); /* The call may have had its effect, or may still have it. */
 
 static inline bool csi_supports(const struct csi_volume_state *v, enum csi_rpc_type capability)

@@ -533,7 +533,7 @@ static struct csi_pod *begin_request(struct csi *c, const char *uid, enum csi_go
 
 static void set_target_goal(struct csi_mount *t, enum csi_goal goal)
 {
-    csi_note_goal(&t->path, goal, clock_boot_ms());
+    csi_note_goal(&t->volume->state, &t->path, goal, clock_boot_ms());
     pass_schedule(&t->volume->pass);
 }
 

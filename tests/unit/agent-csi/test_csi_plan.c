@@ -26,7 +26,8 @@ static void request(struct csi_path *target, enum csi_goal goal)
 {
     if (!list_linked(&target->node))
         list_push_back(&volume.targets, &target->node);
-    csi_note_goal(target, goal, facts.now_ms);
+    csi_note_goal(&volume, target, goal, facts.now_ms);
+    volume.has_attachment = true;
 }
 
 /* Checks the next action, and completes it with the code. The inputs are fetched again at once. */
@@ -138,6 +139,23 @@ FACT(a_new_attachment_is_staged_again_and_unstaged_first_if_no_pod_has_the_old_o
         expect(CSI_STAGE, &staging, GRPC_OK);
         expect(CSI_PUBLISH, &second, GRPC_OK);
     }
+}
+
+FACT(a_new_pod_does_not_rely_on_the_attachment_that_was_fetched_for_another)
+{
+    begin(CSI_MOUNTED);
+    list_push_back(&volume.targets, &second.node);
+    csi_note_goal(&volume, &second, CSI_SET_UP, facts.now_ms);
+    expect(CSI_GET_ATTACHMENT, &second, GRPC_OK);
+    expect(CSI_PUBLISH, &second, GRPC_OK);
+
+    begin(CSI_ABSENT);
+    request(&first, CSI_SET_UP);
+    request(&second, CSI_SET_UP);
+    expect(CSI_STAGE, &staging, GRPC_OK);
+    const struct csi_action publish = csi_plan(&volume, &facts);
+    csi_note_outcome(&volume, &publish, &(struct csi_outcome){ .code = GRPC_OK });
+    expect(CSI_GET_ATTACHMENT, &second, GRPC_OK);
 }
 
 FACT(a_driver_that_begins_to_stage_does_so_before_it_publishes_again)
