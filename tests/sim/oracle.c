@@ -109,7 +109,7 @@ const struct k8s_pod *pod_heard(const struct life *l)
 
 bool runs_from_old_record(const struct life *l)
 {
-    return l->rolled_back && sim_now_ms() >= l->power_cut_ms + FIRST_LIST_WAIT_MS;
+    return l->knows.rolled_back && sim_now_ms() >= l->power_cut_ms + FIRST_LIST_WAIT_MS;
 }
 
 void breach(const struct life *l, const char *container, const char *what)
@@ -159,7 +159,7 @@ void oracle_hears(struct oracle *o, struct k8s_object *object)
         l->heard_ms = sim_now_ms();
     if (l->unheard_ms)
         see_first_word(l);
-    l->rolled_back = false;
+    l->knows.rolled_back = false;
     if (l->heard)
         see_images(l, K8S_OBJECT_AS(object, k8s_pod));
     k8s_object_unref(l->heard);
@@ -177,7 +177,7 @@ void oracle_hears(struct oracle *o, struct k8s_object *object)
 void oracle_hears_gone(struct oracle *o, const char *uid)
 {
     struct life *l = life_of(o, uid);
-    l->rolled_back = false;
+    l->knows.rolled_back = false;
     if (l->knows.stop_heard_ms < 0)
         l->knows.stop_heard_ms = sim_now_ms();
 }
@@ -244,7 +244,8 @@ void oracle_power_cut(struct oracle *o)
         struct life *l = value;
         l->forgot = true;
         l->power_cut_ms = sim_now_ms();
-        l->rolled_back = l->rolled_back || l->is_saving || l->disk_fails;
+        if (l->is_saving || l->disk_fails)
+            oracle_rolled_back(o, uid);
         for (size_t i = 0; i < l->len; i++)
             for (size_t k = 0; k < l->containers[i].len; k++)
                 l->containers[i].runs[k].end_lost = !l->containers[i].runs[k].end_reported;
@@ -253,7 +254,8 @@ void oracle_power_cut(struct oracle *o)
 
 void oracle_rolled_back(struct oracle *o, const char *uid)
 {
-    life_of(o, uid)->rolled_back = true;
+    struct life *l = life_of(o, uid);
+    l->knows.rolled_back = l->saved.rolled_back = true;
 }
 
 void oracle_agent_died(struct oracle *o)

@@ -36,7 +36,8 @@ struct memory {
     int64_t stop_heard_ms; /* since when the agent knows that the pod is to go; -1 */
     int64_t grace_ms;      /* of its deletion; -1 */
     int64_t grace_heard_ms;
-    bool over; /* a terminal phase was told */
+    bool over;        /* a terminal phase was told */
+    bool rolled_back; /* A power cut has undone a save, and the API server has not listed the pod since. */
 };
 
 struct life { /* one pod */
@@ -47,7 +48,6 @@ struct life { /* one pod */
     bool is_saving, disk_fails;         /* as far as the agent knows */
     int64_t unheard_ms;                 /* since when a new agent knows it from its disk alone; 0: it has heard of it */
     bool forgot;                        /* an agent has died before the disk had taken what it knew */
-    bool rolled_back;                   /* A power cut has undone a save, and the API server has not listed it since. */
     int64_t power_cut_ms;
     unsigned learnt, saving_learnt, saved_learnt; /* how much the agent knows of its runs (oracle_run.again) */
     int64_t evicted_grace_ms;                     /* -1: it is not */
