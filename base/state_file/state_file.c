@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "base/arena.h"
 #include "base/err.h"
@@ -72,6 +73,18 @@ void state_file_write_backup(const char *path, const void *data, size_t len)
 
     if (file_write_atomic(AT_FDCWD, backup, data, len, 0600, 0, NULL) < 0)
         (void)unlink(backup);
+}
+
+/* This costs a fraction of an atomic write. The file itself is complete by now, so the next load repairs a backup that
+ * a kill has torn. Returns false if the backup is not a private regular file, or the write fails. */
+static bool overwrite_backup(const char *backup, const void *data, size_t len)
+{
+    AUTO(close) int fd = open(backup, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0600);
+    struct stat st;
+
+    return fd >= 0 && fstat(fd, &st) == 0 && st.st_mode == (S_IFREG | 0600) && st.st_nlink == 1 &&
+           st.st_uid == geteuid() && write(fd, data, len) == (ssize_t)len &&
+           ((size_t)st.st_size <= len || ftruncate(fd, (off_t)len) == 0);
 }
 
 /* The backup is missing or out of date after a kill, and after a run of a release that wrote none. */
@@ -180,9 +193,10 @@ int state_file_save(const char *path, const void *data, size_t len, int write_fl
 
     if (state_file_disk_refuses(r) && unlink(backup) == 0) /* The file needs the space more than its backup does. */
         r = file_write_atomic(AT_FDCWD, path, data, len, 0600, write_flags, &own);
-    if (r == 0)
+    /* A file that must survive a power failure gets an atomic backup, which cannot mix old and new blocks. */
+    if (r == 0 && ((write_flags & FILE_SYNC) || !overwrite_backup(backup, data, len)))
         state_file_write_backup(path, data, len);
-    else if (err)
+    if (r < 0 && err)
         err_copy(err, &own);
     return r;
 }

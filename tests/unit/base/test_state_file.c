@@ -126,6 +126,17 @@ FACT(the_backup_replaces_a_damaged_file_behind_a_symlink)
     assert_int_equal(log_lines(), 1);
 }
 
+FACT(a_backup_is_exact_after_a_shorter_save_and_is_never_written_through_a_link)
+{
+    assert_int_equal(state_file_save(fact_path("state"), "good and long", 13, 0, NULL), 0);
+    assert_int_equal(state_file_save(fact_path("state"), "good", 4, 0, NULL), 0);
+    fact_file_says("state.backup", "good");
+    assert_int_equal(link(fact_path("state.backup"), fact_path("other")), 0);
+    assert_int_equal(state_file_save(fact_path("state"), "good 2", 6, 0, NULL), 0);
+    fact_file_says("other", "good");
+    fact_file_says("state.backup", "good 2");
+}
+
 FACT(a_removed_file_does_not_come_back_from_its_backup)
 {
     assert_int_equal(state_file_save(fact_path("state"), "good", 4, 0, NULL), 0);
