@@ -12,6 +12,7 @@
 #include <mntent.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -547,8 +548,13 @@ static struct cgroup *library_group(const struct cgroup_hierarchy *h, const char
     return g;
 }
 
+/* The library reads /proc/mounts and walks down from the root for each cgroup, so it only serves if mkdir() fails. */
 static int library_make(const struct cgroup_hierarchy *h, const char *group)
 {
+    AUTO(free) char *dir = plain_group_path(h, group, NULL);
+
+    if (mkdir(dir, 0775) == 0)
+        return 0;
     struct cgroup_controller *controller;
     struct cgroup *g = library_group(h, group, &controller);
     int r = controller ? library_errno(cgroup_create_cgroup(g, 1)) : -ENOMEM;
