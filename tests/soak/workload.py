@@ -11,7 +11,7 @@ import stream_stories  # noqa: F401
 import traits
 from story import KINDS, Story
 
-CONCURRENT_MAX = 24
+CONCURRENT_MAX = 40  # A story lasts about 20 s, and the rate falls while this many run.
 WARM_UP_CONCURRENT = 6
 
 
