@@ -36,7 +36,7 @@ struct memory {
     int64_t stop_heard_ms; /* since when the agent knows that the pod is to go; -1 */
     int64_t grace_ms;      /* of its deletion; -1 */
     int64_t grace_heard_ms;
-    bool over;        /* a terminal phase was told */
+    bool over;        /* The agent has reported a terminal phase, or has read one from the API server. */
     bool rolled_back; /* A power cut has undone a save, and the API server has not listed the pod since. */
 };
 

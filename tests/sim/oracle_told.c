@@ -124,7 +124,7 @@ static void check_calm_container(const struct life *l, const struct k8s_pod *pod
 void oracle_calm(struct oracle *o, const struct k8s_pod *pod, bool gone)
 {
     struct life *l = life_of(o, pod->metadata.uid);
-    l->saved.rolled_back = l->knows.rolled_back; /* The agent has had time to save what it has heard. */
+    l->saved.rolled_back = l->knows.rolled_back; /* The agent has had time to save the listed pod. */
     for (size_t i = 0; i < l->len && (gone || l->knows.over); i++)
         if (run_lives(run_last(&l->containers[i])) && l->knows.stop_heard_ms < 0)
             breach(l, l->containers[i].name, "a container outlives its pod");
