@@ -3,4 +3,5 @@
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 oarsman_component(fact SOURCES fact.c PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR} LINK base PkgConfig::CMOCKA)
 oarsman_component(operations SOURCES operations.c PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR} LINK base)
-target_link_options(operations INTERFACE LINKER:--wrap=strcmp,--wrap=map_next)
+target_link_options(operations INTERFACE LINKER:--wrap=strcmp,--wrap=map_next,--wrap=map_next_value
+                    LINKER:--wrap=map_get,--wrap=map_put,--wrap=map_remove)

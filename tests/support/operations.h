@@ -2,8 +2,8 @@
 /*
  * operations.h - counts the steps of searches, so that a test can compare two sizes without measuring time.
  *
- * A program that links the target "operations" has its calls of strcmp() and map_next() counted. A walk over all pods
- * or all pending requests makes at least one of these calls for each element.
+ * A program that links the target "operations" has these counted: each call of strcmp(), each lookup in a map, and each
+ * step of an iteration over a map. A walk over all pods or all pending requests makes at least one for each element.
  */
 #pragma once
 

@@ -180,5 +180,5 @@ FACT(the_cost_of_many_queued_saves_grows_linearly)
 {
     const size_t few = operations_of_saves(30);
     assert_true(few > 0);
-    assert_in_range(operations_of_saves(300), 0, few * 10 * 2); /* Collisions in a map depend on a random seed. */
+    assert_in_range(operations_of_saves(300), 0, few * 10 * 6 / 5);
 }
