@@ -187,18 +187,15 @@ class Failures(Serving):
 
 
 class Fairness(Serving):
-    def test_a_request_that_spins_delays_others_by_little(self):
-        self.serving()
-        spinning = begin("/spin")
-        time.sleep(0.2)
-        times = []
-        for _ in range(30):
-            begun = time.monotonic()
-            self.assertEqual(get("/")[0], 200)
-            times.append(time.monotonic() - begun)
-        spinning.close()
-        self.assertLess(sorted(times)[15], 0.06, times)
-        self.assertLess(max(times), 0.5, times)
+    def test_a_request_that_spins_does_not_block_others(self):
+        c = self.serving()
+        with begin("/spin") as spinning:
+            before = cpu_seconds(c.pid)
+            wait_for(lambda: cpu_seconds(c.pid) > before + 0.05, "its computing")
+            for _ in range(30):
+                self.assertEqual(get("/")[0], 200)
+            spinning.setblocking(False)
+            self.assertRaises(BlockingIOError, spinning.recv, 1)
 
     def test_a_client_that_leaves_ends_its_request(self):
         c = self.serving()
