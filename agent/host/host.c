@@ -101,6 +101,7 @@ int host_open_images(struct loop *loop, const struct config *config, bool read_o
     AUTO(free) char *root = xasprintf("%s/images", config->state_dir);
     AUTO(free) char *unpack = host_program("oarsman-unpack");
     const struct rt_strings plain_http = strings_of(config->insecure_registries);
+    const struct rt_strings hosts_dirs = strings_of(config->registry_hosts_dirs);
     struct rt_platform platforms[1 + RT_PLATFORMS_WASM_NR] = { rt_platform_native() };
     const struct rt_images_opts opts = {
         .root = root,
@@ -114,6 +115,14 @@ int host_open_images(struct loop *loop, const struct config *config, bool read_o
         .pulls_max = config->serialize_image_pulls ? 1 : (unsigned)config->max_parallel_image_pulls,
         .pulls_per_second = config->registry_pull_qps,
         .pulls_burst = config->registry_burst,
+        .hosts_dirs = &hosts_dirs,
+        .containerd_content_dir = str_empty(config->containerd_content_dir) ? NULL : config->containerd_content_dir,
+        .verifier_dir = str_empty(config->image_verifier_dir) ? NULL : config->image_verifier_dir,
+        .pull_memory_bytes = (uint64_t)config->image_pull_memory_bytes,
+        .layer_format = str_eq(config->image_layer_format, "erofs")        ? RT_LAYERS_EROFS
+                        : str_eq(config->image_layer_format, "erofs-loop") ? RT_LAYERS_EROFS_LOOP
+                        : str_eq(config->image_layer_format, "directory")  ? RT_LAYERS_DIRECTORY
+                                                                           : RT_LAYERS_AUTO,
     };
 
     memcpy(&platforms[1], rt_platforms_wasm, sizeof(rt_platforms_wasm));

@@ -8,10 +8,10 @@ oarsman_component(rt_digest
   LINK base
   LINK_PRIVATE PkgConfig::GNUTLS)
 
+file(GLOB image_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
 oarsman_component(rt_image
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  SOURCES fetch.c images.c keyring.c layer.c load.c local.c manifest.c pull.c pull_layers.c record.c ref.c registry.c
-    registry_auth.c shared_pull.c store.c store_disk.c
+  SOURCES ${image_sources}
   LINK base rt_contract
   LINK_PRIVATE rt_operation rt_bundle rt_digest base_io base_json base_http base_state_file)
 # rt_image runs it; it does not link it.

@@ -448,6 +448,9 @@ static void images_free(struct images *m)
     m->pool = http_pool_free(m->pool);
     (void)arena_unref(m->arena);
     (void)strv_free(m->plain_http);
+    (void)strv_free(m->hosts_dirs);
+    free(m->containerd_content_dir);
+    free(m->verifier_dir);
     free(m->unpack_path);
     free(m->certs_dir);
     free(m);
@@ -465,6 +468,12 @@ int rt_images_open(struct loop *loop, const struct rt_images_opts *opts, struct 
     m->plain_http = opts->plain_http ? strv_new() : NULL;
     for (size_t i = 0; opts->plain_http && i < opts->plain_http->len; i++)
         strv_push(&m->plain_http, opts->plain_http->items[i]);
+    m->hosts_dirs = strv_new();
+    for (size_t i = 0; opts->hosts_dirs && i < opts->hosts_dirs->len; i++)
+        strv_push(&m->hosts_dirs, opts->hosts_dirs->items[i]);
+    m->containerd_content_dir = xstrdup(opts->containerd_content_dir);
+    m->verifier_dir = xstrdup(opts->verifier_dir);
+    m->pull_memory_bytes = opts->pull_memory_bytes ? opts->pull_memory_bytes : 64 * MIB;
     rt_lane_init(&m->pull_lane, opts->pulls_max > 0 ? opts->pulls_max : UINT_MAX, NULL);
     rate_limit_init(&m->pull_rate, opts->pulls_per_second, opts->pulls_burst, clock_boot_ms());
     list_init(&m->pulls);

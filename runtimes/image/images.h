@@ -20,6 +20,10 @@ struct images {
     char *unpack_path;
     char *certs_dir; /* NULL: none */
     char **plain_http;
+    char **hosts_dirs;
+    char *containerd_content_dir, *verifier_dir; /* Each may be NULL. */
+    uint64_t pull_memory_bytes;
+    struct download_budget *budget; /* All pulls share it. */
     struct platform_order platforms, wasm_first;
     struct arena *arena; /* of platforms */
     void (*pulled)(void *user);

@@ -144,6 +144,9 @@ struct config {
     char **cni_bin_dirs;
     char **insecure_registries;
     char *registry_certs_dir;
+    char **registry_hosts_dirs;
+    char *image_layer_format, *containerd_content_dir, *image_verifier_dir, *image_preload_dir;
+    int64_t image_pull_memory_bytes;
     bool register_taint;
 };
 

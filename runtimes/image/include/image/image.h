@@ -38,6 +38,14 @@ extern const struct rt_platform rt_platforms_wasm[RT_PLATFORMS_WASM_NR];
 /* Does this configuration or entry say WebAssembly? NULL is fine. Pure. */
 bool rt_platform_is_wasm(const char *os, const char *architecture);
 
+/* How new layers are stored. A store reads all formats, whichever it writes. */
+enum rt_layer_format {
+    RT_LAYERS_AUTO,       /* The first of the following that works on this machine. */
+    RT_LAYERS_EROFS,      /* One EROFS file per layer, mounted from the file. */
+    RT_LAYERS_EROFS_LOOP, /* The same file, mounted through a loop device. */
+    RT_LAYERS_DIRECTORY,
+};
+
 struct rt_images_opts {
     const char *root;                    /* "/var/lib/oarsman/images": made if missing, ours alone */
     const char *unpack_path;             /* the program oarsman-unpack */
@@ -53,6 +61,11 @@ struct rt_images_opts {
     const char *user_agent; /* NULL: "oarsman/VERSION" */
     unsigned pulls_max;     /* at the same time; 0: no bound. Those who ask for the same image share one */
     int64_t pulls_per_second, pulls_burst; /* how many begin; 0: no bound */
+    const struct rt_strings *hosts_dirs;   /* The directories with HOST/hosts.toml, in order, or NULL. */
+    const char *containerd_content_dir;    /* Blobs in its blobs/ALGORITHM/HEX are used first. It may be NULL. */
+    const char *verifier_dir;              /* The programs that must accept each image, or NULL. */
+    uint64_t pull_memory_bytes;            /* The budget for the buffers of all pulls; 0 means 64 MiB. */
+    enum rt_layer_format layer_format;
 };
 
 /*
