@@ -32,16 +32,22 @@ struct ingest {
     struct buf fill, chunk; /* fill: the loop's; chunk: the worker's while writing */
     struct digest_state *hash;
     struct worker_job job;
+    struct loop_fd sink;
+    size_t sent_bytes; /* The part of chunk that the pipe has taken. */
+    bool sending;
     struct err err; /* the worker's while writing */
     struct err seen;
     bool writing, finishing, finished, refused, dead;
 };
 
+static void ingest_send(struct loop_fd *sink, int events);
+
 int ingest_new(const struct fetch_opts *opts, void (*on_room)(void *user),
                void (*on_finish)(void *user, const struct err *err), void *user, struct ingest **ret, struct err *err)
 {
-    effect("ingest.create");
-    int fd = open(opts->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (opts->path)
+        effect("ingest.create");
+    int fd = opts->path ? open(opts->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : opts->sink_fd;
     if (fd < 0)
         return err_errno(err, errno, "create %s", opts->path);
     struct ingest *in = NEW(struct ingest);
@@ -57,6 +63,7 @@ int ingest_new(const struct fetch_opts *opts, void (*on_room)(void *user),
         .fd = fd,
         .hash = digest_new(opts->digest),
     };
+    loop_fd_init(&in->sink, opts->loop, "image pipe", ingest_send);
     buf_init(&in->fill, FILL_BYTES);
     buf_init(&in->chunk, FILL_BYTES);
     *ret = in;
@@ -65,9 +72,10 @@ int ingest_new(const struct fetch_opts *opts, void (*on_room)(void *user),
 
 static void ingest_destroy(struct ingest *in)
 {
+    loop_fd_stop(&in->sink);
     if (in->fd >= 0)
         (void)close(in->fd);
-    if (!in->finished)
+    if (!in->finished && in->path)
         (void)unlink(in->path);
     (void)digest_free(in->hash);
     buf_done(&in->fill);
@@ -79,7 +87,7 @@ static void ingest_destroy(struct ingest *in)
 
 struct ingest *ingest_free(struct ingest *in)
 {
-    if (in && in->writing)
+    if (in && in->writing && !in->sending)
         in->dead = true;
     else if (in)
         ingest_destroy(in);
@@ -91,7 +99,7 @@ static void ingest_run_write(struct worker_job *job)
     struct ingest *in = container_of(job, struct ingest, job);
     if (in->err.code || !in->chunk.len)
         return;
-    if (file_write_all(in->fd, in->chunk.data, in->chunk.len, &in->err) == 0)
+    if (!in->path || file_write_all(in->fd, in->chunk.data, in->chunk.len, &in->err) == 0)
         digest_add(in->hash, in->chunk.data, in->chunk.len);
 }
 
@@ -134,13 +142,39 @@ static void ingest_write_done(struct worker_job *job)
         in->on_room(in->user);
 }
 
+static void ingest_send(struct loop_fd *sink, int events)
+{
+    struct ingest *in = container_of(sink, struct ingest, sink);
+    (void)events;
+    while (!in->dead && !in->err.code && in->sent_bytes < in->chunk.len) {
+        ssize_t n = write(in->fd, in->chunk.data + in->sent_bytes, in->chunk.len - in->sent_bytes);
+        if (n < 0 && errno == EAGAIN && loop_fd_start(sink, in->fd, LOOP_WRITE) == 0)
+            return;
+        if (n < 0)
+            (void)err_errno(&in->err, errno, "write to the unpacker");
+        else
+            in->sent_bytes += (size_t)n;
+    }
+    loop_fd_stop(sink);
+    in->sending = false;
+    ingest_write_done(&in->job);
+}
+
+static void ingest_hashed(struct worker_job *job)
+{
+    struct ingest *in = container_of(job, struct ingest, job);
+    in->sending = true;
+    in->sent_bytes = 0;
+    ingest_send(&in->sink, LOOP_WRITE);
+}
+
 static void start_write(struct ingest *in)
 {
     struct buf empty = in->chunk;
     in->chunk = in->fill;
     in->fill = empty;
     in->writing = true;
-    worker_submit(in->loop, WORKER_DISK, &in->job, ingest_run_write, ingest_write_done);
+    worker_submit(in->loop, WORKER_DISK, &in->job, ingest_run_write, in->path ? ingest_write_done : ingest_hashed);
 }
 
 bool ingest_add(struct ingest *in, const void *data, size_t len)

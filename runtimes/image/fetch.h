@@ -20,7 +20,9 @@ struct fetch_opts {
     struct registry *registry; /* or: */
     int dir_fd;                /* of a directory, read when registry is NULL */
     const char *source;        /* "blobs/sha256:…" at a registry, a path in the directory; copied */
-    const char *path;          /* the file to make, must not exist; copied */
+    const char *path;          /* the file to make, must not exist; copied. NULL: sink_fd is used */
+    int sink_fd;               /* The write end of a non-blocking pipe. fetch_start() takes it, also if it fails. */
+    size_t first_source;       /* 0, or next_source of the fetch that this one repeats. */
     const char *digest;        /* NULL: not known; copied */
     int64_t size_bytes;        /* < 0: not known, and no more than max_bytes */
     uint64_t max_bytes;
@@ -34,6 +36,9 @@ typedef void (*fetch_done_fn)(struct fetch *f, const struct err *err); /* NULL: 
 struct fetch {
     fetch_progress_fn on_progress;
     fetch_done_fn on_done;
+    /* Set for on_done. If it is not 0, the content was wrong and another source remains. The owner then calls
+     * fetch_cancel(), discards what it has received, and starts again with this value as first_source. */
+    size_t next_source;
     /* private */
     struct fetch_opts opts;
     struct ingest *ingest;

@@ -88,6 +88,18 @@ struct registry *registry_free(struct registry *r)
     return NULL;
 }
 
+struct registry_accepted registry_accepted_auth(const struct registry *r)
+{
+    const struct registry_login *l = &r->own;
+    if (!l->authorization || l->next_auth == 0)
+        return (struct registry_accepted){ .anonymous = true };
+    const struct rt_auth *a = &l->auths[l->next_auth - 1];
+    return (struct registry_accepted){
+        .anonymous = str_empty(a->username) && str_empty(a->identity_token) && str_empty(a->registry_token),
+        .index = l->next_auth - 1,
+    };
+}
+
 /* ---- one request ---- */
 
 void registry_message(const struct buf *body, char *ret, size_t ret_bytes)

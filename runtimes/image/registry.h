@@ -40,6 +40,14 @@ struct registry *registry_new(const struct registry_opts *opts);
 struct registry *registry_free(struct registry *r); /* NULL. All its requests are done or cancelled */
 DEFINE_CLEANUP(struct registry *, registry_free)
 
+/* The credential with which the pull's first successful manifest request was sent. */
+struct registry_accepted {
+    bool anonymous;   /* No credential was sent, or no request has succeeded yet. The other fields are then unset. */
+    const char *host; /* The entry of host_auths that holds it, or NULL for auths. It lives as long as the registry. */
+    size_t index;     /* Its position in that list. */
+};
+struct registry_accepted registry_accepted_auth(const struct registry *r);
+
 /* Does this host ([host]:port) mean this machine? Then plain HTTP is tried when TLS fails. Pure. */
 bool registry_is_loopback(const char *host);
 
