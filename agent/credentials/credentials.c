@@ -187,7 +187,7 @@ static void search_free(struct search *s)
 /* Copies the credentials, because the keyring may go first. */
 static void take_found(struct search *s, struct rt_keyring *k)
 {
-    const struct rt_auths found = k ? rt_keyring_find(k, s->image) : (struct rt_auths){ NULL, 0 };
+    const struct rt_auths found = k ? rt_keyring_find(k, s->image) : (struct rt_auths){ .len = 0 };
 
     s->found = xgrow(s->found, &s->found_cap, s->found_len + found.len, sizeof(*s->found));
     for (size_t i = 0; i < found.len; i++)
@@ -204,7 +204,7 @@ static void search_on_end(struct loop_defer *d)
     struct rt_auths all;
 
     take_found(s, s->provided);
-    all = (struct rt_auths){ s->found, s->found_len };
+    all = (struct rt_auths){ .items = s->found, .len = s->found_len };
     s->done(s->user, s->err.code ? &s->err : NULL, s->err.code ? NULL : &all);
     search_free(s);
 }

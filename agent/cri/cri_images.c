@@ -222,7 +222,7 @@ void cri_pull_image(void *user, struct grpc_call *call, const void *request)
     }
     grpc_call_on_cancel(call, cri_on_pull_cancelled, p);
     if (q->auth)
-        cri_pull_with(p, &(struct rt_auths){ &p->auth, 1 });
+        cri_pull_with(p, &(struct rt_auths){ .items = &p->auth, .len = 1 });
     else
         p->op = credentials_find(c->credentials, &nobody, p->image, NULL, cri_on_credentials, p);
 }

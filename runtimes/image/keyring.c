@@ -49,6 +49,7 @@ struct rt_keyring {
     size_t len, cap;
     struct rt_auth *found;
     size_t found_cap;
+    const char *owner; /* The credentials that are added next belong to it. */
 };
 
 struct rt_keyring *rt_keyring_new(void)
@@ -150,6 +151,8 @@ static int read_entry(struct rt_keyring *k, const char *key, const struct keyrin
     };
     if (!read_key(k->arena, key, &c))
         return err_set(err, -E2BIG, "too many credentials");
+    c.auth.key = c.key;
+    c.auth.owner = k->owner;
     int rc = str_empty(e->auth) ? 0 : read_auth(k->arena, e->auth, &c.auth, err);
     if (rc < 0) {
         (void)err_wrap(err, "auths[\"%.200s\"].auth", key);
@@ -193,6 +196,12 @@ int rt_keyring_add(struct rt_keyring *k, enum rt_keyring_form form, const char *
     if (k->len)
         qsort(k->items, k->len, sizeof(*k->items), keyring_by_key);
     return 0;
+}
+
+int rt_keyring_set_owner(struct rt_keyring *k, const char *owner, struct err *err)
+{
+    k->owner = arena_strdup(k->arena, owner);
+    return owner && !k->owner ? err_set(err, -E2BIG, "too many credentials") : 0;
 }
 
 bool rt_keyring_is_empty(const struct rt_keyring *k)
@@ -255,19 +264,29 @@ static void keyring_found(struct rt_keyring *k, size_t *n, const struct rt_auth 
     k->found[(*n)++] = *auth;
 }
 
+/* What Docker itself writes for its hub is the address of an index that is long gone. It counts as the last resort. */
+static bool is_for_image(const struct credential *c, const struct credential *wanted, bool last_resort)
+{
+    return last_resort ? str_eq(wanted->host, "docker.io") && str_eq(c->host, "index.docker.io")
+                       : keyring_matches(c, wanted->host, wanted->port, wanted->path);
+}
+
 struct rt_auths rt_keyring_find(struct rt_keyring *k, const char *image)
 {
     AUTO(arena_unref) struct arena *scratch = arena_new(4 * KIB);
     struct credential wanted;
+    bool last_resort = true;
     size_t n = 0;
-    if (!split_image(scratch, image, &wanted))
-        return (struct rt_auths){ NULL, 0 };
+    if (!k->len || !split_image(scratch, image, &wanted))
+        return (struct rt_auths){ .len = 0 };
+    for (size_t i = 0; last_resort && i < k->len; i++)
+        last_resort = !is_for_image(&k->items[i], &wanted, false);
     for (size_t i = 0; i < k->len; i++)
-        if (keyring_matches(&k->items[i], wanted.host, wanted.port, wanted.path))
+        if (is_for_image(&k->items[i], &wanted, last_resort))
             keyring_found(k, &n, &k->items[i].auth);
-    /* What Docker itself writes for its hub is the address of an index that is long gone. */
-    for (size_t i = 0; n == 0 && str_eq(wanted.host, "docker.io") && i < k->len; i++)
-        if (str_eq(k->items[i].host, "index.docker.io"))
+    const size_t len = n;
+    for (size_t i = 0; i < k->len; i++)
+        if (!is_for_image(&k->items[i], &wanted, last_resort))
             keyring_found(k, &n, &k->items[i].auth);
-    return (struct rt_auths){ k->found, n };
+    return (struct rt_auths){ .items = k->found, .len = len, .others = k->found + len, .others_len = n - len };
 }

@@ -74,10 +74,14 @@ struct rt_auth { /* one credential; all NULL: anonymous */
     const char *password;
     const char *identity_token;
     const char *registry_token;
+    const char *key;   /* The key that it has in a keyring (image/keyring.h), or NULL. */
+    const char *owner; /* The principal that it belongs to (image/access.h). NULL means the node, and so every pod. */
 };
 struct rt_auths { /* tried in this order */
     const struct rt_auth *items;
     size_t len;
+    const struct rt_auth *others; /* These are for other registries. A mirror uses those whose key matches it. */
+    size_t others_len;
 };
 
 struct rt_image {
@@ -90,6 +94,8 @@ struct rt_image {
     int64_t uid;
     const char *username;      /* user part of the image's configuration when not numeric, NULL: none (root) */
     const char *artifact_type; /* "" for an ordinary image; a media type for an artifact such as a Wasm module */
+    struct rt_strings grants;  /* They say which pods may use it (image/access.h). */
+    bool pinned;               /* The garbage collector must keep it. */
 };
 struct rt_image_list {
     const struct rt_image *items;
@@ -107,6 +113,7 @@ struct rt_pull_request {
      * other preference it names the other entry's, and an image that is here is used as it is, however it came. */
     bool wasm_first;
     bool for_files; /* It need not be run, only mounted: an artifact may hold anything */
+    bool for_pod;   /* The pull grants access only to the owner of the credential. Otherwise it preloads the image. */
     void (*progress)(void *user, const struct rt_pull_progress *p); /* NULL: not wanted; same user as done */
 };
 
@@ -126,6 +133,8 @@ struct rt_images_ops {
      * node's. */
     struct rt_op *(*mount)(struct rt_images *s, const char *image, const char *target, const struct rt_ids *users,
                            const struct rt_call *call);
+    /* Adds grants to an image, if it is still present. It is NULL in a backend whose images have no grants. */
+    void (*grant)(struct rt_images *s, const char *id, const struct rt_strings *grants);
 };
 
 /* ---- Sandbox: what the containers of a pod share ---------------------------------------------------------- */

@@ -170,7 +170,7 @@ static void pull(char **argv)
     int64_t cancel_ms = -1;
     bool close_all = false, both = false;
     const char *other = NULL;
-    struct rt_pull_request req = { .image = argv[0], .progress = on_progress, .auths = { auths, 0 } };
+    struct rt_pull_request req = { .image = argv[0], .progress = on_progress, .auths = { .items = auths } };
     for (char **arg = argv + 1; arg[0] && arg[1]; arg += 2) {
         uint64_t n = 0;
         (void)str_to_u64(arg[1], UINT32_MAX, &n);

@@ -32,7 +32,7 @@ static void expect_user(const char *user)
 {
     struct rt_keyring *k;
     assert_int_equal(node_file_keyring(&f, &k, NULL), 0);
-    const struct rt_auths found = k ? rt_keyring_find(k, "a.b/x") : (struct rt_auths){ NULL, 0 };
+    const struct rt_auths found = k ? rt_keyring_find(k, "a.b/x") : (struct rt_auths){ .len = 0 };
     assert_string_equal(found.len ? found.items[0].username : "nobody", user);
 }
 

@@ -34,6 +34,9 @@ enum rt_keyring_form { RT_DOCKERCONFIGJSON, RT_DOCKERCFG };
  * messages hold no secrets. */
 int rt_keyring_add(struct rt_keyring *k, enum rt_keyring_form form, const char *text, size_t len, struct err *err);
 
+/* Sets the owner (struct rt_auth) of the credentials that are added afterwards. Returns 0 or -E2BIG. */
+int rt_keyring_set_owner(struct rt_keyring *k, const char *owner, struct err *err);
+
 bool rt_keyring_is_empty(const struct rt_keyring *k);
 
 /* Does a key as above match this image? */
