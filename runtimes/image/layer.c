@@ -39,7 +39,10 @@ struct layer_work {
     const char *fs_dir;
     struct proc proc;
     struct worker_job job;
-    bool started, publishing, cancelled;
+    struct loop_defer defer;
+    char **below; /* NULL until layer_set_below() */
+    int in_fd;
+    bool started, unpacked, verified, publishing, cancelled;
     struct layer_result result;
     int held_fd;
     struct err err;
@@ -49,6 +52,10 @@ static void layer_destroy(struct layer_work *w)
 {
     if (w->started)
         proc_done(&w->proc);
+    loop_defer_stop(&w->defer);
+    (void)strv_free(w->below);
+    if (w->in_fd >= 0)
+        (void)close(w->in_fd);
     if (w->held_fd >= 0)
         (void)close(w->held_fd);
     (void)arena_unref(w->arena);
@@ -95,65 +102,6 @@ static int mark_opaque(int fs_fd, const char *escaped, struct err *err)
     return 0;
 }
 
-#define ABOUT_ATTRIBUTE "trusted.oarsman.layer" /* "CHAIN BYTES" */
-#define RENAME_TRIES    1000                    /* while another process takes an old one away: a millisecond each */
-
-bool layer_is(const char *dir, const char *chain, int64_t *ret_bytes)
-{
-    char about[DIGEST_TEXT_MAX + 32];
-    ssize_t len = getxattr(dir, ABOUT_ATTRIBUTE, about, sizeof(about) - 1);
-    /* The first release did not mark its layers. It identified them by the short name alone, and did not size them. */
-    if (len < 0 && errno == ENODATA) {
-        *ret_bytes = 0;
-        return true;
-    }
-    about[len > 0 ? len : 0] = '\0';
-    char *space = strchr(about, ' ');
-    if (space)
-        *space = '\0';
-    return space && str_eq(about, chain) && str_to_i64(space + 1, 0, INT64_MAX, ret_bytes) == 0;
-}
-
-int layer_hold(const char *dir, const char *chain, int *ret_fd, struct err *err)
-{
-    AUTO(free) char *fs = xasprintf("%s/fs", dir);
-    AUTO(close) int fd = -1;
-    int64_t bytes;
-    int rc = file_hold(fs, false, &fd);
-    if (rc < 0)
-        return err_errno(err, -rc, "lock %s", fs);
-    if (!layer_is(dir, chain, &bytes))
-        return err_set(err, -EEXIST, "layer %s: another layer has the same short name", chain);
-    *ret_fd = TAKE_FD(fd);
-    return 0;
-}
-
-int layer_put_in_place(const char *temp_dir, const char *final_dir, const char *chain, uint64_t bytes, int *ret_fd,
-                       struct err *err)
-{
-    static const struct timespec pause = { .tv_nsec = 1000000 };
-    AUTO(free) char *fs = xasprintf("%s/fs", temp_dir);
-    AUTO(close) int fd = -1;
-    int rc = file_hold(fs, false, &fd);
-    if (rc < 0)
-        return err_errno(err, -rc, "lock %s", fs);
-    AUTO(free) char *about = xasprintf("%s %llu", chain, (unsigned long long)bytes);
-    if (setxattr(temp_dir, ABOUT_ATTRIBUTE, about, strlen(about), 0) < 0)
-        return err_errno(err, errno, "marking %s (" ABOUT_ATTRIBUTE ") was refused", temp_dir);
-    effect("layer.rename");
-    for (int tries = 0; rename(temp_dir, final_dir) < 0; tries++) {
-        if ((errno != ENOTEMPTY && errno != EEXIST) || tries == RENAME_TRIES)
-            return err_errno(err, errno, "rename %s to %s", temp_dir, final_dir);
-        rc = layer_hold(final_dir, chain, ret_fd, err);
-        if (rc == 0 || rc == -EEXIST)
-            return rc;
-        err_clear(err);
-        (void)nanosleep(&pause, NULL);
-    }
-    *ret_fd = TAKE_FD(fd);
-    return 0;
-}
-
 static void run_publish(struct worker_job *job)
 {
     struct layer_work *w = container_of(job, struct layer_work, job);
@@ -163,11 +111,7 @@ static void run_publish(struct worker_job *job)
         rc = mark_opaque(fs_fd, w->result.opaque.items[i], &w->err);
     if (rc < 0 || !w->opts.final_dir)
         return;
-    rc = layer_put_in_place(w->opts.temp_dir, w->opts.final_dir, w->opts.chain, w->result.bytes, &w->held_fd, &w->err);
-    if (rc < 0)
-        return;
-    effect("layer.unlink");
-    (void)unlink(w->opts.blob_path);
+    (void)layer_put_in_place(w->opts.temp_dir, w->opts.final_dir, w->opts.chain, w->result.bytes, &w->held_fd, &w->err);
 }
 
 static void publish_done(struct worker_job *job)
@@ -212,27 +156,21 @@ static void layer_on_exit(struct proc *p, const struct proc_exit *ended)
         (void)err_set(&w->err, -ECANCELED, "cancelled");
     else if (read_result(w, ended, &w->err) < 0)
         (void)err_wrap(&w->err, "failed to extract layer %s", str_or(w->opts.diff_id, "of an archive"));
-    if (w->err.code) {
-        layer_finish(w);
-        return;
-    }
-    w->publishing = true;
-    worker_submit(w->opts.loop, WORKER_DISK, &w->job, run_publish, publish_done);
+    w->unpacked = true;
+    loop_defer_start(&w->defer);
 }
 
 static int start_helper(struct layer_work *w, const struct layer_opts *opts, struct err *err)
 {
-    AUTO(close) int fd = open(opts->blob_path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return err_errno(err, errno, "open %s", opts->blob_path);
+    AUTO(close) int fd = TAKE_FD(w->in_fd);
     AUTO(strv_free) char **argv = strv_new();
     strv_push(&argv, "oarsman-unpack");
     if (opts->diff_id && str_has_prefix(opts->diff_id, "sha512:")) {
         strv_push(&argv, "--digest");
         strv_push(&argv, "sha512");
     }
-    for (size_t i = 0; i < opts->below_len; i++)
-        strv_push(&argv, opts->below[i]);
+    for (char **dir = w->below; *dir; dir++)
+        strv_push(&argv, *dir);
     const struct proc_fd in = { .fd = fd, .child_fd = 0 };
     const struct proc_spec spec = {
         .path = opts->unpack_path,
@@ -255,6 +193,42 @@ static int start_helper(struct layer_work *w, const struct layer_opts *opts, str
     return rc;
 }
 
+static void layer_advance(struct loop_defer *d)
+{
+    struct layer_work *w = container_of(d, struct layer_work, defer);
+    if (w->publishing || (w->started && !w->unpacked))
+        return;
+    if (w->cancelled)
+        (void)err_set(&w->err, -ECANCELED, "cancelled");
+    else if (!w->started && w->below)
+        (void)start_helper(w, &w->opts, &w->err);
+    if (w->err.code) {
+        layer_finish(w);
+    } else if (w->unpacked && w->verified) {
+        w->publishing = true;
+        worker_submit(w->opts.loop, WORKER_DISK, &w->job, run_publish, publish_done);
+    }
+}
+
+void layer_set_below(struct layer *l, const char *const *below, size_t below_len)
+{
+    struct layer_work *w = l->work;
+    if (!w || w->below)
+        return;
+    w->below = strv_new();
+    for (size_t i = 0; i < below_len; i++)
+        strv_push(&w->below, below[i]);
+    loop_defer_start(&w->defer);
+}
+
+void layer_verified(struct layer *l)
+{
+    if (!l->work)
+        return;
+    l->work->verified = true;
+    loop_defer_start(&l->work->defer);
+}
+
 int layer_start(struct layer *l, const struct layer_opts *opts, layer_done_fn on_done, struct err *err)
 {
     struct layer_work *w = NEW(struct layer_work);
@@ -263,7 +237,7 @@ int layer_start(struct layer *l, const struct layer_opts *opts, layer_done_fn on
     w->arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     w->opts = (struct layer_opts){
         .loop = opts->loop,
-        .blob_path = arena_strdup(w->arena, opts->blob_path),
+        .unpack_path = arena_strdup(w->arena, opts->unpack_path),
         .temp_dir = arena_strdup(w->arena, opts->temp_dir),
         .final_dir = arena_strdup(w->arena, opts->final_dir),
         .diff_id = arena_strdup(w->arena, opts->diff_id),
@@ -271,12 +245,14 @@ int layer_start(struct layer *l, const struct layer_opts *opts, layer_done_fn on
     };
     w->fs_dir = arena_printf(w->arena, "%s/fs", opts->temp_dir);
     *l = (struct layer){ .on_done = on_done, .held_fd = -1 };
-    int rc = 0;
+    loop_defer_init(&w->defer, opts->loop, "layer", layer_advance);
+    w->in_fd = fcntl(opts->in_fd, F_DUPFD_CLOEXEC, 3);
+    int rc = w->in_fd < 0 || fcntl(w->in_fd, F_SETFL, 0) < 0 ? err_errno(err, errno, "the layer's input") : 0;
     effect("layer.mkdir");
     if (mkdir(opts->temp_dir, 0755) < 0 || mkdir(w->fs_dir, 0755) < 0)
         rc = err_errno(err, errno, "mkdir %s", w->fs_dir);
-    if (rc == 0)
-        rc = start_helper(w, opts, err);
+    if (opts->format != LAYER_FORMAT_DIRECTORY)
+        rc = err_set(err, -EOPNOTSUPP, "the unpacker cannot write EROFS");
     if (rc < 0) {
         discard_tree(opts->loop, opts->temp_dir);
         layer_destroy(w);
@@ -292,7 +268,9 @@ void layer_cancel(struct layer *l)
     if (!w || w->publishing)
         return;
     w->cancelled = true;
-    proc_kill(&w->proc, SIGKILL); /* its end is waited for: only then can the directory go */
+    loop_defer_start(&w->defer);
+    if (w->started)
+        proc_kill(&w->proc, SIGKILL); /* its end is waited for: only then can the directory go */
 }
 
 void layer_abort(struct layer *l)

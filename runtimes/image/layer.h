@@ -1,8 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * layer.h - a verified blob becomes a directory: the helper unpacks it, its digest is compared with
- * what the image configuration promises, opaque directories get their mark, and one rename makes it
- * visible.
+ * layer.h - turns a stream of bytes into a stored layer, by running the confined helper programs.
+ *
+ * The unpacker starts at once and reads its input to the end. It never waits for the lower layers while it reads, so
+ * layers can be unpacked in any order. The layer gets its final name only after all of these, in any order:
+ *
+ *   - the input has ended, and the diff ID matches;
+ *   - layer_set_below() has supplied the lower layers;
+ *   - layer_verified() has confirmed the digest of the blob.
+ *
+ * An error is reported as soon as it is known. A full disk is -ENOSPC, and a wrong diff ID is -EBADMSG.
  */
 #pragma once
 
@@ -12,42 +19,49 @@
 #include "base/err.h"
 #include "base/proc.h"
 #include "base/worker.h"
+#include "layer_dir.h"
 
-struct layer_opts { /* all copied */
+#define LAYER_EROFS_FILE "layer.erofs"
+
+enum layer_format {
+    LAYER_FORMAT_DIRECTORY, /* The files are in DIR/fs. */
+    LAYER_FORMAT_EROFS,     /* The files are in DIR/layer.erofs, and DIR/fs is its empty mount point. */
+};
+
+struct layer_opts { /* layer_start() copies all members. */
     struct loop *loop;
-    const char *unpack_path; /* the program */
-    const char *blob_path;   /* removed when all went well */
-    const char *temp_dir;    /* made here, with the layer in "fs"; gone afterwards */
-    const char
-        *final_dir;      /* what is there already stays, and this one goes: another process was quicker. NULL: it stays
-                                where it is (an archive that is only looked into) */
-    const char *diff_id; /* NULL: not known */
+    const char *unpack_path; /* The path of oarsman-unpack. oarsman-erofs is in the same directory. */
+    int in_fd;               /* A file or the read end of a pipe. The caller closes it after layer_start(). */
+    enum layer_format format;
+    bool use_zlib;        /* Inflate with zlib instead of ISA-L; see layer.retry_with_zlib. */
+    const char *temp_dir; /* layer_start() creates it. It is removed after a failure. */
+    /* temp_dir is renamed to this. If another process was quicker, its layer is used, in whichever format it has.
+     * NULL leaves the result in temp_dir. */
+    const char *final_dir;
+    const char *diff_id; /* It is NULL if it is not known. */
     const char *chain;
-    const char *const *below; /* directories, the nearest first */
-    size_t below_len;
 };
 
 struct layer;
 typedef void (*layer_done_fn)(struct layer *l, const struct err *err);
-struct layer { /* embedded */
+struct layer { /* It is embedded in its owner. */
     layer_done_fn on_done;
-    int64_t bytes; /* after a success: of all files */
-    int held_fd;   /* after a success: holds final_dir/fs (file_hold()); the caller's. -1: there is no final_dir */
+    int64_t bytes; /* After a success, this is the size of all files. */
+    int held_fd; /* After a success, the caller owns this lock from layer_put_in_place(). It is -1 without final_dir. */
+    /* After a failure, this means that ISA-L may be at fault. The owner should start again with use_zlib. */
+    bool retry_with_zlib;
     /* private */
     struct layer_work *work;
 };
 
+/* After a success, on_done is called exactly once, and never from within a function of this header. */
 int layer_start(struct layer *l, const struct layer_opts *opts, layer_done_fn on_done, struct err *err);
-/* An early end: on_done still comes, with NULL when the layer was complete all the same. */
+/* Supplies the root directories of the lower layers, nearest first, and copies the paths. They must stay mounted until
+ * on_done. The lowest layer needs this call too. A second call, or one after on_done, has no effect. */
+void layer_set_below(struct layer *l, const char *const *below, size_t below_len);
+/* Confirms that the input had the right digest. A second call, or one after on_done, has no effect. */
+void layer_verified(struct layer *l);
+/* Ends the work early. on_done is still called, with NULL if the layer was already being published. */
 void layer_cancel(struct layer *l);
-/* An end at once, for the end of the process: no call comes. */
+/* Ends the work at once, when the process exits. on_done is not called. */
 void layer_abort(struct layer *l);
-/* Is this directory of a layer that of this chain? Its name is too short to say so. ret_bytes is the size of all files
- * in it, or 0 if that is not known. */
-bool layer_is(const char *dir, const char *chain, int64_t *ret_bytes);
-/* Holds dir/fs, if that is this chain's. -ENOENT, -EBUSY: none is there; -EEXIST: another's. */
-int layer_hold(const char *dir, const char *chain, int *ret_fd, struct err *err);
-/* temp_dir, with the layer in "fs", becomes final_dir, held from before it can be seen. Where another process has made
- * the same layer meanwhile, that one is held instead, and temp_dir stays. Blocking. */
-int layer_put_in_place(const char *temp_dir, const char *final_dir, const char *chain, uint64_t bytes, int *ret_fd,
-                       struct err *err);

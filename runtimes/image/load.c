@@ -270,15 +270,23 @@ static void load_begin(struct rt_task *t)
         load_look_into(l, l->path);
         return;
     }
-    l->temp_dir = store_temp_path(&l->images->store, &err);
+    AUTO(close) int fd = open(l->path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        (void)err_errno(&err, errno, "open");
+    else
+        l->temp_dir = store_temp_path(&l->images->store, &err);
     struct layer_opts opts = {
         .loop = l->images->loop,
         .unpack_path = l->images->unpack_path,
-        .blob_path = l->path,
+        .in_fd = fd,
         .temp_dir = l->temp_dir,
     };
-    if (!l->temp_dir || layer_start(&l->unpack, &opts, load_on_unpacked, &err) < 0)
+    if (!l->temp_dir || layer_start(&l->unpack, &opts, load_on_unpacked, &err) < 0) {
         load_end(l, &err);
+        return;
+    }
+    layer_set_below(&l->unpack, NULL, 0);
+    layer_verified(&l->unpack);
 }
 
 static void load_leave(struct image_op *o)

@@ -142,6 +142,7 @@ static void pull_layers_on_unpacked(struct layer *layer, const struct err *err)
         AUTO(free) char *fs = layer_fs_path(l->pull->opts.store->root, l->chain);
         pull_hold_given(l->pull, fs, TAKE_FD(layer->held_fd));
         l->record.disk_bytes = layer->bytes;
+        discard_tree(l->pull->opts.store->loop, l->blob_path);
         free(TAKE_PTR(l->blob_path));
     }
     pull_layers_release(l);
@@ -165,22 +166,23 @@ static void start_unpack(struct pull_layer *l)
         }
     AUTO(free) char *temp = store_temp_path(s, NULL); /* It has succeeded for the blob. */
     AUTO(free) char *final = layer_dir_path(s->root, l->chain);
+    AUTO(close) int fd = open(l->blob_path, O_RDONLY | O_CLOEXEC);
     struct layer_opts opts = {
         .loop = s->loop,
         .unpack_path = p->opts.unpack_path,
-        .blob_path = l->blob_path,
+        .in_fd = fd,
         .temp_dir = temp,
         .final_dir = final,
         .diff_id = l->record.diff_id,
         .chain = l->chain,
-        .below = (const char *const *)below,
-        .below_len = strv_len(below),
     };
     l->state = LAYER_UNPACKING;
     if (layer_start(&l->unpack, &opts, pull_layers_on_unpacked, &err) < 0) {
         l->state = LAYER_WANTED;
         pull_fail_in(p, &err, "failed to extract layer");
     }
+    layer_set_below(&l->unpack, (const char *const *)below, strv_len(below));
+    layer_verified(&l->unpack);
 }
 
 /* ---- all of them ---- */

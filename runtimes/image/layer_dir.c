@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "layer_dir.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/xattr.h>
+#include <time.h>
+
+#include "base/effect.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "digest.h"
+
+#define ABOUT_ATTRIBUTE "trusted.oarsman.layer" /* "CHAIN BYTES" */
+#define RENAME_TRIES    1000                    /* while another process takes an old one away: a millisecond each */
+
+bool layer_is(const char *dir, const char *chain, int64_t *ret_bytes)
+{
+    char about[DIGEST_TEXT_MAX + 32];
+    ssize_t len = getxattr(dir, ABOUT_ATTRIBUTE, about, sizeof(about) - 1);
+    /* The first release did not mark its layers. It identified them by the short name alone, and did not size them. */
+    if (len < 0 && errno == ENODATA) {
+        *ret_bytes = 0;
+        return true;
+    }
+    about[len > 0 ? len : 0] = '\0';
+    char *space = strchr(about, ' ');
+    if (space)
+        *space = '\0';
+    return space && str_eq(about, chain) && str_to_i64(space + 1, 0, INT64_MAX, ret_bytes) == 0;
+}
+
+int layer_hold(const char *dir, const char *chain, int *ret_fd, struct err *err)
+{
+    AUTO(free) char *fs = xasprintf("%s/fs", dir);
+    AUTO(close) int fd = -1;
+    int64_t bytes;
+    int rc = file_hold(fs, false, &fd);
+    if (rc < 0)
+        return err_errno(err, -rc, "lock %s", fs);
+    if (!layer_is(dir, chain, &bytes))
+        return err_set(err, -EEXIST, "layer %s: another layer has the same short name", chain);
+    *ret_fd = TAKE_FD(fd);
+    return 0;
+}
+
+int layer_put_in_place(const char *temp_dir, const char *final_dir, const char *chain, uint64_t bytes, int *ret_fd,
+                       struct err *err)
+{
+    static const struct timespec pause = { .tv_nsec = 1000000 };
+    AUTO(free) char *fs = xasprintf("%s/fs", temp_dir);
+    AUTO(close) int fd = -1;
+    int rc = file_hold(fs, false, &fd);
+    if (rc < 0)
+        return err_errno(err, -rc, "lock %s", fs);
+    AUTO(free) char *about = xasprintf("%s %llu", chain, (unsigned long long)bytes);
+    if (setxattr(temp_dir, ABOUT_ATTRIBUTE, about, strlen(about), 0) < 0)
+        return err_errno(err, errno, "marking %s (" ABOUT_ATTRIBUTE ") was refused", temp_dir);
+    effect("layer.rename");
+    for (int tries = 0; rename(temp_dir, final_dir) < 0; tries++) {
+        if ((errno != ENOTEMPTY && errno != EEXIST) || tries == RENAME_TRIES)
+            return err_errno(err, errno, "rename %s to %s", temp_dir, final_dir);
+        rc = layer_hold(final_dir, chain, ret_fd, err);
+        if (rc == 0 || rc == -EEXIST)
+            return rc;
+        err_clear(err);
+        (void)nanosleep(&pause, NULL);
+    }
+    *ret_fd = TAKE_FD(fd);
+    return 0;
+}
