@@ -16,9 +16,8 @@
 #include "fetch.h"
 #include "layer.h"
 #include "manifest.h"
+#include "pull_layer.h"
 #include "store.h"
-
-#define PULL_FETCHES_MAX 3
 
 /* What `docker save` says instead of a manifest: paths in the archive. */
 struct pull_parts {
@@ -55,20 +54,6 @@ void pull_abort(struct pull *p);   /* frees at once, for the end of the process:
 void pull_advance(struct pull *p); /* something has changed in the store */
 
 /* ---- shared by pull.c (documents, the end) and pull_layers.c ---- */
-
-enum pull_layer_state { LAYER_WANTED, LAYER_FETCHING, LAYER_FETCHED, LAYER_UNPACKING, LAYER_DONE };
-
-struct pull_layer {
-    struct pull *pull;
-    struct image_layer_record record; /* chain NULL: kept as a blob */
-    char *source;                     /* where the blob is */
-    char *chain, *blob_path;          /* blob_path: the file in ingest/, NULL: none */
-    enum pull_layer_state state;
-    bool ours; /* marked in the store as being made by us */
-    uint64_t bytes;
-    struct fetch fetch;
-    struct layer unpack;
-};
 
 struct pull_index { /* one that led to the manifest, as the registry gave it */
     char digest[DIGEST_TEXT_MAX];

@@ -7,6 +7,8 @@
  * entries for WebAssembly first, -b 1 both ways at once
  * before the command: -l modules that are files, too; -m a node that runs WebAssembly; -r only reading, beside another
  * process; -w HOST in plain HTTP; -d DIR with certificates
+ * also before the command: --hosts-dir DIR (repeatable), --content-dir DIR, --verifier-dir DIR, --memory BYTES, and
+ * --format auto|erofs|erofs-loop|directory, whose default is $OARSMAN_TEST_LAYER_FORMAT
  * -o 1 only for its files, of which nothing need be run
  *   mount IMAGE FOLDER
  *   load PATH [NAME] | ls | show IMAGE | status IMAGE | rm IMAGE | wait
@@ -17,6 +19,7 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -294,39 +297,79 @@ static int run(char **argv)
     return status;
 }
 
+static bool set_layer_format(struct rt_images_opts *opts, const char *name)
+{
+    static const char *const names[] = { [RT_LAYERS_AUTO] = "auto",
+                                         [RT_LAYERS_EROFS] = "erofs",
+                                         [RT_LAYERS_EROFS_LOOP] = "erofs-loop",
+                                         [RT_LAYERS_DIRECTORY] = "directory" };
+    for (size_t i = 0; i < ARRAY_LEN(names); i++)
+        if (str_eq(names[i], name)) {
+            opts->layer_format = (enum rt_layer_format)i;
+            return true;
+        }
+    return false;
+}
+
+/* Returns the number of arguments that the option at argv[0] takes up, or 0 if it is not valid. */
+static int parse_option(char **argv, struct rt_images_opts *opts)
+{
+    static struct rt_platform platforms[1 + RT_PLATFORMS_WASM_NR];
+    static const char *hosts_dirs[8];
+    static struct rt_strings plain, hosts = { hosts_dirs, 0 };
+    const char *name = argv[0], *value = argv[1];
+    if (str_eq(name, "-l")) {
+        opts->local_modules = true;
+        return 1;
+    }
+    if (str_eq(name, "-r")) {
+        opts->read_only = true;
+        return 1;
+    }
+    if (str_eq(name, "-m")) {
+        platforms[0] = rt_platform_native();
+        memcpy(platforms + 1, rt_platforms_wasm, sizeof(rt_platforms_wasm));
+        opts->platforms = platforms;
+        opts->platforms_len = ARRAY_LEN(platforms);
+        return 1;
+    }
+    if (!value)
+        return 0;
+    if (str_eq(name, "-w")) {
+        plain = (struct rt_strings){ (const char *const *)&argv[1], 1 };
+        opts->plain_http = &plain;
+    } else if (str_eq(name, "-d")) {
+        opts->certs_dir = value;
+    } else if (str_eq(name, "--hosts-dir") && hosts.len < ARRAY_LEN(hosts_dirs)) {
+        hosts_dirs[hosts.len++] = value;
+        opts->hosts_dirs = &hosts;
+    } else if (str_eq(name, "--content-dir")) {
+        opts->containerd_content_dir = value;
+    } else if (str_eq(name, "--verifier-dir")) {
+        opts->verifier_dir = value;
+    } else if (str_eq(name, "--memory")) {
+        return str_to_u64(value, UINT64_MAX, &opts->pull_memory_bytes) == 0 ? 2 : 0;
+    } else {
+        return str_eq(name, "--format") && set_layer_format(opts, value) ? 2 : 0;
+    }
+    return 2;
+}
+
 int main(int argc, char **argv)
 {
     struct err err = ERR_INIT;
-    if (argc < 4) {
-        (void)fprintf(stderr, "usage: image_tool UNPACK-PROGRAM ROOT COMMAND...\n");
+    struct rt_images_opts opts = { .root = argc > 2 ? argv[2] : NULL, .unpack_path = argv[1] };
+    bool valid = argc >= 4 && set_layer_format(&opts, str_or(getenv("OARSMAN_TEST_LAYER_FORMAT"), "auto"));
+    while (valid && argv[3] && argv[3][0] == '-') {
+        const int used = parse_option(argv + 3, &opts);
+        valid = used > 0;
+        argv += used;
+    }
+    if (!valid) {
+        (void)fprintf(stderr, "usage: image_tool UNPACK-PROGRAM ROOT [OPTION...] COMMAND...\n");
         return 2;
     }
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
-    struct rt_images_opts opts = { .root = argv[2], .unpack_path = argv[1] };
-    struct rt_platform platforms[1 + RT_PLATFORMS_WASM_NR] = { rt_platform_native() };
-    memcpy(platforms + 1, rt_platforms_wasm, sizeof(rt_platforms_wasm));
-    if (str_eq(argv[3], "-l") && argc > 4) {
-        opts.local_modules = true;
-        argv++;
-        argc--;
-    }
-    if (str_eq(argv[3], "-m") && argc > 4) {
-        opts.platforms = platforms;
-        opts.platforms_len = ARRAY_LEN(platforms);
-        argv++;
-        argc--;
-    }
-    struct rt_strings plain = { (const char *const *)&argv[4], 1 };
-    if (str_eq(argv[3], "-r")) {
-        opts.read_only = true;
-        argv++;
-    } else if (str_eq(argv[3], "-w") && argc > 5) {
-        opts.plain_http = &plain;
-        argv += 2;
-    } else if (str_eq(argv[3], "-d") && argc > 5) {
-        opts.certs_dir = argv[4];
-        argv += 2;
-    }
     if (loop_new(&loop, &err) < 0 || rt_images_open(loop, &opts, &images, &err) < 0) {
         report(&err);
         return 1;
