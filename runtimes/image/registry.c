@@ -66,6 +66,7 @@ struct registry *registry_new(const struct registry_opts *opts)
             .password = arena_strdup(r->arena, a->password),
             .identity_token = arena_strdup(r->arena, a->identity_token),
             .registry_token = arena_strdup(r->arena, a->registry_token),
+            .owner = arena_strdup(r->arena, a->owner),
         };
     }
     if (copy && n) {
@@ -88,16 +89,13 @@ struct registry *registry_free(struct registry *r)
     return NULL;
 }
 
-struct registry_accepted registry_accepted_auth(const struct registry *r)
+const struct rt_auth *registry_accepted_auth(const struct registry *r)
 {
     const struct registry_login *l = &r->own;
     if (!l->authorization || l->next_auth == 0)
-        return (struct registry_accepted){ .anonymous = true };
+        return NULL;
     const struct rt_auth *a = &l->auths[l->next_auth - 1];
-    return (struct registry_accepted){
-        .anonymous = str_empty(a->username) && str_empty(a->identity_token) && str_empty(a->registry_token),
-        .index = l->next_auth - 1,
-    };
+    return str_empty(a->username) && str_empty(a->identity_token) && str_empty(a->registry_token) ? NULL : a;
 }
 
 /* ---- one request ---- */

@@ -40,13 +40,9 @@ struct registry *registry_new(const struct registry_opts *opts);
 struct registry *registry_free(struct registry *r); /* NULL. All its requests are done or cancelled */
 DEFINE_CLEANUP(struct registry *, registry_free)
 
-/* The credential with which the pull's first successful manifest request was sent. */
-struct registry_accepted {
-    bool anonymous;   /* No credential was sent, or no request has succeeded yet. The other fields are then unset. */
-    const char *host; /* The entry of host_auths that holds it, or NULL for auths. It lives as long as the registry. */
-    size_t index;     /* Its position in that list. */
-};
-struct registry_accepted registry_accepted_auth(const struct registry *r);
+/* Returns the first credential with which a manifest request succeeded, or NULL if all were anonymous. It lives as long
+ * as the registry. */
+const struct rt_auth *registry_accepted_auth(const struct registry *r);
 
 /* Does this host ([host]:port) mean this machine? Then plain HTTP is tried when TLS fails. Pure. */
 bool registry_is_loopback(const char *host);
