@@ -2,7 +2,8 @@
 oarsman_component(agent_config
   SOURCES config.c document.c findings.c fit.c print.c settings.c unsupported.c validate.c value.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  LINK agent_config_thresholds base_io base_yaml k8s_types)
+  LINK agent_config_thresholds base_io base_yaml k8s_types
+  LINK_PRIVATE rt_image_names)
 
 # This part is pure, so that the decisions of agent/eviction can link it.
 oarsman_component(agent_config_thresholds

@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "base/rlimits.h"
 #include "base/str.h"
+#include "image/access.h"
 #include "k8s/quantity.h"
 
 enum { INTERFACE_NAME_MAX = 15, LABEL_NAME_MAX = 63, SUBDOMAIN_MAX = 253 };
@@ -99,6 +100,23 @@ static void check_network(const struct check *k)
     for (char **r = c->insecure_registries; r && *r; r++)
         if (!**r || strpbrk(*r, "/ \t"))
             REFUSE(k, insecure_registries, "expected host[:port], got \"%s\"", *r);
+}
+
+/* Earlier releases ran with any allowlist, so these are warnings. An invalid entry allows no image. */
+static void check_image_allowlist(const struct check *k)
+{
+    const struct config *c = k->c;
+
+    if (strv_len(c->image_verification_allowlist) &&
+        rt_access_mode_from_name(c->image_verification_policy) != RT_ACCESS_NEVER_VERIFY_ALLOWLISTED)
+        findings_warn_value(k->findings, c, &c->image_verification_allowlist,
+                            "not honoured: imagePullCredentialsVerificationPolicy is not NeverVerifyAllowlistedImages");
+    for (char **pattern = c->image_verification_allowlist; pattern && *pattern; pattern++) {
+        struct err err = ERR_INIT;
+
+        if (rt_access_pattern_check(*pattern, &err) < 0)
+            findings_warn_value(k->findings, c, &c->image_verification_allowlist, "not honoured: %s", err.msg);
+    }
 }
 
 /* ---- folders ---- */
@@ -602,6 +620,7 @@ void config_check(const struct config *c, struct findings *findings)
     check_addresses(&k);
     check_network(&k);
     check_dirs(&k);
+    check_image_allowlist(&k);
     if (c->image_gc_low_percent >= c->image_gc_high_percent)
         REFUSE(&k, image_gc_low_percent, "expected less than imageGCHighThresholdPercent (%lld), got %lld",
                (long long)c->image_gc_high_percent, (long long)c->image_gc_low_percent);

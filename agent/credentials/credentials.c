@@ -20,6 +20,7 @@
 #include "base/str.h"
 #include "base/transient.h"
 #include "credentials_private.h"
+#include "image/access.h"
 #include "image/ref.h"
 #include "k8s/object.h"
 #include "k8s/secret.h"
@@ -41,7 +42,13 @@ static int secrets_read(struct rt_keyring *k, const struct fetched_set *set, str
     for (size_t i = 0; set && i < set->len; i++) {
         const struct k8s_secret *secret =
             set->items[i].kind == REFERENCE_SECRET ? K8S_OBJECT_AS(set->items[i].object, k8s_secret) : NULL;
-        for (size_t n = 0; secret && n < ARRAY_LEN(forms); n++) {
+        if (!secret)
+            continue;
+        AUTO(free)
+        char *owner = rt_access_secret_owner(secret->metadata.namespace, secret->metadata.name, secret->metadata.uid);
+        if (rt_keyring_set_owner(k, owner, err) < 0)
+            return err_wrap(err, "secret \"%s\"", str_or(secret->metadata.name, ""));
+        for (size_t n = 0; n < ARRAY_LEN(forms); n++) {
             const struct json_bytes *bytes = json_bytes_map_get(&secret->data, forms[n].key);
             const char *text = json_map_get(&secret->string_data, forms[n].key);
             if (!str_eq(secret->type, forms[n].type))
@@ -153,16 +160,20 @@ struct question {
     struct search *search;
 };
 
+struct auth_list {
+    struct rt_auth *items;
+    size_t len, cap;
+};
+
 struct search {
     struct rt_op op;
     struct list node;
     struct credentials *credentials;
     char *image;
-    struct rt_auth *found;
-    size_t found_len, found_cap;
-    struct arena *arena;         /* of what was found */
-    struct rt_keyring *provided; /* by plugins */
-    struct question *questions;  /* one a provider */
+    struct auth_list found, others; /* As in struct rt_auths. */
+    struct arena *arena;            /* of what was found */
+    struct rt_keyring *provided;    /* by plugins */
+    struct question *questions;     /* one a provider */
     size_t pending;
     struct loop_defer end;
     struct err err;
@@ -172,30 +183,37 @@ struct search {
 
 static void search_free(struct search *s)
 {
-    for (size_t i = 0; i < s->credentials->providers_len; i++)
+    for (size_t i = 0; i < s->credentials->providers_len; i++) {
         provider_stop(&s->questions[i].ask);
+        free(s->questions[i].ask.owner);
+    }
     loop_defer_stop(&s->end);
     list_remove(&s->node);
     rt_keyring_free(s->provided);
     (void)arena_unref(s->arena);
-    free(s->found);
+    free(s->found.items);
+    free(s->others.items);
     free(s->questions);
     free(s->image);
     free(s);
 }
 
-/* Copies the credentials, because the keyring may go first. */
+/* Copies the credentials, because the keyring may go first. One that has lost its owner would count as the node's. */
+static void append_auths(struct search *s, struct auth_list *list, const struct rt_auth *items, size_t len)
+{
+    list->items = xgrow(list->items, &list->cap, list->len + len, sizeof(*list->items));
+    for (size_t i = 0; i < len; i++)
+        list->items[list->len++] = rt_auth_copy(s->arena, &items[i]);
+    if (arena_failed(s->arena) && !s->err.code)
+        (void)err_set(&s->err, -E2BIG, "too many registry credentials");
+}
+
 static void take_found(struct search *s, struct rt_keyring *k)
 {
     const struct rt_auths found = k ? rt_keyring_find(k, s->image) : (struct rt_auths){ .len = 0 };
 
-    s->found = xgrow(s->found, &s->found_cap, s->found_len + found.len, sizeof(*s->found));
-    for (size_t i = 0; i < found.len; i++)
-        s->found[s->found_len++] =
-            (struct rt_auth){ .username = arena_strdup(s->arena, found.items[i].username),
-                              .password = arena_strdup(s->arena, found.items[i].password),
-                              .identity_token = arena_strdup(s->arena, found.items[i].identity_token),
-                              .registry_token = arena_strdup(s->arena, found.items[i].registry_token) };
+    append_auths(s, &s->found, found.items, found.len);
+    append_auths(s, &s->others, found.others, found.others_len);
 }
 
 static void search_on_end(struct loop_defer *d)
@@ -204,7 +222,7 @@ static void search_on_end(struct loop_defer *d)
     struct rt_auths all;
 
     take_found(s, s->provided);
-    all = (struct rt_auths){ .items = s->found, .len = s->found_len };
+    all = (struct rt_auths){ s->found.items, s->found.len, s->others.items, s->others.len };
     s->done(s->user, s->err.code ? &s->err : NULL, s->err.code ? NULL : &all);
     search_free(s);
 }
@@ -230,7 +248,8 @@ static void search_on_provided(struct provider_ask *a, const char *auths)
     struct search *s = container_of(a, struct question, ask)->search;
     struct err err = ERR_INIT;
 
-    if (auths && rt_keyring_add(s->provided, RT_DOCKERCFG, auths, strlen(auths), &err) < 0)
+    if (auths && (rt_keyring_set_owner(s->provided, a->owner, &err) < 0 ||
+                  rt_keyring_add(s->provided, RT_DOCKERCFG, auths, strlen(auths), &err) < 0))
         log_warn("image", "credentials of a provider cannot be read", "image=%s error=" LOG_Q, s->image,
                  LOG_QUOTE(err.msg));
     search_answered(s);

@@ -80,6 +80,7 @@ struct provider_ask; /* embedded, zeroed */
 typedef void (*provider_fn)(struct provider_ask *a, const char *auths);
 struct provider_ask {
     provider_fn fn;
+    char *owner; /* The service account whose token the plugin got, or NULL. The caller frees it. */
     /* private */
     struct provider *provider; /* NULL: not running */
     struct list node;          /* of a run's requests */

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "image/access.h"
 #include "image/keyring.h"
 
 #define RUN_DEADLINE_MS (60 * 1000)
@@ -227,6 +228,8 @@ static void ask_program(struct provider_ask *a, const struct credentials_account
     struct provider_run *r;
     struct err err = ERR_INIT;
 
+    if (account && token[0])
+        a->owner = rt_access_account_owner(a->pod->metadata.namespace, a->pod->spec.service_account_name, account->uid);
     if (kept) {
         AUTO(free) char *auths = xstrdup(kept);
         answer(a, auths);

@@ -21,7 +21,8 @@ static struct cri_image image_message(const struct rt_image *i, struct arena *ar
                            .repo_digests = { i->repo_digests.items, i->repo_digests.len },
                            .size = i->size_bytes,
                            .uid = uid,
-                           .username = i->username };
+                           .username = i->username,
+                           .pinned = i->pinned };
 
     if (uid)
         uid->value = i->uid;

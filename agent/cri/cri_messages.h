@@ -386,7 +386,8 @@ PROTOBUF_DECLARE(cri_list_images_request, CRI_LIST_IMAGES_REQUEST_FIELDS);
     F(3, values, const char *, repo_digests) \
     F(4, value, uint64_t, size)              \
     F(5, object, cri_int64_value, uid)       \
-    F(6, value, const char *, username)
+    F(6, value, const char *, username)      \
+    F(8, value, bool, pinned)
 PROTOBUF_DECLARE(cri_image, CRI_IMAGE_FIELDS);
 
 #define CRI_LIST_IMAGES_RESPONSE_FIELDS(F) F(1, objects, cri_image, images)

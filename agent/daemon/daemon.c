@@ -447,6 +447,7 @@ static int daemon_start(struct daemon *d, struct err *err)
         host_open(d->loop, d->config, &warn, &d->host, err) < 0 || open_runner(d, err) < 0 ||
         daemon_protect_machine(d, err) < 0)
         return err->code;
+    host_preload_images(d->host, d->config);
     const struct config_machine machine = { .cgroup_v2 = host_has_cgroup_v2(d->host),
                                             .has_swap = d->facts.swap_bytes > 0,
                                             .can_notify_systemd = service_manager_listens() };

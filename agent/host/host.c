@@ -656,6 +656,13 @@ struct rt_network *host_network(struct host *h)
     return h->network;
 }
 
+void host_preload_images(struct host *h, const struct config *config)
+{
+    AUTO(free) char *fallback = xasprintf("%s/preload", config->state_dir);
+
+    rt_images_preload(h->images, str_or(config->image_preload_dir, fallback));
+}
+
 void host_on_image(struct host *h, void (*fn)(void *user), void *user)
 {
     rt_images_on_pulled(h->images, fn, user);

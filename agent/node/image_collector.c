@@ -320,6 +320,7 @@ void image_uses_update(struct image_uses *u, const struct rt_image_list *images,
         struct image_use *use = image_use_of(u, image->id);
 
         use->here = true;
+        use->kept = image->pinned;
         use->bytes = image->disk_bytes ? image->disk_bytes : image->size_bytes;
     }
     for (; *used; used++) {

@@ -17,6 +17,7 @@
 #include "base/work.h"
 #include "bundle/rootfs.h"
 #include "image/ref.h"
+#include "preload.h"
 
 static struct images *images_of(struct rt_images *s)
 {
@@ -91,19 +92,23 @@ bool image_op_refused_file(struct image_op *o)
 /* ---- operations that change nothing ---- */
 
 /* Another process may have changed the images: step comes again when they have been read. */
-static bool must_wait(struct image_op *o, rt_task_fn step)
+static bool wait_for_change(struct image_op *o, rt_task_fn step)
 {
-    if (store_is_current(&o->images->store))
-        return false;
     o->task.step = step;
     list_push_back(&o->images->waiting, &o->waiting);
     return true;
 }
 
+static bool must_wait(struct image_op *o, rt_task_fn step)
+{
+    return !store_is_current(&o->images->store) && wait_for_change(o, step);
+}
+
 static void status_now(struct rt_task *t)
 {
     struct image_op *o = container_of(t, struct image_op, task);
-    if (must_wait(o, status_now))
+    /* Every container start begins here, so none overtakes the archives that were there at the agent's start. */
+    if (preload_is_starting(o->images->preload) ? wait_for_change(o, status_now) : must_wait(o, status_now))
         return;
     struct snapshot *s = image_set_find(&o->images->store.images, o->text);
     struct rt_image_ref ref;
@@ -377,6 +382,18 @@ struct rt_op *rt_images_untag(struct rt_images *images, const char *image, const
     return start_briefly(image_op_new(images_of(images), call, image), untag_now);
 }
 
+/* If the write fails, a later check finds the same grants missing. */
+static void images_grant(struct rt_images *base, const char *id, const struct rt_strings *grants)
+{
+    struct images *m = images_of(base);
+    const struct snapshot *s = image_set_find(&m->store.images, id);
+    AUTO(strv_free) char **list = strv_new();
+    for (size_t i = 0; i < grants->len; i++)
+        strv_push(&list, grants->items[i]);
+    if (s && !m->read_only)
+        store_add(&m->store, snapshot_amendment(s, list, NULL), NULL, NULL);
+}
+
 static const struct rt_images_ops ops = {
     .name = "oarsman",
     .pull = images_pull,
@@ -384,6 +401,7 @@ static const struct rt_images_ops ops = {
     .list = images_list,
     .remove = images_remove,
     .mount = images_mount,
+    .grant = images_grant,
 };
 
 /* ---- what others build containers from ---- */
@@ -448,6 +466,7 @@ static void images_free(struct images *m)
     m->pool = http_pool_free(m->pool);
     (void)arena_unref(m->arena);
     (void)strv_free(m->plain_http);
+    (void)preload_free(m->preload);
     (void)strv_free(m->hosts_dirs);
     free(m->containerd_content_dir);
     free(m->verifier_dir);
@@ -511,6 +530,7 @@ struct rt_images *rt_images_close(struct rt_images *base)
     struct images *m = images_of(base);
     struct err err = ERR_INIT;
     struct image_op *o;
+    preload_stop(m->preload);
     images_abort_loads(m);
     images_abort_pulls(m);
     worker_drain(m->loop); /* removals being written end in the ordinary way */

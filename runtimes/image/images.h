@@ -30,6 +30,7 @@ struct images {
     void *pulled_user;
     rt_images_progress_fn on_progress;
     void *progress_user;
+    struct preload *preload; /* It is NULL unless a directory is watched. */
     struct rt_lane pull_lane;
     struct rate_limit pull_rate;
     struct list pulls;      /* struct shared_pull */

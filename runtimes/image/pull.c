@@ -14,7 +14,9 @@
 #include "base/presence.h"
 #include "base/str.h"
 #include "base/work.h"
+#include "image/access.h"
 #include "local.h"
+#include "verify.h"
 
 void pull_advance(struct pull *p)
 {
@@ -60,6 +62,7 @@ struct file_reading {
 static void stop_reading(struct pull *p)
 {
     doc_done(&p->doc);
+    p->verification = verification_cancel(p->verification);
     if (p->reading)
         p->reading->pull = NULL;
     p->reading = NULL;
@@ -147,6 +150,16 @@ static struct snapshot *make_result(struct pull *p)
                         p->is_image ? &p->spec : NULL);
 }
 
+/* A registry or mirror that asks for no credential proves nothing about other pods. As with the kubelet, the pull
+ * then counts for the credential that it would have used. */
+static char **earned_grants(const struct pull *p)
+{
+    if (!p->opts.for_pod || !p->opts.registry)
+        return strv_new();
+    const struct rt_auth *accepted = registry_accepted_auth(p->opts.registry);
+    return rt_access_grants_of_pull(p->opts.name, accepted ? accepted : p->opts.first_auth);
+}
+
 static void blobs_written(struct worker_job *job)
 {
     struct pull *p = container_of(job, struct pull, write_job);
@@ -164,7 +177,8 @@ static void blobs_written(struct worker_job *job)
         pull_advance(p);
         return;
     }
-    p->result = make_result(p);
+    AUTO(strv_free) char **grants = earned_grants(p);
+    p->result = snapshot_granted(make_result(p), grants);
     p->committing = true;
     store_add(p->opts.store, snapshot_ref(p->result), commit_done, p);
 }
@@ -424,6 +438,35 @@ static void on_file_read(void *user, const struct err *failed)
     buf_done(&r->manifest);
 }
 
+static void on_document(struct doc *d, const struct err *failed);
+
+static void on_verified(void *user, const struct err *failed)
+{
+    struct pull *p = user;
+    p->verification = NULL;
+    if (failed)
+        pull_fail(p, failed);
+    else
+        on_document(&p->doc, NULL);
+}
+
+static void start_verification(struct pull *p, const struct image_document *doc)
+{
+    AUTO(free)
+    char *name = xasprintf("%s%s%s", p->opts.name, strchr(p->opts.document, ':') ? "@" : ":", p->opts.document);
+    const char *oci_type = manifest_is_index(doc) ? "application/vnd.oci.image.index.v1+json"
+                                                  : "application/vnd.oci.image.manifest.v1+json";
+    const struct verification_opts opts = {
+        .loop = p->opts.store->loop,
+        .dir = p->opts.verifier_dir,
+        .name = name,
+        .digest = p->top_digest,
+        .media_type = str_or(doc->media_type, oci_type),
+        .size_bytes = p->doc.data.len,
+    };
+    p->verification = verification_start(&opts, on_verified, p);
+}
+
 static int use_document(struct pull *p, struct doc *d, struct err *err)
 {
     struct image_document doc;
@@ -431,8 +474,13 @@ static int use_document(struct pull *p, struct doc *d, struct err *err)
     int rc = manifest_decode(d->data.data ? d->data.data : "", d->data.len, p->arena, &doc, err);
     if (rc < 0)
         return rc;
-    if (!p->top_digest[0])
+    if (!p->top_digest[0]) {
         (void)snprintf(p->top_digest, sizeof(p->top_digest), "%s", d->digest);
+        if (p->opts.verifier_dir) {
+            start_verification(p, &doc);
+            return 0;
+        }
+    }
     if (manifest_is_index(&doc)) {
         if (++p->depth > LIMIT_IMAGE_INDEX_DEPTH)
             return err_set(err, -ELOOP, "indexes within indexes");
@@ -528,6 +576,10 @@ struct pull *pull_new(const struct pull_opts *opts, pull_progress_fn on_progress
     p->opts.document = arena_strdup(p->arena, opts->document);
     p->opts.name = arena_strdup(p->arena, opts->name);
     p->opts.file = arena_strdup(p->arena, opts->file);
+    if (opts->first_auth) {
+        p->first_auth = rt_auth_copy(p->arena, opts->first_auth);
+        p->opts.first_auth = &p->first_auth;
+    }
     loop_defer_init(&p->defer, opts->store->loop, "image pull", pull_reconcile);
     if (opts->parts) {
         const size_t len = opts->parts->layers_len;

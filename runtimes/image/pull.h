@@ -28,17 +28,20 @@ struct pull_parts {
 
 struct pull_opts {
     struct store *store;
-    const char *unpack_path;         /* lives as long as the pull */
-    struct platform_order platforms; /* lives as long as the pull */
-    struct registry *registry;       /* taken; or, when NULL: */
-    int dir_fd;                      /* borrowed until the end */
-    const char *document;            /* tag or digest; copied */
-    const struct pull_parts *parts;  /* instead of document; copied */
-    const char *file;                /* absolute path: a module of this node, instead of all these;
+    const char *unpack_path;          /* lives as long as the pull */
+    struct platform_order platforms;  /* lives as long as the pull */
+    struct registry *registry;        /* taken; or, when NULL: */
+    int dir_fd;                       /* borrowed until the end */
+    const char *document;             /* tag or digest; copied */
+    const struct pull_parts *parts;   /* instead of document; copied */
+    const char *file;                 /* absolute path: a module of this node, instead of all these;
                                        copied */
-    char *const *tags;               /* full names it gets; copied */
-    bool for_files;                  /* as in rt_pull_request */
-    const char *name;                /* without tag, for its repo digest; NULL: gets none; copied */
+    char *const *tags;                /* full names it gets; copied */
+    bool for_files;                   /* as in rt_pull_request */
+    const char *name;                 /* without tag, for its repo digest; NULL: gets none; copied */
+    bool for_pod;                     /* As in rt_pull_request. */
+    const struct rt_auth *first_auth; /* The request's first credential, or NULL. It is copied. */
+    const char *verifier_dir;         /* It lives as long as the pull. NULL means that there are no verifiers. */
 };
 
 struct pull;
@@ -74,6 +77,8 @@ struct pull {
 
     struct loop_defer defer; /* breaks recursion: a look at the layers, or the end */
     struct doc doc;
+    struct verification *verification; /* It is NULL unless the verifiers are running. */
+    struct rt_auth first_auth;
     struct file_reading *reading; /* of opts.file; NULL: not under way */
     char *copy;                   /* made of it, and not taken for its layer yet */
     struct arena *arena;

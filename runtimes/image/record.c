@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "image/access.h"
 #include "image/ref.h"
 
 JSON_TYPE(image_layer_record, IMAGE_LAYER_RECORD_FIELDS);
@@ -122,6 +123,8 @@ struct snapshot *snapshot_new(const char *root, const struct image_record *recor
         .repo_digests = { r->digests.items, r->digests.len },
         .size_bytes = (uint64_t)r->size,
         .artifact_type = str_or(r->artifact_type, ""),
+        .grants = { r->grants.items, r->grants.len },
+        .pinned = r->pins.len > 0,
     };
     for (size_t i = 0; i < r->layers.len; i++)
         d->image.disk_bytes +=
@@ -132,6 +135,20 @@ struct snapshot *snapshot_new(const char *root, const struct image_record *recor
     d->image.has_uid = rt_id_parse(part, &d->image.uid) == 0;
     d->image.username = part[0] && !d->image.has_uid ? arena_strdup(s->arena, part) : NULL;
     return s;
+}
+
+/* Each list is copied, because a snapshot keeps only its base alive. */
+static void set_access(struct snapshot *s, const char *const *grants, size_t grants_len, const char *const *pins,
+                       size_t pins_len)
+{
+    const struct rt_strings g = image_record_strings(s->arena, grants, grants_len);
+    const struct rt_strings p = image_record_strings(s->arena, pins, pins_len);
+    s->record.grants.items = g.items;
+    s->record.grants.len = g.len;
+    s->record.pins.items = p.items;
+    s->record.pins.len = p.len;
+    s->detail.image.grants = g;
+    s->detail.image.pinned = p.len > 0;
 }
 
 struct snapshot *snapshot_renamed(const struct snapshot *s, char *const *tags, char *const *digests,
@@ -152,6 +169,39 @@ struct snapshot *snapshot_renamed(const struct snapshot *s, char *const *tags, c
     n->record.unsynced_boot = image_record_text(n->arena, unsynced_boot);
     n->detail.image.repo_tags = t;
     n->detail.image.repo_digests = d;
+    set_access(n, s->record.grants.items, s->record.grants.len, s->record.pins.items, s->record.pins.len);
+    return n;
+}
+
+static void push_all(char ***v, const struct rt_strings *list)
+{
+    for (size_t i = 0; i < list->len; i++)
+        strv_push(v, list->items[i]);
+}
+
+static struct snapshot *snapshot_copy(const struct snapshot *s, const char *unsynced_boot)
+{
+    AUTO(strv_free) char **tags = strv_new();
+    AUTO(strv_free) char **digests = strv_new();
+    push_all(&tags, &s->detail.image.repo_tags);
+    push_all(&digests, &s->detail.image.repo_digests);
+    return snapshot_renamed(s, tags, digests, unsynced_boot);
+}
+
+struct snapshot *snapshot_granted(struct snapshot *s, char *const *grants)
+{
+    struct snapshot *n = snapshot_copy(s, s->record.unsynced_boot);
+    set_access(n, (const char *const *)grants, strv_len(grants), NULL, 0);
+    (void)snapshot_unref(s);
+    return n;
+}
+
+struct snapshot *snapshot_amendment(const struct snapshot *s, char *const *grants, char *const *pins)
+{
+    struct snapshot *n = snapshot_renamed(s, NULL, NULL, NULL);
+    set_access(n, (const char *const *)grants, strv_len(grants), (const char *const *)pins, strv_len(pins));
+    n->amends = true;
+    n->sets_pins = pins != NULL;
     return n;
 }
 
@@ -209,31 +259,30 @@ static char **difference(const struct rt_strings *a, const struct rt_strings *b)
     return v;
 }
 
-static void push_all(char ***v, const struct rt_strings *list)
+/* Returns what is stored when s is added over old, which may be NULL. */
+static struct snapshot *merged(const struct snapshot *s, const struct snapshot *old)
 {
-    for (size_t i = 0; i < list->len; i++)
-        strv_push(v, list->items[i]);
-}
-
-static struct snapshot *with_names_of(struct snapshot *s, const struct snapshot *old) /* takes s */
-{
-    const struct rt_image *have = &s->detail.image, *had = &old->detail.image;
+    static const struct rt_image nothing;
+    const struct rt_image *have = &s->detail.image, *had = old ? &old->detail.image : &nothing;
+    const struct snapshot *content = s->amends ? old : s, *pinned = old && !s->sets_pins ? old : s;
     AUTO(strv_free) char **tags = difference(&had->repo_tags, &have->repo_tags);
     AUTO(strv_free) char **digests = difference(&had->repo_digests, &have->repo_digests);
+    AUTO(strv_free) char **grants = rt_access_grants_merge(old ? had : NULL, have);
     push_all(&tags, &have->repo_tags);
     push_all(&digests, &have->repo_digests);
-    struct snapshot *n = snapshot_renamed(s, tags, digests, s->record.unsynced_boot);
-    (void)snapshot_unref(s);
+    struct snapshot *n = snapshot_renamed(content, tags, digests, content->record.unsynced_boot);
+    set_access(n, (const char *const *)grants, strv_len(grants), pinned->record.pins.items, pinned->record.pins.len);
     return n;
 }
 
 struct image_set image_set_with(const struct image_set *set, struct snapshot *s)
 {
     struct image_set n = empty_set(set->len + 1);
+    const struct snapshot *same = NULL;
     for (size_t i = 0; i < set->len; i++) {
         struct snapshot *old = set->items[i];
         if (str_eq(old->record.id, s->record.id)) {
-            s = with_names_of(s, old);
+            same = old;
             continue;
         }
         const struct rt_image *image = &old->detail.image, *taken = &s->detail.image;
@@ -243,7 +292,9 @@ struct image_set image_set_with(const struct image_set *set, struct snapshot *s)
         n.items[n.len++] = keeps_all ? snapshot_ref(old)
                                      : snapshot_renamed(old, tags, digests, old->record.unsynced_boot);
     }
-    n.items[n.len++] = s;
+    if (same || !s->amends)
+        n.items[n.len++] = merged(s, same);
+    (void)snapshot_unref(s);
     return n;
 }
 
@@ -311,11 +362,7 @@ struct image_set image_set_synced(const struct image_set *set, char *const *ids)
     struct image_set n = empty_set(set->len);
     for (size_t i = 0; i < set->len; i++) {
         struct snapshot *s = set->items[i];
-        AUTO(strv_free) char **tags = strv_new();
-        AUTO(strv_free) char **digests = strv_new();
-        push_all(&tags, &s->detail.image.repo_tags);
-        push_all(&digests, &s->detail.image.repo_digests);
-        n.items[n.len++] = strv_has(ids, s->record.id) ? snapshot_renamed(s, tags, digests, NULL) : snapshot_ref(s);
+        n.items[n.len++] = strv_has(ids, s->record.id) ? snapshot_copy(s, NULL) : snapshot_ref(s);
     }
     return n;
 }

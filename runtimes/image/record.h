@@ -32,6 +32,8 @@ JSON_STRUCT(image_layer_record, IMAGE_LAYER_RECORD_FIELDS);
     F(values, const char *, digests, "digests", 0) /* "docker.io/library/busybox@sha256:…" */ \
     F(value, int64_t, size, "size", 0)             /* of all blobs as they came */              \
     F(objects, image_layer_record, layers, "layers", 0)                                         \
+    F(values, const char *, grants, "grants", 0)             /* see image/access.h */           \
+    F(values, const char *, pins, "pins", 0)                 /* see preload.h */                \
     F(value, const char *, unsynced_boot, "unsyncedBoot", 0) /* gone once the disk has it all */
 JSON_STRUCT(image_record, IMAGE_RECORD_FIELDS);
 
@@ -45,8 +47,9 @@ struct snapshot {
     unsigned refs;
     struct rt_image_detail detail;
     struct image_record record;
-    struct arena *arena;   /* of detail and record, or of what differs from base */
-    struct snapshot *base; /* NULL: none */
+    struct arena *arena;    /* of detail and record, or of what differs from base */
+    struct snapshot *base;  /* NULL: none */
+    bool amends, sets_pins; /* See snapshot_amendment(). */
 };
 
 /* Copies record; manifest NULL: it came without one; spec NULL: an artifact whose configuration is
@@ -56,6 +59,11 @@ struct snapshot *snapshot_new(const char *root, const struct image_record *recor
 /* The same image under other names, or with another note about the disk. */
 struct snapshot *snapshot_renamed(const struct snapshot *s, char *const *tags, char *const *digests,
                                   const char *unsynced_boot);
+/* Returns the same image with only these grants. It takes the reference to s. */
+struct snapshot *snapshot_granted(struct snapshot *s, char *const *grants);
+/* Returns a change for image_set_with() that adds grants and replaces the pins. Either may be NULL. It has no effect
+ * if the image has been removed by then. */
+struct snapshot *snapshot_amendment(const struct snapshot *s, char *const *grants, char *const *pins);
 struct snapshot *snapshot_ref(struct snapshot *s);
 struct snapshot *snapshot_unref(struct snapshot *s); /* NULL */
 DEFINE_CLEANUP(struct snapshot *, snapshot_unref)
@@ -68,7 +76,7 @@ struct image_set {
     size_t len;
 };
 void image_set_done(struct image_set *set);
-/* set with one image more: what had the same id gives its names to it, what had one of its names
+/* set with one image more: what had the same id gives its names, grants and pins to it, what had one of its names
  * loses that (a tag has moved; of one index, another entry was chosen). Takes the reference to s. */
 struct image_set image_set_with(const struct image_set *set, struct snapshot *s);
 struct image_set image_set_without(const struct image_set *set, const char *id);

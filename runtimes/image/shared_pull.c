@@ -225,6 +225,9 @@ static void pull_from_registry(struct image_op *o, const struct rt_pull_request 
             .tags = tags,
             .name = name,
             .for_files = req->for_files,
+            .for_pod = req->for_pod,
+            .first_auth = req->auths.len ? &req->auths.items[0] : NULL,
+            .verifier_dir = m->verifier_dir,
         };
         s = shared_pull_start(m, key, text, &opts, req->wasm_first);
     }

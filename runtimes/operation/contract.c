@@ -28,6 +28,18 @@ struct rt_strings rt_strings_copy(struct arena *a, const struct rt_strings *from
     return (struct rt_strings){ items, items ? from->len : 0 };
 }
 
+struct rt_auth rt_auth_copy(struct arena *a, const struct rt_auth *from)
+{
+    return (struct rt_auth){
+        .username = arena_strdup(a, from->username),
+        .password = arena_strdup(a, from->password),
+        .identity_token = arena_strdup(a, from->identity_token),
+        .registry_token = arena_strdup(a, from->registry_token),
+        .key = arena_strdup(a, from->key),
+        .owner = arena_strdup(a, from->owner),
+    };
+}
+
 struct json_map rt_labels_copy(struct arena *a, const struct json_map *from)
 {
     struct json_pair *items = arena_alloc(a, from->len * sizeof(*items));

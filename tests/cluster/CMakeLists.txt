@@ -9,7 +9,7 @@ endforeach()
 foreach(behaviour workloads logs metrics autoscaling streaming restart probes hooks static outages configuration identity joining reboot security users network ranges services cni volumes hugepages claims persistent csi devices images disk eviction
     joining-network csi-corners csi-recovery csi-takeover
     default-handler missing-programs damage full-start recovery
-    pod-certificates rotation skew volume-changes
+    image-access image-sources pod-certificates rotation skew volume-changes
     health hung-mounts stale-mounts storage-limits
     admission resize scale weights shutdown runtimeclass scheduler wasm wasm-exit
     wasm-formats wasm-mixed wasm-http wasm-sdks wasm-attack address autonomy)

@@ -377,7 +377,8 @@ void note_end(struct pod_record *r, const struct k8s_pod *pod, const struct pod_
     enum pod_act *lane = lane_of(r, n.c, result->act);
     if (*lane == result->act)
         *lane = ACT_NONE;
-    bool cancelled_pull = result->act == ACT_IMAGE_PULL && result->code == -ECANCELED;
+    bool cancelled_pull = (result->act == ACT_IMAGE_PULL || result->act == ACT_IMAGE_CHECK) &&
+                          result->code == -ECANCELED;
     if (ends[result->act] && !cancelled_pull)
         ends[result->act](&n, result);
 }

@@ -3,7 +3,7 @@
 # clock (base_io, or a simulator's).
 add_library(agent_pod_headers INTERFACE)
 target_include_directories(agent_pod_headers INTERFACE ${CMAKE_CURRENT_SOURCE_DIR}/../include)
-target_link_libraries(agent_pod_headers INTERFACE agent_decide agent_environment rt_contract)
+target_link_libraries(agent_pod_headers INTERFACE agent_decide agent_environment rt_contract rt_image_names)
 
 oarsman_component(agent_translate
   SOURCES dns.c rlimit_policy.c translate.c
@@ -12,6 +12,6 @@ oarsman_component(agent_translate
   LINK_PRIVATE base_yaml rt_wasm_words)
 
 oarsman_component(agent_pod
-  SOURCES act.c create.c hook.c log_rotate.c pods.c reconcile.c report.c resources.c shutdown.c
+  SOURCES act.c create.c hook.c image.c log_rotate.c pods.c reconcile.c report.c resources.c shutdown.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/../include
   LINK base agent_pod_headers agent_translate agent_record_codec k8s_writer)

@@ -77,37 +77,6 @@ static void note_answer(struct pod_call *call, const struct err *err)
         rt_call_note(name, clock_boot_ns() - asked_ns, err && err->code);
 }
 
-static struct image_want act_wanted_image(const struct pod_call *call)
-{
-    struct container_ref ref;
-    struct image_want want = { .image = "" };
-    const struct k8s_pod *pod = K8S_OBJECT_AS(call->object, k8s_pod);
-    const struct container_record *rec = call->worker ? pod_record_container(call->worker->record, call->container)
-                                                      : NULL;
-    if (rec && containers_find(pod, call->container, &ref))
-        (void)container_image_at(pod, ref.spec, rec->live.images_here, &want);
-    return want;
-}
-
-/* Whether "docker.io/library/busybox@sha256:…" is of the repository that "busybox:1" names. */
-static bool is_of_repository(const char *digest, const char *image)
-{
-    const char *slash = strrchr(image, '/');
-    size_t len = (size_t)(slash ? slash - image : 0), name_len = strcspn(digest, "@");
-    len += strcspn(image + len, ":@");
-    return len <= name_len && strncmp(digest + name_len - len, image, len) == 0 &&
-           (len == name_len || digest[name_len - len - 1] == '/');
-}
-
-/* The same image may have come from several repositories. */
-static const char *image_ref(const struct rt_image *image, const char *asked)
-{
-    for (size_t i = 0; i < image->repo_digests.len; i++)
-        if (is_of_repository(image->repo_digests.items[i], asked))
-            return image->repo_digests.items[i];
-    return image->repo_digests.len ? image->repo_digests.items[0] : image->id;
-}
-
 /* A pod's first start fails as a whole, and once, whichever step does. */
 static void count_users(struct pod_worker *w, const struct pod_call *call, const struct err *err)
 {
@@ -140,7 +109,7 @@ void act_end(struct pod_call *call, const struct err *err, const struct rt_image
             .message = err ? err->msg : NULL,
             .reported = call->reported,
             .image_id = image ? image->id : NULL,
-            .image_ref = image ? image_ref(image, act_wanted_image(call).image) : NULL,
+            .image_ref = image ? call_image_ref(call, image) : NULL,
             .image_bytes = image ? image->size_bytes : 0,
         };
         if (call->act == ACT_CONTAINER_START)
@@ -179,109 +148,6 @@ static void keep_error(struct pod_call *call, const struct err *err)
 static void act_on_done(void *user, const struct err *err)
 {
     act_end(user, err, NULL);
-}
-
-/* ---- images ---- */
-
-static void act_on_image(void *user, const struct err *err, const void *result)
-{
-    ((struct pod_call *)user)->op = NULL;
-    act_end(user, err, err ? NULL : result);
-}
-
-static void act_on_pulled(void *user, const struct err *err, const void *result)
-{
-    struct pod_call *call = user;
-    bool failed = err && err->code != -ECANCELED;
-    if (failed && call->worker && !str_empty(call->missing_secrets))
-        report_warning(call->worker, WORD_PULL_SECRETS, call->missing_secrets);
-    act_on_image(user, err, result);
-}
-
-/* set NULL: none could be had. */
-static const char *missing_secrets(const struct references *refs, const struct fetched_set *set, struct arena *arena)
-{
-    const char *names = NULL;
-    for (size_t i = 0; i < refs->len; i++)
-        if (refs->items[i].kind == REFERENCE_SECRET &&
-            (!set || !fetched_get(set, refs->items[i].kind, refs->items[i].name)))
-            names = arena_printf(arena, "%s%s%s", str_or(names, ""), names ? ", " : "", refs->items[i].name);
-    return names;
-}
-
-/* ---- how far a long pull is: a stuck one looks like a slow one otherwise ---- */
-
-enum { PULL_TOLD_MS = 10000 };
-
-static void pull_tell(struct loop_timer *t)
-{
-    struct pod_call *call = container_of(t, struct pod_call, grace);
-    const char *image = act_wanted_image(call).image;
-    const struct rt_pull_progress *p = &call->pulled;
-    AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
-    struct pod_events events = { .arena = arena };
-    struct container_ref ref;
-    if (!call->worker || !worker_pod(call->worker) || !containers_find(worker_pod(call->worker), call->container, &ref))
-        return;
-    const char *total = p->bytes_total ? arena_printf(arena, " of %.1f", (double)p->bytes_total / 1e6) : "";
-    uint64_t before = call->pulled_told_bytes < p->bytes_done ? call->pulled_told_bytes : p->bytes_done;
-    pod_events_add(&events, call->container, container_traits(ref.kind)->list, WORD_PULLING, image);
-    struct pod_event *e = &events.items[0];
-    e->earlier = e->message;
-    e->message = arena_printf(arena, "%s: %.1f%s MB, %.1f MB/s", e->earlier, (double)p->bytes_done / 1e6, total,
-                              (double)(p->bytes_done - before) / 1e3 / PULL_TOLD_MS);
-    report_events(call->worker, &events);
-    pod_events_done(&events);
-    call->pulled_told_bytes = p->bytes_done;
-    loop_timer_start(t, PULL_TOLD_MS);
-}
-
-static void pull_on_progress(void *user, const struct rt_pull_progress *p)
-{
-    ((struct pod_call *)user)->pulled = *p;
-}
-
-static void on_auths(void *user, const struct err *err, const struct rt_auths *auths)
-{
-    struct pod_call *call = user;
-    struct rt_images *images = call->all->ports->runtime->images;
-    call->op = NULL;
-    if (!call->worker || err) {
-        act_end(call, err, NULL);
-        return;
-    }
-    const struct image_want want = act_wanted_image(call);
-    const struct rt_pull_request request = {
-        .image = want.image,
-        .auths = *auths,
-        .for_files = want.volume != NULL,
-        .wasm_first = call->wasm_first,
-        .progress = pull_on_progress,
-    };
-    loop_timer_init(&call->grace, call->all->ports->loop, "progress of a pull", pull_tell);
-    loop_timer_start(&call->grace, PULL_TOLD_MS);
-    call->asked_boot_ns = clock_boot_ns();
-    effect("image pull");
-    call->op = images->ops->pull(images, &request, &(struct rt_call){ .done = act_on_pulled, .user = call });
-}
-
-static void pull_image(struct pod_call *call)
-{
-    static const struct rt_auths none;
-    const struct k8s_pod *pod = K8S_OBJECT_AS(call->object, k8s_pod);
-    struct pod_refs *refs = call->all->ports->refs;
-    AUTO(references_done) struct references want = { .len = 0 };
-    AUTO(fetched_done) struct fetched_set set = { .len = 0 };
-    references_of_pull_secrets(&want, pod);
-    references_of_sandbox(&want, pod); /* its class says which platform it prefers */
-    bool known = refs->ops->get(refs, call->object, &want, &set, NULL) == 0;
-    call->arena = arena_new(MIB);
-    call->missing_secrets = missing_secrets(&want, known ? &set : NULL, call->arena);
-    call->wasm_first = known && translate_prefers_wasm(pod, &set, call->all->ports->runtime);
-    if (known && refs->ops->auths)
-        call->op = refs->ops->auths(refs, pod, act_wanted_image(call).image, &set, on_auths, call);
-    else /* without its secrets an image may still be public */
-        on_auths(call, NULL, &none);
 }
 
 /* ---- containers ---- */
@@ -550,7 +416,6 @@ static void forget_pod(struct loop_timer *t)
 void act_start(struct pod_worker *w, const struct pod_action *a)
 {
     const struct pod_ports *ports = w->all->ports;
-    struct rt_images *images = ports->runtime->images;
     struct rt_containers *containers = ports->runtime->containers;
     struct rt_sandboxes *sandboxes = ports->runtime->sandboxes;
     struct pod_call *call = call_new(w, a->act, a);
@@ -560,11 +425,10 @@ void act_start(struct pod_worker *w, const struct pod_action *a)
               act_name(a->act), str_or(a->container, ""));
     switch (a->act) {
     case ACT_IMAGE_CHECK:
-        call->op = images->ops->status(images, act_wanted_image(call).image,
-                                       &(struct rt_call){ .done = act_on_image, .user = call });
+        image_check(call);
         break;
     case ACT_IMAGE_PULL:
-        pull_image(call);
+        image_pull(call);
         break;
     case ACT_CONTAINER_CREATE:
         call->removed = rt_container_ref(run_to_drop(w, a->container));
@@ -631,7 +495,7 @@ void act_cancel_starts(struct pod_worker *w)
 {
     struct pod_call *call;
     list_each(call, &w->calls, struct pod_call, node) {
-        if (call->act == ACT_IMAGE_PULL && call->op)
+        if ((call->act == ACT_IMAGE_PULL || call->act == ACT_IMAGE_CHECK) && call->op)
             rt_op_cancel(call->op);
         if (call->act == ACT_CONTAINER_START)
             hook_cancel(call);

@@ -159,11 +159,13 @@ struct pod_call {
     struct rt_op *op;      /* NULL: none of the runtime's is under way */
     int64_t asked_boot_ns; /* when the runtime was asked for what the call is about; 0: it has answered */
     struct arena *arena;
-    const char *resolv_conf;            /* of the node, for a sandbox; in the arena; NULL: none */
-    const char *missing_secrets;        /* of a pull, in the arena: NULL: none */
-    bool wasm_first;                    /* likewise, as in struct rt_pull_request */
-    struct rt_pull_progress pulled;     /* likewise */
-    uint64_t pulled_told_bytes;         /* what of it the event shows */
+    const char *resolv_conf;        /* of the node, for a sandbox; in the arena; NULL: none */
+    const char *missing_secrets;    /* of a pull, in the arena: NULL: none */
+    bool wasm_first;                /* likewise, as in struct rt_pull_request */
+    struct rt_pull_progress pulled; /* likewise */
+    uint64_t pulled_told_bytes;     /* what of it the event shows */
+    struct rt_auths auths;          /* The pod's credentials for an access check, in the arena. */
+    bool has_auths;
     struct err err;                     /* of a step, until the action ends */
     const struct rt_container *ended;   /* an end that waits for its last words; counted */
     const struct rt_container *removed; /* as it was; counted. NULL: there was none */
@@ -188,6 +190,14 @@ struct pod_call *call_new(struct pod_worker *w, enum pod_act act, const struct p
 void call_free(struct pod_call *c);
 /* Runs fn with c->grace after a second, and returns true, unless the pod has gone or the call is older than max_ms. */
 bool call_retry(struct pod_call *c, int64_t max_ms, void (*fn)(struct loop_timer *t));
+
+/* ---- image.c ---- */
+
+void image_check(struct pod_call *call);
+void image_pull(struct pod_call *call);
+struct image_want call_wanted_image(const struct pod_call *call);
+/* Returns the value for the container status's imageID. */
+const char *call_image_ref(const struct pod_call *call, const struct rt_image *image);
 
 /* ---- act.c ---- */
 

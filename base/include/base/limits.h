@@ -60,6 +60,10 @@
 #define LIMIT_IMAGE_UNPACK_RESULT_BYTES    (4 * MIB)  /* what the unpacker says about a layer */
 #define LIMIT_IMAGE_MOUNTS_BYTES           (64 * MIB) /* /proc/self/mountinfo */
 #define LIMIT_IMAGE_CA_BYTES               (1 * MIB)  /* certificates to trust for one registry */
+#define LIMIT_IMAGE_GRANTS                 512        /* of one image; the oldest is dropped */
+#define LIMIT_IMAGE_PRELOAD_ARCHIVES       1000
+#define LIMIT_IMAGE_VERIFIERS              10
+#define LIMIT_IMAGE_VERIFIER_OUTPUT_BYTES  (32 * KIB)
 #define LIMIT_IMAGE_REF_BYTES              512
 #define LIMIT_IMAGE_AUTH_BYTES             (4 * MIB) /* credentials of one pull; JSON with credentials */
 #define LIMIT_CREDENTIALS_KEPT             1024      /* answers of one provider: the oldest is forgotten */

@@ -77,6 +77,7 @@ struct rt_auth { /* one credential; all NULL: anonymous */
     const char *key;   /* The key that it has in a keyring (image/keyring.h), or NULL. */
     const char *owner; /* The principal that it belongs to (image/access.h). NULL means the node, and so every pod. */
 };
+struct rt_auth rt_auth_copy(struct arena *a, const struct rt_auth *from);
 struct rt_auths { /* tried in this order */
     const struct rt_auth *items;
     size_t len;

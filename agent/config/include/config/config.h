@@ -110,6 +110,7 @@ struct config {
     int64_t eviction_max_grace_s, eviction_transition_ms;
     char **enforce_node_allocatable; /* "pods", "kube-reserved", …; see config_enforces() */
     char *kube_reserved_cgroup, *system_reserved_cgroup;
+    char *image_verification_policy, **image_verification_allowlist;
     bool serialize_image_pulls;
     int64_t max_parallel_image_pulls;
     int64_t registry_pull_qps, registry_burst;

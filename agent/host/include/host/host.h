@@ -60,6 +60,8 @@ struct rt_usage *host_usage(const struct host *h,
 struct rt_network *host_network(struct host *h);
 bool host_has_image(struct host *h, const char *image);
 bool host_has_compiled(struct host *h, const char *image); /* the WebAssembly in it */
+/* Starts watching the preload directory. Only the agent does that. */
+void host_preload_images(struct host *h, const struct config *config);
 /* fn is called when an image has been pulled. NULL: not any more. */
 void host_on_image(struct host *h, void (*fn)(void *user), void *user);
 /* As rt_images_on_progress(). */

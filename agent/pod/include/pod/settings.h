@@ -12,6 +12,7 @@
 #include "decide/observed.h"
 #include "decide/resources.h"
 #include "environment/field.h"
+#include "image/access.h"
 #include "pod/rlimit_policy.h"
 
 struct pod_settings {
@@ -36,6 +37,7 @@ struct pod_settings {
     int64_t log_check_ms;
     int64_t old_logs_bytes; /* of one container's runs before the previous one; 0: none are kept */
     struct rlimit_policy rlimits;
+    struct rt_access_policy image_access;
     struct compute_facts compute;
     struct pod_policy policy;
     struct pod_facts facts;     /* pod_ips are filled in per pod */

@@ -135,6 +135,10 @@ struct rt_loaded_list {
 /* result: struct rt_loaded_list. */
 struct rt_op *rt_images_load(struct rt_images *images, const struct rt_load_request *req, const struct rt_call *call);
 
+/* Watches a directory of image archives, loads them, and pins their images while the archives are there. Until those
+ * that are there now have been loaded, status operations wait. It is called at most once. */
+void rt_images_preload(struct rt_images *images, const char *dir);
+
 /* One name more for an image that is here. result: struct rt_image. -ENOENT, -EINVAL. */
 struct rt_op *rt_images_tag(struct rt_images *images, const char *image, const char *name, const struct rt_call *call);
 /* Takes one name away, and with its last name the image: result NULL then, else the struct rt_image that remains. By

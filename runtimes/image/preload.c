@@ -1,0 +1,372 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A pass lists the directory, loads the archives that are not loaded one after the other, and then removes the pins of
+ * archives that have gone. A change in the directory or a timer starts the next pass.
+ */
+#include "preload.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <sys/inotify.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "base/work.h"
+#include "images.h"
+
+enum {
+    SETTLE_MS = 200,
+    UNWATCHED_PERIOD_MS = 10 * 1000, /* The directory is absent, or inotify has no room. */
+    WATCHED_PERIOD_MS = 60 * 1000,   /* New links and directories cause no event. */
+    RETRY_FAILED_MS = 10 * 60 * 1000,
+    STARTING_MAX_MS = 10 * 60 * 1000, /* A hung mount must not keep pods from starting for ever. */
+};
+
+struct preload {
+    struct images *images;
+    char *dir;
+    int inotify_fd;
+    struct loop_fd changes;
+    struct loop_timer next_pass, starting;
+    bool busy, changed, watched, unreadable, stopped;
+    char **stamps; /* The archives that the current pass has found. */
+    size_t next;
+    unsigned writes; /* The number of index changes that the pass waits for. */
+    char **failed;   /* The stamps of the archives that could not be loaded. */
+    int64_t failed_boot_ms;
+};
+
+struct archive_listing {
+    struct work work;
+    struct preload *preload; /* The worker reads only its directory and descriptor. */
+    char **stamps;
+    bool watched;
+};
+
+/* ---- Pins ---- */
+
+static const char *after_word(const char *text)
+{
+    const char *space = strchr(text, ' ');
+
+    return space ? space + 1 : "";
+}
+
+static const char *archive_name(const char *stamp)
+{
+    return after_word(after_word(stamp));
+}
+
+bool preload_is_loaded(const struct image_set *images, const char *stamp)
+{
+    uint64_t expected = 0, found = 0;
+
+    for (size_t i = 0; i < images->len; i++)
+        for (size_t k = 0; k < images->items[i]->record.pins.len; k++) {
+            const char *pin = str_or(images->items[i]->record.pins.items[k], "");
+
+            if (!str_eq(after_word(pin), stamp))
+                continue;
+            AUTO(free) char *count = xstrndup(pin, strcspn(pin, " "));
+            found += str_to_u64(count, UINT64_MAX, &expected) == 0;
+        }
+    return found > 0 && found >= expected;
+}
+
+static bool is_current(const char *pinned, char *const *stamps, char *const *failed)
+{
+    for (; *stamps; stamps++)
+        if (str_eq(*stamps, pinned) ||
+            (str_eq(archive_name(*stamps), archive_name(pinned)) && strv_has(failed, *stamps)))
+            return true;
+    return false;
+}
+
+char **preload_current_pins(const struct snapshot *image, char *const *stamps, char *const *failed)
+{
+    char **pins = strv_new();
+
+    for (size_t i = 0; i < image->record.pins.len; i++) {
+        const char *pin = str_or(image->record.pins.items[i], "");
+
+        if (is_current(after_word(pin), stamps, failed))
+            strv_push(&pins, pin);
+    }
+    return pins;
+}
+
+/* ---- A pass ---- */
+
+static void preload_advance(struct preload *p);
+
+static void end_starting(struct preload *p)
+{
+    if (!loop_timer_running(&p->starting))
+        return;
+    loop_timer_stop(&p->starting);
+    p->images->store.on_change(p->images->store.user);
+}
+
+static void end_pass(struct preload *p)
+{
+    const int64_t period_ms = p->watched ? WATCHED_PERIOD_MS : UNWATCHED_PERIOD_MS;
+
+    p->busy = false;
+    loop_timer_start(&p->next_pass, p->changed ? SETTLE_MS : period_ms);
+    end_starting(p);
+}
+
+/* After an error, the next pass finds the pins missing and tries again. */
+static void on_pins_written(void *user, const struct err *err)
+{
+    struct preload *p = user;
+
+    if (err)
+        log_warn("image", "cannot record which images are preloaded", "error=" LOG_Q, LOG_QUOTE(err->msg));
+    if (--p->writes == 0)
+        preload_advance(p);
+}
+
+static void write_pins(struct preload *p, const struct snapshot *image, char *const *pins)
+{
+    p->writes++;
+    store_add(&p->images->store, snapshot_amendment(image, NULL, pins), on_pins_written, p);
+}
+
+static void note_failure(struct preload *p, const char *stamp, const char *reason)
+{
+    log_warn("image", "cannot preload an image archive", "dir=" LOG_Q " file=" LOG_Q " error=" LOG_Q, LOG_QUOTE(p->dir),
+             LOG_QUOTE(archive_name(stamp)), LOG_QUOTE(reason));
+    if (!p->failed[0])
+        p->failed_boot_ms = clock_boot_ms();
+    strv_push(&p->failed, stamp);
+}
+
+static void on_archive_loaded(void *user, const struct err *err, const void *result)
+{
+    struct preload *p = user;
+    const struct rt_loaded_list *loaded = result;
+    const char *stamp = p->stamps[p->next - 1];
+    AUTO(strv_free) char **ids = strv_new();
+
+    if (p->stopped)
+        return;
+    for (size_t i = 0; !err && i < loaded->len; i++)
+        if (!strv_has(ids, loaded->items[i].image.id))
+            strv_push(&ids, loaded->items[i].image.id);
+    if (!ids[0]) {
+        note_failure(p, stamp, err ? err->msg : "it has no images");
+        preload_advance(p);
+        return;
+    }
+    log_info("image", "preloaded an image archive", "file=" LOG_Q " images=%zu", LOG_QUOTE(archive_name(stamp)),
+             strv_len(ids));
+    AUTO(free) char *pin = xasprintf("%zu %s", strv_len(ids), stamp);
+    for (char **id = ids; *id; id++) {
+        const struct snapshot *image = image_set_find(&p->images->store.images, *id);
+        AUTO(strv_free) char **pins = image ? preload_current_pins(image, p->stamps, p->failed) : NULL;
+
+        if (!image || strv_has(pins, pin))
+            continue;
+        strv_push(&pins, pin);
+        write_pins(p, image, pins);
+    }
+    if (p->images->pulled)
+        p->images->pulled(p->images->pulled_user);
+    if (!p->writes)
+        preload_advance(p);
+}
+
+static void remove_stale_pins(struct preload *p)
+{
+    const struct image_set *images = &p->images->store.images;
+
+    for (size_t i = 0; i < images->len; i++) {
+        AUTO(strv_free) char **pins = preload_current_pins(images->items[i], p->stamps, p->failed);
+
+        if (strv_len(pins) < images->items[i]->record.pins.len)
+            write_pins(p, images->items[i], pins);
+    }
+}
+
+static void preload_advance(struct preload *p)
+{
+    const size_t len = strv_len(p->stamps);
+
+    if (p->stopped)
+        return;
+    while (p->next < len) {
+        const char *stamp = p->stamps[p->next++];
+
+        if (strv_has(p->failed, stamp) || preload_is_loaded(&p->images->store.images, stamp))
+            continue;
+        AUTO(free) char *path = xasprintf("%s/%s", p->dir, archive_name(stamp));
+        (void)rt_images_load(&p->images->base, &(struct rt_load_request){ .path = path },
+                             &(struct rt_call){ .done = on_archive_loaded, .user = p });
+        return;
+    }
+    if (p->next++ == len)
+        remove_stale_pins(p);
+    if (!p->writes)
+        end_pass(p);
+}
+
+/* ---- The directory ---- */
+
+/* Hidden files and the usual names of unfinished downloads are skipped. Everything else should be an archive, or a
+ * directory with an OCI layout, so that a file that is neither gets a warning. */
+static int add_archive(int dirfd, const char *name, void *user)
+{
+    struct archive_listing *l = user;
+    AUTO(free) char *index = xasprintf("%s/index.json", name);
+    struct stat st;
+
+    if (name[0] == '.' || str_has_suffix(name, ".tmp") || str_has_suffix(name, ".part") || str_eq(name, "lost+found"))
+        return 0;
+    if (fstatat(dirfd, name, &st, 0) < 0)
+        return errno == ENOENT ? 0 : -errno;
+    if (S_ISDIR(st.st_mode))
+        (void)fstatat(dirfd, index, &st, 0); /* Without that file, loading reports the error. */
+    else if (!S_ISREG(st.st_mode))
+        return 0;
+    strv_pushf(&l->stamps, "%" PRId64 " %" PRId64 ".%09ld %s", (int64_t)st.st_size, (int64_t)st.st_mtim.tv_sec,
+               st.st_mtim.tv_nsec, name);
+    return strv_len(l->stamps) > LIMIT_IMAGE_PRELOAD_ARCHIVES ? -E2BIG : 0;
+}
+
+static int compare_archive_names(const void *a, const void *b)
+{
+    return strcmp(archive_name(*(char *const *)a), archive_name(*(char *const *)b));
+}
+
+/* The watch is added first, so that no change is missed, and in each pass, because the directory may be a new one. */
+static int list_archives(void *request, struct err *err)
+{
+    struct archive_listing *l = request;
+    const struct preload *p = l->preload;
+
+    l->watched = inotify_add_watch(p->inotify_fd, p->dir,
+                                   IN_CLOSE_WRITE | IN_MOVE | IN_DELETE | IN_DELETE_SELF | IN_MOVE_SELF) >= 0;
+    const int rc = path_each(p->dir, add_archive, l, err);
+    if (rc == -E2BIG)
+        return err_set(err, rc, "it has more than %d archives", LIMIT_IMAGE_PRELOAD_ARCHIVES);
+    if (rc < 0)
+        return err->code ? rc : err_errno(err, -rc, "inspect its files");
+    qsort(l->stamps, strv_len(l->stamps), sizeof(*l->stamps), compare_archive_names);
+    return 0;
+}
+
+static void on_archives_listed(void *user, const struct err *err)
+{
+    struct archive_listing *l = user;
+    struct preload *p = l->preload;
+
+    (void)strv_free(p->stamps);
+    p->stamps = l->stamps;
+    p->next = 0;
+    p->watched = l->watched;
+    if (err && !p->unreadable)
+        log_warn("image", "cannot read the preload directory", "dir=" LOG_Q " error=" LOG_Q, LOG_QUOTE(p->dir),
+                 LOG_QUOTE(err->msg));
+    p->unreadable = err != NULL;
+    if (err)
+        end_pass(p);
+    else
+        preload_advance(p);
+}
+
+static void on_next_pass(struct loop_timer *t)
+{
+    struct preload *p = container_of(t, struct preload, next_pass);
+
+    if (p->stopped)
+        return;
+    if (!store_is_current(&p->images->store)) {
+        loop_timer_start(t, SETTLE_MS);
+        return;
+    }
+    if (p->failed[0] && clock_boot_ms() - p->failed_boot_ms >= RETRY_FAILED_MS) {
+        (void)strv_free(p->failed);
+        p->failed = strv_new();
+    }
+    struct archive_listing *l = work_new(sizeof(*l));
+    l->preload = p;
+    l->stamps = strv_new();
+    p->busy = true;
+    p->changed = false;
+    work_start(&l->work, p->images->loop, WORKER_DISK, list_archives, on_archives_listed, l);
+}
+
+static void on_directory_change(struct loop_fd *f, int events)
+{
+    struct preload *p = container_of(f, struct preload, changes);
+    _Alignas(struct inotify_event) char buffer[4096];
+
+    (void)events;
+    while (read(p->inotify_fd, buffer, sizeof(buffer)) > 0)
+        p->changed = true;
+    if (!p->busy)
+        loop_timer_start(&p->next_pass, SETTLE_MS);
+}
+
+/* ---- Start and end ---- */
+
+static void on_starting_too_long(struct loop_timer *t)
+{
+    struct preload *p = container_of(t, struct preload, starting);
+
+    log_warn("image", "pods start before all images are preloaded", "dir=" LOG_Q " waited_s=%d", LOG_QUOTE(p->dir),
+             STARTING_MAX_MS / 1000);
+    p->images->store.on_change(p->images->store.user);
+}
+
+bool preload_is_starting(const struct preload *p)
+{
+    return p && loop_timer_running(&p->starting);
+}
+
+void rt_images_preload(struct rt_images *images, const char *dir)
+{
+    struct images *m = container_of(images, struct images, base);
+    struct preload *p = m->preload = NEW(struct preload);
+
+    p->images = m;
+    p->dir = xstrdup(dir);
+    p->failed = strv_new();
+    loop_fd_init(&p->changes, m->loop, "preload directory", on_directory_change);
+    loop_timer_init(&p->next_pass, m->loop, "preload pass", on_next_pass);
+    loop_timer_init(&p->starting, m->loop, "first preload pass", on_starting_too_long);
+    p->inotify_fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+    if (p->inotify_fd >= 0 && loop_fd_start(&p->changes, p->inotify_fd, LOOP_READ) < 0)
+        cleanup_close(&p->inotify_fd); /* The timer alone then starts the passes. */
+    loop_timer_start(&p->starting, STARTING_MAX_MS);
+    loop_timer_start(&p->next_pass, 0);
+}
+
+void preload_stop(struct preload *p)
+{
+    if (p)
+        p->stopped = true;
+}
+
+struct preload *preload_free(struct preload *p)
+{
+    if (!p)
+        return NULL;
+    loop_fd_stop(&p->changes);
+    loop_timer_stop(&p->next_pass);
+    loop_timer_stop(&p->starting);
+    cleanup_close(&p->inotify_fd);
+    (void)strv_free(p->stamps);
+    (void)strv_free(p->failed);
+    free(p->dir);
+    free(p);
+    return NULL;
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * preload.h - keeps the images of the archives in a directory loaded and pinned.
+ *
+ * Each image of a loaded archive gets a pin, "COUNT STAMP". The stamp is the archive's size, modification time and
+ * name, and COUNT is the number of its images. The index alone therefore says which archives need no loading, also
+ * after a restart, a power cut, or the removal of an image.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+#include "record.h"
+
+struct preload;
+
+/* After preload_stop(), nothing new begins. preload_free() follows when the store is closed. Both accept NULL. */
+void preload_stop(struct preload *p);
+struct preload *preload_free(struct preload *p);
+/* Says whether the archives that were there at the start are still being loaded. Accepts NULL. */
+bool preload_is_starting(const struct preload *p);
+
+/* Says whether all images of the archive with this stamp are present and pinned. Pure. */
+bool preload_is_loaded(const struct image_set *images, const char *stamp);
+/* Returns the image's pins that still hold: their archive is among stamps, or was replaced by one that has failed to
+ * load. The caller frees the list. Pure. */
+char **preload_current_pins(const struct snapshot *image, char *const *stamps, char *const *failed);
