@@ -3,7 +3,7 @@
 # they have a folder of their own, and people find those they call by links.
 include_guard()
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)
-set(programs oarsman oarsman-run oarsman-unpack oarsman-pause oarsman-hooks)
+set(programs oarsman oarsman-run oarsman-unpack oarsman-erofs oarsman-pause oarsman-hooks)
 foreach(optional oarsman-wasm oarsman-wasm-compile) # built where there is a Rust compiler
   if(TARGET ${optional})
     list(APPEND programs ${optional})

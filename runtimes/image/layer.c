@@ -5,9 +5,9 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/arena.h"
@@ -17,10 +17,13 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "digest.h"
 #include "store.h"
+#include "unpack/protocol.h"
 
-#define UNPACK_DEADLINE_MS ((int64_t)3600 * 1000)
+/* A helper waits for the download and for the lower layers, so the shorter deadline starts when both are complete. */
+#define HELPER_DEADLINE_MS ((int64_t)24 * 3600 * 1000)
+#define FINISH_DEADLINE_MS ((int64_t)3600 * 1000)
+#define ENTRIES_FILE       "entries"
 
 #define LAYER_RESULT_FIELDS(F)                               \
     F(value, const char *, diff_id, "diffID", JSON_REQUIRED) \
@@ -28,36 +31,43 @@
     F(value, uint64_t, entries, "entries", 0)                \
     F(value, uint64_t, devices_skipped, "devicesSkipped", 0) \
     F(value, uint64_t, xattrs_skipped, "xattrsSkipped", 0)   \
+    F(value, bool, used_isal, "usedISAL", 0)                 \
     F(values, const char *, opaque, "opaque", 0)
 JSON_STRUCT(layer_result, LAYER_RESULT_FIELDS);
 JSON_TYPE(layer_result, LAYER_RESULT_FIELDS);
 
+enum layer_step {
+    STEP_UNPACK,   /* oarsman-unpack runs. */
+    STEP_METADATA, /* oarsman-erofs runs. */
+    STEP_IDLE,     /* No helper runs. The layer waits for layer_verified(), or has failed. */
+    STEP_PUBLISH,  /* A worker renames the layer. */
+};
+
 struct layer_work {
-    struct layer *layer;    /* NULL: aborted */
-    struct arena *arena;    /* of the texts, and of the result */
-    struct layer_opts opts; /* what is needed after the start */
+    struct layer *layer; /* It is NULL after layer_abort(). */
+    struct arena *arena; /* It holds the strings and the result. */
+    struct layer_opts opts;
     const char *fs_dir;
+    enum layer_step step;
+    bool has_below, verified, retry_with_zlib;
+    int below_fd, helper_below_fd; /* These are the two ends of the socket for the lower layers. */
     struct proc proc;
-    struct worker_job job;
     struct loop_defer defer;
-    char **below; /* NULL until layer_set_below() */
-    int in_fd;
-    bool started, unpacked, verified, publishing, cancelled;
+    struct loop_timer deadline;
+    struct worker_job job;
     struct layer_result result;
     int held_fd;
-    struct err err;
+    struct err err; /* Only the first error is kept. */
 };
 
 static void layer_destroy(struct layer_work *w)
 {
-    if (w->started)
-        proc_done(&w->proc);
+    proc_done(&w->proc);
     loop_defer_stop(&w->defer);
-    (void)strv_free(w->below);
-    if (w->in_fd >= 0)
-        (void)close(w->in_fd);
-    if (w->held_fd >= 0)
-        (void)close(w->held_fd);
+    loop_timer_stop(&w->deadline);
+    cleanup_close(&w->below_fd);
+    cleanup_close(&w->helper_below_fd);
+    cleanup_close(&w->held_fd);
     (void)arena_unref(w->arena);
     free(w);
 }
@@ -70,12 +80,26 @@ static void layer_finish(struct layer_work *w)
         discard_tree(w->opts.loop, w->opts.temp_dir); /* nothing, when it has become the final one */
     l->held_fd = TAKE_FD(w->held_fd);
     l->bytes = (int64_t)w->result.bytes;
+    l->retry_with_zlib = w->retry_with_zlib;
     layer_destroy(w);
     l->work = NULL;
     l->on_done(l, err.code ? &err : NULL);
 }
 
-/* ---- once unpacked ---- */
+/* on_done follows when the helper has exited, because only then can its directory be removed. */
+static void layer_fail(struct layer_work *w, const struct err *err)
+{
+    if (w->step == STEP_PUBLISH)
+        return;
+    if (!w->err.code)
+        err_copy(&w->err, err);
+    if (w->step == STEP_IDLE)
+        loop_defer_start(&w->defer);
+    else
+        proc_kill(&w->proc, SIGKILL);
+}
+
+/* ---- publishing ---- */
 
 /* The path comes from the helper, which has read what a stranger wrote: it is resolved below the
  * layer, and what is no directory (any more) is nothing to mark. */
@@ -102,16 +126,23 @@ static int mark_opaque(int fs_fd, const char *escaped, struct err *err)
     return 0;
 }
 
+static int mark_all_opaque(const struct layer_work *w, struct err *err)
+{
+    AUTO(close) int fs_fd = open(w->fs_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = fs_fd < 0 ? err_errno(err, errno, "open %s", w->fs_dir) : 0;
+    for (size_t i = 0; rc == 0 && i < w->result.opaque.len; i++)
+        rc = mark_opaque(fs_fd, w->result.opaque.items[i], err);
+    return rc;
+}
+
 static void run_publish(struct worker_job *job)
 {
     struct layer_work *w = container_of(job, struct layer_work, job);
-    AUTO(close) int fs_fd = open(w->fs_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rc = fs_fd < 0 ? err_errno(&w->err, errno, "open %s", w->fs_dir) : 0;
-    for (size_t i = 0; rc == 0 && i < w->result.opaque.len; i++)
-        rc = mark_opaque(fs_fd, w->result.opaque.items[i], &w->err);
-    if (rc < 0 || !w->opts.final_dir)
+    if (w->opts.format == LAYER_FORMAT_DIRECTORY && mark_all_opaque(w, &w->err) < 0)
         return;
-    (void)layer_put_in_place(w->opts.temp_dir, w->opts.final_dir, w->opts.chain, w->result.bytes, &w->held_fd, &w->err);
+    if (w->opts.final_dir)
+        (void)layer_put_in_place(w->opts.temp_dir, w->opts.final_dir, w->opts.chain, w->result.bytes, &w->held_fd,
+                                 &w->err);
 }
 
 static void publish_done(struct worker_job *job)
@@ -123,136 +154,177 @@ static void publish_done(struct worker_job *job)
         layer_destroy(w); /* aborted: what was published is swept at the next start */
 }
 
-/* ---- the helper ---- */
-
-static int read_result(struct layer_work *w, const struct proc_exit *ended, struct err *err)
+static void layer_advance(struct loop_defer *d)
 {
-    const char *said = buf_str(&w->proc.error_out);
-    size_t len = strcspn(said, "\n");
-    if (ended->timed_out)
-        return err_set(err, -ETIMEDOUT, "unpacking took longer than %lld s", (long long)UNPACK_DEADLINE_MS / 1000);
-    if (ended->signal)
-        return err_set(err, -EIO, "the unpacker was ended by signal %d", ended->signal);
-    if (ended->code != 0)
-        return err_set(err, strstr(said, "No space left") ? -ENOSPC : -EINVAL, "%.*s", (int)(len ? len : 22),
-                       len ? said : "the unpacker has failed");
-    struct json_decode_opts opts = { .max_bytes = LIMIT_IMAGE_UNPACK_RESULT_BYTES };
-    int rc = json_decode(&layer_result_type, w->proc.out.data ? w->proc.out.data : "", w->proc.out.len, &opts, w->arena,
-                         &w->result, err);
-    if (rc < 0) {
-        (void)err_wrap(err, "the unpacker's answer");
-        return rc;
+    struct layer_work *w = container_of(d, struct layer_work, defer);
+    if (w->step != STEP_IDLE)
+        return;
+    if (w->err.code) {
+        layer_finish(w);
+    } else if (w->verified && w->has_below) {
+        w->step = STEP_PUBLISH;
+        worker_submit(w->opts.loop, WORKER_DISK, &w->job, run_publish, publish_done);
     }
-    if (w->opts.diff_id && !str_eq(w->opts.diff_id, w->result.diff_id))
-        return err_set(err, -EBADMSG, "wrong diff id: the layer's content is %s, the image configuration says %s",
-                       w->result.diff_id, w->opts.diff_id);
+}
+
+/* ---- the helpers ---- */
+
+static int start_helper(struct layer_work *w, const char *path, char **argv, const struct proc_fd *fds, size_t fds_len,
+                        struct err *err)
+{
+    const struct proc_spec spec = {
+        .path = path,
+        .argv = (const char *const *)argv,
+        .cwd = w->fs_dir,
+        .fds = fds,
+        .fds_len = fds_len,
+        .death_signal = SIGKILL,
+    };
+    const struct proc_opts opts = {
+        .deadline_ms = HELPER_DEADLINE_MS,
+        .capture_out = true,
+        .capture_error = true,
+        .capture_max_bytes = LIMIT_IMAGE_UNPACK_RESULT_BYTES,
+    };
+    return proc_start(&w->proc, &spec, &opts, err);
+}
+
+static int open_in_temp_dir(const struct layer_work *w, const char *name, int flags, int *ret_fd, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("%s/%s", w->opts.temp_dir, name);
+    *ret_fd = open(path, flags | O_CLOEXEC, 0600);
+    return *ret_fd < 0 ? err_errno(err, errno, "open %s", path) : 0;
+}
+
+static int start_unpacker(struct layer_work *w, int in_fd, struct err *err)
+{
+    bool erofs = w->opts.format == LAYER_FORMAT_EROFS;
+    AUTO(strv_free) char **argv = strv_split("oarsman-unpack --digest", ' ');
+    AUTO(close) int image_fd = -1, entries_fd = -1;
+    strv_push(&argv, w->opts.diff_id && str_has_prefix(w->opts.diff_id, "sha512:") ? "sha512" : "sha256");
+    strv_push(&argv, "--inflate");
+    strv_push(&argv, w->opts.use_zlib ? "zlib" : "isal");
+    strv_push(&argv, erofs ? "--format" : "--below");
+    strv_push(&argv, erofs ? "erofs" : "socket");
+    effect("layer.unpack");
+    if (!erofs) {
+        AUTO(close) int below_fd = TAKE_FD(w->helper_below_fd);
+        const struct proc_fd fds[] = { { in_fd, STDIN_FILENO }, { below_fd, UNPACK_BELOW_FD } };
+        return start_helper(w, w->opts.unpack_path, argv, fds, ARRAY_LEN(fds), err);
+    }
+    int rc = open_in_temp_dir(w, LAYER_EROFS_FILE, O_WRONLY | O_CREAT | O_EXCL, &image_fd, err);
+    if (rc == 0)
+        rc = open_in_temp_dir(w, ENTRIES_FILE, O_WRONLY | O_CREAT | O_EXCL, &entries_fd, err);
+    const struct proc_fd fds[] = { { in_fd, STDIN_FILENO },
+                                   { image_fd, UNPACK_IMAGE_FD },
+                                   { entries_fd, UNPACK_ENTRIES_FD } };
+    return rc < 0 ? rc : start_helper(w, w->opts.unpack_path, argv, fds, ARRAY_LEN(fds), err);
+}
+
+/* The files are opened again, so that no flag or offset that the unpacker has set applies to this step. */
+static int start_metadata(struct layer_work *w, struct err *err)
+{
+    const char *slash = strrchr(w->opts.unpack_path, '/');
+    int dir_len = slash ? (int)(slash + 1 - w->opts.unpack_path) : 0;
+    AUTO(free) char *program = xasprintf("%.*soarsman-erofs", dir_len, w->opts.unpack_path);
+    AUTO(free) char *entries = xasprintf("%s/" ENTRIES_FILE, w->opts.temp_dir);
+    AUTO(strv_free) char **argv = strv_split("oarsman-erofs", ' ');
+    AUTO(close) int image_fd = -1, entries_fd = -1, below_fd = TAKE_FD(w->helper_below_fd);
+    effect("layer.metadata");
+    int rc = open_in_temp_dir(w, LAYER_EROFS_FILE, O_WRONLY, &image_fd, err);
+    if (rc == 0)
+        rc = open_in_temp_dir(w, ENTRIES_FILE, O_RDONLY, &entries_fd, err);
+    if (rc == 0 && unlink(entries) < 0)
+        rc = err_errno(err, errno, "unlink %s", entries);
+    const struct proc_fd fds[] = { { below_fd, UNPACK_BELOW_FD },
+                                   { image_fd, UNPACK_IMAGE_FD },
+                                   { entries_fd, UNPACK_ENTRIES_FD } };
+    return rc < 0 ? rc : start_helper(w, program, argv, fds, ARRAY_LEN(fds), err);
+}
+
+static int check_exit(struct layer_work *w, const struct proc_exit *ended, struct err *err)
+{
+    const char *program = w->step == STEP_UNPACK ? "the unpacker" : "oarsman-erofs";
+    const char *message = buf_str(&w->proc.error_out);
+    int len = (int)strcspn(message, "\n");
+    bool crashed = ended->signal == SIGSEGV || ended->signal == SIGBUS || ended->signal == SIGABRT ||
+                   ended->signal == SIGILL;
+    w->retry_with_zlib = w->step == STEP_UNPACK && !w->opts.use_zlib &&
+                         (crashed || ended->code == UNPACK_EXIT_TRY_ZLIB);
+    if (ended->timed_out)
+        return err_set(err, -ETIMEDOUT, "unpacking took longer than %lld s", (long long)HELPER_DEADLINE_MS / 1000);
+    if (ended->signal)
+        return err_set(err, -EIO, "%s was ended by signal %d", program, ended->signal);
+    if (ended->code && !len)
+        return err_set(err, -EINVAL, "%s has failed", program);
+    if (ended->code)
+        return err_set(err, ended->code == UNPACK_EXIT_NO_SPACE ? -ENOSPC : -EINVAL, "%.*s", len, message);
     return 0;
+}
+
+static int read_result(struct layer_work *w, struct err *err)
+{
+    struct json_decode_opts opts = { .max_bytes = LIMIT_IMAGE_UNPACK_RESULT_BYTES };
+    int rc = json_decode(&layer_result_type, buf_str(&w->proc.out), w->proc.out.len, &opts, w->arena, &w->result, err);
+    if (rc < 0)
+        return err_wrap(err, "the unpacker's answer");
+    if (!w->opts.diff_id || str_eq(w->opts.diff_id, w->result.diff_id))
+        return 0;
+    w->retry_with_zlib = w->result.used_isal && !w->opts.use_zlib;
+    return err_set(err, -EBADMSG, "wrong diff id: the layer's content is %s, the image configuration says %s",
+                   w->result.diff_id, w->opts.diff_id);
 }
 
 static void layer_on_exit(struct proc *p, const struct proc_exit *ended)
 {
     struct layer_work *w = container_of(p, struct layer_work, proc);
-    if (w->cancelled)
-        (void)err_set(&w->err, -ECANCELED, "cancelled");
-    else if (read_result(w, ended, &w->err) < 0)
-        (void)err_wrap(&w->err, "failed to extract layer %s", str_or(w->opts.diff_id, "of an archive"));
-    w->unpacked = true;
+    bool metadata_follows = w->step == STEP_UNPACK && w->opts.format == LAYER_FORMAT_EROFS;
+    if (!w->err.code) {
+        int rc = check_exit(w, ended, &w->err);
+        if (rc == 0 && w->step == STEP_UNPACK)
+            rc = read_result(w, &w->err);
+        if (rc == 0 && metadata_follows)
+            rc = start_metadata(w, &w->err);
+        if (rc < 0)
+            (void)err_wrap(&w->err, "failed to extract layer %s", str_or(w->opts.diff_id, "of an archive"));
+    }
+    w->step = !w->err.code && metadata_follows ? STEP_METADATA : STEP_IDLE;
     loop_defer_start(&w->defer);
 }
 
-static int start_helper(struct layer_work *w, const struct layer_opts *opts, struct err *err)
+static void layer_on_deadline(struct loop_timer *t)
 {
-    AUTO(close) int fd = TAKE_FD(w->in_fd);
-    AUTO(strv_free) char **argv = strv_new();
-    strv_push(&argv, "oarsman-unpack");
-    if (opts->diff_id && str_has_prefix(opts->diff_id, "sha512:")) {
-        strv_push(&argv, "--digest");
-        strv_push(&argv, "sha512");
-    }
-    for (char **dir = w->below; *dir; dir++)
-        strv_push(&argv, *dir);
-    const struct proc_fd in = { .fd = fd, .child_fd = 0 };
-    const struct proc_spec spec = {
-        .path = opts->unpack_path,
-        .argv = (const char *const *)argv,
-        .cwd = w->fs_dir,
-        .fds = &in,
-        .fds_len = 1,
-        .death_signal = SIGKILL,
-    };
-    const struct proc_opts proc_opts = {
-        .deadline_ms = UNPACK_DEADLINE_MS,
-        .capture_out = true,
-        .capture_error = true,
-        .capture_max_bytes = LIMIT_IMAGE_UNPACK_RESULT_BYTES,
-    };
-    proc_init(&w->proc, opts->loop, "oarsman-unpack", layer_on_exit);
-    effect("layer.unpack");
-    int rc = proc_start(&w->proc, &spec, &proc_opts, err);
-    w->started = rc == 0;
-    return rc;
+    struct err err = ERR_INIT;
+    (void)err_set(&err, -ETIMEDOUT, "unpacking took longer than %lld s", (long long)FINISH_DEADLINE_MS / 1000);
+    layer_fail(container_of(t, struct layer_work, deadline), &err);
 }
 
-static void layer_advance(struct loop_defer *d)
-{
-    struct layer_work *w = container_of(d, struct layer_work, defer);
-    if (w->publishing || (w->started && !w->unpacked))
-        return;
-    if (w->cancelled)
-        (void)err_set(&w->err, -ECANCELED, "cancelled");
-    else if (!w->started && w->below)
-        (void)start_helper(w, &w->opts, &w->err);
-    if (w->err.code) {
-        layer_finish(w);
-    } else if (w->unpacked && w->verified) {
-        w->publishing = true;
-        worker_submit(w->opts.loop, WORKER_DISK, &w->job, run_publish, publish_done);
-    }
-}
-
-void layer_set_below(struct layer *l, const char *const *below, size_t below_len)
-{
-    struct layer_work *w = l->work;
-    if (!w || w->below)
-        return;
-    w->below = strv_new();
-    for (size_t i = 0; i < below_len; i++)
-        strv_push(&w->below, below[i]);
-    loop_defer_start(&w->defer);
-}
-
-void layer_verified(struct layer *l)
-{
-    if (!l->work)
-        return;
-    l->work->verified = true;
-    loop_defer_start(&l->work->defer);
-}
+/* ---- the interface ---- */
 
 int layer_start(struct layer *l, const struct layer_opts *opts, layer_done_fn on_done, struct err *err)
 {
     struct layer_work *w = NEW(struct layer_work);
-    w->layer = l;
-    w->held_fd = -1;
-    w->arena = arena_new(LIMIT_JSON_ARENA_BYTES);
-    w->opts = (struct layer_opts){
-        .loop = opts->loop,
-        .unpack_path = arena_strdup(w->arena, opts->unpack_path),
-        .temp_dir = arena_strdup(w->arena, opts->temp_dir),
-        .final_dir = arena_strdup(w->arena, opts->final_dir),
-        .diff_id = arena_strdup(w->arena, opts->diff_id),
-        .chain = arena_strdup(w->arena, opts->chain),
-    };
+    int sockets[2] = { -1, -1 };
+    *w = (struct layer_work){ .layer = l, .arena = arena_new(LIMIT_JSON_ARENA_BYTES), .opts = *opts, .held_fd = -1 };
+    w->opts.unpack_path = arena_strdup(w->arena, opts->unpack_path);
+    w->opts.temp_dir = arena_strdup(w->arena, opts->temp_dir);
+    w->opts.final_dir = arena_strdup(w->arena, opts->final_dir);
+    w->opts.diff_id = arena_strdup(w->arena, opts->diff_id);
+    w->opts.chain = arena_strdup(w->arena, opts->chain);
     w->fs_dir = arena_printf(w->arena, "%s/fs", opts->temp_dir);
-    *l = (struct layer){ .on_done = on_done, .held_fd = -1 };
+    proc_init(&w->proc, opts->loop, "oarsman-unpack", layer_on_exit);
     loop_defer_init(&w->defer, opts->loop, "layer", layer_advance);
-    w->in_fd = fcntl(opts->in_fd, F_DUPFD_CLOEXEC, 3);
-    int rc = w->in_fd < 0 || fcntl(w->in_fd, F_SETFL, 0) < 0 ? err_errno(err, errno, "the layer's input") : 0;
+    loop_timer_init(&w->deadline, opts->loop, "layer", layer_on_deadline);
+    *l = (struct layer){ .on_done = on_done, .held_fd = -1 };
+    int rc = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, sockets) < 0 ? err_errno(err, errno, "socketpair")
+                                                                                : 0;
+    w->below_fd = sockets[0];
+    w->helper_below_fd = sockets[1];
     effect("layer.mkdir");
-    if (mkdir(opts->temp_dir, 0755) < 0 || mkdir(w->fs_dir, 0755) < 0)
+    if (rc == 0 && (mkdir(opts->temp_dir, 0755) < 0 || mkdir(w->fs_dir, 0755) < 0))
         rc = err_errno(err, errno, "mkdir %s", w->fs_dir);
-    if (opts->format != LAYER_FORMAT_DIRECTORY)
-        rc = err_set(err, -EOPNOTSUPP, "the unpacker cannot write EROFS");
+    if (rc == 0)
+        rc = start_unpacker(w, opts->in_fd, err);
     if (rc < 0) {
         discard_tree(opts->loop, opts->temp_dir);
         layer_destroy(w);
@@ -262,15 +334,45 @@ int layer_start(struct layer *l, const struct layer_opts *opts, layer_done_fn on
     return 0;
 }
 
-void layer_cancel(struct layer *l)
+static void layer_on_input_from_owner(struct layer_work *w)
+{
+    if (w->has_below && w->verified)
+        loop_timer_start(&w->deadline, FINISH_DEADLINE_MS);
+    loop_defer_start(&w->defer);
+}
+
+void layer_set_below(struct layer *l, const int *fds, size_t len)
 {
     struct layer_work *w = l->work;
-    if (!w || w->publishing)
+    struct err err = ERR_INIT;
+    if (!w || w->has_below)
         return;
-    w->cancelled = true;
-    loop_defer_start(&w->defer);
-    if (w->started)
-        proc_kill(&w->proc, SIGKILL); /* its end is waited for: only then can the directory go */
+    w->has_below = true;
+    /* If the helper has closed the socket, its exit reports the reason. */
+    int rc = unpack_send_below(w->below_fd, fds, len);
+    if (rc < 0 && rc != -EPIPE && rc != -ECONNRESET) {
+        (void)err_errno(&err, -rc, "send the lower layers to the unpacker");
+        layer_fail(w, &err);
+    }
+    cleanup_close(&w->below_fd);
+    layer_on_input_from_owner(w);
+}
+
+void layer_verified(struct layer *l)
+{
+    struct layer_work *w = l->work;
+    if (!w || w->verified)
+        return;
+    w->verified = true;
+    layer_on_input_from_owner(w);
+}
+
+void layer_cancel(struct layer *l)
+{
+    struct err err = ERR_INIT;
+    (void)err_set(&err, -ECANCELED, "cancelled");
+    if (l->work)
+        layer_fail(l->work, &err);
 }
 
 void layer_abort(struct layer *l)
@@ -280,13 +382,11 @@ void layer_abort(struct layer *l)
         return;
     l->work = NULL;
     w->layer = NULL;
-    if (w->publishing) {
+    if (w->step == STEP_PUBLISH) {
         worker_drain(w->opts.loop);
         return;
     }
-    if (w->started)
-        proc_done(&w->proc); /* before its directory goes */
-    w->started = false;
+    proc_done(&w->proc); /* The helper must be gone before its directory is removed. */
     discard_tree(w->opts.loop, w->opts.temp_dir);
     layer_destroy(w);
 }

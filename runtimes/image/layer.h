@@ -24,8 +24,8 @@
 #define LAYER_EROFS_FILE "layer.erofs"
 
 enum layer_format {
-    LAYER_FORMAT_DIRECTORY, /* The files are in DIR/fs. */
-    LAYER_FORMAT_EROFS,     /* The files are in DIR/layer.erofs, and DIR/fs is its empty mount point. */
+    LAYER_FORMAT_DIRECTORY, /* The helpers fill temp_dir/fs. */
+    LAYER_FORMAT_EROFS,     /* The helpers write temp_dir/layer.erofs, and temp_dir/fs stays empty. */
 };
 
 struct layer_opts { /* layer_start() copies all members. */
@@ -56,9 +56,10 @@ struct layer { /* It is embedded in its owner. */
 
 /* After a success, on_done is called exactly once, and never from within a function of this header. */
 int layer_start(struct layer *l, const struct layer_opts *opts, layer_done_fn on_done, struct err *err);
-/* Supplies the root directories of the lower layers, nearest first, and copies the paths. They must stay mounted until
- * on_done. The lowest layer needs this call too. A second call, or one after on_done, has no effect. */
-void layer_set_below(struct layer *l, const char *const *below, size_t below_len);
+/* Supplies the roots of the lower layers, nearest first. The descriptors are borrowed, and must be read-only detached
+ * mounts, because a helper receives them. The lowest layer needs this call too. A second call, or one after on_done,
+ * has no effect. */
+void layer_set_below(struct layer *l, const int *fds, size_t len);
 /* Confirms that the input had the right digest. A second call, or one after on_done, has no effect. */
 void layer_verified(struct layer *l);
 /* Ends the work early. on_done is still called, with NULL if the layer was already being published. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -181,7 +182,13 @@ static void start_unpack(struct pull_layer *l)
         l->state = LAYER_WANTED;
         pull_fail_in(p, &err, "failed to extract layer");
     }
-    layer_set_below(&l->unpack, (const char *const *)below, strv_len(below));
+    int below_fds[LIMIT_IMAGE_LAYERS];
+    size_t below_len = strv_len(below);
+    for (size_t i = 0; i < below_len; i++)
+        below_fds[i] = open_tree(AT_FDCWD, below[i], OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    layer_set_below(&l->unpack, below_fds, below_len);
+    for (size_t i = 0; i < below_len; i++)
+        cleanup_close(&below_fds[i]);
     layer_verified(&l->unpack);
 }
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "digest.h"
 
-#include <assert.h>
 #include <errno.h>
-#include <gnutls/crypto.h>
+#include <nettle/nettle-meta.h>
+#include <nettle/sha2.h>
 
 #include "base/err.h"
 #include "base/mem.h"
@@ -12,15 +12,18 @@
 static const struct algorithm {
     const char *prefix;
     size_t hex_len;
-    gnutls_digest_algorithm_t id;
+    const struct nettle_hash *hash;
 } algorithms[] = {
-    { "sha256:", 64, GNUTLS_DIG_SHA256 },
-    { "sha512:", 128, GNUTLS_DIG_SHA512 },
+    { "sha256:", 64, &nettle_sha256 },
+    { "sha512:", 128, &nettle_sha512 },
 };
 
 struct digest_state {
     const struct algorithm *algorithm;
-    gnutls_hash_hd_t hash;
+    union {
+        struct sha256_ctx sha256;
+        struct sha512_ctx sha512;
+    } context;
 };
 
 static const struct algorithm *algorithm_of(const char *text)
@@ -57,34 +60,27 @@ struct digest_state *digest_new(const char *like)
     d->algorithm = like ? algorithm_of(like) : NULL;
     if (!d->algorithm)
         d->algorithm = &algorithms[0];
-    if (gnutls_hash_init(&d->hash, d->algorithm->id) < 0)
-        abort(); /* both algorithms are built into the library: only lack of memory ends here */
+    d->algorithm->hash->init(&d->context);
     return d;
 }
 
 struct digest_state *digest_free(struct digest_state *d)
 {
-    if (d) {
-        gnutls_hash_deinit(d->hash, NULL);
-        free(d);
-    }
+    free(d);
     return NULL;
 }
 
 void digest_add(struct digest_state *d, const void *data, size_t len)
 {
-    int rc = gnutls_hash(d->hash, data, len);
-    assert(rc == 0);
-    (void)rc;
+    if (len)
+        d->algorithm->hash->update(&d->context, len, data);
 }
 
 void digest_text(const struct digest_state *d, char ret[DIGEST_TEXT_MAX])
 {
     unsigned char raw[64];
-    gnutls_hash_hd_t copy = gnutls_hash_copy(d->hash);
-    if (!copy)
-        abort();
-    gnutls_hash_deinit(copy, raw);
+    struct digest_state copy = *d;
+    d->algorithm->hash->digest(&copy.context, d->algorithm->hash->digest_size, raw);
     size_t prefix_len = strlen(d->algorithm->prefix);
     memcpy(ret, d->algorithm->prefix, prefix_len);
     str_hex(raw, d->algorithm->hex_len / 2, ret + prefix_len);

@@ -18,103 +18,54 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/sanitizer.h"
+#include "base/str.h"
 #include "seccomp/self.h"
+
+#define MEMORY_BYTES  (2 * GIB) /* The list of entries, the tree and the decompressor have lower limits of their own. */
+#define CPU_SECONDS   3600
+#define FILE_BYTES    (4 * LIMIT_IMAGE_LAYER_BYTES) /* An EROFS file also contains padding and metadata. */
+#define CAPABILITY(c) (UINT64_C(1) << (c))
 
 /* ---- system calls ---- */
 
-/* Those that reading an archive and writing files take. All others fail with ENOSYS: no sockets, no processes, no
- * signals to others, no mounts. ENOSYS and not the end, because a C library that tries a newer call first falls back to
- * the older one. Empty in a build with sanitizers, whose own calls would not be among them. */
-static const char *const allowed[] = {
-    /* the archive, the answer, memory */
-    "read",
-    "readv",
-    "write",
-    "writev",
-    "pwrite64",
-    "lseek",
-    "_llseek",
-    "close",
-    "fstat",
-    "fstat64",
-    "newfstatat",
-    "fstatat64",
-    "statx",
-    "fcntl",
-    "fcntl64",
-    "ioctl",
-    "mmap",
-    "mmap2",
-    "munmap",
-    "mremap",
-    "mprotect",
-    "madvise",
-    "brk",
-    /* the tree */
-    "openat",
-    "openat2",
-    "getdents",
-    "getdents64",
-    "mkdirat",
-    "mknodat",
-    "linkat",
-    "symlinkat",
-    "unlinkat",
-    "readlinkat",
-    "ftruncate",
-    "ftruncate64",
-    "fchown",
-    "fchown32",
-    "fchownat",
-    "fchmod",
-    "fchmodat",
-    "fchmodat2",
-    "utimensat",
-    "utimensat_time64",
-    "fsetxattr",
-    "fgetxattr",
-    "flistxattr",
-    /* the C library and its end */
-    "getrandom",
-    "futex",
-    "futex_time64",
-    "clock_gettime",
-    "clock_gettime64",
-    "gettimeofday",
-    "time",
-    "getpid",
-    "gettid",
-    "tgkill",
-    "rt_sigaction",
-    "rt_sigprocmask",
-    "rt_sigreturn",
-    "sigreturn",
-    "sched_yield",
-    "exit",
-    "exit_group",
-    "restart_syscall",
+/* All helpers need memory, their descriptors and the C library. */
+#define CALLS_BASIC                                                                                                   \
+    "read write writev pwrite64 close fstat fstat64 ftruncate ftruncate64 mmap mmap2 munmap mremap mprotect madvise " \
+    "brk getrandom futex futex_time64 clock_gettime clock_gettime64 getpid gettid rt_sigaction rt_sigprocmask "       \
+    "rt_sigreturn sigreturn sched_yield exit exit_group restart_syscall "
+#define CALLS_STREAM "poll ppoll ppoll_time64 eventfd2 set_robust_list rseq "
+#define CALLS_BELOW  "recvmsg openat openat2 newfstatat fstatat64 statx readlinkat fgetxattr flistxattr "
+#define CALLS_DIRECTORY                                                                                                \
+    "fcntl fcntl64 getdents64 mkdirat mknodat linkat symlinkat unlinkat renameat renameat2 fchown fchown32 fchownat "  \
+    "fchmod fchmodat fchmodat2 utimensat utimensat_time64 fsetxattr fremovexattr fstatfs fstatfs64 geteuid geteuid32 " \
+    "getegid getegid32 "
+
+static const struct profile {
+    const char *calls; /* Spaces separate the names. */
+    bool threads;
+    uint64_t capabilities;
+} profiles[] = {
+    [CONFINE_DIRECTORY] = { CALLS_BASIC CALLS_STREAM CALLS_BELOW CALLS_DIRECTORY, true,
+                            CAPABILITY(CAP_CHOWN) | CAPABILITY(CAP_DAC_OVERRIDE) | CAPABILITY(CAP_FOWNER) |
+                                CAPABILITY(CAP_FSETID) | CAPABILITY(CAP_SETFCAP) },
+    [CONFINE_EROFS_CONTENT] = { CALLS_BASIC CALLS_STREAM "fallocate", true, 0 },
+    [CONFINE_EROFS_METADATA] = { CALLS_BASIC CALLS_BELOW, false, CAPABILITY(CAP_DAC_OVERRIDE) },
 };
+
+/* A process may signal only itself, for abort(). clone3() is absent because a filter cannot see its flags, and the C
+ * library then uses clone(). */
+static int filter_calls(const struct profile *profile, struct err *err)
+{
+    const struct syscall_rule rules[] = {
+        { "tgkill", SYSCALL_FIRST_IS, (uint64_t)getpid() },
+        { "clone", SYSCALL_FIRST_HAS, CLONE_VM | CLONE_THREAD | CLONE_SIGHAND },
+    };
+    AUTO(strv_free) char **names = strv_split(profile->calls, ' ');
+    return syscalls_allow_only((const char *const *)names, strv_len(names), rules, profile->threads ? 2 : 1, err);
+}
 
 /* ---- privileges and files ---- */
-
-static const unsigned kept_capabilities[] = {
-    CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_FOWNER, CAP_FSETID, CAP_SETFCAP,
-};
-
-/* A copy of the mount with this directory as its root: a descriptor that nothing above can be
- * reached from. */
-static int open_detached(const char *path, int *ret_fd, struct err *err)
-{
-    AUTO(close) int fd = open_tree(AT_FDCWD, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
-    if (fd < 0)
-        return err_errno(err, errno, "open_tree %s", path);
-    struct mount_attr attr = { .attr_set = MOUNT_ATTR_RDONLY | MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV |
-                                           MOUNT_ATTR_NOEXEC };
-    if (mount_setattr(fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0 && errno != ENOSYS) /* Linux 5.12 */
-        return err_errno(err, errno, "mount_setattr %s", path);
-    *ret_fd = TAKE_FD(fd);
-    return 0;
-}
 
 static int enter_root(const char *path, struct err *err)
 {
@@ -132,28 +83,22 @@ static int enter_root(const char *path, struct err *err)
     return 0;
 }
 
-static int enter_mounts(const char *root_path, const char *const *parents, size_t parents_len, int *ret_parent_fds,
-                        struct err *err)
+static int enter_mount_namespace(struct err *err)
 {
+    char path[LIMIT_PATH_BYTES];
+    if (!getcwd(path, sizeof(path)))
+        return err_errno(err, errno, "the current directory");
     if (unshare(CLONE_NEWNS) < 0)
         return err_errno(err, errno, "a mount namespace of its own");
     if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
         return err_errno(err, errno, "making mounts private");
-    for (size_t i = 0; i < parents_len; i++) {
-        int rc = open_detached(parents[i], &ret_parent_fds[i], err);
-        if (rc < 0)
-            return rc;
-    }
-    return enter_root(root_path, err);
+    return enter_root(path, err);
 }
 
-static int unpack_confine_drop_capabilities(struct err *err)
+static int drop_capabilities(uint64_t keep, struct err *err)
 {
     struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
     struct __user_cap_data_struct data[2] = { { .effective = 0 } };
-    uint64_t keep = 0;
-    for (size_t i = 0; i < ARRAY_LEN(kept_capabilities); i++)
-        keep |= UINT64_C(1) << kept_capabilities[i];
     for (unsigned cap = 0; prctl(PR_CAPBSET_READ, cap, 0, 0, 0) >= 0; cap++)
         if (!(keep & UINT64_C(1) << cap) && prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) < 0)
             return err_errno(err, errno, "dropping capability %u", cap);
@@ -166,25 +111,29 @@ static int unpack_confine_drop_capabilities(struct err *err)
     return 0;
 }
 
-int unpack_confine(const char *root_path, const char *const *parents, size_t parents_len, int *ret_root_fd,
-                   int *ret_parent_fds, struct err *err)
+int confine(enum confinement kind, struct err *err)
 {
     static const struct {
-        int what;
+        int resource;
         rlim_t max;
-    } limits[] = { { RLIMIT_CORE, 0 }, { RLIMIT_NOFILE, 1024 }, { RLIMIT_FSIZE, LIMIT_IMAGE_LAYER_BYTES } };
+    } limits[] = {
+        { RLIMIT_CORE, 0 },
+        { RLIMIT_NOFILE, 1024 },
+        { RLIMIT_FSIZE, FILE_BYTES },
+        { RLIMIT_CPU, CPU_SECONDS },
+        { RLIMIT_AS, SANITIZED ? RLIM_INFINITY : MEMORY_BYTES },
+    };
     (void)umask(0);
-    for (size_t i = 0; i < ARRAY_LEN(limits); i++)
-        (void)setrlimit(limits[i].what,
-                        &(struct rlimit){ limits[i].max, limits[i].max }); /* a lower hard limit is as good */
-    int rc = enter_mounts(root_path, parents, parents_len, ret_parent_fds, err);
+    for (size_t i = 0; i < ARRAY_LEN(limits); i++) /* If this fails, a lower hard limit applies already. */
+        (void)setrlimit(limits[i].resource, &(struct rlimit){ limits[i].max, limits[i].max });
+    int rc = 0;
+    if (kind == CONFINE_DIRECTORY)
+        rc = enter_mount_namespace(err);
+    else if (chroot(".") < 0) /* This is enough for an empty directory, and does not copy the node's mount table. */
+        rc = err_errno(err, errno, "chroot");
     if (rc == 0)
-        rc = unpack_confine_drop_capabilities(err);
-    if (rc < 0) {
-        (void)err_wrap(err, "confining the unpacker");
-        return rc;
-    }
-    *ret_root_fd = open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return *ret_root_fd < 0 ? err_errno(err, errno, "open /")
-                            : syscalls_allow_only(allowed, ARRAY_LEN(allowed), NULL, 0, err);
+        rc = drop_capabilities(profiles[kind].capabilities, err);
+    if (rc == 0)
+        rc = filter_calls(&profiles[kind], err);
+    return rc < 0 ? err_wrap(err, "confining the unpacker") : 0;
 }

@@ -1,21 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * confine.h - what the helper gives up before it looks at the first byte of a layer.
+ * confine.h - the privileges that a helper gives up before it reads the first byte of its input.
  *
- * Afterwards the process sees one directory, the layer's, as its root, and the layers below
- * read-only through descriptors of detached mounts out of which ".." does not lead. It keeps the
- * capabilities to write files of any owner, and none to do anything else; it cannot gain others;
- * system calls that it has no use for end it.
- *
- * CAP_MKNOD is not among them: since Linux 5.8 a whiteout (character device 0:0) needs none.
+ * Afterwards the current directory is the root of the process. It reaches the lower layers only through read-only
+ * detached mounts, which ".." cannot leave. It cannot gain privileges, its memory and processor time are limited, and
+ * system calls that it does not need fail with ENOSYS.
  */
 #pragma once
 
-#include <stddef.h>
-
 struct err;
 
-/* root_path: the layer's directory. ret_root_fd and ret_parent_fds (as many as parents) stay open
- * for good. */
-int unpack_confine(const char *root_path, const char *const *parents, size_t parents_len, int *ret_root_fd,
-                   int *ret_parent_fds, struct err *err);
+enum confinement {
+    /* The process writes files of any owner below its root, in a mount namespace that contains nothing else. It lacks
+     * CAP_MKNOD, which a whiteout does not need since Linux 5.8. */
+    CONFINE_DIRECTORY,
+    /* The process has no capabilities and cannot open files. It only uses the descriptors that it already has. */
+    CONFINE_EROFS_CONTENT,
+    /* The process writes to its descriptors and reads the lower layers. It has one thread. */
+    CONFINE_EROFS_METADATA,
+};
+
+int confine(enum confinement kind, struct err *err);

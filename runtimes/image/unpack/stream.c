@@ -1,74 +1,153 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "stream.h"
 
-#include <archive_entry.h>
 #include <errno.h>
+#include <pthread.h>
 #include <string.h>
+#include <sys/eventfd.h>
 
 #include "base/err.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "source.h"
 
-#define READ_BYTES ((size_t)65536)
+/* ISA-L copies 64 KiB of history in each call, so small chunks are expensive. Large ones do not fit into the cache. */
+#define CHUNK_BYTES ((size_t)(512 * KIB))
+#define CHUNKS      3
+#define HASH_BYTES  ((size_t)(64 * KIB)) /* The reader finds this much in the cache after the hash has read it. */
+#define STACK_BYTES ((size_t)(512 * KIB))
 
-static int check_measure(const struct stream *s, struct err *err)
+struct stream_queue {
+    struct unpack_request request;
+    pthread_t thread;
+    int stop_fd;
+    bool running, holding; /* Only the reader uses these. While it is holding, it reads the oldest chunk. */
+    pthread_mutex_t lock;
+    pthread_cond_t changed;
+    /* The lock protects the following members. */
+    uint64_t produced, released; /* They count chunks. */
+    bool finished, stopped;
+    /* The decompressor hands these over by raising produced or by setting finished. */
+    uint8_t *chunks;
+    size_t chunk_len[CHUNKS];
+    bool used_isal;
+    struct err err;
+};
+
+/* ---- the decompressor's thread ---- */
+
+static int check_size(const struct unpack_limits *limits, uint64_t bytes, uint64_t compressed_bytes, struct err *err)
 {
-    uint64_t compressed = (uint64_t)archive_filter_bytes(s->raw, -1);
-    if (s->bytes > s->limits.bytes)
+    if (bytes > limits->bytes)
         return err_set(err, -E2BIG, "the layer is larger than is allowed");
-    if (s->bytes > s->limits.ratio_from_bytes && s->bytes / s->limits.ratio > compressed)
+    if (bytes > limits->ratio_from_bytes && bytes / limits->ratio > compressed_bytes)
         return err_set(err, -E2BIG, "the layer expands far beyond its compressed size");
     return 0;
 }
 
-static int stream_refuse(const struct stream *s, struct err *err)
+static bool wait_for_free_chunk(struct stream_queue *q)
 {
-    const char *why = archive_error_string(s->raw);
-    return err_set(err, -EINVAL, "it cannot be decompressed: %s", why ? why : "no reason is given");
+    (void)pthread_mutex_lock(&q->lock);
+    while (q->produced - q->released == CHUNKS && !q->stopped)
+        (void)pthread_cond_wait(&q->changed, &q->lock);
+    bool stopped = q->stopped;
+    (void)pthread_mutex_unlock(&q->lock);
+    return !stopped;
 }
 
-static int stream_open_raw(struct stream *s, int in_fd, struct err *err)
+static void announce(struct stream_queue *q, unsigned chunks, bool finished)
 {
-    struct archive_entry *entry = NULL;
-    s->raw = archive_read_new();
-    if (!s->raw)
-        return err_set(err, -ENOMEM, "no memory for a reader");
-    (void)archive_read_support_filter_gzip(s->raw);
-    (void)archive_read_support_filter_zstd(s->raw);
-    (void)archive_read_support_filter_xz(s->raw);
-    (void)archive_read_support_filter_bzip2(s->raw);
-    (void)archive_read_support_format_raw(s->raw);
-    (void)archive_read_support_format_empty(s->raw);
-    if (archive_read_open_fd(s->raw, in_fd, READ_BYTES) != ARCHIVE_OK)
-        return stream_refuse(s, err);
-    int rc = archive_read_next_header(s->raw, &entry);
-    s->ended = rc == ARCHIVE_EOF; /* not a byte: a layer that changes nothing */
-    return rc < ARCHIVE_WARN ? stream_refuse(s, err) : 0;
+    (void)pthread_mutex_lock(&q->lock);
+    q->produced += chunks;
+    q->finished = finished;
+    (void)pthread_mutex_unlock(&q->lock);
+    (void)pthread_cond_signal(&q->changed);
 }
+
+static int produce_chunks(struct stream_queue *q, struct source *source, struct err *err)
+{
+    uint64_t bytes = 0;
+    for (size_t slot = 0; wait_for_free_chunk(q); slot = (slot + 1) % CHUNKS) {
+        size_t *len = &q->chunk_len[slot];
+        int rc = source_read(source, q->chunks + slot * CHUNK_BYTES, CHUNK_BYTES, len, err);
+        bytes += *len;
+        if (check_size(&q->request.limits, bytes, source_descriptor(source)->bytes_read, err) < 0)
+            return -E2BIG;
+        bool last = *len < CHUNK_BYTES;
+        announce(q, *len > 0, false);
+        if (rc < 0 || last)
+            return rc < 0 ? rc : source_drain(source, err);
+    }
+    return 0;
+}
+
+static void *decompress(void *arg)
+{
+    struct stream_queue *q = arg;
+    struct source *source = source_new(q->request.in_fd, q->stop_fd);
+    if (source_decompress(&source, q->request.use_zlib, &q->err) == 0)
+        (void)produce_chunks(q, source, &q->err);
+    q->used_isal = source_uses(source, &source_gzip_isal);
+    (void)source_free(source);
+    announce(q, 0, true);
+    return NULL;
+}
+
+/* ---- the reader's thread ---- */
 
 int stream_open(struct stream *s, const struct unpack_request *request, struct err *err)
 {
-    *s = (struct stream){ .limits = request->limits, .digest = digest_new(request->digest_like) };
-    return stream_open_raw(s, request->in_fd, err);
+    struct stream_queue *q = NEW(struct stream_queue);
+    pthread_attr_t attributes;
+    *q = (struct stream_queue){
+        .request = *request,
+        .lock = PTHREAD_MUTEX_INITIALIZER,
+        .changed = PTHREAD_COND_INITIALIZER,
+        .chunks = xmalloc(CHUNKS * CHUNK_BYTES),
+    };
+    *s = (struct stream){ .queue = q, .digest = digest_new(request->digest_like) };
+    q->stop_fd = eventfd(0, EFD_CLOEXEC);
+    if (q->stop_fd < 0)
+        return err_errno(err, errno, "eventfd");
+    (void)pthread_attr_init(&attributes);
+    (void)pthread_attr_setstacksize(&attributes, STACK_BYTES);
+    int error = pthread_create(&q->thread, &attributes, decompress, q);
+    (void)pthread_attr_destroy(&attributes);
+    q->running = error == 0;
+    return error ? err_errno(err, error, "start the decompressor's thread") : 0;
+}
+
+static int next_chunk(struct stream *s, struct err *err)
+{
+    struct stream_queue *q = s->queue;
+    (void)pthread_mutex_lock(&q->lock);
+    q->released += q->holding;
+    (void)pthread_cond_signal(&q->changed);
+    while (q->produced == q->released && !q->finished)
+        (void)pthread_cond_wait(&q->changed, &q->lock);
+    q->holding = q->produced > q->released;
+    size_t slot = q->released % CHUNKS;
+    (void)pthread_mutex_unlock(&q->lock);
+    if (q->holding) {
+        s->at = (const char *)q->chunks + slot * CHUNK_BYTES;
+        s->unhashed = q->chunk_len[slot];
+        return 0;
+    }
+    s->failed = q->err.code != 0;
+    s->ended = !s->failed;
+    return q->err.code ? err_set(err, q->err.code, "%s", q->err.msg) : 0;
 }
 
 static int stream_fill(struct stream *s, struct err *err)
 {
-    while (!s->left && !s->ended) {
-        const void *block = NULL;
-        la_int64_t offset = 0;
-        int rc = archive_read_data_block(s->raw, &block, &s->left, &offset);
-        s->ended = rc == ARCHIVE_EOF;
-        if (s->ended)
-            s->left = 0;
-        if (rc < ARCHIVE_WARN)
-            return stream_refuse(s, err);
-        s->at = block;
-        s->bytes += s->left;
-        rc = check_measure(s, err);
-        if (rc < 0)
-            return rc;
+    if (s->left || s->ended)
+        return 0;
+    int rc = s->unhashed ? 0 : next_chunk(s, err);
+    s->left = s->unhashed < HASH_BYTES ? s->unhashed : HASH_BYTES;
+    s->unhashed -= s->left;
+    if (s->left)
         digest_add(s->digest, s->at, s->left);
-    }
-    return 0;
+    return rc;
 }
 
 int stream_take(struct stream *s, size_t max, const char **ret_data, size_t *ret_len, struct err *err)
@@ -114,8 +193,20 @@ int stream_finish(struct stream *s, char ret_digest[DIGEST_TEXT_MAX], struct err
 
 void stream_done(struct stream *s)
 {
-    if (s->raw)
-        (void)archive_read_free(s->raw);
+    struct stream_queue *q = TAKE_PTR(s->queue);
+    if (!q)
+        return;
+    if (q->running) {
+        (void)pthread_mutex_lock(&q->lock);
+        q->stopped = true;
+        (void)pthread_mutex_unlock(&q->lock);
+        (void)pthread_cond_signal(&q->changed);
+        (void)eventfd_write(q->stop_fd, 1);
+        (void)pthread_join(q->thread, NULL);
+    }
+    s->used_isal = q->used_isal;
     s->digest = digest_free(s->digest);
-    s->raw = NULL;
+    cleanup_close(&q->stop_fd);
+    free(q->chunks);
+    free(q);
 }

@@ -7,7 +7,6 @@
  */
 #pragma once
 
-#include <archive.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -15,19 +14,20 @@
 #include "unpack.h"
 
 struct stream {
-    struct archive *raw; /* decompresses: gzip, zstd, xz, bzip2, several after one another, or nothing */
+    struct stream_queue *queue; /* A second thread fills it with decompressed chunks. */
     struct digest_state *digest;
-    struct unpack_limits limits;
-    uint64_t bytes; /* uncompressed so far */
-    const char *at; /* of what has come, not taken yet */
-    size_t left;
-    bool ended;
+    const char *at;        /* This is the next byte of the current chunk. */
+    size_t left, unhashed; /* The rest of that chunk consists of hashed bytes and then of unhashed ones. */
+    bool ended, failed;    /* A failure is one of the input or the decompressor. */
+    bool used_isal;        /* stream_done() sets it. */
 };
 
+/* stream_done() must follow, even after an error. */
 int stream_open(struct stream *s, const struct unpack_request *request, struct err *err);
 /* The next bytes, between 1 and max, borrowed until the next call. 1; 0: there are no more; < 0. */
 int stream_take(struct stream *s, size_t max, const char **ret_data, size_t *ret_len, struct err *err);
 /* As many of len bytes as there are. */
 int stream_read(struct stream *s, char *dst, size_t len, size_t *ret_len, struct err *err);
 int stream_finish(struct stream *s, char ret_digest[DIGEST_TEXT_MAX], struct err *err); /* reads what is left */
+/* Stops the second thread, even if that waits for input. */
 void stream_done(struct stream *s);

@@ -3,550 +3,486 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/syscall.h>
-#include <sys/sysmacros.h>
 #include <sys/xattr.h>
 
-#include "base/cleanup.h"
 #include "base/err.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/transient.h"
-#include "tar.h"
 
-#define LINKS_MAX    40          /* as the kernel */
-#define REMEMBER_MAX (512 * MIB) /* paths of directories: some 4 million */
+#define WHITEOUT_META   ".wh..wh."
+#define WHITEOUT_OPAQUE ".wh..wh..opq"
+#define LINKS_MAX       40   /* The kernel has the same limit. */
+#define SKIPPED_MAX     4096 /* Hard links may name this many devices. A whole /dev has a few hundred. */
+#define COPIED_BYTES    4096 /* An implicit directory does not copy larger attributes, or longer lists of them. */
 
-void tree_init(struct tree *t, int root_fd, const int *parent_fds, size_t parents_len)
+/* A resolved directory. Its path has no symlinks and no leading slash. */
+struct location {
+    struct inode *dir;
+    char path[LIMIT_PATH_BYTES];
+    size_t path_len;
+    unsigned depth;
+    bool by_own_link; /* A symlink of this layer was on the way. */
+};
+
+struct builder {
+    struct tree *tree;
+    struct inodes *inodes;
+    const struct tree_opts *opts;
+    struct buf opaque;              /* The marks belong to paths, so they outlast the replacement of a directory. */
+    struct map skipped;             /* Its keys are the paths of skipped devices. */
+    struct location parent, target; /* They belong to the current entry and to the target of a hard link. */
+    const char *parent_path;        /* The next entry reuses parent if it starts with this. NULL prevents that. */
+    size_t parent_path_len;
+    char todo[2 * LIMIT_PATH_BYTES];
+};
+
+struct walk {
+    struct builder *b;
+    struct location *at;
+    const char *path; /* It is for messages. */
+    const char *todo; /* These components remain. It points into builder.todo. */
+    bool create;
+    unsigned links;
+};
+
+/* ---- the lower layers ---- */
+
+static void join_path(const struct location *at, const char *name, char ret[LIMIT_PATH_BYTES + NAME_MAX + 1])
 {
-    *t = (struct tree){ .root_fd = root_fd, .parent_fds = parent_fds, .parents_len = parents_len, .cached_fd = -1 };
-    buf_init(&t->opaque, LIMIT_IMAGE_OPAQUE_BYTES);
-    buf_init(&t->dirs, REMEMBER_MAX);
+    size_t len = at->path_len;
+    memcpy(ret, at->path, len);
+    if (len && name[0])
+        ret[len++] = '/';
+    memcpy(ret + len, name, strlen(name) + 1);
 }
 
-/* ---- owner, mode, extended attributes and time ---- */
-
-static bool xattr_wanted(const char *name)
+static int lookup_below(struct builder *b, const struct location *at, const char *name, int *ret_fd, struct err *err)
 {
-    static const char *const exact[] = {
-        "security.capability",
-        "system.posix_acl_access",
-        "system.posix_acl_default",
-    };
-    for (size_t i = 0; i < ARRAY_LEN(exact); i++)
-        if (str_eq(name, exact[i]))
-            return true;
-    return str_has_prefix(name, "user.");
+    char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
+    b->tree->needs_below = true;
+    join_path(at, name, path);
+    return b->opts->below ? below_lookup(b->opts->below, path, ret_fd, err) : BELOW_NOTHING;
 }
 
-#define XATTR_RECORD "SCHILY.xattr."
-
-static int set_xattrs(int fd, const struct tar_entry *entry, uint64_t *skipped, struct err *err)
+/* The name "" means the directory itself. */
+static int mark_opaque(struct builder *b, const struct location *at, const char *name, struct err *err)
 {
-    for (size_t i = 0; i < entry->records_len; i++) {
-        const struct tar_record *r = &entry->records[i];
-        const char *name = r->key + strlen(XATTR_RECORD);
-        if (!str_has_prefix(r->key, XATTR_RECORD))
-            continue;
-        if (!xattr_wanted(name)) {
-            ++*skipped;
-            continue;
-        }
-        if (r->value_len > LIMIT_IMAGE_XATTR_BYTES)
-            return err_set(err, -E2BIG, "attribute %.100s is larger than %llu bytes", name, LIMIT_IMAGE_XATTR_BYTES);
-        if (fsetxattr(fd, name, r->value, r->value_len, 0) == 0)
-            continue;
-        if (errno != ENOTSUP)
-            return err_errno(err, errno, "attribute %.100s", name);
-        ++*skipped; /* the store's file system has none of that kind */
-    }
-    return 0;
+    char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
+    b->tree->needs_below = true;
+    if (!b->opts->below || !b->opts->below->len) /* There is nothing to hide. */
+        return 0;
+    join_path(at, name, path);
+    buf_add(&b->opaque, path, strlen(path) + 1);
+    return buf_too_large(&b->opaque) ? err_set(err, -E2BIG, "too many opaque directories") : 0;
 }
 
-static int owner_of(const struct tar_entry *entry, uid_t *ret_uid, gid_t *ret_gid, struct err *err)
+static int copy_xattr(struct inodes *inodes, struct inode *dir, const struct xattr *x, struct err *err)
 {
-    if (entry->uid < 0 || entry->uid >= UINT32_MAX || entry->gid < 0 || entry->gid >= UINT32_MAX)
-        return err_set(err, -EINVAL, "owner %lld:%lld is out of range", (long long)entry->uid, (long long)entry->gid);
-    *ret_uid = (uid_t)entry->uid;
-    *ret_gid = (gid_t)entry->gid;
-    return 0;
-}
-
-int attributes_set(int fd, const struct tar_entry *entry, uint64_t *skipped, struct err *err)
-{
-    uid_t uid = 0;
-    gid_t gid = 0;
-    const struct timespec times[2] = { entry->mtime, entry->mtime };
-    int rc = owner_of(entry, &uid, &gid, err);
-    if (rc == 0 && fchown(fd, uid, gid) < 0)
-        rc = err_errno(err, errno, "setting its owner");
+    const void *name = NULL, *value = NULL;
+    int rc = inodes_copy(inodes, x->name, strlen(x->name), &name, err);
     if (rc == 0)
-        rc = set_xattrs(fd, entry, skipped, err);
-    if (rc == 0 && fchmod(fd, entry->mode) < 0)
-        rc = err_errno(err, errno, "setting its mode");
-    if (rc == 0 && futimens(fd, times) < 0)
-        rc = err_errno(err, errno, "setting its time");
-    return rc;
+        rc = inodes_copy(inodes, x->value, x->len, &value, err);
+    return rc < 0 ? rc : inodes_set_xattr(inodes, dir, &(struct xattr){ name, value, x->len }, err);
 }
 
-int attributes_set_at(int dir_fd, const char *name, const struct tar_entry *entry, struct err *err)
+/* like_fd is a directory of a lower layer, and may be O_PATH. */
+static int copy_attributes(struct inodes *inodes, struct inode *dir, int like_fd, struct err *err)
 {
-    uid_t uid = 0;
-    gid_t gid = 0;
-    const struct timespec times[2] = { entry->mtime, entry->mtime };
-    int rc = owner_of(entry, &uid, &gid, err);
-    if (rc == 0 && fchownat(dir_fd, name, uid, gid, AT_SYMLINK_NOFOLLOW) < 0)
-        rc = err_errno(err, errno, "setting its owner");
-    if (rc == 0 && entry->kind != TAR_SYMLINK && fchmodat(dir_fd, name, entry->mode, 0) < 0)
-        rc = err_errno(err, errno, "setting its mode");
-    if (rc == 0 && utimensat(dir_fd, name, times, AT_SYMLINK_NOFOLLOW) < 0)
-        rc = err_errno(err, errno, "setting its time");
-    return rc;
-}
-
-static int copy_xattrs(int fd, int like_fd, struct err *err)
-{
-    char names[4096], value[4096]; /* a directory's: ACLs and notes; larger ones are not worth failing for */
-    ssize_t len = flistxattr(like_fd, names, sizeof(names));
-    for (ssize_t at = 0; at < len; at += (ssize_t)strlen(names + at) + 1) {
-        ssize_t n = xattr_wanted(names + at) ? fgetxattr(like_fd, names + at, value, sizeof(value)) : -1;
-        if (n >= 0 && fsetxattr(fd, names + at, value, (size_t)n, 0) < 0 && errno != ENOTSUP)
-            return err_errno(err, errno, "attribute %.100s", names + at);
+    char names[COPIED_BYTES];
+    uint8_t value[COPIED_BYTES];
+    struct stat st;
+    AUTO(close) int fd = openat(like_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0 || fstat(fd, &st) < 0)
+        return err_errno(err, errno, "read the directory below");
+    dir->mode = S_IFDIR | (st.st_mode & 07777);
+    dir->uid = st.st_uid;
+    dir->gid = st.st_gid;
+    dir->mtime = st.st_mtim;
+    int rc = 0;
+    ssize_t names_len = flistxattr(fd, names, sizeof(names));
+    for (ssize_t at = 0; rc == 0 && at < names_len; at += (ssize_t)strlen(names + at) + 1) {
+        ssize_t len = fgetxattr(fd, names + at, value, sizeof(value));
+        const struct xattr x = { names + at, value, (size_t)len };
+        if (len >= 0 && xattr_check(&x, true, NULL) == 0)
+            rc = copy_xattr(inodes, dir, &x, err);
     }
+    return rc;
+}
+
+/* ---- resolving paths ---- */
+
+static void go_to_root(struct location *at, struct inode *root)
+{
+    at->dir = root;
+    at->path_len = at->depth = 0;
+}
+
+static void go_up(struct location *at)
+{
+    const char *slash = memrchr(at->path, '/', at->path_len);
+    at->dir = at->dir->parent;
+    at->path_len = slash ? (size_t)(slash - at->path) : 0;
+    at->depth -= at->depth > 0;
+}
+
+static int go_down(struct walk *w, const char *name, struct inode *dir, struct err *err)
+{
+    struct location *at = w->at;
+    size_t len = strlen(name);
+    if (at->path_len + len + 2 > LIMIT_PATH_BYTES || at->depth >= LIMIT_IMAGE_PATH_DEPTH)
+        return err_set(err, -ENAMETOOLONG, "'%.200s': the path is too long", w->path);
+    if (at->path_len)
+        at->path[at->path_len++] = '/';
+    memcpy(at->path + at->path_len, name, len);
+    at->path_len += len;
+    at->depth++;
+    at->dir = dir;
     return 0;
 }
 
-int attributes_copy(int fd, int like_fd, struct stat *ret_stat, struct err *err)
+static int follow_link(struct walk *w, const char *target, size_t len, struct err *err)
 {
-    AUTO(close) int like = openat(like_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (like < 0 || fstat(like, ret_stat) < 0)
-        return err_errno(err, errno, "reading the directory below");
-    if (fchown(fd, ret_stat->st_uid, ret_stat->st_gid) < 0)
-        return err_errno(err, errno, "setting its owner");
-    int rc = copy_xattrs(fd, like, err);
-    if (rc == 0 && fchmod(fd, ret_stat->st_mode & 07777) < 0)
-        return err_errno(err, errno, "setting its mode");
+    char *todo = w->b->todo;
+    size_t rest = strlen(w->todo);
+    if (++w->links > LINKS_MAX)
+        return err_set(err, -ELOOP, "'%.200s': too many symbolic links", w->path);
+    if (len + 1 + rest >= sizeof(w->b->todo))
+        return err_set(err, -ENAMETOOLONG, "'%.200s': its links make the path too long", w->path);
+    if (len && target[0] == '/')
+        go_to_root(w->at, w->b->inodes->root);
+    memmove(todo + len + 1, w->todo, rest + 1);
+    memcpy(todo, target, len);
+    todo[len] = '/';
+    w->todo = todo;
+    if (w->create)
+        w->b->tree->is_literal = false;
+    return 0;
+}
+
+static int follow_link_below(struct walk *w, int link_fd, const char *name, struct err *err)
+{
+    char target[LIMIT_PATH_BYTES];
+    ssize_t len = readlinkat(link_fd, "", target, sizeof(target) - 1);
+    if (len < 0)
+        return err_errno(err, errno, "'%.200s': readlink %.100s", w->path, name);
+    return follow_link(w, target, (size_t)len, err);
+}
+
+/* Without like_fd, the directory gets the attributes that mkdir(2) with mode 0755 would give it. */
+static int enter_implicit(struct walk *w, const char *name, int like_fd, struct err *err)
+{
+    struct builder *b = w->b;
+    struct inode *parent = w->at->dir, *dir = NULL;
+    const struct xattr *acl = inode_xattr(parent, XATTR_DEFAULT_ACL);
+    const void *copy = NULL;
+    if (!w->create)
+        return err_set(err, -ENOENT, "'%.200s' is not in this layer", w->path);
+    int rc = inodes_copy(b->inodes, name, strlen(name), &copy, err);
+    if (rc == 0)
+        rc = inodes_create(b->inodes, parent, copy, S_IFDIR, &dir, err);
+    if (rc < 0)
+        return rc;
+    dir->mode |= (0755 & (acl ? xattr_acl_mode(acl) : 0777)) | (parent->mode & S_ISGID);
+    dir->uid = b->opts->uid;
+    dir->gid = parent->mode & S_ISGID ? parent->gid : b->opts->gid;
+    dir->mtime = b->opts->now;
+    if (like_fd >= 0)
+        rc = copy_attributes(b->inodes, dir, like_fd, err);
+    return rc < 0 ? rc : go_down(w, name, dir, err);
+}
+
+static int walk_step(struct walk *w, const char *name, struct err *err)
+{
+    struct inode *inode = inodes_lookup(w->b->inodes, w->at->dir, name);
+    if (!inode) {
+        AUTO(close) int fd = -1;
+        int kind = lookup_below(w->b, w->at, name, &fd, err);
+        if (kind == BELOW_SYMLINK)
+            return follow_link_below(w, fd, name, err);
+        return kind < 0 ? kind : enter_implicit(w, name, kind == BELOW_DIRECTORY ? fd : -1, err);
+    }
+    if (S_ISDIR(inode->mode))
+        return go_down(w, name, inode, err);
+    if (S_ISLNK(inode->mode)) {
+        w->at->by_own_link = true;
+        return follow_link(w, inode->text, (size_t)inode->size_bytes, err);
+    }
+    if (!S_ISCHR(inode->mode))
+        return err_set(err, -ENOTDIR, "'%.200s': '%.100s' is not a directory", w->path, name);
+    int rc = enter_implicit(w, name, -1, err);
+    return rc < 0 ? rc : mark_opaque(w->b, w->at, "", err);
+}
+
+/* Resolves all components of a clean path except for the last. */
+static int resolve_parent(struct builder *b, const char *path, bool create, struct location *ret, struct err *err)
+{
+    struct walk w = { .b = b, .at = ret, .path = path, .todo = b->todo, .create = create };
+    size_t len = (size_t)(entry_base_name(path) - path);
+    memcpy(b->todo, path, len);
+    b->todo[len ? len - 1 : 0] = '\0';
+    go_to_root(ret, b->inodes->root);
+    ret->by_own_link = false;
+    for (int rc = 0;;) {
+        char name[NAME_MAX + 1];
+        while (*w.todo == '/')
+            w.todo++;
+        len = (size_t)(strchrnul(w.todo, '/') - w.todo);
+        if (rc < 0 || !len)
+            return rc;
+        if (len > NAME_MAX)
+            return err_set(err, -ENAMETOOLONG, "'%.200s': a link holds a name longer than 255 bytes", path);
+        memcpy(name, w.todo, len);
+        name[len] = '\0';
+        w.todo += len;
+        if (strcmp(name, "..") == 0)
+            go_up(ret);
+        else if (strcmp(name, ".") != 0)
+            rc = walk_step(&w, name, err);
+    }
+}
+
+/* ---- applying entries ---- */
+
+/* The name "" means the directory itself. */
+static struct inode *inode_at(const struct builder *b, const struct location *at, const char *name)
+{
+    return name[0] ? inodes_lookup(b->inodes, at->dir, name) : at->dir;
+}
+
+static void remove_existing(struct builder *b, const char *name)
+{
+    const struct inode *old = inode_at(b, &b->parent, name);
+    if (!old)
+        return;
+    inodes_unlink(b->inodes, b->parent.dir, name);
+    b->parent_path = NULL; /* The removed entry may have been a symlink on that path. */
+    if (!S_ISCHR(old->mode))
+        b->tree->is_literal = false;
+}
+
+static int set_attributes(struct builder *b, struct inode *inode, const struct entry *e, struct err *err)
+{
+    struct xattr x;
+    int rc = 0;
+    inode->mode = (inode->mode & S_IFMT) | (S_ISLNK(inode->mode) ? 0777 : e->mode);
+    inode->uid = e->uid;
+    inode->gid = e->gid;
+    inode->mtime = e->mtime;
+    for (size_t at = 0; rc == 0 && entry_next_xattr(e, &at, &x);)
+        rc = inodes_set_xattr(b->inodes, inode, &x, err);
     return rc;
 }
 
-/* ---- paths ---- */
-
-static void pop_name(char path[LIMIT_PATH_BYTES])
+/* Adds a regular file, symlink or FIFO. */
+static int put_leaf(struct builder *b, const struct entry *e, const char *name, struct err *err)
 {
-    char *slash = strrchr(path, '/');
-    *(slash ? slash : path) = '\0';
+    uint32_t type = e->kind == ENTRY_FILE ? S_IFREG : e->kind == ENTRY_SYMLINK ? S_IFLNK : S_IFIFO;
+    struct inode *inode = NULL;
+    remove_existing(b, name);
+    int rc = inodes_create(b->inodes, b->parent.dir, name, type, &inode, err);
+    if (rc < 0)
+        return rc;
+    inode->text = type == S_IFLNK ? e->link : e->path;
+    inode->size_bytes = type == S_IFLNK ? strlen(e->link) : e->size_bytes;
+    inode->content = e->content;
+    return set_attributes(b, inode, e, err);
 }
 
-static void forget_cached(struct tree *t)
+static int put_directory(struct builder *b, const struct entry *e, const char *name, struct err *err)
 {
-    if (t->cached_fd >= 0)
-        (void)close(t->cached_fd);
-    t->cached_fd = -1;
-    t->cached_stale = false;
+    struct inode *inode = inode_at(b, &b->parent, name);
+    int rc = inode && S_ISCHR(inode->mode) ? mark_opaque(b, &b->parent, name, err) : 0;
+    if (rc == 0 && (!inode || !S_ISDIR(inode->mode))) {
+        remove_existing(b, name);
+        rc = inodes_create(b->inodes, b->parent.dir, name, S_IFDIR, &inode, err);
+    }
+    b->tree->has_root_entry |= inode == b->inodes->root;
+    return rc < 0 ? rc : set_attributes(b, inode, e, err);
+}
+
+/* Hides a name of the lower layers. A file or directory of this layer stays. */
+static int hide(struct builder *b, const char *name, struct err *err)
+{
+    struct inode *inode = inode_at(b, &b->parent, name);
+    AUTO(close) int fd = -1;
+    if (inode)
+        return S_ISDIR(inode->mode) ? mark_opaque(b, &b->parent, name, err) : 0;
+    /* A whiteout that hides nothing could be visible, because overlayfs looks for them only in merged directories. */
+    int rc = lookup_below(b, &b->parent, name, &fd, err);
+    if (rc < 0 || rc == BELOW_NOTHING)
+        return rc;
+    rc = inodes_create(b->inodes, b->parent.dir, name, S_IFCHR, &inode, err);
+    if (rc == 0)
+        inode->mtime = b->opts->now;
+    return rc;
+}
+
+static int put_whiteout(struct builder *b, const struct entry *e, const char *name, struct err *err)
+{
+    (void)e;
+    if (b->parent.by_own_link) /* The symlink has replaced the directory that the entry refers to. */
+        return 0;
+    if (str_eq(name, WHITEOUT_OPAQUE))
+        return mark_opaque(b, &b->parent, "", err);
+    if (str_has_prefix(name, WHITEOUT_META)) /* These are internal files of AUFS. */
+        return 0;
+    name += strlen(WHITEOUT_PREFIX);
+    if (!name[0] || str_eq(name, ".") || str_eq(name, ".."))
+        return err_set(err, -EINVAL, "a whiteout of nothing");
+    return hide(b, name, err);
+}
+
+/* A device is not created, but it still replaces a file. Its path is recorded, because a hard link may name it. */
+static int skip_device(struct builder *b, const struct entry *e, const char *name, struct err *err)
+{
+    char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
+    (void)e;
+    remove_existing(b, name);
+    join_path(&b->parent, name, path);
+    if (map_len(&b->skipped) < SKIPPED_MAX)
+        (void)map_put(&b->skipped, path, b);
+    b->tree->devices_skipped++;
+    return hide(b, name, err);
+}
+
+static bool is_within(const struct inode *dir, const struct inode *ancestor)
+{
+    while (dir != ancestor && dir != dir->parent)
+        dir = dir->parent;
+    return dir == ancestor;
+}
+
+static int put_hard_link(struct builder *b, const struct entry *e, const char *name, struct err *err)
+{
+    char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
+    const char *target_name = entry_base_name(e->link);
+    int rc = resolve_parent(b, e->link, false, &b->target, err);
+    if (rc < 0) {
+        (void)err_wrap(err, "hard link");
+        return rc;
+    }
+    struct inode *inode = inode_at(b, &b->target, target_name), *old = inode_at(b, &b->parent, name);
+    if (inode && inode == old)
+        return 0;
+    join_path(&b->target, target_name, path);
+    if ((!inode || S_ISCHR(inode->mode)) && map_get(&b->skipped, path))
+        return skip_device(b, e, name, err);
+    if (!inode || S_ISCHR(inode->mode) || S_ISDIR(inode->mode))
+        return err_set(err, -EINVAL, "hard link to '%.200s', which is no file of this layer", e->link);
+    if (old && is_within(b->target.dir, old))
+        return err_set(err, -ENOENT, "hard link to '%.200s', which is in the directory that it replaces", e->link);
+    remove_existing(b, name);
+    return inodes_link(b->inodes, b->parent.dir, name, inode, err);
+}
+
+static int (*const put_kind[ENTRY_KIND_NR])(struct builder *, const struct entry *, const char *, struct err *) = {
+    [ENTRY_FILE] = put_leaf,          [ENTRY_DIRECTORY] = put_directory, [ENTRY_SYMLINK] = put_leaf,
+    [ENTRY_HARDLINK] = put_hard_link, [ENTRY_FIFO] = put_leaf,           [ENTRY_DEVICE] = skip_device,
+    [ENTRY_WHITEOUT] = put_whiteout,
+};
+
+static int apply_entry(struct builder *b, const struct entry *e, struct err *err)
+{
+    const char *name = entry_base_name(e->path);
+    size_t len = (size_t)(name - e->path);
+    if (!name[0] && e->kind != ENTRY_DIRECTORY && (e->kind != ENTRY_HARDLINK || e->link[0]))
+        return err_set(err, -EINVAL, "'': only a directory can be the root");
+    if (!b->parent_path || b->parent_path_len != len || memcmp(b->parent_path, e->path, len) != 0) {
+        int rc = resolve_parent(b, e->path, true, &b->parent, err);
+        if (rc < 0)
+            return rc;
+        b->parent_path = e->path;
+        b->parent_path_len = len;
+    }
+    int rc = put_kind[e->kind](b, e, name, err);
+    if (rc < 0)
+        (void)err_wrap(err, "'%.200s'", e->path);
+    return rc;
+}
+
+/* ---- the whole tree ---- */
+
+static struct inode *find_directory(const struct inodes *inodes, const char *path)
+{
+    struct inode *dir = inodes->root;
+    while (*path) {
+        char name[NAME_MAX + 1];
+        size_t len = strcspn(path, "/");
+        memcpy(name, path, len);
+        name[len] = '\0';
+        dir = inodes_lookup(inodes, dir, name);
+        if (!dir || !S_ISDIR(dir->mode))
+            return NULL;
+        path += len + (path[len] == '/');
+    }
+    return dir;
+}
+
+static void apply_opaque_marks(struct builder *b)
+{
+    for (size_t at = 0; at < b->opaque.len; at += strlen(b->opaque.data + at) + 1) {
+        const char *path = b->opaque.data + at;
+        struct inode *dir = find_directory(b->inodes, path);
+        if (!dir || dir->opaque)
+            continue;
+        dir->opaque = true;
+        buf_add(&b->tree->opaque, path, strlen(path) + 1);
+    }
+}
+
+int tree_build(struct tree *t, const struct tree_opts *opts, struct err *err)
+{
+    AUTO(free) struct builder *b = NEW(struct builder);
+    struct entry_list list = opts->list;
+    struct entry e;
+    *t = (struct tree){ .opaque = BUF_INIT(LIMIT_IMAGE_OPAQUE_BYTES), .is_literal = true };
+    inodes_init(&t->inodes);
+    b->tree = t;
+    b->inodes = &t->inodes;
+    b->opts = opts;
+    buf_init(&b->opaque, LIMIT_IMAGE_OPAQUE_BYTES);
+    struct inode *root = t->inodes.root;
+    root->mode = S_IFDIR | 0755;
+    root->uid = opts->uid;
+    root->gid = opts->gid;
+    root->mtime = opts->now;
+    int rc = opts->below && opts->below->len ? copy_attributes(&t->inodes, root, opts->below->fds[0], err) : 0;
+    while (rc == 0 && (rc = entry_list_next(&list, &e, err)) > 0)
+        rc = apply_entry(b, &e, err);
+    if (rc == 0) {
+        apply_opaque_marks(b);
+        rc = inodes_finish(&t->inodes, err);
+    }
+    buf_done(&b->opaque);
+    map_done(&b->skipped);
+    return rc;
+}
+
+int tree_confirm(struct tree *t, const struct below *below, struct err *err)
+{
+    struct inode like = { .mode = 0 }, *root = t->inodes.root;
+    if (!below->len)
+        return 1;
+    if (t->needs_below)
+        return 0;
+    int rc = copy_attributes(&t->inodes, &like, below->fds[0], err);
+    if (rc < 0 || like.xattrs) /* The whole tree could inherit a default ACL. */
+        return rc;
+    if (!t->has_root_entry) {
+        root->mode = like.mode;
+        root->uid = like.uid;
+        root->gid = like.gid;
+        root->mtime = like.mtime;
+    }
+    return 1;
 }
 
 void tree_done(struct tree *t)
 {
-    forget_cached(t);
+    inodes_done(&t->inodes);
     buf_done(&t->opaque);
-    buf_done(&t->dirs);
-}
-
-int tree_clean_path(const char *path, char ret[LIMIT_PATH_BYTES], struct err *err)
-{
-    size_t len = 0;
-    unsigned depth = 0;
-    for (const char *s = path; *s;) {
-        size_t part = strcspn(s, "/");
-        if (part == 2 && memcmp(s, "..", 2) == 0) {
-            if (depth-- == 0)
-                return err_set(err, -EINVAL, "'%.200s': it leaves the layer", path);
-            ret[len] = '\0';
-            pop_name(ret);
-            len = strlen(ret);
-            s += part + strspn(s + part, "/");
-            continue;
-        }
-        if (part > NAME_MAX)
-            return err_set(err, -ENAMETOOLONG, "'%.200s': a name is longer than 255 bytes", path);
-        if (part && !(part == 1 && *s == '.')) {
-            if (++depth > LIMIT_IMAGE_PATH_DEPTH || len + part + 2 > LIMIT_PATH_BYTES)
-                return err_set(err, -ENAMETOOLONG, "'%.200s': the path is too long", path);
-            if (len)
-                ret[len++] = '/';
-            memcpy(ret + len, s, part);
-            len += part;
-        }
-        s += part;
-        s += strspn(s, "/");
-    }
-    ret[len] = '\0';
-    return 0;
-}
-
-static int tree_open_beneath(int root_fd, const char *path, uint64_t flags)
-{
-    struct open_how how = {
-        .flags = flags | O_CLOEXEC,
-        .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS,
-    };
-    return (int)syscall(SYS_openat2, root_fd, path[0] ? path : ".", &how, sizeof(how));
-}
-
-int tree_open_dir(const struct tree *t, const char *path, int flags)
-{
-    return tree_open_beneath(t->root_fd, path, (uint64_t)(flags | O_DIRECTORY));
-}
-
-static enum tree_kind tree_kind_of(const struct stat *st)
-{
-    if (S_ISDIR(st->st_mode))
-        return TREE_DIR;
-    if (S_ISLNK(st->st_mode))
-        return TREE_LINK;
-    return S_ISCHR(st->st_mode) && st->st_rdev == 0 ? TREE_WHITEOUT : TREE_OTHER;
-}
-
-enum tree_kind tree_kind_at(int dir_fd, const char *name)
-{
-    struct stat st;
-    if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-        return errno_is_transient(-errno) ? TREE_ERROR : TREE_NONE;
-    return tree_kind_of(&st);
-}
-
-/* A lookup that fails for a transient reason may cost the layer a whiteout, so tree_finish() rejects the layer. */
-static void tree_note_failed_lookup(struct tree *t)
-{
-    if (errno_is_transient(-errno))
-        t->lookup_errno = errno;
-}
-
-/*
- * A layer whose own part of the path ends early hides those under it (ENOTDIR: a file or a whiteout
- * stands there). That a directory is opaque cannot be seen without CAP_SYS_ADMIN; what is lost is
- * that a directory implied below one takes its attributes from a hidden namesake.
- */
-enum tree_kind tree_kind_below(struct tree *t, const char *dir, const char *name, int *ret_fd)
-{
-    char path[LIMIT_PATH_BYTES];
-    int len = snprintf(path, sizeof(path), "%s%s%s", dir, dir[0] ? "/" : "", name);
-    if (len < 0 || (size_t)len >= sizeof(path))
-        return TREE_NONE;
-    for (size_t i = 0; i < t->parents_len; i++) {
-        struct stat st;
-        AUTO(close) int fd = tree_open_beneath(t->parent_fds[i], path, O_PATH | O_NOFOLLOW);
-        if (fd < 0 && errno == ENOENT)
-            continue;
-        if (fd < 0 || fstat(fd, &st) < 0) {
-            tree_note_failed_lookup(t);
-            return TREE_NONE;
-        }
-        if (tree_kind_of(&st) == TREE_WHITEOUT)
-            return TREE_NONE;
-        if (ret_fd)
-            *ret_fd = TAKE_FD(fd);
-        return tree_kind_of(&st);
-    }
-    return TREE_NONE;
-}
-
-static int append_name(char path[LIMIT_PATH_BYTES], const char *name)
-{
-    size_t len = strlen(path), add = strlen(name);
-    unsigned depth = 1;
-    for (const char *c = path; *c; c++)
-        depth += *c == '/';
-    if (len + add + 2 > LIMIT_PATH_BYTES || depth >= LIMIT_IMAGE_PATH_DEPTH)
-        return -ENAMETOOLONG;
-    if (len)
-        path[len++] = '/';
-    memcpy(path + len, name, add + 1);
-    return 0;
-}
-
-/* A walk: what is resolved, what is still to come. */
-struct walk {
-    struct tree *t;
-    bool make, own_link;
-    const char *whole; /* for messages */
-    unsigned links;
-    char done[LIMIT_PATH_BYTES];
-    char todo[2 * LIMIT_PATH_BYTES];
-};
-
-static int tree_make_dir(struct walk *w, int dir_fd, const char *name, int like_fd, struct err *err)
-{
-    if (mkdirat(dir_fd, name, 0755) < 0)
-        return err_errno(err, errno, "'%.200s': mkdir %.100s", w->whole, name);
-    AUTO(close) int fd = openat(dir_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0)
-        return err_errno(err, errno, "'%.200s': open %.100s", w->whole, name);
-    if (like_fd < 0)
-        return 0;
-    struct stat st;
-    int rc = attributes_copy(fd, like_fd, &st, err);
-    return rc < 0 ? rc : tree_note_time(w->t, w->done, name, &st.st_mtim, err);
-}
-
-static int tree_follow(struct walk *w, int link_dir_fd, const char *name, struct err *err)
-{
-    char target[LIMIT_PATH_BYTES];
-    ssize_t len = readlinkat(link_dir_fd, name, target, sizeof(target) - 1);
-    if (len < 0)
-        return err_errno(err, errno, "'%.200s': readlink %.100s", w->whole, name);
-    target[len] = '\0';
-    if (++w->links > LINKS_MAX)
-        return err_set(err, -ELOOP, "'%.200s': too many symbolic links", w->whole);
-    if (target[0] == '/')
-        w->done[0] = '\0';
-    char rest[sizeof(w->todo)];
-    int n = snprintf(rest, sizeof(rest), "%s/%s", target, w->todo);
-    if (n < 0 || (size_t)n >= sizeof(rest))
-        return err_set(err, -ENAMETOOLONG, "'%.200s': its links make the path too long", w->whole);
-    memcpy(w->todo, rest, (size_t)n + 1);
-    return 0;
-}
-
-/* One component that this layer does not hold: as the layers below have it. */
-static int step_missing(struct walk *w, int dir_fd, const char *name, struct err *err)
-{
-    AUTO(close) int below_fd = -1;
-    enum tree_kind below = tree_kind_below(w->t, w->done, name, &below_fd);
-    if (below == TREE_LINK)
-        return tree_follow(w, below_fd, "", err);
-    if (!w->make)
-        return err_set(err, -ENOENT, "'%.200s' is not in this layer", w->whole);
-    int rc = tree_make_dir(w, dir_fd, name, below == TREE_DIR ? below_fd : -1, err);
-    return rc < 0 ? rc : append_name(w->done, name);
-}
-
-static int tree_step(struct walk *w, const char *name, struct err *err)
-{
-    if (strcmp(name, "..") == 0) { /* of a link: it ends at the root */
-        pop_name(w->done);
-        return 0;
-    }
-    AUTO(close) int dir_fd = tree_open_beneath(w->t->root_fd, w->done, O_PATH | O_DIRECTORY);
-    if (dir_fd < 0)
-        return err_errno(err, errno, "'%.200s': open", w->whole);
-    switch (tree_kind_at(dir_fd, name)) {
-    case TREE_DIR:
-        return append_name(w->done, name);
-    case TREE_LINK:
-        w->own_link = true;
-        return tree_follow(w, dir_fd, name, err);
-    case TREE_NONE:
-        return step_missing(w, dir_fd, name, err);
-    case TREE_OTHER:
-        return err_set(err, -ENOTDIR, "'%.200s': '%.100s' is not a directory", w->whole, name);
-    case TREE_ERROR:
-        return err_errno(err, errno, "'%.200s': look up %.100s", w->whole, name);
-    case TREE_WHITEOUT:
-        break;
-    }
-    if (!w->make)
-        return err_set(err, -ENOENT, "'%.200s' is not in this layer", w->whole);
-    if (unlinkat(dir_fd, name, 0) < 0)
-        return err_errno(err, errno, "'%.200s': unlink %.100s", w->whole, name);
-    int rc = tree_make_dir(w, dir_fd, name, -1, err);
-    if (rc == 0)
-        rc = tree_mark_opaque(w->t, w->done, name, err);
-    return rc < 0 ? rc : append_name(w->done, name);
-}
-
-static int walk_run(struct walk *w, struct err *err)
-{
-    for (;;) {
-        char name[NAME_MAX + 1];
-        char *s = w->todo + strspn(w->todo, "/");
-        size_t len = strcspn(s, "/");
-        if (len == 0)
-            return 0;
-        if (len > NAME_MAX)
-            return err_set(err, -ENAMETOOLONG, "'%.200s': a link holds a name longer than 255 bytes", w->whole);
-        memcpy(name, s, len);
-        name[len] = '\0';
-        memmove(w->todo, s + len, strlen(s + len) + 1);
-        if (strcmp(name, ".") == 0)
-            continue;
-        int rc = tree_step(w, name, err);
-        if (rc < 0)
-            return err && err->code ? rc : err_set(err, rc, "'%.200s': the path is too long", w->whole);
-    }
-}
-
-static int tree_resolve(struct tree *t, const char *path, bool make, struct place *ret, int *ret_fd, struct err *err)
-{
-    AUTO(free) struct walk *w = NEW(struct walk); /* too large for a stack */
-    *w = (struct walk){ .t = t, .make = make, .whole = path };
-    const char *slash = strrchr(path, '/');
-    (void)snprintf(ret->name, sizeof(ret->name), "%s", slash ? slash + 1 : path);
-    (void)snprintf(w->todo, sizeof(w->todo), "%.*s", slash ? (int)(slash - path) : 0, path);
-    int rc = walk_run(w, err);
-    if (rc < 0)
-        return rc;
-    int fd = tree_open_beneath(t->root_fd, w->done, O_PATH | O_DIRECTORY);
-    if (fd < 0)
-        return err_errno(err, errno, "'%.200s': open", path);
-    memcpy(ret->dir, w->done, sizeof(ret->dir));
-    ret->by_own_link = w->own_link;
-    *ret_fd = fd;
-    return 0;
-}
-
-int tree_find(struct tree *t, const char *path, struct place *ret, struct err *err)
-{
-    return tree_resolve(t, path, false, ret, &ret->dir_fd, err);
-}
-
-int tree_place(struct tree *t, const char *path, struct place *ret, struct err *err)
-{
-    const char *slash = strrchr(path, '/');
-    size_t head = slash ? (size_t)(slash - path) : 0;
-    bool hit = t->cached_fd >= 0 && !t->cached_stale && strlen(t->cached_path) == head &&
-               memcmp(t->cached_path, path, head) == 0;
-    if (!hit) {
-        forget_cached(t);
-        int fd = -1;
-        int rc = tree_resolve(t, path, true, ret, &fd, err);
-        if (rc < 0)
-            return rc;
-        forget_cached(t); /* making a directory may have used the cache */
-        t->cached_fd = fd;
-        memcpy(t->cached_path, path, head);
-        t->cached_path[head] = '\0';
-        memcpy(t->cached_dir, ret->dir, sizeof(ret->dir));
-        t->cached_by_own_link = ret->by_own_link;
-    } else {
-        memcpy(ret->dir, t->cached_dir, sizeof(ret->dir));
-        ret->by_own_link = t->cached_by_own_link;
-        (void)snprintf(ret->name, sizeof(ret->name), "%s", slash ? slash + 1 : path);
-    }
-    ret->dir_fd = t->cached_fd;
-    return 0;
-}
-
-/* ---- at a place that was found: taking away, hiding, remembering times ---- */
-
-typedef int (*each_fn)(int dir_fd, const char *name, struct err *err);
-
-static int each_name(int dir_fd, const char *name, each_fn fn, struct err *err)
-{
-    int fd = openat(dir_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    AUTO(closedir) DIR *dir = fd < 0 ? NULL : fdopendir(fd);
-    if (!dir) {
-        int rc = err_errno(err, errno, "open %.100s", name);
-        if (fd >= 0)
-            (void)close(fd);
-        return rc;
-    }
-    struct dirent *e;
-    int rc = 0;
-    while (rc == 0 && (errno = 0, e = readdir(dir)))
-        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0)
-            rc = fn(dirfd(dir), e->d_name, err);
-    return rc == 0 && errno ? err_errno(err, errno, "list %.100s", name) : rc;
-}
-
-static int remove_at(int dir_fd, const char *name, struct err *err) /* as deep as LIMIT_IMAGE_PATH_DEPTH */
-{
-    if (unlinkat(dir_fd, name, 0) == 0 || errno == ENOENT)
-        return 0;
-    if (errno != EISDIR)
-        return err_errno(err, errno, "unlink %.100s", name);
-    int rc = each_name(dir_fd, name, remove_at, err);
-    if (rc == 0 && unlinkat(dir_fd, name, AT_REMOVEDIR) < 0)
-        return err_errno(err, errno, "rmdir %.100s", name);
-    return rc;
-}
-
-int tree_remove(struct tree *t, const struct place *p, struct err *err)
-{
-    int rc = remove_at(p->dir_fd, p->name, err);
-    t->cached_stale = true; /* the directory that was resolved last may have been in it */
-    return rc;
-}
-
-int tree_mark_opaque(struct tree *t, const char *dir, const char *name, struct err *err)
-{
-    if (!t->parents_len) /* there is nothing to hide */
-        return 0;
-    buf_printf(&t->opaque, "%s%s%s%c", dir, dir[0] && name[0] ? "/" : "", name, '\0');
-    return buf_too_large(&t->opaque) ? err_set(err, -E2BIG, "too many opaque directories") : 0;
-}
-
-int tree_whiteout(struct tree *t, const struct place *p, struct err *err)
-{
-    switch (tree_kind_at(p->dir_fd, p->name)) {
-    case TREE_DIR: /* put there by this layer: it stays, what is below goes */
-        return tree_mark_opaque(t, p->dir, p->name, err);
-    case TREE_ERROR:
-        return err_errno(err, errno, "look up %.100s", p->name);
-    case TREE_NONE:
-        break;
-    default:
-        return 0;
-    }
-    /* One that hides nothing would show: overlayfs looks for them only where directories are
-     * merged. */
-    if (tree_kind_below(t, p->dir, p->name, NULL) == TREE_NONE)
-        return 0;
-    if (mknodat(p->dir_fd, p->name, S_IFCHR, makedev(0, 0)) < 0)
-        return err_errno(err, errno,
-                         "'%.200s': making a whiteout (character device 0:0) was refused; Linux "
-                         "5.8 or newer and a "
-                         "file system that holds devices are needed",
-                         p->name);
-    return 0;
-}
-
-int tree_note_time(struct tree *t, const char *dir, const char *name, const struct timespec *mtime, struct err *err)
-{
-    buf_add(&t->dirs, mtime, sizeof(*mtime));
-    buf_printf(&t->dirs, "%s%s%s%c", dir, dir[0] && name[0] ? "/" : "", name, '\0');
-    return buf_too_large(&t->dirs) ? err_set(err, -E2BIG, "the layer holds too many directories") : 0;
-}
-
-static int drop_whiteouts(int dir_fd, const char *name, struct err *err)
-{
-    switch (tree_kind_at(dir_fd, name)) {
-    case TREE_WHITEOUT:
-        return unlinkat(dir_fd, name, 0) < 0 ? err_errno(err, errno, "unlink %.100s", name) : 0;
-    case TREE_DIR:
-        return each_name(dir_fd, name, drop_whiteouts, err);
-    case TREE_ERROR:
-        return err_errno(err, errno, "look up %.100s", name);
-    default:
-        return 0;
-    }
-}
-
-int tree_finish(struct tree *t, struct err *err)
-{
-    int rc = 0;
-    if (t->lookup_errno)
-        return err_errno(err, t->lookup_errno, "look up a name in the lower layers");
-    for (size_t at = 0; at < t->opaque.len; at += strlen(t->opaque.data + at) + 1) {
-        AUTO(close) int fd = tree_open_dir(t, t->opaque.data + at, O_PATH);
-        if (fd < 0 && errno_is_transient(-errno))
-            return err_errno(err, errno, "'%.200s': open", t->opaque.data + at);
-        /* What is opaque hides all below: whiteouts in it would show. Replaced by something else: fine. */
-        if (fd >= 0 && each_name(fd, ".", drop_whiteouts, err) < 0)
-            return err_wrap(err, "'%.200s'", t->opaque.data + at);
-    }
-    for (size_t at = 0; rc == 0 && at < t->dirs.len;) {
-        struct timespec times[2];
-        const char *path = t->dirs.data + at + sizeof(times[1]);
-        memcpy(&times[1], t->dirs.data + at, sizeof(times[1]));
-        times[0] = times[1];
-        AUTO(close) int fd = tree_open_dir(t, path, O_RDONLY);
-        if (fd >= 0 && futimens(fd, times) < 0)
-            rc = err_errno(err, errno, "'%.200s': setting its time", path);
-        at += sizeof(times[1]) + strlen(path) + 1;
-    }
-    return rc;
 }

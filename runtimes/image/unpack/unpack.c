@@ -2,23 +2,21 @@
 #include "unpack.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 
 #include "base/cleanup.h"
 #include "base/err.h"
-#include "base/file.h"
 #include "base/limits.h"
-#include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "directory.h"
+#include "entry.h"
+#include "file_writer.h"
 #include "stream.h"
 #include "tar.h"
-#include "tree.h"
 
-#define WHITEOUT        ".wh."
-#define WHITEOUT_META   ".wh..wh."
-#define WHITEOUT_OPAQUE ".wh..wh..opq"
+#define XATTR_RECORD     "SCHILY.xattr."
+#define LIST_FLUSH_BYTES (256 * KIB)
 
 const struct unpack_limits unpack_limits_default = {
     .bytes = LIMIT_IMAGE_LAYER_BYTES,
@@ -27,243 +25,257 @@ const struct unpack_limits unpack_limits_default = {
     .ratio_from_bytes = LIMIT_IMAGE_LAYER_RATIO_FROM_BYTES,
 };
 
-#define SKIPPED_MAX 4096 /* devices that hard links may name; a whole /dev has some hundred */
-
-struct unpacking {
+struct unpacker {
+    const struct unpack_request *request;
+    struct unpack_result *result;
+    /* Stores the content of an entry, and sets entry.content. */
+    int (*store)(struct unpacker *u, struct entry *e, struct err *err);
     struct stream stream;
     struct tar tar;
-    struct map skipped; /* where there would be a device → any */
-    struct tree tree;
-    struct unpack_limits limits;
-    struct unpack_result result;
+    char path[LIMIT_PATH_BYTES], link[LIMIT_PATH_BYTES];
+    struct buf xattrs, list;
+    uint64_t list_written_bytes; /* This much has moved from list to a file. */
 };
 
-/* One entry of the archive on its way to its place. */
-struct item {
-    const struct tar_entry *entry;
-    struct place place;
-};
+/* ---- from the archive to the list ---- */
 
-static int make_room(struct unpacking *u, const struct item *it, struct err *err)
+static int convert_xattrs(struct unpacker *u, struct entry *e, struct err *err)
 {
-    return tree_kind_at(it->place.dir_fd, it->place.name) == TREE_NONE ? 0 : tree_remove(&u->tree, &it->place, err);
+    const struct tar_entry *from = &u->tar.entry;
+    buf_clear(&u->xattrs);
+    for (size_t i = 0; i < from->records_len; i++) {
+        const struct tar_record *r = &from->records[i];
+        if (!str_has_prefix(r->key, XATTR_RECORD))
+            continue;
+        const struct xattr x = { r->key + strlen(XATTR_RECORD), (const uint8_t *)r->value, r->value_len };
+        int rc = xattr_check(&x, e->kind == ENTRY_DIRECTORY, err);
+        if (rc < 0)
+            return rc;
+        if (rc == XATTR_SKIPPED)
+            u->result->xattrs_skipped++;
+        else
+            entry_add_xattr(&u->xattrs, &x);
+    }
+    e->xattrs = u->xattrs.data;
+    e->xattrs_bytes = u->xattrs.len;
+    return 0;
 }
 
-static int copy_content(struct unpacking *u, int fd, struct err *err)
+static int convert_attributes(struct unpacker *u, struct entry *e, struct err *err)
+{
+    const struct tar_entry *from = &u->tar.entry;
+    if (from->uid < 0 || from->uid >= UINT32_MAX || from->gid < 0 || from->gid >= UINT32_MAX)
+        return err_set(err, -EINVAL, "owner %lld:%lld is out of range", (long long)from->uid, (long long)from->gid);
+    e->uid = (uint32_t)from->uid;
+    e->gid = (uint32_t)from->gid;
+    e->mode = from->mode;
+    e->mtime = from->mtime;
+    return e->kind == ENTRY_FILE || e->kind == ENTRY_DIRECTORY ? convert_xattrs(u, e, err) : 0;
+}
+
+static int convert_entry(struct unpacker *u, struct entry *e, struct err *err)
+{
+    static const enum entry_kind kinds[] = {
+        [TAR_FILE] = ENTRY_FILE,         [TAR_DIR] = ENTRY_DIRECTORY, [TAR_SYMLINK] = ENTRY_SYMLINK,
+        [TAR_HARDLINK] = ENTRY_HARDLINK, [TAR_DEVICE] = ENTRY_DEVICE, [TAR_PIPE] = ENTRY_FIFO,
+    };
+    const struct tar_entry *from = &u->tar.entry;
+    e->kind = str_has_prefix(entry_base_name(e->path), WHITEOUT_PREFIX) ? ENTRY_WHITEOUT : kinds[from->kind];
+    switch (e->kind) {
+    case ENTRY_HARDLINK:
+        e->link = u->link;
+        return entry_clean_path(from->link, u->link, err) < 0 ? err_wrap(err, "hard link") : 0;
+    case ENTRY_SYMLINK:
+        e->link = from->link;
+        if (!e->link[0])
+            return err_set(err, -EINVAL, "a symbolic link to nothing");
+        if (strlen(e->link) >= LIMIT_PATH_BYTES)
+            return err_set(err, -ENAMETOOLONG, "the target of the symbolic link is too long");
+        return convert_attributes(u, e, err);
+    case ENTRY_FILE:
+        e->size_bytes = from->size_bytes;
+        if (e->size_bytes > u->request->limits.bytes - u->result->bytes)
+            return err_set(err, -E2BIG, "the layer's files are larger than %llu bytes",
+                           (unsigned long long)u->request->limits.bytes);
+        u->result->bytes += e->size_bytes;
+        return convert_attributes(u, e, err);
+    case ENTRY_DIRECTORY:
+    case ENTRY_FIFO:
+        return convert_attributes(u, e, err);
+    default:
+        return 0;
+    }
+}
+
+static int read_entry(struct unpacker *u, struct err *err)
+{
+    struct entry e = { .path = u->path, .link = "" };
+    if (++u->result->entries > u->request->limits.entries)
+        return err_set(err, -E2BIG, "more than %llu entries", (unsigned long long)u->request->limits.entries);
+    int rc = entry_clean_path(u->tar.entry.path, u->path, err);
+    if (rc < 0)
+        return rc;
+    if (convert_entry(u, &e, err) < 0 || u->store(u, &e, err) < 0)
+        return err_wrap(err, "'%.200s'", u->path);
+    entry_list_add(&u->list, &e);
+    if (u->list_written_bytes + u->list.len > ENTRY_LIST_MAX_BYTES)
+        return err_set(err, -E2BIG, "the layer's names and attributes are larger than %llu MiB",
+                       ENTRY_LIST_MAX_BYTES / MIB);
+    return 0;
+}
+
+/* The caller frees u->list. */
+static int read_archive(struct unpacker *u, struct err *err)
+{
+    buf_init(&u->xattrs, SIZE_MAX);
+    buf_init(&u->list, SIZE_MAX);
+    int rc = stream_open(&u->stream, u->request, err);
+    tar_init(&u->tar, &u->stream);
+    while (rc == 0 && (rc = tar_next(&u->tar, err)) > 0)
+        rc = read_entry(u, err);
+    if (rc == 0)
+        rc = stream_finish(&u->stream, u->result->diff_id, err);
+    tar_done(&u->tar);
+    stream_done(&u->stream);
+    buf_done(&u->xattrs);
+    u->result->used_isal = u->stream.used_isal && (rc == 0 || u->stream.failed);
+    return rc;
+}
+
+/* ---- into a directory ---- */
+
+struct directory_unpacker {
+    struct unpacker base;
+    struct directory directory;
+};
+
+static int copy_content(struct tar *tar, int fd, struct err *err)
 {
     const char *data;
     size_t len;
-    uint64_t offset;
-    int rc;
-    while ((rc = tar_read(&u->tar, &data, &len, &offset, err)) > 0)
-        while (len) {
-            ssize_t n = pwrite(fd, data, len, (off_t)offset);
-            if (n < 0 && errno == EINTR)
-                continue;
-            if (n < 0)
-                return err_errno(err, errno, "write");
-            data += n;
-            len -= (size_t)n;
-            offset += (uint64_t)n;
-        }
-    return rc;
-}
-
-static int put_file(struct unpacking *u, struct item *it, struct err *err)
-{
-    uint64_t size = it->entry->size_bytes;
-    if (size > u->limits.bytes - u->result.bytes)
-        return err_set(err, -E2BIG, "the layer's files are larger than %llu bytes",
-                       (unsigned long long)u->limits.bytes);
-    int rc = make_room(u, it, err);
-    if (rc < 0)
-        return rc;
-    AUTO(close)
-    int fd = openat(it->place.dir_fd, it->place.name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return err_errno(err, errno, "create");
-    rc = copy_content(u, fd, err);
-    if (rc == 0 && ftruncate(fd, (off_t)size) < 0) /* a hole at the end */
-        rc = err_errno(err, errno, "setting its size");
-    u->result.bytes += size;
-    return rc < 0 ? rc : attributes_set(fd, it->entry, &u->result.xattrs_skipped, err);
-}
-
-static int put_dir(struct unpacking *u, struct item *it, struct err *err)
-{
-    const struct place *p = &it->place;
-    enum tree_kind there = p->name[0] ? tree_kind_at(p->dir_fd, p->name) : TREE_DIR;
-    if (there == TREE_ERROR)
-        return err_errno(err, errno, "look up");
-    int rc = there == TREE_DIR ? 0 : make_room(u, it, err);
-    if (rc == 0 && there != TREE_DIR && mkdirat(p->dir_fd, p->name, 0700) < 0)
-        rc = err_errno(err, errno, "mkdir");
-    if (rc == 0 && there == TREE_WHITEOUT)
-        rc = tree_mark_opaque(&u->tree, p->dir, p->name, err);
-    if (rc < 0)
-        return rc;
-    AUTO(close)
-    int fd = openat(p->dir_fd, str_or(p->name, "."), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0)
-        return err_errno(err, errno, "open");
-    rc = attributes_set(fd, it->entry, &u->result.xattrs_skipped, err);
-    return rc < 0 ? rc : tree_note_time(&u->tree, p->dir, p->name, &it->entry->mtime, err);
-}
-
-static int put_symlink(struct unpacking *u, struct item *it, struct err *err)
-{
-    const char *target = it->entry->link;
-    if (str_empty(target))
-        return err_set(err, -EINVAL, "a symbolic link to nothing");
-    int rc = make_room(u, it, err);
-    if (rc == 0 && symlinkat(target, it->place.dir_fd, it->place.name) < 0)
-        rc = err_errno(err, errno, "symlink");
-    return rc < 0 ? rc : attributes_set_at(it->place.dir_fd, it->place.name, it->entry, err);
-}
-
-static int put_fifo(struct unpacking *u, struct item *it, struct err *err)
-{
-    int rc = make_room(u, it, err);
-    if (rc == 0 && mkfifoat(it->place.dir_fd, it->place.name, 0600) < 0)
-        rc = err_errno(err, errno, "mkfifo");
-    return rc < 0 ? rc : attributes_set_at(it->place.dir_fd, it->place.name, it->entry, err);
-}
-
-static int same_file(const struct place *a, const struct place *b)
-{
-    struct stat sa, sb;
-    return fstatat(a->dir_fd, a->name, &sa, AT_SYMLINK_NOFOLLOW) == 0 &&
-           fstatat(b->dir_fd, b->name, &sb, AT_SYMLINK_NOFOLLOW) == 0 && file_is_same(&sa, &sb);
-}
-
-/* A node in a layer would be one on the host's disk: none is made. What it replaces is gone all the same, and the name
- * is remembered, because another may be a hard link to it. */
-static int skip_device(struct unpacking *u, struct item *it, struct err *err)
-{
-    int rc = make_room(u, it, err);
-    if (rc == 0)
-        rc = tree_whiteout(&u->tree, &it->place, err);
-    AUTO(free) char *path = xasprintf("%s/%s", it->place.dir, it->place.name);
-    if (map_len(&u->skipped) < SKIPPED_MAX)
-        (void)map_put(&u->skipped, path, u);
-    u->result.devices_skipped++;
-    return rc;
-}
-
-static int put_hardlink(struct unpacking *u, struct item *it, struct err *err)
-{
-    char path[LIMIT_PATH_BYTES];
-    struct place target = { .dir_fd = -1 };
-    int rc = tree_clean_path(it->entry->link, path, err);
-    if (rc == 0 && !path[0] && !it->place.name[0])
-        return 0; /* the root is itself */
-    if (rc == 0)
-        rc = tree_find(&u->tree, path, &target, err);
-    AUTO(close) int fd = target.dir_fd;
-    if (rc < 0) {
-        (void)err_wrap(err, "hard link");
-        return rc;
+    uint64_t offset, end = 0;
+    int rc = 0;
+    while (rc == 0 && (rc = tar_read(tar, &data, &len, &offset, err)) > 0) {
+        rc = file_pwrite_all(fd, data, len, offset, err);
+        end = offset + len;
     }
-    if (same_file(&target, &it->place))
-        return 0;
-    enum tree_kind kind = target.name[0] ? tree_kind_at(fd, target.name) : TREE_DIR;
-    if (kind == TREE_ERROR)
-        return err_errno(err, errno, "hard link to '%.200s'", path);
-    AUTO(free) char *place = xasprintf("%s/%s", target.dir, target.name);
-    if ((kind == TREE_NONE || kind == TREE_WHITEOUT) && map_get(&u->skipped, place))
-        return skip_device(u, it, err);
-    if (kind != TREE_OTHER && kind != TREE_LINK)
-        return err_set(err, -EINVAL, "hard link to '%.200s', which is no file of this layer", path);
-    rc = make_room(u, it, err);
-    if (rc == 0 && linkat(fd, target.name, it->place.dir_fd, it->place.name, 0) < 0)
-        rc = err_errno(err, errno, "hard link to '%.200s'", path);
+    if (rc == 0 && end < tar->entry.size_bytes && ftruncate(fd, (off_t)tar->entry.size_bytes) < 0)
+        return err_errno(err, errno, "set its size");
     return rc;
 }
 
-static int (*const put_kind[])(struct unpacking *u, struct item *it, struct err *err) = {
-    [TAR_FILE] = put_file,         [TAR_DIR] = put_dir,        [TAR_SYMLINK] = put_symlink,
-    [TAR_HARDLINK] = put_hardlink, [TAR_DEVICE] = skip_device, [TAR_PIPE] = put_fifo,
+static int store_in_directory(struct unpacker *u, struct entry *e, struct err *err)
+{
+    struct directory *d = &container_of(u, struct directory_unpacker, base)->directory;
+    AUTO(close) int fd = -1;
+    if (e->kind != ENTRY_FILE)
+        return e->kind == ENTRY_DIRECTORY ? directory_add_directory(d, e, err) : 0;
+    int rc = directory_create_file(d, e, &fd, err);
+    if (rc == 0)
+        rc = copy_content(&u->tar, fd, err);
+    return rc < 0 ? rc : directory_finish_file(d, e, fd, err);
+}
+
+static int complete_directory(struct directory_unpacker *u, const struct unpack_directory *to, struct err *err)
+{
+    const struct unpack_limits *limits = &u->base.request->limits;
+    struct unpack_result *result = u->base.result;
+    struct below below = { .len = 0 };
+    struct tree tree;
+    const struct tree_opts opts = {
+        .list = { u->base.list.data, u->base.list.len, limits->entries, limits->bytes },
+        .below = &below,
+        .uid = u->directory.uid,
+        .gid = u->directory.gid,
+        .now = u->directory.now,
+    };
+    int rc = to->get_below ? to->get_below(to->user, &below, err) : 0;
+    if (rc < 0)
+        return rc;
+    rc = tree_build(&tree, &opts, err);
+    if (rc == 0)
+        rc = directory_complete(&u->directory, &tree, err);
+    if (rc == 0) {
+        result->devices_skipped = tree.devices_skipped;
+        result->xattrs_skipped += u->directory.xattrs_skipped;
+        result->opaque = tree.opaque;
+        tree.opaque = (struct buf){ 0 };
+    }
+    tree_done(&tree);
+    return rc;
+}
+
+int unpack_to_directory(const struct unpack_request *request, const struct unpack_directory *to,
+                        struct unpack_result *ret_result, struct err *err)
+{
+    AUTO(free) struct directory_unpacker *u = NEW(struct directory_unpacker);
+    *ret_result = (struct unpack_result){ .entries = 0 };
+    u->base = (struct unpacker){ .request = request, .result = ret_result, .store = store_in_directory };
+    int rc = directory_init(&u->directory, to->root_fd, err);
+    if (rc == 0)
+        rc = read_archive(&u->base, err);
+    if (rc == 0) {
+        rc = complete_directory(u, to, err);
+        ret_result->used_isal &= rc == 0;
+    }
+    directory_done(&u->directory);
+    buf_done(&u->base.list);
+    return rc;
+}
+
+/* ---- into an EROFS file ---- */
+
+struct erofs_unpacker {
+    struct unpacker base;
+    const struct unpack_erofs *to;
+    struct file_writer content;
+    uint64_t blocks; /* The content area has this size so far, including block 0. */
 };
 
-static int put_whiteout(struct unpacking *u, struct item *it, struct err *err)
+static int flush_list(struct erofs_unpacker *u, struct err *err)
 {
-    struct place *p = &it->place;
-    if (p->by_own_link) /* it has replaced the directory of which this speaks: nothing is removed where it leads */
-        return 0;
-    if (str_eq(p->name, WHITEOUT_OPAQUE))
-        return tree_mark_opaque(&u->tree, p->dir, "", err);
-    if (str_has_prefix(p->name, WHITEOUT_META)) /* notes of AUFS to itself */
-        return 0;
-    memmove(p->name, p->name + strlen(WHITEOUT), strlen(p->name + strlen(WHITEOUT)) + 1);
-    if (str_empty(p->name) || str_eq(p->name, ".") || str_eq(p->name, ".."))
-        return err_set(err, -EINVAL, "a whiteout of nothing");
-    return tree_whiteout(&u->tree, p, err);
-}
-
-static int unpack_put(struct unpacking *u, struct item *it, struct err *err)
-{
-    enum tar_kind kind = it->entry->kind;
-    if (str_has_prefix(it->place.name, WHITEOUT))
-        return put_whiteout(u, it, err);
-    if (!it->place.name[0] && kind != TAR_DIR && kind != TAR_HARDLINK)
-        return err_set(err, -EINVAL, "only a directory can be the root");
-    return put_kind[kind](u, it, err);
-}
-
-static int one_entry(struct unpacking *u, struct err *err)
-{
-    char path[LIMIT_PATH_BYTES];
-    struct item it = { .entry = &u->tar.entry };
-    if (++u->result.entries > u->limits.entries)
-        return err_set(err, -E2BIG, "more than %llu entries", (unsigned long long)u->limits.entries);
-    int rc = tree_clean_path(it.entry->path, path, err);
-    if (rc == 0)
-        rc = tree_place(&u->tree, path, &it.place, err);
-    if (rc < 0)
-        return rc;
-    rc = unpack_put(u, &it, err);
-    if (rc < 0)
-        (void)err_wrap(err, "'%.200s'", path);
+    struct buf *list = &u->base.list;
+    int rc = file_pwrite_all(u->to->entries_fd, list->data, list->len, u->base.list_written_bytes, err);
+    u->base.list_written_bytes += list->len;
+    buf_clear(list);
     return rc;
 }
 
-static int root_as_below(struct unpacking *u, const struct unpack_request *r, struct err *err)
+static int store_in_erofs(struct unpacker *base, struct entry *e, struct err *err)
 {
-    struct stat st;
-    AUTO(close) int fd = tree_open_dir(&u->tree, "", O_RDONLY);
-    if (fd < 0)
-        return err_errno(err, errno, "open the layer's directory");
-    if (!r->parents_len)
-        return fchmod(fd, 0755) < 0 ? err_errno(err, errno, "the layer's directory") : 0;
-    int rc = attributes_copy(fd, r->parent_fds[0], &st, err);
-    return rc < 0 ? rc : tree_note_time(&u->tree, "", "", &st.st_mtim, err);
+    struct erofs_unpacker *u = container_of(base, struct erofs_unpacker, base);
+    const char *data;
+    size_t len;
+    uint64_t offset;
+    int rc = base->list.len >= LIST_FLUSH_BYTES ? flush_list(u, err) : 0;
+    if (!e->size_bytes)
+        return rc;
+    e->content = u->blocks;
+    u->blocks += (e->size_bytes - 1) / u->to->block_bytes + 1;
+    while (rc == 0 && (rc = tar_read(&base->tar, &data, &len, &offset, err)) > 0)
+        rc = file_writer_put(&u->content, e->content * u->to->block_bytes + offset, data, len, err);
+    return rc;
 }
 
-int unpack_layer(const struct unpack_request *request, struct unpack_result *ret_result, struct err *err)
+int unpack_to_erofs(const struct unpack_request *request, const struct unpack_erofs *to,
+                    struct unpack_result *ret_result, struct err *err)
 {
-    struct unpacking *u = NEW(struct unpacking);
-    u->limits = request->limits;
-    tree_init(&u->tree, request->root_fd, request->parent_fds, request->parents_len);
-    int rc = root_as_below(u, request, err);
+    AUTO(free) struct erofs_unpacker *u = NEW(struct erofs_unpacker);
+    *ret_result = (struct unpack_result){ .entries = 0 };
+    *u = (struct erofs_unpacker){
+        .base = { .request = request, .result = ret_result, .store = store_in_erofs },
+        .to = to,
+        .content = { .fd = to->image_fd, .preallocate = true },
+        .blocks = 1,
+    };
+    int rc = read_archive(&u->base, err);
     if (rc == 0)
-        rc = stream_open(&u->stream, request, err);
-    tar_init(&u->tar, &u->stream);
+        rc = file_writer_flush(&u->content, err);
+    if (rc == 0 && ftruncate(to->image_fd, (off_t)(u->blocks * to->block_bytes)) < 0)
+        rc = err_errno(err, errno, "set the size of the EROFS file");
     if (rc == 0)
-        while ((rc = tar_next(&u->tar, err)) > 0 && (rc = one_entry(u, err)) >= 0)
-            ;
-    if (rc == 0)
-        rc = tree_finish(&u->tree, err);
-    if (rc == 0)
-        rc = stream_finish(&u->stream, u->result.diff_id, err);
-    if (rc == 0) {
-        *ret_result = u->result;
-        ret_result->opaque = u->tree.opaque;
-        u->tree.opaque = (struct buf){ 0 };
-    }
-    tar_done(&u->tar);
-    map_done(&u->skipped);
-    stream_done(&u->stream);
-    tree_done(&u->tree);
-    free(u);
+        rc = flush_list(u, err);
+    file_writer_done(&u->content);
+    buf_done(&u->base.list);
     return rc;
 }

@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * unpack.h - one layer of an image, made into a directory that overlayfs can take as a lower one.
+ * unpack.h - reads one layer, and stores it as a directory or as the content area of an EROFS file.
  *
- * The directory holds what the layer adds, and whiteouts (character devices 0:0) for what it takes
- * away. Opaque directories are only reported: their mark is a trusted.* attribute, for which a
- * helper would need CAP_SYS_ADMIN. The caller of the helper sets it.
+ * The directory contains the files that the layer adds, and whiteouts (character devices 0:0) for those that it
+ * removes. Opaque directories are only reported, because setting their trusted.* attribute needs CAP_SYS_ADMIN.
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "below.h"
 
 struct err;
 
@@ -24,28 +25,37 @@ struct unpack_limits {
 extern const struct unpack_limits unpack_limits_default;
 
 struct unpack_request {
-    int in_fd;             /* the layer: tar, plain or compressed with gzip or zstd. Read to its end */
-    int root_fd;           /* an empty directory */
-    const int *parent_fds; /* directories of the layers below, the nearest first */
-    size_t parents_len;
+    int in_fd;               /* This is a tar archive, which may be compressed. It is read to its end. */
+    bool use_zlib;           /* Otherwise ISA-L inflates gzip. */
     const char *digest_like; /* a digest of the algorithm to use; NULL: sha256 */
     struct unpack_limits limits;
+};
+
+struct unpack_directory {
+    int root_fd; /* This is an empty directory, open for reading. The umask must be 0. */
+    /* It is called after the input has ended. NULL means that there are no lower layers. */
+    int (*get_below)(void *user, struct below *ret, struct err *err);
+    void *user;
+};
+
+struct unpack_erofs {
+    int image_fd, entries_fd; /* Both files are empty. erofs.h describes the step that must follow. */
+    uint32_t block_bytes;
 };
 
 struct unpack_result {
     char diff_id[136]; /* digest of the uncompressed stream */
     uint64_t bytes;    /* content of all regular files */
     uint64_t entries;
-    uint64_t devices_skipped; /* see README: device nodes are not made */
     uint64_t xattrs_skipped;
+    bool used_isal; /* After an error, it is set if ISA-L could have caused that error. */
+    /* The following members are only for a directory. */
+    uint64_t devices_skipped;
     struct buf opaque; /* paths of opaque directories, each ended by a NUL; caller frees with buf_done() */
 };
 
-/*
- * unpack_layer() - read one layer and write what it describes below request->root_fd, and nowhere
- * else.
- *
- * 0; < 0 with a message that names the entry. What has been written by then stays: the caller
- * throws the whole directory away. Blocking.
- */
-int unpack_layer(const struct unpack_request *request, struct unpack_result *ret_result, struct err *err);
+/* Both block. After an error, which names the entry, the caller removes what was written. err must not be NULL. */
+int unpack_to_directory(const struct unpack_request *request, const struct unpack_directory *to,
+                        struct unpack_result *ret_result, struct err *err);
+int unpack_to_erofs(const struct unpack_request *request, const struct unpack_erofs *to,
+                    struct unpack_result *ret_result, struct err *err);

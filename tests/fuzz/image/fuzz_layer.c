@@ -19,9 +19,9 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
-#include "tree.h"
 #include "unpack.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -35,19 +35,17 @@ static void must(bool fact)
         abort();
 }
 
-static void remove_named(int dir_fd, const char *name)
-{
-    struct tree t;
-    struct place p = { .dir_fd = dir_fd };
-    tree_init(&t, dir_fd, NULL, 0);
-    (void)snprintf(p.name, sizeof(p.name), "%s", name);
-    (void)tree_remove(&t, &p, NULL);
-    tree_done(&t);
-}
-
 static void go_home(void)
 {
-    remove_named(AT_FDCWD, home);
+    (void)path_remove_tree(home, NULL);
+}
+
+static int get_below(void *user, struct below *ret, struct err *err)
+{
+    (void)user;
+    (void)err;
+    *ret = (struct below){ .fds = { below_fd }, .len = 1 };
+    return 0;
 }
 
 static void make_home(void)
@@ -144,17 +142,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     must(lseek(in_fd, 0, SEEK_SET) == 0);
     struct unpack_request request = {
         .in_fd = in_fd,
-        .root_fd = root_fd,
-        .parent_fds = &below_fd,
-        .parents_len = 1,
+        .use_zlib = size % 2,
         .limits = { .bytes = 4 * MIB, .entries = 2000, .ratio = 50, .ratio_from_bytes = MIB },
     };
-    int rc = unpack_layer(&request, &result, &err);
+    int rc = unpack_to_directory(&request, &(struct unpack_directory){ root_fd, get_below, NULL }, &result, &err);
     must(rc == 0 || (err.msg[0] && err.code == rc));
     if (rc == 0)
         buf_done(&result.opaque);
     must(names_in_home() == 4); /* ".", "..", "below", "layer" */
     must(faccessat(below_fd, "escaped", F_OK, 0) < 0 && access("/escaped", F_OK) < 0);
-    remove_named(home_fd, "layer");
+    AUTO(free) char *layer = xasprintf("%s/layer", home);
+    must(path_remove_tree(layer, NULL) == 0);
     return 0;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include "fact.h"
@@ -28,7 +29,7 @@ FACT(paths_are_cleaned_or_refused)
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         char clean[LIMIT_PATH_BYTES];
-        int rc = tree_clean_path(cases[i].path, clean, NULL);
+        int rc = entry_clean_path(cases[i].path, clean, NULL);
         if (rc == 0 ? !str_eq(clean, cases[i].clean) : cases[i].clean != NULL)
             fail_msg("'%s': %d '%s'", cases[i].path, rc, rc ? "" : clean);
     }
@@ -45,145 +46,182 @@ FACT(long_and_deep_paths_are_refused)
         AUTO(buf_done) struct buf b = BUF_INIT(MIB);
         for (int n = 0; n < 300; n++)
             buf_puts(&b, parts[i]);
-        assert_int_equal(tree_clean_path(buf_str(&b), clean, NULL), -ENAMETOOLONG);
+        assert_int_equal(entry_clean_path(buf_str(&b), clean, NULL), -ENAMETOOLONG);
     }
     AUTO(buf_done) struct buf name = BUF_INIT(MIB);
     for (int n = 0; n < 256; n++)
         buf_putc(&name, 'n');
-    assert_int_equal(tree_clean_path(buf_str(&name), clean, NULL), -ENAMETOOLONG);
-    assert_int_equal(tree_clean_path(buf_str(&name) + 1, clean, NULL), 0);
+    assert_int_equal(entry_clean_path(buf_str(&name), clean, NULL), -ENAMETOOLONG);
+    assert_int_equal(entry_clean_path(buf_str(&name) + 1, clean, NULL), 0);
 }
 
 struct world {
-    int root_fd, below_fd;
+    struct below below;
+    struct buf list;
     struct tree tree;
+    struct err err;
 };
 static struct world *w;
 
 static void set_up(void)
 {
     w = NEW(struct world);
-    int fd = open(fact_folder(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    assert_int_equal(mkdirat(fd, "root", 0755), 0);
-    assert_int_equal(mkdirat(fd, "below", 0755), 0);
-    w->root_fd = openat(fd, "root", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    w->below_fd = openat(fd, "below", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    (void)close(fd);
-    tree_init(&w->tree, w->root_fd, &w->below_fd, 1);
+    w->below = (struct below){ .fds = { open(fact_folder(), O_RDONLY | O_DIRECTORY | O_CLOEXEC) }, .len = 1 };
+    buf_init(&w->list, SIZE_MAX);
 }
 
 static void tear_down(void)
 {
-    struct err err = ERR_INIT;
-    struct place p = { .dir_fd = AT_FDCWD };
     tree_done(&w->tree);
-    (void)close(w->root_fd);
-    (void)close(w->below_fd);
-    (void)snprintf(p.name, sizeof(p.name), "%s", fact_folder());
-    assert_int_equal(tree_remove(&w->tree, &p, &err), 0);
+    buf_done(&w->list);
+    (void)close(w->below.fds[0]);
     free(w);
 }
 EACH_FACT(set_up, tear_down);
 
-/* Where a path ends up: its directory, as the root sees it. */
-static const char *placed(const char *path)
+static void add(enum entry_kind kind, const char *path, const char *link)
 {
-    static struct place p;
-    struct err err = ERR_INIT;
-    static char text[LIMIT_PATH_BYTES + 300];
-    if (tree_place(&w->tree, path, &p, &err) < 0)
-        (void)snprintf(text, sizeof(text), "refused: %s", err.msg);
-    else
-        (void)snprintf(text, sizeof(text), "%s|%s", p.dir, p.name);
-    return text;
+    entry_list_add(&w->list, &(struct entry){ .kind = kind, .path = path, .link = link, .mode = 0700 });
+}
+
+static int build(const struct below *below)
+{
+    const struct tree_opts opts = { .list = { w->list.data, w->list.len, 1000, 0 }, .below = below };
+    tree_done(&w->tree);
+    return tree_build(&w->tree, &opts, &w->err);
+}
+
+/* Returns the mode of the inode at a path without symlinks, or 0. */
+static uint32_t mode_at(const char *path)
+{
+    AUTO(strv_free) char **names = strv_split(path, '/');
+    const struct inode *inode = w->tree.inodes.root;
+    for (char **name = names; inode && *name; name++)
+        inode = inodes_lookup(&w->tree.inodes, inode, *name);
+    return inode ? inode->mode : 0;
 }
 
 FACT(links_are_followed_within_the_root)
 {
-    static const struct {
-        const char *link, *target;
-    } links[] = {
+    static const char *const links[][2] = {
         { "up", "../../../../../../.." },
-        { "etc", "/etc" },
+        { "etc", "/etc2" },
         { "self", "self" },
         { "a", "b" },
         { "b", "c/d" },
         { "abs", "/a/x" },
-        { "proc", "/proc/self/root" },
+        { "proc", "/proc2/self/root" },
         { "dot", "." },
         { "chain", "up/up/etc" },
     };
-    static const struct {
-        const char *path, *placed;
-    } cases[] = {
-        { "up/f", "|f" },
-        { "up/etc/f", "etc2|f" },
-        { "a/f", "c/d|f" },
-        { "abs/f", "c/d/x|f" },
-        { "proc/f", "proc2/self/root|f" },
-        { "dot/dot/f", "|f" },
-        { "self/f", "refused: 'self/f': too many symbolic links" },
-        { "new/deep/f", "new/deep|f" },
+    static const char *const files[][2] = {
+        { "up/1", "1" },
+        { "up/etc/2", "etc2/2" },
+        { "a/3", "c/d/3" },
+        { "abs/4", "c/d/x/4" },
+        { "proc/5", "proc2/self/root/5" },
+        { "dot/dot/6", "6" },
+        { "new/deep/7", "new/deep/7" },
+        { "chain/8", "etc2/8" },
     };
     for (size_t i = 0; i < ARRAY_LEN(links); i++)
-        assert_int_equal(symlinkat(links[i].target, w->root_fd, links[i].link), 0);
-    (void)unlinkat(w->root_fd, "etc", 0);
-    assert_int_equal(symlinkat("/etc2", w->root_fd, "etc"), 0);
-    (void)unlinkat(w->root_fd, "proc", 0);
-    assert_int_equal(symlinkat("/proc2/self/root", w->root_fd, "proc"), 0);
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++)
-        if (!str_eq(placed(cases[i].path), cases[i].placed))
-            fail_msg("%s: '%s' instead of '%s'", cases[i].path, placed(cases[i].path), cases[i].placed);
+        add(ENTRY_SYMLINK, links[i][0], links[i][1]);
+    for (size_t i = 0; i < ARRAY_LEN(files); i++)
+        add(ENTRY_FILE, files[i][0], "");
+    assert_int_equal(build(&w->below), 0);
+    assert_false(w->tree.is_literal);
+    for (size_t i = 0; i < ARRAY_LEN(files); i++)
+        if (!S_ISREG(mode_at(files[i][1])))
+            fail_msg("%s is not at %s", files[i][0], files[i][1]);
+    add(ENTRY_FILE, "self/f", "");
+    assert_int_equal(build(&w->below), -ELOOP);
+    assert_string_equal(w->err.msg, "'self/f': too many symbolic links");
 }
 
 FACT(implied_directories_look_like_those_below)
 {
-    struct stat st;
-    assert_int_equal(mkdirat(w->below_fd, "tmp", 0755), 0);
-    assert_int_equal(fchmodat(w->below_fd, "tmp", 01777, 0), 0);
-    assert_string_equal(placed("tmp/f"), "tmp|f");
-    assert_int_equal(fstatat(w->root_fd, "tmp", &st, 0), 0);
-    assert_int_equal(st.st_mode & 07777, 01777);
+    assert_int_equal(mkdirat(w->below.fds[0], "tmp", 0755), 0);
+    assert_int_equal(fchmodat(w->below.fds[0], "tmp", 01777, 0), 0);
+    add(ENTRY_FILE, "tmp/new/f", "");
+    assert_int_equal(build(&w->below), 0);
+    assert_int_equal(mode_at("tmp"), S_IFDIR | 01777);
+    assert_int_equal(mode_at("tmp/new"), S_IFDIR | 0755);
+    assert_true(w->tree.is_literal);
 }
 
 FACT(links_below_are_followed)
 {
-    assert_int_equal(symlinkat("usr/lib", w->below_fd, "lib"), 0);
-    assert_string_equal(placed("lib/f"), "usr/lib|f");
-    assert_int_equal(tree_kind_at(w->root_fd, "lib"), TREE_NONE);
+    assert_int_equal(symlinkat("usr/lib", w->below.fds[0], "lib"), 0);
+    add(ENTRY_FILE, "lib/f", "");
+    assert_int_equal(build(&w->below), 0);
+    assert_int_equal(mode_at("usr/lib/f"), S_IFREG | 0700);
+    assert_int_equal(mode_at("lib"), 0);
 }
 
 FACT(a_file_is_no_directory)
 {
-    (void)close(openat(w->root_fd, "file", O_CREAT | O_WRONLY | O_CLOEXEC, 0600));
-    assert_string_equal(placed("file/f"), "refused: 'file/f': 'file' is not a directory");
+    add(ENTRY_FILE, "file", "");
+    add(ENTRY_FILE, "file/f", "");
+    assert_int_equal(build(&w->below), -ENOTDIR);
+    assert_string_equal(w->err.msg, "'file/f': 'file' is not a directory");
 }
 
-FACT(finding_makes_nothing)
+FACT(a_hard_link_cannot_replace_the_directory_of_its_target)
 {
-    struct place p;
-    assert_int_equal(tree_find(&w->tree, "not/there", &p, NULL), -ENOENT);
-    assert_int_equal(tree_kind_at(w->root_fd, "not"), TREE_NONE);
+    add(ENTRY_FILE, "a/b/f", "");
+    add(ENTRY_HARDLINK, "a", "a/b/f");
+    assert_int_equal(build(&w->below), -ENOENT);
 }
 
 FACT(a_whiteout_hides_only_what_is_below)
 {
-    struct place p;
-    (void)close(openat(w->below_fd, "old", O_CREAT | O_WRONLY | O_CLOEXEC, 0600));
-    assert_int_equal(tree_place(&w->tree, "old", &p, NULL), 0);
-    assert_int_equal(tree_whiteout(&w->tree, &p, NULL), 0);
-    assert_int_equal(tree_kind_at(w->root_fd, "old"), TREE_WHITEOUT);
-    assert_int_equal(tree_place(&w->tree, "never", &p, NULL), 0);
-    assert_int_equal(tree_whiteout(&w->tree, &p, NULL), 0);
-    assert_int_equal(tree_kind_at(w->root_fd, "never"), TREE_NONE);
+    (void)fact_file("old", "");
+    add(ENTRY_WHITEOUT, ".wh.old", "");
+    add(ENTRY_WHITEOUT, ".wh.never", "");
+    assert_int_equal(build(&w->below), 0);
+    assert_int_equal(mode_at("old"), S_IFCHR);
+    assert_int_equal(mode_at("never"), 0);
 }
 
 FACT(a_directory_over_a_whiteout_is_opaque)
 {
-    struct place p;
-    assert_int_equal(mkdirat(w->below_fd, "d", 0755), 0);
-    assert_int_equal(tree_place(&w->tree, "d", &p, NULL), 0);
-    assert_int_equal(tree_whiteout(&w->tree, &p, NULL), 0);
-    assert_string_equal(placed("d/f"), "d|f");
-    assert_string_equal(w->tree.opaque.data, "d");
+    assert_int_equal(mkdirat(w->below.fds[0], "d", 0755), 0);
+    add(ENTRY_WHITEOUT, ".wh.d", "");
+    add(ENTRY_FILE, "d/f", "");
+    assert_int_equal(build(&w->below), 0);
+    assert_string_equal(buf_str(&w->tree.opaque), "d");
+}
+
+FACT(a_layer_is_rejected_if_a_shortage_has_cost_it_a_whiteout)
+{
+    struct rlimit usual;
+    int fd = -1;
+    (void)fact_file("x", "");
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, usual.rlim_max }), 0);
+    int rc = below_lookup(&w->below, "x", &fd, &w->err);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(rc, -EMFILE);
+}
+
+FACT(a_guess_stands_if_only_the_root_depends_on_the_lower_layers)
+{
+    assert_int_equal(fchmod(w->below.fds[0], 0711), 0);
+    add(ENTRY_DIRECTORY, "a", "");
+    add(ENTRY_FILE, "a/f", "");
+    add(ENTRY_HARDLINK, "b", "a/f");
+    assert_int_equal(build(NULL), 0);
+    assert_int_equal(tree_confirm(&w->tree, &w->below, &w->err), 1);
+    assert_int_equal(w->tree.inodes.root->mode, S_IFDIR | 0711);
+}
+
+FACT(a_guess_fails_after_any_question_about_the_lower_layers)
+{
+    static const char *const paths[] = { "implied/.wh..wh.note", ".wh.a", ".wh..wh..opq" };
+    for (size_t i = 0; i < ARRAY_LEN(paths); i++) {
+        buf_clear(&w->list);
+        add(ENTRY_WHITEOUT, paths[i], "");
+        assert_int_equal(build(NULL), 0);
+        assert_int_equal(tree_confirm(&w->tree, &w->below, &w->err), 0);
+    }
 }

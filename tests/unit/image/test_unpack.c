@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <fcntl.h>
 #include <sys/mman.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 
+#include "base/file.h"
 #include "digest.h"
 #include "fact.h"
 #include "layer_writer.h"
-#include "tree.h"
 #include "unpack.h"
 
 struct world {
@@ -22,40 +21,37 @@ static void set_up(void)
 {
     w = NEW(struct world);
     w->dir_fd = open(fact_folder(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    assert_int_equal(mkdirat(w->dir_fd, "1", 0755), 0);
-    assert_int_equal(mkdirat(w->dir_fd, "2", 0755), 0);
+    (void)umask(0);
     w->limits = unpack_limits_default;
 }
 
 static void tear_down(void)
 {
-    struct tree t;
-    struct place p = { .dir_fd = AT_FDCWD };
-    tree_init(&t, w->dir_fd, NULL, 0);
-    (void)snprintf(p.name, sizeof(p.name), "%s", fact_folder());
-    assert_int_equal(tree_remove(&t, &p, NULL), 0);
-    tree_done(&t);
     buf_done(&w->result.opaque);
     (void)close(w->dir_fd);
     free(w);
 }
 EACH_FACT(set_up, tear_down);
 
-/* into: "1", or "2" on top of it. Takes fd. */
+static int get_below(void *user, struct below *ret, struct err *err)
+{
+    (void)err;
+    *ret = (struct below){ .fds = { *(int *)user }, .len = 1 };
+    return 0;
+}
+
+/* into: "1", or "2" on top of it. That directory is emptied first. Takes fd. */
 static int unpack_fd(int fd, const char *into)
 {
+    assert_int_equal(path_remove_tree(fact_path("%s", into), NULL), 0);
+    assert_int_equal(mkdirat(w->dir_fd, into, 0755), 0);
     AUTO(close) int in = fd, root = openat(w->dir_fd, into, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     AUTO(close) int below = openat(w->dir_fd, "1", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    struct unpack_request r = {
-        .in_fd = in,
-        .root_fd = root,
-        .parent_fds = &below,
-        .parents_len = str_eq(into, "2") ? 1 : 0,
-        .limits = w->limits,
-    };
+    const struct unpack_request request = { .in_fd = in, .limits = w->limits };
+    const struct unpack_directory to = { root, str_eq(into, "2") ? get_below : NULL, &below };
     buf_done(&w->result.opaque);
     err_clear(&w->err);
-    return unpack_layer(&r, &w->result, &w->err);
+    return unpack_to_directory(&request, &to, &w->result, &w->err);
 }
 
 static int unpack(const char *entries, const char *into)
@@ -143,22 +139,6 @@ FACT(whiteouts_become_devices_and_opaque_is_reported)
     assert_false(has("2/never"));
 }
 
-FACT(a_layer_is_rejected_if_a_shortage_has_cost_it_a_whiteout)
-{
-    assert_int_equal(unpack("f x 1", "1"), 0);
-    AUTO(close) int below = openat(w->dir_fd, "1", O_PATH | O_CLOEXEC), root = openat(w->dir_fd, "2", O_CLOEXEC);
-    struct rlimit usual;
-    struct tree t;
-
-    tree_init(&t, root, &below, 1);
-    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
-    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, usual.rlim_max }), 0);
-    (void)tree_whiteout(&t, &(struct place){ .dir_fd = root, .name = "x" }, &w->err);
-    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
-    assert_int_equal(tree_finish(&t, &w->err), -EMFILE);
-    tree_done(&t);
-}
-
 FACT(a_whiteout_behind_a_new_link_removes_nothing_elsewhere)
 {
     assert_int_equal(unpack("d a\nf a/x 1\nd b\nf b/x 1\nl old b", "1"), 0);
@@ -211,10 +191,6 @@ FACT(nothing_escapes)
             if (access(before[k], F_OK) == 0)
                 fail_msg("%s: made %s", cases[i].entries, before[k]);
         assert_false(has("escaped"));
-        (void)unlinkat(w->dir_fd, "1/out", 0);
-        (void)unlinkat(w->dir_fd, "1/a", 0);
-        (void)unlinkat(w->dir_fd, "1/b", 0);
-        (void)unlinkat(w->dir_fd, "1/out", AT_REMOVEDIR);
     }
 }
 
@@ -298,5 +274,4 @@ FACT(what_stands_where_a_device_would_be_is_gone)
     assert_int_equal(unpack("c after\nh link after", "2"), 0);
     assert_int_equal(fstatat(w->dir_fd, "2/after", &st, 0), 0);
     assert_true(S_ISCHR(st.st_mode) && st.st_rdev == 0); /* hides the file below */
-    assert_int_equal(unpack("h link after", "1"), 0);    /* from here on it is a file again */
 }

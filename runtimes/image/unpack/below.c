@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "below.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/openat2.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+
+#include "base/cleanup.h"
+#include "base/err.h"
+#include "base/transient.h"
+#include "protocol.h"
+
+int below_lookup(const struct below *b, const char *path, int *ret_fd, struct err *err)
+{
+    struct open_how how = {
+        .flags = O_PATH | O_NOFOLLOW | O_CLOEXEC,
+        .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS,
+    };
+    for (size_t i = 0; i < b->len; i++) {
+        struct stat st;
+        AUTO(close) int fd = (int)syscall(SYS_openat2, b->fds[i], path, &how, sizeof(how));
+        if (fd < 0 && errno == ENOENT)
+            continue;
+        /* After ENOTDIR or ELOOP, a file, whiteout or symlink on the path hides the layers further down. */
+        if (fd < 0 || fstat(fd, &st) < 0)
+            return errno_is_transient(-errno) ? err_errno(err, errno, "look up '%.200s' in the lower layers", path)
+                                              : BELOW_NOTHING;
+        if (S_ISCHR(st.st_mode) && st.st_rdev == 0)
+            return BELOW_NOTHING;
+        *ret_fd = TAKE_FD(fd);
+        return S_ISDIR(st.st_mode) ? BELOW_DIRECTORY : S_ISLNK(st.st_mode) ? BELOW_SYMLINK : BELOW_OTHER;
+    }
+    return BELOW_NOTHING;
+}
+
+int below_receive(int socket_fd, struct below *ret, struct err *err)
+{
+    ret->len = 0;
+    for (char type = UNPACK_BELOW_MORE; type == UNPACK_BELOW_MORE;) {
+        _Alignas(struct cmsghdr) char control[CMSG_SPACE(UNPACK_BELOW_BATCH * sizeof(int))];
+        struct iovec data = { &type, 1 };
+        struct msghdr message = {
+            .msg_iov = &data, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof(control)
+        };
+        ssize_t n = recvmsg(socket_fd, &message, MSG_CMSG_CLOEXEC);
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n <= 0 || message.msg_flags & MSG_CTRUNC)
+            return err_errno(err, n < 0 ? errno : n ? EMFILE : EPIPE, "receive the lower layers");
+        const struct cmsghdr *c = CMSG_FIRSTHDR(&message);
+        if (!c || c->cmsg_level != SOL_SOCKET || c->cmsg_type != SCM_RIGHTS)
+            continue;
+        size_t len = (c->cmsg_len - CMSG_LEN(0)) / sizeof(int);
+        if (len > LIMIT_IMAGE_LAYERS - ret->len)
+            return err_set(err, -E2BIG, "too many layers below");
+        memcpy(ret->fds + ret->len, CMSG_DATA(c), len * sizeof(int));
+        ret->len += len;
+    }
+    return 0;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * file_writer.h - collects small pieces at ascending offsets into large aligned writes.
+ *
+ * The page cache stores such writes in large folios, which is several times cheaper than a write per file.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct err;
+
+struct file_writer { /* Only fd, offset and preallocate are initialized by the caller. */
+    int fd;
+    uint64_t offset;  /* The buffer starts at this position in the file. */
+    bool preallocate; /* The file may become too long, so the caller must truncate it. */
+    /* private */
+    uint8_t *buffer;
+    size_t len;
+    uint64_t dense_bytes, allocated_end;
+};
+
+/* The offset must not precede the end of the last piece. A small gap is filled with zeros, and a large one is a hole. */
+int file_writer_put(struct file_writer *w, uint64_t offset, const void *data, size_t len, struct err *err);
+int file_writer_flush(struct file_writer *w, struct err *err);
+void file_writer_done(struct file_writer *w);
+
+int file_pwrite_all(int fd, const void *data, size_t len, uint64_t offset, struct err *err);

@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* source_formats.c - zstd, xz and bzip2. Each reads concatenated streams, and ignores other data after them. */
+#include <bzlib.h>
+#include <errno.h>
+#include <lzma.h>
+#include <zstd.h>
+
+#include "base/err.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "source.h"
+
+#define ZSTD_WINDOW_LOG_MAX 27          /* This is 128 MiB, which `zstd --long` and `zstd --ultra -22` use. */
+#define XZ_MEMORY_BYTES     (272 * MIB) /* `xz -9` needs 65 MiB. */
+
+/* The input ends unless another stream of the same format follows. */
+static int end_unless(struct source *s, int (*at_stream)(struct source *s, struct err *err), struct err *err)
+{
+    int rc = at_stream(s->input, err);
+    s->ended = rc == 0;
+    return rc < 0 ? rc : 0;
+}
+
+/* ---- zstd ---- */
+
+struct zstd_state {
+    ZSTD_DCtx *context;
+};
+
+static int zstd_open(struct source *s, struct err *err)
+{
+    struct zstd_state *z = s->state = NEW(struct zstd_state);
+    z->context = ZSTD_createDCtx();
+    if (!z->context || ZSTD_isError(ZSTD_DCtx_setParameter(z->context, ZSTD_d_windowLogMax, ZSTD_WINDOW_LOG_MAX)))
+        return err_set(err, -ENOMEM, "no memory for zstd");
+    return 0;
+}
+
+static int zstd_read(struct source *s, uint8_t *out, size_t capacity, size_t *ret_len, struct err *err)
+{
+    struct zstd_state *z = s->state;
+    int rc = source_fill(s->input, 1, err);
+    if (rc < 0)
+        return rc;
+    ZSTD_inBuffer from = { s->input->data, s->input->len, 0 };
+    ZSTD_outBuffer to = { out, capacity, 0 };
+    size_t status = ZSTD_decompressStream(z->context, &to, &from);
+    if (ZSTD_isError(status))
+        return source_invalid(s, ZSTD_getErrorName(status), err);
+    source_consume(s->input, from.pos);
+    *ret_len = to.pos;
+    if (status == 0)
+        return end_unless(s, source_at_zstd, err);
+    return from.pos || to.pos ? 0 : source_truncated(s, err);
+}
+
+static void zstd_close(struct source *s)
+{
+    (void)ZSTD_freeDCtx(((struct zstd_state *)s->state)->context);
+}
+
+const struct source_format source_zstd = { .name = "zstd", .open = zstd_open, .read = zstd_read, .close = zstd_close };
+
+/* ---- xz ---- */
+
+static int xz_open(struct source *s, struct err *err)
+{
+    if (!s->state)
+        s->state = NEW(lzma_stream);
+    return lzma_stream_decoder(s->state, XZ_MEMORY_BYTES, 0) == LZMA_OK ? 0 : err_set(err, -ENOMEM, "no memory for xz");
+}
+
+static int xz_next_stream(struct source *s, struct err *err)
+{
+    struct source *in = s->input;
+    int rc;
+    while ((rc = source_fill(in, 1, err)) == 0 && in->len && in->data[0] == 0) /* Zeros may separate the streams. */
+        source_consume(in, 1);
+    if (rc == 0)
+        rc = end_unless(s, source_at_xz, err);
+    return rc < 0 || s->ended ? rc : xz_open(s, err);
+}
+
+static int xz_read(struct source *s, uint8_t *out, size_t capacity, size_t *ret_len, struct err *err)
+{
+    lzma_stream *z = s->state;
+    struct source *in = s->input;
+    int rc = source_fill(in, 1, err);
+    if (rc < 0)
+        return rc;
+    z->next_in = in->data;
+    z->avail_in = in->len;
+    z->next_out = out;
+    z->avail_out = capacity;
+    lzma_ret status = lzma_code(z, LZMA_RUN);
+    source_consume(in, in->len - z->avail_in);
+    *ret_len = capacity - z->avail_out;
+    if (status == LZMA_STREAM_END)
+        return xz_next_stream(s, err);
+    if (status == LZMA_BUF_ERROR) /* Two calls in a row have made no progress. */
+        return source_truncated(s, err);
+    if (status == LZMA_MEMLIMIT_ERROR)
+        return source_invalid(s, "the dictionary is larger than 256 MiB", err);
+    return status == LZMA_OK ? 0 : source_invalid(s, "the data is invalid", err);
+}
+
+static void xz_close(struct source *s)
+{
+    lzma_end(s->state);
+}
+
+const struct source_format source_xz = { .name = "xz", .open = xz_open, .read = xz_read, .close = xz_close };
+
+/* ---- bzip2 ---- */
+
+static int bzip2_open(struct source *s, struct err *err)
+{
+    if (!s->state)
+        s->state = NEW(bz_stream);
+    return BZ2_bzDecompressInit(s->state, 0, 0) == BZ_OK ? 0 : err_set(err, -ENOMEM, "no memory for bzip2");
+}
+
+static void bzip2_close(struct source *s)
+{
+    (void)BZ2_bzDecompressEnd(s->state);
+}
+
+static int bzip2_read(struct source *s, uint8_t *out, size_t capacity, size_t *ret_len, struct err *err)
+{
+    bz_stream *z = s->state;
+    struct source *in = s->input;
+    int rc = source_fill(in, 1, err);
+    if (rc < 0)
+        return rc;
+    z->next_in = (char *)in->data;
+    z->avail_in = (unsigned)in->len;
+    z->next_out = (char *)out;
+    z->avail_out = (unsigned)capacity;
+    int status = BZ2_bzDecompress(z);
+    size_t consumed = in->len - z->avail_in;
+    source_consume(in, consumed);
+    *ret_len = capacity - z->avail_out;
+    if (status == BZ_STREAM_END) {
+        bzip2_close(s);
+        rc = end_unless(s, source_at_bzip2, err);
+        return rc < 0 || s->ended ? rc : bzip2_open(s, err);
+    }
+    if (status != BZ_OK)
+        return source_invalid(s, "the data is invalid", err);
+    return consumed || *ret_len ? 0 : source_truncated(s, err);
+}
+
+const struct source_format source_bzip2 = {
+    .name = "bzip2", .open = bzip2_open, .read = bzip2_read, .close = bzip2_close
+};
