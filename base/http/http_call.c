@@ -37,6 +37,7 @@ struct transfer *transfer_free(struct transfer *t)
     list_remove(&t->node);
     list_remove(&t->queue_node);
     loop_timer_stop(&t->idle);
+    loop_timer_stop(&t->dial);
     if (t->easy)
         curl_easy_cleanup(t->easy);
     curl_slist_free_all(t->headers);
@@ -69,6 +70,7 @@ void transfer_end(struct transfer *t, CURLcode result)
         pool_doubt(t->channel);
     pool_remove(t);
     loop_timer_stop(&t->idle);
+    loop_timer_stop(&t->dial);
     list_remove(&t->queue_node);
     assert(!ending);
     c->impl = NULL;
@@ -168,7 +170,8 @@ static size_t http_call_on_body(char *data, size_t size, size_t n, void *user)
 static int on_socket_made(void *user, curl_socket_t fd, curlsocktype purpose)
 {
     int silence_ms = HTTP_SILENCE_MS;
-    (void)user;
+    struct transfer *t = user;
+    t->sockets[1] = TAKE(t->sockets[0], fd);
     if (purpose == CURLSOCKTYPE_IPCXN)
         (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof silence_ms);
     return CURL_SOCKOPT_OK;
@@ -183,6 +186,25 @@ static void on_idle(struct loop_timer *timer)
         return;
     }
     AUTO(free) char *why = xasprintf("nothing received for %lld ms", (long long)quiet_ms);
+    transfer_fail(t, -ETIMEDOUT, why);
+    transfer_end(t, CURLE_OPERATION_TIMEDOUT);
+}
+
+/* libcurl's connect timeout includes the TLS handshake, so the socket tells whether TCP has connected. */
+static void on_dial_timeout(struct loop_timer *timer)
+{
+    struct transfer *t = container_of(timer, struct transfer, dial);
+    curl_off_t ready_us = 0;
+    (void)curl_easy_getinfo(t->easy, CURLINFO_PRETRANSFER_TIME_T, &ready_us);
+    bool connected = ready_us > 0; /* This covers a reused connection. */
+    for (size_t i = 0; !connected && i < ARRAY_LEN(t->sockets); i++) {
+        struct sockaddr_storage peer;
+        socklen_t len = sizeof(peer);
+        connected = t->sockets[i] >= 0 && getpeername(t->sockets[i], (struct sockaddr *)&peer, &len) == 0;
+    }
+    if (connected)
+        return;
+    AUTO(free) char *why = xasprintf("no connection after %lld ms", (long long)t->dial_timeout_ms);
     transfer_fail(t, -ETIMEDOUT, why);
     transfer_end(t, CURLE_OPERATION_TIMEDOUT);
 }
@@ -338,10 +360,13 @@ static void set_transport(struct transfer *t, const struct http_request *r)
         (void)curl_easy_setopt(e, CURLOPT_TCP_KEEPIDLE, HTTP_SILENCE_MS / 2000L);
         (void)curl_easy_setopt(e, CURLOPT_TCP_KEEPINTVL, 2L);
         (void)curl_easy_setopt(e, CURLOPT_SOCKOPTFUNCTION, on_socket_made);
+        (void)curl_easy_setopt(e, CURLOPT_SOCKOPTDATA, t);
     }
     (void)curl_easy_setopt(e, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
     (void)curl_easy_setopt(e, CURLOPT_CONNECTTIMEOUT_MS,
                            (long)(r->connect_timeout_ms > 0 ? r->connect_timeout_ms : CONNECT_TIMEOUT_MS));
+    if (r->dial_timeout_ms > 0) /* Otherwise libcurl would block until an abandoned name lookup has ended. */
+        (void)curl_easy_setopt(e, CURLOPT_QUICK_EXIT, 1L);
     (void)curl_easy_setopt(e, CURLOPT_TIMEOUT_MS, (long)r->total_timeout_ms);
     if (pool->user_agent)
         (void)curl_easy_setopt(e, CURLOPT_USERAGENT, pool->user_agent);
@@ -402,6 +427,8 @@ int http_call_start(struct http_call *c, struct http_pool *pool, const struct ht
     t->pool = pool;
     t->redirects_max = r->redirects_max;
     t->idle_timeout_ms = r->idle_timeout_ms;
+    t->dial_timeout_ms = r->dial_timeout_ms;
+    t->sockets[0] = t->sockets[1] = -1;
     t->body_max = r->body_max_bytes ? r->body_max_bytes : BODY_MAX_BYTES;
     buf_init(&t->body, t->body_max);
     t->tls = http_tls_ref(r->tls);
@@ -410,6 +437,7 @@ int http_call_start(struct http_call *c, struct http_pool *pool, const struct ht
     list_init(&t->queue_node);
     list_push_back(&pool->transfers, &t->node);
     loop_timer_init(&t->idle, pool->loop, pool->name, on_idle);
+    loop_timer_init(&t->dial, pool->loop, pool->name, on_dial_timeout);
     int ret = transfer_prepare(t, r, &local);
     if (ret < 0) {
         transfer_free(t);
@@ -440,6 +468,8 @@ void transfer_run_queued(struct transfer *t)
     t->active_ms = clock_boot_ms();
     if (t->idle_timeout_ms > 0)
         loop_timer_start(&t->idle, t->idle_timeout_ms);
+    if (t->dial_timeout_ms > 0)
+        loop_timer_start(&t->dial, t->dial_timeout_ms);
     CURLMcode r = pool_add(t->pool, t);
     if (r == CURLM_OK)
         return;
@@ -457,6 +487,7 @@ void http_call_cancel(struct http_call *c)
         return;
     c->impl = NULL;
     loop_timer_stop(&t->idle);
+    loop_timer_stop(&t->dial);
     pool_queue(t->pool, t);
 }
 

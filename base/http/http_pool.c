@@ -148,6 +148,13 @@ static struct channel *channel_with_room(struct http_pool *pool)
     return channel_new(pool);
 }
 
+/* libcurl counts busy connections against its cache. With many transfers, it would close each one that becomes idle. */
+static void channel_size_cache(struct channel *c)
+{
+    if (c->pool->http1_only)
+        (void)curl_multi_setopt(c->multi, CURLMOPT_MAXCONNECTS, (long)(CACHED_CONNECTIONS + c->transfers));
+}
+
 CURLMcode pool_add(struct http_pool *pool, struct transfer *t)
 {
     struct channel *c = channel_with_room(pool);
@@ -155,6 +162,7 @@ CURLMcode pool_add(struct http_pool *pool, struct transfer *t)
     if (r == CURLM_OK) {
         t->channel = c;
         c->transfers++;
+        channel_size_cache(c);
     }
     return r;
 }
@@ -168,6 +176,7 @@ void pool_remove(struct transfer *t)
     (void)curl_multi_remove_handle(c->multi, t->easy);
     if (--c->transfers == 0)
         loop_defer_start(&c->pool->queue_run); /* its own callbacks may be on the stack */
+    channel_size_cache(c);
 }
 
 void pool_doubt(struct channel *c)

@@ -67,6 +67,9 @@ struct transfer {
     unsigned redirects_max;
     int64_t idle_timeout_ms, active_ms; /* active: when a byte came last, boot time */
     struct loop_timer idle;
+    int64_t dial_timeout_ms;
+    struct loop_timer dial;
+    int sockets[2]; /* These are the newest two connection attempts, which may run in parallel, or -1. */
     size_t body_max, body_seen;
     struct buf body;
     struct http_tls *tls;

@@ -78,6 +78,7 @@ struct http_request {
     bool connect_only;    /* makes and closes a connection without a request. Pools with single_use */
 
     int64_t connect_timeout_ms; /* 0: 10 s */
+    int64_t dial_timeout_ms;    /* It limits name resolution and the TCP handshake, but not TLS. 0 means no limit. */
     int64_t total_timeout_ms;   /* from start to done; 0: none */
     int64_t idle_timeout_ms;    /* without any byte received (a paused call is not idle); 0: none */
     unsigned redirects_max;     /* so many are followed, but not from https to http; 0: a redirect is an answer like
