@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -91,6 +92,12 @@ static bool runs_wasm(const struct config *config)
            path_presence(compile, NULL) != PATH_ABSENT;
 }
 
+static void log_image_warning(const char *message)
+{
+    if (log_is_news(clock_boot_ms(), "images %s", message))
+        log_warn("images", "a source of images has a problem", "problem=" LOG_Q, LOG_QUOTE(message));
+}
+
 int host_open_images(struct loop *loop, const struct config *config, bool read_only, struct rt_images **ret,
                      struct err *err)
 {
@@ -116,6 +123,7 @@ int host_open_images(struct loop *loop, const struct config *config, bool read_o
         .pulls_per_second = config->registry_pull_qps,
         .pulls_burst = config->registry_burst,
         .hosts_dirs = &hosts_dirs,
+        .warn = log_image_warning,
         .containerd_content_dir = str_empty(config->containerd_content_dir) ? NULL : config->containerd_content_dir,
         .verifier_dir = str_empty(config->image_verifier_dir) ? NULL : config->image_verifier_dir,
         .pull_memory_bytes = (uint64_t)config->image_pull_memory_bytes,

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * fetch.h - content from where it is, verified: a blob into a file, a small document (index, manifest, configuration)
- * into memory.
+ * fetch.h - verified content: a blob into a file or a pipe, a small document (index, manifest, configuration) into
+ * memory.
  *
- * It comes from a registry, or from a directory (an unpacked archive, a layout). A blob's stream that breaks goes on
- * where it stopped (Range), with a pause that grows while nothing comes; after some tries without progress it ends.
+ * It comes from a registry, or from a directory (an unpacked archive, a layout). Each fetch from a registry tries its
+ * hosts in order, and the next host continues where a failed one stopped. A blob for a pipe is first looked up in
+ * containerd's content store. Other content is not, because a pod could then read the manifests of private images by
+ * naming their digests.
  */
 #pragma once
 
@@ -29,8 +31,8 @@ struct fetch_opts {
 };
 
 struct fetch;
-typedef void (*fetch_progress_fn)(struct fetch *f, uint64_t bytes);
-typedef void (*fetch_done_fn)(struct fetch *f, const struct err *err); /* NULL: the file is there. Once */
+typedef void (*fetch_progress_fn)(struct fetch *f, uint64_t bytes);    /* It must not cancel the fetch. */
+typedef void (*fetch_done_fn)(struct fetch *f, const struct err *err); /* NULL: it is verified. Once */
 
 /* Embedded in its owner. */
 struct fetch {
@@ -40,14 +42,17 @@ struct fetch {
      * fetch_cancel(), discards what it has received, and starts again with this value as first_source. */
     size_t next_source;
     /* private */
-    struct fetch_opts opts;
+    struct loop *loop;
+    struct registry *registry;
+    char *path, *digest;
+    int64_t size_bytes;
+    bool to_pipe;
     struct ingest *ingest;
-    struct registry_get get;
-    struct loop_timer retry;
-    unsigned failures;
-    uint64_t start_bytes, skip_bytes; /* of this attempt: what was there; what comes again and is passed over */
-    struct fetch_copy *copy;
-    bool from_start; /* the registry gives no parts: the whole comes again, and what is there is passed over */
+    size_t source;       /* 0 is the local file, and the registry's hosts follow. */
+    size_t first_sender; /* This source has supplied the first bytes, if there are any. */
+    struct registry_waiter hosts_ready;
+    struct file_source *file;
+    struct download *download;
 };
 
 /* 0: on_done will come, not from within. */
@@ -55,26 +60,9 @@ int fetch_start(struct fetch *f, const struct fetch_opts *opts, fetch_progress_f
                 struct err *err);
 void fetch_cancel(struct fetch *f); /* also when it is not running: frees. No call after it; no file is left */
 
-/*
- * Content on its way to disk. Bytes are taken on the loop and written and hashed on a worker, one chunk being filled
- * while another is written; more than that has to wait. A file that does not end with the promised
- * size and digest is removed.
- *
- * on_room(): after ingest_add() said no, or a write failed. on_finish(), err NULL: the file is complete and verified,
- * and now the owner's. Of opts, what is about the file counts.
- */
-struct ingest;
-int ingest_new(const struct fetch_opts *opts, void (*on_room)(void *user),
-               void (*on_finish)(void *user, const struct err *err), void *user, struct ingest **ret, struct err *err);
-/* Also in the middle: a write under way ends later, nothing is called any more. Removes a file not
- * finished. NULL is fine. */
-struct ingest *ingest_free(struct ingest *in); /* NULL */
-/* false: no room, nothing was taken, on_room() comes. */
-bool ingest_add(struct ingest *in, const void *data, size_t len);
-uint64_t ingest_bytes(const struct ingest *in); /* taken so far */
-/* What went wrong so far, NULL: nothing. Bytes taken after a failure are dropped. */
-const struct err *ingest_error(const struct ingest *in);
-void ingest_finish(struct ingest *in); /* on_finish() comes, not from within */
+/* Returns whether another source remains if the content turns out to be wrong. If so, an owner whose pipe reader has
+ * failed should wait for on_done: the fetch verifies the rest without a reader. */
+bool fetch_may_try_another(const struct fetch *f);
 
 struct doc_opts {
     struct loop *loop;
@@ -95,6 +83,12 @@ struct doc {                                                       /* embedded *
     char digest[136]; /* of data */
     bool digest_only; /* there is no data */
     /* private */
+    struct registry *registry;
+    struct registry_waiter hosts_ready;
+    size_t host;
+    char *source;
+    const char *accept;
+    bool digest_suffices;
     struct registry_get get;
     struct doc_read *read;
     char *wanted; /* digest */

@@ -464,6 +464,7 @@ static void on_store_change(void *user)
 static void images_free(struct images *m)
 {
     m->pool = http_pool_free(m->pool);
+    m->budget = download_budget_free(m->budget);
     (void)arena_unref(m->arena);
     (void)strv_free(m->plain_http);
     (void)preload_free(m->preload);
@@ -493,6 +494,8 @@ int rt_images_open(struct loop *loop, const struct rt_images_opts *opts, struct 
     m->containerd_content_dir = xstrdup(opts->containerd_content_dir);
     m->verifier_dir = xstrdup(opts->verifier_dir);
     m->pull_memory_bytes = opts->pull_memory_bytes ? opts->pull_memory_bytes : 64 * MIB;
+    m->budget = download_budget_new(m->pull_memory_bytes);
+    m->warn = opts->warn;
     rt_lane_init(&m->pull_lane, opts->pulls_max > 0 ? opts->pulls_max : UINT_MAX, NULL);
     rate_limit_init(&m->pull_rate, opts->pulls_per_second, opts->pulls_burst, clock_boot_ms());
     list_init(&m->pulls);
@@ -508,7 +511,6 @@ int rt_images_open(struct loop *loop, const struct rt_images_opts *opts, struct 
     const struct http_pool_opts pool = {
         .name = "images",
         .user_agent = str_or(opts->user_agent, "oarsman/" OARSMAN_VERSION),
-        .connections_max = 8,
         .http1_only = true,
     };
     m->pool = http_pool_new(loop, &pool);

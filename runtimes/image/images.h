@@ -6,6 +6,7 @@
 #include "base/http.h"
 #include "base/list.h"
 #include "base/rate_limit.h"
+#include "download_budget.h"
 #include "image/image.h"
 #include "operation/task.h"
 #include "pull.h"
@@ -24,6 +25,7 @@ struct images {
     char *containerd_content_dir, *verifier_dir; /* Each may be NULL. */
     uint64_t pull_memory_bytes;
     struct download_budget *budget; /* All pulls share it. */
+    void (*warn)(const char *message);
     struct platform_order platforms, wasm_first;
     struct arena *arena; /* of platforms */
     void (*pulled)(void *user);

@@ -13,12 +13,13 @@
 
 #define DOCUMENT_TIMEOUT_MS 60000
 #define IDLE_TIMEOUT_MS     30000 /* a blob's stream without a byte: it is asked for again */
-#define CONNECT_TIMEOUT_MS  10000
 #define REDIRECTS_MAX       5
 #define TRIES_MAX           16
 #define REFUSAL_BYTES       (16 * KIB)
 #define PAUSE_FIRST_MS      200         /* doubles each time */
 #define PAUSE_MAX_MS        (60 * 1000) /* a longer Retry-After is an error */
+#define MIRROR_PAUSE_MAX_MS 5000        /* After a longer Retry-After, the next host is tried. */
+#define RECEIVE_BYTES       (256 * KIB)
 #define FAILURES_MAX        5
 
 #define REGISTRY_ERROR_FIELDS(F)            \
@@ -40,62 +41,6 @@ bool registry_is_loopback(const char *host)
         if (strlen(names[i]) == len && memcmp(host, names[i], len) == 0)
             return true;
     return str_has_prefix(host, "127.") && strspn(host, "0123456789.") == len;
-}
-
-struct registry *registry_new(const struct registry_opts *opts)
-{
-    struct registry *r = NEW(struct registry);
-    const char *domain = opts->ref->domain;
-    char text[RT_IMAGE_REF_TEXT_MAX];
-    rt_image_ref_text(opts->ref, text);
-    r->loop = opts->loop;
-    r->pool = opts->pool;
-    r->path = xstrdup(opts->ref->path);
-    r->text = xstrdup(text);
-    r->scheme = opts->plain_http ? "http" : "https";
-    r->may_fall_back = !opts->plain_http && registry_is_loopback(domain);
-    r->tls = opts->tls ? http_tls_ref(opts->tls) : NULL;
-    registry_login_init(&r->own, r, str_eq(domain, "docker.io") ? "registry-1.docker.io" : domain);
-    r->arena = arena_new(LIMIT_IMAGE_AUTH_BYTES);
-    size_t n = opts->auths ? opts->auths->len : 0;
-    struct rt_auth *copy = arena_alloc(r->arena, n * sizeof(*copy));
-    for (size_t i = 0; copy && i < n; i++) {
-        const struct rt_auth *a = &opts->auths->items[i];
-        copy[i] = (struct rt_auth){
-            .username = arena_strdup(r->arena, a->username),
-            .password = arena_strdup(r->arena, a->password),
-            .identity_token = arena_strdup(r->arena, a->identity_token),
-            .registry_token = arena_strdup(r->arena, a->registry_token),
-            .owner = arena_strdup(r->arena, a->owner),
-        };
-    }
-    if (copy && n) {
-        r->own.auths = copy;
-        r->own.auths_len = n;
-    }
-    return r;
-}
-
-struct registry *registry_free(struct registry *r)
-{
-    if (!r)
-        return NULL;
-    registry_login_done(&r->own);
-    (void)arena_unref(r->arena);
-    r->tls = http_tls_unref(r->tls);
-    free(r->path);
-    free(r->text);
-    free(r);
-    return NULL;
-}
-
-const struct rt_auth *registry_accepted_auth(const struct registry *r)
-{
-    const struct registry_login *l = &r->own;
-    if (!l->authorization || l->next_auth == 0)
-        return NULL;
-    const struct rt_auth *a = &l->auths[l->next_auth - 1];
-    return str_empty(a->username) && str_empty(a->identity_token) && str_empty(a->registry_token) ? NULL : a;
 }
 
 /* ---- one request ---- */
@@ -147,28 +92,16 @@ static void registry_describe(struct registry_get *g, int status, struct err *er
     size_t i = find_status(status);
     const struct buf *body = g->on_data ? &g->refusal : http_call_body(&g->call);
     registry_message(body, said, sizeof(said));
-    const char *colon = said[0] ? ": server message: " : "";
+    const char *colon = said[0] ? ": server message: " : "", *url = http_call_url(&g->call);
     if (status == 404)
         (void)err_set(err, -ENOENT, "%s: not found", g->registry->text);
     else if (status == 401 || status == 403)
         (void)err_set(err, -EACCES, "pull access denied, repository does not exist or may require authorization%s%s",
                       colon, said);
-    else
-        (void)err_set(err, registry_status_code(status, -EPROTO), "unexpected status from GET request to %s: %d %s%s%s",
-                      http_call_url(&g->call), status, i < ARRAY_LEN(statuses) ? statuses[i].text : "", colon, said);
-}
-
-static bool fall_back(struct registry *r, const struct err *err)
-{
-    static const int no_sign[] = { ETIMEDOUT, ECONNREFUSED, E2BIG, EKEYREJECTED };
-    bool could_be_plain = r->may_fall_back;
-    for (size_t i = 0; i < ARRAY_LEN(no_sign); i++)
-        could_be_plain = could_be_plain && err->code != -no_sign[i];
-    if (!could_be_plain)
-        return false;
-    r->scheme = "http";
-    r->may_fall_back = false;
-    return true;
+    else /* The query is left out, because it may carry a signature. */
+        (void)err_set(err, registry_status_code(status, -EPROTO),
+                      "unexpected status from GET request to %.*s: %d %s%s%s", (int)strcspn(url, "?"), url, status,
+                      i < ARRAY_LEN(statuses) ? statuses[i].text : "", colon, said);
 }
 
 int64_t registry_retry_after_ms(const char *value, int64_t server_s)
@@ -202,51 +135,104 @@ bool registry_pause(const struct http_call *c, unsigned *failures, struct loop_t
     return true;
 }
 
-/* A blob whose connection breaks is its reader's business: it knows what has come. */
+/* Directs the request to the host itself, or to a URL to which that host has redirected us. */
+static int registry_aim(struct registry_get *g, const char *target, struct err *err)
+{
+    struct registry_login *l = target ? registry_login_for(g->host, target, err) : &g->host->own;
+    if (!l)
+        return -E2BIG;
+    char *copy = xstrdup(target);
+    free(g->target);
+    g->target = copy;
+    g->target_is_cached = false;
+    g->redirects = target ? g->redirects + 1 : 0;
+    g->login = l;
+    g->route = l->route;
+    free(TAKE_PTR(g->untrusted));
+    return 0;
+}
+
+static void registry_send_to_host(struct registry_get *g)
+{
+    (void)registry_aim(g, NULL, NULL);
+    registry_send(g);
+}
+
+/* A blob whose connection breaks is its reader's business: it knows what has come. If another host remains, only
+ * throttling is worth a wait. */
 static bool ask_again(struct registry_get *g, const struct err *err)
 {
-    return (err->code == -EAGAIN || (err->code == -ECONNRESET && !g->on_data)) &&
-           registry_pause(&g->call, &g->failures, &g->pause);
+    const struct http_call *c = &g->call;
+    const bool transient = err->code == -EAGAIN || (err->code == -ECONNRESET && !g->on_data);
+    const bool throttled = http_call_status(c) == 429 &&
+                           registry_retry_after_ms(http_call_header(c, "Retry-After"), http_call_date_s(c)) <=
+                               MIRROR_PAUSE_MAX_MS;
+    return !g->no_retry && transient && (g->is_last_host || throttled) && registry_pause(c, &g->failures, &g->pause);
 }
 
 static void on_pause(struct loop_timer *t)
 {
-    registry_send(container_of(t, struct registry_get, pause));
+    struct registry_get *g = container_of(t, struct registry_get, pause);
+    AUTO(free) struct err *unsent = TAKE_PTR(g->unsent);
+    if (unsent)
+        g->on_done(g, unsent);
+    else
+        registry_send_to_host(g);
 }
 
 void registry_fail(struct registry_get *g, const struct err *err)
 {
     if (TAKE(g->head, false))
-        registry_send(g);
+        registry_send_to_host(g);
     else
         g->on_done(g, err);
 }
 
-static void registry_on_done(struct http_call *c, const struct err *transport)
+static void registry_on_transport_error(struct registry_get *g, const struct err *transport)
 {
-    struct registry_get *g = container_of(c, struct registry_get, call);
-    struct err err = ERR_INIT;
-    if (transport->code && fall_back(g->registry, transport)) {
+    struct err err = *transport;
+    const bool unreachable = err.code == -ETIMEDOUT || err.code == -ECONNREFUSED || err.code == -EHOSTUNREACH;
+    if (!http_call_status(&g->call) && registry_route_next(g->login, &g->route, err.code)) {
+        if (err.code == -EKEYREJECTED && !g->untrusted && !strstr(err.msg, "unknown authority"))
+            *(g->untrusted = NEW(struct err)) = err;
         registry_send(g);
         return;
     }
-    if (transport->code) {
-        err_copy(&err, transport);
-        (void)err_wrap(&err, "failed to do request%s", err.code == -ECONNREFUSED ? " (connection refused)" : "");
-        if (g->head || !ask_again(g, &err))
-            registry_fail(g, &err);
-        return;
-    }
-    int status = http_call_status(c);
-    g->registry->may_fall_back = false;
-    if (status >= 200 && status < 300) {
-        g->login->accepted = true;
-        if (g->head && !registry_get_digest(g))
-            registry_fail(g, NULL);
-        else
-            g->on_done(g, NULL);
-        return;
-    }
+    /* If a configured CA has signed the certificate, its objection says more than that of the system's CAs. */
+    if (err.code == -EKEYREJECTED && g->untrusted)
+        err = *g->untrusted;
+    (void)err_wrap(&err, "failed to do request%s", err.code == -ECONNREFUSED ? " (connection refused)" : "");
+    if (unreachable && !g->is_last_host)
+        g->on_done(g, &err);
+    else if (g->head || !ask_again(g, &err))
+        registry_fail(g, &err);
+}
+
+static bool registry_is_redirect(const struct http_call *c)
+{
+    const int status = http_call_status(c);
+    return (status == 301 || status == 302 || status == 303 || status == 307 || status == 308) &&
+           http_call_header(c, "Location");
+}
+
+static int registry_redirect(struct registry_get *g, struct err *err)
+{
+    const char *from = http_call_url(&g->call);
+    const int from_len = (int)strcspn(from, "?");
+    AUTO(free) char *to = http_url_resolve(from, http_call_header(&g->call, "Location"));
+    if (g->redirects == REDIRECTS_MAX)
+        return err_set(err, -ELOOP, "%.*s: stopped after %d redirects", from_len, from, REDIRECTS_MAX);
+    if (!to || (!str_has_prefix(to, "https://") && !str_has_prefix(to, "http://")))
+        return err_set(err, -EINVAL, "%.*s redirects to an invalid URL", from_len, from);
+    if (!str_has_prefix(to, "https://") && !str_has_prefix(from, "http://"))
+        return err_set(err, -EINVAL, "%.*s redirects from HTTPS to plain HTTP", from_len, from);
+    g->tries--; /* Redirects have their own limit. */
+    return registry_aim(g, to, err);
+}
+
+static void registry_on_refusal(struct registry_get *g, int status)
+{
+    struct err err = ERR_INIT;
     registry_describe(g, status, &err);
     if (status == 401 || status == 403)
         registry_authorize(g, &err);
@@ -254,6 +240,44 @@ static void registry_on_done(struct http_call *c, const struct err *transport)
         registry_fail(g, &err);
     else if (!(status == 404 && registry_knock(g, &err)) && !ask_again(g, &err))
         registry_fail(g, &err);
+}
+
+static void registry_on_done(struct http_call *c, const struct err *transport)
+{
+    struct registry_get *g = container_of(c, struct registry_get, call);
+    struct err err = ERR_INIT;
+    const int status = http_call_status(c);
+    const bool success = status >= 200 && status < 300;
+    if (g->target_is_cached && !success) {
+        registry_send_to_host(g);
+    } else if (transport->code) {
+        registry_on_transport_error(g, transport);
+    } else if (status == 400 && !g->route.plain_http && registry_route_next(g->login, &g->route, -EACCES)) {
+        registry_send(g);
+    } else if (registry_is_redirect(c)) {
+        if (registry_redirect(g, &err) < 0)
+            registry_fail(g, &err);
+        else
+            registry_send(g);
+    } else if (!success) {
+        registry_on_refusal(g, status);
+    } else if (g->head && !registry_get_digest(g)) {
+        registry_fail(g, NULL);
+    } else {
+        g->on_done(g, NULL);
+    }
+}
+
+static void registry_on_head(struct http_call *c)
+{
+    struct registry_get *g = container_of(c, struct registry_get, call);
+    const int status = http_call_status(c);
+    if (status != 400) { /* nginx rejects a client certificate with this status. */
+        g->login->route = g->route;
+        g->login->responded = true;
+    }
+    if (status >= 200 && status < 300)
+        g->login->accepted = true;
 }
 
 static enum http_data registry_on_data(struct http_call *c, const void *data, size_t len)
@@ -272,66 +296,92 @@ void registry_get_init(struct registry_get *g, struct registry *r, registry_data
     *g = (struct registry_get){
         .registry = r, .on_data = data_fn, .on_done = done_fn, .body_max_bytes = body_max_bytes
     };
-    g->login = &r->own;
     list_init(&g->waiting);
     loop_timer_init(&g->pause, r->loop, "image request", on_pause);
     buf_init(&g->refusal, REFUSAL_BYTES);
-    http_call_init(&g->call, NULL, data_fn ? registry_on_data : NULL, registry_on_done);
+    http_call_init(&g->call, registry_on_head, data_fn ? registry_on_data : NULL, registry_on_done);
+}
+
+static char *registry_request_url(const struct registry_get *g)
+{
+    if (g->target)
+        return xstrdup(g->target);
+    AUTO(free) char *api = registry_api_url(g->host, &g->route);
+    struct buf url = BUF_TEXT;
+    buf_printf(&url, "%s/%s/%s", api, g->registry->path, g->path);
+    if (g->host->entry->is_mirror) {
+        buf_puts(&url, "?ns=");
+        registry_url_encode(&url, g->registry->domain);
+    }
+    return buf_take(&url);
 }
 
 static int send_request(struct registry_get *g, struct err *err)
 {
-    struct registry *r = g->registry;
-    char range[48];
-    (void)snprintf(range, sizeof(range), "bytes=%llu-", (unsigned long long)g->from_byte);
     /* Digests are those of the bytes as they lie there: no proxy may compress them. */
-    struct http_header headers[3] = { { "Accept", g->accept }, { "Accept-Encoding", "identity" } };
-    size_t headers_len = 2;
-    if (g->from_byte)
-        headers[headers_len++] = (struct http_header){ "Range", range };
-    AUTO(free)
-    char *url = g->target ? xstrdup(g->target)
-                          : xasprintf("%s://%s/v2/%s/%s", r->scheme, r->own.host, r->path, g->path);
+    struct http_header headers[3 + LIMIT_HOSTS_HEADERS] = { { "Accept", g->accept },
+                                                            { "Accept-Encoding", "identity" },
+                                                            { "Range", g->range } };
+    AUTO(free) char *url = registry_request_url(g);
     struct http_request request = {
         .method = g->head ? "HEAD" : "GET",
         .url = url,
-        .headers = headers,
-        .headers_len = headers_len,
+        .headers_len = g->range ? 3 : 2,
         .authorization = g->login->authorization,
-        .tls = r->tls,
-        .connect_timeout_ms = CONNECT_TIMEOUT_MS,
         .total_timeout_ms = g->on_data ? 0 : DOCUMENT_TIMEOUT_MS,
         .idle_timeout_ms = IDLE_TIMEOUT_MS,
-        .redirects_max = REDIRECTS_MAX,
         .body_max_bytes = g->on_data ? SIZE_MAX : g->body_max_bytes,
-        .receive_bytes = 64 * KIB,
+        .receive_bytes = g->on_data ? RECEIVE_BYTES : 0,
     };
+    registry_route_apply(g->login, &g->route, &request, headers);
     g->serial = g->login->serial;
+    if (g->login == &g->host->own)
+        g->auth = g->login->auth;
     buf_clear(&g->refusal);
-    if (++g->tries > TRIES_MAX)
+    if (++g->tries > TRIES_MAX + LIMIT_HOSTS_CLIENTS)
         return err_set(err, -EACCES, "the registry asks for authorization again and again");
-    return http_call_start(&g->call, r->pool, &request, err);
+    return http_call_start(&g->call, g->registry->pool, &request, err);
 }
 
 void registry_send(struct registry_get *g)
 {
     struct err err = ERR_INIT;
-    if (send_request(g, &err) < 0)
-        g->on_done(g, &err);
+    if (send_request(g, &err) == 0)
+        return;
+    *(g->unsent = NEW(struct err)) = err;
+    loop_timer_start(&g->pause, 0);
 }
 
-int registry_get_start(struct registry_get *g, const char *path, const char *accept, uint64_t from_byte,
-                       struct err *err)
+void registry_get_start(struct registry_get *g, const struct registry_request *request)
 {
     free(g->path);
     free(g->accept);
-    g->path = xstrdup(path);
-    g->accept = xstrdup(accept);
-    free(TAKE_PTR(g->target));
-    g->login = &g->registry->own;
-    g->from_byte = from_byte;
+    free(g->range);
+    g->path = xstrdup(request->path);
+    g->accept = xstrdup(request->accept);
+    g->range = xstrdup(request->range);
+    g->host = &g->registry->hosts[request->host];
+    g->is_last_host = !registry_has_host(g->registry, request->path, request->host + 1);
     g->tries = g->failures = 0;
-    return send_request(g, err);
+    (void)registry_aim(g, NULL, NULL);
+    g->target_is_cached = request->location && registry_aim(g, request->location, NULL) == 0;
+    registry_send(g);
+}
+
+const char *registry_get_location(const struct registry_get *g)
+{
+    return g->target;
+}
+
+void registry_get_accept(const struct registry_get *g)
+{
+    if (!g->registry->accepted_auth)
+        g->registry->accepted_auth = g->auth;
+}
+
+const struct rt_auth *registry_accepted_auth(const struct registry *r)
+{
+    return r->accepted_auth;
 }
 
 void registry_get_cancel(struct registry_get *g)
@@ -344,7 +394,10 @@ void registry_get_cancel(struct registry_get *g)
     buf_done(&g->refusal);
     free(TAKE_PTR(g->path));
     free(TAKE_PTR(g->accept));
+    free(TAKE_PTR(g->range));
     free(TAKE_PTR(g->target));
+    free(TAKE_PTR(g->unsent));
+    free(TAKE_PTR(g->untrusted));
     g->registry = NULL;
 }
 

@@ -27,6 +27,7 @@ JSON_STRUCT(registry_token, REGISTRY_TOKEN_FIELDS);
 JSON_TYPE(registry_token, REGISTRY_TOKEN_FIELDS);
 
 static void next_credential(struct registry_login *l);
+static int ask_for_token(struct registry_login *l, const struct rt_auth *a, struct err *err);
 
 static void wake(struct registry_login *l, const struct err *err)
 {
@@ -48,7 +49,9 @@ static void wake(struct registry_login *l, const struct err *err)
 static void accept_authorization(struct registry_login *l, char *authorization)
 {
     free(l->authorization);
+    const struct rt_auth *a = &l->auths[l->next_auth - 1];
     l->authorization = authorization;
+    l->auth = str_empty(a->username) && str_empty(a->identity_token) && str_empty(a->registry_token) ? NULL : a;
     l->serial++;
     l->accepted = false;
     l->failures = 0;
@@ -64,7 +67,7 @@ static char *basic(const struct rt_auth *a)
 
 /* ---- the token server ---- */
 
-static void url_encode(struct buf *b, const char *s)
+void registry_url_encode(struct buf *b, const char *s)
 {
     for (; *s; s++) {
         unsigned char c = (unsigned char)*s;
@@ -78,7 +81,7 @@ static void add_pair(struct buf *b, const char *name, const char *value)
     if (str_empty(value))
         return;
     buf_printf(b, "%s%s=", b->len ? "&" : "", name);
-    url_encode(b, value);
+    registry_url_encode(b, value);
 }
 
 static void on_token_pause(struct loop_timer *t)
@@ -106,6 +109,13 @@ static void registry_auth_on_token(struct http_call *c, const struct err *transp
     struct err err = ERR_INIT;
     int status = http_call_status(c);
     l->authorizing = false;
+    if (status) {
+        l->token_server->route = l->token_route;
+        l->token_server->responded = true;
+    } else if (registry_route_next(l->token_server, &l->token_route, transport->code) &&
+               ask_for_token(l, &l->auths[l->next_auth - 1], NULL) == 0) {
+        return;
+    }
     if (transport->code) {
         err_copy(&err, transport);
         (void)err_wrap(&err, "failed to authorize: failed to fetch a token");
@@ -134,15 +144,24 @@ static void registry_auth_on_token(struct http_call *c, const struct err *transp
     next_credential(l);
 }
 
-/* The host of the token server, or "" when it is not one that may see a credential. */
-static void realm_host(const struct registry_login *l, char *ret, size_t ret_bytes)
+/* Chooses the route to the token server, or fails if that server may not see a credential. */
+static int choose_token_server(struct registry_login *l, struct err *err)
 {
     const char *realm = l->challenge.realm;
     bool tls = strncasecmp(realm, "https://", 8) == 0, plain = strncasecmp(realm, "http://", 7) == 0;
-    const char *host = realm + (tls ? 8 : plain ? 7 : strlen(realm));
-    (void)snprintf(ret, ret_bytes, "%.*s", (int)strcspn(host, "/?"), host);
-    if (plain && !str_eq(l->registry->scheme, "http") && !registry_is_loopback(ret))
-        ret[0] = '\0';
+    struct registry_login *server = tls || plain ? registry_login_for(l->owner, realm, err) : NULL;
+    if ((tls || plain) && !server)
+        return -E2BIG;
+    if (!server || !server->host[0] || strchr(server->host, '@') ||
+        (plain && !l->owner->own.route.plain_http && !registry_is_loopback(server->host)))
+        return err_set(err, -EACCES,
+                       "failed to authorize: the token server '%s' is not asked: it is not reached over TLS", realm);
+    l->token_server = server;
+    l->token_route = server->route;
+    /* A CA from certs_dir is trusted only for its own registry. */
+    if (server != &l->owner->own && l->owner->entry->ca_exclusive)
+        l->token_route.system_cas = true;
+    return 0;
 }
 
 static int ask_for_token(struct registry_login *l, const struct rt_auth *a, struct err *err)
@@ -151,11 +170,6 @@ static int ask_for_token(struct registry_login *l, const struct rt_auth *a, stru
     AUTO(free) char *usual = xasprintf("repository:%s:pull", l->registry->path);
     const char *scopes = str_or(l->challenge.scope, usual), *realm = l->challenge.realm;
     bool refresh = !str_empty(a->identity_token);
-    char host[512];
-    realm_host(l, host, sizeof(host));
-    if (!host[0])
-        return err_set(err, -EACCES,
-                       "failed to authorize: the token server '%s' is not asked: it is not reached over TLS", realm);
     if (refresh) {
         add_pair(&query, "grant_type", "refresh_token");
         add_pair(&query, "client_id", "oarsman");
@@ -171,20 +185,21 @@ static int ask_for_token(struct registry_login *l, const struct rt_auth *a, stru
     AUTO(free) char *authorization = !refresh && !str_empty(a->username) ? basic(a) : NULL;
     AUTO(free)
     char *url = refresh ? xstrdup(realm) : xasprintf("%s%s%s", realm, strchr(realm, '?') ? "&" : "?", buf_str(&query));
-    const struct http_header type = { "Content-Type", "application/x-www-form-urlencoded" };
-    const struct http_request request = {
+    struct http_header headers[1 + LIMIT_HOSTS_HEADERS] = { { "Content-Type", "application/x-www-form-urlencoded" } };
+    struct http_request request = {
         .method = refresh ? "POST" : "GET",
         .url = url,
-        .headers = refresh ? &type : NULL,
         .headers_len = refresh ? 1 : 0,
         .authorization = authorization,
-        .tls = str_eq(host, l->registry->own.host) ? l->registry->tls : NULL,
         .body = refresh ? buf_str(&query) : NULL,
         .body_len = refresh ? query.len : 0,
         .total_timeout_ms = TOKEN_TIMEOUT_MS,
-        .redirects_max = refresh ? 0 : 3,
         .body_max_bytes = 256 * KIB,
     };
+    registry_route_apply(l->token_server, &l->token_route, &request, headers);
+    /* The HTTP library would pass configured headers and client certificates on to the target of a redirect. */
+    const struct hosts_entry *entry = l->token_server == &l->owner->own ? l->owner->entry : NULL;
+    request.redirects_max = refresh || (entry && (entry->headers_len || entry->clients_len)) ? 0 : 3;
     http_call_init(&l->call, NULL, NULL, registry_auth_on_token);
     int rc = http_call_start(&l->call, l->registry->pool, &request, err);
     l->authorizing = rc == 0;
@@ -208,13 +223,14 @@ static void next_credential(struct registry_login *l)
             accept_authorization(l, xasprintf("Bearer %s", a->registry_token));
             return;
         }
-        if (ask_for_token(l, a, &err) == 0)
+        if (choose_token_server(l, &err) == 0 && ask_for_token(l, a, &err) == 0)
             return;
         err_copy(&l->refusal, &err);
     }
     l->next_auth = 0; /* a later request starts again */
     l->serial++;
     free(TAKE_PTR(l->authorization));
+    l->auth = NULL;
     struct err err = l->refusal;
     wake(l, &err);
 }
@@ -230,10 +246,12 @@ static void take_challenge(struct registry_login *l, const struct http_call *c)
 
 /* ---- whose login ---- */
 
-void registry_login_init(struct registry_login *l, struct registry *r, const char *host)
+void registry_login_init(struct registry_login *l, struct registry *r, struct registry_host *owner, const char *host)
 {
     static const struct rt_auth anonymous;
-    *l = (struct registry_login){ .registry = r, .host = xstrdup(host), .auths = &anonymous, .auths_len = 1 };
+    *l = (struct registry_login){
+        .registry = r, .owner = owner, .host = xstrdup(host), .auths = &anonymous, .auths_len = 1
+    };
     list_init(&l->waiting);
     loop_timer_init(&l->pause, r->loop, "token request", on_token_pause);
 }
@@ -252,36 +270,10 @@ void registry_login_done(struct registry_login *l)
     }
 }
 
-/* To the login of the host that has answered in the end: the registry, or where it has sent us. true: g has moved to
- * another one, whose authorization it does not know yet. */
-static bool follow_to_host(struct registry_get *g)
-{
-    struct registry_login *own = &g->registry->own, *l = own;
-    const char *url = http_call_url(&g->call), *host = strstr(url, "://");
-    host = host ? host + 3 : url;
-    AUTO(free) char *name = xstrndup(host, strcspn(host, "/?#"));
-    while (l && strcasecmp(l->host, name) != 0)
-        l = l->next;
-    if (!l) {
-        l = NEW(struct registry_login);
-        registry_login_init(l, g->registry, name);
-        l->next = own->next;
-        own->next = l;
-    }
-    if (l == g->login)
-        return false;
-    char *target = l == own ? NULL : xstrdup(url);
-    free(g->target);
-    g->target = target;
-    g->login = l;
-    return true;
-}
-
 void registry_authorize(struct registry_get *g, const struct err *refusal)
 {
-    bool moved = follow_to_host(g);
     struct registry_login *l = g->login;
-    if (moved ? l->authorization != NULL : g->serial != l->serial) { /* there is a newer one meanwhile */
+    if (g->serial != l->serial) { /* there is a newer one meanwhile */
         registry_send(g);
         return;
     }
@@ -320,10 +312,11 @@ bool registry_knock(struct registry_get *g, const struct err *refusal)
     if (l->authorizing)
         return true;
     l->knocked = true;
-    AUTO(free) char *url = xasprintf("%s://%s/v2/", r->scheme, l->host);
-    const struct http_request request = {
-        .method = "GET", .url = url, .tls = r->tls, .total_timeout_ms = TOKEN_TIMEOUT_MS
-    };
+    AUTO(free) char *api = registry_api_url(g->host, &g->route);
+    AUTO(free) char *url = xasprintf("%s/", api);
+    struct http_header headers[LIMIT_HOSTS_HEADERS];
+    struct http_request request = { .method = "GET", .url = url, .total_timeout_ms = TOKEN_TIMEOUT_MS };
+    registry_route_apply(l, &g->route, &request, headers);
     err_copy(&l->refusal, refusal);
     http_call_init(&l->call, NULL, NULL, on_knocked);
     l->authorizing = http_call_start(&l->call, r->pool, &request, NULL) == 0;

@@ -5,14 +5,11 @@
  * caller may have the image; layers that have come for one serve the other all the same, because the store shares them.
  */
 #include <errno.h>
-#include <fcntl.h>
 
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
-#include "base/presence.h"
 #include "base/str.h"
 #include "images.h"
 
@@ -113,33 +110,25 @@ static void shared_pull_stop(struct rt_task *t)
     pull_cancel(s->pull);
 }
 
-/* A file of a few kilobytes, which the administrator has put there. */
-static int trust_of(const struct images *m, const char *domain, struct http_tls **ret_tls, struct err *err)
+static void shared_pull_key_add(struct buf *b, const struct rt_auth *auths, size_t len)
 {
-    AUTO(buf_done) struct buf pem = BUF_INIT(LIMIT_IMAGE_CA_BYTES);
-    AUTO(free) char *path = xasprintf("%s/%s/ca.crt", str_or(m->certs_dir, ""), domain);
-    *ret_tls = NULL;
-    if (!m->certs_dir || path_presence(path, NULL) == PATH_ABSENT)
-        return 0;
-    int rc = file_read(AT_FDCWD, path, &pem, err);
-    struct http_tls_opts opts = { .ca = pem.data, .ca_len = pem.len };
-    if (rc == 0)
-        rc = http_tls_new(&opts, ret_tls, err);
-    if (rc < 0)
-        (void)err_wrap(err, "%s", path);
-    return rc;
+    buf_printf(b, "\n%zu", len);
+    for (const struct rt_auth *a = auths; len > 0; a++, len--) {
+        const char *const parts[] = {
+            a->username, a->password, a->identity_token, a->registry_token, a->key, a->owner
+        };
+        for (size_t k = 0; k < ARRAY_LEN(parts); k++)
+            buf_printf(b, "\n%zu:%s", strlen(str_or(parts[k], "")), str_or(parts[k], ""));
+    }
 }
 
 static char *shared_pull_key_of(const char *text, const struct rt_pull_request *req)
 {
     struct buf b = BUF_TEXT;
-    buf_printf(&b, "%s\n%s%s", text, req->wasm_first ? "wasm" : "", req->for_files ? "files" : "");
-    for (size_t i = 0; i < req->auths.len; i++) {
-        const struct rt_auth *a = &req->auths.items[i];
-        const char *const parts[] = { a->username, a->password, a->identity_token, a->registry_token };
-        for (size_t k = 0; k < ARRAY_LEN(parts); k++)
-            buf_printf(&b, "\n%zu:%s", strlen(str_or(parts[k], "")), str_or(parts[k], ""));
-    }
+    buf_printf(&b, "%s\n%s%s%s", text, req->wasm_first ? "wasm" : "", req->for_files ? "files" : "",
+               req->for_pod ? "pod" : "");
+    shared_pull_key_add(&b, req->auths.items, req->auths.len);
+    shared_pull_key_add(&b, req->auths.others, req->auths.others_len);
     return buf_take(&b);
 }
 
@@ -190,7 +179,6 @@ static void pull_from_registry(struct image_op *o, const struct rt_pull_request 
     struct rt_image_ref ref;
     struct err err = ERR_INIT;
     char text[RT_IMAGE_REF_TEXT_MAX], name[RT_IMAGE_REF_TEXT_MAX];
-    AUTO(http_tls_unref) struct http_tls *tls = NULL;
     if (rt_image_ref_parse(req->image, &ref, &err) < 0) {
         image_op_fail_later(o, &err);
         return;
@@ -199,11 +187,6 @@ static void pull_from_registry(struct image_op *o, const struct rt_pull_request 
         return;
     rt_image_ref_text(&ref, text);
     rt_image_ref_name(&ref, name);
-    if (trust_of(m, ref.domain, &tls, &err) < 0) {
-        err_reason_default(&err, "ErrImagePull");
-        image_op_fail_later(o, &err);
-        return;
-    }
     AUTO(free) char *key = shared_pull_key_of(text, req);
     struct shared_pull *s = shared_pull_find(m, key);
     if (!s) {
@@ -212,7 +195,11 @@ static void pull_from_registry(struct image_op *o, const struct rt_pull_request 
             .pool = m->pool,
             .ref = &ref,
             .auths = &req->auths,
-            .tls = tls,
+            .hosts_dirs = m->hosts_dirs,
+            .certs_dir = m->certs_dir,
+            .content_dir = m->containerd_content_dir,
+            .budget = m->budget,
+            .warn = m->warn,
         };
         for (char **host = m->plain_http; host && *host; host++)
             registry.plain_http = registry.plain_http || str_eq(*host, ref.domain);

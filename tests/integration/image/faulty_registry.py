@@ -18,15 +18,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def do_HEAD(self):
         registry = self.server.registry
-        name = self.path.rpartition("/")[2]
-        self.note()
+        name = self.note()[1].rpartition("/")[2]
         registry.heads(self, registry.tags.get(name, name))
 
     def note(self):
         registry = self.server.registry
         path = urllib.parse.urlsplit(self.path).path
         with registry.lock:
-            registry.requests.append((path, {**self.headers, "method": self.command}))
+            registry.requests.append((path, {**self.headers, "method": self.command, "target": self.path}))
         return registry, path
 
     def do_GET(self):
@@ -45,11 +44,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.serve(content)
 
     def serve(self, content):
-        first = self.first_byte()
-        if first:
-            self.send(206, content[first:], {"Content-Range": f"bytes {first}-{len(content) - 1}/{len(content)}"})
-        else:
-            self.send(200, content)
+        self.send(*self.requested_part(content))
+
+    def requested_part(self, content):
+        """Returns the status, the body and the headers of a correct response."""
+        if "Range" not in self.headers:
+            return 200, content, {}
+        first, last = self.first_byte(), int(self.headers["Range"].partition("-")[2] or len(content) - 1)
+        return 206, memoryview(content)[first:last + 1], {"Content-Range": f"bytes {first}-{last}/{len(content)}"}
 
     def first_byte(self):
         return int(self.headers.get("Range", "bytes=0-").removeprefix("bytes=").partition("-")[0])
@@ -68,21 +70,24 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 class Server(http.server.ThreadingHTTPServer):
     daemon_threads = True
+    request_queue_size = 64
 
     def handle_error(self, request, client_address):
         """Clients that hang up are what this is for."""
 
 
 class FaultyRegistry:
-    def __init__(self, blobs, address="127.0.0.1"):
+    def __init__(self, blobs, address="127.0.0.1", tls=None):
         self.blobs, self.tags, self.faults, self.requests = blobs, {}, {}, []
         self.heads = self.tell_digest  # what a HEAD gets
         self.lock = threading.Lock()
         self.released = threading.Event()  # ends what hangs
         self.server = Server((address, 0), Handler)
+        if tls:
+            self.server.socket = tls.wrap_socket(self.server.socket, server_side=True, do_handshake_on_connect=False)
         self.server.registry = self
         self.address = f"{address}:{self.server.server_address[1]}"
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+        threading.Thread(target=self.server.serve_forever, args=(0.02,), daemon=True).start()
 
     def asked_for(self, part):
         with self.lock:

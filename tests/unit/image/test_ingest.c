@@ -7,19 +7,27 @@
 #include "digest.h"
 #include "fact.h"
 #include "fetch.h"
+#include "fetch_ingest.h"
+
+#define CHUNK      DOWNLOAD_CHUNK_BYTES
+#define BLOB_BYTES (40 * CHUNK + 17)
 
 struct world {
     struct loop *loop;
+    struct download_budget *budget;
     char path[128];
-    bool room, finished;
+    char *blob, digest[DIGEST_TEXT_MAX];
+    int reader_fd;
+    struct buf received;
+    bool space, finished;
     struct err err;
 };
 static struct world *w;
 
-static void on_room(void *user)
+static void on_space(void *user)
 {
     (void)user;
-    w->room = true;
+    w->space = true;
 }
 
 static void on_finish(void *user, const struct err *err)
@@ -33,30 +41,90 @@ static void on_finish(void *user, const struct err *err)
 static void set_up(void)
 {
     w = NEW(struct world);
-    (void)snprintf(w->path, sizeof(w->path), "%s/blob", fact_folder());
+    (void)snprintf(w->path, sizeof(w->path), "%s", fact_path("blob"));
     assert_int_equal(loop_new(&w->loop, NULL), 0);
+    w->budget = download_budget_new(64 * MIB);
+    w->reader_fd = -1;
+    buf_init(&w->received, 2 * BLOB_BYTES);
+    w->blob = xmalloc(BLOB_BYTES);
+    for (size_t i = 0; i < BLOB_BYTES; i++)
+        w->blob[i] = (char)(i * 7 + i / 251);
+    digest_of(NULL, w->blob, BLOB_BYTES, w->digest);
 }
 
 static void tear_down(void)
 {
+    (void)download_budget_free(w->budget);
     worker_drain(w->loop);
     w->loop = loop_free(w->loop);
+    cleanup_close(&w->reader_fd);
+    buf_done(&w->received);
+    free(w->blob);
     free(w);
 }
 EACH_FACT(set_up, tear_down);
 
-static struct ingest *start(const char *digest, int64_t size, uint64_t max)
+static struct ingest_opts file_opts(const char *digest, int64_t size, uint64_t max)
 {
-    struct ingest *in = NULL;
-    const struct fetch_opts opts = {
+    return (struct ingest_opts){
         .loop = w->loop,
+        .budget = w->budget,
         .path = w->path,
         .digest = digest,
         .size_bytes = size,
         .max_bytes = max,
+        .on_space = on_space,
+        .on_finish = on_finish,
     };
-    assert_int_equal(ingest_new(&opts, on_room, on_finish, w, &in, NULL), 0);
+}
+
+static struct ingest *start_file(const char *digest, int64_t size, uint64_t max)
+{
+    struct ingest *in = NULL;
+    const struct ingest_opts opts = file_opts(digest, size, max);
+    assert_int_equal(ingest_new(&opts, &in, NULL), 0);
     return in;
+}
+
+static struct ingest *start_pipe(void)
+{
+    struct ingest *in = NULL;
+    struct ingest_opts opts = file_opts(w->digest, BLOB_BYTES, 0);
+    int fds[2];
+    assert_int_equal(pipe2(fds, O_NONBLOCK | O_CLOEXEC), 0);
+    w->reader_fd = fds[0];
+    opts.path = NULL;
+    opts.sink_fd = fds[1];
+    assert_int_equal(ingest_new(&opts, &in, NULL), 0);
+    return in;
+}
+
+/* Reads an amount that is no multiple of a page, so that writes to the pipe are partial. */
+static ssize_t read_some(void)
+{
+    static char data[100003];
+    const ssize_t n = w->reader_fd < 0 ? -1 : read(w->reader_fd, data, sizeof(data));
+    if (n > 0)
+        buf_add(&w->received, data, (size_t)n);
+    return n;
+}
+
+static void step(void)
+{
+    (void)loop_once(w->loop, read_some() > 0 ? 0 : 10);
+}
+
+static void put(struct ingest *in, size_t offset, size_t end)
+{
+    while (offset < end) {
+        const size_t len = end - offset < 16381 ? end - offset : 16381;
+        const int rc = ingest_put(in, offset, w->blob + offset, len, NULL);
+        assert_true(rc >= 0);
+        if (rc == INGEST_TAKEN)
+            offset += len;
+        else
+            step();
+    }
 }
 
 static void finish(struct ingest *in)
@@ -64,33 +132,71 @@ static void finish(struct ingest *in)
     ingest_finish(in);
     assert_false(w->finished);
     while (!w->finished)
-        (void)loop_once(w->loop, 1000);
+        step();
+    while (read_some() > 0)
+        continue;
+}
+
+static void assert_received_blob(void)
+{
+    assert_int_equal(w->err.code, 0);
+    assert_int_equal(w->received.len, BLOB_BYTES);
+    assert_true(memcmp(w->received.data, w->blob, BLOB_BYTES) == 0);
 }
 
 FACT(content_is_written_and_verified)
 {
-    size_t len = 3 * MIB + 17;
-    AUTO(free) char *data = xmalloc(len);
-    char digest[DIGEST_TEXT_MAX];
-    for (size_t i = 0; i < len; i++)
-        data[i] = (char)(i * 7 + i / 251);
-    digest_of(NULL, data, len, digest);
-    struct ingest *in = start(digest, (int64_t)len, MIB);
-    for (size_t at = 0; at < len;) {
-        size_t n = len - at < 65536 ? len - at : 65536;
-        if (ingest_add(in, data + at, n))
-            at += n;
-        else
-            (void)loop_once(w->loop, 1000);
-    }
+    struct ingest *in = start_file(w->digest, BLOB_BYTES, MIB);
+    put(in, 0, BLOB_BYTES);
     finish(in);
-    assert_int_equal(w->err.code, 0);
-    in = ingest_free(in);
-    struct buf back = BUF_INIT(4 * MIB);
-    assert_int_equal(file_read(AT_FDCWD, w->path, &back, NULL), 0);
-    assert_int_equal(back.len, len);
-    assert_memory_equal(back.data, data, len);
-    buf_done(&back);
+    (void)ingest_free(in);
+    assert_int_equal(file_read(AT_FDCWD, w->path, &w->received, NULL), 0);
+    assert_received_blob();
+}
+
+FACT(a_pipe_gets_pieces_in_order_and_is_closed)
+{
+    struct ingest *in = start_pipe();
+    assert_true(ingest_reserve(in, BLOB_BYTES));
+    put(in, 32 * CHUNK, BLOB_BYTES);
+    put(in, 16 * CHUNK, 20 * CHUNK + 5);
+    assert_int_equal(ingest_bytes(in), 0);
+    put(in, 0, 16 * CHUNK);
+    assert_int_equal(ingest_bytes(in), 20 * CHUNK + 5);
+    put(in, 20 * CHUNK + 5, 32 * CHUNK);
+    assert_int_equal(ingest_bytes(in), BLOB_BYTES);
+    finish(in);
+    assert_int_equal(read_some(), 0);
+    (void)ingest_free(in);
+    assert_received_blob();
+}
+
+FACT(rewinding_drops_the_bytes_behind_the_first_gap)
+{
+    struct ingest *in = start_pipe();
+    assert_true(ingest_reserve(in, BLOB_BYTES));
+    put(in, 0, 6 * CHUNK + 9);
+    put(in, 7 * CHUNK, 12 * CHUNK + 1);
+    ingest_rewind(in);
+    put(in, 6 * CHUNK + 9, 7 * CHUNK);
+    assert_int_equal(ingest_bytes(in), 7 * CHUNK);
+    put(in, 7 * CHUNK, BLOB_BYTES);
+    finish(in);
+    (void)ingest_free(in);
+    assert_received_blob();
+}
+
+FACT(content_is_verified_after_the_reader_has_gone)
+{
+    struct ingest *in = start_pipe();
+    put(in, 0, 9 * CHUNK);
+    cleanup_close(&w->reader_fd);
+    w->blob[BLOB_BYTES - 1] ^= 1;
+    put(in, 9 * CHUNK, BLOB_BYTES);
+    finish(in);
+    (void)ingest_free(in);
+    assert_int_equal(w->err.code, -EBADMSG);
+    assert_non_null(strstr(w->err.msg, "unexpected digest"));
 }
 
 FACT(wrong_content_is_refused_and_leaves_nothing)
@@ -108,53 +214,51 @@ FACT(wrong_content_is_refused_and_leaves_nothing)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         char digest[DIGEST_TEXT_MAX];
         digest_of(NULL, "abc", 3, digest);
-        struct ingest *in = start(digest, cases[i].size, cases[i].max);
-        assert_true(ingest_add(in, cases[i].data, strlen(cases[i].data)));
-        finish(in);
-        if (!strstr(w->err.msg, cases[i].why))
+        struct ingest *in = start_file(digest, cases[i].size, cases[i].max);
+        if (ingest_put(in, 0, cases[i].data, strlen(cases[i].data), &w->err) == INGEST_TAKEN)
+            finish(in);
+        if (w->err.code != -EBADMSG || !strstr(w->err.msg, cases[i].why))
             fail_msg("'%s': %s", cases[i].data, w->err.msg);
-        in = ingest_free(in);
+        (void)ingest_free(in);
         assert_false(path_exists(w->path));
         w->finished = false;
         err_clear(&w->err);
     }
 }
 
-FACT(freeing_in_the_middle_of_a_write_leaves_nothing)
+FACT(freeing_in_the_middle_of_a_write_leaves_the_path_free_at_once)
 {
-    AUTO(free) char *data = xcalloc(1, 300 * KIB);
-    struct ingest *in = start(NULL, -1, GIB);
-    assert_true(ingest_add(in, data, 300 * KIB));
-    in = ingest_free(in);
+    struct ingest *in = start_file(NULL, -1, GIB);
+    put(in, 0, 3 * CHUNK);
+    (void)loop_once(w->loop, 0);
+    (void)ingest_free(in);
+    in = start_file(NULL, -1, GIB);
     worker_drain(w->loop);
     assert_false(w->finished);
+    assert_true(path_exists(w->path));
+    (void)ingest_free(in);
     assert_false(path_exists(w->path));
 }
 
 FACT(more_than_fits_is_asked_to_wait)
 {
-    AUTO(free) char *data = xcalloc(1, 300 * KIB);
-    struct ingest *in = start(NULL, -1, GIB);
-    assert_true(ingest_add(in, data, 300 * KIB)); /* being written */
-    assert_true(ingest_add(in, data, 300 * KIB));
-    assert_false(ingest_add(in, data, 300 * KIB));
-    while (!w->room)
-        (void)loop_once(w->loop, 1000);
-    assert_int_equal(ingest_bytes(in), 600 * KIB);
-    in = ingest_free(in);
+    struct ingest *in = start_file(NULL, -1, GIB);
+    put(in, 0, DOWNLOAD_MIN_CHUNKS * CHUNK - 1);
+    assert_int_equal(ingest_put(in, ingest_bytes(in), "ab", 2, NULL), INGEST_FULL);
+    assert_true(ingest_has_backlog(in));
+    while (!w->space)
+        step();
+    assert_int_equal(ingest_put(in, ingest_bytes(in), "ab", 2, NULL), INGEST_TAKEN);
+    assert_int_equal(ingest_bytes(in), DOWNLOAD_MIN_CHUNKS * CHUNK + 1);
+    (void)ingest_free(in);
 }
 
 FACT(a_file_that_is_there_is_not_used)
 {
     struct ingest *in = NULL;
-    const struct fetch_opts opts = {
-        .loop = w->loop,
-        .path = w->path,
-        .size_bytes = -1,
-        .max_bytes = GIB,
-    };
+    const struct ingest_opts opts = file_opts(NULL, -1, GIB);
     assert_int_equal(symlink("/dev/full", w->path), 0);
-    assert_int_equal(ingest_new(&opts, on_room, on_finish, w, &in, NULL), -EEXIST);
+    assert_int_equal(ingest_new(&opts, &in, NULL), -EEXIST);
     assert_null(in);
 }
 

@@ -66,6 +66,7 @@ struct rt_images_opts {
     const char *verifier_dir;              /* The programs that must accept each image, or NULL. */
     uint64_t pull_memory_bytes;            /* The budget for the buffers of all pulls; 0 means 64 MiB. */
     enum rt_layer_format layer_format;
+    void (*warn)(const char *message); /* It gets ignored settings and corrupt sources, at each pull. It may be NULL. */
 };
 
 /*

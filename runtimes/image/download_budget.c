@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "download_budget.h"
+
+#include "base/cleanup.h"
+#include "base/mem.h"
+
+struct download_budget {
+    size_t chunks_max, chunks_granted;
+    size_t accounts, readers_ahead;
+    char **spare; /* The chunk that was used last is on top, because it is most likely in the CPU's cache. */
+    size_t spare_len, spare_cap;
+    bool abandoned;
+};
+
+struct download_budget *download_budget_new(uint64_t bytes)
+{
+    struct download_budget *b = NEW(struct download_budget);
+    b->chunks_max = (size_t)(bytes / DOWNLOAD_CHUNK_BYTES);
+    return b;
+}
+
+static void download_budget_release_if_unused(struct download_budget *b)
+{
+    if (b->accounts > 0)
+        return;
+    while (b->spare_len > 0)
+        free(b->spare[--b->spare_len]);
+    if (b->abandoned) {
+        free(b->spare);
+        free(b);
+    }
+}
+
+struct download_budget *download_budget_free(struct download_budget *b)
+{
+    if (b) {
+        b->abandoned = true;
+        download_budget_release_if_unused(b);
+    }
+    return NULL;
+}
+
+void download_account_open(struct download_account *a, struct download_budget *budget)
+{
+    *a = (struct download_account){ .budget = budget ? budget : download_budget_new(0), .chunks = DOWNLOAD_MIN_CHUNKS };
+    a->budget->abandoned |= !budget;
+    a->budget->accounts++;
+    a->budget->chunks_granted += a->chunks;
+}
+
+void download_account_close(struct download_account *a)
+{
+    struct download_budget *b = TAKE_PTR(a->budget);
+    b->chunks_granted -= a->chunks;
+    b->readers_ahead -= a->reads_ahead;
+    b->accounts--;
+    download_budget_release_if_unused(b);
+}
+
+bool download_account_grow(struct download_account *a, size_t chunks)
+{
+    struct download_budget *b = a->budget;
+    b->readers_ahead += !TAKE(a->reads_ahead, true);
+    if (chunks <= a->chunks)
+        return true;
+    const size_t granted = b->chunks_granted + (chunks - a->chunks);
+    if (chunks > DOWNLOAD_MAX_CHUNKS || chunks > b->chunks_max / b->readers_ahead || granted > b->chunks_max)
+        return false;
+    b->chunks_granted = granted;
+    a->chunks = chunks;
+    return true;
+}
+
+void download_account_shrink(struct download_account *a, size_t chunks)
+{
+    chunks = chunks > DOWNLOAD_MIN_CHUNKS ? chunks : DOWNLOAD_MIN_CHUNKS;
+    if (chunks >= a->chunks)
+        return;
+    a->budget->chunks_granted -= a->chunks - chunks;
+    a->chunks = chunks;
+}
+
+char *download_chunk_get(struct download_account *a)
+{
+    struct download_budget *b = a->budget;
+    return b->spare_len > 0 ? b->spare[--b->spare_len] : xmalloc(DOWNLOAD_CHUNK_BYTES);
+}
+
+void download_chunk_put(struct download_account *a, char *chunk)
+{
+    struct download_budget *b = a->budget;
+    if (!chunk)
+        return;
+    b->spare = xgrow(b->spare, &b->spare_cap, b->spare_len + 1, sizeof(*b->spare));
+    b->spare[b->spare_len++] = chunk;
+}

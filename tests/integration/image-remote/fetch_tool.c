@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * fetch_tool [OPTION VALUE]... IMAGE [DIGEST SIZE FD]... - runs fetch.h without a store, for the tests.
+ *
+ * Without blobs, it fetches the image's manifest and prints the user name that was accepted. Otherwise it streams all
+ * blobs at once, each into the pipe FD, and prints one line for each. It exits with 1 if anything has failed.
+ *
+ * The options are --hosts-dir DIR, --certs-dir DIR, --content-dir DIR, --memory BYTES, --first-source N and
+ * --credentials DOCKERCONFIGJSON.
+ */
+#include <fcntl.h>
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "base/str.h"
+#include "base/worker.h"
+#include "download_budget.h"
+#include "fetch.h"
+#include "image/keyring.h"
+
+static struct registry_opts options;
+static struct registry *registry;
+static size_t pending;
+static int status;
+
+static uint64_t number(const char *text)
+{
+    uint64_t n = 0;
+    if (str_to_u64(text, INT64_MAX, &n) < 0)
+        abort();
+    return n;
+}
+
+static void print_warning(const char *message)
+{
+    (void)printf("warning %s\n", message);
+}
+
+static void finish_one(const struct err *err)
+{
+    if (err) {
+        (void)printf("failed code=%d %s\n", err->code, err->msg);
+        status = 1;
+    }
+    if (--pending == 0)
+        loop_stop(options.loop);
+}
+
+static void on_manifest(struct doc *d, const struct err *err)
+{
+    const struct rt_auth *accepted = registry_accepted_auth(registry);
+    if (!err)
+        (void)printf("manifest %s\naccepted %s\n", d->digest, accepted ? accepted->username : "anonymous");
+    finish_one(err);
+}
+
+static void fetch_manifest(const struct rt_image_ref *ref)
+{
+    AUTO(free) char *source = xasprintf("manifests/%s", str_or(ref->digest, ref->tag));
+    const struct doc_opts opts = {
+        .registry = registry,
+        .source = source,
+        .accept = "application/vnd.oci.image.manifest.v1+json",
+        .digest = str_or(ref->digest, NULL),
+        .max_bytes = LIMIT_IMAGE_MANIFEST_BYTES,
+    };
+    struct doc doc = { .on_done = NULL };
+    pending = 1;
+    if (doc_start(&doc, &opts, on_manifest, NULL) < 0)
+        abort();
+    loop_run(options.loop);
+    doc_done(&doc);
+}
+
+static void on_blob(struct fetch *f, const struct err *err)
+{
+    if (!err)
+        (void)printf("verified %s\n", f->digest);
+    if (f->next_source)
+        (void)printf("next-source %zu\n", f->next_source);
+    finish_one(err);
+    fetch_cancel(f);
+}
+
+static void fetch_blobs(char **args, size_t count, size_t first_source)
+{
+    AUTO(free) struct fetch *fetches = xcalloc(count, sizeof(*fetches));
+    for (pending = 0; pending < count; pending++, args += 3) {
+        AUTO(free) char *source = xasprintf("blobs/%s", args[0]);
+        const struct fetch_opts opts = {
+            .loop = options.loop,
+            .registry = registry,
+            .source = source,
+            .sink_fd = (int)number(args[2]),
+            .first_source = first_source,
+            .digest = args[0],
+            .size_bytes = (int64_t)number(args[1]),
+        };
+        if (fcntl(opts.sink_fd, F_SETFL, O_NONBLOCK) < 0 ||
+            fetch_start(&fetches[pending], &opts, NULL, on_blob, NULL) < 0)
+            abort();
+    }
+    loop_run(options.loop);
+}
+
+int main(int argc, char **argv)
+{
+    AUTO(strv_free) char **hosts_dirs = strv_new();
+    AUTO(rt_keyring_free) struct rt_keyring *keyring = rt_keyring_new();
+    uint64_t memory_bytes = 64 * MIB, first_source = 0;
+    struct rt_image_ref ref;
+    char **arg = argv + 1;
+    (void)setvbuf(stdout, NULL, _IOLBF, 0);
+    for (; arg[0] && arg[1] && str_has_prefix(arg[0], "--"); arg += 2) {
+        if (str_eq(arg[0], "--hosts-dir"))
+            strv_push(&hosts_dirs, arg[1]);
+        else if (str_eq(arg[0], "--certs-dir"))
+            options.certs_dir = arg[1];
+        else if (str_eq(arg[0], "--content-dir"))
+            options.content_dir = arg[1];
+        else if (str_eq(arg[0], "--memory"))
+            memory_bytes = number(arg[1]);
+        else if (str_eq(arg[0], "--first-source"))
+            first_source = number(arg[1]);
+        else if (!str_eq(arg[0], "--credentials") ||
+                 rt_keyring_add(keyring, RT_DOCKERCONFIGJSON, arg[1], strlen(arg[1]), NULL) < 0)
+            return 2;
+    }
+    if (!arg[0] || rt_image_ref_parse(arg[0], &ref, NULL) < 0 || loop_new(&options.loop, NULL) < 0)
+        return 2;
+    const struct rt_auths auths = rt_keyring_find(keyring, arg[0]);
+    options.pool = http_pool_new(options.loop, &(struct http_pool_opts){ .name = "images", .http1_only = true });
+    options.budget = download_budget_new(memory_bytes);
+    options.ref = &ref;
+    options.auths = &auths;
+    options.hosts_dirs = hosts_dirs;
+    options.warn = print_warning;
+    registry = registry_new(&options);
+    if (arg[1])
+        fetch_blobs(arg + 1, (size_t)(argv + argc - arg - 1) / 3, first_source);
+    else
+        fetch_manifest(&ref);
+    (void)registry_free(registry);
+    worker_drain(options.loop);
+    (void)download_budget_free(options.budget);
+    (void)http_pool_free(options.pool);
+    (void)loop_free(options.loop);
+    return status;
+}

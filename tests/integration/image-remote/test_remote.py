@@ -1,0 +1,612 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""test_remote.py IMAGE-TOOL OARSMAN-UNPACK FETCH-TOOL [NAME...]
+
+Tests mirrors, ranged downloads and containerd's content store against real and
+faulty registries, in a network namespace that has only the loopback device.
+"""
+
+import base64
+import concurrent.futures
+import fcntl
+import json
+import os
+import random
+import shutil
+import socket
+import ssl
+import struct
+import subprocess
+import sys
+import termios
+import threading
+import time
+import unittest
+
+sys.dont_write_bytecode = True
+HERE = os.path.dirname(os.path.realpath(__file__))
+sys.path[:0] = [os.path.join(HERE, "../image"), os.path.join(HERE, "../../support")]
+import mkimage  # noqa: E402
+import test_images  # noqa: E402
+from faulty_registry import FaultyRegistry  # noqa: E402
+from mkimage import Blobs, Image, Layer  # noqa: E402
+
+MIB = 1 << 20
+FETCH_TOOL = None
+DOWN = "127.0.0.1:9"  # Nothing listens here in the test's namespace.
+
+
+def basic(user):
+    return "Basic " + base64.b64encode(user.encode()).decode()
+
+
+def wait_until(condition):
+    deadline = time.monotonic() + 30
+    while not condition():
+        if time.monotonic() > deadline:
+            raise TimeoutError("the condition did not come true")
+        time.sleep(0.01)
+
+
+class Case(test_images.Case):
+    def setUp(self):
+        super().setUp()
+        self.hosts_dir = os.path.join(self.dir, "certs.d")
+        self.blobs = Blobs()
+        self.image = Image([Layer("none").file("a", "a" * 5000)])
+        self.digest = self.image.build(self.blobs)["digest"]
+        self.layer = json.loads(self.blobs.content[self.digest])["layers"][0]["digest"]
+
+    def write(self, path, content):
+        path = os.path.join(self.hosts_dir, path)
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with open(path, "wb") as out:
+            out.write(content.encode() if isinstance(content, str) else content)
+        return path
+
+    def mirrors(self, domain, *mirrors):
+        self.write(f"{domain}/hosts.toml", "".join(f'[host."http://{mirror.address}"]\n' for mirror in mirrors))
+
+    def host(self, address="127.0.0.1", tls=None):
+        """Starts a registry that serves self.blobs, with the tag 1."""
+        registry = FaultyRegistry(self.blobs, address, tls)
+        self.addCleanup(registry.close)
+        registry.tags["1"] = self.digest
+        registry.image = f"{registry.address}/x:1"
+        return registry
+
+    def pull(self, image, *options):
+        return self.good("--hosts-dir", self.hosts_dir, *options, "pull", image)
+
+    def failed_pull(self, image):
+        return self.bad("--hosts-dir", self.hosts_dir, "pull", image)
+
+    def manifest(self, image, *options, status=0):
+        answer = test_images.Answer(subprocess.run([FETCH_TOOL, "--hosts-dir", self.hosts_dir, *options, image],
+                                                   capture_output=True, text=True, timeout=60))
+        self.assertEqual(answer.status, status, answer.text)
+        return answer
+
+    def blob(self, size, seed=0):
+        return self.blobs.add(random.Random(seed).randbytes(size), "application/octet-stream")["digest"]
+
+    def start_fetch(self, image, digests, *options):
+        """Returns the process and a pipe for each blob."""
+        pipes = [os.pipe() for _ in digests]
+        blobs = [str(word) for digest, (_, fd) in zip(digests, pipes)
+                 for word in (digest, len(self.blobs.content[digest]), fd)]
+        process = subprocess.Popen([FETCH_TOOL, "--hosts-dir", self.hosts_dir, *options, image, *blobs], text=True,
+                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, pass_fds=[fd for _, fd in pipes])
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        readers = [os.fdopen(reader, "rb", buffering=0) for reader, _ in pipes]
+        for reader, (_, writer) in zip(readers, pipes):
+            self.addCleanup(reader.close)
+            os.close(writer)
+        return process, readers
+
+    def finish_fetch(self, process, status=0):
+        output = process.communicate(timeout=60)[0]
+        self.assertEqual(process.returncode, status, output)
+        return test_images.Answer(subprocess.CompletedProcess([], status, output, ""))
+
+    def fetch(self, image, digest, *options, status=0):
+        process, (reader,) = self.start_fetch(image, [digest], *options)
+        received = reader.read()
+        answer = self.finish_fetch(process, status)
+        if status == 0:
+            self.assertEqual(mkimage.digest(received), digest)
+        return answer
+
+
+def targets(registry, part=""):
+    return [f"{request['method']} {request['target']}" for request in registry.asked_for(part)]
+
+
+class Mirrors(Case):
+    def test_kinds_local_registry_recipe(self):
+        address = self.registry()
+        self.push(address, "x", self.image)
+        self.assertIn("refused", self.failed_pull("localhost:5001/x:1"))
+        self.write("localhost:5001/hosts.toml", f'[host."http://{address}"]\n')
+        self.assertIn("localhost:5001/x:1", self.pull("localhost:5001/x:1").images()[0]["names"])
+
+    def test_spegels_file_with_a_peer_that_does_not_accept_connections(self):
+        mirror = self.host()
+        with socket.create_server(("127.0.0.1", 0), backlog=0) as stuck, socket.create_connection(stuck.getsockname()):
+            stuck_address = f"127.0.0.1:{stuck.getsockname()[1]}"
+            table = "[host.'http://{0}']\ncapabilities = ['pull', 'resolve']\ndial_timeout = '200ms'\n" \
+                    "[host.'http://{0}'.header]\nAuthorization = 'Basic eDp5'\n\n"
+            self.write("_default/hosts.toml", table.format(stuck_address) + table.format(mirror.address))
+            self.pull("docker.io/library/x:1")
+            self.assertEqual(targets(mirror, "manifests"), ["GET /v2/library/x/manifests/1?ns=docker.io"])
+            self.assertEqual({request["Authorization"] for request in mirror.asked_for("")}, {"Basic eDp5"})
+            self.assertIn("no connection after 200 ms", self.failed_pull(f"{DOWN}/x:2"))
+
+    def test_the_dial_timeout_does_not_limit_the_response(self):
+        mirror = self.host()
+        mirror.faults["1"] = lambda request, content: (time.sleep(0.6), request.serve(content))
+        self.write("_default/hosts.toml", f"server = 'http://{mirror.address}'\ndial_timeout = '200ms'")
+        self.manifest("r.example/x:1")
+
+    def test_the_first_directory_that_exists_is_used_alone(self):
+        second_root = os.path.join(self.dir, "docker")
+        mirror = self.host()
+        for index, name in enumerate((f"{second_root}/r.example:444", "_default", "r.example:444", "r.example_444_")):
+            self.write(f"{name}/hosts.toml", f'server = "http://{mirror.address}/{index}"')
+            self.manifest("r.example:444/x:1", "--hosts-dir", second_root)
+            self.assertEqual(targets(mirror)[-1], f"GET /{index}/v2/x/manifests/1?ns=r.example%3A444")
+
+    def test_each_request_goes_through_the_hosts_in_order(self):
+        first, second, origin = self.host(), self.host(), self.host()
+        self.mirrors(origin.address, first, second)
+        for status in (403, 404, 500, 503):
+            with self.subTest(status=status):
+                first.faults = dict.fromkeys(("1", self.layer), first.answer(status, b""))
+                second.faults = {self.layer: second.answer(status, b"")}
+                self.pull(origin.image)
+                self.assertEqual([len(one.asked_for("manifests")) for one in (first, second, origin)], [1, 1, 0])
+                self.assertEqual([len(one.asked_for("blobs")) for one in (first, second, origin)], [2, 1, 1])
+                self.assertEqual(targets(origin), [f"GET /v2/x/blobs/{self.layer}"])
+                self.good("rm", origin.image)
+                for one in (first, second, origin):
+                    one.requests.clear()
+
+    def test_a_mirror_that_throttles_is_retried(self):
+        mirror, statuses = self.host(), [429]
+        mirror.faults["1"] = lambda request, content: request.send(statuses.pop(), b"") if statuses else request.serve(content)
+        self.mirrors(DOWN, mirror)
+        self.manifest(f"{DOWN}/x:1")
+
+    def test_a_mirror_without_resolve_serves_everything_but_the_tag(self):
+        mirror, origin = self.host(), self.host()
+        mirror.tags["1"] = Image([Layer().file("planted")]).build(self.blobs)["digest"]
+        self.write("_default/hosts.toml", f'[host."http://{mirror.address}"]\ncapabilities = ["pull"]')
+        self.assertIn(f"{origin.address}/x@{self.digest}", self.pull(origin.image).images()[0]["names"])
+        self.assertEqual(targets(origin), ["HEAD /v2/x/manifests/1"])
+        self.assertEqual(len(mirror.asked_for(f"manifests/{self.digest}")), 1)
+
+    def test_a_server_keeps_the_node_from_the_registry(self):
+        mirror, origin = self.host(), self.host()
+        self.write("_default/hosts.toml", f'server = "http://{mirror.address}/v2/proxy"\noverride_path = true')
+        self.assertIn(f"code=-2 every host failed: {mirror.address}/v2/proxy: ",
+                      self.manifest(f"{origin.address}/x:2", status=1).text)
+        self.assertTrue(targets(mirror)[0].startswith("GET /v2/proxy/x/manifests/2?ns="))
+        self.write("_default/hosts.toml", f'server = "http://{mirror.address}"\ncapabilities = ["pull"]')
+        self.assertIn('has the capabilities "pull" and "resolve"', self.failed_pull(origin.image))
+        self.pull(f"{origin.address}/x@{self.digest}")
+        self.assertEqual(origin.requests, [])
+
+    def test_a_failed_pull_names_each_hosts_error(self):
+        missing, broken, page = self.host(), self.host(), self.host()
+        missing.tags.clear()
+        broken.faults["1"] = broken.answer(502, b"")
+        page.faults["1"] = page.answer(200, b"<html>", {"Content-Type": "text/html"})
+        self.mirrors(DOWN, missing, broken, page)
+        self.assertRegex(self.failed_pull(f"{DOWN}/x:1"), f"code=-11 .* {missing.address}: .*not found; {broken.address}: "
+                         f".*502 Bad Gateway; {page.address}: .*text/html; {DOWN}: .*refused")
+
+    def test_the_errors_of_many_hosts_fit_into_the_message(self):
+        addresses = [f"127.0.0.{n}:9" for n in range(2, 12)]
+        self.write("_default/hosts.toml", "".join(f'[host."http://{address}"]\n' for address in addresses))
+        failed = self.failed_pull(f"{DOWN}/x@{self.digest}")
+        self.assertEqual([address for address in (*addresses, DOWN) if f" {address}: " not in failed], [])
+
+    def test_wrong_content_leads_to_the_next_host(self):
+        first, second, origin = self.host(), self.host(), self.host()
+        self.mirrors(origin.address, first, second)
+        for mirror in (first, second):
+            mirror.faults = dict.fromkeys(self.blobs.content, lambda request, content: request.serve(content[:-1] + b"!"))
+        self.pull(f"{origin.address}/x@{self.digest}")
+        self.assertEqual([len(one.asked_for("sha256:")) for one in (first, second, origin)], [3, 3, 3])
+        self.good("rm", f"{origin.address}/x@{self.digest}")
+        origin.faults[self.layer] = origin.answer(404, b"")
+        self.assertRegex(self.failed_pull(origin.image), f"{first.address}: unexpected digest .*; {second.address}: "
+                         f"unexpected digest .*; {origin.address}: .*not found")
+
+    def test_a_broken_file_fails_the_pull_and_an_unknown_key_is_reported(self):
+        origin = self.host()
+        path = self.write("_default/hosts.toml", "\ufeff# A comment.\r\n\r\n[host.'http://m']\r\nskip_verify = yes\r\n")
+        self.assertIn(f"{path}:4: expected a value", self.failed_pull(origin.image))
+        self.write("_default/hosts.toml", "ca = 'missing.pem'")
+        self.assertRegex(self.failed_pull(origin.image), "code=-22 .*_default/missing.pem")
+        self.assertEqual(origin.requests, [])
+        self.write("_default/hosts.toml", "\nskip-verify = true")
+        self.assertEqual(self.manifest(origin.image).values("warning"),
+                         [f'{path}:2: "skip-verify" is ignored, because it is not a known key'])
+
+
+def credentials(users):
+    auths = {key: {"username": user, "password": "secret"} for key, user in users.items()}
+    return "--credentials", json.dumps({"auths": auths})
+
+
+class Secrets(Case):
+    def test_a_mirror_gets_its_own_credentials_first(self):
+        mirror = self.registry("--bearer", "user:secret")
+        self.push(mirror, "x", self.image, "user:secret")
+        self.write("_default/hosts.toml", f'server = "http://{mirror}"')
+        for users in ({mirror: "user", "r.example": "other"}, {mirror: "other", "r.example": "user"}):
+            self.assertEqual(self.manifest("r.example/x:1", *credentials(users)).values("accepted"), ["user"])
+        self.manifest("r.example/x:1", *credentials({f"{mirror}/y": "user", "other.example": "user"}), status=1)
+
+    def test_a_mirrors_credentials_and_headers_reach_no_other_host(self):
+        mirror, origin, storage = self.host(), self.host(), self.host()
+        mirror.faults["1"] = mirror.answer(401, b"", {"WWW-Authenticate": 'Basic realm="r"'})
+
+        def redirect(request, content):
+            if "Authorization" not in request.headers:
+                mirror.faults["1"](request, content)
+            else:
+                request.send(307, b"", {"Location": f"http://{storage.address}/elsewhere/{self.layer}"})
+        mirror.faults[self.layer] = redirect
+        origin.faults["1"] = lambda request, content: (
+            request.serve(content) if "Authorization" in request.headers else mirror.faults["1"](request, content))
+        self.write("_default/hosts.toml", f'[host."http://{mirror.address}".header]\nx-key = ["a", "b"]')
+        users = credentials({mirror.address: "mirror", origin.address: "origin"})
+        self.assertEqual(self.manifest(origin.image, *users).values("accepted"), ["origin"])
+        self.assertEqual([request.get("Authorization") for request in mirror.asked_for("")],
+                         [None, basic("mirror:secret"), basic("origin:secret")])
+        self.assertEqual([request.get("Authorization") for request in origin.asked_for("")], [None, basic("origin:secret")])
+        self.fetch(origin.image, self.layer, *users)
+        self.assertEqual([request.get("Authorization") for request in storage.asked_for("")], [None])
+        self.assertEqual([{"x-key" in request for request in one.asked_for("")} for one in (mirror, origin, storage)],
+                         [{True}, {False}, {False}])
+
+    def test_a_mirror_that_rejects_foreign_credentials_is_used_anonymously(self):
+        mirror, tokens = self.host(), self.host()
+        challenge = {"WWW-Authenticate": f'Bearer realm="http://{tokens.address}/t/token"'}
+        mirror.faults["1"] = lambda request, content: (
+            request.serve(content) if request.headers.get("Authorization") == "Bearer t" else request.send(401, b"", challenge))
+        tokens.faults["token"] = lambda request, content: (
+            request.send(403, b"") if "Authorization" in request.headers else request.send(200, b'{"token":"t"}'))
+        self.write("_default/hosts.toml", f'server = "http://{mirror.address}"\nheader.Authorization = "Basic eDp5"')
+        self.assertEqual(self.manifest("r.example/x:1", *credentials({"r.example": "user"})).values("accepted"), ["anonymous"])
+        self.assertEqual([request.get("Authorization") for request in tokens.asked_for("")], [basic("user:secret"), None])
+
+    def test_credentials_that_were_not_needed_are_not_reported(self):
+        origin = self.host()
+        self.assertEqual(self.manifest(origin.image, *credentials({origin.address: "user"})).values("accepted"), ["anonymous"])
+
+    def test_redirects_are_limited_and_errors_show_no_signature(self):
+        origin = self.host()
+        origin.faults["1"] = origin.answer(302, b"", {"Location": "1?signature=secret"})
+        self.assertIn("manifests/1: stopped after 5 redirects", self.manifest(origin.image, status=1).text)
+        origin.faults["1"] = origin.answer(302, b"", {"Location": "2?signature=secret"})
+        origin.faults["2"] = origin.answer(410, b"")
+        self.assertIn("manifests/2: 410", self.manifest(origin.image, status=1).text)
+
+
+class Tls(Case):
+    def certificate(self, name, address="127.0.0.1"):
+        """Creates a self-signed NAME.cert and NAME.key."""
+        cert, key = (os.path.join(self.dir, f"{name}.{suffix}") for suffix in ("cert", "key"))
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                        "-subj", f"/CN={name}", "-days", "2", "-addext", f"subjectAltName=IP:{address}", "-keyout", key,
+                        "-out", cert], check=True, capture_output=True)
+        return cert, key
+
+    def tls_host(self, pair, client_ca=None, client_mode=ssl.CERT_REQUIRED):
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(*pair)
+        if client_ca:
+            context.verify_mode = client_mode
+            context.load_verify_locations(client_ca)
+        return self.host(tls=context)
+
+    def trust_system_wide(self, cert):
+        """Replaces the system's CAs in the test's own mount namespace."""
+        directory = os.path.join(self.dir, "system")
+        os.mkdir(directory)
+        shutil.copy(cert, os.path.join(directory, "ca-certificates.crt"))
+        subprocess.run(["mount", "--bind", directory, "/etc/ssl/certs"], check=True)
+        self.addCleanup(subprocess.run, ["umount", "/etc/ssl/certs"], check=True)
+
+    def test_a_real_mirror_with_a_relative_ca_or_skip_verify(self):
+        pair = self.certificate("server")
+        self.push(self.registry(name="mirror"), "x", self.image)
+        subprocess.run([os.path.join(test_images.SUPPORT, "registry"), "stop", os.path.join(self.dir, "mirror")], check=True)
+        address = subprocess.run([os.path.join(test_images.SUPPORT, "registry"), "start", os.path.join(self.dir, "mirror"),
+                                  "--tls", *pair], check=True, capture_output=True, text=True).stdout.strip()
+        self.write("_default/hosts.toml", f'server = "{address}"')
+        self.assertIn("unknown authority", self.failed_pull("r.example/x:1"))
+        for text in (f'server = "{address}"\nca = "../../server.cert"', f'server = "{address}"\nskip_verify = true',
+                     f'server = "http://{address}"\nskip_verify = true'):
+            self.write("_default/hosts.toml", text)
+            self.pull("r.example/x:1")
+
+    def test_an_http_host_with_tls_settings_falls_back_to_http(self):
+        self.write("_default/hosts.toml", f'server = "http://{self.host().address}"\nskip_verify = true')
+        self.pull("r.example/x:1")
+
+    def test_a_ca_is_added_to_the_systems_but_certs_dir_replaces_them(self):
+        public, private = self.certificate("public"), self.certificate("private")
+        self.trust_system_wide(public[0])
+        origin = self.tls_host(public)
+        with open(private[0], "rb") as source:
+            self.write(f"{origin.address}/ca.crt", source.read())
+        self.manifest(origin.image)
+        self.assertIn("unknown authority", self.manifest(origin.image, "--certs-dir", self.hosts_dir, status=1).text)
+
+    def test_the_objection_of_the_configured_ca_is_reported(self):
+        pair = self.certificate("server", address="127.0.0.2")
+        self.write("_default/hosts.toml", f'server = "{self.tls_host(pair).address}"\nca = "{pair[0]}"')
+        self.assertIn("certificate is valid for 127.0.0.2", self.manifest("r.example/x:1", status=1).text)
+
+    def test_client_certificates(self):
+        server, client, other = (self.certificate(name) for name in ("server", "client", "other"))
+        origin = self.tls_host(server, client[0])
+        head = f'server = "{origin.address}"\nca = "{server[0]}"\n'
+        self.write("_default/hosts.toml", head + f"client = {[list(other), list(client)]}")
+        self.pull("r.example/x:1")
+        with open(client[0], "rb") as cert, open(client[1], "rb") as key:
+            self.write("_default/both.pem", key.read() + cert.read())
+        self.write("_default/hosts.toml", head + 'client = "both.pem"')
+        self.manifest("r.example/x:1")
+        self.write("_default/hosts.toml", head + f"client = {[[client[0], other[1]]]}")
+        self.assertIn(f"{client[0]}: client certificate and key", self.manifest("r.example/x:1", status=1).text)
+        self.write("_default/hosts.toml", head + f'client = "{client[0]}"')
+        self.assertIn(f"{client[0]} contains no private key", self.manifest("r.example/x:1", status=1).text)
+
+    def test_dockers_certificate_files(self):
+        server, client = self.certificate("server"), self.certificate("client")
+        origin = self.tls_host(server, client[0])
+        directory = os.path.dirname(self.write(f"{origin.address}/hosts.toml", ""))
+        for source, name in ((server[0], "any.crt"), (client[0], "me.cert"), (client[1], "me.key")):
+            shutil.copy(source, os.path.join(directory, name))
+        self.pull(origin.image)
+
+    def test_a_redirect_keeps_the_ca_but_not_the_client_certificate(self):
+        server, client = self.certificate("server"), self.certificate("client")
+        mirror, storage = self.tls_host(server, client[0]), self.tls_host(server, client[0], ssl.CERT_OPTIONAL)
+        presented = []
+        storage.faults["1"] = lambda request, content: (presented.append(request.connection.getpeercert()), request.serve(content))
+        mirror.faults["1"] = mirror.answer(307, b"", {"Location": f"https://{storage.address}/v2/x/manifests/1"})
+        self.write("_default/hosts.toml", f'server = "{mirror.address}"\nca = "{server[0]}"\nclient = {[list(client)]}')
+        self.manifest("r.example/x:1")
+        self.assertEqual(presented, [None])
+        mirror.faults["1"] = mirror.answer(307, b"", {"Location": f"http://{self.host().address}/v2/x/manifests/1"})
+        self.assertIn("redirects from HTTPS to plain HTTP", self.manifest("r.example/x:1", status=1).text)
+
+
+def ranges(registry):
+    return [request.get("Range") for request in registry.asked_for("sha256:")]
+
+
+def is_piece(request):
+    return not request.headers.get("Range", "-").endswith("-")
+
+
+def serve_slowly(request, content):
+    """Limits a stream to 30 MB/s until the client has requested a piece, so that the network is the bottleneck."""
+    status, body, headers = request.requested_part(content)
+    registry = request.server.registry
+    request.send(status, b"", headers, claimed=len(body))
+    for offset in range(0, len(body), MIB // 8):
+        request.wfile.write(body[offset:offset + MIB // 8])
+        if all(str(one).endswith("-") for one in ranges(registry)):
+            time.sleep(0.004)
+
+
+def unread_bytes(reader):
+    return struct.unpack("i", fcntl.ioctl(reader, termios.FIONREAD, b"\0" * 4))[0]
+
+
+class Downloads(Case):
+    def setUp(self):
+        super().setUp()
+        self.large = self.blob(30 * MIB + 12345)
+        self.origin = self.host()
+
+    def with_pieces(self, serve_piece):
+        self.origin.faults[self.large] = lambda request, content: (
+            serve_piece if is_piece(request) else serve_slowly)(request, content)
+
+    def test_pieces_arrive_out_of_order_on_several_connections(self):
+        three, order = threading.Barrier(3, timeout=30), []
+
+        def last_first(request, content):
+            if len(order) < 3:
+                order.append(request.first_byte())
+                three.wait()
+                time.sleep(0.05 * sorted(order, reverse=True).index(request.first_byte()))
+            request.serve(content)
+        self.with_pieces(last_first)
+        self.fetch(self.origin.image, self.large)
+        self.assertFalse(three.broken)
+        spans = sorted(tuple(map(int, one.removeprefix("bytes=").split("-"))) for one in ranges(self.origin)[1:])
+        self.assertEqual([last + 1 for _, last in spans], [*(first for first, _ in spans[1:]), 30 * MIB + 12345])
+
+    def test_a_real_registry_serves_pieces(self):
+        address = self.registry()
+        self.push(address, "x", Image([Layer("none").bytes(self.blobs.content[self.large])]))
+        self.with_pieces(self.origin.answer(307, b"", {"Location": f"http://{address}/v2/x/blobs/{self.large}"}))
+        self.fetch(self.origin.image, self.large)
+        self.assertIn(len(ranges(self.origin)), range(2, 6))
+
+    def test_a_consumer_that_is_the_bottleneck_gets_one_stream(self):
+        process, (reader,) = self.start_fetch(self.origin.image, [self.large])
+        received = b""
+        while len(received) < 26 * MIB:
+            wait_until(lambda: unread_bytes(reader) > MIB // 2)
+            time.sleep(0.01)
+            received += reader.read(MIB // 4)
+        self.assertEqual(mkimage.digest(received + reader.read()), self.large)
+        self.finish_fetch(process)
+        self.assertEqual(ranges(self.origin), ["bytes=0-"])
+
+    def test_a_small_budget_means_one_stream(self):
+        self.with_pieces(serve_slowly)
+        self.fetch(self.origin.image, self.large, "--memory", str(4 * MIB))
+        self.assertEqual(ranges(self.origin), ["bytes=0-"])
+
+    def test_a_host_without_ranges_gets_one_request(self):
+        def whole(request, content):
+            del request.headers["Range"]
+            serve_slowly(request, content)
+        self.origin.faults[self.large] = whole
+        self.fetch(self.origin.image, self.large)
+        self.assertEqual(len(ranges(self.origin)), 1)
+
+    def test_failing_pieces_lead_back_to_one_stream(self):
+        size = len(self.blobs.content[self.large])
+        faults = {
+            "ignored": lambda request, content: request.send(200, content),
+            "shifted": lambda request, content: request.send(206, content[:4 * MIB], {"Content-Range": f"bytes 0-{4 * MIB - 1}/{size}"}),
+            "throttled": self.origin.answer(429, b"", {"Retry-After": "50"}),
+            "rejected": self.origin.answer(416, b""),
+        }
+        for name, fault in faults.items():
+            with self.subTest(fault=name):
+                self.origin.requests.clear()
+                self.with_pieces(fault)
+                self.fetch(self.origin.image, self.large)
+                self.assertTrue([one for one in ranges(self.origin) if not one.endswith("-")])
+
+    def test_pieces_that_are_cut_short_or_too_long_are_completed(self):
+        def cut(request, content):
+            status, body, headers = request.requested_part(content)
+            request.send(status, body[:3 * MIB + 1], headers, claimed=len(body))
+            request.close_connection = True
+
+        def other_end(length):
+            def fault(request, content):
+                first = request.first_byte()
+                request.headers.replace_header("Range", f"bytes={first}-{min(first + length, len(content)) - 1}")
+                request.serve(content)
+            return fault
+        for name, fault in {"cut": cut, "short": other_end(MIB + 7), "long": other_end(9 * MIB)}.items():
+            with self.subTest(fault=name):
+                self.origin.requests.clear()
+                self.with_pieces(fault)
+                self.fetch(self.origin.image, self.large)
+                self.assertEqual([one for one in ranges(self.origin) if one.endswith("-")], ["bytes=0-"])
+
+    def test_a_redirect_is_kept_and_renewed_when_it_expires(self):
+        storage, issued, uses = self.host(), [], []
+
+        def redirect(request, content):
+            issued.append(f"signature={len(issued)}")
+            request.send(307, b"", {"Location": f"http://{storage.address}/blobs/{self.large}?{issued[-1]}"})
+
+        def signed(request, content):
+            uses.append(request.path.partition("?")[2])
+            expired = uses[-1] == issued[0] and len(uses) > 3
+            request.send(403, b"") if expired else serve_slowly(request, content)
+        self.origin.faults[self.large], storage.faults[self.large] = redirect, signed
+        self.fetch(self.origin.image, self.large)
+        self.assertEqual(uses[:3], [issued[0]] * 3)
+        self.assertGreater(len(issued), 1)
+        self.assertEqual([one for one in ranges(storage) if one.endswith("-")], ["bytes=0-"])
+
+    def test_a_stuck_consumer_blocks_no_other_download(self):
+        others = [self.blob(17 * MIB, seed) for seed in (1, 2)]
+        self.with_pieces(serve_slowly)
+        for digest in others:
+            self.origin.faults[digest] = lambda request, content: (self.origin.released.wait(), serve_slowly(request, content))
+        process, (stuck, *readers) = self.start_fetch(self.origin.image, [self.large, *others], "--memory", str(16 * MIB))
+        received = b""
+        while all(one.endswith("-") for one in ranges(self.origin)):
+            received += stuck.read(MIB) or self.fail("the download was never split")
+        self.origin.released.set()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            self.assertEqual(list(pool.map(lambda reader: mkimage.digest(reader.read()), readers)), others)
+        self.assertEqual(mkimage.digest(received + stuck.read()), self.large)
+        self.finish_fetch(process)
+
+    def test_a_connection_that_the_host_drops_during_a_pause_is_resumed(self):
+        dropped = threading.Event()
+
+        def impatient(request, content):
+            if not dropped.is_set():
+                request.connection.settimeout(0.3)
+                request.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            request.serve(content)
+            dropped.set()
+        self.origin.faults[self.large] = impatient
+        process, (reader,) = self.start_fetch(self.origin.image, [self.large])
+        self.assertTrue(dropped.wait(30))
+        self.assertEqual(mkimage.digest(reader.read()), self.large)
+        self.finish_fetch(process)
+        self.assertRegex(ranges(self.origin)[1], "^bytes=[1-9]")
+
+    def test_the_next_host_continues_where_a_mirror_stopped(self):
+        mirror, digest = self.host(), self.blob(3 * MIB)
+        cut = mirror.cut_after(MIB + 1)
+        mirror.faults[digest] = lambda request, content: request.send(500, b"") if request.first_byte() else cut(request, content)
+        self.mirrors(self.origin.address, mirror)
+        self.fetch(self.origin.image, digest)
+        self.assertEqual(ranges(self.origin), [f"bytes={MIB + 1}-"])
+        cut = mirror.cut_after(MIB + 1)
+        mirror.faults[digest] = lambda request, content: request.send(500, b"") if request.first_byte() else cut(request, content[::-1])
+        (next_source,) = self.fetch(self.origin.image, digest, status=1).values("next-source")
+        self.fetch(self.origin.image, digest, "--first-source", next_source)
+        self.assertIsNone(ranges(self.origin)[-1])
+
+
+class ContentStore(Case):
+    def store_blob(self, digest, content):
+        self.write(os.path.join(self.dir, "content/blobs", digest.replace(":", "/")), content)
+        return "--content-dir", os.path.join(self.dir, "content")
+
+    def test_a_layer_comes_from_the_store_and_the_documents_from_the_registry(self):
+        origin = self.host()
+        for digest, content in self.blobs.content.items():
+            option = self.store_blob(digest, content)
+        self.pull(origin.image, *option)
+        self.assertEqual((len(origin.asked_for("/v2/x/")), origin.asked_for(self.layer)), (2, []))
+
+    def test_a_missing_or_wrong_blob_comes_from_the_registry(self):
+        origin, digest = self.host(), self.blob(3 * MIB + 1)
+        content = self.blobs.content[digest]
+        option = self.store_blob(self.layer, b"")
+        self.assertEqual(self.fetch(origin.image, digest, *option).values("warning"), [])
+        self.store_blob(digest, content[:-1])
+        self.assertIn("wrong content", self.fetch(origin.image, digest, *option).values("warning")[0])
+        self.store_blob(digest, content[::-1])
+        (next_source,) = self.fetch(origin.image, digest, *option, status=1).values("next-source")
+        self.fetch(origin.image, digest, *option, "--first-source", next_source)
+        self.store_blob(digest, content)
+        self.fetch(origin.image, digest, *option)
+        self.assertEqual(len(origin.asked_for(digest)), 3)
+
+    def test_a_pull_survives_a_layer_that_is_no_archive(self):
+        origin = self.host()
+        self.pull(origin.image, *self.store_blob(self.layer, b"x" * len(self.blobs.content[self.layer])))
+        self.assertEqual(len(origin.asked_for(self.layer)), 1)
+
+
+def main():
+    global FETCH_TOOL
+    if len(sys.argv) < 4:
+        sys.exit(__doc__)
+    test_images.TOOL, test_images.UNPACK, FETCH_TOOL = (os.path.realpath(path) for path in sys.argv[1:4])
+    if os.geteuid() != 0 or not shutil.which("docker-registry"):
+        print("SKIP: root and docker-registry are needed")
+        sys.exit(test_images.SKIPPED)
+    test_images.isolate()
+    unittest.main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2, warnings="ignore")
+
+
+if __name__ == "__main__":
+    main()
