@@ -8,12 +8,17 @@
  * "volatile": overlayfs need not sync the writable layer when it is unmounted, which costs tens of milliseconds on
  * a disk. It forbids to mount the same upper layer again after a crash of the machine, and that never happens: a
  * container does not outlive its machine's boot. Kernels before 5.10 do not know it.
+ *
+ * "xino=on": each EROFS layer is a file system of its own. Without this option, the files of a container would report
+ * several devices, and "du -x" would skip them.
+ *
+ * EROFS layers and idmapped layers are not mounted on the node. An overlay of such layers is built in a stage
+ * (layer_ns.h), and then moved to its target.
  */
 #include "bundle/rootfs.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -29,49 +34,75 @@
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "base/transient.h"
+#include "layer_mount.h"
 
 #define OPTIONS_MAX_BYTES 4095
 #define LINKS_MAX         40 /* as the kernel */
 
 struct layers {
     int fds[LIMIT_IMAGE_LAYERS];
+    struct layer_mount *mounts[LIMIT_IMAGE_LAYERS]; /* An entry is NULL if its layer is a directory. */
     size_t len;
+    bool has_erofs;
     uid_t uid; /* owner of "/": from the highest layer in which that is not root */
     gid_t gid;
 };
 
 static void layers_done(struct layers *l)
 {
-    for (size_t i = 0; i < l->len; i++)
+    for (size_t i = 0; i < l->len; i++) {
+        (void)layer_mount_unref(l->mounts[i]);
         (void)close(l->fds[i]);
+    }
 }
 DEFINE_CLEANUP_DONE(struct layers, layers_done)
+
+/* Returns 1 if the layer hides all layers below it. overlayfs ignores the opaque mark on the root of a layer. */
+static int add_layer(struct layers *l, const char *path, struct err *err)
+{
+    const size_t i = l->len;
+    AUTO(close) int root_fd = -1;
+    struct stat st;
+    char opaque;
+    int r = file_hold(path, false, &l->fds[i]);
+
+    if (r < 0)
+        return err_errno(err, -r, "image layer %s", path);
+    l->len++;
+    if (fstat(l->fds[i], &st) < 0)
+        return err_errno(err, errno, "image layer %s", path);
+    if (!S_ISDIR(st.st_mode)) {
+        l->has_erofs = true;
+        r = layer_mount_get(path, &l->mounts[i], err);
+        if (r == 0)
+            r = layer_ns_open(layer_mount_slot(l->mounts[i]), O_RDONLY, &root_fd, err);
+        if (r < 0)
+            return r;
+        if (fstat(root_fd, &st) < 0)
+            return err_errno(err, errno, "image layer %s", path);
+    }
+    if (!l->uid && !l->gid) {
+        l->uid = st.st_uid;
+        l->gid = st.st_gid;
+    }
+    const ssize_t len = fgetxattr(root_fd >= 0 ? root_fd : l->fds[i], "trusted.overlay.opaque", &opaque, 1);
+    return len < 0 && errno_is_transient(-errno) ? err_errno(err, errno, "image layer %s", path)
+                                                 : len == 1 && opaque == 'y';
+}
 
 /* As many as are to be seen. */
 static int open_layers(const struct rt_strings *lowerdirs, struct layers *ret, struct err *err)
 {
-    struct stat st;
-    char opaque;
+    int r = 0;
 
     if (lowerdirs->len == 0)
         return err_set(err, -EINVAL, "the image has no files, so there is nothing in it to run");
     if (lowerdirs->len > LIMIT_IMAGE_LAYERS)
         return err_set(err, -E2BIG, "the image has %zu layers, %d are possible", lowerdirs->len, LIMIT_IMAGE_LAYERS);
-    for (size_t i = 0; i < lowerdirs->len; i++) {
-        int r = file_hold(lowerdirs->items[i], false, &ret->fds[ret->len]);
-
-        if (r < 0)
-            return err_errno(err, -r, "image layer %s", lowerdirs->items[i]);
-        int fd = ret->fds[ret->len++];
-        if (!ret->uid && !ret->gid && fstat(fd, &st) == 0) {
-            ret->uid = st.st_uid;
-            ret->gid = st.st_gid;
-        }
-        /* A layer whose root is opaque hides all that lie below it: overlayfs looks at that mark in folders alone. */
-        if (fgetxattr(fd, "trusted.overlay.opaque", &opaque, 1) == 1 && opaque == 'y')
-            break;
-    }
-    return 0;
+    for (size_t i = 0; r == 0 && i < lowerdirs->len; i++)
+        r = add_layer(ret, lowerdirs->items[i], err);
+    return r < 0 ? r : 0;
 }
 
 /* ':' separates layers and ',' options: overlayfs takes a backslash before either. */
@@ -89,23 +120,33 @@ static void put_path(struct buf *out, const char *path)
 struct overlay {
     const char *target;
     struct rt_strings lowerdirs;
-    char *upper, *work; /* NULL: read-only */
-    int users_fd;       /* user namespace of whose the layers' files are to be; -1: the node's */
+    const struct layers *layers;
+    const char *layer_dir; /* It contains upper and work. */
+    char *upper, *work;    /* NULL: read-only */
+    int users_fd;          /* user namespace of whose the layers' files are to be; -1: the node's */
+    bool is_trial;         /* The overlay is built, but not attached. */
 };
 
-static int put_options(struct buf *out, const struct overlay *o, const struct layers *layers, bool is_volatile)
+static bool needs_stage(const struct overlay *o)
+{
+    return o->layers->has_erofs || o->users_fd >= 0 || o->is_trial;
+}
+
+static int put_options(struct buf *out, const struct overlay *o, bool short_paths, bool is_volatile)
 {
     const struct rt_strings *lowerdirs = &o->lowerdirs;
 
     buf_clear(out);
-    buf_puts(out, is_volatile ? "volatile,lowerdir=" : "lowerdir=");
+    buf_printf(out, "%s%slowerdir=", is_volatile ? "volatile," : "", o->layers->has_erofs ? "xino=on," : "");
     for (size_t i = 0; i < lowerdirs->len; i++) {
         if (i > 0)
             buf_putc(out, ':');
-        if (layers)
-            buf_printf(out, "/proc/self/fd/%d", layers->fds[i]);
-        else
+        if (!short_paths)
             put_path(out, lowerdirs->items[i]);
+        else if (needs_stage(o))
+            buf_printf(out, LAYER_STAGE_DIR, i);
+        else
+            buf_printf(out, "/proc/self/fd/%d", o->layers->fds[i]);
     }
     buf_puts(out, o->upper ? ",upperdir=" : ":");
     put_path(out, o->upper ? o->upper : o->target);
@@ -138,7 +179,7 @@ static int rootfs_make_folders(const char *layer_dir, const struct overlay *o, u
 }
 
 /* -EINVAL: this kernel does not take them so. System calls alone. */
-static int mount_one_by_one(const struct overlay *o)
+static int mount_one_by_one(const struct overlay *o, const char *mount_point)
 {
     AUTO(close) int context_fd = fsopen("overlay", FSOPEN_CLOEXEC);
     AUTO(close) int mount_fd = -1;
@@ -154,111 +195,94 @@ static int mount_one_by_one(const struct overlay *o)
         r = fsconfig(context_fd, FSCONFIG_SET_STRING, "workdir", o->work, 0);
     if (r == 0 && o->upper)
         r = fsconfig(context_fd, FSCONFIG_SET_FLAG, "volatile", NULL, 0);
+    if (r == 0 && o->layers->has_erofs)
+        r = fsconfig(context_fd, FSCONFIG_SET_STRING, "xino", "on", 0);
     if (r == 0)
         r = fsconfig(context_fd, FSCONFIG_CMD_CREATE, NULL, NULL, 0);
     if (r == 0)
         r = mount_fd = fsmount(context_fd, FSMOUNT_CLOEXEC, o->upper ? 0 : MOUNT_ATTR_RDONLY);
     if (r >= 0)
-        r = move_mount(mount_fd, "", AT_FDCWD, o->target, MOVE_MOUNT_F_EMPTY_PATH);
+        r = move_mount(mount_fd, "", AT_FDCWD, mount_point, MOVE_MOUNT_F_EMPTY_PATH);
     return r < 0 ? -errno : 0;
 }
 
-/*
- * Of other users. An overlay cannot be mapped to them, but its layers can: in a mount namespace of its own a child
- * covers each layer with a mapped mount of itself, mounts the overlay, and hands it over. The rest ends with the child.
- */
-
-struct mapping {
+/* One way to pass an overlay's options to the kernel. */
+struct attempt {
     const struct overlay *o;
-    const char *options; /* NULL: one by one */
-    const char *step;    /* what failed */
-    int tree_fd;         /* the overlay */
+    const char *source;
+    const char *options; /* NULL passes the layers one by one. */
 };
 
-static int rootfs_mapping_fail(struct mapping *m, const char *step)
+static int attempt_on(const struct attempt *a, const char *mount_point)
 {
-    m->step = step;
-    return -errno;
+    if (!a->options)
+        return mount_one_by_one(a->o, mount_point);
+    return mount(a->source, mount_point, "overlay", a->o->upper ? 0 : MS_RDONLY, a->options) < 0 ? -errno : 0;
 }
 
-static int map_layer(const char *path, int users_fd)
+static int attempt_in_stage(const void *arg)
 {
-    struct mount_attr attr = { .attr_set = MOUNT_ATTR_IDMAP, .userns_fd = (uint64_t)users_fd };
-    AUTO(close) int fd = open_tree(AT_FDCWD, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
-
-    if (fd < 0 || mount_setattr(fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0)
-        return -1;
-    return move_mount(fd, "", AT_FDCWD, path, MOVE_MOUNT_F_EMPTY_PATH);
+    return attempt_on(arg, LAYER_STAGE_TARGET);
 }
 
-static int mount_mapped_in_child(void *arg)
+/* An overlay cannot be idmapped, but its layers can. */
+static int attempt_staged(const struct attempt *a, struct err *err)
 {
-    struct mapping *m = arg;
-    const struct overlay *o = m->o;
-    int r = 0;
+    const struct overlay *o = a->o;
+    const size_t len = o->lowerdirs.len;
+    AUTO(free) struct layer_stage_dir *dirs = xcalloc(len + 1, sizeof(*dirs));
+    const struct layer_stage stage = { dirs, len + 1, o->users_fd, attempt_in_stage, a };
+    AUTO(close) int tree_fd = -1;
 
-    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
-        return rootfs_mapping_fail(m, "make a mount namespace");
-    for (size_t i = 0; i < o->lowerdirs.len; i++)
-        if (map_layer(o->lowerdirs.items[i], o->users_fd) < 0)
-            return rootfs_mapping_fail(m, o->lowerdirs.items[i]);
-    if (!m->options)
-        r = mount_one_by_one(o);
-    else if (mount("overlay", o->target, "overlay", o->upper ? 0 : MS_RDONLY, m->options) < 0)
-        r = -errno;
-    if (r < 0)
-        return r;
-    m->tree_fd = open_tree(AT_FDCWD, o->target, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
-    return m->tree_fd < 0 ? rootfs_mapping_fail(m, "take the mount over") : 0;
-}
+    for (size_t i = 0; i < len; i++) {
+        const struct layer_mount *m = o->layers->mounts[i];
 
-static int mount_mapped(const struct overlay *o, struct err *err)
-{
-    AUTO(buf_done) struct buf options = BUF_INIT(OPTIONS_MAX_BYTES);
-    struct mapping m = { .o = o, .tree_fd = -1 };
-    int result = 0;
-
-    if (put_options(&options, o, NULL, o->upper != NULL) == 0)
-        m.options = buf_str(&options);
-    if (proc_call(mount_mapped_in_child, &m, &result, err) < 0)
-        return err->code;
-    AUTO(close) int tree_fd = m.tree_fd;
-    if (result < 0)
-        return err_errno(err, -result, "mount %s%s%s", o->target, m.step ? ": " : "", m.step ? m.step : "");
-    effect("mount root");
-    return move_mount(tree_fd, "", AT_FDCWD, o->target, MOVE_MOUNT_F_EMPTY_PATH) < 0
-               ? err_errno(err, errno, "mount %s", o->target)
-               : 0;
-}
-
-static int mount_at_once(const struct overlay *o, const struct layers *layers, struct err *err)
-{
-    const char *source = layers ? o->lowerdirs.items[0] : "overlay";
-    AUTO(buf_done) struct buf options = BUF_INIT(OPTIONS_MAX_BYTES);
-
-    for (int is_volatile = o->upper != NULL; is_volatile >= 0; is_volatile--) {
-        if (put_options(&options, o, layers, is_volatile) < 0)
-            return err_set(err, -E2BIG, "the image has %zu layers, which are more than this kernel can mount",
-                           o->lowerdirs.len);
-        effect("mount root");
-        if (mount(source, o->target, "overlay", o->upper ? 0 : MS_RDONLY, buf_str(&options)) == 0)
-            return 0;
-        if (errno != EINVAL)
-            break;
+        dirs[i] = (struct layer_stage_dir){ o->lowerdirs.items[i], m ? layer_mount_slot(m) : NULL, o->users_fd >= 0 };
     }
-    return err_errno(err, errno, "mount %s", o->target);
+    dirs[len].path = o->upper ? o->layer_dir : o->target;
+    const int r = layer_stage_mount(&stage, &tree_fd, err);
+    if (r < 0)
+        return err_wrap(err, "mount %s", o->target);
+    if (!o->is_trial && move_mount(tree_fd, "", AT_FDCWD, o->target, MOVE_MOUNT_F_EMPTY_PATH) < 0)
+        return err_errno(err, errno, "mount %s", o->target);
+    return 0;
 }
 
-static int mount_overlay(const struct overlay *o, const struct layers *layers, struct err *err)
+static int attempt_mount(const struct attempt *a, struct err *err)
 {
-    if (o->users_fd >= 0)
-        return mount_mapped(o, err);
-    if (mount_at_once(o, NULL, err) != -E2BIG)
-        return err->code;
     err_clear(err);
     effect("mount root");
-    int r = mount_one_by_one(o);
-    return r == -EINVAL ? mount_at_once(o, layers, err) : r < 0 ? err_errno(err, -r, "mount %s", o->target) : 0;
+    if (needs_stage(a->o))
+        return attempt_staged(a, err);
+    const int r = attempt_on(a, a->o->target);
+    return r < 0 ? err_errno(err, -r, "mount %s", a->o->target) : 0;
+}
+
+static int mount_at_once(const struct overlay *o, bool short_paths, struct err *err)
+{
+    AUTO(buf_done) struct buf options = BUF_INIT(OPTIONS_MAX_BYTES);
+    int r = -EINVAL;
+
+    for (int is_volatile = o->upper != NULL; r == -EINVAL && is_volatile >= 0; is_volatile--) {
+        if (put_options(&options, o, short_paths, is_volatile) < 0) {
+            err_clear(err);
+            return err_set(err, -E2BIG, "the image has %zu layers, which are more than this kernel can mount",
+                           o->lowerdirs.len);
+        }
+        r = attempt_mount(&(struct attempt){ o, short_paths ? o->lowerdirs.items[0] : "overlay", buf_str(&options) },
+                          err);
+    }
+    return r;
+}
+
+static int mount_overlay(const struct overlay *o, struct err *err)
+{
+    int r = mount_at_once(o, false, err);
+
+    if (r != -E2BIG)
+        return r;
+    r = attempt_mount(&(struct attempt){ .o = o }, err);
+    return r == -EINVAL ? mount_at_once(o, true, err) : r;
 }
 
 int rootfs_mount(const char *target, const struct rt_strings *lowerdirs, const char *layer_dir,
@@ -268,7 +292,7 @@ int rootfs_mount(const char *target, const struct rt_strings *lowerdirs, const c
     AUTO(free) char *upper = xasprintf("%s/upper", layer_dir);
     AUTO(free) char *work = xasprintf("%s/work", layer_dir);
     AUTO(close) int users_fd = -1;
-    struct overlay o = { .target = target, .upper = upper, .work = work };
+    struct overlay o = { .target = target, .layers = &layers, .layer_dir = layer_dir, .upper = upper, .work = work };
     int r = open_layers(lowerdirs, &layers, err);
 
     if (r == 0)
@@ -277,7 +301,7 @@ int rootfs_mount(const char *target, const struct rt_strings *lowerdirs, const c
         r = proc_user_ns(users->first, users->len, &users_fd, err);
     o.lowerdirs = (struct rt_strings){ lowerdirs->items, layers.len };
     o.users_fd = users_fd;
-    return r < 0 ? r : mount_overlay(&o, &layers, err);
+    return r < 0 ? r : mount_overlay(&o, err);
 }
 
 int rootfs_mount_readonly(const char *target, const struct rt_strings *lowerdirs, const struct rt_ids *users,
@@ -295,8 +319,21 @@ int rootfs_mount_readonly(const char *target, const struct rt_strings *lowerdirs
     if (open_layers(lowerdirs, &layers, err) < 0 ||
         (users->len && proc_user_ns(users->first, users->len, &users_fd, err) < 0))
         return err->code;
-    const struct overlay o = { .target = target, .lowerdirs = { lowerdirs->items, layers.len }, .users_fd = users_fd };
-    return mount_overlay(&o, &layers, err);
+    const struct overlay o = {
+        .target = target, .lowerdirs = { lowerdirs->items, layers.len }, .layers = &layers, .users_fd = users_fd
+    };
+    return mount_overlay(&o, err);
+}
+
+int rootfs_try_layer(const char *layer, const char *empty_dir, struct err *err)
+{
+    AUTO(layers_done) struct layers layers = { .len = 0 };
+    const struct overlay o = {
+        .target = empty_dir, .lowerdirs = { &layer, 1 }, .layers = &layers, .users_fd = -1, .is_trial = true
+    };
+    const int r = open_layers(&o.lowerdirs, &layers, err);
+
+    return r < 0 ? r : mount_overlay(&o, err);
 }
 
 int rootfs_unmount(const char *target, const char *layer_dir, struct err *err)

@@ -16,6 +16,8 @@ int rootfs_mount(const char *target, const struct rt_strings *lowerdirs, const c
  * points, if they were made there. Mounted already: done. */
 int rootfs_mount_readonly(const char *target, const struct rt_strings *lowerdirs, const struct rt_ids *users,
                           struct err *err);
+/* Checks that overlayfs accepts the layer (bundle/layers.h) on top of empty_dir. No mount becomes visible. */
+int rootfs_try_layer(const char *layer, const char *empty_dir, struct err *err);
 /* Unmounts target and removes layer_dir; nothing there is fine. */
 int rootfs_unmount(const char *target, const char *layer_dir, struct err *err);
 
