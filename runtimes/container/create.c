@@ -278,6 +278,7 @@ static int create_prepare(struct container_operation *o)
         .cgroup_path = arena_printf(a, "%s%s", c->s->cgroup_prefix, str_or(r->cgroup_path, "")),
         .weights = c->s->weights,
         .launcher_is_default = c->s->launcher_is_default,
+        .layers_mounted = o->bundle.layers_mounted,
         .config = config,
         .place = place,
         .pid = config->security.pid == RT_NS_TARGET ? RT_NS_TARGET : place->pid,
@@ -293,7 +294,7 @@ static int create_prepare(struct container_operation *o)
     }
     o->bundle.place = NULL;
     if (code != 0)
-        return code < 0 ? code : err_set(&o->op.err, -ENOTSUP, "no backend accepts the container");
+        return code != RT_BUNDLE_NOT_MINE ? code : err_set(&o->op.err, -ENOTSUP, "no backend accepts the container");
     /* The stop signal is recorded in the API's spelling. An unknown name counts as no stop signal. */
     const char *name = str_or(config->stop_signal, o->bundle.image->stop_signal);
     if (name && signal_name_parse(name, &signum) == 0 && signal_name_print(signum, signal_name) == 0)
@@ -331,12 +332,37 @@ static void create_give_up(struct rt_task *t)
     create_abandon(o);
 }
 
-void container_build(struct rt_operation *op)
+static void mount_layers_run(struct rt_operation *op)
 {
     struct container_operation *o = container_of(op, struct container_operation, op);
 
-    if (create_prepare(o) < 0) {
+    (void)o->bundler->mount_layers(&o->bundle, &op->err);
+}
+
+static void mount_layers_done(struct rt_operation *op)
+{
+    struct container_operation *o = container_of(op, struct container_operation, op);
+
+    if (op->err.code == 0 && op->task.reported)
+        (void)err_set(&op->err, -ECANCELED, "cancelled");
+    if (op->err.code < 0) {
+        create_abandon(o);
+        return;
+    }
+    o->bundler->free(o->bundler->user, &o->bundle);
+    o->bundle.layers_mounted = true;
+    container_build(op);
+}
+
+void container_build(struct rt_operation *op)
+{
+    struct container_operation *o = container_of(op, struct container_operation, op);
+    const int code = create_prepare(o);
+
+    if (code < 0) {
         rt_create_fail(op);
+    } else if (code == RT_BUNDLE_NEEDS_LAYERS) {
+        rt_operation_worker(op, WORKER_RUNTIME, mount_layers_run, mount_layers_done);
     } else if (!o->bundle.runtime) {
         rt_operation_worker(op, WORKER_RUNTIME, inspect_run, make_bundle);
     } else if (o->bundler->await) {

@@ -58,6 +58,7 @@ bool entry_of(const struct rt_strings *args, struct arena *arena, struct entry *
 struct merged_file {
     int fd;             /* caller closes; for reading, at the beginning */
     const char *path;   /* on this node, absolute, without symbolic links below the layer's directory; in the arena */
+    const char *layer;  /* The entry of lower_dirs that has the file. layer_file_open() needs it with path. */
     const char *inside; /* in the image: "/bin/x.wasm", likewise; in the arena */
 };
 enum { MERGED_ABSENT = 1 }; /* nothing there, or no regular file */

@@ -282,6 +282,7 @@ static int take_file(const struct choosing *c, const struct place *place, const 
         .wasm = true,
         .rootfs = c->image->lower_dirs.len > 0,
         .path = place->volume ? place->path : file->path,
+        .layer = place->volume ? NULL : file->layer,
         .volume = place->volume,
         .identity = identity,
         .function = c->entry.function,

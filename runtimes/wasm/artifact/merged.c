@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "bundle/layers.h"
 
 struct walk {
     const struct rt_strings *lower_dirs;
@@ -182,6 +183,7 @@ static int merged_found(struct walk *w, size_t layer, const char *path, struct a
     if (rc < 0)
         return rc;
     struct merged_file file = {
+        .layer = w->lower_dirs->items[layer],
         .path = arena_printf(arena, "%s/%s", w->lower_dirs->items[layer], path),
         .inside = arena_printf(arena, "/%s", path),
     };
@@ -233,9 +235,9 @@ int merged_open(const struct rt_strings *lower_dirs, const char *path, struct ar
     w->roots = xcalloc(lower_dirs->len + 1, sizeof(*w->roots));
     memset(w->roots, -1, lower_dirs->len * sizeof(*w->roots));
     for (size_t i = 0; i < lower_dirs->len; i++) {
-        w->roots[i] = open(lower_dirs->items[i], O_PATH | O_DIRECTORY | O_CLOEXEC);
-        if (w->roots[i] < 0)
-            return err_errno(err, errno, "open %s", lower_dirs->items[i]);
+        const int opened = layer_root_open(lower_dirs->items[i], &w->roots[i], err);
+        if (opened < 0)
+            return opened;
     }
     int rc = STEP_ON;
     while (rc == STEP_ON)

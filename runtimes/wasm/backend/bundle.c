@@ -27,6 +27,7 @@
 #include "base/proc.h"
 #include "base/str.h"
 #include "bundle/capability.h"
+#include "bundle/layers.h"
 #include "bundle/precreate.h"
 #include "bundle/process.h"
 #include "bundle/rootfs.h"
@@ -206,6 +207,10 @@ static int wasm_bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
     if (!q->detail)
         return RT_BUNDLE_NOT_MINE; /* the last backend reports it */
     q->detail = rt_image_detail_ref(q->detail);
+    if (!b->layers_mounted && !layers_are_mounted(&q->detail->lower_dirs)) { /* The choice reads the entry point. */
+        b->data = TAKE_PTR(q);
+        return RT_BUNDLE_NEEDS_LAYERS;
+    }
     r = wasm_image_of(q->detail, b->arena, &q->image, err);
     if (r == 0)
         r = wasm_request_choose(q, err);
@@ -278,6 +283,7 @@ static void await(void *user, struct rt_bundle *b, rt_bundle_ready_fn ready)
         struct wasm_wanted *w = &q->wanted[i];
         const struct wasm_layer *layer = w->part ? application_layer(&q->image, &q->app.modules[i]) : NULL;
         const struct wasm_cache_request request = { .path = layer ? layer->blob_path : q->choice.path,
+                                                    .layer = q->choice.layer,
                                                     .volume = q->choice.volume,
                                                     .identity = layer ? layer->digest : q->choice.identity,
                                                     .function = q->choice.function,
@@ -300,6 +306,13 @@ static void wasm_bundle_free(void *user, struct rt_bundle *b)
 }
 
 /* ---- in a worker ---- */
+
+static int wasm_bundle_mount_layers(struct rt_bundle *b, struct err *err)
+{
+    const struct wasm_request *q = b->data;
+
+    return layers_mount(&q->detail->lower_dirs, err);
+}
 
 static int wasm_bundle_make_group(struct wasm_request *q, struct err *err)
 {
@@ -398,12 +411,21 @@ static void nobody_waits(void *user, const struct err *err, const struct wasm_mo
     (void)user, (void)err, (void)module;
 }
 
-static void renew_one(struct wasm_backend *b, const char *path, const char *identity)
+static void renew_one(struct wasm_backend *b, const char *layer, const char *path, const char *identity)
 {
-    const struct wasm_cache_request request = { .path = path, .identity = identity };
+    const struct wasm_cache_request request = { .path = path, .layer = layer, .identity = identity };
 
     if (path && identity && wasm_cache_outdated(b->cache, identity))
         (void)wasm_cache_get(b->cache, &request, nobody_waits, b);
+}
+
+/* This keeps the layers of all other images from being mounted and read. */
+static bool has_outdated_module(const struct wasm_backend *b, const struct rt_image_detail *detail)
+{
+    for (size_t i = 0; i < detail->layers_len; i++)
+        if (detail->layers[i].digest && wasm_cache_outdated(b->cache, detail->layers[i].digest))
+            return true;
+    return wasm_cache_outdated(b->cache, detail->image.id);
 }
 
 static void renew_image(struct wasm_backend *b, const struct rt_image_detail *detail)
@@ -417,9 +439,9 @@ static void renew_image(struct wasm_backend *b, const struct rt_image_detail *de
     if (wasm_image_of(detail, arena, &image, NULL) < 0 || wasm_choose(&image, &ask, arena, &choice, NULL) < 0)
         return;
     if (choice.wasm && !choice.spin)
-        renew_one(b, choice.path, choice.identity);
+        renew_one(b, choice.layer, choice.path, choice.identity);
     for (size_t i = 0; choice.spin && i < image.layers_len; i++)
-        renew_one(b, image.layers[i].blob_path, image.layers[i].digest);
+        renew_one(b, NULL, image.layers[i].blob_path, image.layers[i].digest);
 }
 
 static void wasm_on_images(void *user, const struct err *err, const void *result)
@@ -431,7 +453,7 @@ static void wasm_on_images(void *user, const struct err *err, const void *result
     for (size_t i = 0; !err && i < list->len; i++) {
         const struct rt_image_detail *detail = rt_images_get(b->images, list->items[i].id);
 
-        if (detail)
+        if (detail && has_outdated_module(b, detail))
             renew_image(b, detail);
     }
 }
@@ -449,6 +471,7 @@ struct rt_bundler wasm_backend_bundler(struct wasm_backend *b)
 {
     return (struct rt_bundler){ .user = b,
                                 .prepare = wasm_bundle_prepare,
+                                .mount_layers = wasm_bundle_mount_layers,
                                 .await = await,
                                 .unawait = unawait,
                                 .make = wasm_bundle_make,

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "bundle/layers.h"
 #include "cache_private.h"
 #include "wasm/scan.h"
 
@@ -181,7 +182,10 @@ bool wasm_cache_has(const struct wasm_cache *c, const char *identity)
 
 bool wasm_cache_outdated(const struct wasm_cache *c, const char *identity)
 {
-    return strv_has(c->outdated, identity);
+    for (char **each = c->outdated; each && *each; each++)
+        if (str_has_prefix(*each, identity))
+            return true;
+    return false;
 }
 
 struct wasm_cache_counters wasm_cache_counters(const struct wasm_cache *c)
@@ -204,8 +208,8 @@ void wasm_cache_collect(struct wasm_cache *c, bool (*used)(void *user, const cha
 
 /* ---- the same without a loop, for one request ---- */
 
-static int load_or_compile(const struct cache_settings *s, const char *identity, const char *path, struct entry *ret,
-                           struct err *err)
+static int load_or_compile(const struct cache_settings *s, const char *identity, const struct wasm_cache_request *req,
+                           struct entry *ret, struct err *err)
 {
     char key[KEY_BYTES];
     key_of(identity, s->engine, s->cpu, key);
@@ -219,7 +223,8 @@ static int load_or_compile(const struct cache_settings *s, const char *identity,
     compilation_init(&c, s, "once");
     c.key = key;
     c.identity = identity;
-    c.module_path = path;
+    c.module_path = req->path;
+    c.module_layer = req->layer;
     rc = compilation_prepare(&c, err);
     if (rc == 0)
         rc = compilation_run(&c, ret, err);
@@ -236,11 +241,13 @@ int wasm_cache_get_once(const struct wasm_cache_config *config, const struct was
     char digest[DIGEST_TEXT_MAX];
     int rc = settings_init(&s, config, err);
     if (rc == 0 && !req->identity) {
-        AUTO(close) int fd = open(req->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-        rc = fd < 0 ? err_errno(err, errno, "open %s", req->path) : entry_hash(fd, digest, err);
+        AUTO(close) int fd = -1;
+        rc = layer_file_open(req->layer, req->path, &fd, err);
+        if (rc == 0)
+            rc = entry_hash(fd, digest, err);
     }
     if (rc == 0)
-        rc = load_or_compile(&s, req->identity ? req->identity : digest, req->path, &entry, err);
+        rc = load_or_compile(&s, req->identity ? req->identity : digest, req, &entry, err);
     if (rc < 0)
         return rc;
     struct wasm_module module = entry.module;

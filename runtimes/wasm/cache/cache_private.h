@@ -171,10 +171,10 @@ void queue_remove(struct compile_queue *q, struct queue_item *item); /* waiting 
  * module's description.
  */
 struct compilation {
-    const struct cache_settings *settings;    /* borrowed */
-    const char *key, *identity, *module_path; /* borrowed */
-    char *group;                              /* control group; NULL: the caller's */
-    uint64_t oom_kills;                       /* in that group, before */
+    const struct cache_settings *settings;                   /* borrowed */
+    const char *key, *identity, *module_path, *module_layer; /* borrowed */
+    char *group;                                             /* control group; NULL: the caller's */
+    uint64_t oom_kills;                                      /* in that group, before */
     int module_fd, out_fd, description_fd;
     struct entry_temp code;
 };
@@ -280,6 +280,7 @@ struct task {
     enum task_state state;
     char key[KEY_BYTES];
     char *identity, *path;  /* NULL while it removes and no request waits */
+    char *layer;            /* The image layer that path is in, or NULL. */
     char *volume;           /* of a TASK_COPY */
     struct entry_temp copy; /* that path names; none: it is not ours to remove */
     struct list waits;

@@ -10,6 +10,7 @@
 #include "base/effect.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "bundle/layers.h"
 #include "cache_private.h"
 
 #define RETRY_MIN_MS ((int64_t)10 * 1000)
@@ -57,9 +58,10 @@ int compilation_prepare(struct compilation *c, struct err *err)
     const struct cache_settings *s = c->settings;
     struct rt_resources limits = { .memory_bytes = (int64_t)s->memory_max_bytes, .pids = PIDS_MAX };
     struct stat st;
-    AUTO(close) int fd = open(c->module_path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-    if (fd < 0)
-        return err_errno(err, errno, "open %s", c->module_path);
+    AUTO(close) int fd = -1;
+    int rc = layer_file_open(c->module_layer, c->module_path, &fd, err);
+    if (rc < 0)
+        return rc;
     if (fstat(fd, &st) < 0)
         return err_errno(err, errno, "stat %s", c->module_path);
     if (!S_ISREG(st.st_mode))
@@ -68,7 +70,7 @@ int compilation_prepare(struct compilation *c, struct err *err)
         return err_set(err, -E2BIG, "module is larger than %llu MiB", LIMIT_WASM_MODULE_BYTES / MIB);
     c->module_fd = TAKE_FD(fd);
 
-    int rc = c->group ? rt_cgroup_make(s->cgroups, c->group, &limits, err) : 0;
+    rc = c->group ? rt_cgroup_make(s->cgroups, c->group, &limits, err) : 0;
     if (rc < 0)
         return rc;
     c->oom_kills = oom_kills(c);

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "bundle/layers.h"
 #include "cache_private.h"
 
 static void start_compilations(struct wasm_cache *c);
@@ -22,6 +23,7 @@ static void task_free(struct task *t)
     entry_temp_done(&t->copy);
     free(t->identity);
     free(t->path);
+    free(t->layer);
     free(t->volume);
     free(t);
 }
@@ -126,6 +128,7 @@ static void start_compilations(struct wasm_cache *c) /* as many as there are slo
         t->compilation.key = t->key;
         t->compilation.identity = t->identity;
         t->compilation.module_path = t->path;
+        t->compilation.module_layer = t->layer;
         task_submit(t, TASK_PREPARE, WORKER_RUNTIME, task_run_prepare, prepare_done);
     }
 }
@@ -135,9 +138,11 @@ static void start_compilations(struct wasm_cache *c) /* as many as there are slo
 static void task_run_load(struct worker_job *job)
 {
     struct task *t = task_of(job);
+    AUTO(close) int fd = -1;
     struct stat st;
     t->rc = entry_load(&t->cache->settings, t->key, &t->found, &t->err);
-    t->queued.large = t->rc > 0 && stat(t->path, &st) == 0 && st.st_size > (off_t)LIMIT_WASM_SMALL_BYTES;
+    t->queued.large = t->rc > 0 && layer_file_open(t->layer, t->path, &fd, NULL) == 0 && fstat(fd, &st) == 0 &&
+                      st.st_size > (off_t)LIMIT_WASM_SMALL_BYTES;
 }
 
 static void load_done(struct worker_job *job)
@@ -247,6 +252,7 @@ void task_join(struct wasm_cache *c, const char *key, const struct wasm_cache_re
     if (!t->identity) {
         t->identity = xstrdup(req->identity);
         t->path = xstrdup(req->path);
+        t->layer = xstrdup(req->layer);
     }
     list_push_back(&t->waits, &w->task_node);
     w->task = t;

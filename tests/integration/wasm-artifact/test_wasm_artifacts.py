@@ -82,8 +82,7 @@ class Case(test_images.Case):
         answer = self.choose(image, *options)
         self.assertEqual(answer.status, 0, answer.text)
         self.assertEqual(answer.lines[0], "wasm", image)
-        with open(answer.values("path")[0], "rb") as source:
-            return source.read(), answer.values("identity")[0]
+        return bytes.fromhex(answer.values("content")[0]), answer.values("identity")[0]
 
     def refusal_of(self, image, *options):
         answer = self.choose(image, *options)
@@ -106,8 +105,7 @@ class Forms(Case):
         if want.get("native"):
             return
         path, identity = answer.values("path")[0], answer.values("identity")[0]
-        with open(path, "rb") as source:
-            self.assertEqual(source.read(), module)
+        self.assertEqual(answer.values("content"), [module.hex()])
         self.assertEqual(answer.values("rootfs"), ["yes" if want.get("rootfs") or want.get("file") else "no"])
         if want.get("blob"):
             self.assertEqual(identity, mkimage.digest(module))
@@ -291,13 +289,8 @@ class Layers(Case):
         found = dict(line.rsplit(" ", 1) for line in self.chooser("find", f"{address}/x:1", *paths).lines)
         for path in paths:
             with self.subTest(path=path):
-                self.assertEqual(self.content(found[path]) if found[path] != "-" else None, self.in_chroot(tree, path))
+                self.assertEqual(bytes.fromhex(found[path]) if found[path] != "-" else None, self.in_chroot(tree, path))
         self.assertIsNotNone(self.in_chroot(tree, "far"))
-
-    @staticmethod
-    def content(path):
-        with open(path, "rb") as source:
-            return source.read()
 
     def in_chroot(self, tree, path):
         """What a process has that takes the tree for its root."""

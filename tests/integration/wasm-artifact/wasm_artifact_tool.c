@@ -3,7 +3,7 @@
  * wasm_artifact_tool ROOT COMMAND… - wasm/artifact.h on a command line, over a store that image_tool has filled.
  *
  *   choose IMAGE [-w 1] [-t 1] [-v VARIANT] [-h HANDLER] [-a ARG]…   -w wanted, -t text format; no -a: the image's own
- *   find IMAGE PATH…   where the image has that file: "PATH FILE" or "PATH -"
+ *   find IMAGE PATH…   the content of that file in the image: "PATH HEX" or "PATH -"
  */
 #include <errno.h>
 #include <stdio.h>
@@ -16,10 +16,25 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "bundle/layers.h"
 #include "image/image.h"
 #include "wasm/artifact.h"
 
 #define ARGS_MAX 16
+
+/* Reads the file as the cache of compiled modules does. */
+static int print_content(const char *label, const char *layer, const char *path)
+{
+    AUTO(close) int fd = -1;
+    unsigned char byte;
+    if (layer_file_open(layer, path, &fd, NULL) < 0)
+        return 1;
+    (void)printf("%s ", label);
+    while (read(fd, &byte, 1) == 1)
+        (void)printf("%02x", byte);
+    (void)printf("\n");
+    return 0;
+}
 
 static int fail(const struct err *err)
 {
@@ -66,7 +81,7 @@ static int choose(const struct rt_image_detail *d, char **options, struct arena 
     else
         (void)printf("wasm\npath %s\nidentity %s\nfunction %s\nrootfs %s\n", choice.path, choice.identity,
                      str_or(choice.function, "-"), choice.rootfs ? "yes" : "no");
-    return 0;
+    return choice.wasm && !choice.spin ? print_content("content", choice.layer, choice.path) : 0;
 }
 
 static int find(const struct rt_image_detail *d, char **paths, struct arena *arena)
@@ -77,9 +92,10 @@ static int find(const struct rt_image_detail *d, char **paths, struct arena *are
         int rc = merged_open(&d->lower_dirs, *path, arena, &file, &err);
         if (rc < 0)
             return fail(&err);
-        (void)printf("%s %s\n", *path, rc == 0 ? file.path : "-");
         if (rc == 0)
             (void)close(file.fd);
+        if (rc != 0 || print_content(*path, file.layer, file.path) != 0)
+            (void)printf("%s -\n", *path);
     }
     return 0;
 }

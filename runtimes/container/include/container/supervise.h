@@ -42,6 +42,7 @@ struct rt_bundle {
     const struct rt_user *user;     /* make() sets it: the user of the process; valid until free() */
     int64_t target_pid;             /* first process of config->security.target_container_id; 0: none */
     bool launcher_is_default;       /* for rt_method_choose() */
+    bool layers_mounted;            /* mount_layers() has run, so prepare() must not ask for it again. */
     const struct rt_method *method; /* prepare() or inspect() chooses it */
     const char *runtime;            /* prepare() or inspect() sets the absolute path of the method's runtime */
     int mount_ns_fd;                /* the mount namespace that the runtime's create needs; borrowed. 0: the agent's */
@@ -49,7 +50,7 @@ struct rt_bundle {
     const struct rt_container_config *external;
     void *data; /* the backend's */
 };
-enum { RT_BUNDLE_NOT_MINE = 1 };
+enum { RT_BUNDLE_NOT_MINE = 1, RT_BUNDLE_NEEDS_LAYERS };
 typedef void (*rt_bundle_ready_fn)(struct rt_bundle *b, const struct err *err);
 
 /* A backend writes the bundles of one kind of container. The first backend that accepts a container gets it. */
@@ -58,6 +59,9 @@ struct rt_bundler {
     /* Loop: looks up what make() needs, copies it into the bundle. Fast. RT_BUNDLE_NOT_MINE: this bundler does not
      * handle it and has kept nothing; the next one is asked. The last one handles all. */
     int (*prepare)(void *user, struct rt_bundle *b, struct err *err);
+    /* Worker, only if prepare() has returned RT_BUNDLE_NEEDS_LAYERS: mounts the layers that prepare() has to read. Then
+     * free() is called, and the bundlers are asked again. */
+    int (*mount_layers)(struct rt_bundle *b, struct err *err);
     /* Worker, only if prepare() has set no runtime: reads the files that the choice of the method depends on, and
      * finds the runtime. It creates nothing for the container. */
     int (*inspect)(struct rt_bundle *b, struct err *err);

@@ -46,6 +46,7 @@ struct wasm_choice {
     const char *spin;     /* NULL, or the description of a Spin application on this node: it names its modules, and path
                              and identity are not set */
     const char *path;     /* absolute path of the module on this node, in the arena; with a volume: in that */
+    const char *layer;    /* The image layer that path is in (bundle/layers.h), or NULL. */
     const char *volume;   /* NULL, or the folder on this node that path is taken from: others may write there */
     const char *identity; /* names its bytes for good: a digest, or the image's id with the path in it; in the arena.
                              NULL with a volume */

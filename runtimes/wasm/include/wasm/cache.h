@@ -50,6 +50,7 @@ struct wasm_module {  /* a module that is ready to run; borrowed during done() *
 };
 struct wasm_cache_request {
     const char *path;     /* of the module, absolute */
+    const char *layer;    /* The image layer that path is in (bundle/layers.h), or NULL. */
     const char *volume;   /* NULL, or the folder that path is taken from, where others may write at any time: no link
                              leads out of it, and a copy is compiled, whose digest is the identity */
     const char *identity; /* of its bytes: a digest or another permanent name; ignored with a volume */
@@ -75,8 +76,8 @@ void wasm_cache_wait_cancel(struct wasm_cache_wait *w); /* done() does not come;
 void wasm_cache_collect(struct wasm_cache *c, bool (*used)(void *user, const char *identity), void *user);
 /* Is there compiled code of these bytes, or (identity: an image's id) of a file in that image? */
 bool wasm_cache_has(const struct wasm_cache *c, const char *identity);
-/* Was there, when the cache was opened, compiled code of these bytes for another version of the engine, or another
- * processor? */
+/* Was there, when the cache was opened, compiled code for another version of the engine, or another processor? The
+ * identity is as in wasm_cache_has(). */
 bool wasm_cache_outdated(const struct wasm_cache *c, const char *identity);
 struct wasm_cache_counters {
     uint64_t hits;                   /* asked for, and there */
