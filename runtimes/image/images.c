@@ -517,6 +517,8 @@ int rt_images_open(struct loop *loop, const struct rt_images_opts *opts, struct 
     m->read_only = opts->read_only;
     m->local_modules = opts->local_modules;
     int rc = store_open(&m->store, loop, opts->root, opts->read_only, on_store_change, m, err);
+    if (rc == 0 && (rc = store_format_set(&m->store, opts->layer_format, err)) < 0)
+        store_close(&m->store);
     if (rc < 0) {
         images_free(m);
         return rc;

@@ -5,12 +5,15 @@
 #include <stdio.h>
 #include <sys/xattr.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "bundle/layers.h"
 #include "digest.h"
+#include "layer.h"
 
 #define ABOUT_ATTRIBUTE "trusted.oarsman.layer" /* "CHAIN BYTES" */
 #define RENAME_TRIES    1000                    /* while another process takes an old one away: a millisecond each */
@@ -45,13 +48,35 @@ int layer_hold(const char *dir, const char *chain, int *ret_fd, struct err *err)
     return 0;
 }
 
+/* An EROFS file takes the name that a directory would have. No empty mount point exists that could pass for the layer,
+ * not even for an older release. */
+static int adopt_erofs(const char *temp_dir, const char *fs, uint64_t *bytes, struct err *err)
+{
+    AUTO(free) char *file = xasprintf("%s/" LAYER_EROFS_FILE, temp_dir);
+    int64_t file_bytes = 0;
+    const int rc = layer_file_mark(file, &file_bytes, err);
+    if (rc == -ENOENT) {
+        err_clear(err);
+        return 0;
+    }
+    if (rc < 0)
+        return rc;
+    if ((rmdir(fs) < 0 && errno != ENOENT) || rename(file, fs) < 0)
+        return err_errno(err, errno, "rename %s to %s", file, fs);
+    *bytes = (uint64_t)file_bytes;
+    return 0;
+}
+
 int layer_put_in_place(const char *temp_dir, const char *final_dir, const char *chain, uint64_t bytes, int *ret_fd,
                        struct err *err)
 {
     static const struct timespec pause = { .tv_nsec = 1000000 };
     AUTO(free) char *fs = xasprintf("%s/fs", temp_dir);
     AUTO(close) int fd = -1;
-    int rc = file_hold(fs, false, &fd);
+    int rc = adopt_erofs(temp_dir, fs, &bytes, err);
+    if (rc < 0)
+        return rc;
+    rc = file_hold(fs, false, &fd);
     if (rc < 0)
         return err_errno(err, -rc, "lock %s", fs);
     AUTO(free) char *about = xasprintf("%s %llu", chain, (unsigned long long)bytes);

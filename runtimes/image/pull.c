@@ -70,13 +70,13 @@ static void stop_reading(struct pull *p)
     free(TAKE_PTR(p->copy));
 }
 
-static void pull_free(struct pull *p, bool abort)
+static void pull_free(struct pull *p)
 {
     /* What has come for a pull that failed is worth something to the next attempt, unless the disk is full. */
     bool keep = p->err.code && p->err.code != -ENOSPC && p->err.code != -EDQUOT;
-    loop_defer_stop(&p->defer);
     stop_reading(p);
-    pull_layers_free(p, abort);
+    pull_layers_free(p); /* It can run the loop, and then the pull may be told to advance. */
+    loop_defer_stop(&p->defer);
     for (char **path = p->held; *path; path++)
         keep ? store_release_later(p->opts.store, *path) : store_release(p->opts.store, *path);
     store_release_indexed(p->opts.store);
@@ -103,7 +103,7 @@ void pull_abort(struct pull *p)
     p->aborted = true; /* waiting turns the loop, on which it would come to its ordinary end */
     if (p->committing)
         worker_drain(p->opts.store->loop);
-    pull_free(p, true);
+    pull_free(p);
 }
 
 /* ---- writing down ---- */
@@ -262,7 +262,7 @@ static void pull_end(struct pull *p)
         struct snapshot *stored = image_set_find(&s->images, p->result->record.id);
         image = snapshot_ref(stored ? stored : p->result);
     }
-    pull_free(p, false);
+    pull_free(p);
     if (err.code == -ENOSPC || err.code == -EDQUOT)
         store_collect(s); /* what has come so far would only take room */
     on_done(user, err.code ? &err : NULL, image);
@@ -611,6 +611,7 @@ void pull_start(struct pull *p)
         work_start(&r->work, s->loop, WORKER_DISK, pull_read_file, on_file_read, r);
         return;
     }
+    store_format_probe(s); /* The trial runs while the manifest is fetched. */
     if (p->opts.parts) {
         pull_want(p, p->parts.config, NULL, LIMIT_IMAGE_CONFIG_BYTES, on_config);
         return;

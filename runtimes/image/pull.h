@@ -5,8 +5,8 @@
  *   document ──▶ (index: choose, document) ──▶ configuration ──▶ layers ──▶ write down
  *   file of this node ──▶ a manifest is made of it ──────────────────▲
  *
- * Layers are fetched three at a time and unpacked one after the other, the lowest first, because a
- * layer's implied directories look like those below. Whenever a step ends, pull_advance() looks at
+ * Several layers are downloaded and unpacked at once, in the order that pull_plan.h chooses.
+ * Whenever a step ends, pull_advance() looks at
  * all layers and starts what can be started; nothing remembers where it was. A layer that another
  * pull is making is waited for.
  */
@@ -116,5 +116,5 @@ char *pull_blob_source(const struct pull *p, const char *digest); /* where the b
 int pull_layers_init(struct pull *p, struct err *err);
 bool pull_layers_advance(struct pull *p); /* starts what can be; are all done? */
 bool pull_layers_stop(struct pull *p);    /* after a failure; has everything ended? */
-void pull_layers_free(struct pull *p, bool abort);
+void pull_layers_free(struct pull *p);
 void pull_report(struct pull *p, bool now);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -18,7 +17,7 @@ void pull_report(struct pull *p, bool now)
 {
     struct rt_pull_progress progress = { .layers_total = (unsigned)p->layers_len };
     int64_t ms = clock_boot_ms();
-    if (!p->on_progress || (!now && ms - p->progress_ms < PROGRESS_EVERY_MS))
+    if (!p->on_progress || p->aborted || (!now && ms - p->progress_ms < PROGRESS_EVERY_MS))
         return;
     p->progress_ms = ms;
     for (size_t i = 0; i < p->layers_len; i++) {
@@ -43,6 +42,7 @@ static void fill_layer(struct pull *p, size_t i, const char **chain_below)
     char chain[DIGEST_TEXT_MAX];
     bool tar = true;
     l->pull = p;
+    l->root_fd = -1;
     if (p->opts.parts) {
         l->source = xstrdup(p->opts.parts->layers[i]);
         l->record.media_type = "application/vnd.docker.image.rootfs.diff.tar";
@@ -71,214 +71,125 @@ int pull_layers_init(struct pull *p, struct err *err)
     p->layers = xcalloc(n ? n : 1, sizeof(*p->layers));
     for (size_t i = 0; i < n; i++)
         fill_layer(p, i, &below);
+    for (size_t i = 0; i < n; i++)
+        p->layers[i].is_top = below && p->layers[i].chain == below;
     return 0;
 }
 
-/* ---- fetching ---- */
+/* ---- layers that the store has ---- */
 
-static void on_fetch_progress(struct fetch *f, uint64_t bytes)
-{
-    struct pull_layer *l = container_of(f, struct pull_layer, fetch);
-    l->bytes = bytes;
-    pull_report(l->pull, false);
-}
-
-static void pull_layers_on_fetched(struct fetch *f, const struct err *err)
-{
-    struct pull_layer *l = container_of(f, struct pull_layer, fetch);
-    l->state = err ? LAYER_WANTED : LAYER_FETCHED;
-    if (err) {
-        pull_fail_in(l->pull, err, "failed to copy");
-        return;
-    }
-    if (l->record.size <= 0)
-        l->record.size = (int64_t)l->bytes;
-    loop_defer_start(&l->pull->defer);
-}
-
-static void start_fetch(struct pull_layer *l)
+static void use_stored(struct pull_layer *l, const char *path)
 {
     struct pull *p = l->pull;
-    struct err err = ERR_INIT;
-    if (!l->blob_path)
-        l->blob_path = store_temp_path(p->opts.store, &err);
-    if (!l->blob_path) {
-        pull_fail_in(p, &err, "failed to copy");
-        return;
-    }
-    struct fetch_opts opts = {
-        .loop = p->opts.store->loop,
-        .registry = p->opts.registry,
-        .dir_fd = p->opts.dir_fd,
-        .source = l->source,
-        .path = l->blob_path,
-        .digest = l->record.digest,
-        .size_bytes = l->record.size > 0 ? l->record.size : -1,
-        .max_bytes = LIMIT_IMAGE_LAYER_BYTES,
-    };
-    if (l->chain) {
-        store_layer_making(p->opts.store, l->chain);
-        l->ours = true;
-    }
-    l->state = LAYER_FETCHING;
-    if (fetch_start(&l->fetch, &opts, on_fetch_progress, pull_layers_on_fetched, &err) < 0) {
-        l->state = LAYER_WANTED;
-        pull_fail_in(p, &err, "failed to copy");
-    }
+    AUTO(close) int fd = -1;
+    struct stat st;
+    strv_push(&p->held, path);
+    l->state = LAYER_DONE;
+    /* An archive does not say how large a layer is that is not read, because it is here; its file does. */
+    if (l->record.size <= 0 && !p->opts.registry &&
+        path_open_beneath(p->opts.dir_fd, l->source, O_PATH, 0, &fd, NULL) == 0 && fstat(fd, &st) == 0)
+        l->record.size = st.st_size;
+    pull_report(p, true);
 }
 
-/* ---- unpacking ---- */
-
-static void pull_layers_release(struct pull_layer *l)
-{
-    if (TAKE(l->ours, false))
-        store_layer_ended(l->pull->opts.store, l->chain);
-}
-
-static void pull_layers_on_unpacked(struct layer *layer, const struct err *err)
-{
-    struct pull_layer *l = container_of(layer, struct pull_layer, unpack);
-    l->state = err ? LAYER_WANTED : LAYER_DONE;
-    if (!err) {
-        AUTO(free) char *fs = layer_fs_path(l->pull->opts.store->root, l->chain);
-        pull_hold_given(l->pull, fs, TAKE_FD(layer->held_fd));
-        l->record.disk_bytes = layer->bytes;
-        discard_tree(l->pull->opts.store->loop, l->blob_path);
-        free(TAKE_PTR(l->blob_path));
-    }
-    pull_layers_release(l);
-    if (err)
-        pull_fail(l->pull, err);
-    else
-        pull_report(l->pull, true);
-    loop_defer_start(&l->pull->defer);
-}
-
-static void start_unpack(struct pull_layer *l)
-{
-    struct pull *p = l->pull;
-    struct store *s = p->opts.store;
-    struct err err = ERR_INIT;
-    AUTO(strv_free) char **below = strv_new();
-    for (struct pull_layer *b = l; b-- > p->layers;)
-        if (b->chain) {
-            AUTO(free) char *fs = layer_fs_path(s->root, b->chain);
-            strv_push(&below, fs);
-        }
-    AUTO(free) char *temp = store_temp_path(s, NULL); /* It has succeeded for the blob. */
-    AUTO(free) char *final = layer_dir_path(s->root, l->chain);
-    AUTO(close) int fd = open(l->blob_path, O_RDONLY | O_CLOEXEC);
-    struct layer_opts opts = {
-        .loop = s->loop,
-        .unpack_path = p->opts.unpack_path,
-        .in_fd = fd,
-        .temp_dir = temp,
-        .final_dir = final,
-        .diff_id = l->record.diff_id,
-        .chain = l->chain,
-    };
-    l->state = LAYER_UNPACKING;
-    if (layer_start(&l->unpack, &opts, pull_layers_on_unpacked, &err) < 0) {
-        l->state = LAYER_WANTED;
-        pull_fail_in(p, &err, "failed to extract layer");
-    }
-    int below_fds[LIMIT_IMAGE_LAYERS];
-    size_t below_len = strv_len(below);
-    for (size_t i = 0; i < below_len; i++)
-        below_fds[i] = open_tree(AT_FDCWD, below[i], OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
-    layer_set_below(&l->unpack, below_fds, below_len);
-    for (size_t i = 0; i < below_len; i++)
-        cleanup_close(&below_fds[i]);
-    layer_verified(&l->unpack);
-}
-
-/* ---- all of them ---- */
-
-/* A wanted layer: another pull or process may have made it, or be making it. What is here is held until the pull has
- * ended. */
-static void find_or_fetch(struct pull_layer *l, size_t *fetching)
+/* Another pull or process may have stored a wanted layer, or be working on it. A stored layer is held until the pull
+ * has ended. */
+static enum plan_state find_layer(struct pull_layer *l)
 {
     struct pull *p = l->pull;
     struct store *s = p->opts.store;
     AUTO(free) char *path = l->chain ? layer_fs_path(s->root, l->chain) : blob_file_path(s->root, l->record.digest);
-    enum store_layer there = STORE_LAYER_ABSENT;
     struct err err = ERR_INIT;
-    if (l->chain)
-        there = store_hold_layer(s, l->chain, &l->record.disk_bytes);
-    else if (store_hold(s, path))
-        there = STORE_LAYER_HELD;
-    if (there == STORE_LAYER_HELD) {
-        AUTO(close) int fd = -1;
-        struct stat st;
-        strv_push(&p->held, path);
-        l->state = LAYER_DONE;
-        /* An archive does not say how large a layer is that is not read, because it is here; its file does. */
-        if (l->record.size <= 0 && !p->opts.registry &&
-            path_open_beneath(p->opts.dir_fd, l->source, O_PATH, 0, &fd, NULL) == 0 && fstat(fd, &st) == 0)
-            l->record.size = st.st_size;
-        pull_report(p, true);
-    } else if (there == STORE_LAYER_CLASH) {
-        (void)err_set(&err, -EEXIST, "layer %s: another layer has the same short name", l->chain);
+    switch (l->chain ? store_hold_layer(s, l->chain, &l->record.disk_bytes, &err)
+                     : store_hold_blob(s, l->record.digest, &err)) {
+    case STORE_LAYER_HELD:
+        use_stored(l, path);
+        return PLAN_DONE;
+    case STORE_LAYER_REFUSED:
         pull_fail(p, &err);
-    } else if (there == STORE_LAYER_ABSENT && p->copy) { /* of a file of this node: the only layer, and here */
-        l->blob_path = TAKE_PTR(p->copy);
-        l->state = LAYER_FETCHED;
-    } else if (there == STORE_LAYER_ABSENT && *fetching < PULL_FETCHES_MAX) {
-        ++*fetching;
-        start_fetch(l);
+        return PLAN_BLOCKED;
+    case STORE_LAYER_MAKING:
+        return PLAN_BLOCKED;
+    case STORE_LAYER_ABSENT:
+        break;
     }
+    if (!p->copy)
+        return l->chain && s->format.probing ? PLAN_BLOCKED : PLAN_STARTABLE;
+    l->blob_path = TAKE_PTR(p->copy); /* The copy of a file of this node is the image's only layer. */
+    l->state = LAYER_DONE;
+    return PLAN_DONE;
+}
+
+/* ---- all of them ---- */
+
+static void start_layers(struct pull *p)
+{
+    AUTO(free) struct plan_layer *plan = xcalloc(p->layers_len + 1, sizeof(*plan));
+    for (size_t i = 0; i < p->layers_len && !p->err.code; i++) {
+        struct pull_layer *l = &p->layers[i];
+        plan[i] = (struct plan_layer){ .state = PLAN_DONE, .is_tar = l->chain != NULL, .bytes = l->record.size };
+        if (l->state == LAYER_WANTED)
+            plan[i].state = find_layer(l);
+        else if (l->state == LAYER_RUNNING)
+            plan[i].state = l->fetching ? PLAN_READING : PLAN_WAITING;
+    }
+    while (!p->err.code) {
+        const size_t next = pull_plan_next(plan, p->layers_len, &p->opts.store->slots);
+        if (next == p->layers_len)
+            return;
+        plan[next].state = PLAN_READING;
+        pull_layer_start(&p->layers[next]);
+    }
+}
+
+/* Opens the roots of the finished layers, one at a time from the lowest, and gives them to the first unfinished one. */
+static void supply_below(struct pull *p, struct pull_layer *unfinished)
+{
+    AUTO(free) int *fds = xcalloc(p->layers_len, sizeof(*fds));
+    size_t first = p->layers_len;
+    for (struct pull_layer *l = p->layers; l < unfinished; l++) {
+        if (!l->chain)
+            continue;
+        if (l->root_fd < 0 && !l->opening)
+            pull_layer_open_root(l);
+        if (l->root_fd < 0)
+            return;
+        fds[--first] = l->root_fd;
+    }
+    if (unfinished->unpacking && !TAKE(unfinished->has_below, true))
+        layer_set_below(&unfinished->unpack, fds + first, p->layers_len - first);
 }
 
 bool pull_layers_advance(struct pull *p)
 {
-    size_t fetching = 0, done = 0;
-    bool below_done = true;
-    for (size_t i = 0; i < p->layers_len; i++)
-        fetching += p->layers[i].state == LAYER_FETCHING;
-    for (size_t i = 0; i < p->layers_len && !p->err.code; i++) {
+    struct pull_layer *unfinished = NULL;
+    bool all_done = true;
+    start_layers(p);
+    for (size_t i = p->layers_len; i-- > 0;) {
         struct pull_layer *l = &p->layers[i];
-        if (l->state == LAYER_WANTED)
-            find_or_fetch(l, &fetching);
-        if (l->state == LAYER_FETCHED && !l->chain)
-            l->state = LAYER_DONE; /* its file is put in its place at the end */
-        if (l->state == LAYER_FETCHED && below_done)
-            start_unpack(l);
-        below_done = below_done && l->state == LAYER_DONE;
-        done += l->state == LAYER_DONE;
+        all_done = all_done && l->state == LAYER_DONE;
+        if (l->chain && l->state != LAYER_DONE)
+            unfinished = l;
     }
-    return done == p->layers_len && !p->err.code;
+    if (unfinished && !p->err.code)
+        supply_below(p, unfinished);
+    return all_done && !p->err.code;
 }
 
 bool pull_layers_stop(struct pull *p)
 {
     bool all = true;
     for (size_t i = 0; i < p->layers_len; i++) {
-        struct pull_layer *l = &p->layers[i];
-        if (l->state == LAYER_UNPACKING) {
-            layer_cancel(&l->unpack);
-            all = false;
-            continue;
-        }
-        fetch_cancel(&l->fetch);
-        if (l->state != LAYER_DONE)
-            l->state = LAYER_WANTED;
-        pull_layers_release(l);
+        pull_layer_stop(&p->layers[i]);
+        all = all && p->layers[i].state != LAYER_RUNNING;
     }
     return all;
 }
 
-void pull_layers_free(struct pull *p, bool abort)
+/* The upper layers go first, because their unpackers use the roots of the lower ones. */
+void pull_layers_free(struct pull *p)
 {
-    for (size_t i = 0; i < p->layers_len; i++) {
-        struct pull_layer *l = &p->layers[i];
-        if (abort)
-            layer_abort(&l->unpack);
-        fetch_cancel(&l->fetch);
-        discard_tree(p->opts.store->loop, l->blob_path);
-        free(l->blob_path);
-        free(l->source);
-        free(l->chain);
-    }
+    while (p->layers_len > 0)
+        pull_layer_done(&p->layers[--p->layers_len]);
     free(TAKE_PTR(p->layers));
-    p->layers_len = 0;
 }

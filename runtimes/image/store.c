@@ -14,14 +14,18 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/state_file.h"
 #include "base/str.h"
 #include "base/work.h"
+#include "bundle/layers.h"
 #include "layer.h"
 
 #define RETRY_MS      1000
 #define SCRATCH_TRIES 16
 #define SYNC_DELAY_MS 1000
+/* Unmounting a layer drops its page cache, so an hourly job keeps its mounts. */
+#define MOUNT_IDLE_MS ((int64_t)2 * 3600 * 1000)
 #define TIDY_DELAY_MS (10 * 60 * 1000)
 
 enum change_kind { CHANGE_ADD, CHANGE_REMOVE, CHANGE_UNTAG, CHANGE_SYNCED };
@@ -144,18 +148,51 @@ void store_release_indexed(struct store *s)
 
 /* ---- layers ---- */
 
-enum store_layer store_hold_layer(struct store *s, const char *chain, int64_t *ret_bytes)
+static bool may_be_torn(struct store *s, const char *path)
+{
+    AUTO(map_done) struct map indexed = MAP_INIT;
+    if (s->swept || map_get(&s->held, path) || path_presence(path, NULL) == PATH_ABSENT)
+        return false;
+    for (size_t i = 0; i < s->images.len; i++)
+        add_paths_of_image(&indexed, s->root, &s->images.items[i]->record);
+    return !map_get(&indexed, path);
+}
+
+/* A collection removes such a file, so the next attempt to pull can succeed. */
+static bool refuse_leftover(struct store *s, const char *path, const char *defect, struct err *err)
+{
+    if (!defect && may_be_torn(s, path))
+        defect = "a power cut may have damaged it";
+    if (!defect)
+        return false;
+    (void)err_set(err, -EBUSY, "%s cannot be used and has not been removed yet: %s", path, defect);
+    store_collect(s);
+    return true;
+}
+
+enum store_layer store_hold_layer(struct store *s, const char *chain, int64_t *ret_bytes, struct err *err)
 {
     AUTO(free) char *dir = layer_dir_path(s->root, chain);
     AUTO(free) char *fs = layer_fs_path(s->root, chain);
     if (map_get(&s->making, chain))
         return STORE_LAYER_MAKING;
+    if (refuse_leftover(s, fs, layer_defect(fs), err))
+        return STORE_LAYER_REFUSED;
     if (!store_hold(s, fs))
         return STORE_LAYER_ABSENT;
     if (layer_is(dir, chain, ret_bytes))
         return STORE_LAYER_HELD;
     store_release(s, fs);
-    return STORE_LAYER_CLASH;
+    (void)err_set(err, -EEXIST, "layer %s: another layer has the same short name", chain);
+    return STORE_LAYER_REFUSED;
+}
+
+enum store_layer store_hold_blob(struct store *s, const char *digest, struct err *err)
+{
+    AUTO(free) char *path = blob_file_path(s->root, digest);
+    if (refuse_leftover(s, path, NULL, err))
+        return STORE_LAYER_REFUSED;
+    return image_set_has_blob(&s->images, digest) && store_hold(s, path) ? STORE_LAYER_HELD : STORE_LAYER_ABSENT;
 }
 
 void store_layer_making(struct store *s, const char *chain)
@@ -166,6 +203,10 @@ void store_layer_making(struct store *s, const char *chain)
 void store_layer_ended(struct store *s, const char *chain)
 {
     (void)map_remove(&s->making, chain);
+}
+
+void store_notify(struct store *s)
+{
     s->on_change(s->user);
 }
 
@@ -205,6 +246,8 @@ static void store_read_done(void *user, const struct err *err)
     if (!err) {
         store_take_index(s, &l->images, l->index_fd);
         next_change(s);
+        if (!s->read_only && layers_any_mounted()) /* A mount would keep the space of a removed layer. */
+            store_collect(s);
     } else if (c) {
         err_copy(&c->err, err);
         end_change(s, c);
@@ -396,17 +439,28 @@ void discard_tree(struct loop *loop, const char *path)
     work_start(&d->work, loop, WORKER_DISK, run_discard, NULL, NULL);
 }
 
+static bool layer_in_use(void *user, const char *layer)
+{
+    char **mounts = user;
+    if (!*mounts)
+        *mounts = mounted_read();
+    return !*mounts || mounted_layer_in(*mounts, layer);
+}
+
 static void store_run_collect(struct worker_job *job)
 {
     struct store *s = container_of(job, struct store, collect_job);
-    s->collect_failed = store_collect_run(s->root, s->root_fd, s->collect_scratch, false);
+    AUTO(free) char *mounts = NULL;
+    s->collected = store_collect_run(s->root, s->root_fd, s->collect_scratch, false);
+    layers_prune(MOUNT_IDLE_MS, layer_in_use, &mounts);
 }
 
 static void store_collect_done(struct worker_job *job)
 {
     struct store *s = container_of(job, struct store, collect_job);
     s->collecting = false;
-    if (s->collect_failed)
+    s->swept = s->swept || s->collected.swept;
+    if (s->collected.needs_another)
         loop_timer_start(&s->collect_retry, backoff_delay_ms(RETRY_MS, TIDY_DELAY_MS, s->collect_failures++));
     else
         s->collect_failures = 0;
@@ -432,13 +486,24 @@ static void on_collect_retry(struct loop_timer *t)
 
 /* ---- telling the disk ---- */
 
-static char **unsynced_ids(const struct store *s)
+/* Returns true if there is something to sync. */
+static bool list_unsynced(struct store *s)
 {
-    char **ids = strv_new();
-    for (size_t i = 0; i < s->images.len; i++)
-        if (s->images.items[i]->record.unsynced_boot)
-            strv_push(&ids, s->images.items[i]->record.id);
-    return ids;
+    s->syncing_ids = strv_free(s->syncing_ids);
+    s->syncing_layers = strv_free(s->syncing_layers);
+    for (size_t i = 0; i < s->images.len; i++) {
+        const struct snapshot *image = s->images.items[i];
+        if (!image->record.unsynced_boot)
+            continue;
+        if (!s->syncing_ids) {
+            s->syncing_ids = strv_new();
+            s->syncing_layers = strv_new();
+        }
+        strv_push(&s->syncing_ids, image->record.id);
+        for (size_t k = 0; k < image->detail.lower_dirs.len; k++)
+            strv_push(&s->syncing_layers, image->detail.lower_dirs.items[k]);
+    }
+    return s->syncing_ids != NULL;
 }
 
 static void note_synced(struct store *s)
@@ -449,7 +514,10 @@ static void note_synced(struct store *s)
 static void store_run_sync(struct worker_job *job)
 {
     struct store *s = container_of(job, struct store, sync_job);
+    effect("image.sync");
     s->sync_failed = syncfs(s->root_fd) < 0;
+    for (char **layer = s->syncing_layers; !s->sync_failed && *layer; layer++)
+        layer_synced(*layer);
 }
 
 static void store_sync_done(struct worker_job *job)
@@ -468,11 +536,8 @@ static void on_sync_timer(struct loop_timer *t)
         loop_timer_start(&s->sync_timer, SYNC_DELAY_MS);
         return;
     }
-    s->syncing_ids = unsynced_ids(s);
-    if (*s->syncing_ids)
+    if (list_unsynced(s))
         worker_submit(s->loop, WORKER_DISK, &s->sync_job, store_run_sync, store_sync_done);
-    else
-        s->syncing_ids = strv_free(s->syncing_ids);
 }
 
 /* ---- opening and closing ---- */
@@ -538,9 +603,13 @@ static int store_start(struct store *s, struct err *err)
     if (!s->read_only)
         store_repair_index(s->root, s->root_fd);
     rc = store_read_images(s->root, s->root_fd, s->read_only, &s->images, &s->index_fd, err);
-    if (rc == 0 && !s->read_only && store_collect_run(s->root, s->root_fd, s->scratch, true))
+    if (rc < 0 || s->read_only)
+        return rc;
+    const struct collect_result result = store_collect_run(s->root, s->root_fd, s->scratch, true);
+    s->swept = result.swept;
+    if (result.needs_another)
         store_collect(s);
-    return rc;
+    return 0;
 }
 
 int store_open(struct store *s, struct loop *loop, const char *root, bool read_only, void (*on_change)(void *user),
@@ -553,6 +622,7 @@ int store_open(struct store *s, struct loop *loop, const char *root, bool read_o
         .root_fd = -1,
         .scratch_fd = -1,
         .index_fd = -1,
+        .slots = pull_slots_for(sysconf(_SC_NPROCESSORS_ONLN)),
         .on_change = on_change,
         .user = user,
     };
@@ -578,14 +648,12 @@ void store_close(struct store *s)
     const char *key;
     void *value;
     worker_drain(s->loop);
-    if (!s->read_only && s->root_fd >= 0) { /* an image loaded by a short command must survive the next boot, too */
-        s->syncing_ids = unsynced_ids(s);
-        if (*s->syncing_ids && syncfs(s->root_fd) == 0) {
-            note_synced(s);
-            worker_drain(s->loop);
-        }
-        s->syncing_ids = strv_free(s->syncing_ids);
+    if (!s->read_only && list_unsynced(s)) { /* an image loaded by a short command must survive the next boot, too */
+        worker_submit(s->loop, WORKER_DISK, &s->sync_job, store_run_sync, store_sync_done);
+        worker_drain(s->loop);
     }
+    s->syncing_layers = strv_free(s->syncing_layers);
+    layers_prune(0, NULL, NULL);
     loop_timer_stop(&s->sync_timer);
     loop_timer_stop(&s->tidy_timer);
     loop_timer_stop(&s->collect_retry);

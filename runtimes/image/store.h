@@ -13,6 +13,8 @@
  * of waiting for the disk in every pull, an image is written down together with the boot that made
  * it; after a sync of the file system (a second or so later) the note goes. An
  * image with another boot's note is not trusted.
+ * - A layer or blob that no trusted image refers to may be torn too. The first collection of a process removes it. Until
+ * one has succeeded, no pull uses it.
  */
 #pragma once
 
@@ -22,11 +24,18 @@
 #include "base/loop.h"
 #include "base/map.h"
 #include "base/worker.h"
+#include "pull_plan.h"
 #include "record.h"
+#include "store_format.h"
 
 struct store_change;
 struct index_reading;
 typedef void (*store_done_fn)(void *user, const struct err *err); /* NULL: it is on disk */
+
+struct collect_result {
+    bool needs_another; /* The run was a quick one and has found something, or it has met a transient error. */
+    bool swept;         /* Every unreferenced layer and blob is now gone, held or mounted. */
+};
 
 struct store {
     struct loop *loop;
@@ -41,12 +50,17 @@ struct store {
     int index_fd;            /* the index read or written last, open, so that no other gets its inode; -1: none */
     struct map held;         /* path → struct store_held */
     struct map making;       /* chain → any: a layer that a pull of this process is at */
+    struct pull_slots slots;
+    struct store_format format;
+    bool swept; /* A collection has removed all that an earlier boot may have left incomplete. */
     char **lingering,
         **lingered;      /* held for pulls that will probably be tried again; lingered: since the time before */
     struct list changes; /* struct store_change, the first is being written */
     struct worker_job write_job, sync_job, collect_job;
-    char **syncing_ids; /* images whose notes go when the disk has answered; NULL: it is not asked */
-    bool writing, sync_failed, unreadable, collecting, collect_again, collect_failed;
+    char **syncing_ids;    /* images whose notes go when the disk has answered; NULL: it is not asked */
+    char **syncing_layers; /* The paths of their layers. */
+    bool writing, sync_failed, unreadable, collecting, collect_again;
+    struct collect_result collected;
     unsigned collect_failures;     /* in a row */
     struct index_reading *reading; /* of an index that another process has changed; NULL: none under way */
     struct loop_timer sync_timer, tidy_timer, collect_retry;
@@ -81,11 +95,15 @@ void store_release_later(struct store *s, const char *path); /* after ten minute
 void store_release_indexed(struct store *s);
 
 /* Unpacked layers. */
-enum store_layer { STORE_LAYER_ABSENT, STORE_LAYER_HELD, STORE_LAYER_MAKING, STORE_LAYER_CLASH };
-/* HELD: release its lower directory; ret_bytes: of the files in it. */
-enum store_layer store_hold_layer(struct store *s, const char *chain, int64_t *ret_bytes);
+enum store_layer { STORE_LAYER_ABSENT, STORE_LAYER_HELD, STORE_LAYER_MAKING, STORE_LAYER_REFUSED };
+/* HELD: release its lower directory; ret_bytes: of the files in it. REFUSED sets err. */
+enum store_layer store_hold_layer(struct store *s, const char *chain, int64_t *ret_bytes, struct err *err);
+/* The same for a layer that is stored as a blob. A digest is no secret, so a blob that is only a manifest or a
+ * configuration counts as absent. */
+enum store_layer store_hold_blob(struct store *s, const char *digest, struct err *err);
 void store_layer_making(struct store *s, const char *chain); /* ABSENT before; the others wait for its end */
 void store_layer_ended(struct store *s, const char *chain);  /* made, or not */
+void store_notify(struct store *s);                          /* Calls on_change, so that waiting pulls advance. */
 
 /* Adds an image (takes the reference), or takes one away, or one of its names, with which the image goes when it was
  * the last: -EBUSY when it is mounted then. on_done comes on the loop, when the index is on disk or failed. */
@@ -111,9 +129,9 @@ int store_read_images(const char *root, int root_fd, bool read_only, struct imag
                       struct err *err);
 
 /* Removes whatever is neither in the index, held nor mounted. scratch: the caller's own directory in ingest/, or
- * NULL. A quick run only makes all that unusable, and the next run deletes it. Returns true if another run is
- * needed, for that reason or after a transient error. Blocking. */
-bool store_collect_run(const char *root, int root_fd, const char *scratch, bool quick);
+ * NULL. A quick run only makes all that unusable, and the next run deletes it. It also removes the EROFS layers
+ * that cannot be mounted. Blocking. */
+struct collect_result store_collect_run(const char *root, int root_fd, const char *scratch, bool quick);
 
 /*
  * Is a layer under a mounted root file system? The kernel knows, also about containers of other processes, and

@@ -20,6 +20,7 @@
 #include "base/state_file.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "bundle/layers.h"
 #include "store.h"
 
 #define TURN_WAIT_MS   30000
@@ -161,7 +162,9 @@ static int check_layer(const char *root, const struct image_layer_record *l, uns
     AUTO(free) char *path = l->chain ? layer_fs_path(root, l->chain) : blob_file_path(root, l->digest);
     if (stat(path, &st) < 0)
         return errno == ENOENT || errno == ENOTDIR ? STATE_FILE_ABSENT : err_errno(err, errno, "%s", path);
-    if (l->chain || l->size <= 0 || st.st_size == l->size)
+    if (l->chain)
+        return S_ISDIR(st.st_mode) || !layer_defect(path) ? 0 : STATE_FILE_DAMAGED; /* A collection removes it. */
+    if (l->size <= 0 || st.st_size == l->size)
         return 0;
     state_file_set_aside(path, flags, "it does not have the size of its layer");
     return STATE_FILE_DAMAGED;
@@ -285,6 +288,7 @@ struct collection {
     bool quick;        /* Nothing is deleted but single files. */
     bool found;        /* There is something to collect. */
     bool incomplete;   /* A step has failed with a transient error. */
+    bool left;         /* Something that should go may still be there. */
     unsigned serial;   /* of what is put into scratch/gone */
     struct map wanted; /* paths that the index refers to */
     char *mounts;      /* the kernel's list; NULL: not read yet */
@@ -354,9 +358,15 @@ static int read_wanted(struct collection *c)
 static void collect_in_place(struct collection *c, const char *path, const char *fs)
 {
     AUTO(free) char *gone = xasprintf("%s/rm", path);
-    if (c->layers && rename(fs, gone) < 0 && note_result(c, -errno) != -ENOENT)
+    /* An EROFS layer is a single file. Unlinking it needs no free block. */
+    if (c->layers && unlink(fs) < 0 && rename(fs, gone) < 0 && note_result(c, -errno) != -ENOENT) {
+        c->left = true;
         return;
-    if (unlink(path) < 0 && !c->quick)
+    }
+    if (unlink(path) == 0)
+        return;
+    c->left = c->left || (!c->layers && errno != EISDIR && errno != ENOENT);
+    if (!c->quick)
         (void)note_result(c, path_remove_tree(path, NULL));
 }
 
@@ -367,15 +377,17 @@ static int collect_one(int dirfd, const char *name, void *user)
     AUTO(free) char *fs = xasprintf("%s/fs", path);
     AUTO(close) int fd = -1;
     (void)dirfd;
-    if (map_get(&c->wanted, path))
+    if (map_get(&c->wanted, path) && !(c->layers && layer_defect(fs)))
         return 0;
     /* First the lock, then the mounts: a process that mounts a layer holds it until the kernel's list has it. */
     int rc = note_result(c, file_hold(c->layers ? fs : path, true, &fd));
+    c->left = c->left || (rc < 0 && rc != -ENOENT && rc != -ENOTDIR && rc != -EBUSY);
     if (rc < 0 && !(c->layers && rc == -ENOENT)) /* half a layer can go */
         return 0;
     if (c->layers && !c->mounts)
         c->mounts = mounted_read();
-    c->incomplete = c->incomplete || (c->layers && !c->mounts);
+    if (c->layers && !c->mounts)
+        c->incomplete = c->left = true;
     if (c->layers && (!c->mounts || mounted_layer_in(c->mounts, fs)))
         return 0;
     /* Into a folder of our own, at once: whatever is there is gone for others, and can be removed in peace. */
@@ -399,7 +411,7 @@ static int discard_gone(int dirfd, const char *name, void *user)
 }
 
 /* Decided from what is on the disk in this moment: this process knows no better than any other what is in use. */
-bool store_collect_run(const char *root, int root_fd, const char *scratch, bool quick)
+struct collect_result store_collect_run(const char *root, int root_fd, const char *scratch, bool quick)
 {
     static const char *const folders[] = { "layers", "blobs/sha256", "blobs/sha512",
                                            "ingest" /* those of running processes are held */ };
@@ -409,12 +421,13 @@ bool store_collect_run(const char *root, int root_fd, const char *scratch, bool 
     if (discards) /* These are left by a quick run. */
         (void)path_each(scratch, discard_gone, &c, NULL);
     if (note_result(&c, store_take_turn(root_fd, &turn_fd, NULL)) < 0)
-        return c.incomplete;
+        return (struct collect_result){ .needs_another = c.incomplete };
     int rc = note_result(&c, read_wanted(&c));
     for (size_t i = 0; rc == 0 && i < ARRAY_LEN(folders); i++) {
         c.folder = xasprintf("%s/%s", root, folders[i]);
         c.layers = i == 0;
-        (void)note_result(&c, path_each(c.folder, collect_one, &c, NULL));
+        if (note_result(&c, path_each(c.folder, collect_one, &c, NULL)) < 0)
+            c.left = true;
         free(c.folder);
     }
     (void)close(turn_fd);
@@ -422,5 +435,5 @@ bool store_collect_run(const char *root, int root_fd, const char *scratch, bool 
         (void)note_result(&c, path_each(scratch, discard_gone, &c, NULL));
     map_done(&c.wanted);
     free(c.mounts);
-    return c.incomplete || (quick && c.found);
+    return (struct collect_result){ .needs_another = c.incomplete || (quick && c.found), .swept = rc == 0 && !c.left };
 }

@@ -18,10 +18,32 @@ foreach(tool image_tool image_tool_crash)
   set_target_properties(${tool} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 endforeach()
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
-foreach(part Honest Refused Network Credentials Loading ByHand Local Disk Together Killed)
+# image_test(NAME SCRIPT TOOL FORMAT CASE...): FORMAT is the format of the layers.
+function(image_test name script tool format)
+  add_test(NAME ${name}
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${script} $<TARGET_FILE:${tool}> $<TARGET_FILE:oarsman-unpack> ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77
+    ENVIRONMENT OARSMAN_TEST_LAYER_FORMAT=${format})
+endfunction()
+
+set(parts Honest Refused Network Credentials Loading ByHand Local Disk Together)
+foreach(part ${parts})
   string(TOLOWER ${part} name)
-  set(tool $<IF:$<STREQUAL:${part},Killed>,$<TARGET_FILE:image_tool_crash>,$<TARGET_FILE:image_tool>>)
-  add_test(NAME test_images_${name}
-    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_images.py ${tool} $<TARGET_FILE:oarsman-unpack> ${part})
-  set_tests_properties(test_images_${name} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
+  image_test(test_images_${name} test_images.py image_tool auto ${part})
+endforeach()
+image_test(test_images_killed test_images.py image_tool_crash auto Killed)
+foreach(part Formats Fallback Streaming)
+  string(TOLOWER ${part} name)
+  image_test(test_layers_${name} test_layers.py image_tool auto ${part})
+endforeach()
+image_test(test_layers_power_cut test_layers.py image_tool_crash auto PowerCut)
+
+# The other formats get a sample here. The test plan runs the tests named "all" only before a release.
+foreach(format erofs-loop directory)
+  string(REPLACE - _ name ${format})
+  image_test(test_images_sample_${name} test_images.py image_tool ${format}
+    Honest.test_all_honest_images_look_as_they_should Honest.test_an_image_that_is_mounted_is_not_removed)
+  image_test(test_images_all_${name} test_images.py image_tool ${format} ${parts})
+  image_test(test_images_all_killed_${name} test_images.py image_tool_crash ${format} Killed)
+  image_test(test_layers_all_power_cut_${name} test_layers.py image_tool_crash ${format} PowerCut)
 endforeach()

@@ -10,11 +10,12 @@
  * also before the command: --hosts-dir DIR (repeatable), --content-dir DIR, --verifier-dir DIR, --memory BYTES, and
  * --format auto|erofs|erofs-loop|directory, whose default is $OARSMAN_TEST_LAYER_FORMAT
  * -o 1 only for its files, of which nothing need be run
- *   mount IMAGE FOLDER
+ *   mount IMAGE FOLDER [FIRST-UID]
  *   load PATH [NAME] | ls | show IMAGE | status IMAGE | rm IMAGE | wait
  *   tag IMAGE NAME | untag IMAGE
  *   await IMAGE: until another process has brought it; await-none IMAGE: or taken it away
  *
+ * "then" separates commands that run one after the other in the same process.
  * Prints one line for each thing; ends with 1 when something has failed.
  */
 #include <inttypes.h>
@@ -263,8 +264,11 @@ static int run(char **argv)
         struct rt_load_request req = { .path = argument, .name = argv[2], .progress = on_progress };
         (void)rt_images_load(images, &req, &call);
     } else if (str_eq(command, "mount") && argument && argv[2]) {
+        uint64_t first = 0;
+        const bool mapped = argv[3] && str_to_u64(argv[3], INT32_MAX, &first) == 0;
         call.done = on_mounted;
-        (void)images->ops->mount(images, argument, argv[2], &(struct rt_ids){ .len = 0 }, &call);
+        (void)images->ops->mount(images, argument, argv[2], &(struct rt_ids){ (uint32_t)first, mapped ? 65536 : 0 },
+                                 &call);
     } else if (str_eq(command, "tag") && argument && argv[2]) {
         call.done = on_image;
         (void)rt_images_tag(images, argument, argv[2], &call);
@@ -295,6 +299,19 @@ static int run(char **argv)
     }
     loop_run(loop);
     return status;
+}
+
+static int run_all(char **argv)
+{
+    for (char **end = argv;; end++) {
+        if (*end && !str_eq(*end, "then"))
+            continue;
+        const bool more = TAKE_PTR(*end) != NULL;
+        const int rc = run(argv);
+        if (!more || rc == 2)
+            return rc;
+        argv = end + 1;
+    }
 }
 
 static bool set_layer_format(struct rt_images_opts *opts, const char *name)
@@ -374,7 +391,7 @@ int main(int argc, char **argv)
         report(&err);
         return 1;
     }
-    int rc = run(argv + 3);
+    int rc = run_all(argv + 3);
     images = rt_images_close(images);
     loop = loop_free(loop);
     return rc ? rc : status;

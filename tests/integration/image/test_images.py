@@ -5,6 +5,7 @@
 Images from real and from faulty registries, archives and layouts, into a real
 store. Needs root and docker-registry. Runs in a network and a mount namespace
 of its own, so nothing that it starts or mounts is seen outside or left behind.
+OARSMAN_TEST_LAYER_FORMAT selects the format of the layers.
 """
 
 import ctypes
@@ -82,9 +83,9 @@ class Case(unittest.TestCase):
     def command(self, *arguments, store=None):
         return [TOOL, UNPACK, store or self.store, *arguments]
 
-    def tool(self, *arguments, store=None, env=None, timeout=60):
+    def tool(self, *arguments, store=None, env=None, timeout=60, preexec_fn=None):
         return Answer(subprocess.run(self.command(*arguments, store=store), capture_output=True, text=True, timeout=timeout,
-                                     env={**os.environ, **(env or {})}))
+                                     env={**os.environ, **(env or {})}, preexec_fn=preexec_fn))
 
     def good(self, *arguments, **more):
         answer = self.tool(*arguments, **more)
@@ -166,20 +167,33 @@ class Case(unittest.TestCase):
         registry.faults["token"] = token
         return shown
 
+    def wait_until(self, fact):
+        deadline = time.monotonic() + 30
+        while not fact():
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.01)
+
+    def target(self):
+        """Returns a new directory that is unmounted at the end of the test."""
+        target = tempfile.mkdtemp(dir=self.dir)
+        self.addCleanup(subprocess.run, ["umount", "-q", "--lazy", target], stderr=subprocess.DEVNULL)
+        return target
+
     def mounted(self, image, store=None):
         """The image as a container would see it."""
-        lower = self.good("show", image, store=store).values("lower")
-        target = tempfile.mkdtemp(dir=self.dir)
-        empty = tempfile.mkdtemp(dir=self.dir)
-        os.chmod(empty, 0o755)
-        subprocess.run(["mount", "-t", "overlay", "overlay", "-o", "ro,lowerdir=" + ":".join([*lower, empty]), target], check=True)
-        self.addCleanup(subprocess.run, ["umount", "-q", target], stderr=subprocess.DEVNULL)
+        target = self.target()
+        self.good("mount", image, target, store=store)
         return target
 
     def assert_tree(self, image, layers):
         mounted = self.mounted(image)
-        have = mkimage.describe_tree(mounted)
-        subprocess.run(["umount", mounted], check=True)
+        try:
+            self.assert_files(mounted, layers)
+        finally:
+            subprocess.run(["umount", mounted], check=True)
+
+    def assert_files(self, root, layers):
+        have = mkimage.describe_tree(root)
         want = mkimage.flatten(layers)
         implied = {path for path in have if any(other.startswith(path + "/") for other in want)}
         self.assertEqual(want, {path: line for path, line in have.items() if path in want or path not in implied})
@@ -729,24 +743,6 @@ class Network(Case):
         registry.heads = registry.faults["1"] = registry.answer(429, b'{"errors":[{"code":"TOOMANYREQUESTS"}]}', {"Retry-After": "86400"})
         self.assertIn("429 Too Many Requests: server message: TOOMANYREQUESTS", self.bad("pull", registry.image))
 
-    def test_three_layers_at_a_time(self):
-        layers = [Layer("none").file(f"f{n}", os.urandom(1000)) for n in range(8)]
-        registry = self.faulty(Image(layers))
-        now, most, lock = [0], [0], registry.lock
-
-        def slow(request, content):
-            with lock:
-                now[0] += 1
-                most[0] = max(most[0], now[0])
-            time.sleep(0.05)
-            with lock:
-                now[0] -= 1
-            request.serve(content)
-        for layer in registry.manifest["layers"]:
-            registry.faults[layer["digest"]] = slow
-        self.good("pull", registry.image)
-        self.assertEqual(most[0], 3)
-
     def test_loopback_is_never_asked_for_through_a_proxy(self):
         registry = self.faulty(images.built("pause"))
         nowhere = "http://127.0.0.1:9"
@@ -1186,7 +1182,7 @@ class Disk(Case):
     def test_a_full_disk_gives_one_error_and_leaves_nothing(self):
         registry = self.faulty(Image([images.busybox_root(), Layer("none").file("big", os.urandom(3 << 20))]))
         os.mkdir(self.store)
-        for size in ("600k", "1500k", "2500k", "3500k", "5500k"):
+        for size in ("600k", "1500k", "2500k", "3500k", "4500k"):
             with self.subTest(size=size):
                 subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", self.store], check=True)
                 try:
@@ -1202,12 +1198,6 @@ class Disk(Case):
 
 class Together(Case):
     """Several processes have one store open, as an agent, plays and people do."""
-
-    def wait_until(self, fact):
-        deadline = time.monotonic() + 30
-        while not fact():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.01)
 
     def test_what_one_brings_or_takes_away_the_others_see(self):
         registry = self.faulty(images.built("pause"))
@@ -1376,6 +1366,12 @@ def main():
         print("SKIP: root and docker-registry are needed")
         sys.exit(SKIPPED)
     isolate()
+    if os.environ.get("OARSMAN_TEST_LAYER_FORMAT"):
+        with tempfile.TemporaryDirectory(dir="/var/tmp") as store:
+            trial = subprocess.run([TOOL, UNPACK, store, "ls"], capture_output=True, text=True, check=False).stdout
+        if "this kernel" in trial or "/dev/loop-control" in trial:
+            print(f"SKIP: {trial}")
+            sys.exit(SKIPPED)
     unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2, warnings="ignore")
 
 
