@@ -115,7 +115,7 @@ class Cluster:
 
 
 class Node:
-    def __init__(self, cluster, program, oci, usual_root):
+    def __init__(self, cluster, program, oci, usual_root, layer_format="auto"):
         """usual_root: device plugins know no other."""
         self.cluster, self.program = cluster, program
         self.dir = cluster.dir / "oarsman-n1"
@@ -129,7 +129,7 @@ class Node:
         self.wrap = ""  # The agent runs under this command.
         flags = (["--runtime", self.write_runtime()] if oci else []) + (["--root-dir", ROOT] if usual_root else [])
         self.root = ROOT if usual_root else self.dir / "root"
-        run(NODE_OARSMAN, "make", cluster.dir, "n1", "--v", "4", *flags,
+        run(NODE_OARSMAN, "make", cluster.dir, "n1", "--v", "4", "--image-layer-format", layer_format, *flags,
             env=os.environ | {"NODE_PRIVATE": f"{ROOT} {CDI}" if usual_root else ""})
         self.holder = int((self.dir / "mounts.process").read_text().split()[0])
         # The namespace has copies of the mounts of other tests, and a copy vanishes when its test ends.

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a node is made of, as sets of lines that can be compared: a list for each kind of thing that can leak."""
 
+import glob
 import os
 import re
 import subprocess
@@ -37,6 +38,7 @@ class World:
         return {
             "mounts": set(self.mounts()),
             "files": set(self.files()),
+            "loop devices": set(self.loop_devices()),
             "cgroups": set(self.cgroups()),
             "processes": set(self.processes()),
             "namespaces": set(self.namespaces()),
@@ -73,11 +75,21 @@ class World:
             for folder, folders, files in os.walk(top):
                 if folder.endswith("/images/ingest"):
                     continue  # a folder for each maker, of a name by chance; a dead one's goes with the next start
+                if re.search("/images/layers/[^/]+$", folder) and "fs" in folders:
+                    folders.remove("fs")  # After an error, a layer may be a directory instead of an EROFS file.
+                    files.append("fs")
                 folder = re.sub("(/images/ingest)/[^/]+", r"\1/*", folder)
                 for name in folders + files:
                     if name.endswith(".backup") and name.removesuffix(".backup") in files:
                         continue  # A backup is optional: after a failed write, the next save or start creates it.
                     yield f"{folder}/{name}".removeprefix(inner)
+
+    def loop_devices(self):
+        """The agent may keep one device for each layer in its store. Any other device is a leak."""
+        files = [read(path).strip() for path in glob.glob("/sys/block/loop*/loop/backing_file")]
+        for path in files:
+            if path.startswith(f"{self.node.dir}/state/") and (files.count(path) > 1 or not os.path.exists(path)):
+                yield path
 
     def cgroups(self):
         for top in hierarchies():
