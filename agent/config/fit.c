@@ -6,25 +6,18 @@
 #include "base/mem.h"
 #include "base/str.h"
 
-#define MEMORY_QOS "MemoryQoS"
+#define MEMORY_QOS      "MemoryQoS"
+#define VERIFIED_IMAGES "KubeletEnsureSecretPulledImages"
 
 /* Installers and distributions enable these gates. Their features are always on here, or have settings of their own. */
 static const char *const always_enabled[] = {
-    "CustomCPUCFSQuotaPeriod",
-    "DynamicResourceAllocation",
-    "GracefulNodeShutdown",
-    "GracefulNodeShutdownBasedOnPodPriority",
-    "ImageMaximumGCAge",
-    "ImageVolume",
-    "InPlacePodVerticalScaling",
-    "KubeletCrashLoopBackOffMax",
-    "KubeletCredentialProviders",
-    "KubeletEnsureSecretPulledImages",
-    "NodeSwap",
-    "PodLevelResources",
-    "RotateKubeletServerCertificate",
-    "SidecarContainers",
-    "SystemdWatchdog",
+    "CustomCPUCFSQuotaPeriod",    "DynamicResourceAllocation",
+    "GracefulNodeShutdown",       "GracefulNodeShutdownBasedOnPodPriority",
+    "ImageMaximumGCAge",          "ImageVolume",
+    "InPlacePodVerticalScaling",  "KubeletCrashLoopBackOffMax",
+    "KubeletCredentialProviders", "NodeSwap",
+    "PodLevelResources",          "RotateKubeletServerCertificate",
+    "SidecarContainers",          "SystemdWatchdog",
     "UserNamespacesSupport",
 };
 
@@ -37,29 +30,34 @@ static bool gate_is_honoured(const struct config_pair *gate)
     for (size_t i = 0; enabled && i < ARRAY_LEN(always_enabled); i++)
         if (str_eq(gate->key, always_enabled[i]))
             return true;
-    return str_eq(gate->key, MEMORY_QOS);
+    return str_eq(gate->key, MEMORY_QOS) || str_eq(gate->key, VERIFIED_IMAGES);
 }
 
-static bool memory_qos_gate_or(const struct config *c, bool fallback)
+static bool gate_or(const struct config *c, const char *name, bool fallback)
 {
     bool enabled = fallback;
 
     for (size_t i = 0; i < c->feature_gates.len; i++)
-        if (str_eq(c->feature_gates.items[i].key, MEMORY_QOS))
+        if (str_eq(c->feature_gates.items[i].key, name))
             (void)bool_parse(c->feature_gates.items[i].value, &enabled);
     return enabled;
 }
 
+const char *config_image_verification_policy(const struct config *c)
+{
+    return gate_or(c, VERIFIED_IMAGES, true) ? c->image_verification_policy : "NeverVerify";
+}
+
 bool config_has_memory_qos(const struct config *c)
 {
-    return memory_qos_gate_or(c, true);
+    return gate_or(c, MEMORY_QOS, true);
 }
 
 /* Files that list all defaults of a kubelet before 1.37 have the factor 0.9, which its disabled gate made harmless. */
 static bool throttles_by_an_old_default(const struct config *c)
 {
     return c->memory_throttling_factor > 0.899 && c->memory_throttling_factor < 0.901 && config_has_memory_qos(c) &&
-           !memory_qos_gate_or(c, false);
+           !gate_or(c, MEMORY_QOS, false);
 }
 
 static void warn_of_memory_qos(const struct config *c, const char *reason, struct findings *findings)

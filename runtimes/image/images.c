@@ -108,7 +108,7 @@ static void status_now(struct rt_task *t)
 {
     struct image_op *o = container_of(t, struct image_op, task);
     /* Every container start begins here, so none overtakes the archives that were there at the agent's start. */
-    if (preload_is_starting(o->images->preload) ? wait_for_change(o, status_now) : must_wait(o, status_now))
+    if (preload_delays(o->images->preload, o->text) ? wait_for_change(o, status_now) : must_wait(o, status_now))
         return;
     struct snapshot *s = image_set_find(&o->images->store.images, o->text);
     struct rt_image_ref ref;

@@ -42,6 +42,7 @@ struct load {
     const char *path, *name; /* in the arena */
     char *temp_dir;          /* NULL: path is a directory */
     int dir_fd;
+    bool with_digests;
     struct layer unpack;
     struct doc doc;
     struct arena *arena;
@@ -137,6 +138,8 @@ static void next_image(struct load *l)
     size_t i = l->next++, len = l->saved.len + l->layout.manifests.len;
     const char *tag = NULL; /* that the archive says alone */
     struct err err = ERR_INIT;
+    char repository[RT_IMAGE_REF_TEXT_MAX];
+    struct rt_image_ref ref;
     struct pull_parts parts;
     struct pull_opts opts = {
         .store = &m->store,
@@ -165,6 +168,10 @@ static void next_image(struct load *l)
         tag = layout_name(d);
         if (tag && strpbrk(tag, ":/")) {
             add_tag(&l->names, tag);
+            if (rt_image_ref_parse(tag, &ref, NULL) == 0 && (l->with_digests || ref.digest[0])) {
+                rt_image_ref_name(&ref, repository);
+                opts.name = repository;
+            }
             tag = NULL;
         }
     }
@@ -320,6 +327,7 @@ struct rt_op *rt_images_load(struct rt_images *base, const struct rt_load_reques
     l->path = arena_strdup(l->arena, req->path);
     l->name = arena_strdup(l->arena, req->name);
     l->dir_fd = -1;
+    l->with_digests = req->with_digests;
     list_push_back(&m->loads, &l->node);
     o->owner = l;
     o->progress = req->progress;

@@ -47,7 +47,7 @@ struct archive_listing {
     struct work work;
     struct preload *preload; /* The worker reads only its directory and descriptor. */
     char **stamps;
-    bool watched;
+    bool has_pins, watched;
 };
 
 /* ---- Pins ---- */
@@ -64,20 +64,9 @@ static const char *archive_name(const char *stamp)
     return after_word(after_word(stamp));
 }
 
-bool preload_is_loaded(const struct image_set *images, const char *stamp)
+static const char *pin_stamp(const char *pin)
 {
-    uint64_t expected = 0, found = 0;
-
-    for (size_t i = 0; i < images->len; i++)
-        for (size_t k = 0; k < images->items[i]->record.pins.len; k++) {
-            const char *pin = str_or(images->items[i]->record.pins.items[k], "");
-
-            if (!str_eq(after_word(pin), stamp))
-                continue;
-            AUTO(free) char *count = xstrndup(pin, strcspn(pin, " "));
-            found += str_to_u64(count, UINT64_MAX, &expected) == 0;
-        }
-    return found > 0 && found >= expected;
+    return after_word(after_word(str_or(pin, "")));
 }
 
 static bool is_current(const char *pinned, char *const *stamps, char *const *failed)
@@ -96,10 +85,36 @@ char **preload_current_pins(const struct snapshot *image, char *const *stamps, c
     for (size_t i = 0; i < image->record.pins.len; i++) {
         const char *pin = str_or(image->record.pins.items[i], "");
 
-        if (is_current(after_word(pin), stamps, failed))
+        if (is_current(pin_stamp(pin), stamps, failed))
             strv_push(&pins, pin);
     }
     return pins;
+}
+
+/* A name may have moved to a pulled image or to another archive's. It is lost if that archive has gone. */
+static bool name_is_available(const struct image_set *images, const char *pin, char *const *stamps)
+{
+    AUTO(free) char *name = xstrndup(after_word(pin), strcspn(after_word(pin), " "));
+    const struct snapshot *holder = image_set_find(images, name);
+    AUTO(strv_free) char **current = holder ? preload_current_pins(holder, stamps, NULL) : NULL;
+
+    return holder && (current[0] || !holder->record.pins.len);
+}
+
+bool preload_is_loaded(const struct image_set *images, const char *stamp, char *const *stamps)
+{
+    uint64_t expected = 0, found = 0;
+
+    for (size_t i = 0; i < images->len; i++)
+        for (size_t k = 0; k < images->items[i]->record.pins.len; k++) {
+            const char *pin = str_or(images->items[i]->record.pins.items[k], "");
+
+            if (!str_eq(pin_stamp(pin), stamp) || !name_is_available(images, pin, stamps))
+                continue;
+            AUTO(free) char *count = xstrndup(pin, strcspn(pin, " "));
+            found += str_to_u64(count, UINT64_MAX, &expected) == 0;
+        }
+    return found > 0 && found >= expected;
 }
 
 /* ---- A pass ---- */
@@ -149,37 +164,63 @@ static void note_failure(struct preload *p, const char *stamp, const char *reaso
     strv_push(&p->failed, stamp);
 }
 
+/* Returns "ID NAME" once for each name in the archive. An image without a tag has its ID as its name. */
+static char **loaded_names(const struct rt_loaded_list *loaded)
+{
+    char **entries = strv_new();
+
+    for (size_t i = 0; i < loaded->len; i++) {
+        const struct rt_loaded *item = &loaded->items[i];
+
+        for (size_t k = 0; k == 0 || k < item->names.len; k++) {
+            AUTO(free)
+            char *entry = xasprintf("%s %s", item->image.id, item->names.len ? item->names.items[k] : item->image.id);
+
+            if (!strv_has(entries, entry))
+                strv_push(&entries, entry);
+        }
+    }
+    return entries;
+}
+
+static void pin_images(struct preload *p, const char *stamp, char *const *entries)
+{
+    const struct image_set *images = &p->images->store.images;
+
+    for (size_t i = 0; i < images->len; i++) {
+        AUTO(strv_free) char **pins = preload_current_pins(images->items[i], p->stamps, p->failed);
+        const size_t before = strv_len(pins);
+
+        for (char *const *entry = entries; *entry; entry++) {
+            AUTO(free) char *pin = xasprintf("%zu %s %s", strv_len(entries), after_word(*entry), stamp);
+
+            if (str_has_prefix(*entry, images->items[i]->record.id) && !strv_has(pins, pin))
+                strv_push(&pins, pin);
+        }
+        if (strv_len(pins) > before)
+            write_pins(p, images->items[i], pins);
+    }
+}
+
 static void on_archive_loaded(void *user, const struct err *err, const void *result)
 {
     struct preload *p = user;
     const struct rt_loaded_list *loaded = result;
-    const char *stamp = p->stamps[p->next - 1];
-    AUTO(strv_free) char **ids = strv_new();
 
     if (p->stopped)
         return;
-    for (size_t i = 0; !err && i < loaded->len; i++)
-        if (!strv_has(ids, loaded->items[i].image.id))
-            strv_push(&ids, loaded->items[i].image.id);
-    if (!ids[0]) {
+    const char *stamp = p->stamps[p->next - 1];
+    if (err || !loaded->len) {
         note_failure(p, stamp, err ? err->msg : "it has no images");
-        preload_advance(p);
-        return;
-    }
-    log_info("image", "preloaded an image archive", "file=" LOG_Q " images=%zu", LOG_QUOTE(archive_name(stamp)),
-             strv_len(ids));
-    AUTO(free) char *pin = xasprintf("%zu %s", strv_len(ids), stamp);
-    for (char **id = ids; *id; id++) {
-        const struct snapshot *image = image_set_find(&p->images->store.images, *id);
-        AUTO(strv_free) char **pins = image ? preload_current_pins(image, p->stamps, p->failed) : NULL;
+    } else {
+        AUTO(strv_free) char **entries = loaded_names(loaded);
 
-        if (!image || strv_has(pins, pin))
-            continue;
-        strv_push(&pins, pin);
-        write_pins(p, image, pins);
+        log_info("image", "preloaded an image archive", "file=" LOG_Q " images=%zu", LOG_QUOTE(archive_name(stamp)),
+                 loaded->len);
+        pin_images(p, stamp, entries);
+        if (p->images->pulled)
+            p->images->pulled(p->images->pulled_user);
     }
-    if (p->images->pulled)
-        p->images->pulled(p->images->pulled_user);
     if (!p->writes)
         preload_advance(p);
 }
@@ -205,10 +246,10 @@ static void preload_advance(struct preload *p)
     while (p->next < len) {
         const char *stamp = p->stamps[p->next++];
 
-        if (strv_has(p->failed, stamp) || preload_is_loaded(&p->images->store.images, stamp))
+        if (strv_has(p->failed, stamp) || preload_is_loaded(&p->images->store.images, stamp, p->stamps))
             continue;
         AUTO(free) char *path = xasprintf("%s/%s", p->dir, archive_name(stamp));
-        (void)rt_images_load(&p->images->base, &(struct rt_load_request){ .path = path },
+        (void)rt_images_load(&p->images->base, &(struct rt_load_request){ .path = path, .with_digests = true },
                              &(struct rt_call){ .done = on_archive_loaded, .user = p });
         return;
     }
@@ -230,8 +271,8 @@ static int add_archive(int dirfd, const char *name, void *user)
 
     if (name[0] == '.' || str_has_suffix(name, ".tmp") || str_has_suffix(name, ".part") || str_eq(name, "lost+found"))
         return 0;
-    if (fstatat(dirfd, name, &st, 0) < 0)
-        return errno == ENOENT ? 0 : -errno;
+    if (fstatat(dirfd, name, &st, 0) < 0) /* Loading reports the error, and the pins of a dangling link stay. */
+        st = (struct stat){ .st_mode = S_IFREG };
     if (S_ISDIR(st.st_mode))
         (void)fstatat(dirfd, index, &st, 0); /* Without that file, loading reports the error. */
     else if (!S_ISREG(st.st_mode))
@@ -251,6 +292,7 @@ static int list_archives(void *request, struct err *err)
 {
     struct archive_listing *l = request;
     const struct preload *p = l->preload;
+    struct stat st;
 
     l->watched = inotify_add_watch(p->inotify_fd, p->dir,
                                    IN_CLOSE_WRITE | IN_MOVE | IN_DELETE | IN_DELETE_SELF | IN_MOVE_SELF) >= 0;
@@ -258,7 +300,10 @@ static int list_archives(void *request, struct err *err)
     if (rc == -E2BIG)
         return err_set(err, rc, "it has more than %d archives", LIMIT_IMAGE_PRELOAD_ARCHIVES);
     if (rc < 0)
-        return err->code ? rc : err_errno(err, -rc, "inspect its files");
+        return rc;
+    /* A disk that is mounted late must not cost the images their pins. */
+    if (l->has_pins && !l->stamps[0] && stat(p->dir, &st) < 0)
+        return err_errno(err, errno, "its images stay pinned");
     qsort(l->stamps, strv_len(l->stamps), sizeof(*l->stamps), compare_archive_names);
     return 0;
 }
@@ -299,6 +344,8 @@ static void on_next_pass(struct loop_timer *t)
     struct archive_listing *l = work_new(sizeof(*l));
     l->preload = p;
     l->stamps = strv_new();
+    for (size_t i = 0; i < p->images->store.images.len; i++)
+        l->has_pins = l->has_pins || p->images->store.images.items[i]->detail.image.pinned;
     p->busy = true;
     p->changed = false;
     work_start(&l->work, p->images->loop, WORKER_DISK, list_archives, on_archives_listed, l);
@@ -327,9 +374,12 @@ static void on_starting_too_long(struct loop_timer *t)
     p->images->store.on_change(p->images->store.user);
 }
 
-bool preload_is_starting(const struct preload *p)
+bool preload_delays(const struct preload *p, const char *image)
 {
-    return p && loop_timer_running(&p->starting);
+    if (!p || !loop_timer_running(&p->starting))
+        return false;
+    const struct snapshot *stored = image_set_find(&p->images->store.images, image);
+    return !stored || stored->detail.image.pinned;
 }
 
 void rt_images_preload(struct rt_images *images, const char *dir)

@@ -2,8 +2,8 @@
 /*
  * preload.h - keeps the images of the archives in a directory loaded and pinned.
  *
- * Each image of a loaded archive gets a pin, "COUNT STAMP". The stamp is the archive's size, modification time and
- * name, and COUNT is the number of its images. The index alone therefore says which archives need no loading, also
+ * Each image of a loaded archive gets a pin for each of its names, "COUNT NAME STAMP". The stamp is the archive's size,
+ * modification time and file name, and COUNT is the number of its pins. The index alone therefore says which archives need no loading, also
  * after a restart, a power cut, or the removal of an image.
  */
 #pragma once
@@ -17,11 +17,13 @@ struct preload;
 /* After preload_stop(), nothing new begins. preload_free() follows when the store is closed. Both accept NULL. */
 void preload_stop(struct preload *p);
 struct preload *preload_free(struct preload *p);
-/* Says whether the archives that were there at the start are still being loaded. Accepts NULL. */
-bool preload_is_starting(const struct preload *p);
+/* Says whether the archives that were there at the start are still being loaded, and may add or replace this image.
+ * Accepts NULL. */
+bool preload_delays(const struct preload *p, const char *image);
 
-/* Says whether all images of the archive with this stamp are present and pinned. Pure. */
-bool preload_is_loaded(const struct image_set *images, const char *stamp);
+/* Says whether all images of the archive with this stamp are pinned, and all of its names exist. stamps lists the whole
+ * directory. Pure. */
+bool preload_is_loaded(const struct image_set *images, const char *stamp, char *const *stamps);
 /* Returns the image's pins that still hold: their archive is among stamps, or was replaced by one that has failed to
  * load. The caller frees the list. Pure. */
 char **preload_current_pins(const struct snapshot *image, char *const *stamps, char *const *failed);

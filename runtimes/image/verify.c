@@ -30,9 +30,17 @@ struct verification {
     char **programs;
     size_t next;
     struct proc proc;
+    pid_t process_group; /* It is 0 unless a program is running. */
     void (*done)(void *user, const struct err *err);
     void *user;
 };
+
+/* A verifier may be a script whose child hangs. While the group has members, its ID cannot be reused. */
+static void kill_process_group(struct verification *v)
+{
+    if (v->process_group > 0)
+        (void)kill(-TAKE(v->process_group, 0), SIGKILL);
+}
 
 struct verification *verification_cancel(struct verification *v)
 {
@@ -40,6 +48,7 @@ struct verification *verification_cancel(struct verification *v)
         return NULL;
     if (v->listing)
         v->listing->verification = NULL;
+    kill_process_group(v);
     proc_done(&v->proc);
     (void)strv_free(v->programs);
     free(v->dir);
@@ -90,7 +99,9 @@ static void run_next_verifier(struct verification *v)
     if (proc_start(&v->proc, &spec, &opts, &err) < 0) {
         (void)err_wrap(&err, "image verifier %s cannot be run", v->programs[v->next]);
         verification_end(v, &err);
+        return;
     }
+    v->process_group = v->proc.pid;
 }
 
 static void on_verifier_exit(struct proc *proc, const struct proc_exit *result)
@@ -101,6 +112,7 @@ static void on_verifier_exit(struct proc *proc, const struct proc_exit *result)
     size_t len = strlen(reason);
     struct err err = ERR_INIT;
 
+    kill_process_group(v);
     while (len && strchr(" \r\n", reason[len - 1]))
         len--;
     if (result->timed_out)
@@ -128,7 +140,7 @@ static int add_verifier(int dirfd, const char *name, void *user)
     return strv_len(l->names) > LIMIT_IMAGE_VERIFIERS;
 }
 
-/* A missing directory is an error, because images would otherwise pass unchecked. */
+/* A missing or empty directory is an error, because images would otherwise pass unchecked. */
 static int list_verifiers(void *request, struct err *err)
 {
     struct verifier_listing *l = request;
@@ -140,6 +152,8 @@ static int list_verifiers(void *request, struct err *err)
     if (rc > 0)
         return err_set(err, -E2BIG, "image verifier directory %s has more than %d programs", l->dir,
                        LIMIT_IMAGE_VERIFIERS);
+    if (rc == 0 && !l->names[0])
+        return err_set(err, -ENOENT, "image verifier directory %s has no programs", l->dir);
     strv_sort(l->names);
     return rc;
 }
@@ -171,6 +185,7 @@ static char *encode_descriptor(const struct verification_opts *opts)
     json_write_key_string(&w, "digest", opts->digest);
     json_write_key_int(&w, "size", (int64_t)opts->size_bytes);
     json_write_end(&w);
+    buf_putc(&text, '\n');
     return buf_take(&text);
 }
 

@@ -160,6 +160,10 @@ static void image_is_here(const struct noted *n, const struct pod_result *result
     if (live->images_here++ == 0) {
         record_string(&live->image_id, result->image_id);
         record_string(&live->image_ref, str_or(result->image_ref, result->image_id));
+        live->volume_image_ids = strv_free(live->volume_image_ids);
+    } else {
+        live->volume_image_ids = live->volume_image_ids ? live->volume_image_ids : strv_new();
+        strv_push(&live->volume_image_ids, result->image_id);
     }
     bool more = n->ref.spec && container_image_at(n->pod, n->ref.spec, live->images_here, &next);
     live->image = more ? IMAGE_UNKNOWN : IMAGE_PRESENT;

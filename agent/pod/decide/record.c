@@ -67,6 +67,7 @@ static void container_record_done(struct container_record *c)
     rt_container_unref(c->current);
     rt_container_unref(c->previous);
     free(c->live.image_id);
+    (void)strv_free(c->live.volume_image_ids);
     free(c->live.image_name);
     free(c->live.image_ref);
     retry_clear(&c->live.pull);

@@ -141,9 +141,12 @@ static void create_mount_images(void *user, const struct err *err, const void *r
         return;
     if (containers_find(pod, call->container, &ref) &&
         container_image_at(pod, ref.spec, ++call->images_mounted, &want)) {
+        const struct container_record *rec = pod_record_container(call->worker->record, call->container);
+        char *const *ids = rec ? rec->live.volume_image_ids : NULL;
         effect("image mount");
-        call->op = images->ops->mount(images, want.image, path_of_volume(call, want.volume),
-                                      &call->worker->record->users,
+        call->op = images->ops->mount(images,
+                                      call->images_mounted <= strv_len(ids) ? ids[call->images_mounted - 1] : "",
+                                      path_of_volume(call, want.volume), &call->worker->record->users,
                                       &(struct rt_call){ .done = create_mount_images, .user = call });
         return;
     }

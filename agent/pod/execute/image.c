@@ -78,6 +78,7 @@ static void find_credentials(struct pod_call *call, credentials_fn done)
     references_of_sandbox(&want, pod); /* The pod's RuntimeClass says which platform it prefers. */
     const bool known = refs->ops->get(refs, call->object, &want, &set, NULL) == 0;
     call->missing_secrets = missing_secrets(&want, known ? &set : NULL, call->arena);
+    call->is_offline = set.remembered;
     call->wasm_first = known && translate_prefers_wasm(pod, &set, call->all->ports->runtime);
     if (known && refs->ops->auths)
         call->op = refs->ops->auths(refs, pod, call_wanted_image(call).image, &set, done, call);
@@ -127,13 +128,18 @@ static void on_credentials_to_check(void *user, const struct err *err, const str
     request_image_status(call);
 }
 
-/* After a reboot without the API server, a pod has no Secrets to show. A container that has run before can restart all
- * the same, because it has passed the check once. */
+/* After a reboot without the API server, a pod has no Secrets to show. A container may therefore always run the image of
+ * its last run. The images of its volumes are not recorded, so they are exempt only while the server is unreachable. */
 static bool has_used_before(const struct pod_call *call, const struct image_want *want, const struct rt_image *image)
 {
     const struct container_record *rec = pod_record_container(call->worker->record, call->container);
 
-    return rec && !str_empty(rec->image_ref) && (want->volume || str_eq(rec->image_ref, call_image_ref(call, image)));
+    if (!rec || str_empty(rec->image_ref))
+        return false;
+    if (want->volume)
+        return call->is_offline;
+    return str_eq(rec->image_ref, image->id) ||
+           strings_have(image->repo_digests.items, image->repo_digests.len, rec->image_ref);
 }
 
 /* An image that the pod may not use is reported as absent, so that its presence is not revealed. */
@@ -148,16 +154,16 @@ static void on_image_status(void *user, const struct err *err, const void *resul
 
     call->op = NULL;
     if (image && call->worker && !str_eq(want.pull_policy, "Always"))
-        verdict = rt_access_decide(&call->all->settings->image_access, &image->grants, want.image,
-                                   call->has_auths ? &call->auths : NULL, &new_grants);
-    if (verdict == RT_ACCESS_NEEDS_CREDENTIALS && has_used_before(call, &want, image))
-        verdict = RT_ACCESS_ALLOWED;
+        verdict = has_used_before(call, &want, image)
+                      ? RT_ACCESS_ALLOWED
+                      : rt_access_decide(&call->all->settings->image_access, &image->grants, want.image,
+                                         call->has_auths ? &call->auths : NULL, &new_grants);
     if (verdict == RT_ACCESS_NEEDS_CREDENTIALS) {
         call->arena = arena_new(MIB + 3 * LIMIT_IMAGE_AUTH_BYTES);
         find_credentials(call, on_credentials_to_check);
         return;
     }
-    if (new_grants[0] && images->ops->grant)
+    if (image && new_grants[0] && images->ops->grant)
         images->ops->grant(images, image->id,
                            &(struct rt_strings){ (const char *const *)new_grants, strv_len(new_grants) });
     act_end(call, err, verdict == RT_ACCESS_ALLOWED ? image : NULL);

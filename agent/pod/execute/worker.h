@@ -165,7 +165,7 @@ struct pod_call {
     struct rt_pull_progress pulled; /* likewise */
     uint64_t pulled_told_bytes;     /* what of it the event shows */
     struct rt_auths auths;          /* The pod's credentials for an access check, in the arena. */
-    bool has_auths;
+    bool has_auths, is_offline;
     struct err err;                     /* of a step, until the action ends */
     const struct rt_container *ended;   /* an end that waits for its last words; counted */
     const struct rt_container *removed; /* as it was; counted. NULL: there was none */

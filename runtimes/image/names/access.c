@@ -178,10 +178,14 @@ enum rt_access_verdict rt_access_decide(const struct rt_access_policy *policy, c
         return RT_ACCESS_DENIED;
     if (!auths)
         return RT_ACCESS_NEEDS_CREDENTIALS;
-    for (size_t i = 0; i < auths->len + auths->others_len; i++) {
-        const struct rt_auth *auth = i < auths->len ? &auths->items[i] : &auths->others[i - auths->len];
+    for (size_t i = 0; i < auths->len; i++)
+        if (credential_is_granted(grants, repository, &auths->items[i], new_grants))
+            return RT_ACCESS_ALLOWED;
+    /* A mirror's credential counts only by its content, because the same Secret may hold unrelated ones. */
+    for (size_t i = 0; i < auths->others_len; i++) {
+        AUTO(free) char *content = content_principal(&auths->others[i]);
 
-        if (credential_is_granted(grants, repository, auth, new_grants))
+        if (content && has_grant(grants, repository, content))
             return RT_ACCESS_ALLOWED;
     }
     return RT_ACCESS_DENIED;
@@ -237,6 +241,8 @@ char **rt_access_grants_merge(const struct rt_image *stored, const struct rt_ima
     }
     for (size_t i = 0; i < added->grants.len; i++)
         add_grant(&grants, added->grants.items[i]);
-    add_preloaded_names(&grants, added, &added->grants);
+    /* As with the kubelet, loading an image does not undo the protection that a pod's pull has given it. */
+    AUTO(strv_free) char **so_far = strv_copy((const char *const *)grants);
+    add_preloaded_names(&grants, added, &(struct rt_strings){ (const char *const *)so_far, strv_len(so_far) });
     return grants;
 }

@@ -51,6 +51,20 @@ FACT(a_secret_matches_by_name_or_by_content_and_the_other_half_is_recorded)
     assert_int_equal(verdict(added, IMAGE, &recreated, NULL), RT_ACCESS_ALLOWED);
 }
 
+FACT(a_credential_for_another_registry_counts_only_by_its_content)
+{
+    AUTO(strv_free) char **grants = rt_access_grants_of_pull(REPOSITORY, &owner);
+    AUTO(strv_free) char **added = strv_new();
+    const struct rt_strings list = list_of(grants);
+    const struct rt_auth unrelated = { .username = "company", .password = "shared", .owner = owner.owner };
+    struct rt_auths auths = { .others = &unrelated, .others_len = 1 };
+
+    assert_int_equal(rt_access_decide(&default_policy, &list, IMAGE, &auths, &added), RT_ACCESS_DENIED);
+    auths.others = &owner;
+    assert_int_equal(rt_access_decide(&default_policy, &list, IMAGE, &auths, &added), RT_ACCESS_ALLOWED);
+    assert_null(added[0]);
+}
+
 FACT(a_service_account_matches_only_by_its_identity)
 {
     const struct rt_auth account = { .username = "me", .password = "1", .owner = "account:a/builder/1" };
@@ -134,7 +148,7 @@ FACT(a_pull_ends_the_preloaded_state_of_its_own_repository_only)
 
     assert_int_equal(verdict(loaded, IMAGE, NULL, NULL), RT_ACCESS_ALLOWED);
     assert_int_equal(verdict(pulled, IMAGE, NULL, NULL), RT_ACCESS_DENIED);
-    assert_int_equal(verdict(loaded_again, IMAGE, NULL, NULL), RT_ACCESS_ALLOWED);
+    assert_int_equal(verdict(loaded_again, IMAGE, NULL, NULL), RT_ACCESS_DENIED);
     assert_int_equal(verdict(of_old_release, IMAGE, NULL, NULL), RT_ACCESS_DENIED);
     assert_int_equal(verdict(of_old_release, "localhost/mine:1", NULL, NULL), RT_ACCESS_ALLOWED);
 }

@@ -5,7 +5,7 @@
 
 #define STAMP "100 5.000000000 a b.tar"
 
-static char pin_of_two[] = "2 " STAMP, stamp[] = STAMP, replacement[] = "200 6.000000000 a b.tar";
+static char pin_of_two[] = "2 example.com/a:1 " STAMP, stamp[] = STAMP, replacement[] = "200 6.000000000 a b.tar";
 
 static struct snapshot *image(const char *id, const char *tag)
 {
@@ -22,9 +22,16 @@ static void add(struct image_set *set, struct snapshot *s)
     *set = next;
 }
 
-static void pin(struct image_set *set, const char *name)
+static void pin(struct image_set *set, int count, const char *name, const char *archive)
 {
-    add(set, snapshot_amendment(image_set_find(set, name), NULL, (char *[]){ pin_of_two, NULL }));
+    AUTO(free) char *text = xasprintf("%d %s %s", count, name, archive);
+
+    add(set, snapshot_amendment(image_set_find(set, name), NULL, (char *[]){ text, NULL }));
+}
+
+static bool is_loaded(const struct image_set *set, char *archive)
+{
+    return preload_is_loaded(set, archive, (char *[]){ archive, NULL });
 }
 
 FACT(an_archive_is_loaded_while_all_of_its_images_are_pinned)
@@ -33,18 +40,33 @@ FACT(an_archive_is_loaded_while_all_of_its_images_are_pinned)
 
     add(&set, image("sha256:1", "example.com/a:1"));
     add(&set, image("sha256:2", "example.com/b:1"));
-    assert_false(preload_is_loaded(&set, STAMP));
-    pin(&set, "example.com/a:1");
-    assert_false(preload_is_loaded(&set, STAMP));
-    pin(&set, "example.com/b:1");
-    assert_true(preload_is_loaded(&set, STAMP));
-    assert_false(preload_is_loaded(&set, replacement));
+    assert_false(is_loaded(&set, stamp));
+    pin(&set, 2, "example.com/a:1", stamp);
+    assert_false(is_loaded(&set, stamp));
+    pin(&set, 2, "example.com/b:1", stamp);
+    assert_true(is_loaded(&set, stamp));
+    assert_false(is_loaded(&set, replacement));
 
     add(&set, image("sha256:1", "example.com/a:2")); /* A pull of the same image keeps the pin. */
     assert_true(image_set_find(&set, "example.com/a:1")->detail.image.pinned);
     struct image_set rest = image_set_without(&set, "sha256:2");
-    assert_false(preload_is_loaded(&rest, STAMP));
+    assert_false(is_loaded(&rest, stamp));
     image_set_done(&rest);
+    image_set_done(&set);
+}
+
+FACT(an_archive_is_loaded_again_when_the_one_that_took_its_tag_has_gone)
+{
+    static char newer[] = "300 7.000000000 newer.tar";
+    struct image_set set = { .len = 0 };
+
+    add(&set, image("sha256:1", "example.com/a:1"));
+    pin(&set, 1, "example.com/a:1", stamp);
+    add(&set, image("sha256:2", "example.com/a:1"));
+    assert_true(is_loaded(&set, stamp)); /* A pull may move the tag. */
+    pin(&set, 1, "example.com/a:1", newer);
+    assert_true(preload_is_loaded(&set, stamp, (char *[]){ stamp, newer, NULL }));
+    assert_false(is_loaded(&set, stamp));
     image_set_done(&set);
 }
 

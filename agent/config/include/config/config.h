@@ -177,6 +177,8 @@ int64_t config_shutdown_seconds(const struct config *c); /* the sum of those tim
 
 /* Returns whether the feature gate MemoryQoS is enabled, which is the default. Pure. */
 bool config_has_memory_qos(const struct config *c);
+/* Returns imagePullCredentialsVerificationPolicy, or "NeverVerify" if its feature gate is disabled. */
+const char *config_image_verification_policy(const struct config *c);
 
 struct config_machine {
     bool cgroup_v2, has_swap, can_notify_systemd;

@@ -57,5 +57,5 @@ enum rt_access_verdict rt_access_decide(const struct rt_access_policy *policy, c
 char **rt_access_grants_of_pull(const char *repository, const struct rt_auth *auth);
 
 /* Returns the grants of an image after the one in `added` has been stored over `stored`, which may be NULL. A name in
- * `added` that has no grant there is preloaded. The caller frees the list. */
+ * `added` whose repository has no grant is preloaded. The caller frees the list. */
 char **rt_access_grants_merge(const struct rt_image *stored, const struct rt_image *added);

@@ -123,6 +123,7 @@ struct rt_load_request {
     /* one name more for the one image in it; with a tag that only the archive says, if it has none of its own. NULL: it
      * goes by the names that it brings, or else by its id */
     const char *name;
+    bool with_digests; /* Each image of an OCI layout also gets the name REPOSITORY@DIGEST, as after a pull. */
     void (*progress)(void *user, const struct rt_pull_progress *p); /* as in rt_pull_request */
 };
 struct rt_loaded {

@@ -57,7 +57,8 @@ struct container_live {
     enum run_sync sync;        /* of the current run */
     uint32_t turn;             /* next_sandbox_attempt when it was last asked for an image; 0: never */
     char *image_id, *image_ref;
-    char *image_name;                /* its own, as image and pull know it; NULL: they know nothing yet */
+    char **volume_image_ids; /* The images that passed the check for its volumes. A tag may move before the mount. */
+    char *image_name;        /* its own, as image and pull know it; NULL: they know nothing yet */
     struct retry pull, create, stop; /* create: also start and the configuration */
     int64_t exit_seen_boot_ns;       /* when the end of the current instance was first noticed; 0: it is alive */
     struct moment started, ended;    /* the current run */
