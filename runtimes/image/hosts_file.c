@@ -171,6 +171,8 @@ static int hosts_read_one_header(struct hosts_parser *p, const struct toml_value
         for (const char *c = item->string; *c; c++)
             if (iscntrl((unsigned char)*c) && *c != '\t')
                 return hosts_fail(p, item, "the header \"%s\" contains a control character", v->key);
+        if (strstr(item->string, "\xC2\xA0"))
+            hosts_warn(p, item, v->key, "contains a no-break space, which is sent as it is");
         if (e->headers_len == LIMIT_HOSTS_HEADERS)
             return hosts_fail(p, item, "a host has more than %d headers", LIMIT_HOSTS_HEADERS);
         e->headers[e->headers_len++] = (struct http_header){ v->key, item->string };

@@ -219,7 +219,10 @@ static int registry_redirect(struct registry_get *g, struct err *err)
 {
     const char *from = http_call_url(&g->call);
     const int from_len = (int)strcspn(from, "?");
-    AUTO(free) char *to = http_url_resolve(from, http_call_header(&g->call, "Location"));
+    AUTO(buf_done) struct buf location = BUF_TEXT;
+    for (const char *s = http_call_header(&g->call, "Location"); *s; s++) /* Other clients tolerate spaces. */
+        buf_printf(&location, *s == ' ' ? "%%%02X" : "%c", *s);
+    AUTO(free) char *to = http_url_resolve(from, buf_str(&location));
     if (g->redirects == REDIRECTS_MAX)
         return err_set(err, -ELOOP, "%.*s: stopped after %d redirects", from_len, from, REDIRECTS_MAX);
     if (!to || (!str_has_prefix(to, "https://") && !str_has_prefix(to, "http://")))

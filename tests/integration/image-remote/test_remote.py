@@ -7,8 +7,6 @@ faulty registries, in a network namespace that has only the loopback device.
 """
 
 import base64
-import concurrent.futures
-import fcntl
 import json
 import os
 import random
@@ -18,7 +16,6 @@ import ssl
 import struct
 import subprocess
 import sys
-import termios
 import threading
 import time
 import unittest
@@ -48,11 +45,29 @@ def wait_until(condition):
         time.sleep(0.01)
 
 
+class Reader:
+    """The read end of a blob's pipe, which counts the bytes."""
+
+    def __init__(self, fd):
+        self.fd, self.received = fd, bytearray()
+
+    def read(self, size):
+        data = os.read(self.fd, size)
+        self.received += data
+        return data
+
+    def digest(self):
+        """Reads the rest and returns the digest of everything."""
+        while self.read(MIB):
+            pass
+        return mkimage.digest(self.received)
+
+
 class Case(test_images.Case):
     def setUp(self):
         super().setUp()
         self.hosts_dir = os.path.join(self.dir, "certs.d")
-        self.blobs = Blobs()
+        self.blobs, self.readers = Blobs(), {}
         self.image = Image([Layer("none").file("a", "a" * 5000)])
         self.digest = self.image.build(self.blobs)["digest"]
         self.layer = json.loads(self.blobs.content[self.digest])["layers"][0]["digest"]
@@ -95,15 +110,15 @@ class Case(test_images.Case):
         pipes = [os.pipe() for _ in digests]
         blobs = [str(word) for digest, (_, fd) in zip(digests, pipes)
                  for word in (digest, len(self.blobs.content[digest]), fd)]
+        self.readers = {digest: Reader(fd) for digest, (fd, _) in zip(digests, pipes)}
         process = subprocess.Popen([FETCH_TOOL, "--hosts-dir", self.hosts_dir, *options, image, *blobs], text=True,
                                    stdout=subprocess.PIPE, stderr=subprocess.STDOUT, pass_fds=[fd for _, fd in pipes])
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
-        readers = [os.fdopen(reader, "rb", buffering=0) for reader, _ in pipes]
-        for reader, (_, writer) in zip(readers, pipes):
-            self.addCleanup(reader.close)
-            os.close(writer)
-        return process, readers
+        for read_fd, write_fd in pipes:
+            self.addCleanup(os.close, read_fd)
+            os.close(write_fd)
+        return process, list(self.readers.values())
 
     def finish_fetch(self, process, status=0):
         output = process.communicate(timeout=60)[0]
@@ -112,10 +127,10 @@ class Case(test_images.Case):
 
     def fetch(self, image, digest, *options, status=0):
         process, (reader,) = self.start_fetch(image, [digest], *options)
-        received = reader.read()
+        received = reader.digest()
         answer = self.finish_fetch(process, status)
         if status == 0:
-            self.assertEqual(mkimage.digest(received), digest)
+            self.assertEqual(received, digest)
         return answer
 
 
@@ -292,7 +307,7 @@ class Secrets(Case):
         origin = self.host()
         origin.faults["1"] = origin.answer(302, b"", {"Location": "1?signature=secret"})
         self.assertIn("manifests/1: stopped after 5 redirects", self.manifest(origin.image, status=1).text)
-        origin.faults["1"] = origin.answer(302, b"", {"Location": "2?signature=secret"})
+        origin.faults["1"] = origin.answer(302, b"", {"Location": "2?signature=top secret"})
         origin.faults["2"] = origin.answer(410, b"")
         self.assertIn("manifests/2: 410", self.manifest(origin.image, status=1).text)
 
@@ -393,23 +408,12 @@ def ranges(registry):
     return [request.get("Range") for request in registry.asked_for("sha256:")]
 
 
+def has_pieces(registry):
+    return not all(one.endswith("-") for one in ranges(registry))
+
+
 def is_piece(request):
     return not request.headers.get("Range", "-").endswith("-")
-
-
-def serve_slowly(request, content):
-    """Limits a stream to 30 MB/s until the client has requested a piece, so that the network is the bottleneck."""
-    status, body, headers = request.requested_part(content)
-    registry = request.server.registry
-    request.send(status, b"", headers, claimed=len(body))
-    for offset in range(0, len(body), MIB // 8):
-        request.wfile.write(body[offset:offset + MIB // 8])
-        if all(str(one).endswith("-") for one in ranges(registry)):
-            time.sleep(0.004)
-
-
-def unread_bytes(reader):
-    return struct.unpack("i", fcntl.ioctl(reader, termios.FIONREAD, b"\0" * 4))[0]
 
 
 class Downloads(Case):
@@ -418,9 +422,22 @@ class Downloads(Case):
         self.large = self.blob(30 * MIB + 12345)
         self.origin = self.host()
 
+    def serve_slowly(self, request, content):
+        """Makes the network the bottleneck on any machine: until the client has requested a piece, the response stays
+        below 60 MB/s and close to the consumer."""
+        status, body, headers = request.requested_part(content)
+        received = self.readers[self.large].received
+        request.send(status, b"", headers, claimed=len(body))
+        for offset in range(0, len(body), MIB // 4):
+            request.wfile.write(body[offset:offset + MIB // 4])
+            while not has_pieces(request.server.registry):
+                time.sleep(0.004)
+                if len(received) >= offset - MIB // 4 or self.origin.released.is_set():
+                    break
+
     def with_pieces(self, serve_piece):
         self.origin.faults[self.large] = lambda request, content: (
-            serve_piece if is_piece(request) else serve_slowly)(request, content)
+            serve_piece if is_piece(request) else self.serve_slowly)(request, content)
 
     def test_pieces_arrive_out_of_order_on_several_connections(self):
         three, order = threading.Barrier(3, timeout=30), []
@@ -445,25 +462,32 @@ class Downloads(Case):
         self.assertIn(len(ranges(self.origin)), range(2, 6))
 
     def test_a_consumer_that_is_the_bottleneck_gets_one_stream(self):
+        sent = [0]
+
+        def counting(request, content):
+            status, body, headers = request.requested_part(content)
+            request.send(status, b"", headers, claimed=len(body))
+            for offset in range(0, len(body), MIB // 4):
+                sent[0] += request.wfile.write(body[offset:offset + MIB // 4])
+        self.origin.faults[self.large] = counting
         process, (reader,) = self.start_fetch(self.origin.image, [self.large])
-        received = b""
-        while len(received) < 26 * MIB:
-            wait_until(lambda: unread_bytes(reader) > MIB // 2)
-            time.sleep(0.01)
-            received += reader.read(MIB // 4)
-        self.assertEqual(mkimage.digest(received + reader.read()), self.large)
+        while len(reader.received) < 24 * MIB:
+            wait_until(lambda: sent[0] - len(reader.received) >= 2.5 * MIB)
+            time.sleep(0.005)
+            reader.read(MIB // 4)
+        self.assertEqual(reader.digest(), self.large)
         self.finish_fetch(process)
         self.assertEqual(ranges(self.origin), ["bytes=0-"])
 
     def test_a_small_budget_means_one_stream(self):
-        self.with_pieces(serve_slowly)
+        self.with_pieces(self.serve_slowly)
         self.fetch(self.origin.image, self.large, "--memory", str(4 * MIB))
         self.assertEqual(ranges(self.origin), ["bytes=0-"])
 
     def test_a_host_without_ranges_gets_one_request(self):
         def whole(request, content):
             del request.headers["Range"]
-            serve_slowly(request, content)
+            self.serve_slowly(request, content)
         self.origin.faults[self.large] = whole
         self.fetch(self.origin.image, self.large)
         self.assertEqual(len(ranges(self.origin)), 1)
@@ -481,7 +505,7 @@ class Downloads(Case):
                 self.origin.requests.clear()
                 self.with_pieces(fault)
                 self.fetch(self.origin.image, self.large)
-                self.assertTrue([one for one in ranges(self.origin) if not one.endswith("-")])
+                self.assertTrue(has_pieces(self.origin))
 
     def test_pieces_that_are_cut_short_or_too_long_are_completed(self):
         def cut(request, content):
@@ -512,7 +536,7 @@ class Downloads(Case):
         def signed(request, content):
             uses.append(request.path.partition("?")[2])
             expired = uses[-1] == issued[0] and len(uses) > 3
-            request.send(403, b"") if expired else serve_slowly(request, content)
+            request.send(403, b"") if expired else self.serve_slowly(request, content)
         self.origin.faults[self.large], storage.faults[self.large] = redirect, signed
         self.fetch(self.origin.image, self.large)
         self.assertEqual(uses[:3], [issued[0]] * 3)
@@ -521,17 +545,14 @@ class Downloads(Case):
 
     def test_a_stuck_consumer_blocks_no_other_download(self):
         others = [self.blob(17 * MIB, seed) for seed in (1, 2)]
-        self.with_pieces(serve_slowly)
+        self.with_pieces(self.serve_slowly)
         for digest in others:
-            self.origin.faults[digest] = lambda request, content: (self.origin.released.wait(), serve_slowly(request, content))
-        process, (stuck, *readers) = self.start_fetch(self.origin.image, [self.large, *others], "--memory", str(16 * MIB))
-        received = b""
-        while all(one.endswith("-") for one in ranges(self.origin)):
-            received += stuck.read(MIB) or self.fail("the download was never split")
+            self.origin.faults[digest] = lambda request, content: (self.origin.released.wait(), request.serve(content))
+        process, (stuck, *readers) = self.start_fetch(self.origin.image, [self.large, *others], "--memory", str(12 * MIB))
+        while not has_pieces(self.origin):
+            self.assertTrue(stuck.read(MIB), "the download was never split")
         self.origin.released.set()
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            self.assertEqual(list(pool.map(lambda reader: mkimage.digest(reader.read()), readers)), others)
-        self.assertEqual(mkimage.digest(received + stuck.read()), self.large)
+        self.assertEqual([reader.digest() for reader in (*readers, stuck)], [*others, self.large])
         self.finish_fetch(process)
 
     def test_a_connection_that_the_host_drops_during_a_pause_is_resumed(self):
@@ -546,7 +567,7 @@ class Downloads(Case):
         self.origin.faults[self.large] = impatient
         process, (reader,) = self.start_fetch(self.origin.image, [self.large])
         self.assertTrue(dropped.wait(30))
-        self.assertEqual(mkimage.digest(reader.read()), self.large)
+        self.assertEqual(reader.digest(), self.large)
         self.finish_fetch(process)
         self.assertRegex(ranges(self.origin)[1], "^bytes=[1-9]")
 

@@ -110,6 +110,9 @@ FACT(ignored_settings_get_a_warning)
                                      "file without \"server\"" },
         { "server = 'https://me:secret@m'", "https://m/v2 mirror ! /d/hosts.toml:1: \"m\" has credentials in its URL, "
                                             "which are ignored; use an Authorization header" },
+        { "header.a = \"\\u00a0\"",
+          "own://r.io/v2 a:\xC2\xA0 ! /d/hosts.toml:1: \"a\" contains a no-break space, which is "
+          "sent as it is" },
         { "header.host = 'x'", "own://r.io/v2 ! /d/hosts.toml:1: \"host\" is ignored, because the HTTP client sets "
                                "this header" },
     };
