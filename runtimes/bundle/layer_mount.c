@@ -95,7 +95,7 @@ const char *layer_defect(const char *layer)
 
 /* ---- the table ---- */
 
-static void key_of(const struct stat *st, char ret[KEY_BYTES])
+static void inode_key(const struct stat *st, char ret[KEY_BYTES])
 {
     (void)snprintf(ret, KEY_BYTES, "%llx:%llx", (unsigned long long)st->st_dev, (unsigned long long)st->st_ino);
 }
@@ -104,7 +104,7 @@ static struct layer_mount *table_ref(const struct stat *st)
 {
     char key[KEY_BYTES];
 
-    key_of(st, key);
+    inode_key(st, key);
     (void)pthread_mutex_lock(&table_lock);
     struct layer_mount *m = map_get(&table, key);
     if (m)
@@ -199,7 +199,7 @@ static int mount_create(const char *layer, bool direct, struct layer_mount **ret
         rc = layer_ns_attach(mount_fd, &m->slot, err);
     if (rc < 0)
         return rc;
-    key_of(&st, m->key);
+    inode_key(&st, m->key);
     m->layer = xstrdup(layer);
     m->refs = 1;
     m->direct = direct;
@@ -360,7 +360,7 @@ static bool file_is_gone(const struct layer_mount *m)
 
     if (stat(m->layer, &st) < 0)
         return errno == ENOENT;
-    key_of(&st, key);
+    inode_key(&st, key);
     return !str_eq(key, m->key);
 }
 

@@ -12,7 +12,7 @@
 bool layer_is(const char *dir, const char *chain, int64_t *ret_bytes);
 /* Holds dir/fs, if that is this chain's. -ENOENT, -EBUSY: none is there; -EEXIST: another's. */
 int layer_hold(const char *dir, const char *chain, int *ret_fd, struct err *err);
-/* temp_dir, with the layer in "fs" or in LAYER_EROFS_FILE, becomes final_dir, held from before it can be seen. Where another process has made
- * the same layer meanwhile, that one is held instead, and temp_dir stays. Blocking. */
+/* temp_dir, with the layer in "fs" or in LAYER_EROFS_FILE, becomes final_dir, held from before it can be seen. Where
+ * another process has made the same layer meanwhile, that one is held instead, and temp_dir stays. Blocking. */
 int layer_put_in_place(const char *temp_dir, const char *final_dir, const char *chain, uint64_t bytes, int *ret_fd,
                        struct err *err);

@@ -13,8 +13,8 @@
  * of waiting for the disk in every pull, an image is written down together with the boot that made
  * it; after a sync of the file system (a second or so later) the note goes. An
  * image with another boot's note is not trusted.
- * - A layer or blob that no trusted image refers to may be torn too. The first collection of a process removes it. Until
- * one has succeeded, no pull uses it.
+ * - A layer or blob that no trusted image refers to may be torn too. The first collection of a process removes it.
+ * Until one has succeeded, no pull uses it.
  */
 #pragma once
 

@@ -10,8 +10,8 @@
  * Below the root directory:
  *   index.json          which images there are, replaced atomically
  *   blobs/sha256/HEX    manifests, configurations, and layers that are not tar archives
- *   layers/HEX/fs       one unpacked layer, ready to be a lower directory; named for it and all below it, so images
- *                       that share a base share its directories; or the files of an artifact that is mounted
+ *   layers/HEX/fs       one unpacked layer, a directory or an EROFS file (bundle/layers.h); named for it and all below
+ *                       it, so images that share a base share its layers; or the files of an artifact that is mounted
  *   ingest/NAME         what one process is making or taking away
  * Nothing is visible under its name before it is complete and verified.
  */
