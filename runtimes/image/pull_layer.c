@@ -28,23 +28,6 @@ struct root_opening {
     int fd;
 };
 
-static int run_close_root(void *request, struct err *err)
-{
-    (void)err;
-    (void)close(((struct root_opening *)request)->fd);
-    return 0;
-}
-
-/* The descriptor can be the last reference to a file system and to its deleted file, so closing it can block. */
-static void close_root(struct loop *loop, int fd)
-{
-    if (fd < 0)
-        return;
-    struct root_opening *r = work_new(sizeof(*r));
-    r->fd = fd;
-    work_start(&r->work, loop, WORKER_DISK, run_close_root, NULL, NULL);
-}
-
 static int run_open_root(void *request, struct err *err)
 {
     struct root_opening *r = request;
@@ -56,7 +39,7 @@ static void on_root_opened(void *user, const struct err *err)
     struct root_opening *r = user;
     struct pull_layer *l = r->layer;
     if (!l) {
-        close_root(r->loop, r->fd);
+        close_on_worker(r->loop, r->fd);
         return;
     }
     l->opening = NULL;
@@ -303,7 +286,7 @@ void pull_layer_done(struct pull_layer *l)
     layer_abort(&l->unpack);
     if (l->state == LAYER_RUNNING)
         release_layer(l, LAYER_WANTED);
-    close_root(loop, l->root_fd);
+    close_on_worker(loop, l->root_fd);
     discard_tree(loop, l->blob_path);
     free(l->blob_path);
     free(l->source);

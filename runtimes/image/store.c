@@ -226,8 +226,7 @@ static void store_take_index(struct store *s, struct image_set *images, int inde
 {
     image_set_done(&s->images);
     s->images = TAKE(*images, ((struct image_set){ .items = NULL }));
-    if (s->index_fd >= 0)
-        (void)close(s->index_fd);
+    close_on_worker(s->loop, s->index_fd);
     s->index_fd = index_fd;
 }
 
@@ -302,9 +301,9 @@ static int write_index(struct store *s, struct store_change *c, struct err *err)
         if (!mounts || mounted_top_in(mounts, c->unmounted))
             return err_set(err, -EBUSY, "it is in use by a container");
     }
-    AUTO(free) char *path = xasprintf("%s/index.json", s->root);
+    const bool sync_follows = c->kind == CHANGE_ADD && c->add->record.unsynced_boot;
     effect("image.index");
-    rc = state_file_save(path, c->text.data, c->text.len, FILE_SYNC, err);
+    rc = store_write_index(s->root, s->root_fd, &c->text, sync_follows, err);
     if (rc == -ENOSPC || rc == -EDQUOT)
         (void)err_set(err, rc, "no space left for the index of images in %s", s->root);
     if (rc < 0)
@@ -437,6 +436,27 @@ void discard_tree(struct loop *loop, const char *path)
     struct discard *d = work_new(sizeof(*d));
     d->path = arena_strdup(d->work.arena, path);
     work_start(&d->work, loop, WORKER_DISK, run_discard, NULL, NULL);
+}
+
+struct closing {
+    struct work work;
+    int fd;
+};
+
+static int run_close(void *request, struct err *err)
+{
+    (void)err;
+    (void)close(((struct closing *)request)->fd);
+    return 0;
+}
+
+void close_on_worker(struct loop *loop, int fd)
+{
+    if (fd < 0)
+        return;
+    struct closing *c = work_new(sizeof(*c));
+    c->fd = fd;
+    work_start(&c->work, loop, WORKER_DISK, run_close, NULL, NULL);
 }
 
 static bool layer_in_use(void *user, const char *layer)

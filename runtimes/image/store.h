@@ -80,6 +80,8 @@ int store_prepare(struct store *s, struct err *err);
 char *store_temp_path(struct store *s, struct err *err);
 /* Takes a tree or a file away, off the loop; what a kill leaves is swept at the next start. NULL is fine. */
 void discard_tree(struct loop *loop, const char *path);
+/* Closing the last reference to a deleted file or to a file system can wait for the disk. -1 is ignored. */
+void close_on_worker(struct loop *loop, int fd);
 
 /* Is what images says still what the index says? false: it is being read, and on_change comes. One look at a file's
  * name. */
@@ -121,6 +123,9 @@ int store_take_turn(int root_fd, int *ret_fd, struct err *err);
 
 /* Restores a damaged index from its backup, or sets it aside. It takes the turn. Blocking. */
 void store_repair_index(const char *root, int root_fd);
+/* Replaces the index. With sync_follows it does not wait for the disk, and the caller writes the index again after its
+ * next sync. A power cut before that restores the backup, which only the waiting writes change. Blocking. */
+int store_write_index(const char *root, int root_fd, const struct buf *text, bool sync_follows, struct err *err);
 bool store_is_index(int root_fd, int index_fd); /* is this (-1: nothing) what has its name? */
 /* Was this written down by another boot, and perhaps lost with it? Pure but for the boot's id. */
 bool store_record_lost(const struct image_record *r);

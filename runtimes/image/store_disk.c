@@ -23,6 +23,7 @@
 #include "bundle/layers.h"
 #include "store.h"
 
+#define INDEX_BACKUP   "index.json.backup"
 #define TURN_WAIT_MS   30000
 #define TURN_LOOK_MS   5
 #define READ_TRIES_MAX 20
@@ -54,6 +55,28 @@ bool store_is_index(int root_fd, int index_fd)
     if (index_fd < 0 || !there)
         return index_fd < 0 && !there;
     return fstat(index_fd, &opened) == 0 && file_is_same(&named, &opened);
+}
+
+static bool may_skip_sync(int root_fd)
+{
+    return faccessat(root_fd, INDEX_BACKUP, F_OK, 0) == 0 ||
+           (faccessat(root_fd, "index.json", F_OK, 0) < 0 && errno == ENOENT);
+}
+
+/* An fsync() queues behind the layers that the kernel is writing out, which delays a container by seconds. */
+int store_write_index(const char *root, int root_fd, const struct buf *text, bool sync_follows, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("%s/index.json", root);
+    if (sync_follows && may_skip_sync(root_fd) &&
+        file_write_atomic(AT_FDCWD, path, text->data, text->len, 0600, 0, NULL) == 0)
+        return 0;
+    const int rc = state_file_save(path, text->data, text->len, FILE_SYNC, err);
+    if (rc < 0)
+        return rc;
+    AUTO(close) int backup_fd = openat(root_fd, INDEX_BACKUP, O_RDONLY | O_CLOEXEC);
+    if (backup_fd < 0 || fsync(backup_fd) < 0 || fsync(root_fd) < 0)
+        (void)unlinkat(root_fd, INDEX_BACKUP, 0); /* Without a backup, the next write waits for the disk. */
+    return 0;
 }
 
 struct index_parsing {

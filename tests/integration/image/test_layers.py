@@ -399,7 +399,11 @@ class PowerCut(Case):
         run("mount", "--bind", self.boot_id, "/proc/sys/kernel/random/boot_id")
         self.addCleanup(run, "umount", "/proc/sys/kernel/random/boot_id")
         run("mkfs.ext4", "-q", "-b", "4096", self.disk, "32M")
-        run("mount", "-o", "loop", self.disk, self.mount_point)
+        self.mount_disk()
+
+    def mount_disk(self):
+        """Without noauto_da_alloc, ext4 would save a file that is renamed over another. Other file systems do not."""
+        run("mount", "-o", "loop,noauto_da_alloc", self.disk, self.mount_point)
 
     def reboot(self):
         directory = os.open(self.mount_point, os.O_RDONLY)
@@ -408,7 +412,7 @@ class PowerCut(Case):
         self.wait_until(lambda: subprocess.run(["umount", self.mount_point], capture_output=True, check=False).returncode == 0)
         self.wait_until(lambda: not run("losetup", "-j", self.disk))
         self.boot_id.write_text(f"{uuid.uuid4()}\n")
-        run("mount", "-o", "loop", self.disk, self.mount_point)
+        self.mount_disk()
 
     def has_torn_layer(self):
         content = b"".join(path.read_bytes() for layer in self.layer_files() for path in [layer, *layer.glob("*")] if path.is_file())
@@ -423,13 +427,14 @@ class PowerCut(Case):
         return answer.status == -signal.SIGKILL
 
     def test_a_cut_before_each_effect_of_a_pull_and_after_the_last(self):
-        torn = 0
+        torn = torn_indexes = 0
         for effect in itertools.count(1):
             run("rm", "-rf", self.store)
             self.good("pull", self.base)  # This image is on the disk, and must survive.
             killed = self.crash(effect, "pull", self.image)
             self.reboot()
             torn += self.has_torn_layer()
+            torn_indexes += not pathlib.Path(self.store, "index.json").read_bytes().strip(b"\0")
             with self.subTest(effect=effect):
                 self.assert_tree(self.base, self.layers[:1])
                 if not killed or self.good("status", self.image).images():
@@ -439,7 +444,8 @@ class PowerCut(Case):
                 self.assert_clean(layers=2)
             if not killed:
                 break
-        self.assertGreater(torn, 0, "the simulated power cut has damaged nothing")
+        self.assertGreater(torn, 0, "no power cut has damaged a layer")
+        self.assertGreater(torn_indexes, 0, "no power cut has damaged the index, so the pull has waited for the disk")
 
     def test_a_torn_layer_that_cannot_be_removed_is_not_used(self):
         self.good("pull", self.base)
