@@ -148,7 +148,7 @@ static int each_name(struct directory *d, int dir_fd, const char *name, each_nam
     AUTO(closedir) DIR *dir = fd < 0 ? NULL : fdopendir(fd);
     if (!dir)
         return err_errno(err, errno, "open %.100s", name);
-    fd = -1;
+    (void)TAKE_FD(fd); /* closedir() closes it. */
     struct dirent *e;
     int rc = 0;
     while (rc == 0 && (errno = 0, e = readdir(dir)))

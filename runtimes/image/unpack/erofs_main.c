@@ -17,7 +17,7 @@
 #include "erofs.h"
 #include "protocol.h"
 
-static int get_below(void *user, struct below *ret, struct err *err)
+static int receive_below(void *user, struct below *ret, struct err *err)
 {
     (void)user;
     return below_receive(UNPACK_BELOW_FD, ret, err);
@@ -38,12 +38,12 @@ static int map_list(struct entry_list *ret, struct err *err)
     return 0;
 }
 
-static int run(struct err *err)
+static int erofs_run(struct err *err)
 {
     struct erofs_request request = {
         .image_fd = UNPACK_IMAGE_FD,
         .block_bytes = (uint32_t)sysconf(_SC_PAGESIZE),
-        .get_below = get_below,
+        .get_below = receive_below,
     };
     if (getrandom(request.uuid, sizeof(request.uuid), 0) != sizeof(request.uuid))
         return err_errno(err, errno, "getrandom");
@@ -56,7 +56,7 @@ static int run(struct err *err)
 int main(int argc, char **argv)
 {
     struct err err = ERR_INIT;
-    int rc = argc > 1 ? err_set(&err, -EINVAL, "unexpected argument: %s", argv[1]) : run(&err);
+    int rc = argc > 1 ? err_set(&err, -EINVAL, "unexpected argument: %s", argv[1]) : erofs_run(&err);
     if (rc < 0)
         (void)fprintf(stderr, "%s\n", err.msg);
     return unpack_exit_code(rc);

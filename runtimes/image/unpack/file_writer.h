@@ -22,7 +22,7 @@ struct file_writer { /* Only fd, offset and preallocate are initialized by the c
     uint64_t dense_bytes, allocated_end;
 };
 
-/* The offset must not precede the end of the last piece. A small gap is filled with zeros, and a large one is a hole. */
+/* The offset must not precede the end of the last piece. A small gap gets zeros, and a large one is a hole. */
 int file_writer_put(struct file_writer *w, uint64_t offset, const void *data, size_t len, struct err *err);
 int file_writer_flush(struct file_writer *w, struct err *err);
 void file_writer_done(struct file_writer *w);

@@ -180,7 +180,7 @@ int inodes_create(struct inodes *t, struct inode *dir, const char *name, uint32_
 
 /* ---- finishing ---- */
 
-static int compare_names(const void *a, const void *b)
+static int compare_dentries(const void *a, const void *b)
 {
     return strcmp((*(struct dentry *const *)a)->name, (*(struct dentry *const *)b)->name);
 }
@@ -212,10 +212,10 @@ static int sort_directory(struct inodes *t, struct inode *dir, struct err *err)
             continue;
         dir->sorted[--len] = d;
         if (in_order && len + 1 < dir->sorted_len)
-            in_order = compare_names(&dir->sorted[len], &dir->sorted[len + 1]) < 0;
+            in_order = compare_dentries(&dir->sorted[len], &dir->sorted[len + 1]) < 0;
     }
     if (!in_order)
-        qsort(dir->sorted, dir->sorted_len, sizeof(*dir->sorted), compare_names);
+        qsort(dir->sorted, dir->sorted_len, sizeof(*dir->sorted), compare_dentries);
     return 0;
 }
 

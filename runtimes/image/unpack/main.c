@@ -57,7 +57,7 @@ struct arguments {
     struct below below;
 };
 
-static int set_option(struct arguments *a, const char *name, const char *value, struct err *err)
+static int unpack_set_option(struct arguments *a, const char *name, const char *value, struct err *err)
 {
     const struct {
         const char *name;
@@ -109,7 +109,7 @@ static int parse_arguments(struct arguments *a, char **argv, struct err *err)
     for (; rc == 0 && *arg && (*arg)[0] == '-'; arg += 2) {
         if (!arg[1])
             return err_set(err, -EINVAL, "%s needs a value", *arg);
-        rc = set_option(a, arg[0], arg[1], err);
+        rc = unpack_set_option(a, arg[0], arg[1], err);
     }
     if (rc < 0)
         return rc;
@@ -125,14 +125,14 @@ static int parse_arguments(struct arguments *a, char **argv, struct err *err)
     return rc;
 }
 
-static int get_below(void *user, struct below *ret, struct err *err)
+static int unpack_get_below(void *user, struct below *ret, struct err *err)
 {
     const struct arguments *a = user;
     *ret = a->below;
     return a->below_on_socket ? below_receive(UNPACK_BELOW_FD, ret, err) : 0;
 }
 
-static int run(char **argv, struct unpack_result *result, struct err *err)
+static int unpack_run(char **argv, struct unpack_result *result, struct err *err)
 {
     struct arguments a = { .request = { .in_fd = STDIN_FILENO, .limits = unpack_limits_default } };
     const struct unpack_erofs erofs = { UNPACK_IMAGE_FD, UNPACK_ENTRIES_FD, (uint32_t)sysconf(_SC_PAGESIZE) };
@@ -146,7 +146,7 @@ static int run(char **argv, struct unpack_result *result, struct err *err)
     AUTO(close) int root_fd = open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (root_fd < 0)
         return err_errno(err, errno, "open /");
-    return unpack_to_directory(&a.request, &(struct unpack_directory){ root_fd, get_below, &a }, result, err);
+    return unpack_to_directory(&a.request, &(struct unpack_directory){ root_fd, unpack_get_below, &a }, result, err);
 }
 
 int main(int argc, char **argv)
@@ -154,7 +154,7 @@ int main(int argc, char **argv)
     struct unpack_result result = { .entries = 0 };
     struct err err = ERR_INIT;
     (void)argc;
-    int rc = run(argv, &result, &err);
+    int rc = unpack_run(argv, &result, &err);
     if (rc == 0 && print_result(&result) < 0)
         rc = err_set(&err, -EIO, "writing the result failed");
     buf_done(&result.opaque);

@@ -113,12 +113,13 @@ static bool is_zero(const union tar_block *b)
 
 static bool checksum_ok(const union tar_block *b)
 {
-    int64_t want = 0, plain = 0, with_sign = 0; /* old tools added up signed characters */
-    for (size_t i = 0; i < sizeof(*b); i++) {
-        bool own = i >= offsetof(union tar_block, checksum) &&
-                   i < offsetof(union tar_block, checksum) + sizeof(b->checksum);
-        plain += own ? ' ' : (unsigned char)b->bytes[i];
-        with_sign += own ? ' ' : (signed char)b->bytes[i];
+    union tar_block summed = *b;
+    int64_t want = 0;
+    int32_t plain = 0, with_sign = 0; /* old tools added up signed characters */
+    memset(summed.checksum, ' ', sizeof(summed.checksum));
+    for (size_t i = 0; i < sizeof(summed); i++) { /* Without a branch, the compiler vectorizes this loop. */
+        plain += (unsigned char)summed.bytes[i];
+        with_sign += (signed char)summed.bytes[i];
     }
     return tar_number(b->checksum, sizeof(b->checksum), &want) == 0 && (want == plain || want == with_sign);
 }

@@ -69,7 +69,7 @@ static int lookup_below(struct builder *b, const struct location *at, const char
 }
 
 /* The name "" means the directory itself. */
-static int mark_opaque(struct builder *b, const struct location *at, const char *name, struct err *err)
+static int record_opaque(struct builder *b, const struct location *at, const char *name, struct err *err)
 {
     char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
     b->tree->needs_below = true;
@@ -90,7 +90,7 @@ static int copy_xattr(struct inodes *inodes, struct inode *dir, const struct xat
 }
 
 /* like_fd is a directory of a lower layer, and may be O_PATH. */
-static int copy_attributes(struct inodes *inodes, struct inode *dir, int like_fd, struct err *err)
+static int copy_from_below(struct inodes *inodes, struct inode *dir, int like_fd, struct err *err)
 {
     char names[COPIED_BYTES];
     uint8_t value[COPIED_BYTES];
@@ -115,13 +115,13 @@ static int copy_attributes(struct inodes *inodes, struct inode *dir, int like_fd
 
 /* ---- resolving paths ---- */
 
-static void go_to_root(struct location *at, struct inode *root)
+static void location_reset(struct location *at, struct inode *root)
 {
     at->dir = root;
     at->path_len = at->depth = 0;
 }
 
-static void go_up(struct location *at)
+static void location_pop(struct location *at)
 {
     const char *slash = memrchr(at->path, '/', at->path_len);
     at->dir = at->dir->parent;
@@ -129,7 +129,7 @@ static void go_up(struct location *at)
     at->depth -= at->depth > 0;
 }
 
-static int go_down(struct walk *w, const char *name, struct inode *dir, struct err *err)
+static int location_push(struct walk *w, const char *name, struct inode *dir, struct err *err)
 {
     struct location *at = w->at;
     size_t len = strlen(name);
@@ -153,7 +153,7 @@ static int follow_link(struct walk *w, const char *target, size_t len, struct er
     if (len + 1 + rest >= sizeof(w->b->todo))
         return err_set(err, -ENAMETOOLONG, "'%.200s': its links make the path too long", w->path);
     if (len && target[0] == '/')
-        go_to_root(w->at, w->b->inodes->root);
+        location_reset(w->at, w->b->inodes->root);
     memmove(todo + len + 1, w->todo, rest + 1);
     memcpy(todo, target, len);
     todo[len] = '/';
@@ -182,8 +182,9 @@ static int enter_implicit(struct walk *w, const char *name, int like_fd, struct 
     if (!w->create)
         return err_set(err, -ENOENT, "'%.200s' is not in this layer", w->path);
     int rc = inodes_copy(b->inodes, name, strlen(name), &copy, err);
-    if (rc == 0)
-        rc = inodes_create(b->inodes, parent, copy, S_IFDIR, &dir, err);
+    if (rc < 0)
+        return rc;
+    rc = inodes_create(b->inodes, parent, copy, S_IFDIR, &dir, err);
     if (rc < 0)
         return rc;
     dir->mode |= (0755 & (acl ? xattr_acl_mode(acl) : 0777)) | (parent->mode & S_ISGID);
@@ -191,11 +192,11 @@ static int enter_implicit(struct walk *w, const char *name, int like_fd, struct 
     dir->gid = parent->mode & S_ISGID ? parent->gid : b->opts->gid;
     dir->mtime = b->opts->now;
     if (like_fd >= 0)
-        rc = copy_attributes(b->inodes, dir, like_fd, err);
-    return rc < 0 ? rc : go_down(w, name, dir, err);
+        rc = copy_from_below(b->inodes, dir, like_fd, err);
+    return rc < 0 ? rc : location_push(w, name, dir, err);
 }
 
-static int walk_step(struct walk *w, const char *name, struct err *err)
+static int walk_component(struct walk *w, const char *name, struct err *err)
 {
     struct inode *inode = inodes_lookup(w->b->inodes, w->at->dir, name);
     if (!inode) {
@@ -206,7 +207,7 @@ static int walk_step(struct walk *w, const char *name, struct err *err)
         return kind < 0 ? kind : enter_implicit(w, name, kind == BELOW_DIRECTORY ? fd : -1, err);
     }
     if (S_ISDIR(inode->mode))
-        return go_down(w, name, inode, err);
+        return location_push(w, name, inode, err);
     if (S_ISLNK(inode->mode)) {
         w->at->by_own_link = true;
         return follow_link(w, inode->text, (size_t)inode->size_bytes, err);
@@ -214,7 +215,7 @@ static int walk_step(struct walk *w, const char *name, struct err *err)
     if (!S_ISCHR(inode->mode))
         return err_set(err, -ENOTDIR, "'%.200s': '%.100s' is not a directory", w->path, name);
     int rc = enter_implicit(w, name, -1, err);
-    return rc < 0 ? rc : mark_opaque(w->b, w->at, "", err);
+    return rc < 0 ? rc : record_opaque(w->b, w->at, "", err);
 }
 
 /* Resolves all components of a clean path except for the last. */
@@ -224,7 +225,7 @@ static int resolve_parent(struct builder *b, const char *path, bool create, stru
     size_t len = (size_t)(entry_base_name(path) - path);
     memcpy(b->todo, path, len);
     b->todo[len ? len - 1 : 0] = '\0';
-    go_to_root(ret, b->inodes->root);
+    location_reset(ret, b->inodes->root);
     ret->by_own_link = false;
     for (int rc = 0;;) {
         char name[NAME_MAX + 1];
@@ -239,9 +240,9 @@ static int resolve_parent(struct builder *b, const char *path, bool create, stru
         name[len] = '\0';
         w.todo += len;
         if (strcmp(name, "..") == 0)
-            go_up(ret);
+            location_pop(ret);
         else if (strcmp(name, ".") != 0)
-            rc = walk_step(&w, name, err);
+            rc = walk_component(&w, name, err);
     }
 }
 
@@ -264,7 +265,7 @@ static void remove_existing(struct builder *b, const char *name)
         b->tree->is_literal = false;
 }
 
-static int set_attributes(struct builder *b, struct inode *inode, const struct entry *e, struct err *err)
+static int apply_attributes(struct builder *b, struct inode *inode, const struct entry *e, struct err *err)
 {
     struct xattr x;
     int rc = 0;
@@ -289,19 +290,19 @@ static int put_leaf(struct builder *b, const struct entry *e, const char *name, 
     inode->text = type == S_IFLNK ? e->link : e->path;
     inode->size_bytes = type == S_IFLNK ? strlen(e->link) : e->size_bytes;
     inode->content = e->content;
-    return set_attributes(b, inode, e, err);
+    return apply_attributes(b, inode, e, err);
 }
 
 static int put_directory(struct builder *b, const struct entry *e, const char *name, struct err *err)
 {
     struct inode *inode = inode_at(b, &b->parent, name);
-    int rc = inode && S_ISCHR(inode->mode) ? mark_opaque(b, &b->parent, name, err) : 0;
+    int rc = inode && S_ISCHR(inode->mode) ? record_opaque(b, &b->parent, name, err) : 0;
     if (rc == 0 && (!inode || !S_ISDIR(inode->mode))) {
         remove_existing(b, name);
         rc = inodes_create(b->inodes, b->parent.dir, name, S_IFDIR, &inode, err);
     }
     b->tree->has_root_entry |= inode == b->inodes->root;
-    return rc < 0 ? rc : set_attributes(b, inode, e, err);
+    return rc < 0 ? rc : apply_attributes(b, inode, e, err);
 }
 
 /* Hides a name of the lower layers. A file or directory of this layer stays. */
@@ -310,7 +311,7 @@ static int hide(struct builder *b, const char *name, struct err *err)
     struct inode *inode = inode_at(b, &b->parent, name);
     AUTO(close) int fd = -1;
     if (inode)
-        return S_ISDIR(inode->mode) ? mark_opaque(b, &b->parent, name, err) : 0;
+        return S_ISDIR(inode->mode) ? record_opaque(b, &b->parent, name, err) : 0;
     /* A whiteout that hides nothing could be visible, because overlayfs looks for them only in merged directories. */
     int rc = lookup_below(b, &b->parent, name, &fd, err);
     if (rc < 0 || rc == BELOW_NOTHING)
@@ -327,7 +328,7 @@ static int put_whiteout(struct builder *b, const struct entry *e, const char *na
     if (b->parent.by_own_link) /* The symlink has replaced the directory that the entry refers to. */
         return 0;
     if (str_eq(name, WHITEOUT_OPAQUE))
-        return mark_opaque(b, &b->parent, "", err);
+        return record_opaque(b, &b->parent, "", err);
     if (str_has_prefix(name, WHITEOUT_META)) /* These are internal files of AUFS. */
         return 0;
     name += strlen(WHITEOUT_PREFIX);
@@ -450,7 +451,7 @@ int tree_build(struct tree *t, const struct tree_opts *opts, struct err *err)
     root->uid = opts->uid;
     root->gid = opts->gid;
     root->mtime = opts->now;
-    int rc = opts->below && opts->below->len ? copy_attributes(&t->inodes, root, opts->below->fds[0], err) : 0;
+    int rc = opts->below && opts->below->len ? copy_from_below(&t->inodes, root, opts->below->fds[0], err) : 0;
     while (rc == 0 && (rc = entry_list_next(&list, &e, err)) > 0)
         rc = apply_entry(b, &e, err);
     if (rc == 0) {
@@ -469,7 +470,7 @@ int tree_confirm(struct tree *t, const struct below *below, struct err *err)
         return 1;
     if (t->needs_below)
         return 0;
-    int rc = copy_attributes(&t->inodes, &like, below->fds[0], err);
+    int rc = copy_from_below(&t->inodes, &like, below->fds[0], err);
     if (rc < 0 || like.xattrs) /* The whole tree could inherit a default ACL. */
         return rc;
     if (!t->has_root_entry) {

@@ -107,7 +107,7 @@ static int convert_entry(struct unpacker *u, struct entry *e, struct err *err)
     }
 }
 
-static int read_entry(struct unpacker *u, struct err *err)
+static int unpack_entry(struct unpacker *u, struct err *err)
 {
     struct entry e = { .path = u->path, .link = "" };
     if (++u->result->entries > u->request->limits.entries)
@@ -132,7 +132,7 @@ static int read_archive(struct unpacker *u, struct err *err)
     int rc = stream_open(&u->stream, u->request, err);
     tar_init(&u->tar, &u->stream);
     while (rc == 0 && (rc = tar_next(&u->tar, err)) > 0)
-        rc = read_entry(u, err);
+        rc = unpack_entry(u, err);
     if (rc == 0)
         rc = stream_finish(&u->stream, u->result->diff_id, err);
     tar_done(&u->tar);

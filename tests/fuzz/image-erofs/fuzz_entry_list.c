@@ -2,8 +2,8 @@
 /*
  * fuzz_entry_list.c - any bytes as the list that a subverted unpacker gives to the second step.
  *
- * An accepted image is read back here, with code that shares nothing with the writer. It must be well formed, contain no
- * device and no forbidden attribute, and use the unpacker's blocks only as the content of regular files.
+ * An accepted image is read back here, with code that shares nothing with the writer. It must be well formed, contain
+ * no device and no forbidden attribute, and use the unpacker's blocks only as the content of regular files.
  */
 #include <fcntl.h>
 #include <string.h>

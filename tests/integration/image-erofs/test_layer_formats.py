@@ -26,8 +26,14 @@ import urllib.parse
 UNPACK = None
 FORMATS = ("directory", "erofs")
 OLD_TIMES = 1_700_000_000  # Later times are those of the unpacking itself.
-TYPES = {"f": tarfile.REGTYPE, "d": tarfile.DIRTYPE, "l": tarfile.SYMTYPE, "h": tarfile.LNKTYPE, "p": tarfile.FIFOTYPE,
-         "c": tarfile.CHRTYPE}
+TYPES = {
+    "f": tarfile.REGTYPE,
+    "d": tarfile.DIRTYPE,
+    "l": tarfile.SYMTYPE,
+    "h": tarfile.LNKTYPE,
+    "p": tarfile.FIFOTYPE,
+    "c": tarfile.CHRTYPE,
+}
 CAPABILITY = struct.pack("<5I", 0x2000001, 1 << 13, 0, 0, 0)
 
 
@@ -45,7 +51,9 @@ def entry(kind, path, value=b"", xattrs=None, pax=None, **fields):
     info.type, info.mode, info.mtime = TYPES[kind], 0o755, 1000
     content = value if kind == "f" else b""
     info.size, info.linkname = len(content), value if kind in "lh" else ""
-    info.pax_headers = {f"SCHILY.xattr.{k}": v.decode(errors="surrogateescape") for k, v in (xattrs or {}).items()} | (pax or {})
+    info.pax_headers = {f"SCHILY.xattr.{k}": v.decode(errors="surrogateescape") for k, v in (xattrs or {}).items()} | (
+        pax or {}
+    )
     for name, field in fields.items():
         setattr(info, name, field)
     return info.tobuf(tarfile.PAX_FORMAT) + content + bytes(-len(content) % 512)
@@ -53,7 +61,9 @@ def entry(kind, path, value=b"", xattrs=None, pax=None, **fields):
 
 def sparse(path, size, pieces):
     extents = ",".join(f"{offset},{len(data)}" for offset, data in pieces)
-    return entry("f", path, b"".join(data for _, data in pieces), pax={"GNU.sparse.size": str(size), "GNU.sparse.map": extents})
+    return entry(
+        "f", path, b"".join(data for _, data in pieces), pax={"GNU.sparse.size": str(size), "GNU.sparse.map": extents}
+    )
 
 
 class RejectedError(Exception):
@@ -65,8 +75,14 @@ def start(program, *arguments, cwd, stdin, fds):
     copies = {number: os.dup2(fd, 900 + number, inheritable=False) for number, fd in fds.items()}
     redirections = " ".join(f"{number}<&{fd}" for number, fd in copies.items())
     try:
-        return subprocess.Popen(["bash", "-c", f'exec "$@" {redirections}', "-", program, *arguments], cwd=cwd, stdin=stdin,
-                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, pass_fds=list(copies.values()))
+        return subprocess.Popen(
+            ["bash", "-c", f'exec "$@" {redirections}', "-", program, *arguments],
+            cwd=cwd,
+            stdin=stdin,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            pass_fds=list(copies.values()),
+        )
     finally:
         for fd in copies.values():
             os.close(fd)
@@ -82,7 +98,7 @@ def finish(helper, data=None):
 def send_below(sender, below):
     fds = [os.open(path, os.O_RDONLY) for path in below]
     for at in range(0, len(fds), 64):
-        socket.send_fds(sender, [b"m"], fds[at:at + 64])
+        socket.send_fds(sender, [b"m"], fds[at : at + 64])
     sender.send(b"l")
     for fd in fds:
         os.close(fd)
@@ -96,12 +112,19 @@ def describe(root):
         full = os.path.join(root, path)
         st = os.lstat(full)
         xattrs = {n: os.getxattr(full, n) for n in os.listxattr(full)} if not stat.S_ISLNK(st.st_mode) else {}
-        found[path] = facts = {"mode": oct(st.st_mode), "owner": (st.st_uid, st.st_gid), "xattrs": xattrs,
-                               "mtime": st.st_mtime_ns if st.st_mtime < OLD_TIMES else "now"}
+        found[path] = facts = {
+            "mode": oct(st.st_mode),
+            "owner": (st.st_uid, st.st_gid),
+            "xattrs": xattrs,
+            "mtime": st.st_mtime_ns if st.st_mtime < OLD_TIMES else "now",
+        }
         if stat.S_ISDIR(st.st_mode):
             for child in sorted(os.scandir(full), key=lambda e: e.name):
                 visit(os.path.join(path, child.name))
-                found[os.path.join(path, child.name)]["listed as"] = (child.is_dir(follow_symlinks=False), child.is_symlink())
+                found[os.path.join(path, child.name)]["listed as"] = (
+                    child.is_dir(follow_symlinks=False),
+                    child.is_symlink(),
+                )
             return
         facts.update(size=st.st_size, links=st.st_nlink, same_as=first_paths.setdefault((st.st_dev, st.st_ino), path))
         if stat.S_ISLNK(st.st_mode):
@@ -131,15 +154,27 @@ class Layers(unittest.TestCase):
     def start_unpacker(self, kind, home, below_socket):
         os.mkdir(f"{home}/fs")
         if kind == "directory":
-            return start(UNPACK, "--below", "socket", cwd=f"{home}/fs", stdin=subprocess.PIPE, fds={3: below_socket.fileno()})
+            return start(
+                UNPACK, "--below", "socket", cwd=f"{home}/fs", stdin=subprocess.PIPE, fds={3: below_socket.fileno()}
+            )
         with open(f"{home}/image", "wb") as image, open(f"{home}/entries", "wb") as entries:
-            return start(UNPACK, "--format", "erofs", cwd=f"{home}/fs", stdin=subprocess.PIPE,
-                         fds={4: image.fileno(), 5: entries.fileno()})
+            return start(
+                UNPACK,
+                "--format",
+                "erofs",
+                cwd=f"{home}/fs",
+                stdin=subprocess.PIPE,
+                fds={4: image.fileno(), 5: entries.fileno()},
+            )
 
     def start_metadata(self, home, below_socket):
         with open(f"{home}/image", "r+b") as image, open(f"{home}/entries", "rb") as entries:
-            return start(os.path.join(os.path.dirname(UNPACK), "oarsman-erofs"), cwd=f"{home}/fs", stdin=subprocess.DEVNULL,
-                         fds={3: below_socket.fileno(), 4: image.fileno(), 5: entries.fileno()})
+            return start(
+                os.path.join(os.path.dirname(UNPACK), "oarsman-erofs"),
+                cwd=f"{home}/fs",
+                stdin=subprocess.DEVNULL,
+                fds={3: below_socket.fileno(), 4: image.fileno(), 5: entries.fileno()},
+            )
 
     def unpack(self, kind, layer, below=(), home=None):
         """Does the work of layer.c and of the store, and returns the layer's root."""
@@ -162,7 +197,7 @@ class Layers(unittest.TestCase):
             below.insert(0, self.unpack(kinds[i % len(kinds)], b"".join(layer), below))
         # overlayfs ignores the mark on a root, so the runtime leaves out the lower layers itself.
         opaque = [i for i, path in enumerate(below) if "trusted.overlay.opaque" in os.listxattr(path)]
-        lower = [*below[:opaque[0] + 1 if opaque else None], self.new_directory()]
+        lower = [*below[: opaque[0] + 1 if opaque else None], self.new_directory()]
         self.mount("-t", "overlay", "-o", "ro,xino=off,lowerdir=" + ":".join(lower), "overlay", root)
         return root
 
@@ -175,7 +210,7 @@ class Layers(unittest.TestCase):
     def same(self, *layers):
         """Checks that both formats and a mixed stack agree, and returns their description."""
         expected = self.outcome(["directory"], layers)
-        for kinds in (["erofs"], ["erofs", "directory"])[:len(layers)]:
+        for kinds in (["erofs"], ["erofs", "directory"])[: len(layers)]:
             actual = self.outcome(kinds, layers)
             for path in sorted(expected.keys() | actual.keys()):
                 self.assertEqual(actual.get(path), expected.get(path), f"{kinds}: {path}")
@@ -192,16 +227,32 @@ def random_layer(rng):
         if any(name.startswith(leaf + "/") for leaf in leaves) and rng.random() < 0.9:
             continue
         parent, base = os.path.split(name)
-        xattrs = rng.choice([{}, {}, {}, {"user." + rng.choice("xy"): rng.randbytes(3)}, {"security.capability": CAPABILITY},
-                             {"system.posix_acl_access": rng.choice((NAMED_ACL, MINIMAL_ACL))},
-                             {"system.posix_acl_default": rng.choice((NAMED_ACL, MINIMAL_ACL))} if kind == "d" else {}])
-        fields = {"mode": rng.choice((0o755, 0o640, 0o2775, 0o4711, 0o1777)), "uid": rng.randrange(2), "gid": rng.randrange(2),
-                  "mtime": rng.randrange(10**6), "xattrs": xattrs}
+        xattrs = rng.choice(
+            [
+                {},
+                {},
+                {},
+                {"user." + rng.choice("xy"): rng.randbytes(3)},
+                {"security.capability": CAPABILITY},
+                {"system.posix_acl_access": rng.choice((NAMED_ACL, MINIMAL_ACL))},
+                {"system.posix_acl_default": rng.choice((NAMED_ACL, MINIMAL_ACL))} if kind == "d" else {},
+            ]
+        )
+        fields = {
+            "mode": rng.choice((0o755, 0o640, 0o2775, 0o4711, 0o1777)),
+            "uid": rng.randrange(2),
+            "gid": rng.randrange(2),
+            "mtime": rng.randrange(10**6),
+            "xattrs": xattrs,
+        }
         if kind in "wo":
             entries.append(entry("f", os.path.join(parent, ".wh." + base if kind == "w" else ".wh..wh..opq")))
         elif kind != "h" or leaves:
-            value = {"f": rng.randbytes(rng.choice((0, 5, 4096, 5000))), "l": rng.choice(("/", "../", "")) + path(),
-                     "h": rng.choice(leaves or [""])}.get(kind)
+            value = {
+                "f": rng.randbytes(rng.choice((0, 5, 4096, 5000))),
+                "l": rng.choice(("/", "../", "")) + path(),
+                "h": rng.choice(leaves or [""]),
+            }.get(kind)
             entries.append(entry(kind, "." if kind == "d" and rng.random() < 0.1 else name, value, **fields))
             leaves += [name] if kind in "fphcl" else []
     return entries
@@ -210,27 +261,59 @@ def random_layer(rng):
 class Agreement(Layers):
     def test_whiteouts_opaque_directories_and_implicit_directories(self):
         tree = self.same(
-            [entry("d", ".", mode=0o751, uid=5), entry("d", "tmp", mode=0o1777, xattrs={"user.a": b"1"}), entry("l", "lib", "usr/lib"),
-             entry("f", "usr/lib/old"), entry("f", "gone"), entry("f", "opaque/old"), entry("f", "dev/null")],
-            [entry("f", "tmp/new"), entry("f", "lib/new", b"x"), entry("f", ".wh.gone"), entry("f", ".wh.never"),
-             entry("f", "opaque/.wh.old"), entry("f", "opaque/.wh..wh..opq"), entry("c", "dev/null"), entry("h", "dev/x", "dev/null")],
-            [entry("f", "top")])
-        self.assertEqual(sorted(tree), ["", "dev", "lib", "opaque", "tmp", "tmp/new", "top", "usr", "usr/lib", "usr/lib/new",
-                                        "usr/lib/old"])
+            [
+                entry("d", ".", mode=0o751, uid=5),
+                entry("d", "tmp", mode=0o1777, xattrs={"user.a": b"1"}),
+                entry("l", "lib", "usr/lib"),
+                entry("f", "usr/lib/old"),
+                entry("f", "gone"),
+                entry("f", "opaque/old"),
+                entry("f", "dev/null"),
+            ],
+            [
+                entry("f", "tmp/new"),
+                entry("f", "lib/new", b"x"),
+                entry("f", ".wh.gone"),
+                entry("f", ".wh.never"),
+                entry("f", "opaque/.wh.old"),
+                entry("f", "opaque/.wh..wh..opq"),
+                entry("c", "dev/null"),
+                entry("h", "dev/x", "dev/null"),
+            ],
+            [entry("f", "top")],
+        )
+        self.assertEqual(
+            sorted(tree),
+            ["", "dev", "lib", "opaque", "tmp", "tmp/new", "top", "usr", "usr/lib", "usr/lib/new", "usr/lib/old"],
+        )
         self.assertEqual((tree["tmp"]["mode"], tree["tmp"]["xattrs"]), ("0o41777", {"user.a": b"1"}))
         self.assertEqual((tree[""]["mode"], tree[""]["owner"]), ("0o40751", (5, 0)))
 
     def test_attributes(self):
-        tree = self.same([
-            entry("f", "ids", uid=2**32 - 2, gid=2**31, mode=0o6711, pax={"mtime": "1.123456789"}),
-            entry("f", "early", pax={"mtime": "-1.5"}),
-            entry("f", "ping", b"x", uid=7, xattrs={"security.capability": CAPABILITY, "trusted.overlay.redirect": b"/x"}),
-            entry("d", "shared", xattrs={"system.posix_acl_default": NAMED_ACL}), entry("f", "shared/file", mode=0o640)])
-        self.assertEqual([tree["ids"][k] for k in ("owner", "mode", "mtime")], [(2**32 - 2, 2**31), "0o106711", 1123456789])
+        tree = self.same(
+            [
+                entry("f", "ids", uid=2**32 - 2, gid=2**31, mode=0o6711, pax={"mtime": "1.123456789"}),
+                entry("f", "early", pax={"mtime": "-1.5"}),
+                entry(
+                    "f",
+                    "ping",
+                    b"x",
+                    uid=7,
+                    xattrs={"security.capability": CAPABILITY, "trusted.overlay.redirect": b"/x"},
+                ),
+                entry("d", "shared", xattrs={"system.posix_acl_default": NAMED_ACL}),
+                entry("f", "shared/file", mode=0o640),
+            ]
+        )
+        self.assertEqual(
+            [tree["ids"][k] for k in ("owner", "mode", "mtime")], [(2**32 - 2, 2**31), "0o106711", 1123456789]
+        )
         self.assertEqual(tree["early"]["mtime"], -1500000000)
         self.assertEqual(tree["ping"]["xattrs"], {"security.capability": CAPABILITY})
-        self.assertEqual(tree["shared/file"]["xattrs"],
-                         {"system.posix_acl_access": acl((1, 6, -1), (2, 5, 1000), (4, 5, -1), (16, 4, -1), (32, 0, -1))})
+        self.assertEqual(
+            tree["shared/file"]["xattrs"],
+            {"system.posix_acl_access": acl((1, 6, -1), (2, 5, 1000), (4, 5, -1), (16, 4, -1), (32, 0, -1))},
+        )
 
     def test_the_default_acl_of_a_lower_root_is_inherited(self):
         tree = self.same([entry("d", ".", xattrs={"system.posix_acl_default": NAMED_ACL})], [entry("f", "file")])
@@ -245,12 +328,20 @@ class Agreement(Layers):
             layer += [entry("f", f"dir{last}/{i:0{n}}") for i, n in enumerate([250] * 15 + [last + 9])]
         self.assertEqual(self.same(layer)["link4095"]["target"], "t" * 4095)
         for last in (0, 9, 63, 127):  # The root is a special case, because its inode cannot move.
-            self.assertEqual(len(self.same([entry("f", f"{i:0{n}}") for i, n in enumerate([250] * 14 + [200, last + 2])])), 17)
+            self.assertEqual(
+                len(self.same([entry("f", f"{i:0{n}}") for i, n in enumerate([250] * 14 + [200, last + 2])])), 17
+            )
 
     def test_a_huge_directory_of_hard_links(self):
         names = [f"d/{n * 7919 % 6007:x}" for n in range(6007)]
-        tree = self.same([entry("f", "file", b"x"), entry("l", "z", "file"), entry("h", "a", "z"),
-                          *(entry("h", name, "file") for name in names)])
+        tree = self.same(
+            [
+                entry("f", "file", b"x"),
+                entry("l", "z", "file"),
+                entry("h", "a", "z"),
+                *(entry("h", name, "file") for name in names),
+            ]
+        )
         self.assertEqual((tree["file"]["links"], tree["z"]["same_as"]), (6008, "a"))
 
     def test_a_sparse_file_over_4_gib_and_the_file_behind_it(self):
@@ -258,8 +349,10 @@ class Agreement(Layers):
         for kind in FORMATS:
             root = self.merged([kind], [layer])
             with open(f"{root}/big", "rb") as big, open(f"{root}/after", "rb") as after:
-                self.assertEqual([os.pread(big.fileno(), 8, at) for at in (0, (4 << 30) + 4094, (5 << 30) - 2)],
-                                 [b"\0first\0\0", b"\0second\0", b"\0\0"])
+                self.assertEqual(
+                    [os.pread(big.fileno(), 8, at) for at in (0, (4 << 30) + 4094, (5 << 30) - 2)],
+                    [b"\0first\0\0", b"\0second\0", b"\0\0"],
+                )
                 self.assertEqual(after.read(), b"third")
 
     def test_random_layers(self):
@@ -277,9 +370,17 @@ class Limits(Layers):
     def test_erofs_holds_more_hard_links_and_larger_attributes_than_ext4(self):
         xattrs = {f"user.{n}": os.urandom(65535 - n) for n in range(3)} | {"user." + "n" * 250: b"x"}
         link = entry("h", "d/00000", "file")
-        links = [link[:2] + b"%05d" % n + link[7:148] + b"%06o" % (int(link[148:154], 8) + sum(map(int, str(n)))) + link[154:]
-                 for n in range(66000)]
-        root = self.unpack("erofs", b"".join([entry("f", "file", xattrs=xattrs), entry("d", "d", xattrs=xattrs), *links]))
+        links = [
+            link[:2]
+            + b"%05d" % n
+            + link[7:148]
+            + b"%06o" % (int(link[148:154], 8) + sum(map(int, str(n))))
+            + link[154:]
+            for n in range(66000)
+        ]
+        root = self.unpack(
+            "erofs", b"".join([entry("f", "file", xattrs=xattrs), entry("d", "d", xattrs=xattrs), *links])
+        )
         for name in ("file", "d"):
             self.assertEqual({n: os.getxattr(f"{root}/{name}", n) for n in os.listxattr(f"{root}/{name}")}, xattrs)
         self.assertEqual((os.stat(f"{root}/d/65999").st_nlink, len(os.listdir(f"{root}/d"))), (66001, 66000))
