@@ -37,12 +37,7 @@ static void fetch_record_failure(const struct fetch *f, size_t source, const str
 /* Wrong content is blamed on this source. If a later one has sent the wrong part, it then gets a try of its own. */
 static size_t fetch_suspect(const struct fetch *f)
 {
-    return f->ingest && ingest_bytes(f->ingest) == 0 ? f->source : f->first_sender;
-}
-
-bool fetch_may_try_another(const struct fetch *f)
-{
-    return f->registry && registry_has_host(f->registry, f->path, fetch_suspect(f));
+    return ingest_bytes(f->ingest) == 0 ? f->source : f->first_sender;
 }
 
 /* ---- callbacks ---- */

@@ -55,14 +55,10 @@ struct fetch {
     struct download *download;
 };
 
-/* 0: on_done will come, not from within. */
+/* 0: on_done will come, not from within. If the reader closes the pipe, the rest is still fetched and verified. */
 int fetch_start(struct fetch *f, const struct fetch_opts *opts, fetch_progress_fn on_progress, fetch_done_fn on_done,
                 struct err *err);
 void fetch_cancel(struct fetch *f); /* also when it is not running: frees. No call after it; no file is left */
-
-/* Returns whether another source remains if the content turns out to be wrong. If so, an owner whose pipe reader has
- * failed should wait for on_done: the fetch verifies the rest without a reader. */
-bool fetch_may_try_another(const struct fetch *f);
 
 struct doc_opts {
     struct loop *loop;

@@ -24,7 +24,7 @@ static int doc_verify(struct doc *d, struct err *err)
 
 static void doc_on_get_done(struct registry_get *g, const struct err *failed);
 
-/* If a mirror may not resolve tags, a later host only supplies the digest, so that the mirror can serve the manifest. */
+/* If a mirror may not resolve tags, a later host only supplies the digest, and the mirror serves the manifest. */
 static void doc_try_host(struct doc *d)
 {
     struct err err = ERR_INIT;

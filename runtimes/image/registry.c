@@ -237,11 +237,10 @@ static void registry_on_refusal(struct registry_get *g, int status)
 {
     struct err err = ERR_INIT;
     registry_describe(g, status, &err);
+    const bool try_get = g->head && status != 429; /* many do not know HEAD, or answer it at random */
     if (status == 401 || status == 403)
         registry_authorize(g, &err);
-    else if (g->head && status != 429) /* many do not know HEAD, or answer it at random */
-        registry_fail(g, &err);
-    else if (!(status == 404 && registry_knock(g, &err)) && !ask_again(g, &err))
+    else if (try_get || (!(status == 404 && registry_knock(g, &err)) && !ask_again(g, &err)))
         registry_fail(g, &err);
 }
 

@@ -23,10 +23,10 @@ import unittest
 sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.realpath(__file__))
 sys.path[:0] = [os.path.join(HERE, "../image"), os.path.join(HERE, "../../support")]
-import mkimage  # noqa: E402
-import test_images  # noqa: E402
-from faulty_registry import FaultyRegistry  # noqa: E402
-from mkimage import Blobs, Image, Layer  # noqa: E402
+import mkimage
+import test_images
+from faulty_registry import FaultyRegistry
+from mkimage import Blobs, Image, Layer
 
 MIB = 1 << 20
 FETCH_TOOL = None
@@ -97,8 +97,15 @@ class Case(test_images.Case):
         return self.bad("--hosts-dir", self.hosts_dir, "pull", image)
 
     def manifest(self, image, *options, status=0):
-        answer = test_images.Answer(subprocess.run([FETCH_TOOL, "--hosts-dir", self.hosts_dir, *options, image],
-                                                   capture_output=True, text=True, timeout=60))
+        answer = test_images.Answer(
+            subprocess.run(
+                [FETCH_TOOL, "--hosts-dir", self.hosts_dir, *options, image],
+                capture_output=True,
+                text=True,
+                timeout=60,
+                check=False,
+            )
+        )
         self.assertEqual(answer.status, status, answer.text)
         return answer
 
@@ -108,11 +115,19 @@ class Case(test_images.Case):
     def start_fetch(self, image, digests, *options):
         """Returns the process and a pipe for each blob."""
         pipes = [os.pipe() for _ in digests]
-        blobs = [str(word) for digest, (_, fd) in zip(digests, pipes)
-                 for word in (digest, len(self.blobs.content[digest]), fd)]
+        blobs = [
+            str(word)
+            for digest, (_, fd) in zip(digests, pipes)
+            for word in (digest, len(self.blobs.content[digest]), fd)
+        ]
         self.readers = {digest: Reader(fd) for digest, (fd, _) in zip(digests, pipes)}
-        process = subprocess.Popen([FETCH_TOOL, "--hosts-dir", self.hosts_dir, *options, image, *blobs], text=True,
-                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, pass_fds=[fd for _, fd in pipes])
+        process = subprocess.Popen(
+            [FETCH_TOOL, "--hosts-dir", self.hosts_dir, *options, image, *blobs],
+            text=True,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            pass_fds=[fd for _, fd in pipes],
+        )
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         for read_fd, write_fd in pipes:
@@ -150,8 +165,10 @@ class Mirrors(Case):
         mirror = self.host()
         with socket.create_server(("127.0.0.1", 0), backlog=0) as stuck, socket.create_connection(stuck.getsockname()):
             stuck_address = f"127.0.0.1:{stuck.getsockname()[1]}"
-            table = "[host.'http://{0}']\ncapabilities = ['pull', 'resolve']\ndial_timeout = '200ms'\n" \
-                    "[host.'http://{0}'.header]\nAuthorization = 'Basic eDp5'\n\n"
+            table = (
+                "[host.'http://{0}']\ncapabilities = ['pull', 'resolve']\ndial_timeout = '200ms'\n"
+                "[host.'http://{0}'.header]\nAuthorization = 'Basic eDp5'\n\n"
+            )
             self.write("_default/hosts.toml", table.format(stuck_address) + table.format(mirror.address))
             self.pull("docker.io/library/x:1")
             self.assertEqual(targets(mirror, "manifests"), ["GET /v2/library/x/manifests/1?ns=docker.io"])
@@ -189,7 +206,9 @@ class Mirrors(Case):
 
     def test_a_mirror_that_throttles_is_retried(self):
         mirror, statuses = self.host(), [429]
-        mirror.faults["1"] = lambda request, content: request.send(statuses.pop(), b"") if statuses else request.serve(content)
+        mirror.faults["1"] = lambda request, content: (
+            request.send(statuses.pop(), b"") if statuses else request.serve(content)
+        )
         self.mirrors(DOWN, mirror)
         self.manifest(f"{DOWN}/x:1")
 
@@ -204,8 +223,10 @@ class Mirrors(Case):
     def test_a_server_keeps_the_node_from_the_registry(self):
         mirror, origin = self.host(), self.host()
         self.write("_default/hosts.toml", f'server = "http://{mirror.address}/v2/proxy"\noverride_path = true')
-        self.assertIn(f"code=-2 every host failed: {mirror.address}/v2/proxy: ",
-                      self.manifest(f"{origin.address}/x:2", status=1).text)
+        self.assertIn(
+            f"code=-2 every host failed: {mirror.address}/v2/proxy: ",
+            self.manifest(f"{origin.address}/x:2", status=1).text,
+        )
         self.assertTrue(targets(mirror)[0].startswith("GET /v2/proxy/x/manifests/2?ns="))
         self.write("_default/hosts.toml", f'server = "http://{mirror.address}"\ncapabilities = ["pull"]')
         self.assertIn('has the capabilities "pull" and "resolve"', self.failed_pull(origin.image))
@@ -218,8 +239,11 @@ class Mirrors(Case):
         broken.faults["1"] = broken.answer(502, b"")
         page.faults["1"] = page.answer(200, b"<html>", {"Content-Type": "text/html"})
         self.mirrors(DOWN, missing, broken, page)
-        self.assertRegex(self.failed_pull(f"{DOWN}/x:1"), f"code=-11 .* {missing.address}: .*not found; {broken.address}: "
-                         f".*502 Bad Gateway; {page.address}: .*text/html; {DOWN}: .*refused")
+        self.assertRegex(
+            self.failed_pull(f"{DOWN}/x:1"),
+            f"code=-11 .* {missing.address}: .*not found; {broken.address}: "
+            f".*502 Bad Gateway; {page.address}: .*text/html; {DOWN}: .*refused",
+        )
 
     def test_the_errors_of_many_hosts_fit_into_the_message(self):
         addresses = [f"127.0.0.{n}:9" for n in range(2, 12)]
@@ -231,13 +255,18 @@ class Mirrors(Case):
         first, second, origin = self.host(), self.host(), self.host()
         self.mirrors(origin.address, first, second)
         for mirror in (first, second):
-            mirror.faults = dict.fromkeys(self.blobs.content, lambda request, content: request.serve(content[:-1] + b"!"))
+            mirror.faults = dict.fromkeys(
+                self.blobs.content, lambda request, content: request.serve(content[:-1] + b"!")
+            )
         self.pull(f"{origin.address}/x@{self.digest}")
         self.assertEqual([len(one.asked_for("sha256:")) for one in (first, second, origin)], [3, 3, 3])
         self.good("rm", f"{origin.address}/x@{self.digest}")
         origin.faults[self.layer] = origin.answer(404, b"")
-        self.assertRegex(self.failed_pull(origin.image), f"{first.address}: unexpected digest .*; {second.address}: "
-                         f"unexpected digest .*; {origin.address}: .*not found")
+        self.assertRegex(
+            self.failed_pull(origin.image),
+            f"{first.address}: unexpected digest .*; {second.address}: "
+            f"unexpected digest .*; {origin.address}: .*not found",
+        )
 
     def test_a_broken_file_fails_the_pull_and_an_unknown_key_is_reported(self):
         origin = self.host()
@@ -247,8 +276,10 @@ class Mirrors(Case):
         self.assertRegex(self.failed_pull(origin.image), "code=-22 .*_default/missing.pem")
         self.assertEqual(origin.requests, [])
         self.write("_default/hosts.toml", "\nskip-verify = true")
-        self.assertEqual(self.manifest(origin.image).values("warning"),
-                         [f'{path}:2: "skip-verify" is ignored, because it is not a known key'])
+        self.assertEqual(
+            self.manifest(origin.image).values("warning"),
+            [f'{path}:2: "skip-verify" is ignored, because it is not a known key'],
+        )
 
 
 def credentials(users):
@@ -274,34 +305,52 @@ class Secrets(Case):
                 mirror.faults["1"](request, content)
             else:
                 request.send(307, b"", {"Location": f"http://{storage.address}/elsewhere/{self.layer}"})
+
         mirror.faults[self.layer] = redirect
         origin.faults["1"] = lambda request, content: (
-            request.serve(content) if "Authorization" in request.headers else mirror.faults["1"](request, content))
+            request.serve(content) if "Authorization" in request.headers else mirror.faults["1"](request, content)
+        )
         self.write("_default/hosts.toml", f'[host."http://{mirror.address}".header]\nx-key = ["a", "b"]')
         users = credentials({mirror.address: "mirror", origin.address: "origin"})
         self.assertEqual(self.manifest(origin.image, *users).values("accepted"), ["origin"])
-        self.assertEqual([request.get("Authorization") for request in mirror.asked_for("")],
-                         [None, basic("mirror:secret"), basic("origin:secret")])
-        self.assertEqual([request.get("Authorization") for request in origin.asked_for("")], [None, basic("origin:secret")])
+        self.assertEqual(
+            [request.get("Authorization") for request in mirror.asked_for("")],
+            [None, basic("mirror:secret"), basic("origin:secret")],
+        )
+        self.assertEqual(
+            [request.get("Authorization") for request in origin.asked_for("")], [None, basic("origin:secret")]
+        )
         self.fetch(origin.image, self.layer, *users)
         self.assertEqual([request.get("Authorization") for request in storage.asked_for("")], [None])
-        self.assertEqual([{"x-key" in request for request in one.asked_for("")} for one in (mirror, origin, storage)],
-                         [{True}, {False}, {False}])
+        self.assertEqual(
+            [{"x-key" in request for request in one.asked_for("")} for one in (mirror, origin, storage)],
+            [{True}, {False}, {False}],
+        )
 
     def test_a_mirror_that_rejects_foreign_credentials_is_used_anonymously(self):
         mirror, tokens = self.host(), self.host()
         challenge = {"WWW-Authenticate": f'Bearer realm="http://{tokens.address}/t/token"'}
         mirror.faults["1"] = lambda request, content: (
-            request.serve(content) if request.headers.get("Authorization") == "Bearer t" else request.send(401, b"", challenge))
+            request.serve(content)
+            if request.headers.get("Authorization") == "Bearer t"
+            else request.send(401, b"", challenge)
+        )
         tokens.faults["token"] = lambda request, content: (
-            request.send(403, b"") if "Authorization" in request.headers else request.send(200, b'{"token":"t"}'))
+            request.send(403, b"") if "Authorization" in request.headers else request.send(200, b'{"token":"t"}')
+        )
         self.write("_default/hosts.toml", f'server = "http://{mirror.address}"\nheader.Authorization = "Basic eDp5"')
-        self.assertEqual(self.manifest("r.example/x:1", *credentials({"r.example": "user"})).values("accepted"), ["anonymous"])
-        self.assertEqual([request.get("Authorization") for request in tokens.asked_for("")], [basic("user:secret"), None])
+        self.assertEqual(
+            self.manifest("r.example/x:1", *credentials({"r.example": "user"})).values("accepted"), ["anonymous"]
+        )
+        self.assertEqual(
+            [request.get("Authorization") for request in tokens.asked_for("")], [basic("user:secret"), None]
+        )
 
     def test_credentials_that_were_not_needed_are_not_reported(self):
         origin = self.host()
-        self.assertEqual(self.manifest(origin.image, *credentials({origin.address: "user"})).values("accepted"), ["anonymous"])
+        self.assertEqual(
+            self.manifest(origin.image, *credentials({origin.address: "user"})).values("accepted"), ["anonymous"]
+        )
 
     def test_redirects_are_limited_and_errors_show_no_signature(self):
         origin = self.host()
@@ -316,9 +365,30 @@ class Tls(Case):
     def certificate(self, name, address="127.0.0.1"):
         """Creates a self-signed NAME.cert and NAME.key."""
         cert, key = (os.path.join(self.dir, f"{name}.{suffix}") for suffix in ("cert", "key"))
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                        "-subj", f"/CN={name}", "-days", "2", "-addext", f"subjectAltName=IP:{address}", "-keyout", key,
-                        "-out", cert], check=True, capture_output=True)
+        subprocess.run(
+            [
+                "openssl",
+                "req",
+                "-x509",
+                "-newkey",
+                "ec",
+                "-pkeyopt",
+                "ec_paramgen_curve:P-256",
+                "-nodes",
+                "-subj",
+                f"/CN={name}",
+                "-days",
+                "2",
+                "-addext",
+                f"subjectAltName=IP:{address}",
+                "-keyout",
+                key,
+                "-out",
+                cert,
+            ],
+            check=True,
+            capture_output=True,
+        )
         return cert, key
 
     def tls_host(self, pair, client_ca=None, client_mode=ssl.CERT_REQUIRED):
@@ -340,13 +410,22 @@ class Tls(Case):
     def test_a_real_mirror_with_a_relative_ca_or_skip_verify(self):
         pair = self.certificate("server")
         self.push(self.registry(name="mirror"), "x", self.image)
-        subprocess.run([os.path.join(test_images.SUPPORT, "registry"), "stop", os.path.join(self.dir, "mirror")], check=True)
-        address = subprocess.run([os.path.join(test_images.SUPPORT, "registry"), "start", os.path.join(self.dir, "mirror"),
-                                  "--tls", *pair], check=True, capture_output=True, text=True).stdout.strip()
+        subprocess.run(
+            [os.path.join(test_images.SUPPORT, "registry"), "stop", os.path.join(self.dir, "mirror")], check=True
+        )
+        address = subprocess.run(
+            [os.path.join(test_images.SUPPORT, "registry"), "start", os.path.join(self.dir, "mirror"), "--tls", *pair],
+            check=True,
+            capture_output=True,
+            text=True,
+        ).stdout.strip()
         self.write("_default/hosts.toml", f'server = "{address}"')
         self.assertIn("unknown authority", self.failed_pull("r.example/x:1"))
-        for text in (f'server = "{address}"\nca = "../../server.cert"', f'server = "{address}"\nskip_verify = true',
-                     f'server = "http://{address}"\nskip_verify = true'):
+        for text in (
+            f'server = "{address}"\nca = "../../server.cert"',
+            f'server = "{address}"\nskip_verify = true',
+            f'server = "http://{address}"\nskip_verify = true',
+        ):
             self.write("_default/hosts.toml", text)
             self.pull("r.example/x:1")
 
@@ -395,7 +474,10 @@ class Tls(Case):
         server, client = self.certificate("server"), self.certificate("client")
         mirror, storage = self.tls_host(server, client[0]), self.tls_host(server, client[0], ssl.CERT_OPTIONAL)
         presented = []
-        storage.faults["1"] = lambda request, content: (presented.append(request.connection.getpeercert()), request.serve(content))
+        storage.faults["1"] = lambda request, content: (
+            presented.append(request.connection.getpeercert()),
+            request.serve(content),
+        )
         mirror.faults["1"] = mirror.answer(307, b"", {"Location": f"https://{storage.address}/v2/x/manifests/1"})
         self.write("_default/hosts.toml", f'server = "{mirror.address}"\nca = "{server[0]}"\nclient = {[list(client)]}')
         self.manifest("r.example/x:1")
@@ -429,7 +511,7 @@ class Downloads(Case):
         received = self.readers[self.large].received
         request.send(status, b"", headers, claimed=len(body))
         for offset in range(0, len(body), MIB // 4):
-            request.wfile.write(body[offset:offset + MIB // 4])
+            request.wfile.write(body[offset : offset + MIB // 4])
             while not has_pieces(request.server.registry):
                 time.sleep(0.004)
                 if len(received) >= offset - MIB // 4 or self.origin.released.is_set():
@@ -437,7 +519,8 @@ class Downloads(Case):
 
     def with_pieces(self, serve_piece):
         self.origin.faults[self.large] = lambda request, content: (
-            serve_piece if is_piece(request) else self.serve_slowly)(request, content)
+            serve_piece if is_piece(request) else self.serve_slowly
+        )(request, content)
 
     def test_pieces_arrive_out_of_order_on_several_connections(self):
         three, order = threading.Barrier(3, timeout=30), []
@@ -448,6 +531,7 @@ class Downloads(Case):
                 three.wait()
                 time.sleep(0.05 * sorted(order, reverse=True).index(request.first_byte()))
             request.serve(content)
+
         self.with_pieces(last_first)
         self.fetch(self.origin.image, self.large)
         self.assertFalse(three.broken)
@@ -468,7 +552,8 @@ class Downloads(Case):
             status, body, headers = request.requested_part(content)
             request.send(status, b"", headers, claimed=len(body))
             for offset in range(0, len(body), MIB // 4):
-                sent[0] += request.wfile.write(body[offset:offset + MIB // 4])
+                sent[0] += request.wfile.write(body[offset : offset + MIB // 4])
+
         self.origin.faults[self.large] = counting
         process, (reader,) = self.start_fetch(self.origin.image, [self.large])
         while len(reader.received) < 24 * MIB:
@@ -488,6 +573,7 @@ class Downloads(Case):
         def whole(request, content):
             del request.headers["Range"]
             self.serve_slowly(request, content)
+
         self.origin.faults[self.large] = whole
         self.fetch(self.origin.image, self.large)
         self.assertEqual(len(ranges(self.origin)), 1)
@@ -496,7 +582,9 @@ class Downloads(Case):
         size = len(self.blobs.content[self.large])
         faults = {
             "ignored": lambda request, content: request.send(200, content),
-            "shifted": lambda request, content: request.send(206, content[:4 * MIB], {"Content-Range": f"bytes 0-{4 * MIB - 1}/{size}"}),
+            "shifted": lambda request, content: request.send(
+                206, content[: 4 * MIB], {"Content-Range": f"bytes 0-{4 * MIB - 1}/{size}"}
+            ),
             "throttled": self.origin.answer(429, b"", {"Retry-After": "50"}),
             "rejected": self.origin.answer(416, b""),
         }
@@ -510,7 +598,7 @@ class Downloads(Case):
     def test_pieces_that_are_cut_short_or_too_long_are_completed(self):
         def cut(request, content):
             status, body, headers = request.requested_part(content)
-            request.send(status, body[:3 * MIB + 1], headers, claimed=len(body))
+            request.send(status, body[: 3 * MIB + 1], headers, claimed=len(body))
             request.close_connection = True
 
         def other_end(length):
@@ -518,7 +606,9 @@ class Downloads(Case):
                 first = request.first_byte()
                 request.headers.replace_header("Range", f"bytes={first}-{min(first + length, len(content)) - 1}")
                 request.serve(content)
+
             return fault
+
         for name, fault in {"cut": cut, "short": other_end(MIB + 7), "long": other_end(9 * MIB)}.items():
             with self.subTest(fault=name):
                 self.origin.requests.clear()
@@ -537,6 +627,7 @@ class Downloads(Case):
             uses.append(request.path.partition("?")[2])
             expired = uses[-1] == issued[0] and len(uses) > 3
             request.send(403, b"") if expired else self.serve_slowly(request, content)
+
         self.origin.faults[self.large], storage.faults[self.large] = redirect, signed
         self.fetch(self.origin.image, self.large)
         self.assertEqual(uses[:3], [issued[0]] * 3)
@@ -548,7 +639,9 @@ class Downloads(Case):
         self.with_pieces(self.serve_slowly)
         for digest in others:
             self.origin.faults[digest] = lambda request, content: (self.origin.released.wait(), request.serve(content))
-        process, (stuck, *readers) = self.start_fetch(self.origin.image, [self.large, *others], "--memory", str(12 * MIB))
+        process, (stuck, *readers) = self.start_fetch(
+            self.origin.image, [self.large, *others], "--memory", str(12 * MIB)
+        )
         while not has_pieces(self.origin):
             self.assertTrue(stuck.read(MIB), "the download was never split")
         self.origin.released.set()
@@ -564,6 +657,7 @@ class Downloads(Case):
                 request.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             request.serve(content)
             dropped.set()
+
         self.origin.faults[self.large] = impatient
         process, (reader,) = self.start_fetch(self.origin.image, [self.large])
         self.assertTrue(dropped.wait(30))
@@ -574,12 +668,16 @@ class Downloads(Case):
     def test_the_next_host_continues_where_a_mirror_stopped(self):
         mirror, digest = self.host(), self.blob(3 * MIB)
         cut = mirror.cut_after(MIB + 1)
-        mirror.faults[digest] = lambda request, content: request.send(500, b"") if request.first_byte() else cut(request, content)
+        mirror.faults[digest] = lambda request, content: (
+            request.send(500, b"") if request.first_byte() else cut(request, content)
+        )
         self.mirrors(self.origin.address, mirror)
         self.fetch(self.origin.image, digest)
         self.assertEqual(ranges(self.origin), [f"bytes={MIB + 1}-"])
         cut = mirror.cut_after(MIB + 1)
-        mirror.faults[digest] = lambda request, content: request.send(500, b"") if request.first_byte() else cut(request, content[::-1])
+        mirror.faults[digest] = lambda request, content: (
+            request.send(500, b"") if request.first_byte() else cut(request, content[::-1])
+        )
         (next_source,) = self.fetch(self.origin.image, digest, status=1).values("next-source")
         self.fetch(self.origin.image, digest, "--first-source", next_source)
         self.assertIsNone(ranges(self.origin)[-1])
