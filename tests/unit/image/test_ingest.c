@@ -178,6 +178,7 @@ FACT(rewinding_drops_the_bytes_behind_the_first_gap)
     put(in, 0, 6 * CHUNK + 9);
     put(in, 7 * CHUNK, 12 * CHUNK + 1);
     ingest_rewind(in);
+    assert_true(ingest_reserve(in, BLOB_BYTES));
     put(in, 6 * CHUNK + 9, 7 * CHUNK);
     assert_int_equal(ingest_bytes(in), 7 * CHUNK);
     put(in, 7 * CHUNK, BLOB_BYTES);
