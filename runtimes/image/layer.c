@@ -135,12 +135,18 @@ static int mark_all_opaque(const struct layer_work *w, struct err *err)
     return rc;
 }
 
+static int remove_entries_file(const struct layer_work *w, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("%s/" ENTRIES_FILE, w->opts.temp_dir);
+    effect("layer.unlink");
+    return unlink(path) < 0 ? err_errno(err, errno, "unlink %s", path) : 0;
+}
+
 static void run_publish(struct worker_job *job)
 {
     struct layer_work *w = container_of(job, struct layer_work, job);
-    if (w->opts.format == LAYER_FORMAT_DIRECTORY && mark_all_opaque(w, &w->err) < 0)
-        return;
-    if (w->opts.final_dir)
+    int rc = w->opts.format == LAYER_FORMAT_EROFS ? remove_entries_file(w, &w->err) : mark_all_opaque(w, &w->err);
+    if (rc == 0 && w->opts.final_dir)
         (void)layer_put_in_place(w->opts.temp_dir, w->opts.final_dir, w->opts.chain, w->result.bytes, &w->held_fd,
                                  &w->err);
 }
@@ -227,15 +233,12 @@ static int start_metadata(struct layer_work *w, struct err *err)
     const char *slash = strrchr(w->opts.unpack_path, '/');
     int dir_len = slash ? (int)(slash + 1 - w->opts.unpack_path) : 0;
     AUTO(free) char *program = xasprintf("%.*soarsman-erofs", dir_len, w->opts.unpack_path);
-    AUTO(free) char *entries = xasprintf("%s/" ENTRIES_FILE, w->opts.temp_dir);
     AUTO(strv_free) char **argv = strv_split("oarsman-erofs", ' ');
     AUTO(close) int image_fd = -1, entries_fd = -1, below_fd = TAKE_FD(w->helper_below_fd);
     effect("layer.metadata");
     int rc = open_in_temp_dir(w, LAYER_EROFS_FILE, O_WRONLY, &image_fd, err);
     if (rc == 0)
         rc = open_in_temp_dir(w, ENTRIES_FILE, O_RDONLY, &entries_fd, err);
-    if (rc == 0 && unlink(entries) < 0)
-        rc = err_errno(err, errno, "unlink %s", entries);
     const struct proc_fd fds[] = { { below_fd, UNPACK_BELOW_FD },
                                    { image_fd, UNPACK_IMAGE_FD },
                                    { entries_fd, UNPACK_ENTRIES_FD } };

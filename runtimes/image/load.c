@@ -286,6 +286,7 @@ static void load_begin(struct rt_task *t)
         .loop = l->images->loop,
         .unpack_path = l->images->unpack_path,
         .in_fd = fd,
+        .use_zlib = true, /* No diff ID would reveal wrong output from ISA-L. */
         .temp_dir = l->temp_dir,
     };
     if (!l->temp_dir || layer_start(&l->unpack, &opts, load_on_unpacked, &err) < 0) {

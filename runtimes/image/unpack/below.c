@@ -11,7 +11,6 @@
 
 #include "base/cleanup.h"
 #include "base/err.h"
-#include "base/transient.h"
 #include "protocol.h"
 
 int below_lookup(const struct below *b, const char *path, int *ret_fd, struct err *err)
@@ -26,9 +25,10 @@ int below_lookup(const struct below *b, const char *path, int *ret_fd, struct er
         if (fd < 0 && errno == ENOENT)
             continue;
         /* After ENOTDIR or ELOOP, a file, whiteout or symlink on the path hides the layers further down. */
+        if (fd < 0 && (errno == ENOTDIR || errno == ELOOP || errno == ENAMETOOLONG))
+            return BELOW_NOTHING;
         if (fd < 0 || fstat(fd, &st) < 0)
-            return errno_is_transient(-errno) ? err_errno(err, errno, "look up '%.200s' in the lower layers", path)
-                                              : BELOW_NOTHING;
+            return err_errno(err, errno, "look up '%.200s' in the lower layers", path);
         if (S_ISCHR(st.st_mode) && st.st_rdev == 0)
             return BELOW_NOTHING;
         *ret_fd = TAKE_FD(fd);

@@ -19,7 +19,7 @@ struct below {
 };
 
 enum below_kind { BELOW_NOTHING, BELOW_DIRECTORY, BELOW_SYMLINK, BELOW_OTHER };
-/* Returns the kind of file that the lower layers show at a path without symlinks, or a transient error. Unless the
+/* Returns the kind of file that the lower layers show at a path without symlinks, or an error. Unless the
  * result is BELOW_NOTHING, the caller closes the O_PATH descriptor *ret_fd. */
 int below_lookup(const struct below *b, const char *path, int *ret_fd, struct err *err);
 

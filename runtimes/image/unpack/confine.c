@@ -33,7 +33,7 @@
 #define CALLS_BASIC                                                                                                   \
     "read write writev pwrite64 close fstat fstat64 ftruncate ftruncate64 mmap mmap2 munmap mremap mprotect madvise " \
     "brk getrandom futex futex_time64 clock_gettime clock_gettime64 getpid gettid rt_sigaction rt_sigprocmask "       \
-    "rt_sigreturn sigreturn sched_yield exit exit_group restart_syscall "
+    "rt_sigreturn sigreturn sched_yield sysinfo exit exit_group restart_syscall "
 #define CALLS_STREAM "poll ppoll ppoll_time64 eventfd2 set_robust_list rseq "
 #define CALLS_BELOW  "recvmsg openat openat2 newfstatat fstatat64 statx readlinkat fgetxattr flistxattr "
 #define CALLS_DIRECTORY                                                                                                \

@@ -23,6 +23,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "confine.h"
 #include "protocol.h"
 #include "unpack.h"
@@ -160,5 +161,6 @@ int main(int argc, char **argv)
     buf_done(&result.opaque);
     if (rc < 0)
         (void)fprintf(stderr, "%s\n", err.msg);
-    return rc == -EINVAL && result.used_isal ? UNPACK_EXIT_TRY_ZLIB : unpack_exit_code(rc);
+    /* Wrong output from ISA-L can look like any defect of the archive. */
+    return rc < 0 && result.used_isal && !errno_is_transient(rc) ? UNPACK_EXIT_TRY_ZLIB : unpack_exit_code(rc);
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <lzma.h>
 #include <zstd.h>
+#include <zstd_errors.h>
 
 #include "base/err.h"
 #include "base/limits.h"
@@ -45,6 +46,8 @@ static int zstd_read(struct source *s, uint8_t *out, size_t capacity, size_t *re
     ZSTD_inBuffer from = { s->input->data, s->input->len, 0 };
     ZSTD_outBuffer to = { out, capacity, 0 };
     size_t status = ZSTD_decompressStream(z->context, &to, &from);
+    if (ZSTD_getErrorCode(status) == ZSTD_error_frameParameter_windowTooLarge)
+        return source_invalid(s, "the window is larger than 128 MiB", err);
     if (ZSTD_isError(status))
         return source_invalid(s, ZSTD_getErrorName(status), err);
     source_consume(s->input, from.pos);

@@ -133,8 +133,7 @@ static int next_chunk(struct stream *s, struct err *err)
         s->unhashed = q->chunk_len[slot];
         return 0;
     }
-    s->failed = q->err.code != 0;
-    s->ended = !s->failed;
+    s->ended = !q->err.code;
     return q->err.code ? err_set(err, q->err.code, "%s", q->err.msg) : 0;
 }
 

@@ -18,8 +18,8 @@ struct stream {
     struct digest_state *digest;
     const char *at;        /* This is the next byte of the current chunk. */
     size_t left, unhashed; /* The rest of that chunk consists of hashed bytes and then of unhashed ones. */
-    bool ended, failed;    /* A failure is one of the input or the decompressor. */
-    bool used_isal;        /* stream_done() sets it. */
+    bool ended;
+    bool used_isal; /* stream_done() sets it. */
 };
 
 /* stream_done() must follow, even after an error. */

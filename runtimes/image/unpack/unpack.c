@@ -138,7 +138,7 @@ static int read_archive(struct unpacker *u, struct err *err)
     tar_done(&u->tar);
     stream_done(&u->stream);
     buf_done(&u->xattrs);
-    u->result->used_isal = u->stream.used_isal && (rc == 0 || u->stream.failed);
+    u->result->used_isal = u->stream.used_isal;
     return rc;
 }
 
@@ -214,10 +214,8 @@ int unpack_to_directory(const struct unpack_request *request, const struct unpac
     int rc = directory_init(&u->directory, to->root_fd, err);
     if (rc == 0)
         rc = read_archive(&u->base, err);
-    if (rc == 0) {
+    if (rc == 0)
         rc = complete_directory(u, to, err);
-        ret_result->used_isal &= rc == 0;
-    }
     directory_done(&u->directory);
     buf_done(&u->base.list);
     return rc;
@@ -252,6 +250,11 @@ static int store_in_erofs(struct unpacker *base, struct entry *e, struct err *er
         return rc;
     e->content = u->blocks;
     u->blocks += (e->size_bytes - 1) / u->to->block_bytes + 1;
+    /* With large pages, padding could use far more disk space than the same layer as a directory. */
+    uint64_t padded_bytes = (u->blocks - 1) * u->to->block_bytes, usual_padding = base->result->entries * 4 * KIB;
+    if (padded_bytes > usual_padding && padded_bytes - usual_padding > base->request->limits.bytes)
+        return err_set(err, -E2BIG, "in blocks of %u bytes, the layer's files are larger than %llu bytes",
+                       u->to->block_bytes, (unsigned long long)base->request->limits.bytes);
     while (rc == 0 && (rc = tar_read(&base->tar, &data, &len, &offset, err)) > 0)
         rc = file_writer_put(&u->content, e->content * u->to->block_bytes + offset, data, len, err);
     return rc;

@@ -48,7 +48,7 @@ struct unpack_result {
     uint64_t bytes;    /* content of all regular files */
     uint64_t entries;
     uint64_t xattrs_skipped;
-    bool used_isal; /* After an error, it is set if ISA-L could have caused that error. */
+    bool used_isal; /* It is also valid after an error. */
     /* The following members are only for a directory. */
     uint64_t devices_skipped;
     struct buf opaque; /* paths of opaque directories, each ended by a NUL; caller frees with buf_done() */

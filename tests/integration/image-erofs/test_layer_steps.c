@@ -80,6 +80,7 @@ static int finish(void)
     worker_drain(w.loop);
     assert_int_equal(w.calls, 1);
     assert_false(path_exists(fact_path("temp")));
+    assert_false(path_exists(fact_path("final/entries")));
     assert_int_equal(path_exists(fact_path("final")), w.err.code == 0);
     return w.err.code;
 }
@@ -143,6 +144,7 @@ FACT(zlib_is_requested_only_if_isal_may_be_at_fault)
         { empty_gzip, sizeof(empty_gzip), false, true, -EBADMSG },
         { empty_gzip, sizeof(empty_gzip), true, false, -EBADMSG },
         { "\x1f\x8b\x08\0\0\0\0\0\0\x03\x07invalid block", 24, false, true, -EINVAL },
+        { "\x1f\x8b\x08\0\0\0\0\0\0\x03\x01\x06\0\xf9\xffno tar\0\0\0\0\0\0\0\0", 29, false, true, -EINVAL },
         { empty_tar, 512, false, false, -EBADMSG },
         { "no archive", 10, false, false, -EINVAL },
     };

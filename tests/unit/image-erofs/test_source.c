@@ -141,6 +141,7 @@ FACT(a_zstd_window_over_128_mib_is_rejected)
     assert_int_equal(decompress(packed.len, 100, false), 0);
     packed.data[5] = (char)0x90;
     assert_int_equal(decompress(packed.len, 100, false), -EINVAL);
+    assert_non_null(strstr(err.msg, "larger than 128 MiB"));
 }
 
 FACT(xz_and_bzip2_streams_may_be_concatenated_but_not_truncated)

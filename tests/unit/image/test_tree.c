@@ -204,6 +204,12 @@ FACT(a_layer_is_rejected_if_a_shortage_has_cost_it_a_whiteout)
     assert_int_equal(rc, -EMFILE);
 }
 
+FACT(a_lower_layer_that_cannot_be_read_does_not_count_as_empty)
+{
+    add(ENTRY_WHITEOUT, ".wh.x", "");
+    assert_int_equal(build(&(struct below){ .fds = { w->below.fds[0], -1 }, .len = 2 }), -EBADF);
+}
+
 FACT(a_guess_stands_if_only_the_root_depends_on_the_lower_layers)
 {
     assert_int_equal(fchmod(w->below.fds[0], 0711), 0);

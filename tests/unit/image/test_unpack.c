@@ -224,6 +224,18 @@ FACT(bombs_are_stopped)
     assert_non_null(strstr(w->err.msg, "expands far beyond its compressed size"));
 }
 
+FACT(padding_to_large_blocks_counts_towards_the_size_limit)
+{
+    w->limits.bytes = 100 * KIB;
+    for (uint32_t block_bytes = 4 * KIB; block_bytes <= 64 * KIB; block_bytes *= 16) {
+        AUTO(close) int in = layer_write("f a 1\nf b 2", "none");
+        AUTO(close) int image = memfd_create("image", MFD_CLOEXEC), entries = memfd_create("entries", MFD_CLOEXEC);
+        const struct unpack_request request = { .in_fd = in, .limits = w->limits };
+        int rc = unpack_to_erofs(&request, &(struct unpack_erofs){ image, entries, block_bytes }, &w->result, &w->err);
+        assert_int_equal(rc, block_bytes == 4 * KIB ? 0 : -E2BIG);
+    }
+}
+
 FACT(what_is_no_layer_is_an_error)
 {
     int fd = layer_write("f a 1", "gzip");
