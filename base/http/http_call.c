@@ -57,6 +57,13 @@ static bool casts_doubt(int code)
     return code != 0 && code != -E2BIG && code != -EINVAL && code != -ELOOP;
 }
 
+static bool transfer_had_connection(const struct transfer *t)
+{
+    curl_off_t ready_us = 0;
+    (void)curl_easy_getinfo(t->easy, CURLINFO_PRETRANSFER_TIME_T, &ready_us);
+    return ready_us > 0;
+}
+
 void transfer_end(struct transfer *t, CURLcode result)
 {
     struct http_call *c = t->call;
@@ -66,7 +73,8 @@ void transfer_end(struct transfer *t, CURLcode result)
     }
     struct err err = ERR_INIT;
     transfer_error(t, result, &err);
-    if (casts_doubt(err.code))
+    /* An HTTP/1 pool serves many hosts, and one that is unreachable says nothing about the others. */
+    if (casts_doubt(err.code) && (!t->pool->http1_only || transfer_had_connection(t)))
         pool_doubt(t->channel);
     pool_remove(t);
     loop_timer_stop(&t->idle);
@@ -194,9 +202,7 @@ static void on_idle(struct loop_timer *timer)
 static void on_dial_timeout(struct loop_timer *timer)
 {
     struct transfer *t = container_of(timer, struct transfer, dial);
-    curl_off_t ready_us = 0;
-    (void)curl_easy_getinfo(t->easy, CURLINFO_PRETRANSFER_TIME_T, &ready_us);
-    bool connected = ready_us > 0; /* This covers a reused connection. */
+    bool connected = transfer_had_connection(t); /* This covers a reused connection. */
     for (size_t i = 0; !connected && i < ARRAY_LEN(t->sockets); i++) {
         struct sockaddr_storage peer;
         socklen_t len = sizeof(peer);
@@ -365,7 +371,8 @@ static void set_transport(struct transfer *t, const struct http_request *r)
     (void)curl_easy_setopt(e, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
     (void)curl_easy_setopt(e, CURLOPT_CONNECTTIMEOUT_MS,
                            (long)(r->connect_timeout_ms > 0 ? r->connect_timeout_ms : CONNECT_TIMEOUT_MS));
-    if (r->dial_timeout_ms > 0) /* Otherwise libcurl would block until an abandoned name lookup has ended. */
+    /* Without this option, libcurl blocks until an abandoned name lookup has ended. */
+    if (r->dial_timeout_ms > 0 || pool->http1_only)
         (void)curl_easy_setopt(e, CURLOPT_QUICK_EXIT, 1L);
     (void)curl_easy_setopt(e, CURLOPT_TIMEOUT_MS, (long)r->total_timeout_ms);
     if (pool->user_agent)

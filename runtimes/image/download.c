@@ -25,7 +25,8 @@ struct download_part {
     uint64_t first;       /* The current request began at this offset. */
     uint64_t skip_bytes;  /* The host ignored the range, and sends these bytes again. */
     bool active, checked, paused;
-    bool cut; /* The request is open-ended, but the part has got an end since. */
+    bool ranged; /* The request has a Range header. */
+    bool cut;    /* The request is open-ended, but the part has got an end since. */
 };
 
 struct download {
@@ -78,7 +79,9 @@ static int download_check_response(struct download_part *p, struct err *err)
     p->checked = true;
     free(d->location);
     d->location = xstrdup(registry_get_location(&p->get));
-    d->supports_ranges = http_call_status(&p->get.call) == 206;
+    /* Some hosts send a range with status 200. */
+    d->supports_ranges = http_call_status(&p->get.call) == 206 ||
+                         (p->ranged && p->first > 0 && download_range_is_valid(range, p->first, size));
     d->flowing_from = p->offset;
     d->flowing_since_ms = clock_boot_ms();
     if (d->supports_ranges) {
@@ -117,11 +120,15 @@ static void download_stop_parts(struct download *d)
         download_part_stop(&d->parts[i]);
 }
 
-/* A failed piece only ends the split: one stream takes over, and has its own retries. */
+/* A failed piece only ends the split: one stream takes over, and has its own retries. A refused stream is tried
+ * once more without a range, because hosts and proxies reject ranges with all kinds of statuses. */
 static void download_part_fail(struct download_part *p, const struct err *err)
 {
     struct download *d = p->download;
-    if (p->end == OPEN_END)
+    const bool refused = err->code == -EPROTO || err->code == -EACCES;
+    if (p->end == OPEN_END && p->ranged && refused)
+        d->rejects_ranges = true;
+    else if (p->end == OPEN_END)
         err_copy(&d->err, err);
     d->failed_splits++;
     download_stop_parts(d);
@@ -213,8 +220,7 @@ static void download_on_response_end(struct registry_get *g, const struct err *f
     if (!err.code || p->offset == p->end || (size > 0 && p->offset == (uint64_t)size) || (size == 0 && !failed)) {
         d->complete |= p->end == OPEN_END;
         download_part_stop(p);
-    } else if ((partial && progressed) || /* The host limits the length of a range. */
-               (http_call_status(&g->call) == 416 && p->end == OPEN_END && !TAKE(d->rejects_ranges, true))) {
+    } else if (partial && progressed) { /* The host limits the length of a range. */
         loop_timer_start(&p->retry, 0);
     } else if (!download_part_may_retry(p, &err) || !registry_pause(&g->call, &p->failures, &p->retry)) {
         download_part_fail(p, &err);
@@ -232,11 +238,12 @@ static void download_part_send(struct download_part *p)
     else
         (void)snprintf(range, sizeof(range), "bytes=%llu-%llu", (unsigned long long)p->offset,
                        (unsigned long long)p->end - 1);
+    p->ranged = !d->rejects_ranges && (p->offset > 0 || large);
     const struct registry_request request = {
         .host = d->opts.host,
         .path = d->opts.path,
         .accept = "*/*",
-        .range = !d->rejects_ranges && (p->offset > 0 || large) ? range : NULL,
+        .range = p->ranged ? range : NULL,
         .location = d->location,
     };
     p->first = p->offset;

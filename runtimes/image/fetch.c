@@ -51,6 +51,8 @@ static void fetch_on_verified(void *user, const struct err *failed)
         fetch_record_failure(f, host, failed);
         if (registry_next_host(f->registry, f->path, &host, &all) == 0)
             f->next_source = host + 1;
+        else
+            all.code = -EBADMSG; /* The owner must know that the bytes which it has received are wrong. */
     }
     fetch_end(f, all.code ? &all : failed);
 }

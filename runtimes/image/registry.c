@@ -93,11 +93,13 @@ static void registry_describe(struct registry_get *g, int status, struct err *er
     const struct buf *body = g->on_data ? &g->refusal : http_call_body(&g->call);
     registry_message(body, said, sizeof(said));
     const char *colon = said[0] ? ": server message: " : "", *url = http_call_url(&g->call);
+    AUTO(free)
+    char *via = g->login == &g->host->own ? NULL : xasprintf(" (redirected to %s: %d)", g->login->host, status);
     if (status == 404)
-        (void)err_set(err, -ENOENT, "%s: not found", g->registry->text);
+        (void)err_set(err, -ENOENT, "%s: not found%s", g->registry->text, str_or(via, ""));
     else if (status == 401 || status == 403)
-        (void)err_set(err, -EACCES, "pull access denied, repository does not exist or may require authorization%s%s",
-                      colon, said);
+        (void)err_set(err, -EACCES, "pull access denied, repository does not exist or may require authorization%s%s%s",
+                      colon, said, str_or(via, ""));
     else /* The query is left out, because it may carry a signature. */
         (void)err_set(err, registry_status_code(status, -EPROTO),
                       "unexpected status from GET request to %.*s: %d %s%s%s", (int)strcspn(url, "?"), url, status,
@@ -278,7 +280,7 @@ static void registry_on_head(struct http_call *c)
         g->login->route = g->route;
         g->login->responded = true;
     }
-    if (status >= 200 && status < 300)
+    if (status >= 200 && status < 400) /* Many registries answer every blob request with a redirect. */
         g->login->accepted = true;
 }
 

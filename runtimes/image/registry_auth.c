@@ -119,8 +119,10 @@ static void registry_auth_on_token(struct http_call *c, const struct err *transp
     if (transport->code) {
         err_copy(&err, transport);
         (void)err_wrap(&err, "failed to authorize: failed to fetch a token");
-        if (!try_token_later(l, &err))
-            wake(l, &err);
+        if (try_token_later(l, &err))
+            return;
+        l->next_auth--; /* The server has not judged the credential, so a later request uses it again. */
+        wake(l, &err);
         return;
     }
     const struct buf *body = http_call_body(c);

@@ -279,7 +279,7 @@ static void registry_list_failures(const struct registry *r, const char *path, s
         if (!str_eq(f->path, path))
             continue;
         buf_printf(text, "%s%s: ", text->len ? "; " : "", f->source);
-        registry_add_shortened(text, f->code == -ENOENT ? "not found" : f->message, max_bytes);
+        registry_add_shortened(text, str_has_suffix(f->message, ": not found") ? "not found" : f->message, max_bytes);
     }
 }
 

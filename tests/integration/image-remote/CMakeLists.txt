@@ -7,7 +7,7 @@ target_include_directories(fetch_tool PRIVATE ${PROJECT_SOURCE_DIR}/runtimes/ima
 set_target_properties(fetch_tool PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
-foreach(part Mirrors Secrets Tls Downloads ContentStore)
+foreach(part Mirrors Secrets Tokens Tls Downloads ContentStore)
   string(TOLOWER ${part} name)
   add_test(NAME test_remote_${name}
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_remote.py

@@ -9,7 +9,6 @@ faulty registries, in a network namespace that has only the loopback device.
 import base64
 import json
 import os
-import random
 import shutil
 import socket
 import ssl
@@ -25,11 +24,9 @@ HERE = os.path.dirname(os.path.realpath(__file__))
 sys.path[:0] = [os.path.join(HERE, "../image"), os.path.join(HERE, "../../support")]
 import mkimage
 import test_images
-from faulty_registry import FaultyRegistry
-from mkimage import Blobs, Image, Layer
+from mkimage import Image, Layer
+from remote_case import MIB, Case
 
-MIB = 1 << 20
-FETCH_TOOL = None
 DOWN = "127.0.0.1:9"  # Nothing listens here in the test's namespace.
 
 
@@ -43,110 +40,6 @@ def wait_until(condition):
         if time.monotonic() > deadline:
             raise TimeoutError("the condition did not come true")
         time.sleep(0.01)
-
-
-class Reader:
-    """The read end of a blob's pipe, which counts the bytes."""
-
-    def __init__(self, fd):
-        self.fd, self.received = fd, bytearray()
-
-    def read(self, size):
-        data = os.read(self.fd, size)
-        self.received += data
-        return data
-
-    def digest(self):
-        """Reads the rest and returns the digest of everything."""
-        while self.read(MIB):
-            pass
-        return mkimage.digest(self.received)
-
-
-class Case(test_images.Case):
-    def setUp(self):
-        super().setUp()
-        self.hosts_dir = os.path.join(self.dir, "certs.d")
-        self.blobs, self.readers = Blobs(), {}
-        self.image = Image([Layer("none").file("a", "a" * 5000)])
-        self.digest = self.image.build(self.blobs)["digest"]
-        self.layer = json.loads(self.blobs.content[self.digest])["layers"][0]["digest"]
-
-    def write(self, path, content):
-        path = os.path.join(self.hosts_dir, path)
-        os.makedirs(os.path.dirname(path), exist_ok=True)
-        with open(path, "wb") as out:
-            out.write(content.encode() if isinstance(content, str) else content)
-        return path
-
-    def mirrors(self, domain, *mirrors):
-        self.write(f"{domain}/hosts.toml", "".join(f'[host."http://{mirror.address}"]\n' for mirror in mirrors))
-
-    def host(self, address="127.0.0.1", tls=None):
-        """Starts a registry that serves self.blobs, with the tag 1."""
-        registry = FaultyRegistry(self.blobs, address, tls)
-        self.addCleanup(registry.close)
-        registry.tags["1"] = self.digest
-        registry.image = f"{registry.address}/x:1"
-        return registry
-
-    def pull(self, image, *options):
-        return self.good("--hosts-dir", self.hosts_dir, *options, "pull", image)
-
-    def failed_pull(self, image):
-        return self.bad("--hosts-dir", self.hosts_dir, "pull", image)
-
-    def manifest(self, image, *options, status=0):
-        answer = test_images.Answer(
-            subprocess.run(
-                [FETCH_TOOL, "--hosts-dir", self.hosts_dir, *options, image],
-                capture_output=True,
-                text=True,
-                timeout=60,
-                check=False,
-            )
-        )
-        self.assertEqual(answer.status, status, answer.text)
-        return answer
-
-    def blob(self, size, seed=0):
-        return self.blobs.add(random.Random(seed).randbytes(size), "application/octet-stream")["digest"]
-
-    def start_fetch(self, image, digests, *options):
-        """Returns the process and a pipe for each blob."""
-        pipes = [os.pipe() for _ in digests]
-        blobs = [
-            str(word)
-            for digest, (_, fd) in zip(digests, pipes)
-            for word in (digest, len(self.blobs.content[digest]), fd)
-        ]
-        self.readers = {digest: Reader(fd) for digest, (fd, _) in zip(digests, pipes)}
-        process = subprocess.Popen(
-            [FETCH_TOOL, "--hosts-dir", self.hosts_dir, *options, image, *blobs],
-            text=True,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            pass_fds=[fd for _, fd in pipes],
-        )
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
-        for read_fd, write_fd in pipes:
-            self.addCleanup(os.close, read_fd)
-            os.close(write_fd)
-        return process, list(self.readers.values())
-
-    def finish_fetch(self, process, status=0):
-        output = process.communicate(timeout=60)[0]
-        self.assertEqual(process.returncode, status, output)
-        return test_images.Answer(subprocess.CompletedProcess([], status, output, ""))
-
-    def fetch(self, image, digest, *options, status=0):
-        process, (reader,) = self.start_fetch(image, [digest], *options)
-        received = reader.digest()
-        answer = self.finish_fetch(process, status)
-        if status == 0:
-            self.assertEqual(received, digest)
-        return answer
 
 
 def targets(registry, part=""):
@@ -203,6 +96,29 @@ class Mirrors(Case):
                 self.good("rm", origin.image)
                 for one in (first, second, origin):
                     one.requests.clear()
+
+    def test_a_mirror_that_is_down_leaves_other_connections_open(self):
+        origin, ports = self.host(), set()
+        origin.faults = dict.fromkeys(
+            ("1", *self.blobs.content),
+            lambda request, content: (ports.add(request.client_address[1]), request.serve(content)),
+        )
+        self.write("_default/hosts.toml", f'[host."http://{DOWN}"]')
+        self.pull(origin.image)
+        self.assertEqual(len(ports), 1)
+
+    def test_a_refusal_by_a_redirect_target_names_that_target(self):
+        origin, storage = self.host(), self.host()
+        origin.faults["1"] = origin.answer(307, b"", {"Location": f"http://{storage.address}/a/b"})
+        for status in (403, 404):
+            storage.faults["b"] = storage.answer(status, b"")
+            self.assertIn(f"(redirected to {storage.address}: {status})", self.failed_pull(origin.image))
+
+    def test_wrong_content_is_reported_although_another_host_failed_first(self):
+        origin = self.host()
+        origin.faults[self.layer] = lambda request, content: request.serve(b"x" * len(content))
+        self.write("_default/hosts.toml", f'[host."http://{DOWN}"]')
+        self.assertRegex(self.failed_pull(origin.image), f"code=-74 .*{origin.address}: unexpected digest")
 
     def test_a_mirror_that_throttles_is_retried(self):
         mirror, statuses = self.host(), [429]
@@ -359,6 +275,42 @@ class Secrets(Case):
         origin.faults["1"] = origin.answer(302, b"", {"Location": "2?signature=top secret"})
         origin.faults["2"] = origin.answer(410, b"")
         self.assertIn("manifests/2: 410", self.manifest(origin.image, status=1).text)
+
+
+class Tokens(Case):
+    def guarded_host(self, serve_blob):
+        """Starts a registry whose tokens are valid for one request."""
+        origin, valid = self.host(), []
+        challenge = {"WWW-Authenticate": f'Bearer realm="http://{origin.address}/t/token"'}
+
+        def token(request, content):
+            valid.append(f"t{len(origin.asked_for('/token'))}")
+            request.send(200, mkimage.to_json({"token": valid[-1]}))
+
+        def guarded(request, content):
+            with origin.lock:
+                accepted = valid and request.headers.get("Authorization") == f"Bearer {valid[-1]}" and valid.pop()
+            if not accepted:
+                request.send(401, b"", challenge)
+            else:
+                request.serve(content) if "manifests" in request.path else serve_blob(request, content)
+
+        origin.faults = {**dict.fromkeys(("1", *self.blobs.content), guarded), "token": token}
+        return origin
+
+    def test_tokens_are_renewed_although_every_blob_is_redirected(self):
+        storage = self.host()
+        origin = self.guarded_host(storage.redirect_to(storage))
+        self.pull(origin.image)
+        self.assertEqual(len(origin.asked_for("/token")), 3)
+
+    def test_an_unreachable_token_server_does_not_use_up_the_credential(self):
+        origin = self.guarded_host(lambda request, content: request.serve(content))
+        layer = self.layer
+        faults = [origin.answer(401, b"", {"WWW-Authenticate": f'Bearer realm="http://{DOWN}/t/token"'})]
+        guarded = origin.faults[layer]
+        origin.faults[layer] = lambda request, content: (faults.pop() if faults else guarded)(request, content)
+        self.fetch(origin.image, layer)
 
 
 class Tls(Case):
@@ -578,6 +530,24 @@ class Downloads(Case):
         self.fetch(self.origin.image, self.large)
         self.assertEqual(len(ranges(self.origin)), 1)
 
+    def test_a_host_that_mishandles_ranges_is_read_without_them(self):
+        for status in (400, 403, 501, 206):
+            with self.subTest(status=status):
+                self.origin.requests.clear()
+                self.origin.faults[self.large] = lambda request, content, status=status: (
+                    request.send(status, b"x") if "Range" in request.headers else request.serve(content)
+                )
+                self.fetch(self.origin.image, self.large)
+                self.assertEqual(ranges(self.origin), ["bytes=0-", None])
+
+    def test_a_range_with_status_200_is_accepted(self):
+        cut = self.origin.cut_after(MIB)
+        self.origin.faults[self.large] = lambda request, content: (
+            request.send(200, *request.requested_part(content)[1:]) if request.first_byte() else cut(request, content)
+        )
+        self.fetch(self.origin.image, self.large)
+        self.assertEqual(ranges(self.origin)[:2], ["bytes=0-", f"bytes={MIB}-"])
+
     def test_failing_pieces_lead_back_to_one_stream(self):
         size = len(self.blobs.content[self.large])
         faults = {
@@ -716,10 +686,9 @@ class ContentStore(Case):
 
 
 def main():
-    global FETCH_TOOL
     if len(sys.argv) < 4:
         sys.exit(__doc__)
-    test_images.TOOL, test_images.UNPACK, FETCH_TOOL = (os.path.realpath(path) for path in sys.argv[1:4])
+    test_images.TOOL, test_images.UNPACK, Case.fetch_tool = (os.path.realpath(path) for path in sys.argv[1:4])
     if os.geteuid() != 0 or not shutil.which("docker-registry"):
         print("SKIP: root and docker-registry are needed")
         sys.exit(test_images.SKIPPED)
