@@ -232,14 +232,16 @@ static int mount_ref(const char *layer, bool direct, struct layer_mount **ret, s
 int layer_mount_get(const char *layer, struct layer_mount **ret, struct err *err)
 {
     const int64_t now_ms = clock_boot_ms();
-    const int rc = mount_ref(layer, true, ret, err);
+    struct layer_mount *m = NULL;
+    const int rc = mount_ref(layer, true, &m, err);
 
-    if (rc < 0)
+    if (!m)
         return rc;
     (void)pthread_mutex_lock(&table_lock);
-    (*ret)->wanted = true;
-    (*ret)->used_ms = now_ms;
+    m->wanted = true;
+    m->used_ms = now_ms;
     (void)pthread_mutex_unlock(&table_lock);
+    *ret = m;
     return 0;
 }
 

@@ -151,6 +151,28 @@ int layer_ns_clone(const struct layer_slot *slot, int *ret_fd, struct err *err)
 
 /* ---- stages ---- */
 
+static int mkdir_prefix(char *path, char *slash)
+{
+    *slash = '\0';
+    const int rc = mkdir(path, 0700) < 0 && errno != EEXIST ? -errno : 0;
+    *slash = '/';
+    return rc;
+}
+
+/* Layers share all but their last directory, so that one is tried first. */
+static int create_parents(char *path)
+{
+    char *last = strrchr(path, '/');
+    int rc = last && last != path ? mkdir_prefix(path, last) : 0;
+
+    if (rc != -ENOENT)
+        return rc;
+    rc = 0;
+    for (char *slash = strchr(path + 1, '/'); rc == 0 && slash; slash = strchr(slash + 1, '/'))
+        rc = mkdir_prefix(path, slash);
+    return rc;
+}
+
 /* An overlay shows the paths that it was given in the mount table, and the garbage collector looks for them there. */
 static int link_path(const char *path, const char *target)
 {
@@ -163,12 +185,9 @@ static int link_path(const char *path, const char *target)
         return -ENAMETOOLONG;
     memcpy(name, path, len);
     name[len] = '\0';
-    for (char *slash = strchr(name + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
-        *slash = '\0';
-        if (mkdir(name, 0700) < 0 && errno != EEXIST)
-            return -errno;
-        *slash = '/';
-    }
+    const int rc = create_parents(name);
+    if (rc < 0)
+        return rc;
     return symlink(target, name) < 0 && errno != EEXIST ? -errno : 0;
 }
 
