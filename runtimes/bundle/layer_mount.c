@@ -16,10 +16,12 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "bundle/layers.h"
 #include "erofs.h"
 
 #define MARK_ATTRIBUTE "trusted.oarsman.erofs"
+#define SIZE_DEFECT    "its size or the kernel's page size has changed"
 #define KEY_BYTES      48
 
 struct layer_mount {
@@ -34,13 +36,20 @@ struct layer_mount {
     int64_t used_ms;
 };
 
-/* The loop thread takes table_lock, so no system call is made with it. mount_lock keeps two threads from mounting the
- * same file, and protects mount_method. */
-static pthread_mutex_t table_lock = PTHREAD_MUTEX_INITIALIZER, mount_lock = PTHREAD_MUTEX_INITIALIZER;
+/* The loop thread takes table_lock, so no system call is made with it. */
+static pthread_mutex_t table_lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t mounted = PTHREAD_COND_INITIALIZER;
 static struct map table = MAP_INIT;
-static enum layer_mount_method mount_method;
+static struct map mounting = MAP_INIT; /* It has the paths of the files that a thread is mounting now. */
+static _Atomic enum layer_mount_method mount_method;
 
 /* ---- marks ---- */
+
+/* The block size of a layer is the page size, and a kernel with another one may not mount it. */
+static char *mark_for(int64_t bytes)
+{
+    return xasprintf("%lld %ld", (long long)bytes, sysconf(_SC_PAGESIZE));
+}
 
 int layer_file_mark(const char *path, int64_t *ret_bytes, struct err *err)
 {
@@ -48,22 +57,22 @@ int layer_file_mark(const char *path, int64_t *ret_bytes, struct err *err)
 
     if (lstat(path, &st) < 0)
         return err_errno(err, errno, "%s", path);
-    AUTO(free) char *mark = xasprintf("%lld", (long long)st.st_size);
+    AUTO(free) char *mark = mark_for(st.st_size);
     if (lsetxattr(path, MARK_ATTRIBUTE, mark, strlen(mark), 0) < 0)
         return err_errno(err, errno, "set " MARK_ATTRIBUTE " on %s", path);
     *ret_bytes = st.st_size;
     return 0;
 }
 
-/* Returns 0 for a marked file, -ENOTDIR for an unmarked one, and -EBADMSG if its size has changed. */
+/* Returns 0 for a marked file, -ENOTDIR for an unmarked one, and -EBADMSG if the mark does not fit. */
 static int layer_file_check(const char *path, int64_t bytes)
 {
-    char mark[24] = "";
-    int64_t marked_bytes = 0;
+    AUTO(free) char *expected = mark_for(bytes);
+    char mark[48] = "";
 
     if (getxattr(path, MARK_ATTRIBUTE, mark, sizeof(mark) - 1) < 0)
         return errno == ENODATA || errno == EOPNOTSUPP ? -ENOTDIR : -errno;
-    return str_to_i64(mark, 0, INT64_MAX, &marked_bytes) == 0 && marked_bytes == bytes ? 0 : -EBADMSG;
+    return str_eq(mark, expected) ? 0 : -EBADMSG;
 }
 
 /* Returns 0, -ENODEV, or another error that says nothing about the kernel. */
@@ -90,7 +99,7 @@ const char *layer_defect(const char *layer)
     if (support < 0) /* A process that may not mount does not see the mark either. */
         return support == -ENODEV ? "this kernel has no EROFS" : NULL;
     const int rc = layer_file_check(layer, st.st_size);
-    return rc == -EBADMSG ? "its size has changed" : rc == -ENOTDIR ? "it lacks the attribute " MARK_ATTRIBUTE : NULL;
+    return rc == -EBADMSG ? SIZE_DEFECT : rc == -ENOTDIR ? "it lacks the attribute " MARK_ATTRIBUTE : NULL;
 }
 
 /* ---- the table ---- */
@@ -157,26 +166,50 @@ const struct layer_slot *layer_mount_slot(const struct layer_mount *m)
 
 void layers_set_mount_method(enum layer_mount_method method)
 {
-    (void)pthread_mutex_lock(&mount_lock);
     mount_method = method;
-    (void)pthread_mutex_unlock(&mount_lock);
+}
+
+enum layer_mount_method layers_mount_method(void)
+{
+    return mount_method;
 }
 
 static int mount_erofs(int file_fd, bool direct, int *ret_mount_fd, int *ret_loop, struct err *err)
 {
     *ret_loop = EROFS_NO_LOOP;
-    if (mount_method != LAYER_MOUNT_LOOP) {
+    const enum layer_mount_method method = mount_method;
+    if (method != LAYER_MOUNT_LOOP) {
         const int rc = erofs_mount_file(file_fd, direct, ret_mount_fd, err);
 
-        if (rc != -ENOTBLK || mount_method == LAYER_MOUNT_FILE_ONLY)
+        if (rc == 0 || rc == -ENODEV || errno_is_transient(rc) || method == LAYER_MOUNT_FILE_ONLY)
             return rc;
         err_clear(err);
-        mount_method = LAYER_MOUNT_LOOP;
+        if (rc == -ENOTBLK)
+            mount_method = LAYER_MOUNT_LOOP;
     }
     return erofs_mount_loop(file_fd, direct, ret_mount_fd, ret_loop, err);
 }
 
-/* The caller holds mount_lock. */
+/* Threads that want the same file take turns, so that it gets one mount. Other files do not wait. */
+static void begin_mounting(const char *layer)
+{
+    (void)pthread_mutex_lock(&table_lock);
+    while (map_get(&mounting, layer))
+        (void)pthread_cond_wait(&mounted, &table_lock);
+    (void)map_put(&mounting, layer, &mounting);
+    (void)pthread_mutex_unlock(&table_lock);
+}
+
+static void end_mounting(const char *layer)
+{
+    (void)pthread_mutex_lock(&table_lock);
+    (void)map_remove(&mounting, layer);
+    if (map_len(&mounting) == 0)
+        map_done(&mounting);
+    (void)pthread_cond_broadcast(&mounted);
+    (void)pthread_mutex_unlock(&table_lock);
+}
+
 static int mount_create(const char *layer, bool direct, struct layer_mount **ret, struct err *err)
 {
     AUTO(close) int file_fd = open(layer, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY), mount_fd = -1;
@@ -191,7 +224,7 @@ static int mount_create(const char *layer, bool direct, struct layer_mount **ret
     AUTO(free) char *opened = xasprintf("/proc/self/fd/%d", file_fd);
     int rc = layer_file_check(opened, st.st_size);
     if (rc == -EBADMSG)
-        return err_set(err, rc, "the size of the file has changed");
+        return err_set(err, rc, SIZE_DEFECT);
     if (rc < 0)
         return err_errno(err, -rc, "open");
     rc = mount_erofs(file_fd, direct, &mount_fd, &m->loop, err);
@@ -203,6 +236,7 @@ static int mount_create(const char *layer, bool direct, struct layer_mount **ret
     m->layer = xstrdup(layer);
     m->refs = 1;
     m->direct = direct;
+    m->used_ms = clock_boot_ms();
     (void)pthread_mutex_lock(&table_lock);
     (void)map_put(&table, m->key, m);
     (void)pthread_mutex_unlock(&table_lock);
@@ -221,28 +255,35 @@ static int mount_ref(const char *layer, bool direct, struct layer_mount **ret, s
         return 0;
     if (!S_ISREG(st.st_mode) || layer_file_check(layer, st.st_size) == -ENOTDIR)
         return err_errno(err, ENOTDIR, "open %s", layer);
-    (void)pthread_mutex_lock(&mount_lock);
+    begin_mounting(layer);
     const int rc = mount_create(layer, direct, ret, err);
-    (void)pthread_mutex_unlock(&mount_lock);
+    end_mounting(layer);
     if (rc < 0)
         (void)err_wrap(err, "image layer %s", layer);
     return rc;
 }
 
-int layer_mount_get(const char *layer, struct layer_mount **ret, struct err *err)
+static void mark_wanted(struct layer_mount *m)
 {
     const int64_t now_ms = clock_boot_ms();
-    struct layer_mount *m = NULL;
-    const int rc = mount_ref(layer, true, &m, err);
 
-    if (!m)
-        return rc;
     (void)pthread_mutex_lock(&table_lock);
     m->wanted = true;
     m->used_ms = now_ms;
     (void)pthread_mutex_unlock(&table_lock);
+}
+
+int layer_mount_get(const char *layer, struct layer_mount **ret, struct err *err)
+{
+    struct layer_mount *m = NULL;
+    const int rc = mount_ref(layer, true, &m, err);
+
+    if (m)
+        mark_wanted(m);
+    else if (rc != -ENOTDIR && rc != -ENOENT && !errno_is_transient(rc))
+        (void)err_wrap(err, "the stored image cannot be mounted; remove it and pull it again");
     *ret = m;
-    return 0;
+    return rc;
 }
 
 /* ---- reading a layer ---- */
@@ -311,6 +352,7 @@ bool layers_are_mounted(const struct rt_strings *layers)
         AUTO(layer_mount_unref) struct layer_mount *m = table_ref(&st);
         if (!m)
             return false;
+        mark_wanted(m);
     }
     return true;
 }
@@ -375,15 +417,19 @@ void layers_prune(int64_t idle_ms, bool (*in_use)(void *user, const char *layer)
     (void)pthread_mutex_lock(&table_lock);
     AUTO(free) struct candidate {
         struct layer_mount *mount;
-        bool idle;
+        bool idle, unsynced;
     } *all = xcalloc(map_len(&table) + 1, sizeof(*all));
     map_each(m, &table) {
         m->refs++;
-        all[len++] = (struct candidate){ m, m->wanted && now_ms - m->used_ms >= idle_ms };
+        all[len++] = (struct candidate){ m, now_ms - m->used_ms >= idle_ms, !m->direct };
     }
     (void)pthread_mutex_unlock(&table_lock);
     for (size_t i = 0; i < len; i++) {
         m = all[i].mount;
-        table_drop(m, file_is_gone(m) || (all[i].idle && !(in_use && in_use(user, m->layer))));
+        const bool useless = file_is_gone(m) || (all[i].idle && !(in_use && in_use(user, m->layer)));
+        if (useless || !all[i].unsynced)
+            table_drop(m, useless);
+        else /* A new mount would use direct I/O, which has to wait until the file is written out. */
+            (void)layer_mount_unref(m);
     }
 }

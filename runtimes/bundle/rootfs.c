@@ -10,7 +10,8 @@
  * container does not outlive its machine's boot. Kernels before 5.10 do not know it.
  *
  * "xino=on": each EROFS layer is a file system of its own. Without this option, the files of a container would report
- * several devices, and "du -x" would skip them.
+ * several devices, and "du -x" would skip them, and the inode numbers of directories would not be stable. The
+ * price is inode numbers above 2^32, which a 32-bit program needs large file support for.
  *
  * EROFS layers and idmapped layers are not mounted on the node. An overlay of such layers is built in a stage
  * (layer_ns.h), and then moved to its target.

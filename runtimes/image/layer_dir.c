@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
@@ -32,6 +33,12 @@ bool layer_is(const char *dir, const char *chain, int64_t *ret_bytes)
     if (space)
         *space = '\0';
     return space && str_eq(about, chain) && str_to_i64(space + 1, 0, INT64_MAX, ret_bytes) == 0;
+}
+
+bool layer_is_erofs(const char *fs)
+{
+    struct stat st;
+    return stat(fs, &st) == 0 && S_ISREG(st.st_mode);
 }
 
 int layer_hold(const char *dir, const char *chain, int *ret_fd, struct err *err)

@@ -57,7 +57,7 @@ static struct root_opening *start_opening(const struct pull_layer *l)
     r->path = arena_strdup(r->work.arena, path);
     r->unsynced = l->unpacked;
     r->fd = -1;
-    work_start(&r->work, r->loop, WORKER_RUNTIME, run_open_root, on_root_opened, r);
+    work_start(&r->work, r->loop, WORKER_DISK, run_open_root, on_root_opened, r);
     return r;
 }
 
@@ -153,10 +153,11 @@ static void take_unpacked(struct pull_layer *l)
     AUTO(free) char *fs = layer_fs_path(s->root, l->chain);
     pull_hold_given(l->pull, fs, TAKE_FD(l->unpack.held_fd));
     l->unpacked = true;
+    l->record.is_erofs = layer_is_erofs(fs);
     if (!layer_is(dir, l->chain, &l->record.disk_bytes))
         l->record.disk_bytes = l->unpack.bytes;
     /* A container is about to need the top layer, so it is mounted while the index is written. */
-    if (l->is_top && s->format.chosen == LAYER_FORMAT_EROFS)
+    if (l->is_top && l->record.is_erofs)
         (void)start_opening(l);
 }
 

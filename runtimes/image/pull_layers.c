@@ -84,6 +84,7 @@ static void use_stored(struct pull_layer *l, const char *path)
     AUTO(close) int fd = -1;
     struct stat st;
     strv_push(&p->held, path);
+    l->record.is_erofs = l->chain && layer_is_erofs(path);
     l->state = LAYER_DONE;
     /* An archive does not say how large a layer is that is not read, because it is here; its file does. */
     if (l->record.size <= 0 && !p->opts.registry &&

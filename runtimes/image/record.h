@@ -20,6 +20,7 @@
     F(value, int64_t, size, "size", 0)                                                            \
     F(value, const char *, diff_id, "diffID", 0) /* absent in artifacts */                        \
     F(value, const char *, chain, "chain", 0)    /* absent: kept as a blob */                     \
+    F(value, bool, is_erofs, "erofs", 0)                                                          \
     F(value, int64_t, disk_bytes, "unpacked", 0) /* of its files; absent in a blob */
 JSON_STRUCT(image_layer_record, IMAGE_LAYER_RECORD_FIELDS);
 

@@ -43,7 +43,8 @@ struct store_change {
     struct buf text;
     int index_fd;    /* what it is made for; afterwards: what it has become */
     char *unmounted; /* the topmost layer of an image that goes: no container may be made of it */
-    bool stale;      /* another process was quicker */
+    bool sync_follows;
+    bool stale; /* another process was quicker */
     struct err err;
 };
 
@@ -148,6 +149,38 @@ void store_release_indexed(struct store *s)
 
 /* ---- layers ---- */
 
+static void change_start(struct store *s, struct store_change change);
+static void read_index_again(struct store *s);
+
+static void on_purged(void *user, const struct err *err)
+{
+    struct store *s = user;
+    s->purge = err ? PURGE_NONE : PURGE_COLLECTING;
+    if (err) {
+        err_copy(&s->purge_err, err);
+        return;
+    }
+    s->hides_images = false;
+    store_collect(s);
+}
+
+/* A hidden image must leave the index before its missing part is stored again. After a power cut, its record would
+ * otherwise vouch for a part that was not synced. Returns ABSENT when the store is ready for new parts. */
+static enum store_layer purge_hidden(struct store *s, struct err *err)
+{
+    if (s->purge_err.code) {
+        err_copy(err, &s->purge_err);
+        err_clear(&s->purge_err);
+        return STORE_LAYER_REFUSED;
+    }
+    if (s->purge == PURGE_NONE && s->hides_images) {
+        s->purge = PURGE_WRITING;
+        change_start(s, (struct store_change){
+                            .kind = CHANGE_SYNCED, .synced_ids = strv_new(), .on_done = on_purged, .user = s });
+    }
+    return s->purge == PURGE_NONE ? STORE_LAYER_ABSENT : STORE_LAYER_MAKING;
+}
+
 static bool may_be_torn(struct store *s, const char *path)
 {
     AUTO(map_done) struct map indexed = MAP_INIT;
@@ -166,6 +199,8 @@ static bool refuse_leftover(struct store *s, const char *path, const char *defec
     if (!defect)
         return false;
     (void)err_set(err, -EBUSY, "%s cannot be used and has not been removed yet: %s", path, defect);
+    if (!s->writing)
+        read_index_again(s); /* The damage may be new, and then this finds the images to hide. */
     store_collect(s);
     return true;
 }
@@ -176,6 +211,9 @@ enum store_layer store_hold_layer(struct store *s, const char *chain, int64_t *r
     AUTO(free) char *fs = layer_fs_path(s->root, chain);
     if (map_get(&s->making, chain))
         return STORE_LAYER_MAKING;
+    const enum store_layer purging = purge_hidden(s, err);
+    if (purging != STORE_LAYER_ABSENT)
+        return purging;
     if (refuse_leftover(s, fs, layer_defect(fs), err))
         return STORE_LAYER_REFUSED;
     if (!store_hold(s, fs))
@@ -190,6 +228,9 @@ enum store_layer store_hold_layer(struct store *s, const char *chain, int64_t *r
 enum store_layer store_hold_blob(struct store *s, const char *digest, struct err *err)
 {
     AUTO(free) char *path = blob_file_path(s->root, digest);
+    const enum store_layer purging = purge_hidden(s, err);
+    if (purging != STORE_LAYER_ABSENT)
+        return purging;
     if (refuse_leftover(s, path, NULL, err))
         return STORE_LAYER_REFUSED;
     return image_set_has_blob(&s->images, digest) && store_hold(s, path) ? STORE_LAYER_HELD : STORE_LAYER_ABSENT;
@@ -217,6 +258,7 @@ struct index_reading {
     struct store *store;
     struct image_set images;
     int index_fd;
+    bool hides;
 };
 
 static void next_change(struct store *s);
@@ -233,7 +275,8 @@ static void store_take_index(struct store *s, struct image_set *images, int inde
 static int store_run_read(void *request, struct err *err)
 {
     struct index_reading *l = request;
-    return store_read_images(l->store->root, l->store->root_fd, l->store->read_only, &l->images, &l->index_fd, err);
+    return store_read_images(l->store->root, l->store->root_fd, l->store->read_only, &l->images, &l->index_fd,
+                             &l->hides, err);
 }
 
 static void store_read_done(void *user, const struct err *err)
@@ -243,6 +286,7 @@ static void store_read_done(void *user, const struct err *err)
     struct store_change *c = list_first(&s->changes, struct store_change, node);
     s->reading = NULL;
     if (!err) {
+        s->hides_images = s->hides_images || l->hides;
         store_take_index(s, &l->images, l->index_fd);
         next_change(s);
         if (!s->read_only && layers_any_mounted()) /* A mount would keep the space of a removed layer. */
@@ -301,9 +345,8 @@ static int write_index(struct store *s, struct store_change *c, struct err *err)
         if (!mounts || mounted_top_in(mounts, c->unmounted))
             return err_set(err, -EBUSY, "it is in use by a container");
     }
-    const bool sync_follows = c->kind == CHANGE_ADD && c->add->record.unsynced_boot;
     effect("image.index");
-    rc = store_write_index(s->root, s->root_fd, &c->text, sync_follows, err);
+    rc = store_write_index(s->root, s->root_fd, &c->text, c->sync_follows, err);
     if (rc == -ENOSPC || rc == -EDQUOT)
         (void)err_set(err, rc, "no space left for the index of images in %s", s->root);
     if (rc < 0)
@@ -374,10 +417,11 @@ static void next_change(struct store *s)
     free(TAKE_PTR(c->unmounted));
     c->result = changed(s, c);
     c->index_fd = s->index_fd;
+    c->sync_follows = c->kind == CHANGE_ADD && c->add->record.unsynced_boot && !s->hides_images;
     buf_init(&c->text, LIMIT_JSON_BYTES);
     AUTO(free) struct image_record *records = xcalloc(c->result.len + 1, sizeof(*records));
     for (size_t i = 0; i < c->result.len; i++)
-        records[i] = c->result.items[i]->record;
+        records[i] = store_record_for_index(&c->result.items[i]->record);
     const struct image_index index = { .version = IMAGE_INDEX_VERSION, .images = { records, c->result.len } };
     if (json_encode(&image_index_type, &index, &c->text) < 0)
         (void)err_set(&c->err, -E2BIG, "too many images in %s", s->root);
@@ -486,6 +530,8 @@ static void store_collect_done(struct worker_job *job)
         s->collect_failures = 0;
     if (s->collect_again)
         store_collect(s);
+    else if (s->purge == PURGE_COLLECTING)
+        s->purge = PURGE_NONE;
     s->on_change(s->user);
 }
 
@@ -622,7 +668,7 @@ static int store_start(struct store *s, struct err *err)
     err_clear(err);
     if (!s->read_only)
         store_repair_index(s->root, s->root_fd);
-    rc = store_read_images(s->root, s->root_fd, s->read_only, &s->images, &s->index_fd, err);
+    rc = store_read_images(s->root, s->root_fd, s->read_only, &s->images, &s->index_fd, &s->hides_images, err);
     if (rc < 0 || s->read_only)
         return rc;
     const struct collect_result result = store_collect_run(s->root, s->root_fd, s->scratch, true);

@@ -52,6 +52,9 @@ struct store {
     struct map making;       /* chain → any: a layer that a pull of this process is at */
     struct pull_slots slots;
     struct store_format format;
+    bool hides_images; /* The index or its backup lists an image that has a missing or unusable part. */
+    enum { PURGE_NONE, PURGE_WRITING, PURGE_COLLECTING } purge; /* A purge removes those images. */
+    struct err purge_err;
     bool swept; /* A collection has removed all that an earlier boot may have left incomplete. */
     char **lingering,
         **lingered;      /* held for pulls that will probably be tried again; lingered: since the time before */
@@ -127,15 +130,18 @@ void store_repair_index(const char *root, int root_fd);
  * next sync. A power cut before that restores the backup, which only the waiting writes change. Blocking. */
 int store_write_index(const char *root, int root_fd, const struct buf *text, bool sync_follows, struct err *err);
 bool store_is_index(int root_fd, int index_fd); /* is this (-1: nothing) what has its name? */
+/* Returns the record as the index has it. A synced image with an EROFS layer gets a boot ID that no boot has. Releases
+ * that cannot mount it then take it for lost, and pull it again. Pure. */
+struct image_record store_record_for_index(const struct image_record *r);
 /* Was this written down by another boot, and perhaps lost with it? Pure but for the boot's id. */
 bool store_record_lost(const struct image_record *r);
-/* What is in the index and whole on the disk. The caller owns ret_set and ret_fd. Blocking. */
+/* What is in the index and whole on the disk. The caller owns ret_set and ret_fd. *hides is set, and never
+ * cleared, if an image is left out because a part of it is missing or unusable. Blocking. */
 int store_read_images(const char *root, int root_fd, bool read_only, struct image_set *ret_set, int *ret_fd,
-                      struct err *err);
+                      bool *hides, struct err *err);
 
 /* Removes whatever is neither in the index, held nor mounted. scratch: the caller's own directory in ingest/, or
- * NULL. A quick run only makes all that unusable, and the next run deletes it. It also removes the EROFS layers
- * that cannot be mounted. Blocking. */
+ * NULL. A quick run only makes all that unusable, and the next run deletes it. Blocking. */
 struct collect_result store_collect_run(const char *root, int root_fd, const char *scratch, bool quick);
 
 /*

@@ -24,6 +24,7 @@
 #include "store.h"
 
 #define INDEX_BACKUP   "index.json.backup"
+#define EROFS_BOOT     "erofs"
 #define TURN_WAIT_MS   30000
 #define TURN_LOOK_MS   5
 #define READ_TRIES_MAX 20
@@ -57,6 +58,18 @@ bool store_is_index(int root_fd, int index_fd)
     return fstat(index_fd, &opened) == 0 && file_is_same(&named, &opened);
 }
 
+static bool sync_file(int root_fd, const char *name)
+{
+    AUTO(close) int fd = openat(root_fd, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    return fd >= 0 && fsync(fd) == 0 && fsync(root_fd) == 0;
+}
+
+static void sync_backup(int root_fd)
+{
+    if (!sync_file(root_fd, INDEX_BACKUP))
+        (void)unlinkat(root_fd, INDEX_BACKUP, 0); /* Without a backup, the next write waits for the disk. */
+}
+
 static bool may_skip_sync(int root_fd)
 {
     return faccessat(root_fd, INDEX_BACKUP, F_OK, 0) == 0 ||
@@ -73,10 +86,17 @@ int store_write_index(const char *root, int root_fd, const struct buf *text, boo
     const int rc = state_file_save(path, text->data, text->len, FILE_SYNC, err);
     if (rc < 0)
         return rc;
-    AUTO(close) int backup_fd = openat(root_fd, INDEX_BACKUP, O_RDONLY | O_CLOEXEC);
-    if (backup_fd < 0 || fsync(backup_fd) < 0 || fsync(root_fd) < 0)
-        (void)unlinkat(root_fd, INDEX_BACKUP, 0); /* Without a backup, the next write waits for the disk. */
+    sync_backup(root_fd);
     return 0;
+}
+
+struct image_record store_record_for_index(const struct image_record *r)
+{
+    struct image_record stored = *r;
+    for (size_t i = 0; !stored.unsynced_boot && i < r->layers.len; i++)
+        if (r->layers.items[i].is_erofs)
+            stored.unsynced_boot = EROFS_BOOT;
+    return stored;
 }
 
 struct index_parsing {
@@ -91,6 +111,11 @@ static int parse_index(void *user, const char *text, size_t len, struct err *err
     int rc = json_decode(&image_index_type, text, len, NULL, parsing->arena, &index, err);
     if (rc == 0 && index.version != IMAGE_INDEX_VERSION)
         rc = err_set(err, -EINVAL, "unknown version %lld", (long long)index.version);
+    for (size_t i = 0; rc == 0 && i < index.images.len; i++) {
+        struct image_record *r = (struct image_record *)(uintptr_t)&index.images.items[i];
+        if (str_eq(r->unsynced_boot, EROFS_BOOT))
+            r->unsynced_boot = NULL;
+    }
     if (rc == 0)
         *parsing->index = index;
     return rc;
@@ -111,13 +136,22 @@ static int load_index(const char *root, unsigned flags, struct arena *arena, str
     return state_file_load(&file, err);
 }
 
+/* A load copies the index over a backup that differs, or the reverse. One of them must be on the disk at all times. */
 void store_repair_index(const char *root, int root_fd)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
+    AUTO(free) char *path = xasprintf("%s/index.json", root), *backup = xasprintf("%s/" INDEX_BACKUP, root);
     AUTO(close) int turn_fd = -1;
     struct image_index index;
-    if (store_take_turn(root_fd, &turn_fd, NULL) == 0)
-        (void)load_index(root, 0, arena, &index, NULL); /* The next read reports an error. */
+    if (store_take_turn(root_fd, &turn_fd, NULL) < 0)
+        return;
+    const struct file_stamp before = file_stamp(backup);
+    if (file_stamp(path).modified_wall_ns >= before.modified_wall_ns)
+        (void)sync_file(root_fd, "index.json");
+    (void)load_index(root, 0, arena, &index, NULL); /* The next read reports an error. */
+    const struct file_stamp after = file_stamp(backup);
+    if (!file_stamp_eq(&before, &after))
+        sync_backup(root_fd);
 }
 
 /* The descriptor is opened first. If another process replaces the index in between, the content is newer than the
@@ -185,9 +219,12 @@ static int check_layer(const char *root, const struct image_layer_record *l, uns
     AUTO(free) char *path = l->chain ? layer_fs_path(root, l->chain) : blob_file_path(root, l->digest);
     if (stat(path, &st) < 0)
         return errno == ENOENT || errno == ENOTDIR ? STATE_FILE_ABSENT : err_errno(err, errno, "%s", path);
-    if (l->chain)
-        return S_ISDIR(st.st_mode) || !layer_defect(path) ? 0 : STATE_FILE_DAMAGED; /* A collection removes it. */
-    if (l->size <= 0 || st.st_size == l->size)
+    const char *defect = l->chain && !S_ISDIR(st.st_mode) ? layer_defect(path) : NULL;
+    if (defect) { /* The file stays until a pull needs the store, because another kernel may be able to mount it. */
+        state_file_set_aside(path, STATE_FILE_READ_ONLY, defect);
+        return STATE_FILE_DAMAGED;
+    }
+    if (l->chain || l->size <= 0 || st.st_size == l->size)
         return 0;
     state_file_set_aside(path, flags, "it does not have the size of its layer");
     return STATE_FILE_DAMAGED;
@@ -225,7 +262,7 @@ static int read_image(const char *root, const struct image_record *r, unsigned f
 }
 
 int store_read_images(const char *root, int root_fd, bool read_only, struct image_set *ret_set, int *ret_fd,
-                      struct err *err)
+                      bool *hides, struct err *err)
 {
     const unsigned flags = STATE_FILE_CACHE | (read_only ? STATE_FILE_READ_ONLY : 0);
     for (int tries = 1;; tries++) {
@@ -233,16 +270,19 @@ int store_read_images(const char *root, int root_fd, bool read_only, struct imag
         AUTO(close) int fd = -1;
         struct image_index index;
         struct image_set set = { .len = 0 };
+        bool hidden = false;
         int rc = read_index(root, root_fd, arena, &index, &fd, err);
         if (rc < 0)
             return rc;
         set.items = xcalloc(index.images.len + 1, sizeof(struct snapshot *));
         for (size_t i = 0; rc == 0 && i < index.images.len; i++) {
             rc = read_image(root, &index.images.items[i], flags, &set.items[set.len], err);
+            hidden = hidden || (!set.items[set.len] && !store_record_lost(&index.images.items[i]));
             set.len += set.items[set.len] != NULL;
         }
         /* What is missing may have been taken away while we read: then there is a newer index. */
         if (rc == 0 && (set.len == index.images.len || tries == READ_TRIES_MAX || store_is_index(root_fd, fd))) {
+            *hides = *hides || hidden;
             *ret_set = set;
             *ret_fd = TAKE_FD(fd);
             return 0;
@@ -400,7 +440,7 @@ static int collect_one(int dirfd, const char *name, void *user)
     AUTO(free) char *fs = xasprintf("%s/fs", path);
     AUTO(close) int fd = -1;
     (void)dirfd;
-    if (map_get(&c->wanted, path) && !(c->layers && layer_defect(fs)))
+    if (map_get(&c->wanted, path))
         return 0;
     /* First the lock, then the mounts: a process that mounts a layer holds it until the kernel's list has it. */
     int rc = note_result(c, file_hold(c->layers ? fs : path, true, &fd));

@@ -10,6 +10,7 @@
 
 #include "base/effect.h"
 #include "base/file.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/state_file.h"
 #include "base/str.h"
@@ -112,6 +113,12 @@ static void on_probed(void *user, const struct err *err)
     s->format.probing = false;
     s->format.known = !err || !is_temporary(err->code);
     s->format.chosen = err ? LAYER_FORMAT_DIRECTORY : LAYER_FORMAT_EROFS;
+    if (err)
+        log_info("image", "new layers are directories, because EROFS does not work", "error=" LOG_Q,
+                 LOG_QUOTE(err->msg));
+    else if (layers_mount_method() == LAYER_MOUNT_LOOP)
+        log_debug("image", "EROFS layers use loop devices, because their files cannot be mounted", "store=" LOG_Q,
+                  LOG_QUOTE(s->root));
     store_notify(s);
 }
 

@@ -26,6 +26,7 @@
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "base/work.h"
 #include "bundle/capability.h"
 #include "bundle/layers.h"
 #include "bundle/precreate.h"
@@ -48,6 +49,7 @@ struct wasm_backend {
     struct own_power own;
     int mount_ns_fd;
     char *mount_ns;          /* path by which others find it */
+    struct list renewals;    /* struct renewal */
     struct rt_op *images_op; /* the list that wasm_backend_renew() asks for; NULL: none under way */
 };
 
@@ -444,6 +446,38 @@ static void renew_image(struct wasm_backend *b, const struct rt_image_detail *de
         renew_one(b, NULL, image.layers[i].blob_path, image.layers[i].digest);
 }
 
+struct renewal {
+    struct work work;
+    struct list node;
+    struct wasm_backend *backend; /* It is NULL once the backend is freed. */
+    const struct rt_image_detail *detail;
+};
+
+static int renewal_mount(void *request, struct err *err)
+{
+    return layers_mount(&((struct renewal *)request)->detail->lower_dirs, err);
+}
+
+static void renewal_on_mounted(void *user, const struct err *err)
+{
+    struct renewal *r = user;
+
+    list_remove(&r->node);
+    if (r->backend && !err)
+        renew_image(r->backend, r->detail);
+    (void)rt_image_detail_unref(r->detail);
+}
+
+static void renewal_start(struct wasm_backend *b, const struct rt_image_detail *detail)
+{
+    struct renewal *r = work_new(sizeof(*r));
+
+    r->backend = b;
+    r->detail = rt_image_detail_ref(detail);
+    list_push_back(&b->renewals, &r->node);
+    work_start(&r->work, b->loop, WORKER_DISK, renewal_mount, renewal_on_mounted, r);
+}
+
 static void wasm_on_images(void *user, const struct err *err, const void *result)
 {
     struct wasm_backend *b = user;
@@ -454,7 +488,7 @@ static void wasm_on_images(void *user, const struct err *err, const void *result
         const struct rt_image_detail *detail = rt_images_get(b->images, list->items[i].id);
 
         if (detail && has_outdated_module(b, detail))
-            renew_image(b, detail);
+            renewal_start(b, detail);
     }
 }
 
@@ -486,6 +520,7 @@ int wasm_backend_new(struct loop *loop, const struct wasm_backend_config *config
     int r;
 
     b->loop = loop;
+    list_init(&b->renewals);
     b->program = xstrdup(config->program);
     b->unpack = xstrdup(config->unpack);
     b->state_dir = xstrdup(config->state_dir);
@@ -511,6 +546,10 @@ struct wasm_backend *wasm_backend_free(struct wasm_backend *b)
 {
     if (!b)
         return NULL;
+    for (struct renewal *r; (r = list_first(&b->renewals, struct renewal, node));) {
+        list_remove(&r->node);
+        r->backend = NULL;
+    }
     if (b->images_op)
         rt_op_cancel(b->images_op);
     if (b->mount_ns_fd >= 0)

@@ -318,7 +318,8 @@ class Honest(Case):
 
         def note():
             with open(index, encoding="utf-8") as source:
-                return json.load(source)["images"][0].get("unsyncedBoot")
+                boot = json.load(source)["images"][0].get("unsyncedBoot")
+            return None if boot == "erofs" else boot
 
         def write_note(boot):
             with open(index, encoding="utf-8") as source:

@@ -12,6 +12,7 @@ import errno
 import fcntl
 import glob
 import itertools
+import json
 import mmap
 import os
 import pathlib
@@ -23,8 +24,8 @@ import tempfile
 import uuid
 
 sys.path.insert(0, os.path.dirname(os.path.realpath(__file__)))
-import test_images  # noqa: E402
-from test_images import Image, Layer, images  # noqa: E402
+import test_images
+from test_images import Image, Layer, images
 
 FORMATS = ("erofs", "erofs-loop", "directory")
 MIB = 1 << 20
@@ -46,18 +47,28 @@ def cached_bytes(path):
 
 def refuse(call, error, argument=None, value=None):
     """Returns a function that makes a system call fail in a child process, as it does on another kernel."""
+
     class Comparison(ctypes.Structure):
-        _fields_ = (("argument", ctypes.c_uint), ("operator", ctypes.c_int), ("a", ctypes.c_uint64), ("b", ctypes.c_uint64))
+        _fields_ = (
+            ("argument", ctypes.c_uint),
+            ("operator", ctypes.c_int),
+            ("a", ctypes.c_uint64),
+            ("b", ctypes.c_uint64),
+        )
+
     seccomp = ctypes.CDLL("libseccomp.so.2")
     seccomp.seccomp_init.restype = ctypes.c_void_p
-    allow, fail, equal = ctypes.c_uint32(0x7fff0000), ctypes.c_uint32(0x50000 | error), 4
+    allow, fail, equal = ctypes.c_uint32(0x7FFF0000), ctypes.c_uint32(0x50000 | error), 4
 
     def load():
         rules = ctypes.c_void_p(seccomp.seccomp_init(allow))
         number = seccomp.seccomp_syscall_resolve_name(call.encode())
         only = ctypes.byref(Comparison(argument or 0, equal, value or 0, 0))
-        if seccomp.seccomp_rule_add_array(rules, fail, number, int(argument is not None), only) or seccomp.seccomp_load(rules):
+        if seccomp.seccomp_rule_add_array(rules, fail, number, int(argument is not None), only) or seccomp.seccomp_load(
+            rules
+        ):
             raise OSError("cannot load the seccomp filter")
+
     return load
 
 
@@ -95,7 +106,11 @@ class Case(test_images.Case):
         return found
 
     def is_synced(self):
-        return "unsyncedBoot" not in pathlib.Path(self.store, "index.json").read_text()
+        return set(self.boots()) <= {None, "erofs"}
+
+    def boots(self):
+        index = json.loads(pathlib.Path(self.store, "index.json").read_text())
+        return [image.get("unsyncedBoot") for image in index["images"]]
 
     def until_waiting(self, *arguments):
         """Runs the commands in one process, which then keeps the store open."""
@@ -114,9 +129,14 @@ class Formats(Case):
         def check(name):
             self.good("--format", name, "pull", registry.image)
             self.assertEqual([path.is_file() for path in self.layer_files()], [name != "directory"] * 3)
+            self.assertEqual(
+                self.boots(), [None if name == "directory" else "erofs"]
+            )  # It hides from earlier releases.
             target = self.target()
             self.until_waiting("--format", name, "mount", registry.image, target, "then", "await-none", registry.image)
-            mounts = [line for line in pathlib.Path("/proc/self/mountinfo").read_text().splitlines() if self.dir in line]
+            mounts = [
+                line for line in pathlib.Path("/proc/self/mountinfo").read_text().splitlines() if self.dir in line
+            ]
             self.assertEqual([line.split()[4] for line in mounts], [target])
             self.assertEqual(len(self.loops()), 3 if name == "erofs-loop" else 0)
             for loop in self.loops():
@@ -127,13 +147,22 @@ class Formats(Case):
             self.good("rm", registry.image)  # The layer mounts of the other process do not count as a use.
             self.assertEqual(self.left("layers"), [])
             self.wait_until(lambda: not self.loops())
+
         self.each_format(check)
 
     def test_a_stack_can_mix_the_formats(self):
         self.need("erofs-loop")
-        layers = [Layer().dir("dir", mode=0o750, uid=7).file("dir/old").file("gone").dir("real").symlink("link", "real").file("shut/old"),
-                  Layer().file("dir/new").whiteout("gone").file("link/through").opaque("shut").file("shut/new"),
-                  Layer().whiteout("dir/old").file("gone", "back").file("dir/newer")]
+        layers = [
+            Layer()
+            .dir("dir", mode=0o750, uid=7)
+            .file("dir/old")
+            .file("gone")
+            .dir("real")
+            .symlink("link", "real")
+            .file("shut/old"),
+            Layer().file("dir/new").whiteout("gone").file("link/through").opaque("shut").file("shut/new"),
+            Layer().whiteout("dir/old").file("gone", "back").file("dir/newer"),
+        ]
         registries = [self.faulty(Image(layers[:n])) for n in (1, 2, 3)]
         for order in (("directory", "erofs-loop", "directory"), ("erofs-loop", "directory", "auto")):
             with self.subTest(order=order):
@@ -141,9 +170,13 @@ class Formats(Case):
                 for name, registry in zip(order, registries):
                     self.good("--format", name, "pull", registry.image)
                 root = pathlib.Path(self.mounted(registries[2].image))
-                self.assertEqual(sorted(str(path.relative_to(root)) for path in root.rglob("*")),
-                                 ["dir", "dir/new", "dir/newer", "gone", "link", "real", "real/through", "shut", "shut/new"])
-                self.assertEqual((root.joinpath("dir").stat().st_mode & 0o777, root.joinpath("dir").stat().st_uid), (0o750, 7))
+                self.assertEqual(
+                    sorted(str(path.relative_to(root)) for path in root.rglob("*")),
+                    ["dir", "dir/new", "dir/newer", "gone", "link", "real", "real/through", "shut", "shut/new"],
+                )
+                self.assertEqual(
+                    (root.joinpath("dir").stat().st_mode & 0o777, root.joinpath("dir").stat().st_uid), (0o750, 7)
+                )
                 self.assertEqual(len({path.lstat().st_dev for path in [root, *root.rglob("*")]}), 1)
 
     def test_set_id_programs_and_idmapped_layers_work(self):
@@ -157,12 +190,31 @@ class Formats(Case):
 
         def check(name):
             plain, mapped = self.target(), self.target()
-            self.good("--format", name, "pull", registry.image, "then", "mount", registry.image, plain,
-                      "then", "mount", registry.image, mapped, "100000")
-            done = subprocess.run(["/id", "-u"], preexec_fn=lambda: as_a_user(plain), capture_output=True, text=True, check=True)
+            self.good(
+                "--format",
+                name,
+                "pull",
+                registry.image,
+                "then",
+                "mount",
+                registry.image,
+                plain,
+                "then",
+                "mount",
+                registry.image,
+                mapped,
+                "100000",
+            )
+            done = subprocess.run(
+                ["/id", "-u"], preexec_fn=lambda: as_a_user(plain), capture_output=True, text=True, check=True
+            )
             self.assertEqual(done.stdout, "0\n")
-            owners = [(info.st_uid, info.st_gid) for info in map(os.stat, (f"{plain}/owned", f"{mapped}/owned", f"{mapped}/upper"))]
+            owners = [
+                (info.st_uid, info.st_gid)
+                for info in map(os.stat, (f"{plain}/owned", f"{mapped}/owned", f"{mapped}/upper"))
+            ]
             self.assertEqual(owners, [(5, 6), (100005, 100006), (100000, 100000)])
+
         self.each_format(check)
 
     def test_content_is_cached_once_for_all_containers(self):
@@ -170,29 +222,58 @@ class Formats(Case):
 
         def check_mounts(name, *first):
             one, two = self.target(), self.target()
-            process = self.until_waiting("--format", name, *first, "mount", registry.image, one,
-                                         "then", "mount", registry.image, two, "then", "wait")
+            process = self.until_waiting(
+                "--format",
+                name,
+                *first,
+                "mount",
+                registry.image,
+                one,
+                "then",
+                "mount",
+                registry.image,
+                two,
+                "then",
+                "wait",
+            )
             self.wait_until(self.is_synced)
-            layer, = self.layer_files()
+            (layer,) = self.layer_files()
             self.assertLess(cached_bytes(layer), MIB)
             self.assertEqual(cached_bytes(f"{two}/large"), 0)
             pathlib.Path(one, "large").read_bytes()
             self.assertEqual(cached_bytes(f"{two}/large"), 8 * MIB)
-            if name == "erofs-loop" or tuple(map(int, os.uname().release.split(".")[:2])) >= (6, 13):  # It has "directio".
+            if name == "erofs-loop" or tuple(map(int, os.uname().release.split(".")[:2])) >= (
+                6,
+                13,
+            ):  # It has "directio".
                 self.assertLess(cached_bytes(layer), 2 * MIB)
             process.kill()
 
         def check(name):
             check_mounts(name, "pull", registry.image, "then")
             check_mounts(name)
+
         self.each_format(check, FORMATS[:2])
 
     def test_a_removal_frees_the_space_that_another_process_has_mounted(self):
         self.need("erofs-loop")
         registry = self.faulty(Image([Layer("none").file("large", os.urandom(4 * MIB))]))
         self.store, target = self.mount("-t", "tmpfs", "tmpfs"), self.target()
-        process = self.until_waiting("--format", "erofs-loop", "pull", registry.image, "then", "mount", registry.image, target,
-                                     "then", "await-none", registry.image, "then", "wait")
+        process = self.until_waiting(
+            "--format",
+            "erofs-loop",
+            "pull",
+            registry.image,
+            "then",
+            "mount",
+            registry.image,
+            target,
+            "then",
+            "await-none",
+            registry.image,
+            "then",
+            "wait",
+        )
         run("umount", target)
         self.good("rm", registry.image)
         self.wait_until(lambda: (fs := os.statvfs(self.store)) and (fs.f_blocks - fs.f_bfree) * fs.f_frsize < MIB)
@@ -204,7 +285,9 @@ class Formats(Case):
         self.good("pull", registry.image)
         self.assert_tree(registry.image, layers)
         target = self.target()
-        without_single_layers = refuse("fsmount", errno.EINVAL, argument=2, value=1)  # Only the overlay has these flags.
+        without_single_layers = refuse(
+            "fsmount", errno.EINVAL, argument=2, value=1
+        )  # Only the overlay has these flags.
         self.good("mount", registry.image, target, preexec_fn=without_single_layers)
         self.assertNotIn("lowerdir+", run("findmnt", "-no", "OPTIONS", target))
         self.assert_files(target, layers)
@@ -228,8 +311,10 @@ class Fallback(Case):
         self.store = self.mount("-t", "tmpfs", "tmpfs")
         if self.tool("--format", "erofs", "ls").status == 0:
             self.skipTest("this kernel mounts files on tmpfs")
-        self.assertIn("the layer format erofs does not work: this kernel cannot mount EROFS from a file",
-                      self.bad("--format", "erofs", "ls"))
+        self.assertIn(
+            "the layer format erofs does not work: this kernel cannot mount EROFS from a file",
+            self.bad("--format", "erofs", "ls"),
+        )
         self.check_loop_devices_are_used()
 
     def test_a_store_on_overlayfs(self):
@@ -264,23 +349,31 @@ class Fallback(Case):
         if self.tool("--format", "erofs", "ls").status == 0:
             self.skipTest("this kernel mounts files on tmpfs")
         with self.only_devices():
-            self.assertRegex(self.bad("--format", "erofs-loop", "ls"), "erofs-loop does not work: .*/dev/loop-control: No such file")
+            self.assertRegex(
+                self.bad("--format", "erofs-loop", "ls"), "erofs-loop does not work: .*/dev/loop-control: No such file"
+            )
             self.good("--format", "auto", "pull", self.image)
         self.assertEqual([path.is_dir() for path in self.layer_files()], [True, True])
 
     def test_a_kernel_without_erofs_pulls_such_images_again(self):
         old_kernel = {"preexec_fn": refuse("fsopen", errno.ENODEV)}
         self.good("--format", "erofs-loop", "pull", self.image)
-        self.assertEqual(self.good("-r", "ls", **old_kernel).images(), [])
-        self.assertEqual(len(self.layer_files()), 2)
-        self.assertRegex(self.bad("--format", "erofs", "ls", **old_kernel), "erofs does not work: .*this kernel has no EROFS")
+        self.assertEqual(self.good("ls", **old_kernel).images(), [])
+        self.assert_tree(self.image, self.layers)  # The image is back with the right kernel.
+        self.assertRegex(
+            self.bad("--format", "erofs", "ls", **old_kernel), "erofs does not work: .*this kernel has no EROFS"
+        )
         self.good("--format", "auto", "pull", self.image, **old_kernel)
         self.assertEqual([path.is_dir() for path in self.layer_files()], [True, True])
         self.assert_tree(self.image, self.layers)
 
     def test_a_damaged_or_unmarked_file_is_never_mounted(self):
-        damages = {"truncated": lambda path: os.truncate(path, 4096), "missing": os.unlink,
-                   "unmarked": lambda path: os.removexattr(path, "trusted.oarsman.erofs")}
+        damages = {
+            "truncated": lambda path: os.truncate(path, 4096),
+            "missing": os.unlink,
+            "page size": lambda path: os.setxattr(path, "trusted.oarsman.erofs", b"%d 1" % path.stat().st_size),
+            "unmarked": lambda path: os.removexattr(path, "trusted.oarsman.erofs"),
+        }
         for name, damage in damages.items():
             with self.subTest(damage=name):
                 self.good("--format", "erofs-loop", "pull", self.image)
@@ -312,6 +405,7 @@ class Streaming(Case):
             self.assertIn(f"tag={registry.image}", pulling.communicate(timeout=60)[0])
             self.assertEqual(os.stat(self.mounted(registry.image) + "/dir").st_uid, 7)
             self.assert_tree(registry.image, layers)
+
         self.each_format(check, FORMATS[1:])
 
     def test_a_stalled_pull_has_a_bounded_number_of_unpackers_and_stops_no_other(self):
@@ -319,7 +413,9 @@ class Streaming(Case):
         other = self.faulty(images.built("layers"))
         for index in range(12):
             self.hold_back(stalled, index)
-        other.faults["1"] = lambda request, content: self.wait_until(lambda: self.requested(stalled) >= 4) or request.serve(content)
+        other.faults["1"] = lambda request, content: (
+            self.wait_until(lambda: self.requested(stalled) >= 4) or request.serve(content)
+        )
         pulling = self.beside("pull", stalled.image, "-a", other.image)
         self.assertIn(f"tag={other.image}", pulling.stdout.readline())
         self.assertEqual(self.requested(stalled), min(max(os.cpu_count(), 4), 8))
@@ -330,9 +426,12 @@ class Streaming(Case):
         base = images.busybox_root()
         broken, sound = (self.faulty(Image([base, Layer().file(name)])) for name in ("broken", "sound"))
         upper = sound.manifest["layers"][1]["digest"]
-        sound.faults["1"] = lambda request, content: self.wait_until(lambda: self.requested(broken) == 2) or request.serve(content)
-        broken.faults[broken.manifest["layers"][0]["digest"]] = \
-            lambda request, content: self.wait_until(lambda: sound.asked_for(upper)) or request.send(404, b"")
+        sound.faults["1"] = lambda request, content: (
+            self.wait_until(lambda: self.requested(broken) == 2) or request.serve(content)
+        )
+        broken.faults[broken.manifest["layers"][0]["digest"]] = lambda request, content: (
+            self.wait_until(lambda: sound.asked_for(upper)) or request.send(404, b"")
+        )
         answer = self.tool("pull", broken.image, "-a", sound.image)
         self.assertEqual((len(answer.values("failed")), len(answer.images())), (1, 1), answer.text)
         self.assert_tree(sound.image, [base, Layer().file("sound")])
@@ -356,7 +455,9 @@ class Streaming(Case):
     def test_wrong_content_from_a_mirror_restarts_the_layer_from_the_next_source(self):
         layers = [Layer().file("large", os.urandom(3 * MIB)), Layer().file("upper")]
         registry, mirror = self.faulty(Image(layers)), self.faulty(Image(layers))
-        mirror.faults[mirror.manifest["layers"][0]["digest"]] = lambda request, content: request.serve(bytes(reversed(content)))
+        mirror.faults[mirror.manifest["layers"][0]["digest"]] = lambda request, content: request.serve(
+            bytes(reversed(content))
+        )
         hosts = pathlib.Path(self.dir, "hosts", registry.address)
         hosts.mkdir(parents=True)
         (hosts / "hosts.toml").write_text(f'[host."http://{mirror.address}"]\n')
@@ -366,8 +467,15 @@ class Streaming(Case):
         self.assert_clean(layers=2)
 
     def test_a_full_disk_is_emptied_while_the_process_keeps_running(self):
-        registry = self.faulty(Image([Layer().file("fits", os.urandom(MIB)), Layer().file("fits too", os.urandom(MIB)),
-                                      Layer().file("too large", os.urandom(6 * MIB))]))
+        registry = self.faulty(
+            Image(
+                [
+                    Layer().file("fits", os.urandom(MIB)),
+                    Layer().file("fits too", os.urandom(MIB)),
+                    Layer().file("too large", os.urandom(6 * MIB)),
+                ]
+            )
+        )
         self.hold_back(registry, 2)
 
         def check(name):
@@ -377,15 +485,18 @@ class Streaming(Case):
             self.wait_until(lambda: len(self.layer_files()) == 2)
             registry.released.set()
             self.assertIn("code=-28", pulling.stdout.readline())
-            self.wait_until(lambda: (fs := os.statvfs(self.store)) and (fs.f_blocks - fs.f_bfree) * fs.f_frsize < MIB // 16)
+            self.wait_until(
+                lambda: (fs := os.statvfs(self.store)) and (fs.f_blocks - fs.f_bfree) * fs.f_frsize < MIB // 16
+            )
             self.assertEqual((self.left("layers"), pulling.poll()), ([], None))
+
         self.each_format(check, FORMATS[1:])
 
 
 class PowerCut(Case):
     """The store is on an ext4 that is shut down as by a power cut: it keeps its names, and loses unsynced content."""
 
-    SHUTDOWN, FLUSH_ONLY_THE_JOURNAL = 0x8004587d, 1
+    SHUTDOWN, FLUSH_ONLY_THE_JOURNAL = 0x8004587D, 1
 
     def setUp(self):
         super().setUp()
@@ -409,13 +520,17 @@ class PowerCut(Case):
         directory = os.open(self.mount_point, os.O_RDONLY)
         fcntl.ioctl(directory, self.SHUTDOWN, struct.pack("I", self.FLUSH_ONLY_THE_JOURNAL))
         os.close(directory)
-        self.wait_until(lambda: subprocess.run(["umount", self.mount_point], capture_output=True, check=False).returncode == 0)
+        self.wait_until(
+            lambda: subprocess.run(["umount", self.mount_point], capture_output=True, check=False).returncode == 0
+        )
         self.wait_until(lambda: not run("losetup", "-j", self.disk))
         self.boot_id.write_text(f"{uuid.uuid4()}\n")
         self.mount_disk()
 
     def has_torn_layer(self):
-        content = b"".join(path.read_bytes() for layer in self.layer_files() for path in [layer, *layer.glob("*")] if path.is_file())
+        content = b"".join(
+            path.read_bytes() for layer in self.layer_files() for path in [layer, *layer.glob("*")] if path.is_file()
+        )
         return sum(layer.entries[0][1] in content for layer in self.layers) < len(self.layer_files())
 
     def crash(self, effect, *arguments):
@@ -446,6 +561,33 @@ class PowerCut(Case):
                 break
         self.assertGreater(torn, 0, "no power cut has damaged a layer")
         self.assertGreater(torn_indexes, 0, "no power cut has damaged the index, so the pull has waited for the disk")
+
+    def crash_before_the_sync(self, prepare):
+        """Kills a pull of the image after it has written the index."""
+        for effect in itertools.count(1):
+            run("rm", "-rf", self.store)
+            prepare()
+            self.assertTrue(self.crash(effect, "pull", self.image))
+            if not self.is_synced():
+                return
+
+    def test_another_process_does_not_endanger_the_backup_of_the_index(self):
+        self.crash_before_the_sync(lambda: self.good("pull", self.base))
+        process = self.beside("wait")
+        process.kill()
+        process.wait()
+        self.reboot()
+        self.assert_tree(self.base, self.layers[:1])
+
+    def test_an_old_record_does_not_vouch_for_a_layer_that_was_pulled_again(self):
+        def prepare():
+            self.good("pull", self.image)
+            run("rm", "-rf", self.layer_files()[0])
+
+        self.crash_before_the_sync(prepare)
+        self.reboot()
+        self.assertTrue(self.has_torn_layer())
+        self.assertEqual(self.good("ls").images(), [])
 
     def test_a_torn_layer_that_cannot_be_removed_is_not_used(self):
         self.good("pull", self.base)

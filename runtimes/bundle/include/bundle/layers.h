@@ -26,31 +26,34 @@ int layer_file_open(const char *layer, const char *path, int *ret_fd, struct err
  * the layer's file is not on the disk yet, so that it is read from the page cache until layer_synced(). */
 int layer_root_isolate(const char *layer, bool unsynced, int *ret_fd, struct err *err);
 
-/* Returns true if layer_root_open() has nothing to mount for any of the layers. It does not block. */
+/* Returns true if layer_root_open() has nothing to mount for any of the layers, which then count as used.
+ * It does not block. */
 bool layers_are_mounted(const struct rt_strings *layers);
 int layers_mount(const struct rt_strings *layers, struct err *err);
 
 /* ---- for the image store ---- */
 
-/* Marks an EROFS file as built by the store, with a trusted attribute that holds its size. The kernel's parser gets no
- * file without this mark. */
+/* Marks an EROFS file as built by the store, with a trusted attribute that holds its size and the page size. The
+ * kernel's parser gets no file without this mark. */
 int layer_file_mark(const char *path, int64_t *ret_bytes, struct err *err);
-/* Returns why this EROFS layer can never be mounted here, as a static string. It returns NULL for a sound layer, a
- * missing one and a directory. The first call for an EROFS layer may load the kernel's module. */
+/* Returns why this EROFS layer cannot be mounted on this kernel, as a static string. It returns NULL for a sound layer,
+ * a missing one and a directory. The first call for an EROFS layer may load the kernel's module. */
 const char *layer_defect(const char *layer);
 
 enum layer_mount_method {
-    LAYER_MOUNT_FILE, /* The default. It falls back to a loop device if the kernel asks for one. */
+    LAYER_MOUNT_FILE, /* The default. It falls back to a loop device if the kernel refuses the file. */
     LAYER_MOUNT_FILE_ONLY,
     LAYER_MOUNT_LOOP,
 };
 /* Selects how the process creates further mounts. */
 void layers_set_mount_method(enum layer_mount_method method);
+enum layer_mount_method layers_mount_method(void); /* It does not block. */
 
 /* The layer's file is on the disk. Its pages are dropped, so that its content is not cached twice. The mount switches
  * to direct I/O, or is dropped if only layer_root_isolate() has used it. */
 void layer_synced(const char *layer);
-/* Drops the mounts whose file is gone, which frees its space, and those that only layer_root_isolate() has used. A
- * mount that has had no new user for idle_ms is dropped too, unless in_use() returns true. in_use may be NULL. */
+/* Drops the mounts whose file is gone, which frees its space, and the synced ones that only layer_root_isolate() has
+ * used. A mount that has had no new user for idle_ms is dropped too, unless in_use() returns true.
+ * in_use may be NULL. */
 void layers_prune(int64_t idle_ms, bool (*in_use)(void *user, const char *layer), void *user);
 bool layers_any_mounted(void); /* It does not block. */
