@@ -16,13 +16,6 @@
 #include "base/http.h"
 #include "base/limits.h"
 
-#define LIMIT_HOSTS_FILE_BYTES (256 * KIB)
-#define LIMIT_HOSTS            32 /* This includes the server. */
-#define LIMIT_HOSTS_CAS        64 /* This and the next two limits apply to each host. */
-#define LIMIT_HOSTS_CLIENTS    8
-#define LIMIT_HOSTS_HEADERS    32
-#define LIMIT_HOSTS_WARNINGS   16 /* Further warnings about the same file are dropped. */
-
 enum hosts_scheme {
     HOSTS_HTTPS,
     HOSTS_HTTP,

@@ -26,13 +26,12 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/http.h"
+#include "base/limits.h"
 #include "base/list.h"
 #include "base/loop.h"
 #include "hosts.h"
 #include "image/ref.h"
 #include "rt/runtime.h"
-
-#define LIMIT_REGISTRY_LOGINS 1024 /* This limits the redirect targets and token servers of one host. */
 
 struct download_budget;
 struct registry;
@@ -239,6 +238,7 @@ char *registry_api_url(const struct registry_host *h, const struct registry_rout
  * if they are meant for it. headers is the request's array, and has room for LIMIT_HOSTS_HEADERS more. */
 void registry_route_apply(const struct registry_login *l, const struct registry_route *route,
                           struct http_request *request, struct http_header *headers);
+void registry_append_headers(const struct hosts_entry *e, struct http_request *request, struct http_header *headers);
 /* Chooses another route after a transport error, or with -EACCES after a rejected client certificate. Returns false if
  * no other route can help. */
 bool registry_route_next(const struct registry_login *l, struct registry_route *route, int code);

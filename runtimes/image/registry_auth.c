@@ -199,9 +199,14 @@ static int ask_for_token(struct registry_login *l, const struct rt_auth *a, stru
         .body_max_bytes = 256 * KIB,
     };
     registry_route_apply(l->token_server, &l->token_route, &request, headers);
+    const struct hosts_entry *entry = l->owner->entry;
+    const bool is_own_server = l->token_server == &l->owner->own, for_own_host = l == &l->owner->own;
+    if (for_own_host && !is_own_server) /* As in containerd, an Authorization header can be the node's login. */
+        registry_append_headers(entry, &request, headers);
     /* The HTTP library would pass configured headers and client certificates on to the target of a redirect. */
-    const struct hosts_entry *entry = l->token_server == &l->owner->own ? l->owner->entry : NULL;
-    request.redirects_max = refresh || (entry && (entry->headers_len || entry->clients_len)) ? 0 : 3;
+    const bool has_secrets = ((for_own_host || is_own_server) && entry->headers_len) ||
+                             (is_own_server && entry->clients_len);
+    request.redirects_max = refresh || has_secrets ? 0 : 3;
     http_call_init(&l->call, NULL, NULL, registry_auth_on_token);
     int rc = http_call_start(&l->call, l->registry->pool, &request, err);
     l->authorizing = rc == 0;

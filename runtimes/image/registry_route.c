@@ -4,8 +4,8 @@
  *
  * Configured CAs are trusted in addition to the system's. They are tried alone first, because libcurl parses every
  * trusted certificate for each new connection. libcurl also takes only one client certificate, so several are tried in
- * turn. The CAs and skip_verify extend to a host's redirect targets and token server. Its headers and client
- * certificates do not.
+ * turn. The CAs and skip_verify extend to a host's redirect targets and token server. Its headers extend only to
+ * the token server, and its client certificates to neither.
  */
 #include <errno.h>
 #include <strings.h>
@@ -97,6 +97,13 @@ struct registry_login *registry_login_for(struct registry_host *h, const char *u
     return l;
 }
 
+void registry_append_headers(const struct hosts_entry *e, struct http_request *request, struct http_header *headers)
+{
+    for (size_t i = 0; i < e->headers_len; i++)
+        if (!request->authorization || strcasecmp(e->headers[i].name, "Authorization") != 0)
+            headers[request->headers_len++] = e->headers[i];
+}
+
 void registry_route_apply(const struct registry_login *l, const struct registry_route *route,
                           struct http_request *request, struct http_header *headers)
 {
@@ -107,9 +114,8 @@ void registry_route_apply(const struct registry_login *l, const struct registry_
     request->dial_timeout_ms = own ? e->dial_timeout_ms : 0;
     request->connect_timeout_ms = request->dial_timeout_ms + HANDSHAKE_TIMEOUT_MS;
     request->headers = headers;
-    for (size_t i = 0; own && i < e->headers_len; i++)
-        if (!request->authorization || strcasecmp(e->headers[i].name, "Authorization") != 0)
-            headers[request->headers_len++] = e->headers[i];
+    if (own)
+        registry_append_headers(e, request, headers);
 }
 
 static bool registry_may_use_plain_http(const struct registry_host *h, int code)

@@ -14,9 +14,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-
-#define LIMIT_TOML_DEPTH  16 /* This limits the nesting of arrays and inline tables. */
-#define LIMIT_TOML_VALUES 4096
+#include "base/limits.h"
 
 enum toml_type { TOML_TABLE, TOML_ARRAY, TOML_STRING, TOML_BOOLEAN, TOML_NUMBER_OR_DATE };
 

@@ -66,7 +66,18 @@
 #define LIMIT_IMAGE_VERIFIER_OUTPUT_BYTES  (32 * KIB)
 #define LIMIT_IMAGE_REF_BYTES              512
 #define LIMIT_IMAGE_AUTH_BYTES             (4 * MIB) /* credentials of one pull; JSON with credentials */
-#define LIMIT_CREDENTIALS_KEPT             1024      /* answers of one provider: the oldest is forgotten */
+
+/* Mirrors, and their hosts.toml files */
+#define LIMIT_HOSTS_FILE_BYTES (256 * KIB)
+#define LIMIT_HOSTS            32 /* This includes the server. */
+#define LIMIT_HOSTS_CAS        64 /* This and the next two limits apply to each host. */
+#define LIMIT_HOSTS_CLIENTS    8
+#define LIMIT_HOSTS_HEADERS    32
+#define LIMIT_HOSTS_WARNINGS   16   /* Further warnings about the same file are dropped. */
+#define LIMIT_REGISTRY_LOGINS  1024 /* This limits the redirect targets and token servers of one host. */
+#define LIMIT_TOML_DEPTH       16   /* This limits the nesting of arrays and inline tables. */
+#define LIMIT_TOML_VALUES      4096
+#define LIMIT_CREDENTIALS_KEPT 1024 /* answers of one provider: the oldest is forgotten */
 
 /* network */
 #define LIMIT_NETWORK_RECORD_BYTES (2 * MIB)   /* what was made for one sandbox: the attachment fails */

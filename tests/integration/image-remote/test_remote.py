@@ -243,7 +243,7 @@ class Secrets(Case):
             [{True}, {False}, {False}],
         )
 
-    def test_a_mirror_that_rejects_foreign_credentials_is_used_anonymously(self):
+    def test_a_mirror_that_rejects_foreign_credentials_is_used_anonymously_or_with_its_header(self):
         mirror, tokens = self.host(), self.host()
         challenge = {"WWW-Authenticate": f'Bearer realm="http://{tokens.address}/t/token"'}
         mirror.faults["1"] = lambda request, content: (
@@ -254,13 +254,22 @@ class Secrets(Case):
         tokens.faults["token"] = lambda request, content: (
             request.send(403, b"") if "Authorization" in request.headers else request.send(200, b'{"token":"t"}')
         )
-        self.write("_default/hosts.toml", f'server = "http://{mirror.address}"\nheader.Authorization = "Basic eDp5"')
+        self.write("_default/hosts.toml", f'server = "http://{mirror.address}"')
         self.assertEqual(
             self.manifest("r.example/x:1", *credentials({"r.example": "user"})).values("accepted"), ["anonymous"]
         )
         self.assertEqual(
             [request.get("Authorization") for request in tokens.asked_for("")], [basic("user:secret"), None]
         )
+
+        tokens.faults["token"] = lambda request, content: (
+            request.send(200, b'{"token":"t"}')
+            if request.headers.get("Authorization") == "Basic eDp5"
+            else request.send(403, b"")
+        )
+        self.manifest("r.example/x:1", status=1)
+        self.write("_default/hosts.toml", f'server = "http://{mirror.address}"\nheader.Authorization = "Basic eDp5"')
+        self.manifest("r.example/x:1")
 
     def test_credentials_that_were_not_needed_are_not_reported(self):
         origin = self.host()
