@@ -138,8 +138,10 @@ int store_format_set(struct store *s, enum rt_layer_format wanted, struct err *e
 {
     const bool loop = wanted == RT_LAYERS_EROFS_LOOP, erofs = loop || wanted == RT_LAYERS_EROFS;
     const enum layer_mount_method method = loop ? LAYER_MOUNT_LOOP : erofs ? LAYER_MOUNT_FILE_ONLY : LAYER_MOUNT_FILE;
+    /* Each file takes whole pages in an EROFS layer, so larger pages would multiply the size of most images. */
+    const bool has_large_pages = sysconf(_SC_PAGESIZE) > 4096;
     s->format = (struct store_format){ .chosen = erofs ? LAYER_FORMAT_EROFS : LAYER_FORMAT_DIRECTORY,
-                                       .known = wanted != RT_LAYERS_AUTO };
+                                       .known = wanted != RT_LAYERS_AUTO || has_large_pages };
     layers_set_mount_method(method);
     /* A full disk must not stop the start. Without the trial, the first mount reports a format that does not work. */
     AUTO(free) char *dir = erofs && !s->read_only ? store_temp_path(s, NULL) : NULL;
