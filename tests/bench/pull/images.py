@@ -37,8 +37,17 @@ class Shape:
 
 IMAGES = {
     # This is like a Python or Node.js application: 453 MB of tar archives with 51,000 entries.
-    "b": [Shape(2800, 63), Shape(1500, 41), Shape(1200, 17), Shape(7000, 66), Shape(2500, 12), Shape(12000, 95),
-          Shape(17500, 106), Shape(300, 0.5), Shape(1, 0.001)],
+    "b": [
+        Shape(2800, 63),
+        Shape(1500, 41),
+        Shape(1200, 17),
+        Shape(7000, 66),
+        Shape(2500, 12),
+        Shape(12000, 95),
+        Shape(17500, 106),
+        Shape(300, 0.5),
+        Shape(1, 0.001),
+    ],
     # This is like CUDA with a model: 1.75 GB, nearly all in a few files.
     "c": [Shape(2800, 63), Shape(1500, 41), Shape(20, 1050), Shape(2, 600, weights=True)],
 }
@@ -50,7 +59,9 @@ def machine_files() -> list[tuple[str, int]]:
         subdirectories.sort()
         for name in sorted(names):
             info = os.lstat(path := os.path.join(directory, name))
-            if stat.S_ISREG(info.st_mode) and not name.endswith((".gz", ".zip", ".jar", ".xz", ".zst", ".png", ".jmod")):
+            if stat.S_ISREG(info.st_mode) and not name.endswith(
+                (".gz", ".zip", ".jar", ".xz", ".zst", ".png", ".jmod")
+            ):
                 found.append((path, info.st_size))
     return found
 
@@ -111,7 +122,10 @@ class Storage:
 
     def add_blob(self, name: str, path: pathlib.Path, media_type: str, link: str = "_layers") -> Descriptor:
         descriptor: Descriptor = {"mediaType": OCI + media_type, "digest": digest_of(path), "size": path.stat().st_size}
-        write(self.root / "repositories" / name / link / descriptor["digest"].replace(":", "/") / "link", descriptor["digest"])
+        write(
+            self.root / "repositories" / name / link / descriptor["digest"].replace(":", "/") / "link",
+            descriptor["digest"],
+        )
         self.blob_path(descriptor["digest"]).parent.mkdir(parents=True, exist_ok=True)
         path.replace(self.blob_path(descriptor["digest"]))
         return descriptor
@@ -155,8 +169,19 @@ def build(storage: Storage, name: str) -> None:
                 writer.add_file(f"opt/{number}{path}.{count}", path)
         layers.append(storage.add_layer(name, tar))
     architecture = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
-    config = {"os": "linux", "architecture": architecture, "config": {},
-              "rootfs": {"type": "layers", "diff_ids": [diff_id for _, diff_id in layers]}}
-    manifest = {"schemaVersion": 2, "mediaType": OCI + "manifest.v1+json", "layers": [layer for layer, _ in layers],
-                "config": storage.add_document(name, config, "config.v1+json")}
-    write(storage.tag_path(name), storage.add_document(name, manifest, "manifest.v1+json", "_manifests/revisions")["digest"])
+    config = {
+        "os": "linux",
+        "architecture": architecture,
+        "config": {},
+        "rootfs": {"type": "layers", "diff_ids": [diff_id for _, diff_id in layers]},
+    }
+    manifest = {
+        "schemaVersion": 2,
+        "mediaType": OCI + "manifest.v1+json",
+        "layers": [layer for layer, _ in layers],
+        "config": storage.add_document(name, config, "config.v1+json"),
+    }
+    write(
+        storage.tag_path(name),
+        storage.add_document(name, manifest, "manifest.v1+json", "_manifests/revisions")["digest"],
+    )

@@ -44,7 +44,9 @@ def forward_responses(client: socket.socket, registry: socket.socket) -> None:
     """The data passes through a pipe, because copying it would take CPU time from the node."""
     connection = Pacer(CONNECTION_BYTES_PER_S)
     with contextlib.ExitStack() as cleanup:
-        reader, writer = (cleanup.enter_context(open(fd, mode, 0)) for fd, mode in zip(os.pipe(), ("rb", "wb"), strict=True))
+        reader, writer = (
+            cleanup.enter_context(open(fd, mode, 0)) for fd, mode in zip(os.pipe(), ("rb", "wb"), strict=True)
+        )
         fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4 * CHUNK_BYTES)
         while size := os.splice(registry.fileno(), writer.fileno(), CHUNK_BYTES):
             time.sleep(max(0, max(LINK.reserve(size), connection.reserve(size)) - time.monotonic()))
