@@ -16,10 +16,12 @@ oarsman_component(rt_image_names
   LINK base rt_contract
   LINK_PRIVATE rt_digest)
 
-file(GLOB image_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
 oarsman_component(rt_image
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  SOURCES ${image_sources}
+  SOURCES download.c download_budget.c fetch.c fetch_doc.c fetch_file.c fetch_ingest.c hosts_dir.c hosts_file.c
+    images.c keyring.c layer.c layer_dir.c load.c local.c manifest.c preload.c pull.c pull_layer.c pull_layers.c
+    pull_plan.c record.c registry.c registry_auth.c registry_hosts.c registry_route.c shared_pull.c store.c
+    store_disk.c store_format.c toml.c verify.c
   LINK base rt_contract rt_image_names
   LINK_PRIVATE rt_operation rt_bundle rt_digest base_io base_json base_http base_state_file)
 # rt_image runs it; it does not link it.

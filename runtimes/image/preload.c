@@ -69,7 +69,7 @@ static const char *pin_stamp(const char *pin)
     return after_word(after_word(str_or(pin, "")));
 }
 
-static bool is_current(const char *pinned, char *const *stamps, char *const *failed)
+static bool stamp_is_current(const char *pinned, char *const *stamps, char *const *failed)
 {
     for (; *stamps; stamps++)
         if (str_eq(*stamps, pinned) ||
@@ -85,7 +85,7 @@ char **preload_current_pins(const struct snapshot *image, char *const *stamps, c
     for (size_t i = 0; i < image->record.pins.len; i++) {
         const char *pin = str_or(image->record.pins.items[i], "");
 
-        if (is_current(pin_stamp(pin), stamps, failed))
+        if (stamp_is_current(pin_stamp(pin), stamps, failed))
             strv_push(&pins, pin);
     }
     return pins;

@@ -3,8 +3,8 @@
  * preload.h - keeps the images of the archives in a directory loaded and pinned.
  *
  * Each image of a loaded archive gets a pin for each of its names, "COUNT NAME STAMP". The stamp is the archive's size,
- * modification time and file name, and COUNT is the number of its pins. The index alone therefore says which archives need no loading, also
- * after a restart, a power cut, or the removal of an image.
+ * modification time and file name, and COUNT is the number of its pins. The index alone therefore says which archives
+ * need no loading, also after a restart, a power cut, or the removal of an image.
  */
 #pragma once
 

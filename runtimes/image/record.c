@@ -138,8 +138,8 @@ struct snapshot *snapshot_new(const char *root, const struct image_record *recor
 }
 
 /* Each list is copied, because a snapshot keeps only its base alive. */
-static void set_access(struct snapshot *s, const char *const *grants, size_t grants_len, const char *const *pins,
-                       size_t pins_len)
+static void snapshot_set_access(struct snapshot *s, const char *const *grants, size_t grants_len,
+                                const char *const *pins, size_t pins_len)
 {
     const struct rt_strings g = image_record_strings(s->arena, grants, grants_len);
     const struct rt_strings p = image_record_strings(s->arena, pins, pins_len);
@@ -169,7 +169,7 @@ struct snapshot *snapshot_renamed(const struct snapshot *s, char *const *tags, c
     n->record.unsynced_boot = image_record_text(n->arena, unsynced_boot);
     n->detail.image.repo_tags = t;
     n->detail.image.repo_digests = d;
-    set_access(n, s->record.grants.items, s->record.grants.len, s->record.pins.items, s->record.pins.len);
+    snapshot_set_access(n, s->record.grants.items, s->record.grants.len, s->record.pins.items, s->record.pins.len);
     return n;
 }
 
@@ -191,7 +191,7 @@ static struct snapshot *snapshot_copy(const struct snapshot *s, const char *unsy
 struct snapshot *snapshot_granted(struct snapshot *s, char *const *grants)
 {
     struct snapshot *n = snapshot_copy(s, s->record.unsynced_boot);
-    set_access(n, (const char *const *)grants, strv_len(grants), NULL, 0);
+    snapshot_set_access(n, (const char *const *)grants, strv_len(grants), NULL, 0);
     (void)snapshot_unref(s);
     return n;
 }
@@ -199,7 +199,7 @@ struct snapshot *snapshot_granted(struct snapshot *s, char *const *grants)
 struct snapshot *snapshot_amendment(const struct snapshot *s, char *const *grants, char *const *pins)
 {
     struct snapshot *n = snapshot_renamed(s, NULL, NULL, NULL);
-    set_access(n, (const char *const *)grants, strv_len(grants), (const char *const *)pins, strv_len(pins));
+    snapshot_set_access(n, (const char *const *)grants, strv_len(grants), (const char *const *)pins, strv_len(pins));
     n->amends = true;
     n->sets_pins = pins != NULL;
     return n;
@@ -260,7 +260,7 @@ static char **difference(const struct rt_strings *a, const struct rt_strings *b)
 }
 
 /* Returns what is stored when s is added over old, which may be NULL. */
-static struct snapshot *merged(const struct snapshot *s, const struct snapshot *old)
+static struct snapshot *snapshot_merged(const struct snapshot *s, const struct snapshot *old)
 {
     static const struct rt_image nothing;
     const struct rt_image *have = &s->detail.image, *had = old ? &old->detail.image : &nothing;
@@ -271,7 +271,8 @@ static struct snapshot *merged(const struct snapshot *s, const struct snapshot *
     push_all(&tags, &have->repo_tags);
     push_all(&digests, &have->repo_digests);
     struct snapshot *n = snapshot_renamed(content, tags, digests, content->record.unsynced_boot);
-    set_access(n, (const char *const *)grants, strv_len(grants), pinned->record.pins.items, pinned->record.pins.len);
+    snapshot_set_access(n, (const char *const *)grants, strv_len(grants), pinned->record.pins.items,
+                        pinned->record.pins.len);
     return n;
 }
 
@@ -293,7 +294,7 @@ struct image_set image_set_with(const struct image_set *set, struct snapshot *s)
                                      : snapshot_renamed(old, tags, digests, old->record.unsynced_boot);
     }
     if (same || !s->amends)
-        n.items[n.len++] = merged(s, same);
+        n.items[n.len++] = snapshot_merged(s, same);
     (void)snapshot_unref(s);
     return n;
 }

@@ -10,12 +10,10 @@ static const char *time_left_text(double seconds, struct arena *arena)
     return arena_printf(arena, ", about %.0fh left", seconds / 3600);
 }
 
-const char *pull_progress_text(const struct rt_pull_progress *progress, uint64_t earlier_bytes, int64_t period_ms,
-                               struct arena *arena)
+const char *pull_progress_text(uint64_t done, uint64_t total, uint64_t earlier, int64_t period_ms, struct arena *arena)
 {
-    const uint64_t done = progress->bytes_done, total = progress->bytes_total;
     /* The progress falls when a layer starts again at another mirror. */
-    const double bytes_per_s = done > earlier_bytes ? (double)(done - earlier_bytes) * 1000 / (double)period_ms : 0;
+    const double bytes_per_s = done > earlier ? (double)(done - earlier) * 1000 / (double)period_ms : 0;
 
     return arena_printf(arena, "%.1f%s MB, %.1f MB/s%s", (double)done / 1e6,
                         total ? arena_printf(arena, " of %.1f", (double)total / 1e6) : "", bytes_per_s / 1e6,

@@ -425,10 +425,10 @@ void act_start(struct pod_worker *w, const struct pod_action *a)
               act_name(a->act), str_or(a->container, ""));
     switch (a->act) {
     case ACT_IMAGE_CHECK:
-        image_check(call);
+        check_pod_image(call);
         break;
     case ACT_IMAGE_PULL:
-        image_pull(call);
+        pull_pod_image(call);
         break;
     case ACT_CONTAINER_CREATE:
         call->removed = rt_container_ref(run_to_drop(w, a->container));

@@ -128,8 +128,8 @@ static void on_credentials_to_check(void *user, const struct err *err, const str
     request_image_status(call);
 }
 
-/* After a reboot without the API server, a pod has no Secrets to show. A container may therefore always run the image of
- * its last run. The images of its volumes are not recorded, so they are exempt only while the server is unreachable. */
+/* After a reboot without the API server, a pod has no Secrets to show. A container may therefore always run the image
+ * of its last run. The images of its volumes are not recorded, so they are exempt only while the server is away. */
 static bool has_used_before(const struct pod_call *call, const struct image_want *want, const struct rt_image *image)
 {
     const struct container_record *rec = pod_record_container(call->worker->record, call->container);
@@ -169,7 +169,7 @@ static void on_image_status(void *user, const struct err *err, const void *resul
     act_end(call, err, verdict == RT_ACCESS_ALLOWED ? image : NULL);
 }
 
-void image_check(struct pod_call *call)
+void check_pod_image(struct pod_call *call)
 {
     request_image_status(call);
 }
@@ -191,7 +191,8 @@ static void report_progress(struct loop_timer *t)
     struct pod_event *e = &events.items[0];
     e->earlier = e->message;
     e->message = arena_printf(arena, "%s: %s", e->earlier,
-                              pull_progress_text(&call->pulled, call->pulled_told_bytes, PROGRESS_PERIOD_MS, arena));
+                              pull_progress_text(call->pulled.bytes_done, call->pulled.bytes_total,
+                                                 call->pulled_told_bytes, PROGRESS_PERIOD_MS, arena));
     report_events(call->worker, &events);
     pod_events_done(&events);
     call->pulled_told_bytes = call->pulled.bytes_done;
@@ -239,7 +240,7 @@ static void on_credentials_to_pull(void *user, const struct err *err, const stru
     call->op = images->ops->pull(images, &request, &(struct rt_call){ .done = on_image_pulled, .user = call });
 }
 
-void image_pull(struct pod_call *call)
+void pull_pod_image(struct pod_call *call)
 {
     call->arena = arena_new(MIB);
     find_credentials(call, on_credentials_to_pull);

@@ -193,8 +193,8 @@ bool call_retry(struct pod_call *c, int64_t max_ms, void (*fn)(struct loop_timer
 
 /* ---- image.c ---- */
 
-void image_check(struct pod_call *call);
-void image_pull(struct pod_call *call);
+void check_pod_image(struct pod_call *call);
+void pull_pod_image(struct pod_call *call);
 struct image_want call_wanted_image(const struct pod_call *call);
 /* Returns the value for the container status's imageID. */
 const char *call_image_ref(const struct pod_call *call, const struct rt_image *image);

@@ -23,7 +23,7 @@ endforeach()
 get_target_property(cache_sources rt_wasm_cache SOURCES)
 list(TRANSFORM cache_sources PREPEND ${private}/)
 oarsman_unit_test(test_wasm_cache_crash SOURCES ${cache_sources} INCLUDE ${private}
-  LINK wasm_cache_world rt_wasm_description rt_wasm_scan rt_digest base_json base_state_file)
+  LINK wasm_cache_world rt_bundle rt_wasm_description rt_wasm_scan rt_digest base_json base_state_file)
 target_compile_definitions(test_wasm_cache_crash PRIVATE OARSMAN_CRASH_POINTS)
 
 foreach(part ${parts} cache_crash)

@@ -20,9 +20,10 @@ FACT(the_progress_names_bytes_rate_and_the_time_left_where_it_is_known)
     AUTO(arena_unref) struct arena *arena = arena_new(MIB);
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        const struct rt_pull_progress progress = { .bytes_done = cases[i].done_mb * 1000000,
-                                                   .bytes_total = cases[i].total_mb * 1000000 };
+        const uint64_t mb = 1000000;
 
-        assert_string_equal(pull_progress_text(&progress, cases[i].earlier_mb * 1000000, 10000, arena), cases[i].text);
+        assert_string_equal(
+            pull_progress_text(cases[i].done_mb * mb, cases[i].total_mb * mb, cases[i].earlier_mb * mb, 10000, arena),
+            cases[i].text);
     }
 }

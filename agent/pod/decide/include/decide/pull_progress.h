@@ -5,9 +5,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
-#include "rt/runtime.h"
 
-/* Returns a text such as "120.0 of 450.0 MB, 11.0 MB/s, about 30s left". earlier_bytes is the progress of period_ms
- * ago. The time is left out while the size is unknown or nothing arrives. */
-const char *pull_progress_text(const struct rt_pull_progress *progress, uint64_t earlier_bytes, int64_t period_ms,
-                               struct arena *arena);
+/* Returns a text such as "120.0 of 450.0 MB, 11.0 MB/s, about 30s left". The sizes are in bytes, and earlier
+ * is the progress of period_ms ago. The time is left out while the size is unknown or nothing arrives. */
+const char *pull_progress_text(uint64_t done, uint64_t total, uint64_t earlier, int64_t period_ms, struct arena *arena);
