@@ -94,7 +94,7 @@ static void check_names(uint64_t at, uint64_t len, const uint64_t nids[2], unsig
         must(strlen(name) == name_len && !strchr(name, '/') && strcmp(previous, name) < 0);
         memcpy(previous, name, sizeof(name));
         if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
-            must(nid == nids[name_len - 1]);
+            must(nid == nids[name[1] == '.']);
         else
             check_inode(nid, nids[0], depth + 1);
     }
