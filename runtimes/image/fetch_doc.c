@@ -66,9 +66,10 @@ static int doc_take_response(struct doc *d, struct err *err)
     buf_done(&d->data);
     d->data = TAKE(*http_call_body(&d->get.call), (struct buf)BUF_INIT(0));
     d->data.max_bytes = max_bytes;
-    /* No digest protects the response for a tag. A misconfigured mirror often returns its web page for every path. */
+    /* No digest protects the response for a tag. A misconfigured mirror often returns its web page for every path.
+     * Without another host to try, the manifest's parser gives the more exact error. */
     const char *text = buf_str(&d->data);
-    if (!d->wanted && text[strspn(text, " \t\r\n")] != '{')
+    if (!d->wanted && d->get.registry->hosts_len > 1 && text[strspn(text, " \t\r\n")] != '{')
         return err_set(err, -EINVAL, "the response is not a manifest; its content type is %.100s",
                        str_or(http_call_header(&d->get.call, "Content-Type"), "missing"));
     return doc_verify(d, err);

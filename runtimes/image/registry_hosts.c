@@ -250,8 +250,9 @@ void registry_record_failure(struct registry *r, const char *path, const char *s
     f->message = xstrdup(err->msg);
     f->code = err->code;
     list_push_back(&r->failures, &f->node);
-    /* Corrupt content needs the administrator's attention, even if another source saves the pull. */
-    if (err->code == -EBADMSG && r->warn) {
+    /* Corrupt content needs the administrator's attention if another source may save the pull. Otherwise the pull's
+     * error reports it. */
+    if (err->code == -EBADMSG && r->warn && (r->hosts_len > 1 || str_eq(source, r->content_dir))) {
         AUTO(free) char *message = xasprintf("%s has wrong content for %s: %s", source, r->text, err->msg);
         r->warn(message);
     }
