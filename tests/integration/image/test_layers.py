@@ -533,6 +533,15 @@ class PowerCut(Case):
         )
         return sum(layer.entries[0][1] in content for layer in self.layers) < len(self.layer_files())
 
+    def need_torn_layer(self):
+        """Recent kernels sync a file when it gets a loop device, so only the other formats reliably tear."""
+        if self.has_torn_layer():
+            return
+        if os.environ.get("OARSMAN_TEST_LAYER_FORMAT") != "erofs-loop":
+            self.need("erofs")
+            self.fail("the power cut has damaged no layer")
+        self.skipTest("the layers were synced when they got their loop devices")
+
     def crash(self, effect, *arguments):
         log = pathlib.Path(self.dir, "effects")
         log.unlink(missing_ok=True)
@@ -586,7 +595,7 @@ class PowerCut(Case):
 
         self.crash_before_the_sync(prepare)
         self.reboot()
-        self.assertTrue(self.has_torn_layer())
+        self.need_torn_layer()
         self.assertEqual(self.good("ls").images(), [])
 
     def test_a_torn_layer_that_cannot_be_removed_is_not_used(self):
@@ -596,7 +605,7 @@ class PowerCut(Case):
             if len(self.layer_files()) == 2:
                 break
         self.reboot()
-        self.assertTrue(self.has_torn_layer())
+        self.need_torn_layer()
         directories = [str(path.parent) for path in self.layer_files()]
         run("chattr", "+i", *directories)
         self.assertIn("a power cut may have damaged it", self.bad("pull", self.image))
