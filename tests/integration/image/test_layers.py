@@ -533,9 +533,9 @@ class PowerCut(Case):
         )
         return sum(layer.entries[0][1] in content for layer in self.layers) < len(self.layer_files())
 
-    def need_torn_layer(self):
+    def need_torn_layer(self, torn):
         """Recent kernels sync a file when it gets a loop device, so only the other formats reliably tear."""
-        if self.has_torn_layer():
+        if torn:
             return
         if os.environ.get("OARSMAN_TEST_LAYER_FORMAT") != "erofs-loop":
             self.need("erofs")
@@ -568,8 +568,8 @@ class PowerCut(Case):
                 self.assert_clean(layers=2)
             if not killed:
                 break
-        self.assertGreater(torn, 0, "no power cut has damaged a layer")
         self.assertGreater(torn_indexes, 0, "no power cut has damaged the index, so the pull has waited for the disk")
+        self.need_torn_layer(torn)
 
     def crash_before_the_sync(self, prepare):
         """Kills a pull of the image after it has written the index."""
@@ -595,7 +595,7 @@ class PowerCut(Case):
 
         self.crash_before_the_sync(prepare)
         self.reboot()
-        self.need_torn_layer()
+        self.need_torn_layer(self.has_torn_layer())
         self.assertEqual(self.good("ls").images(), [])
 
     def test_a_torn_layer_that_cannot_be_removed_is_not_used(self):
@@ -605,7 +605,7 @@ class PowerCut(Case):
             if len(self.layer_files()) == 2:
                 break
         self.reboot()
-        self.need_torn_layer()
+        self.need_torn_layer(self.has_torn_layer())
         directories = [str(path.parent) for path in self.layer_files()]
         run("chattr", "+i", *directories)
         self.assertIn("a power cut may have damaged it", self.bad("pull", self.image))
