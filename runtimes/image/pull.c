@@ -75,7 +75,7 @@ static void pull_free(struct pull *p)
     /* What has come for a pull that failed is worth something to the next attempt, unless the disk is full. */
     bool keep = p->err.code && p->err.code != -ENOSPC && p->err.code != -EDQUOT;
     stop_reading(p);
-    pull_layers_free(p); /* It can run the loop, and then the pull may be told to advance. */
+    pull_layers_free(p); /* It can run the loop, whose callbacks may call pull_advance(). */
     loop_defer_stop(&p->defer);
     for (char **path = p->held; *path; path++)
         keep ? store_release_later(p->opts.store, *path) : store_release(p->opts.store, *path);

@@ -10,7 +10,7 @@
  * also before the command: --hosts-dir DIR (repeatable), --content-dir DIR, --verifier-dir DIR, --memory BYTES, and
  * --format auto|erofs|erofs-loop|directory, whose default is $OARSMAN_TEST_LAYER_FORMAT
  * -o 1 only for its files, of which nothing need be run
- *   mount IMAGE FOLDER [FIRST-UID]
+ *   mount IMAGE DIRECTORY [FIRST-UID]
  *   load PATH [NAME] | ls | show IMAGE | status IMAGE | rm IMAGE | wait
  *   tag IMAGE NAME | untag IMAGE
  *   await IMAGE: until another process has brought it; await-none IMAGE: or taken it away
