@@ -168,8 +168,6 @@ def select(tests: Sequence[Test], words: Sequence[str]) -> list[Test]:
     """Returns the tests that any of the words names. A word is a tier, a kind, or a pattern for test names."""
 
     def names(word: str, test: Test) -> bool:
-        if word == "ci":
-            return test.tier in ("quick", "ci")
         return word in (test.tier, test.kind.name) or matches(test.name, [word])
 
     for word in words:
