@@ -79,7 +79,8 @@ void feature_gates_check(const struct config *c, struct findings *findings)
         if (!gate_is_honoured(gate))
             buf_printf(&ignored, "%s%s=%s", ignored.len ? ", " : "", gate->key, gate->value);
         if (ignored.len >= LIST_BYTES || (ignored.len && i + 1 == c->feature_gates.len)) {
-            findings_warn_value(findings, c, &c->feature_gates, "not honoured: only " MEMORY_QOS " can be switched: %s",
+            findings_warn_value(findings, c, &c->feature_gates,
+                                "not honoured: only " MEMORY_QOS " and " VERIFIED_IMAGES " can be switched: %s",
                                 buf_str(&ignored));
             buf_clear(&ignored);
         }

@@ -58,8 +58,7 @@ const struct setting settings[] = {
       .choices = "text|json", .lenient = true,
       .help = "format of the agent's log: key=value lines, or one JSON object per line" },
     { KUBELET("featureGates"), MAP(feature_gates), .flag = "feature-gates", .value_optional = true, .flag_merges = true,
-      .lenient = true,
-      .help = "MemoryQoS=false disables memory throttling and reservation; no other gate can be switched" },
+      .lenient = true, .help = "only MemoryQoS and KubeletEnsureSecretPulledImages can be switched" },
 
     { KUBELET("enableServer"), .flag = "enable-server", BOOL(enable_server), .fallback = "true",
       .help = "serve the kubelet API" },

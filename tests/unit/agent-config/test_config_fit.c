@@ -115,7 +115,9 @@ FACT(the_gates_of_the_flag_add_to_those_of_the_file)
                                 &warnings, NULL),
                      0);
     assert_false(config_has_memory_qos(&c));
-    assert_non_null(strstr(buf_str(&warnings), "only MemoryQoS can be switched: NodeSwap=false, Other=true\n"));
+    assert_non_null(
+        strstr(buf_str(&warnings),
+               "only MemoryQoS and KubeletEnsureSecretPulledImages can be switched: NodeSwap=false, Other=true\n"));
     assert_non_null(strstr(buf_str(&warnings), "memoryThrottlingFactor: not honoured: the feature gate MemoryQoS is"));
 }
 
