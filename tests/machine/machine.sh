@@ -84,18 +84,18 @@ pause_image() { "$1" config images list --kubernetes-version "$("$1" version -o 
 
 # machine_start DIR FILE... : boots it within the cluster's network, with MEMORY MiB. FILEs are in its /root.
 machine_start() {
-	local image=$1 files=() threads=multi console=ttyS0 emulator=(qemu-system-x86_64 -M q35 -cpu max)
+	local image=$1 files=() console=ttyS0 emulator=(qemu-system-x86_64 -M q35 -cpu max)
 	shift
 	[[ $image != *-arm64-* ]] || console=ttyAMA0 emulator=(qemu-system-aarch64 -M virt -cpu cortex-a72)
-	# Newer kernels change their own code in ways that the emulator does not follow on several threads: they panic at the boot.
-	[[ $image == */bookworm-* ]] || threads=single
 	for file; do files+=(-C "$(dirname "$(realpath "$file")")" "$(basename "$file")"); done
 	tar -cf "$S/files.tar" "${files[@]}"
 	ip -n "${NETNS##*/}" address delete $address/24 dev node0
 	ip -n "${NETNS##*/}" tuntap add box0 mode tap
 	ip -n "${NETNS##*/}" link set box0 master node0 up
 	cp --sparse=always --reflink=auto "$image/disk" "$S/disk"
-	process_start "$S" box nsenter --net="$NETNS" -- "${emulator[@]}" -accel tcg,thread=$threads,tb-size=512 \
+	# A kernel patches its own code when it boots, loads a module or enables its first CPU quota. QEMU before 8.1 can then go on
+	# running the old translation on another thread, and the guest panics or hangs. One thread therefore emulates both CPUs.
+	process_start "$S" box nsenter --net="$NETNS" -- "${emulator[@]}" -accel tcg,thread=single,tb-size=512 \
 		-smp 2 -m "${MEMORY:-2048}" -nodefaults -no-user-config -display none -kernel "$image/kernel" -initrd "$image/initrd" \
 		-append "console=$console root=/dev/vda quiet net.ifnames=0" -serial "file:$S/console" -device virtio-rng-pci -rtc base=utc \
 		-drive "file=$S/disk,format=raw,if=virtio,cache=unsafe" -drive "file=$S/files.tar,format=raw,if=virtio,readonly=on" \
