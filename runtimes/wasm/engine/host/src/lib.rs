@@ -9,5 +9,6 @@ mod imports;
 mod keyvalue;
 mod offers;
 mod serve;
+mod snapshots;
 mod sql;
 mod work;
