@@ -102,13 +102,22 @@ static const char *guest_variable(void *user, const char *name)
     return p->part ? json_map_get(&p->part->variables, name) : variable_find(&env, name);
 }
 
+static void guest_add_header(void *user, const char *name, const char *value)
+{
+    struct component_route *route = user;
+    size_t len = strlen(route->headers), left = sizeof(route->headers) - len;
+
+    if ((size_t)snprintf(route->headers + len, left, "%s: %s\n", name, value) >= left)
+        route->headers[len] = '\0';
+}
+
 static void guest_route(void *user, const char *host, const char *target, const char *client,
                         struct component_route *ret)
 {
     const struct guest_part *p = user;
-    const struct wasm_request_line request = { host, target, client };
+    const struct wasm_request_line request = { host, target, client, !client[0] };
     const struct wasm_route *route =
-        wasm_route_find(p->guest->plan->bundle->application, &request, ret->headers, sizeof(ret->headers));
+        wasm_route_find(p->guest->plan->bundle->application, &request, guest_add_header, ret);
 
     ret->component = route ? route->part : 0;
     ret->status = route ? (uint16_t)route->status : 404;

@@ -2,10 +2,10 @@
 #include "wasm/application.h"
 
 #include <ctype.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
+#include "base/cleanup.h"
+#include "base/mem.h"
 #include "base/str.h"
 
 JSON_TYPE(wasm_part, WASM_PART_FIELDS);
@@ -87,81 +87,70 @@ static bool fits_better(const char *pattern, const char *than, const char *path)
 
 /* ---- what a handler is told ---- */
 
-struct lines {
-    char *text;
-    size_t len, size;
+struct header_sink {
+    wasm_header_fn add;
+    void *user;
 };
 
-static void line_add(struct lines *l, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-static void line_add(struct lines *l, const char *fmt, ...)
+static void add_slice(const struct header_sink *sink, const char *name, const char *value, size_t len)
 {
-    va_list ap;
-    int n;
+    AUTO(free) char *text = xstrndup(value, len);
 
-    va_start(ap, fmt);
-    n = vsnprintf(l->text + l->len, l->size - l->len, fmt, ap);
-    va_end(ap);
-    if (n > 0 && (size_t)n < l->size - l->len)
-        l->len += (size_t)n;
-    l->text[l->len] = '\0'; /* one that is too long is left out whole */
+    sink->add(sink->user, name, text);
 }
 
-static void name_parts(struct lines *l, const char *pattern, const char *path, const char **ret_rest)
+/* Returns the part of the path that the trailing wildcard matches. */
+static const char *add_parameters(const struct header_sink *sink, const char *pattern, const char *path)
 {
     struct piece wanted, given;
 
-    *ret_rest = "";
     for (const char *rest = path; next_piece(&pattern, &wanted); rest = path) {
         bool has_given = next_piece(&path, &given);
 
-        if (wanted.len == 3 && memcmp(wanted.at, "...", 3) == 0) {
-            *ret_rest = rest;
-            return;
-        }
+        if (piece_fit(&wanted, &given) == FIT_REST)
+            return rest;
         if (has_given && wanted.at[0] == ':') {
-            char name[64];
+            AUTO(free) char *name = xasprintf("spin-path-match-%.*s", (int)wanted.len - 1, wanted.at + 1);
 
-            (void)snprintf(name, sizeof(name), "%.*s", (int)wanted.len - 1, wanted.at + 1);
             for (char *c = name; *c; c++)
                 *c = *c == '_' ? '-' : (char)tolower((unsigned char)*c);
-            line_add(l, "spin-path-match-%s: %.*s\n", name, (int)given.len, given.at);
+            add_slice(sink, name, given.at, given.len);
         }
     }
+    return "";
 }
 
-static void route_describe(const char *pattern, const struct wasm_request_line *r, struct lines *l)
+static void add_request_headers(const struct header_sink *sink, const char *pattern, const struct wasm_request_line *r)
 {
     size_t prefix = strlen(pattern) - (str_has_suffix(pattern, "/...") ? strlen("/...") : 0);
+    AUTO(free) char *url = xasprintf("http://%s%s", r->host, r->target);
     const char *rest;
 
-    line_add(l, "spin-full-url: http://%s%s\n", r->host, r->target);
-    line_add(l, "spin-matched-route: %s\n", pattern);
-    line_add(l, "spin-base-path: /\n");
-    line_add(l, "spin-raw-component-route: %s\n", pattern);
-    line_add(l, "spin-component-route: %.*s\n", (int)prefix, pattern);
-    line_add(l, "spin-client-addr: %s\n", r->client);
-    name_parts(l, pattern, r->target, &rest);
-    line_add(l, "spin-path-info: %.*s\n", (int)strcspn(rest, "?"), rest);
+    sink->add(sink->user, "spin-full-url", url);
+    sink->add(sink->user, "spin-matched-route", pattern);
+    sink->add(sink->user, "spin-base-path", "/");
+    sink->add(sink->user, "spin-raw-component-route", pattern);
+    add_slice(sink, "spin-component-route", pattern, prefix);
+    sink->add(sink->user, "spin-client-addr", r->chained ? "0.0.0.0:0" : r->client);
+    rest = add_parameters(sink, pattern, r->target);
+    add_slice(sink, "spin-path-info", rest, strcspn(rest, "?"));
 }
 
-/* Only a component asks without an address of its own; it names its neighbour as host. */
 static bool is_for(const struct wasm_route *r, const struct wasm_request_line *request)
 {
     size_t len = strcspn(request->host, ":");
 
     if (!r->host)
-        return request->client[0] != '\0';
-    return !request->client[0] && strlen(r->host) == len && memcmp(r->host, request->host, len) == 0;
+        return !request->chained;
+    return request->chained && strlen(r->host) == len && memcmp(r->host, request->host, len) == 0;
 }
 
 const struct wasm_route *wasm_route_find(const struct wasm_application *app, const struct wasm_request_line *request,
-                                         char *headers, size_t headers_bytes)
+                                         wasm_header_fn add_header, void *user)
 {
     static const struct wasm_route healthy = { .pattern = WELL_KNOWN, .status = 200, .body = "OK" };
-    struct lines lines = { headers, 0, headers_bytes };
     const struct wasm_route *best = NULL;
 
-    headers[0] = '\0';
     if (fit_at(WELL_KNOWN, request->target, 0) != FIT_NONE)
         return &healthy;
     for (size_t i = 0; i < app->routes.len; i++) {
@@ -172,8 +161,8 @@ const struct wasm_route *wasm_route_find(const struct wasm_application *app, con
             best = r;
     }
     if (best && !best->status)
-        route_describe(best->pattern, request, &lines);
+        add_request_headers(&(struct header_sink){ add_header, user }, best->pattern, request);
     for (size_t i = 0; best && best->status && i < best->headers.len; i++)
-        line_add(&lines, "%s: %s\n", best->headers.items[i].key, best->headers.items[i].value);
+        add_header(user, best->headers.items[i].key, best->headers.items[i].value);
     return best;
 }

@@ -50,14 +50,18 @@ static void check_application(const struct spin_application *a)
     }
 }
 
-/* A client outside never reaches a private route. Headers that do not fit are left out as whole lines. */
+static void check_header(void *user, const char *name, const char *value)
+{
+    (void)user;
+    assert(name && value);
+}
+
+/* A client outside never reaches a private route. */
 static void check_request(const struct wasm_application *app, const struct wasm_request_line *request)
 {
-    char headers[256];
-    const struct wasm_route *route = wasm_route_find(app, request, headers, sizeof(headers));
+    const struct wasm_route *route = wasm_route_find(app, request, check_header, NULL);
 
-    assert(!headers[0] || (route && str_has_suffix(headers, "\n")));
-    assert(!route || !route->host || !request->client[0]);
+    assert(!route || !route->host || request->chained);
 }
 
 /* oarsman-wasm must be able to read the application that the agent writes into the bundle. */
@@ -88,8 +92,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         return 0;
     }
     check_application(&a);
-    check_request(&a.app, &(struct wasm_request_line){ "inner.spin.internal", target, "192.0.2.1:4000" });
-    check_request(&a.app, &(struct wasm_request_line){ "inner.spin.internal:80", target, "" });
+    check_request(&a.app, &(struct wasm_request_line){ "inner.spin.internal", target, "192.0.2.1:4000", false });
+    check_request(&a.app, &(struct wasm_request_line){ "inner.spin.internal:80", target, "", true });
     check_bundle(&a.app, arena);
     return 0;
 }

@@ -15,11 +15,18 @@ static const struct wasm_route routes[] = {
     { .pattern = "/gone", .status = 410, .body = "gone" },
 };
 
+static void add_header(void *user, const char *name, const char *value)
+{
+    char *text = user;
+
+    (void)snprintf(text + strlen(text), 512 - strlen(text), "%s: %s\n", name, value);
+}
+
 static const char *find(const char *target, char *headers, size_t bytes)
 {
     struct wasm_application app = { .routes = { routes, ARRAY_LEN(routes) } };
-    const struct wasm_request_line request = { "example.com", target, "127.0.0.1:5" };
-    const struct wasm_route *found = wasm_route_find(&app, &request, headers, bytes);
+    const struct wasm_request_line request = { "example.com", target, "127.0.0.1:5", false };
+    const struct wasm_route *found = wasm_route_find(&app, &request, add_header, memset(headers, 0, bytes));
 
     if (found == &routes[7])
         return "the later";
@@ -89,16 +96,8 @@ FACT(components_ask_each_other_by_name)
     char headers[512];
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        const struct wasm_request_line request = { cases[i].host, "/a", cases[i].client };
+        const struct wasm_request_line request = { cases[i].host, "/a", cases[i].client, !cases[i].client[0] };
 
-        assert_ptr_equal(wasm_route_find(&app, &request, headers, sizeof(headers)), cases[i].found);
+        assert_ptr_equal(wasm_route_find(&app, &request, add_header, memset(headers, 0, 1)), cases[i].found);
     }
-}
-
-FACT(a_line_without_room_is_left_out_whole)
-{
-    char headers[64];
-
-    (void)find("/a/a-very-long-path-that-does-not-fit-into-so-little-room", headers, sizeof(headers));
-    assert_string_equal(headers, "spin-matched-route: /a/...\nspin-base-path: /\n");
 }

@@ -24,12 +24,13 @@
     F(value, bool, has_files, "hasFiles", 0)
 JSON_STRUCT(wasm_part, WASM_PART_FIELDS);
 
-#define WASM_ROUTE_FIELDS(F)                                                                                  \
-    F(value, const char *, pattern, "pattern", JSON_REQUIRED) /* "/a/:name/..." */                            \
-    F(value, const char *, host, "host", 0) /* only for requests of other components; NULL: for all others */ \
-    F(value, uint32_t, part, "part", 0)                                                                       \
-    F(value, uint32_t, status, "status", 0) /* of an answer without a component; 0: part answers */           \
-    F(value, const char *, body, "body", 0)                                                                   \
+#define WASM_ROUTE_FIELDS(F)                                                                                   \
+    F(value, const char *, pattern, "pattern", JSON_REQUIRED) /* "/a/:name/..." */                             \
+    F(value, const char *, host, "host", 0) /* only for requests of other components; NULL: for all others */  \
+    F(value, uint32_t, part, "part", 0)                                                                        \
+    F(value, const char *, wagi_argv, "wagiArgv", 0) /* the argv template; NULL unless the executor is Wagi */ \
+    F(value, uint32_t, status, "status", 0)          /* of an answer without a component; 0: part answers */   \
+    F(value, const char *, body, "body", 0)                                                                    \
     F(value, struct json_map, headers, "headers", 0)
 JSON_STRUCT(wasm_route, WASM_ROUTE_FIELDS);
 
@@ -39,18 +40,20 @@ JSON_STRUCT(wasm_route, WASM_ROUTE_FIELDS);
 JSON_STRUCT(wasm_application, WASM_APPLICATION_FIELDS);
 
 struct wasm_request_line {
-    const char *host, *target, *client; /* target: path and query; client: "" is another component */
+    const char *host, *target, *client; /* The target is the path and the query. */
+    bool chained;                       /* A component sent the request to NAME.spin.internal. The client is ignored. */
 };
+typedef void (*wasm_header_fn)(void *user, const char *name, const char *value);
 /*
  * wasm_route_find() - the route that fits a request best: of two that fit, the one that is more exact in the first part
  * of the path where they differ; of two equal ones the later.
  *
- * headers: lines "name: value", what Spin tells a handler about its request; as many as there is room for
+ * add_header: receives the spin-* headers of the request, or the headers of a static response
  *
  * Returns NULL: none. Pure.
  */
 const struct wasm_route *wasm_route_find(const struct wasm_application *app, const struct wasm_request_line *request,
-                                         char *headers, size_t headers_bytes);
+                                         wasm_header_fn add_header, void *user);
 
 /* Of "NAME=value" texts; the last one of a name counts. NULL: not set. */
 const char *wasm_env_get(const char *const *env, size_t len, const char *name);

@@ -15,13 +15,16 @@ int wasm_kind_parse(const char *name, enum wasm_kind *ret); /* 0, -EINVAL. Pure 
 
 #define WASM_STORES "/.spin" /* in the guest's files: those of its key-value and SQLite stores */
 
+#define WASM_MAX_REQUESTS_MAX 2048
+
 /* ---- annotations of a pod that this backend reads (from struct rt_container_config.annotations) ---- */
 #define WASM_POD_VARIANT "module.wasm.image/variant" /* compat, compat-smart */
 #define WASM_POD_HANDLER "run.oci.handler"           /* wasm, wasm-smart */
 #define WASM_POD_ALLOWED_HOSTS \
     "wasm.oarsman.dev/allowed-hosts" /* JSON array or commas: "api.example.com", "*.x.org:8443" */
 #define WASM_POD_MAX_OUTBOUND "wasm.oarsman.dev/max-outbound-requests"
-#define WASM_POD_SLEEP_AFTER  "wasm.oarsman.dev/sleep-after"         /* a duration: "60s"; of a RuntimeClass, too */
+#define WASM_POD_MAX_REQUESTS "wasm.oarsman.dev/max-concurrent-requests" /* 1 to WASM_MAX_REQUESTS_MAX */
+#define WASM_POD_SLEEP_AFTER  "wasm.oarsman.dev/sleep-after"             /* a duration: "60s"; of a RuntimeClass, too */
 #define WASM_POD_SCALEDOWN    "zeropod.ctrox.dev/scaledown-duration" /* zeropod's, with the same meaning; ours wins */
 /* Krustlet's, with the same meaning; ours win. */
 #define WASM_POD_KRUSTLET_ALLOWED_DOMAINS "alpha.wasi.krustlet.dev/allowed-domains"
@@ -35,6 +38,9 @@ int wasm_kind_parse(const char *name, enum wasm_kind *ret); /* 0, -EINVAL. Pure 
 #define WASM_BUNDLE_PORT            "dev.oarsman.wasm.port"        /* of an http handler */
 #define WASM_BUNDLE_ALLOWED_HOSTS   "dev.oarsman.wasm.allowed-hosts" /* as above; absent: all */
 #define WASM_BUNDLE_MAX_OUTBOUND    "dev.oarsman.wasm.max-outbound-requests"
+#define WASM_BUNDLE_MAX_REQUESTS    "dev.oarsman.wasm.max-concurrent-requests"
+#define WASM_BUNDLE_ADDRESS         "dev.oarsman.wasm.address"   /* the IP address to listen on; absent: all */
+#define WASM_BUNDLE_DATABASES       "dev.oarsman.wasm.databases" /* "1": a module imports Redis, PostgreSQL or MySQL */
 #define WASM_BUNDLE_SLEEP_AFTER     "dev.oarsman.wasm.sleep-after" /* milliseconds, of an http handler; absent: never */
 #define WASM_BUNDLE_TERMINATION_LOG "dev.oarsman.wasm.termination-log" /* path in the container */
 #define WASM_BUNDLE_MOUNT_NS \
