@@ -3,11 +3,13 @@
 pub use wasmtime_c_api::*;
 
 mod command;
+mod databases;
 mod ffi;
 mod guest;
 mod imports;
 mod keyvalue;
 mod offers;
+mod runtime_config;
 mod serve;
 mod snapshots;
 mod sql;

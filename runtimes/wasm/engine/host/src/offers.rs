@@ -48,6 +48,13 @@ pub struct Swap {
     old: Option<Vec<u8>>,
 }
 
+/// The state of one instance.
+#[derive(Default)]
+pub struct State {
+    /// The unversioned interfaces identify stores by plain numbers, which must not name any other resource.
+    handles: ResourceTable,
+}
+
 pub struct Offers<'a> {
     pub table: &'a mut ResourceTable,
     pub config: &'static Config,
