@@ -42,7 +42,7 @@ static void wait_deliver(struct loop_defer *d)
     struct wasm_module module;
     if (known) {
         module = known->entry.module;
-        (void)wasm_entry(module.kind, &module.exports, w->function, &module.entry, &err);
+        (void)wasm_entry(wasm_role_entry_kind(w->role, module.kind), &module.exports, w->function, &module.entry, &err);
     }
     wait_free(w);
     if (err.code)
@@ -66,7 +66,7 @@ void wait_ask(struct wasm_cache_wait *w, const struct wasm_cache_request *req)
 {
     struct wasm_cache *c = w->cache;
     char key[KEY_BYTES];
-    key_of(req->identity, c->settings.engine, c->settings.cpu, key);
+    key_of(req->identity, req->role, c->settings.engine, c->settings.cpu, key);
     struct known *known = known_get(&c->known, key);
     const struct err *failed = known ? NULL : failures_get(&c->failures, key, clock_boot_ms());
     if (known || failed) {
@@ -85,6 +85,7 @@ struct wasm_cache_wait *wasm_cache_get(struct wasm_cache *c, const struct wasm_c
         .cache = c,
         .function = xstrdup(req->function),
         .tenant = xstrdup(req->tenant),
+        .role = req->role,
         .done = done,
         .user = user,
     };
@@ -108,11 +109,11 @@ void wasm_cache_wait_cancel(struct wasm_cache_wait *w)
 
 /* ---- beginning and end ---- */
 
-void cache_remember(void *user, const char *key, const char *identity)
+void cache_remember(void *user, const char *key, const char *identity, enum wasm_role role)
 {
     struct wasm_cache *c = user;
     if (!key) {
-        strv_push(&c->outdated, identity);
+        strv_push(&c->outdated[role], identity);
         return;
     }
     AUTO(free) char *before = map_put(&c->index, key, xstrdup(identity));
@@ -130,7 +131,8 @@ int wasm_cache_open(struct loop *loop, const struct wasm_cache_config *config, s
 {
     AUTO(wasm_cache_free) struct wasm_cache *c = NEW(struct wasm_cache);
     c->loop = loop;
-    c->outdated = strv_new();
+    for (size_t role = 0; role < WASM_ROLE_NR; role++)
+        c->outdated[role] = strv_new();
     known_init(&c->known);
     queue_init(&c->queue);
     list_init(&c->waits);
@@ -162,7 +164,8 @@ struct wasm_cache *wasm_cache_free(struct wasm_cache *c)
     for (size_t i = 0; map_next(&c->index, &i, &key, &value);)
         free(value);
     map_done(&c->index);
-    strv_free(c->outdated);
+    for (size_t role = 0; role < WASM_ROLE_NR; role++)
+        strv_free(c->outdated[role]);
     map_done(&c->tasks);
     failures_done(&c->failures);
     known_done(&c->known);
@@ -180,12 +183,33 @@ bool wasm_cache_has(const struct wasm_cache *c, const char *identity)
     return false;
 }
 
-bool wasm_cache_outdated(const struct wasm_cache *c, const char *identity)
+static bool is_outdated(const struct wasm_cache *c, const char *identity, enum wasm_role role)
 {
-    for (char **each = c->outdated; each && *each; each++)
+    for (char **each = c->outdated[role]; each && *each; each++)
         if (str_has_prefix(*each, identity))
             return true;
     return false;
+}
+
+bool wasm_cache_outdated(const struct wasm_cache *c, const char *identity)
+{
+    for (enum wasm_role role = 0; role < WASM_ROLE_NR; role++)
+        if (is_outdated(c, identity, role))
+            return true;
+    return false;
+}
+
+static void discard_result(void *user, const struct err *err, const struct wasm_module *module)
+{
+    (void)user, (void)err, (void)module;
+}
+
+void wasm_cache_renew(struct wasm_cache *c, const struct wasm_cache_request *req)
+{
+    struct wasm_cache_request each = *req;
+    for (each.role = 0; each.role < WASM_ROLE_NR; each.role++)
+        if (is_outdated(c, each.identity, each.role))
+            (void)wasm_cache_get(c, &each, discard_result, NULL);
 }
 
 struct wasm_cache_counters wasm_cache_counters(const struct wasm_cache *c)
@@ -212,17 +236,18 @@ static int load_or_compile(const struct cache_settings *s, const char *identity,
                            struct entry *ret, struct err *err)
 {
     char key[KEY_BYTES];
-    key_of(identity, s->engine, s->cpu, key);
+    key_of(identity, req->role, s->engine, s->cpu, key);
     effect("wasm.mkdir");
     int rc = path_mkdirs(s->dir, 0700, err);
     if (rc == 0)
-        rc = entry_load(s, key, ret, err);
+        rc = entry_find(s, identity, req->role, ret, err);
     if (rc <= 0)
         return rc;
     AUTO(compilation_done) struct compilation c;
     compilation_init(&c, s, "once");
     c.key = key;
     c.identity = identity;
+    c.role = req->role;
     c.module_path = req->path;
     c.module_layer = req->layer;
     rc = compilation_prepare(&c, err);
@@ -257,7 +282,7 @@ int wasm_cache_get_once(const struct wasm_cache_config *config, const struct was
     entry_done(&entry);
     if (arena_failed(arena))
         return err_set(err, -E2BIG, "no room for the names of the module's imports and exports");
-    rc = wasm_entry(module.kind, &module.exports, req->function, &module.entry, err);
+    rc = wasm_entry(wasm_role_entry_kind(req->role, module.kind), &module.exports, req->function, &module.entry, err);
     if (rc == 0)
         *ret = module;
     return rc;

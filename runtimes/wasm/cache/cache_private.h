@@ -33,7 +33,7 @@
 #define KEY_BYTES 65 /* 64 hexadecimal digits and the end */
 
 /* Names an entry by everything that its compiled code depends on. Pure. */
-void key_of(const char *identity, const char *engine, const char *cpu, char ret[KEY_BYTES]);
+void key_of(const char *identity, enum wasm_role role, const char *engine, const char *cpu, char ret[KEY_BYTES]);
 bool key_is(const char *text, size_t len); /* is it of that form? */
 
 /* What the first processor can do, as a digest: the lines of /proc/cpuinfo that list features. Pure. */
@@ -67,6 +67,7 @@ enum { WASM_RECORD_VERSION = 1 };
 #define WASM_RECORD_FIELDS(F)                                                                           \
     F(value, int32_t, version, "version", JSON_REQUIRED)                                                \
     F(value, const char *, identity, "identity", JSON_REQUIRED)                                         \
+    F(value, const char *, role, "role", 0)                    /* It is absent for WASM_ROLE_PLAIN. */  \
     F(value, uint64_t, size_bytes, "sizeBytes", JSON_REQUIRED) /* of the code's file, and its digest */ \
     F(value, const char *, digest, "digest", JSON_REQUIRED)                                             \
     F(inline, wasm_description, module, "", 0)
@@ -101,6 +102,9 @@ void entry_done(struct entry *e);
 enum entry_outcome { ENTRY_FOUND, ENTRY_ABSENT, ENTRY_BROKEN };
 /* 0, ENTRY_ABSENT, ENTRY_BROKEN (err says why: it is of no use, and may be written anew), -errno. */
 int entry_load(const struct cache_settings *s, const char *key, struct entry *ret, struct err *err);
+/* Loads the entry for a role, or else the module's plain entry if that holds the same code. Returns as entry_load(). */
+int entry_find(const struct cache_settings *s, const char *identity, enum wasm_role role, struct entry *ret,
+               struct err *err);
 /* Is it the same file, neither replaced, removed nor written to since it was verified? Pure. */
 bool entry_same(const struct stat *verified, const struct stat *now);
 /* The digest of a whole file. */
@@ -125,14 +129,14 @@ int entry_copy_module(const struct cache_settings *s, const char *key, const cha
                       struct entry_temp *ret, char ret_digest[DIGEST_TEXT_MAX], struct err *err);
 
 /* Publishes code under its key, with a description that was checked. */
-int entry_store(const struct cache_settings *s, const char *key, const char *identity,
+int entry_store(const struct cache_settings *s, const char *key, const char *identity, enum wasm_role role,
                 const struct wasm_description *description, struct entry_temp *code, struct entry *ret,
                 struct err *err);
 void entry_remove(const struct cache_settings *s, const char *key); /* what cannot be removed now, a sweep removes */
 
 /* Removes leftovers and useless entries; calls fn for every entry that stays (not verified yet), and with key NULL for
  * one that was made for another engine or processor. */
-typedef void (*entry_each_fn)(void *user, const char *key, const char *identity);
+typedef void (*entry_each_fn)(void *user, const char *key, const char *identity, enum wasm_role role);
 int entry_sweep(const struct cache_settings *s, entry_each_fn fn, void *user, struct err *err);
 
 /*
@@ -175,6 +179,7 @@ struct compilation {
     const char *key, *identity, *module_path, *module_layer; /* borrowed */
     char *group;                                             /* control group; NULL: the caller's */
     uint64_t oom_kills;                                      /* in that group, before */
+    enum wasm_role role;
     int module_fd, out_fd, description_fd;
     struct entry_temp code;
 };
@@ -245,10 +250,10 @@ struct wasm_cache {
     struct cache_settings settings;
     struct known_set known;
     struct failures failures;
-    struct map index;           /* key → identity (owned), of all entries on disk */
-    char **outdated;            /* identities; see wasm_cache_outdated() */
-    struct map tasks;           /* key → struct task */
-    struct compile_queue queue; /* of tasks that wait for a slot, or have one */
+    struct map index;              /* key → identity (owned), of all entries on disk */
+    char **outdated[WASM_ROLE_NR]; /* identities; see wasm_cache_outdated() */
+    struct map tasks;              /* key → struct task */
+    struct compile_queue queue;    /* of tasks that wait for a slot, or have one */
     struct list waits;
     struct wasm_cache_counters counters;
     uint64_t copies; /* begun so far: each has a name of its own */
@@ -258,6 +263,7 @@ struct wasm_cache {
 struct wasm_cache_wait {
     struct wasm_cache *cache;
     char *function, *tenant;
+    enum wasm_role role;
     wasm_cache_fn done;
     void *user;
     struct list node;      /* of the cache's waits */
@@ -269,8 +275,8 @@ struct wasm_cache_wait {
 };
 /* Answers later, on the loop: with k, or with err. */
 void wait_answer(struct wasm_cache_wait *w, struct known *k, const struct err *err);
-void cache_remember(void *cache, const char *key, const char *identity); /* a module that has been compiled; see
-                                                                            entry_sweep() */
+/* Records a module that has been compiled; see entry_sweep(). */
+void cache_remember(void *cache, const char *key, const char *identity, enum wasm_role role);
 /* By req->identity: answers, or lets a task do so. */
 void wait_ask(struct wasm_cache_wait *w, const struct wasm_cache_request *req);
 
@@ -283,6 +289,7 @@ struct task {
     char *layer;            /* The image layer that path is in, or NULL. */
     char *volume;           /* of a TASK_COPY */
     struct entry_temp copy; /* that path names; none: it is not ours to remove */
+    enum wasm_role role;
     struct list waits;
     struct queue_item queued;
     struct worker_job job;

@@ -107,6 +107,10 @@ static void launch_init(struct launch *l, const struct compilation *c)
     strv_pushf(&l->argv, "%d", DESCRIPTION_FD);
     strv_push(&l->argv, "--memory");
     strv_pushf(&l->argv, "%llu", (unsigned long long)s->memory_max_bytes);
+    if (c->role != WASM_ROLE_PLAIN) {
+        strv_push(&l->argv, "--role");
+        strv_push(&l->argv, wasm_role_name(c->role));
+    }
     if (s->text_format)
         strv_push(&l->argv, "--text");
     l->spec = (struct proc_spec){
@@ -180,7 +184,7 @@ int compilation_finish(struct compilation *c, const struct proc_exit *exit, cons
         rc = description_check(&d, c->settings->engine, &kind, err);
     if (rc < 0)
         return err_wrap(err, "the compiler's description of the module");
-    return entry_store(c->settings, c->key, c->identity, &d, &c->code, ret, err);
+    return entry_store(c->settings, c->key, c->identity, c->role, &d, &c->code, ret, err);
 }
 
 int compilation_result(const struct compiler_end *end, struct err *err)

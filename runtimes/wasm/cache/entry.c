@@ -19,12 +19,20 @@
 
 JSON_TYPE(wasm_record, WASM_RECORD_FIELDS);
 
+static int record_role(const struct wasm_record *record, enum wasm_role *ret, struct err *err)
+{
+    if (wasm_role_parse(str_or(record->role, wasm_role_name(WASM_ROLE_PLAIN)), ret) < 0)
+        return err_set(err, -EBADMSG, "unknown role '%.100s'", record->role);
+    return 0;
+}
+
 int record_decode(const char *text, size_t len, const char *key, const char *engine, const char *cpu,
                   struct arena *arena, struct wasm_record *ret, struct err *err)
 {
     struct json_decode_opts opts = { .max_bytes = LIMIT_WASM_DESCRIPTION_BYTES };
     struct wasm_record r;
     enum wasm_kind kind;
+    enum wasm_role role;
     char expected[KEY_BYTES];
     int rc = json_decode(&wasm_record_type, text, len, &opts, arena, &r, err);
     if (rc < 0)
@@ -32,9 +40,11 @@ int record_decode(const char *text, size_t len, const char *key, const char *eng
     if (r.version != WASM_RECORD_VERSION)
         return err_set(err, -EBADMSG, "a record of version %d", r.version);
     rc = description_check(&r.module, engine, &kind, err);
+    if (rc == 0)
+        rc = record_role(&r, &role, err);
     if (rc < 0)
         return rc;
-    key_of(r.identity, engine, cpu, expected);
+    key_of(r.identity, role, engine, cpu, expected);
     if (!str_eq(expected, key))
         return err_set(err, -EBADMSG, "compiled for another processor, or another module");
     if (!str_has_prefix(r.digest, "sha256:") || digest_check(r.digest, NULL) < 0 ||
@@ -150,6 +160,23 @@ int entry_load(const struct cache_settings *s, const char *key, struct entry *re
     return 0;
 }
 
+int entry_find(const struct cache_settings *s, const char *identity, enum wasm_role role, struct entry *ret,
+               struct err *err)
+{
+    char key[KEY_BYTES];
+    key_of(identity, role, s->engine, s->cpu, key);
+    int rc = entry_load(s, key, ret, err);
+    if (rc != ENTRY_ABSENT || role != WASM_ROLE_SPIN_HTTP)
+        return rc;
+    /* Earlier releases compiled Spin's HTTP components without a role, and an upgrade must not delay their restart. */
+    key_of(identity, WASM_ROLE_PLAIN, s->engine, s->cpu, key);
+    rc = entry_load(s, key, ret, err);
+    if (rc != 0 || ret->module.kind == WASM_HTTP)
+        return rc;
+    entry_done(ret);
+    return ENTRY_ABSENT;
+}
+
 /* ---- writing ---- */
 
 int entry_temp_make(const struct cache_settings *s, const char *key, const char *kind, struct entry_temp *ret,
@@ -208,7 +235,7 @@ static int entry_write_record(const struct cache_settings *s, const char *key, c
     return rc;
 }
 
-int entry_store(const struct cache_settings *s, const char *key, const char *identity,
+int entry_store(const struct cache_settings *s, const char *key, const char *identity, enum wasm_role role,
                 const struct wasm_description *description, struct entry_temp *code, struct entry *ret, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
@@ -216,6 +243,7 @@ int entry_store(const struct cache_settings *s, const char *key, const char *ide
     char digest[DIGEST_TEXT_MAX], *path = arena_printf(arena, "%s/%s.cwasm", s->dir, key);
     struct wasm_record record = { .version = WASM_RECORD_VERSION, .identity = identity, .digest = digest };
     struct stat stamp;
+    record.role = role == WASM_ROLE_PLAIN ? NULL : wasm_role_name(role);
     record.module = *description;
     int rc = path ? entry_hash(code->fd, digest, err) : err_set(err, -E2BIG, "no room for a path");
     if (rc == 0)
@@ -292,9 +320,10 @@ static int parse_outdated(void *user, const char *text, size_t len, struct err *
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     const struct sweep *sweep = user;
     struct wasm_record record;
+    enum wasm_role role;
     const int rc = json_decode(&wasm_record_type, text, len, NULL, arena, &record, err);
-    if (rc == 0)
-        sweep->fn(sweep->user, NULL, record.identity);
+    if (rc == 0 && record_role(&record, &role, NULL) == 0)
+        sweep->fn(sweep->user, NULL, record.identity, role);
     return rc;
 }
 
@@ -324,9 +353,10 @@ static int sweep_file(int dir_fd, const char *name, void *user)
     if (str_eq(rest, ".json")) {
         AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
         struct wasm_record record;
+        enum wasm_role role;
         const int rc = entry_read_record(sweep->settings, key, arena, &record, NULL);
-        if (rc == 0) {
-            sweep->fn(sweep->user, key, record.identity);
+        if (rc == 0 && record_role(&record, &role, NULL) == 0) {
+            sweep->fn(sweep->user, key, record.identity, role);
         } else if (rc > 0) { /* made for another engine or processor, or broken */
             tell_outdated(sweep, key);
             entry_remove(sweep->settings, key);

@@ -21,12 +21,14 @@ static void key_finish(const struct digest_state *d, char ret[KEY_BYTES])
     memcpy(ret, digest_hex(text), KEY_BYTES);
 }
 
-void key_of(const char *identity, const char *engine, const char *cpu, char ret[KEY_BYTES])
+void key_of(const char *identity, enum wasm_role role, const char *engine, const char *cpu, char ret[KEY_BYTES])
 {
     AUTO(digest_free) struct digest_state *d = digest_new(NULL);
     const char *const parts[] = { identity, engine, cpu };
     for (size_t i = 0; i < ARRAY_LEN(parts); i++)
         digest_add(d, parts[i], strlen(parts[i]) + 1); /* with its end, so that parts do not run together */
+    if (role != WASM_ROLE_PLAIN) /* Plain entries keep the keys that they had before there were roles. */
+        digest_add(d, wasm_role_name(role), strlen(wasm_role_name(role)));
     key_finish(d, ret);
 }
 

@@ -37,7 +37,7 @@ static void task_answer(struct task *t)
     struct wasm_cache_wait *w;
     if (known) {
         known_put(&c->known, known);
-        cache_remember(c, t->key, t->identity);
+        cache_remember(c, t->key, t->identity, t->role);
     }
     while ((w = list_first(&t->waits, struct wasm_cache_wait, task_node))) {
         list_remove(&w->task_node);
@@ -127,6 +127,7 @@ static void start_compilations(struct wasm_cache *c) /* as many as there are slo
         compilation_init(&t->compilation, &c->settings, slot);
         t->compilation.key = t->key;
         t->compilation.identity = t->identity;
+        t->compilation.role = t->role;
         t->compilation.module_path = t->path;
         t->compilation.module_layer = t->layer;
         task_submit(t, TASK_PREPARE, WORKER_RUNTIME, task_run_prepare, prepare_done);
@@ -140,7 +141,7 @@ static void task_run_load(struct worker_job *job)
     struct task *t = task_of(job);
     AUTO(close) int fd = -1;
     struct stat st;
-    t->rc = entry_load(&t->cache->settings, t->key, &t->found, &t->err);
+    t->rc = entry_find(&t->cache->settings, t->identity, t->role, &t->found, &t->err);
     t->queued.large = t->rc > 0 && layer_file_open(t->layer, t->path, &fd, NULL) == 0 && fstat(fd, &st) == 0 &&
                       st.st_size > (off_t)LIMIT_WASM_SMALL_BYTES;
 }
@@ -219,7 +220,7 @@ static void task_copy_done(struct worker_job *job)
     }
     list_remove(&w->task_node);
     w->task = NULL;
-    wait_ask(w, &(struct wasm_cache_request){ .path = t->copy.path, .identity = t->identity });
+    wait_ask(w, &(struct wasm_cache_request){ .path = t->copy.path, .identity = t->identity, .role = w->role });
     if (w->task && str_eq(w->task->path, t->copy.path)) { /* it will compile this copy: others may have come first */
         w->task->copy = t->copy;
         t->copy = (struct entry_temp){ .fd = -1 };
@@ -252,6 +253,7 @@ void task_join(struct wasm_cache *c, const char *key, const struct wasm_cache_re
     if (!t->identity) {
         t->identity = xstrdup(req->identity);
         t->path = xstrdup(req->path);
+        t->role = req->role;
         t->layer = xstrdup(req->layer);
     }
     list_push_back(&t->waits, &w->task_node);
@@ -266,7 +268,7 @@ void task_copy(struct wasm_cache *c, const struct wasm_cache_request *req, struc
 {
     char name[32], key[KEY_BYTES];
     (void)snprintf(name, sizeof(name), "copy %llu", (unsigned long long)c->copies++);
-    key_of(name, c->settings.engine, c->settings.cpu, key);
+    key_of(name, WASM_ROLE_PLAIN, c->settings.engine, c->settings.cpu, key);
     struct task *t = new_task(c, key);
     t->path = xstrdup(req->path);
     t->volume = xstrdup(req->volume);

@@ -2,7 +2,7 @@
 /*
  * main.c - oarsman-wasm-compile, the only program that reads and compiles Wasm modules.
  *
- *   oarsman-wasm-compile [--text] [--describe FD] [--memory BYTES] <module >code
+ *   oarsman-wasm-compile [--text] [--role ROLE] [--describe FD] [--memory BYTES] <module >code
  *   oarsman-wasm-compile --version
  *
  * On success compiled code on stdout, and on descriptor FD one JSON object about the module (description.h); else one
@@ -31,6 +31,7 @@
 
 struct arguments {
     bool version, text;
+    enum wasm_role role;
     int64_t describe_fd; /* -1: no description */
     uint64_t memory_max_bytes;
 };
@@ -42,15 +43,18 @@ static int compile_parse(char **argv, struct arguments *a, struct err *err)
             a->version = true;
         else if (str_eq(*arg, "--text"))
             a->text = true;
+        else if (str_eq(*arg, "--role") && arg[1] && wasm_role_parse(arg[1], &a->role) == 0)
+            arg++;
         else if (str_eq(*arg, "--describe") && arg[1] && str_to_i64(arg[1], 3, 1023, &a->describe_fd) == 0)
             arg++;
         else if (str_eq(*arg, "--memory") && arg[1] && str_to_u64(arg[1], UINT64_MAX, &a->memory_max_bytes) == 0)
             arg++;
         else
-            return err_set(err, -EINVAL,
-                           "usage: oarsman-wasm-compile [--text] [--describe FD] [--memory BYTES] <module "
-                           ">code, or --version; not %.100s",
-                           *arg);
+            return err_set(
+                err, -EINVAL,
+                "usage: oarsman-wasm-compile [--text] [--role ROLE] [--describe FD] [--memory BYTES] <module "
+                ">code, or --version; not %.100s",
+                *arg);
     }
     return 0;
 }
@@ -289,7 +293,7 @@ static int translate(const struct buf *module, struct arena *arena, const struct
     enum wasm_kind kind;
     int rc = wasm_scan(module->data, module->len, arena, &scan, err);
     if (rc == 0)
-        rc = wasm_scan_kind(&scan, &kind, err);
+        rc = wasm_role_kind(a->role, &scan, &kind, err);
     if (rc == 0)
         rc = check_imports(&scan, arena, &doubtful, err);
     if (rc == 0)

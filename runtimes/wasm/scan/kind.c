@@ -117,54 +117,114 @@ static int core_kind(const struct wasm_names *exports, enum wasm_kind *ret, stru
     return 0;
 }
 
+static bool exports_entry(const struct wasm_names *exports, enum wasm_kind kind)
+{
+    for (size_t i = 0; i < exports->len; i++)
+        if (exports->items[i].sort == WASM_SORT_INSTANCE && offered_entry_rank(kind, exports->items[i].name) > 0)
+            return true;
+    return false;
+}
+
+static int refuse_exports(const struct wasm_names *exports, const char *reason, struct err *err)
+{
+    struct listing list = { .len = 0 };
+    for (size_t i = 0; i < exports->len; i++) {
+        const char *name = exports->items[i].name;
+        if (offered_entry_draft(name) && !offered_entry_rank(WASM_HTTP, name) &&
+            !offered_entry_rank(WASM_COMMAND, name))
+            return err_set(err, -EOPNOTSUPP,
+                           "component is built for a draft of WASI (it exports %.100s): build it with a newer SDK",
+                           name);
+    }
+    listing_add_names(&list, exports);
+    return err_set(err, -EOPNOTSUPP, "%s: it exports %s", reason, listing_text(&list));
+}
+
 int wasm_scan_kind(const struct wasm_scan *scan, enum wasm_kind *ret, struct err *err)
 {
     static const enum wasm_kind components[] = { WASM_HTTP, WASM_COMMAND }; /* the one that wins first */
-    struct listing list = { .len = 0 };
     if (!scan->component)
         return core_kind(&scan->exports, ret, err);
     for (size_t k = 0; k < ARRAY_LEN(components); k++)
-        for (size_t i = 0; i < scan->exports.len; i++) {
-            const struct wasm_name *export = &scan->exports.items[i];
-            if (export->sort == WASM_SORT_INSTANCE && offered_entry(components[k], export->name)) {
-                *ret = components[k];
-                return 0;
-            }
+        if (exports_entry(&scan->exports, components[k])) {
+            *ret = components[k];
+            return 0;
         }
-    for (size_t i = 0; i < scan->exports.len; i++)
-        if (offered_entry_draft(scan->exports.items[i].name))
-            return err_set(err, -EOPNOTSUPP,
-                           "component is built for a draft of WASI (it exports %.100s): build it with a newer SDK",
-                           scan->exports.items[i].name);
-    listing_add_names(&list, &scan->exports);
-    return err_set(err, -EOPNOTSUPP,
-                   "component exports neither wasi:cli/run nor wasi:http/incoming-handler of WASI " WASI_VERSIONS
-                   ": it exports %s",
-                   listing_text(&list));
+    return refuse_exports(
+        &scan->exports, "component exports neither wasi:cli/run nor wasi:http/incoming-handler of WASI " WASI_VERSIONS,
+        err);
+}
+
+/* ---- roles ---- */
+
+static const struct {
+    const char *name;
+    enum wasm_kind kind, entry_kind;
+    const char *mismatch;
+} roles[WASM_ROLE_NR] = {
+    [WASM_ROLE_PLAIN] = { .name = "plain" },
+    [WASM_ROLE_SPIN_HTTP] = { "spin-http", WASM_HTTP, WASM_HTTP,
+                              "the http trigger needs an HTTP handler, or the wagi executor" },
+    [WASM_ROLE_SPIN_WAGI] = { "spin-wagi", WASM_HTTP, WASM_COMMAND, "the wagi executor needs a command" },
+    [WASM_ROLE_SPIN_COMMAND] = { "spin-command", WASM_COMMAND, WASM_COMMAND, "the command trigger needs a command" },
+};
+
+const char *wasm_role_name(enum wasm_role role)
+{
+    return roles[role].name;
+}
+
+int wasm_role_parse(const char *name, enum wasm_role *ret)
+{
+    for (size_t i = 0; i < ARRAY_LEN(roles); i++)
+        if (str_eq(name, roles[i].name)) {
+            *ret = (enum wasm_role)i;
+            return 0;
+        }
+    return -EINVAL;
+}
+
+int wasm_role_kind(enum wasm_role role, const struct wasm_scan *scan, enum wasm_kind *ret, struct err *err)
+{
+    if (role == WASM_ROLE_PLAIN)
+        return wasm_scan_kind(scan, ret, err);
+    if (!exports_entry(&scan->exports, roles[role].entry_kind))
+        return refuse_exports(&scan->exports, roles[role].mismatch, err);
+    *ret = roles[role].kind;
+    return 0;
+}
+
+enum wasm_kind wasm_role_entry_kind(enum wasm_role role, enum wasm_kind kind)
+{
+    return role == WASM_ROLE_PLAIN ? kind : roles[role].entry_kind;
 }
 
 /* ---- the export to call ---- */
 
 /* The functions of a component have types of their own, which a caller must know. Only the type of its world's function
  * is known here. */
-static bool is_entry(enum wasm_kind kind, const char *export, const char *function)
+static size_t entry_rank(enum wasm_kind kind, const char *export, const char *function)
 {
     if (kind == WASM_CORE)
         return str_eq(export, str_or(function, kinds[kind].entry));
-    return offered_entry(kind, export) && (str_empty(function) || str_eq(export, function));
+    return str_empty(function) || str_eq(export, function) ? offered_entry_rank(kind, export) : 0;
 }
 
 int wasm_entry(enum wasm_kind kind, const struct rt_strings *exports, const char *function, const char **ret,
                struct err *err)
 {
     struct listing list = { .len = 0 };
+    size_t best = 0;
     for (size_t i = 0; i < exports->len; i++) {
-        if (is_entry(kind, exports->items[i], function)) {
+        size_t rank = entry_rank(kind, exports->items[i], function);
+        if (rank > best) {
             *ret = exports->items[i];
-            return 0;
+            best = rank;
         }
         listing_add(&list, exports->items[i], NULL);
     }
+    if (best > 0)
+        return 0;
     if (kind != WASM_CORE && !str_empty(function))
         return err_set(err, -EINVAL, "%.200s cannot be called: of this component only %s is, and it exports %s",
                        function, kinds[kind].entry, listing_text(&list));

@@ -109,16 +109,23 @@ static const struct {
     { "wasi:sockets/udp-create-socket", { true, false } },
 };
 
-/* What calls a component of each kind. */
+/* The host can call these exports. If a component has several of one kind, the earlier row is preferred. */
 static const struct {
     enum wasm_kind kind;
     const char *interface;
-    unsigned version;
+    unsigned version; /* With WASI_NR, interface is the export's full name. */
 } entries[] = {
-    { WASM_COMMAND, "wasi:cli/run", WASI_2 },
     { WASM_COMMAND, "wasi:cli/run", WASI_3 },
-    { WASM_HTTP, "wasi:http/incoming-handler", WASI_2 },
+    { WASM_COMMAND, "wasi:cli/run@0.3.0-rc-2026-03-15", WASI_NR },
+    { WASM_COMMAND, "wasi:cli/run", WASI_2 },
+    { WASM_COMMAND, "wasi:cli/run@0.2.0-rc-2023-11-10", WASI_NR },
+    { WASM_COMMAND, "wasi:cli/run@0.2.0-rc-2023-10-18", WASI_NR },
     { WASM_HTTP, "wasi:http/handler", WASI_3 },
+    { WASM_HTTP, "wasi:http/handler@0.3.0-rc-2026-03-15", WASI_NR },
+    { WASM_HTTP, "wasi:http/incoming-handler", WASI_2 },
+    { WASM_HTTP, "wasi:http/incoming-handler@0.2.0-rc-2023-11-10", WASI_NR },
+    { WASM_HTTP, "wasi:http/incoming-handler@0.2.0-rc-2023-10-18", WASI_NR },
+    { WASM_HTTP, "fermyon:spin/inbound-http", WASI_NR },
 };
 
 /* Toolkits of Spin and wasmCloud import their whole world, called or not. These may be imported; whether the host has
@@ -154,13 +161,14 @@ static bool is_draft(const char *name)
     return version && str_has_prefix(name, "wasi:") && strchr(version, '-');
 }
 
-bool offered_entry(enum wasm_kind kind, const char *export)
+size_t offered_entry_rank(enum wasm_kind kind, const char *export)
 {
     unsigned version = wasi_version_of(export);
     for (size_t i = 0; i < ARRAY_LEN(entries); i++)
-        if (entries[i].kind == kind && entries[i].version == version && is_interface(export, entries[i].interface))
-            return true;
-    return false;
+        if (entries[i].kind == kind && entries[i].version == version &&
+            (version == WASI_NR ? str_eq(export, entries[i].interface) : is_interface(export, entries[i].interface)))
+            return ARRAY_LEN(entries) - i;
+    return 0;
 }
 
 bool offered_entry_draft(const char *export)

@@ -11,8 +11,8 @@
 #define WASI_VERSIONS "0.2.0 to 0.2.12 or 0.3"
 
 bool offered_import(bool component, const struct wasm_name *import);
-/* Does a component with this export run as one of that kind? */
-bool offered_entry(enum wasm_kind kind, const char *export);
+/* Returns 0 if the host cannot call this export for that kind. Otherwise, the higher rank is preferred. */
+size_t offered_entry_rank(enum wasm_kind kind, const char *export);
 /* Is it such an export, but of a draft of WASI? */
 bool offered_entry_draft(const char *export);
 /* Is name one of the offered interfaces, in any version? */

@@ -28,7 +28,7 @@ static void record(const char *text, size_t len, struct arena *arena)
     struct wasm_record r, s;
     struct wasm_module module;
     char key[KEY_BYTES];
-    key_of("i", ENGINE, "cpu", key);
+    key_of("i", WASM_ROLE_PLAIN, ENGINE, "cpu", key);
     if (record_decode(text, len, key, ENGINE, "cpu", arena, &r, NULL) < 0)
         return;
     record_module(&r, &module);

@@ -9,7 +9,7 @@
 static int decode(const char *text, const char *identity, struct arena *arena, struct wasm_record *ret, struct err *err)
 {
     char key[KEY_BYTES];
-    key_of(identity, ENGINE, CPU, key);
+    key_of(identity, WASM_ROLE_PLAIN, ENGINE, CPU, key);
     return record_decode(text, strlen(text), key, ENGINE, CPU, arena, ret, err);
 }
 

@@ -11,12 +11,12 @@ FACT(everything_that_code_depends_on_is_in_the_key)
     };
     char keys[ARRAY_LEN(differing)][KEY_BYTES], again[KEY_BYTES];
     for (size_t i = 0; i < ARRAY_LEN(differing); i++) {
-        key_of(differing[i][0], differing[i][1], differing[i][2], keys[i]);
+        key_of(differing[i][0], WASM_ROLE_PLAIN, differing[i][1], differing[i][2], keys[i]);
         assert_true(key_is(keys[i], strlen(keys[i])));
         for (size_t n = 0; n < i; n++)
             assert_string_not_equal(keys[i], keys[n]);
     }
-    key_of(differing[0][0], differing[0][1], differing[0][2], again);
+    key_of(differing[0][0], WASM_ROLE_PLAIN, differing[0][1], differing[0][2], again);
     assert_string_equal(again, keys[0]);
 }
 

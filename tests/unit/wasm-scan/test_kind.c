@@ -61,8 +61,15 @@ FACT(exports_decide_the_kind)
         { "a handler under the older name", true, GROUP({ "wasi:http/incoming-handler@0.3.0", 5 }), WASM_CORE,
           "component exports neither wasi:cli/run nor wasi:http/incoming-handler of WASI 0.2.0 to 0.2.12 or 0.3: it "
           "exports wasi:http/incoming-handler@0.3.0" },
-        { "a draft", true, GROUP({ "wasi:http/handler@0.3.0-rc-2026-03-15", 5 }), WASM_CORE,
-          "component is built for a draft of WASI (it exports wasi:http/handler@0.3.0-rc-2026-03-15): build it with a "
+        { "Spin's first handler", true, GROUP({ "fermyon:spin/inbound-http", 5 }), WASM_HTTP, NULL },
+        { "a snapshot", true, GROUP({ "wasi:http/incoming-handler@0.2.0-rc-2023-10-18", 5 }), WASM_HTTP, NULL },
+        { "a snapshot", true, GROUP({ "wasi:http/incoming-handler@0.2.0-rc-2023-11-10", 5 }), WASM_HTTP, NULL },
+        { "a snapshot", true, GROUP({ "wasi:http/handler@0.3.0-rc-2026-03-15", 5 }), WASM_HTTP, NULL },
+        { "a snapshot", true, GROUP({ "wasi:cli/run@0.2.0-rc-2023-10-18", 5 }), WASM_COMMAND, NULL },
+        { "a snapshot", true, GROUP({ "wasi:cli/run@0.2.0-rc-2023-11-10", 5 }), WASM_COMMAND, NULL },
+        { "a snapshot", true, GROUP({ "wasi:cli/run@0.3.0-rc-2026-03-15", 5 }), WASM_COMMAND, NULL },
+        { "a draft", true, GROUP({ "wasi:http/handler@0.3.0-rc-2025-09-16", 5 }), WASM_CORE,
+          "component is built for a draft of WASI (it exports wasi:http/handler@0.3.0-rc-2025-09-16): build it with a "
           "newer SDK" },
         { "a function of that name", true, GROUP({ "wasi:cli/run@0.2.0", 1 }), WASM_CORE,
           "component exports neither wasi:cli/run nor wasi:http/incoming-handler of WASI 0.2.0 to 0.2.12 or 0.3: it exports "

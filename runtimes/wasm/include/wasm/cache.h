@@ -4,7 +4,7 @@
  *
  * Modules come from strangers: oarsman-wasm-compile reads and compiles them, a short-lived process without privileges,
  * bounded in memory and time, in a group of its own. The cache records the digest of the compiled code, and verifies it
- * before use. The key of an entry: identity of the module's bytes, full version of the engine, its configuration, the
+ * before use. The key of an entry: identity of the module's bytes, its role, full version of the engine, its configuration, the
  * features of this machine's CPU. Entries are disposable. Only code that was compiled here is ever loaded.
  *
  *   DIR/KEY.cwasm  compiled code, never changed once it is there
@@ -20,6 +20,7 @@
 #include "base/err.h"
 #include "cgroup/cgroup.h"
 #include "rt/runtime.h"
+#include "wasm/scan.h"
 #include "wasm/wasm.h"
 
 struct loop;
@@ -56,6 +57,7 @@ struct wasm_cache_request {
     const char *identity; /* of its bytes: a digest or another permanent name; ignored with a volume */
     const char *function; /* export to call; NULL: the usual one */
     const char *tenant;   /* the namespace that asks: they take turns at the compiler; NULL: none */
+    enum wasm_role role;
 };
 typedef void (*wasm_cache_fn)(void *user, const struct err *err, const struct wasm_module *module);
 struct wasm_cache_wait;
@@ -79,6 +81,8 @@ bool wasm_cache_has(const struct wasm_cache *c, const char *identity);
 /* Was there, when the cache was opened, compiled code for another version of the engine, or another processor? The
  * identity is as in wasm_cache_has(). */
 bool wasm_cache_outdated(const struct wasm_cache *c, const char *identity);
+/* Recompiles the module in the background, in each role in which its code was outdated. It ignores req->role. */
+void wasm_cache_renew(struct wasm_cache *c, const struct wasm_cache_request *req);
 struct wasm_cache_counters {
     uint64_t hits;                   /* asked for, and there */
     uint64_t compilations, failures; /* failures of compilations */

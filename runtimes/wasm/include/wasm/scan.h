@@ -75,6 +75,21 @@ int wasm_scan(const void *data, size_t len, struct arena *arena, struct wasm_sca
  */
 int wasm_scan_kind(const struct wasm_scan *scan, enum wasm_kind *ret, struct err *err);
 
+/* The role says how a module is used. In the Spin roles, the compiler turns a core module into a component. */
+enum wasm_role {
+    WASM_ROLE_PLAIN,
+    WASM_ROLE_SPIN_HTTP,
+    WASM_ROLE_SPIN_WAGI, /* The component exports wasi:cli/run, but has the kind WASM_HTTP. */
+    WASM_ROLE_SPIN_COMMAND,
+    WASM_ROLE_NR,
+};
+const char *wasm_role_name(enum wasm_role role);
+int wasm_role_parse(const char *name, enum wasm_role *ret); /* Returns 0 or -EINVAL. */
+/* Chooses the kind for a role. Returns -EOPNOTSUPP if the module lacks the export that the role calls. */
+int wasm_role_kind(enum wasm_role role, const struct wasm_scan *scan, enum wasm_kind *ret, struct err *err);
+/* Returns the kind to pass to wasm_entry() for a module that was compiled in this role. */
+enum wasm_kind wasm_role_entry_kind(enum wasm_role role, enum wasm_kind kind);
+
 /* The imports that this node does not offer, without repetitions, in the module's order; strings are scan's. -E2BIG:
  * the arena is full. */
 int wasm_imports_missing(const struct wasm_scan *scan, struct arena *arena, struct wasm_names *ret, struct err *err);
@@ -86,7 +101,7 @@ int wasm_imports_refuse(const struct wasm_names *missing, struct err *err);
  * wasm_entry() - the export to call.
  *
  * exports:  the functions of a core module, the exports of a component
- * function: as the image names it; NULL or "": the usual one
+ * function: as the image names it; NULL or "": the usual one, in the newest version that is exported
  * ret:      borrowed from exports
  *
  * Returns 0; -EINVAL: there is no such export; the message lists those there are.
