@@ -209,6 +209,8 @@
 #define LIMIT_WASM_NAMES_BYTES       (256 * KIB) /* of all: they are kept in memory while the module is in use */
 #define LIMIT_WASM_SCAN_BYTES        (2 * MIB)   /* memory for reading them */
 #define LIMIT_WASM_DESCRIPTION_BYTES (2 * MIB)   /* what is written down about a compiled module, as JSON */
+#define LIMIT_WASM_TOML_BYTES        (1 * MIB)   /* A larger spin.toml is rejected. */
+#define LIMIT_WASM_TOML_DEPTH        32          /* A spin.toml with deeper nesting is rejected. */
 #define LIMIT_WASM_ARTIFACT_BYTES    (512 * MIB) /* compiled code */
 #define LIMIT_WASM_COMPILE_BYTES     (1 * GIB)   /* memory of one compilation: it is ended */
 #define LIMIT_WASM_COMPILE_MS        120000      /* likewise */
