@@ -3,6 +3,7 @@
  * main.c - oarsman-wasm-compile, the only program that reads and compiles Wasm modules.
  *
  *   oarsman-wasm-compile [--text] [--role ROLE] [--describe FD] [--memory BYTES] <module >code
+ *   oarsman-wasm-compile --toml-to-json [--memory BYTES] <toml >json
  *   oarsman-wasm-compile --version
  *
  * On success compiled code on stdout, and on descriptor FD one JSON object about the module (description.h); else one
@@ -25,12 +26,13 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "confine.h"
+#include "convert.h"
 #include "description.h"
 #include "engine_config.h"
 #include "wasm/scan.h"
 
 struct arguments {
-    bool version, text;
+    bool version, text, toml;
     enum wasm_role role;
     int64_t describe_fd; /* -1: no description */
     uint64_t memory_max_bytes;
@@ -43,6 +45,8 @@ static int compile_parse(char **argv, struct arguments *a, struct err *err)
             a->version = true;
         else if (str_eq(*arg, "--text"))
             a->text = true;
+        else if (str_eq(*arg, "--toml-to-json"))
+            a->toml = true;
         else if (str_eq(*arg, "--role") && arg[1] && wasm_role_parse(arg[1], &a->role) == 0)
             arg++;
         else if (str_eq(*arg, "--describe") && arg[1] && str_to_i64(arg[1], 3, 1023, &a->describe_fd) == 0)
@@ -53,7 +57,7 @@ static int compile_parse(char **argv, struct arguments *a, struct err *err)
             return err_set(
                 err, -EINVAL,
                 "usage: oarsman-wasm-compile [--text] [--role ROLE] [--describe FD] [--memory BYTES] <module "
-                ">code, or --version; not %.100s",
+                ">code, --toml-to-json <toml >json, or --version; not %.100s",
                 *arg);
     }
     return 0;
@@ -94,24 +98,24 @@ static int compile_error(wasmtime_error_t *error, const char *what, struct err *
 
 #define PIECE_BYTES ((size_t)1 * MIB)
 
-/* To the end. ret: initialised with LIMIT_WASM_MODULE_BYTES. -E2BIG beyond it. */
-static int input_read(int fd, struct buf *ret, struct err *err)
+/* To the end. ret: initialised with the limit. -E2BIG beyond it. */
+static int input_read(int fd, const char *what, struct buf *ret, struct err *err)
 {
     for (;;) {
         size_t left = ret->max_bytes - ret->len, want = left < PIECE_BYTES ? left : PIECE_BYTES;
         char *room = want ? buf_reserve(ret, want) : NULL;
         char beyond;
         if (want && !room)
-            return err_set(err, -ENOMEM, "no memory for the module");
+            return err_set(err, -ENOMEM, "no memory for the %s", what);
         ssize_t n = room ? read(fd, room, want) : read(fd, &beyond, 1);
         if (n < 0 && errno == EINTR)
             continue;
         if (n < 0)
-            return err_errno(err, errno, "reading the module");
+            return err_errno(err, errno, "reading the %s", what);
         if (n == 0)
             return 0;
         if (!room)
-            return err_set(err, -E2BIG, "module is larger than %llu MiB", LIMIT_WASM_MODULE_BYTES / MIB);
+            return err_set(err, -E2BIG, "%s is larger than %llu MiB", what, ret->max_bytes / MIB);
         buf_commit(ret, (size_t)n);
     }
 }
@@ -141,6 +145,30 @@ static int input_from_text(struct buf *module, bool text_allowed, struct err *er
     int rc = buf_receive(module, binary.data, binary.size);
     wasm_byte_vec_delete(&binary);
     return rc < 0 ? err_set(err, rc, "no room for the module's binary") : 0;
+}
+
+static int conversion_error(const wasm_byte_vec_t *message, const char *prefix, struct err *err)
+{
+    char line[ERR_MSG_MAX / 2];
+    compile_one_line(message->data, message->size, line, sizeof(line));
+    return err_set(err, -EINVAL, "%s%s", prefix, line);
+}
+
+/* In Spin's roles, a core module is replaced by a component. */
+static int input_to_component(struct buf *module, enum wasm_role role, struct err *err)
+{
+    const wasm_byte_vec_t input = { module->len, module->data };
+    wasm_byte_vec_t output = { 0 };
+    int rc = 0;
+    if (role == WASM_ROLE_PLAIN || wasm_format(module->data, module->len) != WASM_FORMAT_MODULE)
+        return 0;
+    if (!convert_to_component(&input, role != WASM_ROLE_SPIN_HTTP, &output))
+        rc = conversion_error(&output, "module cannot be converted to a component: ", err);
+    buf_clear(module);
+    if (rc == 0 && buf_receive(module, output.data, output.size) < 0)
+        rc = err_set(err, -E2BIG, "module is larger than %llu MiB as a component", LIMIT_WASM_MODULE_BYTES / MIB);
+    wasm_byte_vec_delete(&output);
+    return rc;
 }
 
 /* ---- the engine ---- */
@@ -312,6 +340,21 @@ static int translate(const struct buf *module, struct arena *arena, const struct
                   : write_all((int)a->describe_fd, buf_str(&text), text.len, "the module's description", err);
 }
 
+static int toml_to_json(struct err *err)
+{
+    AUTO(buf_done) struct buf toml = BUF_INIT(LIMIT_WASM_TOML_BYTES);
+    wasm_byte_vec_t output = { 0 };
+    int rc = input_read(STDIN_FILENO, "file", &toml, err);
+    if (rc < 0)
+        return rc;
+    if (convert_toml_to_json(&(wasm_byte_vec_t){ toml.len, toml.data }, LIMIT_WASM_TOML_DEPTH, &output))
+        rc = write_all(STDOUT_FILENO, output.data, output.size, "the JSON text", err);
+    else
+        rc = conversion_error(&output, "", err);
+    wasm_byte_vec_delete(&output);
+    return rc;
+}
+
 static int compile_run(char **argv, struct err *err)
 {
     struct arguments a = { .describe_fd = -1 };
@@ -330,11 +373,15 @@ static int compile_run(char **argv, struct err *err)
     rc = compile_confine(a.memory_max_bytes, (int)a.describe_fd, err);
     if (rc < 0)
         return rc;
+    if (a.toml)
+        return toml_to_json(err);
     AUTO(buf_done) struct buf module = BUF_INIT(LIMIT_WASM_MODULE_BYTES);
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_WASM_SCAN_BYTES);
-    rc = input_read(STDIN_FILENO, &module, err);
+    rc = input_read(STDIN_FILENO, "module", &module, err);
     if (rc == 0)
         rc = input_from_text(&module, a.text, err);
+    if (rc == 0)
+        rc = input_to_component(&module, a.role, err);
     return rc == 0 ? translate(&module, arena, &a, err) : rc;
 }
 
