@@ -4,7 +4,7 @@
 include_guard()
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)
 set(programs oarsman oarsman-run oarsman-unpack oarsman-erofs oarsman-pause oarsman-hooks)
-foreach(optional oarsman-wasm oarsman-wasm-compile) # built where there is a Rust compiler
+foreach(optional oarsman-wasm oarsman-wasm-db oarsman-wasm-compile) # built where there is a Rust compiler
   if(TARGET ${optional})
     list(APPEND programs ${optional})
   endif()

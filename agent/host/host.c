@@ -299,6 +299,17 @@ static bool is_used(void *user, const char *identity)
                                            : rt_images_have_blob(images, digest);
 }
 
+/* oarsman-wasm executes this program from its own directory. If it is missing, only the containers that need it fail. */
+static int pin_wasm_database_program(const struct config *config, struct err *err)
+{
+    AUTO(free) char *installed = host_program("oarsman-wasm-db");
+    AUTO(free) char *pinned = NULL;
+
+    if (path_presence(installed, NULL) == PATH_ABSENT)
+        return 0;
+    return rt_run_dir_pin_program(config->run_dir, NULL, installed, &pinned, err);
+}
+
 static int open_wasm(struct host *h, struct loop *loop, const struct config *config, struct err *err)
 {
     AUTO(free) char *dir = xasprintf("%s/wasm", config->state_dir);
@@ -316,7 +327,7 @@ static int open_wasm(struct host *h, struct loop *loop, const struct config *con
     if (!runs_wasm(config))
         return 0;
     if (rt_run_dir_pin_program(config->run_dir, NULL, installed, &program, err) < 0 ||
-        wasm_cache_open(loop, &cache, &h->wasm_cache, err) < 0)
+        pin_wasm_database_program(config, err) < 0 || wasm_cache_open(loop, &cache, &h->wasm_cache, err) < 0)
         return err_wrap(err, "WebAssembly");
     const struct wasm_backend_config backend = { .program = program,
                                                  .unpack = unpack,

@@ -193,14 +193,15 @@
 #define LIMIT_PLACE_LINKS 40 /* on the way to a mount point, as in the kernel: creation fails */
 
 /* Wasm guests */
-#define LIMIT_WASM_DIRS             1024  /* preopened directories of one guest: creation fails */
-#define LIMIT_WASM_FILES            65536 /* open in one guest */
-#define LIMIT_WASM_HTTP_REQUESTS    128   /* handled at a time: others wait */
-#define LIMIT_WASM_HTTP_CONNECTIONS 1024  /* open at a time: others wait to be accepted */
-#define LIMIT_WASM_HTTP_THREADS     4     /* that serve one handler */
-#define LIMIT_WASM_HTTP_CPU_MS      30000 /* computing of one request: it is ended, 500 */
-#define LIMIT_WASM_HTTP_ANSWER_MS   60000 /* until a handler has begun to answer: it is ended, 504 */
-#define LIMIT_WASM_HTTP_HEADER_MS   30000 /* for a client to send the head of a request: closed */
+#define LIMIT_WASM_DIRS             1024      /* preopened directories of one guest: creation fails */
+#define LIMIT_WASM_FILES            65536     /* open in one guest */
+#define LIMIT_WASM_STORES_BYTES     (1 * GIB) /* in memory, for a container without a memory limit: writes fail */
+#define LIMIT_WASM_HTTP_REQUESTS    128       /* handled at a time: others wait */
+#define LIMIT_WASM_HTTP_CONNECTIONS 1024      /* served at a time: others wait */
+#define LIMIT_WASM_HTTP_THREADS     4         /* that serve one handler */
+#define LIMIT_WASM_HTTP_CPU_MS      30000     /* computing of one request: it is ended, 500 */
+#define LIMIT_WASM_HTTP_ANSWER_MS   60000     /* until a handler has begun to answer: it is ended, 504 */
+#define LIMIT_WASM_HTTP_HEADER_MS   30000     /* for a client to send the head of a request: closed */
 /* Wasm modules: a module beyond one of these is refused, in words */
 #define LIMIT_WASM_MODULE_BYTES      (256 * MIB)
 #define LIMIT_WASM_IMPORTS           4096 /* of one module */

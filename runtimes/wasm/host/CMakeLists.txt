@@ -5,7 +5,7 @@ include(${CMAKE_CURRENT_SOURCE_DIR}/../engine/engine.cmake)
 
 # Parts that need no engine, for tests and fuzzers, too.
 oarsman_component(wasm_host_parts
-  SOURCES bundle.c listen.c outbound.c view.c
+  SOURCES bundle.c listen.c outbound.c permissions.c view.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
   LINK base base_io base_json rt_contract rt_init rt_wasm_application rt_wasm_scan)
 target_include_directories(wasm_host_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/../engine/include)
@@ -33,12 +33,18 @@ foreach(part ${parts})
 endforeach()
 add_library(wasm_host_static STATIC ${objects}) # the linker takes only what is used
 
-oarsman_program(oarsman-wasm
-  SOURCES confine.c create.c doorkeeper.c engine.c guest.c main.c module.c
-  LINK wasm_engine_config)
-foreach(part ${parts})
-  target_include_directories(oarsman-wasm PRIVATE $<TARGET_PROPERTY:${part},INTERFACE_INCLUDE_DIRECTORIES>)
-endforeach()
-target_include_directories(oarsman-wasm PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/../engine/include)
-target_link_options(oarsman-wasm PRIVATE ${OARSMAN_LINK_STATIC})
-target_link_libraries(oarsman-wasm PRIVATE wasm_host_static wasm_engine_host ${YAJL_STATIC} ${UV_STATIC} ${CGROUP_STATIC})
+function(wasm_host_program name databases)
+  oarsman_program(${name}
+    SOURCES confine.c create.c ${databases} doorkeeper.c engine.c guest.c main.c module.c
+    LINK wasm_engine_config)
+  foreach(part ${parts})
+    target_include_directories(${name} PRIVATE $<TARGET_PROPERTY:${part},INTERFACE_INCLUDE_DIRECTORIES>)
+  endforeach()
+  target_include_directories(${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/../engine/include)
+  target_link_options(${name} PRIVATE ${OARSMAN_LINK_STATIC})
+  target_link_libraries(${name} PRIVATE wasm_host_static wasm_engine_host ${YAJL_STATIC} ${UV_STATIC} ${CGROUP_STATIC})
+endfunction()
+
+wasm_host_program(oarsman-wasm databases_excluded.c)
+wasm_host_program(oarsman-wasm-db databases_included.c)
+add_dependencies(oarsman-wasm oarsman-wasm-db)

@@ -84,7 +84,7 @@ static int read_annotations(struct bundle *b, struct err *err)
     const struct json_map *a = &b->config.annotations;
     const char *kind = json_map_get(a, WASM_BUNDLE_KIND), *hosts = json_map_get(a, WASM_BUNDLE_ALLOWED_HOSTS);
     const char *application = json_map_get(a, WASM_BUNDLE_APPLICATION);
-    int64_t port, outbound, sleep_after;
+    int64_t port, outbound, requests, sleep_after;
 
     b->artifact = json_map_get(a, WASM_BUNDLE_ARTIFACT);
     b->function = json_map_get(a, WASM_BUNDLE_FUNCTION);
@@ -96,14 +96,18 @@ static int read_annotations(struct bundle *b, struct err *err)
         b->application = app;
         b->artifact = app->parts.len > 0 ? app->parts.items[0].artifact : NULL;
     }
-    if (b->artifact && (!kind || wasm_kind_parse(kind, &b->kind) < 0))
+    if ((b->artifact || application) && (!kind || wasm_kind_parse(kind, &b->kind) < 0))
         return err_set(err, -EINVAL, "annotation " WASM_BUNDLE_KIND ": \"%s\" is no kind of module", str_or(kind, ""));
+    if (application && b->kind != WASM_HTTP && b->application->parts.len != 1)
+        return err_set(err, -EINVAL, "annotation " WASM_BUNDLE_APPLICATION ": a command needs exactly one component");
     if (annotation_number(b, WASM_BUNDLE_PORT, UINT16_MAX, &port, err) < 0 ||
         annotation_number(b, WASM_BUNDLE_MAX_OUTBOUND, INT32_MAX, &outbound, err) < 0 ||
+        annotation_number(b, WASM_BUNDLE_MAX_REQUESTS, WASM_MAX_REQUESTS_MAX, &requests, err) < 0 ||
         annotation_number(b, WASM_BUNDLE_SLEEP_AFTER, UINT32_MAX, &sleep_after, err) < 0)
         return err->code;
     b->port = (uint16_t)port;
     b->max_outbound = (uint32_t)outbound;
+    b->max_requests = (uint32_t)requests;
     b->sleep_after_ms = (uint32_t)sleep_after;
     b->hosts_limited = hosts;
     if (hosts && outbound_parse(hosts, b->arena, &b->allowed_hosts, err) < 0)

@@ -26,6 +26,7 @@ struct bundle {
     const char *function;    /* NULL: the usual export */
     uint16_t port;           /* 0: the default one */
     uint32_t max_outbound;   /* 0: no bound */
+    uint32_t max_requests;   /* 0: the default */
     uint32_t sleep_after_ms; /* of an http handler; 0: it never sleeps */
     struct rt_strings allowed_hosts;
     bool hosts_limited;
@@ -45,8 +46,11 @@ const char *variable_find(const struct rt_strings *env, const char *name);
  *
  * Patterns, as a JSON array or separated by commas: "api.example.com" (any port), "api.example.com:8443",
  * "*.example.com" (any name below it), "*", "10.0.0.0/8"; for ports also "8000..8100", without the last, and "*".
- * "http://" and "https://" in front allow only that scheme, and only its port unless one is given; "*://" allows both.
+ * A scheme in front, such as "https://", allows only that scheme, and only its port unless one is given; "*://" allows all.
  * An IPv6 address stands alone or in brackets. Upper and lower case are the same. -EINVAL names the pattern.
  */
 int outbound_parse(const char *text, struct arena *arena, struct rt_strings *ret, struct err *err);
-bool outbound_allows(const struct rt_strings *patterns, const char *host, uint16_t port, bool https);
+bool outbound_is_well_formed(const char *pattern);
+/* With a NULL host or OUTBOUND_SOME_PORT, the function checks whether there is any host or port that is allowed. */
+enum { OUTBOUND_SOME_PORT = -1 };
+bool outbound_allows(const struct rt_strings *patterns, const char *scheme, const char *host, int port);

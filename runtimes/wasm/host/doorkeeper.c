@@ -96,17 +96,21 @@ static bool door_look(struct door *d)
 
 /* ---- asleep and awake ---- */
 
+/* After SIGTERM, clients that have already connected are still served. */
 static void sleep_until_wanted(struct door *d)
 {
+    static const struct timespec immediately = { 0, 0 };
     sigset_t none;
 
     (void)sigemptyset(&none);
     (void)malloc_trim(0);
     for (;;) {
-        if (ending)
-            _exit(TERMINATED);
-        if (ppoll(d->fds, d->len, NULL, &none) > 0 && door_look(d))
+        const int ready = ppoll(d->fds, d->len, ending ? &immediately : NULL, &none);
+
+        if ((ready > 0 && door_look(d)) || (ready == 0 && d->len > 1))
             return;
+        if (ready == 0)
+            _exit(TERMINATED);
     }
 }
 
@@ -116,8 +120,10 @@ static void await_child(pid_t child, const sigset_t *signals)
     int status;
 
     while (waitpid(child, &status, WNOHANG) == 0) {
-        if (sigwaitinfo(signals, NULL) == SIGTERM)
+        if (ending)
             (void)kill(child, SIGTERM);
+        if (sigwaitinfo(signals, NULL) == SIGTERM)
+            ending = 1;
     }
     if (WIFSIGNALED(status))
         _exit(128 + WTERMSIG(status));
@@ -152,6 +158,7 @@ void doorkeeper(struct component_socket *socket)
     if (getppid() != self)
         _exit(TERMINATED);
     (void)signal(SIGTERM, SIG_DFL);
+    (void)sigaddset(&before, SIGTERM); /* The signal would end the child before it has served its connections. */
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
     for (socket->connections_len = 0; socket->connections_len < d.len - 1; socket->connections_len++)
         taken[socket->connections_len] = d.fds[1 + socket->connections_len].fd;

@@ -226,20 +226,28 @@ static int core_run(void *loaded, const struct engine_guest *g, struct component
 
 /* ---- components: commands and HTTP handlers ---- */
 
-static const struct component_serve_limits serve_limits = {
-    .requests = LIMIT_WASM_HTTP_REQUESTS,
-    .connections = LIMIT_WASM_HTTP_CONNECTIONS,
-    .cpu_ms = LIMIT_WASM_HTTP_CPU_MS,
-    .answer_ms = LIMIT_WASM_HTTP_ANSWER_MS,
-    .header_ms = LIMIT_WASM_HTTP_HEADER_MS,
-};
+static struct component_serve_limits serve_limits_of(const struct engine_guest *g)
+{
+    const uint32_t requests = g->max_requests ? g->max_requests : LIMIT_WASM_HTTP_REQUESTS;
+
+    return (struct component_serve_limits){
+        .requests = requests,
+        .connections = 2 * requests > LIMIT_WASM_HTTP_CONNECTIONS ? 2 * requests : LIMIT_WASM_HTTP_CONNECTIONS,
+        .cpu_ms = LIMIT_WASM_HTTP_CPU_MS,
+        .answer_ms = LIMIT_WASM_HTTP_ANSWER_MS,
+        .header_ms = LIMIT_WASM_HTTP_HEADER_MS,
+        .idle_ms = g->idle_ms,
+        .chaining = g->chaining,
+    };
+}
 
 static int load_component(struct engine_guest *g, void **ret, struct err *err)
 {
-    uint32_t requests = g->kind == WASM_HTTP ? serve_limits.requests : 0;
+    const struct component_serve_limits limits = serve_limits_of(g);
     struct component_end end;
     struct component *c;
-    int r = component_load(g->artifacts, g->len, requests, g->configs->memory_bytes, &c, &end);
+    int r =
+        component_load(g->artifacts, g->len, g->kind == WASM_HTTP ? &limits : NULL, g->configs->memory_bytes, &c, &end);
 
     if (r < 0)
         return err_set(err, r, "%s", end.message);
@@ -250,14 +258,13 @@ static int load_component(struct engine_guest *g, void **ret, struct err *err)
 
 static int run_component(void *loaded, const struct engine_guest *g, struct component_end *end, struct err *err)
 {
-    struct component_serve_limits limits = serve_limits;
+    struct component_serve_limits limits = serve_limits_of(g);
     cpu_set_t set;
     int r, cores = sched_getaffinity(0, sizeof(set), &set) == 0 ? CPU_COUNT(&set) : 1;
 
     /* A thread for each core but one, a few at most. The one is left to the network and to others: on two cores a
      * second thread costs small handlers a quarter of their requests. A group's quota limits them together. */
     limits.threads = cores <= 2 ? 1 : cores > LIMIT_WASM_HTTP_THREADS ? LIMIT_WASM_HTTP_THREADS : (uint32_t)cores - 1;
-    limits.idle_ms = g->idle_ms;
     r = g->kind == WASM_HTTP ? component_serve(loaded, &g->socket, g->configs, g->route, &limits, end)
                              : component_run(loaded, g->function, g->configs, end);
     return r < 0 ? err_set(err, r, "%s", end->message) : 0;

@@ -5,26 +5,24 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
-#include "base/presence.h"
 #include "base/str.h"
 #include "host.h"
+#include "permissions.h"
 #include "wasm/wasm.h"
 
 #define MEMORY_MARGIN_BYTES    MIB
 #define EXIT_NOT_RUN           126 /* of a guest that the engine would not run: it has no code of its own */
 #define WASM_HTTP_PORT_DEFAULT 8080
-#define SPIN_RUNTIME_CONFIG    "/runtime-config.toml" /* where SpinKube mounts it */
 
 struct guest_part { /* who asks, when the engine calls back */
     const struct guest *guest;
     const struct wasm_part *part; /* of an application; NULL: there is but one module */
-    struct rt_strings hosts;
+    struct component_manifest manifest;
 };
 
 struct guest {
@@ -66,31 +64,11 @@ static int before_first_instruction(void *user)
 
 /* ---- while the node is in sight ---- */
 
-static bool guest_may_send(void *user, const char *host, uint16_t port, bool https)
+static bool guest_may_send(void *user, const char *scheme, const char *host, uint16_t port)
 {
     const struct guest_part *p = user;
-    const struct bundle *b = p->guest->plan->bundle;
 
-    return (!b->hosts_limited || outbound_allows(&b->allowed_hosts, host, port, https)) &&
-           (!p->part || outbound_allows(&p->hosts, host, port, https));
-}
-
-static bool guest_is_given(const char *const *names, size_t len, const char *name)
-{
-    size_t i = 0;
-
-    while (i < len && !str_eq(names[i], name))
-        i++;
-    return i < len;
-}
-
-static bool guest_may_open(void *user, enum component_store kind, const char *label)
-{
-    const struct guest_part *p = user;
-    const struct wasm_part *part = p->part;
-
-    return kind == COMPONENT_SQLITE ? guest_is_given(part->databases.items, part->databases.len, label)
-                                    : guest_is_given(part->stores.items, part->stores.len, label);
+    return permits_connection(p->guest->plan->bundle, p->part, scheme, host, port);
 }
 
 static const char *guest_variable(void *user, const char *name)
@@ -102,24 +80,15 @@ static const char *guest_variable(void *user, const char *name)
     return p->part ? json_map_get(&p->part->variables, name) : variable_find(&env, name);
 }
 
-static void guest_add_header(void *user, const char *name, const char *value)
-{
-    struct component_route *route = user;
-    size_t len = strlen(route->headers), left = sizeof(route->headers) - len;
-
-    if ((size_t)snprintf(route->headers + len, left, "%s: %s\n", name, value) >= left)
-        route->headers[len] = '\0';
-}
-
-static void guest_route(void *user, const char *host, const char *target, const char *client,
-                        struct component_route *ret)
+static void guest_route(void *user, const struct component_request *request, struct component_route *ret)
 {
     const struct guest_part *p = user;
-    const struct wasm_request_line request = { host, target, client, !client[0] };
+    const struct wasm_request_line line = { request->host, request->target, request->client, request->chained };
     const struct wasm_route *route =
-        wasm_route_find(p->guest->plan->bundle->application, &request, guest_add_header, ret);
+        wasm_route_find(p->guest->plan->bundle->application, &line, request->add_header, request->headers);
 
     ret->component = route ? route->part : 0;
+    ret->wagi_argv = route ? route->wagi_argv : NULL;
     ret->status = route ? (uint16_t)route->status : 404;
     ret->body = str_or(route ? route->body : NULL, "");
 }
@@ -140,7 +109,42 @@ static uint64_t memory_of(const struct guest_plan *p)
     return limit;
 }
 
-static struct component_config config_of(const struct guest *g, const struct guest_part *part)
+/* Go and TinyGo take their working directory from PWD. */
+static void add_pwd(struct component_config *c, struct arena *arena)
+{
+    const char **env = arena_alloc(arena, (c->env_len + 1) * sizeof(*env));
+
+    if (!env)
+        return;
+    for (size_t i = 0; i < c->env_len; i++)
+        env[i] = c->env[i];
+    env[c->env_len++] = arena_printf(arena, "PWD=%s", c->cwd);
+    c->env = env;
+}
+
+static struct component_manifest manifest_of(const struct wasm_part *part, struct arena *arena)
+{
+    const char **variables = arena_alloc(arena, (part->variables.len + 1) * sizeof(*variables));
+
+    for (size_t i = 0; variables && i < part->variables.len; i++)
+        variables[i] = part->variables.items[i].key;
+    return (struct component_manifest){ .stores = { part->stores.items, part->stores.len },
+                                        .databases = { part->databases.items, part->databases.len },
+                                        .variables = { variables, part->variables.len } };
+}
+
+/* The message omits the pattern, because a variable may have put a password into it. */
+static void report_invalid_hosts(const struct wasm_part *part)
+{
+    for (size_t i = 0; i < part->hosts.len; i++)
+        if (!outbound_is_well_formed(part->hosts.items[i]))
+            (void)fprintf(
+                stderr,
+                "oarsman-wasm: component %s: allowed_outbound_hosts[%zu] allows nothing, because it is not of the form SCHEME://HOST:PORT\n",
+                part->id, i);
+}
+
+static struct component_config config_of(const struct guest *g, struct guest_part *part)
 {
     const struct bundle *b = g->plan->bundle;
     const struct oci_process *p = &b->config.process;
@@ -151,11 +155,12 @@ static struct component_config config_of(const struct guest *g, const struct gue
         .env_len = p->env.len,
         .cwd = str_eq(p->cwd, "/") ? NULL : p->cwd,
         .memory_bytes = memory_of(g->plan),
-        .may_connect = !b->hosts_limited && !part->part,
+        .may_listen = permits_listening(b, part->part),
+        .may_resolve = permits_name_lookups(b, part->part),
+        .may_call_self = permits_self_requests(part->part),
         .outbound_max = b->max_outbound,
-        .user = (void *)(uintptr_t)part,
-        .may_send = b->hosts_limited || part->part ? guest_may_send : NULL,
-        .may_open = part->part ? guest_may_open : NULL,
+        .user = part,
+        .may_send = guest_may_send,
         .variable = guest_variable,
         .before = before_first_instruction,
     };
@@ -164,7 +169,14 @@ static struct component_config config_of(const struct guest *g, const struct gue
         c.env = part->part->env.items;
         c.env_len = part->part->env.len;
         c.cwd = NULL;
+        if (g->plan->kind == WASM_HTTP)
+            c.args_len = 0;
+        part->manifest = manifest_of(part->part, b->arena);
+        c.manifest = &part->manifest;
+        report_invalid_hosts(part->part);
     }
+    if (c.cwd && !wasm_env_get(c.env, c.env_len, "PWD"))
+        add_pwd(&c, b->arena);
     return c;
 }
 
@@ -172,28 +184,30 @@ static int guest_describe(struct guest *g, struct err *err)
 {
     const struct bundle *b = g->plan->bundle;
     const struct wasm_application *app = b->application;
-    size_t len = app ? app->parts.len : 1;
+    const struct wasm_part *components = app && app->parts.len > 0 ? app->parts.items : NULL;
+    /* An application with only static responses still needs one configuration for its server. */
+    size_t len = components ? app->parts.len : 1;
     const char **artifacts = arena_alloc(b->arena, len * sizeof(*artifacts));
     struct guest_part *parts = arena_alloc(b->arena, len * sizeof(*parts));
 
     g->configs = arena_alloc(b->arena, len * sizeof(*g->configs));
-    if (len == 0 || arena_failed(b->arena))
-        return err_set(err, -EINVAL, "an application of %zu components cannot be served", len);
-    for (size_t i = 0; i < len; i++) {
-        parts[i] = (struct guest_part){ .guest = g, .part = app ? &app->parts.items[i] : NULL };
-        if (app)
-            parts[i].hosts = (struct rt_strings){ parts[i].part->hosts.items, parts[i].part->hosts.len };
-        artifacts[i] = app ? parts[i].part->artifact : g->plan->artifact;
+    for (size_t i = 0; artifacts && parts && g->configs && i < len; i++) {
+        parts[i] = (struct guest_part){ .guest = g, .part = components ? &components[i] : NULL };
+        artifacts[i] = components ? components[i].artifact : g->plan->artifact;
         g->configs[i] = config_of(g, &parts[i]);
     }
+    if (arena_failed(b->arena))
+        return err_set(err, -EINVAL, "an application of %zu components cannot be served", len);
     g->engine = (struct engine_guest){ .kind = g->plan->kind,
                                        .function = b->function,
                                        .artifacts = artifacts,
                                        .configs = g->configs,
-                                       .len = len,
+                                       .len = app ? app->parts.len : 1,
                                        .route = app ? guest_route : NULL,
                                        .socket = { .listen_fd = -1 },
-                                       .idle_ms = b->sleep_after_ms };
+                                       .idle_ms = b->sleep_after_ms,
+                                       .max_requests = b->max_requests,
+                                       .chaining = permits_nested_requests(b) };
     return 0;
 }
 
@@ -222,31 +236,27 @@ static int guest_load(struct guest *g, struct err *err)
     const char *termination = json_map_get(&p->bundle->config.annotations, WASM_BUNDLE_TERMINATION_LOG);
     uint16_t port = p->bundle->port ? p->bundle->port : WASM_HTTP_PORT_DEFAULT;
     const int keep[] = { g->init->sync_fd, g->init->start_fd, p->tty_fd, p->null_mount_fd };
-    const char *artifact = g->engine.artifacts[0];
+    const char *artifact = str_or(g->engine.artifacts[0], "the application");
+    const char *address = json_map_get(&p->bundle->config.annotations, WASM_BUNDLE_ADDRESS);
 
     if (init_cgroup_join(&g->init->cgroup, err) < 0 ||
         init_namespaces_enter(&g->init->namespaces, &p->bundle->config, err) < 0 ||
         confine_descriptors(keep, ARRAY_LEN(keep), err) < 0 || confine_keyring(err) < 0 ||
         guest_protect_artifacts(g, err) < 0 ||
-        (p->kind == WASM_HTTP && listen_on(port, &g->engine.socket.listen_fd, err) < 0))
+        (p->kind == WASM_HTTP && listen_on(address, port, &g->engine.socket.listen_fd, err) < 0))
         return err->code;
     if (engine_for(p->kind)->load(&g->engine, &g->loaded, err) < 0)
         return err_wrap(err, "load %s", artifact);
-    if (view_prepare(p->bundle, &g->view, err) < 0)
+    if (view_prepare(p->bundle, g->engine.has_stores, &g->view, err) < 0)
         return err->code;
+    for (size_t i = 0; i < g->engine.len; i++)
+        g->configs[i].private_stores = g->view.private_stores;
     if (termination)
         g->termination_fd = view_open_mounted(&g->view, termination, &p->bundle->config.process.user);
     return 0;
 }
 
 /* ---- with the guest's own files ---- */
-
-/* Its stores are below this folder, which a volume may bring. An image's "/" may belong to another user. */
-static void guest_make_room(const struct oci_user *u)
-{
-    if (mkdir(WASM_STORES, 0700) == 0)
-        (void)!chown(WASM_STORES, (uid_t)u->uid, (gid_t)u->gid);
-}
 
 /* A component of an application sees its own files as "/", and the volumes. */
 static int guest_give_dirs(struct guest *g, size_t i, const struct component_dir *all, size_t all_len, struct err *err)
@@ -277,7 +287,7 @@ static int guest_enter(struct guest *g, struct err *err)
 {
     const struct oci_config *c = &g->plan->bundle->config;
     const struct view_dirs_input dirs = { .root = "",
-                                          .cwd = c->process.cwd,
+                                          .cwd = g->plan->bundle->application ? "/" : c->process.cwd,
                                           .readonly = c->root.readonly,
                                           .mounts = g->view.mounts,
                                           .mounts_len = g->view.mounts_len };
@@ -287,11 +297,6 @@ static int guest_enter(struct guest *g, struct err *err)
 
     if (r == 0)
         r = view_enter(&g->view, c->process.cwd, err);
-    if (r == 0 && g->engine.has_stores)
-        guest_make_room(&c->process.user);
-    if (r == 0 && g->plan->bundle->application && path_presence(SPIN_RUNTIME_CONFIG, NULL) == PATH_PRESENT)
-        (void)fprintf(stderr, "oarsman-wasm: " SPIN_RUNTIME_CONFIG " is not read: stores lie below " WASM_STORES
-                              ", and variables come from the environment\n");
     if (r == 0 && g->plan->tty_fd >= 0)
         r = init_set_controlling_terminal(g->plan->tty_fd, err);
     if (r == 0)
@@ -302,7 +307,7 @@ static int guest_enter(struct guest *g, struct err *err)
         r = view_dirs(&dirs, g->plan->bundle->arena, &all, &all_len, err);
     for (size_t i = 0; r == 0 && i < g->engine.len; i++)
         r = guest_give_dirs(g, i, all, all_len, err);
-    return r;
+    return r < 0 ? r : databases_enable(&g->engine, err);
 }
 
 static void guest_report_end(const struct guest *g, const char *message)
@@ -327,13 +332,14 @@ void guest_main(struct init_process *l)
     /* Not the environment of "create", which parts of the engine would read. */
     (void)clearenv();
     (void)setenv("TOKIO_WORKER_THREADS", "1", 1); /* one thread to wait beside the guest's own is enough */
+    (void)setenv("SQLITE_TMPDIR", WASM_STORES, 1);
 
     if (guest_describe(&g, &err) < 0 || guest_load(&g, &err) < 0 || guest_enter(&g, &err) < 0)
         init_child_fail(l, err.msg);
     init_child_ready(l);
     (void)close(l->sync_fd);
 
-    if (g.engine.idle_ms > 0) {
+    if (plan->kind == WASM_HTTP && g.engine.idle_ms > 0) {
         wait_for_start(&g);
         doorkeeper(&g.engine.socket);
     }

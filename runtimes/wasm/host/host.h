@@ -10,6 +10,9 @@
 #include "engine/component.h"
 #include "init/init.h"
 
+/* ---- main.c ---- */
+char **program_arguments(void);
+
 /* ---- create.c: the command "create"; init/init.h has the others ---- */
 int command_create(const struct init_options *o, struct err *err);
 
@@ -22,10 +25,12 @@ int command_create(const struct init_options *o, struct err *err);
  */
 int module_find(struct bundle *b, const char *cache_dir, const char **ret_artifact, enum wasm_kind *ret_kind,
                 struct err *err);
+/* Returns the path of a program in the directory of this one. The caller frees it. */
+char *program_beside_us(const char *name);
 
 /* ---- listen.c ---- */
-/* Opens an HTTP handler's listening socket on all IPv4 and IPv6 addresses of the network namespace. */
-int listen_on(uint16_t port, int *ret_fd, struct err *err);
+/* Opens an HTTP handler's listening socket. NULL and the wildcard addresses mean all IPv4 and IPv6 addresses. */
+int listen_on(const char *address, uint16_t port, int *ret_fd, struct err *err);
 
 /*
  * ---- view.c: the guest's mount namespace ----
@@ -40,7 +45,8 @@ struct view {
     int namespace_fd; /* the empty mount namespace; -1: the node's is copied */
     int root_fd;      /* detached mount */
     bool readonly;
-    const char *stage; /* the directory to which the root is attached until pivot_root */
+    bool private_stores; /* "/.spin" is a file system in memory that only this container has. */
+    const char *stage;   /* the directory to which the root is attached until pivot_root */
     struct view_mount {
         const char *destination;
         int tree_fd; /* detached mount */
@@ -52,8 +58,8 @@ struct view {
 };
 
 /* Opens the bundle's mounts; view_enter(), or the end of the process, closes them. -EINVAL, -ENOENT:
- * err names the mount. */
-int view_prepare(const struct bundle *b, struct view *ret, struct err *err);
+ * err names the mount. With has_stores, "/.spin" is writable unless the bundle provides it. */
+int view_prepare(const struct bundle *b, bool has_stores, struct view *ret, struct err *err);
 /* Makes the view the root directory of a single-threaded process, which then cannot reach the node's files. cwd is
  * created if it is missing. */
 int view_enter(struct view *v, const char *cwd, struct err *err);
@@ -65,8 +71,8 @@ int view_open_mounted(const struct view *v, const char *destination, const struc
  * view_dirs() - chooses the guest's preopened directories.
  *
  * A guest resolves a path through the preopened directory with the longest matching name. If the working directory is
- * "/", the guest gets "/" and each volume under its own name. Otherwise "." is the working directory. Libraries treat
- * "/" and "." as the same name, so "/" is then replaced by each top-level directory.
+ * "/", the guest gets "/" and each volume under its own name. Otherwise "." is the working directory, and each top-level
+ * directory is added, because wasi-libc treats "/" and "." as the same name.
  *
  * The kernel enforces read-only mounts, but the engine has no error for a read-only file system and reports an I/O
  * error. The engine is therefore configured to refuse writes to directories in which nothing can be written ("operation
@@ -118,11 +124,13 @@ struct engine_guest {
     enum wasm_kind kind;
     const char *function;             /* the export to call; NULL: the default entry point */
     const char *const *artifacts;     /* one path, or one for each component that is served */
-    struct component_config *configs; /* one for each artifact */
+    struct component_config *configs; /* one for each artifact, and at least one */
     size_t len;
     component_route_fn route;       /* NULL: all requests go to the first component */
     struct component_socket socket; /* the socket of an HTTP handler */
     uint32_t idle_ms;               /* see struct component_serve_limits */
+    uint32_t max_requests;          /* likewise; 0: the default */
+    bool chaining;                  /* likewise */
     bool has_stores;                /* load() sets this if the guest needs files below "/.spin". */
 };
 
@@ -135,13 +143,25 @@ struct engine {
 const struct engine *engine_for(enum wasm_kind kind);
 
 /*
+ * ---- databases_excluded.c in oarsman-wasm, databases_included.c in oarsman-wasm-db ----
+ *
+ * The relocated tables of the database clients are private memory in every process of a program that contains them. Only
+ * oarsman-wasm-db does, and the two programs are otherwise the same.
+ */
+
+/* Replaces the process with oarsman-wasm-db if the bundle needs that program. */
+int databases_select_program(const struct bundle *b, struct err *err);
+/* Applies a Spin application's runtime configuration. Call it as the guest's user, in the guest's root. */
+int databases_enable(const struct engine_guest *g, struct err *err);
+
+/*
  * ---- doorkeeper.c: an HTTP handler that sleeps while it is idle ----
  *
  * The init process holds the listening socket, the loaded code and the files, and runs no guest. When a client sends a
  * request, it forks a child that serves until it has been idle for a while. The init process itself answers TCP probes
  * and the kubelet's HTTP probes, because the child was healthy when it exited.
  *
- * The function returns in each child, with the pending connections in socket. The init process exits on SIGTERM, or
+ * The function returns in each child, with the pending connections in socket and SIGTERM blocked. The init process exits on SIGTERM, or
  * when a child exits for another reason than being idle. Call it with one thread, before the seccomp filter is loaded.
  */
 void doorkeeper(struct component_socket *socket);

@@ -1,27 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <poll.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/str.h"
 #include "host.h"
 
 enum { BACKLOG = 1024, TRIES = 50, PAUSE_MS = 10 };
 
-static int bind_to(int family, uint16_t port, int *ret_fd)
+static int bind_to(const char *address, uint16_t port, int *ret_fd)
 {
+    const int family = strchr(address, ':') ? AF_INET6 : AF_INET;
     AUTO(close) int fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    const struct sockaddr_in6 six = { .sin6_family = AF_INET6, .sin6_port = htons(port), .sin6_addr = in6addr_any };
-    const struct sockaddr_in four = { .sin_family = AF_INET,
-                                      .sin_port = htons(port),
-                                      .sin_addr = { htonl(INADDR_ANY) } };
+    struct sockaddr_in6 six = { .sin6_family = AF_INET6, .sin6_port = htons(port) };
+    struct sockaddr_in four = { .sin_family = AF_INET, .sin_port = htons(port) };
     const int on = 1, off = 0;
     int r;
 
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0)
         return -errno;
+    if (inet_pton(family, address, family == AF_INET6 ? (void *)&six.sin6_addr : (void *)&four.sin_addr) != 1)
+        return -EINVAL;
     if (family == AF_INET6 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off)) < 0)
         return -errno;
     r = family == AF_INET6 ? bind(fd, (const struct sockaddr *)&six, sizeof(six))
@@ -32,18 +36,19 @@ static int bind_to(int family, uint16_t port, int *ret_fd)
     return 0;
 }
 
-int listen_on(uint16_t port, int *ret_fd, struct err *err)
+int listen_on(const char *address, uint16_t port, int *ret_fd, struct err *err)
 {
+    const bool all = !address || str_eq(address, "0.0.0.0") || str_eq(address, "::");
     int r = 0;
 
     /* A handler that was killed may leave the port a moment after its container has ended. */
     for (int i = 0; i < TRIES; i++) {
-        r = bind_to(AF_INET6, port, ret_fd);
-        if (r == -EAFNOSUPPORT || r == -EADDRNOTAVAIL) /* a node without IPv6 */
-            r = bind_to(AF_INET, port, ret_fd);
+        r = bind_to(all ? "::" : address, port, ret_fd);
+        if (all && (r == -EAFNOSUPPORT || r == -EADDRNOTAVAIL)) /* a node without IPv6 */
+            r = bind_to("0.0.0.0", port, ret_fd);
         if (r != -EADDRINUSE)
             break;
         (void)poll(NULL, 0, PAUSE_MS);
     }
-    return r < 0 ? err_errno(err, -r, "listen on port %u", port) : 0;
+    return r < 0 ? err_errno(err, -r, "listen on port %u%s%s", port, all ? "" : " of ", all ? "" : address) : 0;
 }

@@ -9,6 +9,13 @@
 #include "engine_config.h"
 #include "host.h"
 
+static char **arguments;
+
+char **program_arguments(void)
+{
+    return arguments;
+}
+
 int main(int argc, char **argv)
 {
     AUTO(free)
@@ -18,6 +25,7 @@ int main(int argc, char **argv)
                                           .defaults = { .root = "/run/oarsman-wasm", .cache = "/var/lib/oarsman/wasm" },
                                           .create = command_create };
 
+    arguments = argv;
     /* The guest's process inherits this flag, and other containers may share its PID namespace. */
     (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
     init_reset_fds(-1); /* the guest's process is a fork of this one */

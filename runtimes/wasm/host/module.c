@@ -46,7 +46,7 @@ static int open_module(const struct bundle *b, const char *name, int *ret_fd, st
     return r < 0 ? err_wrap(err, "process.args[0]") : 0;
 }
 
-static char *program_beside_us(const char *name)
+char *program_beside_us(const char *name)
 {
     char self[PATH_MAX];
     ssize_t len = readlink("/proc/self/exe", self, sizeof(self) - 1);
@@ -86,7 +86,7 @@ int module_find(struct bundle *b, const char *cache_dir, const char **ret_artifa
     const char *name = hash ? arena_strndup(b->arena, first, (size_t)(hash - first)) : first;
     struct compiled module;
 
-    if (b->artifact) {
+    if (b->artifact || b->application) {
         *ret_artifact = b->artifact;
         *ret_kind = b->kind;
         return 0;

@@ -13,10 +13,9 @@
 JSON_STRUCT(host_list, HOST_LIST_FIELDS);
 JSON_TYPE(host_list, HOST_LIST_FIELDS);
 
-enum scheme { SCHEME_ANY, SCHEME_HTTP, SCHEME_HTTPS };
-
 struct pattern {
-    enum scheme scheme;
+    const char *scheme;
+    size_t scheme_len; /* 0: any */
     const char *host;
     size_t host_len;
     int64_t port, port_end; /* the first, and behind the last; 0: any */
@@ -27,7 +26,7 @@ static const char *port_of(const char *text, size_t len)
 {
     const char *first = memchr(text, ':', len), *last = memrchr(text, ':', len);
 
-    return last && (first == last || last[-1] == ']') ? last : NULL;
+    return last && (first == last || last[-1] == ']' || memchr(text, '/', (size_t)(last - text))) ? last : NULL;
 }
 
 /* "443", "8000..8100" without the last, "*". */
@@ -42,37 +41,54 @@ static int ports_of(const char *text, size_t len, struct pattern *ret)
     }
     if (dots)
         *dots = '\0';
-    if (str_to_i64(first, 1, UINT16_MAX, &ret->port) < 0)
+    if (str_to_i64(first, dots ? 0 : 1, UINT16_MAX, &ret->port) < 0)
         return -EINVAL;
+    if (ret->port == 0)
+        ret->port = 1;
     ret->port_end = ret->port + 1;
     return dots ? str_to_i64(dots + 2, 1, UINT16_MAX + 1, &ret->port_end) : 0;
 }
 
+static bool has_scheme(const struct pattern *p, const char *scheme)
+{
+    return strlen(scheme) == p->scheme_len && strncasecmp(scheme, p->scheme, p->scheme_len) == 0;
+}
+
+static int set_default_port(struct pattern *p)
+{
+    static const struct {
+        const char *scheme;
+        int64_t port;
+    } defaults[] = { { "http", 80 },    { "https", 443 },     { "mqtt", 1883 },
+                     { "mysql", 3306 }, { "postgres", 5432 }, { "redis", 6379 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(defaults); i++)
+        if (has_scheme(p, defaults[i].scheme))
+            p->port = defaults[i].port;
+    p->port_end = p->port + 1;
+    return p->port > 0 || p->scheme_len == 0 ? 0 : -EINVAL;
+}
+
 static int outbound_split(const char *text, struct pattern *ret)
 {
-    const char *begin = text;
-    static const struct {
-        const char *prefix;
-        enum scheme scheme;
-        int64_t port;
-    } schemes[] = { { "https://", SCHEME_HTTPS, 443 }, { "http://", SCHEME_HTTP, 80 }, { "*://", SCHEME_ANY, 0 } };
-    const char *colon;
-    size_t len;
+    const char *begin = text + strspn(text, " \t\r\n"), *colon;
+    size_t len = 0;
 
-    *ret = (struct pattern){ .port = 0 };
-    for (size_t i = 0; i < ARRAY_LEN(schemes); i++)
-        if (str_has_prefix(text, schemes[i].prefix)) {
-            text += strlen(schemes[i].prefix);
-            ret->scheme = schemes[i].scheme;
-            ret->port = schemes[i].port;
-            ret->port_end = ret->port + 1;
-            break;
-        }
+    text = begin;
+    *ret = (struct pattern){ .scheme = begin };
+    while (isalpha((unsigned char)text[len]))
+        len++;
+    if (len > 0 && str_has_prefix(text + len, "://"))
+        ret->scheme_len = len;
+    if (ret->scheme_len > 0 || str_has_prefix(text, "*://"))
+        text += strcspn(text, ":") + strlen("://");
     len = strlen(text);
-    if (text > begin && len > 0 && text[len - 1] == '/') /* "https://api.example.com/" */
+    while (len > 0 && isspace((unsigned char)text[len - 1])) /* A variable from a Secret often ends with a newline. */
+        len--;
+    if (text > begin && len > 0 && strchr("/:", text[len - 1])) /* "https://api.example.com/" */
         len--;
     colon = port_of(text, len);
-    if (colon && ports_of(colon + 1, (size_t)(text + len - colon - 1), ret) < 0)
+    if ((colon ? ports_of(colon + 1, (size_t)(text + len - colon - 1), ret) : set_default_port(ret)) < 0)
         return -EINVAL;
     ret->host = text;
     ret->host_len = colon ? (size_t)(colon - text) : len;
@@ -83,31 +99,30 @@ static int outbound_split(const char *text, struct pattern *ret)
     return ret->host_len > 0 ? 0 : -EINVAL;
 }
 
-/* "10.0.0.0/8": host is an address in it. */
+/* "10.0.0.0/8": host is an address in it. A single address matches each of its spellings. */
 static bool is_in_network(const char *network, size_t network_len, const char *host)
 {
     AUTO(free) char *text = xstrndup(network, network_len);
     char *slash = strchr(text, '/');
     unsigned char net[16], address[16];
     int family = strchr(text, ':') ? AF_INET6 : AF_INET;
-    uint64_t bits, size = family == AF_INET ? 32 : 128;
+    uint64_t bits = family == AF_INET ? 32 : 128;
 
-    if (!slash)
-        return false;
-    *slash = '\0';
-    if (str_to_u64(slash + 1, size, &bits) < 0 || inet_pton(family, text, net) != 1 ||
+    if (slash)
+        *slash = '\0';
+    if ((slash && str_to_u64(slash + 1, bits, &bits) < 0) || inet_pton(family, text, net) != 1 ||
         inet_pton(family, host, address) != 1 || memcmp(net, address, bits / 8) != 0)
         return false;
     return bits % 8 == 0 || (net[bits / 8] ^ address[bits / 8]) >> (8 - bits % 8) == 0;
 }
 
-static bool well_formed(const char *text)
+bool outbound_is_well_formed(const char *pattern)
 {
     struct pattern p;
     const char *slash;
     size_t from;
 
-    if (outbound_split(text, &p) < 0)
+    if (outbound_split(pattern, &p) < 0)
         return false;
     slash = memchr(p.host, '/', p.host_len);
     if (slash) {
@@ -164,7 +179,7 @@ int outbound_parse(const char *text, struct arena *arena, struct rt_strings *ret
         r = from_commas(start, arena, &all, &own);
     }
     for (size_t i = 0; r == 0 && i < all.len; i++)
-        if (!well_formed(all.items[i]))
+        if (!outbound_is_well_formed(all.items[i]))
             r = err_set(&own, -EINVAL, "\"%s\" is no host: NAME, *.NAME or NAME:PORT is expected", all.items[i]);
     if (r < 0 && err)
         err_copy(err, &own);
@@ -173,25 +188,27 @@ int outbound_parse(const char *text, struct arena *arena, struct rt_strings *ret
     return r;
 }
 
-static bool outbound_matches(const char *text, const char *host, uint16_t port, bool https)
+static bool outbound_matches(const char *text, const char *scheme, const char *host, int port)
 {
     struct pattern p;
-    size_t len = strlen(host);
+    size_t len = host ? strlen(host) : 0;
 
-    if (outbound_split(text, &p) < 0 || (p.port && (port < p.port || port >= p.port_end)))
+    if (!outbound_is_well_formed(text) || outbound_split(text, &p) < 0 || (p.scheme_len > 0 && !has_scheme(&p, scheme)))
         return false;
-    if (p.scheme != SCHEME_ANY && p.scheme != (https ? SCHEME_HTTPS : SCHEME_HTTP))
+    if (port != OUTBOUND_SOME_PORT && p.port && (port < p.port || port >= p.port_end))
         return false;
+    if (!host)
+        return true;
     if (p.host[0] != '*')
         return (len == p.host_len && strncasecmp(host, p.host, len) == 0) || is_in_network(p.host, p.host_len, host);
     return p.host_len == 1 ||
            (len > p.host_len - 1 && strncasecmp(host + len - (p.host_len - 1), p.host + 1, p.host_len - 1) == 0);
 }
 
-bool outbound_allows(const struct rt_strings *patterns, const char *host, uint16_t port, bool https)
+bool outbound_allows(const struct rt_strings *patterns, const char *scheme, const char *host, int port)
 {
     for (size_t i = 0; i < patterns->len; i++)
-        if (outbound_matches(patterns->items[i], host, port, https))
+        if (outbound_matches(patterns->items[i], scheme, host, port))
             return true;
     return false;
 }

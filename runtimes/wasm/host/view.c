@@ -100,13 +100,64 @@ static int prepare_mount(const struct oci_mount *m, struct view *v, struct err *
     to->destination = m->destination;
     to->file = !S_ISDIR(st.st_mode);
     to->readonly = o.readonly;
-    /* Every container has these; a volume has a name of its own. */
-    to->system = str_has_prefix(m->destination, "/etc/") || str_has_prefix(m->destination, "/dev/");
+    to->system = str_has_prefix(m->destination, "/dev/");
     v->mounts_len++;
     return 0;
 }
 
-int view_prepare(const struct bundle *b, struct view *ret, struct err *err)
+/* Returns true if the root or a volume supplies some of the stores, which a private file system would hide. */
+static bool bundle_has_stores(const struct oci_config *c, int root_fd)
+{
+    static const char *const paths[] = { WASM_STORES "/key-value", WASM_STORES "/sqlite", WASM_STORES "/blobstore" };
+
+    for (size_t i = 0; i < c->mounts.len; i++)
+        if (path_is_within(WASM_STORES, c->mounts.items[i].destination))
+            return true;
+    for (size_t i = 0; c->root.path && i < ARRAY_LEN(paths); i++) {
+        AUTO(close) int fd = -1;
+
+        if (path_open_beneath(root_fd, paths[i], O_PATH | O_CLOEXEC, 0, &fd, NULL) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The stores go into the image's writable layer if possible. Otherwise they get a file system in memory, which is the
+ * first mount, because others may be below it. */
+static int prepare_stores(const struct oci_config *c, struct view *v, struct err *err)
+{
+    const uid_t uid = (uid_t)c->process.user.uid;
+    const gid_t gid = (gid_t)c->process.user.gid;
+    const int64_t limit = c->linux_.resources.memory.limit;
+    const uint64_t bytes = limit > 0 ? (uint64_t)limit / 2 : LIMIT_WASM_STORES_BYTES;
+    AUTO(free) char *size = xasprintf("%llu", bytes > 64 * MIB ? bytes : 64 * MIB);
+    const char *name = &WASM_STORES[1];
+    int fd = v->root_fd;
+
+    if (bundle_has_stores(c, v->root_fd))
+        return 0;
+    if (!c->root.path || c->root.readonly || mkdirat(fd, name, 0700) < 0) {
+        if (new_tmpfs(&(struct mount_options){ .size = size, .mode = "0700" }, &fd, err) < 0)
+            return err_wrap(err, "mount " WASM_STORES);
+        v->mounts[v->mounts_len++] = (struct view_mount){ .destination = WASM_STORES, .tree_fd = fd, .system = true };
+        v->private_stores = true;
+        for (size_t i = 0; i < c->mounts.len; i++)
+            v->private_stores &= !path_is_within(c->mounts.items[i].destination, WASM_STORES "/key-value");
+        name = ".";
+    }
+    return fchownat(fd, name, uid, gid, AT_SYMLINK_NOFOLLOW) < 0 ? err_errno(err, errno, "chown " WASM_STORES) : 0;
+}
+
+static int new_empty_root(int *ret_fd, struct err *err)
+{
+    if (new_tmpfs(&(struct mount_options){ .size = TMPFS_SIZE }, ret_fd, err) < 0)
+        return err->code;
+    if (mkdirat(*ret_fd, "tmp", 0700) < 0 || fchmodat(*ret_fd, "tmp", 01777, 0) < 0)
+        return err_errno(err, errno, "create /tmp");
+    return 0;
+}
+
+int view_prepare(const struct bundle *b, bool has_stores, struct view *ret, struct err *err)
 {
     static const struct mount_options whole = { .recursive = true, .propagation = MS_PRIVATE };
     const struct oci_root *root = &b->config.root;
@@ -116,7 +167,9 @@ int view_prepare(const struct bundle *b, struct view *ret, struct err *err)
     *ret = (struct view){ .root_fd = -1, .readonly = root->readonly };
     init_open_empty_mount_ns(small, &ret->namespace_fd);
     ret->stage = ret->namespace_fd >= 0 ? INIT_STAGING_DIR : b->dir;
-    r = root->path ? open_bind(root->path, &whole, &ret->root_fd, err) : new_tmpfs(&whole, &ret->root_fd, err);
+    r = root->path ? open_bind(root->path, &whole, &ret->root_fd, err) : new_empty_root(&ret->root_fd, err);
+    if (r == 0 && has_stores)
+        r = prepare_stores(&b->config, ret, err);
     for (size_t i = 0; r == 0 && i < b->config.mounts.len; i++)
         r = prepare_mount(&b->config.mounts.items[i], ret, err);
     return r;
@@ -256,7 +309,11 @@ static int add_roots(struct choice *c, struct err *err)
         return err_errno(err, errno, "working directory %s", c->in->cwd);
     if (!S_ISDIR(st.st_mode))
         return err_errno(err, ENOTDIR, "working directory %s", c->in->cwd);
-    return dirs_add(c, c->in->cwd, ".") < 0 ? -E2BIG : path_each(root, add_entry, c, err);
+    /* Zig takes the first directory as its working directory, and Go needs "/". For wasi-libc all three names are the
+     * same, and the last one wins. */
+    if (dirs_add(c, c->in->cwd, ".") < 0 || dirs_add(c, "/", "/") < 0 || dirs_add(c, c->in->cwd, "./") < 0)
+        return -E2BIG;
+    return path_each(root, add_entry, c, err);
 }
 
 int view_dirs(const struct view_dirs_input *in, struct arena *arena, const struct component_dir **ret, size_t *ret_len,

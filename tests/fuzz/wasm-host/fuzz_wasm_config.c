@@ -56,7 +56,7 @@ static void check_hosts(const struct bundle *b)
 
         for (size_t k = 0; k < b->allowed_hosts.len; k++)
             named |= strchr(b->allowed_hosts.items[k], '*') || strcasestr(b->allowed_hosts.items[k], hosts[i]);
-        must(named || !outbound_allows(&b->allowed_hosts, hosts[i], 443, true));
+        must(named || !outbound_allows(&b->allowed_hosts, "https", hosts[i], 443));
     }
 }
 

@@ -31,7 +31,7 @@ static int fail(const char *why)
 int main(int argc, char **argv)
 {
     static struct component_end end;
-    static const struct component_config config = { .may_connect = true };
+    static const struct component_config config = { .may_resolve = true };
     struct component_serve_limits limits;
     struct component *c;
     struct err err = ERR_INIT;
@@ -41,11 +41,11 @@ int main(int argc, char **argv)
     if (argc != 8)
         return fail("usage: wasm_serve_tool ARTIFACT PORT REQUESTS CONNECTIONS CPU_MS ANSWER_MS HEADER_MS");
     limits = (struct component_serve_limits){
-        number(argv[3]), number(argv[4]), number(argv[5]), number(argv[6]), number(argv[7]), 1, 0
+        number(argv[3]), number(argv[4]), number(argv[5]), number(argv[6]), number(argv[7]), 1, 0, false
     };
-    if (component_load(paths, 1, limits.requests, 0, &c, &end) < 0)
+    if (component_load(paths, 1, &limits, 0, &c, &end) < 0)
         return fail(end.message);
-    if (listen_on((uint16_t)number(argv[2]), &socket.listen_fd, &err) < 0)
+    if (listen_on(NULL, (uint16_t)number(argv[2]), &socket.listen_fd, &err) < 0)
         return fail(err.msg);
     return component_serve(c, &socket, &config, NULL, &limits, &end) < 0 ? fail(end.message) : 0;
 }

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 set(private ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/wasm/host)
-foreach(stem bundle dirs outbound)
+foreach(stem bundle dirs outbound permissions)
   oarsman_unit_test(test_${stem} LINK wasm_host_parts base_io base_json base INCLUDE ${private})
 endforeach()
 oarsman_unit_test(test_filters LINK wasm_host_filters base INCLUDE ${private})

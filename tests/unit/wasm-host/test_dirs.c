@@ -72,7 +72,9 @@ FACT(with_another_cwd_the_guest_has_it_and_every_directory_of_the_root)
     const struct view_dirs_input in = {
         .root = fact_folder(), .cwd = "/work/sub", .mounts = mounts, .mounts_len = ARRAY_LEN(mounts)
     };
-    check(&in, ".=/work/sub /data=/data /etc=/etc /link=/link /srv/deep/volume=/srv/deep/volume /tmp=/tmp /work=/work");
+    check(
+        &in,
+        ".=/work/sub ./=/work/sub /=/ /data=/data /etc=/etc /link=/link /srv/deep/volume=/srv/deep/volume /tmp=/tmp /work=/work");
 }
 
 FACT(a_wholly_read_only_directory_is_not_writable)
@@ -86,9 +88,13 @@ FACT(a_wholly_read_only_directory_is_not_writable)
     struct view_dirs_input in = {
         .root = fact_folder(), .cwd = "/work/sub", .readonly = true, .mounts = mounts, .mounts_len = ARRAY_LEN(mounts)
     };
-    check(&in, ".=/work/sub! /data=/data /etc=/etc! /link=/link! /tmp=/tmp! /work=/work! /work/sub/rw=/work/sub/rw");
+    check(
+        &in,
+        ".=/work/sub! ./=/work/sub! /=/! /data=/data /etc=/etc! /link=/link! /tmp=/tmp! /work=/work! /work/sub/rw=/work/sub/rw");
     mounts[0].readonly = false; /* a file that can be written, which has no directory of its own */
-    check(&in, ".=/work/sub! /data=/data /etc=/etc /link=/link! /tmp=/tmp! /work=/work! /work/sub/rw=/work/sub/rw");
+    check(
+        &in,
+        ".=/work/sub! ./=/work/sub! /=/ /data=/data /etc=/etc /link=/link! /tmp=/tmp! /work=/work! /work/sub/rw=/work/sub/rw");
     in.cwd = "/";
     check(&in, "/=/ /data=/data /work=/work! /work/sub/rw=/work/sub/rw");
     mounts[0].readonly = true;

@@ -76,7 +76,8 @@ FACT(a_list_allows_its_hosts_and_no_others)
 
         if (outbound_parse(rows[i].list, arena, &list, &err) < 0)
             fail_msg("%s: %s", rows[i].list, err.msg);
-        if (outbound_allows(&list, rows[i].host, rows[i].port, strstr(rows[i].list, "https://")) != rows[i].allowed)
+        if (outbound_allows(&list, strstr(rows[i].list, "https://") ? "https" : "http", rows[i].host, rows[i].port) !=
+            rows[i].allowed)
             fail_msg("%s: %s:%u", rows[i].list, rows[i].host, rows[i].port);
     }
 }
@@ -95,8 +96,8 @@ FACT(a_scheme_in_a_pattern_allows_only_that_scheme)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         const struct rt_strings list = { &cases[i].pattern, 1 };
 
-        assert_int_equal(outbound_allows(&list, "a.test", cases[i].port, false), cases[i].http);
-        assert_int_equal(outbound_allows(&list, "a.test", cases[i].port, true), cases[i].https);
+        assert_int_equal(outbound_allows(&list, "http", "a.test", cases[i].port), cases[i].http);
+        assert_int_equal(outbound_allows(&list, "https", "a.test", cases[i].port), cases[i].https);
     }
 }
 

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //! A component that runs once and ends.
+use crate::exports;
 use crate::ffi::{Config, TRAPPED};
-use crate::guest::{self, Guest, Loaded, Outbound};
-use wasmtime::component::Val;
+use crate::guest::{self, Guest, Loaded};
+use crate::outbound::Outbound;
+use wasmtime::component::{ComponentExportIndex, Instance, Val};
 use wasmtime::{Result, Store};
 use wasmtime_wasi::I32Exit;
-use wasmtime_wasi::{p2, p3};
 
 /// Equal to engine/config for this kind, else the artifact is refused.
 pub fn engine_config() -> wasmtime::Config {
@@ -14,17 +15,23 @@ pub fn engine_config() -> wasmtime::Config {
     c
 }
 
+/// Calls wasi:cli/run, which has the same signature in all versions.
+pub async fn call_run(
+    store: &mut Store<Guest>, instance: Instance, run: ComponentExportIndex,
+) -> Result<Result<(), ()>> {
+    let run = instance.get_typed_func::<(), (Result<(), ()>,)>(&mut *store, &run)?;
+    Ok(run.call_async(store, ()).await?.0)
+}
+
 /// An error as the result of what is called is exit code 1.
 async fn call(c: &Loaded, function: Option<&str>, store: &mut Store<Guest>) -> Result<Result<(), ()>> {
     let pre = &c.pre[0];
-    let Some(name) = function.filter(|name| !name.starts_with("wasi:cli/run@")) else {
-        if let Ok(command) = p2::bindings::CommandPre::new(pre.clone()) {
-            return command.instantiate_async(&mut *store).await?.wasi_cli_run().call_run(store).await;
-        }
-        let command = p3::bindings::CommandPre::new(pre.clone())?.instantiate_async(&mut *store).await?;
-        return store.run_concurrent(async |a| command.wasi_cli_run().call_run(a).await).await?;
-    };
     let instance = pre.instantiate_async(&mut *store).await?;
+    let Some(name) = function.filter(|name| !name.starts_with("wasi:cli/run@")) else {
+        let run = exports::find(pre.component(), function.unwrap_or("wasi:cli/run"), "run");
+        let run = run.ok_or_else(|| wasmtime::format_err!("the component does not export wasi:cli/run"))?;
+        return call_run(store, instance, run).await;
+    };
     let export = instance.get_func(&mut *store, name);
     let export = export.ok_or_else(|| wasmtime::format_err!("the component exports no function \"{name}\""))?;
     let mut results = vec![Val::Bool(false); export.ty(&*store).results().len()];
@@ -35,7 +42,9 @@ async fn call(c: &Loaded, function: Option<&str>, store: &mut Store<Guest>) -> R
 /// The exit code, and of a trap the message.
 pub fn run(c: &Loaded, function: Option<&str>, config: &'static Config) -> Result<(i32, String)> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let mut store = guest::store(&c.engine, &Outbound::new(config), true)?;
+    let mut context = guest::process_context(config);
+    context.inherit_stdin().allow_blocking_current_thread(true);
+    let mut store = guest::store(&c.engine, Outbound::new(config), context)?;
     config.before()?;
     let result = runtime.block_on(call(c, function, &mut store));
     runtime.shutdown_background(); /* a read of standard input may never end */

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //! include/engine/component.h, as Rust sees it.
 use crate::guest::Loaded;
-use crate::{command, serve};
+use crate::{command, databases, runtime_config, serve};
+use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
 
 const EINVAL: c_int = 22;
@@ -15,6 +16,25 @@ pub struct Dir {
 }
 
 #[repr(C)]
+struct Names {
+    items: *const *const c_char,
+    len: usize,
+}
+
+impl Names {
+    fn to_vec(&self) -> Vec<String> {
+        items(self.items, self.len).iter().map(|p| text(*p)).collect()
+    }
+}
+
+#[repr(C)]
+struct Manifest {
+    stores: Names,
+    databases: Names,
+    variables: Names,
+}
+
+#[repr(C)]
 pub struct Config {
     args: *const *const c_char,
     args_len: usize,
@@ -24,11 +44,14 @@ pub struct Config {
     dirs_len: usize,
     cwd: *const c_char,
     pub memory_bytes: u64,
-    pub may_connect: bool,
+    pub may_listen: bool,
+    pub may_resolve: bool,
+    pub may_call_self: bool,
+    private_stores: bool,
     pub outbound_max: u32,
+    manifest: Option<&'static Manifest>,
     user: *mut c_void,
-    may_send: Option<unsafe extern "C" fn(*mut c_void, *const c_char, u16, bool) -> bool>,
-    may_open: Option<unsafe extern "C" fn(*mut c_void, c_int, *const c_char) -> bool>,
+    may_send: Option<unsafe extern "C" fn(*mut c_void, *const c_char, *const c_char, u16) -> bool>,
     variable: Option<unsafe extern "C" fn(*mut c_void, *const c_char) -> *const c_char>,
     before: Option<unsafe extern "C" fn(*mut c_void) -> c_int>,
 }
@@ -46,26 +69,44 @@ pub struct Limits {
     pub header_ms: u32,
     pub threads: u32,
     pub idle_ms: u32,
+    pub chaining: bool,
 }
 
-const KEY_VALUE: c_int = 0;
-const SQLITE: c_int = 1;
+#[repr(C)]
+pub struct RouteRequest {
+    host: *const c_char,
+    target: *const c_char,
+    client: *const c_char,
+    chained: bool,
+    add_header: unsafe extern "C" fn(*mut c_void, *const c_char, *const c_char),
+    headers: *mut c_void,
+}
 
 #[repr(C)]
 pub struct Route {
     component: usize,
+    wagi_argv: *const c_char,
     status: u16,
     body: *const c_char,
-    headers: [c_char; 8192],
 }
-/// The same, for Rust.
+pub type RouteFn = Option<unsafe extern "C" fn(*mut c_void, &RouteRequest, &mut Route)>;
+
+/// The result of routing a request.
+#[derive(Default)]
 pub struct Routed {
     pub component: usize,
-    pub status: u16,
-    pub body: Vec<u8>,
-    pub headers: Vec<(String, String)>,
+    pub wagi_argv: Option<String>,
+    pub static_response: Option<(StatusCode, &'static [u8])>,
+    /// These are the spin-* headers of the request, or the headers of the static response.
+    pub headers: HeaderMap,
 }
-pub type RouteFn = Option<unsafe extern "C" fn(*mut c_void, *const c_char, *const c_char, *const c_char, &mut Route)>;
+
+unsafe extern "C" fn add_header(headers: *mut c_void, name: *const c_char, value: *const c_char) {
+    let (name, value) = unsafe { (CStr::from_ptr(name).to_bytes(), CStr::from_ptr(value).to_bytes()) };
+    if let (Ok(name), Ok(value)) = (HeaderName::from_bytes(name), HeaderValue::from_bytes(value)) {
+        let _ = unsafe { &mut *headers.cast::<HeaderMap>() }.try_append(name, value);
+    }
+}
 
 #[repr(C)]
 pub struct Socket {
@@ -110,39 +151,74 @@ impl Config {
     pub fn cwd(&self) -> Option<String> {
         (!self.cwd.is_null()).then(|| text(self.cwd))
     }
-    pub fn may_send(&self, host: &str, port: u16, https: bool) -> bool {
-        self.may_send
-            .is_none_or(|f| CString::new(host).is_ok_and(|host| unsafe { f(self.user, host.as_ptr(), port, https) }))
+    /// An IPv6 address may have brackets. A denial is logged, because guests rarely report the cause.
+    pub fn may_send(&self, scheme: &str, host: &str, port: u16) -> bool {
+        let allowed = self.allows(scheme, host, port);
+        if !allowed {
+            let destination = format!("{scheme}://{host}:{port}");
+            eprintln!("outbound connection denied: {} is not among the allowed hosts", destination.escape_debug());
+        }
+        allowed
     }
-    fn may(&self, kind: c_int, label: &str) -> bool {
-        self.may_open
-            .is_none_or(|f| CString::new(label).is_ok_and(|label| unsafe { f(self.user, kind, label.as_ptr()) }))
+    pub fn allows(&self, scheme: &str, host: &str, port: u16) -> bool {
+        let Some(may_send) = self.may_send else { return true };
+        let (Ok(scheme), Ok(host)) = (CString::new(scheme), CString::new(host.trim_matches(['[', ']']))) else {
+            return false;
+        };
+        unsafe { may_send(self.user, scheme.as_ptr(), host.as_ptr(), port) }
+    }
+    pub fn is_application(&self) -> bool {
+        self.manifest.is_some()
+    }
+    pub fn has_private_stores(&self) -> bool {
+        self.private_stores
+    }
+    pub fn stores(&self) -> Vec<String> {
+        self.manifest.map(|manifest| manifest.stores.to_vec()).unwrap_or_default()
+    }
+    pub fn databases(&self) -> Vec<String> {
+        self.manifest.map(|manifest| manifest.databases.to_vec()).unwrap_or_default()
     }
     pub fn may_open(&self, store: &str) -> bool {
-        self.may(KEY_VALUE, store)
+        !self.is_application() || self.stores().iter().any(|label| label == store)
     }
     pub fn may_query(&self, database: &str) -> bool {
-        self.may(SQLITE, database)
+        !self.is_application() || self.databases().iter().any(|label| label == database)
+    }
+    /// Outside an application, the variables are the environment.
+    pub fn variables(&self) -> Vec<(String, String)> {
+        let Some(manifest) = self.manifest else { return self.env() };
+        let pair = |name: String| self.variable(&name).map(|value| (name, value));
+        manifest.variables.to_vec().into_iter().filter_map(pair).collect()
     }
     pub fn variable(&self, name: &str) -> Option<String> {
         let name = CString::new(name).ok()?;
         let value = unsafe { self.variable?(self.user, name.as_ptr()) };
         (!value.is_null()).then(|| text(value))
     }
-    /// Who answers a request.
-    pub fn route(&self, route: RouteFn, host: &str, target: &str, client: &str) -> Routed {
-        let mut ret = Route { component: 0, status: 0, body: c"".as_ptr(), headers: [0; 8192] };
-        let text = |text: &str| CString::new(text).unwrap_or_default(); /* there is no NUL in a request line */
-        if let Some(route) = route {
-            let (host, target, client) = (text(host), text(target), text(client));
-            unsafe { route(self.user, host.as_ptr(), target.as_ptr(), client.as_ptr(), &mut ret) }
-        }
-        let pair = |line: &str| line.split_once(": ").map(|(name, value)| (name.to_owned(), value.to_owned()));
+    pub fn route(&self, route: RouteFn, uri: &http::Uri, client: std::net::SocketAddr, chained: bool) -> Routed {
+        let Some(route) = route else { return Routed::default() };
+        let host = uri.authority().map_or("", |authority| authority.as_str());
+        let target = uri.path_and_query().map_or("/", |target| target.as_str());
+        // A URI contains no NUL.
+        let [host, target, client] = [host, target, &client.to_string()].map(|s| CString::new(s).unwrap_or_default());
+        let mut headers = HeaderMap::new();
+        let request = RouteRequest {
+            host: host.as_ptr(),
+            target: target.as_ptr(),
+            client: client.as_ptr(),
+            chained,
+            add_header,
+            headers: (&raw mut headers).cast(),
+        };
+        let mut ret = Route { component: 0, wagi_argv: std::ptr::null(), status: 0, body: c"".as_ptr() };
+        unsafe { route(self.user, &request, &mut ret) };
+        let status = StatusCode::from_u16(ret.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
         Routed {
             component: ret.component,
-            status: ret.status,
-            body: unsafe { CStr::from_ptr(ret.body) }.to_bytes().to_vec(),
-            headers: self::text(ret.headers.as_ptr()).lines().filter_map(pair).collect(),
+            wagi_argv: (!ret.wagi_argv.is_null()).then(|| text(ret.wagi_argv)),
+            static_response: (ret.status != 0).then(|| (status, unsafe { CStr::from_ptr(ret.body) }.to_bytes())),
+            headers,
         }
     }
     /// The caller's last word before the guest's first.
@@ -168,13 +244,20 @@ fn done(result: wasmtime::Result<()>, message: &mut [c_char]) -> c_int {
 
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn component_load(
-    paths: *const *const c_char, paths_len: usize, requests: u32, memory_bytes: u64, ret: &mut *mut Loaded,
+    paths: *const *const c_char, paths_len: usize, limits: Option<&Limits>, memory_bytes: u64, ret: &mut *mut Loaded,
     end: &mut End,
 ) -> c_int {
-    let config = if requests > 0 { serve::engine_config(requests, memory_bytes) } else { command::engine_config() };
+    let config = limits.map_or_else(command::engine_config, |limits| serve::engine_config(limits, memory_bytes));
     let paths: Vec<String> = items(paths, paths_len).iter().map(|p| text(*p)).collect();
     let loaded = Loaded::new(&paths, &config).map(|l| *ret = Box::into_raw(Box::new(l)));
     done(loaded, &mut end.message)
+}
+
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn component_enable_databases(configs: *const Config, len: usize, end: &mut End) -> c_int {
+    let configs = items(configs, len);
+    databases::enable_drivers();
+    if configs.iter().any(Config::is_application) { done(runtime_config::load(configs), &mut end.message) } else { 0 }
 }
 
 #[unsafe(no_mangle)]
@@ -194,7 +277,7 @@ pub unsafe extern "C" fn component_serve(
     c: &Loaded, socket: &Socket, configs: *const Config, route: RouteFn, limits: &Limits, end: &mut End,
 ) -> c_int {
     put("", &mut end.message);
-    let configs: &'static [Config] = items(configs, c.pre.len());
+    let configs: &'static [Config] = items(configs, c.pre.len().max(1));
     done(serve::serve(c, socket, configs, route, *limits).map(|code| end.code = code), &mut end.message)
 }
 

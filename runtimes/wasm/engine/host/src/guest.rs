@@ -2,14 +2,15 @@
 //! One guest: its view of the world, and the limits that its caller has set.
 use crate::ffi::Config;
 use crate::imports;
-use crate::offers::Offers;
-use crate::serve::Server;
-use std::sync::{Arc, OnceLock, Weak};
-use tokio::sync::Semaphore;
+use crate::offers::{self, Offers};
+use crate::outbound::Outbound;
+use std::net::SocketAddr;
 use wasmtime::component::{Component, InstancePre, Linker, ResourceTable};
 use wasmtime::{Engine, Result, Store, StoreLimits, StoreLimitsBuilder};
+use wasmtime_wasi::sockets::SocketAddrUse;
 use wasmtime_wasi::{FsPerms, WasiCtx, WasiCtxBuilder, WasiCtxView, WasiView};
-use wasmtime_wasi_http::{Error, RequestOptions, WasiBody, WasiHttpCtx, WasiHttpCtxView, WasiHttpHooks, WasiHttpView};
+use wasmtime_wasi_http::p2::body::{HostOutgoingBody, StreamContext};
+use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
 
 /// Compiled code with all its imports found, ready for instances.
 pub struct Loaded {
@@ -39,12 +40,29 @@ pub struct Guest {
     http: WasiHttpCtx,
     table: ResourceTable,
     limits: StoreLimits,
-    outbound: Outbound,
+    offers: offers::State,
+    pub outbound: Outbound,
+    /// The guest's entry point has returned, so the guest has neither trapped nor been cancelled.
+    pub returned: bool,
+}
+
+/// The engine ends an unfinished HTTP body cleanly when its store is dropped. That suits SDKs that never finish a body, but
+/// after a trap the peer would take a part of a message for the whole.
+impl Drop for Guest {
+    fn drop(&mut self) {
+        if self.returned {
+            return;
+        }
+        for body in self.table.iter_mut().filter_map(|entry| entry.downcast_mut::<HostOutgoingBody>()) {
+            let (placeholder, _) = HostOutgoingBody::new(StreamContext::Response, None, 1, 1);
+            std::mem::replace(body, placeholder).abort();
+        }
+    }
 }
 
 impl Guest {
     pub fn offers(&mut self) -> Offers<'_> {
-        Offers { table: &mut self.table, config: self.outbound.config }
+        Offers { table: &mut self.table, config: self.outbound.config, state: &mut self.offers }
     }
 }
 
@@ -60,62 +78,30 @@ impl WasiHttpView for Guest {
     }
 }
 
-/// Where requests may go is asked of C; how many at a time is counted here.
-#[derive(Clone)]
-pub struct Outbound {
-    config: &'static Config,
-    permits: Arc<Semaphore>,
-    pub inside: Arc<OnceLock<Weak<Server>>>, /* where the application's other components are */
-}
-
-impl Outbound {
-    pub fn new(config: &'static Config) -> Outbound {
-        let max = if config.outbound_max > 0 { config.outbound_max as usize } else { Semaphore::MAX_PERMITS };
-        Outbound { config, permits: Arc::new(Semaphore::new(max)), inside: Arc::default() }
-    }
-
-    fn allows(&self, uri: &http::Uri) -> bool {
-        let https = uri.scheme() == Some(&http::uri::Scheme::HTTPS);
-        let port = uri.port_u16().unwrap_or(if https { 443 } else { 80 });
-        uri.host().is_some_and(|host| self.config.may_send(host.trim_matches(['[', ']']), port, https))
+fn allows_socket(config: &Config, address: SocketAddr, purpose: SocketAddrUse) -> bool {
+    let host = address.ip().to_canonical().to_string();
+    match purpose {
+        SocketAddrUse::TcpConnect => config.may_send("tcp", &host, address.port()),
+        SocketAddrUse::UdpSend => config.may_send("udp", &host, address.port()),
+        SocketAddrUse::UdpReceive => config.allows("udp", &host, address.port()),
+        // An outbound socket is first bound to the wildcard address.
+        SocketAddrUse::TcpBind | SocketAddrUse::UdpBind => {
+            config.may_listen || (address.ip().is_unspecified() && address.port() == 0)
+        }
+        SocketAddrUse::TcpListen | SocketAddrUse::TcpAccept => config.may_listen,
     }
 }
 
-type Transfer = Box<dyn Future<Output = Result<(), Error>> + Send>;
-type Sent = Box<dyn Future<Output = Result<(http::Response<WasiBody>, Transfer), Error>> + Send>;
-
-impl WasiHttpHooks for Outbound {
-    fn send_request(&mut self, request: http::Request<WasiBody>, options: Option<RequestOptions>, _: Transfer) -> Sent {
-        let (allowed, permits) = (self.allows(request.uri()), self.permits.clone());
-        let inside = request.uri().host().is_some_and(|host| host.ends_with(".spin.internal"));
-        let server = self.inside.get().filter(|_| inside).and_then(Weak::upgrade);
-        Box::new(async move {
-            if !allowed {
-                return Err(Error::HttpRequestDenied);
-            }
-            if let Some(server) = server {
-                let answer = server.handle(request, None).await;
-                return Ok((answer.map(http_body_util::BodyExt::boxed_unsync), Box::new(async { Ok(()) }) as Transfer));
-            }
-            let permit = permits.acquire_owned().await;
-            let (response, transfer) = wasmtime_wasi_http::default_send_request(request, options).await?;
-            let transfer: Transfer = Box::new(async move {
-                let _held = permit;
-                transfer.await
-            });
-            Ok((response.map(http_body_util::BodyExt::boxed_unsync), transfer))
-        })
-    }
-}
-
-/// A store for one instance.
-pub fn store(engine: &Engine, outbound: &Outbound, stdin: bool) -> Result<Store<Guest>> {
-    let config = outbound.config;
+/// Returns a builder with the container's arguments, environment and output streams.
+pub fn process_context(config: &Config) -> WasiCtxBuilder {
     let mut builder = WasiCtxBuilder::new();
     builder.inherit_stdout().inherit_stderr().args(&config.args()).envs(&config.env());
-    if stdin {
-        builder.inherit_stdin().allow_blocking_current_thread(true);
-    }
+    builder
+}
+
+/// Creates the store for one instance, with the guest's directories and network permissions.
+pub fn store(engine: &Engine, outbound: Outbound, mut builder: WasiCtxBuilder) -> Result<Store<Guest>> {
+    let config = outbound.config;
     for (host, guest, writable) in config.dirs() {
         let perms = if writable { FsPerms::ReadWrite } else { FsPerms::ReadOnly };
         builder.preopened_dir(&host, &guest, perms).map_err(|e| e.context(format!("directory {guest}")))?;
@@ -123,17 +109,17 @@ pub fn store(engine: &Engine, outbound: &Outbound, stdin: bool) -> Result<Store<
     if let Some(cwd) = config.cwd() {
         builder.initial_cwd(cwd);
     }
-    // A guest with a list of hosts gets no name lookups and no sockets. A query carries data to a name server, and an
-    // accepted connection carries data to any peer.
-    builder.allow_ip_name_lookup(config.may_connect).allow_tcp(true).allow_udp(true);
-    builder.socket_addr_check(move |_, _| Box::pin(async move { config.may_connect }));
+    builder.allow_ip_name_lookup(config.may_resolve).allow_tcp(true).allow_udp(true);
+    builder.socket_addr_check(move |address, purpose| Box::pin(async move { allows_socket(config, address, purpose) }));
     let memory_bytes = if config.memory_bytes > 0 { config.memory_bytes as usize } else { usize::MAX };
     let guest = Guest {
         wasi: builder.build(),
         http: WasiHttpCtx::new(),
         table: ResourceTable::new(),
         limits: StoreLimitsBuilder::new().memory_size(memory_bytes).build(),
-        outbound: outbound.clone(),
+        offers: offers::State::default(),
+        outbound,
+        returned: false,
     };
     let mut store = Store::new(engine, guest);
     store.limiter(|g| &mut g.limits);

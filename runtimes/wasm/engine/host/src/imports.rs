@@ -4,7 +4,7 @@
 //! Toolkits import whole worlds, called or not. So what is known but not to be had here may be imported, and ends the
 //! request that calls it. Which names are known is decided before a component is compiled (wasm/scan).
 use crate::guest::Guest;
-use crate::offers;
+use crate::{offers, outbound, snapshots, spin_http};
 use wasmtime::Result;
 use wasmtime::component::types::ComponentItem as Item;
 use wasmtime::component::{Component, Linker, ResourceType};
@@ -66,8 +66,12 @@ pub fn link(linker: &mut Linker<Guest>, component: &Component) -> Result<bool> {
     let mut stores = false;
     for (name, import) in world.imports(engine) {
         let Item::ComponentInstance(instance) = import.ty else { continue };
-        stores |= ["key-value", "keyvalue", "sqlite"].iter().any(|s| name.contains(s));
-        if families.take(name) || offers::add_to_linker(linker, name, Guest::offers)? {
+        stores |= ["key-value", "keyvalue", "sqlite", "blobstore"].iter().any(|s| name.contains(s));
+        if families.take(name)
+            || snapshots::add_to_linker(linker, name)?
+            || spin_http::add_to_linker(linker, name)?
+            || offers::add_to_linker(linker, name, Guest::offers)?
+        {
             let exports = instance.exports(engine);
             resources.extend(exports.filter_map(|(_, e)| if let Item::Resource(r) = e.ty { Some(r) } else { None }));
         } else {
@@ -75,6 +79,9 @@ pub fn link(linker: &mut Linker<Guest>, component: &Component) -> Result<bool> {
         }
     }
     families.link(linker)?;
+    for (name, _) in world.imports(engine).filter(|(name, _)| denied.iter().all(|(other, _)| other != name)) {
+        outbound::accept_relative_urls(linker, name)?;
+    }
     for (name, instance) in denied {
         let mut here = linker.instance(name)?;
         for (export, item) in instance.exports(engine) {

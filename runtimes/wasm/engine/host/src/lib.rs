@@ -4,13 +4,16 @@ pub use wasmtime_c_api::*;
 
 mod command;
 mod databases;
+mod exports;
 mod ffi;
 mod guest;
 mod imports;
 mod keyvalue;
 mod offers;
+mod outbound;
 mod runtime_config;
 mod serve;
 mod snapshots;
+mod spin_http;
 mod sql;
-mod work;
+mod tls;

@@ -58,6 +58,7 @@ pub struct State {
 pub struct Offers<'a> {
     pub table: &'a mut ResourceTable,
     pub config: &'static Config,
+    pub state: &'a mut State,
 }
 
 struct HasOffers;

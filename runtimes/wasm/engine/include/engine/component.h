@@ -16,7 +16,15 @@
 struct component; /* compiled code, mapped, and everything that it may import: of one component, or of several that
                      are served together */
 
-enum component_store { COMPONENT_KEY_VALUE, COMPONENT_SQLITE };
+struct component_names {
+    const char *const *items;
+    size_t len;
+};
+
+/* A component of a Spin application has only the stores and variables that its manifest names. */
+struct component_manifest {
+    struct component_names stores, databases, variables;
+};
 
 struct component_dir {
     const char *host_path, *guest_path;
@@ -32,13 +40,16 @@ struct component_config {    /* all borrowed for good: a thread may read it unti
     size_t dirs_len;
     const char *cwd;       /* the guest's working directory; NULL: none is set */
     uint64_t memory_bytes; /* of linear memory, of one instance; 0: no limit but the engine's */
-    bool may_connect;      /* wasi:sockets may bind, listen, connect, send, and look up names */
+    bool may_listen;       /* wasi:sockets may bind and listen. */
+    bool may_resolve;      /* wasi:sockets may look up names. */
+    bool may_call_self;    /* The component may send requests to the routes of its own application. */
+    bool private_stores;   /* "/.spin" is in memory, and is deleted with the container. */
     uint32_t outbound_max; /* outbound HTTP requests at a time, others wait; 0: no limit */
+    const struct component_manifest *manifest; /* NULL outside a Spin application */
     void *user;
-    /* May a request go to this host? Called on the thread that serves. NULL: to any. */
-    bool (*may_send)(void *user, const char *host, uint16_t port, bool https);
-    /* May it open this store? NULL: any. */
-    bool (*may_open)(void *user, enum component_store kind, const char *label);
+    /* Returns true if the guest may reach a host. The scheme is "tcp" or "udp" for sockets. Any thread may call the
+     * function. NULL allows all hosts. */
+    bool (*may_send)(void *user, const char *scheme, const char *host, uint16_t port);
     /* The value of a variable, borrowed for good. NULL: there is none of that name. */
     const char *(*variable)(void *user, const char *name);
     /* Right before the first instruction of the guest; below 0: do not run it. Of several, only the first one's. */
@@ -53,20 +64,29 @@ struct component_socket { /* all taken */
 
 struct component_serve_limits {
     uint32_t requests;    /* handled at a time, each in an instance of its own; others wait */
-    uint32_t connections; /* open at a time; others wait to be accepted */
+    uint32_t connections; /* served at a time; others wait */
     uint32_t cpu_ms;      /* computing of one request, then it is ended */
-    uint32_t answer_ms; /* until the handler must have begun to answer, then 504; and for it to end after the answer */
-    uint32_t header_ms; /* for a client to send the head of a request */
-    uint32_t threads;   /* that serve; at least 1 */
-    uint32_t idle_ms;   /* without a request, then it ends; probes of a kubelet do not count. 0: it never does */
+    uint32_t answer_ms;   /* from the last byte of a request until its response, then 504; also for work after that */
+    uint32_t header_ms;   /* for a client to send the head of a request */
+    uint32_t threads;     /* that serve; at least 1 */
+    uint32_t idle_ms;     /* without a request, then it ends; probes of a kubelet do not count. 0: it never does */
+    bool chaining;        /* Components can call each other, which needs additional instances. */
 };
 
-/* Who answers a request. */
+struct component_request {
+    const char *host, *target, *client; /* The target is the path and the query. */
+    bool chained;                       /* A component has sent the request to NAME.spin.internal. */
+    /* Adds a header to the request, or to the static response. */
+    void (*add_header)(void *headers, const char *name, const char *value);
+    void *headers;
+};
+
+/* A route selects a component or a static response. Its strings live as long as the process. */
 struct component_route {
-    size_t component;   /* the one that does, if there is no status */
-    uint16_t status;    /* else this is the answer, with body */
-    const char *body;   /* borrowed for good */
-    char headers[8192]; /* "name: value" lines, added to the request, or to this answer */
+    size_t component;
+    const char *wagi_argv; /* NULL unless the component is a Wagi program */
+    uint16_t status;       /* 0 unless the response is static */
+    const char *body;
 };
 
 struct component_end {
@@ -74,23 +94,27 @@ struct component_end {
     char message[4096]; /* of a trap, with the backtrace; "" else */
 };
 
-/* paths: at least one. requests: as in struct component_serve_limits for what will be served; 0: it will be run.
+/* limits: those that component_serve() will get; NULL for component_run(), which needs exactly one path.
  * memory_bytes: the largest limit of linear memory to come; 0: none. -EINVAL: end says why it cannot be loaded. */
-int component_load(const char *const *paths, size_t paths_len, uint32_t requests, uint64_t memory_bytes,
-                   struct component **ret, struct component_end *end);
+int component_load(const char *const *paths, size_t paths_len, const struct component_serve_limits *limits,
+                   uint64_t memory_bytes, struct component **ret, struct component_end *end);
+/* Enables the database clients, and reads a Spin application's runtime configuration. Call it as the guest's user, in
+ * the guest's root. A program that never calls it does not contain those clients. -EINVAL: end has the message. */
+int component_enable_databases(const struct component_config *configs, size_t configs_len, struct component_end *end);
 /* Calls wasi:cli/run, or the export called function. 0 and end; below 0: it was not run, message in end. */
 int component_run(struct component *c, const char *function, const struct component_config *config,
                   struct component_end *end);
 /*
  * component_serve() - answers requests on a listening TCP socket until SIGTERM, then lets those under way finish.
  *
- * configs: one for each path that was loaded
+ * The caller may block SIGTERM; the function unblocks it when it can handle it. Exit the process afterwards.
+ *
+ * configs: one for each path that was loaded, and at least one
  * route:   of several components the one for a request, with the user of the first one's configuration; NULL: the first
  *
  * Returns 0 and end; below 0: message in end.
  */
-typedef void (*component_route_fn)(void *user, const char *host, const char *target, const char *client,
-                                   struct component_route *ret); /* target: path and query; client: its address */
+typedef void (*component_route_fn)(void *user, const struct component_request *request, struct component_route *ret);
 int component_serve(struct component *c, const struct component_socket *socket, const struct component_config *configs,
                     component_route_fn route, const struct component_serve_limits *limits, struct component_end *end);
 /* Does it ask for stores, which are files below "/.spin"? */

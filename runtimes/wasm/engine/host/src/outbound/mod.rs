@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+//! Outbound HTTP: checks a guest's request, and sends it to the network or to a component of the same application.
+mod client;
+
+use crate::ffi::Config;
+use crate::guest::Guest;
+use crate::serve::{Caller, is_chaining_host};
+use client::Endpoint;
+use http::uri::Authority;
+use http::{Request, Response};
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+use wasmtime::component::{Accessor, Linker, Resource};
+use wasmtime::{Result, StoreContextMut};
+use wasmtime_wasi_http::p2::bindings::http::outgoing_handler;
+use wasmtime_wasi_http::p2::types::HostOutgoingRequest;
+use wasmtime_wasi_http::{Error, RequestOptions, WasiBody, WasiHttp, WasiHttpHooks, WasiHttpView, p3};
+
+/// Spin reserves this name for the application's own routes.
+pub const SELF_HOST: &str = "self.alt";
+
+pub type Transfer = Box<dyn Future<Output = Result<(), Error>> + Send>;
+type Exchange = Result<(Response<WasiBody>, Transfer), Error>;
+
+#[derive(Clone)]
+pub struct Outbound {
+    pub config: &'static Config,
+    permits: Arc<Semaphore>,
+    /// This is the request that the instance is handling. A command has none.
+    pub caller: Option<Caller>,
+}
+
+impl Outbound {
+    pub fn new(config: &'static Config) -> Outbound {
+        let max = if config.outbound_max > 0 { config.outbound_max as usize } else { Semaphore::MAX_PERMITS };
+        Outbound { config, permits: Arc::new(Semaphore::new(max)), caller: None }
+    }
+
+    async fn send_inside(self, request: Request<WasiBody>, chained: bool) -> Exchange {
+        let response = self.caller.ok_or(Error::HttpRequestUriInvalid)?.call(request, chained).await?;
+        Ok((response, Box::new(async { Ok(()) })))
+    }
+
+    pub async fn send(self, request: Request<WasiBody>, options: RequestOptions) -> Exchange {
+        let endpoint = Endpoint::of(request.uri())?;
+        // For a relative URL, Spin's SDKs send an authority such as ":443".
+        if endpoint.host.is_empty() || endpoint.host == SELF_HOST {
+            if !self.config.is_application() {
+                return Err(Error::HttpRequestUriInvalid);
+            }
+            if !self.config.may_call_self {
+                eprintln!("outbound request denied: http://self is not among the allowed hosts");
+                return Err(Error::HttpRequestDenied);
+            }
+            return self.send_inside(request, false).await;
+        }
+        if !self.config.may_send(endpoint.scheme, &endpoint.host, endpoint.port) {
+            return Err(Error::HttpRequestDenied);
+        }
+        if self.config.is_application() && is_chaining_host(&endpoint.host) {
+            return self.send_inside(request, true).await;
+        }
+        let permit = self.permits.acquire_owned().await;
+        let (response, transfer) = client::send(&endpoint, request, options).await?;
+        let transfer = async move {
+            let _held = permit;
+            Box::into_pin(transfer).await
+        };
+        Ok((response, Box::new(transfer)))
+    }
+}
+
+impl WasiHttpHooks for Outbound {
+    fn send_request(
+        &mut self, request: Request<WasiBody>, options: Option<RequestOptions>, _: Transfer,
+    ) -> Box<dyn Future<Output = Exchange> + Send> {
+        Box::new(self.clone().send(request, options.unwrap_or_default()))
+    }
+}
+
+/// The engine rejects a request without an authority before any hook sees it. If the import sends requests, this function
+/// replaces it with one that addresses such a request to the application itself.
+pub fn accept_relative_urls(linker: &mut Linker<Guest>, import: &str) -> Result<()> {
+    if import.contains("-rc-") {
+        return Ok(());
+    }
+    linker.allow_shadowing(true);
+    if import.starts_with("wasi:http/outgoing-handler@0.2.") {
+        type Arguments = (Resource<HostOutgoingRequest>, Option<Resource<RequestOptions>>);
+        linker.instance(import)?.func_wrap(
+            "handle",
+            |mut store: StoreContextMut<Guest>, (request, options): Arguments| {
+                let mut http = store.data_mut().http();
+                http.table.get_mut(&request)?.authority.get_or_insert_with(|| SELF_HOST.into());
+                match outgoing_handler::Host::handle(&mut http, request, options) {
+                    Ok(response) => Ok((Ok(response),)),
+                    Err(e) => Ok((Err(e.downcast()?),)),
+                }
+            },
+        )?;
+    } else if import.starts_with("wasi:http/client@0.3.") {
+        linker.instance(import)?.func_wrap_concurrent("send", |store, (request,)| Box::pin(send_p3(store, request)))?;
+    }
+    linker.allow_shadowing(false);
+    Ok(())
+}
+
+async fn send_p3(
+    store: &Accessor<Guest>, request: Resource<p3::Request>,
+) -> Result<(Result<Resource<p3::Response>, p3::bindings::http::types::ErrorCode>,)> {
+    let store = store.with_getter::<WasiHttp>(Guest::http);
+    store.with(|mut store| -> Result<()> {
+        store.get().table.get_mut(&request)?.authority.get_or_insert(Authority::from_static(SELF_HOST));
+        Ok(())
+    })?;
+    match p3::bindings::http::client::HostWithStore::send(&store, request).await {
+        Ok(response) => Ok((Ok(response),)),
+        Err(e) => Ok((Err(e.downcast()?),)),
+    }
+}

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+//! The HTTP server for handler components and Spin applications. This file routes the requests.
+mod activity;
+pub mod body;
+mod cpu;
+mod handler;
+mod listener;
+mod pool;
+mod slots;
+mod task;
+mod wagi;
+
+pub use pool::engine_config;
+
+use crate::ffi::{Config, Limits, RouteFn, Socket};
+use crate::guest::Loaded;
+use activity::Activity;
+use body::plain;
+use handler::{Handler, Invocation};
+use http::uri::{Authority, PathAndQuery, Scheme};
+use http::{Request, Response, StatusCode, Uri, header};
+use slots::{Chain, Slots};
+use std::net::{Ipv4Addr, SocketAddr};
+use std::os::fd::FromRawFd;
+use std::sync::Arc;
+use std::time::Duration;
+use wasmtime::Result;
+use wasmtime_wasi_http::{Error, WasiBody};
+
+fn millis(count: u32) -> Duration {
+    Duration::from_millis(count.into())
+}
+
+/// Returns true for NAME.spin.internal, by which the components of an application address each other.
+pub fn is_chaining_host(host: &str) -> bool {
+    host.split_once('.').is_some_and(|(_, domain)| domain.eq_ignore_ascii_case("spin.internal"))
+}
+
+/// Returns None if a client's request names an invalid host. HTTP/1.0 needs none, but guests do.
+fn authority_of(request: &Request<WasiBody>) -> Option<Authority> {
+    let named = match (request.uri().authority(), request.headers().get(header::HOST)) {
+        (Some(authority), _) => Some(authority.clone()),
+        (None, Some(host)) if !host.is_empty() => Some(Authority::try_from(host.as_bytes()).ok()?),
+        _ => None,
+    };
+    // A component may trust a request for its internal name, so a client must not use one.
+    Some(named.filter(|named| !is_chaining_host(named.host())).unwrap_or(Authority::from_static("localhost")))
+}
+
+/// Gives a request the absolute URI and the Host header that guests expect.
+fn set_authority(request: &mut Request<WasiBody>, authority: Authority) -> Option<()> {
+    request.headers_mut().try_insert(header::HOST, authority.as_str().parse().ok()?).ok()?;
+    request.headers_mut().remove(header::CONNECTION);
+    let target = request.uri().path_and_query().cloned().unwrap_or(PathAndQuery::from_static("/"));
+    *request.uri_mut() =
+        Uri::builder().scheme(Scheme::HTTP).authority(authority).path_and_query(target).build().ok()?;
+    Some(())
+}
+
+/// The server lives as long as the process.
+struct Server {
+    handlers: Vec<Handler>,
+    config: &'static Config,
+    route: RouteFn,
+    limits: Limits,
+    own_authority: Authority,
+    activity: Activity,
+    clock: cpu::Clock,
+    pool: pool::Pool,
+    slots: Slots,
+}
+
+/// A request's position in its chain. A component calls its own application through this.
+#[derive(Clone)]
+pub struct Caller {
+    server: &'static Server,
+    chain: Arc<Chain>,
+    depth: usize,
+}
+
+impl Caller {
+    async fn dispatch(self, request: Request<WasiBody>, client: SocketAddr, chained: bool) -> Response<WasiBody> {
+        let (server, is_probe) = (self.server, self.chain.is_probe());
+        let active = server.activity.add_request(is_probe);
+        let route = server.config.route(server.route, request.uri(), client, chained);
+        if let Some((status, text)) = route.static_response {
+            return crate::spin_http::buffered_response(status, route.headers, text.into());
+        }
+        let budget = cpu::Budget::new(millis(server.limits.cpu_ms), is_probe);
+        task::respond(Invocation { caller: self, route, client, budget }, request, active).await
+    }
+
+    /// Handles a nested request: for NAME.spin.internal if `chained` is set, and otherwise for the application's routes.
+    pub async fn call(self, mut request: Request<WasiBody>, chained: bool) -> Result<Response<WasiBody>, Error> {
+        if self.depth == slots::RESERVE {
+            eprintln!("nested request denied: components have called each other {} levels deep", self.depth);
+            return Err(Error::LoopDetected);
+        }
+        let (authority, client) = match request.uri().authority() {
+            Some(authority) if chained => (authority.clone(), Ipv4Addr::UNSPECIFIED),
+            _ => (self.server.own_authority.clone(), Ipv4Addr::LOCALHOST),
+        };
+        set_authority(&mut request, authority).ok_or(Error::HttpRequestUriInvalid)?;
+        Ok(Caller { depth: self.depth + 1, ..self }.dispatch(request, (client, 0).into(), chained).await)
+    }
+}
+
+impl Server {
+    async fn handle_client(&'static self, mut request: Request<WasiBody>, client: SocketAddr) -> Response<WasiBody> {
+        if authority_of(&request).and_then(|authority| set_authority(&mut request, authority)).is_none() {
+            return plain(StatusCode::BAD_REQUEST, b"the Host header is invalid\n");
+        }
+        let agent = request.headers().get(header::USER_AGENT);
+        let probed = agent.filter(|agent| agent.as_bytes().starts_with(b"kube-probe/")).map(|_| request.uri().clone());
+        let chain = self.slots.new_chain(probed.is_some());
+        if let Some(uri) = &probed {
+            // This result stands if the prober gives up, which drops this future.
+            self.activity.record_probe(uri.path(), false);
+        }
+        let response = Caller { server: self, chain: chain.clone(), depth: 0 }.dispatch(request, client, false).await;
+        chain.release_reserve();
+        if let Some(uri) = &probed {
+            self.activity
+                .record_probe(uri.path(), response.status().is_success() || response.status().is_redirection());
+        }
+        response
+    }
+}
+
+/// Returns the exit code.
+pub fn serve(
+    loaded: &Loaded, socket: &Socket, configs: &'static [Config], route: RouteFn, limits: Limits,
+) -> Result<i32> {
+    let listener = unsafe { std::net::TcpListener::from_raw_fd(socket.listen_fd) };
+    let shares = pool::shares(loaded, &limits);
+    let server: &Server = Box::leak(Box::new(Server {
+        handlers: loaded
+            .pre
+            .iter()
+            .zip(configs)
+            .map(|(pre, config)| Handler::new(pre, config))
+            .collect::<Result<_>>()?,
+        config: &configs[0],
+        route,
+        limits,
+        own_authority: format!("127.0.0.1:{}", listener.local_addr()?.port()).parse()?,
+        activity: Activity::new(),
+        clock: cpu::Clock::default(),
+        pool: pool::Pool::new(shares),
+        slots: Slots::new(shares),
+    }));
+    server.config.before()?;
+    server.clock.start(&loaded.engine)?;
+    listener::run(server, listener, socket)
+}

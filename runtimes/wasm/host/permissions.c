@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "permissions.h"
+
+#include "base/mem.h"
+#include "base/str.h"
+
+static bool part_allows(const struct wasm_part *part, const char *scheme, const char *host, int port)
+{
+    return !part || outbound_allows(&(struct rt_strings){ part->hosts.items, part->hosts.len }, scheme, host, port);
+}
+
+static bool part_allows_http(const struct wasm_part *part, const char *host)
+{
+    return part_allows(part, "http", host, OUTBOUND_SOME_PORT) || part_allows(part, "https", host, OUTBOUND_SOME_PORT);
+}
+
+bool permits_connection(const struct bundle *b, const struct wasm_part *part, const char *scheme, const char *host,
+                        uint16_t port)
+{
+    const bool is_socket = str_eq(scheme, "tcp") || str_eq(scheme, "udp");
+
+    if (b->hosts_limited && (is_socket || !outbound_allows(&b->allowed_hosts, scheme, host, port)))
+        return false;
+    return part_allows(part, scheme, host, port);
+}
+
+/* An accepted connection carries data to any peer. */
+bool permits_listening(const struct bundle *b, const struct wasm_part *part)
+{
+    return !b->hosts_limited && !part;
+}
+
+/* A query carries data to any name server, so it needs a pattern for all hosts. Only "*" matches the empty name. */
+bool permits_name_lookups(const struct bundle *b, const struct wasm_part *part)
+{
+    return !b->hosts_limited &&
+           (part_allows(part, "tcp", "", OUTBOUND_SOME_PORT) || part_allows(part, "udp", "", OUTBOUND_SOME_PORT));
+}
+
+bool permits_self_requests(const struct wasm_part *part)
+{
+    return part && (part_allows_http(part, "self") || part_allows_http(part, "self.alt"));
+}
+
+bool permits_nested_requests(const struct bundle *b)
+{
+    const struct wasm_application *app = b->application;
+
+    for (size_t i = 0; app && i < app->parts.len; i++) {
+        if (permits_self_requests(&app->parts.items[i]))
+            return true;
+        for (size_t k = 0; k < app->parts.len; k++) {
+            AUTO(free) char *host = xasprintf("%s.spin.internal", app->parts.items[k].id);
+
+            if (part_allows_http(&app->parts.items[i], host))
+                return true;
+        }
+    }
+    return false;
+}
+
+bool permits_databases(const struct bundle *b)
+{
+    static const char *const schemes[] = { "mysql", "postgres", "postgresql", "redis", "rediss", "valkey", "valkeys" };
+    const struct wasm_application *app = b->application;
+
+    for (size_t i = 0; app && i < app->parts.len; i++)
+        for (size_t k = 0; k < ARRAY_LEN(schemes); k++)
+            if (part_allows(&app->parts.items[i], schemes[k], NULL, OUTBOUND_SOME_PORT))
+                return true;
+    return !app;
+}
