@@ -3,8 +3,11 @@
 //! container, unless a volume is mounted at "/.spin"; then containers that share it share the store.
 //!
 //! Who writes holds the lock of the folder and replaces the whole file: a reader sees the old value or the new one.
+pub mod backend;
+pub mod sqlite;
+
 use std::fs::{self, File};
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 const STORES: &str = "/.spin/key-value";
@@ -31,6 +34,17 @@ pub enum Fault {
 impl From<io::Error> for Fault {
     fn from(e: io::Error) -> Fault {
         Fault::Other(e.to_string())
+    }
+}
+
+impl From<Fault> for String {
+    fn from(fault: Fault) -> String {
+        match fault {
+            Fault::Missing => "there is no store of that name".into(),
+            Fault::Denied => "access is denied".into(),
+            Fault::Full => "the disk is full".into(),
+            Fault::Other(text) => text,
+        }
     }
 }
 
@@ -95,7 +109,7 @@ fn collect(folder: &Path, beginning: &str, keys: &mut Vec<String>) -> Answer<()>
     Ok(())
 }
 
-fn absent<T>(e: io::Error, value: T) -> Answer<T> {
+pub fn absent<T>(e: io::Error, value: T) -> Answer<T> {
     if e.kind() == ErrorKind::NotFound { Ok(value) } else { Err(e.into()) }
 }
 
@@ -109,11 +123,32 @@ pub fn place_of(folder: &str, label: &str) -> Answer<PathBuf> {
     Ok(Path::new(folder).join(name))
 }
 
+fn add_decimal(key: &str, old: Option<Vec<u8>>, delta: i128) -> Answer<i128> {
+    let old: i128 = std::str::from_utf8(old.as_deref().unwrap_or(b"0"))
+        .ok()
+        .and_then(|text| text.trim().parse().ok())
+        .ok_or_else(|| Fault::Other(format!("the value of \"{key}\" is no number")))?;
+    old.checked_add(delta).ok_or_else(|| Fault::Other("the sum is too large".into()))
+}
+
 impl Store {
     pub fn open(label: &str) -> Answer<Store> {
         let folder = place_of(STORES, label)?;
         fs::create_dir_all(&folder)?;
         Ok(Store { folder })
+    }
+
+    /// Returns the store in an existing directory.
+    pub fn at(directory: PathBuf) -> Store {
+        Store { folder: directory }
+    }
+
+    pub fn directory(&self) -> &Path {
+        &self.folder
+    }
+
+    pub fn path(&self, key: &str) -> Answer<PathBuf> {
+        Ok(self.folder.join(file_of(key)?))
     }
 
     fn alone<T>(&self, work: impl FnOnce() -> Answer<T>) -> Answer<T> {
@@ -122,13 +157,17 @@ impl Store {
         work()
     }
 
-    fn replace(&self, key: &str, value: &[u8]) -> Answer<()> {
-        let (new, path) = (self.folder.join(NEW), self.folder.join(file_of(key)?));
+    fn replace(&self, key: &str, mut value: &[u8]) -> Answer<()> {
         if value.len() > VALUE_BYTES {
             return Err(Fault::Other(format!("a value has at most {VALUE_BYTES} bytes, this one has {}", value.len())));
         }
+        self.replace_from(key, &mut value)
+    }
+
+    fn replace_from(&self, key: &str, value: &mut dyn Read) -> Answer<()> {
+        let (new, path) = (self.folder.join(NEW), self.path(key)?);
         let mut file = File::create(&new)?;
-        file.write_all(value)?;
+        io::copy(value, &mut file).inspect_err(|_| drop(fs::remove_file(&new)))?; /* A partial file would fill the disk. */
         file.sync_data()?;
         if let Some(folder) = path.parent().filter(|f| *f != self.folder) {
             fs::create_dir_all(folder)?;
@@ -137,19 +176,24 @@ impl Store {
     }
 
     pub fn get(&self, key: &str) -> Answer<Option<Vec<u8>>> {
-        fs::read(self.folder.join(file_of(key)?)).map(Some).or_else(|e| absent(e, None))
+        fs::read(self.path(key)?).map(Some).or_else(|e| absent(e, None))
     }
 
     pub fn exists(&self, key: &str) -> Answer<bool> {
-        Ok(self.folder.join(file_of(key)?).try_exists()?)
+        Ok(self.path(key)?.try_exists()?)
     }
 
     pub fn set(&self, key: &str, value: &[u8]) -> Answer<()> {
         self.alone(|| self.replace(key, value))
     }
 
+    /// Stores a value whose size the caller has limited.
+    pub fn set_from(&self, key: &str, value: &mut dyn Read) -> Answer<()> {
+        self.alone(|| self.replace_from(key, value))
+    }
+
     pub fn delete(&self, key: &str) -> Answer<()> {
-        let path = self.folder.join(file_of(key)?);
+        let path = self.path(key)?;
         self.alone(|| fs::remove_file(path).or_else(|e| absent(e, ())))
     }
 
@@ -162,12 +206,7 @@ impl Store {
     /// A number is kept as its decimal digits.
     pub fn add(&self, key: &str, delta: i128) -> Answer<i128> {
         self.alone(|| {
-            let old = self.get(key)?.unwrap_or_else(|| b"0".into());
-            let old: i128 = std::str::from_utf8(&old)
-                .ok()
-                .and_then(|text| text.trim().parse().ok())
-                .ok_or_else(|| Fault::Other(format!("the value of \"{key}\" is no number")))?;
-            let sum = old.checked_add(delta).ok_or_else(|| Fault::Other("the sum is too large".into()))?;
+            let sum = add_decimal(key, self.get(key)?, delta)?;
             self.replace(key, sum.to_string().as_bytes())?;
             Ok(sum)
         })

@@ -2,6 +2,7 @@
 //! What runs: the C functions of the engine, and those of include/engine/component.h.
 pub use wasmtime_c_api::*;
 
+mod blobstore;
 mod command;
 mod databases;
 mod exports;

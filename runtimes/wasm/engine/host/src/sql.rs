@@ -1,18 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 //! SQLite stores: a file for each, below the guest's own "/", beside the key-value stores.
 use crate::keyvalue::{Answer, Fault, place_of};
-use rusqlite::limits::Limit;
+use crate::offers::ResultSize;
+use rusqlite::fallible_iterator::FallibleIterator;
 use rusqlite::types::Value;
-use rusqlite::{Connection, ErrorCode, params_from_iter};
-use std::sync::{Arc, Mutex};
+use rusqlite::{Batch, Connection, ErrorCode, InterruptHandle, ffi, params_from_iter};
+use std::ffi::{CStr, c_char, c_int, c_void};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 
 const DATABASES: &str = "/.spin/sqlite";
 const BUSY: Duration = Duration::from_secs(5); /* while another container that shares the volume writes */
-const RESULT_BYTES: usize = 64 << 20;
 
 #[derive(Clone)]
-pub struct Database(Arc<Mutex<Connection>>);
+pub struct Database {
+    connection: Arc<Mutex<Connection>>,
+    interrupt: Arc<InterruptHandle>,
+}
+
+/// The settings of a database in the runtime configuration.
+#[derive(Clone, Default)]
+pub struct Options {
+    pub path: Option<PathBuf>,
+    pub allow_attach_file: bool,
+}
 
 #[derive(Default)]
 pub struct Rows {
@@ -31,14 +43,14 @@ impl From<rusqlite::Error> for Fault {
 
 fn size_of(value: &Value) -> usize {
     match value {
-        Value::Text(text) => text.len(),
-        Value::Blob(bytes) => bytes.len(),
+        Value::Text(text) => 8 + text.len(),
+        Value::Blob(bytes) => 8 + bytes.len(),
         _ => 8,
     }
 }
 
 /// Ends the statement of a request that is gone.
-struct Interrupt(Option<rusqlite::InterruptHandle>);
+struct Interrupt(Option<Arc<InterruptHandle>>);
 
 impl Drop for Interrupt {
     fn drop(&mut self) {
@@ -48,38 +60,65 @@ impl Drop for Interrupt {
     }
 }
 
+/// Keeps statements away from other files, because the stores of other components are files, too. VACUUM attaches "".
+/// The wrapper of rusqlite would abort the process on a name that is not UTF-8.
+unsafe extern "C" fn authorize(
+    _: *mut c_void, action: c_int, name: *const c_char, _: *const c_char, _: *const c_char, _: *const c_char,
+) -> c_int {
+    // SQLite passes no file name if the name is an expression or a parameter.
+    let name = (!name.is_null()).then(|| unsafe { CStr::from_ptr(name) }.to_bytes());
+    match (action, name) {
+        (ffi::SQLITE_ATTACH, Some(b"" | b":memory:")) => ffi::SQLITE_OK,
+        (ffi::SQLITE_ATTACH, _) => ffi::SQLITE_DENY,
+        (ffi::SQLITE_PRAGMA, Some(name)) if name.eq_ignore_ascii_case(b"temp_store_directory") => ffi::SQLITE_DENY,
+        _ => ffi::SQLITE_OK,
+    }
+}
+
+/// Opens a database file, and creates it and its directory if necessary.
+pub fn connect(path: &Path) -> Answer<Connection> {
+    if let Some(directory) = path.parent() {
+        std::fs::create_dir_all(directory)?;
+    }
+    let connection = Connection::open(path)?;
+    connection.busy_timeout(BUSY)?;
+    Ok(connection)
+}
+
 impl Database {
-    pub fn open(name: &str) -> Answer<Database> {
-        let connection = Connection::open(place_of(DATABASES, name)?)?;
-        connection.busy_timeout(BUSY)?;
-        connection.set_limit(Limit::SQLITE_LIMIT_ATTACHED, 0)?; /* other components' stores are files, too */
-        Ok(Database(Arc::new(Mutex::new(connection))))
+    pub fn open(name: &str, options: Options) -> Answer<Database> {
+        let connection = connect(&options.path.map_or_else(|| place_of(DATABASES, name), Ok)?)?;
+        if !options.allow_attach_file {
+            unsafe { ffi::sqlite3_set_authorizer(connection.handle(), Some(authorize), std::ptr::null_mut()) };
+        }
+        let interrupt = Arc::new(connection.get_interrupt_handle());
+        Ok(Database { connection: Arc::new(Mutex::new(connection)), interrupt })
     }
 
     fn with<T>(&self, work: impl FnOnce(&Connection) -> T) -> T {
-        work(&self.0.lock().unwrap())
+        work(&self.connection.lock().unwrap())
     }
 
     fn run(connection: &Connection, statement: &str, parameters: Vec<Value>) -> Answer<Rows> {
-        let mut statement = connection.prepare(statement)?;
+        static WARNING: Once = Once::new();
+        let mut statements = Batch::new(connection, statement);
+        let mut statement = statements.next()?.ok_or(rusqlite::Error::Empty)?;
+        if !matches!(statements.next(), Ok(None)) {
+            WARNING.call_once(|| eprintln!("SQLite: a call has several statements; as in Spin, only the first runs"));
+        }
         let mut all = Rows { columns: statement.column_names().map(str::to_owned).collect(), rows: vec![] };
-        let (width, mut bytes) = (all.columns.len(), 0);
+        let (width, mut size) = (all.columns.len(), ResultSize::default());
         let mut rows = statement.query(params_from_iter(parameters))?;
         while let Some(row) = rows.next()? {
             let row = (0..width).map(|i| row.get(i)).collect::<rusqlite::Result<Vec<Value>>>()?;
-            bytes += row.iter().map(size_of).sum::<usize>();
-            if bytes > RESULT_BYTES {
-                return Err(Fault::Other(format!(
-                    "the result has more than {RESULT_BYTES} bytes: ask for less at a time"
-                )));
-            }
+            size.add(row.iter().map(size_of).sum()).map_err(Fault::Other)?;
             all.rows.push(row);
         }
         Ok(all)
     }
 
     pub async fn execute(&self, statement: String, parameters: Vec<Value>) -> Answer<Rows> {
-        let (database, handle) = (self.clone(), self.with(|c| c.get_interrupt_handle()));
+        let (database, handle) = (self.clone(), self.interrupt.clone());
         let mut interrupt = Interrupt(Some(handle));
         let result = crate::offers::blocking(move || database.with(|c| Self::run(c, &statement, parameters))).await;
         interrupt.0 = None;
