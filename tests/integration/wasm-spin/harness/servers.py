@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The distribution's Redis, PostgreSQL and MariaDB servers. Each listens on PEER, requires PASSWORD and offers TLS."""
+
+import shutil
+import signal
+import subprocess
+from pathlib import Path
+
+from .namespace import PEER, TESTS, scratch, wait_for
+from .peer import certificates
+
+PASSWORD = "s3cret"
+NOBODY = 65534  # PostgreSQL refuses to run as root.
+
+
+class Server:
+    command: list[str]
+    ready: str
+    executable: str | None = None
+    stop_signal = signal.SIGKILL
+
+    def __init__(self) -> None:
+        self.directory = scratch()
+        self.log = self.directory / "log"
+        self.certificate, self.key = (self.file(name, (certificates() / name).read_text())
+                                      for name in ("peer.crt", "peer.key"))
+
+    def file(self, name: str, content: str) -> Path:
+        path = self.directory / name
+        path.write_text(content)
+        path.chmod(0o600)
+        shutil.chown(path, NOBODY)
+        return path
+
+    def spawn(self, command: list[str]) -> subprocess.Popen[bytes]:
+        with open(self.log, "wb") as log:
+            return subprocess.Popen(command, executable=self.executable, cwd=self.directory, user=NOBODY, group=NOBODY,
+                                    stdin=subprocess.PIPE, stdout=log, stderr=log, env={"PATH": "/usr/bin:/usr/sbin"})
+
+    def initialize(self, command: list[str], script: str = "") -> None:
+        process = self.spawn(command)
+        process.communicate(script.encode())
+        assert process.returncode == 0, self.log.read_text()
+
+    def start(self) -> None:
+        self.process = self.spawn(self.command)
+        wait_for(lambda: self.ready in self.log.read_text() or self.process.poll() is not None, self.command[0])
+        assert self.process.poll() is None, self.log.read_text()
+
+    def stop(self) -> None:
+        with self.process:
+            self.process.send_signal(self.stop_signal)
+
+
+class Redis(Server):
+    # The package redis-tools has the server under this name. The package redis-server adds a link and a system service.
+    executable = "redis-check-rdb"
+    ready = "Ready to accept connections"
+    url, tls_url = f"redis://:{PASSWORD}@peer", f"rediss://:{PASSWORD}@peer:6380"
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.command = ["redis-server", "--bind", PEER, "--requirepass", PASSWORD, "--save", "", "--tls-port", "6380",
+                        "--tls-cert-file", "peer.crt", "--tls-key-file", "peer.key", "--tls-auth-clients", "no"]
+        self.start()
+
+    def cli(self, *words: str) -> str:
+        command = ["redis-cli", "-h", PEER, "--no-auth-warning", "-a", PASSWORD, *words]
+        return subprocess.check_output(command, text=True).strip()
+
+
+class Postgres(Server):
+    ready = "ready to accept connections"
+    stop_signal = signal.SIGINT
+    url = f"postgres://app:{PASSWORD}@peer/postgres?sslmode=disable"
+    tls_url = f"host=peer user=app password={PASSWORD} dbname=postgres sslmode=require"
+
+    def __init__(self) -> None:
+        super().__init__()
+        # Other users cannot enter root's cache.
+        cached = subprocess.check_output([TESTS / "wasm/get-postgresql", "--check"], text=True).strip()
+        root = shutil.copytree(cached, self.directory / "root", symlinks=True,
+                               ignore=shutil.ignore_patterns("bitcode", "locale"))
+        [programs] = root.glob("usr/lib/postgresql/*/bin")
+        self.initialize([f"{programs}/initdb", "--no-sync", "--encoding=UTF8", "--username=app", "--auth=scram-sha-256",
+                         f"--pwfile={self.file('password', PASSWORD)}", "data"])
+        self.file("data/pg_hba.conf", "host all all all scram-sha-256\n")
+        self.command = [f"{programs}/postgres", "-D", "data", "-h", PEER, "-k", "", "--fsync=off", "--jit=off", "--ssl=on",
+                        f"--ssl_cert_file={self.certificate}", f"--ssl_key_file={self.key}"]
+        self.start()
+
+
+class Mysql(Server):
+    ready = "ready for connections"
+    url = f"mysql://app:{PASSWORD}@peer/app"
+    tls_url = f"{url}?ssl-mode=REQUIRED"
+
+    def __init__(self) -> None:
+        super().__init__()
+        server = ["mariadbd", "--no-defaults", f"--datadir={scratch()}", "--innodb-log-file-size=4M",
+                  f"--tmpdir={self.directory}"]
+        # mariadb-install-db needs a program from another package.
+        tables = next(Path("/usr/share").glob("m*/m*_system_tables.sql")).read_text()
+        self.initialize([*server, "--bootstrap"], f"CREATE DATABASE mysql;\nUSE mysql;\n{tables}")
+        users = self.file("users.sql", "CREATE DATABASE app CHARACTER SET utf8mb4;\n"
+                                       f"GRANT ALL ON app.* TO app IDENTIFIED BY '{PASSWORD}';\n")
+        self.command = [*server, f"--bind-address={PEER}", f"--socket={self.directory}/socket", "--skip-name-resolve",
+                        f"--init-file={users}", f"--ssl-cert={self.certificate}", f"--ssl-key={self.key}"]
+        self.start()

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+//! Calls the asynchronous interfaces of Spin. Requests are scripts, as for the guest "services".
+use spin_sdk::http::{IntoResponse, Request, body::IncomingBodyExt};
+use spin_sdk::{key_value::wit::key_value, mysql::wit::mysql, redis::wit::redis, sqlite::wit::sqlite, wit_bindgen};
+
+include!(concat!(env!("OUT_DIR"), "/postgres.rs"));
+use spin::postgres::postgres;
+
+fn show(value: impl std::fmt::Debug) -> String {
+    format!("{value:?}")
+}
+
+/// Reads all rows of a query, and then its final result.
+macro_rules! rows {
+    ($query:expr) => {
+        show(match $query.await {
+            Ok((_, rows, end)) => {
+                let rows = rows.collect().await;
+                end.await.map(|()| rows)
+            }
+            Err(e) => Err(e),
+        })
+    };
+}
+
+/// Opens a connection, and runs each call on it.
+macro_rules! script {
+    ($calls:ident, $on:ident = $open:expr, $($words:pat => $call:expr,)*) => {{
+        let ($on, mut text) = ($open.await.map_err(show)?, String::new());
+        for words in $calls {
+            text += &match words[..] {
+                $($words => $call,)*
+                _ => unreachable!(),
+            };
+            text += "\n";
+        }
+        Ok(text)
+    }};
+}
+
+async fn open_postgres(address: String, pem_lines: &[&str]) -> Result<postgres::Connection, postgres::Error> {
+    if pem_lines.is_empty() {
+        return postgres::Connection::open_async(address).await;
+    }
+    let builder = postgres::ConnectionBuilder::new(&address);
+    builder.set_ca_root(&pem_lines.join("\n"))?;
+    builder.build()?;
+    builder.build_async().await
+}
+
+async fn count_rows(connection: &postgres::Connection, sql: &str) -> Result<u32, postgres::Error> {
+    let ((_, mut rows, end), mut count) = (connection.query_async(sql.into(), vec![]).await?, 0);
+    while rows.next().await.is_some() {
+        count += 1;
+    }
+    end.await.map(|()| count)
+}
+
+async fn run(first: &[&str], calls: &[Vec<&str>]) -> Result<String, String> {
+    let name = first[1].to_owned();
+    let strings = |words: &[&str]| words.iter().map(|word| word.to_string()).collect();
+    let binary = |word: &&str| redis::RedisParameter::Binary(word.as_bytes().into());
+    match first[0] {
+        "pg-async" => script! { calls, c = open_postgres(name, &first[2..]),
+            ["execute", sql] => show(c.execute_async(sql.into(), vec![]).await),
+            ["count", sql] => show(count_rows(&c, sql).await),
+            ["abandon", sql] => show(c.query_async(sql.into(), vec![]).await.map(drop)),
+            [sql] => rows!(c.query_async(sql.into(), vec![])),
+        },
+        "mysql-async" => script! { calls, c = mysql::Connection::open(name),
+            ["execute", sql] => show(c.execute(sql.into(), vec![]).await),
+            [sql] => rows!(c.query(sql.into(), vec![])),
+        },
+        "sqlite-async" => script! { calls, c = sqlite::Connection::open_async(name),
+            ["counters"] => show((c.last_insert_rowid_async().await, c.changes_async().await)),
+            [sql] => rows!(c.execute_async(sql.into(), vec![])),
+        },
+        "kv-async" => script! { calls, c = key_value::Store::open(name),
+            ["set", key, text] => show(c.set(key.into(), text.into()).await),
+            ["keys"] => show(c.get_keys().await.0.collect().await),
+        },
+        _ => script! { calls, c = redis::Connection::open(name),
+            ["publish", channel, text] => show(c.publish(channel.into(), text.into()).await),
+            ["get", key] => show(c.get(key.into()).await),
+            ["set", key, text] => show(c.set(key.into(), text.into()).await),
+            ["incr", key] => show(c.incr(key.into()).await),
+            ["del", ref keys @ ..] => show(c.del(strings(keys)).await),
+            ["sadd", key, ref values @ ..] => show(c.sadd(key.into(), strings(values)).await),
+            ["srem", key, ref values @ ..] => show(c.srem(key.into(), strings(values)).await),
+            ["smembers", key] => show(c.smembers(key.into()).await),
+            [command, ref rest @ ..] => show(c.execute(command.into(), rest.iter().map(binary).collect()).await),
+        },
+    }
+}
+
+#[spin_sdk::http_service]
+async fn handle(request: Request) -> impl IntoResponse {
+    let script = request.into_body().bytes().await.unwrap();
+    let lines: Vec<Vec<&str>> = str::from_utf8(&script).unwrap().lines().map(|l| l.split('\t').collect()).collect();
+    let (Ok(text) | Err(text)) = run(&lines[0], &lines[1..]).await;
+    text
+}
