@@ -20,8 +20,9 @@ def as_bytes(content: str | bytes) -> bytes:
 
 def push(image: Any) -> str:
     """Pushes an Image, Artifact or Index of mkimage."""
-    blobs, tag = mkimage.Blobs(), uuid.uuid4().hex
-    mkimage.Registry(REGISTRY).push(blobs, image.build(blobs), "app", tag)
+    registry, blobs, tag = mkimage.Registry(REGISTRY), mkimage.Blobs(), uuid.uuid4().hex
+    registry.push(blobs, image.build(blobs), "app", tag)
+    registry.connection.close()
     return f"{REGISTRY}/app:{tag}"
 
 

@@ -65,6 +65,8 @@ def sandbox(programs: str) -> Iterator[None]:
     host.prepare()
     fork_and_reap()
     subprocess.run(["ip", "address", "add", f"{PEER}/32", "dev", "lo"], check=True)
+    for directory in "/var/log", "/var/lib/oarsman":  # Play writes pod logs and registers its process there.
+        subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "tmpfs", directory], check=True)
     paths.programs = Path(programs).resolve()
     paths.work = Path(tempfile.mkdtemp(prefix="oarsman-spin-", dir="/var/tmp"))
     paths.work.chmod(0o755)

@@ -67,13 +67,16 @@ class Pod:
     def __init__(self, image: str, *, port: int = 80, replicas: int = 1, objects: Iterable[Object] = (),
                  **options: Any) -> None:
         self.port, self.replicas, self.directory = port, replicas, scratch()
-        documents = [*objects, *(each for i in range(replicas) for each in manifests(f"app{i}", image, port, **options))]
+        documents = list(objects)
+        for i in range(replicas):
+            documents += manifests(f"app{i}", image, port, **options)
         (self.directory / "pods.yaml").write_text("\n---\n".join(map(json.dumps, documents)))
         (self.directory / "config.yaml").write_text(json.dumps(CONFIG))
         with open(self.directory / "log", "wb") as log:
             self.process = subprocess.Popen(
                 [paths.programs / "oarsman", "play", f"--state-dir={paths.state}", f"--run-dir={paths.work}/run",
-                 f"--cgroup-root=/{host.GROUP}", f"--config={self.directory}/config.yaml", self.directory / "pods.yaml"],
+                 f"--cgroup-root=/{host.GROUP}", f"--config={self.directory}/config.yaml",
+                 self.directory / "pods.yaml"],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def output(self) -> str:
