@@ -12,7 +12,7 @@ foreach(behaviour workloads logs metrics autoscaling streaming restart probes ho
     image-access image-sources pod-certificates rotation skew volume-changes
     health hung-mounts stale-mounts storage-limits
     admission resize scale weights shutdown runtimeclass scheduler wasm wasm-exit
-    wasm-formats wasm-mixed wasm-http wasm-sdks wasm-attack address autonomy)
+    wasm-formats wasm-mixed wasm-http wasm-sdks wasm-attack wasm-workloads address autonomy)
   add_test(NAME cluster_${behaviour} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/${behaviour})
   set_tests_properties(cluster_${behaviour} PROPERTIES LABELS cluster TIMEOUT 400 SKIP_RETURN_CODE 77
     ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
@@ -43,7 +43,7 @@ set_tests_properties(cluster_damage PROPERTIES TIMEOUT 1800)
 
 set_tests_properties(cluster_wasm-attack cluster_wasm-sdks PROPERTIES TIMEOUT 600) # they wait for compilations
 set_tests_properties(cluster_wasm cluster_wasm-exit cluster_wasm-formats cluster_wasm-mixed cluster_wasm-http cluster_wasm-sdks
-  cluster_wasm-attack PROPERTIES RESOURCE_LOCK compiler) # some count the machine's compilations
+  cluster_wasm-attack cluster_wasm-workloads PROPERTIES RESOURCE_LOCK compiler) # some count the machine's compilations
 
 # crash_test(NAME SAMPLE-STEP OPTION...): a sweep over all effects, and a sample of it.
 function(crash_test name step)

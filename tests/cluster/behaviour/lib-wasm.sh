@@ -6,7 +6,7 @@ begin_wasm() { # as begin; the guests are there, and the runtime classes are the
 	[[ $(id -u) -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
 	[[ -x $(dirname "$(realpath "$OARSMAN")")/oarsman-wasm ]] || { echo "skipped: this build has no oarsman-wasm"; exit 77; }
 	guests=$("$tests/wasm/build-guests" --check all) || exit 1
-	begin
+	begin "$@"
 	k apply -f "$tests/../manifests/cluster/runtimeclass.yaml" >/dev/null
 }
 
