@@ -330,6 +330,7 @@ static int open_wasm(struct host *h, struct loop *loop, const struct config *con
         pin_wasm_database_program(config, err) < 0 || wasm_cache_open(loop, &cache, &h->wasm_cache, err) < 0)
         return err_wrap(err, "WebAssembly");
     const struct wasm_backend_config backend = { .program = program,
+                                                 .compile = compile,
                                                  .unpack = unpack,
                                                  .state_dir = config->state_dir,
                                                  .handlers = (const char *const *)config->wasm_handlers,

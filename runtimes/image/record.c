@@ -104,6 +104,8 @@ struct snapshot *snapshot_new(const char *root, const struct image_record *recor
     s->arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     copy_by_table(s->arena, &image_record_type, record, &s->record);
     if (manifest) {
+        AUTO(free) char *config_path = r->config_digest ? blob_file_path(root, r->config_digest) : NULL;
+        d->config_path = arena_strdup(s->arena, config_path);
         d->config_media_type = image_record_text(s->arena, manifest->config->media_type);
         d->artifact_type = image_record_text(s->arena, manifest->artifact_type);
         d->annotations = rt_labels_copy(s->arena, &manifest->annotations);

@@ -74,8 +74,7 @@ static struct layers count_layers(const struct wasm_image *image)
 static int check_layers(const struct wasm_image *image, const struct layers *l, struct err *err)
 {
     if (l->type == MEDIA_SPIN)
-        return err_set(err, -EOPNOTSUPP,
-                       "the image is a Spin application of the form that Spin 1 wrote: push it with a newer one");
+        return err_set(err, -EOPNOTSUPP, "the image is a Spin application without a description");
     if (l->type == MEDIA_CNCF && image->layers_len != 1)
         return err_set(err, -EOPNOTSUPP, "a Wasm artifact has one layer, this one has %zu", image->layers_len);
     if (l->modules > 1)
@@ -114,8 +113,12 @@ static int choose_layer(const struct choosing *c, struct wasm_choice *ret, struc
     const struct layers l = count_layers(image);
     if (l.modules == 0 && l.type == MEDIA_OTHER && !l.spin)
         return 1;
-    if (l.spin && l.spin->blob_path) {
-        *ret = (struct wasm_choice){ .wasm = true, .spin = l.spin->blob_path };
+    /* Spin 1 wrote the description as the image's configuration. */
+    const char *spin = l.spin                                             ? l.spin->blob_path
+                       : media_of(image->config_media_type) == MEDIA_SPIN ? image->config_path
+                                                                          : NULL;
+    if (spin) {
+        *ret = (struct wasm_choice){ .wasm = true, .spin = spin };
         return 0;
     }
     int rc = check_layers(image, &l, err);
@@ -272,10 +275,27 @@ static int read_file_of(const struct place *place, struct arena *arena, struct m
     return rc < 0 ? err_wrap(err, "%s", ret->path) : 0;
 }
 
+static const char *file_identity(const struct wasm_image *image, const struct merged_file *file, struct arena *arena)
+{
+    return arena_printf(arena, "%s:%s", image->id, file->inside);
+}
+
+int wasm_image_find(const struct wasm_image *image, const char *path, struct arena *arena, struct wasm_file *ret,
+                    struct err *err)
+{
+    struct merged_file file;
+    int rc = merged_open(&image->lower_dirs, path, arena, &file, err);
+    if (rc != 0)
+        return rc < 0 ? rc : err_set(err, -EINVAL, "the image has no file \"%s\"", path);
+    (void)close(file.fd);
+    *ret = (struct wasm_file){ file.path, file.layer, file_identity(image, &file, arena) };
+    return ret->identity ? 0 : no_room(err);
+}
+
 static int take_file(const struct choosing *c, const struct place *place, const struct merged_file *file,
                      struct wasm_choice *ret, struct err *err)
 {
-    const char *identity = place->volume ? NULL : arena_printf(c->arena, "%s:%s", c->image->id, file->inside);
+    const char *identity = place->volume ? NULL : file_identity(c->image, file, c->arena);
     if (!place->volume && !identity)
         return no_room(err);
     *ret = (struct wasm_choice){
@@ -302,6 +322,25 @@ static int choose_plugin(const struct choosing *c, struct wasm_choice *ret, stru
     if (content == CONTENT_ABSENT)
         return 1;
     return content == CONTENT_ELF ? refuse_compiled(PLUGIN, err) : take_file(c, &last, &file, ret, err);
+}
+
+/* The manifest counts only if the container names no program. SpinKube's command is "/". */
+static bool may_be_spin(const struct entry *entry, enum declared declared, enum verdict verdict)
+{
+    return str_eq(entry->path, "/") || str_eq(entry->path, WASM_SPIN_MANIFEST) || verdict == MISSING ||
+           verdict == UNKNOWN || (!entry->path[0] && declared != DECLARED_NOT);
+}
+
+/* Returns a positive number if the image has no manifest. */
+static int choose_spin_manifest(const struct choosing *c, struct wasm_choice *ret, struct err *err)
+{
+    struct merged_file file;
+    int rc = merged_open(&c->image->lower_dirs, WASM_SPIN_MANIFEST, c->arena, &file, err);
+    if (rc != 0)
+        return rc;
+    (void)close(file.fd);
+    *ret = (struct wasm_choice){ .wasm = true, .rootfs = true, .spin_manifest = true };
+    return 0;
 }
 
 static int choose_file(const struct choosing *c, struct wasm_choice *ret, struct err *err)
@@ -333,6 +372,8 @@ static int choose_file(const struct choosing *c, struct wasm_choice *ret, struct
         return rc;
     }
     rc = plugin && verdict != TEXT ? choose_plugin(c, ret, err) : 1;
+    if (rc > 0 && may_be_spin(&c->entry, declared, verdict))
+        rc = choose_spin_manifest(c, ret, err);
     if (rc <= 0)
         return rc;
     if (verdict != NATIVE)
@@ -363,6 +404,7 @@ int wasm_image_of(const struct rt_image_detail *detail, struct arena *arena, str
     *ret = (struct wasm_image){
         .id = detail->image.id,
         .config_media_type = detail->config_media_type,
+        .config_path = detail->config_path,
         .artifact_type = detail->artifact_type,
         .os = detail->os,
         .architecture = detail->architecture,

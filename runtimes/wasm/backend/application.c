@@ -1,163 +1,130 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* application.c - reads the description of a Spin application on a worker, and finds the modules that it names. */
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
-#include <string.h>
-#include <sys/sendfile.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "backend_private.h"
-#include "base/cleanup.h"
-#include "base/effect.h"
 #include "base/file.h"
 #include "base/limits.h"
-#include "base/mem.h"
-#include "base/proc.h"
 #include "base/str.h"
-#include "digest.h"
+#include "base/work.h"
+#include "bundle/layers.h"
+#include "image/image.h"
 
-int application_read(const char *path, const struct rt_container_config *config, struct arena *arena,
-                     struct spin_application *ret, struct err *err)
+/* The job owns or references all its inputs, because the bundle may be freed while it runs. */
+struct application_job {
+    struct work work;
+    const struct rt_image_detail *detail;
+    const char *compile, *description;
+    struct rt_strings env, volumes;
+    struct application result;
+    application_fn done; /* It is NULL once the job is cancelled. */
+    void *user;
+};
+
+const struct wasm_layer *application_layer(const struct wasm_image *image, const char *digest)
 {
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_SPIN_DESCRIPTION_BYTES);
-    const char **items = arena_alloc(arena, (config->envs_len + 1) * sizeof(*items));
-    const struct rt_strings env = { items, config->envs_len };
-
-    for (size_t i = 0; items && i < config->envs_len; i++)
-        items[i] = arena_printf(arena, "%s=%s", config->envs[i].key, config->envs[i].value);
-    if (arena_failed(arena))
-        return err_set(err, -E2BIG, "the container's configuration is too large");
-    if (file_read(AT_FDCWD, path, &text, err) < 0)
-        return err->code;
-    return spin_read(buf_str(&text), text.len, &env, arena, ret, err);
-}
-
-const struct wasm_layer *application_layer(const struct wasm_image *image, const struct spin_content *content)
-{
-    for (size_t i = 0; content->digest && i < image->layers_len; i++)
-        if (str_eq(image->layers[i].digest, content->digest) && image->layers[i].blob_path)
+    for (size_t i = 0; digest && i < image->layers_len; i++)
+        if (str_eq(image->layers[i].digest, digest) && image->layers[i].blob_path)
             return &image->layers[i];
     return NULL;
 }
 
-/* ---- the files of its components ---- */
-
-/* Spin packs the files of each component into an archive when there would be 500 layers or more. The description does
- * not say which archive is whose: a file is found by its path and its digest. */
-#define ARCHIVE_TYPE "application/vnd.wasm.content.bundle.v1.tar+gzip"
-enum { UNPACK_MS = 2 * 60 * 1000 };
-
-struct filling {
-    const struct wasm_image *image;
-    char **archives; /* folders, unpacked */
-};
-
-static int unpack_archive(const char *program, const char *blob, const char *dir, struct err *err)
+static int find_in_image(const struct application_job *job, const struct wasm_image *image, const char *path,
+                         struct wasm_file *ret, struct err *err)
 {
-    AUTO(buf_done) struct buf said = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
-    AUTO(close) int fd = open(blob, O_RDONLY | O_CLOEXEC);
-    const char *const argv[] = { "oarsman-unpack", NULL };
-    const struct proc_fd in = { .fd = fd, .child_fd = 0 };
-    const struct proc_spec spec = {
-        .path = program, .argv = argv, .cwd = dir, .fds = &in, .fds_len = 1, .death_signal = SIGKILL
-    };
-    struct proc_exit exit;
+    AUTO(free) char *clean = path_clean(path);
 
-    if (fd < 0)
-        return err_errno(err, errno, "%s", blob);
-    effect("unpack files");
-    if (path_mkdirs(dir, 0700, err) < 0 || proc_run(&spec, UNPACK_MS, NULL, &said, &exit, err) < 0)
-        return err->code;
-    if (exit.timed_out)
-        return err_set(err, -ETIMEDOUT, "unpacking took longer than %d s", UNPACK_MS / 1000);
-    return exit.code ? err_set(err, -EINVAL, "%.*s", (int)strcspn(buf_str(&said), "\n"), buf_str(&said)) : 0;
+    for (size_t i = 0; i < job->volumes.len; i++)
+        if (path_is_within(clean, job->volumes.items[i]))
+            return err_set(err, -EOPNOTSUPP, "%s must come from the image, but a volume is mounted at %s", clean,
+                           job->volumes.items[i]);
+    return wasm_image_find(image, path, job->result.arena, ret, err);
 }
 
-static bool file_has_digest(int fd, const char *digest)
+static int read_manifest(struct application_job *job, const struct wasm_image *image, struct err *err)
 {
-    AUTO(digest_free) struct digest_state *hash = digest_new(digest);
-    char chunk[16 * KIB], got[DIGEST_TEXT_MAX];
-    struct stat st;
-    off_t at = 0;
-
-    if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
-        return false;
-    for (ssize_t n; (n = pread(fd, chunk, sizeof(chunk), at)) > 0; at += n)
-        digest_add(hash, chunk, (size_t)n);
-    digest_text(hash, got);
-    return str_eq(got, digest);
-}
-
-static int open_content(const struct filling *from, const struct spin_file *f, int *ret_fd, struct err *err)
-{
-    const struct wasm_layer *layer = application_layer(from->image, &f->content);
-
-    if (layer) {
-        *ret_fd = open(layer->blob_path, O_RDONLY | O_CLOEXEC);
-        return *ret_fd < 0 ? err_errno(err, errno, "%s", layer->blob_path) : 0;
-    }
-    for (char **archive = from->archives; *archive && digest_check(f->content.digest, NULL) == 0; archive++) {
-        AUTO(close) int dir_fd = open(*archive, O_PATH | O_DIRECTORY | O_CLOEXEC);
-        AUTO(close) int fd = -1;
-
-        if (path_open_beneath(dir_fd, f->path, O_RDONLY | O_NONBLOCK, 0, &fd, NULL) == 0 &&
-            file_has_digest(fd, f->content.digest)) {
-            *ret_fd = TAKE_FD(fd);
-            return 0;
-        }
-    }
-    return err_set(err, -EINVAL, "file \"%s\" is in none of the image's layers", f->path);
-}
-
-static int application_file_make(const struct filling *from, const struct spin_file *f, int folder_fd, struct err *err)
-{
-    AUTO(free) char *path = path_clean(f->path);
-    char *name = strrchr(path, '/');
-    AUTO(close) int parent_fd = -1;
-    AUTO(close) int from_fd = -1;
+    AUTO(buf_done) struct buf json = BUF_INIT(LIMIT_SPIN_DESCRIPTION_BYTES + 1);
     AUTO(close) int fd = -1;
-    ssize_t n = 1;
+    const char *const argv[] = { job->compile, "--toml-to-json", NULL };
+    const struct filter converter = { .argv = argv, .deadline_ms = LIMIT_SPIN_TOML_MS };
+    struct wasm_file file = { .path = NULL };
 
-    *name++ = '\0';
-    if ((!f->content.inline_.data && open_content(from, f, &from_fd, err) < 0) ||
-        path_mkdirs_beneath(folder_fd, path[0] ? path : "/", 0755, &parent_fd, err) < 0)
+    if (find_in_image(job, image, WASM_SPIN_MANIFEST, &file, err) < 0 ||
+        layer_file_open(file.layer, file.path, &fd, err) < 0)
         return err->code;
-    fd = openat(parent_fd, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0644);
-    if (fd >= 0 && from_fd < 0)
-        return file_write_all(fd, f->content.inline_.data, f->content.inline_.len, err);
-    while (fd >= 0 && n > 0)
-        n = sendfile(fd, from_fd, NULL, 1 << 30);
-    return fd < 0 || n < 0 ? err_errno(err, errno, "%s", f->path) : 0;
+    if (filter_run(&converter, fd, &json, err) < 0 ||
+        spin_read_manifest(buf_str(&json), json.len, &job->env, job->result.arena, &job->result.spin, err) < 0)
+        return err_wrap(err, WASM_SPIN_MANIFEST);
+    return 0;
 }
 
-int application_files_make(const struct spin_application *app, const struct wasm_image *image, const char *unpack,
-                           const char *dir, struct err *err)
+static int read_locked(struct application_job *job, struct err *err)
 {
-    AUTO(free) char *unpacked = xasprintf("%s.archives", dir);
-    AUTO(strv_free) char **archives = strv_new();
+    AUTO(buf_done) struct buf json = BUF_INIT(LIMIT_SPIN_DESCRIPTION_BYTES);
 
-    for (size_t i = 0; i < image->layers_len; i++) {
-        const struct wasm_layer *layer = &image->layers[i];
+    if (file_read(AT_FDCWD, job->description, &json, err) < 0)
+        return err_wrap(err, "the application's description");
+    return spin_read(buf_str(&json), json.len, &job->env, job->result.arena, &job->result.spin, err);
+}
 
-        if (!layer->blob_path || !str_eq(layer->media_type, ARCHIVE_TYPE))
-            continue;
-        strv_pushf(&archives, "%s/%zu", unpacked, i);
-        if (unpack_archive(unpack, layer->blob_path, archives[strv_len(archives) - 1], err) < 0)
-            return err_wrap(err, "the archive %s", str_or(layer->digest, "of its files"));
-    }
-    for (size_t i = 0; i < app->files_len; i++) {
-        const struct wasm_part *part = &app->app.parts.items[app->files[i].part];
-        AUTO(free) char *folder = xasprintf("%s/%s", dir, part->id);
-        AUTO(close) int fd = -1;
+static int find_module(const struct application_job *job, const struct wasm_image *image,
+                       const struct spin_content *module, struct wasm_file *ret, struct err *err)
+{
+    const struct wasm_layer *layer = application_layer(image, module->digest);
 
-        if (path_mkdirs(folder, 0755, err) < 0)
-            return err->code;
-        fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (fd < 0)
-            return err_errno(err, errno, "%s", folder);
-        if (application_file_make(&(struct filling){ image, archives }, &app->files[i], fd, err) < 0)
-            return err_wrap(err, "component %s", part->id);
-    }
-    return path_remove_tree(unpacked, err);
+    if (module->path)
+        return find_in_image(job, image, module->path, ret, err);
+    if (!layer)
+        return err_set(err, -EINVAL, "its module is in none of the image's layers");
+    *ret = (struct wasm_file){ .path = layer->blob_path, .identity = layer->digest };
+    return 0;
+}
+
+static int application_job_run(void *request, struct err *err)
+{
+    struct application_job *job = request;
+    struct application *a = &job->result;
+    struct wasm_image image;
+
+    if (wasm_image_of(job->detail, job->work.arena, &image, err) < 0 ||
+        (job->description ? read_locked(job, err) : read_manifest(job, &image, err)) < 0)
+        return err->code;
+    for (size_t i = 0; i < a->spin.app.parts.len; i++)
+        if (find_module(job, &image, &a->spin.assets[i].module, &a->modules[i], err) < 0)
+            return err_wrap(err, "component %s", a->spin.parts[i].id);
+    return 0;
+}
+
+static void application_job_done(void *user, const struct err *err)
+{
+    struct application_job *job = user;
+
+    if (job->done)
+        job->done(job->user, err, &job->result);
+    (void)arena_unref(job->result.arena);
+    (void)rt_image_detail_unref(job->detail);
+}
+
+struct application_job *application_load(struct loop *loop, const struct application_input *in, application_fn done,
+                                         void *user)
+{
+    struct application_job *job = work_new(sizeof(*job));
+
+    job->detail = rt_image_detail_ref(in->detail);
+    job->compile = arena_strdup(job->work.arena, in->compile);
+    job->description = arena_strdup(job->work.arena, in->description);
+    job->env = rt_strings_copy(job->work.arena, &in->env);
+    job->volumes = rt_strings_copy(job->work.arena, &in->volumes);
+    job->result.arena = arena_new(LIMIT_SPIN_MEMORY_BYTES);
+    job->done = done;
+    job->user = user;
+    work_start(&job->work, loop, in->description ? WORKER_RUNTIME : WORKER_DISK, application_job_run,
+               application_job_done, job);
+    return job;
+}
+
+void application_cancel(struct application_job *job)
+{
+    job->done = NULL;
 }

@@ -24,6 +24,7 @@ struct wasm_argv_input {                       /* all borrowed */
     const char *title;                         /* the image's; NULL: it has none */
     const char *name;                          /* the container's */
     const struct wasm_choice *choice;
+    const char *component; /* The id of a Spin command precedes all arguments. It is NULL for other guests. */
 };
 
 /* At least one; without the function of "module.wasm#function". Caller owns: strv_free(). */
@@ -50,24 +51,73 @@ struct wasm_spec_input {
     const struct wasm_application *application; /* NULL: there is but one module */
     uint16_t port;                              /* of a handler; 0: the usual one */
     const char *files;                          /* folder of the application's files; NULL: it has none */
+    const char *address;                        /* A handler listens on this IP address, or on all if it is NULL. */
+    bool databases;                             /* A module needs the database drivers. */
     enum wasm_kind kind;
     const char *function;     /* NULL: the usual export */
     const char *mount_ns;     /* path of the small namespace */
     const char *cgroup_procs; /* separated by colons */
 };
 
-/* -E2BIG beyond LIMIT_CONTAINER_SPEC_BYTES. */
+/* -E2BIG beyond LIMIT_CONTAINER_SPEC_BYTES; -EINVAL for an invalid annotation of the pod. */
 int wasm_spec_write(const struct wasm_spec_input *in, struct buf *out, struct err *err);
 
-/*
- * ---- application.c: what the image of a Spin application holds ----
- */
+/* ---- application.c ---- */
 
-/* Reads the description, as the container's environment has it. On the loop: it is small. */
-int application_read(const char *path, const struct rt_container_config *config, struct arena *arena,
-                     struct spin_application *ret, struct err *err);
-/* The layer with that content. NULL: the image has none. */
-const struct wasm_layer *application_layer(const struct wasm_image *image, const struct spin_content *content);
-/* Puts the files of each component into a folder of its own below dir. Blocking. */
-int application_files_make(const struct spin_application *app, const struct wasm_image *image, const char *unpack,
-                           const char *dir, struct err *err);
+struct loop;
+struct application_job;
+
+struct application_input {
+    const struct rt_image_detail *detail;
+    const char *description;        /* This is the path of a locked application, or NULL for the image's manifest. */
+    const char *compile;            /* the path of oarsman-wasm-compile */
+    struct rt_strings env, volumes; /* The volumes are clean mount paths. */
+};
+struct application { /* Its pointers lead into the arena and into the image's detail. */
+    struct arena *arena;
+    struct spin_application spin;
+    struct wasm_file modules[LIMIT_SPIN_COMPONENTS]; /* for each part */
+};
+/* The application is borrowed. To keep it, copy the struct and reference its arena. */
+typedef void (*application_fn)(void *user, const struct err *err, const struct application *app);
+
+/* Copies the input. done is called once, later, on the loop, unless the job is cancelled before. */
+struct application_job *application_load(struct loop *loop, const struct application_input *in, application_fn done,
+                                         void *user);
+void application_cancel(struct application_job *job);
+/* Returns the blob layer with that digest, or NULL. */
+const struct wasm_layer *application_layer(const struct wasm_image *image, const char *digest);
+
+/* ---- files.c. Blocking ---- */
+
+struct files_input {
+    const struct wasm_image *image;
+    const char *unpack; /* the path of oarsman-unpack */
+    int root_fd;        /* The image's root file system is needed only for a manifest. */
+    struct rt_strings volumes;
+};
+/* Creates dir/ID for each component that has files. */
+int application_files_create(const struct spin_application *app, const struct files_input *in, const char *dir,
+                             struct err *err);
+
+/* ---- search.c. Blocking ---- */
+
+struct search_input {
+    int root_fd;
+    struct rt_strings volumes, excludes;
+    int64_t deadline_boot_ms;
+    /* Receives each regular file. A mounted directory comes first, without content, because it may be empty. */
+    int (*found)(void *user, const struct spin_file *file, struct err *err);
+    void *user;
+};
+int search_mount(const struct search_input *in, const struct spin_mount *mount, struct err *err);
+
+/* ---- filter.c. Blocking ---- */
+
+struct filter {
+    const char *const *argv; /* The first entry is the program's path. */
+    const char *cwd;
+    int deadline_ms;
+};
+/* out may be NULL. If the program fails, the first line of its standard error becomes the error. */
+int filter_run(const struct filter *filter, int input_fd, struct buf *out, struct err *err);

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "backend_private.h"
+#include "base/array.h"
 #include "base/cleanup.h"
 #include "base/effect.h"
 #include "base/file.h"
@@ -40,7 +41,7 @@
 
 struct wasm_backend {
     struct loop *loop;
-    char *program, *unpack, *state_dir;
+    char *program, *compile, *unpack, *state_dir;
     char **handlers;
     bool text_format;
     struct rt_cgroups *cgroups;
@@ -67,13 +68,16 @@ struct wasm_request { /* one bundle in the making */
     struct wasm_choice choice;
     struct rt_sandbox_place place; /* strings in the bundle's arena */
     const char *group;             /* path of the container's, as rt_cgroup_make() takes it */
-    const char *layer_dir;
+    const char *layer_dir, *files_dir;
     char **args;
     struct wasm_spec_input spec;
     struct rt_container_config with_volumes; /* the bundle's, and the image's volumes */
     struct user_ids user;
-    struct rt_user rt_user;      /* the same, for the supervisor */
-    struct spin_application app; /* of an image that is one */
+    struct rt_user rt_user;         /* the same, for the supervisor */
+    struct rt_strings env, volumes; /* as in struct application_input */
+    struct application_job *loading;
+    struct application app; /* of an image that is one */
+    struct spin_listen listen;
     struct wasm_wanted *wanted;
     size_t wanted_len, missing;
     rt_bundle_ready_fn ready;
@@ -88,6 +92,7 @@ static struct wasm_request *wasm_request_free(struct wasm_request *q)
     strv_free(q->args);
     user_ids_done(&q->user);
     free(q->wanted);
+    (void)arena_unref(q->app.arena);
     if (q->detail)
         (void)rt_image_detail_unref(q->detail);
     free(q);
@@ -116,10 +121,9 @@ static int wasm_request_choose(struct wasm_request *q, struct err *err)
     return q->choice.wasm ? 0 : RT_BUNDLE_NOT_MINE;
 }
 
-static int wasm_request_fill(struct wasm_request *q, struct err *err)
+static void set_arguments(struct wasm_request *q, const char *component)
 {
     const struct rt_container_config *c = q->bundle->config;
-    const struct wasm_backend *b = q->backend;
     const struct wasm_argv_input argv = {
         .command = &c->command,
         .args = &c->args,
@@ -128,15 +132,46 @@ static int wasm_request_fill(struct wasm_request *q, struct err *err)
         .title = json_map_get(&q->detail->annotations, TITLE),
         .name = c->name,
         .choice = &q->choice,
+        .component = component,
     };
+
+    strv_free(q->args);
+    q->args = wasm_argv(&argv);
+}
+
+/* The environment omits the defaults that the node adds, so that they do not set Spin variables such as "path". */
+static void list_env_and_volumes(struct wasm_request *q)
+{
+    const struct rt_container_config *c = q->bundle->config;
+    const struct rt_strings *image = &q->detail->run.env;
+    struct arena *a = q->bundle->arena;
+    const char **env = array_join(a, image->items, image->len, NULL, c->envs_len + 1, sizeof(*env));
+    const char **volumes = arena_alloc(a, (c->mounts_len + 1) * sizeof(*volumes));
+
+    for (size_t i = 0; env && i < c->envs_len; i++)
+        env[image->len + i] = arena_printf(a, "%s=%s", c->envs[i].key, c->envs[i].value);
+    for (size_t i = 0; volumes && i < c->mounts_len; i++) {
+        AUTO(free) char *path = path_clean(c->mounts[i].container_path);
+
+        volumes[i] = arena_strdup(a, path);
+    }
+    q->env = (struct rt_strings){ env, image->len + c->envs_len };
+    q->volumes = (struct rt_strings){ volumes, c->mounts_len };
+}
+
+static int wasm_request_fill(struct wasm_request *q, struct err *err)
+{
+    const struct rt_container_config *c = q->bundle->config;
+    const struct wasm_backend *b = q->backend;
     struct arena *a = q->bundle->arena;
     unsigned cuts = 0;
 
     rt_sandbox_place_copy(a, q->bundle->place, &q->place);
     q->group = arena_printf(a, "%s/%s", str_or(q->place.cgroup_parent, ""), q->bundle->id);
     q->layer_dir = arena_printf(a, "%s/containers/%s", b->state_dir, q->bundle->id);
-    strv_free(q->args);
-    q->args = wasm_argv(&argv);
+    q->files_dir = arena_printf(a, "%s/files", q->layer_dir);
+    set_arguments(q, NULL);
+    list_env_and_volumes(q);
     q->bundle->image = &q->detail->run;
     q->spec = (struct wasm_spec_input){
         .config = c,
@@ -166,34 +201,9 @@ static int wasm_request_fill(struct wasm_request *q, struct err *err)
     return 0;
 }
 
-/* One module, or those of the application, which get a place in it for their compiled code. */
-static int want_modules(struct wasm_request *q, struct err *err)
+static const char *image_name(const struct rt_bundle *b)
 {
-    struct arena *a = q->bundle->arena;
-    struct wasm_part *parts = NULL;
-
-    q->wanted_len = 1;
-    if (q->choice.spin) {
-        if (application_read(q->choice.spin, q->bundle->config, a, &q->app, err) < 0)
-            return err_wrap(err, "the Spin application in it");
-        q->wanted_len = q->app.app.parts.len;
-        parts = arena_alloc(a, q->wanted_len * sizeof(*parts));
-        if (!parts)
-            return err_set(err, -E2BIG, "the application is too large");
-        memcpy(parts, q->app.app.parts.items, q->wanted_len * sizeof(*parts));
-        q->app.app.parts.items = parts;
-        q->spec.application = &q->app.app;
-        q->spec.port = q->spec.port ? q->spec.port : q->app.port;
-        q->spec.files = q->app.files_len ? arena_printf(a, "%s/files", q->layer_dir) : NULL;
-    }
-    q->wanted = xcalloc(q->wanted_len, sizeof(*q->wanted));
-    for (size_t i = 0; i < q->wanted_len; i++) {
-        if (parts && !application_layer(&q->image, &q->app.modules[i]))
-            return err_set(err, -EINVAL, "the Spin application in it: component %s is in none of the image's layers",
-                           parts[i].id);
-        q->wanted[i] = (struct wasm_wanted){ .request = q, .part = parts ? &parts[i] : NULL };
-    }
-    return 0;
+    return str_or(b->config->image, str_or(b->config->image_id, "?"));
 }
 
 static int wasm_bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
@@ -218,8 +228,6 @@ static int wasm_bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
         r = wasm_request_choose(q, err);
     if (r == 0)
         r = wasm_request_fill(q, err);
-    if (r == 0)
-        r = want_modules(q, err);
     if (r == 0) {
         const struct rt_method_input choice = { .wasm = true, .launcher_is_default = b->launcher_is_default };
 
@@ -227,11 +235,13 @@ static int wasm_bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
         b->runtime = backend->program;
         b->data = TAKE_PTR(q);
     }
-    return r < 0 ? err_wrap(err, "image %s", str_or(b->config->image, str_or(b->config->image_id, "?"))) : r;
+    return r < 0 ? err_wrap(err, "image %s", image_name(b)) : r;
 }
 
 static void cancel_all(struct wasm_request *q)
 {
+    if (q->loading)
+        application_cancel(TAKE_PTR(q->loading));
     for (size_t i = 0; i < q->wanted_len; i++)
         if (q->wanted[i].wait)
             wasm_cache_wait_cancel(TAKE_PTR(q->wanted[i].wait));
@@ -244,9 +254,8 @@ static int take_module(const struct wasm_wanted *w, const struct wasm_module *mo
 
     if (!path)
         return err_set(err, -E2BIG, "the container's configuration is too large");
-    if (w->part && module->kind != WASM_HTTP)
-        return err_set(err, -EOPNOTSUPP, "component %s answers no HTTP requests: it exports %s", w->part->id,
-                       module->entry);
+    for (size_t i = 0; i < module->imports.len; i++)
+        q->spec.databases |= spin_is_database_import(module->imports.items[i]);
     if (w->part)
         w->part->artifact = path;
     else
@@ -274,25 +283,76 @@ static void on_module(void *user, const struct err *err, const struct wasm_modul
         q->ready(q->bundle, own.code ? &own : NULL);
 }
 
+static void compile_modules(struct wasm_request *q, const struct wasm_file *modules, size_t len)
+{
+    const struct spin_application *app = &q->app.spin;
+
+    q->wanted = xcalloc(len, sizeof(*q->wanted));
+    q->wanted_len = q->missing = len;
+    for (size_t i = 0; i < len; i++) {
+        struct wasm_wanted *w = &q->wanted[i];
+        const struct wasm_cache_request request = { .path = modules[i].path,
+                                                    .layer = modules[i].layer,
+                                                    .volume = q->choice.volume,
+                                                    .identity = modules[i].identity,
+                                                    .function = q->choice.function,
+                                                    .tenant = q->place.namespace_,
+                                                    .role = app->parts ? app->assets[i].role : WASM_ROLE_PLAIN };
+
+        *w = (struct wasm_wanted){ .request = q, .part = app->parts ? &app->parts[i] : NULL };
+        w->wait = wasm_cache_get(q->backend->cache, &request, on_module, w);
+    }
+}
+
+static void on_application(void *user, const struct err *err, const struct application *loaded)
+{
+    struct wasm_request *q = user;
+    const struct spin_application *app = &q->app.spin;
+
+    q->loading = NULL;
+    if (err) {
+        struct err own = *err;
+
+        (void)err_wrap(&own, "image %s: the Spin application in it", image_name(q->bundle));
+        q->ready(q->bundle, &own);
+        return;
+    }
+    q->app = *loaded;
+    (void)arena_ref(q->app.arena);
+    q->spec.application = &app->app;
+    q->spec.kind = app->kind;
+    q->spec.port = q->spec.port ? q->spec.port : SPIN_PORT_DEFAULT;
+    for (size_t i = 0; i < app->app.parts.len; i++)
+        if (app->parts[i].has_files)
+            q->spec.files = q->files_dir;
+    if (app->kind == WASM_COMMAND)
+        set_arguments(q, app->parts[0].id);
+    if (app->app.parts.len > 0)
+        compile_modules(q, q->app.modules, app->app.parts.len);
+    else
+        q->ready(q->bundle, NULL);
+}
+
 static void await(void *user, struct rt_bundle *b, rt_bundle_ready_fn ready)
 {
     struct wasm_backend *backend = user;
     struct wasm_request *q = b->data;
+    const struct wasm_file module = { .path = q->choice.path,
+                                      .layer = q->choice.layer,
+                                      .identity = q->choice.identity };
+    const struct application_input in = {
+        .detail = q->detail,
+        .description = q->choice.spin,
+        .compile = backend->compile,
+        .env = q->env,
+        .volumes = q->volumes,
+    };
 
     q->ready = ready;
-    q->missing = q->wanted_len;
-    for (size_t i = 0; i < q->wanted_len; i++) {
-        struct wasm_wanted *w = &q->wanted[i];
-        const struct wasm_layer *layer = w->part ? application_layer(&q->image, &q->app.modules[i]) : NULL;
-        const struct wasm_cache_request request = { .path = layer ? layer->blob_path : q->choice.path,
-                                                    .layer = q->choice.layer,
-                                                    .volume = q->choice.volume,
-                                                    .identity = layer ? layer->digest : q->choice.identity,
-                                                    .function = q->choice.function,
-                                                    .tenant = q->place.namespace_ };
-
-        w->wait = wasm_cache_get(backend->cache, &request, on_module, w);
-    }
+    if (q->choice.spin || q->choice.spin_manifest)
+        q->loading = application_load(backend->loop, &in, on_application, q);
+    else
+        compile_modules(q, &module, 1);
 }
 
 static void unawait(void *user, struct rt_bundle *b)
@@ -349,6 +409,28 @@ static int make_root(struct wasm_request *q, struct err *err)
     return volumes_add(root_fd, &q->detail->run.volumes, q->bundle->config, q->bundle->arena, &q->with_volumes, err);
 }
 
+static int create_files(const struct wasm_request *q, struct err *err)
+{
+    AUTO(close) int root_fd = q->spec.rootfs ? open(q->spec.rootfs, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+    const struct files_input in = {
+        .image = &q->image, .unpack = q->backend->unpack, .root_fd = root_fd, .volumes = q->volumes
+    };
+
+    if (q->spec.rootfs && root_fd < 0)
+        return err_errno(err, errno, "%s", q->spec.rootfs);
+    return application_files_create(&q->app.spin, &in, q->spec.files, err);
+}
+
+/* SpinKube also runs single components, so its variable applies to every handler. */
+static int apply_listen_address(struct wasm_request *q, struct err *err)
+{
+    if (q->spec.kind == WASM_HTTP && spin_listen_read(&q->env, &q->listen, err) < 0)
+        return err->code;
+    q->spec.address = str_or(q->listen.address, NULL);
+    q->spec.port = q->listen.port ? q->listen.port : q->spec.port;
+    return 0;
+}
+
 static int wasm_bundle_write_config(struct wasm_request *q, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
@@ -378,12 +460,14 @@ static int wasm_bundle_write_config(struct wasm_request *q, struct err *err)
 static int wasm_bundle_make(struct rt_bundle *b, struct err *err)
 {
     struct wasm_request *q = b->data;
-    int r = wasm_bundle_make_group(q, err);
+    int r = apply_listen_address(q, err);
 
+    if (r == 0)
+        r = wasm_bundle_make_group(q, err);
     if (r == 0)
         r = make_root(q, err);
     if (r == 0 && q->spec.files)
-        r = application_files_make(&q->app, &q->image, q->backend->unpack, q->spec.files, err);
+        r = create_files(q, err);
     if (r == 0)
         r = wasm_bundle_write_config(q, err);
     q->rt_user = user_as_rt(&q->user);
@@ -408,17 +492,12 @@ static int wasm_bundle_unmake(void *user, const struct rt_bundle *bundle, struct
 
 /* ---- after an upgrade of the engine ---- */
 
-static void nobody_waits(void *user, const struct err *err, const struct wasm_module *module)
-{
-    (void)user, (void)err, (void)module;
-}
-
 static void renew_one(struct wasm_backend *b, const char *layer, const char *path, const char *identity)
 {
     const struct wasm_cache_request request = { .path = path, .layer = layer, .identity = identity };
 
-    if (path && identity && wasm_cache_outdated(b->cache, identity))
-        (void)wasm_cache_get(b->cache, &request, nobody_waits, b);
+    if (path && identity)
+        wasm_cache_renew(b->cache, &request);
 }
 
 /* This keeps the layers of all other images from being mounted and read. */
@@ -522,6 +601,7 @@ int wasm_backend_new(struct loop *loop, const struct wasm_backend_config *config
     b->loop = loop;
     list_init(&b->renewals);
     b->program = xstrdup(config->program);
+    b->compile = xstrdup(config->compile);
     b->unpack = xstrdup(config->unpack);
     b->state_dir = xstrdup(config->state_dir);
     b->handlers = strv_copy(config->handlers);
@@ -555,6 +635,7 @@ struct wasm_backend *wasm_backend_free(struct wasm_backend *b)
     if (b->mount_ns_fd >= 0)
         (void)close(b->mount_ns_fd);
     free(b->program);
+    free(b->compile);
     free(b->unpack);
     free(b->state_dir);
     strv_free(b->handlers);

@@ -19,11 +19,11 @@
 
 char **wasm_argv(const struct wasm_argv_input *in)
 {
-    const char *name = str_or(in->title, in->name);
+    const char *name = str_or(in->component, str_or(in->title, in->name));
     char **given = NULL, **all;
 
     (void)process_args(in->command, in->args, in->entrypoint, in->cmd, &given, NULL); /* there may be none */
-    if (given && (in->choice->entry || in->command->len > 0 || in->entrypoint->len > 0)) {
+    if (given && !in->component && (in->choice->entry || in->command->len > 0 || in->entrypoint->len > 0)) {
         char *hash = in->choice->function ? strchr(given[0], '#') : NULL;
 
         if (hash == given[0]) {
@@ -161,7 +161,10 @@ static void write_annotations(const struct wasm_spec_input *in, struct json_writ
     write_annotation(WASM_BUNDLE_ALLOWED_HOSTS, of_pod(in, WASM_POD_ALLOWED_HOSTS, WASM_POD_KRUSTLET_ALLOWED_DOMAINS),
                      w);
     write_annotation(WASM_BUNDLE_MAX_OUTBOUND, of_pod(in, WASM_POD_MAX_OUTBOUND, WASM_POD_KRUSTLET_MAX_REQUESTS), w);
-    write_annotation(WASM_BUNDLE_SLEEP_AFTER, in->config->idle_ms ? idle : NULL, w);
+    write_annotation(WASM_BUNDLE_MAX_REQUESTS, json_map_get(&in->config->annotations, WASM_POD_MAX_REQUESTS), w);
+    write_annotation(WASM_BUNDLE_ADDRESS, in->address, w);
+    write_annotation(WASM_BUNDLE_DATABASES, in->databases ? "1" : NULL, w);
+    write_annotation(WASM_BUNDLE_SLEEP_AFTER, in->kind == WASM_HTTP && in->config->idle_ms ? idle : NULL, w);
     write_annotation(WASM_BUNDLE_TERMINATION_LOG, termination, w);
     write_annotation(WASM_BUNDLE_MOUNT_NS, in->mount_ns, w);
     write_annotation(WASM_BUNDLE_CGROUP_PROCS, in->cgroup_procs, w);
@@ -171,8 +174,13 @@ static void write_annotations(const struct wasm_spec_input *in, struct json_writ
 int wasm_spec_write(const struct wasm_spec_input *in, struct buf *out, struct err *err)
 {
     struct json_writer w = JSON_WRITER(out);
+    const char *max_requests = json_map_get(&in->config->annotations, WASM_POD_MAX_REQUESTS);
+    int64_t number;
     int r;
 
+    if (max_requests && str_to_i64(max_requests, 1, WASM_MAX_REQUESTS_MAX, &number) < 0)
+        return err_set(err, -EINVAL, "annotation " WASM_POD_MAX_REQUESTS ": \"%s\" is not a number from 1 to %d",
+                       max_requests, WASM_MAX_REQUESTS_MAX);
     json_write_object(&w);
     json_write_key_string(&w, "ociVersion", "1.0.2");
     wasm_write_process(in, &w);

@@ -3,10 +3,12 @@
 
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/cleanup.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "pattern.h"
 
 JSON_TYPE(wasm_part, WASM_PART_FIELDS);
 JSON_TYPE(wasm_route, WASM_ROUTE_FIELDS);
@@ -22,74 +24,10 @@ const char *wasm_env_get(const char *const *env, size_t len, const char *name)
     return NULL;
 }
 
-#define WELL_KNOWN "/.well-known/spin/health"
-
-struct piece { /* of a path, between two slashes */
-    const char *at;
-    size_t len;
-};
-
-/* False: the path has ended. Slashes in a row count as one, and the last one not at all. */
-static bool next_piece(const char **path, struct piece *ret)
-{
-    const char *at = *path + strspn(*path, "/");
-
-    *ret = (struct piece){ at, strcspn(at, "/?") };
-    *path = at + ret->len;
-    return ret->len > 0;
-}
-
-/* From the least exact to the most. */
-enum fit { FIT_NONE, FIT_REST, FIT_NAME, FIT_WORD };
-
-static enum fit piece_fit(const struct piece *pattern, const struct piece *path)
-{
-    if (pattern->len == 3 && memcmp(pattern->at, "...", 3) == 0)
-        return FIT_REST;
-    if (pattern->len > 1 && pattern->at[0] == ':')
-        return FIT_NAME;
-    return pattern->len == path->len && memcmp(pattern->at, path->at, path->len) == 0 ? FIT_WORD : FIT_NONE;
-}
-
-/* FIT_NONE: the path does not fit. Else how well it does at the given piece; behind the end of both FIT_WORD. */
-static enum fit fit_at(const char *pattern, const char *path, size_t nth)
-{
-    enum fit found = FIT_WORD;
-
-    for (size_t i = 0;; i++) {
-        struct piece wanted, given;
-        bool has_wanted = next_piece(&pattern, &wanted), has_given = next_piece(&path, &given);
-        enum fit fit = has_wanted ? piece_fit(&wanted, &given) : has_given ? FIT_NONE : FIT_WORD;
-
-        if (has_wanted && !has_given && fit != FIT_REST)
-            return FIT_NONE;
-        if (i == nth || (i < nth && fit == FIT_REST))
-            found = fit;
-        if (fit == FIT_NONE || fit == FIT_REST || !has_wanted)
-            return fit == FIT_NONE ? FIT_NONE : found;
-    }
-}
-
-static bool fits_better(const char *pattern, const char *than, const char *path)
-{
-    size_t pieces = 1;
-
-    for (const char *c = path; *c && *c != '?'; c++)
-        pieces += *c == '/';
-    for (size_t i = 0; i <= pieces; i++) {
-        enum fit a = fit_at(pattern, path, i), b = fit_at(than, path, i);
-
-        if (a != b)
-            return a > b;
-    }
-    return true;
-}
-
-/* ---- what a handler is told ---- */
-
 struct header_sink {
     wasm_header_fn add;
     void *user;
+    struct route_span wildcard; /* Its pointer is NULL if the route has no wildcard. */
 };
 
 static void add_slice(const struct header_sink *sink, const char *name, const char *value, size_t len)
@@ -99,42 +37,58 @@ static void add_slice(const struct header_sink *sink, const char *name, const ch
     sink->add(sink->user, name, text);
 }
 
-/* Returns the part of the path that the trailing wildcard matches. */
-static const char *add_parameters(const struct header_sink *sink, const char *pattern, const char *path)
+static void add_capture(void *user, struct route_span name, struct route_span value)
 {
-    struct piece wanted, given;
+    struct header_sink *sink = user;
+    AUTO(free) char *header = NULL;
 
-    for (const char *rest = path; next_piece(&pattern, &wanted); rest = path) {
-        bool has_given = next_piece(&path, &given);
-
-        if (piece_fit(&wanted, &given) == FIT_REST)
-            return rest;
-        if (has_given && wanted.at[0] == ':') {
-            AUTO(free) char *name = xasprintf("spin-path-match-%.*s", (int)wanted.len - 1, wanted.at + 1);
-
-            for (char *c = name; *c; c++)
-                *c = *c == '_' ? '-' : (char)tolower((unsigned char)*c);
-            add_slice(sink, name, given.at, given.len);
-        }
+    if (name.len == 0) {
+        sink->wildcard = value;
+        return;
     }
-    return "";
+    header = xasprintf("spin-path-match-%.*s", (int)name.len, name.at);
+    for (char *c = header; *c; c++)
+        *c = (char)(*c == '_' ? '-' : tolower((unsigned char)*c));
+    add_slice(sink, header, value.at, value.len);
 }
 
-static void add_request_headers(const struct header_sink *sink, const char *pattern, const struct wasm_request_line *r)
+static struct route_span request_path(const struct wasm_request_line *request)
 {
-    size_t prefix = strlen(pattern) - (str_has_suffix(pattern, "/...") ? strlen("/...") : 0);
-    AUTO(free) char *url = xasprintf("http://%s%s", r->host, r->target);
-    const char *rest;
+    return (struct route_span){ request->target, strcspn(request->target, "?") };
+}
+
+static char *path_info(const struct wasm_request_line *request, struct route_span wildcard)
+{
+    struct route_span path = request_path(request);
+
+    if (request->chained)
+        return xstrndup(path.at, path.len);
+    if (!wildcard.at)
+        return xstrdup("");
+    return xasprintf("%s%.*s%s", wildcard.len > 0 ? "/" : "", (int)wildcard.len, wildcard.at,
+                     path.len > 0 && path.at[path.len - 1] == '/' ? "/" : "");
+}
+
+static void add_request_headers(struct header_sink *sink, const char *base, const struct wasm_route *route,
+                                const struct wasm_request_line *request)
+{
+    const char *declared = route->declared ? route->declared : route->pattern;
+    size_t prefix = strlen(declared) - (str_has_suffix(declared, "/...") ? strlen("/...") : 0);
+    AUTO(free) char *url = xasprintf("http://%s%s", str_or(request->host, "localhost"), request->target);
+    AUTO(free) char *info = NULL;
 
     sink->add(sink->user, "spin-full-url", url);
-    sink->add(sink->user, "spin-matched-route", pattern);
-    sink->add(sink->user, "spin-base-path", "/");
-    sink->add(sink->user, "spin-raw-component-route", pattern);
-    add_slice(sink, "spin-component-route", pattern, prefix);
-    sink->add(sink->user, "spin-client-addr", r->chained ? "0.0.0.0:0" : r->client);
-    rest = add_parameters(sink, pattern, r->target);
-    add_slice(sink, "spin-path-info", rest, strcspn(rest, "?"));
+    sink->add(sink->user, "spin-matched-route", route->pattern);
+    sink->add(sink->user, "spin-base-path", request->chained ? "/" : str_or(base, "/"));
+    sink->add(sink->user, "spin-raw-component-route", declared);
+    add_slice(sink, "spin-component-route", declared, prefix);
+    sink->add(sink->user, "spin-client-addr", request->chained ? "0.0.0.0:0" : request->client);
+    (void)route_pattern_matches(route->pattern, request_path(request), add_capture, sink);
+    info = path_info(request, sink->wildcard);
+    sink->add(sink->user, "spin-path-info", info);
 }
+
+/* ---- choosing the route ---- */
 
 static bool is_for(const struct wasm_route *r, const struct wasm_request_line *request)
 {
@@ -142,27 +96,43 @@ static bool is_for(const struct wasm_route *r, const struct wasm_request_line *r
 
     if (!r->host)
         return !request->chained;
-    return request->chained && strlen(r->host) == len && memcmp(r->host, request->host, len) == 0;
+    return request->chained && strlen(r->host) == len && strncasecmp(r->host, request->host, len) == 0;
+}
+
+static const struct wasm_route *well_known_route(const struct wasm_application *app, struct route_span path)
+{
+    static const struct wasm_route healthy = { .pattern = WASM_WELL_KNOWN "health", .status = 200, .body = "OK" };
+
+    if (route_pattern_matches(healthy.pattern, path, NULL, NULL))
+        return &healthy;
+    return app->info && route_pattern_matches(app->info->pattern, path, NULL, NULL) ? app->info : NULL;
+}
+
+static const struct wasm_route *best_route(const struct wasm_application *app, const struct wasm_request_line *request)
+{
+    struct route_span path = request_path(request);
+    const struct wasm_route *best = NULL;
+
+    if (!request->chained && str_has_prefix(request->target, WASM_WELL_KNOWN))
+        return well_known_route(app, path);
+    for (size_t i = 0; i < app->routes.len; i++) {
+        const struct wasm_route *r = &app->routes.items[i];
+
+        if (is_for(r, request) && route_pattern_matches(r->pattern, path, NULL, NULL) &&
+            (!best || route_pattern_precedes(r->pattern, best->pattern)))
+            best = r;
+    }
+    return best;
 }
 
 const struct wasm_route *wasm_route_find(const struct wasm_application *app, const struct wasm_request_line *request,
                                          wasm_header_fn add_header, void *user)
 {
-    static const struct wasm_route healthy = { .pattern = WELL_KNOWN, .status = 200, .body = "OK" };
-    const struct wasm_route *best = NULL;
+    const struct wasm_route *route = best_route(app, request);
 
-    if (fit_at(WELL_KNOWN, request->target, 0) != FIT_NONE)
-        return &healthy;
-    for (size_t i = 0; i < app->routes.len; i++) {
-        const struct wasm_route *r = &app->routes.items[i];
-
-        if (is_for(r, request) && fit_at(r->pattern, request->target, 0) != FIT_NONE &&
-            (!best || fits_better(r->pattern, best->pattern, request->target)))
-            best = r;
-    }
-    if (best && !best->status)
-        add_request_headers(&(struct header_sink){ add_header, user }, best->pattern, request);
-    for (size_t i = 0; best && best->status && i < best->headers.len; i++)
-        add_header(user, best->headers.items[i].key, best->headers.items[i].value);
-    return best;
+    if (route && !route->status)
+        add_request_headers(&(struct header_sink){ .add = add_header, .user = user }, app->base, route, request);
+    for (size_t i = 0; route && i < route->headers.len; i++)
+        add_header(user, route->headers.items[i].key, route->headers.items[i].value);
+    return route;
 }

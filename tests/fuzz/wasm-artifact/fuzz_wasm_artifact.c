@@ -119,6 +119,10 @@ static void check_choice(const struct wasm_image *image, const struct wasm_ask *
     }
     if (!choice.wasm)
         return;
+    if (choice.spin_manifest) {
+        must(choice.rootfs && !choice.path);
+        return;
+    }
     if (choice.spin) { /* A Spin application has a description instead of a module. */
         must(str_has_prefix(choice.spin, home) && !choice.path && !choice.rootfs);
         return;

@@ -3,7 +3,7 @@
  * fuzz_spin_description.c - the description of a Spin application, with its templates and routes.
  *
  * The first line of an input is the target of a request, the second one an environment variable of the container, and
- * the rest is the description.
+ * the rest is a locked application, or a manifest as JSON.
  */
 #include <string.h>
 
@@ -33,16 +33,29 @@ static void check_file(const char *id, const char *path)
     assert(!strstr(wrapped, "/../"));
 }
 
-static void check_application(const struct spin_application *a)
+static void check_assets(const struct wasm_part *part, const struct spin_assets *assets, const char *path)
 {
-    assert(a->port > 0 && a->app.parts.len <= LIMIT_SPIN_COMPONENTS && a->files_len <= LIMIT_SPIN_FILES);
-    assert(a->app.routes.len > a->app.parts.len && a->app.routes.len <= LIMIT_SPIN_ROUTES + a->app.parts.len);
-    for (size_t i = 0; i < a->app.parts.len; i++)
-        assert(a->modules[i].digest || a->modules[i].inline_.data);
-    for (size_t i = 0; i < a->files_len; i++) {
-        assert(a->files[i].part < a->app.parts.len && a->app.parts.items[a->files[i].part].has_files);
-        check_file(a->app.parts.items[a->files[i].part].id, a->files[i].path);
+    assert(!assets->module.digest != !assets->module.path && assets->role != WASM_ROLE_PLAIN);
+    assert(part->has_files == (assets->files_len + assets->mounts_len > 0));
+    for (size_t i = 0; i < assets->files_len; i++)
+        check_file(part->id, assets->files[i].path);
+    for (size_t i = 0; i < assets->mounts_len; i++) {
+        assert(assets->mounts[i].source);
+        check_file(part->id, str_or(assets->mounts[i].destination, ""));
     }
+    for (size_t i = 0; i < assets->excludes.len; i++) {
+        const char *glob = assets->excludes.items[i];
+
+        assert(spin_glob_matches(glob, path) == str_eq(glob, path) || spin_is_glob(glob));
+    }
+}
+
+static void check_application(const struct spin_application *a, const char *path)
+{
+    assert(a->app.parts.len <= LIMIT_SPIN_COMPONENTS && a->app.routes.len <= LIMIT_SPIN_ROUTES + a->app.parts.len);
+    assert(a->kind == WASM_HTTP || (a->app.parts.len == 1 && a->app.routes.len == 0));
+    for (size_t i = 0; i < a->app.parts.len; i++)
+        check_assets(&a->parts[i], &a->assets[i], path);
     for (size_t i = 0; i < a->app.routes.len; i++) {
         const struct wasm_route *route = &a->app.routes.items[i];
 
@@ -75,6 +88,8 @@ static void check_bundle(const struct wasm_application *app, struct arena *arena
         return;
     assert(json_decode(&wasm_application_type, json.data, json.len, NULL, arena, &decoded, NULL) == 0);
     assert(decoded.parts.len == app->parts.len && decoded.routes.len == app->routes.len);
+    for (size_t i = 0; i < app->routes.len; i++)
+        assert(!decoded.routes.items[i].wagi_argv == !app->routes.items[i].wagi_argv);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
@@ -83,15 +98,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     const char *text = (const char *)data;
     AUTO(free) char *target = take_line(&text, &len);
     AUTO(free) char *variable = take_line(&text, &len);
-    const char *const env[] = { variable };
+    const char *const items[] = { variable };
+    const struct rt_strings env = { items, 1 };
+    struct spin_listen listen;
     struct spin_application a;
     struct err err = ERR_INIT;
 
-    if (spin_read(text, len, &(struct rt_strings){ env, 1 }, arena, &a, &err) < 0) {
+    if (spin_listen_read(&env, &listen, &err) < 0 ||
+        (spin_read(text, len, &env, arena, &a, &err) < 0 && spin_read_manifest(text, len, &env, arena, &a, &err) < 0)) {
         assert(err.code < 0 && err.msg[0]);
         return 0;
     }
-    check_application(&a);
+    check_application(&a, target);
     check_request(&a.app, &(struct wasm_request_line){ "inner.spin.internal", target, "192.0.2.1:4000", false });
     check_request(&a.app, &(struct wasm_request_line){ "inner.spin.internal:80", target, "", true });
     check_bundle(&a.app, arena);

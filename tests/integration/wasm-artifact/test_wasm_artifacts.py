@@ -40,7 +40,7 @@ FORMS = dict([
     form_row("runwasi-mixed", blob=True, rootfs=True),
     form_row("runwasi-mixed-uncounted", blob=True, rootfs=True),
     form_row("spin", description=True),
-    form_row("spin-old", refused="a Spin application"),
+    form_row("spin-old", description=True),
     form_row("image", file="/app.wasm"),
     form_row("image-wasm32", file="/app.wasm"),
     form_row("image-wasip1", file="/app.wasm"),
@@ -201,12 +201,6 @@ class Refused(Case):
                 self.wasm_image(form, ELF, reference)
                 self.good("pull", reference)
                 self.assertIn(f"{where} is native code (ELF), not WebAssembly", self.refusal_of(reference))
-
-    def test_an_old_spin_application_is_refused_with_a_reason(self):
-        address = self.registry()
-        self.wasm_image("spin-old", MODULE, f"{address}/spin-old:1")
-        self.good("pull", f"{address}/spin-old:1")
-        self.assertTrue(self.refusal_of(f"{address}/spin-old:1").startswith("the image is a Spin application of the form"))
 
     def test_text_is_refused_unless_it_is_allowed(self):
         address = self.registry()

@@ -46,6 +46,9 @@ static void make_files(void)
     tree_add("l0/current -> app.wasm", "", 0);
     tree_file("l2/plugin.wasm", MODULE);
     tree_file("l3/plugin.wasm", ELF);
+    tree_file("l3/spin.toml", "");
+    tree_file("l3/main.wasm", MODULE);
+    tree_file("l3/server", ELF);
     tree_file("l1/v/hidden.wasm", MODULE);
     tree_file("v/app.wasm", COMPONENT);
     tree_file("v/elf.wasm", ELF);
@@ -104,9 +107,9 @@ static const struct one artifacts[] = {
     { "beside other layers", IMAGE, GROUP(TAR, RUNWASI), "module", "/bin/sh", .dirs = 2, .rootfs = true,
       .wasm = "/module" },
     /* row 4 */
-    { "an older Spin application", SPIN, GROUP(CONTENT), "module", .why = "of the form that Spin 1 wrote" },
+    { "an older Spin application", SPIN, GROUP(CONTENT), "module", .why = "without a description" },
     { "one by its artifactType", EMPTY, GROUP(CONTENT), "module", .artifact_type = SPIN,
-      .why = "of the form that Spin 1 wrote" },
+      .why = "without a description" },
     /* row 7 */
     { "an artifact of wasmCloud", SOLO, GROUP(MODULE_LAYER), "component", .wasm = "/component" },
     { "a layer's type as artifactType", EMPTY, GROUP(MODULE_LAYER), "module", .artifact_type = MODULE_LAYER,
@@ -320,6 +323,36 @@ FACT(of_a_spin_application_the_description_is_found)
     assert_int_equal(wasm_choose(&m.image, &m.ask, arena, &got, NULL), 0);
     assert_true(got.wasm && str_has_suffix(got.spin, "/description"));
     assert_null(got.path);
+}
+
+FACT(a_spin_manifest_counts_only_if_the_container_names_no_program)
+{
+    static const struct {
+        const char *arg, *platform;
+        bool wanted, manifest;
+    } cases[] = {
+        { "/", NULL, true, true },           { NULL, NULL, true, true },
+        { "/spin.toml", NULL, false, true }, { "/missing", "wasi/wasm", false, true },
+        { NULL, NULL, false, false },        { "/server", NULL, true, false },
+        { "spin", NULL, true, false },       { "/main.wasm", "wasi/wasm", true, false },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const struct one c = { "an image",
+                               IMAGE,
+                               GROUP(TAR),
+                               .arg = cases[i].arg,
+                               .platform = cases[i].platform,
+                               .wanted = cases[i].wanted,
+                               .dirs = 1,
+                               .first = 3 };
+        AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
+        struct wasm_choice got;
+        struct made m;
+        make_image(&c, true, &m);
+        assert_int_equal(wasm_choose(&m.image, &m.ask, arena, &got, NULL), 0);
+        if (got.spin_manifest != cases[i].manifest)
+            fail_msg("case %zu", i);
+    }
 }
 
 FACT(the_module_of_an_image_is_its_entry_point)

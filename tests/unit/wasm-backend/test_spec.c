@@ -172,6 +172,22 @@ FACT(an_application_of_two_components)
     assert_string_equal(b.config.mounts.items[b.config.mounts.len - 1].destination, WASM_FILES);
 }
 
+FACT(the_request_limit_is_checked_and_passed_on)
+{
+    static const char *const values[] = { "2048", "0", "2049", "many" };
+    for (size_t i = 0; i < ARRAY_LEN(values); i++) {
+        AUTO(buf_done) struct buf text = BUF_TEXT;
+        const struct json_pair annotation = { WASM_POD_MAX_REQUESTS, values[i] };
+        struct err err = ERR_INIT;
+        struct fixture f;
+        fill(&f);
+        f.config.annotations = (struct json_map){ &annotation, 1 };
+        assert_int_equal(wasm_spec_write(&f.in, &text, &err), i == 0 ? 0 : -EINVAL);
+        assert_non_null(i == 0 ? strstr(buf_str(&text), WASM_BUNDLE_MAX_REQUESTS "\":\"2048")
+                               : strstr(err.msg, WASM_POD_MAX_REQUESTS));
+    }
+}
+
 FACT(the_nodes_namespaces_and_another_containers_processes)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(1 * MIB);

@@ -1,115 +1,183 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fact.h"
-#include "wasm/spin.h"
+#include "outline.h"
 
-#define HELLO                 "{'id':'hello','source':{'digest':'sha256:1'}"
-#define HTTP(to)              "{'id':'t','trigger_type':'http','trigger_config':{'route':'/...'," to "}}"
-#define APP(rest)             "{'spin_lock_version':1," rest "}"
-#define WITH(component, rest) APP(rest "'triggers':[" HTTP("'component':'hello'") "],'components':[" component "]")
+#define COMPONENT(id, more)   "{'id':'" id "','source':{'digest':'d'}" more "}"
+#define TRIGGER(type, config) "{'id':'t','trigger_type':'" type "','trigger_config':{" config "}}"
+#define HTTP(route, id)       TRIGGER("http", "'route':'" route "','component':'" id "'")
+#define STATIC(response)      TRIGGER("http", "'route':'/s','static_response':{" response "}")
+#define EXECUTOR(executor)    TRIGGER("http", "'route':'/a','component':'a','executor':" executor)
+#define COMMAND(id)           TRIGGER("command", "'component':'" id "'")
+#define APP(top, triggers, a)                             \
+    "{'spin_lock_version':0," top "'triggers':[" triggers \
+    "],'components':[" COMPONENT("a", a) "," COMPONENT("b", "") "]}"
+#define TOP(fields)        APP(fields ",", HTTP("/a", "a"), "")
+#define TRIGGERS(triggers) APP("", triggers, "")
+#define WITH(fields)       APP("'variables':{'who':{'default':'you'}},", HTTP("/a", "a"), "," fields)
+#define OUTBOUND(hosts)    WITH("'metadata':{'allowed_outbound_hosts':[" hosts "]}")
+#define HTTP_HOSTS(hosts)  WITH("'metadata':{'allowed_http_hosts':[" hosts "]}")
+#define GREETING           WITH("'config':{'v':'hi {{ who }}{{\\twho}}!'}")
 
-static int read_app(const char *text, const char *const *env, struct arena *arena, struct spin_application *ret,
-                    struct err *err)
+FACT(a_component_keeps_its_settings_and_files)
 {
-    static const char *const none[] = { NULL };
-    struct rt_strings all = { env ? env : none, 0 };
+    static const struct outline_case cases[] = {
+        { WITH("'env':{'A':'b'},'metadata':{'key_value_stores':['k'],'databases':['s']}"),
+          .expected = "a(http d env:A=b store:k sqlite:s) /a>a" },
+        { WITH("'files':[{'path':'1','inline':'YQ'},{'path':'2','inline':'YWI'},{'path':'3','inline':'YWJj'}]"),
+          .expected = "a(http d 1<a> 2<ab> 3<abc>) /a>a" },
+        { WITH(
+              "'files':[{'path':'0','inline':'','digest':'e'},{'path':'p','inline':'YQ=='},{'path':'l','digest':'e'}]"),
+          .expected = "a(http d 0<> p<a> l@e) /a>a" },
+        { WITH("'files':[{'path':'f','inline':'Y'}]"),
+          .expected = "error: component a: file \"f\": its inline content is not base64" },
+        { WITH("'files':[{'path':'f'}]"), .expected = "error: component a: file \"f\": it has neither" },
+        { WITH("'files':[{'path':'a/../../b','digest':'e'}]"),
+          .expected = "error: component a: file \"a/../../b\": it is not inside" },
+        { WITH("'id':'../x'"), .expected = "error: component ../x: its id is not a valid name" },
+        { WITH("'id':'.'"), .expected = "error: component .: its id is not a valid name" },
+        { WITH("'id':'b'"), .expected = "error: component b: another component has the same id" },
+    };
 
-    while (all.items[all.len])
-        all.len++;
-    return spin_read(fact_json(text), strlen(text), &all, arena, ret, err);
+    check_outlines(spin_read, cases, ARRAY_LEN(cases));
 }
 
-FACT(an_application_is_read_as_its_environment_has_it)
+FACT(variables_come_from_the_environment)
 {
-    static const char text[] = APP(
-        "'variables':{'who':{'default':'you'},'key':{'secret':true}},"
-        "'triggers':[" HTTP(
-            "'component':'hello','executor':{'type':'http'}") ","
-                                                              "{'trigger_type':'http','trigger_config':{'route':{'private':true},'component':'inner'}},"
-                                                              "{'trigger_type':'http','trigger_config':{'route':'/gone','static_response':{'status_code':410,'body':'x'}}}],"
-                                                              "'components':[{'id':'hello','source':{'digest':'sha256:1'},'env':{'A':'b'},"
-                                                              "'config':{'greeting':'hello {{ who }}!','secret':'{{key}}'},'files':[{'path':'/a/b','inline':'aGk='}],"
-                                                              "'metadata':{'description':'x','allowed_outbound_hosts':['https://{{ who }}.test'],"
-                                                              "'key_value_stores':['default']}},"
-                                                              "{'id':'inner','source':{'digest':'sha256:2'},'metadata':{'databases':['d']}}]");
-    static const char *const env[] = { "SPIN_VARIABLE_WHO=world", NULL };
-    AUTO(arena_unref) struct arena *arena = arena_new(1 * MIB);
-    struct spin_application a;
-    struct err err = ERR_INIT;
+    static const struct outline_case cases[] = {
+        { GREETING, .expected = "a(http d v=hi youyou!) /a>a", .env = { "who=x" } },
+        { GREETING, .expected = "a(http d v=hi xx!) /a>a", .env = { "WHO=x" } },
+        { GREETING, .expected = "a(http d v=hi !) /a>a", .env = { "SPIN_VARIABLE_WHO=", "WHO=x" } },
+        { GREETING, .expected = "a(http d v=hi {{{{!) /a>a", .env = { "WHO={{" } },
+        { TOP("'variables':{'api_key':{},'b':{},'c':{'secret':true},'d':{'default':''}}"),
+          .expected = "error: required variables have no value: set SPIN_VARIABLE_API_KEY, SPIN_VARIABLE_C",
+          .env = { "B=" } },
+        { WITH("'config':{'v':'{{ no }}'}"),
+          .expected = "error: component a: variable v: the application declares no variable \"no\"",
+          .env = { "NO=1" } },
+        { WITH("'config':{'v':'{{ who'}"),
+          .expected = "error: component a: variable v: \"{{ who\" has \"{{\" without" },
+    };
 
-    if (read_app(text, env, arena, &a, &err) < 0)
-        fail_msg("%s", err.msg);
-    assert_int_equal(a.app.parts.len, 2);
-    assert_string_equal(json_map_get(&a.app.parts.items[0].variables, "greeting"), "hello world!");
-    assert_null(json_map_get(&a.app.parts.items[0].variables, "secret")); /* it has no value */
-    assert_string_equal(a.app.parts.items[0].hosts.items[0], "https://world.test");
-    assert_string_equal(a.app.parts.items[0].stores.items[0], "default");
-    assert_string_equal(a.app.parts.items[0].env.items[0], "A=b");
-    assert_int_equal(a.app.parts.items[1].stores.len, 0);
-    assert_string_equal(a.modules[1].digest, "sha256:2");
-    assert_int_equal(a.files_len, 1);
-    assert_memory_equal(a.files[0].content.inline_.data, "hi", 2);
-    assert_int_equal(a.app.routes.len, 4); /* nobody outside has one for the private one */
-    assert_string_equal(a.app.routes.items[3].host, "inner.spin.internal");
-    assert_int_equal(a.app.routes.items[1].status, 410);
+    check_outlines(spin_read, cases, ARRAY_LEN(cases));
+}
+
+FACT(hosts_are_expanded_and_converted)
+{
+    static const struct outline_case cases[] = {
+        { OUTBOUND("'https://{{ who }}.test'"), .expected = "a(http d https://you.test) /a>a" },
+        { OUTBOUND("'{{who}}','https://{{who}}','http://x'"), .expected = "a(http d http://x) /a>a",
+          .env = { "WHO=" } },
+        { HTTP_HOSTS("'x:81','https://y:443/','self'"),
+          .expected = "a(http d http://x:81 https://x:81 http://y https://y http://self) /a>a" },
+        { HTTP_HOSTS("'x','insecure:allow-all'"), .expected = "a(http d http://*:* https://*:* http://self) /a>a" },
+        { HTTP_HOSTS("'x/path'"), .expected = "error: component a: allowed_http_hosts: \"x/path\" is not" },
+        { HTTP_HOSTS("'ftp://x'"), .expected = "error: component a: allowed_http_hosts: \"ftp://x\" is not" },
+    };
+
+    check_outlines(spin_read, cases, ARRAY_LEN(cases));
+}
+
+FACT(routes_are_normalized)
+{
+    static const struct outline_case cases[] = {
+        { TRIGGERS(HTTP("x/", "a") "," HTTP("/", "a") "," HTTP("\\/\\u0079\\\\", "a")),
+          .expected = "a(http d) /x>a >a /y\\>a" },
+        { TRIGGERS(HTTP("/x", "a") "," HTTP("/x", "b")), .expected = "a(http d)b(http d) /x>b" },
+        { TOP("'metadata':{'trigger':{'type':'http','base':'/v1/'}}"), .expected = "a(http d) /v1/a>a" },
+        { TOP("'metadata':{'triggers':{'http':{'base':'v2'}}}"), .expected = "a(http d) /v2/a>a" },
+        { TRIGGERS(TRIGGER("http", "'route':{'private':true},'component':'b'")), .expected = "b(http d)" },
+        { TRIGGERS(TRIGGER("http", "'route':{'private':false},'component':'b'")),
+          .expected = "error: trigger t: its route is neither" },
+        { TRIGGERS(HTTP("/*/x", "a")),
+          .expected = "error: trigger t: route \"/*/x\": nothing may follow the wildcard" },
+        { TRIGGERS(HTTP("/:", "a")), .expected = "error: trigger t: route \"/:\": a parameter has no name" },
+        { TRIGGERS(HTTP("/", "c")), .expected = "error: trigger t: there is no component \"c\"" },
+        { TRIGGERS(TRIGGER("http", "'route':'/'")),
+          .expected = "error: trigger t: it needs either a component or a static_response" },
+    };
+
+    check_outlines(spin_read, cases, ARRAY_LEN(cases));
+}
+
+FACT(static_responses_need_no_component)
+{
+    static const struct outline_case cases[] = {
+        { TRIGGERS(STATIC("")), .expected = " /s>200" },
+        { TRIGGERS(STATIC("'status_code':410")), .expected = " /s>410" },
+        { TRIGGERS(STATIC("'status_code':65736")),
+          .expected = "error: trigger t: static_response: status_code 65736 is not" },
+        { TRIGGERS(STATIC("'headers':{'a':'b\\nc: d'}")),
+          .expected = "error: trigger t: static_response: header \"a\" has an invalid" },
+    };
+
+    check_outlines(spin_read, cases, ARRAY_LEN(cases));
+}
+
+FACT(the_trigger_sets_the_role)
+{
+    static const struct outline_case cases[] = {
+        { TRIGGERS(EXECUTOR("null")), .expected = "a(http d) /a>a" },
+        { TRIGGERS(EXECUTOR("{'type':'spin'}")), .expected = "a(http d) /a>a" },
+        { TRIGGERS(EXECUTOR("{'type':'wagi'}")), .expected = "a(wagi d) /a>a${SCRIPT_NAME} ${ARGS}" },
+        { TRIGGERS(HTTP("/x", "a") "," EXECUTOR("{'type':'wagi','entrypoint':'_start','argv':'-v'}")),
+          .expected = "a(wagi d) /x>a-v /a>a-v" },
+        { TRIGGERS(EXECUTOR("{'type':'wagi','entrypoint':'f'}")),
+          .expected = "error: trigger t: its Wagi entrypoint is \"f\"" },
+        { TRIGGERS(EXECUTOR("{'type':'cgi'}")), .expected = "error: trigger t: its executor \"cgi\"" },
+        { TRIGGERS(COMMAND("b") "," COMMAND("a")), .expected = "b(command d)" },
+        { TRIGGERS(COMMAND("b") "," HTTP("/", "a")), .expected = "error: one container cannot run both" },
+        { TRIGGERS(TRIGGER("redis", "'component':'b'")), .expected = "error: trigger t: its type is \"redis\"" },
+        { TRIGGERS(""), .expected = "error: the application has no trigger" },
+    };
+
+    check_outlines(spin_read, cases, ARRAY_LEN(cases));
 }
 
 FACT(components_can_be_left_out)
 {
-    static const char text[] = APP("'triggers':[" HTTP(
-        "'component':'hello'") ","
-                               "{'trigger_type':'http','trigger_config':{'route':'/b','component':'b'}}],"
-                               "'components':[" HELLO "},{'id':'b','source':{'digest':'sha256:2'}}]");
-    static const char *const env[] = { "SPIN_COMPONENTS_TO_RETAIN=x, b", NULL };
-    AUTO(arena_unref) struct arena *arena = arena_new(1 * MIB);
-    struct spin_application a;
-
-    assert_int_equal(read_app(text, env, arena, &a, NULL), 0);
-    assert_int_equal(a.app.parts.len, 1);
-    assert_string_equal(a.app.routes.items[0].pattern, "/b");
-    assert_int_equal(a.app.routes.items[0].part, 0);
-}
-
-FACT(what_cannot_be_run_is_refused_in_words)
-{
-    static const char *const cases[][2] = {
-        { "{", "the application's description: " },
-        { "{'spin_lock_version':2}", "the description is of version 2, and this node knows 0 and 1" },
-        { APP("'must_understand':['magic']"),
-          "the description has a field \"magic\" that must be understood, and is not" },
-        { APP("'host_requirements':{'gpu':'required'}"),
-          "the application requires gpu, which this node does not offer" },
-        { WITH(HELLO ",'host_requirements':{'gpu':'required'}}", ""),
-          "component hello: it requires gpu, which this node does not offer" },
-        { WITH(HELLO ",'dependencies':{'a:b/c':{}}}", ""),
-          "component hello: it has dependencies that are not composed: push it with Spin 3.2 or newer" },
-        { WITH("{'id':'hello','source':{'content_type':'x'}}", ""), "component hello: it has no source" },
-        { WITH("{'id':'../x','source':{'digest':'sha256:1'}}", ""), "component ../x: its id is no name" },
-        { WITH("{'id':'.','source':{'digest':'sha256:1'}}", ""), "component .: its id is no name" },
-        { WITH(HELLO ",'files':[{'path':'a/../../b','digest':'sha256:1'}]}", ""),
-          "component hello: file \"a/../../b\" has no content, or no place in the component's folder" },
-        { WITH(HELLO ",'metadata':{'allowed_outbound_hosts':['https://{{ no }}']}}", ""),
-          "component hello: allowed_outbound_hosts: the variable \"no\" has no value: set SPIN_VARIABLE_no" },
-        { WITH(HELLO ",'config':{'a':'{{ b'}}", ""),
-          "component hello: variable a: \"{{ b\" is no text with variables such as {{ name }}" },
-        { APP("'components':[" HELLO "}],'triggers':[{'id':'r','trigger_type':'redis','trigger_config':{}}]"),
-          "trigger r: it is of type \"redis\": this node serves http triggers; run others as a Job" },
-        { APP("'components':[" HELLO "}],'triggers':[" HTTP("'component':'other'") "]"),
-          "trigger t: there is no component \"other\"" },
-        { APP("'components':[" HELLO "}],'triggers':[" HTTP("'component':'hello','executor':{'type':'wagi'}") "]"),
-          "trigger t: its executor \"wagi\" is not offered on this node" },
-        { APP("'components':[" HELLO "}],'triggers':[" HTTP("'x':1") "]"),
-          "trigger t: it names either a component or a static_response" },
-        { APP("'components':[" HELLO "}]"), "the application has no route that anybody could ask for" },
+    static const struct outline_case cases[] = {
+        { TRIGGERS(TRIGGER("redis", "'component':'a'") "," HTTP("/b", "b") "," STATIC("")),
+          .expected = "b(http d) /b>b", .env = { "SPIN_COMPONENTS_TO_RETAIN=,b," } },
+        { TRIGGERS(COMMAND("b") "," HTTP("/", "a")), .expected = "b(command d)",
+          .env = { "SPIN_COMPONENTS_TO_RETAIN=b" } },
+        { GREETING, .expected = "error: SPIN_COMPONENTS_TO_RETAIN: there is no component \"x\"",
+          .env = { "SPIN_COMPONENTS_TO_RETAIN=a, x" } },
+        { GREETING, .expected = "error: SPIN_COMPONENTS_TO_RETAIN lists no component",
+          .env = { "SPIN_COMPONENTS_TO_RETAIN=" } },
+        { OUTBOUND("'http://b.spin.internal:80'"), .expected = "error: component a: it may call http://b.",
+          .env = { "SPIN_COMPONENTS_TO_RETAIN=a" } },
+        { OUTBOUND("'http://*.spin.internal'"), .expected = "error: component a: it may call http://*.",
+          .env = { "SPIN_COMPONENTS_TO_RETAIN=a,b" } },
+        { OUTBOUND("'http://a.spin.internal','http://b.spin.internal.test'"),
+          .expected = "a(http d http://a.spin.internal http://b.spin.internal.test) /a>a",
+          .env = { "SPIN_COMPONENTS_TO_RETAIN=a" } },
     };
 
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        AUTO(arena_unref) struct arena *arena = arena_new(1 * MIB);
-        struct spin_application a;
-        struct err err = ERR_INIT;
+    check_outlines(spin_read, cases, ARRAY_LEN(cases));
+}
 
-        if (read_app(cases[i][0], NULL, arena, &a, &err) >= 0)
-            fail_msg("%s: taken", cases[i][0]);
-        if (!str_has_prefix(err.msg, cases[i][1]))
-            fail_msg("%s: \"%s\", not \"%s\"", cases[i][0], err.msg, cases[i][1]);
-    }
+FACT(requirements_are_checked)
+{
+    static const struct outline_case cases[] = {
+        { WITH("'host_requirements':{'middleware':'required','gpu':'optional'}"), .expected = "a(http d) /a>a" },
+        { WITH("'host_requirements':{'gpu':'required'}"), .expected = "error: component a: it requires gpu" },
+        { WITH("'dependencies':{'a:b/c':{}}"),
+          .expected = "error: component a: its dependencies or middleware are not composed" },
+        { WITH("'trigger_dependencies':{'middleware':[{}]}"),
+          .expected = "error: component a: its dependencies or middleware are not composed" },
+        { TOP("'host_requirements':{'gpu':'required'}"), .expected = "error: the application requires gpu" },
+        { TOP("'must_understand':['magic']"),
+          .expected = "error: must_understand: this node does not support \"magic\"" },
+        { "{'spin_lock_version':2}", .expected = "error: spin_lock_version is 2" },
+        { "{", .expected = "error: the application's description:" },
+    };
+
+    check_outlines(spin_read, cases, ARRAY_LEN(cases));
+}
+
+FACT(only_database_interfaces_need_the_drivers)
+{
+    assert_true(spin_is_database_import("fermyon:spin/redis"));
+    assert_true(spin_is_database_import("spin:postgres/postgres@4.0.0"));
+    assert_false(spin_is_database_import("fermyon:spin/redis-types"));
+    assert_false(spin_is_database_import("fermyon:spin/sqlite@2.0.0"));
 }

@@ -9,8 +9,14 @@ static const struct wasm_route routes[] = {
     { .pattern = "/a/b/..." },
     { .pattern = "/:user/x" },
     { .pattern = "/a/x" },
-    { .pattern = "/twice" },
-    { .pattern = "/twice" },
+    { .pattern = "/twice/:first" },
+    { .pattern = "/twice/:second" },
+    { .pattern = "/star/*" },
+    { .pattern = "/doc/:name" },
+    { .pattern = "/doc/:name.:type" },
+    { .pattern = "/doc/:name.json" },
+    { .pattern = "/.well-known/..." },
+    { .pattern = "/v1/bare/...", .declared = "bare/..." },
     { .pattern = "/files/:name/..." },
     { .pattern = "/gone", .status = 410, .body = "gone" },
 };
@@ -28,8 +34,6 @@ static const char *find(const char *target, char *headers, size_t bytes)
     const struct wasm_request_line request = { "example.com", target, "127.0.0.1:5", false };
     const struct wasm_route *found = wasm_route_find(&app, &request, add_header, memset(headers, 0, bytes));
 
-    if (found == &routes[7])
-        return "the later";
     return found ? found->pattern : "none";
 }
 
@@ -47,7 +51,15 @@ FACT(the_most_exact_route_wins)
         { "/a/x", "/a/x" },
         { "/me/x", "/:user/x" },
         { "/me/y", "none" },
-        { "/twice", "the later" },
+        { "/twice/1", "/twice/:first" },
+        { "/star", "/star/*" },
+        { "/star/a/b", "/star/*" },
+        { "/doc/a", "/doc/:name" },
+        { "/doc/a.tar.gz", "/doc/:name.:type" },
+        { "/doc/a.json", "/doc/:name.json" },
+        { "/a//x", "/a/..." },
+        { "/.well-known/x", "/.well-known/..." },
+        { "/.well-known/spin/other", "none" },
         { "/ab", "none" },
         { "//a//c", "/a/..." },
         { "/gone", "/gone" },
@@ -77,6 +89,38 @@ FACT(a_handler_is_told_how_it_was_found)
                                  "spin-path-info: /b/c\n");
     (void)find("/a", headers, sizeof(headers));
     assert_non_null(strstr(headers, "spin-path-info: \n"));
+}
+
+FACT(headers_have_the_values_that_spin_gives_them)
+{
+    static const char *const cases[][2] = {
+        { "/star", "spin-path-info: \n" },
+        { "/star/?q", "spin-path-info: /\n" },
+        { "/star//a//", "spin-path-info: //a/\n" },
+        { "/a/", "spin-path-info: \n" },
+        { "/star/a", "spin-component-route: /star/*\n" },
+        { "/doc/a.tar.gz", "spin-path-match-name: a\nspin-path-match-type: tar.gz\n" },
+        { "/v1/bare", "spin-raw-component-route: bare/...\nspin-component-route: bare\n" },
+    };
+    char headers[512];
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        (void)find(cases[i][0], headers, sizeof(headers));
+        if (!strstr(headers, cases[i][1]))
+            fail_msg("%s:\n%s", cases[i][0], headers);
+    }
+}
+
+FACT(a_chained_request_bypasses_the_base_and_the_reserved_paths)
+{
+    static const struct wasm_route route = { .pattern = "/...", .host = "b.spin.internal" };
+    const struct wasm_application app = { .routes = { &route, 1 }, .base = "/v1" };
+    const struct wasm_request_line request = { "b.spin.internal", WASM_WELL_KNOWN "health?q", "", true };
+    char headers[512] = "";
+
+    assert_ptr_equal(wasm_route_find(&app, &request, add_header, headers), &route);
+    assert_non_null(strstr(headers, "spin-base-path: /\n"));
+    assert_non_null(strstr(headers, "spin-client-addr: 0.0.0.0:0\nspin-path-info: " WASM_WELL_KNOWN "health\n"));
 }
 
 FACT(components_ask_each_other_by_name)

@@ -104,6 +104,7 @@ struct rt_image_detail {
     /* Of the manifest. Digest NULL: it came without one, and the rest is empty, too. */
     const char *manifest_digest;
     const char *config_media_type; /* NULL: the manifest does not say */
+    const char *config_path;       /* The configuration's blob has this absolute path. */
     const char *artifact_type;     /* the manifest's own word; NULL: none */
     struct json_map annotations;
 };

@@ -19,6 +19,7 @@ struct wasm_backend;
 
 struct wasm_backend_config {
     const char *program;         /* absolute path of oarsman-wasm, on a read-only mount */
+    const char *compile;         /* of oarsman-wasm-compile */
     const char *unpack;          /* of oarsman-unpack */
     const char *state_dir;       /* on a disk: writable layers, state_dir/containers/ID */
     const char *const *handlers; /* RuntimeClass handlers that ask for Wasm, NULL-terminated */

@@ -65,13 +65,13 @@ class Pod:
     """One run of `oarsman play`. Runs share the state directory for its compiled code, so only one can be active."""
 
     def __init__(self, image: str, *, port: int = 80, replicas: int = 1, objects: Iterable[Object] = (),
-                 **options: Any) -> None:
+                 node: Object | None = None, **options: Any) -> None:
         self.port, self.replicas, self.directory = port, replicas, scratch()
         documents = list(objects)
         for i in range(replicas):
             documents += manifests(f"app{i}", image, port, **options)
         (self.directory / "pods.yaml").write_text("\n---\n".join(map(json.dumps, documents)))
-        (self.directory / "config.yaml").write_text(json.dumps(CONFIG))
+        (self.directory / "config.yaml").write_text(json.dumps(CONFIG | (node or {})))
         with open(self.directory / "log", "wb") as log:
             self.process = subprocess.Popen(
                 [paths.programs / "oarsman", "play", f"--state-dir={paths.state}", f"--run-dir={paths.work}/run",

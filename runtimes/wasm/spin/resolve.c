@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * resolve.c - selects the triggers to run, and applies the container's environment to their components.
+ *
+ * A component without a trigger is never loaded. It is usually a library that was composed into another component.
+ */
+#include <errno.h>
+
+#include "base/mem.h"
+#include "base/str.h"
+#include "spin_private.h"
+
+struct resolver {
+    const struct spin_description *from;
+    struct arena *arena;
+    struct json_map variables;
+    bool retains;                                /* The environment selects components. */
+    const char *retained[LIMIT_SPIN_COMPONENTS]; /* The entry of an unselected component is NULL. */
+    const char *trigger_type;
+    struct wasm_part *parts;
+    struct spin_assets *assets;
+    const char *wagi_argv[LIMIT_SPIN_COMPONENTS]; /* for each part */
+    struct wasm_route *routes;
+    size_t parts_len, routes_len;
+};
+
+/* ---- retained components ---- */
+
+static int read_retained(struct resolver *r, const char *list, struct err *err)
+{
+    r->retains = true;
+    for (const char *at = list + strspn(list, ", "); *at; at += strspn(at, ", ")) {
+        AUTO(free) char *id = xstrndup(at, strcspn(at, ", "));
+        const struct spin_component *c = spin_find_component(r->from, id);
+
+        if (!c)
+            return err_set(err, -EINVAL, SPIN_RETAIN ": there is no component \"%s\"", id);
+        r->retained[c - r->from->components] = c->id;
+        at += strlen(id);
+    }
+    return 0;
+}
+
+static bool is_retained(const struct resolver *r, const char *id)
+{
+    return !r->retains || (id && strings_have(r->retained, r->from->components_len, id));
+}
+
+static int check_chaining(const struct resolver *r, const struct rt_strings *hosts, struct err *err)
+{
+    for (size_t i = 0; i < hosts->len; i++) {
+        AUTO(free) char *target = spin_chaining_target(hosts->items[i]);
+
+        if (target && !is_retained(r, target))
+            return err_set(err, -EINVAL, "it may call %s, which " SPIN_RETAIN " does not list", hosts->items[i]);
+    }
+    return 0;
+}
+
+/* ---- components ---- */
+
+static int add_part(struct resolver *r, const struct spin_component *c, struct err *err)
+{
+    struct json_pair *variables = arena_alloc(r->arena, (c->variables.len + 1) * sizeof(*variables));
+    const char **env = arena_alloc(r->arena, (c->env.len + 1) * sizeof(*env));
+    struct rt_strings hosts;
+
+    if (c->unsupported)
+        return err_set(err, -EOPNOTSUPP, "%s", c->unsupported);
+    if (!variables || !env)
+        return spin_too_large(err);
+    if (check_chaining(r, &c->outbound_hosts, err) < 0 || check_chaining(r, &c->http_hosts, err) < 0 ||
+        spin_allowed_hosts(c, &r->variables, r->arena, &hosts, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < c->variables.len; i++) {
+        variables[i].key = c->variables.items[i].key;
+        if (spin_expand(c->variables.items[i].value, &r->variables, r->arena, &variables[i].value, err) < 0)
+            return err_wrap(err, "variable %s", variables[i].key);
+    }
+    for (size_t i = 0; i < c->env.len; i++)
+        env[i] = arena_printf(r->arena, "%s=%s", c->env.items[i].key, c->env.items[i].value);
+    r->assets[r->parts_len] = c->assets;
+    r->parts[r->parts_len++] = (struct wasm_part){
+        .id = c->id,
+        .env = { env, c->env.len },
+        .variables = { variables, c->variables.len },
+        .hosts = { hosts.items, hosts.len },
+        .stores = { c->stores.items, c->stores.len },
+        .databases = { c->databases.items, c->databases.len },
+        .has_files = c->assets.files_len > 0 || c->assets.mounts_len > 0,
+    };
+    return 0;
+}
+
+/* Finds the part of a trigger's component, and adds it at its first use. */
+static int use_component(struct resolver *r, const struct spin_trigger *t, enum wasm_role role, uint32_t *ret_part,
+                         struct err *err)
+{
+    const struct spin_component *c = spin_find_component(r->from, t->component);
+    uint32_t part = 0;
+
+    if (!c)
+        return err_set(err, -EINVAL, "trigger %s: there is no component \"%s\"", t->id, str_or(t->component, ""));
+    while (part < r->parts_len && r->parts[part].id != c->id)
+        part++;
+    if (part == r->parts_len && add_part(r, c, err) < 0)
+        return err_wrap(err, "component %s", c->id);
+    r->assets[part].role = role;
+    *ret_part = part;
+    return 0;
+}
+
+/* ---- triggers ---- */
+
+/* A route replaces an earlier one that is spelled the same. */
+static void add_route(struct resolver *r, const struct wasm_route *route)
+{
+    size_t i = 0;
+
+    while (i < r->routes_len && !str_eq(r->routes[i].declared, route->declared))
+        i++;
+    r->routes[i] = *route;
+    r->routes_len += i == r->routes_len;
+}
+
+static int add_http_trigger(struct resolver *r, const struct spin_trigger *t, struct err *err)
+{
+    struct wasm_route route;
+
+    if (spin_http_route(t, r->from->base, r->arena, &route, err) < 0)
+        return err_wrap(err, "trigger %s", t->id);
+    if (t->component) {
+        if (use_component(r, t, route.wagi_argv ? WASM_ROLE_SPIN_WAGI : WASM_ROLE_SPIN_HTTP, &route.part, err) < 0)
+            return err->code;
+        r->wagi_argv[route.part] = route.wagi_argv;
+    }
+    if (route.pattern)
+        add_route(r, &route);
+    return 0;
+}
+
+static int add_trigger(struct resolver *r, const struct spin_trigger *t, struct err *err)
+{
+    uint32_t part;
+
+    if (!str_eq(t->type, "http") && !str_eq(t->type, "command"))
+        return err_set(err, -EOPNOTSUPP,
+                       "trigger %s: its type is \"%s\", but this node supports only http and command; " SPIN_RETAIN
+                       " can leave its component out",
+                       t->id, t->type);
+    if (r->trigger_type && !str_eq(r->trigger_type, t->type))
+        return err_set(err, -EOPNOTSUPP,
+                       "one container cannot run both http and command triggers: select components with " SPIN_RETAIN);
+    r->trigger_type = t->type;
+    if (str_eq(t->type, "http"))
+        return add_http_trigger(r, t, err);
+    /* Spin runs only the first command trigger. */
+    return r->parts_len > 0 ? 0 : use_component(r, t, WASM_ROLE_SPIN_COMMAND, &part, err);
+}
+
+/* Each part gets a route for service chaining. As in Spin, its last trigger sets the executor of all its routes. */
+static void finish_routes(struct resolver *r)
+{
+    for (uint32_t i = 0; i < r->parts_len; i++)
+        r->routes[r->routes_len++] = (struct wasm_route){
+            .pattern = "/...",
+            .host = arena_printf(r->arena, "%s" SPIN_CHAINING_SUFFIX, r->parts[i].id),
+            .part = i,
+        };
+    for (size_t i = 0; i < r->routes_len; i++)
+        if (!r->routes[i].status)
+            r->routes[i].wagi_argv = r->wagi_argv[r->routes[i].part];
+}
+
+int spin_resolve(const struct spin_description *d, const struct rt_strings *env, struct arena *arena,
+                 struct spin_application *ret, struct err *err)
+{
+    const char *retained = wasm_env_get(env->items, env->len, SPIN_RETAIN);
+    const struct wasm_route *info = spin_info_route(d, arena);
+    struct resolver r = { .from = d, .arena = arena };
+    enum wasm_kind kind;
+
+    r.parts = arena_alloc(arena, (d->components_len + 1) * sizeof(*r.parts));
+    r.assets = arena_alloc(arena, (d->components_len + 1) * sizeof(*r.assets));
+    r.routes = arena_alloc(arena, (d->triggers_len + d->components_len + 1) * sizeof(*r.routes));
+    if (arena_failed(arena))
+        return spin_too_large(err);
+    if ((retained && read_retained(&r, retained, err) < 0) ||
+        spin_variables_resolve(d, env, arena, &r.variables, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < d->triggers_len; i++)
+        if (is_retained(&r, d->triggers[i].component) && add_trigger(&r, &d->triggers[i], err) < 0)
+            return err->code;
+    if (!r.trigger_type)
+        return err_set(err, -EINVAL, "%s",
+                       retained ? SPIN_RETAIN " lists no component that has a trigger"
+                                : "the application has no trigger");
+    kind = str_eq(r.trigger_type, "http") ? WASM_HTTP : WASM_COMMAND;
+    if (kind == WASM_HTTP)
+        finish_routes(&r);
+    if (arena_failed(arena))
+        return spin_too_large(err);
+    *ret = (struct spin_application){
+        .kind = kind,
+        .app = { .parts = { r.parts, r.parts_len },
+                 .routes = { r.routes, r.routes_len },
+                 .base = d->base,
+                 .info = info },
+        .parts = r.parts,
+        .assets = r.assets,
+    };
+    return 0;
+}

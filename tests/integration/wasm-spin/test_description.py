@@ -1,0 +1,122 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An application behaves the same in each form of image: pushed by Spin, or as files beside /spin.toml."""
+
+import json
+
+from harness import TestCase, artifact, file_image, guest, push, scratch, spin_image
+from harness.images import mkimage
+
+GUESTS = ["core", "component"]
+HEAD = 'spin_manifest_version = 2\napplication = { name = "shop", version = "1.2.3" }\n'
+VERSION_1 = """
+spin_manifest_version = "1"
+name = "shop"
+trigger = { type = "http", base = "/" }
+variables.api_key.required = true
+
+[[component]]
+id = "web_shop"
+source = "http.wasm"
+environment.COLOUR = "blue"
+allowed_http_hosts = ["insecure:allow-all"]
+trigger.route = "/*"
+"""
+MOUNTS = """
+files = ["*.txt", { source = "site", destination = "/www" }]
+exclude_files = ["**/*.map"]
+"""
+FILES = {"one.txt": "1", "site/two": "22", "site/empty": "", "site/a/long": "x" * 129, "site/a/b.map": "", "etc/key": ""}
+
+
+def job(name, more=""):
+    return f'{HEAD}trigger.command = [{{ component = "job" }}]\n[component.job]\nsource = "{name}.wasm"\n{more}'
+
+
+def file_checks(present, absent):
+    return [*(f"assert_value(file:{path})is(lit:{text})" for path, text in present.items()),
+            *(f"assert_not_exists(file:{path})" for path in absent)]
+
+
+class Handlers(TestCase):
+    def test_a_manifest_of_version_1_runs_in_each_form(self):
+        peer = self.peer()
+        images = {"layer": spin_image(VERSION_1), "configuration": spin_image(VERSION_1, {}, "--spin1"),
+                  "files": file_image({"spin.toml": VERSION_1, "http.wasm": guest("http")})}
+        for form, image in images.items():
+            with self.subTest(form):
+                pod = self.serve(image, command=["/"], env={"API_KEY": "secret"})
+                self.assertIn("blue", pod.text("/env?COLOUR"))
+                self.assertNotIn("secret", pod.request("/env?API_KEY").text)
+                pod.text(f"/fetch?peer:{peer.port}/{form}")
+                self.assertIn(f"/{form}", peer.paths())
+                self.assertEqual(pod.request("/.well-known/spin/other").status, 404)
+
+    def test_static_responses_are_served_below_the_base_without_a_component(self):
+        pod = self.serve(spin_image("""
+            spin_manifest_version = 2
+            application = { name = "shop", version = "1.2.3", trigger.http.base = "/v1" }
+            trigger.http = [{ route = "/", static_response = { status_code = 302, headers.location = "/new" } }]"""))
+        response = pod.request("/v1")
+        self.assertEqual((response.status, response.headers["location"]), (302, "/new"))
+        self.assertEqual(pod.request("/").status, 404)
+        self.assertEqual(json.loads(pod.text("/.well-known/spin/info")), {"name": "shop", "version": "1.2.3"})
+
+    def test_the_listen_address_wins_over_the_first_port(self):
+        for image in spin_image(VERSION_1), artifact(guest("http")):
+            pod = self.serve(image, port=3000, ports=[{"containerPort": 9090}, {"containerPort": 3000}],
+                             env={"SPIN_HTTP_LISTEN_ADDR": "0.0.0.0:3000", "API_KEY": ""})
+            self.assertIn("hello", pod.text("/"))
+
+
+class Commands(TestCase):
+    def assert_succeeds(self, image, **options):
+        pod = self.start(image, **options)
+        self.assertEqual(pod.wait_exit(), 0, pod.output())
+        return pod
+
+    def test_a_command_gets_its_id_and_then_all_arguments(self):
+        pod = self.assert_succeeds(spin_image(job("hello-component", 'environment.FOO = "bar"')),
+                                   command=["/"], args=["a#b"], env={"POD_NAME": "hidden"})
+        self.assertEqual([line for line in pod.logs() if "=" in line],
+                         ["FOO=bar", "argv[0]=job", "argv[1]=/", "argv[2]=a#b"])
+
+    def test_the_container_has_the_exit_code_of_the_command(self):
+        self.assertEqual(self.start(spin_image(job("code")), args=["code", "7"]).wait_exit(), 7)
+
+    def test_a_component_sees_only_its_files_in_each_form(self):
+        manifest = job("obey-component", MOUNTS)
+        args = file_checks({"/one.txt": "1", "/www/two": "22", "/www/empty": "", "/www/a/long": "x" * 129},
+                           ["/www/a/b.map", "/site/two", "/etc/key", "/spin.toml"])
+        images = {"layers": spin_image(manifest, FILES), "archives": spin_image(manifest, FILES, "--archives"),
+                  "files": file_image({"spin.toml": manifest, "obey-component.wasm": guest("obey-component"), **FILES})}
+        for form, image in images.items():
+            with self.subTest(form):
+                self.assert_succeeds(image, args=args, securityContext={"runAsUser": 1000, "readOnlyRootFilesystem": True})
+
+    def test_paths_are_resolved_in_the_merged_layers_of_either_format(self):
+        outside = scratch() / "outside"
+        outside.write_text("node")
+        for layer_format in "auto", "directory":
+            lower = mkimage.Layer().file("app/spin.toml", job("job", MOUNTS)).file("app/module", guest("obey-component"))
+            lower.file("site/gone").file("app/format", layer_format)
+            upper = mkimage.Layer().symlink("spin.toml", "app/spin.toml").symlink("job.wasm", "/app/module")
+            upper.whiteout("site/gone").symlink("site/in", "/app/format").symlink("site/out", str(outside))
+            self.assert_succeeds(push(mkimage.Image([lower, upper], {}, "wasm", "wasi")),
+                                 args=file_checks({"/www/in": layer_format}, ["/www/gone", "/www/out"]),
+                                 node={"images": {"layerFormat": layer_format}})
+
+
+class Errors(TestCase):
+    def test_an_event_says_why_an_application_cannot_start(self):
+        remote = HEAD + 'trigger.command = [{ component.source = { url = "http://peer/a", digest = "sha256:0" } }]'
+        cases = [("a = [", {}, "/spin.toml: line 1"),
+                 (VERSION_1, {}, "set SPIN_VARIABLE_API_KEY"),
+                 (remote, {}, "its source is a URL"),
+                 (job("absent"), {}, 'component job: the image has no file "absent.wasm"'),
+                 (job("code", MOUNTS), {}, 'component job: files "site": the image has no such file'),
+                 (job("code"), {"secrets": {"/spin.toml": ""}}, "a volume is mounted at /spin.toml"),
+                 (job("code"), {"annotations": {"wasm.oarsman.dev/max-concurrent-requests": "0"}}, "from 1 to 2048")]
+        for manifest, options, message in cases:
+            with self.subTest(message):
+                image = file_image({"spin.toml": manifest, "code.wasm": guest("code")})
+                self.assertIn(message, self.start(image, **options).wait_failure())
