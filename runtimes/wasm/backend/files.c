@@ -81,7 +81,7 @@ static int open_content(const struct copier *from, const struct spin_file *f, in
     return err_set(err, -EINVAL, "file \"%s\" is in none of the image's layers", f->path);
 }
 
-static int copy_content(struct copier *c, const struct spin_file *f, int fd, struct err *err)
+static int copier_fill_file(struct copier *c, const struct spin_file *f, int fd, struct err *err)
 {
     AUTO(close) int from_fd = -1;
     struct stat st;
@@ -117,7 +117,7 @@ static int create_entry(void *user, const struct spin_file *f, struct err *err)
     if (path_mkdirs_beneath(c->dir_fd, str_or(path, "/"), 0755, &parent_fd, err) < 0)
         return err->code;
     fd = openat(parent_fd, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0644);
-    return fd < 0 ? err_errno(err, errno, "%s", f->path) : copy_content(c, f, fd, err);
+    return fd < 0 ? err_errno(err, errno, "%s", f->path) : copier_fill_file(c, f, fd, err);
 }
 
 static int copy_component(struct copier *c, const struct spin_assets *assets, const char *dir, struct err *err)

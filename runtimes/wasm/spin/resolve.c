@@ -59,7 +59,7 @@ static int check_chaining(const struct resolver *r, const struct rt_strings *hos
 
 /* ---- components ---- */
 
-static int add_part(struct resolver *r, const struct spin_component *c, struct err *err)
+static int resolver_add_part(struct resolver *r, const struct spin_component *c, struct err *err)
 {
     struct json_pair *variables = arena_alloc(r->arena, (c->variables.len + 1) * sizeof(*variables));
     const char **env = arena_alloc(r->arena, (c->env.len + 1) * sizeof(*env));
@@ -103,7 +103,7 @@ static int use_component(struct resolver *r, const struct spin_trigger *t, enum 
         return err_set(err, -EINVAL, "trigger %s: there is no component \"%s\"", t->id, str_or(t->component, ""));
     while (part < r->parts_len && r->parts[part].id != c->id)
         part++;
-    if (part == r->parts_len && add_part(r, c, err) < 0)
+    if (part == r->parts_len && resolver_add_part(r, c, err) < 0)
         return err_wrap(err, "component %s", c->id);
     r->assets[part].role = role;
     *ret_part = part;

@@ -25,7 +25,8 @@ MOUNTS = """
 files = ["*.txt", { source = "site", destination = "/www" }]
 exclude_files = ["**/*.map"]
 """
-FILES = {"one.txt": "1", "site/two": "22", "site/empty": "", "site/a/long": "x" * 129, "site/a/b.map": "", "etc/key": ""}
+FILES = {"one.txt": "1", "site/two": "22", "site/empty": "", "site/a/long": "x" * 129, "site/a/b.map": "",
+         "etc/key": ""}
 
 
 def job(name, more=""):
@@ -91,14 +92,15 @@ class Commands(TestCase):
                   "files": file_image({"spin.toml": manifest, "obey-component.wasm": guest("obey-component"), **FILES})}
         for form, image in images.items():
             with self.subTest(form):
-                self.assert_succeeds(image, args=args, securityContext={"runAsUser": 1000, "readOnlyRootFilesystem": True})
+                self.assert_succeeds(image, args=args,
+                                     securityContext={"runAsUser": 1000, "readOnlyRootFilesystem": True})
 
     def test_paths_are_resolved_in_the_merged_layers_of_either_format(self):
         outside = scratch() / "outside"
         outside.write_text("node")
         for layer_format in "auto", "directory":
-            lower = mkimage.Layer().file("app/spin.toml", job("job", MOUNTS)).file("app/module", guest("obey-component"))
-            lower.file("site/gone").file("app/format", layer_format)
+            lower = mkimage.Layer().file("app/spin.toml", job("job", MOUNTS))
+            lower.file("app/module", guest("obey-component")).file("site/gone").file("app/format", layer_format)
             upper = mkimage.Layer().symlink("spin.toml", "app/spin.toml").symlink("job.wasm", "/app/module")
             upper.whiteout("site/gone").symlink("site/in", "/app/format").symlink("site/out", str(outside))
             self.assert_succeeds(push(mkimage.Image([lower, upper], {}, "wasm", "wasi")),

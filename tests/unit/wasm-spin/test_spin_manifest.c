@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "outline.h"
 
-#define V1(more)                                                                                                                                  \
-    "{'spin_version':'1','name':'n','trigger':{'type':'http','base':'/v'},'component':[{'id':'My_App','source':'m','trigger':{'route':'/a'}" more \
-    "}]}"
+#define V1(more)                                                            \
+    "{'spin_version':'1','name':'n','trigger':{'type':'http','base':'/v'}," \
+    "'component':[{'id':'My_App','source':'m','trigger':{'route':'/a'}" more "}]}"
 #define V2(more)      "{'spin_manifest_version':2,'application':{'name':'n'}," more "}"
 #define TRIGGER(more) "'trigger':{'http':[{'route':'/a','component':'a'" more "}]}"
 #define WITH(more)    V2(TRIGGER("") ",'component':{'a':{'source':'m'," more "}}")
