@@ -314,6 +314,7 @@ static void create_on_ready(struct rt_bundle *b, const struct err *err)
     struct container_operation *o = container_of(b, struct container_operation, bundle);
 
     o->op.task.early = NULL;
+    rt_task_wait_end(&o->op.task);
     if (!err) {
         make_bundle(&o->op);
         return;
@@ -367,6 +368,7 @@ void container_build(struct rt_operation *op)
         rt_operation_worker(op, WORKER_RUNTIME, inspect_run, make_bundle);
     } else if (o->bundler->await) {
         op->task.early = create_give_up;
+        rt_task_wait_begin(&op->task, "compiling WebAssembly");
         o->bundler->await(o->bundler->user, &o->bundle, create_on_ready);
     } else {
         make_bundle(&o->op);

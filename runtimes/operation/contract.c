@@ -13,6 +13,11 @@
 #include "rt/container.h"
 #include "rt/runtime.h"
 
+bool rt_op_is_waiting(const struct rt_op *op)
+{
+    return op->waiting != NULL;
+}
+
 void rt_op_cancel(struct rt_op *op)
 {
     if (op && op->cancel)

@@ -592,7 +592,7 @@ static void task_report_early(struct rt_task *t, int code, const char *text)
 {
     struct err err = ERR_INIT;
 
-    (void)err_set(&err, code, "%s", text);
+    (void)err_set(&err, code, "%s%s%s", text, t->op.waiting ? " while " : "", str_or(t->op.waiting, ""));
     if (!t->begun) {
         rt_task_end(t, &err, NULL);
         return;
@@ -633,6 +633,7 @@ struct rt_op *rt_task_init(struct rt_task *t, struct loop *loop, const struct rt
     int64_t deadline_ms = call->deadline_ms > 0 ? call->deadline_ms : bound_ms;
 
     *t = (struct rt_task){ .op.cancel = task_cancel, .call = *call, .free = free_fn };
+    t->bound_ms = call->deadline_ms > 0 ? 0 : bound_ms;
     list_init(&t->node);
     loop_timer_init(&t->deadline, loop, "operation deadline", task_on_deadline);
     loop_defer_init(&t->cancelled, loop, "operation cancel", task_on_cancelled);
@@ -640,6 +641,20 @@ struct rt_op *rt_task_init(struct rt_task *t, struct loop *loop, const struct rt
     if (deadline_ms > 0)
         loop_timer_start(&t->deadline, deadline_ms);
     return &t->op;
+}
+
+void rt_task_wait_begin(struct rt_task *t, const char *activity)
+{
+    t->op.waiting = activity;
+    if (t->bound_ms > 0)
+        loop_timer_stop(&t->deadline);
+}
+
+void rt_task_wait_end(struct rt_task *t)
+{
+    t->op.waiting = NULL;
+    if (t->bound_ms > 0 && !t->reported)
+        loop_timer_start(&t->deadline, t->bound_ms);
 }
 
 void rt_task_later(struct rt_task *t, rt_task_fn step)

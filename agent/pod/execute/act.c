@@ -495,7 +495,7 @@ void act_cancel_starts(struct pod_worker *w)
 {
     struct pod_call *call;
     list_each(call, &w->calls, struct pod_call, node) {
-        if ((call->act == ACT_IMAGE_PULL || call->act == ACT_IMAGE_CHECK) && call->op)
+        if (call->op && (call->act == ACT_IMAGE_PULL || call->act == ACT_IMAGE_CHECK || rt_op_is_waiting(call->op)))
             rt_op_cancel(call->op);
         if (call->act == ACT_CONTAINER_START)
             hook_cancel(call);

@@ -7,6 +7,7 @@
 struct rt_op {
     /* Asks for an early end; done() still comes, later, exactly once. May be called twice. NULL: cannot be hurried. */
     void (*cancel)(struct rt_op *op);
+    const char *waiting; /* This names the activity during a long wait, and is NULL otherwise. */
 };
 
 /* Which sandboxes or containers belong to a pod, in the order that list() promises. */

@@ -42,6 +42,9 @@ struct rt_call { /* common to all operations */
 };
 
 void rt_op_cancel(struct rt_op *op);
+/* Is the operation waiting for long work, such as a compilation? The backend's own bound does not apply meanwhile, and
+ * cancelling the operation leaves nothing half done. */
+bool rt_op_is_waiting(const struct rt_op *op);
 
 /* What was asked of the runtime, how much of it failed and how long it took, by CRI's names: "run_podsandbox". Noted by
  * those who ask. */

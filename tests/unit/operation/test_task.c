@@ -8,6 +8,7 @@ struct work {
     struct rt_task task; /* first */
     int times, code;     /* of done() */
     const void *result;
+    struct err err;
     int runs, early, frees;
 };
 
@@ -17,6 +18,8 @@ static void on_done(void *user, const struct err *err, const void *result)
     w->times++;
     w->code = err ? err->code : 0;
     w->result = result;
+    if (err)
+        err_copy(&w->err, err);
 }
 
 static void on_run(struct rt_task *t)
@@ -124,6 +127,27 @@ FACT(past_its_deadline_it_times_out)
     assert_int_equal(own.code, -ETIMEDOUT);
     assert_int_equal(bound.code, -ETIMEDOUT);
     rt_task_end(&own.task, NULL, NULL);
+    rt_task_end(&bound.task, NULL, NULL);
+}
+
+FACT(a_wait_suspends_the_bound_but_not_the_deadline_of_the_caller)
+{
+    struct work own, bound;
+    begin(&bound, NULL, 0, 100);
+    begin(&own, NULL, 200, 1);
+    rt_task_wait_begin(&bound.task, "compiling");
+    rt_task_wait_begin(&own.task, "compiling");
+    while (own.times == 0)
+        turn(1);
+    assert_string_equal(own.err.msg, "deadline exceeded while compiling");
+    assert_int_equal(bound.times, 0);
+    assert_true(rt_op_is_waiting(&bound.task.op));
+    rt_task_wait_end(&bound.task);
+    while (bound.times == 0)
+        turn(1);
+    assert_string_equal(bound.err.msg, "deadline exceeded");
+    if (own.frees == 0)
+        rt_task_end(&own.task, NULL, NULL);
     rt_task_end(&bound.task, NULL, NULL);
 }
 

@@ -35,6 +35,7 @@ typedef void (*rt_task_fn)(struct rt_task *t);
 struct rt_task {
     struct rt_op op; /* first: what rt_op_cancel() gets */
     struct rt_call call;
+    int64_t bound_ms; /* It is 0 if the call has a deadline of its own. */
     struct loop_timer deadline;
     struct loop_defer cancelled, later;
     struct rt_lane *lane; /* NULL: none */
@@ -53,6 +54,10 @@ struct rt_op *rt_task_init(struct rt_task *t, struct loop *loop, const struct rt
 void rt_task_start(struct rt_task *t, struct rt_lane *lane, rt_task_fn run);
 /* Without a turn, beside the others: for operations that only read. The lane is in use until the end. */
 void rt_task_start_beside(struct rt_task *t, struct rt_lane *lane, rt_task_fn run);
+/* Suspends the bound while the task waits for work that has its own time limit. The caller's deadline still applies,
+ * and its error names the activity. The bound starts from the beginning when the wait ends. */
+void rt_task_wait_begin(struct rt_task *t, const char *activity);
+void rt_task_wait_end(struct rt_task *t);
 /* step() comes in this round or the next, never from within. */
 void rt_task_later(struct rt_task *t, rt_task_fn step);
 void rt_task_give_turn(struct rt_task *t); /* to the next, before the end: what follows must not change the thing */
