@@ -50,6 +50,21 @@ int proc_start_time(pid_t pid, uint64_t *ret_ticks)
     return str_to_u64(fields[FIELD_START_TIME - FIELD_AFTER_NAME], UINT64_MAX, ret_ticks);
 }
 
+/* There is a lasting pidfd for each container. They leave this range free for the descriptors that children get,
+ * because a child copies the descriptor table up to the highest of those. */
+enum { FREE_RANGE_FIRST_FD = 128, FREE_RANGE_END_FD = 256 };
+
+static int leave_free_range(int fd)
+{
+    const bool is_inside = fd >= FREE_RANGE_FIRST_FD && fd < FREE_RANGE_END_FD;
+    const int moved = is_inside ? fcntl(fd, F_DUPFD_CLOEXEC, FREE_RANGE_END_FD) : -1;
+
+    if (moved < 0)
+        return fd;
+    (void)close(fd);
+    return moved;
+}
+
 int proc_open(pid_t pid, uint64_t start_ticks, int *ret_pidfd)
 {
     AUTO(close) int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
@@ -63,7 +78,7 @@ int proc_open(pid_t pid, uint64_t start_ticks, int *ret_pidfd)
         return r;
     if (ticks != start_ticks)
         return -ESRCH;
-    *ret_pidfd = TAKE_FD(pidfd);
+    *ret_pidfd = leave_free_range(TAKE_FD(pidfd));
     return 0;
 }
 

@@ -77,7 +77,7 @@ static void stack_free(char *stack)
     (void)munmap(stack, STACK_BYTES);
 }
 
-static pid_t proc_clone(int (*entry)(void *arg), void *arg, int more_flags, int *ret_pidfd)
+static pid_t proc_clone(int (*entry)(void *arg), void *arg, int *ret_pidfd)
 {
     char *stack = stack_new();
     int errnum;
@@ -85,7 +85,7 @@ static pid_t proc_clone(int (*entry)(void *arg), void *arg, int more_flags, int 
 
     if (!stack)
         return -1;
-    pid = clone_on(stack, entry, arg, CLONE_VFORK | more_flags, ret_pidfd);
+    pid = clone_on(stack, entry, arg, CLONE_VFORK | CLONE_FILES, ret_pidfd);
     errnum = errno;
     stack_free(stack);
     errno = errnum;
@@ -133,6 +133,7 @@ static int proc_stand_in(int flags, int (*fn)(pid_t pid, void *arg), void *arg, 
 /* The child's steps, in order. One that fails ends the child, and is named in the error of the
  * start. */
 enum proc_step {
+    PROC_STEP_FD_TABLE,
     PROC_STEP_SIGNALS,
     PROC_STEP_SESSION,
     PROC_STEP_CGROUP,
@@ -351,6 +352,17 @@ static void proc_plan_done(struct proc_plan *plan)
  * because libc's would change those of our threads.
  */
 
+/* The child starts with the parent's descriptor table, which has an entry for each pod. This step must come first: it
+ * gives the child its own copy, which ends at the highest descriptor that the child needs. */
+static int step_fd_table(struct proc_plan *plan)
+{
+    int highest = plan->spec->net_ns_fd > plan->spec->mount_ns_fd ? plan->spec->net_ns_fd : plan->spec->mount_ns_fd;
+
+    for (size_t i = 0; i < plan->fds_len; i++)
+        highest = plan->fds[i].from > highest ? plan->fds[i].from : highest;
+    return (int)syscall(SYS_close_range, (unsigned)highest + 1, ~0u, CLOSE_RANGE_UNSHARE);
+}
+
 /* Handlers are ours, not the child's; ignored signals (SIGPIPE) would stay ignored through the
  * exec. The kernel's own call, because libc's (and a sanitizer's above it) may keep books in the
  * memory that we share. */
@@ -506,6 +518,7 @@ static const struct {
     int (*run)(struct proc_plan *plan);
     const char *name;
 } steps[PROC_STEP_NR] = {
+    [PROC_STEP_FD_TABLE] = { step_fd_table, "copy descriptors" },
     [PROC_STEP_SIGNALS] = { step_signals, "reset signals" },
     [PROC_STEP_SESSION] = { step_session, "new session" },
     [PROC_STEP_CGROUP] = { step_cgroup, "join cgroup" },
@@ -558,7 +571,7 @@ int proc_child_start(const struct proc_spec *spec, const int std[3], pid_t *ret_
     int pidfd = -1, r = proc_plan_init(&plan, spec, std, err);
 
     if (r == 0) {
-        pid_t pid = proc_clone(child_main, &plan, 0, &pidfd);
+        pid_t pid = proc_clone(child_main, &plan, &pidfd);
         if (pid < 0) {
             r = err_errno(err, errno, "%s: clone", plan.path);
         } else if (plan.failed_errno) {
@@ -600,7 +613,7 @@ int proc_call(int (*fn)(void *arg), void *arg, int *ret_result, struct err *err)
     struct call call = { .fn = fn, .arg = arg, .result = -ECHILD }; /* kept by a killed child */
     int pidfd = -1;
 
-    if (proc_clone(proc_call_child, &call, CLONE_FILES, &pidfd) < 0)
+    if (proc_clone(proc_call_child, &call, &pidfd) < 0)
         return err_errno(err, errno, "clone");
     proc_wait_gone(pidfd);
     *ret_result = call.result;

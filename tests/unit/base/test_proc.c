@@ -224,6 +224,21 @@ FACT(a_child_has_the_named_descriptors_and_no_other)
 }
 
 /* Each source lies where another has to go. */
+FACT(a_child_does_not_copy_the_pidfds_of_many_containers)
+{
+    const struct proc_spec spec = SHELL_SPEC("sed -n 's/^FDSize:.//p' /proc/$$/status");
+    int pidfds[600];
+    uint64_t ticks;
+
+    assert_int_equal(proc_start_time(getpid(), &ticks), 0);
+    for (size_t i = 0; i < ARRAY_LEN(pidfds); i++)
+        assert_int_equal(proc_open(getpid(), ticks, &pidfds[i]), 0);
+    const int table_size = atoi(output_of(&spec));
+    for (size_t i = 0; i < ARRAY_LEN(pidfds); i++)
+        assert_int_equal(close(pidfds[i]), 0);
+    assert_in_range(table_size, 1, 256);
+}
+
 FACT(descriptors_may_swap_places)
 {
     AUTO(close) int low = open(fact_file("low", ""), O_WRONLY | O_CLOEXEC);
