@@ -164,25 +164,28 @@ static int drop_one(const struct rt_cgroups *c, const char *path, struct err *er
 
 struct below {
     const struct rt_cgroups *c;
-    const char *path;
+    const char *name_prefix;
     struct err *err;
 };
 
-static int drop_if_below(const char *path, void *user)
+/* There is a record for each container of the node, so only the names that match are decoded. */
+static int drop_if_below(int dirfd, const char *name, void *user)
 {
     const struct below *b = user;
-    size_t len = strlen(b->path);
-    if (!str_has_prefix(path, b->path) || path[len] != '/')
-        return 0;
-    return drop_one(b->c, path, b->err);
+    AUTO(free) char *path = str_has_prefix(name, b->name_prefix) ? cgroup_path_decode(name) : NULL;
+    (void)dirfd;
+    return path ? drop_one(b->c, path, b->err) : 0;
 }
 
 /* Also the records of the groups below it, which are gone too; its own goes last. */
 int cgroup_record_drop(const struct rt_cgroups *c, const char *path, struct err *err)
 {
-    struct below below = { c, path, err };
-    int r = rt_cgroup_each_recorded(c, drop_if_below, &below, err);
-    return r < 0 || !c->record_dir ? r : drop_one(c, path, err);
+    if (!c->record_dir)
+        return 0;
+    AUTO(free) char *parent = xasprintf("%s/", path), *name_prefix = cgroup_path_encode(parent);
+    struct below below = { c, name_prefix, err };
+    int r = path_each(c->record_dir, drop_if_below, &below, err);
+    return r < 0 ? r : drop_one(c, path, err);
 }
 
 /* ---- hierarchies ---- */
@@ -451,8 +454,8 @@ int rt_cgroup_update(const struct rt_cgroups *c, const char *path, const struct 
 /*
  * The hierarchies: how a group in one is made, written, read and removed.
  *
- * Those of version 1 go through libcgroup, which keeps one table of mounts for the whole process, behind a lock of its
- * own. Plain files and folders serve where it offers nothing: version 2, the hierarchy without controllers beside the
+ * Those of version 1 are found and read by libcgroup, which keeps one table of mounts for the whole process, behind a
+ * lock. Plain files and folders serve where it offers nothing: version 2, the hierarchy without controllers beside the
  * others of a hybrid, and systemd's own, which distributions have it pass over. As nothing here asks whether plain
  * files are the kernel's, tests can use their own.
  */
@@ -563,18 +566,6 @@ static int library_make(const struct cgroup_hierarchy *h, const char *group)
     return r;
 }
 
-static int library_write(const struct cgroup_hierarchy *h, const char *group, const char *file, const char *value)
-{
-    struct cgroup_controller *controller;
-    struct cgroup *g = library_group(h, group, &controller);
-    int r = controller && cgroup_add_value_string(controller, file, value) == 0 ? 0 : -ENOMEM;
-
-    if (r == 0)
-        r = library_errno(cgroup_modify_cgroup(g));
-    cgroup_free(&g);
-    return r;
-}
-
 static int library_read(const struct cgroup_hierarchy *h, const char *group, const char *file, struct buf *ret)
 {
     char line[LINE_BYTES];
@@ -590,23 +581,9 @@ static int library_read(const struct cgroup_hierarchy *h, const char *group, con
     return buf_too_large(ret) ? -E2BIG : 0;
 }
 
-/* Its default would move the members into the parent, out of their limits. Of a group that is not empty it says 0,
- * too. */
-static int library_remove(const struct cgroup_hierarchy *h, const char *group)
-{
-    AUTO(free) char *dir = xasprintf("%s%s", h->mount, group);
-    struct cgroup_controller *controller;
-    struct cgroup *g = library_group(h, group, &controller);
-    int r = controller ? library_errno(cgroup_delete_cgroup_ext(g, CGFLAG_DELETE_EMPTY_ONLY)) : -ENOMEM;
-
-    cgroup_free(&g);
-    if (r == 0)
-        r = path_presence(dir, NULL);
-    return r < 0 ? r : r == PATH_PRESENT ? -EBUSY : 0;
-}
-
+/* The library would read /proc/mounts for each value that it writes, and does not report a busy cgroup on removal. */
 static const struct cgroup_access library_access = {
-    .make = library_make, .write = library_write, .read = library_read, .remove = library_remove
+    .make = library_make, .write = plain_group_write, .read = library_read, .remove = plain_group_remove
 };
 
 static unsigned library_controller(const char *name)
