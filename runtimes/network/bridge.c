@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/ip.h"
@@ -62,6 +63,10 @@ static int compare_addresses(const void *a, const void *b)
 /* The address behind the last one that was assigned; after a start that is the highest one in use. */
 static int choose_address(struct rt_network *n, uint32_t *ret, struct err *err)
 {
+    if (n->bridge.last_address < n->bridge.last_free_address) {
+        *ret = ++n->bridge.last_address;
+        return 0;
+    }
     AUTO(free) uint32_t *used = xcalloc(map_len(&n->records) + 1, sizeof(*used));
     const struct network_record *r;
     size_t len = 0;
@@ -74,6 +79,10 @@ static int choose_address(struct rt_network *n, uint32_t *ret, struct err *err)
     if (address_next(&n->bridge.range, used, len, last, ret) < 0)
         return err_set(err, -ENOSPC, "no address is left in the node's range (%zu in use)", len);
     n->bridge.last_address = *ret;
+    n->bridge.last_free_address = n->bridge.range.last;
+    for (size_t i = 0; i < len; i++)
+        if (used[i] > *ret && used[i] <= n->bridge.last_free_address)
+            n->bridge.last_free_address = used[i] - 1;
     return 0;
 }
 
@@ -128,6 +137,7 @@ size_t bridge_strays(const struct rt_network *n, uint32_t **ret)
 void bridge_follow_range(struct rt_network *n)
 {
     n->bridge.generation++;
+    n->bridge.last_free_address = 0;
     n->bridge.nft_ready = n->bridge.nft_coming = false;
     if (TAKE(n->bridge.link_ready, false) || n->bridge.repairing)
         bridge_repair(n);
@@ -137,7 +147,8 @@ static void fill_link(struct net_op *op)
 {
     struct rt_network *n = op->n;
     op->link.bridge = n->bridge.name;
-    op->link.mtu = n->bridge.mtu;
+    op->link.mtu = clock_boot_ms() < n->bridge.host_mtu_until_ms ? n->bridge.host_mtu : n->bridge.mtu;
+    op->link.finds_mtu = op->link.mtu == 0;
     op->link.host = arena_strdup(op->arena, n->bridge.host);
     op->link.range = n->bridge.range;
     op->link.prepare = !n->bridge.link_ready;
@@ -154,9 +165,16 @@ static void mapped(struct net_op *op, const struct err *err)
     net_mode_end(op, err);
 }
 
+/* The search for the node's MTU visits the interfaces of all pods, so pods that start together share its result. */
+enum { HOST_MTU_VALID_MS = 1000 };
+
 static void bridge_prepared(const struct net_op *op)
 {
     struct rt_network *n = op->n;
+    if (op->link.finds_mtu && str_eq(op->link.host, n->bridge.host)) {
+        n->bridge.host_mtu = op->link.mtu;
+        n->bridge.host_mtu_until_ms = clock_boot_ms() + HOST_MTU_VALID_MS;
+    }
     if (op->link.group)
         n->bridge.router = op->link.group == BRIDGE_GROUP_OF_ROUTER;
     if (memcmp(&op->link.range, &n->bridge.range, sizeof(n->bridge.range)) == 0) /* it may have changed meanwhile */
@@ -439,7 +457,9 @@ static int make_bridge(const struct bridge_link *l, struct netlink *nl, int *ret
     struct netlink_bridges others;
     uint8_t mac[6];
     bool forwards = false;
-    int r = netlink_index(nl, l->bridge, ret_index, NULL);
+    struct netlink_link existing;
+    int r = netlink_get_link(nl, l->bridge, &existing, NULL);
+    *ret_index = existing.index;
     if (r < 0) {
         if (netlink_bridges(nl, BRIDGE_GROUP_OF_HOST, &others, err) < 0 || is_forwarding(&forwards, err) < 0)
             return err->code;
@@ -531,6 +551,8 @@ static int bridge_link_attach(const struct bridge_link *l, struct netlink *nl, i
     if (r == 0)
         r = set_ipv6(l->name, "accept_ra", "0", err);
     if (r == 0)
+        r = netlink_disable_ipv6_address(nl, port, err);
+    if (r == 0)
         r = netlink_set_up(nl, port, err);
     if (r == 0)
         r = set_up_inside(l, netns, err);
@@ -548,7 +570,7 @@ static void bridge_link_on_worker(struct worker_job *job)
     if (r == 0) {
         /* Packets of pods leave by the machine's link. Too large ones are lost where firewalls drop the ICMP errors
          * about them. */
-        if (!l->mtu)
+        if (l->finds_mtu)
             l->mtu = netlink_mtu_at(nl, l->host, MTU_USUAL);
         r = find_bridge(l, nl, &bridge, &err);
     }

@@ -12,6 +12,7 @@ struct bridge_link { /* filled by the owner, who keeps it and its strings until 
     struct worker_job job;
     const char *bridge;
     unsigned mtu;                       /* 0: 1500, or that of the link with the address host, if it is less */
+    bool finds_mtu;                     /* mtu is 0 at first, and the job sets it. */
     const char *host;                   /* NULL: not known */
     uint64_t ingress_bits, egress_bits; /* as in struct rt_network_pod */
     struct address_range range;

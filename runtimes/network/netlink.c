@@ -11,7 +11,9 @@
 #include <linux/veth.h>
 #include <sched.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -189,13 +191,17 @@ int netlink_get_link(struct netlink *nl, const char *link, struct netlink_link *
     return r < 0 ? err_errno(err, -r, "find network interface %s", link) : 0;
 }
 
+/* RTM_GETLINK would describe the whole interface, for which the kernel searches the ids of all network namespaces.
+ * The ioctl is slow only for a missing interface, because the kernel then tries to load a module. */
 int netlink_index(struct netlink *nl, const char *link, int *ret_index, struct err *err)
 {
-    struct netlink_link s;
-    int r = netlink_get_link(nl, link, &s, err);
-    if (r == 0)
-        *ret_index = s.index;
-    return r;
+    struct ifreq request = { .ifr_ifindex = 0 };
+    if (snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", link) >= (int)sizeof(request.ifr_name))
+        return err_errno(err, ENAMETOOLONG, "find network interface %s", link);
+    if (ioctl(mnl_socket_get_fd(nl->socket), SIOCGIFINDEX, &request) < 0)
+        return err_errno(err, errno, "find network interface %s", link);
+    *ret_index = request.ifr_ifindex;
+    return 0;
 }
 
 int netlink_set_mac(struct netlink *nl, int index, const uint8_t mac[NETLINK_MAC_BYTES], struct err *err)
@@ -315,9 +321,22 @@ int netlink_add_bridge(struct netlink *nl, const char *name, const uint8_t mac[6
     mnl_attr_put(h, IFLA_ADDRESS, NETLINK_MAC_BYTES, mac);
     struct nlattr *info = mnl_attr_nest_start(h, IFLA_LINKINFO);
     mnl_attr_put_strz(h, IFLA_INFO_KIND, "bridge");
+    /* Without a querier the bridge floods multicast anyway, and snooping restarts the timers of all ports whenever one
+     * port comes up. */
+    struct nlattr *data = mnl_attr_nest_start(h, IFLA_INFO_DATA);
+    mnl_attr_put_u8(h, IFLA_BR_MCAST_SNOOPING, 0);
+    mnl_attr_nest_end(h, data);
     mnl_attr_nest_end(h, info);
     int r = talk(nl, h, NULL, NULL);
     return r < 0 ? err_errno(err, -r, "make bridge %s", name) : 0;
+}
+
+/* A veth uses one queue. By default the kernel creates one for each processor and then removes the others. That waits
+ * for RCU under the lock of all interfaces, and sends an event for each queue to every network namespace. */
+static void put_single_queue(struct nlmsghdr *h)
+{
+    mnl_attr_put_u32(h, IFLA_NUM_TX_QUEUES, 1);
+    mnl_attr_put_u32(h, IFLA_NUM_RX_QUEUES, 1);
 }
 
 int netlink_add_veth(struct netlink *nl, const struct netlink_veth *veth, struct err *err)
@@ -327,6 +346,7 @@ int netlink_add_veth(struct netlink *nl, const struct netlink_veth *veth, struct
     mnl_attr_put_strz(h, IFLA_IFNAME, veth->name);
     mnl_attr_put_u32(h, IFLA_MTU, veth->mtu);
     mnl_attr_put_u32(h, IFLA_MASTER, (uint32_t)veth->bridge_index);
+    put_single_queue(h);
     struct nlattr *info = mnl_attr_nest_start(h, IFLA_LINKINFO);
     mnl_attr_put_strz(h, IFLA_INFO_KIND, "veth");
     struct nlattr *data = mnl_attr_nest_start(h, IFLA_INFO_DATA);
@@ -336,6 +356,7 @@ int netlink_add_veth(struct netlink *nl, const struct netlink_veth *veth, struct
     mnl_attr_put_u32(h, IFLA_MTU, veth->mtu);
     mnl_attr_put(h, IFLA_ADDRESS, NETLINK_MAC_BYTES, veth->peer_mac);
     mnl_attr_put_u32(h, IFLA_NET_NS_FD, (uint32_t)veth->peer_netns_fd);
+    put_single_queue(h);
     mnl_attr_nest_end(h, peer);
     mnl_attr_nest_end(h, data);
     mnl_attr_nest_end(h, info);
@@ -366,6 +387,20 @@ int netlink_set_port(struct netlink *nl, int index, const uint8_t mac[6], struct
         r = talk(nl, h, NULL, NULL);
     }
     return r < 0 ? err_errno(err, -r, "set up bridge port %d", index) : 0;
+}
+
+int netlink_disable_ipv6_address(struct netlink *nl, int index, struct err *err)
+{
+    const struct ifinfomsg m = { .ifi_family = AF_UNSPEC, .ifi_index = index };
+    struct nlmsghdr *h = netlink_begin(nl, RTM_SETLINK, 0, &m, sizeof(m));
+    struct nlattr *families = mnl_attr_nest_start(h, IFLA_AF_SPEC);
+    struct nlattr *ipv6 = mnl_attr_nest_start(h, AF_INET6);
+    mnl_attr_put_u8(h, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE);
+    mnl_attr_nest_end(h, ipv6);
+    mnl_attr_nest_end(h, families);
+    const int r = talk(nl, h, NULL, NULL);
+    return r < 0 && r != -EAFNOSUPPORT ? err_errno(err, -r, "disable the IPv6 address of network interface %d", index)
+                                       : 0;
 }
 
 int netlink_set_up(struct netlink *nl, int index, struct err *err)

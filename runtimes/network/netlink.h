@@ -55,6 +55,8 @@ int netlink_add_veth(struct netlink *nl, const struct netlink_veth *veth, struct
 /* A port of a bridge: it accepts this hardware address alone (Linux 5.18 and newer), and packets may go back where they
  * came from. */
 int netlink_set_port(struct netlink *nl, int index, const uint8_t mac[6], struct err *err);
+/* Keeps an interface that is still down from getting a link-local address. It succeeds if there is no IPv6. */
+int netlink_disable_ipv6_address(struct netlink *nl, int index, struct err *err);
 int netlink_set_up(struct netlink *nl, int index, struct err *err);
 /*
  * netlink_wait_up() - until frames really pass.

@@ -177,6 +177,7 @@ void rt_network_set_host(struct rt_network *n, const char *address)
 {
     free(n->bridge.host);
     n->bridge.host = xstrdup(address);
+    n->bridge.host_mtu_until_ms = 0;
 }
 
 bool rt_network_has_address(const struct rt_network *n, const char *address)
@@ -285,6 +286,7 @@ int rt_network_adopt(struct rt_network *n, const char *sandbox_id, const struct 
         rc = err_set(err, -ENOTSUP, "network record of sandbox %s: unknown mode \"%.32s\"", sandbox_id, r.mode);
     if (rc == 0)
         network_record_put(&n->records, &r);
+    n->bridge.last_free_address = 0;
     return rc;
 }
 

@@ -46,10 +46,13 @@ struct rt_network {
     char message[ERR_MSG_MAX]; /* of health */
     bool closing;              /* freed when the last operation of our own has ended */
     struct loop_defer free_later;
-    struct {                       /* bridge */
-        char *name, *table, *host; /* host: as rt_network_set_host() has it; NULL: not known */
-        unsigned mtu;              /* 0: as the machine's link has it */
-        uint32_t last_address;     /* given out; 0: none since the start */
+    struct {                        /* bridge */
+        char *name, *table, *host;  /* host: as rt_network_set_host() has it; NULL: not known */
+        unsigned mtu;               /* 0: as the machine's link has it */
+        uint32_t last_address;      /* given out; 0: none since the start */
+        uint32_t last_free_address; /* All addresses after last_address, up to this one, are free; 0: unknown. */
+        unsigned host_mtu;          /* The MTU that was found for host is cached until host_mtu_until_ms. */
+        int64_t host_mtu_until_ms;
         bool has_range, link_ready, nft_ready, nft_coming, nft_found;
         bool guest, router, trusting; /* as in struct nft_table */
         struct nft_watch watch;

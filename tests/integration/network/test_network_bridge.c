@@ -405,6 +405,41 @@ FACT(no_pod_becomes_the_nodes_ipv6_router)
     assert_clean();
 }
 
+/* Each of these would make the kernel do more work for every later pod. */
+FACT(a_port_has_no_ipv6_address_no_spare_queues_and_no_multicast_timers)
+{
+    char a[64];
+    attach_pod("a", NULL, 0, a);
+    assert_int_equal(count("ip -o -6 address show | grep -c oar"), 0);
+    assert_int_equal(count("ip -d link show master oarsman0 | grep -c 'numtxqueues 1 numrxqueues 1 '"), 1);
+    assert_int_equal(count("nsenter --net=/tmp/ns/a ip -d link show eth0 | grep -c 'numtxqueues 1 numrxqueues 1 '"), 1);
+    assert_int_equal(count("ip -d link show oarsman0 | grep -c 'mcast_snooping 0 '"), 1);
+    detach_pod("a");
+    assert_clean();
+}
+
+FACT(addresses_in_use_are_skipped_in_every_round)
+{
+    static const struct {
+        const char *id, *address;
+        bool stays;
+    } pods[] = { { "a", "10.86.0.2", false }, { "b", "10.86.0.3", false }, { "c", "10.86.0.4", true },
+                 { "d", "10.86.0.5", false }, { "e", "10.86.0.6", true },  { "f", "10.86.0.2", false },
+                 { "g", "10.86.0.3", false }, { "h", "10.86.0.5", false }, { "i", "10.86.0.2", false } };
+    char ip[64];
+    network = rt_network_free(network);
+    network = start("10.86.0.0/29");
+    for (size_t i = 0; i < ARRAY_LEN(pods); i++) {
+        attach_pod(pods[i].id, NULL, 0, ip);
+        assert_string_equal(ip, pods[i].address);
+        if (!pods[i].stays)
+            detach_pod(pods[i].id);
+    }
+    detach_pod("c");
+    detach_pod("e");
+    assert_clean();
+}
+
 FACT(a_host_port_is_given_once)
 {
     char a[64];
