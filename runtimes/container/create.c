@@ -146,7 +146,8 @@ static void create_on_monitor(struct monitor_launch *l, const struct monitor_res
     }
     if (!c->record.refused) {
         exits_watch_container(c, false);
-        container_move_monitor(c);
+        if (!result->in_cgroup)
+            container_move_monitor(c);
     }
     container_kind.view(&o->op);
 }

@@ -8,7 +8,8 @@
  *
  * conmon gets no start pipe, which would block it until it is in its cgroup. On cgroup v1 it joins the cgroup before
  * execve, which costs nothing. On cgroup v2 a move takes 7 to 15 ms (cgroup/cgroup.h), so conmon is moved later,
- * outside the critical path of the start. Until conmon has forked, it is killed if the agent dies.
+ * outside the critical path of the start; oarsman-run forks into that cgroup instead. Until conmon has forked, it is
+ * killed if the agent dies.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -27,6 +28,7 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "init/init.h"
 #include "supervisor.h"
 
 #define SYNC_CHILD_FD      3
@@ -36,6 +38,7 @@
 #define MONITOR_LINE_FIELDS(F)                     \
     F(value, int64_t, data, "data", JSON_REQUIRED) \
     F(value, const char *, message, "message", 0)  \
+    F(value, bool, in_cgroup, "inCgroup", 0)       \
     F(value, bool, retry, "retry", 0)
 JSON_DEFINE(monitor_line, MONITOR_LINE_FIELDS);
 
@@ -134,6 +137,7 @@ static void monitor_finish(struct monitor_launch *l)
         return;
     if (monitor_parse_line(l, a, &line, &err) == 0 && read_pid(l->pid_path, &result.conmon_pid, &err) == 0) {
         result.pid = line.data > 0 ? line.data : -1;
+        result.in_cgroup = line.in_cgroup;
         if (result.pid < 0)
             result.message = str_empty(line.message) ? "the runtime gave no reason"
                                                      : runtime_command_message((char *)(uintptr_t)line.message);
@@ -187,9 +191,16 @@ static int monitor_start_process(struct monitor_launch *l, const struct containe
 {
     const struct rt_supervisor *s = c->s;
     AUTO(strv_free) char **argv = monitor_command_line(program, c, b->config);
-    /* The last two variables are for oarsman-run. malloc's thread cache would never release freed pages. */
-    const char *const env[] = { "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "_OCI_SYNCPIPE=3",
-                                l->waits ? "_OCI_STARTPIPE=3" : NULL, "GLIBC_TUNABLES=glibc.malloc.tcache_count=0",
+    AUTO(free)
+    char *cgroup = strv_len(s->monitor_v2_files) == 1
+                       ? xasprintf(INIT_MONITOR_CGROUP_VARIABLE "=%s", s->monitor_v2_files[0])
+                       : NULL;
+    /* The last three variables are for oarsman-run. malloc's thread cache would never release freed pages. */
+    const char *const env[] = { "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+                                "_OCI_SYNCPIPE=3",
+                                l->waits ? "_OCI_STARTPIPE=3" : NULL,
+                                "GLIBC_TUNABLES=glibc.malloc.tcache_count=0",
+                                cgroup,
                                 NULL };
     struct proc_fd fd = { .fd = sync_write_fd, .child_fd = SYNC_CHILD_FD };
     struct proc_spec spec = {
@@ -360,8 +371,8 @@ int runtime_command_start(struct runtime_command *c, const struct rt_supervisor 
     return r;
 }
 
-#define STATE_FIELDS(F) F(value, const char *, status, "status", JSON_REQUIRED)
-JSON_DEFINE(runtime_state, STATE_FIELDS);
+#define RUNTIME_STATE_FIELDS(F) F(value, const char *, status, "status", JSON_REQUIRED)
+JSON_DEFINE(runtime_state, RUNTIME_STATE_FIELDS);
 
 int runtime_command_has_started(const struct rt_supervisor *s, const char *runtime, const char *id)
 {

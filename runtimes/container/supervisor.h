@@ -144,6 +144,7 @@ struct monitor_result {
     int64_t pid;         /* the container's pid; -1: the runtime refused it */
     const char *message; /* the runtime's error if pid is -1 */
     pid_t conmon_pid;    /* 0: the monitor has already exited */
+    bool in_cgroup;      /* The monitor is in its v2 cgroup already. */
 };
 /* Exactly one of result and err is set. Both are borrowed. */
 typedef void (*monitor_fn)(struct monitor_launch *l, const struct monitor_result *result, const struct err *err);

@@ -129,6 +129,14 @@ pid_t init_cgroup_fork(struct init_cgroup *g, uint64_t flags, int *ret_pidfd)
     return (pid_t)syscall(SYS_clone3, &args, sizeof(args));
 }
 
+pid_t init_cgroup_fork_into(const char *procs_file)
+{
+    AUTO(close) int fd = open_v2_directory(procs_file);
+    struct clone_args args = { .flags = CLONE_INTO_CGROUP, .exit_signal = SIGCHLD, .cgroup = (uint64_t)fd };
+
+    return fd < 0 ? -1 : (pid_t)syscall(SYS_clone3, &args, sizeof(args));
+}
+
 void init_reset_cpu_affinity(pid_t pid)
 {
     cpu_set_t all[CPUS_MAX / CPU_SETSIZE];

@@ -146,3 +146,15 @@ int init_pivot_root(int root_fd, struct err *err)
         return err_errno(err, errno, "pivot_root");
     return 0;
 }
+
+/*
+ * pivot_root visits every thread of the machine, and the unmount after it waits for RCU. An empty old root can stay
+ * below the new one instead, as the kernel's initial root always does. The new root is the topmost mount on the
+ * namespace's root, so ".." ends there, setns(2) leads there, and the kernel does not count the process as chrooted.
+ */
+int init_stack_root(int root_fd, struct err *err)
+{
+    if (move_mount(root_fd, "", AT_FDCWD, "/", MOVE_MOUNT_F_EMPTY_PATH) < 0 || fchdir(root_fd) < 0 || chroot(".") < 0)
+        return err_errno(err, errno, "mount the root on /");
+    return 0;
+}

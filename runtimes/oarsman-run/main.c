@@ -122,6 +122,17 @@ static bool await_bundle(int fd)
     return n == 1;
 }
 
+/* Creates the monitor inside the v2 cgroup that the caller names, if that is possible. Otherwise the caller moves it
+ * there later, which blocks all other cgroup operations of the node for an RCU grace period. */
+static pid_t fork_monitor(struct run_monitor *s)
+{
+    const char *procs_file = getenv(INIT_MONITOR_CGROUP_VARIABLE);
+    const pid_t pid = procs_file ? init_cgroup_fork_into(procs_file) : -1;
+
+    s->in_cgroup = pid >= 0;
+    return s->in_cgroup ? pid : fork();
+}
+
 static int monitor_main(int argc, char **argv)
 {
     struct run_monitor s = { .options = { .root = DEFAULT_ROOT },
@@ -141,7 +152,7 @@ static int monitor_main(int argc, char **argv)
         perror(s.options.bundle);
         return 1;
     }
-    pid_t pid = s.monitor_pid_file ? fork() : 0;
+    pid_t pid = s.monitor_pid_file ? fork_monitor(&s) : 0;
     if (pid != 0) {
         char text[16];
         int len = snprintf(text, sizeof(text), "%d", (int)pid);

@@ -506,6 +506,8 @@ static void report_to_caller(const struct run_monitor *s, int64_t pid, const str
 
     json_write_object(&w);
     json_write_key_int(&w, "data", pid);
+    if (s->in_cgroup)
+        json_write_key_bool(&w, "inCgroup", true);
     if (err)
         json_write_key_string(&w, "message", err->msg);
     if (err && errno_is_shortage(err->code))

@@ -527,5 +527,8 @@ int run_rootfs_enter(const struct run_bundle *b, struct run_rootfs *f, int socke
         return err->code;
     if ((c->process.terminal ? create_terminal(f, socket_fd, ret_terminal, err) : need_null_device(f, err)) < 0)
         return err->code;
-    return init_pivot_root(f->root_fd, err) < 0 ? err->code : set_root_options(c, err);
+    /* With a user namespace, the old root also carries an unmasked procfs. */
+    const bool is_old_root_empty = f->namespace_fd >= 0 && !oci_find_namespace(c, "user");
+    const int r = is_old_root_empty ? init_stack_root(f->root_fd, err) : init_pivot_root(f->root_fd, err);
+    return r < 0 ? r : set_root_options(c, err);
 }

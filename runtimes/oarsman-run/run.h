@@ -163,7 +163,8 @@ struct run_monitor {
     const char *runtime; /* the program that creates the container; NULL: this one */
     char **runtime_args; /* the arguments of that program */
     bool stdin_open, leave_stdin_open, terminal;
-    int sync_fd; /* receives one line of JSON with the pid or an error; -1: none */
+    bool in_cgroup; /* The monitor was created in the cgroup of INIT_MONITOR_CGROUP_VARIABLE. */
+    int sync_fd;    /* receives one line of JSON with the pid or an error; -1: none */
 };
 int run_monitor(struct run_monitor *s); /* returns the exit code */
 

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/worker_sample.h"
 #include "fact.h"
 #include "world.h"
 
@@ -55,6 +56,25 @@ static int64_t conmon_of(const char *id)
 
     (void)str_to_i64(text, 1, INT32_MAX, &pid);
     return pid;
+}
+
+/* conmon is moved by a worker, whereas oarsman-run starts in the cgroup. */
+FACT(a_monitor_leaves_the_agents_cgroups)
+{
+    const struct answer a = make_shell("placed", "true", false);
+    AUTO(strv_free) char **files = rt_cgroup_join_files(w.cgroups, "/conmon", RT_CGROUP_JOIN_ALL);
+    AUTO(free) char *pid = xasprintf("%lld", (long long)conmon_of(a.id));
+
+    if (!getenv("OARSMAN_TEST_RUNTIME"))
+        assert_int_equal(worker_sample(w.loop, WORKER_RUNTIME).busy, 0);
+    worker_drain(w.loop);
+    assert_non_null(files[0]);
+    for (char **file = files; *file; file++) {
+        AUTO(free) char *text = world_read(*file);
+        AUTO(strv_free) char **members = strv_split(text, '\n');
+        assert_true(strv_has(members, pid));
+    }
+    assert_int_equal(world_remove(&w, a.id).code, 0);
 }
 
 FACT(an_exit_during_the_restart_has_its_code)

@@ -165,6 +165,19 @@ FACT(a_false_null_and_a_false_terminal_are_refused)
     }
 }
 
+FACT(the_root_is_the_top_of_the_mount_namespace)
+{
+    /* The second command has its working directory outside its root. The kernel refuses the last one in a chroot. */
+    struct rt_container_config c = world_shell(&w, "top",
+                                               "echo own >/marker; mkdir /inner;"
+                                               "nsenter -r/inner -w/ bin/busybox cat ../../../marker;"
+                                               "nsenter -m/proc/self/ns/mnt cat /marker;"
+                                               "unshare -U cat /marker");
+    c.security.privileged = true;
+    AUTO(free) char *text = world_output(&w, &c);
+    assert_string_equal(text, "own\nown\nown\n");
+}
+
 /* In kB. */
 static long supervisors_memory(const char *id)
 {

@@ -22,7 +22,7 @@ int init_open_or_create(int root_fd, const char *path, bool file, int *ret_fd, s
 
 /* Opens the agent's nearly empty mount namespace. A container starts from a copy of it, because copying the mounts of a
  * node with a thousand pods would double its start time. *ret_fd is -1 if path is NULL or no mount namespace. The
- * container's root is attached to INIT_STAGING_DIR there until pivot_root. */
+ * container's root is attached to INIT_STAGING_DIR there until it becomes "/". */
 #define INIT_STAGING_DIR "/guest"
 void init_open_empty_mount_ns(const char *path, int *ret_fd);
 /* Creates the container's mount namespace as a copy of namespace_fd (-1: of the node's), and attaches the detached
@@ -35,6 +35,8 @@ int init_check_mount_point(int fd, const struct statx *root, struct statx *ret, 
 int init_stat_mount(int fd, struct statx *ret); /* Reads the type, inode and mount id. Returns as statx(2). */
 /* Makes root_fd the root directory, and detaches all other mounts. */
 int init_pivot_root(int root_fd, struct err *err);
+/* Replaces init_pivot_root() in a copy of the empty mount namespace that holds nothing but the container's root. */
+int init_stack_root(int root_fd, struct err *err);
 
 /*
  * ---- cgroup.c: the container's cgroup ----
@@ -60,6 +62,10 @@ int init_cgroup_open(const struct oci_config *c, const char *given, const char *
 /* Works like fork(2), with the flags of clone3() and a pidfd. If the kernel can, it creates the child inside the v2
  * cgroup, because moving a process there takes 7 to 15 ms. */
 pid_t init_cgroup_fork(struct init_cgroup *g, uint64_t flags, int *ret_pidfd);
+/* Works like fork(2), but fails unless the child can be created in the v2 cgroup that has this cgroup.procs file. */
+pid_t init_cgroup_fork_into(const char *procs_file);
+/* This environment variable gives oarsman-run such a file for its monitor. */
+#define INIT_MONITOR_CGROUP_VARIABLE "_OARSMAN_MONITOR_CGROUP"
 /* Joins the remaining cgroups. The child calls this while it has only one thread. */
 int init_cgroup_join(const struct init_cgroup *g, struct err *err);
 /* The agent may be confined to some processors (CPUAffinity= of systemd), and a container would inherit that. This
