@@ -145,6 +145,10 @@ class WorkingDirectory(Case):
             self.assertEqual(end.code, 0, end)
             self.assertEqual((read(f"{rootfs}/work/new"), read(f"{data}/new")), ("n", "d"))
 
+    def test_it_is_in_the_environment_unless_the_container_sets_pwd(self):
+        self.assertIn("PWD=/work\n", self.run_guest("hello", cwd="/work").out)
+        self.assertNotIn("PWD=/work\n", self.run_guest("hello", cwd="/work", env=["PWD=/other"]).out)
+
     def test_at_the_root(self):
         rootfs = self.folder("rootfs")
         write(f"{rootfs}/here", "here")
@@ -184,6 +188,10 @@ class User(Case):
         self.assertEqual(end.code, 0, end)
         found = os.stat(f"{data}/x")
         self.assertEqual((found.st_uid, found.st_gid, stat.S_IMODE(found.st_mode)), (1000, 2000, 0o644))
+
+    def test_an_artifact_has_a_directory_for_temporary_files(self):
+        end = self.run_guest("obey", "write(lit:x)to(file:/tmp/x)", user=(1000, 1000))
+        self.assertEqual(end.code, 0, end)
 
     def test_the_mask_of_new_files(self):
         data = self.folder("data", mode=0o777)

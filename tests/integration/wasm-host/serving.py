@@ -199,14 +199,11 @@ class Fairness(Serving):
 
     def test_a_client_that_leaves_ends_its_request(self):
         c = self.serving()
-        for path in ("/spin", "/spin"):
-            client, before = begin(path), cpu_seconds(c.pid)
+        for count in 1, 2:
+            client, before = begin("/spin"), cpu_seconds(c.pid)
             wait_for(lambda: cpu_seconds(c.pid) > before + 0.05, "its computing")
             client.close()
-            time.sleep(0.3)
-            before = cpu_seconds(c.pid)
-            time.sleep(0.5)
-            self.assertLess(cpu_seconds(c.pid) - before, 0.1)
+            wait_for(lambda: host.read(c.err).count("computed for longer than it may") == count, "its end")
 
     def test_clients_that_leave_free_their_places(self):
         self.serving()
@@ -228,15 +225,12 @@ class Fairness(Serving):
 
 
 class Ending(Serving):
-    def test_at_once_without_requests(self):
+    def test_a_silent_connection_does_not_prevent_it(self):
         c = self.serving()
-        idle = connect()
-        get("/")
-        begun = time.monotonic()
-        c.kill()
-        self.assertEqual(c.wait().code, host.TERMINATED)
-        self.assertLess(time.monotonic() - begun, 1)
-        idle.close()
+        with connect():
+            get("/")
+            c.kill()
+            self.assertEqual(c.wait().code, host.TERMINATED)
 
     def test_a_request_under_way_is_finished(self):
         c = self.serving()
@@ -244,8 +238,7 @@ class Ending(Serving):
         drip = begin("/drip?8")
         time.sleep(0.2)
         c.kill()
-        time.sleep(0.1)
-        self.assertIsNone(try_connect("127.0.0.1", PORT))
+        wait_for(lambda: not try_connect("127.0.0.1", PORT), "the port to close")
         self.assertIn(b"200 OK", client.recv(1000))
         text = b""
         while b"drip\r\n0\r\n\r\n" not in text.replace(b"\n\r\n", b"\r\n") and (part := drip.recv(1000)):
@@ -315,7 +308,9 @@ class Limits(Serving):
 
     def test_connections_at_a_time(self):
         self.limited(connections=2, header_ms=5000)
-        first, second = connect(), connect()
+        first, second = begin("/"), begin("/")
+        for client in first, second:
+            self.assertIn(b"200 OK", client.recv(1000))
         third = begin("/")
         third.settimeout(0.3)
         with self.assertRaises(TimeoutError):

@@ -48,6 +48,12 @@ class Stores(Case):
     def test_a_user_without_rights_keeps_things_too(self):
         self.assertEqual(self.keep("set", "a", "1", "get", "a", user=(1000, 1000)), ["done", "1"])
 
+    def test_a_read_only_root_has_writable_stores(self):
+        for more in {}, {"rootfs": self.folder("rootfs")}:
+            bundle = self.bundle("keep", "set", "a", "1", "get", "a", "sql", "create table t(a)", user=(1000, 1000), **more)
+            bundle.config.setdefault("root", {})["readonly"] = True
+            self.assertEqual(self.run_bundle(bundle).out.splitlines(), ["done", "1", "rows:"])
+
     def test_a_read_only_store_says_so(self):
         more = {"mounts": [bind(self.volume_path, "/.spin", "ro")]}
         self.assertEqual(self.keep("open", "other", **more)[:2], ["store default: error 3", "store other: error 3"])

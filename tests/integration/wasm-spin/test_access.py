@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The hosts, certificate authorities and directories that a Spin component can use."""
+
+import json
+
+from harness import PEER, TestCase, certificates, scratch, spin_image
+
+GUESTS = ["spin/steps", "spin/steps-p3"]
+BUNDLE = "/etc/ssl/certs/ca-certificates.crt"
+DENIED = "ErrorCode::HttpRequestDenied"
+
+
+def application(*hosts, source="steps"):
+    return spin_image(f"""
+        spin_manifest_version = 2
+        application.name = "steps"
+        trigger.http = [{{ route = "/...", component = "web" }}]
+        component.web = {{ source = "{source}.wasm", allowed_outbound_hosts = {json.dumps(hosts)} }}
+        """)
+
+
+class Access(TestCase):
+    def test_requests_to_self_need_permission(self):
+        for source in "steps", "steps-p3":
+            for host, result in ("http://self", "inner"), ("http://peer", DENIED):
+                pod = self.serve(application(host, source=source))
+                for origin in "", "http://self.alt", "http://:80":
+                    self.assertEqual(pod.text(f"/?get={origin}/?print=inner"), result, (source, origin))
+
+    def test_only_a_component_can_use_an_internal_name(self):
+        for source in "steps", "steps-p3":
+            pod = self.serve(application("http://web.spin.internal", source=source))
+            self.assertEqual(pod.text("/?get=http://web.spin.internal/?authority"), "web.spin.internal")
+            self.assertEqual(pod.text("/?authority", headers={"Host": "web.spin.internal:80"}), "localhost")
+            self.assertEqual(pod.text("/?authority", headers={"Host": "example.com"}), "example.com")
+            self.assertEqual(pod.request("/", headers={"Host": "a b"}).status, 400)
+
+    def test_sockets_reach_only_the_allowed_hosts(self):
+        allowed, other = self.peer().port, self.peer().port
+        steps = [f"connect={PEER}:{allowed}", f"connect={PEER}:{other}", "resolve=peer", "listen=0.0.0.0:0"]
+        for host, expected in ((f"tcp://{PEER}:{allowed}", [True, False, False, False]), ("http://*:*", [False] * 4),
+                               ("*://*:*", [True, True, True, False])):
+            pod = self.serve(application(host))
+            self.assertEqual([pod.text(f"/?{step}") == "ok" for step in steps], expected, host)
+
+    def test_the_log_explains_a_denial(self):
+        pod = self.serve(application("http://user:secret@peer"))
+        self.assertEqual(pod.text("/?get=http://peer/"), DENIED)
+        pod.wait_log("http://peer:80 is not among the allowed hosts")
+        pod.wait_log("component web: allowed_outbound_hosts[0] allows nothing")
+        self.assertNotIn("secret", "".join(pod.logs()))
+
+    def test_https_trusts_the_bundle_of_the_container(self):
+        url, authority = self.peer(tls=True).url, (certificates() / "ca.crt").read_text()
+        for bundle in authority, "\ufeff" + authority.replace("\n", "\r\n"):
+            self.assertEqual(self.serve(application(url), secrets={BUNDLE: bundle}).text(f"/?get={url}/"), "peer")
+        for secrets, cause in ({}, "UnknownIssuer"), ({BUNDLE: "text"}, f"{BUNDLE}: the file contains no PEM"):
+            pod = self.serve(application(url), secrets=secrets)
+            self.assertEqual(pod.text(f"/?get={url}/"), "ErrorCode::TlsProtocolError")
+            pod.wait_log(cause)
+
+    def test_a_component_sees_the_volumes_and_no_other_directory(self):
+        pod = self.serve(application(), workingDir="/work", mounts={"/etc/keys": scratch(), "/.spin": scratch()})
+        self.assertEqual(pod.text("/?directories").split(), ["/etc/keys"])
