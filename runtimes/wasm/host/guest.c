@@ -307,7 +307,15 @@ static int guest_enter(struct guest *g, struct err *err)
         r = view_dirs(&dirs, g->plan->bundle->arena, &all, &all_len, err);
     for (size_t i = 0; r == 0 && i < g->engine.len; i++)
         r = guest_give_dirs(g, i, all, all_len, err);
-    return r < 0 ? r : databases_enable(&g->engine, err);
+    return r;
+}
+
+static int guest_configure(const struct guest *g, struct err *err)
+{
+    struct component_end end;
+    const int r = g->plan->bundle->application ? component_configure(g->configs, g->engine.len, &end) : 0;
+
+    return r < 0 ? err_set(err, r, "%s", end.message) : 0;
 }
 
 static void guest_report_end(const struct guest *g, const char *message)
@@ -334,7 +342,8 @@ void guest_main(struct init_process *l)
     (void)setenv("TOKIO_WORKER_THREADS", "1", 1); /* one thread to wait beside the guest's own is enough */
     (void)setenv("SQLITE_TMPDIR", WASM_STORES, 1);
 
-    if (guest_describe(&g, &err) < 0 || guest_load(&g, &err) < 0 || guest_enter(&g, &err) < 0)
+    if (guest_describe(&g, &err) < 0 || guest_load(&g, &err) < 0 || guest_enter(&g, &err) < 0 ||
+        guest_configure(&g, &err) < 0)
         init_child_fail(l, err.msg);
     init_child_ready(l);
     (void)close(l->sync_fd);

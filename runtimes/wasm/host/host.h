@@ -146,13 +146,10 @@ const struct engine *engine_for(enum wasm_kind kind);
  * ---- databases_excluded.c in oarsman-wasm, databases_included.c in oarsman-wasm-db ----
  *
  * The relocated tables of the database clients are private memory in every process of a program that contains them. Only
- * oarsman-wasm-db does, and the two programs are otherwise the same.
+ * oarsman-wasm-db does, and the two programs are otherwise the same. If a bundle needs the clients, oarsman-wasm
+ * replaces itself with oarsman-wasm-db.
  */
-
-/* Replaces the process with oarsman-wasm-db if the bundle needs that program. */
-int databases_select_program(const struct bundle *b, struct err *err);
-/* Applies a Spin application's runtime configuration. Call it as the guest's user, in the guest's root. */
-int databases_enable(const struct engine_guest *g, struct err *err);
+int databases_enable(const struct bundle *b, struct err *err);
 
 /*
  * ---- doorkeeper.c: an HTTP handler that sleeps while it is idle ----

@@ -9,8 +9,6 @@
 
 #include "bundle.h"
 
-#define SPIN_RUNTIME_CONFIG "/runtime-config.toml" /* spin-operator mounts the file here. */
-
 bool permits_connection(const struct bundle *b, const struct wasm_part *part, const char *scheme, const char *host,
                         uint16_t port);
 bool permits_listening(const struct bundle *b, const struct wasm_part *part);

@@ -254,10 +254,13 @@ pub unsafe extern "C" fn component_load(
 }
 
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn component_enable_databases(configs: *const Config, len: usize, end: &mut End) -> c_int {
-    let configs = items(configs, len);
+pub extern "C" fn component_enable_databases() {
     databases::enable_drivers();
-    if configs.iter().any(Config::is_application) { done(runtime_config::load(configs), &mut end.message) } else { 0 }
+}
+
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn component_configure(configs: *const Config, len: usize, end: &mut End) -> c_int {
+    done(runtime_config::load(items(configs, len)), &mut end.message)
 }
 
 #[unsafe(no_mangle)]

@@ -98,9 +98,11 @@ struct component_end {
  * memory_bytes: the largest limit of linear memory to come; 0: none. -EINVAL: end says why it cannot be loaded. */
 int component_load(const char *const *paths, size_t paths_len, const struct component_serve_limits *limits,
                    uint64_t memory_bytes, struct component **ret, struct component_end *end);
-/* Enables the database clients, and reads a Spin application's runtime configuration. Call it as the guest's user, in
- * the guest's root. A program that never calls it does not contain those clients. -EINVAL: end has the message. */
-int component_enable_databases(const struct component_config *configs, size_t configs_len, struct component_end *end);
+/* Enables the database clients. A program that never calls this function does not contain them. */
+void component_enable_databases(void);
+/* Reads a Spin application's runtime configuration. Call it as the guest's user, in the guest's root. -EINVAL: end has
+ * the message. */
+int component_configure(const struct component_config *configs, size_t configs_len, struct component_end *end);
 /* Calls wasi:cli/run, or the export called function. 0 and end; below 0: it was not run, message in end. */
 int component_run(struct component *c, const char *function, const struct component_config *config,
                   struct component_end *end);

@@ -31,8 +31,8 @@ pub fn engine_config(limits: &Limits, memory_bytes: u64) -> wasmtime::Config {
         .total_memories(instances * MEMORIES_EACH)
         .total_tables(instances * TABLES_EACH)
         .table_elements(TABLE_ELEMENTS)
-        // A WASI 0.3 instance can have a second stack.
-        .total_stacks(instances * 2)
+        // A WASI 0.3 instance needs a second stack while one of its tasks blocks.
+        .total_stacks(instances + limits.requests)
         .total_gc_heaps(instances)
         .linear_memory_keep_resident(KEEP_RESIDENT_BYTES);
     if memory_bytes > 0 {
