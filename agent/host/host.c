@@ -299,7 +299,7 @@ static bool is_used(void *user, const char *identity)
                                            : rt_images_have_blob(images, digest);
 }
 
-/* oarsman-wasm executes this program from its own directory. If it is missing, only the containers that need it fail. */
+/* oarsman-wasm executes this program from its own directory. Without it, only the containers that need it fail. */
 static int pin_wasm_database_program(const struct config *config, struct err *err)
 {
     AUTO(free) char *installed = host_program("oarsman-wasm-db");

@@ -33,18 +33,19 @@ foreach(part ${parts})
 endforeach()
 add_library(wasm_host_static STATIC ${objects}) # the linker takes only what is used
 
-function(wasm_host_program name databases)
+function(wasm_host_program name with_databases)
   oarsman_program(${name}
-    SOURCES confine.c create.c ${databases} doorkeeper.c engine.c guest.c main.c module.c
+    SOURCES confine.c create.c databases.c doorkeeper.c engine.c guest.c main.c module.c
     LINK wasm_engine_config)
   foreach(part ${parts})
     target_include_directories(${name} PRIVATE $<TARGET_PROPERTY:${part},INTERFACE_INCLUDE_DIRECTORIES>)
   endforeach()
   target_include_directories(${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/../engine/include)
+  target_compile_definitions(${name} PRIVATE WITH_DATABASES=${with_databases})
   target_link_options(${name} PRIVATE ${OARSMAN_LINK_STATIC})
   target_link_libraries(${name} PRIVATE wasm_host_static wasm_engine_host ${YAJL_STATIC} ${UV_STATIC} ${CGROUP_STATIC})
 endfunction()
 
-wasm_host_program(oarsman-wasm databases_excluded.c)
-wasm_host_program(oarsman-wasm-db databases_included.c)
+wasm_host_program(oarsman-wasm 0)
+wasm_host_program(oarsman-wasm-db 1)
 add_dependencies(oarsman-wasm oarsman-wasm-db)

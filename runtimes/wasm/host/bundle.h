@@ -46,8 +46,8 @@ const char *variable_find(const struct rt_strings *env, const char *name);
  *
  * Patterns, as a JSON array or separated by commas: "api.example.com" (any port), "api.example.com:8443",
  * "*.example.com" (any name below it), "*", "10.0.0.0/8"; for ports also "8000..8100", without the last, and "*".
- * A scheme in front, such as "https://", allows only that scheme, and only its port unless one is given; "*://" allows all.
- * An IPv6 address stands alone or in brackets. Upper and lower case are the same. -EINVAL names the pattern.
+ * A scheme in front, such as "https://", allows only that scheme, and only its port unless one is given; "*://" allows
+ * all. An IPv6 address stands alone or in brackets. Upper and lower case are the same. -EINVAL names the pattern.
  */
 int outbound_parse(const char *text, struct arena *arena, struct rt_strings *ret, struct err *err);
 bool outbound_is_well_formed(const char *pattern);

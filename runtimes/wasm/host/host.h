@@ -46,7 +46,7 @@ struct view {
     int root_fd;      /* detached mount */
     bool readonly;
     bool private_stores; /* "/.spin" is a file system in memory that only this container has. */
-    const char *stage;   /* the directory to which the root is attached until pivot_root */
+    const char *stage;   /* the directory to which the root is attached until it becomes "/" */
     struct view_mount {
         const char *destination;
         int tree_fd; /* detached mount */
@@ -71,8 +71,8 @@ int view_open_mounted(const struct view *v, const char *destination, const struc
  * view_dirs() - chooses the guest's preopened directories.
  *
  * A guest resolves a path through the preopened directory with the longest matching name. If the working directory is
- * "/", the guest gets "/" and each volume under its own name. Otherwise "." is the working directory, and each top-level
- * directory is added, because wasi-libc treats "/" and "." as the same name.
+ * "/", the guest gets "/" and each volume under its own name. Otherwise "." is the working directory, and each
+ * top-level directory is added, because wasi-libc treats "/" and "." as the same name.
  *
  * The kernel enforces read-only mounts, but the engine has no error for a read-only file system and reports an I/O
  * error. The engine is therefore configured to refuse writes to directories in which nothing can be written ("operation
@@ -143,10 +143,10 @@ struct engine {
 const struct engine *engine_for(enum wasm_kind kind);
 
 /*
- * ---- databases_excluded.c in oarsman-wasm, databases_included.c in oarsman-wasm-db ----
+ * ---- databases.c: the clients for Redis, PostgreSQL and MySQL ----
  *
- * The relocated tables of the database clients are private memory in every process of a program that contains them. Only
- * oarsman-wasm-db does, and the two programs are otherwise the same. If a bundle needs the clients, oarsman-wasm
+ * The relocated tables of the database clients are private memory in every process of a program that contains them.
+ * Only oarsman-wasm-db does, and the two programs are otherwise the same. If a bundle needs the clients, oarsman-wasm
  * replaces itself with oarsman-wasm-db.
  */
 int databases_enable(const struct bundle *b, struct err *err);
@@ -158,8 +158,9 @@ int databases_enable(const struct bundle *b, struct err *err);
  * request, it forks a child that serves until it has been idle for a while. The init process itself answers TCP probes
  * and the kubelet's HTTP probes, because the child was healthy when it exited.
  *
- * The function returns in each child, with the pending connections in socket and SIGTERM blocked. The init process exits on SIGTERM, or
- * when a child exits for another reason than being idle. Call it with one thread, before the seccomp filter is loaded.
+ * The function returns in each child, with the pending connections in socket and SIGTERM blocked. The init process
+ * exits on SIGTERM, or when a child exits for another reason than being idle. Call it with one thread, before the
+ * seccomp filter is loaded.
  */
 void doorkeeper(struct component_socket *socket);
 

@@ -2,16 +2,29 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/limits.h"
 #include "base/str.h"
 #include "host.h"
 
 enum { BACKLOG = 1024, TRIES = 50, PAUSE_MS = 10 };
+
+/* A client that vanishes or stops reading would keep its instance forever. Connections inherit these options. */
+static bool limit_stalls(int fd)
+{
+    const int on = 1, stall_ms = LIMIT_WASM_HTTP_STALL_MS, interval_s = stall_ms / 4000;
+
+    return setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on)) == 0 &&
+           setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &interval_s, sizeof(interval_s)) == 0 &&
+           setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof(interval_s)) == 0 &&
+           setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &stall_ms, sizeof(stall_ms)) == 0;
+}
 
 static int bind_to(const char *address, uint16_t port, int *ret_fd)
 {
@@ -22,7 +35,7 @@ static int bind_to(const char *address, uint16_t port, int *ret_fd)
     const int on = 1, off = 0;
     int r;
 
-    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0)
+    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 || !limit_stalls(fd))
         return -errno;
     if (inet_pton(family, address, family == AF_INET6 ? (void *)&six.sin6_addr : (void *)&four.sin_addr) != 1)
         return -EINVAL;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "permissions.h"
 
+#include <strings.h>
+
 #include "base/mem.h"
 #include "base/str.h"
 
@@ -21,7 +23,8 @@ bool permits_connection(const struct bundle *b, const struct wasm_part *part, co
 
     if (b->hosts_limited && (is_socket || !outbound_allows(&b->allowed_hosts, scheme, host, port)))
         return false;
-    return part_allows(part, scheme, host, port);
+    /* The pattern "self" stands for the application, so only "*" allows a real host of that name. */
+    return part_allows(part, scheme, strcasecmp(host, "self") == 0 ? "" : host, port);
 }
 
 /* An accepted connection carries data to any peer. */

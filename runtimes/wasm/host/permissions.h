@@ -2,8 +2,8 @@
 /*
  * permissions.h - decides what a guest may reach. Pure.
  *
- * Two lists restrict a guest, and both must allow a destination: the pod's annotation, and the allowed_outbound_hosts of
- * a Spin component. The parameter part is NULL outside a Spin application.
+ * Two lists restrict a guest, and both must allow a destination: the pod's annotation, and the allowed_outbound_hosts
+ * of a Spin component. The parameter part is NULL outside a Spin application.
  */
 #pragma once
 

@@ -224,7 +224,7 @@ static int enter_files(const struct view *v, const char *cwd, struct err *err)
             return err->code;
     if (init_open_or_create(v->root_fd, cwd, false, &cwd_fd, err) < 0)
         return err_wrap(err, "working directory %s", cwd);
-    if (init_pivot_root(v->root_fd, err) < 0)
+    if ((v->namespace_fd >= 0 ? init_stack_root(v->root_fd, err) : init_pivot_root(v->root_fd, err)) < 0)
         return err->code;
     if (v->readonly && mount_setattr(AT_FDCWD, "/", 0, &readonly, sizeof(readonly)) < 0)
         return err_errno(err, errno, "make the root read-only");

@@ -33,7 +33,8 @@ class Access(TestCase):
             self.assertEqual(pod.text("/?get=http://web.spin.internal/?authority"), "web.spin.internal")
             self.assertEqual(pod.text("/?authority", headers={"Host": "web.spin.internal:80"}), "localhost")
             self.assertEqual(pod.text("/?authority", headers={"Host": "example.com"}), "example.com")
-            self.assertEqual(pod.request("/", headers={"Host": "a b"}).status, 400)
+            for invalid in "a b", "web.spin.internal:80@x", "a:xx":
+                self.assertEqual(pod.request("/", headers={"Host": invalid}).status, 400, invalid)
 
     def test_sockets_reach_only_the_allowed_hosts(self):
         allowed, other = self.peer().port, self.peer().port
@@ -46,6 +47,7 @@ class Access(TestCase):
     def test_the_log_explains_a_denial(self):
         pod = self.serve(application("http://user:secret@peer"))
         self.assertEqual(pod.text("/?get=http://peer/"), DENIED)
+        self.assertEqual(pod.text("/?get=http://peer:99999/"), "ErrorCode::HttpRequestUriInvalid")
         pod.wait_log("http://peer:80 is not among the allowed hosts")
         pod.wait_log("component web: allowed_outbound_hosts[0] allows nothing")
         self.assertNotIn("secret", "".join(pod.logs()))

@@ -89,12 +89,23 @@ class WorkAfterTheResponse(Delivery):
 
     def test_it_finishes_after_the_client_has_left(self):
         self.application()
-        client = self.begin(self.work())
+        client = self.begin(f"{self.wait}&respond=202&write=50000&finish&{self.work()}")
         self.await_peer("/gate")
         client.close()
         self.pod.text("/")
         self.gate.set()
         self.await_peer("/done")
+
+    def test_a_waiting_request_does_not_cancel_all_handlers_without_a_client(self):
+        pod = self.application(annotations=at_most(20))
+        clients = [self.begin(self.work()) for _ in range(20)]
+        self.await_peer("/gate", 20)
+        for client in clients:
+            client.close()
+        self.assertEqual(pod.text("/?print=next"), "next")
+        pod.wait_log("its client has left")
+        self.gate.set()
+        self.await_peer("/done", 15)
 
     def test_it_delays_termination(self):
         for count, annotations in enumerate(({}, SLEEP), 1):
@@ -147,6 +158,7 @@ class Traps(Delivery):
         pod = self.application()
         self.assertEqual(pod.text("/?respond=200&write=5&finish&trap"), "xxxxx")
         self.assertEqual(pod.text("/?respond=200&write=5&leak"), "xxxxx")
+        self.assertEqual(len(pod.text("/?respond=200&write=20000", "POST", b"unread" * (2 << 20))), 20000)
 
 
 class Load(Delivery):
@@ -161,6 +173,16 @@ class Load(Delivery):
         self.application(annotations=at_most(40))
         clients = [self.begin("fan=/?respond=200;write=40000") for _ in range(60)]
         self.assertEqual({client.getresponse().read() for client in clients}, {b"120000"})
+
+    def test_streaming_chains_leave_slots_for_probes(self):
+        pod = self.application(annotations=at_most(20))
+        clients = [self.begin(f"respond=200&{'get=/?' * 6}{self.wait}") for _ in range(20)]
+        responses = [client.getresponse() for client in clients]
+        self.await_peer("/gate")
+        self.assertEqual(pod.text("/?get=/?get=/?print=healthy", headers=PROBE), "healthy")
+        self.gate.set()
+        self.assertEqual({response.read() for response in responses}, {b""})
+        self.assertEqual(len(self.server.paths()), 20)
 
     def test_endless_recursion_is_stopped(self):
         self.assertEqual(self.application(annotations=at_most(1)).text("/?recurse"), "ErrorCode::LoopDetected")

@@ -42,6 +42,7 @@ FACT(a_component_reaches_only_its_allowed_hosts)
         { "http://[fd00:0::01]", "http", "fd00::1", 80, true },
         { " https://a.test\n", "https", "a.test", 443, true },
         { "https://a.test:", "https", "a.test", 443, true },
+        { "http://self", "http", "self", 80, false },
         { "https://*a.test", "https", "ba.test", 443, false },
         { "https://*:*", "tcp", "10.0.0.1", 443, false },
     };

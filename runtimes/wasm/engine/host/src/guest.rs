@@ -46,8 +46,8 @@ pub struct Guest {
     pub returned: bool,
 }
 
-/// The engine ends an unfinished HTTP body cleanly when its store is dropped. That suits SDKs that never finish a body, but
-/// after a trap the peer would take a part of a message for the whole.
+/// The engine ends an unfinished HTTP body cleanly when its store is dropped. That suits SDKs that never finish a body,
+/// but after a trap the peer would take a part of a message for the whole.
 impl Drop for Guest {
     fn drop(&mut self) {
         if self.returned {

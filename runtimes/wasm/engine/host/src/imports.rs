@@ -4,83 +4,46 @@
 //! Toolkits import whole worlds, called or not. So what is known but not to be had here may be imported, and ends the
 //! request that calls it. Which names are known is decided before a component is compiled (wasm/scan).
 use crate::guest::Guest;
+use crate::snapshots::released;
 use crate::{offers, outbound, snapshots, spin_http};
 use wasmtime::Result;
 use wasmtime::component::types::ComponentItem as Item;
 use wasmtime::component::{Component, Linker, ResourceType};
-use wasmtime_wasi_http::{p2 as http2, p3 as http3};
 
 /// A resource of an interface that is not to be had: there is never one.
 struct Nothing;
 
-#[derive(Default)]
-struct Families {
-    wasi2: bool,
-    http2: bool,
-    wasi3: bool,
-    http3: bool,
-}
-
-impl Families {
-    /// Interfaces of the engine's own crates are linked by the package, and only what is asked for: all take 0.4 ms.
-    fn take(&mut self, name: &str) -> bool {
-        const PACKAGES: [&str; 7] = ["cli", "clocks", "filesystem", "http", "io", "random", "sockets"];
-        let Some((package, rest)) = name.strip_prefix("wasi:").and_then(|rest| rest.split_once('/')) else {
-            return false;
-        };
-        let (second, third) = (rest.contains("@0.2."), rest.contains("@0.3."));
-        if !PACKAGES.contains(&package)
-            || !(second || third)
-            || rest.rsplit('@').next().is_some_and(|v| v.contains('-'))
-        {
-            return false;
-        }
-        self.wasi2 |= second;
-        self.wasi3 |= third;
-        self.http2 |= second && package == "http";
-        self.http3 |= third && package == "http";
-        true
-    }
-
-    fn link(&self, linker: &mut Linker<Guest>) -> Result<()> {
-        if self.wasi2 {
-            wasmtime_wasi::p2::add_to_linker_async(linker)?;
-        }
-        if self.http2 {
-            http2::add_only_http_to_linker_async(linker)?;
-        }
-        if self.wasi3 {
-            wasmtime_wasi::p3::add_to_linker(linker)?;
-        }
-        if self.http3 {
-            http3::add_to_linker(linker)?;
-        }
-        Ok(())
+/// Links one interface of WASI. Linking all of them would take 0.4 ms.
+fn link_wasi(linker: &mut Linker<Guest>, name: &str) -> Result<bool> {
+    let Some((interface, version)) = name.strip_prefix("wasi:").and_then(|name| name.split_once('@')) else {
+        return Ok(false);
+    };
+    match version.get(..4) {
+        _ if version.contains('-') => snapshots::add_to_linker(linker, name),
+        Some("0.2.") => released::link_p2(&mut linker.instance(name)?, interface),
+        Some("0.3.") => released::link_p3(&mut linker.instance(name)?, interface),
+        _ => Ok(false),
     }
 }
 
 /// True: it asks for stores.
 pub fn link(linker: &mut Linker<Guest>, component: &Component) -> Result<bool> {
     let (engine, world) = (component.engine(), component.component_type());
-    let (mut families, mut denied, mut resources) = (Families::default(), Vec::new(), Vec::new());
+    let (mut denied, mut resources) = (Vec::new(), Vec::new());
     let mut stores = false;
     for (name, import) in world.imports(engine) {
         let Item::ComponentInstance(instance) = import.ty else { continue };
         stores |= ["key-value", "keyvalue", "sqlite", "blobstore"].iter().any(|s| name.contains(s));
-        if families.take(name)
-            || snapshots::add_to_linker(linker, name)?
+        if link_wasi(linker, name)?
             || spin_http::add_to_linker(linker, name)?
             || offers::add_to_linker(linker, name, Guest::offers)?
         {
+            outbound::accept_relative_urls(linker, name)?;
             let exports = instance.exports(engine);
             resources.extend(exports.filter_map(|(_, e)| if let Item::Resource(r) = e.ty { Some(r) } else { None }));
         } else {
             denied.push((name, instance));
         }
-    }
-    families.link(linker)?;
-    for (name, _) in world.imports(engine).filter(|(name, _)| denied.iter().all(|(other, _)| other != name)) {
-        outbound::accept_relative_urls(linker, name)?;
     }
     for (name, instance) in denied {
         let mut here = linker.instance(name)?;

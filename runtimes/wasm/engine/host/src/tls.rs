@@ -28,21 +28,26 @@ fn read_bundle() -> Result<Vec<CertificateDer<'static>>> {
 }
 
 /// Returns the container's certificates. An unusable bundle is reported, and the built-in authorities still apply.
-pub fn extra_roots() -> Result<Vec<CertificateDer<'static>>> {
-    Ok(read_bundle().inspect_err(|e| eprintln!("cannot use the CA bundle {BUNDLE}: {e}")).unwrap_or_default())
+pub fn extra_roots() -> Vec<CertificateDer<'static>> {
+    let mut roots =
+        read_bundle().inspect_err(|e| eprintln!("cannot use the CA bundle {BUNDLE}: {e}")).unwrap_or_default();
+    let total = roots.len();
+    roots.retain(|root| RootCertStore::empty().add(root.clone()).is_ok());
+    if roots.len() < total {
+        eprintln!("the CA bundle {BUNDLE} has {} invalid certificates, which are not trusted", total - roots.len());
+    }
+    roots
+}
+
+/// Builds a configuration that also trusts the given authorities.
+pub fn client_config_with(more: &[CertificateDer<'static>]) -> ClientConfig {
+    let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.into() };
+    roots.add_parsable_certificates(extra_roots().iter().chain(more).cloned());
+    ClientConfig::builder().with_root_certificates(roots).with_no_client_auth()
 }
 
 /// The bundle is read when the first connection needs it.
-pub fn client_config() -> Result<Arc<ClientConfig>> {
+pub fn client_config() -> Arc<ClientConfig> {
     static CONFIG: OnceLock<Arc<ClientConfig>> = OnceLock::new();
-    if let Some(config) = CONFIG.get() {
-        return Ok(config.clone());
-    }
-    let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.into() };
-    let (_, invalid) = roots.add_parsable_certificates(extra_roots()?);
-    if invalid > 0 {
-        eprintln!("the CA bundle {BUNDLE} has {invalid} invalid certificates, which are not trusted");
-    }
-    let config = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
-    Ok(CONFIG.get_or_init(|| Arc::new(config)).clone())
+    CONFIG.get_or_init(|| Arc::new(client_config_with(&[]))).clone()
 }

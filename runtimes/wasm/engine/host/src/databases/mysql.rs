@@ -34,16 +34,14 @@ fn parse(address: &str) -> Result<(Opts, Option<SslOpts>), ConnectError> {
 }
 
 /// The client crate fails on a certificate that it cannot parse, but one such entry must not disable a whole CA bundle.
-fn with_container_roots(tls: SslOpts) -> Result<SslOpts, ConnectError> {
-    let mut roots = crate::tls::extra_roots().map_err(ConnectError::failed)?;
-    roots.retain(|root| rustls::RootCertStore::empty().add(root.clone()).is_ok());
-    Ok(tls.with_root_certs(roots.iter().map(|root| root.to_vec().into()).collect()))
+fn with_container_roots(tls: SslOpts) -> SslOpts {
+    tls.with_root_certs(crate::tls::extra_roots().iter().map(|root| root.to_vec().into()).collect())
 }
 
 pub async fn open(config: &Config, address: &str) -> Result<Mysql, ConnectError> {
     let (options, tls) = parse(address)?;
     check_allowed(config, "mysql", options.ip_or_hostname(), options.tcp_port())?;
-    let tls = tls.map(with_container_roots).transpose()?;
+    let tls = tls.map(with_container_roots);
     let options = OptsBuilder::from_opts(options).prefer_socket(false).ssl_opts(tls);
     let _permit = pool::permit(Kind::Mysql).await?;
     let connect = async { Conn::new(options).await.map_err(|e| ConnectError::Failed(e.to_string())) };

@@ -99,12 +99,10 @@ fn check_hosts(config: &Config, options: &tokio_postgres::Config) -> Result<(), 
 
 fn tls_config(target: &PostgresTarget) -> wasmtime::Result<ClientConfig> {
     if target.roots.is_empty() {
-        return Ok(Arc::unwrap_or_clone(crate::tls::client_config()?));
+        return Ok(Arc::unwrap_or_clone(crate::tls::client_config()));
     }
-    let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.into() };
-    roots.add_parsable_certificates(crate::tls::extra_roots()?);
-    target.roots.iter().try_for_each(|root| roots.add(root.clone()))?;
-    Ok(ClientConfig::builder().with_root_certificates(roots).with_no_client_auth())
+    target.roots.iter().try_for_each(|root| RootCertStore::empty().add(root.clone()))?;
+    Ok(crate::tls::client_config_with(&target.roots))
 }
 
 async fn connect(options: &tokio_postgres::Config, target: &PostgresTarget) -> Result<Connection, ConnectError> {

@@ -76,7 +76,7 @@ impl Address {
         let socket = TcpStream::connect((self.host.as_str(), self.port)).await?;
         socket.set_nodelay(true)?;
         let transport: Pin<Box<dyn Transport>> = if self.tls {
-            let connector = TlsConnector::from(crate::tls::client_config()?);
+            let connector = TlsConnector::from(crate::tls::client_config());
             Box::pin(connector.connect(self.host.clone().try_into()?, socket).await?)
         } else {
             Box::pin(socket)

@@ -143,9 +143,9 @@ impl Backend for SqliteStore {
     }
     async fn increment(self: Arc<Self>, key: String, delta: i128) -> Answer<i128> {
         if self.file.private {
-return self.transact(Immediate, move |e| e.increment_decimal(&key, delta)).await;
-}
- self.transact(Immediate, move |e| e.increment_binary(&key, delta)).await
+            return self.transact(Immediate, move |e| e.increment_decimal(&key, delta)).await;
+        }
+        self.transact(Immediate, move |e| e.increment_binary(&key, delta)).await
     }
     async fn swap(self: Arc<Self>, key: String, old: Option<Vec<u8>>, value: Vec<u8>) -> Answer<bool> {
         self.transact(Immediate, move |e| e.swap(&key, old, &value)).await

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Sends one HTTP/1.1 request over a new connection. The engine's own client cannot trust additional authorities.
 use super::Transfer;
+use crate::serve::has_valid_port;
 use crate::tls;
 use http::{Request, Response, Uri};
 use http_body_util::{BodyExt, StreamBody};
-use hyper::body::Incoming;
 use rustls::pki_types::ServerName;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -33,6 +33,7 @@ impl Endpoint {
             Some("https") => ("https", 443),
             _ => return Err(Error::HttpRequestUriInvalid),
         };
+        uri.authority().filter(|authority| has_valid_port(authority)).ok_or(Error::HttpRequestUriInvalid)?;
         let host = uri.host().unwrap_or_default().trim_matches(['[', ']']).to_ascii_lowercase();
         Ok(Endpoint { scheme, host, port: uri.port_u16().unwrap_or(default_port) })
     }
@@ -45,17 +46,17 @@ impl Endpoint {
         if self.scheme == "http" {
             return Ok(Box::new(stream));
         }
-        let connector = tokio_rustls::TlsConnector::from(tls::client_config().map_err(|_| Error::ConfigurationError)?);
+        let connector = tokio_rustls::TlsConnector::from(tls::client_config());
         let handshake = connector.connect(ServerName::try_from(self.host.clone())?, stream).await;
         let report = |e: &std::io::Error| eprintln!("TLS handshake with {}:{} failed: {e}", self.host, self.port);
         Ok(Box::new(handshake.inspect_err(report).map_err(Error::Tls)?))
     }
 }
 
-fn with_read_timeout(body: Incoming, limit: Duration) -> WasiBody {
+fn with_read_timeout(body: WasiBody, limit: Duration) -> WasiBody {
     let frames = futures::stream::unfold(body, move |mut body| async move {
         let frame = match timeout(limit, body.frame()).await {
-            Ok(frame) => frame?.map_err(Error::from),
+            Ok(frame) => frame?,
             Err(_) => Err(Error::ConnectionReadTimeout),
         };
         Some((frame, body))
@@ -63,19 +64,27 @@ fn with_read_timeout(body: Incoming, limit: Duration) -> WasiBody {
     StreamBody::new(futures::StreamExt::fuse(frames)).boxed_unsync()
 }
 
+/// Applies the guest's timeouts to a response.
+pub async fn receive(
+    response: impl Future<Output = Result<Response<WasiBody>, Error>>, options: RequestOptions,
+) -> Result<Response<WasiBody>, Error> {
+    let response = timeout(options.first_byte_timeout.unwrap_or(DEFAULT_TIMEOUT), response).await;
+    let response = response.map_err(|_| Error::ConnectionReadTimeout)??;
+    Ok(response.map(|body| with_read_timeout(body, options.between_bytes_timeout.unwrap_or(DEFAULT_TIMEOUT))))
+}
+
 /// Returns the response, and the future that transfers the rest of both bodies.
 pub async fn send(
     endpoint: &Endpoint, mut request: Request<WasiBody>, options: RequestOptions,
 ) -> Result<(Response<WasiBody>, Transfer), Error> {
-    let limit = |option: Option<Duration>| option.unwrap_or(DEFAULT_TIMEOUT);
-    let stream = timeout(limit(options.connect_timeout), endpoint.connect()).await;
+    let stream = timeout(options.connect_timeout.unwrap_or(DEFAULT_TIMEOUT), endpoint.connect()).await;
     let stream = TokioIo::new(stream.map_err(|_| Error::ConnectionTimeout)??);
     let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await?;
     // Dropping the task's handle closes the connection.
     let connection = wasmtime_wasi::runtime::spawn(connection);
     *request.uri_mut() = request.uri().path_and_query().cloned().map(Uri::from).unwrap_or_default();
-    let response = timeout(limit(options.first_byte_timeout), sender.send_request(request)).await;
-    let response = response.map_err(|_| Error::ConnectionReadTimeout)??;
-    let response = response.map(|body| with_read_timeout(body, limit(options.between_bytes_timeout)));
+    let response = sender.send_request(request);
+    let response = async { Ok(response.await?.map(|body| body.map_err(Error::from).boxed_unsync())) };
+    let response = receive(response, options).await?;
     Ok((response, Box::new(async { Ok(connection.await?) })))
 }

@@ -36,9 +36,9 @@ impl Outbound {
         Outbound { config, permits: Arc::new(Semaphore::new(max)), caller: None }
     }
 
-    async fn send_inside(self, request: Request<WasiBody>, chained: bool) -> Exchange {
-        let response = self.caller.ok_or(Error::HttpRequestUriInvalid)?.call(request, chained).await?;
-        Ok((response, Box::new(async { Ok(()) })))
+    async fn send_inside(self, request: Request<WasiBody>, options: RequestOptions, chained: bool) -> Exchange {
+        let response = self.caller.ok_or(Error::HttpRequestUriInvalid)?.call(request, chained);
+        Ok((client::receive(response, options).await?, Box::new(async { Ok(()) })))
     }
 
     pub async fn send(self, request: Request<WasiBody>, options: RequestOptions) -> Exchange {
@@ -52,13 +52,13 @@ impl Outbound {
                 eprintln!("outbound request denied: http://self is not among the allowed hosts");
                 return Err(Error::HttpRequestDenied);
             }
-            return self.send_inside(request, false).await;
+            return self.send_inside(request, options, false).await;
         }
         if !self.config.may_send(endpoint.scheme, &endpoint.host, endpoint.port) {
             return Err(Error::HttpRequestDenied);
         }
         if self.config.is_application() && is_chaining_host(&endpoint.host) {
-            return self.send_inside(request, true).await;
+            return self.send_inside(request, options, true).await;
         }
         let permit = self.permits.acquire_owned().await;
         let (response, transfer) = client::send(&endpoint, request, options).await?;
@@ -78,10 +78,11 @@ impl WasiHttpHooks for Outbound {
     }
 }
 
-/// The engine rejects a request without an authority before any hook sees it. If the import sends requests, this function
-/// replaces it with one that addresses such a request to the application itself.
+/// The engine rejects a request without an authority before any hook sees it. If the import sends requests, this
+/// function replaces it with one that addresses such a request to the application itself.
 pub fn accept_relative_urls(linker: &mut Linker<Guest>, import: &str) -> Result<()> {
-    if import.contains("-rc-") {
+    // This snapshot has another signature, and its own implementation.
+    if import.ends_with("-rc-2023-10-18") {
         return Ok(());
     }
     linker.allow_shadowing(true);

@@ -4,8 +4,9 @@ use std::sync::{Arc, Mutex};
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
-/// Proxies send requests to a pod until they learn that it is terminating. After SIGTERM the server therefore listens until
-/// no request has arrived for `LINGER`, but for at most `LINGER_MAX`.
+/// Proxies send requests to a pod until they learn that it is terminating. After SIGTERM the server therefore listens
+/// until no request has arrived for `LINGER`, but for at most `LINGER_MAX`. A server that has had no client stops at
+/// once.
 pub const LINGER: Duration = Duration::from_secs(1);
 const LINGER_MAX: Duration = Duration::from_secs(5);
 /// The server checks this often whether the last requests have ended.
@@ -38,7 +39,7 @@ impl State {
         if !self.accepting {
             return if self.connections + self.requests == 0 { Step::Exit } else { Step::Wait(RECHECK) };
         }
-        let end = self.last_arrival.map_or(now, |arrival| (arrival + LINGER).min(sigterm + LINGER_MAX));
+        let end = self.last_arrival.map_or(now, |arrival| (arrival.max(sigterm) + LINGER).min(sigterm + LINGER_MAX));
         if now < end { Step::Wait(end - now) } else { Step::StopListening }
     }
 

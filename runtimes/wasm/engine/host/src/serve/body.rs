@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Message bodies. A response body reports to its handler's task how the delivery has ended.
 use super::activity::Active;
+use super::handler::Outcome;
 use crate::ffi::Config;
 use bytes::Bytes;
 use http::{Method, Response, StatusCode, header};
@@ -48,6 +49,8 @@ pub enum Delivery {
     /// The request was a HEAD request, and the handler may be writing an endless stream.
     HeadOnly(WasiBody),
     ClientLeft(WasiBody),
+    /// The client has left before the handler has sent its response.
+    NotStarted(oneshot::Receiver<Outcome>),
 }
 
 struct ResponseBody {
@@ -62,10 +65,14 @@ struct ResponseBody {
 
 /// Makes a handler's response report its delivery.
 pub fn track(
-    response: Response<WasiBody>, method: &Method, delivery: oneshot::Sender<Delivery>, active: Arc<Active>,
+    mut response: Response<WasiBody>, method: &Method, delivery: oneshot::Sender<Delivery>, active: Arc<Active>,
 ) -> Response<WasiBody> {
     let head_only = method == Method::HEAD;
     let remaining = if head_only || matches!(response.status(), StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED) {
+        Some(0)
+    } else if response.body().size_hint().exact() == Some(0) {
+        // A client would wait for the bytes that this header announces.
+        response.headers_mut().remove(header::CONTENT_LENGTH);
         Some(0)
     } else {
         let declared = || response.headers().get(header::CONTENT_LENGTH)?.to_str().ok()?.parse().ok();
@@ -96,7 +103,8 @@ impl Body for ResponseBody {
                 return Poll::Ready(frame.map(Ok));
             }
         };
-        // The delay lets hyper flush the headers. A client that receives nothing may repeat a request that has had effects.
+        // The delay lets hyper flush the headers. A client that receives nothing may repeat a request that has had
+        // effects.
         self.error = Some(error);
         cx.waker().wake_by_ref();
         Poll::Pending

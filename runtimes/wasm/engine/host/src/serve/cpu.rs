@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//! Shares the CPU between requests. A request that computes yields at each tick of a clock, which stops while the server is
-//! idle.
+//! Shares the CPU between requests. A request that computes yields at each tick of a clock, which stops while the
+//! server is idle.
 use crate::guest::Guest;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Condvar, Mutex};

@@ -20,8 +20,9 @@ use wasmtime_wasi::{I32Exit, WasiCtxBuilder};
 use wasmtime_wasi_http::p2::bindings::http::types::{ErrorCode, Scheme};
 use wasmtime_wasi_http::{WasiBody, WasiHttpView, p3};
 
+pub type Outcome = Result<Response<WasiBody>, ErrorCode>;
 /// A handler sends its response here, and may then keep running.
-pub type Responder = oneshot::Sender<Result<Response<WasiBody>, ErrorCode>>;
+pub type Responder = oneshot::Sender<Outcome>;
 
 #[derive(Clone, Copy)]
 enum Interface {
@@ -71,7 +72,7 @@ impl Invocation {
     }
 
     fn attach(&self, store: &mut wasmtime::Store<Guest>) {
-        store.data_mut().outbound.caller = Some(self.caller.clone());
+        store.data_mut().outbound.caller = Some(self.caller);
         self.budget.clone().enforce(store);
     }
 

@@ -7,17 +7,18 @@ use crate::ffi::Socket;
 use futures::future::BoxFuture;
 use http::{HeaderValue, Request, Version, header};
 use http_body_util::BodyExt;
-use hyper::body::Incoming;
+use hyper::body::{Body, Incoming};
 use hyper::server::conn::{http1, http2};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use std::net::SocketAddr;
 use std::os::fd::{AsRawFd, FromRawFd};
 use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use tokio::io::AsyncReadExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::{Notify, Semaphore, watch};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use wasmtime::Result;
 use wasmtime_wasi_http::io::TokioIo;
 
@@ -49,7 +50,8 @@ struct Listener {
     socket: std::net::TcpListener,
     accepted: Semaphore,
     served: Semaphore,
-    /// Each message closes the connections after their current request. It is true once the server has stopped listening.
+    /// Each message closes the connections after their current request. It is true once the server has stopped
+    /// listening.
     closing: watch::Sender<bool>,
 }
 
@@ -68,6 +70,13 @@ fn drive<'a, C: Future<Output: Send> + Send + 'a>(
     })
 }
 
+/// Closing a socket with unread input resets the connection, and the client can lose the response (RFC 9112, section
+/// 9.6).
+async fn discard_input(mut stream: TcpStream) {
+    let mut buffer = vec![0; 16 << 10];
+    while let Ok(Ok(1..)) = timeout(LINGER / 2, stream.read(&mut buffer)).await {}
+}
+
 impl Listener {
     /// Completes when a client has had enough time to send its first request.
     async fn first_request_timeout(&self) {
@@ -75,15 +84,16 @@ impl Listener {
             let _ = self.closing.subscribe().wait_for(|stopped| *stopped).await;
             sleep(LINGER / 2).await;
         };
-        let _ = tokio::time::timeout(millis(self.server.limits.header_ms), stopped).await;
+        let _ = timeout(millis(self.server.limits.header_ms), stopped).await;
     }
 
     async fn speak_http(&'static self, mut stream: TcpStream, client: SocketAddr, opening: Opening, keep_alive: bool) {
         let (server, header_timeout) = (self.server, millis(self.server.limits.header_ms));
-        let (requested, is_http10) = (Notify::new(), AtomicBool::new(false));
+        let (requested, is_http10, has_body) = (Notify::new(), AtomicBool::new(false), AtomicBool::new(false));
         let service = hyper::service::service_fn(|request: Request<Incoming>| {
             requested.notify_one();
             is_http10.store(request.version() == Version::HTTP_10, Relaxed);
+            has_body.store(!request.body().is_end_stream(), Relaxed);
             let request = request.map(|body| body.map_err(wasmtime_wasi_http::Error::from).boxed_unsync());
             async move {
                 let mut response = server.handle_client(request, client).await;
@@ -118,6 +128,8 @@ impl Listener {
         // HTTP/1.0 ends a body by closing the connection, so only a reset shows that the body is incomplete.
         if connection.await.is_err_and(|e| e.is_user()) && is_http10.load(Relaxed) {
             let _ = stream.set_zero_linger();
+        } else if has_body.load(Relaxed) {
+            let _ = timeout(header_timeout, discard_input(stream)).await;
         }
     }
 
@@ -191,7 +203,7 @@ impl Listener {
                     continue;
                 }
             };
-            if tokio::time::timeout(delay, sigterm.recv()).await.is_ok() {
+            if timeout(delay, sigterm.recv()).await.is_ok() {
                 activity.record_sigterm();
             }
         }

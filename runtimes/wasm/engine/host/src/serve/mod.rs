@@ -19,10 +19,9 @@ use body::plain;
 use handler::{Handler, Invocation};
 use http::uri::{Authority, PathAndQuery, Scheme};
 use http::{Request, Response, StatusCode, Uri, header};
-use slots::{Chain, Slots};
+use slots::{Position, Slots};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::os::fd::FromRawFd;
-use std::sync::Arc;
 use std::time::Duration;
 use wasmtime::Result;
 use wasmtime_wasi_http::{Error, WasiBody};
@@ -36,6 +35,12 @@ pub fn is_chaining_host(host: &str) -> bool {
     host.split_once('.').is_some_and(|(_, domain)| domain.eq_ignore_ascii_case("spin.internal"))
 }
 
+/// The parser accepts any text as a port, and then reports that there is none.
+pub fn has_valid_port(authority: &Authority) -> bool {
+    let host_and_port = authority.as_str().rsplit('@').next().unwrap_or_default();
+    authority.port().is_some() || host_and_port.trim_end_matches(':') == authority.host()
+}
+
 /// Returns None if a client's request names an invalid host. HTTP/1.0 needs none, but guests do.
 fn authority_of(request: &Request<WasiBody>) -> Option<Authority> {
     let named = match (request.uri().authority(), request.headers().get(header::HOST)) {
@@ -43,6 +48,10 @@ fn authority_of(request: &Request<WasiBody>) -> Option<Authority> {
         (None, Some(host)) if !host.is_empty() => Some(Authority::try_from(host.as_bytes()).ok()?),
         _ => None,
     };
+    let is_valid = |named: &Authority| !named.as_str().contains('@') && has_valid_port(named);
+    if request.headers().get_all(header::HOST).iter().count() > 1 || !named.as_ref().is_none_or(is_valid) {
+        return None;
+    }
     // A component may trust a request for its internal name, so a client must not use one.
     Some(named.filter(|named| !is_chaining_host(named.host())).unwrap_or(Authority::from_static("localhost")))
 }
@@ -70,17 +79,16 @@ struct Server {
     slots: Slots,
 }
 
-/// A request's position in its chain. A component calls its own application through this.
-#[derive(Clone)]
+/// A component calls its own application through the request that it is handling.
+#[derive(Clone, Copy)]
 pub struct Caller {
     server: &'static Server,
-    chain: Arc<Chain>,
-    depth: usize,
+    position: Position,
 }
 
 impl Caller {
     async fn dispatch(self, request: Request<WasiBody>, client: SocketAddr, chained: bool) -> Response<WasiBody> {
-        let (server, is_probe) = (self.server, self.chain.is_probe());
+        let (server, is_probe) = (self.server, self.position.is_probe);
         let active = server.activity.add_request(is_probe);
         let route = server.config.route(server.route, request.uri(), client, chained);
         if let Some((status, text)) = route.static_response {
@@ -90,10 +98,11 @@ impl Caller {
         task::respond(Invocation { caller: self, route, client, budget }, request, active).await
     }
 
-    /// Handles a nested request: for NAME.spin.internal if `chained` is set, and otherwise for the application's routes.
+    /// Handles a nested request: for NAME.spin.internal if `chained` is set, and otherwise for the application's
+    /// routes.
     pub async fn call(self, mut request: Request<WasiBody>, chained: bool) -> Result<Response<WasiBody>, Error> {
-        if self.depth == slots::RESERVE {
-            eprintln!("nested request denied: components have called each other {} levels deep", self.depth);
+        if self.position.depth == slots::DEPTH_MAX {
+            eprintln!("nested request denied: components have called each other {} levels deep", slots::DEPTH_MAX);
             return Err(Error::LoopDetected);
         }
         let (authority, client) = match request.uri().authority() {
@@ -101,7 +110,7 @@ impl Caller {
             _ => (self.server.own_authority.clone(), Ipv4Addr::LOCALHOST),
         };
         set_authority(&mut request, authority).ok_or(Error::HttpRequestUriInvalid)?;
-        Ok(Caller { depth: self.depth + 1, ..self }.dispatch(request, (client, 0).into(), chained).await)
+        Ok(Caller { position: self.position.nested(), ..self }.dispatch(request, (client, 0).into(), chained).await)
     }
 }
 
@@ -112,13 +121,12 @@ impl Server {
         }
         let agent = request.headers().get(header::USER_AGENT);
         let probed = agent.filter(|agent| agent.as_bytes().starts_with(b"kube-probe/")).map(|_| request.uri().clone());
-        let chain = self.slots.new_chain(probed.is_some());
+        let position = self.slots.new_chain(probed.is_some());
         if let Some(uri) = &probed {
             // This result stands if the prober gives up, which drops this future.
             self.activity.record_probe(uri.path(), false);
         }
-        let response = Caller { server: self, chain: chain.clone(), depth: 0 }.dispatch(request, client, false).await;
-        chain.release_reserve();
+        let response = Caller { server: self, position }.dispatch(request, client, false).await;
         if let Some(uri) = &probed {
             self.activity
                 .record_probe(uri.path(), response.status().is_success() || response.status().is_redirection());

@@ -95,7 +95,6 @@ impl Pool {
 
     pub fn put_idle(&'static self, mut instance: Instance) {
         instance.uses += 1;
-        instance.store.data_mut().outbound.caller = None;
         if instance.uses == USES_MAX {
             return;
         }

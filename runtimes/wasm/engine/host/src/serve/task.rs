@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The task that runs a handler, and the deadlines that cancel it.
 //!
-//! The task outlives the response and the connection, because a handler may still have work to do: a webhook responds first,
-//! and a client may leave between two writes to a database.
+//! The task outlives the response and the connection, because a handler may still have work to do: a webhook responds
+//! first, and a client may leave between two writes to a database.
 use super::activity::Active;
 use super::body::{self, Delivery, plain};
 use super::cpu::Budget;
-use super::handler::Invocation;
-use super::{Server, millis};
+use super::handler::{Invocation, Outcome};
+use super::{Caller, millis};
 use futures::FutureExt;
 use http::{Request, Response, StatusCode};
 use http_body_util::BodyExt;
@@ -23,43 +23,55 @@ use wasmtime_wasi_http::WasiBody;
 /// A handler whose client has left keeps its slot for at least this long, even if other requests are waiting.
 const ABANDONED_GRACE: Duration = Duration::from_secs(1);
 /// If the client has left before the response, the handler may finish its I/O, but not a long computation.
-const ABANDONED_CPU: Duration = Duration::from_millis(200);
+const ABANDONED_CPU: Duration = Duration::from_secs(1);
+const DISCARDED_BYTES: usize = 1 << 20;
 
+/// Reads a body that nobody needs, because its guest would take a closed stream for an error and skip its remaining
+/// work.
 async fn discard(mut body: WasiBody) {
-    while let Some(Ok(_)) = body.frame().await {}
+    let mut bytes = 0;
+    while bytes < DISCARDED_BYTES
+        && let Some(Ok(frame)) = body.frame().await
+    {
+        bytes += frame.data_ref().map_or(0, |data| data.len());
+    }
 }
 
 /// Completes when a handler without a complete response must give its slot to another request.
-async fn preemption(server: &Server, delivery: Option<Delivery>) {
+async fn preemption(caller: Caller, delivery: Delivery, budget: &Budget) {
     let slot_needed = async {
         sleep(ABANDONED_GRACE).await;
-        server.slots.contended().await;
+        caller.server.slots.offer(caller.position).await;
     };
-    match delivery {
-        // The rest is read, because a guest would take a closed stream for an error.
-        Some(Delivery::Complete(rest)) => discard(rest).await,
-        Some(Delivery::HeadOnly(rest)) => tokio::select! {
-            () = discard(rest) => (),
-            () = slot_needed => return,
-        },
-        // A client that only wants the status leaves a finished body unread.
-        Some(Delivery::ClientLeft(rest)) => {
-            if discard(rest).now_or_never().is_none() {
-                return slot_needed.await;
+    let response_complete = async {
+        match delivery {
+            Delivery::Complete(rest) => drop(tokio::spawn(discard(rest))),
+            Delivery::HeadOnly(rest) => discard(rest).await,
+            // A client that only wants the status leaves a finished body unread. Any other stream is closed.
+            Delivery::ClientLeft(rest) => {
+                if discard(rest).now_or_never().is_none() {
+                    pending::<()>().await;
+                }
+            }
+            Delivery::NotStarted(response) => {
+                budget.limit_remainder(ABANDONED_CPU);
+                if let Ok(Ok(response)) = response.await {
+                    discard(response.into_body()).await;
+                }
             }
         }
-        None => return slot_needed.await,
+    };
+    tokio::select! {
+        () = response_complete => pending().await,
+        () = slot_needed => (),
     }
-    pending().await
 }
 
 /// Completes, with the reason, when a handler that is still running must be cancelled.
-async fn cancellation(server: &Server, delivery: oneshot::Receiver<Delivery>, budget: &Budget) -> String {
-    let delivery = delivery.await.ok();
-    if delivery.is_none() {
-        budget.limit_remainder(ABANDONED_CPU);
-    }
-    match timeout(millis(server.limits.answer_ms), preemption(server, delivery)).await {
+async fn cancellation(caller: Caller, delivery: oneshot::Receiver<Delivery>, budget: &Budget) -> String {
+    let server = caller.server;
+    let Ok(delivery) = delivery.await else { return "its request has failed".into() };
+    match timeout(millis(server.limits.answer_ms), preemption(caller, delivery, budget)).await {
         Ok(()) => "its client has left, and other requests are waiting".into(),
         Err(_) => format!("it was still running {} ms after the end of its request", server.limits.answer_ms),
     }
@@ -79,12 +91,32 @@ fn watch_upload(request: &mut Request<WasiBody>) -> Arc<Notify> {
     progress
 }
 
+/// Hands the wait for a response over to the handler's task if the client leaves first.
+struct Awaited(Option<(oneshot::Receiver<Outcome>, oneshot::Sender<Delivery>)>);
+
+impl Drop for Awaited {
+    fn drop(&mut self) {
+        if let Some((response, delivery)) = self.0.take() {
+            let _ = delivery.send(Delivery::NotStarted(response));
+        }
+    }
+}
+
 /// Waits for a slot, starts the handler, and returns its response or an error response.
 pub async fn respond(
     invocation: Invocation, mut request: Request<WasiBody>, active: Arc<Active>,
 ) -> Response<WasiBody> {
-    let (server, method) = (invocation.caller.server, request.method().clone());
-    let slot = invocation.caller.chain.acquire(invocation.caller.depth > 0).await;
+    let (caller, method) = (invocation.caller, request.method().clone());
+    let Caller { server, position } = caller;
+    let slot = tokio::select! {
+        biased;
+        slot = server.slots.acquire(position) => slot,
+        // Callers that stream their responses have no deadline, and may together need more slots than there are.
+        () = sleep(millis(server.limits.answer_ms)), if position.depth > 0 => {
+            eprintln!("nested request failed: all instances are in use; raise wasm.oarsman.dev/max-concurrent-requests");
+            return plain(StatusCode::SERVICE_UNAVAILABLE, b"the application is overloaded\n");
+        }
+    };
     let progress = watch_upload(&mut request);
     let (responder, response) = oneshot::channel();
     let (report_delivery, delivery) = oneshot::channel();
@@ -95,10 +127,12 @@ pub async fn respond(
         tokio::select! {
             biased;
             result = budget.charge(handler) => result.unwrap_or_else(|e| eprintln!("request failed: {e:?}")),
-            reason = cancellation(server, delivery, &budget) => eprintln!("handler cancelled: {reason}"),
+            reason = cancellation(caller, delivery, &budget) => eprintln!("handler cancelled: {reason}"),
         }
     });
     let stalled = async { while timeout(millis(server.limits.answer_ms), progress.notified()).await.is_ok() {} };
+    let mut awaited = Awaited(None);
+    let (response, _) = awaited.0.insert((response, report_delivery));
     let outcome = tokio::select! {
         biased;
         outcome = response => outcome,
@@ -117,5 +151,6 @@ pub async fn respond(
         Ok(Err(code)) => failure(&format!("returned {code:?}")),
         Err(_) => failure("sent no response"),
     };
+    let (_, report_delivery) = awaited.0.take().expect("it was inserted above");
     body::track(response, &method, report_delivery, active)
 }

@@ -6,7 +6,7 @@
 mod filesystem;
 mod http;
 mod io;
-mod released;
+pub mod released;
 mod sockets;
 
 use crate::guest::Guest;

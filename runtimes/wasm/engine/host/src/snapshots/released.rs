@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Links single interfaces of WASI 0.2 and 0.3, as wasmtime implements them, under any name.
-//!
-//! The type arguments are those that wasmtime uses itself, so that the program contains each function once. Only the
-//! argument for wasi:io is private to wasmtime.
 use super::Instance;
 use crate::guest::Guest;
 use wasmtime::Result;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* databases_excluded.c - the part of oarsman-wasm that passes a bundle on to oarsman-wasm-db. */
+/* databases.c - the only file that differs between oarsman-wasm and oarsman-wasm-db. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -55,7 +55,9 @@ static bool needs_databases(const struct bundle *b)
 
 int databases_enable(const struct bundle *b, struct err *err)
 {
-    if (!needs_databases(b))
+    if (WITH_DATABASES)
+        component_enable_databases();
+    if (WITH_DATABASES || !needs_databases(b))
         return 0;
     AUTO(free) char *program = program_beside_us("oarsman-wasm-db");
     (void)execv(program, program_arguments());
