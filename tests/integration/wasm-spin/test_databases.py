@@ -25,8 +25,10 @@ POSTGRES_VALUES = [
     ("int8range", "(,-5)", "RangeInt64((None, Some((-5, Exclusive))))"),
     ("numrange", "(1.5,2]", 'RangeDecimal((Some(("1.5", Exclusive)), Some(("2", Inclusive))))'),
     ("int4[]", "{1,NULL}", "ArrayInt32([Some(1), None])"), ("int8[]", "{}", "ArrayInt64([])"),
-    ("numeric[]", "{NULL,1.50}", 'ArrayDecimal([None, Some("1.50")])'), ("text[]", '{"a,b"}', 'ArrayStr([Some("a,b")])'),
-    ("interval", "-1 year +2 days -100:00:01.000002", "Interval(Interval { micros: -360001000002, days: 2, months: -12 })"),
+    ("numeric[]", "{NULL,1.50}", 'ArrayDecimal([None, Some("1.50")])'),
+    ("text[]", '{"a,b"}', 'ArrayStr([Some("a,b")])'),
+    ("interval", "-1 year +2 days -100:00:01.000002",
+     "Interval(Interval { micros: -360001000002, days: 2, months: -12 })"),
 ]
 MYSQL_VALUES = [
     ("BOOL", "TRUE", "Int8(1)"), ("TINYINT UNSIGNED", "255", "Uint8(255)"), ("SMALLINT", "-2", "Int16(-2)"),
@@ -55,7 +57,7 @@ class OutboundRedis(ServiceTest):
                        ("BLPOP | empty | 1", "Ok([Nil])"), ("del | n | s | t", "Ok(2)"),
                        (f"SET | last | {interface}", 'Ok([Status("OK")])'))
             self.assertEqual(self.server.cli("-n", "2", "GET", "last"), interface)
-        self.check("redis2", "redis://:wrong@peer", ("PING", "Other(...authentication..."))
+        self.check("redis2", "redis://:wrong@peer", ("PING", "Other(...WRONGPASS..."))
         self.check("redis2", Redis.url, ("SETRANGE | big | 135000000 | x", "Ok(..."), ("get | big", TOO_LARGE))
 
     def test_tls_needs_a_trusted_authority(self):
@@ -88,9 +90,8 @@ class OutboundPostgres(ServiceTest):
     def test_values_keep_their_types_in_both_directions(self):
         self.serve(application(HOSTS))
         for name, literal, value in POSTGRES_VALUES:
-            self.check("pg4", Postgres.url, (f"echo | SELECT '{literal}'::{name}, NULL | "
-                                             f"SELECT $1::{name}, $1 = '{literal}'::{name}, $2::{name}",
-                                             f"Ok([[{value}, Boolean(true), DbNull]])"))
+            echo = f"echo | SELECT '{literal}'::{name}, NULL | SELECT $1::{name}, $1 = '{literal}'::{name}, $2::{name}"
+            self.check("pg4", Postgres.url, (echo, f"Ok([[{value}, Boolean(true), DbNull]])"))
         self.check("pg4", Postgres.url,
                    ("SELECT '2024-01-01 01:00+02'::timestamptz", "Ok([[Datetime((2023, 12, 31, 23, 0, 0, 0))]])"),
                    ("SELECT '1'::json", "Ok([[Unsupported([49])]])"),
@@ -122,7 +123,8 @@ class OutboundPostgres(ServiceTest):
         self.assertLessEqual(len({result[0] for result in results}), 4)  # Each serving thread may have a connection.
         self.assertEqual({result[1] for result in results}, {'Ok([[Str("4MB")]])'})
         for last in "SELECT 1", "SELECT 1 / 0":
-            self.check("pg4", Postgres.url, ("BEGIN", "Ok([])"), ("INSERT INTO jobs VALUES (1)", "Ok([])"), (last, "..."))
+            self.check("pg4", Postgres.url, ("BEGIN", "Ok([])"), ("INSERT INTO jobs VALUES (1)", "Ok([])"),
+                       (last, "..."))
             self.check("pg4", Postgres.url, ("TABLE jobs", "Ok([])"))
         open_transactions = "SELECT pid FROM pg_stat_activity WHERE state LIKE 'idle in transaction%'"
         wait_for(lambda: self.call("pg4", Postgres.url, open_transactions) == ["Ok([])"], "the rollback")

@@ -14,7 +14,8 @@ OPERATOR = "[[config_provider]]\ntype = 'env'\nprefix = 'SPIN_VARIABLE_'\n\n[key
 STORE = "[key_value_store.default]\n"
 IN_FILE = f"{STORE}type = 'spin'\npath = 'data/new/kv.db'\n"
 REFUSED = [
-    (f"{STORE}type = 'azure_cosmos'\nkey = '{PASSWORD}'", 'line 2: key_value_store.default.type: unsupported type "azure'),
+    (f"{STORE}type = 'azure_cosmos'\nkey = '{PASSWORD}'",
+     'line 2: key_value_store.default.type: unsupported type "azure'),
     (f"{STORE}url = '{Redis.url}'", "key_value_store.default: type is missing"),
     (f"{STORE}type = 'redis'", "key_value_store.default: url is missing"),
     (f"{STORE}type = 'spin'\nurl = '{Redis.url}'", "line 3: key_value_store.default.url: unsupported key"),
@@ -93,6 +94,17 @@ class KeyValue(ServiceTest):
         for replica in range(2):
             self.check("keyvalue", "default", ("increment | counter | 1", f"Ok({replica + 1})"), replica=replica)
 
+    def test_each_type_of_store_survives_sleep(self):
+        self.redis()
+        labels = ["default", "file", "private"]
+        others = "[key_value_store.file]\ntype = 'spin'\npath = '.spin/kv.db'\n[key_value_store.private]\ntype = 'spin'"
+        pod = self.serve(application(stores=labels), secrets={CONFIG: in_redis(Redis.url) + others},
+                         annotations={"wasm.oarsman.dev/sleep-after": "1s"})
+        for count in 1, 2:
+            pod.wait_for(lambda: len(pod.pids()) == 1, "the handler to sleep")
+            for label in labels:
+                self.check("keyvalue", label, ("increment | counter | 1", f"Ok({count})"))
+
     def test_redis_over_tls(self):
         self.redis().cli("-n", "3", "SET", "greeting", "hello")
         self.serve(application(), secrets={CONFIG: in_redis(f"{Redis.tls_url}/3"), **ca_bundle()})
@@ -111,7 +123,8 @@ class RuntimeConfig(ServiceTest):
 
     def test_a_label_needs_a_definition_only_if_there_is_a_file(self):
         image = application(stores=["cache"], databases=["orders"])
-        for content, missing in ("", "key_value_store.cache"), ("key_value_store.cache.type = 'spin'", "sqlite_database.orders"):
+        for content, missing in [("", "key_value_store.cache"),
+                                 ("key_value_store.cache.type = 'spin'", "sqlite_database.orders")]:
             self.assertIn(f"[{missing}] is missing", self.start(image, secrets={CONFIG: content}).wait_failure())
         self.serve(image)
         self.check("kv1", "cache", ("set | a | b", OK))
@@ -119,7 +132,8 @@ class RuntimeConfig(ServiceTest):
 
     def test_paths_and_the_state_directory_are_honoured(self):
         volume = scratch()
-        content = "state_dir = '/data'\n[sqlite_database.orders]\ntype = 'spin'\npath = '/data/o.db'\nallow_attach_file = true"
+        content = ("state_dir = '/data'\n[sqlite_database.orders]\ntype = 'spin'\npath = '/data/o.db'\n"
+                   "allow_attach_file = true")
         self.serve(application(databases=["default", "orders"]), mounts={"/data": volume}, secrets={CONFIG: content})
         self.check("kv1", "default", ("set | a | b", OK))
         self.check("sqlite1", "default", ("CREATE TABLE t AS SELECT 7", "Ok([])"))
@@ -135,14 +149,16 @@ class Interfaces(ServiceTest):
         pod = self.serve(application(), mounts={"/.spin": volume})
         allowed = "CREATE TABLE t (n); DROP TABLE t", "VACUUM", "ATTACH '' AS a", "ATTACH ':memory:' AS b"
         denied = ("ATTACH '/.spin/other' AS c", "ATTACH ? AS c | /.spin/other", "ATTACH '/.spin/'||'other' AS c",
-                  "VACUUM INTO '/.spin/other'", "VACUUM INTO '/.spin/other'||x'ff'", "PRAGMA temp_store_directory = '/.spin'")
+                  "VACUUM INTO '/.spin/other'", "VACUUM INTO '/.spin/other'||x'ff'",
+                  "PRAGMA temp_store_directory = '/.spin'")
         self.check("sqlite1", "default", *((sql, "Ok([])") for sql in allowed),
                    *((sql, "Err(Io(...authoriz...") for sql in denied),
                    ("SELECT ?, 1, 0.5, x'01', NULL | é", 'Ok([[Text("é"), Integer(1), Real(0.5), Blob([1]), Null]])'),
                    ("close", "Err(InvalidConnection)"))
         self.assertEqual(list(volume.glob("other*")), [])
         pod.wait_log("only the first runs")
-        self.check("sqlite-async", "default", ("INSERT INTO t (rowid) VALUES (4), (5)", "Ok([])"), ("counters", "(5, 2)"))
+        self.check("sqlite-async", "default", ("INSERT INTO t (rowid) VALUES (4), (5)", "Ok([])"),
+                   ("counters", "(5, 2)"))
 
     def test_variables_and_telemetry(self):
         self.serve(application(), env={"OTHER": "1"})
@@ -156,11 +172,12 @@ class Interfaces(ServiceTest):
         self.serve(application(), mounts={"/.spin": volume}, replicas=2)
         self.check("blobstore", "../b", ("exists", "false"), ("list", "Err(...does not exist)"), ("create", "../b"))
         self.check("blobstore", "a", ("create", "a"), ("put | ../é | hello", OK), ("abandon | ../é | half", OK),
-                   ("create", "a"), ("list", '(["../é"], true)'), ("size | ../é", "5"), ("range | ../é | 1 | 3", '(3, "ell")'),
-                   ("range | ../é | 9 | 99", '(0, "")'), ("range | ../é | 3 | 1", "Err(..."), (f"put | large | {large}", OK),
-                   ("skip", "(1, false)"), ("move | large | a | large", OK), ("move | large | c | x", "Err(...not exist..."),
+                   ("create", "a"), ("list", '(["../é"], true)'), ("size | ../é", "5"),
+                   ("range | ../é | 1 | 3", '(3, "ell")'), ("range | ../é | 9 | 99", '(0, "")'),
+                   ("range | ../é | 3 | 1", "Err(..."), (f"put | large | {large}", OK), ("skip", "(1, false)"),
+                   ("move | large | a | large", OK), ("move | large | c | x", "Err(...not exist..."),
                    ("move | large | ../b | x", OK), ("has | large", "false"), ("copy | ../é | ../b | y", OK),
                    ("has | ../é", "true"), ("clear", OK), ("list", "([], true)"), ("remove", OK), ("exists", "false"))
-        self.check("blobstore", "../b", ("get | x", large), ("get | y", "hello"), ("delete | y", OK), ("delete | y", OK),
-                   ("get | y", "Err(...does not exist..."), replica=1)
+        self.check("blobstore", "../b", ("get | x", large), ("get | y", "hello"), ("delete | y", OK),
+                   ("delete | y", OK), ("get | y", "Err(...does not exist..."), replica=1)
         self.assertEqual([path for path in volume.rglob("*") if path.is_file()], [volume / "blobstore/%2E.%2Fb/x="])

@@ -155,7 +155,8 @@ class Pod:
         found = []
         for link in Path("/proc").glob("[0-9]*"):
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-                if os.path.samefile(link / "exe", paths.programs / "oarsman-wasm"):
+                if any(os.path.samefile(link / "exe", paths.programs / name)
+                       for name in ("oarsman-wasm", "oarsman-wasm-db")):
                     found.append(int(link.name))
         return sorted(found)
 

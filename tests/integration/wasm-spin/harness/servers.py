@@ -85,8 +85,8 @@ class Postgres(Server):
         self.initialize([f"{programs}/initdb", "--no-sync", "--encoding=UTF8", "--username=app", "--auth=scram-sha-256",
                          f"--pwfile={self.file('password', PASSWORD)}", "data"])
         self.file("data/pg_hba.conf", "host all all all scram-sha-256\n")
-        self.command = [f"{programs}/postgres", "-D", "data", "-h", PEER, "-k", "", "--fsync=off", "--jit=off", "--ssl=on",
-                        f"--ssl_cert_file={self.certificate}", f"--ssl_key_file={self.key}"]
+        self.command = [f"{programs}/postgres", "-D", "data", "-h", PEER, "-k", "", "--fsync=off", "--jit=off",
+                        "--ssl=on", f"--ssl_cert_file={self.certificate}", f"--ssl_key_file={self.key}"]
         self.start()
 
 

@@ -77,11 +77,18 @@ fn unescape(escaped: &str) -> Option<String> {
     String::from_utf8(bytes).ok()
 }
 
+fn check_sizes(key: &str, value: &[u8]) -> Answer<()> {
+    for (name, size, limit) in [("key", key.len(), KEY_BYTES), ("value", value.len(), VALUE_BYTES)] {
+        if size > limit {
+            return Err(Fault::Other(format!("a {name} has at most {limit} bytes, this one has {size}")));
+        }
+    }
+    Ok(())
+}
+
 /// The file of a key ends in "="; folders, which end in "+", hold the beginnings of keys that are too long for a name.
 fn file_of(key: &str) -> Answer<PathBuf> {
-    if key.len() > KEY_BYTES {
-        return Err(Fault::Other(format!("a key has at most {KEY_BYTES} bytes, this one has {}", key.len())));
-    }
+    check_sizes(key, &[])?;
     let (escaped, mut path) = (escape(key), PathBuf::new());
     let mut rest = escaped.as_str();
     while let Some((part, more)) = rest.split_at_checked(NAME_BYTES) {
@@ -158,9 +165,7 @@ impl Store {
     }
 
     fn replace(&self, key: &str, mut value: &[u8]) -> Answer<()> {
-        if value.len() > VALUE_BYTES {
-            return Err(Fault::Other(format!("a value has at most {VALUE_BYTES} bytes, this one has {}", value.len())));
-        }
+        check_sizes(key, value)?;
         self.replace_from(key, &mut value)
     }
 

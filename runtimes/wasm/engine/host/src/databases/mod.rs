@@ -42,8 +42,8 @@ pub enum ConnectError {
 }
 
 impl ConnectError {
-    fn failed(e: impl Into<wasmtime::Error>) -> ConnectError {
-        ConnectError::Failed(format!("{:#}", e.into()))
+    fn failed(e: wasmtime::Error) -> ConnectError {
+        ConnectError::Failed(format!("{e:#}"))
     }
     fn invalid(reason: impl std::fmt::Display) -> ConnectError {
         ConnectError::Address(format!("invalid address: {reason}"))

@@ -13,7 +13,7 @@ use tokio::sync::Mutex;
 use wasmtime_wasi::async_trait;
 
 struct Session {
-    /// A call takes the connection out while it runs. A cancelled call so closes it, instead of leaving it in mid-message.
+    /// A call takes the connection out while it runs. So a cancelled call closes it, and leaves no half-read result.
     connection: Mutex<Option<Conn>>,
     _permit: Permit,
 }

@@ -105,14 +105,19 @@ fn tls_config(target: &PostgresTarget) -> wasmtime::Result<ClientConfig> {
     Ok(crate::tls::client_config_with(&target.roots))
 }
 
+/// The client's own message names only the step that failed. Its source has the reason.
+fn connect_error(e: tokio_postgres::Error) -> ConnectError {
+    ConnectError::Failed(std::error::Error::source(&e).map_or_else(|| e.to_string(), |reason| format!("{e}: {reason}")))
+}
+
 async fn connect(options: &tokio_postgres::Config, target: &PostgresTarget) -> Result<Connection, ConnectError> {
     let tls = MakeRustlsConnect::new(tls_config(target).map_err(ConnectError::failed)?);
-    let (client, io) = options.connect(tls).await.map_err(ConnectError::failed)?;
+    let (client, io) = options.connect(tls).await.map_err(connect_error)?;
     Ok(Connection { client: Arc::new(client), _io: Arc::new(IoTask::spawn(io.map(drop))) })
 }
 
 pub async fn open(config: &Config, target: PostgresTarget) -> Result<Postgres, ConnectError> {
-    let options: tokio_postgres::Config = target.address.parse().map_err(ConnectError::failed)?;
+    let options: tokio_postgres::Config = target.address.parse().map_err(connect_error)?;
     check_hosts(config, &options)?;
     let (permit, pool) = (pool::permit(Kind::Postgres).await?, pool_of(&target));
     let (connection, pool_permit) = pool.take(connect(&options, &target)).await?;

@@ -4,7 +4,7 @@
 //! A file that the runtime configuration names has Spin's format, so a volume can move between Spin and this node.
 //! The stores of a container without a volume share a private file, because a file for each key would take a page of memory.
 use super::backend::{Backend, Pairs};
-use super::{Answer, Fault, add_decimal};
+use super::{Answer, Fault, add_decimal, check_sizes};
 use crate::offers::{ResultSize, blocking};
 use crate::sql;
 use rusqlite::TransactionBehavior::{self, Deferred, Immediate};
@@ -50,6 +50,7 @@ pub struct SqliteStore {
 struct Entries<'a> {
     connection: &'a Connection,
     label: &'a str,
+    private: bool,
 }
 
 impl Entries<'_> {
@@ -58,6 +59,9 @@ impl Entries<'_> {
         Ok(self.connection.query_row(sql, (self.label, key), |row| row.get(0)).optional()?)
     }
     fn set(&self, key: &str, value: &[u8]) -> Answer<()> {
+        if self.private {
+            check_sizes(key, value)?; // The same store has these limits in a volume.
+        }
         let sql = "REPLACE INTO spin_key_value (store, key, value) VALUES (?, ?, ?)";
         self.connection.execute(sql, (self.label, key, value))?;
         Ok(())
@@ -116,7 +120,7 @@ impl SqliteStore {
             let mut cached = self.file.connection.lock().unwrap();
             let connection = cached.take().map_or_else(|| self.file.connect(), Ok)?;
             let transaction = cached.insert(connection).transaction_with_behavior(behavior)?;
-            let result = work(Entries { connection: &transaction, label: &self.label })?;
+            let result = work(Entries { connection: &transaction, label: &self.label, private: self.file.private })?;
             transaction.commit()?;
             Ok(result)
         })

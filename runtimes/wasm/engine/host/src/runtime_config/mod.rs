@@ -85,7 +85,10 @@ fn resolve(configs: &[Config]) -> Result<Loaded> {
     check_labels("key_value_store", &settings.stores, &stores)?;
     check_labels("sqlite_database", &settings.databases, &databases)?;
     let mut buckets = BTreeMap::new();
-    for (label, store) in settings.stores.iter().filter(|(label, _)| stores.contains(label)) {
+    for (label, store) in &settings.stores {
+        if matches!(store, Store::File(_)) && !stores.contains(label) {
+            continue;
+        }
         let bucket = open_store(label, store).map_err(|e| format_err!("key_value_store.{label}: {e}"))?;
         buckets.extend(bucket.map(|bucket| (label.clone(), bucket)));
     }
