@@ -36,6 +36,11 @@ class Access(TestCase):
             for invalid in "a b", "web.spin.internal:80@x", "a:xx":
                 self.assertEqual(pod.request("/", headers={"Host": invalid}).status, 400, invalid)
 
+    def test_a_url_needs_no_path(self):
+        peer = self.peer()
+        self.serve(application(peer.url)).text(f"/?get={peer.url}&get={peer.url}?query")
+        self.assertEqual(peer.paths(), ["/", "/?query"])
+
     def test_sockets_reach_only_the_allowed_hosts(self):
         allowed, other = self.peer().port, self.peer().port
         steps = [f"connect={PEER}:{allowed}", f"connect={PEER}:{other}", "resolve=peer", "listen=0.0.0.0:0"]

@@ -37,7 +37,7 @@ fn request_for(url: &str) -> OutgoingRequest {
     let mut target = url.as_str();
     if let Some((scheme, rest)) = url.split_once("://").filter(|_| !url.starts_with('/')) {
         let authority;
-        (authority, target) = rest.split_at(rest.find('/').unwrap());
+        (authority, target) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
         request.set_scheme(Some(&if scheme == "https" { Scheme::Https } else { Scheme::Http })).unwrap();
         request.set_authority(Some(authority)).unwrap();
     }

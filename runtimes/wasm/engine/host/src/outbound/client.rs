@@ -82,7 +82,9 @@ pub async fn send(
     let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await?;
     // Dropping the task's handle closes the connection.
     let connection = wasmtime_wasi::runtime::spawn(connection);
-    *request.uri_mut() = request.uri().path_and_query().cloned().map(Uri::from).unwrap_or_default();
+    // The conversion to text supplies the slash of an empty path.
+    let target = request.uri().path_and_query().map_or("/".into(), ToString::to_string);
+    *request.uri_mut() = target.parse().map_err(|_| Error::HttpRequestUriInvalid)?;
     let response = sender.send_request(request);
     let response = async { Ok(response.await?.map(|body| body.map_err(Error::from).boxed_unsync())) };
     let response = receive(response, options).await?;
