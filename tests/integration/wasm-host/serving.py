@@ -282,6 +282,16 @@ class Limits(Serving):
         self.assertIn("no answer within 500 ms", self.said())
         self.assertEqual(get("/drip?8")[0], 200)  # once it has begun it may go on
 
+    def test_that_time_counts_from_the_last_byte_of_an_upload(self):
+        def upload():
+            for _ in range(40):
+                time.sleep(0.1)
+                yield b"x"
+
+        self.limited(answer_ms=3000, cpu_ms=30000)
+        status, body = get("/echo", method="POST", body=upload())
+        self.assertEqual((status, body.partition(b"\n")[2]), (200, b"x" * 40))
+
     def test_time_of_computing(self):
         self.limited(answer_ms=5000)
         begun = time.monotonic()
