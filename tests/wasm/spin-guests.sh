@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154 # build-guests sources this file and sets the variables.
 #
-# The group "spin" of build-guests. Each directory in guests/spin is a crate, and is cached under its own hash.
+# The group "spin" of build-guests. Each directory in guests/spin is a crate or a C program, and is cached under its own hash.
 
 spin_target=wasm32-unknown-unknown
 # Small code is cheap to build, and cheap for the engine to compile in every test.
@@ -13,6 +13,7 @@ spin_hash() { # spin_hash DIRECTORY
 		printf '%s\n' "$rust_version" "$spin_target" "${spin_profile[@]}"
 		cat -- "$guests"/tools/{component.mjs,package-lock.json}
 		declare -f spin_compile
+		[[ ! -f $1/main.c ]] || declare -f spin_compile_c
 	} | sha256sum | cut -c 1-16
 }
 
@@ -32,13 +33,32 @@ spin_compile() { # spin_compile NAME OUT
 	quietly node "$npm/component.mjs" "$2/$1.core.wasm" "$2/$1.wasm" "${adapter:-reactor}"
 }
 
+# A go.mod names a version of Spin's Go SDK. Its bindings are written in C, so they compile without TinyGo.
+spin_compile_c() { # spin_compile_c NAME OUT
+	local source=$guests/spin/$1/main.c sdk binding flags=()
+	if [[ -f $guests/spin/$1/go.mod ]]; then
+		need go "a guest of Spin's Go SDK"
+		quietly go -C "$guests/spin/$1" mod download "$(header "$source" SDK)"
+		sdk=$(go -C "$guests/spin/$1" list -m -f '{{.Dir}}' "$(header "$source" SDK)")
+		for binding in $(header "$source" Bindings); do
+			flags+=(-isystem "$sdk/${binding%/*}" "$work/${binding#*/}.o")
+			quietly clang --target=wasm32-wasi -O2 -I "$sdk/${binding%/*}" -c -o "${flags[-1]}" "$sdk/$binding.c"
+		done
+	fi
+	c_module "$source" "$2/$1.core.wasm" "${flags[@]}"
+}
+
 spin_build() { # spin_build NAME CACHE-ENTRY
 	[[ -z $check ]] || die "the guest \"$1\" is not built: run $0 spin $1 before the tests"
 	lock_cache
 	[[ ! -d $2 ]] || return 0
 	say "building the guest \"$1\""
 	mkdir "$work/out"
-	spin_compile "$1" "$work/out"
+	if [[ -f $guests/spin/$1/main.c ]]; then
+		spin_compile_c "$1" "$work/out"
+	else
+		spin_compile "$1" "$work/out"
+	fi
 	mv -T -- "$work/out" "$2"
 }
 
@@ -47,7 +67,7 @@ spin_main() { # spin_main [all | NAME...]
 	local names=("$@") name manifest entry dir
 	if [[ ${1-all} == all ]]; then
 		names=()
-		for manifest in "$guests"/spin/*/Cargo.toml; do
+		for manifest in "$guests"/spin/*/{Cargo.toml,main.c}; do
 			if (($#)) || ! grep -qx '# Tier: release' "$manifest"; then
 				names+=("$(basename "$(dirname "$manifest")")")
 			fi
@@ -56,7 +76,8 @@ spin_main() { # spin_main [all | NAME...]
 	dir=$root/links-spin-$(spin_hash "$guests/spin")
 	mkdir -p "$dir"
 	for name in "${names[@]}"; do
-		[[ -f $guests/spin/$name/Cargo.lock ]] || die "$guests/spin/$name is not a crate with a Cargo.lock"
+		[[ -f $guests/spin/$name/Cargo.lock || -f $guests/spin/$name/main.c ]] ||
+			die "$guests/spin/$name has neither a Cargo.lock nor a main.c"
 		entry=$root/spin-$name-$(spin_hash "$guests/spin/$name")
 		[[ -d $entry ]] || spin_build "$name" "$entry"
 		touch -- "$entry" "$dir"

@@ -230,12 +230,8 @@ FACT(running_guests_keep_their_code)
     (void)close(fd);
 }
 
-FACT(entries_of_another_engine_or_module_are_swept)
+static void change_engine_version(void)
 {
-    AUTO(free) char *path = world_text_module(&w, "hello", HELLO);
-    struct answer a = world_get(&w, path, "sha256:hello");
-    compiled(&a);
-    world_close(&w);
     AUTO(free) char *record = world_file(&w, ".json");
     AUTO(buf_done) struct buf text = BUF_INIT(64 * KIB);
     assert_int_equal(file_read(AT_FDCWD, record, &text, NULL), 0);
@@ -243,6 +239,15 @@ FACT(entries_of_another_engine_or_module_are_swept)
     assert_non_null(version);
     version[5]++;
     assert_int_equal(file_write_atomic(AT_FDCWD, record, text.data, text.len, 0400, 0, NULL), 0);
+}
+
+FACT(entries_of_another_engine_or_module_are_swept)
+{
+    AUTO(free) char *path = world_text_module(&w, "hello", HELLO);
+    struct answer a = world_get(&w, path, "sha256:hello");
+    compiled(&a);
+    world_close(&w);
+    change_engine_version();
     AUTO(free) char *foreign = xasprintf("%s/README", w.cache_dir);
     assert_int_equal(file_write_atomic(AT_FDCWD, foreign, "x", 1, 0600, 0, NULL), 0);
     world_open(&w);
@@ -396,6 +401,67 @@ FACT(unused_entries_are_collected)
     assert_true(path_exists(b.path));
     wasm_cache_collect(w.cache, is_used, keep); /* nothing is left to do */
     assert_int_equal(world_files(&w, ""), 2);
+}
+
+/* ---- roles ---- */
+
+static struct answer get_in_role(const char *path, enum wasm_role role)
+{
+    const struct wasm_cache_request req = { .path = path, .identity = "sha256:hello", .role = role };
+    struct answer a = { .calls = 0 };
+    (void)wasm_cache_get(w.cache, &req, answer_take, &a);
+    world_wait(&w, &a);
+    return a;
+}
+
+FACT(each_role_has_its_own_entry_and_all_are_collected)
+{
+    static char other[] = "sha256:other";
+    AUTO(free) char *path = world_text_module(&w, "hello", HELLO);
+    for (int restart = 0; restart < 2; restart++) {
+        struct answer wagi = get_in_role(path, WASM_ROLE_SPIN_WAGI);
+        compiled(&wagi);
+        assert_int_equal(wagi.kind, WASM_HTTP);
+        assert_true(str_has_prefix(wagi.entry, "wasi:cli/run@0.2."));
+        assert_true(wasm_cache_has(w.cache, "sha256:hello"));
+        assert_int_equal(get_in_role(path, WASM_ROLE_SPIN_COMMAND).kind, WASM_COMMAND);
+        assert_string_equal(get_in_role(path, WASM_ROLE_PLAIN).entry, "_start");
+        assert_int_equal(compilations(), restart ? 0 : 3);
+        assert_int_equal(get_in_role(path, WASM_ROLE_SPIN_HTTP).err.code, -EINVAL);
+        world_close(&w);
+        world_open(&w);
+    }
+    wasm_cache_collect(w.cache, is_used, other);
+    assert_false(wasm_cache_has(w.cache, "sha256:hello"));
+    while (world_files(&w, "") > 0)
+        (void)loop_once(w.loop, 10);
+}
+
+FACT(a_spin_handler_reuses_code_that_was_compiled_without_a_role)
+{
+    AUTO(free)
+    char *path =
+        world_text_module(&w, "handler", "(component (instance (export \"wasi:http/incoming-handler@0.2.0\")))");
+    struct answer plain = get_in_role(path, WASM_ROLE_PLAIN);
+    compiled(&plain);
+    assert_string_equal(get_in_role(path, WASM_ROLE_SPIN_HTTP).path, plain.path);
+    assert_int_equal(compilations(), 1);
+}
+
+FACT(outdated_code_is_recompiled_in_its_role)
+{
+    AUTO(free) char *path = world_text_module(&w, "hello", HELLO);
+    struct answer a = get_in_role(path, WASM_ROLE_SPIN_WAGI);
+    compiled(&a);
+    world_close(&w);
+    change_engine_version();
+    world_open(&w);
+    assert_true(wasm_cache_outdated(w.cache, "sha256:hello"));
+    wasm_cache_renew(w.cache, &(struct wasm_cache_request){ .path = path, .identity = "sha256:hello" });
+    while (!wasm_cache_has(w.cache, "sha256:hello"))
+        (void)loop_once(w.loop, 10);
+    assert_true(path_exists(a.path));
+    assert_int_equal(compilations(), 1);
 }
 
 /* ---- the blocking twin ---- */

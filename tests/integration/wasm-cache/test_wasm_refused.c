@@ -33,7 +33,7 @@ FACT(modules_are_told_apart)
     } cases[] = {
         { "a command", COMPONENT("", "wasi:cli/run@0.2.6"), NULL, WASM_COMMAND },
         { "a handler", COMPONENT("", "wasi:http/incoming-handler@0.2.0"), NULL, WASM_HTTP },
-        { "an application of Spin", COMPONENT("", "fermyon:spin/inbound-http"),
+        { "a Redis handler of Spin", COMPONENT("", "fermyon:spin/inbound-redis"),
           "component exports neither wasi:cli/run nor wasi:http/incoming-handler", WASM_CORE },
         { "an interface of types alone",
           COMPONENT(

@@ -20,6 +20,13 @@ FACT(everything_that_code_depends_on_is_in_the_key)
     assert_string_equal(again, keys[0]);
 }
 
+FACT(plain_entries_keep_the_key_of_earlier_releases)
+{
+    char key[KEY_BYTES];
+    key_of("identity", WASM_ROLE_PLAIN, "engine", "cpu", key);
+    assert_string_equal(key, "5db7007438e397389a9a3205b017bdcb9f419ec7d4785070a1c6e133d33a3883");
+}
+
 FACT(malformed_keys_are_recognised)
 {
     static const char good[] = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";

@@ -4,7 +4,7 @@
  *
  * Modules come from strangers: oarsman-wasm-compile reads and compiles them, a short-lived process without privileges,
  * bounded in memory and time, in a group of its own. The cache records the digest of the compiled code, and verifies it
- * before use. The key of an entry: identity of the module's bytes, its role, full version of the engine, its configuration, the
+ * before use. The key of an entry: identity of the module's bytes, its role, the engine's version and settings, the
  * features of this machine's CPU. Entries are disposable. Only code that was compiled here is ever loaded.
  *
  *   DIR/KEY.cwasm  compiled code, never changed once it is there
