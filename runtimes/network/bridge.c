@@ -91,7 +91,7 @@ static int bridge_plan(struct rt_network *n, struct network_record *want, struct
     char *text = arena_alloc(arena, ADDRESS_TEXT_BYTES);
     char *link = arena_alloc(arena, BRIDGE_LINK_NAME_BYTES);
     const char **addresses = arena_alloc(arena, sizeof(*addresses));
-    uint32_t address;
+    uint32_t address = 0;
     if (!n->bridge.has_range)
         return err_set(err, -EAGAIN, "%s", bridge_health(n).message);
     int r = bridge_nft_check(n, want, err);
