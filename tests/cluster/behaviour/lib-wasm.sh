@@ -2,6 +2,7 @@
 # shellcheck shell=bash disable=SC2154 # lib.sh sets the variables.
 # What the Wasm tests share beside lib.sh; to be sourced after it.
 
+# shellcheck disable=SC2120 # The flags for the agent are optional.
 begin_wasm() { # as begin; the guests are there, and the runtime classes are there
 	[[ $(id -u) -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
 	[[ -x $(dirname "$(realpath "$OARSMAN")")/oarsman-wasm ]] || { echo "skipped: this build has no oarsman-wasm"; exit 77; }
