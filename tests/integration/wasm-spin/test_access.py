@@ -2,6 +2,7 @@
 """The hosts, certificate authorities and directories that a Spin component can use."""
 
 import json
+import subprocess
 
 from harness import PEER, TestCase, certificates, scratch, spin_image
 
@@ -65,6 +66,16 @@ class Access(TestCase):
             pod = self.serve(application(url), secrets=secrets)
             self.assertEqual(pod.text(f"/?get={url}/"), "ErrorCode::TlsProtocolError")
             pod.wait_log(cause)
+
+    def test_a_self_signed_certificate_needs_the_bundle_and_the_right_name(self):
+        peer, directory = self.peer(tls=True), scratch()
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=peer", "-keyout", "key",
+                        "-out", "crt", "-addext", "subjectAltName=DNS:peer"], cwd=directory, check=True, capture_output=True)
+        peer.socket.context.load_cert_chain(directory / "crt", directory / "key")
+        for bundle, result in (directory / "crt", "peer"), (certificates() / "ca.crt", "ErrorCode::TlsProtocolError"):
+            pod = self.serve(application("https://*:*"), secrets={BUNDLE: bundle.read_text()})
+            self.assertEqual(pod.text(f"/?get={peer.url}/"), result)
+            self.assertEqual(pod.text(f"/?get=https://{PEER}:{peer.port}/"), "ErrorCode::TlsProtocolError")
 
     def test_a_component_sees_the_volumes_and_no_other_directory(self):
         pod = self.serve(application(), workingDir="/work", mounts={"/etc/keys": scratch(), "/.spin": scratch()})

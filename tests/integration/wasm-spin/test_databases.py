@@ -117,6 +117,8 @@ class OutboundPostgres(ServiceTest):
     def test_a_connection_is_reused_without_its_state_or_transaction(self):
         self.serve(application(HOSTS), secrets={CONFIG: "outbound_pg.max_connections = 1"})
         self.call("pg4", Postgres.url, "CREATE TABLE jobs (n int)")
+        for _ in range(3):
+            self.check("pg4", Postgres.url, ("PREPARE mine AS SELECT 1", "Ok(...)"))
         script = "SELECT pg_backend_pid()", "SHOW work_mem", "SET work_mem = '9MB'", "SELECT pg_sleep(0.05)"
         with ThreadPoolExecutor(12) as pool:
             results = list(pool.map(lambda _: self.call("pg4", Postgres.url, *script), range(24)))

@@ -150,7 +150,7 @@ class Interfaces(ServiceTest):
         allowed = "CREATE TABLE t (n); DROP TABLE t", "VACUUM", "ATTACH '' AS a", "ATTACH ':memory:' AS b"
         denied = ("ATTACH '/.spin/other' AS c", "ATTACH ? AS c | /.spin/other", "ATTACH '/.spin/'||'other' AS c",
                   "VACUUM INTO '/.spin/other'", "VACUUM INTO '/.spin/other'||x'ff'",
-                  "PRAGMA temp_store_directory = '/.spin'")
+                  "PRAGMA temp_store_directory = '/.spin'", "PRAGMA hard_heap_limit = 1")
         self.check("sqlite1", "default", *((sql, "Ok([])") for sql in allowed),
                    *((sql, "Err(Io(...authoriz...") for sql in denied),
                    ("SELECT ?, 1, 0.5, x'01', NULL | é", 'Ok([[Text("é"), Integer(1), Real(0.5), Blob([1]), Null]])'),

@@ -12,6 +12,8 @@ use std::time::Duration;
 
 const DATABASES: &str = "/.spin/sqlite";
 const BUSY: Duration = Duration::from_secs(5); /* while another container that shares the volume writes */
+/// These would affect all databases and key-value stores of the process.
+const GLOBAL_PRAGMAS: [&[u8]; 3] = [b"hard_heap_limit", b"soft_heap_limit", b"temp_store_directory"];
 
 #[derive(Clone)]
 pub struct Database {
@@ -63,14 +65,16 @@ impl Drop for Interrupt {
 /// Keeps statements away from other files, because the stores of other components are files, too. VACUUM attaches "".
 /// The wrapper of rusqlite would abort the process on a name that is not UTF-8.
 unsafe extern "C" fn authorize(
-    _: *mut c_void, action: c_int, name: *const c_char, _: *const c_char, _: *const c_char, _: *const c_char,
+    may_attach: *mut c_void, action: c_int, name: *const c_char, _: *const c_char, _: *const c_char, _: *const c_char,
 ) -> c_int {
     // SQLite passes no file name if the name is an expression or a parameter.
     let name = (!name.is_null()).then(|| unsafe { CStr::from_ptr(name) }.to_bytes());
     match (action, name) {
         (ffi::SQLITE_ATTACH, Some(b"" | b":memory:")) => ffi::SQLITE_OK,
-        (ffi::SQLITE_ATTACH, _) => ffi::SQLITE_DENY,
-        (ffi::SQLITE_PRAGMA, Some(name)) if name.eq_ignore_ascii_case(b"temp_store_directory") => ffi::SQLITE_DENY,
+        (ffi::SQLITE_ATTACH, _) if may_attach.is_null() => ffi::SQLITE_DENY,
+        (ffi::SQLITE_PRAGMA, Some(name)) if GLOBAL_PRAGMAS.iter().any(|global| name.eq_ignore_ascii_case(global)) => {
+            ffi::SQLITE_DENY
+        }
         _ => ffi::SQLITE_OK,
     }
 }
@@ -88,9 +92,8 @@ pub fn connect(path: &Path) -> Answer<Connection> {
 impl Database {
     pub fn open(name: &str, options: Options) -> Answer<Database> {
         let connection = connect(&options.path.map_or_else(|| place_of(DATABASES, name), Ok)?)?;
-        if !options.allow_attach_file {
-            unsafe { ffi::sqlite3_set_authorizer(connection.handle(), Some(authorize), std::ptr::null_mut()) };
-        }
+        let may_attach = std::ptr::without_provenance_mut(options.allow_attach_file.into());
+        unsafe { ffi::sqlite3_set_authorizer(connection.handle(), Some(authorize), may_attach) };
         let interrupt = Arc::new(connection.get_interrupt_handle());
         Ok(Database { connection: Arc::new(Mutex::new(connection)), interrupt })
     }

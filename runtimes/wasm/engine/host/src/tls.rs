@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The certificate authorities that outbound connections trust: the built-in ones, and those in the container's bundle.
-use rustls::pki_types::CertificateDer;
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::pki_types::pem::PemObject;
-use rustls::{ClientConfig, RootCertStore};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 use std::io::{ErrorKind, Read};
 use std::os::unix::fs::OpenOptionsExt;
 use std::sync::{Arc, OnceLock};
@@ -39,11 +41,55 @@ pub fn extra_roots() -> Vec<CertificateDer<'static>> {
     roots
 }
 
+/// Also accepts a self-signed server certificate that is itself among the trusted ones, as OpenSSL does. `openssl req`
+/// marks such a certificate as an authority, which the standard verifier rejects for a server.
+#[derive(Debug)]
+struct Verifier {
+    standard: Arc<WebPkiServerVerifier>,
+    trusted: Vec<CertificateDer<'static>>,
+}
+
+impl ServerCertVerifier for Verifier {
+    fn verify_server_cert(
+        &self, server: &CertificateDer, chain: &[CertificateDer], name: &ServerName, ocsp: &[u8], now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        match self.standard.verify_server_cert(server, chain, name, ocsp, now) {
+            // The verifier has checked the validity period before it reports this.
+            Err(Error::InvalidCertificate(CertificateError::Other(cause)))
+                if cause.to_string() == "CaUsedAsEndEntity"
+                    && self.trusted.iter().any(|trusted| trusted[..] == server[..]) =>
+            {
+                verify_server_name(&server.try_into()?, name).map(|()| ServerCertVerified::assertion())
+            }
+            result => result,
+        }
+    }
+
+    fn verify_tls12_signature(
+        &self, message: &[u8], server: &CertificateDer, signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.standard.verify_tls12_signature(message, server, signature)
+    }
+
+    fn verify_tls13_signature(
+        &self, message: &[u8], server: &CertificateDer, signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.standard.verify_tls13_signature(message, server, signature)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.standard.supported_verify_schemes()
+    }
+}
+
 /// Builds a configuration that also trusts the given authorities.
 pub fn client_config_with(more: &[CertificateDer<'static>]) -> ClientConfig {
     let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.into() };
-    roots.add_parsable_certificates(extra_roots().iter().chain(more).cloned());
-    ClientConfig::builder().with_root_certificates(roots).with_no_client_auth()
+    let trusted = [&extra_roots(), more].concat();
+    roots.add_parsable_certificates(trusted.iter().cloned());
+    let standard = WebPkiServerVerifier::builder(roots.into()).build().expect("there are built-in roots");
+    let verifier = Arc::new(Verifier { standard, trusted });
+    ClientConfig::builder().dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth()
 }
 
 /// The bundle is read when the first connection needs it.

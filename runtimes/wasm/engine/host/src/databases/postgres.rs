@@ -21,8 +21,10 @@ const POOLS: usize = 16;
 const ROWS_AHEAD: usize = 4;
 
 /// The two times are equal only if no transaction was open before this command. The other statements do what DISCARD ALL
-/// does, but keep the prepared statements with which the client looks up types.
-const RESET: &str = "SELECT pg_catalog.now() = pg_catalog.statement_timestamp(), pg_catalog.pg_advisory_unlock_all(); \
+/// does, but keep the prepared statements with which the client looks up types. A connection on which the guest
+/// has prepared its own is therefore not reused.
+const RESET: &str = "SELECT pg_catalog.now() = pg_catalog.statement_timestamp() \
+    AND NOT EXISTS (SELECT FROM pg_catalog.pg_prepared_statements WHERE from_sql), pg_catalog.pg_advisory_unlock_all(); \
     CLOSE ALL; RESET SESSION AUTHORIZATION; RESET ROLE; RESET ALL; UNLISTEN *; DISCARD TEMP; DISCARD SEQUENCES";
 
 type Rows = Pin<Box<tokio_postgres::RowStream>>;

@@ -48,6 +48,14 @@ pub struct Outgoing {
     destinations: Vec<(Container, String)>,
 }
 
+impl Drop for Outgoing {
+    fn drop(&mut self) {
+        for (_, name) in &self.destinations {
+            eprintln!("the blob {name:?} was not stored, because the guest did not call outgoing-value.finish");
+        }
+    }
+}
+
 struct FileStream<F>(F);
 
 #[async_trait]
@@ -91,8 +99,9 @@ impl wit::types::HostOutgoingValue for Offers<'_> {
         self.push(stream).map_err(drop)
     }
     async fn finish(&mut self, v: Resource<Outgoing>) -> Result<(), String> {
-        let Outgoing { upload, destinations, .. } = self.table.delete(v).map_err(Fault::from)?;
-        let mut data = upload.lock().unwrap().finish()?;
+        let mut value = self.table.delete(v).map_err(Fault::from)?;
+        let destinations = std::mem::take(&mut value.destinations);
+        let mut data = value.upload.lock().unwrap().finish()?;
         let store = move |(container, name): (Container, String)| {
             data.rewind()?;
             container.objects.set_from(&name, &mut data)

@@ -6,7 +6,7 @@ use crate::ffi::Config;
 use crate::guest::Guest;
 use crate::serve::{Caller, is_chaining_host};
 use client::Endpoint;
-use http::uri::Authority;
+use http::uri::{Authority, PathAndQuery};
 use http::{Request, Response};
 use std::sync::Arc;
 use tokio::sync::Semaphore;
@@ -78,8 +78,8 @@ impl WasiHttpHooks for Outbound {
     }
 }
 
-/// The engine rejects a request without an authority before any hook sees it. If the import sends requests, this
-/// function replaces it with one that addresses such a request to the application itself.
+/// The engine rejects a request without an authority or a path before any hook sees it. If the import sends requests,
+/// this function replaces it with one that supplies the defaults: the application itself, and "/".
 pub fn accept_relative_urls(linker: &mut Linker<Guest>, import: &str) -> Result<()> {
     // This snapshot has another signature, and its own implementation.
     if import.ends_with("-rc-2023-10-18") {
@@ -92,7 +92,9 @@ pub fn accept_relative_urls(linker: &mut Linker<Guest>, import: &str) -> Result<
             "handle",
             |mut store: StoreContextMut<Guest>, (request, options): Arguments| {
                 let mut http = store.data_mut().http();
-                http.table.get_mut(&request)?.authority.get_or_insert_with(|| SELF_HOST.into());
+                let HostOutgoingRequest { authority, path_with_query, .. } = http.table.get_mut(&request)?;
+                authority.get_or_insert_with(|| SELF_HOST.into());
+                path_with_query.get_or_insert_with(|| "/".into());
                 match outgoing_handler::Host::handle(&mut http, request, options) {
                     Ok(response) => Ok((Ok(response),)),
                     Err(e) => Ok((Err(e.downcast()?),)),
@@ -111,7 +113,9 @@ async fn send_p3(
 ) -> Result<(Result<Resource<p3::Response>, p3::bindings::http::types::ErrorCode>,)> {
     let store = store.with_getter::<WasiHttp>(Guest::http);
     store.with(|mut store| -> Result<()> {
-        store.get().table.get_mut(&request)?.authority.get_or_insert(Authority::from_static(SELF_HOST));
+        let p3::Request { authority, path_with_query, .. } = store.get().table.get_mut(&request)?;
+        authority.get_or_insert(Authority::from_static(SELF_HOST));
+        path_with_query.get_or_insert(PathAndQuery::from_static("/"));
         Ok(())
     })?;
     match p3::bindings::http::client::HostWithStore::send(&store, request).await {

@@ -101,6 +101,7 @@ impl<'a> Node<'a> {
     fn unsupported(&self) -> Result<()> {
         match self.value.get_ref() {
             DeValue::Array(items) if items.is_empty() => Ok(()),
+            DeValue::String(text) if text.is_empty() => Ok(()),
             DeValue::Table(_) => self.entries()?.iter().try_for_each(|(_, node)| node.unsupported()),
             _ => Err(self.error("this setting is not supported")),
         }
