@@ -12,6 +12,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/capability.h>
 #include <linux/close_range.h>
 #include <sched.h>
@@ -25,12 +26,14 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/utsname.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/file.h"
+#include "base/kernel.h"
 #include "base/mem.h"
 #include "base/sanitizer.h"
 #include "base/str.h"
@@ -173,7 +176,8 @@ struct proc_plan {
     const char *own_argv[2];
     struct proc_plan_fd *fds;
     size_t fds_len;
-    int null_fd; /* -1: not needed */
+    unsigned fd_table_end; /* The child copies only the descriptors below this number. */
+    int null_fd;           /* -1: not needed */
     struct proc_plan_limit limits[3];
     size_t limits_len;
     int last_cap;
@@ -276,6 +280,18 @@ static int plan_fds(struct proc_plan *plan, const struct proc_spec *spec, const 
     return r;
 }
 
+static unsigned find_fd_table_end(const struct proc_plan *plan)
+{
+    int highest = plan->spec->net_ns_fd > plan->spec->mount_ns_fd ? plan->spec->net_ns_fd : plan->spec->mount_ns_fd;
+    struct utsname kernel;
+
+    if (uname(&kernel) < 0 || !kernel_can_shorten_fd_table(kernel.release))
+        return INT_MAX;
+    for (size_t i = 0; i < plan->fds_len; i++)
+        highest = plan->fds[i].from > highest ? plan->fds[i].from : highest;
+    return (unsigned)highest + 1;
+}
+
 static void plan_limits(struct proc_plan *plan, const struct proc_spec *spec)
 {
     const struct {
@@ -319,6 +335,7 @@ static int proc_plan_init(struct proc_plan *plan, const struct proc_spec *spec, 
         r = plan_fds(plan, spec, std, err);
     if (r < 0)
         return r;
+    plan->fd_table_end = find_fd_table_end(plan);
     plan_limits(plan, spec);
     plan->own_argv[0] = spec->path;
     plan->argv = spec->argv && spec->argv[0] ? spec->argv : plan->own_argv;
@@ -353,14 +370,10 @@ static void proc_plan_done(struct proc_plan *plan)
  */
 
 /* The child starts with the parent's descriptor table, which has an entry for each pod. This step must come first: it
- * gives the child its own copy, which ends at the highest descriptor that the child needs. */
+ * gives the child its own copy. */
 static int step_fd_table(struct proc_plan *plan)
 {
-    int highest = plan->spec->net_ns_fd > plan->spec->mount_ns_fd ? plan->spec->net_ns_fd : plan->spec->mount_ns_fd;
-
-    for (size_t i = 0; i < plan->fds_len; i++)
-        highest = plan->fds[i].from > highest ? plan->fds[i].from : highest;
-    return (int)syscall(SYS_close_range, (unsigned)highest + 1, ~0u, CLOSE_RANGE_UNSHARE);
+    return (int)syscall(SYS_close_range, plan->fd_table_end, ~0u, CLOSE_RANGE_UNSHARE);
 }
 
 /* Handlers are ours, not the child's; ignored signals (SIGPIPE) would stay ignored through the

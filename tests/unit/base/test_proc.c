@@ -7,9 +7,11 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/utsname.h>
 #include <sys/wait.h>
 
 #include "base/clock.h"
+#include "base/kernel.h"
 #include "fact.h"
 
 static struct loop *loop;
@@ -223,22 +225,40 @@ FACT(a_child_has_the_named_descriptors_and_no_other)
     (void)close(fds[1]);
 }
 
-/* Each source lies where another has to go. */
+FACT(only_fixed_kernels_shorten_the_descriptor_table)
+{
+    static const char *const fixed[] = {
+        "5.10.225", "5.15.166-1", "6.1.107", "6.6.48+", "6.6.100", "6.11.0", "10.0.1"
+    };
+    static const char *const others[] = {
+        "", "5.10.224", "5.15.0-200", "6.1.99", "6.2.0", "6.6.47", "6.8.0", "6.10.1"
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(fixed); i++)
+        assert_true(kernel_can_shorten_fd_table(fixed[i]));
+    for (size_t i = 0; i < ARRAY_LEN(others); i++)
+        assert_false(kernel_can_shorten_fd_table(others[i]));
+}
+
 FACT(a_child_does_not_copy_the_pidfds_of_many_containers)
 {
     const struct proc_spec spec = SHELL_SPEC("sed -n 's/^FDSize:.//p' /proc/$$/status");
     int pidfds[600];
     uint64_t ticks;
+    struct utsname kernel;
 
+    assert_int_equal(uname(&kernel), 0);
     assert_int_equal(proc_start_time(getpid(), &ticks), 0);
     for (size_t i = 0; i < ARRAY_LEN(pidfds); i++)
         assert_int_equal(proc_open(getpid(), ticks, &pidfds[i]), 0);
     const int table_size = atoi(output_of(&spec));
     for (size_t i = 0; i < ARRAY_LEN(pidfds); i++)
         assert_int_equal(close(pidfds[i]), 0);
-    assert_in_range(table_size, 1, 256);
+    assert_true(table_size > 0);
+    assert_int_equal(table_size <= 256, kernel_can_shorten_fd_table(kernel.release));
 }
 
+/* Each source lies where another has to go. */
 FACT(descriptors_may_swap_places)
 {
     AUTO(close) int low = open(fact_file("low", ""), O_WRONLY | O_CLOEXEC);
