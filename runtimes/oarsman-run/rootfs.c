@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <linux/magic.h>
 #include <linux/openat2.h>
 #include <stdio.h>
@@ -529,6 +530,9 @@ int run_rootfs_enter(const struct run_bundle *b, struct run_rootfs *f, int socke
         return err->code;
     /* With a user namespace, the old root also carries an unmasked procfs. */
     const bool is_old_root_empty = f->namespace_fd >= 0 && !oci_find_namespace(c, "user");
-    const int r = is_old_root_empty ? init_stack_root(f->root_fd, err) : init_pivot_root(f->root_fd, err);
+    /* A container that unmounts its root would reach the old one, which all containers share. */
+    const bool can_unmount = (b->privileges.bounding & (UINT64_C(1) << CAP_SYS_ADMIN)) != 0;
+    const int r = is_old_root_empty && !can_unmount ? init_stack_root(f->root_fd, err)
+                                                    : init_pivot_root(f->root_fd, err);
     return r < 0 ? r : set_root_options(c, err);
 }

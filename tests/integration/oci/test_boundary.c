@@ -171,11 +171,20 @@ FACT(the_root_is_the_top_of_the_mount_namespace)
     struct rt_container_config c = world_shell(&w, "top",
                                                "echo own >/marker; mkdir /inner;"
                                                "nsenter -r/inner -w/ bin/busybox cat ../../../marker;"
-                                               "nsenter -m/proc/self/ns/mnt cat /marker;"
                                                "unshare -U cat /marker");
+    c.security.seccomp = RT_SECCOMP_UNCONFINED;
+    AUTO(free) char *text = world_output(&w, &c);
+    assert_string_equal(text, "own\nown\n");
+}
+
+FACT(unmounting_the_root_does_not_reveal_the_shared_staging_directory)
+{
+    struct rt_container_config c = world_shell(&w, "unmount",
+                                               "cd /proc && umount -l / && /bin/busybox nsenter -mself/ns/mnt -w/ "
+                                               "bin/busybox sh -c '[ -d /guest ] && echo visible || echo hidden'");
     c.security.privileged = true;
     AUTO(free) char *text = world_output(&w, &c);
-    assert_string_equal(text, "own\nown\nown\n");
+    assert_string_equal(text, "hidden\n");
 }
 
 /* In kB. */
