@@ -54,7 +54,7 @@ struct rt_supervisor {
     enum rt_cgroup_weights weights;
     bool launcher_is_default;
     char **monitor_v1_files; /* the v1 cgroup files that a monitor joins before execve; may be NULL */
-    char **monitor_v2_files; /* A monitor is moved to these v2 cgroups after the container is created. */
+    char **monitor_v2_files; /* A monitor starts in these v2 cgroups, or is moved once its container exists. */
     struct rt_cgroups *cgroups;
     struct rt_sandboxes *sandboxes;
     struct rt_bundler *bundlers;

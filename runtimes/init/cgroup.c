@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
@@ -112,18 +113,41 @@ int init_cgroup_open(const struct oci_config *c, const char *given, const char *
     return 0;
 }
 
+/* Works like clone3(), but also fails if the child dies before it runs. With CLONE_INTO_CGROUP, Linux 6.14 and some
+ * other versions kill the child if cgroup.kill was ever applied to its cgroup or to that of its parent. */
+static pid_t clone_and_confirm(struct clone_args *args, int *pidfd)
+{
+    int fds[2];
+    char byte = 0;
+
+    if (pipe2(fds, O_CLOEXEC) < 0)
+        return -1;
+    AUTO(close) int read_fd = fds[0];
+    const pid_t pid = (pid_t)syscall(SYS_clone3, args, sizeof(*args));
+    if (pid == 0 && write(fds[1], &byte, 1) != 1)
+        _exit(1);
+    (void)close(fds[1]);
+    if (pid <= 0 || TEMP_FAILURE_RETRY(read(read_fd, &byte, 1)) != 0)
+        return pid;
+    (void)TEMP_FAILURE_RETRY(waitpid(pid, NULL, 0));
+    if (pidfd)
+        (void)close(TAKE_FD(*pidfd));
+    errno = ECHILD;
+    return -1;
+}
+
 /* libc does not know about this child and keeps the parent's thread id. It asks the kernel where the id matters. */
 pid_t init_cgroup_fork(struct init_cgroup *g, uint64_t flags, int *ret_pidfd)
 {
-    struct clone_args args = { .flags = flags | CLONE_PIDFD | (g->v2_fd >= 0 ? CLONE_INTO_CGROUP : 0),
+    struct clone_args args = { .flags = flags | CLONE_PIDFD | CLONE_INTO_CGROUP,
                                .pidfd = (uint64_t)(uintptr_t)ret_pidfd,
                                .exit_signal = SIGCHLD,
-                               .cgroup = (uint64_t)(g->v2_fd >= 0 ? g->v2_fd : 0) };
-    pid_t pid = (pid_t)syscall(SYS_clone3, &args, sizeof(args));
+                               .cgroup = (uint64_t)g->v2_fd };
+    const pid_t pid = g->v2_fd < 0 ? -1 : clone_and_confirm(&args, ret_pidfd);
 
-    if (pid >= 0 || g->v2_fd < 0)
+    if (pid >= 0)
         return pid;
-    g->clone_into = NULL; /* The kernel lacks CLONE_INTO_CGROUP, so the child joins this cgroup like the others. */
+    g->clone_into = NULL; /* Without CLONE_INTO_CGROUP, the child joins this cgroup like the others. */
     args.flags &= ~(uint64_t)CLONE_INTO_CGROUP;
     args.cgroup = 0;
     return (pid_t)syscall(SYS_clone3, &args, sizeof(args));
@@ -134,7 +158,7 @@ pid_t init_cgroup_fork_into(const char *procs_file)
     AUTO(close) int fd = open_v2_directory(procs_file);
     struct clone_args args = { .flags = CLONE_INTO_CGROUP, .exit_signal = SIGCHLD, .cgroup = (uint64_t)fd };
 
-    return fd < 0 ? -1 : (pid_t)syscall(SYS_clone3, &args, sizeof(args));
+    return fd < 0 ? -1 : clone_and_confirm(&args, NULL);
 }
 
 void init_reset_cpu_affinity(pid_t pid)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The agent goes and comes back; supervisors die; nothing is lost that need not be. */
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 
@@ -74,6 +75,26 @@ FACT(a_monitor_leaves_the_agents_cgroups)
         AUTO(strv_free) char **members = strv_split(text, '\n');
         assert_true(strv_has(members, pid));
     }
+    assert_int_equal(world_remove(&w, a.id).code, 0);
+}
+
+FACT(a_container_starts_after_the_monitor_cgroup_was_killed)
+{
+    AUTO(strv_free) char **files = rt_cgroup_join_files(w.cgroups, "/conmon", RT_CGROUP_JOIN_ALL);
+    const struct rt_container_config c = world_shell(&w, "after-kill", "echo runs");
+    bool killed = false;
+
+    for (char **file = files; *file; file++) {
+        AUTO(free) char *path = xasprintf("%.*s/cgroup.kill", (int)(strrchr(*file, '/') - *file), *file);
+        assert_non_null(strstr(path, w.groups_prefix));
+        killed = killed || file_write_value(AT_FDCWD, path, "1", NULL) == 0;
+    }
+    if (!killed)
+        skip();
+    const struct answer a = world_run(&w, &c);
+    assert_int_equal(a.code, 0);
+    AUTO(free) char *text = world_log_text(a.log_path);
+    assert_string_equal(text, "runs\n");
     assert_int_equal(world_remove(&w, a.id).code, 0);
 }
 
