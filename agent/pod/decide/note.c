@@ -381,9 +381,10 @@ void note_end(struct pod_record *r, const struct k8s_pod *pod, const struct pod_
     enum pod_act *lane = lane_of(r, n.c, result->act);
     if (*lane == result->act)
         *lane = ACT_NONE;
-    bool cancelled_pull = (result->act == ACT_IMAGE_PULL || result->act == ACT_IMAGE_CHECK) &&
-                          result->code == -ECANCELED;
-    if (ends[result->act] && !cancelled_pull)
+    bool cancelled =
+        (result->act == ACT_IMAGE_PULL || result->act == ACT_IMAGE_CHECK || result->act == ACT_CONTAINER_CREATE) &&
+        result->code == -ECANCELED;
+    if (ends[result->act] && !cancelled)
         ends[result->act](&n, result);
 }
 

@@ -46,6 +46,14 @@ static void end(struct pod_result result, int64_t now_ms)
     note_end(scene.record, scene.pod, &result, &fixture_policy, &now, &events);
 }
 
+FACT(a_cancelled_create_is_not_a_failure)
+{
+    begin(ACT_CONTAINER_CREATE, 0);
+    end((struct pod_result){ .act = ACT_CONTAINER_CREATE, .code = -ECANCELED, .message = "cancelled" }, 1);
+    assert_string_equal(said(), "");
+    assert_null(pod_record_container(scene.record, "a")->live.create.reason);
+}
+
 FACT(what_each_action_says)
 {
     static const struct {
