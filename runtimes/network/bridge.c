@@ -474,6 +474,10 @@ static int make_bridge(const struct bridge_link *l, struct netlink *nl, int *ret
     }
     if (r == 0)
         r = set_ipv6(l->bridge, "disable_ipv6", "1", err);
+    /* Without a querier the bridge floods multicast anyway, and snooping restarts the timers of all ports whenever one
+     * port comes up. */
+    if (r == 0)
+        r = netlink_disable_snooping(nl, *ret_index, err);
     if (r == 0)
         r = netlink_set_up(nl, *ret_index, err);
     if (r == 0)

@@ -321,14 +321,23 @@ int netlink_add_bridge(struct netlink *nl, const char *name, const uint8_t mac[6
     mnl_attr_put(h, IFLA_ADDRESS, NETLINK_MAC_BYTES, mac);
     struct nlattr *info = mnl_attr_nest_start(h, IFLA_LINKINFO);
     mnl_attr_put_strz(h, IFLA_INFO_KIND, "bridge");
-    /* Without a querier the bridge floods multicast anyway, and snooping restarts the timers of all ports whenever one
-     * port comes up. */
+    mnl_attr_nest_end(h, info);
+    int r = talk(nl, h, NULL, NULL);
+    return r < 0 ? err_errno(err, -r, "make bridge %s", name) : 0;
+}
+
+int netlink_disable_snooping(struct netlink *nl, int index, struct err *err)
+{
+    const struct ifinfomsg m = { .ifi_family = AF_UNSPEC, .ifi_index = index };
+    struct nlmsghdr *h = netlink_begin(nl, RTM_NEWLINK, 0, &m, sizeof(m));
+    struct nlattr *info = mnl_attr_nest_start(h, IFLA_LINKINFO);
+    mnl_attr_put_strz(h, IFLA_INFO_KIND, "bridge");
     struct nlattr *data = mnl_attr_nest_start(h, IFLA_INFO_DATA);
     mnl_attr_put_u8(h, IFLA_BR_MCAST_SNOOPING, 0);
     mnl_attr_nest_end(h, data);
     mnl_attr_nest_end(h, info);
-    int r = talk(nl, h, NULL, NULL);
-    return r < 0 ? err_errno(err, -r, "make bridge %s", name) : 0;
+    const int r = talk(nl, h, NULL, NULL);
+    return r < 0 ? err_errno(err, -r, "disable multicast snooping on bridge %d", index) : 0;
 }
 
 /* A veth uses one queue. By default the kernel creates one for each processor and then removes the others. That waits

@@ -36,6 +36,7 @@ unsigned netlink_mtu_at(struct netlink *nl, const char *address, unsigned most);
 /* Down. group: see netlink_bridges(). -EEXIST */
 int netlink_add_bridge(struct netlink *nl, const char *name, const uint8_t mac[6], unsigned mtu, uint32_t group,
                        struct err *err);
+int netlink_disable_snooping(struct netlink *nl, int index, struct err *err);
 struct netlink_bridges { /* those of this network namespace */
     bool in_group;       /* one of this group is there */
     bool foreign;        /* one that has no group */

@@ -418,6 +418,20 @@ FACT(a_port_has_no_ipv6_address_no_spare_queues_and_no_multicast_timers)
     assert_clean();
 }
 
+FACT(snooping_is_turned_off_on_an_existing_bridge)
+{
+    char ip[64];
+    attach_pod("a", NULL, 0, ip);
+    detach_pod("a");
+    network = rt_network_free(network);
+    assert_int_equal(node_shell("ip link set oarsman0 type bridge mcast_snooping 1"), 0);
+    network = start("10.86.0.0/29");
+    attach_pod("b", NULL, 0, ip);
+    assert_int_equal(count("ip -d link show oarsman0 | grep -c 'mcast_snooping 0 '"), 1);
+    detach_pod("b");
+    assert_clean();
+}
+
 FACT(addresses_in_use_are_skipped_in_every_round)
 {
     static const struct {
