@@ -148,6 +148,19 @@ static int locked_add_trigger(struct spin_description *d, const struct locked_tr
     return spin_add_trigger(d, &(struct spin_trigger){ id, from->type, target.component, from->config }, err);
 }
 
+/* Spin 1 did not restrict databases. Spin 2 can also write version 0 and omits an empty allowed_outbound_hosts, but it
+ * keys the triggers' settings by type and generates other ids. */
+static bool is_from_spin_1(const struct locked_app *app)
+{
+    for (size_t i = 0; i < app->triggers.len; i++)
+        if (!str_has_prefix(str_or(app->triggers.items[i].id, ""), "trigger--"))
+            return false;
+    for (size_t i = 0; i < app->components.len; i++)
+        if (app->components.items[i].access.outbound_hosts.len > 0)
+            return false;
+    return app->version == 0 && app->metadata.trigger.text && !app->metadata.triggers.text;
+}
+
 int spin_read(const char *text, size_t len, const struct rt_strings *env, struct arena *arena,
               struct spin_application *ret, struct err *err)
 {
@@ -169,5 +182,8 @@ int spin_read(const char *text, size_t len, const struct rt_strings *env, struct
     for (size_t i = 0; i < app.triggers.len; i++)
         if (locked_add_trigger(d, &app.triggers.items[i], arena, err) < 0)
             return err->code;
+    if (is_from_spin_1(&app))
+        for (size_t i = 0; i < d->components_len; i++)
+            d->components[i].may_use_any_database = true;
     return spin_resolve(d, env, arena, ret, err);
 }

@@ -46,6 +46,17 @@ static bool is_retained(const struct resolver *r, const char *id)
     return !r->retains || (id && strings_have(r->retained, r->from->components_len, id));
 }
 
+/* A static response has no component to list, so it stays unless a command is selected. */
+static bool is_trigger_retained(const struct resolver *r, const struct spin_trigger *t)
+{
+    if (!r->retains || t->component || !str_eq(t->type, "http"))
+        return is_retained(r, t->component);
+    for (size_t i = 0; i < r->from->triggers_len; i++)
+        if (str_eq(r->from->triggers[i].type, "command") && is_retained(r, r->from->triggers[i].component))
+            return false;
+    return true;
+}
+
 static int check_chaining(const struct resolver *r, const struct rt_strings *hosts, struct err *err)
 {
     for (size_t i = 0; i < hosts->len; i++) {
@@ -189,7 +200,7 @@ int spin_resolve(const struct spin_description *d, const struct rt_strings *env,
         spin_variables_resolve(d, env, arena, &r.variables, err) < 0)
         return err->code;
     for (size_t i = 0; i < d->triggers_len; i++)
-        if (is_retained(&r, d->triggers[i].component) && add_trigger(&r, &d->triggers[i], err) < 0)
+        if (is_trigger_retained(&r, &d->triggers[i]) && add_trigger(&r, &d->triggers[i], err) < 0)
             return err->code;
     if (!r.trigger_type)
         return err_set(err, -EINVAL, "%s",

@@ -17,6 +17,25 @@
 #define HTTP_HOSTS(hosts)  WITH("'metadata':{'allowed_http_hosts':[" hosts "]}")
 #define GREETING           WITH("'config':{'v':'hi {{ who }}{{\\twho}}!'}")
 
+#define OLD(version, metadata, id, access)                                                                       \
+    "{'spin_lock_version':" version ",'metadata':{'trigger':{'type':'http'}" metadata "},'triggers':[{'id':'" id \
+    "','trigger_type':'http','trigger_config':{'route':'/a','component':'a'}}],"                                 \
+    "'components':[{'id':'a','source':{'digest':'d'},'metadata':{" access "}}]}"
+
+FACT(only_the_format_of_spin_1_allows_all_databases)
+{
+    static const struct outline_case cases[] = {
+        { OLD("0", "", "trigger--a", ""), .expected = "a(http d redis://*:* mysql://*:* postgres://*:*) /a>a" },
+        { OLD("1", "", "trigger--a", ""), .expected = "a(http d) /a>a" },
+        { OLD("0", ",'triggers':{}", "trigger--a", ""), .expected = "a(http d) /a>a" },
+        { OLD("0", "", "trigger-a", ""), .expected = "a(http d) /a>a" },
+        { OLD("0", "", "trigger--a", "'allowed_outbound_hosts':['redis://x']"),
+          .expected = "a(http d redis://x) /a>a" },
+    };
+
+    check_outlines(spin_read, cases, ARRAY_LEN(cases));
+}
+
 FACT(a_component_keeps_its_settings_and_files)
 {
     static const struct outline_case cases[] = {
@@ -136,8 +155,8 @@ FACT(components_can_be_left_out)
 {
     static const struct outline_case cases[] = {
         { TRIGGERS(TRIGGER("redis", "'component':'a'") "," HTTP("/b", "b") "," STATIC("")),
-          .expected = "b(http d) /b>b", .env = { "SPIN_COMPONENTS_TO_RETAIN=,b," } },
-        { TRIGGERS(COMMAND("b") "," HTTP("/", "a")), .expected = "b(command d)",
+          .expected = "b(http d) /b>b /s>200", .env = { "SPIN_COMPONENTS_TO_RETAIN=,b," } },
+        { TRIGGERS(COMMAND("b") "," HTTP("/", "a") "," STATIC("")), .expected = "b(command d)",
           .env = { "SPIN_COMPONENTS_TO_RETAIN=b" } },
         { GREETING, .expected = "error: SPIN_COMPONENTS_TO_RETAIN: there is no component \"x\"",
           .env = { "SPIN_COMPONENTS_TO_RETAIN=a, x" } },
