@@ -53,6 +53,7 @@ struct wasm_spec_input {
     const char *files;                          /* folder of the application's files; NULL: it has none */
     const char *address;                        /* A handler listens on this IP address, or on all if it is NULL. */
     bool databases;                             /* A module needs the database drivers. */
+    bool files_have_volumes;                    /* oarsman-wasm must create mount points among the files. */
     enum wasm_kind kind;
     const char *function;     /* NULL: the usual export */
     const char *mount_ns;     /* path of the small namespace */
@@ -88,6 +89,27 @@ void application_cancel(struct application_job *job);
 /* Returns the blob layer with that digest, or NULL. */
 const struct wasm_layer *application_layer(const struct wasm_image *image, const char *digest);
 
+/* ---- placement.c. Pure ---- */
+
+#define LIMIT_SPIN_PLACEMENTS 128
+
+struct placement {
+    size_t part, volume; /* These index the application's parts and the container's mounts. */
+    char *path;          /* The component sees the volume here. */
+};
+struct placements {
+    struct placement items[LIMIT_SPIN_PLACEMENTS];
+    size_t len;
+};
+void placements_done(struct placements *all);
+DEFINE_CLEANUP_DONE(struct placements, placements_done)
+
+/* Appends to *ret, also if it fails. */
+int placements_plan(const struct spin_application *app, const struct rt_strings *volumes, struct placements *ret,
+                    struct err *err);
+/* Returns the innermost volume at or above the path, or NULL. */
+const char *volume_containing(const struct rt_strings *volumes, const char *path);
+
 /* ---- files.c. Blocking ---- */
 
 struct files_input {
@@ -95,6 +117,7 @@ struct files_input {
     const char *unpack; /* the path of oarsman-unpack */
     int root_fd;        /* The image's root file system is needed only for a manifest. */
     struct rt_strings volumes;
+    const struct placements *placements;
 };
 /* Creates dir/ID for each component that has files. */
 int application_files_create(const struct spin_application *app, const struct files_input *in, const char *dir,

@@ -409,15 +409,43 @@ static int make_root(struct wasm_request *q, struct err *err)
     return volumes_add(root_fd, &q->detail->run.volumes, q->bundle->config, q->bundle->arena, &q->with_volumes, err);
 }
 
-static int create_files(const struct wasm_request *q, struct err *err)
+static int add_placed_mounts(struct wasm_request *q, const struct placements *placements, struct err *err)
 {
+    struct arena *a = q->bundle->arena;
+    struct rt_container_config *c = &q->with_volumes;
+    struct rt_mount *mounts = array_join(a, c->mounts, c->mounts_len, NULL, placements->len, sizeof(*mounts));
+
+    for (size_t i = 0; mounts && i < placements->len; i++) {
+        const struct placement *p = &placements->items[i];
+        struct rt_mount *m = &mounts[c->mounts_len++];
+
+        *m = q->bundle->config->mounts[p->volume];
+        m->container_path = arena_printf(a, WASM_FILES "/%s%s", q->app.spin.parts[p->part].id, p->path);
+        m->readonly = m->recursive_readonly = true;
+        m->propagation = RT_PROPAGATION_PRIVATE;
+    }
+    c->mounts = mounts;
+    q->spec.files_have_volumes = true;
+    return arena_failed(a) ? err_set(err, -E2BIG, "the container's configuration is too large") : 0;
+}
+
+static int create_files(struct wasm_request *q, struct err *err)
+{
+    AUTO(placements_done) struct placements placements = { .len = 0 };
     AUTO(close) int root_fd = q->spec.rootfs ? open(q->spec.rootfs, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
     const struct files_input in = {
-        .image = &q->image, .unpack = q->backend->unpack, .root_fd = root_fd, .volumes = q->volumes
+        .image = &q->image,
+        .unpack = q->backend->unpack,
+        .root_fd = root_fd,
+        .volumes = q->volumes,
+        .placements = &placements,
     };
 
     if (q->spec.rootfs && root_fd < 0)
         return err_errno(err, errno, "%s", q->spec.rootfs);
+    if (placements_plan(&q->app.spin, &q->volumes, &placements, err) < 0 ||
+        (placements.len > 0 && add_placed_mounts(q, &placements, err) < 0))
+        return err->code;
     return application_files_create(&q->app.spin, &in, q->spec.files, err);
 }
 

@@ -26,6 +26,7 @@ struct copier {
     const struct files_input *in;
     char **archives; /* the directories that they are unpacked in */
     int64_t deadline_boot_ms;
+    size_t part;           /* the current component */
     int dir_fd;            /* of the current component */
     uint64_t files, bytes; /* of all components so far */
 };
@@ -101,6 +102,18 @@ static int copier_fill_file(struct copier *c, const struct spin_file *f, int fd,
     return n < 0 ? err_errno(err, errno, "%s", f->path) : 0;
 }
 
+static int check_not_hidden(const struct copier *c, const char *path, struct err *err)
+{
+    for (size_t i = 0; i < c->in->placements->len; i++) {
+        const struct placement *p = &c->in->placements->items[i];
+
+        if (p->part == c->part && path_is_within(path, p->path))
+            return err_set(err, -EOPNOTSUPP, "the volume at %s would hide %s: give them separate destinations",
+                           c->in->volumes.items[p->volume], path);
+    }
+    return 0;
+}
+
 static int create_entry(void *user, const struct spin_file *f, struct err *err)
 {
     struct copier *c = user;
@@ -113,6 +126,8 @@ static int create_entry(void *user, const struct spin_file *f, struct err *err)
         return err_set(err, -E2BIG, "the application has more than %d files", LIMIT_SPIN_FILES);
     if (!f->content.inline_.data && !f->content.digest && !f->content.path)
         return path_mkdirs_beneath(c->dir_fd, path, 0755, NULL, err);
+    if (check_not_hidden(c, path, err) < 0)
+        return err->code;
     *name++ = '\0';
     if (path_mkdirs_beneath(c->dir_fd, str_or(path, "/"), 0755, &parent_fd, err) < 0)
         return err->code;
@@ -168,6 +183,7 @@ int application_files_create(const struct spin_application *app, const struct fi
     for (size_t i = 0; i < app->app.parts.len; i++) {
         AUTO(free) char *own_dir = xasprintf("%s/%s", dir, app->parts[i].id);
 
+        copier.part = i;
         if (app->parts[i].has_files && copy_component(&copier, &app->assets[i], own_dir, err) < 0)
             return err_wrap(err, "component %s", app->parts[i].id);
     }

@@ -126,6 +126,8 @@ static int search_below(const struct search_input *in, const char *source, const
         mode_t type;
 
         list_remove(&c->node);
+        if (volume_containing(&in->volumes, c->path))
+            continue;
         if (check_deadline(in, err) < 0 || open_typed(in->root_fd, c->path, &fd, &type, err) < 0)
             return err->code;
         if (type == S_IFDIR && *c->glob)
@@ -136,14 +138,12 @@ static int search_below(const struct search_input *in, const char *source, const
     return r;
 }
 
-/* Nearly every pod has a volume somewhere below "/", so that source does not count as containing one. */
-static const char *overlapping_volume(const struct rt_strings *volumes, const char *source)
+static bool has_volume_below(const struct rt_strings *volumes, const char *source)
 {
     for (size_t i = 0; i < volumes->len; i++)
-        if (path_is_within(source, volumes->items[i]) ||
-            (!str_eq(source, "/") && path_is_below(volumes->items[i], source)))
-            return volumes->items[i];
-    return NULL;
+        if (path_is_below(volumes->items[i], source))
+            return true;
+    return false;
 }
 
 int search_mount(const struct search_input *in, const struct spin_mount *mount, struct err *err)
@@ -151,13 +151,10 @@ int search_mount(const struct search_input *in, const struct spin_mount *mount, 
     AUTO(free) char *source = path_clean(mount->source);
     AUTO(free) char *destination = path_clean(mount->destination ? mount->destination : source);
     AUTO(close) int fd = -1;
-    const char *volume = overlapping_volume(&in->volumes, source);
     mode_t type;
 
-    if (volume && !str_eq(source, destination))
-        return err_set(err, -EOPNOTSUPP,
-                       "the volume at %s cannot be moved to %s: components see a volume at its mount path", volume,
-                       destination);
+    if (volume_containing(&in->volumes, source))
+        return 0;
     if (open_typed(in->root_fd, source, &fd, &type, err) < 0)
         return err->code;
     if (type == S_IFDIR)
@@ -169,5 +166,6 @@ int search_mount(const struct search_input *in, const struct spin_mount *mount, 
         return report_file(in, source, destination, err);
     if (!mount->destination && spin_is_glob(source))
         return spin_glob_check(source, err) < 0 ? err->code : search_below(in, "/", source + 1, "", err);
-    return volume ? 0 : err_set(err, -EINVAL, "the image has no such file or directory");
+    return has_volume_below(&in->volumes, source) ? 0
+                                                  : err_set(err, -EINVAL, "the image has no such file or directory");
 }

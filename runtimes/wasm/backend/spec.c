@@ -76,10 +76,11 @@ static void wasm_write_process(const struct wasm_spec_input *in, struct json_wri
 static int write_mounts(const struct wasm_spec_input *in, struct json_writer *w, struct err *err)
 {
     const char *options = in->config->security.readonly_rootfs ? "rbind,rprivate,ro" : "rbind,rprivate,rw";
+    const char *files_options = in->files_have_volumes ? "rbind,rprivate,rw" : "rbind,rprivate,ro";
     const struct mount_line common[] = {
         { "/etc/resolv.conf", "bind", in->place->resolv_conf, options },
         { "/etc/hostname", "bind", in->place->hostname_file, options },
-        { WASM_FILES, "bind", in->files, "rbind,rprivate,ro" }, /* the last: there may be none */
+        { WASM_FILES, "bind", in->files, files_options }, /* the last: there may be none */
     };
     size_t common_len = ARRAY_LEN(common) - !in->files;
     AUTO(mount_plan_done) struct mount_plan plan = { .len = 0 };

@@ -205,7 +205,28 @@ static int put_mount(int root_fd, const struct statx *root, const struct view_mo
         return err_wrap(err, "mount %s", m->destination);
     if (move_mount(m->tree_fd, "", place, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) < 0)
         return err_errno(err, errno, "mount %s", m->destination);
-    (void)close(m->tree_fd);
+    return 0;
+}
+
+/* The volumes among an application's files come last: they are read-only, so nested ones need the mount points that
+ * their first mounts have created. The files themselves are writable only until then. */
+static int put_mounts(const struct view *v, const struct statx *root, struct err *err)
+{
+    struct mount_attr readonly = { .attr_set = MOUNT_ATTR_RDONLY };
+    const struct view_mount *end = v->mounts + v->mounts_len;
+
+    for (const struct view_mount *m = v->mounts; m < end; m++)
+        if (!path_is_below(m->destination, WASM_FILES) && put_mount(v->root_fd, root, m, err) < 0)
+            return err->code;
+    for (const struct view_mount *m = v->mounts; m < end; m++)
+        if (path_is_below(m->destination, WASM_FILES) && put_mount(v->root_fd, root, m, err) < 0)
+            return err->code;
+    for (const struct view_mount *m = v->mounts; m < end; m++) {
+        if (str_eq(m->destination, WASM_FILES) &&
+            mount_setattr(m->tree_fd, "", AT_EMPTY_PATH, &readonly, sizeof(readonly)) < 0)
+            return err_errno(err, errno, "make " WASM_FILES " read-only");
+        (void)close(m->tree_fd);
+    }
     return 0;
 }
 
@@ -219,9 +240,8 @@ static int enter_files(const struct view *v, const char *cwd, struct err *err)
         return err_errno(err, errno, "stat the root");
     if (init_enter_mount_ns(v->namespace_fd, -1, v->root_fd, v->stage, err) < 0)
         return err->code;
-    for (size_t i = 0; i < v->mounts_len; i++)
-        if (put_mount(v->root_fd, &root, &v->mounts[i], err) < 0)
-            return err->code;
+    if (put_mounts(v, &root, err) < 0)
+        return err->code;
     if (init_open_or_create(v->root_fd, cwd, false, &cwd_fd, err) < 0)
         return err_wrap(err, "working directory %s", cwd);
     if ((v->namespace_fd >= 0 ? init_stack_root(v->root_fd, err) : init_pivot_root(v->root_fd, err)) < 0)

@@ -2,6 +2,7 @@
 """An application behaves the same in each form of image: pushed by Spin, or as files beside /spin.toml."""
 
 import json
+from pathlib import Path
 
 from harness import TestCase, artifact, file_image, guest, push, scratch, spin_image
 from harness.images import mkimage
@@ -31,6 +32,10 @@ FILES = {"one.txt": "1", "site/two": "22", "site/empty": "", "site/a/long": "x" 
 
 def job(name, more=""):
     return f'{HEAD}trigger.command = [{{ component = "job" }}]\n[component.job]\nsource = "{name}.wasm"\n{more}'
+
+
+def job_with_files(settings):
+    return file_image({"spin.toml": job("job", settings), "job.wasm": guest("obey-component"), **FILES})
 
 
 def file_checks(present, absent):
@@ -67,6 +72,15 @@ class Handlers(TestCase):
             pod = self.serve(image, port=3000, ports=[{"containerPort": 9090}, {"containerPort": 3000}],
                              env={"SPIN_HTTP_LISTEN_ADDR": "0.0.0.0:3000", "API_KEY": ""})
             self.assertIn("hello", pod.text("/"))
+
+    def test_a_volume_is_read_only_among_the_files_and_writable_at_its_mount_path(self):
+        manifest = VERSION_1 + 'files = [{ source = "d", destination = "/www" }]'
+        pod = self.serve(file_image({"spin.toml": manifest, "http.wasm": guest("http")}), command=["/"],
+                         env={"API_KEY": ""}, mounts={"/d": scratch()})
+        self.assertIn("hello", pod.text("/"))
+        lines = [line.split() for pid in pod.pids() for line in Path(f"/proc/{pid}/mountinfo").read_text().splitlines()]
+        modes = {fields[4]: fields[5][:2] for fields in lines}
+        self.assertEqual([modes["/d"], modes["/.spin/files"], modes["/.spin/files/web-shop/www"]], ["rw", "ro", "ro"])
 
 
 class Commands(TestCase):
@@ -107,8 +121,34 @@ class Commands(TestCase):
                                  args=file_checks({"/www/in": layer_format}, ["/www/gone", "/www/out"]),
                                  node={"images": {"layerFormat": layer_format}})
 
+    def test_file_volumes_appear_where_files_select_them(self):
+        image = job_with_files('files = ["site", "conf", "*.t*"]\nexclude_files = ["**/*.map"]')
+        shown = {"/site/two": "replaced", "/conf/new/a": "added", "/b.txt": "matched"}
+        hidden = dict.fromkeys(["/other/c.txt", "/site/c.map", "/runtime-config.toml"], "#")
+        self.assert_succeeds(image, secrets=shown | hidden, args=file_checks(shown | {"/site/empty": ""}, hidden),
+                             securityContext={"runAsUser": 1000, "readOnlyRootFilesystem": True})
+
+    def test_a_volume_and_the_volumes_in_it_move_to_the_destination(self):
+        for source in "site", "site/a/b/c/d":
+            volume = scratch()
+            (volume / "index").write_text("volume")
+            self.assert_succeeds(job_with_files(f'files = [{{ source = "{source}", destination = "/" }}]'),
+                                 mounts={f"/{source}": volume}, secrets={f"/{source}/key": "nested"},
+                                 args=file_checks({"/index": "volume", "/key": "nested"}, ["/two"]))
+
 
 class Errors(TestCase):
+    def test_an_event_says_why_a_volume_cannot_be_among_the_files(self):
+        moved = '{ source = "d", destination = "/" }'
+        cases = {'files = [{ source = "d/part", destination = "/" }]': "mount that part at /d/part with subPath",
+                 f'files = [{moved}, "one.txt"]': "the volume at /d would hide /one.txt",
+                 f'files = [{moved}, {{ source = "e", destination = "/" }}]': "two volumes would be at /",
+                 f'files = [{moved}]\nexclude_files = ["**/*.map"]': "cannot be applied to the volume at /d"}
+        for settings, message in cases.items():
+            with self.subTest(message):
+                pod = self.start(job_with_files(settings), mounts={"/d": scratch(), "/e": scratch()})
+                self.assertIn(message, pod.wait_failure())
+
     def test_an_event_says_why_an_application_cannot_start(self):
         remote = HEAD + 'trigger.command = [{ component.source = { url = "http://peer/a", digest = "sha256:0" } }]'
         cases = [("a = [", {}, "/spin.toml: line 1"),

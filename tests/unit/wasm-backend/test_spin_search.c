@@ -17,6 +17,8 @@ static void create_tree(void)
         "l0/site/b.map",
         "l0/site/sub/c.txt",
         "l0/empty/",
+        "l0/mnt/shown",
+        "l0/mnt/data/covered",
         "l0/links/in -> /top.txt",
         "l0/links/out -> ../../outside",
         "l0/links/self -> self",
@@ -71,7 +73,7 @@ FACT(a_mount_yields_the_regular_files_inside_the_image)
         { "/mnt/data", "/mnt/data", "" },
         { "../outside", "/o", "the image has no such file or directory" },
         { "top.txt", "/d/", "it is a file, but its destination is a directory" },
-        { "mnt", "/", "the volume at /mnt/data cannot be moved to /: components see a volume at its mount path" },
+        { "mnt", "/m", "/m/ /m/shown " },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
