@@ -50,7 +50,8 @@ class Stores(Case):
 
     def test_a_read_only_root_has_writable_stores(self):
         for more in {}, {"rootfs": self.folder("rootfs")}:
-            bundle = self.bundle("keep", "set", "a", "1", "get", "a", "sql", "create table t(a)", user=(1000, 1000), **more)
+            bundle = self.bundle("keep", "set", "a", "1", "get", "a", "sql", "create table t(a)",
+                                 user=(1000, 1000), **more)
             bundle.config.setdefault("root", {})["readonly"] = True
             self.assertEqual(self.run_bundle(bundle).out.splitlines(), ["done", "1", "rows:"])
 

@@ -69,8 +69,9 @@ class Access(TestCase):
 
     def test_a_self_signed_certificate_needs_the_bundle_and_the_right_name(self):
         peer, directory = self.peer(tls=True), scratch()
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=peer", "-keyout", "key",
-                        "-out", "crt", "-addext", "subjectAltName=DNS:peer"], cwd=directory, check=True, capture_output=True)
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=peer",
+                        "-keyout", "key", "-out", "crt", "-addext", "subjectAltName=DNS:peer"],
+                       cwd=directory, check=True, capture_output=True)
         peer.socket.context.load_cert_chain(directory / "crt", directory / "key")
         for bundle, result in (directory / "crt", "peer"), (certificates() / "ca.crt", "ErrorCode::TlsProtocolError"):
             pod = self.serve(application("https://*:*"), secrets={BUNDLE: bundle.read_text()})
