@@ -276,7 +276,7 @@ struct rt_op *credentials_find(struct credentials *c, const struct k8s_pod *pod,
     AUTO(rt_keyring_free) struct rt_keyring *secrets = rt_keyring_new();
     struct search *s = NEW(struct search);
 
-    *s = (struct search){ .op = { search_cancel },
+    *s = (struct search){ .op = { .cancel = search_cancel },
                           .credentials = c,
                           .image = xstrdup(image),
                           .arena = arena_new(LIMIT_IMAGE_AUTH_BYTES),
