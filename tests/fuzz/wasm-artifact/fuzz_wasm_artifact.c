@@ -103,6 +103,7 @@ static struct wasm_image image_of(const struct snapshot *s, const char *blob, st
         if (layers[i].blob_path)
             layers[i].blob_path = blob;
     image.layers = layers;
+    image.config_path = image.config_path ? blob : NULL;
     image.lower_dirs = (struct rt_strings){ dirs, image.lower_dirs.len > 2 ? 2 : image.lower_dirs.len };
     return image;
 }

@@ -146,8 +146,8 @@ class WorkingDirectory(Case):
             self.assertEqual((read(f"{rootfs}/work/new"), read(f"{data}/new")), ("n", "d"))
 
     def test_it_is_in_the_environment_unless_the_container_sets_pwd(self):
-        self.assertIn("PWD=/work\n", self.run_guest("hello", cwd="/work").out)
-        self.assertNotIn("PWD=/work\n", self.run_guest("hello", cwd="/work", env=["PWD=/other"]).out)
+        self.assertIn("PWD=/work\n", self.run_guest("cgi", cwd="/work").out)
+        self.assertNotIn("PWD=/work\n", self.run_guest("cgi", cwd="/work", env=["PWD=/other"]).out)
 
     def test_at_the_root(self):
         rootfs = self.folder("rootfs")
