@@ -79,4 +79,6 @@ class Compiler(TestCase):
         pod.wait_for(lambda: list(paths.state.glob("wasm/*.cwasm.tmp")), "the compiler to start")
         pod.terminate()
         pod.wait_exit()
-        self.assertIn("cancelled while compiling WebAssembly", pod.events())
+        # The compilation has neither failed nor finished.
+        self.assertNotIn("Failed", pod.events())
+        self.assertEqual(list(paths.state.glob("wasm/*.cwasm")), [])
