@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * wasm_serve_tool ARTIFACT PORT REQUESTS CONNECTIONS CPU_MS ANSWER_MS HEADER_MS: the engine's HTTP server with limits
- * that a test can reach. Nothing around it is confined.
+ * that a test can reach. It has three threads, also on a small machine. Nothing around it is confined.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -41,7 +41,7 @@ int main(int argc, char **argv)
     if (argc != 8)
         return fail("usage: wasm_serve_tool ARTIFACT PORT REQUESTS CONNECTIONS CPU_MS ANSWER_MS HEADER_MS");
     limits = (struct component_serve_limits){
-        number(argv[3]), number(argv[4]), number(argv[5]), number(argv[6]), number(argv[7]), 1, 0, false
+        number(argv[3]), number(argv[4]), number(argv[5]), number(argv[6]), number(argv[7]), 3, 0, false
     };
     if (component_load(paths, 1, &limits, 0, &c, &end) < 0)
         return fail(end.message);

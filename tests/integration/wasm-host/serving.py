@@ -292,6 +292,17 @@ class Limits(Serving):
         status, body = get("/echo", method="POST", body=upload())
         self.assertEqual((status, body.partition(b"\n")[2]), (200, b"x" * 40))
 
+    def test_all_threads_finish_their_requests_after_sigterm(self):
+        server = self.limited(requests=8, connections=100, cpu_ms=30000, answer_ms=30000, header_ms=30000)
+        self.assertEqual(get("/")[0], 200)
+        clients = [begin("/sleep?300") for _ in range(60)]
+        server.terminate()
+        for client in clients:
+            with client, http.client.HTTPResponse(client) as response:
+                response.begin()
+                self.assertEqual(response.read(), b"hello\n")
+        self.assertEqual(server.wait(30), 0)
+
     def test_time_of_computing(self):
         self.limited(answer_ms=5000)
         begun = time.monotonic()
