@@ -5,6 +5,7 @@ import functools
 import json
 import os
 import pathlib
+import re
 import shlex
 from collections.abc import Sequence
 
@@ -47,10 +48,21 @@ def flags_of(command: str) -> tuple[str, ...]:
     return tuple(flags)
 
 
+def sdk_flags(guest: str) -> tuple[str, ...]:
+    """Finds the headers of a guest whose first comment names a Go module and its C bindings."""
+    sdk = re.search(r"^ \* SDK: (\S+)", text_of(guest), re.MULTILINE)
+    if not sdk:
+        return ()
+    module = json.loads(run_command(["go", "-C", os.path.dirname(guest), "mod", "download", "-json", sdk[1]]))
+    bindings = " ".join(re.findall(r"^ \* Bindings: (.*)", text_of(guest), re.MULTILINE)).split()
+    return tuple(f"-isystem{module['Dir']}/{os.path.dirname(binding)}" for binding in bindings)
+
+
 @functools.cache
 def inputs_of(path: str, flags: Sequence[str]) -> list[str]:
     """Returns the file and all headers that it includes, those of the system too."""
-    compiler = "clang" if flags == GUEST_FLAGS else "gcc"  # gcc starts several times faster, and runs for every file.
+    # gcc starts several times faster, and runs for every file.
+    compiler = "clang" if path.startswith(GUESTS) else "gcc"
     rule = run_command([compiler, "-M", "-MT", "inputs", "-w", "-xc", *flags, path])
     return [os.path.normpath(word) for word in shlex.split(rule.replace("\\\n", " "))[1:]]
 
@@ -73,7 +85,7 @@ class Database:
 
     def flags(self, path: str) -> tuple[str, ...]:
         if path.startswith(GUESTS):
-            return GUEST_FLAGS
+            return GUEST_FLAGS + sdk_flags(path)
         if path.endswith(".h"):
             return self._header_flags(path)
         if path not in self.commands:
