@@ -455,7 +455,7 @@ int rt_cgroup_update(const struct rt_cgroups *c, const char *path, const struct 
  * The hierarchies: how a group in one is made, written, read and removed.
  *
  * Those of version 1 are found and read by libcgroup, which keeps one table of mounts for the whole process, behind a
- * lock. Plain files and folders serve where it offers nothing: version 2, the hierarchy without controllers beside the
+ * lock. Plain file operations serve where it offers nothing: version 2, the hierarchy without controllers beside the
  * others of a hybrid, and systemd's own, which distributions have it pass over. As nothing here asks whether plain
  * files are the kernel's, tests can use their own.
  */

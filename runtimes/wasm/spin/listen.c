@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* listen.c - parses the address that an HTTP handler is told to listen on. */
+/* listen.c - parses the listen address of an HTTP handler. */
 #include <errno.h>
 
 #include "base/ip.h"
