@@ -12,7 +12,7 @@
 #include "base/str.h"
 #include "container/supervise.h"
 #include "cri/cri.h"
-#include "cri_messages.h"
+#include "cri_api/messages.h"
 #include "rt/runtime.h"
 #include "sandbox/sandbox.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * cri_messages.h - private: the messages of the Container Runtime Interface that are served here, with the fields that
- * this node reads or knows.
+ * messages.h - the messages of the Container Runtime Interface that both the server (agent/cri) and the client
+ * (runtimes/cri) use. Each has only the fields that one of them reads or writes.
  *
  * Spec: k8s.io/cri-api, pkg/apis/runtime/v1/api.proto
  */
@@ -29,12 +29,25 @@ PROTOBUF_DECLARE(cri_runtime_status, CRI_RUNTIME_STATUS_FIELDS);
 #define CRI_STATUS_REQUEST_FIELDS(F) F(1, value, bool, verbose)
 PROTOBUF_DECLARE(cri_status_request, CRI_STATUS_REQUEST_FIELDS);
 
-#define CRI_RUNTIME_FEATURES_FIELDS(F) F(1, value, bool, supplemental_groups_policy)
+#define CRI_RUNTIME_FEATURES_FIELDS(F)            \
+    F(1, value, bool, supplemental_groups_policy) \
+    F(3, value, bool, mount_options)
 PROTOBUF_DECLARE(cri_runtime_features, CRI_RUNTIME_FEATURES_FIELDS);
 
-#define CRI_STATUS_RESPONSE_FIELDS(F)        \
-    F(1, object, cri_runtime_status, status) \
-    F(2, value, struct json_map, info)       \
+#define CRI_RUNTIME_HANDLER_FEATURES_FIELDS(F)    \
+    F(1, value, bool, recursive_read_only_mounts) \
+    F(2, value, bool, user_namespaces)
+PROTOBUF_DECLARE(cri_runtime_handler_features, CRI_RUNTIME_HANDLER_FEATURES_FIELDS);
+
+#define CRI_RUNTIME_HANDLER_FIELDS(F) \
+    F(1, value, const char *, name)   \
+    F(2, embed, cri_runtime_handler_features, features)
+PROTOBUF_DECLARE(cri_runtime_handler, CRI_RUNTIME_HANDLER_FIELDS);
+
+#define CRI_STATUS_RESPONSE_FIELDS(F)                    \
+    F(1, object, cri_runtime_status, status)             \
+    F(2, value, struct json_map, info)                   \
+    F(3, objects, cri_runtime_handler, runtime_handlers) \
     F(4, object, cri_runtime_features, features)
 PROTOBUF_DECLARE(cri_status_response, CRI_STATUS_RESPONSE_FIELDS);
 
@@ -95,10 +108,24 @@ PROTOBUF_DECLARE(cri_pod_ip, CRI_POD_IP_FIELDS);
     F(2, objects, cri_pod_ip, additional_ips)
 PROTOBUF_DECLARE(cri_pod_sandbox_network_status, CRI_POD_SANDBOX_NETWORK_STATUS_FIELDS);
 
-#define CRI_NAMESPACE_OPTION_FIELDS(F) \
-    F(1, value, int32_t, network)      \
-    F(2, value, int32_t, pid)          \
-    F(3, value, int32_t, ipc)
+#define CRI_ID_MAPPING_FIELDS(F)        \
+    F(1, value, uint32_t, host_id)      \
+    F(2, value, uint32_t, container_id) \
+    F(3, value, uint32_t, length)
+PROTOBUF_DECLARE(cri_id_mapping, CRI_ID_MAPPING_FIELDS);
+
+#define CRI_USER_NAMESPACE_FIELDS(F)    \
+    F(1, value, int32_t, mode)          \
+    F(2, objects, cri_id_mapping, uids) \
+    F(3, objects, cri_id_mapping, gids)
+PROTOBUF_DECLARE(cri_user_namespace, CRI_USER_NAMESPACE_FIELDS);
+
+#define CRI_NAMESPACE_OPTION_FIELDS(F)   \
+    F(1, value, int32_t, network)        \
+    F(2, value, int32_t, pid)            \
+    F(3, value, int32_t, ipc)            \
+    F(4, value, const char *, target_id) \
+    F(5, object, cri_user_namespace, userns_options)
 PROTOBUF_DECLARE(cri_namespace_option, CRI_NAMESPACE_OPTION_FIELDS);
 
 #define CRI_NAMESPACE_FIELDS(F) F(2, object, cri_namespace_option, options)
@@ -130,7 +157,10 @@ PROTOBUF_DECLARE(cri_stop_pod_sandbox_request, CRI_STOP_POD_SANDBOX_REQUEST_FIEL
 #define CRI_REMOVE_POD_SANDBOX_REQUEST_FIELDS(F) F(1, value, const char *, pod_sandbox_id)
 PROTOBUF_DECLARE(cri_remove_pod_sandbox_request, CRI_REMOVE_POD_SANDBOX_REQUEST_FIELDS);
 
-#define CRI_IMAGE_SPEC_FIELDS(F) F(1, value, const char *, image)
+#define CRI_IMAGE_SPEC_FIELDS(F)                     \
+    F(1, value, const char *, image)                 \
+    F(18, value, const char *, user_specified_image) \
+    F(19, value, const char *, runtime_handler)
 PROTOBUF_DECLARE(cri_image_spec, CRI_IMAGE_SPEC_FIELDS);
 
 #define CRI_CONTAINER_METADATA_FIELDS(F) \
@@ -172,19 +202,36 @@ PROTOBUF_DECLARE(cri_list_containers_response, CRI_LIST_CONTAINERS_RESPONSE_FIEL
     F(2, value, bool, verbose)
 PROTOBUF_DECLARE(cri_container_status_request, CRI_CONTAINER_STATUS_REQUEST_FIELDS);
 
-#define CRI_MOUNT_FIELDS(F)                   \
-    F(1, value, const char *, container_path) \
-    F(2, value, const char *, host_path)      \
-    F(3, value, bool, readonly)               \
-    F(5, value, int32_t, propagation)
+#define CRI_MOUNT_FIELDS(F)                     \
+    F(1, value, const char *, container_path)   \
+    F(2, value, const char *, host_path)        \
+    F(3, value, bool, readonly)                 \
+    F(4, value, bool, selinux_relabel)          \
+    F(5, value, int32_t, propagation)           \
+    F(6, objects, cri_id_mapping, uid_mappings) \
+    F(7, objects, cri_id_mapping, gid_mappings) \
+    F(8, value, bool, recursive_read_only)      \
+    F(9, object, cri_image_spec, image)         \
+    F(10, value, const char *, image_sub_path)  \
+    F(11, values, const char *, mount_options)
 PROTOBUF_DECLARE(cri_mount, CRI_MOUNT_FIELDS);
 
-#define CRI_LINUX_CONTAINER_RESOURCES_FIELDS(F) \
-    F(1, value, int64_t, cpu_period)            \
-    F(2, value, int64_t, cpu_quota)             \
-    F(3, value, int64_t, cpu_shares)            \
-    F(4, value, int64_t, memory_limit_in_bytes) \
-    F(5, value, int64_t, oom_score_adj)
+#define CRI_HUGEPAGE_LIMIT_FIELDS(F)     \
+    F(1, value, const char *, page_size) \
+    F(2, value, uint64_t, limit)
+PROTOBUF_DECLARE(cri_hugepage_limit, CRI_HUGEPAGE_LIMIT_FIELDS);
+
+#define CRI_LINUX_CONTAINER_RESOURCES_FIELDS(F)        \
+    F(1, value, int64_t, cpu_period)                   \
+    F(2, value, int64_t, cpu_quota)                    \
+    F(3, value, int64_t, cpu_shares)                   \
+    F(4, value, int64_t, memory_limit_in_bytes)        \
+    F(5, value, int64_t, oom_score_adj)                \
+    F(6, value, const char *, cpuset_cpus)             \
+    F(7, value, const char *, cpuset_mems)             \
+    F(8, objects, cri_hugepage_limit, hugepage_limits) \
+    F(9, value, struct json_map, unified)              \
+    F(10, value, int64_t, memory_swap_limit_in_bytes)
 PROTOBUF_DECLARE(cri_linux_container_resources, CRI_LINUX_CONTAINER_RESOURCES_FIELDS);
 
 #define CRI_CONTAINER_RESOURCES_FIELDS(F) F(1, object, cri_linux_container_resources, linux_)
@@ -217,7 +264,8 @@ PROTOBUF_DECLARE(cri_container_user, CRI_CONTAINER_USER_FIELDS);
     F(15, value, const char *, log_path)              \
     F(16, object, cri_container_resources, resources) \
     F(17, value, const char *, image_id)              \
-    F(18, object, cri_container_user, user)
+    F(18, object, cri_container_user, user)           \
+    F(19, value, int32_t, stop_signal)
 PROTOBUF_DECLARE(cri_container_status, CRI_CONTAINER_STATUS_FIELDS);
 
 #define CRI_CONTAINER_STATUS_RESPONSE_FIELDS(F) \

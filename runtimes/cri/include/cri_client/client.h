@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* client.h - a backend that runs pods in a CRI runtime, such as containerd or CRI-O. */
+#pragma once
+
+#include "rt/runtime.h"
+
+struct rt_cgroups;
+
+struct rt_cri_config {     /* The strings are copied. */
+    const char *endpoint;  /* "unix:///run/containerd/containerd.sock", or the absolute path alone */
+    const char *owner;     /* The node's name. The backend sees only the sandboxes that were created with it. */
+    const char *run_dir;   /* This directory is on a tmpfs, and only this backend uses it. */
+    const char *state_dir; /* This directory is on a disk, and only this backend uses it. */
+    const struct rt_cgroups *cgroups; /* It is borrowed until free(). */
+    bool systemd_cgroups;             /* This is the cgroup driver of a runtime that does not report its own. */
+    bool single_process_oom_kill;
+    struct rt_strings handlers; /* These are offered if the runtime does not report its handlers. */
+};
+
+/*
+ * Connects in the background, so an absent runtime is not an error. The name, the version and the handlers change in
+ * place when the runtime responds, and RT_EVENT_HEALTH_CHANGED follows.
+ */
+int rt_cri_new(struct loop *loop, const struct rt_cri_config *config, struct rt_runtime **ret, struct err *err);
