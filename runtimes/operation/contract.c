@@ -62,6 +62,18 @@ bool rt_handlers_have(const struct rt_handler *handlers, size_t len, const char 
     return false;
 }
 
+struct rt_runtime *rt_backend_of(struct rt_runtime *rt, const char *pod_uid, const char *handler)
+{
+    return rt->route ? rt->route(rt, pod_uid, handler) : rt;
+}
+
+struct rt_runtime *rt_backend_at(struct rt_runtime *rt, size_t index)
+{
+    if (rt->backend_at)
+        return rt->backend_at(rt, index);
+    return index == 0 ? rt : NULL;
+}
+
 int rt_id_parse(const char *text, int64_t *ret)
 {
     return str_to_i64(text, 0, RT_ID_MAX, ret);

@@ -135,6 +135,9 @@ static struct rt_sandbox sandbox_show(const struct sandbox *b)
         .resources = r->resources,
         .labels = r->labels,
         .annotations = r->annotations,
+        .users = r->users,
+        .cgroup = r->cgroup_parent,
+        .own_network = r->own_network,
     };
 }
 

@@ -57,6 +57,7 @@ JSON_STRUCT(rt_ids, RT_IDS_FIELDS);
 
 #define RT_CONTAINER_FIELDS(F)                                                                                        \
     F(value, const char *, id, "id", 0)                                                                               \
+    F(value, const char *, id_scheme, "idScheme", 0) /* "containerd"; NULL in the built-in backend */                 \
     F(value, const char *, sandbox_id, "sandboxID", 0)                                                                \
     F(value, const char *, name, "name", 0)                                                                           \
     F(value, uint32_t, attempt, "attempt", 0)                                                                         \

@@ -119,6 +119,8 @@ struct rt_pull_request {
     bool for_files; /* It need not be run, only mounted: an artifact may hold anything */
     bool for_pod;   /* The pull grants access only to the owner of the credential. Otherwise it preloads the image. */
     void (*progress)(void *user, const struct rt_pull_progress *p); /* NULL: not wanted; same user as done */
+
+    const char *runtime_handler; /* The pod's handler can select a snapshotter. It may be NULL. */
 };
 
 struct rt_images {
@@ -134,7 +136,7 @@ struct rt_images_ops {
     struct rt_op *(*remove)(struct rt_images *s, const char *image, const struct rt_call *call);
     /* Its files on the folder target, read-only; of what has no file system each layer is one, by its title; done when
      * something is mounted there already. The caller unmounts it. users: of the pod's, whose its files are; none: the
-     * node's. */
+     * node's. It is NULL in a backend that mounts rt_mount.image_id by itself. */
     struct rt_op *(*mount)(struct rt_images *s, const char *image, const char *target, const struct rt_ids *users,
                            const struct rt_call *call);
     /* Adds grants to an image, if it is still present. It is NULL in a backend whose images have no grants. */
@@ -179,6 +181,7 @@ struct rt_sandbox_config {
     uint64_t ingress_bits, egress_bits; /* a second, to the pod and from it; 0: as many as there are */
     uint64_t shm_bytes;                 /* 0: 64 MiB */
     const char *runtime_handler;        /* one of the runtime's handlers; "" default */
+    bool privileged;                    /* The pod has a privileged container. */
 };
 enum rt_sandbox_state { RT_SANDBOX_READY, RT_SANDBOX_NOTREADY };
 struct rt_sandbox {
@@ -190,6 +193,10 @@ struct rt_sandbox {
     struct rt_strings ips;         /* none for the node's network */
     struct rt_resources resources; /* of its group, that are in force; all 0: not known */
     struct json_map labels, annotations;
+    struct rt_ids users;     /* The IDs of its user namespace, if it has one. */
+    const char *cgroup;      /* The pod's cgroup, which is normally cgroup_parent. It is NULL if there is none. */
+    bool cgroup_is_absolute; /* The cgroups of the pod and its containers are not below the node's cgroup prefix. */
+    bool own_network;
 };
 struct rt_sandbox_list {
     const struct rt_sandbox *items;
@@ -233,6 +240,8 @@ struct rt_mount {
     bool managed;     /* the agent writes its files, so mount points are created in it even if it is read-only */
     bool external;    /* its file system can hang, so only child processes access host_path */
     unsigned allowed; /* RT_MOUNT_NOEXEC | …: flags of the node's mount that the container's does not inherit */
+    /* These replace host_path for an image volume if the backend has no mount(). image_sub_path may be NULL. */
+    const char *image_id, *image_sub_path;
 };
 struct rt_device {
     const char *container_path, *host_path;
@@ -312,6 +321,15 @@ struct rt_container_stats {
     uint64_t memory_usage_bytes, memory_working_set_bytes, memory_rss_bytes;
     uint64_t rootfs_bytes;
     uint64_t pids;
+    uint64_t rootfs_inodes;
+    uint64_t page_faults, major_page_faults;
+};
+/* The agent reads a container's cgroup if that exists on the node. Otherwise, as for a container in a virtual machine,
+ * it uses the figures that the backend has reported. */
+struct rt_container_usage {
+    const char *cgroup; /* It has the form of rt_sandbox.cgroup, or is NULL. */
+    struct rt_container_stats reported;
+    int64_t reported_wall_ns; /* It is 0 until the first report. */
 };
 
 /* Descriptors handed over by exec, attach and port-forward. None of them blocks; the caller closes them. */
@@ -388,6 +406,9 @@ struct rt_containers_ops {
     struct rt_op *(*port_forward)(
         struct rt_containers *s, const char *sandbox_id, uint16_t port,
         const struct rt_call *call); /* rt_streams: stdin_fd == stdout_fd, a connected socket */
+    /* Returns the cached usage of a running container, which is borrowed until the loop's next round. It is NULL in a
+     * backend whose containers have the cgroup rt_sandbox.cgroup/ID. */
+    struct rt_container_usage (*usage)(struct rt_containers *s, const char *id);
 };
 
 /* ---- Events ------------------------------------------------------------------------------------------------ */
@@ -417,6 +438,9 @@ struct rt_health {
     const char *runtime_message; /* for people, when not ready */
     bool network_ready;
     const char *network_message; /* "cni plugin not initialized", … */
+    /* The lists are incomplete or out of date, because the runtime cannot be reached. A sandbox or container that is
+     * not listed may then exist, so the agent leaves the backend's pods alone. */
+    bool lists_are_stale;
 };
 struct rt_handler {   /* one RuntimeClass handler that this node offers */
     const char *name; /* "" default */
@@ -425,6 +449,7 @@ struct rt_handler {   /* one RuntimeClass handler that this node offers */
 };
 /* Whether handler is one of these; "" is the default one. Pure */
 bool rt_handlers_have(const struct rt_handler *handlers, size_t len, const char *handler);
+/* The data members can change with RT_EVENT_HEALTH_CHANGED, except for the three tables. */
 struct rt_runtime {
     const char *name; /* containerRuntimeVersion is name://version */
     const char *version;
@@ -436,4 +461,20 @@ struct rt_runtime {
     struct rt_health (*health)(struct rt_runtime *rt); /* strings live until the next call */
     void (*set_events)(struct rt_runtime *rt, rt_event_fn fn, void *user);
     void (*free)(struct rt_runtime *rt); /* stops watching; containers run on */
+
+    /* The remaining members are optional. */
+    const char *images_dir; /* This directory holds the images, and its file system also holds the writable layers. */
+    const char *layers_dir; /* A container's writable layer is layers_dir/ID. Without it, usage() reports the size. */
+    uint64_t images_bytes, images_inodes; /* A backend without layers_dir reports what images_dir holds. */
+    bool uses_slices;                     /* The cgroups of pods are systemd slices (cgroup/slice.h). */
+    /* Passes the node's pod CIDRs, separated by commas. The backend copies them, and retries by itself. */
+    void (*set_pod_cidrs)(struct rt_runtime *rt, const char *cidrs);
+    /* Only a router has these two. Use the functions below. */
+    struct rt_runtime *(*route)(struct rt_runtime *rt, const char *pod_uid, const char *handler);
+    struct rt_runtime *(*backend_at)(struct rt_runtime *rt, size_t index);
 };
+/* Returns the backend that has a sandbox of the pod, or else the one that serves the handler. Either argument may be
+ * NULL. Images, health and directories differ between backends. A runtime that is no router returns itself. */
+struct rt_runtime *rt_backend_of(struct rt_runtime *rt, const char *pod_uid, const char *handler);
+/* Iterates over the backends, and returns NULL after the last one. The set never changes. */
+struct rt_runtime *rt_backend_at(struct rt_runtime *rt, size_t index);

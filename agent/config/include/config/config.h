@@ -130,6 +130,7 @@ struct config {
     int64_t stall_timeout_ms;
     char *runtime_handler, *runtime_path, *conmon_path;
     bool keep_secrets;
+    char *cri_endpoint;
     struct config_map runtime_handlers;
     struct config_map rlimits, max_rlimits; /* see config_rlimits() */
     char **cdi_dirs;
@@ -179,6 +180,9 @@ int64_t config_shutdown_seconds(const struct config *c); /* the sum of those tim
 bool config_has_memory_qos(const struct config *c);
 /* Returns imagePullCredentialsVerificationPolicy, or "NeverVerify" if its feature gate is disabled. */
 const char *config_image_verification_policy(const struct config *c);
+
+/* A value of runtime.handlers with this prefix is a CRI endpoint. Any other value is a program. */
+#define CONFIG_CRI_SCHEME "unix://"
 
 struct config_machine {
     bool cgroup_v2, has_swap, can_notify_systemd;

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cgroup/slice.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/effect.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/proc.h"
+#include "base/str.h"
+#include "cgroup/cgroup.h"
+#include "cgroup_internal.h"
+
+#define PROPERTIES_DIR "/run/systemd/system.control/%s.d"
+
+enum { SYSTEMCTL_MS = 30000, DEFAULT_PERIOD_US = 100000 };
+
+/* A dash separates the levels in the name of a slice, so the dashes of a UID become underscores. */
+char *rt_slice_cgroup(const char *path)
+{
+    AUTO(buf_done) struct buf name = BUF_TEXT;
+    struct buf cgroup = BUF_TEXT;
+
+    for (const char *c = path + (*path == '/'); *c; c++) {
+        buf_putc(&name, (char)(*c == '/' ? '-' : *c == '-' ? '_' : *c));
+        if (c[1] == '/' || !c[1])
+            buf_printf(&cgroup, "/%s.slice", buf_str(&name));
+    }
+    return buf_take(&cgroup);
+}
+
+static void slice_add_limit(char ***properties, const char *name, int64_t value, const char *unlimited)
+{
+    if (value > 0)
+        strv_pushf(properties, "%s=%" PRId64, name, value);
+    else if (value < 0)
+        strv_pushf(properties, "%s=%s", name, unlimited);
+}
+
+/* systemd stores a quota in whole percent, so it is rounded up. */
+static void slice_add_quota(char ***properties, const struct rt_resources *limits)
+{
+    const uint64_t period_us = limits->cpu_period_us ? limits->cpu_period_us : DEFAULT_PERIOD_US;
+
+    if (limits->cpu_quota_us < 0)
+        strv_push(properties, "CPUQuota=");
+    if (limits->cpu_quota_us <= 0)
+        return;
+    strv_pushf(properties, "CPUQuota=%" PRIu64 "%%",
+               ((uint64_t)limits->cpu_quota_us * 100 + period_us - 1) / period_us);
+    strv_pushf(properties, "CPUQuotaPeriodSec=%" PRIu64 "us", period_us);
+}
+
+char **rt_slice_properties(const struct rt_resources *limits, int cgroup_version)
+{
+    char **properties = strv_new();
+
+    strv_push(&properties, "MemoryAccounting=yes");
+    slice_add_quota(&properties, limits);
+    slice_add_limit(&properties, "TasksMax", limits->pids, "infinity");
+    if (cgroup_version == 1) {
+        slice_add_limit(&properties, "CPUShares", (int64_t)limits->cpu_shares, "");
+        slice_add_limit(&properties, "MemoryLimit", limits->memory_bytes, "infinity");
+        return properties;
+    }
+    if (limits->cpu_shares)
+        strv_pushf(&properties, "CPUWeight=%" PRIu64, rt_cgroup_weight(limits->cpu_shares, RT_CGROUP_WEIGHTS_LINEAR));
+    slice_add_limit(&properties, "MemoryMax", limits->memory_bytes, "infinity");
+    slice_add_limit(&properties, "MemoryHigh", limits->memory_high_bytes, "infinity");
+    slice_add_limit(&properties, "MemoryMin", limits->memory_min_bytes, "0");
+    slice_add_limit(&properties, "MemoryLow", limits->memory_low_bytes, "0");
+    return properties;
+}
+
+/* properties may be NULL. */
+static int slice_systemctl(const char *verb, const char *unit, char *const *properties, struct err *err)
+{
+    AUTO(strv_free) char **argv = strv_copy((const char *const[]){ "systemctl", "--runtime", verb, unit, NULL });
+    AUTO(buf_done) struct buf errors = BUF_INIT(KIB);
+    struct proc_exit exit = { .code = 0 };
+
+    for (; properties && *properties; properties++)
+        strv_push(&argv, *properties);
+    effect("slice change");
+    if (proc_run(&(struct proc_spec){ .path = argv[0], .argv = (const char *const *)argv }, SYSTEMCTL_MS, NULL, &errors,
+                 &exit, err) < 0)
+        return err->code;
+    if (exit.timed_out)
+        return err_set(err, -ETIMEDOUT, "systemctl %s %s did not end within %d s", verb, unit, SYSTEMCTL_MS / 1000);
+    if (exit.code)
+        return err_set(err, -EIO, "systemctl %s %s: %.*s", verb, unit, (int)strcspn(buf_str(&errors), "\n"),
+                       buf_str(&errors));
+    return 0;
+}
+
+int rt_slice_apply(const char *path, const struct rt_resources *limits, int cgroup_version, struct err *err)
+{
+    if (cgroup_path_check(path, err) < 0)
+        return err->code;
+    AUTO(free) char *cgroup = rt_slice_cgroup(path);
+    AUTO(strv_free) char **properties = rt_slice_properties(limits, cgroup_version);
+    const char *unit = strrchr(cgroup, '/') + 1;
+
+    if (slice_systemctl("start", unit, NULL, err) < 0)
+        return err->code;
+    return slice_systemctl("set-property", unit, properties, err);
+}
+
+/* "systemctl revert" would also remove the properties, but it reloads all units. */
+int rt_slice_remove(const char *path, struct err *err)
+{
+    if (cgroup_path_check(path, err) < 0)
+        return err->code;
+    AUTO(free) char *cgroup = rt_slice_cgroup(path);
+    const char *unit = strrchr(cgroup, '/') + 1;
+    AUTO(free) char *properties_dir = xasprintf(PROPERTIES_DIR, unit);
+
+    if (slice_systemctl("stop", unit, NULL, err) < 0)
+        return err->code;
+    return path_remove_tree(properties_dir, err);
+}
