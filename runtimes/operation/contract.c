@@ -127,7 +127,18 @@ void rt_resources_change(struct rt_resources *r, const struct rt_resources *by)
     r->hugepages_2mi_bytes = by->hugepages_2mi_bytes ? by->hugepages_2mi_bytes : r->hugepages_2mi_bytes;
     r->hugepages_1gi_bytes = by->hugepages_1gi_bytes ? by->hugepages_1gi_bytes : r->hugepages_1gi_bytes;
     r->pids = by->pids ? by->pids : r->pids;
+    r->cpuset_cpus = by->cpuset_cpus ? by->cpuset_cpus : r->cpuset_cpus;
+    r->cpuset_mems = by->cpuset_mems ? by->cpuset_mems : r->cpuset_mems;
     r->oom_score_adj = by->oom_score_adj ? by->oom_score_adj : r->oom_score_adj;
+}
+
+struct rt_resources rt_resources_copy(struct arena *a, const struct rt_resources *from)
+{
+    struct rt_resources copy = *from;
+
+    copy.cpuset_cpus = arena_strdup(a, from->cpuset_cpus);
+    copy.cpuset_mems = arena_strdup(a, from->cpuset_mems);
+    return copy;
 }
 
 uint64_t rt_cpu_shares(int64_t milli)

@@ -31,7 +31,7 @@ JSON_STRUCT(rt_user, RT_USER_FIELDS);
 
 /* 0 means: not set. -1: unlimited, of cpu_quota_us and memory_bytes; none at all, of huge pages, which a group alone
  * has. Only cgroup v2 has memory.high, memory.min, memory.low and a swap limit of its own; -1 removes them. Swap is
- * for containers, which get none unless it is set. */
+ * for containers, which get none unless it is set. The cpuset is for containers, too: lists such as "0-3,8", or NULL. */
 #define RT_RESOURCES_FIELDS(F)                                     \
     F(value, uint64_t, cpu_shares, "cpuShares", 0)                 \
     F(value, int64_t, cpu_quota_us, "cpuQuotaUs", 0)               \
@@ -44,9 +44,13 @@ JSON_STRUCT(rt_user, RT_USER_FIELDS);
     F(value, int64_t, hugepages_2mi_bytes, "hugepages2MiBytes", 0) \
     F(value, int64_t, hugepages_1gi_bytes, "hugepages1GiBytes", 0) \
     F(value, int64_t, pids, "pids", 0)                             \
+    F(value, const char *, cpuset_cpus, "cpusetCpus", 0)           \
+    F(value, const char *, cpuset_mems, "cpusetMems", 0)           \
     F(value, int32_t, oom_score_adj, "oomScoreAdj", 0)
 JSON_STRUCT(rt_resources, RT_RESOURCES_FIELDS);
-void rt_resources_change(struct rt_resources *r, const struct rt_resources *by); /* what by sets */
+/* Takes over the fields that are set in by. The strings are borrowed. */
+void rt_resources_change(struct rt_resources *r, const struct rt_resources *by);
+struct rt_resources rt_resources_copy(struct arena *a, const struct rt_resources *from); /* See arena_failed(). */
 enum { RT_SHARES_PER_CPU = 1024, RT_SHARES_MIN = 2, RT_SHARES_MAX = 262144 };
 uint64_t rt_cpu_shares(int64_t milli); /* for thousandths of a processor */
 

@@ -98,6 +98,11 @@ struct config {
     bool fail_swap_on, fail_cgroup_v1;
     double memory_throttling_factor; /* 0: not set */
     char *memory_reservation_policy;
+    char *cpu_manager_policy, *memory_manager_policy, *topology_manager_policy, *topology_manager_scope;
+    struct config_map cpu_manager_options, topology_manager_options;
+    int64_t cpu_manager_period_ms;
+    char *reserved_system_cpus;
+    struct config_map reserved_memory; /* The keys are "NODE:RESOURCE". */
     char *cluster_domain;
     char **cluster_dns;
     char *resolv_conf;

@@ -251,5 +251,6 @@ struct pod_ports {
     struct pod_store *store;
     struct probes *probes;
     struct hooks *hooks;
-    struct devices *devices; /* NULL: none */
+    struct devices *devices;     /* NULL: none */
+    struct pod_pinning *pinning; /* NULL: no CPU, memory or topology policy is in force. */
 };
