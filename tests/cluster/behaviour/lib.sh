@@ -70,8 +70,10 @@ pids_of() { # pids_of REGEX : the processes of n1 whose whole command line match
 	done
 }
 
+uses_containerd() { is_kubelet || [[ ${OARSMAN_BACKEND-} == containerd ]]; } # Does containerd run all pods of the node?
+
 load_image() { # load_image ARCHIVE : into the image store of n1
-	if is_kubelet; then
+	if uses_containerd; then
 		agent ctr images import "$1" >/dev/null
 	else
 		on_node "$OARSMAN" image load --config "$node_dir/config.yaml" "$1" >/dev/null
@@ -79,7 +81,7 @@ load_image() { # load_image ARCHIVE : into the image store of n1
 }
 
 has_no_sandboxes() {
-	if is_kubelet; then
+	if uses_containerd; then
 		prints_nothing agent ctr tasks list --quiet
 	else
 		prints_nothing on_node ls "$(agent run-dir)/sandboxes"
@@ -199,8 +201,8 @@ begin() { # a cluster, a registry with images, the agent as node n1
 	inside "$tests/support/images" --push 127.0.0.1:5000 busybox pause web >/dev/null
 	prepare
 	agent start "$@" >/dev/null
+	! uses_containerd || must prints 'containerd://*' field node n1 '{.status.nodeInfo.containerRuntimeVersion}'
 	if is_kubelet; then
-		must prints 'containerd://*' field node n1 '{.status.nodeInfo.containerRuntimeVersion}'
 		kubelet_version=$(field node n1 '{.status.nodeInfo.kubeletVersion}')
 	fi
 }
