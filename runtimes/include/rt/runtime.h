@@ -159,6 +159,9 @@ struct rt_sysctl {
     const char *name;
     const char *value;
 };
+struct rt_selinux_options { /* Each part that is not NULL replaces that of the backend's SELinux label. */
+    const char *user, *role, *type, *level;
+};
 struct rt_sandbox_config {
     const char *uid;  /* the pod's; also the identity of the sandbox together with attempt */
     const char *name; /* for logs and CNI */
@@ -178,6 +181,7 @@ struct rt_sandbox_config {
     struct rt_ids users;                 /* of a user namespace of its own, which then owns the others */
     const struct rt_sysctl *sysctls;
     size_t sysctls_len;
+    struct rt_selinux_options selinux;
     uint64_t ingress_bits, egress_bits; /* a second, to the pod and from it; 0: as many as there are */
     uint64_t shm_bytes;                 /* 0: 64 MiB */
     const char *runtime_handler;        /* one of the runtime's handlers; "" default */
@@ -234,7 +238,8 @@ struct rt_mount {
     const char *host_path; /* absolute, exists */
     bool readonly;
     bool recursive_readonly;
-    unsigned denied; /* RT_MOUNT_NOEXEC | … */
+    unsigned denied;      /* RT_MOUNT_NOEXEC | … */
+    bool selinux_relabel; /* Its files get the container's SELinux file label. */
     enum rt_mount_propagation propagation;
     bool mapped;      /* its files belong to the pod's own users already */
     bool managed;     /* the agent writes its files, so mount points are created in it even if it is read-only */
@@ -270,6 +275,7 @@ struct rt_security {
     const char *seccomp_localhost_path; /* absolute */
     enum rt_app_armor app_armor;        /* AS_USUAL: the default profile where there is one */
     const char *app_armor_profile;      /* of LOCALHOST: one that is loaded */
+    struct rt_selinux_options selinux;
     bool unmasked_proc;
     enum rt_namespace_mode pid; /* as the sandbox, or RT_NS_TARGET with target_container_id */
     const char *target_container_id;
