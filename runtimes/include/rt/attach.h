@@ -14,5 +14,6 @@ enum { RT_PACKET_BYTES = 8192 }; /* the most data in one packet */
 enum rt_packet_type {
     RT_PACKET_STDOUT = 2,
     RT_PACKET_STDERR = 3,
+    RT_PACKET_END = 4,     /* The session has succeeded, even if the container still runs. No supervisor sends it. */
     RT_PACKET_ERROR = 'E', /* The data is a message. */
 };

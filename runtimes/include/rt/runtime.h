@@ -409,6 +409,7 @@ struct rt_containers_ops {
                             const struct rt_call *call); /* rt_attach_result */
     /* Whether the container's first process exists now. list() learns of an exit later. Required with attach. */
     bool (*is_running)(struct rt_containers *s, const char *id);
+    /* If stderr_fd is not -1, it has the message of a late failure by the time that the socket reaches its end. */
     struct rt_op *(*port_forward)(
         struct rt_containers *s, const char *sandbox_id, uint16_t port,
         const struct rt_call *call); /* rt_streams: stdin_fd == stdout_fd, a connected socket */
