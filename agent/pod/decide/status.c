@@ -638,12 +638,20 @@ static bool is_news(const struct k8s_pod_status *a, const struct k8s_pod_status 
            LISTS_DIFFER(ephemeral_container_statuses);
 }
 
+/* The sandbox of a finished pod stops within milliseconds. As with the kubelet, one status then reports both. */
+static bool awaits_sandbox_stop(const struct k8s_pod_status *s)
+{
+    const struct k8s_pod_condition *sandbox = condition_find(s, ready_to_start_type);
+
+    return phase_is_terminal(phase_from_name(s->phase)) && sandbox && str_eq(sandbox->status, "True");
+}
+
 /* In a burst a start takes longer than a moment, and a first status for each pod would slow it further. */
 int64_t pod_status_may_wait_ms(const struct pod_record *r, const struct k8s_pod_status *a,
                                const struct k8s_pod_status *b)
 {
     if (!only_begins(a, b))
-        return is_news(a, b) ? 0 : MOMENT_MS;
+        return is_news(a, b) && !awaits_sandbox_stop(b) ? 0 : MOMENT_MS;
     for (size_t i = 0; i < r->containers_len; i++)
         if (r->containers[i].live.in_flight == ACT_IMAGE_PULL)
             return MOMENT_MS;
@@ -664,10 +672,9 @@ int64_t pod_status_deleted_may_wait_ms(const struct k8s_pod_status *a, const str
 {
     const bool running = any_is_running(b->container_statuses.items, b->container_statuses.len) ||
                          any_is_running(b->init_container_statuses.items, b->init_container_statuses.len);
-    const struct k8s_pod_condition *sandbox = condition_find(b, ready_to_start_type);
 
     if (phase_is_terminal(phase_from_name(b->phase)))
-        return sandbox && str_eq(sandbox->status, "True") ? MOMENT_MS : 0;
+        return awaits_sandbox_stop(b) ? MOMENT_MS : 0;
     return running && is_news(a, b) ? 0 : MAKING_MS;
 }
 

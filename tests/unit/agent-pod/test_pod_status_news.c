@@ -46,6 +46,10 @@ static const struct {
       "{'containerStatuses':[{'name':'c','restartCount':2}]}", 0 },
     { "an init container's end", "{'initContainerStatuses':[{'name':'i','state':{'running':{}}}]}",
       "{'initContainerStatuses':[{'name':'i','state':{'terminated':{'exitCode':0}}}]}", 0 },
+    { "a terminal phase before the sandbox has stopped", "{'phase':'Running'}",
+      "{'phase':'Succeeded','conditions':[{'type':'PodReadyToStartContainers','status':'True'}]}", 200 },
+    { "a terminal phase after the sandbox has stopped", "{'phase':'Running'}",
+      "{'phase':'Succeeded','conditions':[{'type':'PodReadyToStartContainers','status':'False'}]}", 0 },
 };
 
 FACT(what_somebody_waits_for_is_news_and_the_rest_is_not)
