@@ -346,8 +346,9 @@ static void pass_controllers_on(const struct cgroup_hierarchy *h, const char *gr
     }
 }
 
-/* In all hierarchies that groups are made in. is_leaf: nothing is made below it by us. */
-static int make_everywhere(const struct rt_cgroups *c, const char *path, bool is_leaf, struct err *err)
+/* In all hierarchies that groups are made in. is_leaf: nothing is made below it by us.
+ * The function sets *existed if any hierarchy had the cgroup already. */
+static int make_everywhere(const struct rt_cgroups *c, const char *path, bool is_leaf, bool *existed, struct err *err)
 {
     AUTO(free) char *group = rt_cgroup_name(c, path);
     for (size_t i = 0; i < c->len; i++) {
@@ -355,7 +356,10 @@ static int make_everywhere(const struct rt_cgroups *c, const char *path, bool is
         AUTO(free) char *dir = cgroup_path_in(c, h, path, NULL);
         if (!(h->controllers & CGROUP_MADE))
             continue;
-        if (path_presence(dir, NULL) != PATH_PRESENT) {
+        const int presence = path_presence(dir, NULL);
+        if (existed && presence != PATH_ABSENT)
+            *existed = true;
+        if (presence != PATH_PRESENT) {
             effect("cgroup mkdir");
             int r = h->access->make(h, group);
             if (r < 0)
@@ -372,7 +376,7 @@ static int make_everywhere(const struct rt_cgroups *c, const char *path, bool is
 static int make_prefix(const struct rt_cgroups *c, struct err *err)
 {
     pass_controllers_on(cgroup_hierarchy_of(c, CGROUP_MEMORY), "");
-    return c->prefix[0] ? make_everywhere(c, "", false, err) : 0;
+    return c->prefix[0] ? make_everywhere(c, "", false, NULL, err) : 0;
 }
 
 struct metric rt_cgroup_seconds = METRIC_HISTOGRAM("operation_type", metric_seconds);
@@ -382,9 +386,10 @@ void cgroup_note(const char *operation, int64_t began_ns)
     metric_observe(&rt_cgroup_seconds, (double)(clock_boot_ns() - began_ns) / 1e9, operation);
 }
 
-/* is_recorded: the last level, by the caller. */
+/* is_recorded: the last level, by the caller. container_weights is NULL unless the cgroup is a container's. */
 static int make_levels(const struct rt_cgroups *c, const char *path, bool is_leaf, bool is_recorded,
-                       const struct rt_resources *limits, struct err *err)
+                       const struct rt_resources *limits, const enum rt_cgroup_weights *container_weights,
+                       struct err *err)
 {
     const int64_t began_ns = clock_boot_ns();
     const bool by_levels = c->version->number == 2;
@@ -396,28 +401,38 @@ static int make_levels(const struct rt_cgroups *c, const char *path, bool is_lea
         *slash = '\0';
         r = cgroup_record_add_if_new(c, level, err);
         if (r == 0 && by_levels)
-            r = make_everywhere(c, level, false, err);
+            r = make_everywhere(c, level, false, NULL, err);
         *slash = '/';
     }
     if (r == 0 && !is_recorded)
         r = is_leaf ? cgroup_record_add(c, path, err) : cgroup_record_add_if_new(c, path, err);
+    bool existed = false;
     if (r == 0)
-        r = make_everywhere(c, path, is_leaf, err);
-    if (r == 0 && limits)
-        r = cgroup_limits_write(c, path, limits, RT_CGROUP_WEIGHTS_LINEAR, err);
+        r = make_everywhere(c, path, is_leaf, &existed, err);
+    if (r == 0 && limits) {
+        const struct rt_resources changes = existed ? *limits : cgroup_limits_without_defaults(limits);
+        r = container_weights ? cgroup_limits_write_container(c, path, &changes, *container_weights, err)
+                              : cgroup_limits_write(c, path, &changes, RT_CGROUP_WEIGHTS_LINEAR, err);
+    }
     cgroup_note("create", began_ns);
     return r;
 }
 
 int rt_cgroup_make(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits, struct err *err)
 {
-    return make_levels(c, path, true, false, limits, err);
+    return make_levels(c, path, true, false, limits, NULL, err);
+}
+
+int rt_cgroup_make_container(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
+                             enum rt_cgroup_weights weights, struct err *err)
+{
+    return make_levels(c, path, true, false, limits, &weights, err);
 }
 
 int rt_cgroup_make_recorded(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
                             struct err *err)
 {
-    return make_levels(c, path, true, true, limits, err);
+    return make_levels(c, path, true, true, limits, NULL, err);
 }
 
 /* Version 2 kills until a new limit holds, version 1 refuses one below what is in use. The members of these groups are
@@ -438,7 +453,7 @@ int rt_cgroup_make_parent(const struct rt_cgroups *c, const char *path, const st
                           struct err *err)
 {
     int r = limits ? check_room(c, path, limits->memory_bytes, err) : 0;
-    return r < 0 ? r : make_levels(c, path, false, false, limits, err);
+    return r < 0 ? r : make_levels(c, path, false, false, limits, NULL, err);
 }
 
 int rt_cgroup_update(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits, struct err *err)

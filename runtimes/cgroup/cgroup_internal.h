@@ -91,6 +91,11 @@ size_t cgroup_limits_v2(const struct rt_resources *limits, enum rt_cgroup_weight
                         struct cgroup_setting ret[CGROUP_SETTINGS_MAX]);
 int cgroup_limits_write(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
                         enum rt_cgroup_weights weights, struct err *err);
+/* Also writes the swap limit. */
+int cgroup_limits_write_container(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
+                                  enum rt_cgroup_weights weights, struct err *err);
+/* Returns the limits without the values that a new cgroup has already. This function is pure. */
+struct rt_resources cgroup_limits_without_defaults(const struct rt_resources *limits);
 
 /* How a group reckons that shows this weight for these shares; usual: where it may be either. Pure. */
 enum rt_cgroup_weights cgroup_weights_shown(uint64_t weight, uint64_t shares, enum rt_cgroup_weights usual);

@@ -81,6 +81,20 @@ size_t cgroup_limits_v2(const struct rt_resources *l, enum rt_cgroup_weights wei
     return len;
 }
 
+struct rt_resources cgroup_limits_without_defaults(const struct rt_resources *limits)
+{
+    struct rt_resources l = *limits;
+    int64_t *const unset_if_negative[] = { &l.cpu_quota_us,     &l.memory_bytes,     &l.memory_high_bytes,
+                                           &l.memory_min_bytes, &l.memory_low_bytes, &l.pids };
+
+    for (size_t i = 0; i < ARRAY_LEN(unset_if_negative); i++)
+        if (*unset_if_negative[i] < 0)
+            *unset_if_negative[i] = 0;
+    if (l.cpu_period_us == PERIOD_DEFAULT_US)
+        l.cpu_period_us = 0;
+    return l;
+}
+
 /* Each write of a version 1 quota or period makes the kernel check every cgroup, even if the value is the same. */
 static bool bandwidth_is_already_set(const struct cgroup_hierarchy *h, const char *group,
                                      const struct cgroup_setting *s)
@@ -209,12 +223,10 @@ static int limit_swap(const struct rt_cgroups *c, const char *path, int64_t memo
     return r < 0 ? err_errno(err, -r, "set %s of cgroup %s to %s", c->version->swap_file, path, value) : 0;
 }
 
-int rt_cgroup_make_container(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
-                             enum rt_cgroup_weights weights, struct err *err)
+int cgroup_limits_write_container(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
+                                  enum rt_cgroup_weights weights, struct err *err)
 {
-    int r = rt_cgroup_make(c, path, NULL, err);
-    if (r == 0)
-        r = cgroup_limits_write(c, path, limits, weights, err);
+    const int r = cgroup_limits_write(c, path, limits, weights, err);
     return r < 0 ? r : limit_swap(c, path, limits->memory_bytes, limits->swap_bytes, err);
 }
 
