@@ -282,7 +282,7 @@ static int removal_fail(struct removal *rm, const char *name, int code)
     return code;
 }
 
-static int empty_folder(struct removal *rm, int fd, int depth);
+static int empty_and_remove(struct removal *rm, int parent_fd, const char *name, int fd, int depth);
 
 static int move_to_top(struct removal *rm, int dirfd, const char *name)
 {
@@ -309,12 +309,8 @@ static int remove_folder(struct removal *rm, int dirfd, const char *name, int de
     fd = open_folder(dirfd, name);
     if (fd < 0)
         return removal_fail(rm, name, fd);
-    r = empty_folder(rm, fd, depth + 1); /* closes fd */
-    if (r < 0)
-        return r;
-    if (unlinkat(dirfd, name, AT_REMOVEDIR) < 0 && errno != ENOENT)
-        return removal_fail(rm, name, -errno);
-    return 0;
+    r = empty_and_remove(rm, dirfd, name, fd, depth + 1);
+    return r < 0 ? removal_fail(rm, name, r) : 0;
 }
 
 static int remove_entry(struct removal *rm, int dirfd, const struct dirent *entry, int depth)
@@ -348,7 +344,8 @@ static int scan(struct removal *rm, DIR *dir, int depth)
     }
 }
 
-static int empty_folder(struct removal *rm, int fd, int depth)
+/* Closes fd, which is the directory's. */
+static int empty_and_remove(struct removal *rm, int parent_fd, const char *name, int fd, int depth)
 {
     AUTO(closedir) DIR *dir = fdopendir(fd);
     unsigned moved;
@@ -362,18 +359,22 @@ static int empty_folder(struct removal *rm, int fd, int depth)
     for (int scans = 0; scans < SCANS_MAX; scans++) {
         moved = rm->moved;
         r = scan(rm, dir, depth);
-        if (r <= 0)
+        if (r < 0)
             return r;
+        if (unlinkat(parent_fd, name, AT_REMOVEDIR) == 0 || errno == ENOENT)
+            return 0;
+        if (r == 0)
+            return -errno;
         if (depth == 0 && rm->moved != moved)
             scans = -1; /* there is new work, and each move has made the tree less deep */
         rewinddir(dir);
     }
-    return 0; /* the removal of the folder itself returns the error */
+    return -ENOTEMPTY;
 }
 
 static int remove_below(struct removal *rm, int parent_fd, const char *name)
 {
-    int fd, r;
+    int fd;
 
     if (unlinkat(parent_fd, name, 0) == 0 || errno == ENOENT)
         return 0;
@@ -383,10 +384,7 @@ static int remove_below(struct removal *rm, int parent_fd, const char *name)
     if (fd < 0)
         return fd;
     rm->top_fd = fd;
-    r = empty_folder(rm, fd, 0);
-    if (r < 0)
-        return r;
-    return unlinkat(parent_fd, name, AT_REMOVEDIR) < 0 && errno != ENOENT ? -errno : 0;
+    return empty_and_remove(rm, parent_fd, name, fd, 0);
 }
 
 int path_remove_tree(const char *path, struct err *err)
