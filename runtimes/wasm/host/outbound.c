@@ -116,27 +116,33 @@ static bool is_in_network(const char *network, size_t network_len, const char *h
     return bits % 8 == 0 || (net[bits / 8] ^ address[bits / 8]) >> (8 - bits % 8) == 0;
 }
 
-bool outbound_is_well_formed(const char *pattern)
+static bool parse_host_pattern(const char *pattern, struct pattern *p)
 {
-    struct pattern p;
     const char *slash;
     size_t from;
 
-    if (outbound_split(pattern, &p) < 0)
+    if (outbound_split(pattern, p) < 0)
         return false;
-    slash = memchr(p.host, '/', p.host_len);
+    slash = memchr(p->host, '/', p->host_len);
     if (slash) {
-        AUTO(free) char *address = xstrndup(p.host, (size_t)(slash - p.host));
+        AUTO(free) char *address = xstrndup(p->host, (size_t)(slash - p->host));
 
-        return is_in_network(p.host, p.host_len, address);
+        return is_in_network(p->host, p->host_len, address);
     }
-    from = p.host[0] == '*' ? 1 : 0;
-    if (from == 1 && p.host_len > 1 && p.host[1] != '.')
+    from = p->host[0] == '*' ? 1 : 0;
+    if (from == 1 && p->host_len > 1 && p->host[1] != '.')
         return false;
-    for (size_t i = from; i < p.host_len; i++)
-        if (!isalnum((unsigned char)p.host[i]) && !strchr(".-_:", p.host[i]))
+    for (size_t i = from; i < p->host_len; i++)
+        if (!isalnum((unsigned char)p->host[i]) && !strchr(".-_:", p->host[i]))
             return false;
     return true;
+}
+
+bool outbound_is_well_formed(const char *pattern)
+{
+    struct pattern p;
+
+    return parse_host_pattern(pattern, &p);
 }
 
 static int from_commas(const char *text, struct arena *arena, struct rt_strings *ret, struct err *err)
@@ -193,7 +199,7 @@ static bool outbound_matches(const char *text, const char *scheme, const char *h
     struct pattern p;
     size_t len = host ? strlen(host) : 0;
 
-    if (!outbound_is_well_formed(text) || outbound_split(text, &p) < 0 || (p.scheme_len > 0 && !has_scheme(&p, scheme)))
+    if (!parse_host_pattern(text, &p) || (p.scheme_len > 0 && !has_scheme(&p, scheme)))
         return false;
     if (port != OUTBOUND_SOME_PORT && p.port && (port < p.port || port >= p.port_end))
         return false;
