@@ -470,9 +470,9 @@ struct rt_runtime {
     void (*free)(struct rt_runtime *rt); /* stops watching; containers run on */
 
     /* The remaining members are optional. */
-    const char *images_dir; /* This directory holds the images, and its file system also holds the writable layers. */
+    const char *images_dir; /* It is on the file system of the images and the writable layers. */
     const char *layers_dir; /* A container's writable layer is layers_dir/ID. Without it, usage() reports the size. */
-    uint64_t images_bytes, images_inodes; /* A backend without layers_dir reports what images_dir holds. */
+    uint64_t images_bytes, images_inodes; /* With layers_dir, the agent measures images_dir/images instead. */
     bool uses_slices;                     /* The cgroups of pods are systemd slices (cgroup/slice.h). */
     /* Passes the node's pod CIDRs, separated by commas. The backend copies them, and retries by itself. */
     void (*set_pod_cidrs)(struct rt_runtime *rt, const char *cidrs);
@@ -480,8 +480,8 @@ struct rt_runtime {
     struct rt_runtime *(*route)(struct rt_runtime *rt, const char *pod_uid, const char *handler);
     struct rt_runtime *(*backend_at)(struct rt_runtime *rt, size_t index);
 };
-/* Returns the backend that has a sandbox of the pod, or else the one that serves the handler. Either argument may be
- * NULL. Images, health and directories differ between backends. A runtime that is no router returns itself. */
+/* Returns the backend that has a sandbox of the pod, or else the one that serves the handler, or else NULL. Either
+ * argument may be NULL. Images, health and directories differ by backend. A runtime that is no router returns itself. */
 struct rt_runtime *rt_backend_of(struct rt_runtime *rt, const char *pod_uid, const char *handler);
 /* Iterates over the backends, and returns NULL after the last one. The set never changes. */
 struct rt_runtime *rt_backend_at(struct rt_runtime *rt, size_t index);
