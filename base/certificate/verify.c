@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "base/buf.h"
+#include "base/ca_bundle.h"
 #include "base/certificate.h"
 #include "base/err.h"
 #include "base/ip.h"
@@ -103,6 +104,8 @@ static int verify_authority(gnutls_x509_crt_t *chain, unsigned len, const char *
 
     if (gnutls_x509_trust_list_init(&trusted, 0) < 0)
         return err_set(err, -ENOMEM, "certificate authorities");
+    if (!authorities)
+        authorities = ca_bundle_find();
     if (authorities)
         (void)gnutls_x509_trust_list_add_trust_file(trusted, authorities, NULL, GNUTLS_X509_FMT_PEM, 0, 0);
     else

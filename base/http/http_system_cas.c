@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/ca_bundle.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -20,7 +21,6 @@
 #include "base/str.h"
 #include "http_private.h"
 
-#define BUNDLE_NAME  "ca-certificates.crt"
 #define BUNDLE_BYTES (4 * MIB)
 
 struct ca_collection {
@@ -92,7 +92,7 @@ struct http_tls *system_cas_get(struct system_cas *cas, CURL *easy)
     (void)curl_easy_getinfo(easy, CURLINFO_CAPATH, &directory);
     if (str_empty(directory))
         return NULL;
-    AUTO(free) char *file = str_empty(default_file) ? xasprintf("%s/" BUNDLE_NAME, directory) : xstrdup(default_file);
+    const char *file = str_or(ca_bundle_find(), str_or(default_file, ""));
     const int64_t file_ns = changed_ns(file), directory_ns = changed_ns(directory);
     if (cas->tls && cas->file_changed_ns == file_ns && cas->directory_changed_ns == directory_ns)
         return cas->tls;

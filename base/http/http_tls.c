@@ -14,6 +14,7 @@
 #include <gnutls/x509.h>
 #include <sys/mman.h>
 
+#include "base/ca_bundle.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -130,6 +131,11 @@ struct http_tls *http_tls_unref(struct http_tls *tls)
 int tls_apply(const struct http_tls *tls, CURL *easy)
 {
     CURLcode r = curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+    const char *system_bundle = ca_bundle_find();
+    if (system_bundle) {
+        r = r ? r : curl_easy_setopt(easy, CURLOPT_CAINFO, system_bundle);
+        r = r ? r : curl_easy_setopt(easy, CURLOPT_PROXY_CAINFO, system_bundle);
+    }
     if (tls && tls->ca_path) {
         r = r ? r : curl_easy_setopt(easy, CURLOPT_CAINFO, tls->ca_path);
         r = r ? r : curl_easy_setopt(easy, CURLOPT_CAPATH, NULL); /* the given ones alone */
