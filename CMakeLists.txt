@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Components and options; what a component is made of stands in its own folder.
 cmake_minimum_required(VERSION 3.22)
-project(oarsman VERSION 0.1.0 LANGUAGES C)
+file(STRINGS VERSION release_number)
+project(oarsman VERSION ${release_number} LANGUAGES C)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 
 set(OARSMAN_SANITIZE "" CACHE STRING "sanitizers: empty, 'address' (ASan + UBSan) or 'thread'")
@@ -19,6 +20,7 @@ add_subdirectory(k8s-api)
 add_subdirectory(runtimes)
 add_subdirectory(agent)
 add_subdirectory(scheduler-hooks)
+include(version)
 include(package)
 if(OARSMAN_TESTS)
   add_subdirectory(tests)

@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "base/version.h"
 #include "base/worker.h"
 #include "daemon_private.h"
 #include "health/service_manager.h"
@@ -542,7 +543,7 @@ int daemon_run(const struct config *config, struct err *err)
         daemon_stop(&d);
         return r;
     }
-    log_info(mod, "started", "version=%s node=%s", OARSMAN_VERSION, d.facts.name);
+    log_info(mod, "started", "version=%s node=%s", build_version, d.facts.name);
     loop_run(d.loop);
     daemon_check_leaks();
     server_free(d.server); /* Open sessions get an error status. A SPDY client takes a bare disconnect for success. */

@@ -17,6 +17,7 @@
 #include "base/metric_labels.h"
 #include "base/metrics.h"
 #include "base/str.h"
+#include "base/version.h"
 #include "cgroup/cgroup.h"
 #include "daemon_private.h"
 #include "k8s/pod.h"
@@ -159,7 +160,7 @@ static void put_version(const struct daemon *d, struct buf *out)
     metric_series(out, "kubernetes_build_info", "git_version", node_kubernetes_version(d->node), "platform", platform);
     buf_puts(out, " 1\n");
     metric_head(out, "oarsman_build_info", "gauge", "The version. The count is always 1.");
-    metric_series(out, "oarsman_build_info", "version", OARSMAN_VERSION);
+    metric_series(out, "oarsman_build_info", "version", build_version);
     buf_puts(out, " 1\n");
 }
 

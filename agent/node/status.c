@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/version.h"
 
 enum { OURS_READY = NODE_PRESSURE_NR, OURS_NR };
 
@@ -140,7 +141,7 @@ static void set_node_info(const struct node_status_in *in, struct arena *arena, 
         .container_runtime_version =
             arena_printf(arena, "%s://%s", str_or(in->runtime_name, "oarsman"), str_or(in->runtime_version, "unknown")),
         .kubelet_version =
-            arena_printf(arena, "%s+oarsman." OARSMAN_VERSION, str_or(in->kubernetes_version, KUBERNETES_VERSION)),
+            arena_printf(arena, "%s+%s", str_or(in->kubernetes_version, KUBERNETES_VERSION), build_version_metadata),
         .kube_proxy_version = "",
         .operating_system = "linux",
         .running_in_user_namespace = { true, f->in_user_namespace },
