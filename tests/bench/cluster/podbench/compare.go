@@ -143,6 +143,7 @@ func compareFiles(arguments []string) error {
 	isWasm := f.Bool("wasm", false, "all of our pods were Wasm pods")
 	theirsPath := f.String("theirs", "", "the results of the kubelet")
 	floorPath := f.String("floor", "", "the results of the stand-in node")
+	containerdPath := f.String("containerd", "", "the results of oarsman on containerd")
 	f.Parse(arguments)
 	if f.NArg() != 1 {
 		return errors.New("compare needs one file with our results after its flags")
@@ -150,10 +151,11 @@ func compareFiles(arguments []string) error {
 	theirs, err1 := readResult(*theirsPath, "kubelet")
 	lowest, err2 := readResult(*floorPath, "floor")
 	ours, err3 := readResult(f.Arg(0), "")
-	if err := errors.Join(err1, err2, err3); err != nil {
+	onContainerd, err4 := readResult(*containerdPath, "containerd")
+	if err := errors.Join(err1, err2, err3, err4); err != nil {
 		return err
 	}
-	return compare(os.Stdout, theirs, ours, lowest, *isWasm)
+	return compare(os.Stdout, theirs, onContainerd, ours, lowest, *isWasm)
 }
 
 // figure is a value that may not have been measured.
@@ -183,10 +185,11 @@ func (f figure) per(divisor figure, format string) string {
 }
 
 // compare prints a line for each figure of ours. It fails if a budget is missed or a step has failed.
-func compare(out io.Writer, theirs, ours, lowest *result, isWasm bool) error {
-	const columns = "%-44s %4s %9s %9s %9s %8s %8s"
+// No budget applies to oarsman on containerd.
+func compare(out io.Writer, theirs, onContainerd, ours, lowest *result, isWasm bool) error {
+	const columns = "%-44s %4s %9s %22s %9s %9s %8s %8s"
 	rows := wasmBudgets
-	fmt.Fprintf(out, "\n"+columns, "", "", theirs.Name, ours.Name, lowest.Name, "ratio", "x floor")
+	fmt.Fprintf(out, "\n"+columns, "", "", theirs.Name, "oarsman on containerd", ours.Name, lowest.Name, "ratio", "x floor")
 	if isWasm {
 		fmt.Fprintf(out, " %9s %8s", "runwasi", "ratio")
 	} else {
@@ -202,7 +205,7 @@ func compare(out io.Writer, theirs, ours, lowest *result, isWasm bool) error {
 		if !o.known {
 			continue
 		}
-		fmt.Fprintf(out, columns, b.what, b.unit, t, o, f, t.per(o, "1/%.1f"), o.per(f, "%.2f"))
+		fmt.Fprintf(out, columns, b.what, b.unit, t, b.figureOf(onContainerd), o, f, t.per(o, "1/%.1f"), o.per(f, "%.2f"))
 		if isWasm {
 			t = figure{b.figure, b.figure > 0}
 			fmt.Fprintf(out, " %9s %8s", t, t.per(o, "1/%.1f"))
@@ -217,7 +220,7 @@ func compare(out io.Writer, theirs, ours, lowest *result, isWasm bool) error {
 		}
 		fmt.Fprintln(out)
 	}
-	for _, r := range []*result{theirs, ours, lowest} {
+	for _, r := range []*result{theirs, onContainerd, ours, lowest} {
 		r.printFailures(out)
 		failed += len(r.Failures)
 	}

@@ -48,7 +48,7 @@ func TestBudgets(t *testing.T) {
 		{"a failed step", result{Name: "ours", Failures: []string{"bare: why"}}, lowest, "FAILED on ours: bare: why", true},
 	} {
 		var out strings.Builder
-		err := compare(&out, theirs, &c.ours, c.lowest, false)
+		err := compare(&out, theirs, &result{}, &c.ours, c.lowest, false)
 		if (err != nil) != c.fails || !strings.Contains(out.String(), c.wanted) {
 			t.Errorf("%s: error %v, output %s", c.name, err, &out)
 		}
