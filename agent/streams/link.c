@@ -23,8 +23,8 @@
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
+#include "base/spdy.h"
 #include "base/str.h"
-#include "spdy.h"
 #include "streams/websocket.h"
 
 static const char mod[] = "streams";

@@ -16,9 +16,9 @@
 #include "base/limits.h"
 #include "base/loop.h"
 #include "base/mem.h"
+#include "base/spdy.h"
 #include "base/str.h"
 #include "link.h"
-#include "spdy.h"
 
 enum { PORT_BYTES = 16 * 1024 };
 
@@ -41,6 +41,7 @@ struct pair {
     struct loop_timer patience;        /* for the other one */
     struct rt_op *op;
     int fd;
+    int error_fd; /* It has the runtime's message if the connection fails late. It may be -1. */
     struct loop_fd source;
 };
 
@@ -50,8 +51,8 @@ static void pair_free(struct pair *p)
 
     loop_fd_stop(&p->source);
     loop_timer_stop(&p->patience);
-    if (p->fd >= 0)
-        (void)close(TAKE_FD(p->fd));
+    cleanup_close(&p->fd);
+    cleanup_close(&p->error_fd);
     list_remove(&p->node);
     p->forward = NULL;
     if (f && p->data)
@@ -87,8 +88,8 @@ static void end_pair(struct pair *p)
     struct forward *f = p->forward;
 
     loop_fd_stop(&p->source);
-    if (p->fd >= 0)
-        (void)close(TAKE_FD(p->fd));
+    cleanup_close(&p->fd);
+    cleanup_close(&p->error_fd);
     link_end(f->link, p->data);
     link_end(f->link, p->error);
     link_take(f->link, p->data, p->data->in.len);
@@ -98,13 +99,26 @@ static void end_pair(struct pair *p)
         link_finish(f->link);
 }
 
-static void fail_pair(struct pair *p, const char *why)
+static void pair_report_error(struct pair *p, const char *why)
 {
     struct forward *f = p->forward;
     AUTO(free)
     char *text = xasprintf("error forwarding port %u to pod %s, uid %s: %s", p->port, f->pod, f->uid, why);
 
     link_write(f->link, p->error, text, strlen(text));
+}
+
+static void pair_report_late_error(struct pair *p)
+{
+    char message[ERR_MSG_MAX] = "";
+
+    if (p->error_fd >= 0 && read(p->error_fd, message, sizeof(message) - 1) > 0)
+        pair_report_error(p, message);
+}
+
+static void fail_pair(struct pair *p, const char *why)
+{
+    pair_report_error(p, why);
     end_pair(p);
 }
 
@@ -142,14 +156,17 @@ static bool pass_to_client(struct pair *p)
     char data[PORT_BYTES];
     size_t room = p->data->out_ended ? 0 : link_room(l);
     ssize_t n = room ? recv(p->fd, data, room < sizeof(data) ? room : sizeof(data), MSG_DONTWAIT) : -1;
+    const bool broken = n < 0 && room && errno != EAGAIN && errno != EINTR;
 
     if (n > 0)
         link_write(l, p->data, data, (size_t)n);
+    if (n == 0 || broken)
+        pair_report_late_error(p);
     if (n == 0) { /* and the pod may listen still */
         link_end(l, p->data);
         link_end(l, p->error);
     }
-    return n >= 0 || !room || errno == EAGAIN || errno == EINTR;
+    return !broken;
 }
 
 static void pair_advance(struct pair *p)
@@ -178,8 +195,10 @@ static void pair_on_connected(void *user, const struct err *err, const void *res
     const struct rt_streams *s = result;
 
     p->op = NULL;
-    if (s)
+    if (s) {
         p->fd = s->stdin_fd;
+        p->error_fd = s->stderr_fd;
+    }
     if (!p->forward)
         pair_free(p);
     else if (err)
@@ -208,7 +227,7 @@ static struct pair *pair_new(struct forward *f, const char *request_id, uint16_t
 {
     struct pair *p = NEW(struct pair);
 
-    *p = (struct pair){ .forward = f, .request_id = xstrdup(request_id), .port = port, .fd = -1 };
+    *p = (struct pair){ .forward = f, .request_id = xstrdup(request_id), .port = port, .fd = -1, .error_fd = -1 };
     loop_fd_init(&p->source, f->loop, "port", pair_on_socket);
     loop_timer_init(&p->patience, f->loop, "port", pair_on_patience);
     loop_timer_start(&p->patience, LIMIT_STREAM_CREATION_S * 1000);

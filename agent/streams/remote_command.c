@@ -32,9 +32,9 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/proc.h"
+#include "base/spdy.h"
 #include "base/str.h"
 #include "link.h"
-#include "spdy.h"
 
 enum role { ROLE_STDIN, ROLE_STDOUT, ROLE_STDERR, ROLE_ERROR, ROLE_RESIZE, ROLE_NR };
 static const char *const role_names[ROLE_NR] = { "stdin", "stdout", "stderr", "error", "resize" };
@@ -346,9 +346,10 @@ static void pass_packet(struct remote *r, const char *packet, size_t len)
                              : packet[0] == RT_PACKET_STDERR ? r->channels[ROLE_STDERR]
                                                              : NULL;
 
-    if (packet[0] == RT_PACKET_ERROR) {
+    if (packet[0] == RT_PACKET_ERROR || packet[0] == RT_PACKET_END) {
         err_clear(&r->exit_err);
-        (void)err_set(&r->exit_err, -ECONNRESET, "%.*s", (int)len - 1, packet + 1);
+        if (packet[0] == RT_PACKET_ERROR)
+            (void)err_set(&r->exit_err, -ECONNRESET, "%.*s", (int)len - 1, packet + 1);
         r->output_complete = true;
     } else if (c && len > 1) {
         link_write(r->link, c, packet + 1, len - 1);

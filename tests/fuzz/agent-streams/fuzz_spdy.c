@@ -7,8 +7,8 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/spdy.h"
 #include "base/str.h"
-#include "spdy.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

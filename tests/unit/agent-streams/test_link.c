@@ -9,8 +9,8 @@
 
 #include "base/clock.h"
 #include "base/loop.h"
+#include "base/spdy.h"
 #include "fact.h"
-#include "spdy.h"
 #include "streams/websocket.h"
 
 enum { CHANNEL = 1, MANY = 3 << 20 };

@@ -12,7 +12,7 @@ static struct loop *loop;
 static struct streams streams;
 static struct client client;
 static struct rt_task task;
-static int pod = -1;
+static int pod = -1, errors[2];
 
 static void ignore(struct rt_task *t)
 {
@@ -23,8 +23,11 @@ static void give_connection(struct rt_task *t)
 {
     int pair[2];
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair), 0);
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, errors), 0);
     pod = pair[1];
-    const struct rt_streams s = { .stdin_fd = pair[0], .stdout_fd = pair[0], .stderr_fd = -1, .terminal_fd = -1 };
+    const struct rt_streams s = {
+        .stdin_fd = pair[0], .stdout_fd = pair[0], .stderr_fd = errors[0], .terminal_fd = -1
+    };
     rt_task_end(t, NULL, &s);
 }
 
@@ -60,6 +63,7 @@ static void teardown(void)
 {
     streams_done(&streams);
     client_done(&client);
+    cleanup_close(&errors[1]);
     if (pod >= 0)
         (void)close(TAKE_FD(pod));
     while (loop_once(loop, 0))
@@ -107,6 +111,15 @@ FACT(the_answer_of_a_pod_that_stops_reading_arrives)
     (void)close(TAKE_FD(pod));
     DRIVE(loop, client.closed);
     assert_string_equal(buf_str(&client.got[DATA]) + PORT_NUMBER_BYTES, "too large");
+}
+
+FACT(a_late_failure_reaches_the_error_channel)
+{
+    assert_int_equal(send(errors[1], "refused", 7, 0), 7);
+    cleanup_close(&pod);
+    DRIVE(loop, client.closed);
+    assert_string_equal(buf_str(&client.got[ERROR]) + PORT_NUMBER_BYTES,
+                        "error forwarding port 80 to pod web, uid 1: refused");
 }
 
 FACT(data_sent_before_a_client_leaves_arrives)

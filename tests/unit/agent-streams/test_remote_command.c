@@ -348,6 +348,16 @@ FACT(a_client_that_an_old_supervisor_drops_gets_an_error_although_the_container_
     assert_true(status_has("closed the connection while the container was running"));
 }
 
+FACT(an_end_packet_is_a_success_although_the_container_runs)
+{
+    runtime.container_runs = true;
+    begin(0);
+    say(STDIN, (const char[]){ RT_PACKET_END, '\0' });
+    (void)close(TAKE_FD(runtime.fds[STDIN]));
+    DRIVE(loop, client.closed);
+    assert_true(status_has("Success"));
+}
+
 FACT(an_error_packet_becomes_the_status)
 {
     begin(0);

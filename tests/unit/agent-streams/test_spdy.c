@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "spdy.h"
+#include "base/spdy.h"
 
 #include "fact.h"
 

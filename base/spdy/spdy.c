@@ -4,7 +4,7 @@
  * Spec: SPDY protocol draft 3.1, 2.2 (framing), 2.6 (control frames), 2.6.10 (name/value header block) and 2.6.10.1
  * (compression).
  */
-#include "spdy.h"
+#include "base/spdy.h"
 
 #include <errno.h>
 
@@ -405,6 +405,18 @@ static void put_control(struct buf *out, enum control_type type, const uint32_t 
     put_header(out, CONTROL | type, 0, 4 * numbers_len);
     for (size_t i = 0; i < numbers_len; i++)
         put_u32(out, numbers[i]);
+}
+
+void spdy_write_open(struct spdy *s, uint32_t stream, const char *const *headers, struct buf *out)
+{
+    static const char unused[6] = { 0 }; /* the associated stream, the priority and the slot */
+    AUTO(buf_done) struct buf block = BUF_TEXT;
+
+    (void)spdy_headers_write(&s->headers, headers, &block);
+    put_header(out, CONTROL | SYN_STREAM, 0, 4 + sizeof(unused) + block.len);
+    put_u32(out, stream);
+    buf_add(out, unused, sizeof(unused));
+    buf_add(out, buf_str(&block), block.len);
 }
 
 void spdy_write_reply(struct spdy *s, uint32_t stream, struct buf *out)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * spdy.h - the server's side of SPDY/3.1, as far as clients of Kubernetes use it: bytes in, events out; and the frames
- * that it sends. Pure.
+ * spdy.h - SPDY/3.1, as far as Kubernetes uses it: bytes in, events out; and the frames that a server or a client
+ * sends. Only clients open streams. A client reads its server's frames with the same events. Pure.
  *
  * Flow control windows are not kept: the clients in use neither honour nor send them (they rely on the connection's own
  * back-pressure), so a server that waited for a window would wait for ever.
@@ -67,6 +67,7 @@ void spdy_done(struct spdy *s);
 ssize_t spdy_read(struct spdy *s, const void *data, size_t len, struct spdy_event *ret, struct err *err);
 
 enum spdy_reset { SPDY_PROTOCOL_ERROR = 1, SPDY_REFUSED_STREAM = 3, SPDY_CANCEL = 5 };
+void spdy_write_open(struct spdy *s, uint32_t stream, const char *const *headers, struct buf *out);
 void spdy_write_reply(struct spdy *s, uint32_t stream, struct buf *out); /* to SPDY_OPEN */
 void spdy_write_data(uint32_t stream, const void *data, size_t len, bool last, struct buf *out);
 void spdy_write_reset(uint32_t stream, enum spdy_reset why, struct buf *out);
