@@ -35,7 +35,8 @@ static struct measuring *measuring_new(struct cri *c, struct grpc_call *call, vo
     struct measuring *m = NEW(struct measuring);
 
     *m = (struct measuring){ .cri = c, .call = call, .answer = answer, .arena = arena_new(SIZE_MAX) };
-    m->usage = rt_usage_list(m->arena, c->view->cgroups, c->sandboxes, c->containers, NULL);
+    m->usage = rt_usage_list(m->arena, c->view->cgroups,
+                             &(struct rt_runtime){ .sandboxes = c->sandboxes, .containers = c->containers });
     return m;
 }
 

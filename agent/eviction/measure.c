@@ -19,7 +19,6 @@
 #include "base/work.h"
 #include "decide/storage.h"
 #include "host/host.h"
-#include "oci/oci.h"
 #include "pod/settings.h"
 #include "sandbox/usage.h"
 #include "volume/volume.h"
@@ -58,7 +57,7 @@ void measure_signals(struct measurer *m, struct observations *ret)
     const int64_t used = host_pods_memory(m->host, m->settings->cgroup_root);
     struct node_usage u;
 
-    node_usage_measure(m->config, &u);
+    node_usage_measure(m->config, rt_backend_of(host_runtime(m->host), NULL, "")->images_dir, &u);
     *ret = (struct observations){
         .of = { [SIGNAL_MEMORY] = { u.memory_available_bytes, u.memory_bytes },
                 [SIGNAL_PODS_MEMORY] = { -1, -1 },
@@ -84,6 +83,7 @@ struct measurement {
     size_t len;
     struct rt_usage *cgroups;
     const struct config *config;
+    const char *images_dir;
     bool background;
     measure_done_fn done;
     void *user;
@@ -174,7 +174,7 @@ static int measurement_read_files(void *request, struct err *err)
     }
     if (job->background)
         (void)syscall(SYS_ioprio_set, IOPRIO_WHO_THREAD, 0, 0);
-    pod->dedicated_imagefs = node_has_dedicated_imagefs(job->config, err->code ? NULL : err) > 0;
+    pod->dedicated_imagefs = node_has_dedicated_imagefs(job->config, job->images_dir, err->code ? NULL : err) > 0;
     isolated_write(&pod->dedicated_imagefs, sizeof(pod->dedicated_imagefs));
     pod->complete = err->code == 0;
     return err->code;
@@ -222,9 +222,18 @@ static void measurement_start_walk(struct measurer *m, struct measurement *job)
     }
 }
 
-static void list_container_paths(const struct measurer *m, struct pod_usage *usage)
+/* A layer without a path is not walked, and keeps the figures that its backend has reported. */
+static struct path_usage writable_layer_usage(const struct rt_runtime *backend, const char *id, struct arena *arena)
 {
-    struct rt_containers *containers = host_runtime(m->host)->containers;
+    if (backend->layers_dir)
+        return (struct path_usage){ .path = arena_printf(arena, "%s/%s", backend->layers_dir, id) };
+    const struct rt_container_stats reported = backend->containers->ops->usage(backend->containers, id).reported;
+    return (struct path_usage){ .bytes = (int64_t)reported.rootfs_bytes, .inodes = (int64_t)reported.rootfs_inodes };
+}
+
+static void list_container_paths(const struct measurer *m, const struct rt_runtime *backend, struct pod_usage *usage)
+{
+    struct rt_containers *containers = backend->containers;
     const struct rt_container_list list = containers->ops->list(containers, usage->uid);
     struct arena *arena = usage->arena;
 
@@ -237,7 +246,7 @@ static void list_container_paths(const struct measurer *m, struct pod_usage *usa
             continue;
         usage->containers[usage->containers_len++] = (struct container_usage){
             .name = arena_strdup(arena, c->name),
-            .layer.path = arena_printf(arena, "%s/" RT_OCI_LAYER, m->config->state_dir, c->id),
+            .layer = writable_layer_usage(backend, c->id, arena),
             .termination_message.path = arena_printf(arena, "%s/pods/%s/containers/%s/%u", m->config->root_dir,
                                                      usage->uid, c->name, c->attempt),
             /* The directory of the log also holds the rotated files. */
@@ -270,15 +279,17 @@ void measure_pod_files(struct measurer *m, const struct k8s_pod *pod, bool backg
     struct measurement *job = work_new(sizeof(*job));
     struct arena *arena = job->work.arena;
     struct pod_usage *usage = ARENA_NEW(arena, struct pod_usage);
+    const struct rt_runtime *backend = rt_backend_of(host_runtime(m->host), pod->metadata.uid, "");
 
     usage->arena = arena;
     usage->uid = arena_strdup(arena, pod->metadata.uid);
     usage->hosts.path = arena_printf(arena, "%s/pods/%s/etc-hosts", m->config->root_dir, usage->uid);
-    list_container_paths(m, usage);
+    list_container_paths(m, backend, usage);
     list_volume_paths(m, pod, usage);
     job->pods = usage;
     job->len = 1;
     job->config = m->config;
+    job->images_dir = arena_strdup(arena, backend->images_dir);
     job->background = background;
     job->done = done;
     job->user = user;

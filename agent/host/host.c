@@ -44,7 +44,7 @@ struct host {
     int place_fd;   /* shows other processes that this place is taken */
     int run_dir_fd; /* locks the run directory */
     struct write_retry registration, run_files;
-    char *run_dir, *root_dir, *cgroup_prefix;
+    char *run_dir, *root_dir, *cgroup_prefix, *layers_dir;
     bool delegated;   /* cgroup_prefix is a unit of systemd's */
     bool root_shared; /* we have made mounts below root_dir shared */
     bool guest;       /* root_dir is ours alone */
@@ -166,9 +166,10 @@ static int open_cgroups(struct host *h, const struct config *config, struct err 
 
 int64_t host_pods_memory(const struct host *h, const char *group)
 {
-    struct rt_cgroup_usage used;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    const struct rt_usage_group all = rt_usage_parent(h->cgroups, rt_usage_has_slices(h->runtime), group, arena, false);
 
-    return rt_cgroup_usage(h->cgroups, group, &used, NULL) < 0 ? -1 : (int64_t)used.memory_working_set_bytes;
+    return all.known ? (int64_t)all.used.memory_working_set_bytes : -1;
 }
 
 struct memory_alarm {
@@ -385,7 +386,11 @@ static int open_runtime(struct host *h, struct loop *loop, const struct config *
         .warn_user = h->warn.user,
     };
 
-    return rt_oci_new(loop, &c, &h->runtime, err);
+    if (rt_oci_new(loop, &c, &h->runtime, err) < 0)
+        return err->code;
+    h->runtime->images_dir = config->state_dir;
+    h->runtime->layers_dir = h->layers_dir = xasprintf("%s/containers", config->state_dir);
+    return 0;
 }
 
 static int record_shared_root(const struct host *h, struct err *err)
@@ -520,6 +525,7 @@ struct host *host_close(struct host *h)
     free(h->run_dir);
     free(h->root_dir);
     free(h->cgroup_prefix);
+    free(h->layers_dir);
     free(h);
     return NULL;
 }
@@ -668,7 +674,7 @@ bool host_has_compiled(struct host *h, const char *image)
 
 struct rt_usage *host_usage(const struct host *h, struct arena *arena)
 {
-    return rt_usage_list(arena, h->cgroups, h->sandboxes, h->runtime->containers, NULL);
+    return rt_usage_list(arena, h->cgroups, h->runtime);
 }
 
 struct rt_network *host_network(struct host *h)

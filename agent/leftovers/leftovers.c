@@ -176,14 +176,15 @@ struct lost_sandboxes {
     size_t len, cap;
 };
 
-/* If the setting runDir has changed, a sandbox may still run in the earlier directory. */
+/* If the setting runDir has changed, a sandbox may still run in the earlier directory. A CRI runtime releases the
+ * attachments of its sandboxes by itself. */
 static void add_lost_sandbox(void *user, const struct pod_run *run)
 {
     struct lost_sandboxes *lost = user;
     const char *id = run->container->sandbox_id;
 
-    if (run->host_network || str_empty(id) || leftovers_may_exist(lost->sandboxes_dir, id) ||
-        neighbours_may_have(lost->others, "sandboxes", id))
+    if (run->host_network || run->container->id_scheme || str_empty(id) ||
+        leftovers_may_exist(lost->sandboxes_dir, id) || neighbours_may_have(lost->others, "sandboxes", id))
         return;
     lost->items = xgrow(lost->items, &lost->cap, lost->len + 1, sizeof(*lost->items));
     lost->items[lost->len++] = (struct rt_lost_sandbox){

@@ -265,15 +265,15 @@ void node_used_measure(struct node_used *ret)
     node_memory_measure("/sys", "/proc", &ret->memory);
 }
 
-int node_has_dedicated_imagefs(const struct config *config, struct err *err)
+int node_has_dedicated_imagefs(const struct config *config, const char *images_dir, struct err *err)
 {
     struct stat volumes, images;
-    if (stat(config->root_dir, &volumes) == 0 && stat(config->state_dir, &images) == 0)
+    if (stat(config->root_dir, &volumes) == 0 && stat(str_or(images_dir, ""), &images) == 0)
         return volumes.st_dev != images.st_dev;
-    return errno == ENOENT ? 0 : err_errno(err, errno, "look up %s and %s", config->root_dir, config->state_dir);
+    return errno == ENOENT ? 0 : err_errno(err, errno, "look up %s and %s", config->root_dir, str_or(images_dir, ""));
 }
 
-void node_usage_measure(const struct config *config, struct node_usage *ret)
+void node_usage_measure(const struct config *config, const char *images_dir, struct node_usage *ret)
 {
     AUTO(buf_done) struct buf loadavg = BUF_INIT(TEXT_BYTES);
     struct node_memory memory;
@@ -283,11 +283,11 @@ void node_usage_measure(const struct config *config, struct node_usage *ret)
     ret->memory_available_bytes = memory.available_bytes;
     measure_fs(config->root_dir, &ret->nodefs_available_bytes, &ret->nodefs_bytes, &ret->nodefs_inodes_free,
                &ret->nodefs_inodes);
-    measure_fs(config->state_dir, &ret->imagefs_available_bytes, &ret->imagefs_bytes, &ret->imagefs_inodes_free,
+    measure_fs(str_or(images_dir, ""), &ret->imagefs_available_bytes, &ret->imagefs_bytes, &ret->imagefs_inodes_free,
                &ret->imagefs_inodes);
     int64_t used = loadavg_tasks(buf_str(&loadavg));
     ret->pids = measure_most_pids(NULL);
-    const int dedicated = node_has_dedicated_imagefs(config, NULL);
+    const int dedicated = node_has_dedicated_imagefs(config, images_dir, NULL);
     ret->dedicated_imagefs = dedicated > 0;
     if (dedicated < 0) /* Eviction would rank the pods by their use of the wrong disk. */
         ret->nodefs_available_bytes = ret->nodefs_inodes_free = ret->imagefs_available_bytes =

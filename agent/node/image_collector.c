@@ -139,7 +139,7 @@ static const struct image_use *choose_next(struct image_collector *c)
     if (!r->measured) {
         struct node_usage usage;
 
-        node_usage_measure(c->opts.config, &usage);
+        node_usage_measure(c->opts.config, c->opts.runtime->images_dir, &usage);
         r->measured = true;
         r->disk_bytes = usage.imagefs_bytes;
         if (usage.imagefs_bytes > 0) {
@@ -218,6 +218,10 @@ static void collector_on_timer(struct loop_timer *t)
 
     c->busy = true;
     c->round.all = c->emptied;
+    if (c->opts.runtime->health(c->opts.runtime).lists_are_stale) { /* Any image may be in use. */
+        end_round(c, NULL);
+        return;
+    }
     c->round.used = strv_new();
     for (size_t i = 0; i < list.len; i++)
         if (list.items[i]->image_id)

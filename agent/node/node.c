@@ -242,6 +242,26 @@ static void on_image_gone(void *user)
     node_images_changed(user);
 }
 
+static void node_start_collectors(struct node *n, struct loop *loop)
+{
+    struct image_collector_opts opts = {
+        .loop = loop, .config = n->config, .record = node_record, .removed = on_image_gone, .user = n
+    };
+
+    while ((opts.runtime = rt_backend_at(n->opts.runtime, n->collectors_len))) {
+        n->collectors = xrealloc(n->collectors, (n->collectors_len + 1) * sizeof(struct image_collector *));
+        n->collectors[n->collectors_len++] = image_collector_new(&opts);
+    }
+}
+
+static void node_note_runtime_health(struct node *n)
+{
+    if (!n->opts.runtime->health(n->opts.runtime).lists_are_stale)
+        n->runtime_lost_ms = 0;
+    else if (!n->runtime_lost_ms)
+        n->runtime_lost_ms = clock_boot_ms();
+}
+
 struct node *node_new(const struct node_opts *opts)
 {
     struct node *n = NEW(struct node);
@@ -262,6 +282,7 @@ struct node *node_new(const struct node_opts *opts)
     loop_timer_init(&n->read_again, loop, "node read", on_read_again);
     node_version_init(&n->version);
     node_lease_init(&n->lease, opts->client, n->facts->name, n->config->lease_duration_s);
+    node_note_runtime_health(n);
     node_measure(n);
     node_build_status(n, true);
     keep_allocatable(n, &n->status.allocatable);
@@ -271,12 +292,7 @@ struct node *node_new(const struct node_opts *opts)
     k8s_watch_start(&n->watch, opts->client,
                     &(struct k8s_watch_opts){ .kind = K8S_KIND_NODE, .field_selector = selector });
     loop_defer_start(&n->reconcile_soon);
-    n->collector = image_collector_new(&(struct image_collector_opts){ .loop = loop,
-                                                                       .config = n->config,
-                                                                       .runtime = opts->runtime,
-                                                                       .record = node_record,
-                                                                       .removed = on_image_gone,
-                                                                       .user = n });
+    node_start_collectors(n, loop);
     return n;
 }
 
@@ -292,7 +308,9 @@ struct node *node_free(struct node *n)
     loop_timer_stop(&n->timer);
     loop_defer_stop(&n->reconcile_soon);
     node_lease_done(&n->lease);
-    image_collector_free(n->collector);
+    for (size_t i = 0; i < n->collectors_len; i++)
+        image_collector_free(n->collectors[i]);
+    free(n->collectors);
     k8s_object_unref(n->object);
     k8s_object_unref(n->notified);
     k8s_object_unref(n->status_of);
@@ -328,6 +346,14 @@ void node_set_stall(struct node *n, const char *message)
     node_status_soon(n);
 }
 
+void node_runtime_changed(struct node *n)
+{
+    node_note_runtime_health(n);
+    free(TAKE_PTR(n->labelled_uid)); /* The labels name the handlers. */
+    node_images_changed(n);
+    node_status_soon(n);
+}
+
 void node_images_changed(struct node *n)
 {
     n->images_dirty = true;
@@ -343,9 +369,21 @@ const struct k8s_resource_list *node_allocatable(const struct node *n)
     return &n->allocatable;
 }
 
+static void node_on_collector_emptied(void *user)
+{
+    struct node *n = user;
+
+    if (--n->collectors_emptying == 0)
+        n->emptied(n->emptied_user);
+}
+
 void node_remove_unused_images(struct node *n, void (*done)(void *user), void *user)
 {
-    image_collector_empty(n->collector, done, user);
+    n->emptied = done;
+    n->emptied_user = user;
+    n->collectors_emptying = n->collectors_len;
+    for (size_t i = 0; i < n->collectors_len; i++)
+        image_collector_empty(n->collectors[i], node_on_collector_emptied, n);
 }
 
 bool node_ready(const struct node *n)

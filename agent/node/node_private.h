@@ -132,6 +132,7 @@ struct node_status_in { /* borrowed */
     const struct config *config;
     const char *kubernetes_version; /* NULL: KUBERNETES_VERSION */
     const char *runtime_name, *runtime_version;
+    bool runtime_is_reconnecting; /* The runtime has been unreachable only briefly, so a ready node stays ready. */
     struct rt_health health;
     const char *stall;   /* why the agent makes no progress; NULL: it does */
     bool shuts_down;     /* the machine is about to go */
@@ -285,7 +286,11 @@ struct node {
     struct node_energy energy;
     bool was_ready; /* it was Ready once, and the API server knows */
     int64_t started_ms, reported_ms;
-    struct image_collector *collector;
+    struct image_collector **collectors; /* Each backend has one. */
+    size_t collectors_len, collectors_emptying;
+    void (*emptied)(void *user);
+    void *emptied_user;
+    int64_t runtime_lost_ms; /* It is 0 while the default backend can be reached. */
     struct node_lease lease;
     struct arena *status_arena;
     struct k8s_node_status status; /* as sent or about to be sent last; parts lie in status_arena and in status_of */

@@ -14,6 +14,8 @@
 
 #define COMPILED_BYTES (16 * KIB)
 
+enum { RUNTIME_GRACE_MS = 30000 }; /* The kubelet also waits this long for its runtime. */
+
 /* ---- images ---------------------------------------------------------------------------------------------- */
 
 static void on_images(void *user, const struct err *err, const void *result)
@@ -28,8 +30,8 @@ static void on_images(void *user, const struct err *err, const void *result)
         log_debug("node", "images cannot be listed", "error=" LOG_Q, LOG_QUOTE(err->msg));
         return;
     }
-    if (n->collector)
-        image_collector_see(n->collector, result);
+    for (size_t i = 0; i < n->collectors_len; i++)
+        image_collector_see(n->collectors[i], result);
     arena_unref(n->images_arena);
     n->images_arena = arena_new(NODE_ARENA_BYTES);
     free(TAKE_PTR(n->compiled));
@@ -79,6 +81,7 @@ static void status_compute(const struct node *n, const struct k8s_node_status *b
         .runtime_name = rt->name,
         .runtime_version = rt->version,
         .health = rt->health(rt),
+        .runtime_is_reconnecting = n->runtime_lost_ms && clock_boot_ms() - n->runtime_lost_ms < RUNTIME_GRACE_MS,
         .stall = n->stall,
         .shuts_down = n->shuts_down,
         .lacks_csi_node = n->opts.has_csi_node && !n->opts.has_csi_node(n->opts.user),
@@ -93,6 +96,10 @@ static void status_compute(const struct node *n, const struct k8s_node_status *b
         .beat = beat,
     };
     node_status_build(&in, before, arena, ret);
+    if (in.health.lists_are_stale && before->node_info.container_runtime_version) {
+        ret->node_info.container_runtime_version = before->node_info.container_runtime_version;
+        ret->runtime_handlers = before->runtime_handlers;
+    }
     if (n->opts.volumes_in_use)
         fill_in_use(n, arena, ret);
 }
@@ -144,7 +151,7 @@ void node_measure(struct node *n)
     struct node_usage usage;
     if (n->opts.refresh)
         n->opts.refresh(n->opts.user);
-    node_usage_measure(n->config, &usage);
+    node_usage_measure(n->config, NULL, &usage);
     a->waiting_percent = node_percent_step(a->waiting_percent, usage.waiting_percent);
     if (n->opts.starts)
         n->opts.starts(n->opts.user, &a->good, &a->failed);
@@ -262,7 +269,7 @@ bool node_patch_labels(struct node *n, const struct k8s_node *now)
     if (str_eq(n->labelled_uid, now->metadata.uid) &&
         memcmp(&n->annotations, &n->annotations_sent, sizeof n->annotations) == 0)
         return false;
-    if (clock_boot_ms() < n->labels_retry_ms)
+    if (clock_boot_ms() < n->labels_retry_ms || n->runtime_lost_ms) /* The handlers may be unknown. */
         return false;
     node_labels(n->facts, n->config, rt->handlers, rt->handlers_len, &now->metadata.labels, arena,
                 &after.metadata.labels);

@@ -28,7 +28,6 @@
 #include "config/config.h"
 #include "k8s/time.h"
 #include "node/facts.h"
-#include "oci/oci.h"
 #include "sandbox/usage.h"
 #include "volume/volume.h"
 
@@ -136,15 +135,16 @@ static void tree_add(struct tree *sum, const struct tree *t)
 }
 
 /* Like eviction, this counts the volumes that the image declares as a part of the writable layer. */
-static struct tree layer_use(const struct config *c, const char *container_id, int64_t *left_ms)
+static struct tree layer_use(const struct rt_usage_container *c, int64_t *left_ms)
 {
-    AUTO(free) char *layer = xasprintf("%s/" RT_OCI_LAYER, c->state_dir, container_id);
-
-    return tree_use(layer, left_ms);
+    if (c->layer_dir)
+        return tree_use(c->layer_dir, left_ms);
+    return c->reported_wall_ns ? (struct tree){ (int64_t)c->reported.rootfs_bytes, (int64_t)c->reported.rootfs_inodes }
+                               : (struct tree){ -1, -1 };
 }
 
 struct layers_sum {
-    const struct config *config;
+    const char *directory;
     struct tree sum;
     int64_t left_ms;
     bool complete;
@@ -153,7 +153,8 @@ struct layers_sum {
 static int layers_sum_add(int dirfd, const char *name, void *user)
 {
     struct layers_sum *layers = user;
-    const struct tree layer = layer_use(layers->config, name, &layers->left_ms);
+    AUTO(free) char *path = xasprintf("%s/%s", layers->directory, name);
+    const struct tree layer = tree_use(path, &layers->left_ms);
 
     (void)dirfd;
     tree_add(&layers->sum, &layer);
@@ -162,10 +163,10 @@ static int layers_sum_add(int dirfd, const char *name, void *user)
 }
 
 /* The node's figure is the sum of the containers' figures, so that each layer is walked only once. */
-static struct tree all_layers_use(const struct config *c, int64_t *left_ms)
+static struct tree all_layers_use(const char *layers_dir, int64_t *left_ms)
 {
-    AUTO(free) char *directory = xasprintf("%s/" RT_OCI_LAYER, c->state_dir, ".");
-    struct layers_sum layers = { .config = c, .left_ms = *left_ms, .complete = true };
+    AUTO(free) char *directory = xasprintf("%s/.", layers_dir);
+    struct layers_sum layers = { .directory = layers_dir, .left_ms = *left_ms, .complete = true };
     const int r = path_each(directory, layers_sum_add, &layers, NULL);
 
     *left_ms = layers.left_ms;
@@ -356,13 +357,33 @@ static void write_system_containers(struct json_writer *w, const struct page *p,
 {
     const struct rt_cgroups *cgroups = p->usage.pods->cgroups;
     const struct rt_usage_group self = measure_self(),
-                                pods = rt_usage_group(cgroups, "/kubepods", p->work.arena, false),
+                                pods = rt_usage_parent(cgroups, p->usage.pods->has_slices, "/kubepods", p->work.arena,
+                                                       false),
                                 runtime = rt_usage_group(cgroups, "/oarsman-conmon", p->work.arena, false);
 
     json_write_key_array(w, "systemContainers");
     write_system_container(w, "kubelet", &self, p->server_started_wall_ns, p->brief);
     write_system_container(w, "runtime", &runtime, booted_wall_ns, p->brief);
     write_system_container(w, "pods", &pods, booted_wall_ns, p->brief);
+    json_write_end(w);
+}
+
+/* A CRI runtime reports one figure for images and writable layers. The kubelet also shows that one twice. */
+static void write_runtime_disks(struct json_writer *w, const struct rt_usage *u, int64_t *left_ms)
+{
+    struct tree of_images = { (int64_t)u->images_bytes, (int64_t)u->images_inodes }, of_containers = of_images;
+    struct volume_room imagefs;
+
+    if (!u->images_dir || volume_measure(u->images_dir, &imagefs) < 0)
+        return;
+    if (u->layers_dir) {
+        AUTO(free) char *images = xasprintf("%s/images/.", u->images_dir);
+        of_images = tree_use(images, left_ms);
+        of_containers = all_layers_use(u->layers_dir, left_ms);
+    }
+    json_write_key_object(w, "runtime");
+    write_fs(w, "imageFs", &imagefs, &of_images);
+    write_fs(w, "containerFs", &imagefs, &of_containers);
     json_write_end(w);
 }
 
@@ -373,7 +394,6 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
     struct rt_usage_group machine = usage_machine(p, &available_bytes);
     const int64_t booted_wall_ns = clock_wall_ns() - clock_boot_ns();
     const struct rt_usage_interface *interfaces;
-    struct volume_room imagefs;
     struct node_usage usage;
 
     json_write_key_object(w, "node");
@@ -388,15 +408,8 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
         size_t len = usage_machine_interfaces(p->work.arena, &interfaces);
         write_network(w, interfaces, len);
         write_fs(w, "fs", nodefs, NULL);
-        if (volume_measure(c->state_dir, &imagefs) == 0) {
-            AUTO(free) char *images = xasprintf("%s/images/.", c->state_dir);
-            const struct tree of_images = tree_use(images, left_ms), of_containers = all_layers_use(c, left_ms);
-            json_write_key_object(w, "runtime");
-            write_fs(w, "imageFs", &imagefs, &of_images);
-            write_fs(w, "containerFs", &imagefs, &of_containers);
-            json_write_end(w);
-        }
-        node_usage_measure(c, &usage);
+        write_runtime_disks(w, p->usage.pods, left_ms);
+        node_usage_measure(c, NULL, &usage);
         json_write_key_object(w, "rlimit");
         write_time(w, "time", clock_wall_ns());
         json_write_key_int(w, "maxpid", usage.pids);
@@ -418,7 +431,7 @@ static void write_container(struct json_writer *w, const struct page *p, const s
     if (!p->brief) {
         const char *name = strrchr(c->log_path, '/');
         AUTO(free) char *logs = xstrndup(c->log_path, name ? (size_t)(name - c->log_path) : 0);
-        const struct tree of_layer = layer_use(p->usage.config, c->id, left_ms), of_logs = tree_use(logs, left_ms);
+        const struct tree of_layer = layer_use(c, left_ms), of_logs = tree_use(logs, left_ms);
         write_fs(w, "rootfs", nodefs, &of_layer);
         write_fs(w, "logs", nodefs, &of_logs);
         tree_add(sum, &of_layer);

@@ -442,7 +442,7 @@ static struct rt_cgroup_io disk_io(dev_t device)
 /* Those of volumes and of images. */
 static void add_disks(const struct page *p, struct usage_row *machine)
 {
-    const char *const folders[] = { p->usage.config->root_dir, p->usage.config->state_dir };
+    const char *const folders[] = { p->usage.config->root_dir, str_or(p->usage.pods->images_dir, "") };
     struct rt_cgroup_io *io = arena_alloc(p->work.arena, ARRAY_LEN(folders) * sizeof(*io));
     struct volume_room *rooms = arena_alloc(p->work.arena, ARRAY_LEN(folders) * sizeof(*rooms));
     struct stat st;
@@ -473,7 +473,8 @@ static void add_groups(struct usage_rows *q)
     static const char *const groups[] = { "/kubepods", "/kubepods/burstable", "/kubepods/besteffort" };
 
     for (size_t i = 0; i < ARRAY_LEN(groups); i++) {
-        const struct rt_usage_group g = rt_usage_group(q->of->usage.pods->cgroups, groups[i], q->of->work.arena, true);
+        const struct rt_usage_group g = rt_usage_parent(q->of->usage.pods->cgroups, q->of->usage.pods->has_slices,
+                                                        groups[i], q->of->work.arena, true);
         struct usage_row *row = add_row(q, GROUPS, &g);
         if (row)
             row->labels = usage_labels(q, NULL, NULL, g.path);

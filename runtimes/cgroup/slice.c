@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/arena.h"
 #include "base/buf.h"
 #include "base/effect.h"
 #include "base/file.h"
@@ -18,6 +19,14 @@
 #define PROPERTIES_DIR "/run/systemd/system.control/%s.d"
 
 enum { SYSTEMCTL_MS = 30000, DEFAULT_PERIOD_US = 100000 };
+
+const struct rt_cgroups *rt_cgroups_without_prefix(const struct rt_cgroups *c, struct arena *arena)
+{
+    struct rt_cgroups *copy = arena_copy(arena, c, sizeof(*c));
+
+    copy->prefix = arena_strdup(arena, "");
+    return copy;
+}
 
 /* A dash separates the levels in the name of a slice, so the dashes of a UID become underscores. */
 char *rt_slice_cgroup(const char *path)

@@ -12,20 +12,27 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "sandbox/sandbox.h"
+#include "cgroup/slice.h"
+#include "network/network.h"
 
 enum { INTERFACES_MAX = 64 }; /* per pod; a CNI plugin rarely creates more than one */
 
 /* ---- on the loop ---- */
 
-static void list_containers(struct rt_usage_pod *pod, const struct rt_container_list *list, struct arena *arena)
+static void list_containers(struct rt_usage_pod *pod, const struct rt_runtime *backend, struct arena *arena)
 {
-    pod->containers = arena_alloc(arena, (list->len + 1) * sizeof(*pod->containers));
-    for (size_t i = 0; pod->containers && i < list->len; i++) {
-        const struct rt_container *c = list->items[i];
+    struct rt_containers *containers = backend->containers;
+    const struct rt_container_list list = containers->ops->list(containers, pod->uid);
+
+    pod->containers = arena_alloc(arena, (list.len + 1) * sizeof(*pod->containers));
+    for (size_t i = 0; pod->containers && i < list.len; i++) {
+        const struct rt_container *c = list.items[i];
         if (c->state != RT_CONTAINER_RUNNING || !str_eq(c->sandbox_id, pod->sandbox_id))
             continue;
         const char *id = arena_strdup(arena, c->id);
+        struct rt_container_usage usage = { .cgroup = NULL };
+        if (containers->ops->usage)
+            usage = containers->ops->usage(containers, id);
         pod->containers[pod->containers_len++] = (struct rt_usage_container){
             .id = id,
             .name = arena_strdup(arena, c->name),
@@ -35,24 +42,42 @@ static void list_containers(struct rt_usage_pod *pod, const struct rt_container_
             .started_wall_ns = c->started_wall_ns,
             .pid = c->pid,
             .resources = c->resources,
-            .group.path = arena_printf(arena, "%s/%s", pod->group.path, id),
+            .group.path = usage.cgroup ? arena_strdup(arena, usage.cgroup)
+                                       : arena_printf(arena, "%s/%s", pod->group.path, id),
+            .layer_dir = backend->layers_dir ? arena_printf(arena, "%s/%s", backend->layers_dir, id) : NULL,
+            .reported = usage.reported,
+            .reported_wall_ns = usage.reported_wall_ns,
         };
     }
 }
 
-struct rt_usage *rt_usage_list(struct arena *arena, const struct rt_cgroups *cgroups, struct rt_sandboxes *sandboxes,
-                               struct rt_containers *containers, const char *pod_uid)
+bool rt_usage_has_slices(struct rt_runtime *runtime)
 {
-    struct rt_sandbox_list list = sandboxes->ops->list(sandboxes, pod_uid);
+    const struct rt_runtime *backend;
+
+    for (size_t i = 0; (backend = rt_backend_at(runtime, i)); i++)
+        if (backend->uses_slices)
+            return true;
+    return false;
+}
+
+struct rt_usage *rt_usage_list(struct arena *arena, const struct rt_cgroups *cgroups, struct rt_runtime *runtime)
+{
+    const struct rt_runtime *by_default = rt_backend_of(runtime, NULL, "");
+    struct rt_sandbox_list list = runtime->sandboxes->ops->list(runtime->sandboxes, NULL);
     struct rt_usage *u = ARENA_NEW(arena, struct rt_usage);
 
     u->arena = arena;
     u->cgroups = cgroups;
+    u->has_slices = rt_usage_has_slices(runtime);
+    u->images_dir = arena_strdup(arena, by_default->images_dir);
+    u->layers_dir = arena_strdup(arena, by_default->layers_dir);
+    u->images_bytes = by_default->images_bytes;
+    u->images_inodes = by_default->images_inodes;
     u->pods = arena_alloc(arena, (list.len + 1) * sizeof(*u->pods));
     for (size_t i = 0; i < list.len; i++) {
         const struct rt_sandbox *s = &list.items[i];
-        const struct rt_sandbox_place *place = rt_sandboxes_place(sandboxes, s->id);
-        if (s->state != RT_SANDBOX_READY || !place)
+        if (s->state != RT_SANDBOX_READY)
             continue;
         struct rt_usage_pod *pod = &u->pods[u->len++];
         *pod = (struct rt_usage_pod){
@@ -61,13 +86,14 @@ struct rt_usage *rt_usage_list(struct arena *arena, const struct rt_cgroups *cgr
             .namespace_ = arena_strdup(arena, s->namespace_),
             .sandbox_id = arena_strdup(arena, s->id),
             .created_wall_ns = s->created_wall_ns,
-            .own_network = place->net_ns != NULL,
+            .own_network = s->own_network,
+            .cgroup_is_absolute = s->cgroup_is_absolute,
             .resources = s->resources,
-            .group.path = arena_strdup(arena, place->cgroup_parent),
+            .group.path = arena_strdup(arena, str_or(s->cgroup, "")),
         };
-        const struct rt_container_list own = containers->ops->list(containers, pod->uid);
-        list_containers(pod, &own, arena);
     }
+    for (size_t i = 0; i < u->len; i++)
+        list_containers(&u->pods[i], rt_backend_of(runtime, u->pods[i].uid, ""), arena);
     return u;
 }
 
@@ -90,6 +116,31 @@ struct rt_usage_group rt_usage_group(const struct rt_cgroups *cgroups, const cha
     AUTO(rt_cgroup_reader_free) struct rt_cgroup_reader *reader = rt_cgroup_reader_new(cgroups);
 
     return measure_cgroup(cgroups, reader, path, arena, RT_CGROUP_EVERYTHING, io);
+}
+
+struct rt_usage_group rt_usage_parent(const struct rt_cgroups *cgroups, bool has_slices, const char *path,
+                                      struct arena *arena, bool io)
+{
+    struct rt_usage_group sum = rt_usage_group(cgroups, path, arena, io);
+
+    if (!has_slices)
+        return sum;
+    AUTO(free) char *slice_path = rt_slice_cgroup(path);
+    const struct rt_usage_group slice =
+        rt_usage_group(rt_cgroups_without_prefix(cgroups, arena), slice_path, arena, io);
+    if (!sum.known)
+        return slice;
+    sum.used.cpu_usage_ns += slice.used.cpu_usage_ns;
+    sum.used.cpu_user_ns += slice.used.cpu_user_ns;
+    sum.used.cpu_system_ns += slice.used.cpu_system_ns;
+    sum.used.memory_usage_bytes += slice.used.memory_usage_bytes;
+    sum.used.memory_working_set_bytes += slice.used.memory_working_set_bytes;
+    sum.used.memory_rss_bytes += slice.used.memory_rss_bytes;
+    sum.used.memory_cache_bytes += slice.used.memory_cache_bytes;
+    sum.used.memory_swap_bytes += slice.used.memory_swap_bytes;
+    sum.used.page_faults += slice.used.page_faults;
+    sum.used.major_page_faults += slice.used.major_page_faults;
+    return sum;
 }
 
 size_t rt_usage_interfaces(const char *text, struct arena *arena, const struct rt_usage_interface **ret)
@@ -141,26 +192,56 @@ static unsigned details_to_read(unsigned what, const struct rt_resources *resour
            (resources->cpu_quota_us > 0 ? RT_CGROUP_THROTTLING : 0);
 }
 
-static void measure_member(const struct rt_usage *u, struct rt_cgroup_reader *reader, unsigned what,
+struct usage_source {
+    const struct rt_cgroups *cgroups;
+    struct rt_cgroup_reader *reader;
+};
+
+static void measure_member(const struct rt_usage *u, const struct usage_source *source, unsigned what,
                            const struct rt_resources *resources, bool is_pod, struct rt_usage_group *g)
 {
-    *g = measure_cgroup(u->cgroups, reader, g->path, u->arena, details_to_read(what, resources, is_pod),
+    *g = measure_cgroup(source->cgroups, source->reader, g->path, u->arena, details_to_read(what, resources, is_pod),
                         what & RT_USAGE_IO);
     if (resources->memory_bytes < 0)
         g->used.memory_limit_bytes = UINT64_MAX;
 }
 
+/* A container in a virtual machine has no cgroup on the node. */
+static void use_reported_usage(struct rt_usage_container *c)
+{
+    if (c->group.known || !c->reported_wall_ns)
+        return;
+    c->group.known = true;
+    c->group.wall_ns = c->reported_wall_ns;
+    c->group.used = (struct rt_cgroup_usage){
+        .cpu_usage_ns = c->reported.cpu_usage_ns,
+        .memory_usage_bytes = c->reported.memory_usage_bytes,
+        .memory_working_set_bytes = c->reported.memory_working_set_bytes,
+        .memory_rss_bytes = c->reported.memory_rss_bytes,
+        .page_faults = c->reported.page_faults,
+        .major_page_faults = c->reported.major_page_faults,
+        .pids = c->reported.pids,
+        .memory_limit_bytes = c->resources.memory_bytes > 0 ? (uint64_t)c->resources.memory_bytes : UINT64_MAX,
+    };
+}
+
 void rt_usage_measure(struct rt_usage *u, unsigned what)
 {
+    const struct rt_cgroups *top = rt_cgroups_without_prefix(u->cgroups, u->arena);
     AUTO(rt_cgroup_reader_free) struct rt_cgroup_reader *reader = rt_cgroup_reader_new(u->cgroups);
+    AUTO(rt_cgroup_reader_free) struct rt_cgroup_reader *top_reader = rt_cgroup_reader_new(top);
+    const struct usage_source relative = { u->cgroups, reader }, absolute = { top, top_reader };
 
     for (size_t i = 0; i < u->len; i++) {
         struct rt_usage_pod *pod = &u->pods[i];
+        const struct usage_source *source = pod->cgroup_is_absolute ? &absolute : &relative;
         if (what & RT_USAGE_PODS)
-            measure_member(u, reader, what, &pod->resources, true, &pod->group);
+            measure_member(u, source, what, &pod->resources, true, &pod->group);
         if (what & RT_USAGE_NETWORK)
             measure_network(pod, u->arena);
-        for (size_t k = 0; (what & RT_USAGE_CONTAINERS) && k < pod->containers_len; k++)
-            measure_member(u, reader, what, &pod->containers[k].resources, false, &pod->containers[k].group);
+        for (size_t k = 0; (what & RT_USAGE_CONTAINERS) && k < pod->containers_len; k++) {
+            measure_member(u, source, what, &pod->containers[k].resources, false, &pod->containers[k].group);
+            use_reported_usage(&pod->containers[k]);
+        }
     }
 }

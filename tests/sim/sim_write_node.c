@@ -16,8 +16,9 @@ enum { SECOND_MS = 1000, MINUTE_MS = 60000 };
 
 /* ---- The machine never changes. ---- */
 
-void node_usage_measure(const struct config *config, struct node_usage *ret)
+void node_usage_measure(const struct config *config, const char *images_dir, struct node_usage *ret)
 {
+    (void)images_dir;
     (void)config;
     *ret = (struct node_usage){ .waiting_percent = 0 };
 }

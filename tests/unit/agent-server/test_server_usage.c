@@ -50,6 +50,7 @@ static void usage(void *user, struct arena *arena, struct server_usage *ret)
           .started_wall_ns = 2000000000,
           .pid = 1 << 30, /* nobody */
           .resources = { .cpu_quota_us = 25000, .cpu_period_us = 100000, .cpu_shares = 256 },
+          .layer_dir = arena_strdup(arena, fact_path(RT_OCI_LAYER, "c1")),
           .group.path = "/p/c1" },
         { .id = "c2", .name = "old", .image = "", .group.path = "/p/ended" },
     };
@@ -69,6 +70,8 @@ static void usage(void *user, struct arena *arena, struct server_usage *ret)
     u->pods[1] = (struct rt_usage_pod){
         .uid = "v", .name = "web", .namespace_ = "ns", .created_wall_ns = -1, .group.path = "/kubepods"
     };
+    u->images_dir = arena_strdup(arena, fact_folder());
+    u->layers_dir = arena_strdup(arena, fact_path("containers"));
     static struct config config;
     config.root_dir = config.state_dir = (char *)(uintptr_t)fact_folder();
     *ret = (struct server_usage){ .pods = u, .config = &config, .node_name = "n", .cpus = 4, .memory_bytes = 1 << 30 };

@@ -10,6 +10,11 @@
 
 #include "rt/runtime.h"
 
+struct rt_cgroups;
+
+/* Returns the same hierarchies without the prefix, for reading. The result borrows from c, and must not be freed. */
+const struct rt_cgroups *rt_cgroups_without_prefix(const struct rt_cgroups *c, struct arena *arena);
+
 /* Returns "/kubepods.slice/kubepods-burstable.slice/kubepods-burstable-podUID.slice". The caller frees it. Pure. */
 char *rt_slice_cgroup(const char *path);
 /* Returns the assignments for "systemctl set-property". A limit of 0 has none. The caller frees the list. Pure. */

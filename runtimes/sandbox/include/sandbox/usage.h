@@ -4,7 +4,7 @@
  *
  * Nothing is measured without a request. The event loop lists the pods, and a worker reads their many small files:
  *
- *     u = rt_usage_list(arena, cgroups, sandboxes, containers, NULL);       on the loop
+ *     u = rt_usage_list(arena, cgroups, runtime);                           on the loop
  *     rt_usage_measure(u, RT_USAGE_PODS | RT_USAGE_NETWORK);                on a worker; u is immutable afterwards
  */
 #pragma once
@@ -35,12 +35,15 @@ struct rt_usage_container {                   /* a running container */
     int64_t started_wall_ns, pid;
     struct rt_resources resources;
     struct rt_usage_group group;
+    const char *layer_dir; /* The writable layer. If it is NULL, only the reported size is known. */
+    struct rt_container_stats reported;
+    int64_t reported_wall_ns; /* It is 0 if the backend has reported nothing. */
 };
 
 struct rt_usage_pod { /* a pod whose sandbox is ready */
     const char *uid, *name, *namespace_, *sandbox_id;
     int64_t created_wall_ns;
-    bool own_network;
+    bool own_network, cgroup_is_absolute;
     struct rt_resources resources;
     struct rt_usage_group group;
     const struct rt_usage_interface *interfaces;
@@ -54,11 +57,14 @@ struct rt_usage {
     const struct rt_cgroups *cgroups;
     struct rt_usage_pod *pods;
     size_t len;
+    bool has_slices; /* A backend keeps its pods in systemd slices. */
+    /* These are those of the default backend. */
+    const char *images_dir, *layers_dir;
+    uint64_t images_bytes, images_inodes;
 };
 
-/* Lists one pod, or all if pod_uid is NULL. cgroups is borrowed until the measurement has ended. */
-struct rt_usage *rt_usage_list(struct arena *arena, const struct rt_cgroups *cgroups, struct rt_sandboxes *sandboxes,
-                               struct rt_containers *containers, const char *pod_uid);
+/* Lists the pods of all backends. cgroups is borrowed until the measurement has ended. */
+struct rt_usage *rt_usage_list(struct arena *arena, const struct rt_cgroups *cgroups, struct rt_runtime *runtime);
 
 enum {
     RT_USAGE_CONTAINERS = 1, /* the containers' cgroups */
@@ -72,5 +78,9 @@ enum {
 void rt_usage_measure(struct rt_usage *u, unsigned what);
 /* Measures one cgroup. path has no prefix, as in "/kubepods". */
 struct rt_usage_group rt_usage_group(const struct rt_cgroups *cgroups, const char *path, struct arena *arena, bool io);
+/* Measures a parent of pods. With has_slices, the totals include those of the slice of that name. */
+struct rt_usage_group rt_usage_parent(const struct rt_cgroups *cgroups, bool has_slices, const char *path,
+                                      struct arena *arena, bool io);
+bool rt_usage_has_slices(struct rt_runtime *runtime);
 /* Parses /proc/PID/net/dev into the arena. It omits lo and the node's ends of pods' veth pairs. Pure. */
 size_t rt_usage_interfaces(const char *text, struct arena *arena, const struct rt_usage_interface **ret);
