@@ -339,7 +339,7 @@ void cni_request_capabilities(const struct rt_network_pod *pod, const char *cgro
 
 /* ---- a plugin's output ---- */
 
-enum { MESSAGE_BYTES = 600 };
+enum { MESSAGE_BYTES = ERR_MSG_MAX - 200 }; /* The callers add the names of the plugin and the sandbox. */
 
 #define CNI_INTERFACE_FIELDS(F)             \
     F(value, const char *, name, "name", 0) \
@@ -416,17 +416,39 @@ int cni_result_addresses(const char *text, size_t len, struct arena *arena, stru
     return 0;
 }
 
+/* Omits the middle of a long text, because a chain of wrapped errors ends with the cause. UTF-8 sequences stay whole. */
+static const char *shorten_message(const char *text, size_t len, size_t max_bytes, struct arena *arena)
+{
+    static const char gap[] = " [...] ";
+
+    if (len <= max_bytes)
+        return str_or(arena_strndup(arena, text, len), "");
+    size_t head = max_bytes / 8, tail = max_bytes - head - strlen(gap);
+
+    while (head > 0 && (text[head] & 0xc0) == 0x80)
+        head--;
+    while (tail > 0 && (text[len - tail] & 0xc0) == 0x80)
+        tail--;
+    return str_or(arena_printf(arena, "%.*s%s%.*s", (int)head, text, gap, (int)tail, text + len - tail), gap);
+}
+
+/* The details get a third of the space, and all that the message does not need. */
+static void set_plugin_error(const char *msg, const char *details, struct arena *arena, struct err *ret)
+{
+    msg = shorten_message(msg, strlen(msg), MESSAGE_BYTES - strnlen(details, MESSAGE_BYTES / 3), arena);
+    details = shorten_message(details, strlen(details), MESSAGE_BYTES - strlen(msg), arena);
+    (void)err_set(ret, -EIO, "%s%s%s", msg, *details ? "; " : "", details);
+}
+
 void cni_result_error(const char *out, size_t out_len, const char *error_out, int exit_code, struct err *ret)
 {
     struct arena *arena = arena_new(4 * LIMIT_CNI_RESULT_BYTES);
     size_t line = strcspn(str_or(error_out, ""), "\n");
     struct cni_error e;
     if (json_decode(&cni_error_type, out, out_len, NULL, arena, &e, NULL) == 0 && !str_empty(e.msg))
-        (void)err_set(ret, -EIO, "%.*s%s%.*s", MESSAGE_BYTES, e.msg, str_empty(e.details) ? "" : "; ",
-                      MESSAGE_BYTES / 2, str_or(e.details, ""));
+        set_plugin_error(e.msg, str_or(e.details, ""), arena, ret);
     else if (!str_empty(error_out))
-        (void)err_set(ret, -EIO, "exit code %d: %.*s", exit_code, (int)(line < MESSAGE_BYTES ? line : MESSAGE_BYTES),
-                      error_out);
+        (void)err_set(ret, -EIO, "exit code %d: %s", exit_code, shorten_message(error_out, line, MESSAGE_BYTES, arena));
     else
         (void)err_set(ret, -EIO, "exit code %d without a message", exit_code);
     arena_unref(arena);

@@ -77,6 +77,27 @@ FACT(a_failure_has_the_plugins_message)
     }
 }
 
+FACT(a_long_error_keeps_its_start_and_its_cause)
+{
+    AUTO(buf_done) struct buf filler = BUF_TEXT;
+
+    for (int i = 0; i < 1000; i++)
+        buf_puts(&filler, "€");
+    AUTO(free) char *text = xasprintf("CmdAdd: %s: link not found", buf_str(&filler));
+    const char *const cases[][2] = { { text, "" }, { "CmdAdd", text }, { text, text }, { "", "" } };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(free) char *out = xasprintf("{\"msg\":\"%s\",\"details\":\"%s\"}", cases[i][0], cases[i][1]);
+        struct err err = ERR_INIT;
+
+        cni_result_error(out, strlen(out), text, 1, &err);
+        (void)err_wrap(&err, "network of sandbox %064d: plugin type=\"multus-shim\" failed (add)", 0);
+        assert_non_null(strstr(err.msg, "CmdAdd: €"));
+        assert_non_null(strstr(err.msg, "€ [...] €"));
+        assert_true(str_has_suffix(err.msg, "€: link not found"));
+    }
+}
+
 FACT(some_errors_of_del_mean_that_nothing_is_left)
 {
     static const struct {
