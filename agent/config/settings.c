@@ -272,6 +272,15 @@ const struct setting settings[] = {
       .help = "directory on a tmpfs for state that ends with a reboot" },
     { OARSMAN("oldLogsMaxSize"), BYTES(old_logs_bytes, 0, INT64_MAX), .flag = "old-logs-max-size", .fallback = "10Mi",
       .help = "size limit for the logs of container runs older than the previous one (oarsman logs --previous=3)" },
+    { OARSMAN("deletedLogsMaxAge"), DURATION(deleted_logs_ms, 0, 365 * (int64_t)DAY_MS), .flag = "deleted-logs-max-age",
+      .fallback = "0s",
+      .help = "how long the logs of deleted pods are kept for oarsman logs; 0s removes them with the pod" },
+    { OARSMAN("deletedLogsMaxSize"), BYTES(deleted_logs_bytes, 0, INT64_MAX), .flag = "deleted-logs-max-size",
+      .fallback = "256Mi", .help = "size limit for the logs of all deleted pods together" },
+    { OARSMAN("maxStartupCPUBoost"), DURATION(max_boost_ms, 0, 3600000), .flag = "max-startup-cpu-boost",
+      .fallback = "0s",
+      .help = "longest time that a starting container may run without its CPU limit, if an annotation "
+              "requests it; 0s allows none" },
     { OARSMAN("stallTimeout"), DURATION(stall_timeout_ms, 2000, 3600000), .flag = "stall-timeout", .fallback = "1m",
       .help = "time after which blocked workers make /healthz fail and the node NotReady; a blocked event loop gets "
               "half of it" },

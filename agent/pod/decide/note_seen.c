@@ -15,6 +15,7 @@
 
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/oom.h"
 #include "decide_private.h"
 
 /* The current run, known better: changed is a copy of it with something else in it. */
@@ -60,6 +61,8 @@ static void next_run(struct container_record *c)
     c->live.reported_backoff = c->live.reported_killing = c->live.left = false;
     c->live.previous_ended = c->live.ended;
     c->live.exit_seen_boot_ns = 0;
+    free(c->live.oom.last_kill);
+    c->live.oom = (struct run_oom){ .kills = 0 };
     c->health = (struct run_health){ .probes = { PROBE_UNDECIDED } };
 }
 
@@ -124,6 +127,8 @@ static void see_container(struct pod_record *r, const struct k8s_pod *pod, const
     }
     if (!known || seen->attempt > c->current->attempt)
         next_run(c);
+    if (seen->oom_killed && seen->state == RT_CONTAINER_EXITED && c->current->state != RT_CONTAINER_EXITED)
+        c->live.oom.at_exit = true;
     see_run(&c->current, seen);
 }
 
@@ -504,6 +509,7 @@ void note_seen(struct pod_record *r, const struct k8s_pod *pod, const struct pod
     for (size_t i = 0; i < r->containers_len; i++)
         settle_container(r, pod, &r->containers[i], seen, now);
     see_moments(r, now);
+    oom_add_events(r, now, events);
     see_sandboxes(r, pod, seen);
     see_reasons_to_stop(r, pod, seen, now, events);
     if (pod)

@@ -109,6 +109,9 @@ void pod_plan_done(struct pod_plan *p)
 static void plan_wakes(struct planner *p)
 {
     const struct k8s_pod *pod = p->pod;
+    for (size_t i = 0; i < p->r->containers_len; i++)
+        if (p->r->containers[i].live.oom.kills)
+            planner_wake_at(p, p->r->containers[i].live.oom.due_boot_ns);
     if (pod_ends(pod, p->r))
         return;
     if (pod->spec.active_deadline_seconds.has && p->r->live.started.boot_ns) /* what is past, note_seen() has seen */

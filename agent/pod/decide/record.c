@@ -73,6 +73,7 @@ static void container_record_done(struct container_record *c)
     retry_clear(&c->live.pull);
     retry_clear(&c->live.create);
     retry_clear(&c->live.stop);
+    free(c->live.oom.last_kill);
 }
 
 static void pod_live_done(struct pod_live *l)

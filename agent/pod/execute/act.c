@@ -407,8 +407,12 @@ static void forget_pod(struct loop_timer *t)
     }
     if (failed && call_retry(call, FORGET_RETRY_MAX_MS, forget_pod))
         return;
-    pod_files_remove_tree(call->all->ports->files, path_of_logs(call->all, r->namespace_, r->name, r->uid, arena),
-                          on_logs_removed, call);
+    const struct pod_ports *ports = call->all->ports;
+    const char *logs = path_of_logs(call->all, r->namespace_, r->name, r->uid, arena);
+    if (ports->log_retention)
+        ports->log_retention->add(ports->log_retention, logs, on_logs_removed, call);
+    else
+        pod_files_remove_tree(ports->files, logs, on_logs_removed, call);
 }
 
 /* ---- all of them ---- */

@@ -232,6 +232,7 @@ static void create_translated(struct pod_call *call, const struct container_ref 
         return;
     }
     report_warnings(call->worker, WORD_ENV_NAMES, made->skipped);
+    boost_configure(call, ref, &made->config);
     call->made = made;
     create_write_files(call, &in);
 }

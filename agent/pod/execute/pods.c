@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/oom.h"
 #include "decide/resize.h"
 #include "pod/recover.h"
 #include "record/codec.h"
@@ -348,6 +349,8 @@ void pods_sources_ready(struct pods *p)
 
 void pods_settings_changed(struct pods *p)
 {
+    if (p->ports->log_retention && p->settings->policy.disk_is_short)
+        p->ports->log_retention->reclaim(p->ports->log_retention);
     reconcile_active(p);
     qos_groups_follow(p);
 }
@@ -378,6 +381,15 @@ int pods_evict(struct pods *p, const char *uid, const char *reason, const char *
     note_eviction(w->record, reason, message, grace_ms, &now);
     worker_dirty(w);
     return 0;
+}
+
+void pods_note_oom_kill(struct pods *p, const struct oom_kill *kill)
+{
+    const struct now now = clock_now();
+    struct pod_worker *w;
+    for (size_t i = 0; (w = worker_next_active(p, &i));)
+        if (oom_note_kill(w->record, kill, &now))
+            worker_dirty(w);
 }
 
 static void pods_on_probed(void *user, const char *uid, const char *container, uint32_t attempt, enum probe_kind kind,

@@ -495,10 +495,10 @@ static void log_waiting(struct pod_worker *w, const struct pod_plan *plan)
     w->waits_for = now;
 }
 
-static void arm(struct pod_worker *w, const struct pod_plan *plan, const struct now *now)
+static void arm(struct pod_worker *w, const struct pod_plan *plan, int64_t boost_wake_ns, const struct now *now)
 {
     bool retries = w->status_retry.not_before_boot_ns > now->boot_ns;
-    const int64_t promises_ns[] = { plan->wake_boot_ns, report_save_held_until(w),
+    const int64_t promises_ns[] = { plan->wake_boot_ns, boost_wake_ns, report_save_held_until(w),
                                     retries ? w->status_retry.not_before_boot_ns : report_held_until(w) };
     int64_t due_ns = 0;
     for (size_t i = 0; i < ARRAY_LEN(promises_ns); i++)
@@ -595,7 +595,7 @@ void reconcile_pod(struct pod_worker *w)
     update_liveness(w, &seen);
     seen.has_claims = observe_claims(w);
     ask_for_references(w, &seen, arena);
-    if (seen.listed)
+    if (seen.listed && !w->boost.in_flight)
         grant_resize(w, arena, &events);
     enum pod_stage stage = pod_stage(worker_pod(w), w->record, &seen);
     log_debug("pod", "look", "pod=%s/%s stage=%s", w->record->namespace_, w->record->name, stage_name(stage));
@@ -609,7 +609,7 @@ void reconcile_pod(struct pod_worker *w)
         if (report_compute(w, &seen, &now) || plan.len) /* else nothing was noted since */
             report_save(w, &now);
         report_send(w, &now);
-        arm(w, &plan, &now);
+        arm(w, &plan, boost_reconcile(w, &seen, &now), &now);
     }
     qos_groups_set_request(w, pod_holding_resources(w));
     cache_requests(w);

@@ -26,6 +26,15 @@ struct report {          /* one computed status, self-contained */
 };
 void report_done(struct report *r);
 
+struct pod_boost { /* See boost.c. */
+    bool is_used;  /* A run of the pod has been boosted. */
+    bool in_flight;
+    unsigned failures;
+    const char *cause; /* of the last step */
+    int64_t retry_boot_ns;
+    int64_t pod_quota_us; /* of the pod's cgroup; 0 if unknown */
+};
+
 struct pod_worker {
     struct pods *all;
     struct list dirty;            /* in all->dirty */
@@ -48,6 +57,7 @@ struct pod_worker {
     struct memory_controls qos_group_memory; /* likewise */
     struct admission_requests requests;      /* as of the last pass, if has_requests */
     bool has_requests;
+    struct pod_boost boost;
 
     struct report status, sent, server; /* see report.c */
     bool status_in_object;              /* The object shows the final status, so the three reports are empty. */
@@ -227,6 +237,13 @@ bool hook_after_start(struct pod_call *call, void (*started)(struct pod_call *ca
                       void (*stop)(struct pod_call *call, int64_t grace_ms));
 void hook_cancel(struct pod_call *call);              /* its hook, if one is under way */
 void hook_say(struct pod_call *call, enum word word); /* about its container */
+
+/* ---- boost.c ---- */
+
+/* Removes the CPU quota from the configuration of a new run, if its pod requests that and the node allows it. */
+void boost_configure(struct pod_call *call, const struct container_ref *c, struct rt_container_config *config);
+/* Starts the next change of a quota. Returns the boot time at which it needs another pass, or 0. */
+int64_t boost_reconcile(struct pod_worker *w, const struct pod_observed *seen, const struct now *now);
 
 /* ---- report.c ---- */
 

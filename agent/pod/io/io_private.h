@@ -26,5 +26,11 @@ int log_files_rotate(const char *path, int64_t max_bytes, int64_t max_files, str
  * max_bytes are left. Blocking. */
 void log_files_prune(const char *path, int64_t max_bytes);
 
+/* Returns NULL if there are no logs to retain or to remove. settings is borrowed. */
+struct config;
+struct pod_log_retention *log_retention_new(struct loop *loop, const struct pod_settings *settings,
+                                            const struct config *config);
+void log_retention_free(struct pod_log_retention *port);
+
 int pod_store_new(struct loop *loop, const char *dir, struct pod_store **ret, struct err *err);
 struct pod_store *pod_store_free(struct pod_store *s); /* waits for what is being written */

@@ -93,6 +93,7 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
         .log_max_files = c->log_max_files,
         .log_check_ms = c->log_monitor_ms,
         .old_logs_bytes = c->old_logs_bytes,
+        .max_boost_ms = c->max_boost_ms,
         .image_access = { .mode = rt_access_mode_from_name(config_image_verification_policy(c)),
                           .allowlist = (const char *const *)c->image_verification_allowlist },
         .compute = { .memory_capacity_bytes = (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE),
@@ -162,6 +163,7 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         .refs = o->refs,
         .volumes = pod_volumes_new(loop, &r->settings, o->csi),
         .files = pod_files_new(loop),
+        .log_retention = log_retention_new(loop, &r->settings, o->config),
         .probes = probes_new(loop, r->checks, o->cluster),
         .hooks = hooks_new(loop, r->checks, o->cluster),
         .devices = o->devices,
@@ -182,6 +184,7 @@ struct runner *runner_free(struct runner *r)
     if (!r)
         return NULL;
     eviction_free(r->eviction);
+    log_retention_free(TAKE_PTR(r->ports.log_retention));
     pod_volumes_free(r->ports.volumes);
     pod_files_free(r->ports.files);
     pod_store_free(r->ports.store);

@@ -63,6 +63,9 @@ void pods_refs_changed(struct pods *p, const char *uid);
  * -ENOENT: no such pod. */
 int pods_evict(struct pods *p, const char *uid, const char *reason, const char *message,
                const struct json_map *annotations, int64_t grace_ms);
+/* The kernel has killed a process. If it was in a container, the pod gets an event. */
+struct oom_kill;
+void pods_note_oom_kill(struct pods *p, const struct oom_kill *kill);
 /* The machine goes down: no pod is taken on, and those that are here have failed, Terminated, one group after the
  * other. A group has those of its priority and above, up to the next one's; the first has those below, too. Sorted by
  * priority; borrowed until done(), which comes when all have ended and the cluster knows, or when the time is over. */

@@ -238,6 +238,14 @@ void pod_store_remove(struct pod_store *s, const char *uid);
 /* Removes the stored copy of the objects that the pod refers to. */
 void pod_store_remove_refs(struct pod_store *s, const char *uid);
 
+/* ---- the logs of deleted pods ---- */
+
+struct pod_log_retention {
+    /* Moves a pod's log directory away, or removes it if it cannot be retained. */
+    void (*add)(struct pod_log_retention *r, const char *pod_dir, pod_done_fn done, void *user);
+    void (*reclaim)(struct pod_log_retention *r); /* The node has disk pressure. */
+};
+
 /* ---- all of it ---- */
 
 struct pod_ports {
@@ -248,6 +256,7 @@ struct pod_ports {
     struct pod_refs *refs;
     struct pod_volumes *volumes;
     struct pod_files *files;
+    struct pod_log_retention *log_retention; /* NULL: logs are removed with their pod. */
     struct pod_store *store;
     struct probes *probes;
     struct hooks *hooks;

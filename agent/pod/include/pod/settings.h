@@ -36,6 +36,7 @@ struct pod_settings {
     int64_t log_max_files;             /* of one container, the current one included */
     int64_t log_check_ms;
     int64_t old_logs_bytes; /* of one container's runs before the previous one; 0: none are kept */
+    int64_t max_boost_ms;   /* the longest startup CPU boost; 0: none is allowed */
     struct rlimit_policy rlimits;
     struct rt_access_policy image_access;
     struct compute_facts compute;

@@ -48,6 +48,14 @@ struct retry { /* an action that failed and is tried again; all zero: free to go
 /* A container that must not run twice is started only after a record that names its run has been synced to the disk. */
 enum run_sync { RUN_SYNC_NONE, RUN_SYNC_NEEDED, RUN_SYNC_IN_FLIGHT, RUN_SYNC_DONE };
 
+struct run_oom {         /* See oom.h. */
+    uint32_t kills;      /* that no event has reported yet */
+    char *last_kill;     /* a description; NULL if there was none */
+    int64_t due_boot_ns; /* the earliest time of the next event */
+    int32_t interval_s;  /* between events; 0 before the first one */
+    bool at_exit;        /* This agent has seen the exit, and the runtime has reported an OOM kill. */
+};
+
 struct container_live {
     enum pod_act in_flight;    /* ACT_NONE: nothing */
     int64_t in_flight_stop_ms; /* grace of the stop under way */
@@ -64,6 +72,7 @@ struct container_live {
     struct moment started, ended;    /* the current run */
     struct moment previous_ended;    /* the one before */
     struct moment backoff;           /* backoff_wall_ns */
+    struct run_oom oom;              /* of the current run */
     bool waits_for_nobody;           /* the wait before the next restart is not its: it has another image */
     bool backoff_grew;               /* while this agent has run */
     bool reported_backoff;           /* BackOff was said for the current instance */

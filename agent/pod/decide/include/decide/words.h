@@ -56,6 +56,12 @@ enum word {
     WORD_RESIZE_STARTED,    /* what is allocated, as JSON; also those that follow */
     WORD_RESIZE_COMPLETED,
     WORD_RESIZE_FAILED,
+    WORD_OOM_CONTAINER,   /* container, exit code, victims */
+    WORD_OOM_PROCESS,     /* container, victims */
+    WORD_BOOST_REFUSED,   /* error */
+    WORD_BOOST_ENDED,     /* cause */
+    WORD_BOOST_FAILED,    /* error */
+    WORD_KILLING_BOOSTED, /* container */
     WORD_PULL_SECRETS,    /* names, separated by commas */
     WORD_DNS_CONFIG,      /* message */
     WORD_NO_CLUSTER_DNS,  /* pod */
