@@ -6,7 +6,7 @@ oarsman_component(rt_contract
   LINK base base_json)
 
 oarsman_component(rt_operation
-  SOURCES object.c
+  SOURCES masked_paths.c object.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK rt_contract base_json base_io
   LINK_PRIVATE base_state_file)
