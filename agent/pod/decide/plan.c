@@ -418,6 +418,7 @@ static void plan_start(struct planner *p, const struct container_record *rec)
     p->wants_sandbox = true;
     const char *what = !p->r->live.volumes_ready                ? "the pod's volumes"
                        : syncs                                  ? "the sync of its record: it must not run twice"
+                       : p->seen->awaits_cpusets                ? "the update of the cpusets"
                        : p->before != PROGRESS_PAST             ? "the containers before it"
                        : !planner_may_try(p, &rec->live.create) ? "the next try: it could not be started"
                                                                 : NULL;

@@ -194,6 +194,16 @@ void resize_see(struct pod_record *r, const struct k8s_pod *pod)
     }
 }
 
+void note_exclusive_cpus(struct pod_record *r, const struct k8s_pod *pod, const struct pod_observed *seen,
+                         bool has_them)
+{
+    if (r->exclusive_cpus == has_them || r->live.in_flight[LANE_RESIZE] != ACT_NONE)
+        return;
+    r->exclusive_cpus = has_them;
+    if (!r->resizing && (seen->sandboxes_len || r->live.in_flight[LANE_SANDBOX] != ACT_NONE))
+        r->resizing = pod->metadata.generation ? pod->metadata.generation : 1;
+}
+
 /* ---- the way ---- */
 
 /* -1 is without a limit; 0: not known, so that any value is as much a rise. */

@@ -50,13 +50,12 @@ const struct k8s_quantity *container_ceiling(const struct k8s_pod *pod, const st
     return (own && !k8s_quantity_is_zero(own)) || !whole ? own : k8s_resource_list_get(&whole->limits, resource);
 }
 
-/* What the containers ask for, whatever the pod does as a whole. */
-static int64_t containers_request(const struct k8s_pod *pod, const char *resource)
+int64_t containers_peak(const struct k8s_pod *pod, container_amount_fn amount_of, const char *resource)
 {
     int64_t sidecars = 0, mains = 0, inits = 0;
     for (size_t i = 0; i < containers_len(pod); i++) {
         struct container_ref c = containers_at(pod, i);
-        int64_t own = container_request(c.spec, resource);
+        int64_t own = amount_of(c.spec, resource);
         if (c.kind == CONTAINER_SIDECAR)
             sidecars = sum(sidecars, own);
         else if (c.kind == CONTAINER_MAIN)
@@ -68,6 +67,12 @@ static int64_t containers_request(const struct k8s_pod *pod, const char *resourc
     }
     int64_t together = sum(sidecars, mains);
     return together > inits ? together : inits;
+}
+
+/* What the containers ask for, whatever the pod does as a whole. */
+static int64_t containers_request(const struct k8s_pod *pod, const char *resource)
+{
+    return containers_peak(pod, container_request, resource);
 }
 
 int64_t pod_request(const struct k8s_pod *pod, const char *resource)
@@ -147,6 +152,17 @@ enum qos pod_qos(const struct k8s_pod *pod)
             return QOS_BURSTABLE;
     }
     return all;
+}
+
+bool pod_is_pinnable(const struct k8s_pod *pod)
+{
+    return !pod_has_own_resources(pod) && pod_qos(pod) == QOS_GUARANTEED;
+}
+
+int64_t container_whole_cpus(const struct k8s_container *c)
+{
+    const int64_t milli = container_request(c, "cpu");
+    return milli > 0 && milli % 1000 == 0 ? milli / 1000 : 0;
 }
 
 /* ---- for the kernel ---- */
@@ -288,9 +304,10 @@ struct compute container_compute(const struct k8s_pod *pod, const struct contain
     const struct k8s_quantity *request = k8s_resource_list_get(&c->spec->resources.requests, "cpu");
     int64_t memory = number_of(container_ceiling(pod, c->spec, "memory"), "memory");
     int64_t cpu = number_of(container_ceiling(pod, c->spec, "cpu"), "cpu");
+    const bool is_pinned = facts->exclusive_cpus && container_whole_cpus(c->spec);
     return (struct compute){
         .cpu_shares = rt_cpu_shares(request ? number_of(request, "cpu") : cpu),
-        .cpu_quota_us = facts->no_cpu_quota ? -1 : cpu_quota_from_milli(cpu, period_us(facts)),
+        .cpu_quota_us = facts->no_cpu_quota || is_pinned ? -1 : cpu_quota_from_milli(cpu, period_us(facts)),
         .cpu_period_us = (uint64_t)period_us(facts),
         .memory_bytes = memory > 0 ? memory : -1,
         .memory = memory_controls_of_container(pod, c->spec, facts),
@@ -343,7 +360,9 @@ struct compute pod_compute(const struct k8s_pod *pod, const struct compute_facts
     bool asks = pod_qos(pod) != QOS_BEST_EFFORT;
     return (struct compute){
         .cpu_shares = rt_cpu_shares(asks ? pod_request(pod, "cpu") : 0),
-        .cpu_quota_us = facts->no_cpu_quota ? -1 : cpu_quota_from_milli(pod_limit(pod, "cpu"), period_us(facts)),
+        .cpu_quota_us = facts->no_cpu_quota || facts->exclusive_cpus
+                            ? -1
+                            : cpu_quota_from_milli(pod_limit(pod, "cpu"), period_us(facts)),
         .cpu_period_us = (uint64_t)period_us(facts),
         .memory_bytes = memory > 0 ? memory : -1,
         .memory = memory_controls_of_pod(pod, facts),

@@ -131,12 +131,13 @@ int64_t boost_reconcile(struct pod_worker *w, const struct pod_observed *seen, c
     /* A previous agent may have been killed between a write and its record, so the quota starts as unknown. */
     if (boost->pod_quota_us && sandbox && sandbox->resources.cpu_quota_us)
         boost->pod_quota_us = sandbox->resources.cpu_quota_us;
+    const struct compute_facts facts = worker_compute_facts(w);
     const struct boost_step step = boost_next_step(&(struct boost_input){
         .pod = worker_pod(w),
         .record = w->record,
         .runs = containers->ops->list(containers, w->record->uid),
         .pod_quota_us = boost->pod_quota_us,
-        .facts = &w->all->settings->compute,
+        .facts = &facts,
         .max_ms = w->all->settings->max_boost_ms,
         .now = *now,
     });

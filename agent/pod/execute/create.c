@@ -60,6 +60,7 @@ static void create_sandbox_of(struct pod_call *call)
     struct dns_config dns;
     struct pod_settings settings = *p->settings;
     AUTO(fetched_done) struct fetched_set set = { .len = 0 };
+    settings.compute = worker_compute_facts(call->worker);
     settings.resolv_conf = call->resolv_conf;
     if (translate_sandbox(&settings, pod, call->attempt, call->arena, &config, &call->err) < 0 ||
         find_handler(call, &set, &config.runtime_handler) < 0 || choose_users(call, &config, &call->err) < 0) {
@@ -232,6 +233,7 @@ static void create_translated(struct pod_call *call, const struct container_ref 
         return;
     }
     report_warnings(call->worker, WORD_ENV_NAMES, made->skipped);
+    pinning_configure(call, ref, &made->config);
     boost_configure(call, ref, &made->config);
     call->made = made;
     create_write_files(call, &in);

@@ -150,7 +150,7 @@ void worker_free(struct pod_worker *w)
         probes_set(w->all->ports->probes, w->object, NULL, 0);
     refs->ops->release(refs, w->record->uid);
     if (!w->all->stopped)
-        pod_devices_changed(w->all->ports->devices);
+        pods_liveness_changed(w->all);
     observe_done(w);
     (void)map_remove(&w->all->workers, w->record->uid);
     name_unlink(w);
@@ -343,7 +343,7 @@ void pods_sources_ready(struct pods *p)
 {
     p->sources_ready = true;
     loop_timer_stop(&p->first_list);
-    pod_devices_changed(p->ports->devices);
+    pods_liveness_changed(p);
     reconcile_active(p);
 }
 
@@ -525,7 +525,7 @@ int pods_new(const struct pod_settings *settings, const struct pod_ports *ports,
     ports->runtime->set_events(ports->runtime, pods_on_event, p);
     probes_listen(ports->probes, pods_on_probed, p);
     find_running_pods(p);
-    pod_devices_listen(ports->devices, &(struct pod_devices_listener){ pods_liveness, pods_on_devices, p });
+    pods_listen_to_allocators(p, &(struct pod_devices_listener){ pods_liveness, pods_on_devices, p });
     log_rotate_start(p);
     *ret = p;
     return 0;
@@ -538,7 +538,7 @@ void pods_stop(struct pods *p)
         return; /* the ports may be gone since */
     p->stopped = true;
     probes_listen(p->ports->probes, NULL, NULL);
-    pod_devices_listen(p->ports->devices, NULL);
+    pods_listen_to_allocators(p, NULL);
     for (size_t i = 0; (w = worker_next(p, &i));)
         leave_calls(w);
     loop_defer_stop(&p->round);

@@ -359,6 +359,12 @@ static void admit(struct pod_worker *w, const struct now *now, struct arena *are
     bool proven = w->has_containers || phase_is_terminal(reported) || reported == PHASE_RUNNING ||
                   pod->metadata.deletion_timestamp.has;
     enum admission_answer answer = proven ? ADMISSION_ADMITS : ask_admission(w, pod, arena, &refusal);
+    const enum pinning_result pinning =
+        answer == ADMISSION_ADMITS && !proven ? worker_request_pinning(w, arena, &refusal) : PINNING_GRANTED;
+    if (pinning == PINNING_AWAITED)
+        return;
+    if (pinning == PINNING_REFUSED)
+        answer = ADMISSION_REFUSES;
     enum devices_answer devices = DEVICES_GRANTED;
     if (answer == ADMISSION_ADMITS && !proven)
         devices = ask_for_devices(w, pod, arena, &refusal.message);
@@ -419,11 +425,11 @@ static void grant_resize(struct pod_worker *w, struct arena *arena, struct pod_e
         note_resize_waits(r, NULL, NULL, events);
     if (!desired || r->live.in_flight[LANE_RESIZE] != ACT_NONE || r->stop != STOP_NONE || phase_is_terminal(r->phase))
         return;
-    const bool affects_swap = memory_resize_affects_swap(worker_pod(w), desired, &w->all->settings->compute.memory);
-    if (affects_swap)
-        refusal = (struct refusal){ word_reason(WORD_INFEASIBLE), MEMORY_SWAP_RESIZE_MESSAGE };
+    const char *obstacle = worker_resize_obstacle(w, desired);
+    if (obstacle)
+        refusal = (struct refusal){ word_reason(WORD_INFEASIBLE), obstacle };
     enum admission_answer answer =
-        affects_swap || admission_resize_is_infeasible(desired, &w->all->settings->node, arena, &refusal)
+        obstacle || admission_resize_is_infeasible(desired, &w->all->settings->node, arena, &refusal)
             ? ADMISSION_REFUSES
             : ask_admission(w, desired, arena, &refusal);
     if (answer == ADMISSION_ASKS_AGAIN) {
@@ -534,6 +540,7 @@ static void ask_for_references(struct pod_worker *w, struct pod_observed *seen, 
     if (stage != STAGE_ACTIVE && stage != STAGE_WAITING)
         return;
     seen->refs = refs->ops->known(refs, w->object);
+    worker_observe_pinning(w, seen, arena);
     seen->awaits_devices = ask_for_devices(w, worker_pod(w), arena, &why) != DEVICES_GRANTED;
 }
 
@@ -549,7 +556,7 @@ static void update_liveness(struct pod_worker *w, const struct pod_observed *see
     for (size_t i = 0; i < seen->sandboxes_len; i++)
         has_ended = has_ended && !seen->sandboxes[i].ready;
     if (is_wanted != w->is_wanted || has_ended != w->has_ended)
-        pod_devices_changed(w->all->ports->devices);
+        pods_liveness_changed(w->all);
     w->is_wanted = is_wanted;
     w->has_ended = has_ended;
 }

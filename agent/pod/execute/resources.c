@@ -111,8 +111,8 @@ void resize_start(struct pod_call *call)
     call->arena = arena_new(LIMIT_POD_MANIFEST_BYTES);
     call->resize = z = ARENA_NEW(call->arena, struct call_resize);
     z->uses = arena_alloc(call->arena, (r->containers_len + 1) * sizeof(*z->uses));
-    z->len = resize_steps(worker_pod(w), r, &sandboxes.items[0].resources, &w->all->settings->compute, call->arena,
-                          &z->steps);
+    const struct compute_facts facts = worker_compute_facts(w);
+    z->len = resize_steps(worker_pod(w), r, &sandboxes.items[0].resources, &facts, call->arena, &z->steps);
     for (size_t i = 0; i < z->len; i++)
         shrinks = shrinks || (z->steps[i].shrinks && z->steps[i].to.memory_bytes);
     for (size_t i = 0; shrinks && i < r->containers_len; i++)

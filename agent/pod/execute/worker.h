@@ -17,6 +17,7 @@
 #include "decide/resources.h"
 #include "decide/status.h"
 #include "k8s/writer.h"
+#include "pod/pinning.h"
 #include "pod/pods.h"
 
 struct report {          /* one computed status, self-contained */
@@ -69,6 +70,8 @@ struct pod_worker {
     struct k8s_writer status_writer;
     uint64_t status_hash, status_revision; /* of the status that was computed last */
     int64_t status_since_boot_ns;          /* since when the server has not had the newest */
+
+    uint64_t pinning_warning; /* hash of the last one that an event has reported */
 
     uint64_t saved;          /* hash of the record as it is on the disk; 0: there is none */
     int64_t unsaved_boot_ns; /* since when the file has not held the newest; 0: it does */
@@ -244,6 +247,17 @@ void hook_say(struct pod_call *call, enum word word); /* about its container */
 void boost_configure(struct pod_call *call, const struct container_ref *c, struct rt_container_config *config);
 /* Starts the next change of a quota. Returns the boot time at which it needs another pass, or 0. */
 int64_t boost_reconcile(struct pod_worker *w, const struct pod_observed *seen, const struct now *now);
+
+/* ---- pinning.c ---- */
+
+void pods_listen_to_allocators(struct pods *p, const struct pod_devices_listener *listener); /* of devices and CPUs */
+void pods_liveness_changed(struct pods *p);
+enum pinning_result worker_request_pinning(struct pod_worker *w, struct arena *arena, struct refusal *ret);
+void worker_observe_pinning(struct pod_worker *w, struct pod_observed *seen, struct arena *arena);
+struct compute_facts worker_compute_facts(const struct pod_worker *w);
+void pinning_configure(struct pod_call *call, const struct container_ref *c, struct rt_container_config *config);
+/* Returns why the node's policies make the resize infeasible, or NULL. */
+const char *worker_resize_obstacle(const struct pod_worker *w, const struct k8s_pod *desired);
 
 /* ---- report.c ---- */
 

@@ -62,6 +62,7 @@ JSON_STRUCT(record_condition, RECORD_CONDITION_FIELDS);
     F(value, const char *, verdict_reason, "verdictReason", 0)       \
     F(value, const char *, verdict_message, "verdictMessage", 0)     \
     F(value, int64_t, start_wall_ns, "start", 0)                     \
+    F(value, bool, exclusive_cpus, "exclusiveCPUs", 0)               \
     F(value, int64_t, resizing, "resizing", 0)                       \
     F(value, bool, restarting_all, "restartingAll", 0)               \
     F(value, int64_t, next_sandbox_attempt, "nextSandboxAttempt", 0) \
@@ -162,6 +163,7 @@ static struct record_file record_to_file(const struct pod_record *r, bool runs, 
         .verdict_reason = r->verdict_reason,
         .verdict_message = r->verdict_message,
         .start_wall_ns = r->start_wall_ns,
+        .exclusive_cpus = r->exclusive_cpus,
         .resizing = r->resizing,
         .restarting_all = r->restarting_all,
         .next_sandbox_attempt = r->next_sandbox_attempt,
@@ -263,6 +265,7 @@ static void record_from_file(struct pod_record *r, const struct record_file *fil
     r->verdict_reason = xstrdup(file->verdict_reason);
     r->verdict_message = xstrdup(file->verdict_message);
     r->start_wall_ns = file->start_wall_ns;
+    r->exclusive_cpus = file->exclusive_cpus;
     r->resizing = file->resizing;
     r->restarting_all = file->restarting_all;
     r->next_sandbox_attempt = (uint32_t)file->next_sandbox_attempt;

@@ -36,6 +36,9 @@ void note_directory_found(struct pod_record *r);
 
 /* The ids of the pod's own user namespace. Nothing is made for it before they are on disk. */
 void note_users(struct pod_record *r, const struct rt_ids *users);
+/* If a pod gains or loses its exclusive CPUs while it runs, a resize lifts or restores its CPU quotas. */
+void note_exclusive_cpus(struct pod_record *r, const struct k8s_pod *pod, const struct pod_observed *seen,
+                         bool has_them);
 
 /* Returns true if a container's start waits for a synced save of the record. */
 bool pod_record_needs_sync(const struct pod_record *r);

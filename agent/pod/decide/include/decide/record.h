@@ -148,6 +148,7 @@ struct pod_record {
     int64_t start_wall_ns; /* when the agent took the pod on: status.startTime */
     bool restarting_all;   /* all containers end, to begin anew */
     int64_t resizing;      /* generation whose resources were allocated and are not in force yet; 0: all are */
+    bool exclusive_cpus;   /* The CPU quotas are computed for a pod that has its exclusive CPUs. */
     uint32_t next_sandbox_attempt;
     struct rt_ids
         users;         /* of the pod's own user namespace, until nothing is left of the pod; none: it has none (yet) */

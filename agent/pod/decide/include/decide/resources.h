@@ -47,6 +47,11 @@ int64_t pod_request(const struct k8s_pod *pod, const char *resource);
 int64_t pod_limit(const struct k8s_pod *pod, const char *resource); /* It is 0 if a container has no limit. */
 int64_t container_request(const struct k8s_container *c, const char *resource); /* It defaults to the limit. */
 bool pod_has_own_resources(const struct k8s_pod *pod);                          /* spec.resources sets something. */
+/* Returns the most that the containers have at one time, of an amount such as container_request(). */
+typedef int64_t (*container_amount_fn)(const struct k8s_container *c, const char *resource);
+int64_t containers_peak(const struct k8s_pod *pod, container_amount_fn amount_of, const char *resource);
+bool pod_is_pinnable(const struct k8s_pod *pod);             /* It is Guaranteed, and has no pod-level resources. */
+int64_t container_whole_cpus(const struct k8s_container *c); /* It is 0 unless the request is a whole number. */
 /* The limit that a container lives with: its own, else that of the pod as a whole. NULL or zero: none. */
 const struct k8s_quantity *container_ceiling(const struct k8s_pod *pod, const struct k8s_container *c,
                                              const char *resource);

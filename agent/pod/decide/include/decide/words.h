@@ -69,6 +69,9 @@ enum word {
     WORD_DATA_FOLDERS,    /* error: nothing of the pod can be written to the disk */
     WORD_OWNERSHIP_SLOW,  /* volume */
     WORD_CLAIMS_AWAITED,  /* why */
+    WORD_PINNING_AWAITED,
+    WORD_NOT_PINNED,
+    WORD_CPUSET_FAILED,
     WORD_DEVICES_AWAITED, /* what for */
     WORD_CLAIMS_REMAIN,   /* why */
     WORD_DEADLINE_EVENT,

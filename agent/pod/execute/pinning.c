@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* pinning.c - the steps of a pod's pass that involve the CPU, memory and topology managers, if the node has them. */
+#include "base/str.h"
+#include "worker.h"
+
+static void report_pinning_warning(struct pod_worker *w, enum word word, const char *message)
+{
+    const uint64_t hash = json_hash_string(message);
+
+    if (message && TAKE(w->pinning_warning, hash) != hash)
+        report_warning(w, word, message);
+}
+
+void pods_listen_to_allocators(struct pods *p, const struct pod_devices_listener *listener)
+{
+    pod_devices_listen(p->ports->devices, listener);
+    if (p->ports->pinning)
+        p->ports->pinning->ops->listen(p->ports->pinning, listener);
+}
+
+void pods_liveness_changed(struct pods *p)
+{
+    pod_devices_changed(p->ports->devices);
+    if (p->ports->pinning)
+        p->ports->pinning->ops->changed(p->ports->pinning);
+}
+
+enum pinning_result worker_request_pinning(struct pod_worker *w, struct arena *arena, struct refusal *ret)
+{
+    struct pod_pinning *pinning = w->all->ports->pinning;
+    const bool is_admitted = w->record->verdict == VERDICT_ADMITTED;
+    const enum pinning_result result = pinning ? pinning->ops->request(pinning, worker_pod(w), is_admitted, arena, ret)
+                                               : PINNING_GRANTED;
+
+    if (result == PINNING_AWAITED)
+        report_pinning_warning(w, WORD_PINNING_AWAITED, ret->message);
+    else if (result == PINNING_REFUSED && is_admitted)
+        report_pinning_warning(w, WORD_NOT_PINNED, ret->message);
+    return result;
+}
+
+void worker_observe_pinning(struct pod_worker *w, struct pod_observed *seen, struct arena *arena)
+{
+    struct pod_pinning *pinning = w->all->ports->pinning;
+    const char *uid = w->record->uid, *warning = NULL;
+    struct refusal refusal;
+
+    if (w->record->verdict != VERDICT_ADMITTED)
+        return;
+    (void)worker_request_pinning(w, arena, &refusal);
+    note_exclusive_cpus(w->record, worker_pod(w), seen, pinning && pinning->ops->has_exclusive_cpus(pinning, uid));
+    for (size_t i = 0; pinning && i < seen->containers_len; i++)
+        if (seen->containers[i]->state == RT_CONTAINER_CREATED &&
+            !pinning->ops->may_start(pinning, uid, seen->containers[i], &warning))
+            seen->awaits_cpusets = true;
+    report_pinning_warning(w, WORD_CPUSET_FAILED, warning);
+}
+
+struct compute_facts worker_compute_facts(const struct pod_worker *w)
+{
+    struct compute_facts facts = w->all->settings->compute;
+
+    facts.exclusive_cpus = w->record->exclusive_cpus;
+    return facts;
+}
+
+void pinning_configure(struct pod_call *call, const struct container_ref *c, struct rt_container_config *config)
+{
+    struct pod_pinning *pinning = call->all->ports->pinning;
+    const struct k8s_pod *pod = K8S_OBJECT_AS(call->object, k8s_pod);
+
+    if (!pinning)
+        return;
+    const struct compute_facts facts = worker_compute_facts(call->worker);
+    config->resources.cpu_quota_us = container_compute(pod, c, &facts).cpu_quota_us;
+    pinning->ops->fill_cpuset(pinning, pod->metadata.uid, c->spec->name, call->arena, &config->resources);
+}
+
+const char *worker_resize_obstacle(const struct pod_worker *w, const struct k8s_pod *desired)
+{
+    struct pod_pinning *pinning = w->all->ports->pinning;
+
+    if (memory_resize_affects_swap(worker_pod(w), desired, &w->all->settings->compute.memory))
+        return MEMORY_SWAP_RESIZE_MESSAGE;
+    return pinning ? pinning->ops->resize_refusal(pinning, worker_pod(w), desired) : NULL;
+}
