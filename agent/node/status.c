@@ -62,7 +62,8 @@ static bool node_status_is_ours(const char *type)
 /* NULL: it is ready. Several reasons stand in brackets. was_ready: before, perhaps by another agent. */
 static const char *why_not_ready(const struct node_status_in *in, bool was_ready, struct arena *arena)
 {
-    const struct rt_health *h = &in->health;
+    static const struct rt_health healthy = { .runtime_ready = true, .network_ready = true };
+    const struct rt_health *h = was_ready && in->runtime_is_reconnecting ? &healthy : &in->health;
     const char *reasons[4], *all = NULL;
     size_t len = 0;
     if (in->stall)

@@ -53,6 +53,7 @@ static struct image_collector *start(void)
     const struct image_collector_opts opts = {
         .loop = w->loop, .config = &w->config, .runtime = rt_fake_runtime(w->fake), .record = on_event, .user = w
     };
+    opts.runtime->images_dir = opts.config->state_dir;
     return image_collector_new(&opts);
 }
 
