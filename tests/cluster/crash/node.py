@@ -59,6 +59,12 @@ def guests(program):
     return pathlib.Path(run(BUILD_GUESTS, "--check", "core"))
 
 
+def use_containerd():
+    """Makes containerd the backend of the nodes that are created later. User namespaces need a recent runc."""
+    runc = run(HERE.parent / "build-controlplane", "--runc")
+    os.environ.update(OARSMAN_BACKEND="containerd", PATH=f"{runc}:{os.environ['PATH']}")
+
+
 def enter_network(path):
     fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
     if ctypes.CDLL(None, use_errno=True).setns(fd, CLONE_NEWNET) < 0:
@@ -101,7 +107,7 @@ class Cluster:
         program.write_text(MOUNT_NFS)
         program.chmod(0o755)
         run(SUPPORT / "registry", "start", self.dir / "registry")
-        run(SUPPORT / "images", "--push", "127.0.0.1:5000", "busybox")
+        run(SUPPORT / "images", "--push", "127.0.0.1:5000", "busybox", "pause")
         if guests:
             run(SUPPORT / "wasm-image", "cncf", guests / "obey.wasm", OBEY)
 
@@ -187,6 +193,12 @@ class Node:
 
     def forget_image(self):
         """While the agent is down, so that its next life pulls it again."""
+        if (self.dir / "containerd.sock").exists():
+            images = [NODE_OARSMAN, "ctr", self.cluster.dir, "n1", "images"]
+            digests = {row[0]: row[2] for row in map(str.split, run(*images, "list").splitlines())}
+            names = [name for name, digest in digests.items() if digest == digests.get(self.cluster.image)]
+            run(*images, "delete", "--sync", self.cluster.image, *names)
+            return
         subprocess.run([NODE_OARSMAN, "exec", self.cluster.dir, "n1", self.program, "image", "rm", "--config",
                         self.dir / "config.yaml", self.cluster.image], capture_output=True, check=False)
 

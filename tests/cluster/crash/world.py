@@ -47,6 +47,7 @@ class World:
                           if " fe80:" not in line},
             "routes": {line.replace("linkdown", "").strip() for line in output("ip", "route")},
             "nft": set(self.nft()),
+            "containerd": set(self.containerd_objects()),
         }
 
     def baseline(self):
@@ -83,6 +84,12 @@ class World:
                     if name.endswith(".backup") and name.removesuffix(".backup") in files:
                         continue  # A backup is optional: after a failed write, the next save or start creates it.
                     yield f"{folder}/{name}".removeprefix(inner)
+
+    def containerd_objects(self):
+        """Yields the sandboxes, containers and pod addresses of the node's containerd, if it has one."""
+        if (self.node.dir / "containerd").exists():
+            yield from glob.glob(f"{self.node.dir}/containerd/io.containerd.grpc.v1.cri/*/*")
+            yield from glob.glob(f"/proc/{self.node.holder}/root/var/lib/cni/addresses/*/[0-9]*")
 
     def loop_devices(self):
         """The agent may keep one device for each layer in its store. Any other device is a leak."""
