@@ -14,6 +14,6 @@ oarsman_component(base_io
   LINK base
   LINK_PRIVATE PkgConfig::UV Threads::Threads)
 
-foreach(part certificate json state_file protobuf grpc http httpd yaml)
+foreach(part certificate json state_file protobuf grpc http httpd spdy yaml)
   add_subdirectory(${part})
 endforeach()

@@ -6,4 +6,3 @@ oarsman_component(agent_streams
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base_io base_json base_spdy rt_contract
   LINK_PRIVATE PkgConfig::GNUTLS ${WSLAY})
-add_subdirectory(${PROJECT_SOURCE_DIR}/base/spdy ${PROJECT_BINARY_DIR}/base/spdy)
