@@ -16,6 +16,8 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "init/selinux.h"
+#include "selinux_labels/policy.h"
 
 #define LOOP_TRIES 64 /* Another process can take a free device before this one has configured it. */
 
@@ -30,6 +32,8 @@ static int mount_source(int source_fd, bool directio, int *ret_mount_fd, struct 
                                : err_errno(err, errno, "fsopen erofs");
     if (directio) /* The first kernels that mount files do not know this option. */
         (void)fsconfig(context_fd, FSCONFIG_SET_FLAG, "directio", NULL, 0);
+    if (init_selinux_set_mount_context(context_fd, selinux_readonly_label(), err) < 0)
+        return err->code;
     effect("mount layer");
     if (fsconfig(context_fd, FSCONFIG_SET_FLAG, "ro", NULL, 0) < 0 ||
         fsconfig(context_fd, FSCONFIG_SET_STRING, "source", source, 0) < 0 ||

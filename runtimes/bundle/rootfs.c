@@ -37,6 +37,7 @@
 #include "base/str.h"
 #include "base/transient.h"
 #include "layer_mount.h"
+#include "selinux_labels/policy.h"
 
 #define OPTIONS_MAX_BYTES 4095
 #define LINKS_MAX         40 /* as the kernel */
@@ -125,6 +126,7 @@ struct overlay {
     const char *layer_dir; /* It contains upper and work. */
     char *upper, *work;    /* NULL: read-only */
     int users_fd;          /* user namespace of whose the layers' files are to be; -1: the node's */
+    const char *label;     /* the SELinux label of all files; NULL: none */
     bool is_trial;         /* The overlay is built, but not attached. */
 };
 
@@ -138,6 +140,8 @@ static int put_options(struct buf *out, const struct overlay *o, bool short_path
     const struct rt_strings *lowerdirs = &o->lowerdirs;
 
     buf_clear(out);
+    if (o->label)
+        buf_printf(out, "context=\"%s\",", o->label);
     buf_printf(out, "%s%slowerdir=", is_volatile ? "volatile," : "", o->layers->has_erofs ? "xino=on," : "");
     for (size_t i = 0; i < lowerdirs->len; i++) {
         if (i > 0)
@@ -198,6 +202,8 @@ static int mount_one_by_one(const struct overlay *o, const char *mount_point)
         r = fsconfig(context_fd, FSCONFIG_SET_FLAG, "volatile", NULL, 0);
     if (r == 0 && o->layers->has_erofs)
         r = fsconfig(context_fd, FSCONFIG_SET_STRING, "xino", "on", 0);
+    if (r == 0 && o->label)
+        r = fsconfig(context_fd, FSCONFIG_SET_STRING, "context", o->label, 0);
     if (r == 0)
         r = fsconfig(context_fd, FSCONFIG_CMD_CREATE, NULL, NULL, 0);
     if (r == 0)
@@ -287,13 +293,15 @@ static int mount_overlay(const struct overlay *o, struct err *err)
 }
 
 int rootfs_mount(const char *target, const struct rt_strings *lowerdirs, const char *layer_dir,
-                 const struct rt_ids *users, struct err *err)
+                 const struct rt_ids *users, const char *label, struct err *err)
 {
     AUTO(layers_done) struct layers layers = { .len = 0 };
     AUTO(free) char *upper = xasprintf("%s/upper", layer_dir);
     AUTO(free) char *work = xasprintf("%s/work", layer_dir);
     AUTO(close) int users_fd = -1;
-    struct overlay o = { .target = target, .layers = &layers, .layer_dir = layer_dir, .upper = upper, .work = work };
+    struct overlay o = {
+        .target = target, .layers = &layers, .layer_dir = layer_dir, .upper = upper, .work = work, .label = label
+    };
     int r = open_layers(lowerdirs, &layers, err);
 
     if (r == 0)
@@ -320,9 +328,11 @@ int rootfs_mount_readonly(const char *target, const struct rt_strings *lowerdirs
     if (open_layers(lowerdirs, &layers, err) < 0 ||
         (users->len && proc_user_ns(users->first, users->len, &users_fd, err) < 0))
         return err->code;
-    const struct overlay o = {
-        .target = target, .lowerdirs = { lowerdirs->items, layers.len }, .layers = &layers, .users_fd = users_fd
-    };
+    const struct overlay o = { .target = target,
+                               .lowerdirs = { lowerdirs->items, layers.len },
+                               .layers = &layers,
+                               .users_fd = users_fd,
+                               .label = selinux_readonly_label() };
     return mount_overlay(&o, err);
 }
 

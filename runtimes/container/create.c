@@ -18,6 +18,7 @@
 #include "base/proc.h"
 #include "base/str.h"
 #include "init/init.h"
+#include "selinux_labels/policy.h"
 #include "supervisor.h"
 
 /* ---- the configuration ---- */
@@ -52,6 +53,7 @@ static void copy_security(struct arena *a, struct rt_security *s)
     s->username = arena_strdup(a, s->username);
     s->supplemental_groups =
         arena_copy(a, s->supplemental_groups, s->supplemental_groups_len * sizeof(*s->supplemental_groups));
+    s->selinux = selinux_options_copy(a, &s->selinux);
     s->app_armor_profile = arena_strdup(a, s->app_armor_profile);
     s->seccomp_localhost_path = arena_strdup(a, s->seccomp_localhost_path);
     s->target_container_id = arena_strdup(a, s->target_container_id);
@@ -240,7 +242,7 @@ static int record_method(struct container_operation *o, struct container *c)
     return rt_object_begin(&o->op);
 }
 
-static void make_bundle(struct rt_operation *op)
+static void write_bundle(struct rt_operation *op)
 {
     struct container_operation *o = container_of(op, struct container_operation, op);
     struct err ignored = ERR_INIT;
@@ -254,7 +256,24 @@ static void make_bundle(struct rt_operation *op)
         (void)monitor_spawn(&o->launch, op->object, &o->bundle, o->monitor, &ignored);
 }
 
+static void make_bundle(struct rt_operation *op)
+{
+    container_relabel(container_of(op, struct container_operation, op), write_bundle);
+}
+
 /* ---- preparation, before anything is created ---- */
+
+static int choose_selinux_labels(struct rt_bundle *b, struct err *err)
+{
+    const struct selinux_defaults *defaults = selinux_policy_defaults();
+
+    if (!b->place->selinux_level)
+        return 0;
+    if (!defaults)
+        return err_set(err, -EPERM, "the pod has SELinux labels, but the agent no longer runs under its policy module");
+    return selinux_labels_choose(defaults, &b->config->security.selinux, b->place->selinux_level, b->arena, &b->selinux,
+                                 err);
+}
 
 static int create_prepare(struct container_operation *o)
 {
@@ -288,6 +307,8 @@ static int create_prepare(struct container_operation *o)
     r->shares_pids = o->bundle.pid != RT_NS_CONTAINER;
     if (arena_failed(a))
         return err_set(&o->op.err, -E2BIG, "the container's configuration is too large");
+    if (choose_selinux_labels(&o->bundle, &o->op.err) < 0)
+        return o->op.err.code;
     int code = RT_BUNDLE_NOT_MINE;
     for (size_t i = 0; code == RT_BUNDLE_NOT_MINE && i < c->s->bundlers_len; i++) {
         o->bundler = &c->s->bundlers[i];

@@ -181,7 +181,7 @@ struct container_operation {
     const char *monitor;              /* absolute path */
     const char *attached;             /* the output of the bundler's attach() */
     /* create, remove */
-    struct isolated child; /* for external mounts */
+    struct isolated child; /* for external mounts, and for relabelling */
     rt_operation_fn after_child;
     /* remove */
     struct err command_err;
@@ -257,3 +257,8 @@ bool container_is_running(struct rt_containers *cs, const char *id);
 struct rt_op *port_forward_call(struct rt_containers *cs, const char *sandbox_id, uint16_t port,
                                 const struct rt_call *call);
 void exec_end_all(struct rt_supervisor *s); /* Kills all streaming execs, and reports their end. */
+
+/* ---- relabel.c ---- */
+
+/* Calls next() at once if the container has no SELinux labels. An error is left in the operation. */
+void container_relabel(struct container_operation *o, rt_operation_fn next);

@@ -36,8 +36,6 @@ int run_privileges_read(const struct oci_process *p, const struct run_filter *se
 
     if (c->inheritable.len > 0 || c->ambient.len > 0) /* They would survive a change of user. */
         return err_set(err, -EOPNOTSUPP, "process.capabilities: the inheritable and ambient sets are not supported");
-    if (!str_empty(p->selinux_label))
-        return err_set(err, -EOPNOTSUPP, "process.selinuxLabel is not supported");
     if (parse_capability_set(c->bounding.items, c->bounding.len, &r.bounding, err) < 0 ||
         parse_capability_set(c->effective.items, c->effective.len, &r.effective, err) < 0 ||
         parse_capability_set(c->permitted.items, c->permitted.len, &r.permitted, err) < 0)

@@ -20,6 +20,7 @@
 #include "base/str.h"
 #include "base/transient.h"
 #include "bundle/process.h"
+#include "init/selinux.h"
 #include "run.h"
 
 /* Key permissions, see keyrings(7). The kernel's public headers do not define them. */
@@ -43,6 +44,8 @@ int run_prepare_on_node(const struct oci_config *c, const struct oci_process *p,
     struct stat st;
 
     if (init_raise_rlimits(p, err) < 0 || (r->app_armor && set_app_armor_profile(r->app_armor, err) < 0))
+        return err->code;
+    if (init_selinux_set("exec", p->selinux_label, err) < 0 || init_selinux_set("keycreate", p->selinux_label, err) < 0)
         return err->code;
     for (int i = 0; i < 3; i++)
         if (streams[i] >= 0 && fstat(streams[i], &st) == 0 && S_ISFIFO(st.st_mode) &&

@@ -18,6 +18,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "init/selinux.h"
 #include "run.h"
 
 #define KERNEL_FS_ATTRIBUTES (MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC)
@@ -101,6 +102,9 @@ static int new_file_system(const struct oci_config *c, const char *type, const c
     AUTO(close) int context = fsopen(type, FSOPEN_CLOEXEC);
     AUTO(close) int fd = -1;
 
+    if (context >= 0 && (str_eq(type, "tmpfs") || str_eq(type, "devpts")) &&
+        init_selinux_set_mount_context(context, c->linux_.mount_label, err) < 0)
+        return err->code;
     for (size_t i = 0; context >= 0 && i < o->data_len; i++)
         if (set_option(c, context, o->data[i]) < 0)
             return err_errno(err, errno, "file system %s: %s", type, o->data[i]);
@@ -215,6 +219,10 @@ static int open_kernel_mount(const struct oci_config *c, const struct init_cgrou
     if (str_eq(type, "cgroup2") && !run_creates_namespace(c, "cgroup"))
         return clone_cgroup2(o, &m->tree_fd, err);
     if (new_file_system(c, type, m->spec->source, o, &m->tree_fd, err) < 0)
+        return err->code;
+    /* This file system belongs to the IPC namespace and exists already, so it takes no mount option. */
+    if (str_eq(type, "mqueue") && !o->readonly && oci_find_namespace(c, "ipc") &&
+        init_selinux_label_file(m->tree_fd, c->linux_.mount_label, err) < 0)
         return err->code;
     if (str_eq(type, "devpts")) {
         f->pts_fd = m->tree_fd;

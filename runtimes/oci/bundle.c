@@ -27,6 +27,7 @@
 #include "bundle/process.h"
 #include "bundle/rootfs.h"
 #include "seccomp/seccomp.h"
+#include "selinux_labels/relabel.h"
 
 struct request {
     struct oci *oci;             /* A worker reads only the fields that never change. */
@@ -133,6 +134,7 @@ int bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
     q->config = b->config;
     buf_init(&q->seccomp, LIMIT_SECCOMP_PROFILE_BYTES);
     q->spec.cgroup_version = oci->cgroups ? rt_cgroups_version(oci->cgroups) : 1;
+    q->spec.selinux = b->selinux;
     q->spec.oom_group = oci->oom_group;
     q->spec.masked_paths = (const char *const *)oci->masked_paths;
     const int r = choose_all(oci, q, b, err);
@@ -509,6 +511,20 @@ static int look_inside(const struct rt_bundle *b, struct request *q, int root_fd
     return add_image_volumes(root_fd, q, b->arena, &q->with_volumes, err);
 }
 
+/* These are the copies of the image's volumes, and the tmpfs mounts of CDI devices. */
+static int relabel_own_mounts(const struct rt_bundle *b, const struct request *q, struct err *err)
+{
+    for (size_t i = 0; b->selinux.file && i < q->with_volumes.mounts_len; i++) {
+        const struct rt_mount *m = &q->with_volumes.mounts[i];
+        const bool is_own = !m->external &&
+                            (path_is_below(m->host_path, q->layer_dir) || path_is_below(m->host_path, b->dir));
+
+        if (is_own && selinux_relabel_tree(m->host_path, b->selinux.file, err) < 0)
+            return err->code;
+    }
+    return 0;
+}
+
 /* This is the only step that accesses the sources of the mounts. */
 static int prepare_mounts(const struct rt_bundle *b, struct request *q, int root_fd, struct err *err)
 {
@@ -616,8 +632,9 @@ int bundle_make(struct rt_bundle *b, struct err *err)
         (q->cdi.mounts_len && cdi_add_mounts(&q->cdi, b->dir, users->len, b->arena, &q->with_devices, err) < 0))
         return err->code;
     AUTO(close) int root_fd = -1;
-    if (make_seccomp(q, err) < 0 || rootfs_mount(q->rootfs, &q->image.lowerdirs, q->layer_dir, users, err) < 0 ||
-        open_rootfs(q, &root_fd, err) < 0 || look_inside(b, q, root_fd, err) < 0)
+    if (make_seccomp(q, err) < 0 ||
+        rootfs_mount(q->rootfs, &q->image.lowerdirs, q->layer_dir, users, b->selinux.file, err) < 0 ||
+        open_rootfs(q, &root_fd, err) < 0 || look_inside(b, q, root_fd, err) < 0 || relabel_own_mounts(b, q, err) < 0)
         return err->code;
     if (mounts_have_external(q->config)) {
         b->external = q->config;

@@ -77,6 +77,8 @@ static void spec_write_process(const struct spec_input *in, struct json_writer *
     bundle_write_rlimits(w, &in->config->rlimits, in->nofile_soft, in->nofile_hard);
     if (in->app_armor)
         json_write_key_string(w, "apparmorProfile", in->app_armor);
+    if (in->selinux.process && !in->config->security.privileged) /* The policy chooses the label of the others. */
+        json_write_key_string(w, "selinuxLabel", in->selinux.process);
     json_write_key_bool(w, "noNewPrivileges", in->config->security.no_new_privs);
     json_write_key_int(w, "oomScoreAdj", in->oom_score_adj);
     json_write_end(w);
@@ -346,6 +348,8 @@ static void spec_write_linux(const struct spec_input *in, struct json_writer *w)
         write_masked_paths(in, w);
         spec_write_strings("readonlyPaths", readonly_paths, ARRAY_LEN(readonly_paths), w);
     }
+    if (in->selinux.file)
+        json_write_key_string(w, "mountLabel", in->selinux.file);
     json_write_key_string(w, "cgroupsPath", in->cgroup_path);
     write_resources(in, w);
     if (in->devices_len > 0)

@@ -19,6 +19,7 @@
 #include "cgroup/cgroup.h"
 #include "rt/runtime.h"
 #include "sandbox/sandbox.h"
+#include "selinux_labels/label.h"
 
 struct spec_device {
     const char *path; /* in the container */
@@ -68,6 +69,7 @@ struct spec_input {
     const struct spec_hook *hooks;
     size_t hooks_len;
     const char *app_armor; /* profile; NULL: none */
+    struct selinux_labels selinux;
     struct spec_seccomp seccomp;
     enum rt_namespace_mode pid;
     int64_t target_pid; /* whose pid namespace; 0: none */

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 oarsman_component(rt_sandbox
-  SOURCES namespaces.c run_dir.c sandbox.c sandbox_life.c usage.c
+  SOURCES level.c namespaces.c run_dir.c sandbox.c sandbox_life.c usage.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK rt_contract rt_network rt_cgroup base_json base_io
-  LINK_PRIVATE rt_operation base_state_file)
+  LINK_PRIVATE rt_operation rt_selinux base_state_file)
 
 oarsman_program(oarsman-pause SOURCES pause/pause.c)
 # A shared library of the node would be writable through /proc/1/map_files. Sanitizers cannot be linked statically.

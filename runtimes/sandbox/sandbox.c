@@ -61,6 +61,7 @@ void sandbox_fill_place(struct sandbox *b)
         .shm_dir = r->own_ipc ? b->shm_path : "/dev/shm",
         .resolv_conf = b->resolv_path,
         .hostname_file = b->hostname_path,
+        .selinux_level = r->selinux_level,
     };
 }
 
@@ -309,7 +310,7 @@ void rt_sandbox_place_copy(struct arena *a, const struct rt_sandbox_place *from,
     const char **const texts[] = {
         &ret->id,          &ret->hostname,      &ret->log_directory, &ret->cgroup_parent, &ret->runtime_handler,
         &ret->net_ns,      &ret->ipc_ns,        &ret->uts_ns,        &ret->pid_ns,        &ret->shm_dir,
-        &ret->resolv_conf, &ret->hostname_file, &ret->namespace_,    &ret->user_ns,
+        &ret->resolv_conf, &ret->hostname_file, &ret->namespace_,    &ret->user_ns,       &ret->selinux_level,
     };
 
     *ret = *from;

@@ -31,6 +31,7 @@
     F(value, bool, shared_pid, "sharedPID", 0)                   \
     F(value, bool, host_pid, "hostPID", 0)                       \
     F(embed, rt_ids, users, "users", 0)                          \
+    F(value, const char *, selinux_level, "seLinuxLevel", 0)     \
     F(value, struct json_map, labels, "labels", 0)               \
     F(value, struct json_map, annotations, "annotations", 0)     \
     F(value, int64_t, created_wall_ns, "createdWallNs", 0)       \
@@ -67,6 +68,7 @@ struct sandbox {
     const char *net_path, *ipc_path, *uts_path, *user_path, *pid_path, *shm_path, *files_path, *resolv_path,
         *hostname_path;
     struct rt_sandbox_place place;
+    const char *pause_label; /* the SELinux label of oarsman-pause, during the creation; NULL: none */
     bool pause_dead;
     int pause_fd; /* pidfd; -1 */
     struct loop_fd pause_watch;
@@ -126,6 +128,10 @@ int namespaces_drop(const char *path, struct err *err);
 /* "net.core.somaxconn" as "/proc/sys/net/core/somaxconn"; a name with '/' keeps its dots. -EINVAL: not a name,
  * or of something that is not the namespace's. Pure. */
 int namespaces_sysctl_path(const char *name, char *ret, size_t ret_bytes);
+
+/* ---- level.c ---- */
+/* Puts an SELinux level into a new sandbox's record, if the node labels containers. */
+int sandbox_assign_level(struct sandbox *b, const struct rt_selinux_options *options, struct err *err);
 
 /* ---- run_dir.c ---- */
 /* Whether the mount of this id has peers, by the text of /proc/PID/mountinfo. Pure. */

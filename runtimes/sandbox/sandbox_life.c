@@ -24,6 +24,7 @@
 #include "base/proc.h"
 #include "base/str.h"
 #include "sandbox_internal.h"
+#include "selinux_labels/label.h"
 
 /* ---- the configuration ---- */
 
@@ -49,6 +50,7 @@ const void *sandbox_copy_config(struct arena *a, const void *config)
     to->log_directory = arena_strdup(a, from->log_directory);
     to->cgroup_parent = arena_strdup(a, from->cgroup_parent);
     to->runtime_handler = arena_strdup(a, from->runtime_handler);
+    to->selinux = selinux_options_copy(a, &from->selinux);
     to->dns_servers = rt_strings_copy(a, &from->dns_servers);
     to->dns_searches = rt_strings_copy(a, &from->dns_searches);
     to->dns_options = rt_strings_copy(a, &from->dns_options);
@@ -209,9 +211,11 @@ static void sandbox_make_done(struct rt_operation *op)
 void sandbox_build(struct rt_operation *o)
 {
     const struct sandbox *b = o->object;
+    const struct rt_sandbox_config *config = o->config;
 
     sandbox_fill_place(o->object);
-    if (sandbox_plan_network(o) == 0 && rt_object_begin(o) == 0) {
+    if (sandbox_assign_level(o->object, &config->selinux, &o->err) == 0 && sandbox_plan_network(o) == 0 &&
+        rt_object_begin(o) == 0) {
         rt_operation_worker(o, WORKER_RUNTIME, sandbox_make, sandbox_make_done);
         return;
     }
@@ -445,6 +449,7 @@ static int pause_start(const struct sandbox *b, struct sandbox_operation *o, str
                            b->place.ipc_ns ? "ipc" : "-",
                            b->place.uts_ns ? "uts" : "-",
                            b->place.user_ns ? "user" : "-",
+                           b->pause_label,
                            NULL };
     struct proc_spec spec = { .path = b->s->pause, .argv = argv };
     struct proc_exit exit;

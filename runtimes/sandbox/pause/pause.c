@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * oarsman-pause DIR net|- ipc|- uts|- user|-
+ * oarsman-pause DIR net|- ipc|- uts|- user|- [SELINUX-LABEL]
  *
  * The first process of a pod whose containers share a pid namespace. It enters the namespaces held at DIR/ns,
  * makes a pid and a mount namespace, and starts in them the process that stays, whose pid (outside) it prints.
@@ -75,6 +75,19 @@ static void leave_power(void)
         die("clear the dumpable flag");
 }
 
+/* The SELinux label comes last, because it would not allow the other steps. It may be NULL. */
+static void confine_pause(const char *dir, const char *label)
+{
+    const int label_fd = label ? open("/proc/thread-self/attr/current", O_WRONLY | O_CLOEXEC) : -1;
+
+    if (label && label_fd < 0)
+        die("open /proc/thread-self/attr/current");
+    leave_files(dir);
+    leave_power();
+    if (label && write(label_fd, label, strlen(label)) < 0)
+        die("set the SELinux label");
+}
+
 static _Noreturn void stay(void)
 {
     sigset_t wanted;
@@ -102,14 +115,14 @@ int main(int argc, char **argv)
     int ready[2];
     char byte;
 
-    if (argc != 6) {
-        (void)fprintf(stderr,
-                      "usage: oarsman-pause DIR net|- ipc|- uts|- user|-\nStarted by oarsman, not by people.\n");
+    if (argc != 6 && argc != 7) {
+        (void)fprintf(
+            stderr, "usage: oarsman-pause DIR net|- ipc|- uts|- user|- [LABEL]\nStarted by oarsman, not by people.\n");
         return 2;
     }
     if (syscall(SYS_keyctl, KEYCTL_JOIN_SESSION_KEYRING, NULL) < 0 && errno != ENOSYS)
         die("create a session keyring");
-    for (int i = 2; i < argc; i++)
+    for (int i = 2; i < 6; i++)
         pause_enter(argv[1], argv[i]);
     if (unshare(CLONE_NEWPID | CLONE_NEWNS) < 0 || pipe2(ready, O_CLOEXEC) < 0)
         die("make the pid namespace");
@@ -119,8 +132,7 @@ int main(int argc, char **argv)
     if (pid == 0) {
         (void)prctl(PR_SET_NAME, "oarsman-pause");
         (void)setsid();
-        leave_files(argv[1]);
-        leave_power();
+        confine_pause(argv[1], argv[6]);
         (void)!write(ready[1], "", 1);
         (void)syscall(SYS_close_range, 0U, ~0U, 0U);
         stay();

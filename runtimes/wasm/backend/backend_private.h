@@ -7,6 +7,7 @@
 #include "bundle/process.h"
 #include "rt/runtime.h"
 #include "sandbox/sandbox.h"
+#include "selinux_labels/label.h"
 #include "wasm/artifact.h"
 #include "wasm/spin.h"
 #include "wasm/wasm.h"
@@ -45,6 +46,7 @@ struct wasm_spec_input {
     const struct user_ids *user;
     int oom_score_adj;
     uint64_t nofile;
+    struct selinux_labels selinux;
     enum rt_namespace_mode pid;
     int64_t target_pid;
     const char *artifact;                       /* compiled code */

@@ -33,6 +33,8 @@
 #include "bundle/precreate.h"
 #include "bundle/process.h"
 #include "bundle/rootfs.h"
+#include "selinux_labels/policy.h"
+#include "selinux_labels/relabel.h"
 #include "wasm/backend.h"
 #include "wasm/wasm.h"
 
@@ -176,6 +178,7 @@ static int wasm_request_fill(struct wasm_request *q, struct err *err)
     q->spec = (struct wasm_spec_input){
         .config = c,
         .place = &q->place,
+        .selinux = q->bundle->selinux,
         .rootfs = q->choice.rootfs ? arena_printf(a, "%s/rootfs", q->bundle->dir) : NULL,
         .cgroup_path = q->bundle->cgroup_path,
         .cwd = str_or(c->working_dir, str_or(q->detail->run.working_dir, "/")),
@@ -396,7 +399,8 @@ static int make_root(struct wasm_request *q, struct err *err)
 
     if (!q->spec.rootfs)
         return user_resolve(security, q->detail->run.user, "", "", &q->user, err);
-    if (rootfs_mount(q->spec.rootfs, &q->image.lower_dirs, q->layer_dir, &q->place.users, err) < 0)
+    if (rootfs_mount(q->spec.rootfs, &q->image.lower_dirs, q->layer_dir, &q->place.users, q->spec.selinux.file, err) <
+        0)
         return err->code;
     root_fd = open(q->spec.rootfs, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (root_fd < 0)
@@ -449,6 +453,17 @@ static int create_files(struct wasm_request *q, struct err *err)
     return application_files_create(&q->app.spin, &in, q->spec.files, err);
 }
 
+/* A guest maps its compiled code, which pods share, again for each instance. It has its own label by then. */
+static int relabel_guest_files(const struct wasm_spec_input *spec, struct err *err)
+{
+    for (size_t i = 0; spec->application && i < spec->application->parts.len; i++)
+        if (selinux_relabel_file(spec->application->parts.items[i].artifact, selinux_readonly_label(), err) < 0)
+            return err->code;
+    if (spec->artifact && selinux_relabel_file(spec->artifact, selinux_readonly_label(), err) < 0)
+        return err->code;
+    return spec->files ? selinux_relabel_tree(spec->files, spec->selinux.file, err) : 0;
+}
+
 /* SpinKube also runs single components, so its variable applies to every handler. */
 static int apply_listen_address(struct wasm_request *q, struct err *err)
 {
@@ -496,6 +511,8 @@ static int wasm_bundle_make(struct rt_bundle *b, struct err *err)
         r = make_root(q, err);
     if (r == 0 && q->spec.files)
         r = create_files(q, err);
+    if (r == 0 && q->spec.selinux.file)
+        r = relabel_guest_files(&q->spec, err);
     if (r == 0)
         r = wasm_bundle_write_config(q, err);
     q->rt_user = user_as_rt(&q->user);

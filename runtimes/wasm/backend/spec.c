@@ -68,6 +68,8 @@ static void wasm_write_process(const struct wasm_spec_input *in, struct json_wri
     wasm_write_strings("env", in->env, w);
     json_write_key_string(w, "cwd", in->cwd);
     bundle_write_rlimits(w, &in->config->rlimits, in->nofile, in->nofile);
+    if (in->selinux.process)
+        json_write_key_string(w, "selinuxLabel", in->selinux.process);
     json_write_key_bool(w, "noNewPrivileges", true);
     json_write_key_int(w, "oomScoreAdj", in->oom_score_adj);
     json_write_end(w);
@@ -117,6 +119,8 @@ static void wasm_write_linux(const struct wasm_spec_input *in, struct json_write
     if (in->pid == RT_NS_TARGET)
         wasm_write_namespace("pid", target, w);
     json_write_end(w);
+    if (in->selinux.file)
+        json_write_key_string(w, "mountLabel", in->selinux.file);
     json_write_key_string(w, "cgroupsPath", in->cgroup_path);
     json_write_key_object(w, "resources");
     if (in->config->resources.memory_bytes > 0) {

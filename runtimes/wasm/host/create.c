@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "host.h"
+#include "init/selinux.h"
 #include "wasm/wasm.h"
 
 /* ---- the terminal: made here, its other end goes to the caller's socket as a descriptor ---- */
@@ -37,7 +38,8 @@ static int console_open(const struct bundle *b, const char *socket_path, int *re
     theirs = ioctl(ours, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
     if (theirs < 0)
         return err_errno(err, errno, "a terminal");
-    if (init_send_terminal(socket_fd, ours, err) < 0)
+    if (init_selinux_label_file(theirs, b->config.linux_.mount_label, err) < 0 ||
+        init_send_terminal(socket_fd, ours, err) < 0)
         return err->code;
     *ret_fd = TAKE_FD(theirs);
     return 0;

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "host.h"
+#include "init/selinux.h"
 #include "permissions.h"
 #include "wasm/wasm.h"
 
@@ -243,6 +244,7 @@ static int guest_load(struct guest *g, struct err *err)
         init_namespaces_enter(&g->init->namespaces, &p->bundle->config, err) < 0 ||
         confine_descriptors(keep, ARRAY_LEN(keep), err) < 0 || confine_keyring(err) < 0 ||
         guest_protect_artifacts(g, err) < 0 ||
+        init_selinux_set("sockcreate", p->bundle->config.process.selinux_label, err) < 0 ||
         (p->kind == WASM_HTTP && listen_on(address, port, &g->engine.socket.listen_fd, err) < 0))
         return err->code;
     if (engine_for(p->kind)->load(&g->engine, &g->loaded, err) < 0)
@@ -293,8 +295,11 @@ static int guest_enter(struct guest *g, struct err *err)
                                           .mounts_len = g->view.mounts_len };
     const struct component_dir *all = NULL;
     size_t all_len = 0;
+    AUTO(close) int label_fd = -1;
     int r = init_set_oom_score_adj(&c->process, err);
 
+    if (r == 0)
+        r = init_selinux_open("current", c->process.selinux_label, &label_fd, err);
     if (r == 0)
         r = view_enter(&g->view, c->process.cwd, err);
     if (r == 0 && g->plan->tty_fd >= 0)
@@ -303,6 +308,8 @@ static int guest_enter(struct guest *g, struct err *err)
         r = confine_limits(&c->process, err);
     if (r == 0)
         r = confine_user(&c->process.user, err);
+    if (r == 0)
+        r = init_selinux_write(label_fd, c->process.selinux_label, err);
     if (r == 0)
         r = view_dirs(&dirs, g->plan->bundle->arena, &all, &all_len, err);
     for (size_t i = 0; r == 0 && i < g->engine.len; i++)

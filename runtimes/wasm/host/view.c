@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "host.h"
+#include "init/selinux.h"
 #include "wasm/wasm.h"
 
 #define TMPFS_SIZE   "64m" /* of a root that no image brings; charged to the container */
@@ -51,7 +52,7 @@ static int open_bind(const char *source, const struct mount_options *o, int *ret
     return 0;
 }
 
-static int new_tmpfs(const struct mount_options *o, int *ret_fd, struct err *err)
+static int new_tmpfs(const struct mount_options *o, const char *label, int *ret_fd, struct err *err)
 {
     AUTO(close) int fs = fsopen("tmpfs", FSOPEN_CLOEXEC);
     const char *size = str_or(o->size, TMPFS_SIZE), *mode = str_or(o->mode, TMPFS_MODE);
@@ -67,13 +68,15 @@ static int new_tmpfs(const struct mount_options *o, int *ret_fd, struct err *err
         if (fsconfig(fs, FSCONFIG_SET_STRING, key, value, 0) < 0)
             return err_errno(err, errno, "a file system in memory (%s)", o->data[i]);
     }
+    if (init_selinux_set_mount_context(fs, label, err) < 0)
+        return err->code;
     if (fsconfig(fs, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
         return err_errno(err, errno, "a file system in memory");
     *ret_fd = fsmount(fs, FSMOUNT_CLOEXEC, MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC);
     return *ret_fd < 0 ? err_errno(err, errno, "a file system in memory") : 0;
 }
 
-static int prepare_mount(const struct oci_mount *m, struct view *v, struct err *err)
+static int prepare_mount(const struct oci_mount *m, const char *label, struct view *v, struct err *err)
 {
     struct view_mount *to = &v->mounts[v->mounts_len];
     struct mount_options o;
@@ -89,7 +92,7 @@ static int prepare_mount(const struct oci_mount *m, struct view *v, struct err *
     if (o.kind == MOUNT_BIND && open_bind(m->source, &o, &to->tree_fd, err) < 0)
         return err->code;
     if (o.kind == MOUNT_TMPFS) {
-        if (new_tmpfs(&o, &to->tree_fd, err) < 0)
+        if (new_tmpfs(&o, label, &to->tree_fd, err) < 0)
             return err_wrap(err, "mount %s", m->destination);
         r = set_attributes(to->tree_fd, &o);
     }
@@ -137,7 +140,7 @@ static int prepare_stores(const struct oci_config *c, struct view *v, struct err
     if (bundle_has_stores(c, v->root_fd))
         return 0;
     if (!c->root.path || c->root.readonly || mkdirat(fd, name, 0700) < 0) {
-        if (new_tmpfs(&(struct mount_options){ .size = size, .mode = "0700" }, &fd, err) < 0)
+        if (new_tmpfs(&(struct mount_options){ .size = size, .mode = "0700" }, c->linux_.mount_label, &fd, err) < 0)
             return err_wrap(err, "mount " WASM_STORES);
         v->mounts[v->mounts_len++] = (struct view_mount){ .destination = WASM_STORES, .tree_fd = fd, .system = true };
         v->private_stores = true;
@@ -148,9 +151,9 @@ static int prepare_stores(const struct oci_config *c, struct view *v, struct err
     return fchownat(fd, name, uid, gid, AT_SYMLINK_NOFOLLOW) < 0 ? err_errno(err, errno, "chown " WASM_STORES) : 0;
 }
 
-static int new_empty_root(int *ret_fd, struct err *err)
+static int new_empty_root(const char *label, int *ret_fd, struct err *err)
 {
-    if (new_tmpfs(&(struct mount_options){ .size = TMPFS_SIZE }, ret_fd, err) < 0)
+    if (new_tmpfs(&(struct mount_options){ .size = TMPFS_SIZE }, label, ret_fd, err) < 0)
         return err->code;
     if (mkdirat(*ret_fd, "tmp", 0700) < 0 || fchmodat(*ret_fd, "tmp", 01777, 0) < 0)
         return err_errno(err, errno, "create /tmp");
@@ -161,17 +164,18 @@ int view_prepare(const struct bundle *b, bool has_stores, struct view *ret, stru
 {
     static const struct mount_options whole = { .recursive = true, .propagation = MS_PRIVATE };
     const struct oci_root *root = &b->config.root;
+    const char *label = b->config.linux_.mount_label;
     const char *small = json_map_get(&b->config.annotations, WASM_BUNDLE_MOUNT_NS);
     int r;
 
     *ret = (struct view){ .root_fd = -1, .readonly = root->readonly };
     init_open_empty_mount_ns(small, &ret->namespace_fd);
     ret->stage = ret->namespace_fd >= 0 ? INIT_STAGING_DIR : b->dir;
-    r = root->path ? open_bind(root->path, &whole, &ret->root_fd, err) : new_empty_root(&ret->root_fd, err);
+    r = root->path ? open_bind(root->path, &whole, &ret->root_fd, err) : new_empty_root(label, &ret->root_fd, err);
     if (r == 0 && has_stores)
         r = prepare_stores(&b->config, ret, err);
     for (size_t i = 0; r == 0 && i < b->config.mounts.len; i++)
-        r = prepare_mount(&b->config.mounts.items[i], ret, err);
+        r = prepare_mount(&b->config.mounts.items[i], label, ret, err);
     return r;
 }
 

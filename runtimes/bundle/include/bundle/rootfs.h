@@ -9,9 +9,9 @@
 
 /* upper and work are made below layer_dir. lowerdirs: the topmost first; each is held (file_hold()) until the mount is
  * there, so that a collector of layers sees one or the other. users: whose the files are, and what is written;
- * none: the node's. */
+ * none: the node's. label: the SELinux label of all files, or NULL. */
 int rootfs_mount(const char *target, const struct rt_strings *lowerdirs, const char *layer_dir,
-                 const struct rt_ids *users, struct err *err);
+                 const struct rt_ids *users, const char *label, struct err *err);
 /* The same without a writable layer, read-only, on a folder. What the folder holds shows below the layers: mount
  * points, if they were made there. Mounted already: done. */
 int rootfs_mount_readonly(const char *target, const struct rt_strings *lowerdirs, const struct rt_ids *users,

@@ -24,6 +24,7 @@
 #include "container/method.h"
 #include "rt/runtime.h"
 #include "sandbox/sandbox.h"
+#include "selinux_labels/label.h"
 
 struct loop;
 
@@ -41,6 +42,7 @@ struct rt_bundle {
     enum rt_namespace_mode pid;     /* the sandbox's, or TARGET */
     const struct rt_user *user;     /* make() sets it: the user of the process; valid until free() */
     int64_t target_pid;             /* first process of config->security.target_container_id; 0: none */
+    struct selinux_labels selinux;  /* in arena */
     bool launcher_is_default;       /* for rt_method_choose() */
     bool layers_mounted;            /* mount_layers() has run, so prepare() must not ask for it again. */
     const struct rt_method *method; /* prepare() or inspect() chooses it */

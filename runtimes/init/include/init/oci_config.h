@@ -118,6 +118,7 @@ JSON_STRUCT(oci_id_mapping, OCI_ID_MAPPING_FIELDS);
     F(values, const char *, masked_paths, "maskedPaths", 0)            \
     F(values, const char *, readonly_paths, "readonlyPaths", 0)        \
     F(value, const char *, rootfs_propagation, "rootfsPropagation", 0) \
+    F(value, const char *, mount_label, "mountLabel", 0)               \
     F(value, struct json_raw, seccomp, "seccomp", 0)
 JSON_STRUCT(oci_linux, OCI_LINUX_FIELDS);
 

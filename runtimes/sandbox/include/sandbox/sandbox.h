@@ -56,6 +56,7 @@ struct rt_sandbox_place {
     enum rt_namespace_mode pid;
     const char *shm_dir;
     const char *resolv_conf, *hostname_file;
+    const char *selinux_level; /* NULL: the sandbox was created without SELinux, so its containers get no labels. */
 };
 void rt_sandbox_place_copy(struct arena *a, const struct rt_sandbox_place *from,
                            struct rt_sandbox_place *ret);                                  /* see arena_failed() */

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * relabel.c - gives a new container's volumes, and the files of its sandbox, the container's SELinux file label.
+ *
+ * A pod chooses the number of its files, and their file system can hang, so a child process does this (base/isolate.h).
+ */
+#include "selinux_labels/relabel.h"
+
+#include <errno.h>
+
+#include "base/isolate.h"
+#include "base/mem.h"
+#include "selinux_labels/policy.h"
+#include "supervisor.h"
+
+static int relabel_sandbox_files(const struct container *c, const char *label, struct err *err)
+{
+    const struct rt_sandbox_place *sandbox = rt_sandboxes_place(c->s->sandboxes, c->record.sandbox_id);
+
+    if (!sandbox)
+        return err_set(err, -ENOENT, "sandbox %s is not ready", c->record.sandbox_id);
+    if (selinux_relabel_file(sandbox->resolv_conf, label, err) < 0 ||
+        selinux_relabel_file(sandbox->hostname_file, label, err) < 0)
+        return err->code;
+    return sandbox->ipc_ns ? selinux_relabel_tree(sandbox->shm_dir, label, err) : 0;
+}
+
+static int relabel_mount(const struct rt_mount *m, const char *label, struct err *err)
+{
+    if (isolated_enter(m->host_path, err) < 0 || selinux_relabel_tree(m->host_path, label, err) < 0)
+        return err->code;
+    /* The first walk misses a file that the agent has created before it, and renames during it. */
+    return m->managed ? selinux_relabel_tree(m->host_path, label, err) : 0;
+}
+
+static int relabel_in_child(struct isolated *child, struct err *err)
+{
+    const struct container_operation *o = container_of(child, struct container_operation, child);
+    const struct rt_container_config *config = o->bundle.config;
+    AUTO(free) char *label = NULL;
+
+    if (selinux_label_check(o->bundle.selinux.process, NULL, err) < 0 ||
+        selinux_label_check(o->bundle.selinux.file, &label, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < config->mounts_len; i++)
+        if (config->mounts[i].selinux_relabel && relabel_mount(&config->mounts[i], label, err) < 0)
+            return err_wrap(err, "mountPath %s", config->mounts[i].container_path);
+    return relabel_sandbox_files(o->op.object, label, err);
+}
+
+static void relabel_on_done(struct isolated *child, const struct isolated_result *r)
+{
+    struct container_operation *o = container_of(child, struct container_operation, child);
+
+    o->op.task.early = NULL;
+    rt_task_wait_end(&o->op.task);
+    err_copy(&o->op.err, r->err);
+    o->after_child(&o->op);
+}
+
+static void relabel_on_cancel(struct rt_task *t)
+{
+    struct container_operation *o = container_of(t, struct container_operation, op.task);
+
+    t->early = NULL;
+    isolated_cancel(&o->child);
+    (void)err_set(&o->op.err, -ECANCELED, "cancelled");
+    o->after_child(&o->op);
+}
+
+void container_relabel(struct container_operation *o, rt_operation_fn next)
+{
+    struct rt_operation *op = &o->op;
+
+    if (!o->bundle.selinux.file || op->err.code < 0 || op->task.reported ||
+        isolated_start(&o->child, op->all->loop, ISOLATED_DEADLINE_MS, relabel_in_child, relabel_on_done, &op->err) <
+            0) {
+        next(op);
+        return;
+    }
+    o->after_child = next;
+    op->task.early = relabel_on_cancel;
+    rt_task_wait_begin(&op->task, "relabelling volumes");
+}

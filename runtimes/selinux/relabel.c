@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "selinux_labels/relabel.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/xattr.h>
+
+#include "base/cleanup.h"
+#include "base/effect.h"
+#include "base/err.h"
+#include "base/str.h"
+#include "base/tree_walk.h"
+
+#define LABEL_ATTRIBUTE "security.selinux"
+
+/* Returns TREE_SKIP if the file system takes no labels. */
+static int set_file_label(const char *path, const char *label, const char *name, struct err *err)
+{
+    if (setxattr(path, LABEL_ATTRIBUTE, label, strlen(label) + 1, 0) == 0)
+        return 0;
+    return errno == EOPNOTSUPP || errno == EROFS ? TREE_SKIP : err_errno(err, errno, "relabel %s", name);
+}
+
+static int update_file_label(const char *path, const char *label, const char *name, struct err *err)
+{
+    char current[256] = "";
+
+    if (getxattr(path, LABEL_ATTRIBUTE, current, sizeof(current) - 1) > 0 && str_eq(current, label))
+        return 0;
+    return set_file_label(path, label, name, err);
+}
+
+static int relabel_entry(void *user, int fd, const struct stat *st, const char *name, struct err *err)
+{
+    const char *const *label = user;
+    char path[32];
+    struct statx attributes;
+
+    (void)st;
+    if (statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &attributes) < 0)
+        return err_errno(err, errno, "stat %s", name);
+    if (attributes.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+        return TREE_SKIP;
+    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd); /* This names a link itself, and not its target. */
+    return update_file_label(path, *label, name, err);
+}
+
+int selinux_relabel_file(const char *path, const char *label, struct err *err)
+{
+    const int r = label ? update_file_label(path, label, path, err) : 0;
+
+    return r < 0 ? r : 0;
+}
+
+int selinux_relabel_tree(const char *path, const char *label, struct err *err)
+{
+    const struct tree_visitor visitor = { .visit = relabel_entry, .user = (void *)&label };
+
+    if (!label)
+        return 0;
+    effect("relabel");
+    /* The root is written in any case, because that shows whether the walk can have an effect. */
+    const int r = set_file_label(path, label, path, err);
+    if (r != 0)
+        return r < 0 ? r : 0;
+    AUTO(close) int fd = open(path, O_PATH | O_CLOEXEC);
+    if (fd < 0)
+        return err_errno(err, errno, "open %s", path);
+    return tree_walk(fd, &visitor, err) < 0 ? err_wrap(err, "%s", path) : 0;
+}
