@@ -23,11 +23,25 @@ add_custom_command(OUTPUT ${made}/oarsman.8.gz ${made}/completion
   COMMAND oarsman help manual | gzip -9n > ${made}/oarsman.8.gz
   COMMAND oarsman help completion > ${made}/completion
   DEPENDS oarsman)
-add_custom_target(package_texts ALL DEPENDS ${made}/oarsman.8.gz ${made}/completion)
+set(manual_pages ${made}/oarsman.8.gz)
+function(manual_page name program) # Further arguments are the program's interpreter or emulator.
+  add_custom_command(OUTPUT ${made}/${name}.8.gz
+    COMMAND ${PROJECT_SOURCE_DIR}/cmake/manual-page ${made}/${name}.8.gz ${ARGN} ${program}
+    DEPENDS ${PROJECT_SOURCE_DIR}/cmake/manual-page ${program})
+  set(manual_pages ${manual_pages} ${made}/${name}.8.gz PARENT_SCOPE)
+endfunction()
+manual_page(oarsman-install ${PROJECT_SOURCE_DIR}/manifests/node/install sh)
+foreach(name oarsman-hooks oarsman-run oarsman-wasm)
+  if(name IN_LIST programs)
+    manual_page(${name} $<TARGET_FILE:${name}> ${CMAKE_CROSSCOMPILING_EMULATOR})
+  endif()
+endforeach()
+add_custom_target(package_texts ALL DEPENDS ${manual_pages} ${made}/completion)
 add_custom_target(package_images
   COMMAND ${CMAKE_CURRENT_LIST_DIR}/images ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${PROJECT_VERSION} ${made}
   DEPENDS ${programs})
-install(FILES ${made}/oarsman.8.gz DESTINATION share/man/man8)
+install(FILES ${manual_pages} DESTINATION share/man/man8)
+install(DIRECTORY manifests/node/openrc DESTINATION share/oarsman USE_SOURCE_PERMISSIONS) # for the install script
 install(FILES ${made}/completion DESTINATION share/bash-completion/completions RENAME oarsman)
 install(FILES manifests/node/oarsman.service manifests/node/oarsman-cri.socket manifests/node/oarsman-cri.service DESTINATION lib/systemd/system)
 

@@ -200,24 +200,36 @@ static const struct command {
     const char *name, *arguments, *about;
     int (*run)(const struct options *o, struct err *err);
 } commands[] = {
-    { "serve",
-      "[--kubeconfig FILE] [--config FILE] [--listen 127.0.0.1:9920] [--observe ADDRESS:PORT]\n"
-      "                    [--gate ADDRESS:PORT] [--label-runtimes]",
-      "answers a kube-scheduler; --observe shows /readyz and /metrics to others;\n"
-      "    --gate answers the API server, too, and plans the pods that ask for it together;\n"
-      "    --label-runtimes labels nodes with the runtimes that their kubelets report",
-      service_run },
-    { "explain", "POD.yaml (--objects FILE | --kubeconfig FILE) [--config FILE]", "which node suits the pod, and why",
-      explain_run },
+    { "serve", "[OPTION…]", "serve the extender requests of a kube-scheduler", service_run },
+    { "explain", "POD.yaml (--objects FILE | --kubeconfig FILE) [--config FILE]",
+      "print the score of each node for a pod, with the reasons", explain_run },
     { "plan", "(--objects FILE | --kubeconfig FILE) [--config FILE]",
-      "places all pods with the scheduling gate hooks.oarsman.dev/plan together, and lets them go", plan_run },
+      "choose nodes for all pods with the scheduling gate hooks.oarsman.dev/plan, and remove the gate", plan_run },
 };
 
+static const char options_help[] =
+    "\nOptions:\n"
+    "  --kubeconfig FILE       kubeconfig of the cluster; in a pod, serve uses its service account by default\n"
+    "  --objects FILE          explain, plan: read the nodes and pods from a file, and change no cluster\n"
+    "  --config FILE           weights and parameters of the scoring rules\n"
+    "  --listen ADDRESS:PORT   serve: address for the scheduler (default 127.0.0.1:9920)\n"
+    "  --observe ADDRESS:PORT  serve: address for /readyz and /metrics\n"
+    "  --gate ADDRESS:PORT     serve: address of the admission webhook that lets pods be placed as a group\n"
+    "  --label-runtimes        serve: label nodes with the runtime handlers that their kubelets report\n";
+
+/* cmake/manual-page turns this text into the manual page. */
 static int hooks_usage(int status)
 {
     FILE *f = status ? stderr : stdout;
     for (size_t i = 0; i < ARRAY_LEN(commands); i++)
-        (void)fprintf(f, "oarsman-hooks %s %s\n    %s\n", commands[i].name, commands[i].arguments, commands[i].about);
+        (void)fprintf(f, "oarsman-hooks %s %s\n", commands[i].name, commands[i].arguments);
+    (void)fputs("  score nodes for kube-scheduler\n\n"
+                "This extender scores nodes by start time, runtime diversity, pressure, cost and locality. It never\n"
+                "filters them.\n\nCommands:\n",
+                f);
+    for (size_t i = 0; i < ARRAY_LEN(commands); i++)
+        (void)fprintf(f, "  %-8s %s\n", commands[i].name, commands[i].about);
+    (void)fputs(options_help, f);
     return status;
 }
 

@@ -40,8 +40,8 @@ static int read_head(int fd, struct err *err)
         break;
     }
     if (errno == EAGAIN)
-        return err_set(err, -ETIMEDOUT, "no answer");
-    return err_set(err, -EIO, "this is not the answer of an agent");
+        return err_set(err, -ETIMEDOUT, "no response");
+    return err_set(err, -EIO, "invalid response from the agent");
 }
 
 int agent_socket_ask(const char *path, const char *head, int patience_s, int *ret_fd, struct err *err)
@@ -87,7 +87,7 @@ int agent_socket_get(const char *path, const char *resource, struct buf *ret, st
         char *room = buf_reserve(ret, 64 * KIB);
         ssize_t n = room ? read(fd, room, 64 * KIB) : -1;
         if (!room)
-            return err_set(err, -E2BIG, "the answer is too long");
+            return err_set(err, -E2BIG, "the response is too large");
         if (n <= 0)
             return n < 0 ? err_errno(err, errno, "read") : 0;
         buf_commit(ret, (size_t)n);
@@ -198,7 +198,7 @@ static int exchange(struct running_stream *r, struct err *err)
         ssize_t n = fds[0].revents & ~POLLOUT ? read(r->fd, data, sizeof(data)) : 1;
         ssize_t sent = n > 0 && r->out.len ? send(r->fd, buf_str(&r->out), r->out.len, MSG_NOSIGNAL | MSG_DONTWAIT) : 0;
         if (n <= 0 || (sent < 0 && errno != EAGAIN && errno != EINTR))
-            return err_set(err, -ECONNRESET, "the connection was cut");
+            return err_set(err, -ECONNRESET, "the connection was closed unexpectedly");
         if (sent > 0)
             buf_consume(&r->out, (size_t)sent);
         if (fds[0].revents & ~POLLOUT && websocket_read(r->socket, data, (size_t)n, err) < 0)

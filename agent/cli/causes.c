@@ -16,19 +16,19 @@ struct cause {
 /* Why a container waits. The first row that fits counts. */
 static const struct cause waiting[] = {
     { "ImagePullBackOff", NULL, "its image cannot be pulled",
-      "check name and tag, the pod's imagePullSecrets, and the way to the registry: oarsman image pull IMAGE" },
+      "check name and tag, the pod's imagePullSecrets, and the connection to the registry: oarsman image pull IMAGE" },
     { "ErrImagePull", NULL, "its image cannot be pulled",
-      "check name and tag, the pod's imagePullSecrets, and the way to the registry: oarsman image pull IMAGE" },
+      "check name and tag, the pod's imagePullSecrets, and the connection to the registry: oarsman image pull IMAGE" },
     { "ErrImageNeverPull", NULL, "its image is not on this node, and imagePullPolicy is Never",
       "load it (oarsman image load), or choose IfNotPresent" },
     { "InvalidImageName", NULL, "its image name is invalid", "correct spec.containers[].image" },
     { "ImageInspectError", NULL, "its image is damaged on this node",
       "remove it (oarsman image rm): the node then pulls it again" },
-    { "CrashLoopBackOff", NULL, "it ends again and again, and each restart waits longer",
+    { "CrashLoopBackOff", NULL, "it exits repeatedly, and the restart back-off grows",
       "read the log of its last run: oarsman logs -p POD" },
     { "CreateContainerConfigError", "not found", "an object that it refers to does not exist",
       "create the ConfigMap or Secret, or mark the reference as optional" },
-    { "CreateContainerConfigError", NULL, "it asks for something that this node cannot provide",
+    { "CreateContainerConfigError", NULL, "it requests something that this node cannot provide",
       "change the field that the message names" },
     { "CreateContainerError", NULL, "the runtime cannot create it",
       "the message is the runtime's; the agent's log has more" },
@@ -41,11 +41,11 @@ static const struct cause waiting[] = {
 static const struct cause failed[] = {
     { "Evicted", NULL, "the node evicted it",
       "the message names the resource: raise the pod's limit, or free some on the node" },
-    { "OutOf", NULL, "the node had no room for its requests", "lower them, or remove other pods" },
+    { "OutOf", NULL, "the node had too little capacity for its requests", "lower them, or remove other pods" },
     { "NodeAffinity", NULL, "this node does not match its nodeSelector or affinity",
       "compare them with the node's labels" },
     { "DeadlineExceeded", NULL, "it ran longer than activeDeadlineSeconds", "raise it, or find out what took so long" },
-    { "VolumeAttachmentLimitExceeded", NULL, "this node takes no more disks of its storage driver",
+    { "VolumeAttachmentLimitExceeded", NULL, "this node has reached the volume limit of the CSI driver",
       "let it run on another node" },
     { "UnexpectedAdmissionError", NULL, "the node could not admit it", "see the message" },
 };
@@ -58,10 +58,10 @@ static const struct cause conditions[] = {
       "check the plugin's pod on this node" },
     { "Ready", "network not ready", "pods get no network yet",
       "install a CNI plugin, which writes its configuration to /etc/cni/net.d, or set network.mode: bridge" },
-    { "Ready", NULL, "it accepts no pods", "see the message, and the agent's log: journalctl -u oarsman" },
-    { "MemoryPressure", NULL, "memory is short", "end pods, or give them limits" },
+    { "Ready", NULL, "it accepts no pods", "see the message, and the agent's log" },
+    { "MemoryPressure", NULL, "memory is low", "remove pods, or set memory limits" },
     { "DiskPressure", NULL, "a disk is nearly full",
-      "oarsman image ls shows what images take; see /var/log/pods, too" },
+      "oarsman image ls shows the sizes of the images; also check /var/log/pods" },
     { "PIDPressure", NULL, "there are too many processes", "find the pod that starts them, and set podPidsLimit" },
     { "NetworkUnavailable", NULL, "its network has not been set up",
       "check the cluster's network plugin or cloud controller, which sets it up" },
@@ -72,7 +72,7 @@ static const struct cause reaching[] = {
     { "", "has expired on", "the cluster does not know this node any more", "oarsman join again" },
     { "", "not yet valid", "the API server's certificate is not valid at this time",
       "compare the two times: set this machine's clock (timedatectl set-ntp true), or renew that certificate" },
-    { "", "unknown authority", "the server that answers does not belong to the cluster that this node has joined",
+    { "", "unknown authority", "the responding server does not belong to the cluster that this node has joined",
       "if the cluster was rebuilt: oarsman reset, then join" },
     { "", "x509: certificate is", "the API server's certificate lacks the name in the kubeconfig",
       "use one of its names in the kubeconfig, or set tls-server-name" },
@@ -110,11 +110,11 @@ static size_t check_container(const struct k8s_container_status *s, bool init, s
     if (w && !str_eq(w->reason, "ContainerCreating") && !str_eq(w->reason, "PodInitializing")) {
         put_finding(out, who, find_cause(waiting, ARRAY_LEN(waiting), w->reason, w->message), w->reason, w->message);
         if (last)
-            buf_printf(out, "    its last run ended with code %d (%s)\n", last->exit_code, str_or(last->reason, ""));
+            buf_printf(out, "    its last run exited with code %d (%s)\n", last->exit_code, str_or(last->reason, ""));
         return 1;
     }
     if (t && t->exit_code) {
-        buf_printf(out, "%s: it ended with code %d (%s)\n", who, t->exit_code, str_or(t->reason, "Error"));
+        buf_printf(out, "%s: it exited with code %d (%s)\n", who, t->exit_code, str_or(t->reason, "Error"));
         if (!str_empty(t->message))
             buf_printf(out, "    %s\n", t->message);
         if (str_eq(t->reason, "OOMKilled"))

@@ -188,6 +188,14 @@ void command_line_done(struct command_line *l)
 
 /* ---- help ---- */
 
+char *command_option_syntax(const struct command_option *o)
+{
+    const char letter[] = { '-', o->letter, ',', '\0' };
+
+    return xasprintf("%s --%s%s%s", o->letter ? letter : "   ", o->word, o->value && o->value[0] != '[' ? " " : "",
+                     str_or(o->value, ""));
+}
+
 void command_print_help(const struct command *c)
 {
     (void)printf("oarsman %s %s\n  %s\n", c->name, c->arguments, c->summary);
@@ -196,13 +204,11 @@ void command_print_help(const struct command *c)
     if (c->options)
         (void)puts("\nOptions:");
     for (const struct command_option *o = options_of(c); o->word; o++) {
-        AUTO(free)
-        char *word = xasprintf("--%s%s%s", o->word, o->value && o->value[0] != '[' ? " " : "", str_or(o->value, ""));
-        (void)printf("  %c%c%c %-22s %s\n", o->letter ? '-' : ' ', o->letter ? o->letter : ' ', o->letter ? ',' : ' ',
-                     word, o->help);
+        AUTO(free) char *syntax = command_option_syntax(o);
+        (void)printf("  %-26s %s\n", syntax, o->help);
     }
     if (c->takes_settings && c->options) {
-        (void)puts("  The agent's flags work here, too, where they apply: oarsman help agent");
+        (void)puts("  This command also accepts the agent's flags: see oarsman help agent");
     } else if (c->takes_settings) {
         AUTO(buf_done) struct buf text = BUF_TEXT;
         config_print_help(&text);

@@ -33,7 +33,7 @@ struct command {
 
 extern const struct command command_agent, command_join, command_play, command_ps, command_exec, command_attach,
     command_logs, command_port_forward, command_image, command_wasm, command_cri, command_reset, command_diagnose,
-    command_version, command_help;
+    command_status, command_version, command_help;
 
 extern const struct command *const commands[];        /* main.c has the table; ends in NULL */
 const struct command *command_find(const char *name); /* NULL: unknown, and reported */
@@ -50,6 +50,8 @@ DEFINE_CLEANUP_DONE(struct command_line, command_line_done)
  * reported an error; ret is filled in any case. */
 bool command_parse(const struct command *c, int argc, char **argv, void *values, struct command_line *ret);
 void command_print_help(const struct command *c);
+/* Returns "-n, --namespace NAMESPACE", with spaces in place of a missing letter. The caller owns it. */
+char *command_option_syntax(const struct command_option *o);
 
 /* Prints "oarsman NAME: message" to stderr. Returns the exit code, 1. */
 int command_fail(const char *name, const char *fmt, ...) __attribute__((format(printf, 2, 3)));

@@ -171,9 +171,9 @@ static int cri_end(const struct config *config, char **names, struct err *err)
 static int cri_act(struct config *config, char **names, const struct cri_arguments *a, struct err *err)
 {
     if (geteuid() != 0)
-        return err_set(err, -EPERM, "needs root, as the agent does");
+        return err_set(err, -EPERM, "must be run as root");
     if (*names && (!(str_eq(*names, "stop") || str_eq(*names, "remove")) || !names[1] || names[2]))
-        return err_set(err, -EINVAL, "expected nothing, or stop SANDBOX, or remove SANDBOX; got \"%s\"", *names);
+        return err_set(err, -EINVAL, "expected no argument, stop SANDBOX or remove SANDBOX; got \"%s\"", *names);
     if (*names)
         return cri_end(config, names, err);
     return cri_serve(config, a->socket, err);
@@ -196,7 +196,8 @@ static int run_cri(int argc, char **argv)
 }
 
 static const struct command_option cri_options[] = {
-    { '\0', "socket", "PATH", "socket to serve on, if not RUN-DIR/cri.sock", offsetof(struct cri_arguments, socket) },
+    { '\0', "socket", "PATH", "socket to listen on (default RUN-DIR/cri.sock)",
+      offsetof(struct cri_arguments, socket) },
     { .word = NULL },
 };
 static const char *const cri_examples[] = { "oarsman cri", "crictl --runtime-endpoint unix:///run/oarsman/cri.sock ps",
@@ -207,10 +208,10 @@ const struct command command_cri = {
     .arguments = "[--socket PATH] [stop|remove SANDBOX]",
     .summary = "serve the Container Runtime Interface to kubeadm, crictl and monitoring",
     .about =
-        "The service oarsman-cri does it on demand. It tells what pods there are, runs commands in containers and manages\n"
-        "images, also while no agent runs. It makes no pods.\n"
-        "  stop SANDBOX   end a pod's containers and its network; an agent that runs makes them anew\n"
-        "  remove SANDBOX the same, and remove what is left of them but their logs",
+        "systemd starts this server on demand. It lists pods, runs commands in containers and manages images, even\n"
+        "while the agent is stopped. It cannot create pods.\n"
+        "  stop SANDBOX    stop a pod's containers and its network; a running agent recreates them\n"
+        "  remove SANDBOX  stop and remove them, but keep their logs",
     .examples = cri_examples,
     .options = cri_options,
     .takes_settings = true,

@@ -3,6 +3,7 @@
  * */
 #include <stdio.h>
 
+#include "agent_service.h"
 #include "agent_socket.h"
 #include "base/err.h"
 #include "base/limits.h"
@@ -68,7 +69,7 @@ static int diagnose_pods(const struct pod_arguments *a)
         return command_fail(
             "diagnose",
             "there is no pod %s/%s on this machine. If it is Pending, the scheduler has not found a node: "
-            "kubectl describe pod says why (a node of oarsman needs the toleration oarsman.dev/node)",
+            "kubectl describe pod says why (pods for an oarsman node need the toleration oarsman.dev/node)",
             str_or(a->namespace_, "default"), a->line.names[0]);
     if (!a->line.names[0])
         (void)printf("pods: %zu, with problems: %zu\n", d.pods, d.ill);
@@ -120,7 +121,8 @@ static int diagnose_node(const char *run_dir)
     if (agent_socket_get(socket, "/node", &json, &err) < 0 ||
         k8s_decode(&k8s_node_type, buf_str(&json), json.len, &o, &err) < 0) {
         if (!found)
-            return command_fail("diagnose", "%s\n    → does the agent run? journalctl -u oarsman", err.msg);
+            return command_fail("diagnose", "%s\n    → is the agent running? See %s", err.msg,
+                                agent_service_log_command());
         (void)fputs(buf_str(&text), stdout);
         return 1;
     }
@@ -154,7 +156,7 @@ const struct command command_diagnose = {
     .arguments = "[-n NAMESPACE] [POD | node]",
     .summary = "explain why a pod does not run, or the node is not ready",
     .about =
-        "Asks the agent and the plays of this machine, so it works without the cluster, too. Exits with 1 if it finds a problem.",
+        "Queries the local agent and play processes, so it needs no API server. Exits with 1 if it finds a problem.",
     .examples = diagnose_examples,
     .options = diagnose_options,
     .run = run_diagnose,

@@ -139,7 +139,8 @@ static void print_loaded(struct image_command *c, const void *result)
         const struct rt_loaded *l = &list->items[i];
         if (l->names.len == 0) {
             (void)printf("%s\n", l->image.id);
-            (void)fprintf(stderr, "it has no name that a pod could use: oarsman image tag %.19s NAME\n", l->image.id);
+            (void)fprintf(stderr, "the image has no name; to add one, run: oarsman image tag %.19s NAME\n",
+                          l->image.id);
         }
         for (size_t k = 0; k < l->names.len; k++)
             (void)printf("%s %s\n", l->image.id, l->names.items[k]);
@@ -241,11 +242,11 @@ static int image_act(char **names, const struct image_arguments *a, const struct
         return err_set(err, -EINVAL, "expected pull, load, ls, rm or tag, got \"%s\"", str_or(*names, ""));
     int r = 0;
     if (actions[i].takes_names != (names[1] != NULL))
-        r = err_set(err, -EINVAL, actions[i].takes_names ? "expected NAME…" : "expected no name, got \"%s\"", names[1]);
+        r = err_set(err, -EINVAL, actions[i].takes_names ? "expected NAME…" : "unexpected argument \"%s\"", names[1]);
     else if (a->name && !str_eq(*names, "load"))
-        r = err_set(err, -EINVAL, "--name is for load");
+        r = err_set(err, -EINVAL, "--name applies only to load");
     else if (geteuid() != 0)
-        r = err_set(err, -EPERM, "needs root: layers keep their owners");
+        r = err_set(err, -EPERM, "must be run as root, to preserve the owners of files in layers");
     else
         r = run_action(&actions[i], config, names + 1, a->name, err);
     return r < 0 ? err_wrap(err, "%s", *names) : 0;
@@ -268,7 +269,8 @@ static int run_image(int argc, char **argv)
 }
 
 static const struct command_option image_options[] = {
-    { '\0', "name", "NAME", "load: another name for the image in the archive", offsetof(struct image_arguments, name) },
+    { '\0', "name", "NAME", "load: an additional name for the image in the archive",
+      offsetof(struct image_arguments, name) },
     { .word = NULL },
 };
 static const char *const image_examples[] = { "oarsman image pull busybox:1",
@@ -278,11 +280,11 @@ const struct command command_image = {
     .name = "image",
     .arguments = "pull|load|ls|rm|tag NAME…",
     .summary = "manage the images of this machine",
-    .about = "  pull NAME…     from a registry, as for a pod\n"
-             "  load FILE…     an archive of docker save, or an OCI layout as archive or folder; - is standard input\n"
-             "  ls             names, ids and sizes on the disk\n"
-             "  rm NAME…       remove the name, and the image with its last name\n"
-             "  tag IMAGE NAME add a name",
+    .about = "  pull NAME…      pull images from a registry\n"
+             "  load FILE…      load a docker save archive or an OCI layout (archive or directory); - is stdin\n"
+             "  ls              list names, IDs and sizes on disk\n"
+             "  rm NAME…        remove names; an image is removed with its last name\n"
+             "  tag IMAGE NAME  add a name to an image",
     .examples = image_examples,
     .options = image_options,
     .takes_settings = true,

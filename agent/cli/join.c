@@ -18,6 +18,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "agent_service.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/file.h"
@@ -25,7 +26,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/presence.h"
-#include "base/proc.h"
 #include "base/str.h"
 #include "base/yaml.h"
 #include "command.h"
@@ -154,7 +154,7 @@ static int join_discover(struct join *j, struct err *err)
     const char *kubeconfig = data_of(info, "kubeconfig"), *signature = data_of(info, signature_key);
 
     if (!info)
-        return err->code ? err->code : err_set(err, -EIO, "no answer");
+        return err->code ? err->code : err_set(err, -EIO, "no response");
     if (!kubeconfig)
         return err_set(err, -EINVAL, "cluster-info holds no kubeconfig");
     if (!signature)
@@ -224,32 +224,22 @@ static int write_settings(const struct join *j, const char *node_name, const str
 
 /* ---- the service ---- */
 
-static bool run_program(const char *const *argv)
-{
-    struct proc_exit exit = { 0 };
-
-    return proc_run(&(struct proc_spec){ .path = argv[0], .argv = argv }, 30000, NULL, NULL, &exit, NULL) == 0 &&
-           !exit.signal && exit.code == 0;
-}
-
 static int start_service(const struct join *j, struct err *err)
 {
-    static const char *const known[] = { "systemctl", "cat", "oarsman.service", NULL };
-    static const char *const start[] = { "systemctl", "enable", "--now", "oarsman.service", NULL };
     AUTO(buf_done) struct buf flags = BUF_TEXT;
 
     buf_printf(&flags, "--kubeconfig=%s --config=%s", j->kubeconfig, j->config);
     for (char **f = j->line.settings + 1; *f; f++)
         buf_printf(&flags, " %s", *f);
-    if (path_presence("/run/systemd/system", NULL) == PATH_ABSENT || !run_program(known)) {
+    if (!agent_service_is_installed()) {
         (void)printf("start it: oarsman agent %s\n", buf_str(&flags));
         return 0;
     }
     AUTO(free) char *text = xasprintf("# Written by \"oarsman join\"\nOARSMAN_FLAGS=\"%s\"\n", buf_str(&flags));
     if (write_private(FLAGS_FILE, text, err) < 0)
         return err->code;
-    if (!run_program(start))
-        return err_set(err, -EIO, "the service does not start: systemctl status oarsman");
+    if (agent_service_enable(err) < 0)
+        return err_wrap(err, "cannot start the service (see %s)", agent_service_log_command());
     (void)puts("the service oarsman is running");
     return 0;
 }
@@ -278,7 +268,6 @@ char *join_node_name(const char *config)
 
 int join_undo(const char *config, struct err *err)
 {
-    static const char *const disable[] = { "systemctl", "disable", "oarsman.service", NULL };
     static const char *const certificates[] = { "kubelet-client-current.pem", "kubelet-server-current.pem" };
     AUTO(k8s_access_free) struct k8s_access *access = NULL;
     struct membership m;
@@ -296,8 +285,8 @@ int join_undo(const char *config, struct err *err)
         }
         (void)rmdir(dir);
     }
-    if (path_presence("/run/systemd/system", NULL) != PATH_ABSENT && path_presence(FLAGS_FILE, NULL) != PATH_ABSENT &&
-        run_program(disable))
+    if (path_presence(FLAGS_FILE, NULL) != PATH_ABSENT && agent_service_is_installed() &&
+        agent_service_disable(NULL) == 0)
         (void)unlink(FLAGS_FILE);
     AUTO(free) char *dir = xstrdup(m.kubeconfig);
     AUTO(free) char *authority = xasprintf("%s/pki/ca.crt", dirname(dir));
@@ -351,7 +340,7 @@ static void join_check(struct join *j, const struct config *c, struct node_facts
     }
     /* A node whose identity has expired joins again: its agent, if it runs, goes on with the new one. */
     if (joined && path_presence(j->kubeconfig, NULL) != PATH_ABSENT && pki_is_bootstrapped(j->kubeconfig, facts->name))
-        complaints_add(out, "this machine has joined a cluster: there is %s (oarsman reset undoes it)", j->kubeconfig);
+        complaints_add(out, "this machine has joined a cluster: %s exists (oarsman reset undoes it)", j->kubeconfig);
     if (!joined && path_presence(j->config, NULL) != PATH_ABSENT)
         complaints_add(out, "%s was not written by oarsman join and is not replaced: name another file with --config",
                        j->config);
@@ -559,18 +548,18 @@ static int run_join(int argc, char **argv)
 static const struct command_option join_options[] = {
     { '\0', "token", "TOKEN", "bootstrap token of the cluster", offsetof(struct join, token) },
     { '\0', "discovery-token-ca-cert-hash", "HASH…",
-      "hash of the cluster's authority, sha256:HEX; if several are given, one must match",
-      offsetof(struct join, hashes) },
+      "hash of the cluster's CA key, sha256:HEX; if several are given, one must match", offsetof(struct join, hashes) },
     { '\0', "discovery-token-unsafe-skip-ca-verification", NULL, "trust any server that knows the token",
       offsetof(struct join, any_authority) },
-    { '\0', "node-name", "NAME", "name of the node; the host's name if not given", offsetof(struct join, node_name) },
+    { '\0', "node-name", "NAME", "name of the node (default: the hostname)", offsetof(struct join, node_name) },
     { '\0', "ignore-preflight-errors", "CHECKS",
-      "join although a check of this machine fails: all, or kubeadm's names, such as Port-10250",
+      "checks whose failure is ignored: all, or kubeadm's names, such as Port-10250",
       offsetof(struct join, ignored_checks) },
-    { '\0', "cri-socket", "SOCKET", "has no effect; taken because kubeadm has it", offsetof(struct join, cri_socket) },
-    { '\0', "kubeconfig", "FILE", "kubeconfig to write; /etc/kubernetes/kubelet.conf if not given",
+    { '\0', "cri-socket", "SOCKET", "has no effect; accepted for compatibility with kubeadm",
+      offsetof(struct join, cri_socket) },
+    { '\0', "kubeconfig", "FILE", "kubeconfig to write (default /etc/kubernetes/kubelet.conf)",
       offsetof(struct join, kubeconfig) },
-    { '\0', "config", "FILE", "configuration to write; /etc/oarsman/config.yaml if not given",
+    { '\0', "config", "FILE", "configuration file to write (default /etc/oarsman/config.yaml)",
       offsetof(struct join, config) },
     { .word = NULL },
 };
@@ -582,7 +571,7 @@ static const char *const join_examples[] = {
 const struct command command_join = {
     .name = "join",
     .arguments = "ADDRESS --token TOKEN --discovery-token-ca-cert-hash HASH",
-    .summary = "join a cluster: make this machine one of its nodes",
+    .summary = "add this machine to a cluster as a node",
     .about =
         "Checks the machine and the cluster first, and writes nothing if it finds a problem. Then it copies the cluster's kubelet\n"
         "settings, lists those it cannot honour, and starts the service, with the agent's flags given here. oarsman reset undoes it.\n"

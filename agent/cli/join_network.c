@@ -72,8 +72,8 @@ void join_network_describe(const struct network_choice *choice, struct buf *out)
                   "  Other nodes reach its pods only if they have a route to its pod CIDR. An overlay network gives "
                   "them none.\n");
     if (str_eq(choice->settings.services, "builtin"))
-        buf_puts(out, "  Services need this once in each cluster: kubectl apply -f "
-                      "/usr/share/doc/oarsman/examples/cluster/services.yaml\n");
+        buf_puts(out, "  Services need this once in each cluster: kubectl create clusterrolebinding oarsman:services "
+                      "--clusterrole=system:node-proxier --group=system:nodes\n");
     buf_puts(out, "  To use a CNI plugin instead, run oarsman reset and join again with --network-mode cni.\n");
 }
 

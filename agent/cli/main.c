@@ -18,12 +18,13 @@
 #include "config/config.h"
 #include "daemon/daemon.h"
 #include "kubelet_version.h"
+#include "manual.h"
 #include "node/facts.h"
 
 const struct command *const commands[] = {
-    &command_agent, &command_join,         &command_play,  &command_ps,   &command_exec, &command_attach,
-    &command_logs,  &command_port_forward, &command_image, &command_wasm, &command_cri,  &command_diagnose,
-    &command_reset, &command_version,      &command_help,  NULL,
+    &command_agent,    &command_join,         &command_play,    &command_ps,   &command_exec, &command_attach,
+    &command_logs,     &command_port_forward, &command_image,   &command_wasm, &command_cri,  &command_status,
+    &command_diagnose, &command_reset,        &command_version, &command_help, NULL,
 };
 
 int command_fail(const char *name, const char *fmt, ...)
@@ -106,38 +107,16 @@ static const char *const agent_examples[] = {
 const struct command command_agent = {
     .name = "agent",
     .arguments = "--kubeconfig FILE …",
-    .summary = "run the node agent, as the service oarsman does",
+    .summary = "run the node agent",
     .about =
-        "Stopping it stops no pod: the next start finds them. After you uninstall it, or to move the machine to another cluster,\n"
-        "run oarsman reset.",
+        "Pods keep running when the agent stops, and it adopts them at its next start. Before you uninstall oarsman or\n"
+        "move the machine to another cluster, run oarsman reset.",
     .examples = agent_examples,
     .takes_settings = true,
     .run = run_agent,
 };
 
 /* ---- help; packages generate the manual page (roff) and bash's completion with it ---- */
-
-static void print_manual(struct buf *out)
-{
-    buf_puts(out, ".TH OARSMAN 8 \"\" \"oarsman " OARSMAN_VERSION "\"\n.SH NAME\noarsman \\- a Kubernetes node agent\n"
-                  ".SH SYNOPSIS\n.B oarsman\n.I COMMAND\n[\\fIARGUMENT\\fR...]\n.SH COMMANDS\n");
-    for (const struct command *const *c = commands; *c; c++) {
-        buf_printf(out, ".TP\n\\fB%s\\fR ", (*c)->name);
-        config_put_roff(out, (*c)->arguments);
-        buf_putc(out, '\n');
-        config_put_roff(out, (*c)->summary);
-        buf_putc(out, '\n');
-    }
-    buf_puts(
-        out,
-        ".SH SETTINGS\nA node's settings are flags of\n.B oarsman agent\nand fields of the file that\n.B \\-\\-config\n"
-        "names: a KubeletConfiguration, an OarsmanConfiguration, or both. Flags win.\n");
-    config_print_manual(out);
-    buf_puts(
-        out,
-        ".SH FILES\n.TP\n/etc/oarsman/config.yaml\nthe node's configuration\n.TP\n/etc/kubernetes/kubelet.conf\n"
-        "the way to the cluster, and the node's identity\n.TP\n/var/lib/oarsman\nimages, and what survives a reboot\n");
-}
 
 /* Completes the command, settings of "agent", "join" and "play" behind a dash, and files elsewhere. */
 static void print_completion(struct buf *out)
@@ -160,7 +139,7 @@ static int run_help(int argc, char **argv)
         const char *name;
         void (*print)(struct buf *out);
     } texts[] = { { "settings", config_print_markdown },
-                  { "manual", print_manual },
+                  { "manual", manual_print },
                   { "completion", print_completion } };
 
     if (argc > 1) {
@@ -186,8 +165,11 @@ static int run_help(int argc, char **argv)
 
 const struct command command_help = {
     .name = "help",
-    .arguments = "[COMMAND | settings]",
+    .arguments = "[COMMAND | settings | manual | completion]",
     .summary = "list the commands, explain one, or list the settings",
+    .about = "  settings    print all flags and configuration fields as a Markdown table\n"
+             "  manual      print the manual page\n"
+             "  completion  print the completion script for bash",
     .run = run_help,
 };
 

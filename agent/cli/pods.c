@@ -61,7 +61,7 @@ static int search_place(void *user, const struct host_place *place)
     }
     int r = agent_socket_get(socket, "/pods", &text, s->err);
     if (r == -ETIMEDOUT) { /* stopped with Ctrl-Z, for example */
-        (void)fprintf(stderr, "oarsman: process %lld does not answer: %s\n", (long long)place->pid, here);
+        (void)fprintf(stderr, "oarsman: process %lld does not respond: %s\n", (long long)place->pid, here);
         return 0;
     }
     if (r < 0)
@@ -82,15 +82,15 @@ int machine_pods_each(const char *run_dir, machine_pod_fn each, void *user, stru
 {
     struct machine_search search = { .run_dir = run_dir, .each = each, .user = user, .err = err };
     int r = geteuid() == 0 ? host_places_each(HOST_PLACES_DIR, search_place, &search, err)
-                           : err_set(err, -EPERM, "needs root, as the agent does");
+                           : err_set(err, -EPERM, "must be run as root");
 
     AUTO(free) char *left = search.left;
 
     if (r < 0 || search.served)
         return r < 0 ? r : 0;
-    return err_set(err, -ENOENT, "no agent and no play serves %s%s%s%s%s", run_dir ? "in " : "on this machine",
+    return err_set(err, -ENOENT, "no agent or play process is running %s%s%s%s%s", run_dir ? "in " : "on this machine",
                    str_or(run_dir, ""), left ? "; one that was killed has left pods in " : "", str_or(left, ""),
-                   left ? ": oarsman reset ends them" : "");
+                   left ? ": oarsman reset removes them" : "");
 }
 
 /* ---- one pod ---- */
@@ -211,8 +211,7 @@ const struct command command_ps = {
     .name = "ps",
     .arguments = "[--run-dir DIR]",
     .summary = "list the pods on this machine",
-    .about =
-        "Lists the pods of the agent and of every play, a line for each container, in the order in which they start.",
+    .about = "Lists the pods of the agent and of all play processes, with one line for each container, in start order.",
     .examples = ps_examples,
     .options = ps_options,
     .run = run_ps,
@@ -273,8 +272,8 @@ static int run_logs(int argc, char **argv)
 }
 
 static const struct command_option logs_options[] = {
-    POD_OPTION('f', "follow", NULL, follow, "print new lines as they come"),
-    POD_OPTION('p', "previous", "[=N]", previous, "print the log of the previous run, or of N runs before"),
+    POD_OPTION('f', "follow", NULL, follow, "keep printing new lines"),
+    POD_OPTION('p', "previous", "[=N]", previous, "print the log of the previous run, or from N runs ago"),
     POD_OPTION('\0', "timestamps", NULL, timestamps, "print the time of each line"),
     POD_OPTION('\0', "tail", "N", tail, "print only the last N lines"),
     POD_OPTION('\0', "since", "DURATION", since, "print only lines newer than this: 5m, 1h30m"),
@@ -284,10 +283,8 @@ static const struct command_option logs_options[] = {
     POD_OPTION_RUN_DIR,
     { .word = NULL },
 };
-static const char *const logs_examples[] = {
-    "oarsman logs -f web", "oarsman logs --previous --tail 20 web -c app",
-    "oarsman logs --previous=3 web    # the crash before the crash before last", NULL
-};
+static const char *const logs_examples[] = { "oarsman logs -f web", "oarsman logs --previous --tail 20 web -c app",
+                                             "oarsman logs --previous=3 web    # three runs ago", NULL };
 
 const struct command command_logs = {
     .name = "logs",

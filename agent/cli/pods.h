@@ -25,13 +25,13 @@ struct pod_arguments {
         LETTER, WORD, VALUE, HELP, offsetof(struct pod_arguments, MEMBER) \
     }
 #define POD_OPTION_STDIN POD_OPTION('i', "stdin", NULL, in, "pass standard input to the container")
-#define POD_OPTION_TTY   POD_OPTION('t', "tty", NULL, tty, "give the command a terminal")
+#define POD_OPTION_TTY   POD_OPTION('t', "tty", NULL, tty, "allocate a terminal")
 #define POD_OPTION_NAMESPACE \
-    POD_OPTION('n', "namespace", "NAMESPACE", namespace_, "namespace of the pod; default if not given")
+    POD_OPTION('n', "namespace", "NAMESPACE", namespace_, "namespace of the pod (default \"default\")")
 #define POD_OPTION_CONTAINER \
-    POD_OPTION('c', "container", "CONTAINER", container, "container of the pod; its first one if not given")
+    POD_OPTION('c', "container", "CONTAINER", container, "container of the pod (default: the first one)")
 #define POD_OPTION_RUN_DIR \
-    POD_OPTION('r', "run-dir", "DIR", run_dir, "ask only the agent or play with this run directory")
+    POD_OPTION('r', "run-dir", "DIR", run_dir, "query only the agent or play process with this run directory")
 
 /* false: there is nothing to do; exit with a->line.code. */
 bool pod_arguments_parse(struct pod_arguments *a, const struct command *c, int argc, char **argv);

@@ -89,14 +89,15 @@ void preflight_machine(const struct preflight *p, struct complaints *out)
     size_t len = strlen(p->facts->name);
 
     if (len > LABEL_MAX)
-        complaints_add(out, "the name %s has %zu letters, and a node's label takes %d: set another with --node-name",
+        complaints_add(out,
+                       "the name %s has %zu characters, but a label value allows only %d: set another with --node-name",
                        p->facts->name, len, LABEL_MAX);
     if (p->joins_again)
         return;
     bool is_node = path_presence(p->kubeconfig, NULL) != PATH_ABSENT &&
                    pki_is_bootstrapped(p->kubeconfig, p->facts->name);
     AUTO(free)
-    char *text = xasprintf("this machine is a node already, but not of oarsman: there is %s (kubeadm reset undoes it)",
+    char *text = xasprintf("this machine is already the node of a kubelet: %s exists (kubeadm reset undoes it)",
                            is_node ? p->kubeconfig : flags);
     if (is_node || path_presence(flags, NULL) != PATH_ABSENT)
         report(p, "FileAvailable--etc-kubernetes-kubelet.conf", text, out);

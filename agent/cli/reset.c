@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent_service.h"
 #include "base/certificate.h"
 #include "base/err.h"
 #include "base/file.h"
@@ -90,7 +91,7 @@ static void clear_evict_all(struct clear *c)
     struct pod_view view;
 
     for (size_t i = 0; pods_next(c->runner->pods, &i, &view);)
-        (void)pods_evict(c->runner->pods, view.uid, "Reset", "All pods of this machine are ended.", NULL, 0);
+        (void)pods_evict(c->runner->pods, view.uid, "Reset", "All pods on this machine are being removed.", NULL, 0);
 }
 
 static void clear_report_volumes(struct clear *c)
@@ -128,7 +129,8 @@ static void clear_on_patience(struct loop_timer *t)
         return;
     }
     for (size_t i = 0; pods_next(c->runner->pods, &i, &view);) {
-        AUTO(free) char *text = xasprintf("pod %s (%s) does not end", str_or(view.name, "without a name"), view.uid);
+        AUTO(free)
+        char *text = xasprintf("pod %s (%s) does not terminate", str_or(view.name, "without a name"), view.uid);
         clear_failed(c, text);
     }
     loop_stop(c->loop);
@@ -291,19 +293,6 @@ static void add_state_dir(struct reset *r, const char *dir)
     strv_push(&r->state_dirs, dir);
 }
 
-/* A service manager would start the agent again: "/system.slice/oarsman.service" names what it has to stop. */
-static char *way_to_stop(int64_t pid)
-{
-    AUTO(buf_done) struct buf text = BUF_INIT(64 * KIB);
-    AUTO(free) char *path = xasprintf("/proc/%lld/cgroup", (long long)pid);
-    const char *end = file_read(AT_FDCWD, path, &text, NULL) == 0 ? strstr(buf_str(&text), ".service\n") : NULL;
-    const char *begin = end;
-
-    while (begin && begin > buf_str(&text) && begin[-1] != '/')
-        begin--;
-    return end ? xasprintf("systemctl stop %.*s", (int)(end - begin), begin) : xasprintf("kill %lld", (long long)pid);
-}
-
 static int inspect_place(void *user, const struct host_place *place)
 {
     struct reset *r = user;
@@ -313,9 +302,9 @@ static int inspect_place(void *user, const struct host_place *place)
 
     add_state_dir(r, place->config.state_dir);
     if (place->alive) {
-        AUTO(free) char *stop = way_to_stop(place->pid);
-        (void)command_fail("reset", "the %s in %s still runs (pid %lld): end it first: %s", kind, place->config.run_dir,
-                           (long long)place->pid, stop);
+        AUTO(free) char *stop = agent_service_stop_command(place->pid);
+        (void)command_fail("reset", "the %s in %s is still running (pid %lld): stop it first: %s", kind,
+                           place->config.run_dir, (long long)place->pid, stop);
         return -EBUSY;
     }
     r->found++;
@@ -362,7 +351,7 @@ static bool is_confirmed(const struct reset *r)
         (void)command_fail("reset", "there is no terminal to ask for confirmation: use --yes");
         return false;
     }
-    (void)printf("All of this will be ended and removed%s%s. Go on? [y/N] ", r->images ? ", with all images" : "",
+    (void)printf("All of this will be stopped and removed%s%s. Continue? [y/N] ", r->images ? ", with all images" : "",
                  r->volumes ? ", with the contents of all claims" : "");
     (void)fflush(stdout);
     return fgets(answer, sizeof(answer), stdin) && (answer[0] == 'y' || answer[0] == 'Y');
@@ -395,7 +384,7 @@ static int reset_all(struct reset *r)
     if (!r->found)
         (void)puts("nothing of oarsman is left on this machine");
     else if (r->pods_ended)
-        (void)printf("pods ended: %zu; their mounts, networks and files are removed\n", r->pods_ended);
+        (void)printf("pods stopped: %zu; their mounts, networks and files are removed\n", r->pods_ended);
     return r->failed;
 }
 
@@ -408,8 +397,8 @@ static int run_reset(int argc, char **argv)
         r.state_dirs = strv_new();
         r.seen = strv_new();
         add_state_dir(&r, r.state_dir);
-        r.line.code = *r.line.names    ? command_fail("reset", "expected no name, got \"%s\"", *r.line.names)
-                      : geteuid() != 0 ? command_fail("reset", "needs root: it ends pods")
+        r.line.code = *r.line.names    ? command_fail("reset", "unexpected argument \"%s\"", *r.line.names)
+                      : geteuid() != 0 ? command_fail("reset", "must be run as root")
                                        : reset_all(&r);
         strv_free(r.state_dirs);
         strv_free(r.seen);
@@ -420,11 +409,11 @@ static int run_reset(int argc, char **argv)
 
 static const struct command_option reset_options[] = {
     { 'y', "yes", NULL, "do not ask for confirmation", offsetof(struct reset, yes) },
-    { '\0', "images", NULL, "remove the images, too", offsetof(struct reset, images) },
-    { '\0', "volumes", NULL, "remove the folders of PersistentVolumeClaims, too", offsetof(struct reset, volumes) },
-    { '\0', "state-dir", "DIR", "folder of images and records, if not " DEFAULT_STATE_DIR,
+    { '\0', "images", NULL, "also remove the images", offsetof(struct reset, images) },
+    { '\0', "volumes", NULL, "also remove the directories of PersistentVolumeClaims", offsetof(struct reset, volumes) },
+    { '\0', "state-dir", "DIR", "directory of images and records (default " DEFAULT_STATE_DIR ")",
       offsetof(struct reset, state_dir) },
-    { '\0', "config", "FILE", "configuration that oarsman join has written, if not " JOIN_CONFIG,
+    { '\0', "config", "FILE", "configuration file written by oarsman join (default " JOIN_CONFIG ")",
       offsetof(struct reset, config) },
     { .word = NULL },
 };
@@ -433,10 +422,10 @@ static const char *const reset_examples[] = { "oarsman reset", "oarsman reset --
 const struct command command_reset = {
     .name = "reset",
     .arguments = "[--yes] [--images] [--volumes]",
-    .summary = "clean up after agents and plays that were killed, and undo oarsman join",
+    .summary = "remove all pods from this machine, and undo oarsman join",
     .about =
-        "Ends their pods and removes mounts, control groups, links, network namespaces, nftables rules, records and folders of\n"
-        "oarsman, and the files of oarsman join; nothing else. It refuses while an agent or a play runs.",
+        "Stops the pods, and removes oarsman's mounts, cgroups, interfaces, network namespaces, nftables rules, records and\n"
+        "directories, and the files written by oarsman join. Stop the agent and all play processes first.",
     .examples = reset_examples,
     .options = reset_options,
     .run = run_reset,

@@ -209,7 +209,7 @@ static int forward_ports(const struct pod_arguments *a, struct err *err)
     sem_t room;
 
     if (len > ARRAY_LEN(ports))
-        return err_set(err, -E2BIG, "at most %zu ports", ARRAY_LEN(ports));
+        return err_set(err, -E2BIG, "cannot forward more than %zu ports", ARRAY_LEN(ports));
     if (pod_place_find(a, &place, err) < 0)
         return err->code;
     (void)sem_init(&room, 0, CONNECTIONS);
@@ -246,12 +246,12 @@ static const struct command_option port_forward_options[] = { POD_OPTION_NAMESPA
                                                               POD_OPTION_RUN_DIR,
                                                               { .word = NULL } };
 static const char *const port_forward_examples[] = { "oarsman port-forward web 8080:80",
-                                                     "oarsman port-forward web :80    # any free port here", NULL };
+                                                     "oarsman port-forward web :80    # any free local port", NULL };
 
 const struct command command_port_forward = {
     .name = "port-forward",
     .arguments = "[-n NAMESPACE] POD [HERE:]PORT…",
-    .summary = "forward ports of this machine's loopback to a pod",
+    .summary = "forward local ports to a pod",
     .examples = port_forward_examples,
     .options = port_forward_options,
     .run = run_port_forward,

@@ -62,7 +62,8 @@ static int run_wasm(int argc, char **argv)
 }
 
 static const struct command_option wasm_options[] = {
-    { '\0', "cache", "DIR", "folder of compiled modules (" DEFAULT_CACHE ")", offsetof(struct wasm_arguments, cache) },
+    { '\0', "cache", "DIR", "directory for compiled modules (default " DEFAULT_CACHE ")",
+      offsetof(struct wasm_arguments, cache) },
     { .word = NULL },
 };
 static const char *const wasm_examples[] = { "oarsman wasm compile app.wasm", "oarsman wasm compile app.wasm#main",

@@ -19,6 +19,7 @@
 #include "base/local_addresses.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "daemon_private.h"
 #include "health/service_manager.h"
@@ -259,7 +260,7 @@ static void on_system_state(struct proc *p, const struct proc_exit *exit)
 {
     struct daemon *d = container_of(p, struct daemon, system_state);
     (void)exit; /* only the output counts: the command fails in all states but one */
-    if (!str_has_prefix(buf_str(&p->out), "stopping")) {
+    if (!str_has_prefix(buf_str(&p->out), "stopping") && !str_has_prefix(buf_str(&p->out), "shutdown")) {
         daemon_end(d);
         return;
     }
@@ -273,14 +274,16 @@ static void on_system_state(struct proc *p, const struct proc_exit *exit)
 
 void daemon_terminate(struct daemon *d)
 {
-    static const char *const argv[] = { "systemctl", "is-system-running", NULL };
-    const struct proc_spec spec = { .path = "systemctl", .argv = argv };
+    static const char *const systemd[] = { "systemctl", "is-system-running", NULL };
+    static const char *const openrc[] = { "rc-status", "--runlevel", NULL };
+    const char *const *argv = path_presence("/run/openrc/softlevel", NULL) == PATH_PRESENT ? openrc : systemd;
+    const struct proc_spec spec = { .path = argv[0], .argv = argv };
     struct err err = ERR_INIT;
 
     if (d->terminating)
         return;
     d->terminating = true;
-    proc_init(&d->system_state, d->loop, "systemctl", on_system_state);
+    proc_init(&d->system_state, d->loop, argv[0], on_system_state);
     struct config_graces graces = config_shutdown_graces(d->config);
     d->shutdown_groups = xcalloc(graces.len + 1, sizeof(*d->shutdown_groups));
     d->shutdown_groups_len = graces.len;

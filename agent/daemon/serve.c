@@ -55,6 +55,36 @@ static void serve_trouble(struct server *s, struct httpd_request *r)
     httpd_answer_text(r, 200, "%s", buf_str(&out));
 }
 
+/* The stored Ready condition may be that of the previous agent, so it supplies only the message. */
+static const char *reason_not_ready(const struct daemon *d)
+{
+    const struct k8s_node *node = node_object(d->node);
+    const char *trouble = k8s_client_trouble(d->client);
+
+    if (trouble)
+        return trouble;
+    if (!node || !d->listed)
+        return "waiting for the API server";
+    if (node_ready(d->node))
+        return NULL;
+    for (size_t i = 0; i < node->status.conditions.len; i++) {
+        const struct k8s_node_condition *c = &node->status.conditions.items[i];
+        if (str_eq(c->type, "Ready") && str_eq(c->status, "False") && c->message)
+            return c->message;
+    }
+    return "the node is NotReady";
+}
+
+/* "oarsman status" prints this text, and derives its exit code from the last line. */
+static void serve_status(struct server *s, struct httpd_request *r)
+{
+    const struct daemon *d = server_deps(s)->user;
+    const char *reason = reason_not_ready(d);
+
+    httpd_answer_text(r, 200, "version: %s\nnode:    %s\nready:   %s%s\n", OARSMAN_VERSION, d->facts.name,
+                      reason ? "no: " : "yes", str_or(reason, ""));
+}
+
 static void serve_configz(struct server *s, struct httpd_request *r)
 {
     const struct daemon *d = server_deps(s)->user;
@@ -129,6 +159,7 @@ static void serve_stop_sandbox(struct server *s, struct httpd_request *request)
 static const struct server_route own_routes[] = {
     { "POST", STOP_SANDBOX, ON_LOCAL, NULL, NULL, serve_stop_sandbox },
     { "GET", "/trouble", ON_LOCAL, NULL, NULL, serve_trouble },
+    { "GET", "/status", ON_LOCAL, NULL, NULL, serve_status },
     { "GET", "/configz", ON_TLS | ON_LOCAL, "configz|proxy", NULL, serve_configz },
     { "GET", "/flagz", ON_TLS | ON_LOCAL, "configz", NULL, serve_flagz },
     { "GET", "/statusz", ON_TLS | ON_LOCAL, "statusz", NULL, serve_statusz },

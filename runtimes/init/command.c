@@ -125,14 +125,15 @@ static int command_delete(const struct init_options *o, struct err *err)
 static const struct command {
     const char *name;
     int (*run)(const struct init_options *o, struct err *err); /* NULL: the program supplies it */
-    const char *help;
+    const char *help, *summary;
 } commands[] = {
-    { "create", NULL, "[--bundle DIR] [--pid-file FILE] [--console-socket SOCKET] ID" },
-    { "start", command_start, "ID" },
-    { "state", command_state, "ID" },
-    { "kill", command_kill, "ID [SIGNAL]" },
-    { "delete", command_delete, "[--force] ID" },
-    { "exec", NULL, "--process FILE [--console-socket SOCKET] ID" },
+    { "create", NULL, "[--bundle DIR] [--pid-file FILE] [--console-socket SOCKET] ID",
+      "create a container from a bundle" },
+    { "start", command_start, "ID", "start a created container" },
+    { "state", command_state, "ID", "print the state of a container as JSON" },
+    { "kill", command_kill, "ID [SIGNAL]", "send a signal to a container's main process (default TERM)" },
+    { "delete", command_delete, "[--force] ID", "delete a stopped container" },
+    { "exec", NULL, "--process FILE [--console-socket SOCKET] ID", "run another process in a container" },
 };
 
 /* The last command is exec, which not every program has. */
@@ -157,12 +158,36 @@ static const struct option long_options[] = {
     { NULL, 0, NULL, 0 },
 };
 
+/* cmake/manual-page turns this text into the manual page. */
 static int usage(const struct init_program *p, FILE *to)
 {
-    (void)fprintf(to, "usage: %s [--root DIR] %s[--log FILE] [--log-format text|json] COMMAND\n\n", p->name,
-                  p->defaults.cache ? "[--cache DIR] " : "");
     for (size_t i = 0; i < commands_len(p); i++)
-        (void)fprintf(to, "  %-8s %s\n", commands[i].name, commands[i].help);
+        (void)fprintf(to, "%-6s %s [OPTION...] %s %s\n", i ? "" : "usage:", p->name, commands[i].name,
+                      commands[i].help);
+    (void)fprintf(to,
+                  "  run %s from OCI bundles\n\n"
+                  "This program has the command line of an OCI runtime. The oarsman agent starts it when needed.\n\n"
+                  "Commands:\n",
+                  p->defaults.cache ? "WebAssembly modules" : "containers");
+    for (size_t i = 0; i < commands_len(p); i++)
+        (void)fprintf(to, "  %-8s %s\n", commands[i].name, commands[i].summary);
+    (void)fprintf(to, "\nOptions:\n  --root DIR               directory for container state (default %s)\n",
+                  p->defaults.root);
+    if (p->defaults.cache)
+        (void)fprintf(to, "  --cache DIR              directory for compiled modules (default %s)\n",
+                      p->defaults.cache);
+    if (p->exec)
+        (void)fputs("  --process FILE           exec: the process, as in the field \"process\" of config.json\n", to);
+    (void)fputs("  --log FILE               also append errors to this file\n"
+                "  --log-format text|json   format of that file (default text)\n"
+                "  -b, --bundle DIR         create: the bundle directory (default: the working directory)\n"
+                "  --pid-file FILE          create: write the pid of the main process to this file\n"
+                "  --console-socket SOCKET  Unix socket that receives the master of the terminal\n"
+                "  -f, --force              delete: kill the container first if it is running\n"
+                "  --all                    kill: accepted for compatibility; only the main process gets the signal\n"
+                "  -v, --version            print the version\n"
+                "  -h, --help               print this help\n",
+                to);
     return to == stdout ? 0 : 2;
 }
 

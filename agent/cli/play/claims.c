@@ -128,8 +128,7 @@ static int bind_claim(struct claims *c, const struct manifest *m, const char *di
     else
         strv_push(&c->folders, folder);
     if (best && pv.spec.local == &local)
-        strv_pushf(&c->notes,
-                   "%s: gets a folder of this machine: PersistentVolume \"%s\" is neither hostPath nor local", name,
+        strv_pushf(&c->notes, "%s: uses a local directory: PersistentVolume \"%s\" is neither hostPath nor local", name,
                    best->metadata.name);
     pv.spec.claim_ref = &claim;
     c->volumes = xrealloc(c->volumes, (c->len + 1) * sizeof(*c->volumes));

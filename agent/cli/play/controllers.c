@@ -49,15 +49,15 @@ static bool is_played(struct play_pods *p, const struct k8s_object *object)
     for (size_t i = 0; i < meta->owner_references.len; i++) {
         const struct k8s_owner_reference *owner = &meta->owner_references.items[i];
         if (has_workload(p->manifest, owner, meta->namespace)) {
-            strv_pushf(&p->notes, "%s: not played: %s %s is in these files, too, and creates it", meta->name,
-                       owner->kind, owner->name);
+            strv_pushf(&p->notes, "%s: skipped: %s %s is in these files, too, and creates it", meta->name, owner->kind,
+                       owner->name);
             return false;
         }
     }
     for (char **hook = all; *hook; hook++)
         wanted = wanted || str_has_suffix(*hook, "-install"); /* blanks may stand before it */
     if (!wanted)
-        strv_pushf(&p->notes, "%s: not played: it is a hook of its chart for %s", meta->name, hooks);
+        strv_pushf(&p->notes, "%s: skipped: it is a Helm hook for %s", meta->name, hooks);
     return wanted;
 }
 
@@ -131,8 +131,7 @@ static void adapt_volumes(struct play_pods *p, struct k8s_pod *pod, struct arena
         v->projected = copy;
     }
     if (left_out)
-        strv_pushf(&p->notes, "%s: without a service account's token and ca.crt: there is no API server",
-                   pod->metadata.name);
+        strv_pushf(&p->notes, "%s: has no service account token or ca.crt: there is no API server", pod->metadata.name);
     pod->spec.volumes.items = volumes;
 }
 
@@ -163,7 +162,7 @@ static int bind_pod(struct play_pods *p, size_t i, struct err *err)
         app_armor = app_armor ||
                     str_eq(container_app_armor(&pod, &pod.spec.containers.items[k]).type, "RuntimeDefault");
     if (app_armor && path_presence("/sys/module/apparmor", NULL) == PATH_ABSENT)
-        strv_pushf(&p->notes, "%s: appArmorProfile: containers get no profile here, and run without",
+        strv_pushf(&p->notes, "%s: appArmorProfile: AppArmor is unavailable, so the containers run without a profile",
                    pod.metadata.name);
     services_add_hosts(&p->services, &pod, str_or(p->opts.cluster_domain, "cluster.local"), arena);
     adapt_volumes(p, &pod, arena);
@@ -253,7 +252,7 @@ static int add_workload(struct play_pods *p, const struct workload *w, struct er
     int32_t first = w->set && w->set->ordinals ? w->set->ordinals->start : 0;
 
     if (w->replicas == 0 && !p->opts.replicas) {
-        strv_pushf(&p->notes, "%s: not played: replicas is 0 (--replicas starts some)", w->name);
+        strv_pushf(&p->notes, "%s: skipped: replicas is 0 (--replicas starts some)", w->name);
         return 0;
     }
     if (w->replicas > of && !p->opts.replicas)
@@ -296,7 +295,7 @@ int play_pods_make(struct play_pods *p, const struct manifest *m, const struct p
             return err->code;
     if (claims_bind(&p->claims, m, opts->claims_dir, p->items, p->len, err) < 0)
         return err->code;
-    return p->len ? 0 : err_set(err, -EINVAL, "there is no pod in these files, and nothing that would make one");
+    return p->len ? 0 : err_set(err, -EINVAL, "these files contain no pod and no workload that creates one");
 }
 
 /* ---- Jobs while their pods run ---- */

@@ -46,7 +46,7 @@ static char *lacks_resource(const struct k8s_container *c)
     for (size_t i = 0; i < ARRAY_LEN(lists); i++)
         for (size_t k = 0; k < lists[i]->len; k++)
             if (strchr(lists[i]->items[k].name, '/'))
-                return xasprintf("%s: this machine has no %s to give", c->name, lists[i]->items[k].name);
+                return xasprintf("%s: this machine does not provide %s", c->name, lists[i]->items[k].name);
     return NULL;
 }
 
@@ -109,8 +109,8 @@ static char *lacks_port(struct machine *m, const struct k8s_container *c)
             continue;
         for (size_t k = 0; k < m->ports_len; k++)
             ours = ours || m->ports[k].number == p->host_port;
-        return xasprintf("%s: hostPort %d: address already in use: another %s has it", c->name, p->host_port,
-                         ours ? "pod of this play" : "program of this machine");
+        return xasprintf("%s: hostPort %d: address already in use: another %s uses it", c->name, p->host_port,
+                         ours ? "pod of this play" : "program on this machine");
     }
     return NULL;
 }

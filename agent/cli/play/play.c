@@ -102,7 +102,7 @@ static void play_on_event(struct pod_cluster *port, const struct k8s_pod *pod, c
         const struct k8s_container *c = &pod->spec.containers.items[i];
         if (str_eq(c->name, e->container) && host_has_image(p->host, c->image))
             terminal_note(
-                "%s/%s: the image is here: `imagePullPolicy: IfNotPresent` uses it. Always is the default for the "
+                "%s/%s: the image is present: `imagePullPolicy: IfNotPresent` uses it. Always is the default for the "
                 "tag latest, and without a tag",
                 pod->metadata.name, c->name);
     }
@@ -217,7 +217,7 @@ static void on_signal(struct loop_signal *s, int signum)
     struct pod_view view;
 
     if (p->interrupts++ == 0) {
-        terminal_note("stopping; once more to stop without grace");
+        terminal_note("stopping; interrupt again to skip the grace period");
         stop_all(p, 128 + signum);
         return;
     }
@@ -270,7 +270,7 @@ static int read_manifests(struct play *p, const struct play_pods_opts *opts, str
     if (len > NAMED)
         buf_printf(&line, " and %zu more", len - NAMED);
     if (len)
-        terminal_note("left out, because they need a cluster: %s", buf_str(&line));
+        terminal_note("skipped, because they need a cluster: %s", buf_str(&line));
     if (play_pods_make(&p->pods, &p->manifest, opts, err) < 0)
         return err->code;
     print_notes(p->pods.notes);
@@ -338,7 +338,7 @@ static int play_start(struct play *p, struct err *err)
     for (size_t i = 0; i < ARRAY_LEN(play_signals); i++) {
         p->signals[i].play = p;
         if (loop_signal_start(&p->signals[i].signal, p->loop, play_signals[i], on_signal) < 0)
-            return err_set(err, -EIO, "signals cannot be watched");
+            return err_set(err, -EIO, "cannot install the signal handlers");
     }
     followers_init(&p->followers, p->loop, p->runner->pods, check_soon, p);
     services_start(&p->pods.services, p->loop, p->config.bridge_name, p->runner->pods);
@@ -407,7 +407,7 @@ static int play_run(struct play *p, struct err *err)
     if (read_manifests(p, &opts, err) < 0)
         return err->code;
     if (geteuid() != 0)
-        return err_set(err, -EPERM, "needs root: it makes namespaces, mounts and cgroups");
+        return err_set(err, -EPERM, "must be run as root, to create namespaces, mounts and cgroups");
     if (play_start(p, err) == 0)
         loop_run(p->loop);
     return err->code;
@@ -429,10 +429,10 @@ static int run_play(int argc, char **argv)
 }
 
 static const struct command_option play_options[] = {
-    { 'f', "filename", NULL, "before a FILE, as for kubectl; it may be omitted", offsetof(struct play, said_file) },
-    { '\0', "replicas", "N", "pods of each Deployment, ReplicaSet and StatefulSet; one if not given",
+    { 'f', "filename", NULL, "optional before FILE, for compatibility with kubectl", offsetof(struct play, said_file) },
+    { '\0', "replicas", "N", "number of pods for each Deployment, ReplicaSet and StatefulSet (default 1)",
       offsetof(struct play, replicas) },
-    { '\0', "rm-volumes", NULL, "remove the folders of PersistentVolumeClaims at the end",
+    { '\0', "rm-volumes", NULL, "remove the directories of PersistentVolumeClaims at exit",
       offsetof(struct play, remove_volumes) },
     { .word = NULL },
 };
@@ -441,9 +441,10 @@ static const char *const play_examples[] = { "oarsman play pod.yaml", "helm temp
 const struct command command_play = {
     .name = "play",
     .arguments = "[OPTION…] FILE…",
-    .summary = "run manifests here, follow their logs, exit with their exit code",
-    .about = "FILE is YAML or JSON, a folder of such files, or - for standard input. Ctrl-C stops the pods; once more\n"
-             "stops them without grace.",
+    .summary = "run the pods of manifests without a cluster, and print their logs",
+    .about =
+        "FILE is a YAML or JSON file, a directory of such files, or - for standard input. Ctrl-C stops the pods, and a\n"
+        "second Ctrl-C skips their grace period. The exit code is the highest one of the pods, or 125 if a pod cannot run.",
     .examples = play_examples,
     .options = play_options,
     .takes_settings = true,

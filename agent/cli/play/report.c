@@ -92,9 +92,9 @@ static void report_end(const struct reporter *r, const struct k8s_pod *pod, cons
     bool known = str_empty(end->message) || (r->failure && strstr(r->failure, end->message));
     int len = known ? 0 : (int)strcspn(end->message, "\n");
 
-    terminal_note("%s/%s: ended with %d%s%s%s%s%.*s%s", pod->metadata.name, container, end->exit_code,
+    terminal_note("%s/%s: exited with %d%s%s%s%s%.*s%s", pod->metadata.name, container, end->exit_code,
                   str_empty(end->reason) ? "" : " (", str_or(end->reason, ""), str_empty(end->reason) ? "" : ")",
-                  len ? ": " : "", len, str_or(end->message, ""), again ? "; it is started again" : "");
+                  len ? ": " : "", len, str_or(end->message, ""), again ? "; restarting" : "");
 }
 
 static const struct k8s_container_state_terminated *last_end(const struct k8s_container_status *c)
@@ -119,7 +119,7 @@ bool report_container(struct reporter *r, const struct k8s_pod *pod, const struc
         if (end->exit_code)
             report_end(r, pod, c->name, end, !str_eq(policy, "Never"));
         else if (str_eq(policy, "Always") && is_first(r, hint))
-            terminal_note("%s/%s: ended with 0; restartPolicy is Always (the default), so it is started again. "
+            terminal_note("%s/%s: exited with 0; restartPolicy is Always (the default), so it is restarted. "
                           "`restartPolicy: Never` runs it once",
                           pod->metadata.name, c->name);
     }

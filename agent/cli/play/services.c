@@ -85,8 +85,8 @@ static void services_note(struct play_services *s, const struct k8s_service *ser
     while (i < len && !service_selects(service, k8s_object_metadata(pods[i])))
         i++;
     if (str_eq(service->spec.type, "ExternalName"))
-        strv_pushf(&s->notes, "%s: no pod finds it by this name here: ExternalName needs a cluster's DNS; it is %s",
-                   name, str_or(service->spec.external_name, "(none)"));
+        strv_pushf(&s->notes, "%s: this name does not resolve: ExternalName needs a cluster's DNS; it is %s", name,
+                   str_or(service->spec.external_name, "(none)"));
     else if (i == len && selector->len)
         strv_pushf(&s->notes, "%s: this Service has no endpoints: no pod here has %s=%s%s", name,
                    selector->items[0].key, selector->items[0].value,
@@ -245,7 +245,7 @@ static void add_service_ports(struct play_services *s, const struct k8s_service 
         if (!port.container_port || (port.host_port && pod_has_host_port(pod, port.host_port)))
             continue;
         if (!reserve_port(s, &port))
-            strv_pushf(&s->notes, "%s: port %d of this machine is taken: this Service can be reached only at its pods",
+            strv_pushf(&s->notes, "%s: port %d of this machine is in use, so this Service has no host port",
                        service->metadata.name, port.host_port);
         else
             add_host_port(pod, &port, arena);
@@ -339,7 +339,7 @@ static void services_on_set(void *user, const struct err *err)
 {
     (void)user;
     if (err)
-        terminal_note("the names of Services do not work: %s", err->msg);
+        terminal_note("cannot set up Services: %s", err->msg);
 }
 
 void services_start(struct play_services *s, struct loop *loop, const char *bridge, const struct pods *pods)

@@ -75,7 +75,7 @@ FACT(name_port_and_other_kubelets_are_checked)
 
     config.port = 1; /* no server uses it */
     preflight_machine(&p, &found);
-    expect("has 64 letters");
+    expect("has 64 characters");
     name[63] = '\0';
     preflight_machine(&p, &found);
     expect(NULL);

@@ -88,14 +88,14 @@ FACT(node_ports_and_load_balancers_become_ports_of_this_machine)
         { "type: NodePort, ports: [{port: 80, targetPort: 5432}]", 30000, NULL },
         { "type: LoadBalancer, ports: [{port: 80, targetPort: 5432, nodePort: 30123}]", 80, NULL },
         { "type: LoadBalancer, ports: [{port: 443, targetPort: 5432}]", 0,
-          "s: port 443 of this machine is taken: this Service can be reached only at its pods" },
+          "s: port 443 of this machine is in use, so this Service has no host port" },
         { "ports: [{port: 80}], selector: {app: bd, tier: back}", 0,
           "s: this Service has no endpoints: no pod here has app=bd and the other labels that it selects" },
         { "ports: [{port: 80}], externalIPs: [192.0.2.1]", 0, "s: externalIPs and loadBalancerIP need a cluster" },
         { "ports: [{port: 80}], sessionAffinity: ClientIP, sessionAffinityConfig: {clientIP: {timeoutSeconds: 60}}", 0,
           "s: sessionAffinityConfig is ignored: a client stays with its pod" },
         { "type: ExternalName, externalName: far.example", 0,
-          "s: no pod finds it by this name here: ExternalName needs a cluster's DNS; it is far.example" },
+          "s: this name does not resolve: ExternalName needs a cluster's DNS; it is far.example" },
     };
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         AUTO(buf_done) struct buf text = BUF_INIT(4096);
@@ -133,8 +133,8 @@ FACT(created_objects_and_later_helm_hooks_are_not_played)
     assert_int_equal(pods.len, 3);
     assert_string_equal(k8s_object_metadata(pods.items[1])->name, "alone");
     assert_string_equal(k8s_object_metadata(pods.items[2])->name, "first");
-    assert_string_equal(pods.notes[0], "web-1: not played: Deployment web is in these files, too, and creates it");
-    assert_string_equal(pods.notes[2], "end: not played: it is a hook of its chart for pre-delete,post-delete");
+    assert_string_equal(pods.notes[0], "web-1: skipped: Deployment web is in these files, too, and creates it");
+    assert_string_equal(pods.notes[2], "end: skipped: it is a Helm hook for pre-delete,post-delete");
 }
 
 static const char *names_at(const struct k8s_pod *pod, size_t alias, size_t name)

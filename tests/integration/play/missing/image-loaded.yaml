@@ -1,5 +1,5 @@
 # What people play after `docker save app | oarsman image load -`.
-# expected: the image is here: `imagePullPolicy: IfNotPresent` uses it.
+# expected: the image is present: `imagePullPolicy: IfNotPresent` uses it.
 apiVersion: v1
 kind: Pod
 metadata: {name: loaded}

@@ -24,7 +24,7 @@ Object = dict[str, Any]
 T = TypeVar("T")
 CONFIG = {"apiVersion": "oarsman.dev/v1alpha1", "kind": "OarsmanConfiguration",
           "wasm": {"textFormat": True, "compileTimeout": f"{TIMEOUT_S:.0f}s"}}
-FAILURE = re.compile(r": (Failed|\w+Error|ErrImage\w+): |: ended with [1-9]")
+FAILURE = re.compile(r": (Failed|\w+Error|ErrImage\w+): |: exited with [1-9]")
 
 
 @dataclasses.dataclass

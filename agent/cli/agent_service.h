@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* agent_service.h - the agent's service under systemd or OpenRC. All functions block. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct err;
+
+/* Returns whether a service manager is running and has the service. The next two functions need that. */
+bool agent_service_is_installed(void);
+/* Starts the service now and at each boot. */
+int agent_service_enable(struct err *err);
+int agent_service_disable(struct err *err);
+
+/* Returns the command that shows the agent's log. */
+const char *agent_service_log_command(void);
+/* Returns the command that stops a process so that no service manager restarts it. The caller owns it. */
+char *agent_service_stop_command(int64_t pid);

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manual.h"
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "command.h"
+#include "config/config.h"
+
+static const char manual_head[] = ".\\\" -*- coding: UTF-8 -*-\n"
+                                  ".TH OARSMAN 8 \"\" oarsman\n.nh\n.ad l\n"
+                                  ".SH NAME\noarsman \\- a Kubernetes node agent\n"
+                                  ".SH SYNOPSIS\n.B oarsman\n.I COMMAND\n[\\fIARGUMENT\\fR...]\n"
+                                  ".SH DESCRIPTION\n"
+                                  "oarsman replaces the kubelet, the container runtime daemon and the shims.\n"
+                                  "It runs pods as OCI containers, as WebAssembly modules, or as both in one pod.\n"
+                                  "Commands that work with pods must be run as root.\n"
+                                  ".SH COMMANDS\n";
+
+static const char manual_settings[] =
+    ".SH SETTINGS\nA node's settings are flags of\n.B oarsman agent\nand fields of the file given with\n"
+    ".BR \\-\\-config .\nThat file contains a KubeletConfiguration, an OarsmanConfiguration, or both.\n"
+    "Flags take precedence.\n";
+
+static const char manual_tail[] =
+    ".SH FILES\n"
+    ".TP\n/etc/oarsman/config.yaml\nthe node's configuration\n"
+    ".TP\n/etc/default/oarsman\nthe flags (OARSMAN_FLAGS) and the environment of the service\n"
+    ".TP\n/etc/kubernetes/kubelet.conf\nthe node's kubeconfig\n"
+    ".TP\n/var/lib/kubelet\nvolumes, certificates and plugin sockets\n"
+    ".TP\n/var/lib/oarsman\nimages, writable layers and pod records\n"
+    ".TP\n/run/oarsman\nthe state of sandboxes and containers\n"
+    ".TP\n/var/log/pods\ncontainer logs\n"
+    ".SH INTERNAL PROGRAMS\n"
+    "The agent starts these programs from its own directory. Their arguments are not a stable interface.\n"
+    ".TP\n.B oarsman\\-unpack\nextracts an image layer in a sandbox\n"
+    ".TP\n.B oarsman\\-erofs\nwrites the EROFS metadata of a layer\n"
+    ".TP\n.B oarsman\\-pause\nis PID 1 of a pod with shareProcessNamespace\n"
+    ".TP\n.B oarsman\\-wasm\\-compile\ncompiles a WebAssembly module in a sandbox\n"
+    ".TP\n.B oarsman\\-wasm\\-db\nis oarsman\\-wasm with database clients\n"
+    ".SH SEE ALSO\n.BR oarsman\\-hooks (8),\n.BR oarsman\\-install (8),\n.BR oarsman\\-run (8),\n"
+    ".BR oarsman\\-wasm (8)\n";
+
+static void manual_put_line(struct buf *out, const char *markup, const char *text)
+{
+    buf_puts(out, markup);
+    config_put_roff(out, text);
+    buf_puts(out, "\\fR\n");
+}
+
+/* An indented line is a list item, in which two spaces separate the term from its description. */
+static void manual_put_about(struct buf *out, const char *about)
+{
+    AUTO(strv_free) char **lines = strv_split(about, '\n');
+
+    buf_puts(out, ".PP\n");
+    for (char **line = lines; *line; line++) {
+        char *gap = str_has_prefix(*line, "  ") ? strstr(*line + 2, "  ") : NULL;
+        const char *text = gap ? gap + strspn(gap, " ") : *line;
+        if (gap) {
+            *gap = '\0';
+            manual_put_line(out, ".TP\n\\fB", *line + 2);
+        }
+        manual_put_line(out, "", text);
+    }
+}
+
+static void manual_put_command(struct buf *out, const struct command *c)
+{
+    AUTO(free) char *usage = xasprintf("oarsman %s %s", c->name, c->arguments);
+
+    manual_put_line(out, ".SS ", usage);
+    manual_put_line(out, "", c->summary);
+    if (c->about)
+        manual_put_about(out, c->about);
+    for (const struct command_option *o = c->options; o && o->word; o++) {
+        AUTO(free) char *syntax = command_option_syntax(o);
+        manual_put_line(out, ".TP\n\\fB", syntax + strspn(syntax, " "));
+        manual_put_line(out, "", o->help);
+    }
+    if (c->takes_settings)
+        buf_puts(out, ".PP\nThis command accepts the flags under SETTINGS.\n");
+    if (c->examples)
+        buf_puts(out, ".TP\nExamples:\n");
+    for (const char *const *example = c->examples; example && *example; example++)
+        manual_put_line(out, example == c->examples ? "" : ".br\n", *example);
+}
+
+void manual_print(struct buf *out)
+{
+    buf_puts(out, manual_head);
+    for (const struct command *const *c = commands; *c; c++)
+        manual_put_command(out, *c);
+    buf_puts(out, manual_settings);
+    config_print_manual(out);
+    buf_puts(out, manual_tail);
+}
