@@ -41,6 +41,8 @@ int bundle_cgroup_create(const struct bundle_cgroup *g, struct arena *arena, con
         r = rt_cgroup_make_rest(g->cgroups, g->path, g->rules, g->rules_len, g->oom_group, err);
     if (r < 0)
         return r;
+    if (g->limits->cpuset_cpus || g->limits->cpuset_mems)
+        which |= RT_CGROUP_JOIN_CPUSET;
     procs = rt_cgroup_join_files(g->cgroups, g->path, which);
     for (char **file = procs; *file; file++)
         buf_printf(&joined, "%s%s", file == procs ? "" : ":", *file);

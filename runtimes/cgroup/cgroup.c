@@ -259,7 +259,8 @@ static int find_hierarchies(struct rt_cgroups *c, const char *mounts_path, struc
     bool v1 = cgroup_hierarchy_of(c, CGROUP_CPU) && cgroup_hierarchy_of(c, CGROUP_MEMORY);
     c->version = v1 ? &cgroup_version_1 : &cgroup_version_2;
     if (v2)
-        cgroup_add_hierarchy(c, v2, "", v1 ? CGROUP_OTHER | CGROUP_SERVICES : CGROUP_MADE, &cgroup_files_access);
+        cgroup_add_hierarchy(c, v2, "", v1 ? CGROUP_OTHER | CGROUP_SERVICES : CGROUP_MADE | CGROUP_CPUSET,
+                             &cgroup_files_access);
     if (v1 || (v2 && offers_cpu_and_memory(&c->items[c->len - 1])))
         return 0;
     return err_set(err, -ENOTSUP,
@@ -320,7 +321,8 @@ char **rt_cgroup_join_files(const struct rt_cgroups *c, const char *path, unsign
         const struct cgroup_hierarchy *h = &c->items[i];
         bool v2 = h->name[0] == '\0';
         bool rest = !v2 && !(h->controllers & CGROUP_MADE);
-        if (!(which & (rest ? RT_CGROUP_JOIN_REST : v2 ? RT_CGROUP_JOIN_V2 : RT_CGROUP_JOIN_V1)))
+        unsigned cpuset = h->controllers & CGROUP_CPUSET ? RT_CGROUP_JOIN_CPUSET : 0;
+        if (!(which & (rest ? RT_CGROUP_JOIN_REST | cpuset : v2 ? RT_CGROUP_JOIN_V2 : RT_CGROUP_JOIN_V1)))
             continue;
         AUTO(free) char *file = cgroup_path_in(c, h, path, v2 ? "cgroup.procs" : "tasks");
         strv_push(&files, file);
@@ -609,7 +611,7 @@ static unsigned library_controller(const char *name)
     } known[] = {
         { "cpu", CGROUP_CPU },         { "cpuacct", CGROUP_CPUACCT }, { "memory", CGROUP_MEMORY },
         { "pids", CGROUP_PIDS },       { "freezer", CGROUP_FREEZER }, { "name=systemd", CGROUP_SERVICES },
-        { "hugetlb", CGROUP_HUGETLB }, { "blkio", CGROUP_BLKIO },
+        { "hugetlb", CGROUP_HUGETLB }, { "blkio", CGROUP_BLKIO },     { "cpuset", CGROUP_CPUSET },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(known); i++)

@@ -177,9 +177,9 @@ static int inherit_cpuset(const struct cgroup_hierarchy *h, const char *cgroup, 
     return r;
 }
 
-static int create_in_hierarchy(const struct cgroup_hierarchy *h, const char *cgroup, struct err *err)
+int cgroup_create_in_hierarchy(const struct cgroup_hierarchy *h, const char *cgroup, struct err *err)
 {
-    const bool sets = str_eq(h->name, "cpuset");
+    const bool sets = h->controllers & CGROUP_CPUSET;
     int r;
 
     effect("cgroup mkdir");
@@ -229,7 +229,7 @@ int rt_cgroup_make_rest(const struct rt_cgroups *c, const char *path, const stru
         const struct cgroup_hierarchy *h = &c->items[i];
 
         if (h->name[0] && !(h->controllers & CGROUP_MADE))
-            r = create_in_hierarchy(h, cgroup, err);
+            r = cgroup_create_in_hierarchy(h, cgroup, err);
     }
     if (r < 0)
         return r;

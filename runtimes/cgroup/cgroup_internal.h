@@ -20,8 +20,9 @@ enum cgroup_controllers {
     CGROUP_SERVICES = 1 << 5, /* no controller: where an init system keeps its services
                                  (name=systemd, the hybrid's v2) */
     CGROUP_HUGETLB = 1 << 6,
-    CGROUP_OTHER = 1 << 7, /* only cleaned up in */
-    CGROUP_BLKIO = 1 << 8, /* likewise, and read */
+    CGROUP_OTHER = 1 << 7,  /* only cleaned up in */
+    CGROUP_BLKIO = 1 << 8,  /* likewise, and read */
+    CGROUP_CPUSET = 1 << 9, /* Version 1 has cgroups in it only for containers. */
 };
 /* Groups are made in the hierarchies of these; an OCI runtime makes what else it needs. */
 #define CGROUP_MADE (CGROUP_CPU | CGROUP_CPUACCT | CGROUP_MEMORY | CGROUP_PIDS | CGROUP_HUGETLB | CGROUP_SERVICES)
@@ -100,7 +101,12 @@ struct rt_resources cgroup_limits_without_defaults(const struct rt_resources *li
 /* How a group reckons that shows this weight for these shares; usual: where it may be either. Pure. */
 enum rt_cgroup_weights cgroup_weights_shown(uint64_t weight, uint64_t shares, enum rt_cgroup_weights usual);
 
+/* ---- cgroup_cpuset.c ---- */
+int cgroup_cpuset_write(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
+                        struct err *err);
+
 /* ---- cgroup_devices.c ---- */
+int cgroup_create_in_hierarchy(const struct cgroup_hierarchy *h, const char *cgroup, struct err *err);
 /* dir: of a group of version 2. */
 int cgroup_devices_attach(const char *dir, const struct rt_device_rule *rules, size_t len, struct err *err);
 

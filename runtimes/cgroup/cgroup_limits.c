@@ -157,7 +157,7 @@ static int limits_write_once(const struct rt_cgroups *c, const char *path, const
             return r;
     }
     err_clear(err);
-    return 0;
+    return cgroup_cpuset_write(c, path, limits, err);
 }
 
 /* ---- quotas of groups without processes ---- */

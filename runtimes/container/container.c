@@ -327,6 +327,7 @@ static void container_leave(void *object)
 static void container_done(void *object)
 {
     rt_container_unref(((struct container *)object)->seen);
+    arena_unref(((struct container *)object)->resources_arena);
 }
 
 /* Adoption verifies the record. Pids are checked against their start times. If a start was in progress, the runtime is

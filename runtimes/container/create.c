@@ -79,6 +79,7 @@ const void *container_copy_config(struct arena *a, const void *config)
     to->cdi_devices = rt_strings_copy(a, &to->cdi_devices);
     to->annotations = rt_labels_copy(a, &to->annotations);
     to->log_path = arena_strdup(a, to->log_path);
+    to->resources = rt_resources_copy(a, &to->resources);
     copy_security(a, &to->security);
     to->stop_signal = arena_strdup(a, to->stop_signal);
     return to;
@@ -97,7 +98,7 @@ void container_describe(struct rt_objects *all, const void *config, struct arena
     r->image_id = arena_strdup(a, c->image_id);
     r->labels = rt_labels_copy(a, &c->labels);
     r->annotations = rt_labels_copy(a, &c->annotations);
-    r->resources = c->resources;
+    r->resources = rt_resources_copy(a, &c->resources);
     r->created_wall_ns = clock_wall_ns();
 }
 

@@ -87,6 +87,8 @@ static void container_update_done(struct rt_operation *op)
 
     if (o->op.err.code == 0) {
         rt_resources_change(&c->record.resources, &o->resources);
+        c->record.resources =
+            *(struct rt_resources *)json_replace(&c->resources_arena, &rt_resources_type, &c->record.resources);
         (void)rt_object_save(c, &o->op.err);
     }
     rt_operation_end(&o->op);
@@ -104,7 +106,8 @@ static struct rt_op *container_update_call(struct rt_containers *cs, const char 
     struct container_operation *o =
         rt_operation_new(&supervisor_of(cs)->objects, id, call, RT_OPERATION_BOUND_MS, container_update);
 
-    o->resources = *r;
+    o->op.arena = arena_new(SIZE_MAX);
+    o->resources = rt_resources_copy(o->op.arena, r);
     return &o->op.task.op;
 }
 

@@ -80,6 +80,7 @@ struct container {
     struct container_record record;
     struct rt_supervisor *s;
     const struct rt_container *seen; /* the last view that list() returned; reference-counted */
+    struct arena *resources_arena;   /* It holds the strings of record.resources after an update. */
     bool exited;
     int exit_code;
     int64_t finished_wall_ns;

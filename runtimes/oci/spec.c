@@ -259,7 +259,7 @@ static void write_resources(const struct spec_input *in, struct json_writer *w)
     write_device_rules(in, w);
     /* An unlimited value is omitted, because it is the default of a new cgroup, and crun before 1.9 writes -1 as a huge
      * number. */
-    if (r->cpu_shares || r->cpu_quota_us > 0 || r->cpu_period_us) {
+    if (r->cpu_shares || r->cpu_quota_us > 0 || r->cpu_period_us || r->cpuset_cpus || r->cpuset_mems) {
         json_write_key_object(w, "cpu");
         if (r->cpu_shares)
             json_write_key_int(w, "shares", (int64_t)r->cpu_shares);
@@ -267,6 +267,10 @@ static void write_resources(const struct spec_input *in, struct json_writer *w)
             json_write_key_int(w, "quota", r->cpu_quota_us);
         if (r->cpu_period_us)
             json_write_key_int(w, "period", (int64_t)r->cpu_period_us);
+        if (r->cpuset_cpus)
+            json_write_key_string(w, "cpus", r->cpuset_cpus);
+        if (r->cpuset_mems)
+            json_write_key_string(w, "mems", r->cpuset_mems);
         json_write_end(w);
     }
     /* cgroup v1 limits memory and swap together, and only if memory is limited. cgroup v2 limits swap separately. */

@@ -128,7 +128,7 @@ static struct rt_op *fake_container_create(struct rt_containers *containers, con
         .labels = rt_labels_copy(a, &config->labels),
         .annotations = rt_labels_copy(a, &config->annotations),
         .user = user_copy(a, &config->security),
-        .resources = config->resources,
+        .resources = rt_resources_copy(a, &config->resources),
         .stop_signal = arena_strdup(a, config->stop_signal),
     };
     op->request = c;
@@ -216,6 +216,7 @@ static int apply_update(struct fake_op *op, const void **ret_result, struct err 
     if (!c)
         return err_set(err, -ENOENT, "container %s does not exist", op->id);
     rt_resources_change(&c->view.resources, op->request);
+    c->view.resources = rt_resources_copy(c->arena, &c->view.resources);
     return 0;
 }
 
@@ -276,7 +277,7 @@ static struct rt_op *update_resources(struct rt_containers *s, const char *id, c
                                       const struct rt_call *call)
 {
     struct fake_op *op = fake_container_by_id(s, RT_FAKE_UPDATE, id, call, 0, apply_update, "update");
-    op->request = arena_copy(op->arena, r, sizeof(*r));
+    op->request = json_dup(&rt_resources_type, r, op->arena);
     return &op->op;
 }
 

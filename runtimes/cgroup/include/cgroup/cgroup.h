@@ -141,6 +141,8 @@ int rt_cgroup_memory_alarm(const struct rt_cgroups *c, const char *path, int64_t
 int rt_cgroup_check(const struct rt_cgroups *c, const char *path, struct err *err);
 /* Below each hierarchy: the prefix, and the path. Caller owns. Pure */
 char *rt_cgroup_name(const struct rt_cgroups *c, const char *path);
+/* Returns the cgroup's directory in the cpuset hierarchy, or NULL if that is not mounted. The caller owns it. Pure */
+char *rt_cgroup_cpuset_dir(const struct rt_cgroups *c, const char *path);
 
 /* The files into which a process of one thread must write "0" to be in the group: caller owns,
  * strv_free(). For struct proc_spec. With version 1 these are the hierarchies of cpu, memory and
@@ -155,7 +157,8 @@ enum {
     RT_CGROUP_JOIN_V1 = 1,
     RT_CGROUP_JOIN_V2 = 2,
     RT_CGROUP_JOIN_ALL = 3,
-    RT_CGROUP_JOIN_REST = 4, /* and those of rt_cgroup_make_rest() */
+    RT_CGROUP_JOIN_REST = 4,   /* and those of rt_cgroup_make_rest() */
+    RT_CGROUP_JOIN_CPUSET = 8, /* only the cpuset among those */
 };
 char **rt_cgroup_join_files(const struct rt_cgroups *c, const char *path, unsigned which);
 
