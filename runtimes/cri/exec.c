@@ -67,9 +67,12 @@ static void exec_sync_begin(struct cri_task *t)
 struct rt_op *cri_op_exec_sync(struct rt_containers *s, const char *id, const struct rt_strings *command,
                                const struct rt_call *call)
 {
-    static const struct cri_task_kind kind = EXEC_KIND(exec_sync_begin);
+    static const struct cri_task_kind endless = EXEC_KIND(exec_sync_begin);
+    /* A cancelled command with a timeout keeps its call, so that the runtime still kills it. */
+    static const struct cri_task_kind timed = { .bytes = sizeof(struct exec_task), .run = exec_sync_begin };
+    const struct cri_task_kind *kind = call->deadline_ms ? &timed : &endless;
     const struct rt_call without_deadline = { .done = call->done, .user = call->user };
-    struct exec_task *e = cri_task_new(CLIENT_OF(s, containers), &kind, id, &without_deadline);
+    struct exec_task *e = cri_task_new(CLIENT_OF(s, containers), kind, id, &without_deadline);
 
     e->command = rt_strings_copy(e->t.arena, command);
     e->timeout_ms = call->deadline_ms;

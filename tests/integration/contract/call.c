@@ -304,3 +304,23 @@ struct outcome container_create_as_user(struct contract *c, const char *sandbox_
 {
     return create_container(c, sandbox_id, name, 0, b, true);
 }
+
+static const char *const commands[][4] = {
+    [ENDS_ON_TERM] = { "/bin/sh", "-c", "trap 'exit 0' TERM; sleep 1000 & wait" },
+    [EXITS_3] = { "/bin/sh", "-c", "exit 3" },
+    [EXITS_3_LATER] = { "/bin/sh", "-c", "sleep 0.5; exit 3" },
+    [IGNORES_TERM] = { "/bin/sh", "-c", "trap '' TERM; while :; do sleep 1000; done" },
+    [BAD_COMMAND] = { "/no/such/program" },
+    [EATS_MEMORY] = { "/bin/sh", "-c", "x=0123456789; while :; do x=$x$x; done" },
+};
+
+void behave_with_shell(struct contract *c, enum contract_behaviour b, struct rt_container_config *config)
+{
+    size_t len = 0;
+    (void)c;
+    while (len < ARRAY_LEN(commands[b]) && commands[b][len])
+        len++;
+    config->command = (struct rt_strings){ commands[b], len };
+    if (b == EATS_MEMORY)
+        config->resources.memory_bytes = CONTRACT_MEMORY_BYTES;
+}

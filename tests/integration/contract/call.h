@@ -77,3 +77,5 @@ struct outcome container_create_as_user(struct contract *c, const char *sandbox_
                                         enum contract_behaviour b);
 void turn(struct contract *c, int64_t ms); /* lets time pass */
 int64_t now_ms(void);
+/* This is contract.behave for a backend that runs a real image with /bin/sh. */
+void behave_with_shell(struct contract *c, enum contract_behaviour b, struct rt_container_config *config);

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The facts. Each makes its own pod and takes it away again. */
 #include "contract.h"
+
+#include <signal.h>
+
 #include "base/clock.h"
 #include "call.h"
 #include "fact.h"
@@ -107,7 +110,7 @@ FACT(a_pulled_image_is_there_by_name_and_id)
     struct outcome pulled = pull(C, C->image), by_name = image_status(C->image), by_id = image_status(pulled.image.id);
     assert_good(&pulled);
     assert_true(by_name.image.found && by_id.image.found);
-    assert_true(str_has_prefix(pulled.image.id, "sha256:"));
+    assert_true(str_has_prefix(pulled.image.id, "sha256:") || strlen(pulled.image.id) == 64); /* as in CRI-O */
     assert_string_equal(by_name.image.id, pulled.image.id);
     assert_true(by_name.image.size_bytes > 0);
     struct outcome list = { .c = C, .wanted = pulled.image.id };
@@ -195,6 +198,7 @@ FACT(stopping_and_removing_a_sandbox_twice_is_fine)
 FACT(a_removed_sandbox_leaves_no_process)
 {
     struct seen_container c = running("a", IGNORES_TERM);
+    const int64_t pid = seen(c.id).pid;
     struct outcome o = sandbox_stop(C, sandbox);
     assert_good(&o);
     o = sandbox_remove(C, sandbox);
@@ -202,7 +206,10 @@ FACT(a_removed_sandbox_leaves_no_process)
     for (int i = 0; i < 200 && seen(c.id).state == RT_CONTAINER_RUNNING; i++)
         turn(C, 10);
     struct seen_container dead = seen(c.id);
-    assert_true(dead.found);
+    if (!dead.found) { /* A CRI runtime removes the containers too. */
+        assert_true(kill((pid_t)pid, 0) < 0 && errno == ESRCH);
+        return;
+    }
     assert_int_equal(dead.state, RT_CONTAINER_EXITED);
     assert_int_equal(dead.exit_code, 137);
 }
@@ -508,11 +515,10 @@ FACT(a_terminal_has_the_size_that_it_was_given_last)
     if (!C->runtime->containers->ops->exec)
         return;
     struct seen_container c = running("a", ENDS_ON_TERM);
-    begin_command(&o, c.id, "read x; stty size", true);
+    begin_command(&o, c.id, "for i in $(seq 400); do stty size 2>&1 | grep '44 99' && break; sleep 0.05; done", true);
     if (o.streams.terminal_fd >= 0) {
         rt_terminal_resize(o.streams.terminal_fd, 33, 111);
         rt_terminal_resize(o.streams.terminal_fd, 44, 99);
-        assert_int_equal(write(o.streams.terminal_fd, "\n", 1), 1);
     }
     bool terminal = o.streams.terminal_fd >= 0;
     read_output(&o, text, sizeof(text) - 1);

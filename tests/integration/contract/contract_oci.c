@@ -3,7 +3,7 @@
  * The facts of the contract over conmon and an OCI runtime, on this machine. The image is a folder
  * with busybox; pulling is the image store's own matter and played by the fake's.
  */
-#include "contract.h"
+#include "call.h"
 #include "fact.h"
 #include "fake/fake.h"
 #include "world.h"
@@ -15,25 +15,10 @@ struct machine {
     struct rt_fake *images;
 };
 
-static const char *const commands[][4] = {
-    [ENDS_ON_TERM] = { "/bin/sh", "-c", "trap 'exit 0' TERM; sleep 1000 & wait" },
-    [EXITS_3] = { "/bin/sh", "-c", "exit 3" },
-    [EXITS_3_LATER] = { "/bin/sh", "-c", "sleep 0.5; exit 3" },
-    [IGNORES_TERM] = { "/bin/sh", "-c", "trap '' TERM; while :; do sleep 1000; done" },
-    [BAD_COMMAND] = { "/no/such/program" },
-    [EATS_MEMORY] = { "/bin/sh", "-c", "x=0123456789; while :; do x=$x$x; done" },
-};
-
 static void behave(struct contract *c, enum contract_behaviour b, struct rt_container_config *config)
 {
-    size_t len = 0;
-    (void)c;
-    while (len < ARRAY_LEN(commands[b]) && commands[b][len])
-        len++;
+    behave_with_shell(c, b, config);
     config->image_id = WORLD_IMAGE;
-    config->command = (struct rt_strings){ commands[b], len };
-    if (b == EATS_MEMORY)
-        config->resources.memory_bytes = CONTRACT_MEMORY_BYTES;
 }
 
 static void open_machine(struct contract *c)
