@@ -2,9 +2,10 @@
 # What is installed, and the Debian package of it ("./dev package"). Programs of ours are looked for beside each other, so
 # they have a folder of their own, and people find those they call by links.
 include_guard()
+add_subdirectory(release)
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)
 set(programs oarsman oarsman-run oarsman-unpack oarsman-erofs oarsman-pause oarsman-hooks)
-foreach(optional oarsman-wasm oarsman-wasm-db oarsman-wasm-compile) # built where there is a Rust compiler
+foreach(optional oarsman-wasm oarsman-wasm-db oarsman-wasm-compile nft) # These need Rust or a static release.
   if(TARGET ${optional})
     list(APPEND programs ${optional})
   endif()
@@ -42,8 +43,18 @@ add_custom_target(package_images
   DEPENDS ${programs})
 install(FILES ${manual_pages} DESTINATION share/man/man8)
 install(DIRECTORY manifests/node/openrc DESTINATION share/oarsman USE_SOURCE_PERMISSIONS) # for the install script
+install(DIRECTORY manifests/node/selinux DESTINATION share/oarsman USE_SOURCE_PERMISSIONS)
 install(FILES ${made}/completion DESTINATION share/bash-completion/completions RENAME oarsman)
 install(FILES manifests/node/oarsman.service manifests/node/oarsman-cri.socket manifests/node/oarsman-cri.service DESTINATION lib/systemd/system)
+
+# The notices come from dpkg's database, so only packages have them, and a plain build works on any distribution.
+foreach(program ${programs})
+  target_link_options(${program} PRIVATE -Wl,--dependency-file=package/${program}.inputs)
+endforeach()
+add_custom_target(package_notices
+  COMMAND ${PROJECT_SOURCE_DIR}/release/notices --sysroot=${OARSMAN_SYSROOT}${CMAKE_SYSROOT} ${CMAKE_BINARY_DIR} ${programs}
+  DEPENDS ${programs})
+install(FILES ${made}/THIRD-PARTY-NOTICES ${made}/sbom.cdx.json DESTINATION share/doc/oarsman OPTIONAL)
 
 # The package for clusters that expect a kubelet: the same program and the same unit under that name.
 file(CREATE_LINK ../lib/oarsman/oarsman ${made}/kubelet SYMBOLIC)
@@ -59,6 +70,9 @@ install(FILES manifests/node/config.yaml DESTINATION share/doc/oarsman/examples)
 install(DIRECTORY manifests/cluster manifests/kind DESTINATION share/doc/oarsman/examples PATTERN "*.deb" EXCLUDE)
 
 set(CPACK_GENERATOR DEB)
+set(CPACK_PACKAGE_VERSION from-build)
+set(CPACK_OARSMAN_VERSION_FILE ${CMAKE_BINARY_DIR}/VERSION)
+set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_LIST_DIR}/cpack_version.cmake)
 set(CPACK_PACKAGE_CONTACT "The oarsman developers <oarsman@localhost>")
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)
@@ -76,7 +90,7 @@ set(CPACK_COMPONENT_UNSPECIFIED_DESCRIPTION "Kubernetes node agent that runs pod
 set(OARSMAN_DEPENDS "" CACHE STRING "what the package depends on; empty: found by its libraries, if they are this machine's")
 if(OARSMAN_DEPENDS)
   set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_DEPENDS "${OARSMAN_DEPENDS}")
-else()
+elseif(NOT OARSMAN_SYSROOT) # A static release depends on nothing.
   set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_SHLIBDEPS ON)
   set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_DEPENDS "nftables")
 endif()

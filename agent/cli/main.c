@@ -14,6 +14,7 @@
 #include "base/log_format.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/version.h"
 #include "command.h"
 #include "config/config.h"
 #include "daemon/daemon.h"
@@ -177,7 +178,7 @@ static int run_version(int argc, char **argv)
 {
     (void)argc;
     (void)argv;
-    (void)puts("oarsman " OARSMAN_VERSION " (Kubernetes " KUBERNETES_VERSION ")");
+    (void)printf("oarsman %s (Kubernetes " KUBERNETES_VERSION ")\n", build_version);
     return 0;
 }
 

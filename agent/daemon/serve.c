@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/version.h"
 #include "daemon_private.h"
 #include "health/health.h"
 #include "host/end_sandbox.h"
@@ -81,7 +82,7 @@ static void serve_status(struct server *s, struct httpd_request *r)
     const struct daemon *d = server_deps(s)->user;
     const char *reason = reason_not_ready(d);
 
-    httpd_answer_text(r, 200, "version: %s\nnode:    %s\nready:   %s%s\n", OARSMAN_VERSION, d->facts.name,
+    httpd_answer_text(r, 200, "version: %s\nnode:    %s\nready:   %s%s\n", build_version, d->facts.name,
                       reason ? "no: " : "yes", str_or(reason, ""));
 }
 
@@ -118,9 +119,9 @@ static void serve_statusz(struct server *s, struct httpd_request *r)
 
     buf_printf(&out,
                "\nkubelet statusz\n" FOR_PEOPLE "\nStarted: %s\nUp: %lld hr %02lld min %02lld sec\n"
-               "Binary version: " KUBERNETES_VERSION "+oarsman." OARSMAN_VERSION "\nPaths:",
+               "Binary version: " KUBERNETES_VERSION "+%s\nPaths:",
                k8s_time_print(started_ns, 0, started), (long long)up_s / 3600, (long long)up_s / 60 % 60,
-               (long long)up_s % 60);
+               (long long)up_s % 60, build_version_metadata);
     server_put_paths(s, &out);
     httpd_answer_text(r, 200, "%s\n", buf_str(&out));
 }

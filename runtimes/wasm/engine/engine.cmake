@@ -4,8 +4,8 @@
 # not offer Wasm. Building them takes minutes, once a machine (see build).
 include_guard(GLOBAL)
 
-if(CMAKE_CROSSCOMPILING)
-  message(STATUS "Wasm is not built: its engine is made for the machine that builds it, and this build is for ${CMAKE_SYSTEM_PROCESSOR}")
+if(CMAKE_CROSSCOMPILING AND NOT DEFINED ENV{CARGO_BUILD_TARGET})
+  message(STATUS "Wasm is not built: a build for ${CMAKE_SYSTEM_PROCESSOR} needs the environment of release/with-rust")
   return()
 endif()
 set(engine_folder ${CMAKE_CURRENT_LIST_DIR})
