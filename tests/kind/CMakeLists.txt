@@ -8,5 +8,5 @@ add_test(NAME kind_kubeadm_upgrade COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubeadm-u
 set_tests_properties(kind_kubeadm_upgrade PROPERTIES LABELS kind TIMEOUT 1200 SKIP_RETURN_CODE 77)
 add_test(NAME kind_node COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/node ${CMAKE_BINARY_DIR})
 set_tests_properties(kind_node PROPERTIES LABELS kind TIMEOUT 1800 SKIP_RETURN_CODE 77)
-add_test(NAME kind_quick_start COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/quick-start ${CMAKE_BINARY_DIR}-package)
+add_test(NAME kind_quick_start COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/quick-start ${CMAKE_BINARY_DIR}-release/dist)
 set_tests_properties(kind_quick_start PROPERTIES LABELS kind TIMEOUT 900 SKIP_RETURN_CODE 77)

@@ -11,6 +11,11 @@ set_tests_properties(machine_containers PROPERTIES LABELS machine TIMEOUT 3000 S
 add_test(NAME machine_kubeadm_init COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubeadm-init ${CMAKE_BINARY_DIR}-package)
 set_tests_properties(machine_kubeadm_init PROPERTIES LABELS machine TIMEOUT 3000 SKIP_RETURN_CODE 77
   ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
+foreach(manager systemd openrc)
+  add_test(NAME machine_tarball_${manager}
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tarball ${CMAKE_BINARY_DIR}-package ${CMAKE_BINARY_DIR}-release/dist ${manager})
+  set_tests_properties(machine_tarball_${manager} PROPERTIES LABELS machine TIMEOUT 1800 SKIP_RETURN_CODE 77)
+endforeach()
 
 # The test "containers" compiles its own static copy. This target is for the compiler's warnings and the linters.
 add_library(machine_socketcall OBJECT socketcall.c)
