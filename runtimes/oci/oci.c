@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
-#include <glob.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -12,6 +11,7 @@
 #include "base/presence.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "rt/masked_paths.h"
 
 #define BACKEND_NAME "oarsman"
 
@@ -130,18 +130,6 @@ static void load_app_armor(struct oci *oci, const char *run_dir)
         oci->app_armor_failure = TAKE_PTR(text);
 }
 
-/* The throttling counters of the processors are a side channel. The kubelet masks them where they exist. */
-static int find_masked_paths(struct oci *oci, struct err *err)
-{
-    glob_t found;
-    const int r = glob("/sys/devices/system/cpu/cpu[0-9]*/thermal_throttle", 0, NULL, &found);
-
-    if (r == 0)
-        oci->masked_paths = strv_copy((const char *const *)found.gl_pathv);
-    globfree(&found);
-    return r == 0 || r == GLOB_NOMATCH ? 0 : err_set(err, -EIO, "cannot list /sys/devices/system/cpu");
-}
-
 static int oci_start(struct oci *oci, const struct rt_oci_config *config, struct err *err)
 {
     AUTO(free) char *layers = xasprintf("%s/containers", config->state_dir);
@@ -154,7 +142,7 @@ static int oci_start(struct oci *oci, const struct rt_oci_config *config, struct
     if (r == 0)
         r = start_supervisor(oci, config, err);
     if (r == 0)
-        r = find_masked_paths(oci, err);
+        r = rt_masked_paths_find(&oci->masked_paths, err);
     if (r == 0)
         load_app_armor(oci, config->run_dir);
     return r;

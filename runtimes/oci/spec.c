@@ -8,27 +8,9 @@
 #include "bundle/capability.h"
 #include "bundle/mounts.h"
 #include "bundle/rlimits.h"
+#include "rt/masked_paths.h"
 #include "seccomp/seccomp.h"
 #include "spec.h"
-
-/* These kernel files reveal too much about the node, or allow changes to it. */
-static const char *const masked_paths[] = {
-    "/proc/acpi",
-    "/proc/asound",
-    "/proc/interrupts",
-    "/proc/kcore",
-    "/proc/keys",
-    "/proc/latency_stats",
-    "/proc/sched_debug",
-    "/proc/scsi",
-    "/proc/timer_list",
-    "/proc/timer_stats",
-    "/sys/devices/virtual/powercap",
-    "/sys/firmware",
-};
-static const char *const readonly_paths[] = {
-    "/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger",
-};
 
 static void spec_write_strings(const char *key, const char *const *items, size_t len, struct json_writer *w)
 {
@@ -294,8 +276,8 @@ static void write_resources(const struct spec_input *in, struct json_writer *w)
 static void write_masked_paths(const struct spec_input *in, struct json_writer *w)
 {
     json_write_key_array(w, "maskedPaths");
-    for (size_t i = 0; i < ARRAY_LEN(masked_paths); i++)
-        json_write_string(w, masked_paths[i]);
+    for (size_t i = 0; i < ARRAY_LEN(rt_masked_paths); i++)
+        json_write_string(w, rt_masked_paths[i]);
     for (const char *const *path = in->masked_paths; path && *path; path++)
         json_write_string(w, *path);
     json_write_end(w);
@@ -350,7 +332,7 @@ static void spec_write_linux(const struct spec_input *in, struct json_writer *w)
     }
     if (!open) {
         write_masked_paths(in, w);
-        spec_write_strings("readonlyPaths", readonly_paths, ARRAY_LEN(readonly_paths), w);
+        spec_write_strings("readonlyPaths", rt_readonly_paths, ARRAY_LEN(rt_readonly_paths), w);
     }
     if (in->selinux.file)
         json_write_key_string(w, "mountLabel", in->selinux.file);
