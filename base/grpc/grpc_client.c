@@ -188,7 +188,7 @@ int grpc_ask_start(struct grpc_ask *a, struct http_pool *pool, const struct grpc
     x->ask = a;
     x->response_type = r->response_type;
     x->place = r->socket ? xasprintf("unix %s", r->socket) : xasprintf("tcp %s", authority);
-    buf_init(&x->received, LIMIT_GRPC_RESPONSE_BYTES + CHUNK_BYTES);
+    buf_init(&x->received, (r->socket ? LIMIT_GRPC_RESPONSE_BYTES : LIMIT_GRPC_TCP_BYTES) + CHUNK_BYTES);
     http_call_init(&x->http, NULL, grpc_exchange_on_data, grpc_exchange_on_done);
     const struct http_request request = {
         .method = "POST",

@@ -17,7 +17,7 @@ static struct grpc_server *server;
 static struct http_pool *pool;
 static const char *path;
 static struct grpc_call *waiting;
-static unsigned char large[5 * MIB];
+static unsigned char large[17 * MIB];
 
 struct answer {
     struct grpc_ask ask;
@@ -128,7 +128,7 @@ FACT(a_failure_is_told_as_go_tells_it)
     expect_status(path, "nobody", 0, 0, "rpc error: code = NotFound desc = there is no \"é\" (100%%)");
     expect_status(path, "large", 0, 0,
                   "rpc error: code = ResourceExhausted desc = grpc: received message larger than max "
-                  "(5242887 vs. 4194304)");
+                  "(17825799 vs. 16777216)");
     expect_status(none, "me", 0, -ENOENT,
                   "rpc error: code = Unavailable desc = connection error: desc = \"transport: Error while dialing: "
                   "dial unix %s: connect: no such file or directory\"");
