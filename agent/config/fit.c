@@ -89,6 +89,24 @@ void feature_gates_check(const struct config *c, struct findings *findings)
         warn_of_memory_qos(c, "the feature gate " MEMORY_QOS " is disabled", findings);
 }
 
+static void warn_of_cri_settings(const struct config *c, struct findings *findings)
+{
+    const void *setting = str_empty(c->cri_endpoint) ? NULL : &c->cri_endpoint;
+
+    for (size_t i = 0; !setting && i < c->runtime_handlers.len; i++)
+        if (str_has_prefix(c->runtime_handlers.items[i].value, CONFIG_CRI_SCHEME))
+            setting = &c->runtime_handlers;
+    if (!setting)
+        return;
+    if (str_eq(c->network_mode, "bridge"))
+        findings_warn_value(
+            findings, c, setting,
+            "the pods of a CRI runtime are not on the built-in bridge: its CNI configuration needs an address range of its own, or set network.mode to cni");
+    if (!str_empty(c->image_verifier_dir))
+        findings_warn_value(findings, c, &c->image_verifier_dir,
+                            "not honoured for the images that a CRI runtime pulls");
+}
+
 /* A kubelet refuses to start for some of these. A node that has run with its configuration must keep starting. */
 void config_check_machine(const struct config *c, const struct config_machine *machine, const struct config_warn *warn)
 {
@@ -98,6 +116,7 @@ void config_check_machine(const struct config *c, const struct config_machine *m
     struct findings findings;
 
     findings_init(&findings);
+    warn_of_cri_settings(c, &findings);
     if (!machine->cgroup_v2 && str_eq(c->swap_behavior, "LimitedSwap"))
         findings_warn_value(&findings, c, &c->swap_behavior,
                             "not honoured: LimitedSwap needs cgroup v2, so NoSwap applies");

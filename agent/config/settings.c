@@ -293,8 +293,11 @@ const struct setting settings[] = {
               "after a reboot without the API server" },
     { OARSMAN("runtime.path"), STRING(runtime_path), .flag = "runtime",
       .help = "path of the OCI runtime; if empty, crun or else runc" },
+    { OARSMAN("runtime.criEndpoint"), STRING(cri_endpoint), .flag = "cri-endpoint",
+      .help = "CRI runtime that replaces the built-in backend, such as unix:///run/containerd/containerd.sock" },
     { OARSMAN("runtime.handlers"), MAP(runtime_handlers), .flag = "runtime-handlers",
-      .help = "additional OCI runtimes by RuntimeClass handler, such as runc=/usr/sbin/runc" },
+      .help =
+          "OCI runtimes and CRI endpoints by RuntimeClass handler, such as runc=/usr/sbin/runc or kata=unix:///run/containerd/containerd.sock" },
     { OARSMAN("runtime.rlimits"), MAP(rlimits), .flag = "rlimits",
       .help = "default rlimits of containers, as SOFT:HARD or one value for both: nofile=65536:524288,core=0" },
     { OARSMAN("runtime.maxRlimits"), MAP(max_rlimits), .flag = "max-rlimits",

@@ -283,6 +283,20 @@ static bool is_handler(const char *name)
     return is_subdomain(name) && strlen(name) <= HANDLER_NAME_MAX && !strchr(name, '.');
 }
 
+static void check_cri_endpoint(const struct check *k)
+{
+    const char *endpoint = k->c->cri_endpoint;
+
+    if (str_empty(endpoint))
+        return;
+    if (!str_has_prefix(endpoint, CONFIG_CRI_SCHEME "/"))
+        REFUSE(k, cri_endpoint, "expected unix:// and an absolute path, got \"%s\"", endpoint);
+    else if (str_has_suffix(endpoint, "/run/oarsman/cri.sock"))
+        REFUSE(k, cri_endpoint, "this is oarsman's own socket; omit the setting to use the built-in backend");
+    if (!str_empty(k->c->runtime_handler))
+        REFUSE(k, cri_endpoint, "cannot be combined with runtime.defaultHandler");
+}
+
 static void check_class_handlers(const struct check *k)
 {
     char **handlers = k->c->wasm_handlers;
@@ -627,6 +641,7 @@ void config_check(const struct config *c, struct findings *findings)
     if (c->image_gc_max_age_ms > 0 && c->image_gc_max_age_ms <= c->image_gc_min_age_ms)
         REFUSE(&k, image_gc_max_age_ms, "expected more than imageMinimumGCAge");
     check_class_handlers(&k);
+    check_cri_endpoint(&k);
     check_rlimits(&k);
     check_allowed_sysctls(&k);
     check_reserved(&k, &c->kube_reserved);

@@ -371,7 +371,7 @@ struct cri *cri_free(struct cri *c)
         return NULL;
     grpc_server_free(c->grpc);
     loop_timer_stop(&c->rest);
-    cri_streams_done(c);
+    cri_exec_sessions_done(c);
     credentials_free(c->credentials);
     rt_images_close(c->images); /* turns the loop until all workers are done: what they measure must be there still */
     cri_views_free(c->view);

@@ -244,7 +244,7 @@ static int cri_open_streams(struct cri *c, struct err *err)
     return c->streams ? 0 : server_new(c->loop, &opts, &c->streams, err);
 }
 
-void cri_streams_done(struct cri *c)
+void cri_exec_sessions_done(struct cri *c)
 {
     struct ticket *t;
 

@@ -79,7 +79,7 @@ void cri_exec_sync(void *user, struct grpc_call *call, const void *request);
 void cri_exec(void *user, struct grpc_call *call, const void *request);
 void cri_attach(void *user, struct grpc_call *call, const void *request);
 void cri_port_forward(void *user, struct grpc_call *call, const void *request);
-void cri_streams_done(struct cri *c);
+void cri_exec_sessions_done(struct cri *c);
 /* cri_images.c */
 void cri_list_images(void *user, struct grpc_call *call, const void *request);
 void cri_image_status(void *user, struct grpc_call *call, const void *request);

@@ -32,7 +32,6 @@
 #include "network/services.h"
 #include "network/util_chains.h"
 #include "node/oom_watcher.h"
-#include "sandbox/sandbox.h"
 
 static const char mod[] = "agent";
 
@@ -116,7 +115,7 @@ static void use_range(struct daemon *d, const char *cidr)
     if (str_empty(cidr) || str_eq(cidr, d->range) || !str_eq(d->config->network_mode, "bridge") ||
         !str_empty(d->config->bridge_cidr))
         return;
-    if (rt_sandboxes_set_cidr(host_runtime(d->host)->sandboxes, cidr, &err) < 0) {
+    if (host_set_bridge_cidr(d->host, cidr, &err) < 0) {
         log_error(mod, "spec.podCIDR cannot be used", "error=" LOG_Q, LOG_QUOTE(err.msg));
         return;
     }
@@ -132,7 +131,7 @@ static int parse_range(void *user, const char *text, size_t len, struct err *err
 
     if (strlen(text) != len)
         return err_set(err, -EINVAL, "it is not text");
-    if (rt_sandboxes_set_cidr(host_runtime(d->host)->sandboxes, text, err) < 0)
+    if (host_set_bridge_cidr(d->host, text, err) < 0)
         return err->code;
     d->range = xstrdup(text);
     return 0;
@@ -147,6 +146,20 @@ static int recall_range(struct daemon *d, struct err *err)
                                                                                           : 0;
 }
 
+/* The built-in bridge assigns the addresses of that range by itself, so a runtime must not use it too. */
+static void pass_pod_cidrs(struct daemon *d, const struct k8s_node *node)
+{
+    struct rt_runtime *runtime = host_runtime(d->host);
+    AUTO(buf_done) struct buf cidrs = BUF_TEXT;
+
+    if (!runtime->set_pod_cidrs || str_eq(d->config->network_mode, "bridge"))
+        return;
+    for (size_t i = 0; i < node->spec.pod_cidrs.len; i++)
+        buf_printf(&cidrs, "%s%s", i ? "," : "", str_or(node->spec.pod_cidrs.items[i], ""));
+    if (cidrs.len)
+        runtime->set_pod_cidrs(runtime, buf_str(&cidrs));
+}
+
 static void on_node_changed(void *user)
 {
     static const struct json_map no_labels;
@@ -157,6 +170,7 @@ static void on_node_changed(void *user)
 
     if (node) {
         use_range(d, str_or(k8s_node_pod_cidr_v4(node), node->spec.pod_cidr));
+        pass_pod_cidrs(d, node);
         daemon_maintain_util_chains(d);
         mirrors_node(d->mirrors, node->metadata.uid);
         const struct json_map *labels = keep_copy(&d->labels, &json_map_type, &node->metadata.labels);
@@ -208,6 +222,13 @@ static void daemon_on_image(void *user)
     struct daemon *d = user;
 
     node_images_changed(d->node);
+}
+
+static void daemon_on_backend_change(void *user)
+{
+    struct daemon *d = user;
+
+    node_runtime_changed(d->node);
 }
 
 /* ---- start ---- */
@@ -416,6 +437,7 @@ static void open_node(struct daemon *d)
     pods_on_doubt(d->runner->pods, on_node_doubted, d);
     rt_network_on_change(host_network(d->host), on_network_changed, d);
     host_on_image(d->host, daemon_on_image, d);
+    host_on_backend_change(d->host, daemon_on_backend_change, d);
     on_node_changed(d); /* allocatable is known before the node is registered */
 }
 
@@ -506,6 +528,7 @@ static void daemon_stop(struct daemon *d)
         eviction_unwatch_node(d->runner->eviction);
     if (d->host) {
         host_on_image(d->host, NULL, NULL);
+        host_on_backend_change(d->host, NULL, NULL);
         rt_network_on_change(host_network(d->host), NULL, NULL);
     }
     node_free(TAKE_PTR(d->node));

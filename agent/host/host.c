@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "backends.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/file.h"
@@ -52,7 +53,8 @@ struct host {
     struct rt_cgroups *cgroups;
     struct rt_network *network;
     struct rt_sandboxes *sandboxes;
-    struct rt_runtime *runtime;
+    struct host_backends backends;
+    struct rt_runtime *runtime;    /* This is the router, or else the built-in backend. */
     struct wasm_cache *wasm_cache; /* this and the next: NULL: this node runs no WebAssembly */
     struct wasm_backend *wasm;
 };
@@ -357,15 +359,17 @@ static int open_runtime(struct host *h, struct loop *loop, const struct config *
 {
     const struct rt_bundler wasm = h->wasm ? wasm_backend_bundler(h->wasm) : (struct rt_bundler){ .user = NULL };
     AUTO(free) struct rt_oci_handler *handlers = xcalloc(config->runtime_handlers.len + 1, sizeof(*handlers));
+    size_t handlers_len = 0;
 
     for (size_t i = 0; i < config->runtime_handlers.len; i++)
-        handlers[i] = (struct rt_oci_handler){ .name = config->runtime_handlers.items[i].key,
-                                               .program = config->runtime_handlers.items[i].value };
+        if (!str_has_prefix(config->runtime_handlers.items[i].value, CONFIG_CRI_SCHEME))
+            handlers[handlers_len++] = (struct rt_oci_handler){ .name = config->runtime_handlers.items[i].key,
+                                                                .program = config->runtime_handlers.items[i].value };
     AUTO(free) char *launcher = host_program("oarsman-run");
     const struct rt_oci_config c = {
         .cdi_dirs = (const char *const *)config->cdi_dirs,
         .handlers = handlers,
-        .handlers_len = config->runtime_handlers.len,
+        .handlers_len = handlers_len,
         .other = h->wasm ? &wasm : NULL,
         .other_handlers = (const char *const *)config->wasm_handlers,
         .run_dir = config->run_dir,
@@ -390,6 +394,11 @@ static int open_runtime(struct host *h, struct loop *loop, const struct config *
         return err->code;
     h->runtime->images_dir = config->state_dir;
     h->runtime->layers_dir = h->layers_dir = xasprintf("%s/containers", config->state_dir);
+    h->backends.builtin = h->runtime;
+    if (host_backends_open(&h->backends, loop, config, h->cgroups, err) < 0)
+        return err->code;
+    if (h->backends.router)
+        h->runtime = h->backends.router;
     return 0;
 }
 
@@ -512,13 +521,13 @@ struct host *host_close(struct host *h)
     works_forget(&h->works);
     write_retry_stop(&h->registration);
     write_retry_stop(&h->run_files);
-    if (h->runtime)
-        h->runtime->free(h->runtime);
+    host_backends_close(&h->backends);
     rt_images_close(h->images); /* turns the loop, so all that others have put on it must be there still */
     wasm_backend_free(h->wasm);
     wasm_cache_free(h->wasm_cache);
     rt_sandboxes_free(h->sandboxes);
     rt_network_free(h->network);
+    host_backends_done(&h->backends);
     rt_cgroups_free(h->cgroups);
     cleanup_close(&h->place_fd);
     cleanup_close(&h->run_dir_fd);
@@ -591,8 +600,9 @@ static int unpin_program(int dirfd, const char *name, void *user)
 /* Removes known names alone: the folder that was given as run folder may hold other things. */
 static int remove_run_dir(const char *run_dir, struct err *err)
 {
-    static const char *const parts[] = { "bin",       "containers", "exits",        "network",  "pods",
-                                         "sandboxes", "state",      "oarsman.sock", SHARED_NOTE };
+    static const char *const parts[] = { "bin",       "containers",    "exits",          "network",
+                                         "pods",      "sandboxes",     "state",          "oarsman.sock",
+                                         SHARED_NOTE, HOST_ROUTES_DIR, HOST_BACKENDS_DIR };
     AUTO(free) char *bin = xasprintf("%s/bin", run_dir);
     int r = rt_run_dir_remove(run_dir, err);
 
@@ -687,6 +697,17 @@ void host_preload_images(struct host *h, const struct config *config)
     AUTO(free) char *fallback = xasprintf("%s/preload", config->state_dir);
 
     rt_images_preload(h->images, str_or(config->image_preload_dir, fallback));
+}
+
+int host_set_bridge_cidr(struct host *h, const char *cidr, struct err *err)
+{
+    return rt_sandboxes_set_cidr(h->sandboxes, cidr, err);
+}
+
+void host_on_backend_change(struct host *h, void (*fn)(void *user), void *user)
+{
+    h->backends.changed = fn;
+    h->backends.user = user;
 }
 
 void host_on_image(struct host *h, void (*fn)(void *user), void *user)

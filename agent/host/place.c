@@ -25,6 +25,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "backends.h"
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/file.h"
@@ -57,6 +58,7 @@ static const struct {
     { "cgroup-driver", offsetof(struct config, cgroup_driver), false },
     { "runtime", offsetof(struct config, runtime_path), false },
     { "conmon", offsetof(struct config, conmon_path), false },
+    { "cri-endpoint", offsetof(struct config, cri_endpoint), false },
     { "network-mode", offsetof(struct config, network_mode), false },
     { "bridge-name", offsetof(struct config, bridge_name), false },
     { "bridge-cidr", offsetof(struct config, bridge_cidr), false },
@@ -157,6 +159,10 @@ int host_place_take(const char *dir, const struct config *config, int *lock_fd, 
         for (char *const *item = kept[i].list ? *(char *const *const *)at : one; item && !str_empty(*item); item++)
             buf_printf(&text, "--%s=%s\n", kept[i].flag, *item);
     }
+    for (size_t i = 0; i < config->runtime_handlers.len;
+         i++) /* A handler's own name could be one of the default Wasm handlers. */
+        if (str_has_prefix(config->runtime_handlers.items[i].value, CONFIG_CRI_SCHEME))
+            buf_printf(&text, "--runtime-handlers=cri-%zu=%s\n", i, config->runtime_handlers.items[i].value);
     if (buf_too_large(&text))
         return err_set(err, -E2BIG, "the settings of %s are longer than %llu bytes", config->run_dir, PLACE_BYTES);
     fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
@@ -320,8 +326,10 @@ char *host_attachments_dir(const struct config *c)
 int host_has_sandboxes(const struct config *c, struct err *err)
 {
     AUTO(free) char *sandboxes = xasprintf("%s/sandboxes", c->run_dir);
+    AUTO(free) char *routes = xasprintf("%s/" HOST_ROUTES_DIR, c->run_dir);
+    const int r = path_each(sandboxes, is_in_folder, NULL, err);
 
-    return path_each(sandboxes, is_in_folder, NULL, err);
+    return r != 0 ? r : path_each(routes, is_in_folder, NULL, err);
 }
 
 bool host_has_pods(const struct config *c)

@@ -28,7 +28,7 @@
 
 static const char *display_id(const struct rt_container *run, const char *runtime_name, struct arena *arena)
 {
-    return run->id ? arena_printf(arena, "%s://%s", runtime_name, run->id) : NULL;
+    return run->id ? arena_printf(arena, "%s://%s", str_or(run->id_scheme, runtime_name), run->id) : NULL;
 }
 
 static struct k8s_time time_or_none(int64_t wall_ns)

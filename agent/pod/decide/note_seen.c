@@ -312,11 +312,19 @@ static void restart_all_see(struct pod_record *r, const struct k8s_pod *pod)
 
 /* ---- what the API knows, and the record lacks ---- */
 
+/* The run keeps the scheme of its reported ID, because the node's backend may have changed since. */
+static const struct rt_container *keep_reported_run(struct rt_container run, const char *reported_id)
+{
+    AUTO(free) char *scheme = run.id ? xstrndup(reported_id, strcspn(reported_id, ":")) : NULL;
+    run.id_scheme = str_eq(scheme, "oarsman") ? NULL : scheme;
+    return rt_container_keep(&run);
+}
+
 static void adopt_run(struct container_record *c, const struct k8s_container_status *reported, uint32_t attempt)
 {
     struct rt_user user;
     struct rt_container run = run_of_status(reported, attempt, &user);
-    run_changes(c, &run);
+    record_run(&c->current, keep_reported_run(run, reported->container_id));
     record_string(&c->image_ref, reported->image_id);
     if (run.state == RT_CONTAINER_RUNNING) {
         c->health.probes[PROBE_STARTUP] = reported->started.value ? PROBE_PASSED : PROBE_UNDECIDED;
@@ -332,7 +340,7 @@ static void adopt_count(struct container_record *c, const struct k8s_container_s
     c->next_attempt = attempt;
     if (last && last != run_reported_end(reported) && attempt) {
         struct rt_container run = run_of_end(last, attempt - 1);
-        record_run(&c->previous, rt_container_keep(&run));
+        record_run(&c->previous, keep_reported_run(run, last->container_id));
     }
 }
 

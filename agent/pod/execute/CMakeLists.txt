@@ -12,6 +12,6 @@ oarsman_component(agent_translate
   LINK_PRIVATE base_yaml rt_wasm_words)
 
 oarsman_component(agent_pod
-  SOURCES act.c boost.c create.c hook.c image.c log_rotate.c pinning.c pods.c reconcile.c report.c resources.c shutdown.c
+  SOURCES act.c backend.c boost.c create.c hook.c image.c log_rotate.c pinning.c pods.c reconcile.c report.c resources.c shutdown.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/../include
   LINK base agent_pod_headers agent_translate agent_record_codec k8s_writer)

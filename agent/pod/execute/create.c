@@ -133,14 +133,14 @@ static void create_mount_images(void *user, const struct err *err, const void *r
 {
     struct pod_call *call = user;
     const struct k8s_pod *pod = K8S_OBJECT_AS(call->object, k8s_pod);
-    struct rt_images *images = call->all->ports->runtime->images;
     struct container_ref ref;
     struct image_want want;
     (void)result;
     call->op = NULL;
     if (create_has_failed(call, err))
         return;
-    if (containers_find(pod, call->container, &ref) &&
+    struct rt_images *images = call->worker->backend->images;
+    if (images->ops->mount && containers_find(pod, call->container, &ref) &&
         container_image_at(pod, ref.spec, ++call->images_mounted, &want)) {
         const struct container_record *rec = pod_record_container(call->worker->record, call->container);
         char *const *ids = rec ? rec->live.volume_image_ids : NULL;
@@ -212,6 +212,7 @@ static int gather(struct pod_call *call, struct fetched_set *set, struct transla
     in->sandbox_id = sandbox->id;
     in->attempt = call->attempt;
     in->image_id = rec->live.image_id;
+    in->volume_image_ids = w->backend->images->ops->mount ? NULL : rec->live.volume_image_ids;
     in->image_has_uid = call->image_has_uid;
     in->image_uid = call->image_uid;
     in->image_username = call->image_username;
@@ -308,7 +309,7 @@ static void create_on_image(void *user, const struct err *err, const void *resul
 
 void create_container(struct pod_call *call)
 {
-    struct rt_images *images = call->all->ports->runtime->images;
+    struct rt_images *images = call->worker->backend->images;
     const struct k8s_pod *pod = K8S_OBJECT_AS(call->object, k8s_pod);
     const struct container_record *rec = pod_record_container(call->worker->record, call->container);
     struct container_ref ref;

@@ -92,7 +92,7 @@ static void on_image_status(void *user, const struct err *err, const void *resul
 
 static void request_image_status(struct pod_call *call)
 {
-    struct rt_images *images = call->all->ports->runtime->images;
+    struct rt_images *images = call->worker->backend->images;
 
     call->op = images->ops->status(images, call_wanted_image(call).image,
                                    &(struct rt_call){ .done = on_image_status, .user = call });
@@ -146,7 +146,7 @@ static bool has_used_before(const struct pod_call *call, const struct image_want
 static void on_image_status(void *user, const struct err *err, const void *result)
 {
     struct pod_call *call = user;
-    struct rt_images *images = call->all->ports->runtime->images;
+    struct rt_images *images = call->worker ? call->worker->backend->images : NULL;
     const struct rt_image *image = err ? NULL : result;
     const struct image_want want = call_wanted_image(call);
     AUTO(strv_free) char **new_grants = strv_new();
@@ -163,7 +163,7 @@ static void on_image_status(void *user, const struct err *err, const void *resul
         find_credentials(call, on_credentials_to_check);
         return;
     }
-    if (image && new_grants[0] && images->ops->grant)
+    if (images && image && new_grants[0] && images->ops->grant)
         images->ops->grant(images, image->id,
                            &(struct rt_strings){ (const char *const *)new_grants, strv_len(new_grants) });
     act_end(call, err, verdict == RT_ACCESS_ALLOWED ? image : NULL);
@@ -217,7 +217,6 @@ static void on_image_pulled(void *user, const struct err *err, const void *resul
 static void on_credentials_to_pull(void *user, const struct err *err, const struct rt_auths *auths)
 {
     struct pod_call *call = user;
-    struct rt_images *images = call->all->ports->runtime->images;
 
     call->op = NULL;
     if (!call->worker || err) {
@@ -225,6 +224,7 @@ static void on_credentials_to_pull(void *user, const struct err *err, const stru
         return;
     }
     const struct image_want want = call_wanted_image(call);
+    struct rt_images *images = call->worker->backend->images;
     const struct rt_pull_request request = {
         .image = want.image,
         .auths = *auths,
@@ -232,6 +232,7 @@ static void on_credentials_to_pull(void *user, const struct err *err, const stru
         .for_pod = true,
         .wasm_first = call->wasm_first,
         .progress = on_pull_progress,
+        .runtime_handler = worker_handler(call->worker, call->arena),
     };
     loop_timer_init(&call->grace, call->all->ports->loop, "progress of a pull", report_progress);
     loop_timer_start(&call->grace, PROGRESS_PERIOD_MS);

@@ -38,7 +38,7 @@ static void rotate_pod(struct pod_worker *w)
     const struct pod_settings *s = w->all->settings;
     struct rt_containers *containers = w->all->ports->runtime->containers;
     struct rt_container_list list = containers->ops->list(containers, w->record->uid);
-    for (size_t i = 0; i < list.len; i++) {
+    for (size_t i = 0; i < list.len && !w->backend_is_stale; i++) {
         const struct rt_container *c = list.items[i];
         if (c->state != RT_CONTAINER_RUNNING || !c->log_path)
             continue;

@@ -472,12 +472,15 @@ static void report_log_error(struct pod_worker *w, const struct rt_event *event)
     report_warning(w, WORD_LOG_ERROR, message);
 }
 
+static void find_running_pods(struct pods *p);
+
+/* A remote runtime can report a pod late: after an outage, or if it has finished a request of the previous agent. */
 static void pods_on_event(void *user, const struct rt_event *event)
 {
     struct pods *p = user;
     struct pod_worker *w = worker_get(p, event->pod_uid);
-    if (event->kind == RT_EVENT_HEALTH_CHANGED && !p->stopped)
-        reconcile_active(p);
+    if (!p->stopped && (event->kind == RT_EVENT_HEALTH_CHANGED || (!w && event->kind == RT_EVENT_SANDBOX_CHANGED)))
+        find_running_pods(p);
     else if (w && event->kind == RT_EVENT_LOG_ERROR)
         report_log_error(w, event);
     else if (w)
@@ -493,7 +496,11 @@ static void find_running_pods(struct pods *p)
     for (size_t i = 0; i < sandboxes.len; i++) {
         const struct rt_sandbox *s = &sandboxes.items[i];
         struct pod_worker *w = worker_get(p, s->uid);
+        if (w)
+            worker_index(w, false); /* A finished pod can have a sandbox from before a reboot. */
         worker_name(w ? w : worker_add(p, s->uid, s->namespace_, s->name), s->namespace_, s->name);
+        /* If a damaged record has lost a pod's user IDs, another pod could get the same ones. */
+        pods_adopt_users(p, s->uid, &s->users);
     }
     for (size_t i = 0; (uid = rt->containers->ops->next_pod(rt->containers, &i));)
         if (*uid && !worker_get(p, uid))

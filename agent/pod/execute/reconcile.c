@@ -233,10 +233,10 @@ static const struct seen_devices *observe_devices(const struct pod_worker *w, st
 static struct pod_observed observe(struct pod_worker *w, struct arena *arena)
 {
     const struct pods *p = w->all;
+    const struct rt_health health = worker_update_backend(w, arena);
     struct rt_containers *containers = p->ports->runtime->containers;
     struct rt_container_list list = containers->ops->list(containers, w->record->uid);
     const struct rt_container **shown = arena_alloc(arena, (list.len + 1) * sizeof(*shown));
-    struct rt_health health = p->ports->runtime->health(p->ports->runtime);
     struct pod_observed seen = {
         .containers = shown,
         .devices = w->object ? observe_devices(w, arena) : NULL,
@@ -254,7 +254,7 @@ static struct pod_observed observe(struct pod_worker *w, struct arena *arena)
             shown[seen.containers_len++] = c;
     }
     observe_all_sandboxes(w, &seen, arena);
-    seen.listed = all_known && seen.sandboxes && !waits_for_source(w, &seen);
+    seen.listed = all_known && !health.lists_are_stale && seen.sandboxes && !waits_for_source(w, &seen);
     return seen;
 }
 
@@ -492,9 +492,10 @@ static void perform(struct pod_worker *w, const struct pod_plan *plan, const str
 
 static void log_waiting(struct pod_worker *w, const struct pod_plan *plan)
 {
-    char *now = !plan->waits_for ? NULL
-                : plan->waiter   ? xasprintf("container %s waits for %s", plan->waiter, plan->waits_for)
-                                 : xasprintf("it waits for %s", plan->waits_for);
+    char *now = !plan->waits_for      ? NULL
+                : w->backend_is_stale ? xstrdup("it waits for its container runtime, which cannot be reached")
+                : plan->waiter        ? xasprintf("container %s waits for %s", plan->waiter, plan->waits_for)
+                                      : xasprintf("it waits for %s", plan->waits_for);
     if (now && !str_eq(now, w->waits_for))
         log_debug("pod", "waits", "pod=%s/%s why=" LOG_Q, w->record->namespace_, w->record->name, LOG_QUOTE(now));
     free(w->waits_for);

@@ -164,6 +164,16 @@ enum rt_namespace_mode translate_pid_mode(const struct k8s_pod_spec *spec)
     return share ? RT_NS_POD : RT_NS_CONTAINER;
 }
 
+static bool has_privileged_container(const struct k8s_pod *pod)
+{
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct k8s_security_context *context = containers_at(pod, i).spec->security_context;
+        if (context && context->privileged.value)
+            return true;
+    }
+    return false;
+}
+
 int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod *pod, uint32_t attempt,
                       struct arena *arena, struct rt_sandbox_config *config, struct err *err)
 {
@@ -195,6 +205,7 @@ int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod 
         .pid = translate_pid_mode(&pod->spec),
         .ipc = pod->spec.host_ipc ? RT_NS_NODE : RT_NS_POD,
         .runtime_handler = "",
+        .privileged = has_privileged_container(pod),
     };
     if (rate_of(pod, "kubernetes.io/ingress-bandwidth", &config->ingress_bits, err) < 0 ||
         rate_of(pod, "kubernetes.io/egress-bandwidth", &config->egress_bits, err) < 0)
@@ -333,6 +344,16 @@ static int sub_path(const struct env *env, const struct k8s_volume_mount *m, con
     return 0;
 }
 
+/* Returns NULL unless the volume is an image that the backend mounts by itself. */
+static const char *volume_image_id(const struct translate_container_in *in, const char *volume, struct arena *arena)
+{
+    struct image_want want;
+    for (size_t i = 0; i < strv_len(in->volume_image_ids); i++)
+        if (container_image_at(in->pod, in->ref.spec, i + 1, &want) && str_eq(want.volume, volume))
+            return arena_strdup(arena, in->volume_image_ids[i]);
+    return NULL;
+}
+
 static int translate_mount(const struct translate_container_in *in, const struct env *env, size_t index,
                            struct translate_container_out *out, struct rt_mount *ret, struct err *err)
 {
@@ -350,6 +371,15 @@ static int translate_mount(const struct translate_container_in *in, const struct
     if (mount_recursive_readonly(m, &deep, err) < 0 || denied_by(m, &denied, err) < 0 ||
         sub_path(env, m, &part, err) < 0)
         return err->code;
+    const char *image_id = volume_image_id(in, m->name, arena);
+    if (image_id) {
+        *ret = (struct rt_mount){ .container_path = m->mount_path,
+                                  .readonly = true,
+                                  .denied = denied,
+                                  .image_id = image_id,
+                                  .image_sub_path = part };
+        return 0;
+    }
     const struct k8s_persistent_volume *pv =
         K8S_OBJECT_AS(fetched_persistent_volume(in->fetched, volume), k8s_persistent_volume);
     const struct k8s_host_path_volume_source *host = pv ? pv->spec.host_path : volume->host_path;

@@ -30,7 +30,8 @@ struct translate_container_in {
     const char *sandbox_id;
     uint32_t attempt;
     const char *image_id;
-    bool image_has_uid; /* who the image runs as, where translate_needs_image_user() */
+    char *const *volume_image_ids; /* It is set only for a backend that mounts image volumes by itself. */
+    bool image_has_uid;            /* who the image runs as, where translate_needs_image_user() */
     int64_t image_uid;
     const char *image_username;
     const char *termination_log;     /* on the host */

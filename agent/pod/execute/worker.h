@@ -48,6 +48,9 @@ struct pod_worker {
     bool unwanted;        /* its source has said so */
     int64_t came_boot_ns; /* when admission was first asked about it; 0: never */
     struct pod_record *record;
+    struct rt_runtime *backend;        /* It is set from the first pass on. */
+    bool backend_is_stale;             /* That backend could not be reached at the last pass. */
+    bool has_foreign_images;           /* An image action of an earlier backend has not been discarded yet. */
     const struct rt_container **ended; /* those in the runtime, with their last words; counted */
     size_t ended_len, ended_cap;
     bool has_containers; /* at the last pass */
@@ -203,6 +206,13 @@ struct pod_call *call_new(struct pod_worker *w, enum pod_act act, const struct p
 void call_free(struct pod_call *c);
 /* Runs fn with c->grace after a second, and returns true, unless the pod has gone or the call is older than max_ms. */
 bool call_retry(struct pod_call *c, int64_t max_ms, void (*fn)(struct loop_timer *t));
+
+/* ---- backend.c ---- */
+
+/* Returns the handler of the pod's RuntimeClass, or NULL if it has none or that is not known. */
+const char *worker_handler(const struct pod_worker *w, struct arena *arena);
+/* Sets w->backend and returns its health. lists_are_stale is set only if the backend may have a part of the pod. */
+struct rt_health worker_update_backend(struct pod_worker *w, struct arena *arena);
 
 /* ---- image.c ---- */
 

@@ -23,7 +23,6 @@
 #include "io_private.h"
 #include "pod/recover.h"
 #include "probe/probes.h"
-#include "sandbox/sandbox.h"
 #include "volume/manager.h"
 
 /* A machine that is no node may do without. */
@@ -138,15 +137,6 @@ static int fill_rlimit_policy(const struct config *c, struct rlimit_policy *ret,
     return rlimit_policy_init(ret, &defaults, &maximums, &facts, err);
 }
 
-/* If a damaged record has lost a pod's user IDs, another pod could get the same ones. */
-static void recover_user_ids(struct pods *pods, struct rt_sandboxes *sandboxes)
-{
-    const struct rt_sandbox_list list = sandboxes->ops->list(sandboxes, NULL);
-
-    for (size_t i = 0; i < list.len; i++)
-        pods_adopt_users(pods, list.items[i].uid, &rt_sandboxes_place(sandboxes, list.items[i].id)->users);
-}
-
 int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **ret, struct err *err)
 {
     AUTO(runner_free) struct runner *r = NEW(struct runner);
@@ -173,7 +163,6 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         return err->code;
     if (pods_new(&r->settings, &r->ports, &r->pods, err) < 0)
         return err->code;
-    recover_user_ids(r->pods, r->ports.runtime->sandboxes);
     r->eviction = eviction_new(loop, r->pods, &r->settings, o->host, o->config);
     *ret = TAKE_PTR(r);
     return 0;

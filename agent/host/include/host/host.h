@@ -62,6 +62,9 @@ bool host_has_image(struct host *h, const char *image);
 bool host_has_compiled(struct host *h, const char *image); /* the WebAssembly in it */
 /* Starts watching the preload directory. Only the agent does that. */
 void host_preload_images(struct host *h, const struct config *config);
+int host_set_bridge_cidr(struct host *h, const char *cidr, struct err *err); /* See rt_sandboxes_set_cidr(). */
+/* fn is called when the health or the images of a CRI runtime have changed. It may be NULL. */
+void host_on_backend_change(struct host *h, void (*fn)(void *user), void *user);
 /* fn is called when an image has been pulled. NULL: not any more. */
 void host_on_image(struct host *h, void (*fn)(void *user), void *user);
 /* As rt_images_on_progress(). */
