@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 
+#include "base/array.h"
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/str.h"
@@ -273,6 +274,7 @@ static int update_record(struct csi_operation *op)
     struct record_work *w = work_new(sizeof(*w));
     w->record = op->mount->record;
     w->data = op->target ? op->target->record.data : (struct csi_data){ .driver = NULL };
+    w->data.label = op->volume->state.label;
     op->is_committed = true;
     list_push_back(&op->volume->csi->works, &w->work.node);
     work_start(&w->work, op->volume->csi->opts.loop, WORKER_RUNTIME, record_work_run, on_record_work, op);
@@ -319,6 +321,12 @@ struct csi_volume_capability csi_capability_of(const struct csi_operation *op)
     mount->fs_type = op->target->source.fs_type;
     mount->mount_flags.items = pv ? pv->mount_options.items : NULL;
     mount->mount_flags.len = pv ? pv->mount_options.len : 0;
+    if (op->volume->state.label) {
+        const char *option = arena_printf(op->arena, "context=\"%s\"", op->volume->state.label);
+        mount->mount_flags.items =
+            array_join(op->arena, mount->mount_flags.items, mount->mount_flags.len, &option, 1, sizeof(option));
+        mount->mount_flags.len++;
+    }
     if (csi_supports(&op->volume->state, CSI_VOLUME_MOUNT_GROUP) && psc && psc->fs_group.has)
         mount->volume_mount_group = arena_printf(op->arena, "%lld", (long long)psc->fs_group.value);
     return (struct csi_volume_capability){ .mount = mount, .access_mode = { access_mode_of(op) } };
@@ -411,6 +419,19 @@ static int call_release(struct csi_operation *op)
                     &(struct csi_release_request){ op->volume->id, op->mount->record.path });
 }
 
+/* ---- SELinux ---- */
+
+static const char *wanted_mount_label(const struct csi_operation *op)
+{
+    return op->driver->se_linux_mount.value ? op->target->path.label : NULL;
+}
+
+static int set_mount_label(struct csi_operation *op)
+{
+    free(TAKE(op->volume->state.label, xstrdup(wanted_mount_label(op))));
+    return CSI_CONTINUE;
+}
+
 /* ---- failures that the plan has decided ---- */
 
 static int fail_unregistered(struct csi_operation *op)
@@ -425,6 +446,12 @@ static int fail_in_use(struct csi_operation *op)
 {
     return err_set(&op->err, -EBUSY,
                    "volume uses the ReadWriteOncePod access mode and is already in use by another pod");
+}
+
+static int fail_label(struct csi_operation *op)
+{
+    return err_set(&op->err, -EBUSY, "conflicting SELinux labels of volume %s: \"%s\" and \"%s\"",
+                   op->target->record.name, str_or(op->volume->state.label, ""), str_or(wanted_mount_label(op), ""));
 }
 
 static int fail_timeout(struct csi_operation *op)
@@ -446,6 +473,7 @@ static int fail_timeout(struct csi_operation *op)
 static int (*const operation_steps[CSI_OP_NR][7])(struct csi_operation *op) = {
     [CSI_GET_CAPABILITIES] = { get_capabilities },
     [CSI_GET_ATTACHMENT] = { get_attachment },
+    [CSI_SET_LABEL] = { set_mount_label },
     [CSI_STAGE] = { get_driver_secret, update_record, call_stage },
     [CSI_PUBLISH] = { check_lifecycle_mode, get_driver_tokens, get_driver_secret, update_record, call_publish },
     [CSI_EXPAND] = { csi_expand_get_claim, csi_expand_get_size, csi_expand_mark_in_progress, get_driver_secret,
@@ -457,6 +485,7 @@ static int (*const operation_steps[CSI_OP_NR][7])(struct csi_operation *op) = {
     [CSI_REMOVE_RECORD] = { update_record },
     [CSI_FAIL_UNREGISTERED] = { fail_unregistered },
     [CSI_FAIL_IN_USE] = { fail_in_use },
+    [CSI_FAIL_LABEL] = { fail_label },
     [CSI_FAIL_TIMEOUT] = { get_attachment, fail_timeout },
 };
 
@@ -465,7 +494,8 @@ static void describe_failure(struct csi_operation *op)
 {
     const enum csi_op kind = op->action.op;
     const bool block = op->mount->record.is_block;
-    const bool for_pod = op->volume->is_inline || kind == CSI_PUBLISH || kind == CSI_FAIL_IN_USE;
+    const bool for_pod = op->volume->is_inline || kind == CSI_PUBLISH || kind == CSI_FAIL_IN_USE ||
+                         kind == CSI_FAIL_LABEL;
     const char *phase = kind == CSI_GET_ATTACHMENT ? "WaitForAttach"
                         : kind == CSI_EXPAND       ? "NodeExpandVolume"
                         : for_pod                  ? (block ? "MapPodDevice" : "SetUp")

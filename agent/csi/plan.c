@@ -3,6 +3,7 @@
 #include "plan.h"
 
 #include "base/backoff.h"
+#include "base/str.h"
 
 enum { SET_UP_TIMEOUT_MS = 123 * 1000, REFRESH_MS = 60 * 1000, FIRST_REFRESH_MS = 1000 };
 enum { FIRST_RETRY_MS = 500, MAX_RETRY_MS = 122 * 1000 };
@@ -72,6 +73,23 @@ static bool plan_stage(struct csi_planner *p, struct csi_path *staging, struct c
     return !(staging->state == CSI_STALE && is_about_to_leave(holder)) && choose_op(p, CSI_STAGE, staging, t);
 }
 
+/* A target that may be published already keeps its label, even if the driver or the agent has changed since. */
+static bool needs_other_label(const struct csi_planner *p, const struct csi_path *t)
+{
+    return t->state < CSI_UNCERTAIN && !str_eq(p->facts->takes_label ? t->label : NULL, p->v->label);
+}
+
+static bool plan_label(struct csi_planner *p, struct csi_path *staging, struct csi_path *t)
+{
+    const struct csi_path *holder = find_holder(p->v, t);
+
+    if (holder)
+        return !is_about_to_leave(holder) && choose_op(p, CSI_FAIL_LABEL, t, t);
+    if (staging && staging->state != CSI_ABSENT)
+        return p->facts->may_unstage && plan_release(p, staging, CSI_UNSTAGE);
+    return choose_op(p, CSI_SET_LABEL, t, t);
+}
+
 static bool plan_publish(struct csi_planner *p, struct csi_path *t)
 {
     const struct csi_facts *f = p->facts;
@@ -85,6 +103,8 @@ static bool plan_publish(struct csi_planner *p, struct csi_path *t)
                choose_op(p, CSI_FAIL_UNREGISTERED, t, t);
     if (rival)
         return !is_about_to_leave(rival) && choose_op(p, CSI_FAIL_IN_USE, t, t);
+    if (needs_other_label(p, t))
+        return plan_label(p, staging, t);
     if (f->needs_attach && !p->v->has_attachment)
         return choose_op(p, CSI_GET_ATTACHMENT, t, t);
     if (!p->v->has_capabilities)

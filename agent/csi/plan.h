@@ -33,6 +33,7 @@ struct csi_path { /* All times are on the boot clock. */
     enum csi_goal goal;
     bool is_exclusive;   /* The access mode is ReadWriteOncePod. */
     bool is_expandable;  /* The volume is writable and has a claim. */
+    const char *label;   /* The pod wants the volume mounted with this SELinux label, or NULL. */
     int64_t deadline_ms; /* The set-up does not wait any longer. */
     int64_t republish_ms, expand_ms, stats_ms;
 };
@@ -40,6 +41,8 @@ struct csi_path { /* All times are on the boot clock. */
 struct csi_volume_state {
     struct list targets;  /* They take turns in this order. */
     struct list stagings; /* The first is in use. An inline volume has none, and only a kubelet leaves several. */
+    char
+        *label; /* All paths are mounted with this SELinux label, because they share one file system. It may be NULL. */
     uint32_t capabilities;
     uint64_t attachment_id; /* It identifies the last VolumeAttachment; 0: none. */
     bool has_capabilities;  /* They are fetched anew for each series of operations. */
@@ -53,6 +56,7 @@ struct csi_facts {
     bool may_unstage;        /* No unknown pod or record can have the volume. */
     bool knows_drivers;      /* The list of CSIDriver objects is complete. */
     bool is_registered, needs_attach, needs_republish;
+    bool takes_label; /* The CSIDriver has seLinuxMount. */
     bool is_attached; /* The Node has the volume in both volumesAttached and volumesInUse. */
 };
 
@@ -60,6 +64,7 @@ enum csi_op {
     CSI_NONE,
     CSI_GET_CAPABILITIES,
     CSI_GET_ATTACHMENT,
+    CSI_SET_LABEL, /* The volume is not mounted anywhere, and gets the label that the target needs. */
     CSI_STAGE,
     CSI_PUBLISH,
     CSI_EXPAND,
@@ -70,6 +75,7 @@ enum csi_op {
     CSI_REMOVE_RECORD,
     CSI_FAIL_UNREGISTERED,
     CSI_FAIL_IN_USE,
+    CSI_FAIL_LABEL,
     CSI_FAIL_TIMEOUT,
     CSI_OP_NR,
 };

@@ -14,6 +14,7 @@
     F(value, const char *, driver, "driverName", 0)          \
     F(value, const char *, node_name, "nodeName", 0)         \
     F(value, const char *, attachment, "attachmentID", 0)    \
+    F(value, const char *, label, "seLinuxMountContext", 0)  \
     F(value, const char *, lifecycle, "volumeLifecycleMode", 0)
 JSON_STRUCT(csi_data, CSI_DATA_FIELDS);
 

@@ -190,6 +190,7 @@ static struct csi_action plan_node_volume(const struct csi_node_volume *v)
     f.is_registered = csi_driver_find(c, v->driver);
     f.needs_attach = needs_attach(v);
     f.needs_republish = csi_driver_spec(c, v->driver)->requires_republish.value;
+    f.takes_label = csi_driver_spec(c, v->driver)->se_linux_mount.value;
     f.is_attached = v->is_reported && strv_has(c->node_in_use, v->name) && strv_has(c->node_attached, v->name);
     return csi_plan(&v->state, &f);
 }
@@ -206,7 +207,8 @@ static void drop_released_paths(struct csi_node_volume *v)
         }
     }
     list_each(m, &v->state.targets, struct csi_mount, path.node) {
-        if (has_dropped && m->path.is_exclusive)
+        if (has_dropped &&
+            (m->path.is_exclusive || (m->path.state == CSI_ABSENT && !str_eq(m->path.label, v->state.label))))
             notify_retry(m->owner);
     }
     list_each(m, &v->state.stagings, struct csi_mount, path.node) {
@@ -227,6 +229,7 @@ static void node_volume_free(struct csi_node_volume *v)
     free(v->name);
     free(v->driver);
     free(v->id);
+    free(v->state.label);
     free(v);
 }
 
@@ -388,6 +391,8 @@ static void recover_path(struct csi *c, const struct csi_record *r, struct arena
     struct err err = ERR_INIT;
 
     v->is_ours |= !r->pod_uid && r->data.lifecycle; /* A kubelet omits that key from a staging record. */
+    if (!v->state.label)
+        v->state.label = xstrdup(r->data.label);
     if (r->is_orphan && c->opts.client)
         m->path.goal = CSI_TEAR_DOWN;
     if (!r->pod_uid || r->is_missing)
@@ -575,6 +580,7 @@ static int add_wanted_target(struct csi_pod *pod, const struct csi_volume *wante
     mount_assign(t, v);
     t->record.data = *(const struct csi_data *)json_dup(&csi_data_type, &data, t->arena);
     t->record.is_missing = false;
+    t->path.label = arena_strdup(t->arena, wanted->label);
     t->is_read_only = (!*t->names || t->is_read_only) &&
                       (pv ? claim && claim->read_only : wanted->volume->csi->read_only.value);
     strv_push(&t->names, wanted->volume->name);

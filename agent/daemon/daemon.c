@@ -32,6 +32,8 @@
 #include "network/services.h"
 #include "network/util_chains.h"
 #include "node/oom_watcher.h"
+#include "selinux_labels/policy.h"
+#include "selinux_labels/relabel.h"
 
 static const char mod[] = "agent";
 
@@ -316,11 +318,27 @@ static void on_node_outdated(void *user)
         node_status_soon(d->node);
 }
 
+/* As with a kubelet, plugins in unprivileged containers may create their sockets in these directories. */
+static void label_plugin_dirs(const char *root_dir)
+{
+    static const char *const names[] = { "plugins", "plugins_registry" };
+    const struct selinux_defaults *defaults = selinux_policy_defaults();
+
+    for (size_t i = 0; defaults && i < ARRAY_LEN(names); i++) {
+        AUTO(free) char *dir = xasprintf("%s/%s", root_dir, names[i]);
+        struct err err = ERR_INIT;
+
+        if (path_mkdirs(dir, 0750, &err) < 0 || selinux_relabel_file(dir, defaults->shared_file, &err) < 0)
+            log_warn("agent", "unprivileged plugins may be unable to register", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    }
+}
+
 /* Storage drivers, and what else registers with a node. */
 static void open_plugins(struct daemon *d)
 {
     AUTO(free) char *dir = xasprintf("%s/plugins_registry", d->config->root_dir);
 
+    label_plugin_dirs(d->config->root_dir);
     d->csi = csi_new(&(struct csi_opts){ .loop = d->loop,
                                          .client = d->client,
                                          .events = d->events,

@@ -29,6 +29,7 @@
 #include "sandbox/run_dir.h"
 #include "sandbox/sandbox.h"
 #include "sandbox/usage.h"
+#include "selinux_labels/policy.h"
 #include "wasm/backend.h"
 #include "wasm/cache.h"
 
@@ -107,6 +108,8 @@ int host_open_images(struct loop *loop, const struct config *config, bool read_o
 
     if (found < 0)
         return found;
+    if (selinux_policy_load(err) < 0)
+        return err->code;
     AUTO(free) char *root = xasprintf("%s/images", config->state_dir);
     AUTO(free) char *unpack = host_program("oarsman-unpack");
     const struct rt_strings plain_http = strings_of(config->insecure_registries);
@@ -498,6 +501,11 @@ int host_open(struct loop *loop, const struct config *config, const struct confi
     h->config = config;
     h->place_fd = h->run_dir_fd = -1;
     h->guest = config->guest;
+    if (selinux_policy_load(err) < 0)
+        return err->code;
+    if (selinux_policy_lacks_module())
+        warn->fn(warn->user,
+                 "SELinux is enabled, but oarsman's policy module is not active, so oarsman labels no containers");
     if (write_retry_start(&h->registration, loop, "registration in " HOST_PLACES_DIR, write_registration, err) < 0)
         return err->code;
     if (open_run_dir(h, err) < 0) {

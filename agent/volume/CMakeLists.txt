@@ -10,4 +10,4 @@ oarsman_component(agent_volume
 oarsman_component(agent_volume_manager
   SOURCES access.c expiry.c manager.c programs.c
   LINK agent_volume
-  LINK_PRIVATE agent_csi)
+  LINK_PRIVATE agent_csi agent_translate rt_selinux)

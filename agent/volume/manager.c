@@ -35,8 +35,10 @@
 #include "k8s/token_request.h"
 #include "manager_private.h"
 #include "pod/ports.h"
+#include "pod/selinux.h"
 #include "pod/settings.h"
 #include "programs.h"
+#include "selinux_labels/policy.h"
 #include "volume/manager.h"
 #include "volume/volume.h"
 
@@ -373,11 +375,24 @@ static void volumes_on_set_up(void *user, const struct err *err)
     external_set_up(s);
 }
 
+/* Malformed options yield no label. They keep the pod's containers from being created. */
+static const char *choose_mount_label(const struct k8s_pod *pod, const char *volume, struct arena *arena)
+{
+    const struct selinux_defaults *defaults = selinux_policy_defaults();
+    struct rt_selinux_options options;
+    struct selinux_labels labels;
+
+    if (!defaults || !pod_volume_selinux_options(pod, volume, &options))
+        return NULL;
+    return selinux_labels_choose(defaults, &options, NULL, arena, &labels, NULL) < 0 ? NULL : labels.file;
+}
+
 /* True: drivers are at work, and the job follows; or the step has failed. */
 static bool volumes_set_up(struct step *s)
 {
     const struct k8s_pod *pod = K8S_OBJECT_AS(s->pod, k8s_pod);
     AUTO(free) struct csi_volume *wanted = xcalloc(pod->spec.volumes.len + 1, sizeof(*wanted));
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     size_t len = 0;
 
     for (size_t i = 0; i < pod->spec.volumes.len && s->port->csi; i++) {
@@ -400,7 +415,9 @@ static bool volumes_set_up(struct step *s)
             volumes_end(s);
             return true;
         }
-        wanted[len++] = (struct csi_volume){ .volume = v, .persistent = persistent };
+        wanted[len++] = (struct csi_volume){ .volume = v,
+                                             .persistent = persistent,
+                                             .label = pv ? choose_mount_label(pod, v->name, arena) : NULL };
     }
     if (!len)
         return false;

@@ -82,7 +82,7 @@ init_configuration() {
 # pause_image KUBEADM : what it pulls, and oarsman does not need
 pause_image() { "$1" config images list --kubernetes-version "$("$1" version -o short)" | grep /pause:; }
 
-# machine_start DIR FILE... : boots it within the cluster's network, with MEMORY MiB. FILEs are in its /root.
+# machine_start DIR FILE... : boots it within the cluster's network, with MEMORY MiB and KERNEL_ARGUMENTS. FILEs are in its /root.
 machine_start() {
 	local image=$1 files=() console=ttyS0 emulator=(qemu-system-x86_64 -M q35 -cpu max)
 	shift
@@ -97,7 +97,7 @@ machine_start() {
 	# running the old translation on another thread, and the guest panics or hangs. One thread therefore emulates both CPUs.
 	process_start "$S" box nsenter --net="$NETNS" -- "${emulator[@]}" -accel tcg,thread=single,tb-size=512 \
 		-smp 2 -m "${MEMORY:-2048}" -nodefaults -no-user-config -display none -kernel "$image/kernel" -initrd "$image/initrd" \
-		-append "console=$console root=/dev/vda quiet net.ifnames=0" -serial "file:$S/console" -device virtio-rng-pci -rtc base=utc \
+		-append "console=$console root=/dev/vda quiet net.ifnames=0 ${KERNEL_ARGUMENTS-}" -serial "file:$S/console" -device virtio-rng-pci -rtc base=utc \
 		-drive "file=$S/disk,format=raw,if=virtio,cache=unsafe" -drive "file=$S/files.tar,format=raw,if=virtio,readonly=on" \
 		-netdev tap,id=wire,ifname=box0,script=no,downscript=no -device virtio-net-pci,netdev=wire,romfile=
 	machine_wait

@@ -75,8 +75,9 @@ FACT(a_pod_in_doubt_can_be_deleted)
     assert_string_equal(world_phase(&world, uid), "gone");
 }
 
-FACT(a_label_of_se_linux_that_nobody_gives_is_told_once)
+static void expect_selinux_warnings(bool lacks_module, size_t count)
 {
+    world.settings.node.lacks_selinux_module = lacks_module;
     const char *uid = world_create(&world,
                                    "{\"metadata\":{\"name\":\"p\"},\"spec\":{\"securityContext\":{"
                                    "\"seLinuxOptions\":{\"level\":\"s0:c1,c2\"}},\"containers\":[{\"name\":\"c\","
@@ -84,7 +85,17 @@ FACT(a_label_of_se_linux_that_nobody_gives_is_told_once)
 
     sim_run_for(world.loop, 600 * 1000);
     assert_true(world_container(&world, uid, "c")->restart_count > 1);
-    assert_int_equal(world_count_events(&world, "SELinux seLinuxOptions have no effect"), 1);
+    assert_int_equal(world_count_events(&world, "SELinux seLinuxOptions have no effect"), count);
+}
+
+FACT(selinux_options_cause_no_warning_on_a_node_without_selinux)
+{
+    expect_selinux_warnings(false, 0);
+}
+
+FACT(selinux_options_cause_one_warning_if_the_policy_module_is_missing)
+{
+    expect_selinux_warnings(true, 1);
 }
 
 FACT(a_critical_pod_takes_the_place_of_one_that_is_not)

@@ -124,22 +124,6 @@ static bool app_armor(const struct admission *a, struct refusal *ret)
     return unnamed;
 }
 
-static bool names_a_label(const struct k8s_se_linux_options *o)
-{
-    return o && !(str_empty(o->user) && str_empty(o->role) && str_empty(o->type) && str_empty(o->level));
-}
-
-bool pod_asks_for_se_linux(const struct k8s_pod *pod)
-{
-    const struct k8s_pod_security_context *c = pod->spec.security_context;
-    bool asked = c && names_a_label(c->se_linux_options);
-    for (size_t i = 0; i < containers_len(pod) && !asked; i++) {
-        const struct k8s_security_context *own = containers_at(pod, i).spec->security_context;
-        asked = own && names_a_label(own->se_linux_options);
-    }
-    return asked;
-}
-
 /* ---- sysctls ---- */
 
 /* Whether it may be set without leave of the administrator. */

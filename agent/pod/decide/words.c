@@ -152,7 +152,7 @@ static const struct word_text texts[WORD_NR] = {
             "SupplementalGroupsPolicy=Strict is not supported in this node"),
     WARNING(WORD_APP_ARMOR, "AppArmor", "Cannot enforce AppArmor: AppArmor is not enabled on the host"),
     WARNING(WORD_SE_LINUX, "SELinux",
-            "seLinuxOptions have no effect: containers on this node run without an SELinux label"),
+            "seLinuxOptions have no effect: oarsman's SELinux policy module is not active on this node"),
     WARNING(WORD_UNKNOWN_FIELDS, "UnknownField",
             "This version of oarsman does not know these fields, and ignores them: %s"),
     WARNING(WORD_FEATURE, "PodFeatureUnsupported", "Pod requires node features that are not available: %s"),

@@ -6,7 +6,7 @@ target_include_directories(agent_pod_headers INTERFACE ${CMAKE_CURRENT_SOURCE_DI
 target_link_libraries(agent_pod_headers INTERFACE agent_decide agent_environment rt_contract rt_image_names)
 
 oarsman_component(agent_translate
-  SOURCES dns.c rlimit_policy.c translate.c
+  SOURCES dns.c rlimit_policy.c selinux.c translate.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/../include
   LINK base agent_pod_headers
   LINK_PRIVATE base_yaml rt_wasm_words)

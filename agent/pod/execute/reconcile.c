@@ -13,6 +13,7 @@
 #include "decide/status.h"
 #include "decide/unknown_fields.h"
 #include "decide/unsupported.h"
+#include "pod/selinux.h"
 #include "pod/termination.h"
 #include "worker.h"
 
@@ -378,7 +379,7 @@ static void admit(struct pod_worker *w, const struct now *now, struct arena *are
         note_verdict(r, NULL, NULL);
         if (phase_is_terminal(reported) && !w->has_containers && !has_pod_directory(w, arena))
             note_nothing_created(r);
-        if (!proven && pod_asks_for_se_linux(pod))
+        if (!proven && w->all->settings->node.lacks_selinux_module && pod_has_selinux_options(pod))
             report_warning(w, WORD_SE_LINUX, NULL);
         return;
     }

@@ -13,6 +13,7 @@
 #include "k8s/persistent_volume.h"
 #include "k8s/quantity.h"
 #include "k8s/runtime_class.h"
+#include "pod/selinux.h"
 #include "wasm/wasm.h"
 
 #define TERMINATION_PATH "/dev/termination-log"
@@ -204,6 +205,7 @@ int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod 
         .network = pod->spec.host_network ? RT_NS_NODE : RT_NS_POD,
         .pid = translate_pid_mode(&pod->spec),
         .ipc = pod->spec.host_ipc ? RT_NS_NODE : RT_NS_POD,
+        .selinux = pod_selinux_options(pod, NULL),
         .runtime_handler = "",
         .privileged = has_privileged_container(pod),
     };
@@ -409,6 +411,7 @@ static int translate_mount(const struct translate_container_in *in, const struct
                            .allowed = volume->empty_dir && str_eq(volume->empty_dir->medium, "Memory") ? RT_MOUNT_DATA
                                                                                                        : 0,
                            .mapped = volume->image,
+                           .selinux_relabel = volume_needs_relabel(volume, pv),
                            .managed = volume->config_map || volume->secret || volume->downward_api || volume->projected,
                            .external = external,
                            .propagation = propagation_of(m->mount_propagation) };
@@ -429,9 +432,11 @@ static int translate_mounts(const struct translate_container_in *in, const struc
         if (translate_mount(in, env, len, out, &items[len], err) < 0)
             return err->code;
     if (in->hosts_path)
-        items[len++] = (struct rt_mount){ .container_path = "/etc/hosts", .host_path = in->hosts_path };
+        items[len++] =
+            (struct rt_mount){ .container_path = "/etc/hosts", .host_path = in->hosts_path, .selinux_relabel = true };
     items[len++] = (struct rt_mount){ .container_path = str_or(c->termination_message_path, TERMINATION_PATH),
-                                      .host_path = in->termination_log };
+                                      .host_path = in->termination_log,
+                                      .selinux_relabel = true };
     for (size_t i = 0; i < in->plugged.mounts_len; i++) {
         items[len] = in->plugged.mounts[i];
         items[len++].external = true;
@@ -724,6 +729,7 @@ int translate_security(const struct translate_container_in *in, struct arena *ar
         .not_root = must_not_be_root(in->pod, &in->ref), /* what check_non_root() could not see is refused there */
         .has_gid = group.has,
         .gid = group.value,
+        .selinux = pod_selinux_options(in->pod, in->ref.spec),
         .unmasked_proc = str_eq(c->proc_mount, "Unmasked"),
         .pid = in->ref.target && !in->pod->spec.host_pid ? RT_NS_TARGET : translate_pid_mode(&in->pod->spec),
         .target_container_id = in->target_id,

@@ -23,6 +23,7 @@
 #include "io_private.h"
 #include "pod/recover.h"
 #include "probe/probes.h"
+#include "selinux_labels/policy.h"
 #include "volume/manager.h"
 
 /* A machine that is no node may do without. */
@@ -111,6 +112,7 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
                   .unsafe_sysctls = (const char *const *)c->allowed_unsafe_sysctls,
                   .features = features,
                   .supplemental_groups_policy = true,
+                  .lacks_selinux_module = selinux_policy_lacks_module() && str_empty(c->cri_endpoint),
                   .app_armor = app_armor && app_armor[0] == 'Y' },
     };
 }

@@ -112,6 +112,44 @@ FACT(a_recovered_target_holds_a_read_write_once_pod_volume)
     expect(CSI_PUBLISH, &second, GRPC_OK);
 }
 
+FACT(a_volume_changes_its_selinux_label_only_after_it_is_unstaged)
+{
+    static char one[] = "one", two[] = "two";
+
+    begin(CSI_MOUNTED);
+    facts.takes_label = true;
+    first.label = volume.label = one;
+    request(&second, CSI_SET_UP);
+    expect(CSI_FAIL_LABEL, &second, GRPC_UNKNOWN);
+    second.label = two;
+    request(&second, CSI_SET_UP);
+    expect(CSI_FAIL_LABEL, &second, GRPC_UNKNOWN);
+    request(&second, CSI_SET_UP);
+    request(&first, CSI_TEAR_DOWN);
+    expect(CSI_UNPUBLISH, &first, GRPC_OK);
+    facts.may_unstage = false;
+    expect_idle();
+    facts.may_unstage = true;
+    expect(CSI_UNSTAGE, &staging, GRPC_OK);
+    expect(CSI_SET_LABEL, &second, GRPC_OK);
+    volume.label = two;
+    expect(CSI_STAGE, &staging, GRPC_OK);
+    expect(CSI_PUBLISH, &second, GRPC_OK);
+}
+
+FACT(a_selinux_label_changes_nothing_for_a_recovered_target_or_a_driver_without_support)
+{
+    begin(CSI_UNCERTAIN);
+    facts.takes_label = true;
+    first.label = second.label = "one";
+    request(&first, CSI_SET_UP);
+    expect(CSI_STAGE, &staging, GRPC_OK);
+    expect(CSI_PUBLISH, &first, GRPC_OK);
+    facts.takes_label = false;
+    request(&second, CSI_SET_UP);
+    expect(CSI_PUBLISH, &second, GRPC_OK);
+}
+
 FACT(a_recovered_target_waits_for_its_driver_but_a_new_one_fails)
 {
     begin(CSI_UNCERTAIN);

@@ -52,6 +52,7 @@ struct k8s_object *csi_migrated(struct k8s_object *volume, struct err *err);
 struct csi_volume {
     const struct k8s_volume *volume; /* It points into the Pod. */
     struct k8s_object *persistent;   /* the PersistentVolume, or NULL for an inline volume */
+    const char *label;               /* A driver with seLinuxMount mounts it with this SELinux label. It may be NULL. */
 };
 typedef void (*csi_done_fn)(void *user, const struct err *err); /* err has the reason and message of the event. */
 /* Publishes the volumes that are not published yet. The array is borrowed during the call. */

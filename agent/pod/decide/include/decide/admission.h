@@ -20,6 +20,7 @@ struct admission_node {
     bool supplemental_groups_policy;   /* Strict is supported */
     bool app_armor;                    /* the kernel has it enabled */
     bool app_armor_optional;           /* RuntimeDefault is desired, not demanded: nobody else could run the pod */
+    bool lacks_selinux_module;         /* SELinux is enabled, but containers get no labels. */
     bool memory_pressure, disk_pressure, pid_pressure; /* the node's conditions */
     bool shuts_down;                                   /* the machine is about to go */
     bool may_be_old;                                   /* labels and taints were read before the pod came */
@@ -70,8 +71,6 @@ bool pod_is_critical(const struct k8s_pod *pod);
 bool preemption_choose(const struct k8s_pod *pod, const struct admission_node *node, struct admission_pod *others,
                        size_t others_len);
 
-/* Such a pod runs, as on a kubelet whose node has no SELinux; somebody should know. */
-bool pod_asks_for_se_linux(const struct k8s_pod *pod);
 /* nodeSelector and the required terms of node affinity against labels and name. */
 bool node_selector_matches(const struct k8s_pod *pod, const struct json_map *labels, const char *node_name);
 /* One of the terms, which is how a PersistentVolume says where it can be had. */

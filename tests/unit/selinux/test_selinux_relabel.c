@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Root can store labels on a machine without SELinux, too. */
+#include <sched.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+
+#include "fact.h"
+#include "selinux_labels/relabel.h"
+
+#define LABEL "system_u:object_r:container_file_t:s0:c1,c5"
+
+static bool has_label(const char *name)
+{
+    char label[256] = "";
+
+    return lgetxattr(fact_path("%s", name), "security.selinux", label, sizeof(label) - 1) > 0 && str_eq(label, LABEL);
+}
+
+static void create_volume(void)
+{
+    if (setxattr(fact_file("probe", ""), "security.selinux", LABEL, sizeof(LABEL), 0) < 0 || unshare(CLONE_NEWNS) < 0)
+        skip();
+    assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+    fact_file("volume/a/b/file", "");
+    fact_file("volume/c/file", "");
+    fact_file("outside/file", "");
+}
+
+FACT(a_tree_is_relabelled_without_following_links_or_entering_mounts)
+{
+    static const char *const inside[] = { "volume", "volume/a/b", "volume/a/b/file", "volume/c/file", "volume/link" };
+
+    create_volume();
+    assert_int_equal(symlink(fact_path("outside"), fact_path("volume/link")), 0);
+    assert_int_equal(mkdir(fact_path("volume/mount"), 0700), 0);
+    assert_int_equal(mount(fact_path("outside"), fact_path("volume/mount"), NULL, MS_BIND, NULL), 0);
+    assert_int_equal(selinux_relabel_tree(fact_path("volume"), LABEL, NULL), 0);
+    assert_int_equal(umount(fact_path("volume/mount")), 0);
+    for (size_t i = 0; i < ARRAY_LEN(inside); i++)
+        assert_true(has_label(inside[i]));
+    assert_false(has_label("outside") || has_label("outside/file"));
+}
+
+FACT(a_tree_can_be_one_file_but_must_exist)
+{
+    create_volume();
+    assert_int_equal(selinux_relabel_tree(fact_path("volume/c/file"), LABEL, NULL), 0);
+    assert_true(has_label("volume/c/file"));
+    assert_int_equal(selinux_relabel_tree(fact_path("missing"), LABEL, NULL), -ENOENT);
+}
+
+FACT(a_read_only_volume_keeps_its_labels)
+{
+    create_volume();
+    assert_int_equal(mount(fact_path("volume"), fact_path("volume"), NULL, MS_BIND, NULL), 0);
+    assert_int_equal(mount(NULL, fact_path("volume"), NULL, MS_BIND | MS_REMOUNT | MS_RDONLY, NULL), 0);
+    assert_int_equal(selinux_relabel_tree(fact_path("volume"), LABEL, NULL), 0);
+    assert_int_equal(umount(fact_path("volume")), 0);
+    assert_false(has_label("volume"));
+}
