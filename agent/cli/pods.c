@@ -197,6 +197,8 @@ static int run_ps(int argc, char **argv)
         return a.line.code;
     if (a.line.names[0])
         return command_fail("ps", "expected %s", command_ps.arguments);
+    if (a.list_deleted)
+        return deleted_pods_print(a.run_dir, &err) < 0 ? command_fail("ps", "%s", err.msg) : 0;
     if (machine_pods_each(a.run_dir, ps_each, &headed, &err) < 0)
         return command_fail("ps", "%s", err.msg);
     if (!headed)
@@ -204,12 +206,16 @@ static int run_ps(int argc, char **argv)
     return 0;
 }
 
-static const struct command_option ps_options[] = { POD_OPTION_RUN_DIR, { .word = NULL } };
+static const struct command_option ps_options[] = {
+    POD_OPTION('\0', "deleted", NULL, list_deleted, "list the deleted pods whose logs are kept"),
+    POD_OPTION_RUN_DIR,
+    { .word = NULL },
+};
 static const char *const ps_examples[] = { "oarsman ps", "oarsman ps | grep CrashLoopBackOff", NULL };
 
 const struct command command_ps = {
     .name = "ps",
-    .arguments = "[--run-dir DIR]",
+    .arguments = "[--deleted] [--run-dir DIR]",
     .summary = "list the pods on this machine",
     .about = "Lists the pods of the agent and of all play processes, with one line for each container, in start order.",
     .examples = ps_examples,
@@ -229,8 +235,12 @@ static int print_container_log(const struct pod_arguments *a, const char *since,
     char data[LOG_PIECE_BYTES];
     ssize_t n;
 
-    if (pod_place_find(a, &place, err) < 0)
-        return err->code;
+    if (pod_place_find(a, &place, err) < 0) {
+        const struct err missing = *err;
+        const int r = missing.code == -ENOENT ? deleted_pod_print_log(a, 1, since, err) : missing.code;
+
+        return r == DELETED_POD_NOT_FOUND ? err_set(err, missing.code, "%s", missing.msg) : r;
+    }
     AUTO(free)
     char *head = xasprintf(
         "GET /containerLogs/%s/%s/%s?follow=%s&previous=%s&timestamps=%s%s%s%s%s%s%s HTTP/1.0\r\n\r\n", a->namespace_,
@@ -268,12 +278,22 @@ static int run_logs(int argc, char **argv)
         return command_fail("logs", "--since: expected a duration such as 5m, got \"%s\"", a.since);
     if (a.since)
         (void)k8s_time_print(clock_wall_ns() - ns, 9, since);
-    return print_container_log(&a, since, &err) < 0 ? command_fail("logs", "%s", err.msg) : 0;
+    if (a.deleted && (str_to_u64(a.deleted, UINT32_MAX, &number) < 0 || !number))
+        return command_fail("logs", "--deleted: expected a number from 1, got \"%s\"", a.deleted);
+    const int r = a.deleted ? deleted_pod_print_log(&a, number, since, &err) : print_container_log(&a, since, &err);
+
+    if (r == DELETED_POD_NOT_FOUND)
+        return command_fail("logs",
+                            "no logs of such a deleted pod \"%s\" in namespace \"%s\" are kept; see "
+                            "oarsman ps --deleted and the setting deletedLogsMaxAge",
+                            a.line.names[0], a.namespace_);
+    return r < 0 ? command_fail("logs", "%s", err.msg) : 0;
 }
 
 static const struct command_option logs_options[] = {
     POD_OPTION('f', "follow", NULL, follow, "keep printing new lines"),
     POD_OPTION('p', "previous", "[=N]", previous, "print the log of the previous run, or from N runs ago"),
+    POD_OPTION('\0', "deleted", "[=N]", deleted, "print the log of the last deleted pod of this name, or the Nth last"),
     POD_OPTION('\0', "timestamps", NULL, timestamps, "print the time of each line"),
     POD_OPTION('\0', "tail", "N", tail, "print only the last N lines"),
     POD_OPTION('\0', "since", "DURATION", since, "print only lines newer than this: 5m, 1h30m"),

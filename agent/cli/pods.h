@@ -3,6 +3,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/buf.h"
 #include "base/cleanup.h"
@@ -14,8 +15,8 @@ struct err;
 
 struct pod_arguments {
     const char *namespace_, *container, *run_dir; /* NULL: not given */
-    const char *tail, *since, *limit, *previous;
-    bool in, tty, follow, timestamps;
+    const char *tail, *since, *limit, *previous, *deleted;
+    bool in, tty, follow, timestamps, list_deleted;
     struct command_line line; /* its names: the pod, and what follows it */
 };
 
@@ -52,6 +53,13 @@ DEFINE_CLEANUP_DONE(struct pod_place, pod_place_done)
 
 /* Finds the pod that the arguments name. */
 int pod_place_find(const struct pod_arguments *a, struct pod_place *ret, struct err *err);
+
+/* ---- deleted_pods.c ---- */
+
+int deleted_pods_print(const char *run_dir, struct err *err);
+enum { DELETED_POD_NOT_FOUND = 1 };
+/* Prints the log of the nth most recently deleted pod with the name in the arguments. since is a time, or "". */
+int deleted_pod_print_log(const struct pod_arguments *a, uint64_t nth, const char *since, struct err *err);
 
 /* ---- causes.c: problems and their remedies. Each appends a paragraph a finding and returns their number. Pure. ----
  * */

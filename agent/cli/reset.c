@@ -30,6 +30,7 @@
 #include "io/runner.h"
 #include "join.h"
 #include "leftovers/leftovers.h"
+#include "logs/deleted_logs.h"
 #include "network/collect.h"
 #include "refs/refs.h"
 
@@ -210,6 +211,7 @@ static void clear_node(const struct config *config)
     AUTO(free) char *range = xasprintf("%s/pod-cidr", config->state_dir);
     AUTO(free) char *drivers = xasprintf("%s/plugins/kubernetes.io/csi", config->root_dir);
     AUTO(free) char *block_volumes = xasprintf("%s/volumeDevices", drivers);
+    AUTO(free) char *deleted_logs = xasprintf("%s/" DELETED_LOGS_DIR, config->pod_logs_dir);
     static const char *const sockets[] = { "/device-plugins/kubelet.sock", "/pod-resources/kubelet.sock" };
     static const char *const shared[] = { "/pods",
                                           "/device-plugins",
@@ -236,6 +238,7 @@ static void clear_node(const struct config *config)
         AUTO(free) char *dir = xasprintf("%s%s", config->root_dir, shared[i]);
         (void)rmdir(dir);
     }
+    (void)path_remove_tree(deleted_logs, NULL);
     (void)rmdir(config->pod_logs_dir);
     (void)rmdir(LINKS_DIR);
 }

@@ -22,6 +22,7 @@
 #include "base/presence.h"
 #include "base/str.h"
 #include "daemon_private.h"
+#include "decide/oom.h"
 #include "health/service_manager.h"
 #include "host/unit_memory.h"
 #include "node/oom_watcher.h"
@@ -154,11 +155,21 @@ int daemon_protect_machine(struct daemon *d, struct err *err)
 
 /* ---- OOM kills ---- */
 
-static void on_system_oom(void *user, const struct oom_victim *victim)
+static void on_oom_kill(void *user, const struct oom_victim *victim)
 {
     struct daemon *d = user;
     const struct k8s_object_reference node = daemon_node_reference(d);
+    const struct oom_kill kill = { .process = victim->name,
+                                   .rss_bytes = victim->rss_bytes,
+                                   .cgroup = victim->summary.cgroup,
+                                   .limit_cgroup = victim->summary.limit_cgroup,
+                                   .peak_bytes = victim->summary.usage_bytes,
+                                   .limit_bytes = victim->summary.limit_bytes };
 
+    if (d->runner)
+        pods_note_oom_kill(d->runner->pods, &kill);
+    if (!victim->is_system_wide)
+        return;
     log_warn(mod, "the machine ran out of memory, and the kernel killed a process", "process=" LOG_Q " pid=%lld",
              LOG_QUOTE(victim->name), (long long)victim->pid);
     events_record(d->events, &node, EVENT_WARNING, "SystemOOM", "System OOM encountered, victim process: %s, pid: %lld",
@@ -169,8 +180,8 @@ static void watch_oom_kills(struct daemon *d)
 {
     struct err err = ERR_INIT;
 
-    if (oom_watcher_new(d->loop, "/dev/kmsg", on_system_oom, d, &d->oom_watcher, &err) < 0)
-        log_warn(mod, "cannot read the kernel's log; SystemOOM events are not recorded", "error=" LOG_Q,
+    if (oom_watcher_new(d->loop, "/dev/kmsg", on_oom_kill, d, &d->oom_watcher, &err) < 0)
+        log_warn(mod, "cannot read the kernel's log; some OOM kills will get no event", "error=" LOG_Q,
                  LOG_QUOTE(err.msg));
 }
 

@@ -14,9 +14,29 @@
 #include "base/str.h"
 
 enum {
-    RECORD_BYTES = 8192, /* The kernel formats no longer record, and fails a read into a smaller buffer. */
-    RECORDS_PER_ROUND = 64,
+    RECORD_BYTES = 8192,     /* The kernel formats no longer record, and fails a read into a smaller buffer. */
+    RECORDS_PER_ROUND = 512, /* A whole report is usually read before the exit of its victim is handled. */
 };
+
+/* Returns the bytes of "LABEL123kB" in text, or 0. */
+static int64_t parse_kilobytes(const char *text, const char *label)
+{
+    const char *found = strstr(text, label);
+    const char *number = found ? found + strlen(label) : "";
+    AUTO(free) char *digits = xstrndup(number, strspn(number, "0123456789"));
+    int64_t value;
+
+    return str_to_i64(digits, 0, INT64_MAX / 4096, &value) == 0 ? value * 1024 : 0;
+}
+
+/* The process chooses its own name, so the fields from "task" on are ignored. */
+static void parse_cgroup_field(const char *message, const char *label, char *out, size_t size)
+{
+    const char *found = strstr(message, label), *task = strstr(message, ",task=");
+    const char *value = found && (!task || found < task) ? found + strlen(label) : "";
+
+    (void)snprintf(out, size, "%.*s", (int)strcspn(value, ",\n"), value);
+}
 
 /* text is what follows "Killed process ", such as "4711 (name) total-vm:…". The name may contain parentheses. */
 static bool parse_victim(const char *text, size_t len, struct oom_victim *ret)
@@ -30,6 +50,8 @@ static bool parse_victim(const char *text, size_t len, struct oom_victim *ret)
     const char *name = text + digits + strlen(" (");
 
     (void)snprintf(ret->name, sizeof(ret->name), "%.*s", (int)(name_end - name), name);
+    ret->rss_bytes = parse_kilobytes(name_end, "anon-rss:") + parse_kilobytes(name_end, "file-rss:") +
+                     parse_kilobytes(name_end, "shmem-rss:");
     return true;
 }
 
@@ -37,11 +59,12 @@ static bool parse_victim(const char *text, size_t len, struct oom_victim *ret)
  * A record is "PRIORITY,SEQUENCE,TIME,FLAGS;MESSAGE\n". A report of the OOM killer has these messages, among others:
  *
  *   NAME invoked oom-killer: gfp_mask=…
- *   oom-kill:constraint=…
+ *   memory: usage 1024kB, limit 1024kB, failcnt 7             only if a cgroup has reached its limit
+ *   oom-kill:constraint=…,oom_memcg=CGROUP,task_memcg=CGROUP,task=NAME,…
  *   Out of memory: Killed process PID (NAME) total-vm:…      or "Memory cgroup out of memory: …"
  *   Tasks in CGROUP are going to be killed due to memory.oom.group set
  *
- * After the last one, a "Killed process" follows for each process of that cgroup. The first two cannot be relied on:
+ * After the last one, a "Killed process" follows for each process of that cgroup. The first three cannot be relied on:
  * the kernel rate-limits them, and a long list of tasks can push them out of its buffer.
  */
 bool oom_parser_take(struct oom_parser *p, const char *record, struct oom_victim *ret)
@@ -51,12 +74,24 @@ bool oom_parser_take(struct oom_parser *p, const char *record, struct oom_victim
     const char *message = separator ? separator + 1 : "";
     const char *victim = strstr(message, killed);
 
-    if (str_has_prefix(message, "Tasks in ") && strstr(message, "memory.oom.group"))
+    if (str_has_prefix(message, "Tasks in ") && strstr(message, "memory.oom.group")) {
         p->in_group_kill = true;
-    else if (str_has_prefix(message, "oom-kill:") || strstr(message, " invoked oom-killer:"))
+    } else if (strstr(message, " invoked oom-killer:")) {
+        *p = (struct oom_parser){ .in_group_kill = false };
+    } else if (str_has_prefix(message, "memory: usage ")) {
+        p->summary.usage_bytes = parse_kilobytes(message, "usage ");
+        p->summary.limit_bytes = parse_kilobytes(message, "limit ");
+    } else if (str_has_prefix(message, "oom-kill:")) {
         p->in_group_kill = false;
-    if (p->in_group_kill || !victim || !str_has_prefix(message, "Out of memory"))
+        parse_cgroup_field(message, ",task_memcg=", p->summary.cgroup, sizeof(p->summary.cgroup));
+        parse_cgroup_field(message, ",oom_memcg=", p->summary.limit_cgroup, sizeof(p->summary.limit_cgroup));
+    }
+    const bool is_system_wide = str_has_prefix(message, "Out of memory");
+
+    if (p->in_group_kill || !victim || !(is_system_wide || str_has_prefix(message, "Memory cgroup out of memory")))
         return false;
+    *ret = (struct oom_victim){ .is_system_wide = is_system_wide, .summary = p->summary };
+    p->summary = (struct oom_summary){ .usage_bytes = 0 };
     victim += strlen(killed);
     return parse_victim(victim, strcspn(victim, "\n"), ret);
 }
@@ -84,7 +119,7 @@ static void oom_watcher_on_readable(struct loop_fd *f, int events)
         if (len < 0 && (errno == EPIPE || errno == EINTR)) /* EPIPE: the kernel has overwritten unread records. */
             continue;
         if (len <= 0) {
-            log_warn("node", "cannot read the kernel's log; SystemOOM events are no longer recorded", "error=" LOG_Q,
+            log_warn("node", "cannot read the kernel's log; some OOM kills will get no event", "error=" LOG_Q,
                      LOG_QUOTE(len ? strerror(errno) : "end of file"));
             loop_fd_stop(f);
             return;

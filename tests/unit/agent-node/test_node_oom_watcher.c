@@ -44,11 +44,36 @@ FACT(only_the_first_victim_of_a_system_wide_kill_is_reported)
         struct oom_victim victim;
 
         for (const char *const *record = cases[i].records; *record; record++)
-            if (oom_parser_take(&parser, *record, &victim))
+            if (oom_parser_take(&parser, *record, &victim) && victim.is_system_wide)
                 buf_printf(&victims, "%lld %s;", (long long)victim.pid, victim.name);
         if (!str_eq(buf_str(&victims), cases[i].victims))
             fail_msg("case %zu: %s", i, buf_str(&victims));
     }
+}
+
+FACT(a_summary_belongs_to_the_next_victim_only)
+{
+    struct oom_parser parser = { .in_group_kill = false };
+    struct oom_victim victim;
+
+    assert_false(oom_parser_take(&parser, INVOKED, &victim));
+    assert_false(oom_parser_take(&parser, "6,1,1,-;memory: usage 1000kB, limit 1024kB, failcnt 7\n", &victim));
+    assert_false(oom_parser_take(&parser, "6,1,1,-;memory+swap: usage 5kB, limit 6kB, failcnt 0\n", &victim));
+    assert_false(oom_parser_take(&parser, SUMMARY("oom_memcg=/kubepods"), &victim));
+    assert_true(oom_parser_take(&parser, MEMCG("7 (anon-rss:99kB)"), &victim));
+    assert_int_equal(victim.rss_bytes, 8 * 1024);
+    assert_int_equal(victim.summary.usage_bytes, 1000 * 1024);
+    assert_int_equal(victim.summary.limit_bytes, 1024 * 1024);
+    assert_string_equal(victim.summary.cgroup, "/a");
+    assert_string_equal(victim.summary.limit_cgroup, "/kubepods");
+
+    assert_true(oom_parser_take(&parser, MEMCG("8 (rate limit)"), &victim));
+    assert_string_equal(victim.summary.cgroup, "");
+
+    assert_false(oom_parser_take(&parser, "6,1,1,-;oom-kill:global_oom,task_memcg=/b,task=,oom_memcg=/x\n", &victim));
+    assert_true(oom_parser_take(&parser, GLOBAL("9 (,oom_memcg=/x)"), &victim));
+    assert_string_equal(victim.summary.cgroup, "/b");
+    assert_string_equal(victim.summary.limit_cgroup, "");
 }
 
 static void remember_victim(void *user, const struct oom_victim *victim)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* oom_watcher.h - finds the kills in the kernel's log that a lack of memory on the whole machine has caused. */
+/* oom_watcher.h - finds the reports of the OOM killer in the kernel's log. */
 #pragma once
 
 #include <stdbool.h>
@@ -9,15 +9,25 @@ struct err;
 struct loop;
 struct oom_watcher;
 
+struct oom_summary {                  /* It is all zero if the kernel has omitted it. */
+    char cgroup[512];                 /* the victim's */
+    char limit_cgroup[512];           /* the cgroup that reached its limit; "" if the machine ran out of memory */
+    int64_t usage_bytes, limit_bytes; /* of limit_cgroup */
+};
+
 struct oom_victim {
     char name[64]; /* The kernel escapes each unprintable byte as \xNN. */
     int64_t pid;
+    int64_t rss_bytes;
+    bool is_system_wide;
+    struct oom_summary summary;
 };
 
-struct oom_parser {     /* It starts zeroed. */
-    bool in_group_kill; /* The kernel is killing the other processes of its victim's cgroup. */
+struct oom_parser {             /* It starts zeroed. */
+    bool in_group_kill;         /* The kernel is killing the other processes of its victim's cgroup. */
+    struct oom_summary summary; /* for the next victim */
 };
-/* Takes the next record of /dev/kmsg. Returns true if it names the victim of a system-wide OOM kill. Pure. */
+/* Takes the next record of /dev/kmsg. Returns true if it names the first victim of an OOM kill. Pure. */
 bool oom_parser_take(struct oom_parser *p, const char *record, struct oom_victim *ret);
 
 typedef void (*oom_watcher_fn)(void *user, const struct oom_victim *victim);
