@@ -3,7 +3,7 @@
 
 #include "fixture.h"
 
-EACH_FACT(scene_setup, scene_done)
+EACH_FACT(scene_setup, scene_done);
 
 #define FOR_POD(value) "'" BOOST_ANNOTATION "':'" value "'"
 #define FOR_A(value)   "'" BOOST_CONTAINER_PREFIX "a':'" value "'"

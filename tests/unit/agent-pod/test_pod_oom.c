@@ -4,7 +4,7 @@
 #include "base/limits.h"
 #include "fixture.h"
 
-EACH_FACT(scene_setup, scene_done)
+EACH_FACT(scene_setup, scene_done);
 
 #define POD_CGROUP "/kubepods.slice/kubepods-pod1234_56.slice"
 #define CGROUP     POD_CGROUP "/cri-containerd-c0ffee.scope"
