@@ -49,10 +49,13 @@ void worker_observe_pinning(struct pod_worker *w, struct pod_observed *seen, str
         return;
     (void)worker_request_pinning(w, arena, &refusal);
     note_exclusive_cpus(w->record, worker_pod(w), seen, pinning && pinning->ops->has_exclusive_cpus(pinning, uid));
-    for (size_t i = 0; pinning && i < seen->containers_len; i++)
-        if (seen->containers[i]->state == RT_CONTAINER_CREATED &&
-            !pinning->ops->may_start(pinning, uid, seen->containers[i], &warning))
+    for (size_t i = 0; pinning && i < seen->containers_len; i++) {
+        /* The pass has an outdated view of a container while its start or its postStart hook is in flight. */
+        const struct rt_container *c = observe_find(w, seen->containers[i]->id);
+
+        if (c && c->state == RT_CONTAINER_CREATED && !pinning->ops->may_start(pinning, uid, c, &warning))
             seen->awaits_cpusets = true;
+    }
     report_pinning_warning(w, WORD_CPUSET_FAILED, warning);
 }
 
