@@ -126,14 +126,19 @@ static int set_members(const struct document *d, const struct setting *s, const 
     return 0;
 }
 
+static int set_numa_memory(const struct document *d, const struct setting *s, const struct yaml_node *n,
+                           struct err *err)
+{
+    return reserved_memory_parse_yaml(s, d->config, n, err);
+}
+
 static bool set_value(const struct document *d, const struct setting *s, const struct yaml_node *n)
 {
     static int (*const ways[SETTING_KIND_NR])(const struct document *, const struct setting *, const struct yaml_node *,
                                               struct err *) = {
-        [SETTING_STRINGS] = set_strings,
-        [SETTING_MAP] = set_map,
-        [SETTING_TAINTS] = set_members,
-        [SETTING_GRACES] = set_members,
+        [SETTING_STRINGS] = set_strings,         [SETTING_MAP] = set_map,
+        [SETTING_TAINTS] = set_members,          [SETTING_GRACES] = set_members,
+        [SETTING_NUMA_MEMORY] = set_numa_memory,
     };
     struct err why = ERR_INIT;
 

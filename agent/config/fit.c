@@ -11,14 +11,29 @@
 
 /* Installers and distributions enable these gates. Their features are always on here, or have settings of their own. */
 static const char *const always_enabled[] = {
-    "CustomCPUCFSQuotaPeriod",    "DynamicResourceAllocation",
-    "GracefulNodeShutdown",       "GracefulNodeShutdownBasedOnPodPriority",
-    "ImageMaximumGCAge",          "ImageVolume",
-    "InPlacePodVerticalScaling",  "KubeletCrashLoopBackOffMax",
-    "KubeletCredentialProviders", "NodeSwap",
-    "PodLevelResources",          "RotateKubeletServerCertificate",
-    "SidecarContainers",          "SystemdWatchdog",
+    "CustomCPUCFSQuotaPeriod",
+    "DynamicResourceAllocation",
+    "GracefulNodeShutdown",
+    "GracefulNodeShutdownBasedOnPodPriority",
+    "ImageMaximumGCAge",
+    "ImageVolume",
+    "InPlacePodVerticalScaling",
+    "KubeletCrashLoopBackOffMax",
+    "KubeletCredentialProviders",
+    "NodeSwap",
+    "PodLevelResources",
+    "RotateKubeletServerCertificate",
+    "SidecarContainers",
+    "SystemdWatchdog",
     "UserNamespacesSupport",
+    "CPUManager",
+    "CPUManagerPolicyOptions",
+    "CPUManagerPolicyBetaOptions",
+    "MemoryManager",
+    "TopologyManager",
+    "TopologyManagerPolicyOptions",
+    "TopologyManagerPolicyBetaOptions",
+    "DisableCPUQuotaWithExclusiveCPUs",
 };
 
 static bool gate_is_honoured(const struct config_pair *gate)

@@ -165,6 +165,9 @@ static void configz_value(struct buf *out, const struct setting *s, const struct
     case SETTING_BYTES:
         buf_printf(out, "\"%lld\"", (long long)*(const int64_t *)value);
         break;
+    case SETTING_NUMA_MEMORY:
+        reserved_memory_print(value, out);
+        break;
     case SETTING_MAP:
         put_map(out, s, value);
         break;

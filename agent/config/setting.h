@@ -10,16 +10,17 @@
 #include "config/config.h"
 
 enum setting_kind {
-    SETTING_STRING,   /* char * */
-    SETTING_BOOL,     /* bool */
-    SETTING_INT,      /* int64_t */
-    SETTING_DURATION, /* int64_t, milliseconds, from "1m30s" */
-    SETTING_BYTES,    /* int64_t, from a quantity such as "10Mi" */
-    SETTING_FRACTION, /* double, above 0 and at most 1; 0 if it is not set */
-    SETTING_STRINGS,  /* char **; a flag takes them separated by commas */
-    SETTING_MAP,      /* struct config_map; a flag takes k=v,k=v */
-    SETTING_TAINTS,   /* struct config_taints; a flag takes key[=value]:Effect,… */
-    SETTING_GRACES,   /* struct config_graces; a flag takes priority=seconds,… */
+    SETTING_STRING,      /* char * */
+    SETTING_BOOL,        /* bool */
+    SETTING_INT,         /* int64_t */
+    SETTING_DURATION,    /* int64_t, milliseconds, from "1m30s" */
+    SETTING_BYTES,       /* int64_t, from a quantity such as "10Mi" */
+    SETTING_FRACTION,    /* double, above 0 and at most 1; 0 if it is not set */
+    SETTING_STRINGS,     /* char **; a flag takes them separated by commas */
+    SETTING_MAP,         /* struct config_map; a flag takes k=v,k=v */
+    SETTING_TAINTS,      /* struct config_taints; a flag takes key[=value]:Effect,… */
+    SETTING_GRACES,      /* struct config_graces; a flag takes priority=seconds,… */
+    SETTING_NUMA_MEMORY, /* struct config_map; a flag takes 0:memory=1Gi,…;1:… */
     SETTING_KIND_NR,
 };
 
@@ -117,6 +118,15 @@ void document_read(struct config *c, const struct source *source, const char *te
                    struct findings *findings);
 /* fit.c */
 void feature_gates_check(const struct config *c, struct findings *findings);
+/* pinning.c */
+void pinning_settings_check(const struct config *c, struct findings *findings);
+/* reserved_memory.c */
+struct yaml_node;
+int reserved_memory_parse_flag(const struct setting *s, struct config *c, const char *text, struct err *err);
+int reserved_memory_parse_yaml(const struct setting *s, struct config *c, const struct yaml_node *list,
+                               struct err *err);
+int64_t reserved_memory_node(const struct config_pair *entry);
+void reserved_memory_print(const struct config_map *reserved, struct buf *out);
 /* validate.c */
 void config_check(const struct config *c, struct findings *findings);
 void kernel_check(const struct config *c, const char *proc_sys, struct findings *findings); /* protectKernelDefaults */

@@ -648,6 +648,7 @@ void config_check(const struct config *c, struct findings *findings)
     check_reserved(&k, &c->system_reserved);
     check_enforcement(&k);
     check_eviction(&k);
+    pinning_settings_check(c, findings);
     feature_gates_check(c, findings);
     tls_check(c, findings);
     kernel_check(c, "/proc/sys", findings);

@@ -24,6 +24,7 @@ const char *const setting_kind_names[SETTING_KIND_NR] = {
     [SETTING_MAP] = "a map (key=value,…)",
     [SETTING_TAINTS] = "taints (key=value:Effect,…)",
     [SETTING_GRACES] = "a list of priority and shutdownGracePeriodSeconds",
+    [SETTING_NUMA_MEMORY] = "a list of numaNode and limits",
 };
 
 int duration_parse_ms(const char *text, int64_t *ret)
@@ -217,6 +218,8 @@ static int value_add_part(const struct setting *s, struct config *c, const char 
 
 static int append_parts(const struct setting *s, struct config *c, const char *text, struct err *err)
 {
+    if (s->kind == SETTING_NUMA_MEMORY)
+        return reserved_memory_parse_flag(s, c, text, err);
     AUTO(strv_free) char **parts = strv_split(text, ',');
 
     for (char **p = parts; *p; p++) { /* people put a space behind a comma */
@@ -333,6 +336,7 @@ void setting_reset(const struct setting *s, struct config *c)
         *(char ***)target = NULL;
         break;
     case SETTING_MAP:
+    case SETTING_NUMA_MEMORY:
         for (size_t i = 0; i < m->len; i++) {
             free(m->items[i].key);
             free(m->items[i].value);

@@ -32,6 +32,7 @@
 #include "network/services.h"
 #include "network/util_chains.h"
 #include "node/oom_watcher.h"
+#include "pinning/pinning.h"
 #include "selinux_labels/policy.h"
 #include "selinux_labels/relabel.h"
 
@@ -375,6 +376,8 @@ static int open_runner(struct daemon *d, struct err *err)
                                                .plugin_dir = DEVICE_PLUGIN_DIR,
                                                .changed = on_node_outdated,
                                                .pods = each_living_pod,
+                                               .affinity = daemon_numa_affinity,
+                                               .pinning = d->pinning,
                                                .user = d };
 
     if (devices_new(d->loop, &devices_opts, &d->devices, err) < 0)
@@ -388,6 +391,7 @@ static int open_runner(struct daemon *d, struct err *err)
         .refs = refs_api_port(d->refs),
         .csi = d->csi,
         .devices = d->devices,
+        .pinning = pinning_port(d->pinning),
         .node_name = d->facts.name,
         .host_ips = (const char *const *)d->facts.ips,
         .record_dir = records,
@@ -485,8 +489,8 @@ static int daemon_start(struct daemon *d, struct err *err)
     d->server_url = server_url(d->config);
     if (node_facts_measure(d->config, d->server_url, &d->facts, err) < 0 || open_cluster(d, err) < 0 ||
         node_resources_check(&d->facts, d->config, err) < 0 || daemon_read_certificates(d, err) < 0 ||
-        host_open(d->loop, d->config, &warn, &d->host, err) < 0 || open_runner(d, err) < 0 ||
-        daemon_protect_machine(d, err) < 0)
+        host_open(d->loop, d->config, &warn, &d->host, err) < 0 || daemon_open_pinning(d, err) < 0 ||
+        open_runner(d, err) < 0 || daemon_protect_machine(d, err) < 0)
         return err->code;
     host_preload_images(d->host, d->config);
     const struct config_machine machine = { .cgroup_v2 = host_has_cgroup_v2(d->host),
@@ -557,6 +561,7 @@ static void daemon_stop(struct daemon *d)
     runner_free(TAKE_PTR(d->runner)); /* its pods release their references */
     csi_free(d->csi);
     devices_free(d->devices);
+    pinning_free(d->pinning);
     refs_api_free(d->refs);
     credentials_free(d->credentials);
     accounts_free(d->accounts);

@@ -88,6 +88,7 @@ struct daemon {
     bool reported_trusting;           /* that pods can use each other's addresses */
     struct rt_util_chains *util_chains;
     struct devices *devices;
+    struct pinning *pinning; /* may be NULL */
     struct runner *runner;
     struct leftovers *leftovers;
     struct node *node;
@@ -135,6 +136,10 @@ void daemon_measure_machine(void *user);
 void daemon_watch_machine(struct daemon *d);
 /* Reads certificates again if their files have changed. user: the daemon. */
 void daemon_check_certificates(void *user);
+/* pinning.c */
+int daemon_open_pinning(struct daemon *d, struct err *err);
+uint64_t daemon_numa_affinity(void *user, const char *pod_uid, const char *container);
+
 /* metrics.c: the page /metrics, but for volumes. user: the daemon. */
 void daemon_put_metrics(void *user, struct buf *out);
 int daemon_serve(struct daemon *d, struct err *err);

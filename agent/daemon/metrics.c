@@ -22,6 +22,7 @@
 #include "daemon_private.h"
 #include "k8s/pod.h"
 #include "k8s/rest.h"
+#include "pinning/pinning.h"
 #include "pod/pods.h"
 #include "volume/volume.h"
 
@@ -238,6 +239,7 @@ void daemon_put_metrics(void *user, struct buf *out)
     put_running_containers(d, out);
     put_volume_counts(d, out);
     eviction_metrics(d->runner->eviction, out);
+    pinning_write_metrics(d->pinning, out);
     refs_api_write_metrics(d->refs, out);
     expect_rows();
     for (size_t i = 0; i < ARRAY_LEN(kept); i++)

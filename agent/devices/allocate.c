@@ -127,6 +127,7 @@ static void allocation_reserve(struct allocation *a, const struct device_ids *pr
             holders[in.holders_len++] =
                 (struct allocation_holder){ other->record, d->pods.liveness(d->pods.user, other->record->pod_uid) };
     }
+    in.affinity = d->opts.affinity ? d->opts.affinity(d->opts.user, r.pod_uid, r.container) : 0;
     if (allocation_select(&in, arena, &s, &err) < 0) {
         allocation_fail(a, xstrdup(err.msg), err.code != -EBUSY);
         return;
@@ -208,7 +209,7 @@ void allocations_resource_changed(struct devices *d, const struct plugin_resourc
 
 /* ---- requests of pods ---- */
 
-static bool resource_is_claim_backed(const struct k8s_pod *pod, const char *container, const char *resource)
+bool resource_is_claim_backed(const struct k8s_pod *pod, const char *container, const char *resource)
 {
     const struct k8s_pod_extended_resource_claim_status *e = pod->status.extended_resource_claim_status;
 

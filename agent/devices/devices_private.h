@@ -114,6 +114,7 @@ struct allocation *allocation_next(const struct devices *d, const struct k8s_pod
                                    size_t *i);
 enum devices_answer allocations_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
                                         const char **why);
+bool resource_is_claim_backed(const struct k8s_pod *pod, const char *container, const char *resource);
 void allocations_resource_changed(struct devices *d, const struct plugin_resource *resource);
 void allocations_reconcile(struct devices *d);
 void allocations_done(struct devices *d);

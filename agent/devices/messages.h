@@ -128,9 +128,16 @@ PROTOBUF_DECLARE(claim_resource, CLAIM_RESOURCE_FIELDS);
     F(3, value, const char *, claim_namespace) \
     F(4, objects, claim_resource, resources)
 PROTOBUF_DECLARE(dynamic_resource, DYNAMIC_RESOURCE_FIELDS);
+#define CONTAINER_MEMORY_FIELDS(F)  \
+    F(1, value, const char *, type) \
+    F(2, value, uint64_t, size)     \
+    F(3, embed, topology_info, topology)
+PROTOBUF_DECLARE(container_memory, CONTAINER_MEMORY_FIELDS);
 #define CONTAINER_RESOURCES_FIELDS(F)         \
     F(1, value, const char *, name)           \
     F(2, objects, container_devices, devices) \
+    F(3, values, int64_t, cpu_ids)            \
+    F(4, objects, container_memory, memory)   \
     F(5, objects, dynamic_resource, dynamic_resources)
 PROTOBUF_DECLARE(container_resources, CONTAINER_RESOURCES_FIELDS);
 #define POD_RESOURCES_FIELDS(F)           \
@@ -140,7 +147,10 @@ PROTOBUF_DECLARE(container_resources, CONTAINER_RESOURCES_FIELDS);
 PROTOBUF_DECLARE(pod_resources, POD_RESOURCES_FIELDS);
 #define POD_RESOURCES_LIST_FIELDS(F) F(1, objects, pod_resources, pods)
 PROTOBUF_DECLARE(pod_resources_list, POD_RESOURCES_LIST_FIELDS); /* With one pod it is also the response of Get. */
-#define ALLOCATABLE_RESPONSE_FIELDS(F) F(1, objects, container_devices, devices)
+#define ALLOCATABLE_RESPONSE_FIELDS(F)        \
+    F(1, objects, container_devices, devices) \
+    F(2, values, int64_t, cpu_ids)            \
+    F(3, objects, container_memory, memory)
 PROTOBUF_DECLARE(allocatable_response, ALLOCATABLE_RESPONSE_FIELDS);
 #define GET_POD_REQUEST_FIELDS(F)       \
     F(1, value, const char *, pod_name) \

@@ -58,6 +58,33 @@ static void mark_device_uses(const struct selection_input *in, uint8_t *uses)
     }
 }
 
+uint64_t device_numa_nodes(const struct plugin_device *device)
+{
+    uint64_t nodes = 0;
+
+    for (size_t i = 0; i < device->topology.nodes.len; i++) {
+        const int64_t id = device->topology.nodes.items[i].id;
+        nodes |= id >= 0 && id < 64 ? UINT64_C(1) << id : 0;
+    }
+    return nodes;
+}
+
+/* If the aligned devices suffice, no others are available. Otherwise all of them must be included. */
+static void apply_device_affinity(const struct selection_input *in, uint8_t *uses)
+{
+    const struct inventory *all = in->inventory;
+    size_t usable = 0;
+
+    for (size_t i = 0; i < all->len; i++)
+        usable += uses[i] == USE_REUSABLE || (uses[i] == USE_FREE && device_numa_nodes(&all->items[i]) & in->affinity);
+    for (size_t i = 0; i < all->len; i++) {
+        const bool is_aligned = device_numa_nodes(&all->items[i]) & in->affinity;
+
+        if (uses[i] == USE_FREE && is_aligned == (usable < in->count))
+            uses[i] = is_aligned ? USE_REUSABLE : USE_TAKEN;
+    }
+}
+
 /* Appends the candidates that are available to ids, until that has in->count entries. Returns its new length. */
 static size_t take_devices(const struct selection_input *in, const char *const *candidates, size_t candidates_len,
                            uint8_t *uses, const char **ids, size_t len)
@@ -87,6 +114,8 @@ int allocation_select(const struct selection_input *in, struct arena *arena, str
         return err_set(err, -ENODEV, "no healthy devices present; cannot allocate unhealthy devices %s", r->resource);
     const char **reusable = available + all->len, **ids = reusable + all->len;
     mark_device_uses(in, uses);
+    if (in->affinity && (in->preferred || !r->ids.len)) /* After a reboot, a container keeps its devices. */
+        apply_device_affinity(in, uses);
     for (size_t i = 0; i < all->len; i++) {
         if (uses[i] <= USE_REUSABLE)
             available[available_len++] = all->items[i].id;

@@ -53,6 +53,7 @@ static inline bool device_is_healthy(const struct plugin_device *device)
 {
     return str_eq(device->health, "Healthy");
 }
+uint64_t device_numa_nodes(const struct plugin_device *device); /* one bit for each ID */
 
 struct selection_input {
     const struct inventory *inventory;
@@ -62,6 +63,7 @@ struct selection_input {
     } * holders; /* all allocations of the resource, oldest first */
     size_t holders_len, self, count;
     const struct device_ids *preferred; /* NULL: the plugin has not been asked */
+    uint64_t affinity;                  /* the NUMA nodes that the topology manager has chosen; 0: any */
 };
 struct selection {
     struct json_strings ids, available, must_include;

@@ -3,6 +3,7 @@
 #include "base/array.h"
 #include "decide/containers.h"
 #include "devices_private.h"
+#include "pinning/pinning.h"
 
 struct pod_listing {
     const struct devices *d;
@@ -37,6 +38,44 @@ static struct dynamic_resource claim_entry(const struct claim_record *r, struct 
     return (struct dynamic_resource){ r->name, r->namespace_, { all, r->devices.len } };
 }
 
+static size_t list_cpu_ids(const struct cpuset *cpus, struct arena *arena, const int64_t **ret)
+{
+    int64_t *ids = arena_alloc(arena, (cpuset_count(cpus) + 1) * sizeof(*ids));
+    size_t len = 0;
+
+    cpuset_each(cpu, cpus) if (ids) ids[len++] = cpu;
+    *ret = ids;
+    return len;
+}
+
+static struct container_memory memory_entry(enum memory_type type, int64_t bytes, uint64_t nodes, struct arena *arena)
+{
+    struct numa_node ids[NUMA_NODES_MAX];
+    size_t len = 0;
+
+    for (unsigned id = 0; id < NUMA_NODES_MAX; id++)
+        if (nodes >> id & 1)
+            ids[len++].id = id;
+    return (struct container_memory){ memory_type_name(type),
+                                      (uint64_t)bytes,
+                                      { { arena_copy(arena, ids, len * sizeof(*ids)), len } } };
+}
+
+static void list_pinned_resources(const struct container_assignment *a, struct arena *arena,
+                                  struct container_resources *c)
+{
+    struct container_memory *memory = a ? arena_alloc(arena, MEMORY_TYPES * sizeof(*memory)) : NULL;
+    struct cpuset cpus;
+
+    if (!memory || cpuset_parse(a->cpus, &cpus) < 0)
+        return;
+    c->cpu_ids.len = list_cpu_ids(&cpus, arena, &c->cpu_ids.items);
+    c->memory.items = memory;
+    for (enum memory_type type = 0; a->memory_nodes && type < MEMORY_TYPES; type++)
+        if (a->bytes.items[type])
+            memory[c->memory.len++] = memory_entry(type, a->bytes.items[type], a->memory_nodes, arena);
+}
+
 static struct container_resources list_container_resources(const struct pod_listing *l, const struct k8s_pod *pod,
                                                            const struct k8s_container *spec)
 {
@@ -58,6 +97,7 @@ static struct container_resources list_container_resources(const struct pod_list
             all[c.devices.len++] = device_entry(a->resource, &a->record->ids.items[n]);
         c.devices.items = all;
     }
+    list_pinned_resources(pinning_find(l->d->opts.pinning, pod->metadata.uid, spec->name), l->arena, &c);
     return c;
 }
 
@@ -115,7 +155,18 @@ static void pod_resources_allocatable(void *user, struct grpc_call *call, const 
             if (device_is_healthy(&e->inventory.items[n]))
                 all[len++] = device_entry(r, &e->inventory.items[n].id);
     }
-    grpc_answer(call, &(struct allocatable_response){ { all, len } });
+
+    const struct cpuset cpus = pinning_allocatable_cpus(d->opts.pinning);
+    struct container_memory memory[NUMA_NODES_MAX * MEMORY_TYPES];
+    struct allocatable_response response = { .devices = { all, len }, .memory.items = memory };
+    response.cpu_ids.len = list_cpu_ids(&cpus, grpc_call_arena(call), &response.cpu_ids.items);
+    for (unsigned node = 0; node < NUMA_NODES_MAX; node++)
+        for (enum memory_type type = 0; type < MEMORY_TYPES; type++) {
+            const int64_t bytes = pinning_allocatable_bytes(d->opts.pinning, node, type);
+            if (bytes)
+                memory[response.memory.len++] = memory_entry(type, bytes, UINT64_C(1) << node, grpc_call_arena(call));
+        }
+    grpc_answer(call, &response);
 }
 
 struct grpc_server_opts pod_resources_service(struct devices *d)

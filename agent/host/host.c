@@ -225,6 +225,11 @@ const char *host_cgroup_prefix(const struct host *h)
     return h->cgroup_prefix;
 }
 
+char *host_cpuset_dir(const struct host *h)
+{
+    return h->cgroups ? rt_cgroup_cpuset_dir(h->cgroups, "/kubepods") : NULL;
+}
+
 bool host_has_cgroup_v2(const struct host *h)
 {
     return h->cgroups && rt_cgroups_version(h->cgroups) == 2;

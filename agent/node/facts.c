@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/cpuset.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -110,6 +111,15 @@ static void measure_identity(const struct utsname *u, struct node_facts *f, stru
     f->os_image = os_release_name(buf_str(&text));
 }
 
+static int64_t count_reserved_cpus(const struct config *config, struct err *shortage)
+{
+    struct cpuset reserved, online;
+    if (str_empty(config->reserved_system_cpus) || cpuset_parse(config->reserved_system_cpus, &reserved) < 0)
+        return 0;
+    AUTO(free) char *text = read_word("/sys/devices/system/cpu/online", shortage);
+    return cpuset_parse(text, &online) < 0 ? 0 : cpuset_count_common(&reserved, &online);
+}
+
 int node_facts_measure(const struct config *config, const char *server, struct node_facts *ret, struct err *err)
 {
     AUTO(node_facts_done) struct node_facts f = { .cpus = 0 };
@@ -145,6 +155,7 @@ int node_facts_measure(const struct config *config, const char *server, struct n
     if (statvfs(config->root_dir, &fs) < 0)
         return err_errno(err, errno, "--root-dir %s", config->root_dir);
     f.nodefs_bytes = (int64_t)(fs.f_blocks * fs.f_frsize);
+    f.reserved_cpus = count_reserved_cpus(config, &shortage);
     f.pids = measure_most_pids(&shortage);
     if (shortage.code) {
         err_copy(err, &shortage);
@@ -174,7 +185,7 @@ bool node_facts_follow(struct node_facts *f, struct node_facts *now)
                   { &f->system_uuid, &now->system_uuid },
                   { &f->kernel_version, &now->kernel_version },
                   { &f->os_image, &now->os_image } };
-    bool changed = f->cpus != now->cpus;
+    bool changed = f->cpus != now->cpus || f->reserved_cpus != now->reserved_cpus;
     size_t ip = 0;
     while (f->ips[ip] && str_eq(f->ips[ip], now->ips[ip]))
         ip++;
@@ -184,6 +195,7 @@ bool node_facts_follow(struct node_facts *f, struct node_facts *now)
         changed = true;
     }
     f->cpus = now->cpus;
+    f->reserved_cpus = now->reserved_cpus;
     for (size_t i = 0; i < ARRAY_LEN(sizes); i++)
         if (llabs(sizes[i].now - *sizes[i].was) > *sizes[i].was / 100) {
             *sizes[i].was = sizes[i].now;

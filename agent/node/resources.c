@@ -50,12 +50,22 @@ static void add_reserved(struct k8s_quantity *sum, const struct config_map *map,
     }
 }
 
-/* What is held back from pods. */
-static struct k8s_quantity reserved_of(size_t i, const struct k8s_quantity *capacity, const struct config *c)
+/* reservedSystemCPUs replaces the cpu of both reservations. */
+static struct k8s_quantity reserved_for_daemons(const char *name, const struct node_facts *f, const struct config *c)
 {
-    struct k8s_quantity sum = k8s_quantity_from_value(0, K8S_DECIMAL_SI);
-    add_reserved(&sum, &c->system_reserved, own[i].name);
-    add_reserved(&sum, &c->kube_reserved, own[i].name);
+    struct k8s_quantity both = k8s_quantity_from_value(0, K8S_DECIMAL_SI);
+    if (f->reserved_cpus > 0 && str_eq(name, "cpu"))
+        return k8s_quantity_from_value(f->reserved_cpus, K8S_DECIMAL_SI);
+    add_reserved(&both, &c->system_reserved, name);
+    add_reserved(&both, &c->kube_reserved, name);
+    return both;
+}
+
+/* What is held back from pods. */
+static struct k8s_quantity reserved_of(size_t i, const struct k8s_quantity *capacity, const struct node_facts *f,
+                                       const struct config *c)
+{
+    struct k8s_quantity sum = reserved_for_daemons(own[i].name, f, c);
     if (own[i].eviction_signal) {
         const char *threshold = config_threshold(&c->eviction_hard, own[i].eviction_signal);
         struct k8s_quantity q = config_threshold_amount(threshold, k8s_quantity_value(capacity));
@@ -69,7 +79,7 @@ int node_resources_check(const struct node_facts *facts, const struct config *co
     AUTO(buf_done) struct buf text = BUF_INIT(ERR_MSG_MAX);
     for (size_t i = 0; i < ARRAY_LEN(own); i++) {
         struct k8s_quantity capacity = node_resources_capacity_of(i, facts, config);
-        struct k8s_quantity reserved = reserved_of(i, &capacity, config);
+        struct k8s_quantity reserved = reserved_of(i, &capacity, facts, config);
         char had[K8S_QUANTITY_TEXT_BYTES], wanted[K8S_QUANTITY_TEXT_BYTES];
         if (capacity.whole >= 0 && k8s_quantity_compare(&reserved, &capacity) > 0)
             buf_printf(&text,
@@ -117,7 +127,7 @@ void node_resources(const struct node_facts *facts, const struct config *config,
         capacity[i] = allocatable[i] = node_resources_capacity_of(i, facts, config);
         if (capacity[i].whole < 0)
             continue;
-        struct k8s_quantity reserved = reserved_of(i, &capacity[i], config);
+        struct k8s_quantity reserved = reserved_of(i, &capacity[i], facts, config);
         if (str_eq(own[i].name, "memory") && facts->hugepages_bytes > 0) {
             struct k8s_quantity q = k8s_quantity_from_value(facts->hugepages_bytes, K8S_BINARY_SI);
             reserved = k8s_quantity_add(&reserved, &q);
@@ -156,14 +166,12 @@ struct k8s_resource_list node_with_devices(const struct k8s_resource_list *list,
 /* ---- limits for the kernel -------------------------------------------------------------------------------- */
 
 /* Thousandths of a cpu, else whole units. */
-static int64_t left_for_pods(const char *name, int64_t capacity, const struct config *c)
+static int64_t left_for_pods(const char *name, int64_t capacity, const struct node_facts *f, const struct config *c)
 {
     struct k8s_quantity all = k8s_quantity_from_value(capacity, K8S_DECIMAL_SI),
                         reserved = k8s_quantity_from_value(0, K8S_DECIMAL_SI);
-    if (config_enforces(c, "pods")) {
-        add_reserved(&reserved, &c->system_reserved, name);
-        add_reserved(&reserved, &c->kube_reserved, name);
-    }
+    if (config_enforces(c, "pods"))
+        reserved = reserved_for_daemons(name, f, c);
     all = k8s_quantity_sub(&all, &reserved);
     int64_t left = str_eq(name, "cpu") ? k8s_quantity_milli(&all) : k8s_quantity_value(&all);
     return left > 0 ? left : 0;
@@ -177,9 +185,9 @@ static int64_t pages_limit(int64_t bytes)
 
 struct rt_resources node_pods_limits(const struct node_facts *facts, const struct config *config)
 {
-    return (struct rt_resources){ .cpu_shares = rt_cpu_shares(left_for_pods("cpu", facts->cpus, config)),
-                                  .memory_bytes = left_for_pods("memory", facts->memory_bytes, config),
-                                  .pids = facts->pids < 0 ? 0 : left_for_pods("pid", facts->pids, config),
+    return (struct rt_resources){ .cpu_shares = rt_cpu_shares(left_for_pods("cpu", facts->cpus, facts, config)),
+                                  .memory_bytes = left_for_pods("memory", facts->memory_bytes, facts, config),
+                                  .pids = facts->pids < 0 ? 0 : left_for_pods("pid", facts->pids, facts, config),
                                   .hugepages_2mi_bytes = pages_limit(facts->hugepages_2mi_bytes),
                                   .hugepages_1gi_bytes = pages_limit(facts->hugepages_1gi_bytes) };
 }

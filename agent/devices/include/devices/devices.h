@@ -14,6 +14,9 @@ struct devices_opts { /* All members are borrowed until devices_free(), except f
     const char *plugin_dir;      /* Plugins register here, and also in ROOT/device-plugins. */
     void (*changed)(void *user); /* devices_resources() has a new result. */
     void (*pods)(void *user, void (*fn)(void *to, const struct k8s_pod *pod), void *to); /* all that have not ended */
+    /* Returns the NUMA nodes that a container's devices should be on, or 0. It may be NULL, and so may pinning. */
+    uint64_t (*affinity)(void *user, const char *pod_uid, const char *container);
+    const struct pinning *pinning;
     void *user;
 };
 
@@ -25,6 +28,11 @@ DEFINE_CLEANUP(struct devices *, devices_free)
 /* These handle the DRA drivers and the device plugins that register in ROOT/plugins_registry. */
 struct plugin_handler devices_plugin_handler(struct devices *d);
 struct plugin_handler devices_registry_handler(struct devices *d);
+
+/* This is the function "devices" of struct pinning_opts. The arena has no maximum. */
+struct device_pools;
+bool devices_topology(const struct devices *d, const struct k8s_pod *pod, struct arena *arena, struct device_pools *ret,
+                      const char **why);
 
 struct device_resource {
     const char *name;              /* "nvidia.com/gpu" */

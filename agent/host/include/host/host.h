@@ -39,6 +39,7 @@ struct host_compilations host_compilations(const struct host *h);
 int host_cgroup_root(const struct config *config, char **ret, struct err *err);
 const char *host_cgroup_prefix(const struct host *h); /* the same for an open host; NULL: the root cgroup */
 bool host_has_cgroup_v2(const struct host *h);
+char *host_cpuset_dir(const struct host *h); /* rt_cgroup_cpuset_dir() for all pods */
 /* Memory in use, without inactive pages of files, by all of a group such as "/kubepods"; -1: not known. A few small
  * files. */
 int64_t host_pods_memory(const struct host *h, const char *group);

@@ -21,6 +21,7 @@ struct node_facts {
     char **ips;  /* addresses of the node, the primary one first, at most one of each family; ends in NULL */
     char *no_ip; /* why there is none yet: no lease, no cable; NULL: there is one */
     int64_t cpus;
+    int64_t reserved_cpus; /* So many of reservedSystemCPUs are online. */
     int64_t memory_bytes, hugepages_bytes, swap_bytes;
     int64_t hugepages_2mi_bytes, hugepages_1gi_bytes; /* of these sizes; -1: this machine has none such */
     int64_t nodefs_bytes;                             /* of the file system that holds root_dir */

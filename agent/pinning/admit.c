@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* admit.c - gives new pods, and admitted pods that have none, their assignments. */
+#include "base/clock.h"
+#include "decide/resources.h"
+#include "pinning_private.h"
+
+enum { DEVICE_POLL_MS = 250 };
+
+static enum pinning_result pinning_commit(struct pinning *p, struct pinned_pod *entry, const struct pod_assignment *a)
+{
+    entry->refusal = (struct refusal){ NULL, NULL };
+    entry->assignment = json_replace(&entry->arena, &pod_assignment_type, a);
+    entry->revision = ++p->revision;
+    entry->is_ready = false;
+    (void)ledger_charge(&p->ledger, a); /* It was planned with this ledger. */
+    pass_schedule(&p->pass);
+    return PINNING_GRANTED;
+}
+
+static enum pinning_result pinning_refuse(const struct pinning *p, struct pinned_pod *entry, const struct err *err)
+{
+    arena_unref(entry->arena);
+    entry->arena = arena_new(SIZE_MAX);
+    entry->refusal = (struct refusal){ err->reason, arena_strdup(entry->arena, err->msg) };
+    entry->revision = p->revision;
+    return PINNING_REFUSED;
+}
+
+/* The scheduler counts the resources of a force-deleted pod as free, although its containers may still run. */
+static bool fits_after_terminations(const struct pinning *p, const struct k8s_pod *pod,
+                                    const struct device_pools *devices, struct arena *arena)
+{
+    struct device_pool *pools = arena_copy(arena, devices->items, devices->len * sizeof(*pools));
+    const struct pinned_pod *other;
+    struct pod_assignment assignment;
+    struct err err = ERR_INIT;
+    struct ledger ledger;
+
+    ledger_init(&ledger, &p->topology, &p->policy);
+    map_each(other, &p->pods)
+        if (other->assignment && p->listener.liveness(p->listener.user, other->assignment->uid) == POD_ACTIVE)
+            (void)ledger_charge(&ledger, other->assignment);
+    for (size_t i = 0; i < devices->len; i++)
+        for (size_t k = 0; k < pools[i].len; k++)
+            pools[i].groups[k].free += pools[i].groups[k].ending;
+    return assign_pod(&ledger, pod, &(struct device_pools){ pools, devices->len }, arena, &assignment, &err) ==
+           ASSIGN_OK;
+}
+
+static enum pinning_result assign_new_pod(struct pinning *p, struct pinned_pod *entry, const struct k8s_pod *pod,
+                                          struct arena *arena, const char **why)
+{
+    const int64_t began_ns = clock_boot_ns();
+    struct device_pools devices = { .len = 0 };
+    struct pod_assignment assignment;
+    struct err err = ERR_INIT;
+
+    if (p->policy.topology != TOPOLOGY_NONE && !p->opts.devices(p->opts.user, pod, arena, &devices, why))
+        return PINNING_AWAITED;
+    const enum assign_failure failure = assign_pod(&p->ledger, pod, &devices, arena, &assignment, &err);
+    if (failure && fits_after_terminations(p, pod, &devices, arena)) {
+        *why = "a terminating pod still has the CPUs, memory or devices";
+        return PINNING_AWAITED;
+    }
+    pinning_count_admission(p, &assignment, failure, clock_boot_ns() - began_ns);
+    return failure ? pinning_refuse(p, entry, &err) : pinning_commit(p, entry, &assignment);
+}
+
+/* The pod was admitted under another policy or topology. It cannot be rejected, so any alignment is accepted. */
+static enum pinning_result assign_admitted_pod(struct pinning *p, struct pinned_pod *entry, const struct k8s_pod *pod,
+                                               struct arena *arena)
+{
+    struct pinning_policy policy = p->policy;
+    struct ledger ledger = p->ledger;
+    struct pod_assignment assignment;
+    struct err err = ERR_INIT;
+
+    ledger.policy = &policy;
+    if (policy.topology != TOPOLOGY_NONE)
+        policy.topology = TOPOLOGY_BEST_EFFORT;
+    struct ledger nearby = ledger; /* The pod's pages and devices are on its previous nodes. */
+    const struct device_pools no_devices = { .len = 0 };
+    ledger_confine(&nearby, entry->previous_nodes);
+    if (assign_pod(&nearby, pod, &no_devices, arena, &assignment, &err) != ASSIGN_OK &&
+        assign_pod(&ledger, pod, &no_devices, arena, &assignment, &err) != ASSIGN_OK)
+        return pinning_refuse(p, entry, &err);
+    return pinning_commit(p, entry, &assignment);
+}
+
+enum pinning_result pinning_request(struct pod_pinning *port, const struct k8s_pod *pod, bool is_admitted,
+                                    struct arena *arena, struct refusal *ret)
+{
+    struct pinning *p = pinning_of(port);
+    struct pinned_pod *entry = map_get(&p->pods, pod->metadata.uid);
+
+    *ret = (struct refusal){ NULL, NULL };
+    if (entry && entry->assignment)
+        return PINNING_GRANTED;
+    if (!assignment_is_needed(&p->policy, pod)) {
+        if (!is_admitted)
+            pinning_count_admission(p, NULL, ASSIGN_OK, 0);
+        return PINNING_GRANTED;
+    }
+    AUTO(arena_unref) struct arena *scratch = arena_new(SIZE_MAX);
+    enum pinning_result result = PINNING_REFUSED;
+
+    pinning_release_ended(p);
+    entry = pinned_pod_add(p, pod->metadata.uid);
+    if (!is_admitted)
+        result = assign_new_pod(p, entry, pod, scratch, &ret->message);
+    else if (!entry->refusal.message || entry->revision != p->revision)
+        result = assign_admitted_pod(p, entry, pod, scratch);
+    if (result == PINNING_AWAITED)
+        pass_set_deadline(&p->pass, &entry->retry_deadline, DEVICE_POLL_MS);
+    if (result == PINNING_REFUSED)
+        *ret = entry->refusal;
+    ret->message = arena_strdup(arena, ret->message);
+    return result;
+}
+
+static bool any_request_differs(const struct k8s_pod *from, const struct k8s_pod *to, const char *resource)
+{
+    for (size_t i = 0; i < containers_len(to); i++) {
+        const struct k8s_container *c = containers_at(to, i).spec;
+        struct container_ref old;
+
+        if (containers_find(from, c->name, &old) &&
+            container_request(c, resource) != container_request(old.spec, resource))
+            return true;
+    }
+    return false;
+}
+
+const char *pinning_resize_refusal(struct pod_pinning *port, const struct k8s_pod *from, const struct k8s_pod *to)
+{
+    const struct pinning_policy *policy = &pinning_of(port)->policy;
+
+    if (pod_qos(to) != QOS_GUARANTEED)
+        return NULL;
+    if (policy->static_cpus && any_request_differs(from, to, "cpu"))
+        return "Resize is infeasible for Guaranteed Pods alongside CPU Manager policy \"static\"";
+    if (policy->static_memory && any_request_differs(from, to, "memory"))
+        return "Resize is infeasible for Guaranteed Pods alongside Memory Manager policy \"Static\"";
+    return NULL;
+}
