@@ -105,6 +105,22 @@ static size_t diagnose_firewall(const char *run_dir, struct buf *text)
     return check_firewall(buf_str(&rules), bridge, text);
 }
 
+static size_t diagnose_backends(const char *socket, struct buf *text)
+{
+    AUTO(buf_done) struct buf problems = BUF_INIT(LIMIT_CONFIG_BYTES);
+    size_t found = 0;
+
+    if (agent_socket_get(socket, "/backends", &problems, NULL) < 0) /* An older agent has no such page. */
+        return 0;
+    AUTO(strv_free) char **lines = strv_split(buf_str(&problems), '\n');
+    for (char **line = lines; !str_empty(*line); line++, found++)
+        buf_printf(
+            text,
+            "runtime: a CRI runtime is not ready, so its pods wait\n    %s\n    → check its service and its CNI configuration\n",
+            *line);
+    return found;
+}
+
 static int diagnose_node(const char *run_dir)
 {
     AUTO(config_done) struct config config;
@@ -127,6 +143,7 @@ static int diagnose_node(const char *run_dir)
         return 1;
     }
     const struct k8s_node *node = K8S_OBJECT_AS(o, k8s_node);
+    found += diagnose_backends(socket, &text);
     found += check_node(node, &text) + diagnose_firewall(str_or(run_dir, config.run_dir), &text);
     if (found == 0) {
         (void)printf("node %s: no problem found\n", node->metadata.name);

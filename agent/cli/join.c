@@ -463,6 +463,7 @@ static int join_cluster(struct join *j, const struct config *c, const struct nod
 
     j->authority_path = xasprintf("%s/pki/ca.crt", dirname(folder));
     join_collect_evidence(j, facts);
+    j->network.has_cri_endpoint = !str_empty(c->cri_endpoint);
     if (take_settings(j, err) < 0 || write_private(j->authority_path, j->authority, err) < 0)
         return err->code;
     const bool is_chosen = join_network_choose(&j->network, &choice);

@@ -41,6 +41,8 @@ bool join_network_choose(const struct network_evidence *e, struct network_choice
 {
     if (e->requested.mode)
         choose_mode(ret, e->requested.mode, "you asked for it");
+    else if (e->has_cri_endpoint)
+        choose_mode(ret, "cni", "the pods of a CRI runtime cannot use the built-in bridge");
     else if (e->earlier.mode)
         choose_mode(ret, e->earlier.mode, "this machine used it before");
     else if (!e->has_ipv4)

@@ -18,6 +18,7 @@ struct network_evidence {
     struct network_settings earlier;   /* of this machine's earlier join */
     bool has_ipv4;
     bool is_kind;
+    bool has_cri_endpoint;
     /* The rest is known once the cluster has been probed. */
     bool probed;
     const char *plugin, *proxy; /* "NAMESPACE/NAME" of the DaemonSets that have a pod on the node, or NULL */

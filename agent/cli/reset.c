@@ -38,7 +38,7 @@
 #define LINKS_DIR         "/var/log/containers"
 
 /* PATIENCE: since the last pod has gone. A kernel that cannot end a process will not do so later either. */
-enum { CHECK_MS = 20, PATIENCE_MS = 20000 };
+enum { CHECK_MS = 20, PATIENCE_MS = 20000, CONNECT_CHECKS = 100 };
 
 struct reset {
     struct command_line line;
@@ -63,7 +63,8 @@ struct clear {
     struct runner *runner;
     struct leftovers *leftovers;
     size_t left, ended; /* pods, at the last check */
-    char **failures;    /* a line for each thing that stays */
+    unsigned checks;
+    char **failures; /* a line for each thing that stays */
 };
 
 static void clear_failed(void *user, const char *text)
@@ -103,6 +104,17 @@ static void clear_report_volumes(struct clear *c)
         clear_failed(c, err.code ? err.msg : "a CSI volume is still being unmounted");
 }
 
+/* A CRI runtime can have sandboxes from before a reboot, which no route names. One that is down is not awaited. */
+static bool clear_awaits_backend(struct clear *c)
+{
+    struct rt_runtime *backend;
+
+    for (size_t i = 0; (backend = rt_backend_at(host_runtime(c->host), i)); i++)
+        if (backend->health(backend).lists_are_stale)
+            return c->checks++ < CONNECT_CHECKS;
+    return false;
+}
+
 static void clear_on_check(struct loop_timer *t)
 {
     struct clear *c = container_of(t, struct clear, check);
@@ -114,7 +126,7 @@ static void clear_on_check(struct loop_timer *t)
     }
     c->left = left;
     clear_evict_all(c); /* also those that the runtime alone knows, which come later */
-    if (left || leftovers_busy(c->leftovers) || csi_progress(c->csi, NULL) > 0)
+    if (left || clear_awaits_backend(c) || leftovers_busy(c->leftovers) || csi_progress(c->csi, NULL) > 0)
         loop_timer_start(&c->check, CHECK_MS);
     else
         loop_stop(c->loop);
@@ -133,6 +145,9 @@ static void clear_on_patience(struct loop_timer *t)
         AUTO(free)
         char *text = xasprintf("pod %s (%s) does not terminate", str_or(view.name, "without a name"), view.uid);
         clear_failed(c, text);
+        struct rt_runtime *backend = rt_backend_of(host_runtime(c->host), view.uid, NULL);
+        if (backend && backend->health(backend).lists_are_stale)
+            clear_failed(c, backend->health(backend).runtime_message);
     }
     loop_stop(c->loop);
 }
@@ -327,6 +342,7 @@ static void remove_state_dir(struct reset *r, const char *state_dir)
         { "guests", NULL, true },
         { "images", "the images", r->images },
         { "wasm", "the compiled modules", r->images },
+        { "backends", NULL, r->images },
         { "claims", "the volumes", r->volumes },
     };
 

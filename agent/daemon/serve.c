@@ -86,6 +86,24 @@ static void serve_status(struct server *s, struct httpd_request *r)
                       reason ? "no: " : "yes", str_or(reason, ""));
 }
 
+/* The problems of the CRI runtimes, one a line. */
+static void serve_backends(struct server *s, struct httpd_request *r)
+{
+    const struct daemon *d = server_deps(s)->user;
+    struct rt_runtime *runtime = host_runtime(d->host), *backend;
+    AUTO(buf_done) struct buf out = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+    for (size_t i = 1; (backend = rt_backend_at(runtime, i)); i++) {
+        const struct rt_health health = backend->health(backend);
+
+        if (!health.runtime_ready || !health.network_ready)
+            buf_printf(
+                &out, "%s\n",
+                str_or(health.runtime_ready ? health.network_message : health.runtime_message, "it is not ready"));
+    }
+    httpd_answer_text(r, 200, "%s", buf_str(&out));
+}
+
 static void serve_configz(struct server *s, struct httpd_request *r)
 {
     const struct daemon *d = server_deps(s)->user;
@@ -161,6 +179,7 @@ static const struct server_route own_routes[] = {
     { "POST", STOP_SANDBOX, ON_LOCAL, NULL, NULL, serve_stop_sandbox },
     { "GET", "/trouble", ON_LOCAL, NULL, NULL, serve_trouble },
     { "GET", "/status", ON_LOCAL, NULL, NULL, serve_status },
+    { "GET", "/backends", ON_LOCAL, NULL, NULL, serve_backends },
     { "GET", "/configz", ON_TLS | ON_LOCAL, "configz|proxy", NULL, serve_configz },
     { "GET", "/flagz", ON_TLS | ON_LOCAL, "configz", NULL, serve_flagz },
     { "GET", "/statusz", ON_TLS | ON_LOCAL, "statusz", NULL, serve_statusz },

@@ -88,6 +88,15 @@ static void host_backends_on_change(void *user)
         backends->changed(backends->user);
 }
 
+static void host_backends_on_connection(void *user, const char *endpoint, const char *problem)
+{
+    (void)user;
+    if (problem)
+        log_info("agent", "waiting for a CRI runtime; its pods are left alone", "reason=" LOG_Q, LOG_QUOTE(problem));
+    else
+        log_info("agent", "connected to a CRI runtime", "endpoint=" LOG_Q, LOG_QUOTE(endpoint));
+}
+
 static void host_backends_on_warning(void *user, const char *text)
 {
     (void)user;
@@ -127,6 +136,7 @@ int host_backends_open(struct host_backends *backends, struct loop *loop, const 
                                              .default_index = str_empty(config->cri_endpoint) ? 0 : 1,
                                              .routes_dir = routes_dir,
                                              .changed = host_backends_on_change,
+                                             .connection = host_backends_on_connection,
                                              .warn = host_backends_on_warning,
                                              .user = backends };
     return rt_router_new(loop, &router, &backends->router, err);

@@ -116,6 +116,16 @@ static void router_describe(struct router *r)
 
 /* ---- Events ---- */
 
+static void router_report_connection(struct routed_backend *b)
+{
+    const struct rt_health health = b->runtime->health(b->runtime);
+    const bool is_first = !TAKE(b->has_reported_connection, true);
+
+    if ((TAKE(b->was_stale, health.lists_are_stale) != health.lists_are_stale || is_first) && b->endpoint &&
+        b->router->connection)
+        b->router->connection(b->router->user, b->endpoint, health.lists_are_stale ? health.runtime_message : NULL);
+}
+
 static void router_on_event(void *user, const struct rt_event *event)
 {
     struct routed_backend *b = user;
@@ -124,6 +134,7 @@ static void router_on_event(void *user, const struct rt_event *event)
     if (r->is_stopped)
         return;
     if (event->kind == RT_EVENT_HEALTH_CHANGED) {
+        router_report_connection(b);
         router_describe(r);
         router_sync_routes(b);
         router_send_parents(b);
@@ -243,6 +254,7 @@ int rt_router_new(struct loop *loop, const struct rt_router_config *config, stru
         .loop = loop,
         .arena = arena_new(SIZE_MAX),
         .changed = config->changed,
+        .connection = config->connection,
         .warn = config->warn,
         .user = config->user,
     };

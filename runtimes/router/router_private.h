@@ -14,7 +14,7 @@ struct routed_backend {
     const char *endpoint;
     struct rt_strings handlers;
     struct map sent_parents; /* The keys are the entries of router.parents whose current limits it has got. */
-    bool is_sending_parent;
+    bool is_sending_parent, has_reported_connection, was_stale;
     struct loop_timer parent_retry;
 };
 
@@ -43,6 +43,7 @@ struct router {
     rt_event_fn on_event;
     void *event_user;
     void (*changed)(void *user);
+    void (*connection)(void *user, const char *endpoint, const char *problem);
     void (*warn)(void *user, const char *text);
     void *user;
 };

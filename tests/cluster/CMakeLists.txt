@@ -35,6 +35,12 @@ foreach(server mutating 1.32 1.33 1.34 1.35 1.36)
     ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
 endforeach()
 
+foreach(network cni bridge)
+  add_test(NAME cluster_backends_${network} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/backends ${network})
+  set_tests_properties(cluster_backends_${network} PROPERTIES LABELS cluster TIMEOUT 600 SKIP_RETURN_CODE 77
+    RESOURCE_LOCK compiler ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
+endforeach()
+
 add_test(NAME cluster_damage_sample COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/damage 8)
 add_test(NAME cluster_reboot_cni COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/reboot cni)
 set_tests_properties(cluster_damage_sample cluster_reboot_cni PROPERTIES LABELS cluster TIMEOUT 400 SKIP_RETURN_CODE 77

@@ -396,6 +396,8 @@ static int play_run(struct play *p, struct err *err)
     if (!*p->line.names)
         return err_set(err, -EINVAL, "expected FILE… (\"-\" is standard input)");
     p->seccomp_dir = xasprintf("%s/seccomp", p->config.root_dir);
+    if (!str_empty(p->config.cri_endpoint))
+        terminal_note("runtime.criEndpoint: not honoured: play always uses the built-in backend");
     host_guest_configure(&p->config);
     p->claims_dir = xasprintf("%s/claims", p->config.state_dir);
     p->pods.services.take_port = machine_promise_port;

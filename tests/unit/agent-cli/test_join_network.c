@@ -16,6 +16,7 @@ static const struct {
     { { PROBED, .cni_config = "/etc/cni/net.d/10-a.conf" }, "bridge", "builtin", "no CNI plugin" },
     { { PROBED, .proxy = PROXY }, "bridge", "builtin", "no CNI plugin" },
     { { PROBED, .proxy = PROXY, .requested = { NULL, "external" } }, "bridge", "external", "no CNI plugin" },
+    { { PROBED, .has_cri_endpoint = true }, "cni", "external", "CRI runtime" },
     { { .has_ipv4 = true, .is_kind = true }, "bridge", "builtin", "kind" },
     { { .is_kind = true }, "cni", "external", "no IPv4 address" },
     { { .has_ipv4 = true, .is_kind = true, .requested = { "cni", NULL } }, "cni", "external", "you asked" },

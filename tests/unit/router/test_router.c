@@ -70,8 +70,8 @@ static void open_router(size_t default_index, const char *remote_handler)
         { backends[LOCAL], NULL, { local_handlers, 2 } },
         { backends[REMOTE], ENDPOINT, { &remote_handler, remote_handler != NULL } },
     };
-    const struct rt_router_config config = { all,           2,   default_index, fact_path("routes"), count_change,
-                                             count_warning, NULL };
+    const struct rt_router_config config = { all,          2,    default_index, fact_path("routes"),
+                                             count_change, NULL, count_warning, NULL };
     struct err err = ERR_INIT;
 
     if (world.runtime)

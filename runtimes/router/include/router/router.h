@@ -24,6 +24,8 @@ struct rt_router_config {                     /* The arrays and strings are copi
     size_t backends_len, default_index;
     const char *routes_dir;      /* It is on a tmpfs, because no pod runs after a reboot. */
     void (*changed)(void *user); /* The health or the images of a backend have changed. */
+    /* A backend has become reachable, or else problem says why it has not. This may be NULL. */
+    void (*connection)(void *user, const char *endpoint, const char *problem);
     void (*warn)(void *user, const char *text);
     void *user;
 };
