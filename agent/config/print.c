@@ -54,8 +54,11 @@ void config_print_markdown(struct buf *out)
 void config_put_roff(struct buf *out, const char *text)
 {
     buf_puts(out, "\\&");
-    for (; *text; text++)
+    for (; *text; text++) {
         (void)(*text == '\\' ? buf_puts(out, "\\e") : *text == '-' ? buf_puts(out, "\\-") : buf_putc(out, *text));
+        if (strchr(",|", *text) && text[1] != ' ') /* A long list of values may be broken here. */
+            buf_puts(out, "\\:");
+    }
 }
 
 void config_print_manual(struct buf *out)
@@ -67,10 +70,15 @@ void config_print_manual(struct buf *out)
         buf_puts(out, "\\fR");
         if (s->flag && s->path)
             buf_printf(out, ", %s", s->path);
-        buf_printf(out, " (%s)\n", s->choices ? s->choices : setting_kind_names[s->kind]);
+        buf_puts(out, " (");
+        config_put_roff(out, s->choices ? s->choices : setting_kind_names[s->kind]);
+        buf_puts(out, ")\n");
         config_put_roff(out, s->help);
-        if (s->fallback)
-            buf_printf(out, " (default %s)", s->fallback);
+        if (s->fallback) {
+            buf_puts(out, " (default ");
+            config_put_roff(out, s->fallback);
+            buf_putc(out, ')');
+        }
         buf_putc(out, '\n');
     }
 }
