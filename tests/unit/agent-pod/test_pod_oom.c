@@ -102,5 +102,5 @@ FACT(frequent_kills_are_counted_and_reported_at_growing_intervals)
     }
     assert_string_equal(buf_str(&seconds), "2 12 32 72 152 312 632 1232 1832 ");
     (void)fixture_plan(scene.pod, scene.record, &scene.seen, 1900000, &wake_ms);
-    assert_int_equal(wake_ms, 2432000);
+    assert_int_equal(wake_ms, 2432000 - 1900000);
 }

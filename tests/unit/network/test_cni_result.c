@@ -84,10 +84,10 @@ FACT(a_long_error_keeps_its_start_and_its_cause)
     for (int i = 0; i < 1000; i++)
         buf_puts(&filler, "€");
     AUTO(free) char *text = xasprintf("CmdAdd: %s: link not found", buf_str(&filler));
-    const char *const cases[][2] = { { text, "" }, { "CmdAdd", text }, { text, text }, { "", "" } };
+    const char *const texts[][2] = { { text, "" }, { "CmdAdd", text }, { text, text }, { "", "" } };
 
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        AUTO(free) char *out = xasprintf("{\"msg\":\"%s\",\"details\":\"%s\"}", cases[i][0], cases[i][1]);
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+        AUTO(free) char *out = xasprintf("{\"msg\":\"%s\",\"details\":\"%s\"}", texts[i][0], texts[i][1]);
         struct err err = ERR_INIT;
 
         cni_result_error(out, strlen(out), text, 1, &err);
