@@ -10,7 +10,7 @@ foreach(behaviour workloads logs metrics autoscaling streaming restart probes ho
     joining-network csi-corners csi-recovery csi-takeover
     default-handler missing-programs damage full-start recovery
     image-access image-sources pod-certificates rotation skew volume-changes
-    health hung-mounts stale-mounts storage-limits
+    extensions health hung-mounts stale-mounts storage-limits
     admission resize scale weights shutdown runtimeclass scheduler wasm wasm-exit
     wasm-formats wasm-mixed wasm-http wasm-sdks wasm-attack wasm-workloads address autonomy)
   add_test(NAME cluster_${behaviour} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/${behaviour})
