@@ -20,6 +20,7 @@
 #include "base/proc.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "rt/annotations.h"
 #include "rt/log_error.h"
 #include "supervisor.h"
 
@@ -35,9 +36,12 @@ static void containers_put(void *user, void *thing)
     struct rt_supervisor *s = user;
     struct container *c = thing;
     struct rt_container now = container_show(c);
+    const struct json_pair boost = { RT_ANNOTATION_BOOST, json_map_get(&now.annotations, RT_ANNOTATION_BOOST) };
 
-    if (!s->objects.observed)
-        now.labels = now.annotations = (struct json_map){ .len = 0 };
+    if (!s->objects.observed) {
+        now.labels = (struct json_map){ .len = 0 };
+        now.annotations = boost.value ? (struct json_map){ &boost, 1 } : now.labels;
+    }
     s->listed = xgrow(s->listed, &s->listed_cap, s->listed_len + 1, sizeof(*s->listed));
     s->listed[s->listed_len++] = rt_container_renew(&c->seen, &now);
 }

@@ -9,9 +9,10 @@
 
 #include "decide/record.h"
 #include "decide/resources.h"
+#include "rt/annotations.h"
 #include "rt/runtime.h"
 
-#define BOOST_ANNOTATION       "oarsman.dev/startup-cpu-boost"
+#define BOOST_ANNOTATION       RT_ANNOTATION_BOOST              /* A pod requests the boost with the same key. */
 #define BOOST_CONTAINER_PREFIX "startup-cpu-boost.oarsman.dev/" /* The container's name follows. */
 
 /* Returns the longest boost that the container may have, 0 if it requests none, or an error. */
