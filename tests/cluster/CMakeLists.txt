@@ -29,6 +29,10 @@ foreach(behaviour streaming security)
     ENVIRONMENT "OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman;OARSMAN_HANDLER=oci")
 endforeach()
 
+add_test(NAME cluster_streaming_containerd COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/streaming)
+set_tests_properties(cluster_streaming_containerd PROPERTIES LABELS cluster TIMEOUT 600 SKIP_RETURN_CODE 77
+  ENVIRONMENT "OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman;OARSMAN_BACKEND=containerd")
+
 foreach(server mutating 1.32 1.33 1.34 1.35 1.36)
   add_test(NAME cluster_skew_${server} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/skew ${server})
   set_tests_properties(cluster_skew_${server} PROPERTIES LABELS cluster TIMEOUT 400 SKIP_RETURN_CODE 77
@@ -64,6 +68,7 @@ endfunction()
 crash_test(crash 20)
 crash_test(crash-wasm 40 --wasm)
 crash_test(crash-oci 40 --oci)
+crash_test(crash-containerd 20 --containerd)
 crash_test(crash-drivers 30 --drivers)
 crash_test(crash-users 40 --users)
 crash_test(crash-shared 40 --shared)
