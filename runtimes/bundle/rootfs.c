@@ -140,8 +140,10 @@ static int put_options(struct buf *out, const struct overlay *o, bool short_path
     const struct rt_strings *lowerdirs = &o->lowerdirs;
 
     buf_clear(out);
-    if (o->label)
-        buf_printf(out, "context=\"%s\",", o->label);
+    if (o->label) { /* The quotes protect the comma in a level. */
+        buf_puts(out, "context=\"");
+        buf_printf(out, "%s\",", o->label);
+    }
     buf_printf(out, "%s%slowerdir=", is_volatile ? "volatile," : "", o->layers->has_erofs ? "xino=on," : "");
     for (size_t i = 0; i < lowerdirs->len; i++) {
         if (i > 0)

@@ -14,6 +14,6 @@ const char *selinux_readonly_label(void);
 /* Returns true if SELinux is enabled, but the policy has not made this process a container runtime. */
 bool selinux_policy_lacks_module(void);
 
-/* Returns -EINVAL if the policy has no such label. Otherwise *ret is the kernel's spelling of it, unless ret is NULL. The
- * caller frees it. */
+/* Returns -EINVAL if the policy has no such label. Otherwise *ret is the kernel's spelling of it, unless ret is NULL.
+ * The caller frees it. */
 int selinux_label_check(const char *label, char **ret, struct err *err);
