@@ -167,7 +167,7 @@ FACT(unsupported_values_are_reported)
         { "enforceNodeAllocatable: [pods]\n", NULL },
         { "containerRuntimeEndpoint: \"\"\n", NULL },
         { "containerRuntimeEndpoint: unix:///run/x.sock\n",
-          "FILE:3: containerRuntimeEndpoint: not honoured: containers are run by this agent itself" },
+          "FILE:3: containerRuntimeEndpoint: not honoured: containers are run by this agent itself unless runtime.criEndpoint is set" },
         { "cgroupDriver: systemd\n", NULL },
         /* newer, removed and misspelt fields, and those that other tools add */
         { "newInKubernetes: {a: [b]}\n", "FILE:3: newInKubernetes: unknown field" },
