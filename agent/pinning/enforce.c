@@ -166,14 +166,13 @@ static void block_pods_behind(struct pinning *p, const struct rt_container *c, c
     }
 }
 
-static void enforce_container(struct pinning *p, const struct rt_container *c, struct arena *arena, struct map *blocked)
+static void enforce_container(struct pinning *p, const char *uid, const struct rt_container *c, struct arena *arena, struct map *blocked)
 {
-    const char *uid = json_map_get(&c->labels, RT_LABEL_POD_UID);
     struct cpuset_update *u = map_get(&p->updates, c->id);
     struct rt_container seen = *c;
     struct rt_resources changes = { .cpuset_cpus = NULL };
 
-    if (!uid || (c->state != RT_CONTAINER_CREATED && c->state != RT_CONTAINER_RUNNING))
+    if (c->state != RT_CONTAINER_CREATED && c->state != RT_CONTAINER_RUNNING)
         return;
     if (u && !u->has_succeeded && cpuset_count(&u->cpus))
         seen.resources.cpuset_cpus = ""; /* The last request may or may not have taken effect. */
@@ -185,22 +184,29 @@ static void enforce_container(struct pinning *p, const struct rt_container *c, s
     block_pods_behind(p, c, u, blocked);
 }
 
-void pinning_enforce(struct pinning *p)
+static void enforce_pod(struct pinning *p, const char *uid, struct arena *arena, struct map *blocked)
 {
-    const struct rt_container_list list = p->opts.containers->ops->list(p->opts.containers, NULL);
-    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
-    AUTO(map_done) struct map blocked = MAP_INIT;
+    const struct rt_container_list list = p->opts.containers->ops->list(p->opts.containers, uid);
     AUTO(free) const struct rt_container **all = xcalloc(list.len + 1, sizeof(const struct rt_container *));
-    struct cpuset_update *u;
-    struct pinned_pod *pod;
-    const char *key;
 
     for (size_t i = 0; i < list.len; i++) /* A call to the runtime may invalidate its list. */
         all[i] = rt_container_ref(list.items[i]);
     for (size_t i = 0; i < list.len; i++) {
-        enforce_container(p, all[i], arena, &blocked);
+        enforce_container(p, uid, all[i], arena, blocked);
         rt_container_unref(all[i]);
     }
+}
+
+void pinning_enforce(struct pinning *p)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    AUTO(map_done) struct map blocked = MAP_INIT;
+    struct cpuset_update *u;
+    struct pinned_pod *pod;
+    const char *key;
+
+    for (size_t i = 0; (key = p->opts.containers->ops->next_pod(p->opts.containers, &i));)
+        enforce_pod(p, key, arena, &blocked);
     map_each_entry(key, u, &p->updates) {
         const bool is_over = !TAKE(u->is_needed, false) && !u->in_flight;
 

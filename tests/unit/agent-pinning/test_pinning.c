@@ -19,7 +19,7 @@ static struct {
     struct arena *arena;
     struct config config;
     struct pinning *pinning;
-    const struct rt_container *containers[PODS], *listed[PODS];
+    const struct rt_container *containers[PODS];
     enum pod_liveness liveness[PODS];
     struct rt_call calls[PODS];
     struct rt_resources requests[PODS];
@@ -29,13 +29,14 @@ static struct {
 
 static struct rt_container_list bed_list(struct rt_containers *s, const char *uid)
 {
-    size_t len = 0;
+    (void)s;
+    return (struct rt_container_list){ &bed.containers[*uid - 'a'], bed.containers[*uid - 'a'] != NULL };
+}
 
-    (void)s, (void)uid;
-    for (size_t i = 0; i < PODS; i++)
-        if (bed.containers[i])
-            bed.listed[len++] = bed.containers[i];
-    return (struct rt_container_list){ bed.listed, len };
+static const char *bed_next_pod(struct rt_containers *s, size_t *i)
+{
+    (void)s;
+    return *i < PODS ? uids[(*i)++] : NULL;
 }
 
 static struct rt_op *bed_update(struct rt_containers *s, const char *id, const struct rt_resources *r,
@@ -106,7 +107,7 @@ static void bed_stop_agent(void)
 
 static void bed_restart(const char *flags)
 {
-    static const struct rt_containers_ops ops = { .list = bed_list, .update_resources = bed_update };
+    static const struct rt_containers_ops ops = { .list = bed_list, .next_pod = bed_next_pod, .update_resources = bed_update };
     static struct rt_containers containers = { &ops };
     const struct pinning_opts opts = { .config = &bed.config,
                                        .containers = &containers,
@@ -175,8 +176,7 @@ static enum pinning_result bed_request(size_t pod, const char *containers, bool 
 
 static void bed_create(size_t pod, enum rt_container_state state)
 {
-    const struct json_pair label = { RT_LABEL_POD_UID, uids[pod] };
-    struct rt_container c = { .id = uids[pod], .name = "c0", .state = state, .labels = { &label, 1 } };
+    struct rt_container c = { .id = uids[pod], .name = "c0", .state = state };
 
     pinning_fill_cpuset(&bed.pinning->port, uids[pod], c.name, bed.arena, &c.resources);
     (void)rt_container_renew(&bed.containers[pod], &c);
