@@ -7,6 +7,7 @@ machine=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=../support/processes.sh
 source "$machine/../support/processes.sh"
 address=10.77.0.2
+machine_layout=(-smp 2) # A test may replace these options for QEMU's CPUs and NUMA nodes.
 
 # machine_begin PACKAGES SUITE : a test's cluster in $S, and the machine's files in $disk; both go at its end
 machine_begin() {
@@ -94,9 +95,9 @@ machine_start() {
 	ip -n "${NETNS##*/}" link set box0 master node0 up
 	cp --sparse=always --reflink=auto "$image/disk" "$S/disk"
 	# A kernel patches its own code when it boots, loads a module or enables its first CPU quota. QEMU before 8.1 can then go on
-	# running the old translation on another thread, and the guest panics or hangs. One thread therefore emulates both CPUs.
+	# running the old translation on another thread, and the guest panics or hangs. One thread therefore emulates all CPUs.
 	process_start "$S" box nsenter --net="$NETNS" -- "${emulator[@]}" -accel tcg,thread=single,tb-size=512 \
-		-smp 2 -m "${MEMORY:-2048}" -nodefaults -no-user-config -display none -kernel "$image/kernel" -initrd "$image/initrd" \
+		"${machine_layout[@]}" -m "${MEMORY:-2048}" -nodefaults -no-user-config -display none -kernel "$image/kernel" -initrd "$image/initrd" \
 		-append "console=$console root=/dev/vda quiet net.ifnames=0 ${KERNEL_ARGUMENTS-}" -serial "file:$S/console" -device virtio-rng-pci -rtc base=utc \
 		-drive "file=$S/disk,format=raw,if=virtio,cache=unsafe" -drive "file=$S/files.tar,format=raw,if=virtio,readonly=on" \
 		-netdev tap,id=wire,ifname=box0,script=no,downscript=no -device virtio-net-pci,netdev=wire,romfile=
