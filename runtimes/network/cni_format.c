@@ -416,7 +416,7 @@ int cni_result_addresses(const char *text, size_t len, struct arena *arena, stru
     return 0;
 }
 
-/* Omits the middle of a long text, because a chain of wrapped errors ends with the cause. UTF-8 sequences stay whole. */
+/* Omits the middle of a long text, because a chain of wrapped errors ends with the cause. Characters stay whole. */
 static const char *shorten_message(const char *text, size_t len, size_t max_bytes, struct arena *arena)
 {
     static const char gap[] = " [...] ";

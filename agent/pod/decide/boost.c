@@ -27,11 +27,6 @@ int64_t boost_duration_ms(const struct k8s_pod *pod, const struct container_ref 
     return ns / NS_PER_MS < max_ms ? ns / NS_PER_MS : max_ms;
 }
 
-bool boost_was_granted(const struct rt_container *run)
-{
-    return json_map_get(&run->annotations, BOOST_ANNOTATION) != NULL;
-}
-
 /* The record's start time is preferred, because a change of the wall clock does not affect it. rec may be NULL. */
 static int64_t boost_deadline_ns(const struct rt_container *run, const struct container_record *rec,
                                  int64_t duration_ms, const struct now *now)
@@ -51,8 +46,8 @@ static bool boost_check_run(const struct boost_input *in, const struct rt_contai
     const struct container_record *rec = pod_record_container(in->record, run->name);
     struct container_ref ref;
 
-    if ((run->state != RT_CONTAINER_CREATED && run->state != RT_CONTAINER_RUNNING) || !boost_was_granted(run) ||
-        run->resources.cpu_quota_us > 0 || !containers_find(in->pod, run->name, &ref))
+    if ((run->state != RT_CONTAINER_CREATED && run->state != RT_CONTAINER_RUNNING) || run->resources.cpu_quota_us > 0 ||
+        !containers_find(in->pod, run->name, &ref))
         return false;
     const struct compute limit = container_compute(in->pod, &ref, in->facts);
     const int64_t duration_ms = boost_duration_ms(in->pod, &ref, in->max_ms, NULL);
@@ -88,8 +83,8 @@ struct boost_step boost_next_step(const struct boost_input *in)
     struct boost_step step = { .run = NULL };
     bool is_boosted = false;
 
-    for (size_t i = 0; i < in->runs.len && !step.run; i++)
-        is_boosted = boost_check_run(in, in->runs.items[i], &step) || is_boosted;
+    for (size_t i = 0; i < in->runs_len && !step.run; i++)
+        is_boosted = boost_check_run(in, in->runs[i], &step) || is_boosted;
     if (step.run || limit.cpu_quota_us < 0)
         return step;
     /* A change from one quota to another is left to the resize. */

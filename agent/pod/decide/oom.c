@@ -16,7 +16,7 @@ static long long rounded_mebibytes(int64_t bytes)
     return (bytes / (int64_t)(MIB / 2) + 1) / 2;
 }
 
-/* The systemd cgroup driver writes the dashes of a UID as underscores, so only the part before the first one is used. */
+/* The systemd cgroup driver writes the dashes of a UID as underscores, so only its first part is used. */
 static const char *limit_owner(const struct oom_kill *kill, const char *pod_uid, const char *container_id)
 {
     AUTO(free) char *pod = xasprintf("pod%.*s", (int)strcspn(pod_uid, "-"), pod_uid);

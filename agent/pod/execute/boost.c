@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "rt/annotations.h"
 #include "worker.h"
 
 enum { BOOST_RETRY_S = 2, BOOST_FAILURES_MAX = 15 };
@@ -40,7 +41,7 @@ void boost_configure(struct pod_call *call, const struct container_ref *c, struc
         boost_report(call, WORD_BOOST_REFUSED, err.msg);
     if (duration_ms <= 0)
         return;
-    json_map_set(&config->annotations, BOOST_ANNOTATION, "true", call->arena);
+    json_map_set(&config->annotations, RT_ANNOTATION_BOOST, "true", call->arena);
     if (!arena_failed(call->arena))
         config->resources.cpu_quota_us = -1;
 }
@@ -114,6 +115,11 @@ static void boost_start_step(struct pod_worker *w, const struct boost_step *step
     }
 }
 
+static bool boost_was_granted(const struct rt_container *run)
+{
+    return json_map_get(&run->annotations, RT_ANNOTATION_BOOST) != NULL;
+}
+
 int64_t boost_reconcile(struct pod_worker *w, const struct pod_observed *seen, const struct now *now)
 {
     struct rt_containers *containers = w->all->ports->runtime->containers;
@@ -127,7 +133,13 @@ int64_t boost_reconcile(struct pod_worker *w, const struct pod_observed *seen, c
         return boost->retry_boot_ns;
     const struct rt_sandbox_list sandboxes = observe_sandboxes(w);
     const struct rt_sandbox *sandbox = sandboxes.len ? &sandboxes.items[0] : NULL;
+    const struct rt_container_list all = containers->ops->list(containers, w->record->uid);
+    AUTO(free) const struct rt_container **runs = xcalloc(all.len + 1, sizeof(const struct rt_container *));
+    size_t runs_len = 0;
 
+    for (size_t i = 0; i < all.len; i++)
+        if (boost_was_granted(all.items[i]))
+            runs[runs_len++] = all.items[i];
     /* A previous agent may have been killed between a write and its record, so the quota starts as unknown. */
     if (boost->pod_quota_us && sandbox && sandbox->resources.cpu_quota_us)
         boost->pod_quota_us = sandbox->resources.cpu_quota_us;
@@ -135,7 +147,8 @@ int64_t boost_reconcile(struct pod_worker *w, const struct pod_observed *seen, c
     const struct boost_step step = boost_next_step(&(struct boost_input){
         .pod = worker_pod(w),
         .record = w->record,
-        .runs = containers->ops->list(containers, w->record->uid),
+        .runs = runs,
+        .runs_len = runs_len,
         .pod_quota_us = boost->pod_quota_us,
         .facts = &facts,
         .max_ms = w->all->settings->max_boost_ms,

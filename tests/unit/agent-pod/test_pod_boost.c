@@ -69,7 +69,6 @@ static const struct {
 
 FACT(the_quotas_follow_the_state_of_the_run)
 {
-    static const struct json_pair granted = { BOOST_ANNOTATION, "true" };
     static const struct compute_facts facts;
 
     for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
@@ -80,14 +79,13 @@ FACT(the_quotas_follow_the_state_of_the_run)
             .state = steps[i].state,
             .created_wall_ns = fixture_now(0).wall_ns,
             .resources.cpu_quota_us = steps[i].quota_us,
-            .annotations = { .items = &granted, .len = 1 },
         });
 
         use_annotations(steps[i].annotations);
         record_run(&scene.record->containers[0].current, run);
         scene.record->containers[0].health.probes[PROBE_READINESS] = steps[i].is_ready ? PROBE_PASSED : PROBE_FAILED;
         const struct boost_step step = boost_next_step(
-            &(struct boost_input){ scene.pod, scene.record, { &run, 1 }, steps[i].pod_quota_us, &facts, 60000, now });
+            &(struct boost_input){ scene.pod, scene.record, &run, 1, steps[i].pod_quota_us, &facts, 60000, now });
         const long long wait_ms = step.wake_boot_ns ? (step.wake_boot_ns - now.boot_ns) / NS_PER_MS : 0;
         AUTO(free)
         char *text = xasprintf("%s %lld %lld", step.run ? step.cause : "pod", (long long)step.to.cpu_quota_us, wait_ms);

@@ -2,28 +2,28 @@
 /*
  * boost.h - the startup CPU boost: a container has no CPU quota until it is ready. Pure.
  *
- * A boosted run is created without a quota, and with BOOST_ANNOTATION among its own annotations. It is boosted until it
+ * A boosted run is created without a quota, and with RT_ANNOTATION_BOOST among its annotations. It is boosted until it
  * gets a quota. The runtime stores both facts, so the pod's record has none, and a run is never boosted a second time.
  */
 #pragma once
 
+#include "base/err.h"
 #include "decide/record.h"
 #include "decide/resources.h"
-#include "rt/annotations.h"
-#include "rt/runtime.h"
 
-#define BOOST_ANNOTATION       RT_ANNOTATION_BOOST              /* A pod requests the boost with the same key. */
+#define BOOST_ANNOTATION       "oarsman.dev/startup-cpu-boost"
 #define BOOST_CONTAINER_PREFIX "startup-cpu-boost.oarsman.dev/" /* The container's name follows. */
 
 /* Returns the longest boost that the container may have, 0 if it requests none, or an error. */
 int64_t boost_duration_ms(const struct k8s_pod *pod, const struct container_ref *c, int64_t max_ms, struct err *err);
-bool boost_was_granted(const struct rt_container *run);
 
 struct boost_input {
     const struct k8s_pod *pod;
     const struct pod_record *record;
-    struct rt_container_list runs; /* These come from the runtime, because the record lags during a postStart hook. */
-    int64_t pod_quota_us;          /* of the pod's cgroup; 0 if unknown */
+    /* The runs with that annotation come from the runtime, because the record lags during a postStart hook. */
+    const struct rt_container *const *runs;
+    size_t runs_len;
+    int64_t pod_quota_us; /* of the pod's cgroup; 0 if unknown */
     const struct compute_facts *facts;
     int64_t max_ms;
     struct now now;
