@@ -32,6 +32,7 @@
 #include "leftovers/leftovers.h"
 #include "logs/deleted_logs.h"
 #include "network/collect.h"
+#include "pinning/pinning.h"
 #include "refs/refs.h"
 
 #define DEFAULT_STATE_DIR "/var/lib/oarsman"
@@ -239,6 +240,7 @@ static void clear_node(const struct config *config)
                                           "/plugins",
                                           "" };
 
+    (void)pinning_remove_files(config, NULL);
     state_file_remove(devices);
     state_file_remove(range);
     certificate_forget_self_signed(certificates);

@@ -43,7 +43,9 @@ static size_t list_cpu_ids(const struct cpuset *cpus, struct arena *arena, const
     int64_t *ids = arena_alloc(arena, (cpuset_count(cpus) + 1) * sizeof(*ids));
     size_t len = 0;
 
-    cpuset_each(cpu, cpus) if (ids) ids[len++] = cpu;
+    cpuset_each(cpu, cpus)
+        if (ids)
+            ids[len++] = cpu;
     *ret = ids;
     return len;
 }

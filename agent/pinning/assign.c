@@ -92,8 +92,7 @@ static void describe_cpus_as_pool(const struct assigner *a, struct device_pool *
     const struct topology *t = a->ledger.topology;
 
     ret->len = 0;
-    nodes_each(id, t->nodes)
-    {
+    nodes_each(id, t->nodes) {
         const struct cpuset cpus = cpus_in_nodes(t, &t->cpus, NODE_BIT(id));
 
         if (cpuset_count(&cpus))
@@ -130,8 +129,7 @@ static enum hint_fit memory_fit(const void *user, uint64_t nodes)
     for (enum memory_type type = 0; type < MEMORY_TYPES; type++) {
         int64_t total = 0, available = 0;
 
-        nodes_each(id, d->bytes[type] ? nodes : 0)
-        {
+        nodes_each(id, d->bytes[type] ? nodes : 0) {
             total += l->node[id].allocatable[type];
             available += l->node[id].free[type] + d->assigner->reusable_bytes[id][type];
             if (l->node[id].group && l->node[id].group != nodes)

@@ -15,7 +15,8 @@ struct cpuset cpus_units(const struct topology *t, const struct cpuset *cpus, en
 {
     struct cpuset units = CPUSET_EMPTY;
 
-    cpuset_each(cpu, cpus) cpuset_add(&units, t->units[cpu][level]);
+    cpuset_each(cpu, cpus)
+        cpuset_add(&units, t->units[cpu][level]);
     return units;
 }
 
@@ -24,7 +25,9 @@ struct cpuset cpus_in_units(const struct topology *t, const struct cpuset *cpus,
 {
     struct cpuset members = CPUSET_EMPTY;
 
-    cpuset_each(cpu, cpus) if (cpuset_has(units, t->units[cpu][level])) cpuset_add(&members, cpu);
+    cpuset_each(cpu, cpus)
+        if (cpuset_has(units, t->units[cpu][level]))
+            cpuset_add(&members, cpu);
     return members;
 }
 
@@ -108,10 +111,10 @@ static struct ranked_unit *picker_rank(const struct cpu_picker *p, enum cpu_leve
     struct cpuset listed = CPUSET_EMPTY;
     size_t len = 0;
 
-    cpuset_each(cpu, &p->free) for (enum cpu_level l = 0; l < CPU_LEVELS; l++)
-        free_cpus[l][p->topology->units[cpu][l]]++;
     cpuset_each(cpu, &p->free)
-    {
+        for (enum cpu_level l = 0; l < CPU_LEVELS; l++)
+            free_cpus[l][p->topology->units[cpu][l]]++;
+    cpuset_each(cpu, &p->free) {
         const uint16_t *of_cpu = p->topology->units[cpu];
 
         if (cpuset_has(&listed, of_cpu[level]))
@@ -197,7 +200,9 @@ static unsigned emptiest_node(const struct ranked_unit *nodes, const unsigned *s
 {
     unsigned best = nodes_next(candidates, 0);
 
-    nodes_each(i, candidates) if (nodes[i].free - shares[i] > nodes[best].free - shares[best]) best = i;
+    nodes_each(i, candidates)
+        if (nodes[i].free - shares[i] > nodes[best].free - shares[best])
+            best = i;
     return best;
 }
 

@@ -166,7 +166,8 @@ static void block_pods_behind(struct pinning *p, const struct rt_container *c, c
     }
 }
 
-static void enforce_container(struct pinning *p, const char *uid, const struct rt_container *c, struct arena *arena, struct map *blocked)
+static void enforce_container(struct pinning *p, const char *uid, const struct rt_container *c, struct arena *arena,
+                              struct map *blocked)
 {
     struct cpuset_update *u = map_get(&p->updates, c->id);
     struct rt_container seen = *c;

@@ -82,7 +82,9 @@ static uint64_t hint_cost(const struct topology *t, uint64_t nodes, unsigned tar
     const unsigned width = nodes_count(nodes);
     uint64_t cost = (uint64_t)(width <= target ? target - width : width) << 32;
 
-    nodes_each(from, by_distance ? nodes : 0) nodes_each(to, nodes) cost += t->node[from].distances[to];
+    nodes_each(from, by_distance ? nodes : 0)
+        nodes_each(to, nodes)
+            cost += t->node[from].distances[to];
     return cost;
 }
 

@@ -10,7 +10,8 @@
 static void write_node_ids(struct json_writer *w, const char *key, uint64_t nodes)
 {
     json_write_key_array(w, key);
-    nodes_each(id, nodes) json_write_int(w, id);
+    nodes_each(id, nodes)
+        json_write_int(w, id);
     json_write_end(w);
 }
 
@@ -114,7 +115,8 @@ void memory_manager_state_encode(const struct pinning *p, struct buf *out)
     json_write_object(&w);
     json_write_key_string(&w, "policyName", "Static");
     json_write_key_object(&w, "machineState");
-    nodes_each(id, p->topology.nodes) write_node_state(&w, p, id);
+    nodes_each(id, p->topology.nodes)
+        write_node_state(&w, p, id);
     json_write_end(&w);
     write_state_entries(&w, p, true);
     json_write_end(&w);

@@ -32,21 +32,20 @@ void ledger_init(struct ledger *l, const struct topology *t, const struct pinnin
     if (!cpuset_count(&l->reserved)) /* One CPU must remain for the shared pool, even if all listed ones are gone. */
         l->reserved = cpus_choose(t, policy, &t->cpus, policy->reserved_count ? policy->reserved_count : 1);
     l->free = cpuset_difference(&t->cpus, &l->reserved);
-    nodes_each(id, t->memory_nodes) for (enum memory_type type = 0; type < MEMORY_TYPES; type++)
-    {
-        const int64_t bytes = t->node[id].total_bytes[type] - policy->reserved_bytes[id][type] -
-                              (type == MEMORY_REGULAR ? t->node[id].huge_bytes : 0);
+    nodes_each(id, t->memory_nodes)
+        for (enum memory_type type = 0; type < MEMORY_TYPES; type++) {
+            const int64_t bytes = t->node[id].total_bytes[type] - policy->reserved_bytes[id][type] -
+                                  (type == MEMORY_REGULAR ? t->node[id].huge_bytes : 0);
 
-        l->node[id].allocatable[type] = l->node[id].free[type] = bytes > 0 ? bytes : 0;
-    }
+            l->node[id].allocatable[type] = l->node[id].free[type] = bytes > 0 ? bytes : 0;
+        }
 }
 
 static bool ledger_charge_memory(struct ledger *l, const struct container_assignment *c)
 {
     if (c->memory_nodes & ~l->topology->memory_nodes)
         return false;
-    nodes_each(id, c->memory_nodes)
-    {
+    nodes_each(id, c->memory_nodes) {
         if (l->node[id].group && l->node[id].group != c->memory_nodes)
             return false;
         l->node[id].group = c->memory_nodes;
@@ -54,8 +53,7 @@ static bool ledger_charge_memory(struct ledger *l, const struct container_assign
     for (size_t type = 0; type < c->charged.len; type++) {
         int64_t rest = c->charged.items[type];
 
-        nodes_each(id, c->memory_nodes)
-        {
+        nodes_each(id, c->memory_nodes) {
             const int64_t bytes = rest < l->node[id].free[type] ? rest : l->node[id].free[type];
 
             l->node[id].free[type] -= bytes;
@@ -85,7 +83,9 @@ bool ledger_charge(struct ledger *l, const struct pod_assignment *a)
 void ledger_confine(struct ledger *l, uint64_t nodes)
 {
     l->free = cpus_in_nodes(l->topology, &l->free, nodes);
-    nodes_each(id, ~nodes) for (enum memory_type type = 0; type < MEMORY_TYPES; type++) l->node[id].free[type] = 0;
+    nodes_each(id, ~nodes)
+        for (enum memory_type type = 0; type < MEMORY_TYPES; type++)
+            l->node[id].free[type] = 0;
 }
 
 /* An empty cpuset would mean all CPUs, including the exclusive ones. So a strict reservation yields in that case. */

@@ -115,8 +115,7 @@ void pinning_write_metrics(const struct pinning *p, struct buf *out)
         buf_printf(out, "%s %llu\n", metrics[i].name, metrics[i].value);
     }
     metric_head(out, per_node, "gauge", "Exclusive CPUs by NUMA node.");
-    nodes_each(id, p->topology.nodes)
-    {
+    nodes_each(id, p->topology.nodes) {
         const struct cpuset cpus = cpus_in_nodes(&p->topology, &exclusive, NODE_BIT(id));
         AUTO(free) char *name = xasprintf("%u", id);
 

@@ -98,8 +98,9 @@ static void pinning_fit_policy(struct pinning *p)
     if (*missing_text)
         log_warn(LOG_MODULE, "reservedSystemCPUs has CPUs that are offline or outside the pods' cpuset", "cpus=%s",
                  missing_text);
-    nodes_each(id, ~p->topology.memory_nodes) if (p->policy.reserved_bytes[id][MEMORY_REGULAR])
-        log_warn(LOG_MODULE, "reservedMemory names a NUMA node without memory", "node=%u", id);
+    nodes_each(id, ~p->topology.memory_nodes)
+        if (p->policy.reserved_bytes[id][MEMORY_REGULAR])
+            log_warn(LOG_MODULE, "reservedMemory names a NUMA node without memory", "node=%u", id);
 }
 
 struct topology_refresh {

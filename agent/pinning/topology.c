@@ -74,8 +74,7 @@ static int read_cpu_unit(const char *dir, const char *file, uint16_t *unit, stru
 static int read_cpu_units(const char *system_dir, struct topology *t, struct err *err)
 {
     memset(t->units, 0, sizeof(t->units));
-    cpuset_each(cpu, &t->cpus)
-    {
+    cpuset_each(cpu, &t->cpus) {
         AUTO(free) char *dir = xasprintf("%s/cpu/cpu%u", system_dir, cpu);
         uint16_t *units = t->units[cpu];
 
@@ -139,9 +138,11 @@ static int read_numa_node(const char *system_dir, unsigned id, uint64_t online, 
 
     if (sysfs_read_list(dir, "cpulist", &cpus, err) < 0 || sysfs_read(dir, "distance", &distances, err) < 0)
         return err->code;
-    cpuset_each(cpu, &cpus) t->units[cpu][LEVEL_NODE] = (uint16_t)id;
+    cpuset_each(cpu, &cpus)
+        t->units[cpu][LEVEL_NODE] = (uint16_t)id;
     const char *next = buf_str(&distances);
-    nodes_each(other, online) t->node[id].distances[other] = (uint8_t)sysfs_next_number(&next);
+    nodes_each(other, online)
+        t->node[id].distances[other] = (uint8_t)sysfs_next_number(&next);
     return t->memory_nodes & NODE_BIT(id) ? read_node_memory(dir, pages_dir, &t->node[id], err) : 0;
 }
 
@@ -157,7 +158,9 @@ static int read_numa_nodes(const char *system_dir, struct topology *t, struct er
         return r;
     if (cpuset_next(&online, NUMA_NODES_MAX) < CPUSET_MAX)
         return err_set(err, -ENOTSUP, "the machine has a NUMA node with an ID above %d", NUMA_NODES_MAX - 1);
-    nodes_each(id, online.words[0]) if (read_numa_node(system_dir, id, online.words[0], t, err) < 0) return err->code;
+    nodes_each(id, online.words[0])
+        if (read_numa_node(system_dir, id, online.words[0], t, err) < 0)
+            return err->code;
     return 0;
 }
 
@@ -176,7 +179,8 @@ int topology_read(const char *system_dir, const char *cpuset_dir, struct topolog
     t->nodes = t->memory_nodes = mems.words[0];
     if ((!has_same_cpus && read_cpu_units(system_dir, t, err) < 0) || read_numa_nodes(system_dir, t, err) < 0)
         return err->code;
-    cpuset_each(cpu, &t->cpus) t->nodes |= NODE_BIT(t->units[cpu][LEVEL_NODE]);
+    cpuset_each(cpu, &t->cpus)
+        t->nodes |= NODE_BIT(t->units[cpu][LEVEL_NODE]);
     err_clear(err);
     return 0;
 }

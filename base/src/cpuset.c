@@ -53,8 +53,7 @@ char *cpuset_format(const struct cpuset *set)
 {
     struct buf text = BUF_TEXT;
 
-    cpuset_each(id, set)
-    {
+    cpuset_each(id, set) {
         if (id == 0 || !cpuset_has(set, id - 1))
             buf_printf(&text, "%s%u", text.len ? "," : "", id);
         else if (id + 1 == CPUSET_MAX || !cpuset_has(set, id + 1))

@@ -10,7 +10,7 @@ foreach(behaviour workloads logs metrics autoscaling streaming restart probes ho
     joining-network csi-corners csi-recovery csi-takeover
     default-handler missing-programs damage full-start recovery
     image-access image-sources pod-certificates rotation skew volume-changes
-    extensions health hung-mounts stale-mounts storage-limits
+    extensions pinning wasm-pinning health hung-mounts stale-mounts storage-limits
     admission resize scale weights shutdown runtimeclass scheduler wasm wasm-exit
     wasm-formats wasm-mixed wasm-http wasm-sdks wasm-attack wasm-workloads address autonomy)
   add_test(NAME cluster_${behaviour} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/${behaviour})
@@ -53,7 +53,7 @@ set_tests_properties(cluster_damage PROPERTIES TIMEOUT 1800)
 
 set_tests_properties(cluster_wasm-attack cluster_wasm-sdks PROPERTIES TIMEOUT 600) # they wait for compilations
 set_tests_properties(cluster_wasm cluster_wasm-exit cluster_wasm-formats cluster_wasm-mixed cluster_wasm-http cluster_wasm-sdks
-  cluster_wasm-attack cluster_wasm-workloads PROPERTIES RESOURCE_LOCK compiler) # some count the machine's compilations
+  cluster_wasm-attack cluster_wasm-pinning cluster_wasm-workloads PROPERTIES RESOURCE_LOCK compiler) # some count the machine's compilations
 
 # crash_test(NAME SAMPLE-STEP OPTION...): a sweep over all effects, and a sample of it.
 function(crash_test name step)

@@ -17,10 +17,10 @@ static struct topology *invent_topology(const struct machine_shape *shape)
         t->units[cpu][LEVEL_SOCKET] = (uint16_t)(core * shape->sockets / shape->cores);
     }
     t->nodes = t->memory_nodes = NODE_BIT(shape->nodes) - 1;
-    nodes_each(id, t->nodes)
-    {
+    nodes_each(id, t->nodes) {
         t->node[id] = (struct topology_node){ .total_bytes = { 10 * GIB, 0, 2 * GIB }, .huge_bytes = 2 * GIB };
-        nodes_each(other, t->nodes) t->node[id].distances[other] = id == other ? 10 : id % 2 == other % 2 ? 15 : 30;
+        nodes_each(other, t->nodes)
+            t->node[id].distances[other] = id == other ? 10 : id % 2 == other % 2 ? 15 : 30;
     }
     return t;
 }

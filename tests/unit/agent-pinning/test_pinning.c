@@ -107,7 +107,9 @@ static void bed_stop_agent(void)
 
 static void bed_restart(const char *flags)
 {
-    static const struct rt_containers_ops ops = { .list = bed_list, .next_pod = bed_next_pod, .update_resources = bed_update };
+    static const struct rt_containers_ops ops = { .list = bed_list,
+                                                  .next_pod = bed_next_pod,
+                                                  .update_resources = bed_update };
     static struct rt_containers containers = { &ops };
     const struct pinning_opts opts = { .config = &bed.config,
                                        .containers = &containers,
