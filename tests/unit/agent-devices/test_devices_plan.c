@@ -43,6 +43,34 @@ FACT(a_claim_waits_only_for_an_exclusive_device_whose_pods_are_ending)
     }
 }
 
+FACT(a_plugin_chooses_among_the_aligned_devices_if_they_suffice)
+{
+    static const struct numa_node nodes[] = { { 0 }, { 1 } };
+    static const char *const ids[] = { "a", "b", "c", "d" }, *const favourites[] = { "c", "a", "d" };
+    static const char *const expected[] = { "d", "db", "bdc" }; /* Node 1 has b and d. */
+    const struct allocation_record record = { "pod", "c", .resource = "a/b" };
+    const struct allocation_holder self = { &record, POD_ACTIVE };
+    const struct device_ids preferred = { { favourites, ARRAY_LEN(favourites) } };
+    struct plugin_device devices[ARRAY_LEN(ids)];
+    struct inventory all = { devices, ARRAY_LEN(ids), ARRAY_LEN(ids), MAP_INIT };
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+
+    for (size_t i = 0; i < ARRAY_LEN(ids); i++) {
+        devices[i] = (struct plugin_device){ ids[i], "Healthy", { { &nodes[i % 2], 1 } } };
+        (void)map_put(&all.by_id, ids[i], &devices[i]);
+    }
+    for (size_t count = 1; count <= ARRAY_LEN(expected); count++) {
+        const struct selection_input in = { &all, &self, 1, .count = count, .preferred = &preferred, .affinity = 2 };
+        struct selection s;
+
+        assert_int_equal(allocation_select(&in, arena, &s, NULL), 0);
+        assert_int_equal(s.ids.len, count);
+        for (size_t i = 0; i < count; i++)
+            assert_int_equal(s.ids.items[i][0], expected[count - 1][i]);
+    }
+    map_done(&all.by_id);
+}
+
 FACT(a_claim_with_admin_access_holds_up_no_other)
 {
     static const char *const pods[] = { "old" };
