@@ -489,7 +489,7 @@ static const char *const passed_on[] = {
 
 static struct json_map container_annotations(const struct translate_container_in *in, struct arena *arena)
 {
-    enum { OWN = 4 };
+    enum { OWN = 5 };
     const struct k8s_container *c = in->ref.spec;
     const struct json_map *plugged = &in->plugged.annotations;
     struct json_pair *items = arena_alloc(arena, (OWN + ARRAY_LEN(passed_on) + plugged->len) * sizeof(*items));
@@ -502,6 +502,8 @@ static struct json_map container_annotations(const struct translate_container_in
                                        str_or(c->termination_message_path, TERMINATION_PATH) };
     items[len++] = (struct json_pair){ "io.kubernetes.container.terminationMessagePolicy",
                                        str_or(c->termination_message_policy, "File") };
+    items[len++] = (struct json_pair){ "io.kubernetes.pod.terminationGracePeriod",
+                                       arena_printf(arena, "%lld", (long long)spec_grace_ms(in->pod) / 1000) };
     for (size_t i = 0; i < ARRAY_LEN(passed_on); i++) {
         const char *value = json_map_get(&in->pod->metadata.annotations, passed_on[i]);
         if (value)

@@ -102,12 +102,12 @@ FACT(reasons_for_not_ready_are_the_kubelets)
         struct rt_health health;
         const char *message;
     } cases[] = {
-        { { true, NULL, false, "no networks found in /etc/cni/net.d" },
+        { { true, NULL, false, "no networks found in /etc/cni/net.d", false },
           "container runtime network not ready: NetworkReady=false reason:NetworkPluginNotReady message:Network plugin "
           "returns error: no networks found in /etc/cni/net.d" },
-        { { false, "conmon is gone", true, NULL },
+        { { false, "conmon is gone", true, NULL, false },
           "container runtime not ready: RuntimeReady=false reason:RuntimeNotReady message:conmon is gone" },
-        { { false, "a", false, "b" },
+        { { false, "a", false, "b", false },
           "[container runtime not ready: RuntimeReady=false reason:RuntimeNotReady message:a, container runtime network "
           "not ready: NetworkReady=false reason:NetworkPluginNotReady message:Network plugin returns error: b]" },
     };
@@ -241,4 +241,19 @@ FACT(a_stalled_agent_is_not_ready_and_gives_the_cause)
     assert_string_equal(condition(&s, "Ready")->status, "False");
     assert_string_equal(condition(&s, "Ready")->reason, "KubeletNotReady");
     assert_string_equal(condition(&s, "Ready")->message, "all workers are blocked");
+}
+
+FACT(a_reconnecting_runtime_keeps_a_node_ready_but_does_not_make_it_ready)
+{
+    static const struct k8s_node_status none;
+    struct node_status_in in = input(100);
+    struct k8s_node_status ready, after;
+    AUTO(arena_unref) struct arena *arena = arena_new(1000000);
+    node_status_build(&in, &none, arena, &ready);
+    in.health = (struct rt_health){ .lists_are_stale = true };
+    in.runtime_is_reconnecting = true;
+    node_status_build(&in, &ready, arena, &after);
+    assert_true(node_status_ready(&after));
+    node_status_build(&in, &none, arena, &after);
+    assert_false(node_status_ready(&after));
 }

@@ -589,7 +589,8 @@ FACT(few_annotations_of_a_pod_reach_its_containers)
         "'io.kubernetes.container.restartCount':'77','dev.oarsman.wasm.artifact':'/etc/shadow','other':'x'}},"
         "'spec':{'containers':[{'name':'a'}]}}");
     assert_int_equal(container(&in, &c, &skipped, NULL), 0);
-    assert_int_equal(c.annotations.len, 4 + 4);
+    assert_int_equal(c.annotations.len, 5 + 4);
+    assert_string_equal(json_map_get(&c.annotations, "io.kubernetes.pod.terminationGracePeriod"), "30");
     assert_string_equal(json_map_get(&c.annotations, "run.oci.handler"), "wasm-smart");
     assert_string_equal(json_map_get(&c.annotations, "module.wasm.image/variant"), "compat");
     assert_string_equal(json_map_get(&c.annotations, "wasm.oarsman.dev/allowed-hosts"), "a.example");
