@@ -39,7 +39,7 @@ static const char *list_if_changed(const char *current, const struct cpuset *wan
 }
 
 /*
- * Sets the lists that must change, and returns whether there are any. A list is undone only if an earlier policy has set
+ * Sets the lists that must change, and returns whether there are any. A list is undone only if an old policy has set
  * it. The memory of a running container is never confined further, because its pages may not fit into the new nodes.
  */
 static bool cpuset_changes(const struct pinning *p, const char *uid, const struct rt_container *c, struct arena *arena,

@@ -31,7 +31,7 @@ JSON_STRUCT(rt_user, RT_USER_FIELDS);
 
 /* 0 means: not set. -1: unlimited, of cpu_quota_us and memory_bytes; none at all, of huge pages, which a group alone
  * has. Only cgroup v2 has memory.high, memory.min, memory.low and a swap limit of its own; -1 removes them. Swap is
- * for containers, which get none unless it is set. The cpuset is for containers, too: lists such as "0-3,8", or NULL. */
+ * for containers, which get none unless it is set. So is the cpuset, whose fields are lists like "0-3,8", or NULL. */
 #define RT_RESOURCES_FIELDS(F)                                     \
     F(value, uint64_t, cpu_shares, "cpuShares", 0)                 \
     F(value, int64_t, cpu_quota_us, "cpuQuotaUs", 0)               \
