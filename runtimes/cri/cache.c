@@ -323,8 +323,11 @@ int cri_cache_check(struct cri_client *client, struct err *err)
 {
     const struct cri_entry *entry;
 
-    if (!list_empty(&client->cache.fetching))
-        return -EAGAIN;
+    /* The retries for a stuck container do not count, because they would delay all other pods. */
+    for (int kind = 0; kind < CRI_KIND_NR; kind++)
+        map_each(entry, &client->cache.entries[kind])
+            if (list_linked(&entry->fetch_node) && !entry->fetch_error)
+                return -EAGAIN;
     for (int kind = 0; kind < CRI_KIND_NR; kind++)
         map_each(entry, &client->cache.entries[kind])
             if (!entry->arena)

@@ -165,7 +165,7 @@ static void create_container_on_cleared(struct cri_task *t, const void *response
         t->kind->run(t);
 }
 
-/* A runtime reserves the name and attempt for the whole pod, so an unused container in an older sandbox is in the way. */
+/* A runtime reserves a name and attempt for the pod, so an unused container in an older sandbox is in the way. */
 static void create_container_begin(struct cri_task *t)
 {
     const struct cri_create_container_request *request = CONTAINER_TASK(t)->request;

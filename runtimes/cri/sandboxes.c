@@ -65,7 +65,7 @@ static void release_cgroup_work(struct cri_task *t)
     (void)cri_cgroup_remove(t->client->config.cgroups, &s->cgroup, s->cgroup_file, &t->err);
 }
 
-/* Removing a cgroup kills its processes, so it stays while any sandbox of ours or a ready one of another client exists. */
+/* Removing a cgroup kills its processes, so it stays for any sandbox of ours, and a ready one of another client. */
 static void release_cgroup_on_list(struct cri_task *t, const void *response)
 {
     const struct cri_list_pod_sandbox_response *list = response;
@@ -294,7 +294,7 @@ static struct rt_op *cri_op_remove_sandbox(struct rt_sandboxes *sandboxes, const
 
 /* ---- Resources ---- */
 
-/* The request only informs the runtime and its NRI plugins. As with the kubelet, its failure does not fail the resize. */
+/* The request only informs the runtime and its NRI plugins. As with the kubelet, its failure is ignored. */
 static void resize_sandbox_on_response(struct cri_task *t, const void *response)
 {
     (void)response;

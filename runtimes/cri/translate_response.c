@@ -28,7 +28,7 @@ bool cri_is_owned(const struct json_map *labels, const char *owner)
     return str_eq(json_map_get(labels, CRI_LABEL_OWNER), owner);
 }
 
-/* Leaves the result empty if the text is absent or invalid. The object must still be listed, so that it can be removed. */
+/* Leaves the result empty if the text is absent or invalid. The object is still listed, so that it can be removed. */
 static void decode_map_value(const struct json_map *map, const char *key, const struct json_type *type,
                              struct arena *arena, void *ret)
 {
