@@ -7,9 +7,11 @@
 #include "base/file.h"
 #include "base/proc.h"
 #include "cgroup/cgroup.h"
+#include "cgroup/slice.h"
 #include "contract_cri.h"
 #include "fact.h"
 #include "image/access.h"
+#include "pod_cgroup.h"
 
 #define WAIT_UNTIL(condition)                                                         \
     for (const int64_t end_ms = now_ms() + CRI_PATIENCE_MS; !(condition); turn(C, 5)) \
@@ -29,7 +31,6 @@ static struct outcome good(struct outcome o)
 
 static void begin(void)
 {
-    assert_non_null(getenv("CRI_CONTROL"));
     C = contract_begin();
     (void)good(pull(C, C->image));
 }
@@ -40,24 +41,13 @@ static void end(void)
 }
 ALL_FACTS(begin, end);
 
-static void setup(void)
-{
-    C->behave = behave_with_shell;
-    sandbox = good(sandbox_create(C, CONTRACT_POD, 0)).sandbox;
-}
-
-static void teardown(void)
-{
-    (void)good(sandbox_remove(C, sandbox.id));
-}
-EACH_FACT(setup, teardown);
-
 static void control_containerd(const char *verb)
 {
     const char *const argv[] = { getenv("CRI_CONTROL"), "containerd", verb, NULL };
     const struct proc_spec spec = { .path = argv[0], .argv = argv, .env = (const char *const *)environ };
     struct proc_exit exit;
 
+    assert_non_null(argv[0]);
     assert_int_equal(proc_run(&spec, CRI_PATIENCE_MS, NULL, NULL, &exit, NULL), 0);
     assert_int_equal(exit.code, 0);
 }
@@ -105,9 +95,33 @@ static struct outcome run_script(const char *id, const char *script, int64_t dea
 static bool has_pod_cgroup(const char *uid)
 {
     AUTO(free) char *path = xasprintf("%s/pod%s", C->cgroup_parent, uid);
+    AUTO(free)
+    char *full = cri_cgroup_full_path(cri_config.cgroups, &(struct cri_cgroup){ path, C->runtime->uses_slices });
 
-    return rt_cgroup_check(cri_config.cgroups, path, NULL) == 0;
+    return rt_cgroup_check(rt_cgroups_without_prefix(cri_config.cgroups, CLIENT->arena), full, NULL) == 0;
 }
+
+static uint64_t memory_limit_of(const char *cgroup)
+{
+    struct rt_cgroup_usage used;
+
+    assert_int_equal(rt_cgroup_usage(rt_cgroups_without_prefix(cri_config.cgroups, CLIENT->arena), cgroup, &used, NULL),
+                     0);
+    return used.memory_limit_bytes;
+}
+
+static void setup(void)
+{
+    C->behave = behave_with_shell;
+    sandbox = good(sandbox_create(C, CONTRACT_POD, 0)).sandbox;
+}
+
+static void teardown(void)
+{
+    (void)good(sandbox_remove(C, sandbox.id));
+    assert_false(has_pod_cgroup(CONTRACT_POD));
+}
+EACH_FACT(setup, teardown);
 
 /* ---- The runtime fails ---- */
 
@@ -267,8 +281,15 @@ FACT(a_resize_reaches_the_cgroup_and_survives_a_restart)
 {
     const struct seen_container c = running("a");
     const struct rt_resources changes[] = { { .memory_bytes = 64 * MIB }, { .cpuset_cpus = "0" } };
-    struct rt_cgroup_usage used;
+    const struct rt_resources of_pod = {
+        .memory_bytes = 96 * MIB, .cpu_shares = 512, .cpu_quota_us = 150000, .pids = 99
+    };
+    struct outcome resized = { .c = C };
+    const struct rt_call on_resized = call_nothing(&resized);
 
+    (void)C->runtime->sandboxes->ops->update_resources(C->runtime->sandboxes, sandbox.id, &of_pod, &on_resized);
+    outcome_wait(C, &resized);
+    assert_good(&resized);
     for (size_t i = 0; i < ARRAY_LEN(changes); i++) {
         struct outcome o = { .c = C };
         const struct rt_call call = call_nothing(&o);
@@ -282,9 +303,10 @@ FACT(a_resize_reaches_the_cgroup_and_survives_a_restart)
     assert_string_equal(seen(c.id).resources.cpuset_cpus, "0");
     assert_int_equal(good(run_script(c.id, "grep -x 'Cpus_allowed_list:.0' /proc/1/status", 0)).exec_code, 0);
     WAIT_UNTIL(CONTAINERS->ops->usage(CONTAINERS, c.id).reported.memory_usage_bytes > 0);
-    const char *cgroup = strstr(CONTAINERS->ops->usage(CONTAINERS, c.id).cgroup, C->cgroup_parent);
-    assert_int_equal(rt_cgroup_usage(cri_config.cgroups, cgroup, &used, NULL), 0);
-    assert_int_equal(used.memory_limit_bytes, 64 * MIB);
+    assert_int_equal(memory_limit_of(CONTAINERS->ops->usage(CONTAINERS, c.id).cgroup), 64 * MIB);
+    const struct rt_sandbox *pod = C->runtime->sandboxes->ops->list(C->runtime->sandboxes, CONTRACT_POD).items;
+    assert_int_equal(pod->resources.memory_bytes, 96 * MIB);
+    assert_int_equal(memory_limit_of(pod->cgroup), 96 * MIB);
     assert_true(path_exists(C->runtime->images_dir));
 }
 
