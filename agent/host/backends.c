@@ -75,6 +75,9 @@ static int open_cri_client(struct loop *loop, const struct config *config, const
         .systemd_cgroups = str_eq(config->cgroup_driver, "systemd"),
         .single_process_oom_kill = str_eq(config->single_process_oom_kill, "true"),
         .handlers = backend->handlers,
+        .pulls_max = config->serialize_image_pulls ? 1 : (unsigned)config->max_parallel_image_pulls,
+        .pulls_per_second = config->registry_pull_qps,
+        .pulls_burst = config->registry_burst,
     };
 
     return rt_cri_new(loop, &client, &backend->runtime, err);

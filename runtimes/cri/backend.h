@@ -4,6 +4,7 @@
 
 #include "base/grpc.h"
 #include "base/map.h"
+#include "base/rate_limit.h"
 #include "base/worker.h"
 #include "cri_client/client.h"
 #include "grants.h"
@@ -102,6 +103,8 @@ struct cri_client {
     struct cri_stats_poller stats;
     struct cri_streams streams;
     struct cri_grants grants;
+    struct rt_lane pull_lane;
+    struct rate_limit pull_rate;
     struct list tasks;
     struct map lanes;
     bool is_closing;
@@ -152,6 +155,7 @@ struct cri_task {
     unsigned retries;
 };
 
+extern const struct rt_call cri_background_call; /* It discards the result. */
 void *cri_task_new(struct cri_client *client, const struct cri_task_kind *kind, const char *id,
                    const struct rt_call *call); /* call may be NULL. */
 /* Tasks with the same lane name run in turn; NULL means no lane. A task whose err is set fails without running. */

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* client.c - creates and frees the backend. */
 #include <errno.h>
+#include <limits.h>
 #include <sys/un.h>
 
 #include "backend.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/http.h"
 #include "base/str.h"
@@ -116,6 +118,8 @@ static struct cri_client *cri_client_new(struct loop *loop, const struct rt_cri_
         .uses_slices = config->systemd_cgroups,
         .set_pod_cidrs = cri_monitor_set_pod_cidrs,
     };
+    rt_lane_init(&client->pull_lane, config->pulls_max ? config->pulls_max : UINT_MAX, NULL);
+    rate_limit_init(&client->pull_rate, config->pulls_per_second, config->pulls_burst, clock_boot_ms());
     list_init(&client->tasks);
     cri_streams_init(&client->streams, loop);
     cri_stats_init(client);
@@ -132,8 +136,7 @@ int rt_cri_new(struct loop *loop, const struct rt_cri_config *config, struct rt_
                        "CRI endpoint \"%s\": expected " UNIX_SCHEME " and an absolute path of at most 107 bytes",
                        config->endpoint);
     if (str_empty(config->owner) || !config->cgroups)
-        return err_set(err, -EINVAL, "CRI endpoint \"%s\": the backend needs a node name and cgroups",
-                       config->endpoint);
+        return err_set(err, -EINVAL, "CRI endpoint \"%s\": the backend needs an owner and cgroups", config->endpoint);
 
     struct cri_client *client = cri_client_new(loop, config, socket);
     int r = cri_cache_init(client, err);

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "backend.h"
+#include "base/clock.h"
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/state_file.h"
@@ -24,6 +25,8 @@ struct image_task {
     size_t auths_len, auth_index;
     bool for_pod, is_private, has_intent;
     enum cri_pull_outcome outcome;
+    struct rt_task slot; /* It holds a turn on the pull lane. */
+    struct loop_timer rate_delay;
 };
 #define IMAGE_TASK(task) container_of(task, struct image_task, t)
 #define IMAGE_KIND(...)                                                       \
@@ -265,10 +268,6 @@ static void pull_image_send(struct cri_task *t)
     struct cri_pull_image_request request = { .image = { t->id, t->id, p->handler } };
     struct cri_auth_config auth;
 
-    if (t->err.code) {
-        cri_task_finish(t);
-        return;
-    }
     if (credential) {
         auth = (struct cri_auth_config){
             .username = credential->username,
@@ -280,30 +279,68 @@ static void pull_image_send(struct cri_task *t)
         /* The credential is for this registry, and CRI-O could resolve a short name to another one. */
         request.image.image = p->reference;
     }
-    rt_task_give_turn(&t->task);
     p->outcome = CRI_PULL_UNKNOWN;
     effect("PullImage");
     cri_task_call(t, IMAGE_RPC("PullImage", cri_pull_image_request, cri_pull_image_response, 0), &request,
                   pull_image_on_response);
 }
 
+static void pull_slot_on_delay(struct loop_timer *timer)
+{
+    pull_image_send(&container_of(timer, struct image_task, rate_delay)->t);
+}
+
+static void pull_slot_on_turn(struct rt_task *slot)
+{
+    struct image_task *p = container_of(slot, struct image_task, slot);
+
+    loop_timer_start(&p->rate_delay, rate_limit_reserve(&p->t.client->pull_rate, clock_boot_ms(), INT64_MAX));
+}
+
+static void pull_slot_release(struct rt_task *slot)
+{
+    struct image_task *p = container_of(slot, struct image_task, slot);
+
+    if (loop_timer_running(&p->rate_delay))
+        rate_limit_give_back(&p->t.client->pull_rate);
+    loop_timer_stop(&p->rate_delay);
+}
+
+static void pull_slot_request(struct cri_task *t)
+{
+    struct image_task *p = IMAGE_TASK(t);
+
+    if (t->err.code) {
+        cri_task_finish(t);
+        return;
+    }
+    rt_task_give_turn(&t->task);
+    loop_timer_init(&p->rate_delay, t->client->loop, "CRI pull rate", pull_slot_on_delay);
+    (void)rt_task_init(&p->slot, t->client->loop, &cri_background_call, 0, pull_slot_release);
+    rt_task_start(&p->slot, &t->client->pull_lane, pull_slot_on_turn);
+}
+
 static void pull_image_begin(struct cri_task *t)
 {
     struct image_task *p = IMAGE_TASK(t);
 
-    if (!p->is_private || p->has_intent) {
+    if (p->slot.has_turn) { /* The connection was lost. */
         pull_image_send(t);
-        return;
+    } else if (p->is_private) {
+        p->has_intent = true;
+        cri_grants_begin_pull(&t->client->grants, p->reference);
+        write_grants_then(t, pull_slot_request);
+    } else {
+        pull_slot_request(t);
     }
-    p->has_intent = true;
-    cri_grants_begin_pull(&t->client->grants, p->reference);
-    write_grants_then(t, pull_image_send);
 }
 
 static void pull_image_cleanup(struct cri_task *t)
 {
-    const struct image_task *p = IMAGE_TASK(t);
+    struct image_task *p = IMAGE_TASK(t);
 
+    if (p->slot.lane)
+        rt_task_end(&p->slot, NULL, NULL);
     if (p->has_intent)
         cri_grants_end_pull(&t->client->grants, p->reference, p->outcome);
     if (p->has_intent || p->outcome == CRI_PULL_RECORDED)

@@ -89,6 +89,8 @@ static void cri_task_discard_result(void *user, const struct err *err, const voi
     (void)result;
 }
 
+const struct rt_call cri_background_call = { .done = cri_task_discard_result };
+
 /* The callers may have been freed already, so they get no result. */
 void cri_tasks_abandon(struct cri_client *client)
 {
@@ -153,12 +155,11 @@ bool cri_task_retry_if_busy(struct cri_task *t)
 void *cri_task_new(struct cri_client *client, const struct cri_task_kind *kind, const char *id,
                    const struct rt_call *call)
 {
-    static const struct rt_call background = { .done = cri_task_discard_result };
     struct arena *arena = arena_new(SIZE_MAX);
     struct cri_task *t = arena_alloc(arena, kind->bytes ? kind->bytes : sizeof(*t));
 
     *t = (struct cri_task){ .kind = kind, .client = client, .arena = arena, .id = arena_strdup(arena, str_or(id, "")) };
-    (void)rt_task_init(&t->task, client->loop, call ? call : &background, kind->bound_ms, cri_task_free);
+    (void)rt_task_init(&t->task, client->loop, call ? call : &cri_background_call, kind->bound_ms, cri_task_free);
     t->task.early = cri_task_on_early_report;
     loop_timer_init(&t->retry, client->loop, "CRI retry", cri_task_on_retry);
     list_push_back(&client->tasks, &t->node);

@@ -341,6 +341,31 @@ FACT(a_private_image_stays_private_if_the_agent_dies_after_its_pull)
 
 /* ---- Sharing ---- */
 
+FACT(serialized_pulls_take_turns_and_can_be_cancelled)
+{
+    const char *const names[] = { C->image, C->image, C->missing_image };
+    struct outcome pulls[ARRAY_LEN(names)] = { { .c = C } };
+    struct rt_op *ops[ARRAY_LEN(names)];
+
+    cri_config.pulls_max = 1;
+    C->restart(C);
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        const struct rt_call call = call_image(&pulls[i]);
+
+        ops[i] =
+            C->runtime->images->ops->pull(C->runtime->images, &(struct rt_pull_request){ .image = names[i] }, &call);
+        pulls[i].started = true;
+    }
+    while (CLIENT->pull_lane.users < ARRAY_LEN(names) && !pulls[0].calls)
+        (void)loop_once(C->loop, 0);
+    assert_int_equal(list_len(&CLIENT->pull_lane.waiting), 2);
+    rt_op_cancel(ops[1]);
+    outcome_wait(C, &pulls[2]);
+    assert_true(pulls[0].image.found);
+    assert_int_equal(pulls[1].err.code, -ECANCELED);
+    assert_string_equal(pulls[2].err.reason, "ErrImagePull");
+}
+
 FACT(the_pods_of_another_client_are_neither_seen_nor_touched)
 {
     const struct seen_container c = running("a");

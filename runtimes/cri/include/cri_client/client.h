@@ -8,13 +8,16 @@ struct rt_cgroups;
 
 struct rt_cri_config {     /* The strings are copied. */
     const char *endpoint;  /* "unix:///run/containerd/containerd.sock", or the absolute path alone */
-    const char *owner;     /* The node's name. The backend sees only the sandboxes that were created with it. */
+    const char *owner;     /* This identifies the node. The backend sees only the sandboxes created with it. */
     const char *run_dir;   /* This directory is on a tmpfs, and only this backend uses it. */
     const char *state_dir; /* This directory is on a disk, and only this backend uses it. */
     const struct rt_cgroups *cgroups; /* It is borrowed until free(). */
     bool systemd_cgroups;             /* This is the cgroup driver of a runtime that does not report its own. */
     bool single_process_oom_kill;
     struct rt_strings handlers; /* These are offered if the runtime does not report its handlers. */
+
+    unsigned pulls_max;                    /* This limits concurrent pulls, unless it is 0. */
+    int64_t pulls_per_second, pulls_burst; /* These limit the starts of pulls, unless the rate is 0. */
 };
 
 /*
