@@ -8,6 +8,8 @@ set_tests_properties(machine_reboots PROPERTIES TIMEOUT 3000)
 add_test(NAME machine_containers
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/containers ${CMAKE_BINARY_DIR}-package)
 set_tests_properties(machine_containers PROPERTIES LABELS machine TIMEOUT 3000 SKIP_RETURN_CODE 77)
+add_test(NAME machine_cri COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/cri ${CMAKE_BINARY_DIR}-package ${CMAKE_BINARY_DIR})
+set_tests_properties(machine_cri PROPERTIES LABELS machine TIMEOUT 1800 SKIP_RETURN_CODE 77)
 add_test(NAME machine_kubeadm_init COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubeadm-init ${CMAKE_BINARY_DIR}-package)
 set_tests_properties(machine_kubeadm_init PROPERTIES LABELS machine TIMEOUT 3000 SKIP_RETURN_CODE 77
   ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
