@@ -51,7 +51,7 @@ create_once() { # create_once DIRECTORY COMMAND...
         echo "creating $1" >&2
         rm -rf "$1.new"
         mkdir "$1.new"
-        cd "$1.new"
+        cd "$1.new" || exit
         log=$1.log
         trap 'tail -n 30 "$log" >&2; echo "the full log is $log" >&2' EXIT
         ("${@:2}") >"$log" 2>&1
