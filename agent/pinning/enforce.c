@@ -38,29 +38,37 @@ static const char *list_if_changed(const char *current, const struct cpuset *wan
     return arena_strdup(arena, text);
 }
 
-/*
- * Sets the lists that must change, and returns whether there are any. A list is undone only if an old policy has set
- * it. The memory of a running container is never confined further, because its pages may not fit into the new nodes.
- */
+/* Returns 0 if the container's nodes stay as they are. A running container's memory is never confined further, because
+ * its pages may not fit. So it is not released either while the pod has yet to request a new assignment. */
+static uint64_t wanted_memory_nodes(const struct pinning *p, const char *uid, const struct rt_container *c)
+{
+    const struct pinned_pod *pod = map_get(&p->pods, uid);
+    const struct container_assignment *a = pinning_find(p, uid, c->name);
+    const bool is_decided = pod && (pod->assignment || pod->refusal.message);
+    struct cpuset current = CPUSET_EMPTY;
+
+    (void)cpuset_parse(c->resources.cpuset_mems, &current);
+    if (a && a->memory_nodes && (c->state != RT_CONTAINER_RUNNING || current.words[0] == a->memory_nodes))
+        return a->memory_nodes;
+    if (current.words[0] && (p->policy.static_memory ? is_decided : p->checkpoint.static_memory))
+        return p->topology.memory_nodes;
+    return 0;
+}
+
+/* Sets the lists that must change, and returns whether there are any. Only those of an old policy are undone. */
 static bool cpuset_changes(const struct pinning *p, const char *uid, const struct rt_container *c, struct arena *arena,
                            struct rt_resources *ret)
 {
     const struct container_assignment *a = pinning_find(p, uid, c->name);
-    const struct rt_resources *now = &c->resources;
-    const uint64_t nodes = a ? a->memory_nodes : 0;
-    struct cpuset cpus = ledger_shared_pool(&p->ledger), mems = { .words = { nodes } };
+    const struct cpuset mems = { .words = { wanted_memory_nodes(p, uid, c) } };
+    struct cpuset cpus = ledger_shared_pool(&p->ledger);
 
     if (a && a->cpus)
         (void)cpuset_parse(a->cpus, &cpus);
-    if (p->policy.static_cpus || (p->checkpoint.static_cpus && now->cpuset_cpus))
-        ret->cpuset_cpus = list_if_changed(now->cpuset_cpus, &cpus, arena);
-
-    const bool confines = nodes &&
-                          (c->state != RT_CONTAINER_RUNNING || !list_if_changed(now->cpuset_mems, &mems, arena));
-    if (!confines)
-        mems.words[0] = p->topology.memory_nodes;
-    if (confines || (now->cpuset_mems && (p->policy.static_memory || p->checkpoint.static_memory)))
-        ret->cpuset_mems = list_if_changed(now->cpuset_mems, &mems, arena);
+    if (p->policy.static_cpus || (p->checkpoint.static_cpus && c->resources.cpuset_cpus))
+        ret->cpuset_cpus = list_if_changed(c->resources.cpuset_cpus, &cpus, arena);
+    if (mems.words[0])
+        ret->cpuset_mems = list_if_changed(c->resources.cpuset_mems, &mems, arena);
     return ret->cpuset_cpus || ret->cpuset_mems;
 }
 

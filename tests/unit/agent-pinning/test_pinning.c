@@ -315,9 +315,12 @@ FACT(a_displaced_pod_stays_near_its_memory_and_the_reserved_cpu_does_not_move)
     bed.liveness[POD_A] = POD_ENDED;
     (void)fact_file("sys/cpu/online", "0-1,3\n");
     bed_restart(flags);
+    UNTIL(bed_runs_on(POD_B, "0-1,3"));
     assert_int_equal(bed_request(POD_B, "m1", true), PINNING_GRANTED);
     assert_string_equal(pinning_find(bed.pinning, "b", "c0")->cpus, "3");
     assert_int_equal(pinning_find(bed.pinning, "b", "c0")->memory_nodes, NODE_BIT(2));
+    UNTIL(bed_runs_on(POD_B, "3"));
+    assert_string_equal(bed.containers[POD_B]->resources.cpuset_mems, "2");
 }
 
 FACT(a_strict_reservation_yields_only_to_an_empty_pool)
