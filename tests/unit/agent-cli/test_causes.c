@@ -27,7 +27,7 @@ static const struct {
     { false, "{phase: Running, containerStatuses: [{name: a, state: {running: {}}}]}",
       "container a: it runs, but is not ready" },
     { false, "{phase: Failed, reason: OutOfcpu, message: Node didn't have enough resource}",
-      "pod: the node had no room" },
+      "pod: the node had too little capacity" },
     { false, "{phase: Failed, containerStatuses: [{name: a, state: {terminated: {exitCode: 137, reason: OOMKilled}}}]}",
       "container a: it exited with code 137 (OOMKilled)\n    → raise resources.limits.memory" },
     { true, "{conditions: [{type: Ready, status: 'True'}, {type: DiskPressure, status: 'False'}]}", "" },

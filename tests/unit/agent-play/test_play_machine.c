@@ -39,7 +39,7 @@ static void check_taken(int type, const char *protocol)
     int port, fd = server_of(type, &port);
     AUTO(free)
     char *expected =
-        xasprintf("site/web: hostPort %d: address already in use: another program on this machine has it", port);
+        xasprintf("site/web: hostPort %d: address already in use: another program on this machine uses it", port);
     AUTO(free) char *beside_a_server = lacks(&first, protocol, port);
     (void)close(fd);
     AUTO(free) char *alone = lacks(&first, protocol, port);
