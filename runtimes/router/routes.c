@@ -2,7 +2,7 @@
 /*
  * routes.c - records which pods are in a remote backend.
  *
- * A route is the symbolic link routes_dir/UID, whose target is the endpoint. One system call creates it, so it cannot be
+ * A route is the symbolic link routes_dir/UID, which names the endpoint. One system call creates it, so it cannot be
  * torn. It exists from before the creation of a sandbox until the backend has confirmed that the pod is gone.
  */
 #include <errno.h>

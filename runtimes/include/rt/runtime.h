@@ -481,7 +481,7 @@ struct rt_runtime {
     struct rt_runtime *(*backend_at)(struct rt_runtime *rt, size_t index);
 };
 /* Returns the backend that has a sandbox of the pod, or else the one that serves the handler, or else NULL. Either
- * argument may be NULL. Images, health and directories differ by backend. A runtime that is no router returns itself. */
+ * argument may be NULL. Images, health and directories differ by backend. A plain backend returns itself. */
 struct rt_runtime *rt_backend_of(struct rt_runtime *rt, const char *pod_uid, const char *handler);
 /* Iterates over the backends, and returns NULL after the last one. The set never changes. */
 struct rt_runtime *rt_backend_at(struct rt_runtime *rt, size_t index);

@@ -20,91 +20,91 @@ static int check(const char *kubelet, const char *oarsman, const char *flag, str
     return r;
 }
 
+static const struct {
+    const char *kubelet, *oarsman, *flag, *message;
+} invalid[] = {
+    { "", "", "--hostname-override=Node_1",
+      "--hostname-override: expected letters, digits, '-' and '.', got \"Node_1\"" },
+    { "", "", "--hostname-override=-a", "--hostname-override: expected letters, digits, '-' and '.', got \"-a\"" },
+    { "", "", "--node-labels=node-role.kubernetes.io/worker=",
+      "--node-labels: a node may not set the label \"node-role.kubernetes.io/worker\" on itself" },
+    { "", "", "--node-labels=kubernetes.io/x=1",
+      "--node-labels: a node may not set the label \"kubernetes.io/x\" on itself" },
+    { "", "", "--node-labels=a b=c", "--node-labels: \"a b=c\" is not a label" },
+    { "", "", "--node-labels=a=b c", "--node-labels: \"a=b c\" is not a label" },
+    { "", "", "--node-labels=/a=b", "--node-labels: \"/a=b\" is not a label" },
+    { "", "", "--node-ip=1.2.3", "--node-ip: expected an IP address, got \"1.2.3\"" },
+    { "", "", "--node-ip=192.0.2.1,192.0.2.2",
+      "--node-ip: expected at most one address of each family, got 192.0.2.1 and 192.0.2.2" },
+    { "", "", "--root-dir=relative", "--root-dir: expected an absolute path, got \"relative\"" },
+    { "address: nowhere", "", NULL, "address: expected an IP address, got \"nowhere\"" },
+    { "allowedUnsafeSysctls: [\"net.core.*\", \"kernel.*\"]", "", NULL,
+      "allowedUnsafeSysctls: the sysctls \"kernel.*\" are not known to be namespaced" },
+    { "registerWithTaints: [{value: a}]", "", NULL, "registerWithTaints: [0]: key and effect are required" },
+    { "registerWithTaints: [{key: a b, effect: NoSchedule}]", "", NULL, "registerWithTaints: \"a b=\" is not a taint" },
+    { "shutdownGracePeriod: 10s\nshutdownGracePeriodByPodPriority: [{priority: 0, shutdownGracePeriodSeconds: 1}]", "",
+      NULL,
+      "shutdownGracePeriodByPodPriority: Cannot specify both shutdownGracePeriodByPodPriority and shutdownGracePeriod at the same time" },
+    { "shutdownGracePeriod: 10s\nshutdownGracePeriodCriticalPods: 11s", "", NULL,
+      "shutdownGracePeriodCriticalPods: must be <= shutdownGracePeriod" },
+    { "shutdownGracePeriod: 10ms", "", NULL, "shutdownGracePeriod: must be either zero or otherwise >= 1 sec" },
+    { "tlsCertFile: /c", "", NULL, "tlsCertFile: tlsPrivateKeyFile is missing" },
+    { "kubeReserved: {cpu: lots}", "", NULL,
+      "kubeReserved: cpu: expected a quantity such as 500m or 1Gi, got \"lots\"" },
+    { "kubeReserved: {cpu: \"-1\"}", "", NULL,
+      "kubeReserved: cpu: expected a quantity such as 500m or 1Gi, got \"-1\"" },
+    { "systemReserved: {gpu: 1}", "", NULL,
+      "systemReserved: expected cpu, memory, ephemeral-storage or pid, got \"gpu\"" },
+    { "enforceNodeAllocatable: [pods, none]", "", NULL,
+      "enforceNodeAllocatable: may not contain additional enforcements when \"none\" is specified" },
+    { "enforceNodeAllocatable: [pods, system-reserved]", "", NULL,
+      "enforceNodeAllocatable: systemReservedCgroup (--system-reserved-cgroup) must be specified when "
+      "\"system-reserved\" or \"system-reserved-compressible\" included" },
+    { "enforceNodeAllocatable: [kube-reserved, kube-reserved-compressible]\nkubeReservedCgroup: /k", "", NULL,
+      "enforceNodeAllocatable: both \"kube-reserved\" and \"kube-reserved-compressible\" cannot be specified "
+      "together" },
+    { "enforceNodeAllocatable: [all]", "", NULL,
+      "enforceNodeAllocatable: option \"all\" specified. Valid options are \"pods\", \"system-reserved\", "
+      "\"system-reserved-compressible\", \"kube-reserved\", \"kube-reserved-compressible\" or \"none\"" },
+    { "evictionHard: {memory.free: 1Gi}", "", NULL,
+      "evictionHard: \"memory.free\" is not a signal such as memory.available" },
+    { "evictionHard: {memory.available: 101%}", "", NULL,
+      "evictionHard: memory.available: expected a quantity or a percentage, got \"101%\"" },
+    { "podCIDR: 10.0.0.0", "", NULL, "podCIDR: expected a range such as 10.85.0.0/16, got \"10.0.0.0\"" },
+    { "", "network: {bridge: {cidr: 10.85.0.0/33}}", NULL,
+      "network.bridge.cidr: expected a range such as 10.85.0.0/16, got \"10.85.0.0/33\"" },
+    { "", "network: {bridge: {name: a-name-that-is-too-long}}", NULL,
+      "network.bridge.name: expected the name of an interface, got \"a-name-that-is-too-long\"" },
+    { "", "insecureRegistries: [\"http://r:5000\"]", NULL,
+      "insecureRegistries: expected host[:port], got \"http://r:5000\"" },
+    { "", "wasm: {handlers: [wasm, crun]}", NULL, "wasm.handlers: \"crun\" is the handler of an OCI runtime" },
+    { "", "wasm: {handlers: [runc]}", NULL, "wasm.handlers: \"runc\" is the handler of an OCI runtime" },
+    { "", "wasm: {handlers: [wasm, wasmtime, wasm]}", NULL, "wasm.handlers: \"wasm\" is there twice" },
+    { "", "runtime: {handlers: {Runsc: /x}}", NULL,
+      "runtime.handlers: expected up to 55 lower-case letters, digits and '-', got \"Runsc\"" },
+    { "", "", "--runtime-handlers=wasm=/x", "--runtime-handlers: \"wasm\" is a handler of WebAssembly" },
+    { "", "", "--cri-endpoint=/x.sock", "--cri-endpoint: expected unix:// and an absolute path, got \"/x.sock\"" },
+    { "", "", "--cri-endpoint=unix:///run/oarsman/cri.sock",
+      "--cri-endpoint: this is oarsman's own socket; omit the setting to use the built-in backend" },
+    { "", "runtime: {defaultHandler: oci}", "--cri-endpoint=unix:///x.sock",
+      "--cri-endpoint: cannot be combined with runtime.defaultHandler" },
+    { "", "", "--wasm-handlers=wasm.time",
+      "--wasm-handlers: expected up to 55 lower-case letters, digits and '-', got \"wasm.time\"" },
+    { "", "", "--wasm-handlers=-a",
+      "--wasm-handlers: expected up to 55 lower-case letters, digits and '-', got \"-a\"" },
+    { "", "", "--wasm-handlers=a2345678901234567890123456789012345678901234567890123456",
+      "--wasm-handlers: expected up to 55 lower-case letters, digits and '-', got "
+      "\"a2345678901234567890123456789012345678901234567890123456\"" },
+    { "", "stateDir: here", NULL, "stateDir: expected an absolute path, got \"here\"" },
+};
+
 FACT(invalid_settings)
 {
-    static const struct {
-        const char *kubelet, *oarsman, *flag, *message;
-    } cases[] = {
-        { "", "", "--hostname-override=Node_1",
-          "--hostname-override: expected letters, digits, '-' and '.', got \"Node_1\"" },
-        { "", "", "--hostname-override=-a", "--hostname-override: expected letters, digits, '-' and '.', got \"-a\"" },
-        { "", "", "--node-labels=node-role.kubernetes.io/worker=",
-          "--node-labels: a node may not set the label \"node-role.kubernetes.io/worker\" on itself" },
-        { "", "", "--node-labels=kubernetes.io/x=1",
-          "--node-labels: a node may not set the label \"kubernetes.io/x\" on itself" },
-        { "", "", "--node-labels=a b=c", "--node-labels: \"a b=c\" is not a label" },
-        { "", "", "--node-labels=a=b c", "--node-labels: \"a=b c\" is not a label" },
-        { "", "", "--node-labels=/a=b", "--node-labels: \"/a=b\" is not a label" },
-        { "", "", "--node-ip=1.2.3", "--node-ip: expected an IP address, got \"1.2.3\"" },
-        { "", "", "--node-ip=192.0.2.1,192.0.2.2",
-          "--node-ip: expected at most one address of each family, got 192.0.2.1 and 192.0.2.2" },
-        { "", "", "--root-dir=relative", "--root-dir: expected an absolute path, got \"relative\"" },
-        { "address: nowhere", "", NULL, "address: expected an IP address, got \"nowhere\"" },
-        { "allowedUnsafeSysctls: [\"net.core.*\", \"kernel.*\"]", "", NULL,
-          "allowedUnsafeSysctls: the sysctls \"kernel.*\" are not known to be namespaced" },
-        { "registerWithTaints: [{value: a}]", "", NULL, "registerWithTaints: [0]: key and effect are required" },
-        { "registerWithTaints: [{key: a b, effect: NoSchedule}]", "", NULL,
-          "registerWithTaints: \"a b=\" is not a taint" },
-        { "shutdownGracePeriod: 10s\nshutdownGracePeriodByPodPriority: [{priority: 0, shutdownGracePeriodSeconds: 1}]",
-          "", NULL,
-          "shutdownGracePeriodByPodPriority: Cannot specify both shutdownGracePeriodByPodPriority and shutdownGracePeriod at the same time" },
-        { "shutdownGracePeriod: 10s\nshutdownGracePeriodCriticalPods: 11s", "", NULL,
-          "shutdownGracePeriodCriticalPods: must be <= shutdownGracePeriod" },
-        { "shutdownGracePeriod: 10ms", "", NULL, "shutdownGracePeriod: must be either zero or otherwise >= 1 sec" },
-        { "tlsCertFile: /c", "", NULL, "tlsCertFile: tlsPrivateKeyFile is missing" },
-        { "kubeReserved: {cpu: lots}", "", NULL,
-          "kubeReserved: cpu: expected a quantity such as 500m or 1Gi, got \"lots\"" },
-        { "kubeReserved: {cpu: \"-1\"}", "", NULL,
-          "kubeReserved: cpu: expected a quantity such as 500m or 1Gi, got \"-1\"" },
-        { "systemReserved: {gpu: 1}", "", NULL,
-          "systemReserved: expected cpu, memory, ephemeral-storage or pid, got \"gpu\"" },
-        { "enforceNodeAllocatable: [pods, none]", "", NULL,
-          "enforceNodeAllocatable: may not contain additional enforcements when \"none\" is specified" },
-        { "enforceNodeAllocatable: [pods, system-reserved]", "", NULL,
-          "enforceNodeAllocatable: systemReservedCgroup (--system-reserved-cgroup) must be specified when "
-          "\"system-reserved\" or \"system-reserved-compressible\" included" },
-        { "enforceNodeAllocatable: [kube-reserved, kube-reserved-compressible]\nkubeReservedCgroup: /k", "", NULL,
-          "enforceNodeAllocatable: both \"kube-reserved\" and \"kube-reserved-compressible\" cannot be specified "
-          "together" },
-        { "enforceNodeAllocatable: [all]", "", NULL,
-          "enforceNodeAllocatable: option \"all\" specified. Valid options are \"pods\", \"system-reserved\", "
-          "\"system-reserved-compressible\", \"kube-reserved\", \"kube-reserved-compressible\" or \"none\"" },
-        { "evictionHard: {memory.free: 1Gi}", "", NULL,
-          "evictionHard: \"memory.free\" is not a signal such as memory.available" },
-        { "evictionHard: {memory.available: 101%}", "", NULL,
-          "evictionHard: memory.available: expected a quantity or a percentage, got \"101%\"" },
-        { "podCIDR: 10.0.0.0", "", NULL, "podCIDR: expected a range such as 10.85.0.0/16, got \"10.0.0.0\"" },
-        { "", "network: {bridge: {cidr: 10.85.0.0/33}}", NULL,
-          "network.bridge.cidr: expected a range such as 10.85.0.0/16, got \"10.85.0.0/33\"" },
-        { "", "network: {bridge: {name: a-name-that-is-too-long}}", NULL,
-          "network.bridge.name: expected the name of an interface, got \"a-name-that-is-too-long\"" },
-        { "", "insecureRegistries: [\"http://r:5000\"]", NULL,
-          "insecureRegistries: expected host[:port], got \"http://r:5000\"" },
-        { "", "wasm: {handlers: [wasm, crun]}", NULL, "wasm.handlers: \"crun\" is the handler of an OCI runtime" },
-        { "", "wasm: {handlers: [runc]}", NULL, "wasm.handlers: \"runc\" is the handler of an OCI runtime" },
-        { "", "wasm: {handlers: [wasm, wasmtime, wasm]}", NULL, "wasm.handlers: \"wasm\" is there twice" },
-        { "", "runtime: {handlers: {Runsc: /x}}", NULL,
-          "runtime.handlers: expected up to 55 lower-case letters, digits and '-', got \"Runsc\"" },
-        { "", "", "--runtime-handlers=wasm=/x", "--runtime-handlers: \"wasm\" is a handler of WebAssembly" },
-        { "", "", "--cri-endpoint=/x.sock", "--cri-endpoint: expected unix:// and an absolute path, got \"/x.sock\"" },
-        { "", "", "--cri-endpoint=unix:///run/oarsman/cri.sock",
-          "--cri-endpoint: this is oarsman's own socket; omit the setting to use the built-in backend" },
-        { "", "runtime: {defaultHandler: oci}", "--cri-endpoint=unix:///x.sock",
-          "--cri-endpoint: cannot be combined with runtime.defaultHandler" },
-        { "", "", "--wasm-handlers=wasm.time",
-          "--wasm-handlers: expected up to 55 lower-case letters, digits and '-', got \"wasm.time\"" },
-        { "", "", "--wasm-handlers=-a",
-          "--wasm-handlers: expected up to 55 lower-case letters, digits and '-', got \"-a\"" },
-        { "", "", "--wasm-handlers=a2345678901234567890123456789012345678901234567890123456",
-          "--wasm-handlers: expected up to 55 lower-case letters, digits and '-', got "
-          "\"a2345678901234567890123456789012345678901234567890123456\"" },
-        { "", "stateDir: here", NULL, "stateDir: expected an absolute path, got \"here\"" },
-    };
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+    for (size_t i = 0; i < ARRAY_LEN(invalid); i++) {
         struct err err = ERR_INIT;
-        if (check(cases[i].kubelet, cases[i].oarsman, cases[i].flag, &err) >= 0)
-            fail_msg("taken: %s", cases[i].message);
-        assert_string_equal(err.msg, cases[i].message);
+        if (check(invalid[i].kubelet, invalid[i].oarsman, invalid[i].flag, &err) >= 0)
+            fail_msg("taken: %s", invalid[i].message);
+        assert_string_equal(err.msg, invalid[i].message);
     }
 }
 

@@ -60,7 +60,7 @@ struct node_usage { /* -1: not known */
 };
 /* Returns 1 if images and writable layers are on another file system than volumes, 0 if not, or an error. */
 int node_has_dedicated_imagefs(const struct config *config, const char *images_dir, struct err *err);
-/* Reads a few small files of the kernel and calls statfs(2) twice. images_dir is that of a backend, or NULL if it is not known. */
+/* Reads a few small files of the kernel and calls statfs(2) twice. images_dir is a backend's, or NULL if unknown. */
 void node_usage_measure(const struct config *config, const char *images_dir, struct node_usage *ret);
 
 /* The memory of the machine, by the kubelet's definitions. All members are -1 if it cannot be measured. */
