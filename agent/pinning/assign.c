@@ -214,12 +214,22 @@ static int check_full_cores(const struct ledger *l, const struct cpuset *availab
     return 0;
 }
 
+static struct cpuset choose_preferred_cpus(const struct ledger *l, const struct cpuset *preferred,
+                                           const struct cpuset *fallback, unsigned count)
+{
+    const struct cpuset first = cpus_choose(l->topology, l->policy, preferred, count);
+    const struct cpuset remaining = cpuset_difference(fallback, &first);
+    const struct cpuset rest = cpus_choose(l->topology, l->policy, &remaining, count - cpuset_count(&first));
+
+    return cpuset_union(&first, &rest);
+}
+
 static int assigner_take_cpus(struct assigner *a, const struct container_ref *c, struct container_assignment *ret,
                               struct err *err)
 {
     struct ledger *l = &a->ledger;
     const long long count = container_whole_cpus(c->spec);
-    struct cpuset available = cpuset_union(&l->free, &a->reusable_cpus);
+    const struct cpuset available = cpuset_union(&l->free, &a->reusable_cpus);
 
     if (!count)
         return 0;
@@ -229,16 +239,36 @@ static int assigner_take_cpus(struct assigner *a, const struct container_ref *c,
         return ALLOCATION_ERROR(err, "not enough cpus available to satisfy request: requested=%lld, available=%u",
                                 count, cpuset_count(&available));
     const struct cpuset aligned = cpus_in_nodes(l->topology, &available, ret->affinity);
-    struct cpuset cpus = cpus_choose(l->topology, l->policy, &aligned, (unsigned)count);
-    available = cpuset_difference(&available, &cpus);
-    const struct cpuset rest = cpus_choose(l->topology, l->policy, &available, (unsigned)count - cpuset_count(&cpus));
-    cpus = cpuset_union(&cpus, &rest);
+    const struct cpuset cpus = choose_preferred_cpus(l, &aligned, &available, (unsigned)count);
 
     l->free = cpuset_difference(&l->free, &cpus);
     a->reusable_cpus = (c->kind == CONTAINER_INIT ? cpuset_union : cpuset_difference)(&a->reusable_cpus, &cpus);
     AUTO(free) char *text = cpuset_format(&cpus);
     ret->cpus = arena_strdup(a->arena, text);
     return 0;
+}
+
+/* The later containers may have chosen better CPUs than those of an init container, and the pod would then hold more
+ * than the scheduler counts. The init container moves to their CPUs, so that their alignment does not suffer. */
+static void assigner_overlap_init_cpus(const struct assigner *a, struct container_assignment *all, size_t len)
+{
+    const struct topology *t = a->ledger.topology;
+    struct cpuset later = CPUSET_EMPTY;
+
+    for (size_t i = len; i-- > 0;) {
+        struct cpuset cpus = CPUSET_EMPTY;
+
+        (void)cpuset_parse(all[i].cpus, &cpus);
+        const unsigned count = cpuset_count(&cpus);
+        if (containers_at(a->pod, i).kind == CONTAINER_INIT && cpuset_count_common(&cpus, &later) < count) {
+            const struct cpuset aligned = cpus_in_nodes(t, &later, all[i].affinity ? all[i].affinity : t->nodes);
+
+            cpus = choose_preferred_cpus(&a->ledger, &aligned, &cpus, count);
+            AUTO(free) char *text = cpuset_format(&cpus);
+            all[i].cpus = arena_strdup(a->arena, text);
+        }
+        later = cpuset_union(&later, &cpus);
+    }
 }
 
 static int assigner_take_memory(struct assigner *a, const struct container_ref *c, struct hint affinity,
@@ -310,5 +340,6 @@ enum assign_failure assign_pod(const struct ledger *l, const struct k8s_pod *pod
         if (a.pins_memory && assigner_take_memory(&a, &c, affinity, &all[i], err) < 0)
             return ASSIGN_NO_MEMORY;
     }
+    assigner_overlap_init_cpus(&a, all, len);
     return ASSIGN_OK;
 }

@@ -73,6 +73,21 @@ FACT(only_the_resources_of_init_containers_are_reused)
     check_assignments(cases, ARRAY_LEN(cases));
 }
 
+/* The scheduler counts only a pod's peak, so it would send pods for any further CPU that an init container held. */
+FACT(a_pod_holds_no_more_cpus_than_it_needs_at_one_time)
+{
+    static const struct assign_case cases[] = {
+        { &laptop, CPUS, "i1+m2 m5", "1+1,5 2-4,6-7" },
+        { &laptop, CPUS, "i2+m1 m5", "1,4+4 2-3,5-7" },
+        { &laptop, CPUS, "i1+i2+m0.5 m5", "1+1,5+shared 2-4,6-7" },
+        { &laptop, CPUS, "s2+i1+m2 m3", "1,5+2+2,6 3-4,7" },
+        { &dual, CPUS, "i2+m8 m7", "4,12+4-7,12-15 1-3,8-11" },
+        { &dual, CPUS SINGLE, "i1+m2 m5", "1+1,9 2-3,8,10-11" },
+    };
+
+    check_assignments(cases, ARRAY_LEN(cases));
+}
+
 FACT(options_change_the_choice_of_cpus)
 {
     static const struct assign_case cases[] = {
