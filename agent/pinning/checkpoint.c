@@ -169,6 +169,18 @@ static const char *pinning_file_text(const struct pinning *p, void (*encode)(con
     return arena_strdup(arena, buf_str(&text));
 }
 
+/* The old checkpoint makes the next agent finish undoing the cpusets of a disabled policy. Under a remaining policy,
+ * new pods wait for the new checkpoint, so an update that keeps failing must not delay it. */
+static bool old_checkpoint_is_needed(const struct pinning *p)
+{
+    const bool has_disabled_policy = (p->checkpoint.static_cpus && !p->policy.static_cpus) ||
+                                     (p->checkpoint.static_memory && !p->policy.static_memory);
+
+    if (!pinning_policy_is_active(&p->policy))
+        return map_len(&p->updates) > 0;
+    return has_disabled_policy && !p->checkpoint.written && pinning_awaits_updates(p);
+}
+
 void pinning_checkpoint_write(struct pinning *p)
 {
     const bool is_active = pinning_policy_is_active(&p->policy);
@@ -176,8 +188,8 @@ void pinning_checkpoint_write(struct pinning *p)
     if (p->checkpoint.writing || p->checkpoint.written == p->revision ||
         pass_is_before(&p->pass, p->checkpoint.failure.retry_boot_ms))
         return;
-    if (!is_active && map_len(&p->updates))
-        return; /* The old checkpoint makes the next agent finish undoing the cpusets. */
+    if (old_checkpoint_is_needed(p))
+        return;
     struct pinning_files *f = work_new(sizeof(*f));
     f->config = p->opts.config;
     if (is_active)

@@ -256,6 +256,16 @@ bool pinning_may_start(struct pod_pinning *port, const char *uid, const struct r
     return !pod || !pod->assignment || pod->is_ready;
 }
 
+bool pinning_awaits_updates(const struct pinning *p)
+{
+    const struct cpuset_update *u;
+
+    map_each(u, &p->updates)
+        if (!cpuset_update_is_stuck(u))
+            return true;
+    return false;
+}
+
 void pinning_updates_done(struct pinning *p)
 {
     map_destroy(&p->updates, cpuset_update_free);

@@ -75,6 +75,7 @@ void pinning_fill_cpuset(struct pod_pinning *port, const char *uid, const char *
 bool pinning_may_start(struct pod_pinning *port, const char *uid, const struct rt_container *c,
                        const char **ret_warning);
 void pinning_enforce(struct pinning *p);
+bool pinning_awaits_updates(const struct pinning *p); /* Updates that keep failing are not awaited. */
 void pinning_updates_done(struct pinning *p);
 
 /* ---- checkpoint.c, kubelet_state.c ---- */

@@ -102,7 +102,6 @@ static void bed_stop_agent(void)
     bed.pinning = pinning_free(bed.pinning);
     worker_drain(bed.loop);
     memset(bed.calls, 0, sizeof(bed.calls));
-    config_done(&bed.config);
 }
 
 static void bed_restart(const char *flags)
@@ -118,6 +117,7 @@ static void bed_restart(const char *flags)
     struct err err = ERR_INIT;
 
     bed_stop_agent();
+    config_done(&bed.config);
     scenario_config(arena_printf(bed.arena, "%s --cpu-manager-reconcile-period=100ms --state-dir=%s --root-dir=%s",
                                  flags, fact_path("state"), fact_path("root")),
                     &bed.config);
@@ -160,6 +160,7 @@ static void bed_set_up(void)
 static void bed_tear_down(void)
 {
     bed_stop_agent();
+    config_done(&bed.config);
     for (size_t i = 0; i < PODS; i++)
         rt_container_unref(bed.containers[i]);
     loop_free(bed.loop);
@@ -313,6 +314,7 @@ FACT(a_displaced_pod_stays_near_its_memory_and_the_reserved_cpu_does_not_move)
     bed_pin(POD_B, "m1", RT_CONTAINER_RUNNING);
     assert_true(bed_runs_on(POD_B, "2"));
     bed.liveness[POD_A] = POD_ENDED;
+    bed_stop_agent(); /* It could otherwise notice the change first, and drop the pod from the checkpoint. */
     (void)fact_file("sys/cpu/online", "0-1,3\n");
     bed_restart(flags);
     UNTIL(bed_runs_on(POD_B, "0-1,3"));
@@ -349,4 +351,27 @@ FACT(memory_is_confined_at_the_next_start_and_disabled_policies_are_undone)
     assert_false(path_exists(fact_path("root/cpu_manager_state")));
     bed_restart("--cpu-manager-policy=none");
     assert_null(bed.pinning);
+}
+
+FACT(the_next_agent_finishes_undoing_one_of_two_policies)
+{
+    bed_restart(STATIC MEMORY);
+    bed_pin(POD_A, "m2", RT_CONTAINER_RUNNING);
+    bed.holds_updates = true;
+    bed_restart("--cpu-manager-policy=none" MEMORY);
+    UNTIL(bed.calls[POD_A].done);
+    bed_restart("--cpu-manager-policy=none" MEMORY);
+    assert_true(bed.pinning->checkpoint.static_cpus);
+    bed.holds_updates = false;
+    bed_await_checkpoint();
+    assert_true(bed_runs_on(POD_A, "0-3"));
+}
+
+FACT(reused_memory_survives_a_restart_on_a_node_whose_size_has_changed)
+{
+    bed_restart(STATIC MEMORY);
+    bed_pin(POD_A, "i1/2+m1/2", RT_CONTAINER_RUNNING);
+    (void)fact_file("sys/node/node2/meminfo", "Node 2 MemTotal: 4190000 kB\n");
+    bed_restart(STATIC MEMORY);
+    assert_int_equal(pinning_find(bed.pinning, "a", "c1")->memory_nodes, NODE_BIT(2));
 }
