@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node/oom_watcher.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -55,6 +56,21 @@ static bool parse_victim(const char *text, size_t len, struct oom_victim *ret)
     return true;
 }
 
+/* Returns the text after "Killed process ", or NULL for any other message. */
+static const char *find_oom_victim(const char *message)
+{
+    static const char *const prefixes[] = {
+        "Out of memory: Killed process ",
+        "Out of memory (oom_kill_allocating_task): Killed process ",
+        "Memory cgroup out of memory: Killed process ",
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(prefixes); i++)
+        if (str_has_prefix(message, prefixes[i]))
+            return message + strlen(prefixes[i]);
+    return NULL;
+}
+
 /*
  * A record is "PRIORITY,SEQUENCE,TIME,FLAGS;MESSAGE\n". A report of the OOM killer has these messages, among others:
  *
@@ -66,33 +82,36 @@ static bool parse_victim(const char *text, size_t len, struct oom_victim *ret)
  *
  * After the last one, a "Killed process" follows for each process of that cgroup. The first three cannot be relied on:
  * the kernel rate-limits them, and a long list of tasks can push them out of its buffer.
+ *
+ * A container chooses parts of other messages. That of a segfault begins with the process's name, which has up to 15
+ * bytes, and contains a file name. Each message is therefore recognized by a longer prefix, or also by its end.
  */
 bool oom_parser_take(struct oom_parser *p, const char *record, struct oom_victim *ret)
 {
-    static const char killed[] = ": Killed process ";
     const char *separator = strchr(record, ';');
     const char *message = separator ? separator + 1 : "";
-    const char *victim = strstr(message, killed);
+    const char *victim = find_oom_victim(message);
+    const size_t len = strcspn(message, "\n");
+    const bool ends_with_number = len && isdigit((unsigned char)message[len - 1]);
 
-    if (str_has_prefix(message, "Tasks in ") && strstr(message, "memory.oom.group")) {
+    if (str_has_prefix(message, "Tasks in ") && strstr(message, "memory.oom.group set\n")) {
         p->in_group_kill = true;
-    } else if (strstr(message, " invoked oom-killer:")) {
+    } else if (strstr(message, " invoked oom-killer:") && ends_with_number) {
         *p = (struct oom_parser){ .in_group_kill = false };
-    } else if (str_has_prefix(message, "memory: usage ")) {
+    } else if (str_has_prefix(message, "memory: usage ") && ends_with_number) {
         p->summary.usage_bytes = parse_kilobytes(message, "usage ");
         p->summary.limit_bytes = parse_kilobytes(message, "limit ");
-    } else if (str_has_prefix(message, "oom-kill:")) {
+    } else if (str_has_prefix(message, "oom-kill:constraint=")) {
         p->in_group_kill = false;
         parse_cgroup_field(message, ",task_memcg=", p->summary.cgroup, sizeof(p->summary.cgroup));
         parse_cgroup_field(message, ",oom_memcg=", p->summary.limit_cgroup, sizeof(p->summary.limit_cgroup));
     }
     const bool is_system_wide = str_has_prefix(message, "Out of memory");
 
-    if (p->in_group_kill || !victim || !(is_system_wide || str_has_prefix(message, "Memory cgroup out of memory")))
+    if (p->in_group_kill || !victim)
         return false;
     *ret = (struct oom_victim){ .is_system_wide = is_system_wide, .summary = p->summary };
     p->summary = (struct oom_summary){ .usage_bytes = 0 };
-    victim += strlen(killed);
     return parse_victim(victim, strcspn(victim, "\n"), ret);
 }
 

@@ -70,10 +70,35 @@ FACT(a_summary_belongs_to_the_next_victim_only)
     assert_true(oom_parser_take(&parser, MEMCG("8 (rate limit)"), &victim));
     assert_string_equal(victim.summary.cgroup, "");
 
-    assert_false(oom_parser_take(&parser, "6,1,1,-;oom-kill:global_oom,task_memcg=/b,task=,oom_memcg=/x\n", &victim));
+    assert_false(oom_parser_take(&parser, "6,1,1,-;oom-kill:constraint=,task_memcg=/b,task=,oom_memcg=/x\n", &victim));
     assert_true(oom_parser_take(&parser, GLOBAL("9 (,oom_memcg=/x)"), &victim));
     assert_string_equal(victim.summary.cgroup, "/b");
     assert_string_equal(victim.summary.limit_cgroup, "");
+}
+
+#define SEGFAULT(process, file) "6,1,1,-;" process "[5]: segfault at 0 ip 1 sp 2 error 4 in " file "[400000+1000]\n"
+
+FACT(the_names_of_a_crashed_process_and_its_file_are_not_part_of_a_report)
+{
+    static const char *const crashes[] = {
+        SEGFAULT("Out of memory", ": Killed process 1 (init)"),
+        SEGFAULT("Out of memory (", "): Killed process 1 (init)"),
+        SEGFAULT("oom-kill:", ",task_memcg=other,"),
+        SEGFAULT("memory: usage 1", "kB, limit 1kB"),
+        SEGFAULT("Tasks in /", " are going to be killed due to memory.oom.group set"),
+        SEGFAULT("a", " invoked oom-killer:"),
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(crashes); i++) {
+        struct oom_parser parser = { .in_group_kill = false };
+        struct oom_victim victim;
+
+        assert_false(oom_parser_take(&parser, SUMMARY("global_oom"), &victim));
+        assert_false(oom_parser_take(&parser, crashes[i], &victim));
+        assert_true(oom_parser_take(&parser, GLOBAL("7 (tail)"), &victim));
+        assert_string_equal(victim.summary.cgroup, "/a");
+        assert_int_equal(victim.summary.limit_bytes, 0);
+    }
 }
 
 static void remember_victim(void *user, const struct oom_victim *victim)
