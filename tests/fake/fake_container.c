@@ -188,7 +188,7 @@ static void fake_container_put(void *user, void *thing)
     struct rt_fake *f = user;
     struct fake_container *c = thing;
     struct rt_container now = c->view;
-    now.labels = now.annotations = (struct json_map){ .len = 0 };
+    now.labels = (struct json_map){ .len = 0 };
     f->listed_containers = xgrow(f->listed_containers, &f->listed_containers_cap, f->listed_containers_len + 1,
                                  sizeof(*f->listed_containers));
     f->listed_containers[f->listed_containers_len++] = rt_container_renew(&c->seen, &now);

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/loop.h"
 #include "fact.h"
+#include "rt/annotations.h"
 
 enum { PATIENCE_MS = 60000 };
 #define COPY(to, from) (void)snprintf(to, sizeof(to), "%s", str_or(from, ""))
@@ -59,6 +60,7 @@ static void copy_container(struct outcome *o, const struct rt_container *s)
     to->state = s->state;
     to->exit_code = s->exit_code;
     to->oom_killed = s->oom_killed;
+    to->has_boost_annotation = json_map_get(&s->annotations, RT_ANNOTATION_BOOST) != NULL;
     to->attempt = s->attempt;
     to->pid = s->pid;
     to->created_wall_ns = s->created_wall_ns;
@@ -261,7 +263,7 @@ static struct outcome create_container(struct contract *c, const char *sandbox_i
 {
     static const int64_t groups[] = { 4000 };
     static const struct json_pair labels[] = { { RT_LABEL_POD_UID, CONTRACT_POD } };
-    static const struct json_pair annotations[] = { { "a", "w" } };
+    static const struct json_pair annotations[] = { { "a", "w" }, { RT_ANNOTATION_BOOST, "true" } };
     static const struct json_pair envs[] = { { "PATH", "/bin" } };
     AUTO(free) char *log_path = xasprintf("%s-%u.log", name, attempt);
     struct outcome image = { .c = c };
@@ -275,7 +277,7 @@ static struct outcome create_container(struct contract *c, const char *sandbox_i
         .image = c->image,
         .image_id = image.image.id,
         .labels = { labels, 1 },
-        .annotations = { annotations, 1 },
+        .annotations = { annotations, ARRAY_LEN(annotations) },
         .log_path = log_path,
         .envs = envs,
         .envs_len = 1,

@@ -20,7 +20,7 @@ struct seen_container {
     char id[128], sandbox_id[128], reason[64], message[512], image[256], log_path[512];
     enum rt_container_state state;
     int exit_code;
-    bool oom_killed;
+    bool oom_killed, has_boost_annotation;
     uint32_t attempt;
     int64_t pid, created_wall_ns, started_wall_ns, finished_wall_ns;
     bool has_user;

@@ -398,6 +398,17 @@ FACT(several_containers_share_a_sandbox)
     assert_int_equal(seen(a.id).state, RT_CONTAINER_RUNNING);
 }
 
+/* Without the annotation, the agent would never apply the CPU limit of a boosted container. */
+FACT(the_boost_annotation_is_listed_before_and_after_a_restart)
+{
+    const struct seen_container c = running("a", ENDS_ON_TERM);
+
+    assert_true(seen(c.id).has_boost_annotation);
+    C->restart(C);
+    C->runtime->set_events(C->runtime, on_event, NULL);
+    assert_true(seen(c.id).has_boost_annotation);
+}
+
 FACT(resources_stats_and_logs_are_answered)
 {
     struct rt_containers *cs = C->runtime->containers;
