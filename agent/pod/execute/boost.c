@@ -129,6 +129,8 @@ int64_t boost_reconcile(struct pod_worker *w, const struct pod_observed *seen, c
         boost->is_used = boost_was_granted(seen->containers[i]);
     if (!boost->is_used || boost->in_flight || !w->object || w->record->live.in_flight[LANE_RESIZE] != ACT_NONE)
         return 0;
+    if (w->backend_is_stale)
+        return 0; /* An outage of the runtime must not count towards the failures that kill a container. */
     if (boost->retry_boot_ns > now->boot_ns)
         return boost->retry_boot_ns;
     const struct rt_sandbox_list sandboxes = observe_sandboxes(w);

@@ -48,7 +48,8 @@ void worker_observe_pinning(struct pod_worker *w, struct pod_observed *seen, str
     if (w->record->verdict != VERDICT_ADMITTED)
         return;
     (void)worker_request_pinning(w, arena, &refusal);
-    note_exclusive_cpus(w->record, worker_pod(w), seen, pinning && pinning->ops->has_exclusive_cpus(pinning, uid));
+    if (!w->boost.in_flight) /* The resize that follows must see the quota that the boost is setting. */
+        note_exclusive_cpus(w->record, worker_pod(w), seen, pinning && pinning->ops->has_exclusive_cpus(pinning, uid));
     for (size_t i = 0; pinning && i < seen->containers_len; i++) {
         /* The pass has an outdated view of a container while its start or its postStart hook is in flight. */
         const struct rt_container *c = observe_find(w, seen->containers[i]->id);
