@@ -6,6 +6,7 @@
 #include "base/str.h"
 
 enum {
+    EXIT_CODE_SIGKILL = 137,
     EXIT_WAIT_S = 2, /* An event waits this long, so that it can report the container's exit, too. */
     INTERVAL_FIRST_S = 10,
     INTERVAL_MAX_S = 600, /* The flood filter allows a pod one event in 300 s, and other events need their share. */
@@ -67,7 +68,7 @@ static char *describe_oom_kills(const struct container_record *c)
 
     if (oom->kills > 1)
         return xasprintf("%u processes, most recently %s", oom->kills, oom->last_kill);
-    if (oom->kills == 1)
+    if (oom->last_kill)
         return xasprintf("process %s", oom->last_kill);
     if (limit_bytes > 0)
         return xasprintf("a process; memory of the container: limit %lldMi, peak unknown",
@@ -81,7 +82,10 @@ void oom_add_events(struct pod_record *r, const struct now *now, struct pod_even
         struct container_record *c = &r->containers[i];
         struct run_oom *oom = &c->live.oom;
         const bool exited = c->current->state == RT_CONTAINER_EXITED;
-        const bool is_due = oom->kills ? exited || oom->due_boot_ns <= now->boot_ns : oom->at_exit && !oom->interval_s;
+        /* A busy runtime may report the exit only after the event for the kill. */
+        const bool reports_exit = TAKE(oom->at_exit, false) &&
+                                  (!oom->interval_s || c->current->exit_code == EXIT_CODE_SIGKILL);
+        const bool is_due = oom->kills ? exited || oom->due_boot_ns <= now->boot_ns : reports_exit;
 
         if (!is_due)
             continue;

@@ -82,7 +82,19 @@ FACT(the_event_names_the_limit_that_was_reached)
         assert_true(kill_at(CGROUP "/nested", cases[i][0], ms));
         assert_non_null(strstr(oom_event_at(running, ms + 2000), cases[i][1]));
     }
-    assert_string_equal(oom_event_at(killed_run(), 900000), ""); /* Every kill has been reported. */
+    struct rt_container completed = killed_run();
+
+    completed.exit_code = 0;
+    assert_string_equal(oom_event_at(completed, 900000), ""); /* Every kill has been reported. */
+}
+
+FACT(an_exit_that_the_runtime_reports_late_gets_its_event)
+{
+    (void)oom_event_at(running, 0);
+    assert_true(kill_at(CGROUP, CGROUP, 0));
+    assert_non_null(strstr(oom_event_at(running, 2000), "still running"));
+    assert_non_null(strstr(oom_event_at(killed_run(), 3000), "code 137 after the OOM killer killed process \"java\""));
+    assert_string_equal(oom_event_at(killed_run(), 60000), "");
 }
 
 FACT(frequent_kills_are_counted_and_reported_at_growing_intervals)
