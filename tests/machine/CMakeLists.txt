@@ -5,6 +5,8 @@ foreach(test debian kubeadm numa reboots settings)
   set_tests_properties(machine_${test} PROPERTIES LABELS machine TIMEOUT 1200 SKIP_RETURN_CODE 77)
 endforeach()
 set_tests_properties(machine_reboots PROPERTIES TIMEOUT 3000)
+add_test(NAME machine_selinux COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/selinux ${CMAKE_BINARY_DIR}-package)
+set_tests_properties(machine_selinux PROPERTIES LABELS machine TIMEOUT 3000 SKIP_RETURN_CODE 77)
 add_test(NAME machine_containers
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/containers ${CMAKE_BINARY_DIR}-package)
 set_tests_properties(machine_containers PROPERTIES LABELS machine TIMEOUT 3000 SKIP_RETURN_CODE 77)
