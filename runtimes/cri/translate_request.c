@@ -87,6 +87,15 @@ struct cri_linux_container_resources cri_translate_cpu_and_memory(const struct r
     };
 }
 
+/* systemd cannot limit the huge pages of a slice, so its containers inherit the limit. Returns false without one. */
+static bool request_hugepages(const char *size, int64_t own_bytes, int64_t slice_bytes, struct cri_hugepage_limit *ret)
+{
+    const int64_t bytes = own_bytes ? own_bytes : slice_bytes;
+
+    *ret = (struct cri_hugepage_limit){ size, bytes > 0 ? (uint64_t)bytes : 0 };
+    return bytes != 0;
+}
+
 int cri_translate_resources(const struct rt_resources *resources, const struct cri_target *target, struct arena *arena,
                             struct cri_linux_container_resources *ret, struct err *err)
 {
@@ -95,10 +104,10 @@ int cri_translate_resources(const struct rt_resources *resources, const struct c
 
     if (resources->pids > 0 && !target->cgroup_v2)
         return runtime_lacks("a PID limit for a container with cgroup v1", err);
-    if (resources->hugepages_2mi_bytes > 0)
-        pages[len++] = (struct cri_hugepage_limit){ "2MB", (uint64_t)resources->hugepages_2mi_bytes };
-    if (resources->hugepages_1gi_bytes > 0)
-        pages[len++] = (struct cri_hugepage_limit){ "1GB", (uint64_t)resources->hugepages_1gi_bytes };
+    len +=
+        request_hugepages("2MB", resources->hugepages_2mi_bytes, target->slice_limits.hugepages_2mi_bytes, &pages[len]);
+    len +=
+        request_hugepages("1GB", resources->hugepages_1gi_bytes, target->slice_limits.hugepages_1gi_bytes, &pages[len]);
     *ret = cri_translate_cpu_and_memory(resources);
     ret->oom_score_adj = resources->oom_score_adj;
     ret->cpuset_cpus = resources->cpuset_cpus;
@@ -309,6 +318,14 @@ static void request_devices(const struct rt_container_config *from, struct arena
     to->cdi_devices.len = from->cdi_devices.len;
 }
 
+/* Older versions of CRI-O read only this deprecated form, and would silently apply their default profile. */
+static const char *request_app_armor_name(const struct rt_security *from, struct arena *arena)
+{
+    if (from->app_armor == RT_APP_ARMOR_LOCALHOST)
+        return arena_printf(arena, "localhost/%s", from->app_armor_profile);
+    return from->app_armor == RT_APP_ARMOR_UNCONFINED ? "unconfined" : "runtime/default";
+}
+
 static struct cri_container_security request_security(const struct rt_security *from,
                                                       const struct cri_namespace_option *pod, struct arena *arena)
 {
@@ -338,8 +355,10 @@ static struct cri_container_security request_security(const struct rt_security *
         .seccomp = request_profile(seccomp[from->seccomp], from->seccomp_localhost_path, arena),
     };
 
-    if (from->app_armor != RT_APP_ARMOR_AS_USUAL)
+    if (from->app_armor != RT_APP_ARMOR_AS_USUAL) {
         to.apparmor = request_profile(app_armor[from->app_armor], from->app_armor_profile, arena);
+        to.apparmor_profile = request_app_armor_name(from, arena);
+    }
     if (from->pid == RT_NS_TARGET) {
         to.namespace_options.pid = RT_NS_TARGET;
         to.namespace_options.target_id = from->target_container_id;

@@ -183,6 +183,7 @@ FACT(the_security_context_is_passed_on)
     assert_int_equal(security->masked_paths.len + security->readonly_paths.len, 0);
     assert_string_equal(security->seccomp->localhost_ref, "/p.json");
     assert_string_equal(security->apparmor->localhost_ref, "p");
+    assert_string_equal(security->apparmor_profile, "localhost/p");
     assert_string_equal(security->selinux_options->type, "spc_t");
     assert_string_equal(security->namespace_options.target_id, "T");
     assert_true(container.config.mounts.items[0].selinux_relabel);
@@ -223,6 +224,20 @@ FACT(only_cgroup_v2_gets_unified_resources)
     assert_string_equal(json_map_get(&r->unified, "memory.min"), "5");
     assert_string_equal(json_map_get(&r->unified, "memory.swap.max"), "0");
     assert_string_equal(json_map_get(&r->unified, "memory.oom.group"), "1");
+}
+
+FACT(a_container_in_a_slice_inherits_the_huge_page_limits)
+{
+    const struct cri_linux_container_resources *r = &container.config.linux_.resources;
+
+    assert_int_equal(translate(), 0);
+    assert_int_equal(r->hugepage_limits.len, 0);
+    target.slice_limits = (struct rt_resources){ .hugepages_2mi_bytes = 4 * MIB, .hugepages_1gi_bytes = -1 };
+    assert_int_equal(translate(), 0);
+    assert_int_equal(r->hugepage_limits.len, 2);
+    assert_int_equal(r->hugepage_limits.items[0].limit, 4 * MIB);
+    assert_string_equal(r->hugepage_limits.items[1].page_size, "1GB");
+    assert_int_equal(r->hugepage_limits.items[1].limit, 0);
 }
 
 FACT(stop_signals_have_the_numbers_of_the_api)

@@ -88,6 +88,7 @@ PROTOBUF_DECLARE(cri_capability, CRI_CAPABILITY_FIELDS);
     F(6, value, const char *, run_as_username)           \
     F(7, value, bool, readonly_rootfs)                   \
     F(8, values, int64_t, supplemental_groups)           \
+    F(9, value, const char *, apparmor_profile)          \
     F(11, value, bool, no_new_privs)                     \
     F(12, object, cri_int64_value, run_as_group)         \
     F(13, values, const char *, masked_paths)            \
