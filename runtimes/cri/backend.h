@@ -44,7 +44,8 @@ struct cri_entry { /* This is a sandbox or a container in the cache. */
     struct list fetch_node; /* in cri_cache.queued or .fetching */
     struct list waiters;    /* struct cri_task.wait_node */
     char *fetch_error;      /* It is NULL unless the last status request has failed. */
-    unsigned missed_lists;  /* the number of consecutive lists that lacked the entry */
+    bool fetch_is_verbose;
+    unsigned missed_lists; /* the number of consecutive lists that lacked the entry */
 };
 
 struct cri_cache {

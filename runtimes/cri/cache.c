@@ -209,12 +209,18 @@ static void cri_entry_receive(struct cri_entry *entry, const void *response)
 }
 
 static void cri_cache_advance(struct cri_client *client);
+static void cri_entry_fetch(struct cri_entry *entry, bool verbose);
 
 static void cri_entry_on_status(struct grpc_ask *call, const struct grpc_status *status, const void *response)
 {
     struct cri_entry *entry = container_of(call, struct cri_entry, fetch);
     struct cri_client *client = entry->client;
 
+    /* Only the verbose status needs the runtime's storage. A container that is damaged there still has a state. */
+    if (!response && entry->fetch_is_verbose && !status->error && status->code != GRPC_DEADLINE_EXCEEDED) {
+        cri_entry_fetch(entry, false);
+        return;
+    }
     list_remove(&entry->fetch_node);
     free(TAKE_PTR(entry->fetch_error));
     if (response)
@@ -225,12 +231,13 @@ static void cri_entry_on_status(struct grpc_ask *call, const struct grpc_status 
     cri_monitor_check_cache(client);
 }
 
-static void cri_entry_fetch(struct cri_entry *entry)
+static void cri_entry_fetch(struct cri_entry *entry, bool verbose)
 {
     struct cri_client *client = entry->client;
 
     list_remove(&entry->fetch_node);
     list_push_back(&client->cache.fetching, &entry->fetch_node);
+    entry->fetch_is_verbose = verbose && entry->kind == CRI_CONTAINER;
     if (entry->kind == CRI_SANDBOX)
         grpc_ask_socket(&entry->fetch, client->pool, client->socket,
                         RUNTIME_RPC("PodSandboxStatus", cri_id, cri_pod_sandbox_status_response, CRI_QUERY_MS),
@@ -239,7 +246,8 @@ static void cri_entry_fetch(struct cri_entry *entry)
         grpc_ask_socket(
             &entry->fetch, client->pool, client->socket,
             RUNTIME_RPC("ContainerStatus", cri_container_status_request, cri_container_status_response, CRI_QUERY_MS),
-            &(struct cri_container_status_request){ .container_id = entry->id, .verbose = true }, cri_entry_on_status);
+            &(struct cri_container_status_request){ .container_id = entry->id, .verbose = verbose },
+            cri_entry_on_status);
 }
 
 static void cri_cache_advance(struct cri_client *client)
@@ -247,7 +255,7 @@ static void cri_cache_advance(struct cri_client *client)
     struct cri_cache *cache = &client->cache;
 
     while (!list_empty(&cache->queued) && list_len(&cache->fetching) < BACKGROUND_FETCHES_MAX)
-        cri_entry_fetch(list_entry(cache->queued.next, struct cri_entry, fetch_node));
+        cri_entry_fetch(list_entry(cache->queued.next, struct cri_entry, fetch_node), true);
 }
 
 void cri_cache_refresh(struct cri_client *client, enum cri_kind kind, const char *id, struct cri_task *waiter)
@@ -270,7 +278,7 @@ void cri_cache_refresh(struct cri_client *client, enum cri_kind kind, const char
     if (list_empty(&entry->waiters))
         list_push_back(&cache->queued, &entry->fetch_node);
     else
-        cri_entry_fetch(entry);
+        cri_entry_fetch(entry, true);
     cri_cache_advance(client);
 }
 
