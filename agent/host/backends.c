@@ -60,7 +60,7 @@ static struct rt_strings handlers_of_endpoint(const struct config *config, const
 
 /* The root directory identifies the node's pods, because "oarsman reset" does not know the node's name. */
 static int open_cri_client(struct loop *loop, const struct config *config, const struct rt_cgroups *cgroups,
-                           struct rt_router_backend *backend, struct err *err)
+                           struct rt_strings other_sockets, struct rt_router_backend *backend, struct err *err)
 {
     const uint64_t hash = str_hash(backend->endpoint, strlen(backend->endpoint));
     AUTO(free) char *run_dir = xasprintf("%s/" HOST_BACKENDS_DIR "/%016" PRIx64, config->run_dir, hash);
@@ -75,6 +75,7 @@ static int open_cri_client(struct loop *loop, const struct config *config, const
         .systemd_cgroups = str_eq(config->cgroup_driver, "systemd"),
         .single_process_oom_kill = str_eq(config->single_process_oom_kill, "true"),
         .handlers = backend->handlers,
+        .other_sockets = other_sockets,
         .pulls_max = config->serialize_image_pulls ? 1 : (unsigned)config->max_parallel_image_pulls,
         .pulls_per_second = config->registry_pull_qps,
         .pulls_burst = config->registry_burst,
@@ -121,13 +122,15 @@ int host_backends_open(struct host_backends *backends, struct loop *loop, const 
     if (len == 0 || config->guest)
         return 0;
     struct rt_router_backend *all = arena_alloc(arena, (len + 1) * sizeof(*all));
+    const char **sockets = arena_alloc(arena, len * sizeof(*sockets));
     all[0] = (struct rt_router_backend){ backends->builtin, NULL, handlers_of_endpoint(config, NULL, arena) };
     backends->clients = xcalloc(len, sizeof(struct rt_runtime *));
     for (size_t i = 0; i < len; i++) {
         struct rt_router_backend *backend = &all[i + 1];
 
         *backend = (struct rt_router_backend){ NULL, endpoints[i], handlers_of_endpoint(config, endpoints[i], arena) };
-        if (open_cri_client(loop, config, cgroups, backend, err) < 0)
+        sockets[i] = endpoints[i] + (str_has_prefix(endpoints[i], CONFIG_CRI_SCHEME) ? strlen(CONFIG_CRI_SCHEME) : 0);
+        if (open_cri_client(loop, config, cgroups, (struct rt_strings){ sockets, i }, backend, err) < 0)
             return err->code;
         backends->clients[backends->clients_len++] = backend->runtime;
         if (i >= configured_len)

@@ -104,6 +104,7 @@ static struct cri_client *cri_client_new(struct loop *loop, const struct rt_cri_
     client->config.run_dir = arena_strdup(arena, config->run_dir);
     client->config.state_dir = arena_strdup(arena, config->state_dir);
     client->config.handlers = rt_strings_copy(arena, &config->handlers);
+    client->config.other_sockets = rt_strings_copy(arena, &config->other_sockets);
     client->containers_ops.name = client->name;
     client->runtime = (struct rt_runtime){
         .name = client->name,

@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #include "backend.h"
+#include "base/file.h"
 #include "base/str.h"
 
 enum { TICK_MS = 1000, IDLE_TICKS = 10 };
@@ -320,6 +321,18 @@ static void poll_on_config(struct grpc_ask *call, const struct grpc_status *stat
     poll_status(client);
 }
 
+/* Two clients of one runtime would both list its pods. Links can be compared only once the socket exists. */
+static const char *find_socket_alias(const struct cri_client *client)
+{
+    const struct rt_strings *others = &client->config.other_sockets;
+    struct stat own, other;
+
+    for (size_t i = 0; i < others->len; i++)
+        if (stat(client->socket, &own) == 0 && stat(others->items[i], &other) == 0 && file_is_same(&own, &other))
+            return others->items[i];
+    return NULL;
+}
+
 static void poll_on_version(struct grpc_ask *call, const struct grpc_status *status, const void *response)
 {
     struct cri_client *client = poll_continue(call, status, response);
@@ -329,6 +342,13 @@ static void poll_on_version(struct grpc_ask *call, const struct grpc_status *sta
         return;
     if (str_eq(version->runtime_name, "oarsman")) {
         report_outage(client, "this is oarsman's own CRI socket, which cannot create pods");
+        return;
+    }
+    const char *alias = find_socket_alias(client);
+    if (alias) {
+        AUTO(free) char *problem = xasprintf("it is the same socket as %s; use one path in all settings", alias);
+
+        report_outage(client, problem);
         return;
     }
     (void)snprintf(client->name, sizeof(client->name), "%s",

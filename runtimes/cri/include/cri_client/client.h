@@ -14,7 +14,8 @@ struct rt_cri_config {     /* The strings are copied. */
     const struct rt_cgroups *cgroups; /* It is borrowed until free(). */
     bool systemd_cgroups;             /* This is the cgroup driver of a runtime that does not report its own. */
     bool single_process_oom_kill;
-    struct rt_strings handlers; /* These are offered if the runtime does not report its handlers. */
+    struct rt_strings handlers;      /* These are offered if the runtime does not report its handlers. */
+    struct rt_strings other_sockets; /* These paths belong to other clients, so the endpoint must not lead there. */
 
     unsigned pulls_max;                    /* This limits concurrent pulls, unless it is 0. */
     int64_t pulls_per_second, pulls_burst; /* These limit the starts of pulls, unless the rate is 0. */
