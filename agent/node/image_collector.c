@@ -17,7 +17,8 @@
 #include "base/str.h"
 #include "events/events.h"
 
-#define PERIOD_MS (5 * 60 * 1000)
+#define PERIOD_MS       (5 * 60 * 1000)
+#define OUTAGE_RETRY_MS (10 * 1000)
 
 struct image_collector {
     struct image_collector_opts opts;
@@ -87,7 +88,7 @@ static void check_round(struct image_collector *c, struct err *err)
     } else if (r->measured && r->disk_bytes <= 0) {
         err_set(err, -EINVAL, "invalid capacity 0 on image filesystem");
         c->opts.record(c->opts.user, EVENT_WARNING, "InvalidDiskCapacity", err->msg);
-    } else if (r->freed < r->wanted) {
+    } else if (r->freed < r->wanted && !c->opts.is_secondary) {
         err_set(
             err, -ENOSPC,
             "Insufficient free disk space on the node's image filesystem (%d%% of %s used). Failed to free sufficient "
@@ -121,7 +122,8 @@ static void end_round(struct image_collector *c, const struct err *failed)
     if (c->emptied)
         loop_timer_start(&c->timer, 0);
     else if (collects_by_itself(c->opts.config))
-        loop_timer_start(&c->timer, PERIOD_MS);
+        loop_timer_start(&c->timer,
+                         c->opts.runtime->health(c->opts.runtime).lists_are_stale ? OUTAGE_RETRY_MS : PERIOD_MS);
 }
 
 /* ---- a round ---- */

@@ -249,6 +249,7 @@ static void node_start_collectors(struct node *n, struct loop *loop)
     };
 
     while ((opts.runtime = rt_backend_at(n->opts.runtime, n->collectors_len))) {
+        opts.is_secondary = opts.runtime != rt_backend_of(n->opts.runtime, NULL, "");
         n->collectors = xrealloc(n->collectors, (n->collectors_len + 1) * sizeof(struct image_collector *));
         n->collectors[n->collectors_len++] = image_collector_new(&opts);
     }

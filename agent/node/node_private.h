@@ -208,6 +208,7 @@ struct image_collector_opts {
     struct loop *loop;
     const struct config *config; /* borrowed until the end */
     struct rt_runtime *runtime;
+    bool is_secondary; /* Another backend is the default one, so it is no failure if this one frees too little. */
     void (*record)(void *user, const char *type, const char *reason, const char *message); /* an event of the node */
     void (*removed)(void *user);                                                           /* an image. NULL: nobody */
     void *user;
