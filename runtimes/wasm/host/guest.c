@@ -298,6 +298,8 @@ static int guest_enter(struct guest *g, struct err *err)
     AUTO(close) int label_fd = -1;
     int r = init_set_oom_score_adj(&c->process, err);
 
+    if (r == 0) /* The guest has its own label when it waits on this FIFO. */
+        r = init_selinux_label_file(g->init->start_fd, c->linux_.mount_label, err);
     if (r == 0)
         r = init_selinux_open("current", c->process.selinux_label, &label_fd, err);
     if (r == 0)
