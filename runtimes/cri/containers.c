@@ -212,7 +212,9 @@ static struct rt_op *cri_op_create_container(struct rt_containers *s, const stru
     if (cri_translate_container(config, &sandbox->view.sandbox_config, &target, t->arena, &request, &t->err) == 0)
         c->request = cri_task_copy(t, &cri_create_container_request_message, &request);
     c->not_root = config->security.not_root;
-    return cri_task_start(t, arena_printf(t->arena, "%s/%s", config->sandbox_id, config->name));
+    /* containerd relies on the kubelet creating a pod's containers one at a time. Concurrent requests mount a shared
+     * image volume twice, which makes it unusable for the rest of the sandbox's lifetime. */
+    return cri_task_start(t, config->sandbox_id);
 }
 
 /* ---- Start ---- */
