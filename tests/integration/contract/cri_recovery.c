@@ -328,7 +328,7 @@ FACT(a_private_image_stays_private_if_the_agent_dies_after_its_pull)
     const struct rt_pull_request request = { .image = image, .auths = { .items = &auth, .len = 1 }, .for_pod = true };
     struct outcome o = { .c = C };
     const struct rt_call call = call_image(&o);
-    bool checked = false;
+    static bool checked;
 
     (void)C->runtime->images->ops->pull(C->runtime->images, &request, &call);
     outcome_wait(C, &o);

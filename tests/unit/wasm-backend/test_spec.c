@@ -91,10 +91,14 @@ FACT(an_artifact)
 FACT(an_image_with_volumes_and_a_user)
 {
     static const struct rt_mount mounts[] = {
-        { "/data/inner", "/host/inner", true, false, false, RT_PROPAGATION_PRIVATE, false, false, false, 0 },
-        { "/data", "/host/data", false, false, false, RT_PROPAGATION_HOST_TO_CONTAINER, false, false, false, 0 },
-        { "/shared", "/host/shared", true, true, false, RT_PROPAGATION_BIDIRECTIONAL, false, false, false, 0 },
-        { "/etc/hostname", "/host/name", true, false, false, RT_PROPAGATION_PRIVATE, false, false, false, 0 },
+        { .container_path = "/data/inner", .host_path = "/host/inner", .readonly = true },
+        { .container_path = "/data", .host_path = "/host/data", .propagation = RT_PROPAGATION_HOST_TO_CONTAINER },
+        { .container_path = "/shared",
+          .host_path = "/host/shared",
+          .readonly = true,
+          .recursive_readonly = true,
+          .propagation = RT_PROPAGATION_BIDIRECTIONAL },
+        { .container_path = "/etc/hostname", .host_path = "/host/name", .readonly = true },
     };
     AUTO(arena_unref) struct arena *arena = arena_new(1 * MIB);
     struct fixture f;
