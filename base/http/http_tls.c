@@ -128,14 +128,24 @@ struct http_tls *http_tls_unref(struct http_tls *tls)
     return NULL;
 }
 
+/* If its default file is missing, libcurl fails before the handshake, and the error does not name the server's CA. */
+static const char *system_cas_file(CURL *easy)
+{
+    const char *found = ca_bundle_find();
+    char *default_file = NULL;
+
+    if (found)
+        return found;
+    (void)curl_easy_getinfo(easy, CURLINFO_CAINFO, &default_file);
+    return default_file && access(default_file, R_OK) == 0 ? default_file : NULL;
+}
+
 int tls_apply(const struct http_tls *tls, CURL *easy)
 {
     CURLcode r = curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
-    const char *system_bundle = ca_bundle_find();
-    if (system_bundle) {
-        r = r ? r : curl_easy_setopt(easy, CURLOPT_CAINFO, system_bundle);
-        r = r ? r : curl_easy_setopt(easy, CURLOPT_PROXY_CAINFO, system_bundle);
-    }
+    const char *system_bundle = system_cas_file(easy);
+    r = r ? r : curl_easy_setopt(easy, CURLOPT_CAINFO, system_bundle);
+    r = r ? r : curl_easy_setopt(easy, CURLOPT_PROXY_CAINFO, system_bundle);
     if (tls && tls->ca_path) {
         r = r ? r : curl_easy_setopt(easy, CURLOPT_CAINFO, tls->ca_path);
         r = r ? r : curl_easy_setopt(easy, CURLOPT_CAPATH, NULL); /* the given ones alone */
