@@ -125,10 +125,15 @@ static const char *view_cgroup_name(const char *path, struct arena *arena)
  * the command has not run. */
 static bool start_was_abandoned(const struct cri_container_status *status)
 {
-    return !status->started_at && str_eq(status->reason, "StartError") &&
-           (str_has_suffix(status->message, "context canceled") ||
-            str_has_suffix(status->message, "context canceled: unknown")) &&
-           !str_has_prefix(status->message, "failed to start containerd task");
+    const char *message = status->message;
+
+    if (status->started_at || !str_eq(status->reason, "StartError") ||
+        str_has_prefix(message, "failed to start containerd task"))
+        return false;
+    /* The abort kills a shim command that containerd is running, and the error then names only the signal. */
+    if (strstr(message, ": signal: killed") && !strstr(message, "failed to create shim task"))
+        return true;
+    return str_has_suffix(message, "context canceled") || str_has_suffix(message, "context canceled: unknown");
 }
 
 static void view_container_state(const struct cri_container_status *status, uint32_t pid, struct rt_container *c)

@@ -273,6 +273,9 @@ FACT(only_a_cancelled_start_that_ran_nothing_is_unfinished)
     } cases[] = {
         { "failed to create containerd task: failed to create shim task: context canceled", RT_CONTAINER_NONE },
         { "failed to create containerd task: context canceled: unknown", RT_CONTAINER_NONE },
+        { "failed to create containerd task: failed to run [shim -info]: signal: killed (stderr: \"\")",
+          RT_CONTAINER_NONE },
+        { "failed to create containerd task: failed to create shim task: runc: signal: killed", RT_CONTAINER_EXITED },
         { "failed to start containerd task \"C\": context canceled", RT_CONTAINER_EXITED },
         { "failed to create containerd task: exec: \"context canceled\": not found", RT_CONTAINER_EXITED },
     };
