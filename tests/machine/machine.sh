@@ -24,6 +24,7 @@ machine_end() {
 	local status=$?
 	trap - EXIT
 	trap '' INT TERM
+	[[ $broken_facts -eq 0 ]] || status=1
 	[[ $status -eq 0 ]] || LIMIT=60 on 'journalctl --no-pager -n 60 -u oarsman -u kubelet; oarsman ps; systemctl --failed' >&2 || tail -n 20 "$S/console" >&2
 	[[ $status -eq 0 ]] || k get pods,nodes -A -o wide >&2 || :
 	process_kill "$S" box
