@@ -593,6 +593,9 @@ void reconcile_pod(struct pod_worker *w)
     struct pod_observed seen = observe(w, arena);
     const struct pod_policy *policy = &w->all->settings->policy;
 
+    /* An observed container can be the record's own copy, which note_seen() may replace. */
+    for (size_t i = 0; i < seen.containers_len; i++)
+        (void)rt_container_ref(seen.containers[i]);
     w->has_containers = seen.containers_len;
     if (w->object && seen.listed) {
         admit(w, &now, arena);
@@ -620,6 +623,8 @@ void reconcile_pod(struct pod_worker *w)
         report_send(w, &now);
         arm(w, &plan, boost_reconcile(w, &seen, &now), &now);
     }
+    for (size_t i = 0; i < seen.containers_len; i++)
+        rt_container_unref(seen.containers[i]);
     qos_groups_set_request(w, pod_holding_resources(w));
     cache_requests(w);
     worker_index(w, is_finished(w, stage));
