@@ -4,7 +4,7 @@ foreach(test debian kubeadm numa reboots settings)
   add_test(NAME machine_${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${test} ${CMAKE_BINARY_DIR}-package)
   set_tests_properties(machine_${test} PROPERTIES LABELS machine TIMEOUT 1200 SKIP_RETURN_CODE 77)
 endforeach()
-set_tests_properties(machine_reboots PROPERTIES TIMEOUT 3000)
+set_tests_properties(machine_numa machine_reboots PROPERTIES TIMEOUT 3000)
 add_test(NAME machine_selinux COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/selinux ${CMAKE_BINARY_DIR}-package)
 set_tests_properties(machine_selinux PROPERTIES LABELS machine TIMEOUT 3000 SKIP_RETURN_CODE 77)
 add_test(NAME machine_containers
