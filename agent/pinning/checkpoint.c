@@ -14,12 +14,18 @@
 
 enum { CHECKPOINT_VERSION = 1, WRITE_RETRY_FIRST_MS = 500, WRITE_RETRY_MAX_MS = 4000 };
 
+#define DISPLACED_POD_FIELDS(F)                       \
+    F(value, const char *, uid, "uid", JSON_REQUIRED) \
+    F(value, uint64_t, previous_nodes, "previousNodes", 0)
+JSON_DEFINE(displaced_pod, DISPLACED_POD_FIELDS);
+
 #define PINNING_CHECKPOINT_FIELDS(F)                           \
     F(value, int64_t, version, "version", JSON_REQUIRED)       \
     F(value, bool, static_cpus, "staticCPUs", 0)               \
     F(value, bool, static_memory, "staticMemory", 0)           \
     F(value, const char *, chosen_reserved, "reservedCPUs", 0) \
-    F(objects, pod_assignment, pods, "pods", 0)
+    F(objects, pod_assignment, pods, "pods", 0)                \
+    F(objects, displaced_pod, displaced, "displaced", 0)
 JSON_DEFINE(pinning_checkpoint, PINNING_CHECKPOINT_FIELDS);
 
 static char *pinning_checkpoint_path(const struct config *config)
@@ -67,13 +73,15 @@ static int pinning_checkpoint_parse(void *user, const char *text, size_t len, st
         return err_set(err, -EINVAL, "reservedCPUs: expected a list of CPUs");
     p->checkpoint.static_cpus = file.static_cpus;
     p->checkpoint.static_memory = file.static_memory;
-    if (file.static_cpus != p->policy.static_cpus || file.static_memory != p->policy.static_memory)
-        return 0; /* All pods are assigned anew under the new policies. */
     for (size_t i = 0; i < file.pods.len; i++) {
         struct pinned_pod *pod = pinned_pod_add(p, file.pods.items[i].uid);
 
         pod->assignment = json_replace(&pod->arena, &pod_assignment_type, &file.pods.items[i]);
+        if (file.static_cpus != p->policy.static_cpus || file.static_memory != p->policy.static_memory)
+            pinned_pod_displace(pod, &p->topology); /* All pods are assigned anew under the new policies. */
     }
+    for (size_t i = 0; i < file.displaced.len; i++)
+        pinned_pod_add(p, file.displaced.items[i].uid)->previous_nodes = file.displaced.items[i].previous_nodes;
     return 0;
 }
 
@@ -148,15 +156,19 @@ static void pinning_files_on_written(void *user, const struct err *err)
 static void pinning_checkpoint_encode(const struct pinning *p, struct buf *out)
 {
     AUTO(free) struct pod_assignment *all = xcalloc(map_len(&p->pods) + 1, sizeof(*all));
+    AUTO(free) struct displaced_pod *displaced = xcalloc(map_len(&p->pods) + 1, sizeof(*displaced));
     AUTO(free) char *reserved = cpuset_format(&p->chosen_reserved);
-    struct pinning_checkpoint file = {
-        CHECKPOINT_VERSION, p->policy.static_cpus, p->policy.static_memory, reserved, { all, 0 }
-    };
+    struct pinning_checkpoint file = { CHECKPOINT_VERSION, p->policy.static_cpus, p->policy.static_memory, reserved,
+                                       { all, 0 },         { displaced, 0 } };
     const struct pinned_pod *pod;
+    const char *uid;
 
-    map_each(pod, &p->pods)
+    map_each_entry(uid, pod, &p->pods) {
         if (pod->assignment)
             all[file.pods.len++] = *pod->assignment;
+        else if (pod->previous_nodes)
+            displaced[file.displaced.len++] = (struct displaced_pod){ uid, pod->previous_nodes };
+    }
     (void)json_encode(&pinning_checkpoint_type, &file, out); /* The buffer has no maximum. */
 }
 

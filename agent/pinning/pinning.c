@@ -5,6 +5,7 @@
 
 #include "base/presence.h"
 #include "base/work.h"
+#include "cpus.h"
 #include "hints.h"
 #include "pinning_private.h"
 
@@ -37,14 +38,18 @@ static void pinning_reset_ledger(struct pinning *p)
     p->chosen_reserved = chooses ? p->ledger.reserved : CPUSET_EMPTY;
 }
 
-static void pinned_pod_displace(struct pinned_pod *pod)
+/* Drops the assignment, and remembers its NUMA nodes. Unaligned pods have their pages near their CPUs. */
+void pinned_pod_displace(struct pinned_pod *pod, const struct topology *t)
 {
     const struct pod_assignment *a = TAKE_PTR(pod->assignment);
+    const struct cpuset assigned = assignment_cpus(a);
+    const struct cpuset online = cpuset_intersection(&assigned, &t->cpus);
 
-    log_warn(LOG_MODULE, "a pod's CPUs or memory are no longer available, so it gets others", "uid=%s", a->uid);
     pod->previous_nodes = 0;
     for (size_t i = 0; i < a->containers.len; i++)
         pod->previous_nodes |= a->containers.items[i].affinity | a->containers.items[i].memory_nodes;
+    if (!pod->previous_nodes)
+        pod->previous_nodes = cpus_units(t, &online, LEVEL_NODE).words[0];
 }
 
 /* Assignments that no longer fit are dropped. Every pod without one is woken, and requests another. */
@@ -55,8 +60,10 @@ static void pinning_rebuild_ledger(struct pinning *p)
 
     pinning_reset_ledger(p);
     map_each_entry(uid, pod, &p->pods) {
-        if (pod->assignment && !ledger_charge(&p->ledger, pod->assignment))
-            pinned_pod_displace(pod);
+        if (pod->assignment && !ledger_charge(&p->ledger, pod->assignment)) {
+            log_warn(LOG_MODULE, "a pod's CPUs or memory are no longer available, so it gets others", "uid=%s", uid);
+            pinned_pod_displace(pod, &p->topology);
+        }
         if (!pod->assignment && p->listener.wake)
             p->listener.wake(p->listener.user, uid);
     }

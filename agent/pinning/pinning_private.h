@@ -60,6 +60,7 @@ static inline bool pinning_policy_is_active(const struct pinning_policy *policy)
 /* ---- pinning.c ---- */
 
 struct pinned_pod *pinned_pod_add(struct pinning *p, const char *uid); /* or the existing one */
+void pinned_pod_displace(struct pinned_pod *pod, const struct topology *t);
 void pinning_release_ended(struct pinning *p);
 
 /* ---- admit.c ---- */

@@ -314,15 +314,43 @@ FACT(a_displaced_pod_stays_near_its_memory_and_the_reserved_cpu_does_not_move)
     bed_pin(POD_B, "m1", RT_CONTAINER_RUNNING);
     assert_true(bed_runs_on(POD_B, "2"));
     bed.liveness[POD_A] = POD_ENDED;
-    bed_stop_agent(); /* It could otherwise notice the change first, and drop the pod from the checkpoint. */
+    bed_stop_agent();
     (void)fact_file("sys/cpu/online", "0-1,3\n");
     bed_restart(flags);
     UNTIL(bed_runs_on(POD_B, "0-1,3"));
+    bed_await_checkpoint();
+    bed_restart(flags); /* The pod has no assignment in this checkpoint. */
     assert_int_equal(bed_request(POD_B, "m1", true), PINNING_GRANTED);
     assert_string_equal(pinning_find(bed.pinning, "b", "c0")->cpus, "3");
     assert_int_equal(pinning_find(bed.pinning, "b", "c0")->memory_nodes, NODE_BIT(2));
     UNTIL(bed_runs_on(POD_B, "3"));
     assert_string_equal(bed.containers[POD_B]->resources.cpuset_mems, "2");
+}
+
+/* Pod B gets CPU 2 on node 2. Afterwards, a new pod would get a CPU on node 0. */
+static void bed_pin_on_second_node(void)
+{
+    bed_pin(POD_A, "m1", RT_CONTAINER_EXITED);
+    bed_pin(POD_B, "m1", RT_CONTAINER_RUNNING);
+    assert_true(bed_runs_on(POD_B, "2"));
+    bed.liveness[POD_A] = POD_ENDED;
+}
+
+FACT(a_displaced_pod_stays_on_its_node_under_the_cpu_policy_alone)
+{
+    bed_pin_on_second_node();
+    bed_restart("--cpu-manager-policy=static --reserved-cpus=0,2");
+    assert_int_equal(bed_request(POD_B, "m1", true), PINNING_GRANTED);
+    assert_string_equal(pinning_find(bed.pinning, "b", "c0")->cpus, "3");
+}
+
+FACT(a_running_pod_stays_on_its_node_when_a_second_policy_is_enabled)
+{
+    bed_pin_on_second_node();
+    bed_restart(STATIC MEMORY);
+    assert_int_equal(bed_request(POD_B, "m1", true), PINNING_GRANTED);
+    assert_string_equal(pinning_find(bed.pinning, "b", "c0")->cpus, "2");
+    assert_int_equal(pinning_find(bed.pinning, "b", "c0")->memory_nodes, NODE_BIT(2));
 }
 
 FACT(a_strict_reservation_yields_only_to_an_empty_pool)
