@@ -9,6 +9,7 @@
 #include "base/cleanup.h"
 #include "base/effect.h"
 #include "base/err.h"
+#include "base/mem.h"
 #include "base/str.h"
 #include "base/tree_walk.h"
 
@@ -53,6 +54,30 @@ int selinux_relabel_file(const char *path, const char *label, struct err *err)
     return r < 0 ? r : 0;
 }
 
+/* A container's label on one of these would break the machine. The volume is a bind mount, so inodes are compared. */
+static int refuse_system_directory(const char *path, struct err *err)
+{
+    static const char *const directories[] = { "/",    "/bin",   "/boot", "/dev",  "/etc",     "/home",
+                                               "/lib", "/lib64", "/opt",  "/root", "/run",     "/sbin",
+                                               "/srv", "/tmp",   "/usr",  "/var",  "/var/lib", "/var/log" };
+    struct stat volume, directory;
+
+    if (stat(path, &volume) < 0)
+        return err_errno(err, errno, "relabel %s", path);
+    for (size_t i = 0; i < ARRAY_LEN(directories); i++)
+        if (stat(directories[i], &directory) == 0 && directory.st_dev == volume.st_dev &&
+            directory.st_ino == volume.st_ino)
+            return err_set(err, -EPERM, "relabel %s: it is the system directory %s", path, directories[i]);
+    return 0;
+}
+
+static int relabel_root(const char *path, const char *label, struct err *err)
+{
+    const int r = refuse_system_directory(path, err);
+
+    return r < 0 ? r : set_file_label(path, label, path, err);
+}
+
 int selinux_relabel_tree(const char *path, const char *label, struct err *err)
 {
     const struct tree_visitor visitor = { .visit = relabel_entry, .user = (void *)&label };
@@ -61,7 +86,7 @@ int selinux_relabel_tree(const char *path, const char *label, struct err *err)
         return 0;
     effect("relabel");
     /* The root is written in any case, because that shows whether the walk can have an effect. */
-    const int r = set_file_label(path, label, path, err);
+    const int r = relabel_root(path, label, err);
     if (r != 0)
         return r < 0 ? r : 0;
     AUTO(close) int fd = open(path, O_PATH | O_CLOEXEC);

@@ -59,3 +59,12 @@ FACT(a_read_only_volume_keeps_its_labels)
     assert_int_equal(umount(fact_path("volume")), 0);
     assert_false(has_label("volume"));
 }
+
+FACT(a_system_directory_is_refused)
+{
+    create_volume();
+    assert_int_equal(mount(fact_path("volume"), "/srv", NULL, MS_BIND, NULL), 0);
+    assert_int_equal(selinux_relabel_tree(fact_path("volume"), LABEL, NULL), -EPERM);
+    assert_int_equal(umount("/srv"), 0);
+    assert_false(has_label("volume"));
+}
