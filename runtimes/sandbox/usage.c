@@ -41,7 +41,7 @@ static void list_containers(struct rt_usage_pod *pod, const struct rt_runtime *b
             .attempt = c->attempt,
             .started_wall_ns = c->started_wall_ns,
             .pid = c->pid,
-            .resources = c->resources,
+            .resources = rt_resources_copy(arena, &c->resources),
             .group.path = usage.cgroup ? arena_strdup(arena, usage.cgroup)
                                        : arena_printf(arena, "%s/%s", pod->group.path, id),
             .layer_dir = backend->layers_dir ? arena_printf(arena, "%s/%s", backend->layers_dir, id) : NULL,

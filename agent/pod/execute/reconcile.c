@@ -48,8 +48,8 @@ static void on_last_words(void *user, const char *text)
         struct rt_container ended = *call->ended;
         AUTO(free) char *both = NULL;
         if (!str_empty(text) && !str_empty(ended.message))
-            text = both = xasprintf("%s: %s", ended.message, text);
-        ended.message = str_or(text, ended.message);
+            both = xasprintf("%s: %s", ended.message, text);
+        ended.message = both ? both : str_or(text, ended.message);
         w->ended = xgrow(w->ended, &w->ended_cap, w->ended_len + 1, sizeof(*w->ended));
         w->ended[w->ended_len++] = rt_container_keep(&ended);
         worker_dirty(w);
