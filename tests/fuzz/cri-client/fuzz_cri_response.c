@@ -19,7 +19,7 @@ static void fuzz_sandbox_status(const uint8_t *data, size_t size)
         !response.status)
         return;
     cri_view_sandbox(response.status, arena, &view);
-    decoded = arena_unref(decoded);
+    (void)arena_unref(TAKE_PTR(decoded));
     if (cri_id_is_valid(view.sandbox.id) && !path_is_name(view.sandbox.id))
         abort();
     if (cri_translate_container(&config, &view.sandbox_config, &(struct cri_target){ .owner = "node" }, arena, &request,
@@ -38,7 +38,7 @@ static void fuzz_container_status(const uint8_t *data, size_t size)
         !response.status)
         return;
     cri_view_container(response.status, &response.info, arena, &view);
-    decoded = arena_unref(decoded);
+    (void)arena_unref(TAKE_PTR(decoded));
     rt_container_unref(rt_container_keep(&view.container));
     if (!view.container.name || !view.pod_uid || (view.cgroup_name && !path_is_name(view.cgroup_name)))
         abort();
