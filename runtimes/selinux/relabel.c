@@ -9,6 +9,7 @@
 #include "base/cleanup.h"
 #include "base/effect.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/tree_walk.h"
@@ -65,8 +66,7 @@ static int refuse_system_directory(const char *path, struct err *err)
     if (stat(path, &volume) < 0)
         return err_errno(err, errno, "relabel %s", path);
     for (size_t i = 0; i < ARRAY_LEN(directories); i++)
-        if (stat(directories[i], &directory) == 0 && directory.st_dev == volume.st_dev &&
-            directory.st_ino == volume.st_ino)
+        if (stat(directories[i], &directory) == 0 && file_is_same(&directory, &volume))
             return err_set(err, -EPERM, "relabel %s: it is the system directory %s", path, directories[i]);
     return 0;
 }
