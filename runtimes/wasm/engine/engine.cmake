@@ -24,7 +24,7 @@ foreach(name compiler host)
   add_custom_command(OUTPUT ${library}
     COMMAND ${engine_folder}/build ${name} ${out}
     DEPENDS ${engine_folder}/build ${engine_folder}/Cargo.toml ${engine_folder}/Cargo.lock ${engine_sources}
-    COMMENT "Wasm engine: ${name} (minutes, once a machine)" USES_TERMINAL VERBATIM)
+    COMMENT "Wasm engine: ${name} (takes minutes, once per machine)" USES_TERMINAL VERBATIM)
   add_custom_target(wasm_engine_${name}_made DEPENDS ${library})
 
   file(MAKE_DIRECTORY ${out}/include)

@@ -3,7 +3,7 @@
 //!
 //! An upload goes to an unlinked file, and is copied into its container when it is complete. So a reader never sees a part
 //! of an object, and a killed process leaves no uploads behind.
-use crate::keyvalue::{Answer, Fault, Store, absent, place_of};
+use crate::keyvalue::{Fault, Store, StoreResult, if_not_found, store_path};
 use std::fs::{self, File, Metadata};
 use std::io::{self, Read, Seek, SeekFrom, Take, Write};
 use std::path::Path;
@@ -29,8 +29,8 @@ pub fn created_at(metadata: &Metadata) -> u64 {
 
 impl Container {
     /// Returns a container that may not exist.
-    pub fn named(name: String) -> Answer<Container> {
-        match place_of(CONTAINERS, &name) {
+    pub fn named(name: String) -> StoreResult<Container> {
+        match store_path(CONTAINERS, &name) {
             Ok(directory) if !name.is_empty() => Ok(Container { name, objects: Store::at(directory) }),
             Ok(_) | Err(Fault::Missing) => Err(Fault::Other("the container's name is empty or too long".into())),
             Err(fault) => Err(fault),
@@ -38,13 +38,13 @@ impl Container {
     }
 
     /// Succeeds for an existing container, too, because components create theirs in every request.
-    pub fn create(name: String) -> Answer<Container> {
+    pub fn create(name: String) -> StoreResult<Container> {
         let container = Container::named(name)?;
         fs::create_dir_all(container.objects.directory())?;
         Ok(container)
     }
 
-    pub fn open(name: String) -> Answer<Container> {
+    pub fn open(name: String) -> StoreResult<Container> {
         let container = Container::named(name)?;
         if !container.exists()? {
             return Err(Fault::Other(format!("the container {:?} does not exist", container.name)));
@@ -52,21 +52,21 @@ impl Container {
         Ok(container)
     }
 
-    pub fn exists(&self) -> Answer<bool> {
+    pub fn exists(&self) -> StoreResult<bool> {
         Ok(self.objects.directory().try_exists()?)
     }
 
-    pub fn remove(&self) -> Answer<()> {
-        fs::remove_dir_all(self.objects.directory()).or_else(|e| absent(e, ()))
+    pub fn remove(&self) -> StoreResult<()> {
+        fs::remove_dir_all(self.objects.directory()).or_else(|e| if_not_found(e, ()))
     }
 
-    pub fn object(&self, name: &str) -> Answer<File> {
-        let file = File::open(self.objects.path(name)?).map(Some).or_else(|e| absent(e, None))?;
+    pub fn object(&self, name: &str) -> StoreResult<File> {
+        let file = File::open(self.objects.path(name)?).map(Some).or_else(|e| if_not_found(e, None))?;
         file.ok_or_else(|| Fault::Other(format!("the object {name:?} does not exist in {:?}", self.name)))
     }
 
     /// Both offsets are inclusive, and may lie beyond the end of the object.
-    pub fn download(&self, name: &str, first: u64, last: u64) -> Answer<Download> {
+    pub fn download(&self, name: &str, first: u64, last: u64) -> StoreResult<Download> {
         if first > last {
             return Err(Fault::Other(format!("the range from {first} to {last} ends before it starts")));
         }
@@ -76,7 +76,7 @@ impl Container {
         Ok(file.take(end - start))
     }
 
-    pub fn delete(&self, names: &[String]) -> Answer<()> {
+    pub fn delete(&self, names: &[String]) -> StoreResult<()> {
         names.iter().try_for_each(|name| self.objects.delete(name))
     }
 }

@@ -224,7 +224,7 @@ impl Config {
     /// The caller's last word before the guest's first.
     pub fn before(&self) -> wasmtime::Result<()> {
         let r = self.before.map_or(0, |f| unsafe { f(self.user) });
-        wasmtime::ensure!(r >= 0, "the guest was not let in: error {}", -r);
+        wasmtime::ensure!(r >= 0, "cannot start the guest: error {}", -r);
         Ok(())
     }
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-//! What a component imports, and who answers.
+//! Links a component's imports to their implementations.
 //!
-//! Toolkits import whole worlds, called or not. So what is known but not to be had here may be imported, and ends the
-//! request that calls it. Which names are known is decided before a component is compiled (wasm/scan).
+//! Toolchains import whole worlds, including unused interfaces. A known but unsupported interface is therefore linked
+//! to stubs that trap when called. wasm/scan decides which names are known, before the component is compiled.
 use crate::guest::Guest;
 use crate::snapshots::released;
 use crate::{offers, outbound, snapshots, spin_http};
@@ -10,8 +10,8 @@ use wasmtime::Result;
 use wasmtime::component::types::ComponentItem as Item;
 use wasmtime::component::{Component, Linker, ResourceType};
 
-/// A resource of an interface that is not to be had: there is never one.
-struct Nothing;
+/// The resource type of unsupported interfaces. It is never instantiated.
+struct StubResource;
 
 /// Links one interface of WASI. Linking all of them would take 0.4 ms.
 fn link_wasi(linker: &mut Linker<Guest>, name: &str) -> Result<bool> {
@@ -26,10 +26,10 @@ fn link_wasi(linker: &mut Linker<Guest>, name: &str) -> Result<bool> {
     }
 }
 
-/// True: it asks for stores.
+/// Links all imports. Returns true if the component imports a key-value, SQLite or blob store.
 pub fn link(linker: &mut Linker<Guest>, component: &Component) -> Result<bool> {
     let (engine, world) = (component.engine(), component.component_type());
-    let (mut denied, mut resources) = (Vec::new(), Vec::new());
+    let (mut unsupported, mut resources) = (Vec::new(), Vec::new());
     let mut stores = false;
     for (name, import) in world.imports(engine) {
         let Item::ComponentInstance(instance) = import.ty else { continue };
@@ -42,23 +42,23 @@ pub fn link(linker: &mut Linker<Guest>, component: &Component) -> Result<bool> {
             let exports = instance.exports(engine);
             resources.extend(exports.filter_map(|(_, e)| if let Item::Resource(r) = e.ty { Some(r) } else { None }));
         } else {
-            denied.push((name, instance));
+            unsupported.push((name, instance));
         }
     }
-    for (name, instance) in denied {
-        let mut here = linker.instance(name)?;
+    for (name, instance) in unsupported {
+        let mut stubs = linker.instance(name)?;
         for (export, item) in instance.exports(engine) {
-            let message = format!("{name}#{export} is not to be had on this node");
+            let message = format!("{name}#{export} is not supported on this node");
             match item.ty {
-                /* One that an interface above has, too, is known under that one's name. */
+                // A resource that a supported interface also exports is already defined there.
                 Item::Resource(r) if resources.contains(&r) => (),
-                Item::Resource(_) => here.resource(export, ResourceType::host::<Nothing>(), |_, _| Ok(()))?,
-                Item::ComponentFunc(f) if f.async_() => here.func_new_concurrent(export, move |_, _, _, _| {
+                Item::Resource(_) => stubs.resource(export, ResourceType::host::<StubResource>(), |_, _| Ok(()))?,
+                Item::ComponentFunc(f) if f.async_() => stubs.func_new_concurrent(export, move |_, _, _, _| {
                     let message = message.clone();
                     Box::pin(async move { Err(wasmtime::Error::msg(message)) })
                 })?,
                 Item::ComponentFunc(_) => {
-                    here.func_new(export, move |_, _, _, _| Err(wasmtime::Error::msg(message.clone())))?
+                    stubs.func_new(export, move |_, _, _, _| Err(wasmtime::Error::msg(message.clone())))?
                 }
                 _ => (),
             }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-//! What a node offers beside WASI, to components made for Spin and for wasmCloud: stores, databases, variables, a log.
+//! The host interfaces beyond WASI that Spin and wasmCloud components use: stores, databases, variables and logging.
 //!
-//! Each module adapts all versions of one interface to one implementation. Work on files is done on threads that may wait.
+//! Each module adapts all versions of one interface to one implementation. File I/O runs on tokio's blocking threads.
 use crate::databases::{Postgres, wit as db};
 use crate::ffi::Config;
-use crate::keyvalue::{Answer, Fault};
+use crate::keyvalue::{Fault, StoreResult};
 use wasmtime::Result;
 use wasmtime::component::{
     Accessor, FutureReader, HasData, Lift, Linker, Lower, Resource, ResourceTable, StreamReader,
@@ -63,7 +63,7 @@ impl ResultSize {
     pub fn add(&mut self, bytes: usize) -> Result<(), String> {
         self.0 = self.0.saturating_add(bytes);
         if self.0 > RESULT_BYTES {
-            return Err(format!("the result has more than {RESULT_BYTES} bytes: ask for less at a time"));
+            return Err(format!("the result has more than {RESULT_BYTES} bytes: request less data per call"));
         }
         Ok(())
     }
@@ -79,7 +79,7 @@ pub struct State {
 }
 
 impl State {
-    fn open<R: Send + 'static>(&mut self, value: R) -> Answer<u32> {
+    fn open<R: Send + 'static>(&mut self, value: R) -> StoreResult<u32> {
         Ok(self.handles.push(value)?.rep())
     }
     fn get<R: Clone + 'static>(&self, handle: u32) -> Option<R> {
@@ -99,10 +99,10 @@ pub struct Offers<'a> {
 }
 
 impl Offers<'_> {
-    fn cloned<R: Clone + 'static>(&self, resource: &Resource<R>) -> Answer<R> {
+    fn cloned<R: Clone + 'static>(&self, resource: &Resource<R>) -> StoreResult<R> {
         Ok(self.table.get(resource)?.clone())
     }
-    fn push<R: Send + 'static>(&mut self, value: R) -> Answer<Resource<R>> {
+    fn push<R: Send + 'static>(&mut self, value: R) -> StoreResult<Resource<R>> {
         Ok(self.table.push(value)?)
     }
 }
@@ -119,7 +119,7 @@ fn with<T, R>(accessor: &Accessor<T, HasOffers>, work: impl FnOnce(&mut Offers<'
 
 type Streamed<I, E> = (StreamReader<I>, FutureReader<Result<(), E>>);
 
-/// Returns a complete list as a stream, and a future that says how the stream ended.
+/// Returns a complete list as a stream, and a future that reports how the stream ended.
 fn streamed<T, I, E>(accessor: &Accessor<T, HasOffers>, items: Vec<I>, end: Result<(), E>) -> Result<Streamed<I, E>>
 where
     I: Lift + Lower + Unpin + 'static,
@@ -137,8 +137,8 @@ impl From<wasmtime::component::ResourceTableError> for Fault {
     }
 }
 
-/// Runs work on a thread that may wait. The work is boxed, so that all callers share one copy of tokio's task code.
-pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Answer<T> + Send + 'static) -> Answer<T> {
+/// Runs work on a blocking thread. The work is boxed, so that all callers share one copy of tokio's task code.
+pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> StoreResult<T> + Send + 'static) -> StoreResult<T> {
     let (sender, result) = tokio::sync::oneshot::channel();
     tokio::task::spawn_blocking(Box::new(move || drop(sender.send(work()))) as Box<dyn FnOnce() + Send>);
     result.await.unwrap_or_else(|e| Err(Fault::Other(e.to_string())))

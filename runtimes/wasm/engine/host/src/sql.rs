@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//! SQLite stores: a file for each, below the guest's own "/", beside the key-value stores.
-use crate::keyvalue::{Answer, Fault, place_of};
+//! SQLite databases. Each is a file in the guest's root file system, next to the key-value stores.
+use crate::keyvalue::{Fault, StoreResult, store_path};
 use crate::offers::ResultSize;
 use rusqlite::fallible_iterator::FallibleIterator;
 use rusqlite::types::Value;
@@ -11,7 +11,8 @@ use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 
 const DATABASES: &str = "/.spin/sqlite";
-const BUSY: Duration = Duration::from_secs(5); /* while another container that shares the volume writes */
+/// A statement waits this long while another container that shares the volume is writing.
+const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 /// These would affect all databases and key-value stores of the process.
 const GLOBAL_PRAGMAS: [&[u8]; 3] = [b"hard_heap_limit", b"soft_heap_limit", b"temp_store_directory"];
 
@@ -51,7 +52,7 @@ fn size_of(value: &Value) -> usize {
     }
 }
 
-/// Ends the statement of a request that is gone.
+/// Interrupts the running statement when its request is cancelled.
 struct Interrupt(Option<Arc<InterruptHandle>>);
 
 impl Drop for Interrupt {
@@ -80,18 +81,18 @@ unsafe extern "C" fn authorize(
 }
 
 /// Opens a database file, and creates it and its directory if necessary.
-pub fn connect(path: &Path) -> Answer<Connection> {
+pub fn connect(path: &Path) -> StoreResult<Connection> {
     if let Some(directory) = path.parent() {
         std::fs::create_dir_all(directory)?;
     }
     let connection = Connection::open(path)?;
-    connection.busy_timeout(BUSY)?;
+    connection.busy_timeout(BUSY_TIMEOUT)?;
     Ok(connection)
 }
 
 impl Database {
-    pub fn open(name: &str, options: Options) -> Answer<Database> {
-        let connection = connect(&options.path.map_or_else(|| place_of(DATABASES, name), Ok)?)?;
+    pub fn open(name: &str, options: Options) -> StoreResult<Database> {
+        let connection = connect(&options.path.map_or_else(|| store_path(DATABASES, name), Ok)?)?;
         let may_attach = std::ptr::without_provenance_mut(options.allow_attach_file.into());
         unsafe { ffi::sqlite3_set_authorizer(connection.handle(), Some(authorize), may_attach) };
         let interrupt = Arc::new(connection.get_interrupt_handle());
@@ -102,7 +103,7 @@ impl Database {
         work(&self.connection.lock().unwrap())
     }
 
-    fn run(connection: &Connection, statement: &str, parameters: Vec<Value>) -> Answer<Rows> {
+    fn run(connection: &Connection, statement: &str, parameters: Vec<Value>) -> StoreResult<Rows> {
         static WARNING: Once = Once::new();
         let mut statements = Batch::new(connection, statement);
         let mut statement = statements.next()?.ok_or(rusqlite::Error::Empty)?;
@@ -120,7 +121,7 @@ impl Database {
         Ok(all)
     }
 
-    pub async fn execute(&self, statement: String, parameters: Vec<Value>) -> Answer<Rows> {
+    pub async fn execute(&self, statement: String, parameters: Vec<Value>) -> StoreResult<Rows> {
         let (database, handle) = (self.clone(), self.interrupt.clone());
         let mut interrupt = Interrupt(Some(handle));
         let result = crate::offers::blocking(move || database.with(|c| Self::run(c, &statement, parameters))).await;

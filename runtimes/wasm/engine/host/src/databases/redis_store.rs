@@ -4,7 +4,7 @@ use super::ConnectError;
 use super::pool::Pool;
 use super::redis::{Address, Connection};
 use crate::keyvalue::backend::{Backend, Bucket, Pairs};
-use crate::keyvalue::{Answer, Fault};
+use crate::keyvalue::{Fault, StoreResult};
 use crate::offers::ResultSize;
 use redis::aio::MultiplexedConnection;
 use redis::{Cmd, FromRedisValue, RedisResult, Value, cmd};
@@ -30,7 +30,7 @@ impl RedisStore {
     /// Its connection is closed, so that the next operation reaches the new server after a restart or a failover.
     async fn run<T, F: Future<Output = RedisResult<T>>>(
         &self, work: impl FnOnce(MultiplexedConnection) -> F,
-    ) -> Answer<T> {
+    ) -> StoreResult<T> {
         let (connection, _permit) = self.pool.take(self.address.connect()).await.map_err(|e| Fault::Other(e.into()))?;
         let mut client = connection.client.clone();
         client.set_response_timeout(RESPONSE_TIME);
@@ -39,7 +39,7 @@ impl RedisStore {
         Ok(result)
     }
 
-    async fn query<T: FromRedisValue>(&self, command: &Cmd) -> Answer<T> {
+    async fn query<T: FromRedisValue>(&self, command: &Cmd) -> StoreResult<T> {
         let value: Value = self.run(|mut client| async move { command.query_async(&mut client).await }).await?;
         T::from_redis_value(value).map_err(|e| Fault::Other(format!("Redis: {e}")))
     }
@@ -47,24 +47,24 @@ impl RedisStore {
 
 #[async_trait]
 impl Backend for RedisStore {
-    async fn get(self: Arc<Self>, key: String) -> Answer<Option<Vec<u8>>> {
+    async fn get(self: Arc<Self>, key: String) -> StoreResult<Option<Vec<u8>>> {
         self.query(cmd("GET").arg(key)).await
     }
-    async fn exists(self: Arc<Self>, key: String) -> Answer<bool> {
+    async fn exists(self: Arc<Self>, key: String) -> StoreResult<bool> {
         self.query(cmd("EXISTS").arg(key)).await
     }
-    async fn set(self: Arc<Self>, pairs: Pairs) -> Answer<()> {
+    async fn set(self: Arc<Self>, pairs: Pairs) -> StoreResult<()> {
         match pairs.len() {
             0 => Ok(()),
             1 => self.query(cmd("SET").arg(pairs)).await,
             _ => self.query(cmd("MSET").arg(pairs)).await,
         }
     }
-    async fn delete(self: Arc<Self>, keys: Vec<String>) -> Answer<()> {
+    async fn delete(self: Arc<Self>, keys: Vec<String>) -> StoreResult<()> {
         if keys.is_empty() { Ok(()) } else { self.query(cmd("DEL").arg(keys)).await }
     }
     /// SCAN does not block the server as KEYS does, but it may return a key twice.
-    async fn keys(self: Arc<Self>) -> Answer<Vec<String>> {
+    async fn keys(self: Arc<Self>) -> StoreResult<Vec<String>> {
         let (mut keys, mut size, mut cursor) = (BTreeSet::new(), ResultSize::default(), 0u64);
         loop {
             let page: Vec<String>;
@@ -76,10 +76,10 @@ impl Backend for RedisStore {
             }
         }
     }
-    async fn increment(self: Arc<Self>, key: String, delta: i128) -> Answer<i128> {
+    async fn increment(self: Arc<Self>, key: String, delta: i128) -> StoreResult<i128> {
         self.query::<i64>(cmd("INCRBY").arg(key).arg(delta.to_string())).await.map(i128::from)
     }
-    async fn swap(self: Arc<Self>, key: String, old: Option<Vec<u8>>, value: Vec<u8>) -> Answer<bool> {
+    async fn swap(self: Arc<Self>, key: String, old: Option<Vec<u8>>, value: Vec<u8>) -> StoreResult<bool> {
         self.run(|mut client| async move {
             cmd("WATCH").arg(&key).exec_async(&mut client).await?;
             if cmd("GET").arg(&key).query_async::<Option<Vec<u8>>>(&mut client).await? != old {

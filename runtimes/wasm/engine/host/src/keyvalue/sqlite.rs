@@ -4,7 +4,7 @@
 //! A file that the runtime configuration names has Spin's format, so a volume can move between Spin and this node.
 //! The stores of a container without a volume share a private file, because a file for each key would take a page of memory.
 use super::backend::{Backend, Pairs};
-use super::{Answer, Fault, add_decimal, check_sizes};
+use super::{Fault, StoreResult, add_decimal, check_sizes};
 use crate::offers::{ResultSize, blocking};
 use crate::sql;
 use rusqlite::TransactionBehavior::{self, Deferred, Immediate};
@@ -31,7 +31,7 @@ impl StoreFile {
     fn new(path: PathBuf, private: bool) -> Arc<StoreFile> {
         Arc::new(StoreFile { path, private, connection: Mutex::new(None) })
     }
-    fn connect(&self) -> Answer<Connection> {
+    fn connect(&self) -> StoreResult<Connection> {
         let connection = sql::connect(&self.path)?;
         if self.private {
             connection.execute_batch(PRIVATE_SETTINGS)?;
@@ -54,11 +54,11 @@ struct Entries<'a> {
 }
 
 impl Entries<'_> {
-    fn get(&self, key: &str) -> Answer<Option<Vec<u8>>> {
+    fn get(&self, key: &str) -> StoreResult<Option<Vec<u8>>> {
         let sql = "SELECT value FROM spin_key_value WHERE store = ? AND key = ?";
         Ok(self.connection.query_row(sql, (self.label, key), |row| row.get(0)).optional()?)
     }
-    fn set(&self, key: &str, value: &[u8]) -> Answer<()> {
+    fn set(&self, key: &str, value: &[u8]) -> StoreResult<()> {
         if self.private {
             check_sizes(key, value)?; // The same store has these limits in a volume.
         }
@@ -66,11 +66,11 @@ impl Entries<'_> {
         self.connection.execute(sql, (self.label, key, value))?;
         Ok(())
     }
-    fn delete(&self, key: &str) -> Answer<()> {
+    fn delete(&self, key: &str) -> StoreResult<()> {
         self.connection.execute("DELETE FROM spin_key_value WHERE store = ? AND key = ?", (self.label, key))?;
         Ok(())
     }
-    fn keys(&self) -> Answer<Vec<String>> {
+    fn keys(&self) -> StoreResult<Vec<String>> {
         let mut statement = self.connection.prepare("SELECT key FROM spin_key_value WHERE store = ?")?;
         let (mut keys, mut size) = (Vec::new(), ResultSize::default());
         for key in statement.query_map([self.label], |row| row.get(0))? {
@@ -81,19 +81,22 @@ impl Entries<'_> {
         Ok(keys)
     }
     /// A private store has decimal counters, as the same store has in a volume.
-    fn increment_decimal(&self, key: &str, delta: i128) -> Answer<i128> {
+    fn increment_decimal(&self, key: &str, delta: i128) -> StoreResult<i128> {
         let sum = add_decimal(key, self.get(key)?, delta)?;
         self.set(key, sum.to_string().as_bytes()).map(|()| sum)
     }
     /// Spin stores a counter as eight little-endian bytes.
-    fn increment_binary(&self, key: &str, delta: i128) -> Answer<i128> {
+    fn increment_binary(&self, key: &str, delta: i128) -> StoreResult<i128> {
         let old = self.get(key)?.map_or(Ok([0; 8]), <[u8; 8]>::try_from);
         let old = old.map_err(|_| Fault::Other(format!("the value of {key:?} is not a counter")))?;
         let sum = i128::from(i64::from_le_bytes(old)) + delta;
-        self.set(key, &i64::try_from(sum).map_err(|_| Fault::Other(format!("{sum} does not fit")))?.to_le_bytes())?;
+        self.set(
+            key,
+            &i64::try_from(sum).map_err(|_| Fault::Other(format!("the sum {sum} is out of range")))?.to_le_bytes(),
+        )?;
         Ok(sum)
     }
-    fn swap(&self, key: &str, old: Option<Vec<u8>>, value: &[u8]) -> Answer<bool> {
+    fn swap(&self, key: &str, old: Option<Vec<u8>>, value: &[u8]) -> StoreResult<bool> {
         if self.get(key)? != old {
             return Ok(false);
         }
@@ -102,7 +105,7 @@ impl Entries<'_> {
 }
 
 impl SqliteStore {
-    pub fn create(label: &str, path: PathBuf) -> Answer<SqliteStore> {
+    pub fn create(label: &str, path: PathBuf) -> StoreResult<SqliteStore> {
         let file = StoreFile::new(path, false);
         file.connect()?;
         Ok(SqliteStore { label: label.into(), file })
@@ -114,8 +117,9 @@ impl SqliteStore {
     }
 
     async fn transact<T: Send + 'static>(
-        self: Arc<Self>, behavior: TransactionBehavior, work: impl FnOnce(Entries<'_>) -> Answer<T> + Send + 'static,
-    ) -> Answer<T> {
+        self: Arc<Self>, behavior: TransactionBehavior,
+        work: impl FnOnce(Entries<'_>) -> StoreResult<T> + Send + 'static,
+    ) -> StoreResult<T> {
         blocking(move || {
             let mut cached = self.file.connection.lock().unwrap();
             let connection = cached.take().map_or_else(|| self.file.connect(), Ok)?;
@@ -130,28 +134,28 @@ impl SqliteStore {
 
 #[async_trait]
 impl Backend for SqliteStore {
-    async fn get(self: Arc<Self>, key: String) -> Answer<Option<Vec<u8>>> {
+    async fn get(self: Arc<Self>, key: String) -> StoreResult<Option<Vec<u8>>> {
         self.transact(Deferred, move |e| e.get(&key)).await
     }
-    async fn exists(self: Arc<Self>, key: String) -> Answer<bool> {
+    async fn exists(self: Arc<Self>, key: String) -> StoreResult<bool> {
         Ok(self.get(key).await?.is_some())
     }
-    async fn set(self: Arc<Self>, pairs: Pairs) -> Answer<()> {
+    async fn set(self: Arc<Self>, pairs: Pairs) -> StoreResult<()> {
         self.transact(Immediate, move |e| pairs.iter().try_for_each(|(key, value)| e.set(key, value))).await
     }
-    async fn delete(self: Arc<Self>, keys: Vec<String>) -> Answer<()> {
+    async fn delete(self: Arc<Self>, keys: Vec<String>) -> StoreResult<()> {
         self.transact(Immediate, move |e| keys.iter().try_for_each(|key| e.delete(key))).await
     }
-    async fn keys(self: Arc<Self>) -> Answer<Vec<String>> {
+    async fn keys(self: Arc<Self>) -> StoreResult<Vec<String>> {
         self.transact(Deferred, |e| e.keys()).await
     }
-    async fn increment(self: Arc<Self>, key: String, delta: i128) -> Answer<i128> {
+    async fn increment(self: Arc<Self>, key: String, delta: i128) -> StoreResult<i128> {
         if self.file.private {
             return self.transact(Immediate, move |e| e.increment_decimal(&key, delta)).await;
         }
         self.transact(Immediate, move |e| e.increment_binary(&key, delta)).await
     }
-    async fn swap(self: Arc<Self>, key: String, old: Option<Vec<u8>>, value: Vec<u8>) -> Answer<bool> {
+    async fn swap(self: Arc<Self>, key: String, old: Option<Vec<u8>>, value: Vec<u8>) -> StoreResult<bool> {
         self.transact(Immediate, move |e| e.swap(&key, old, &value)).await
     }
 }

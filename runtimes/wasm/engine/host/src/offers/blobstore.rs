@@ -2,7 +2,7 @@
 //! wasi:blobstore.
 use super::{Offers, ResultSize, blocking};
 use crate::blobstore::{Container, Download, Upload, created_at};
-use crate::keyvalue::{Answer, Fault};
+use crate::keyvalue::{Fault, StoreResult};
 use bytes::Bytes;
 use std::io::{Read, Seek};
 use std::sync::{Arc, Mutex};
@@ -132,7 +132,7 @@ impl wit::types::HostIncomingValue for Offers<'_> {
 
 impl Offers<'_> {
     async fn in_container<T: Send + 'static>(
-        &mut self, c: Resource<Container>, work: impl FnOnce(Container) -> Answer<T> + Send + 'static,
+        &mut self, c: Resource<Container>, work: impl FnOnce(Container) -> StoreResult<T> + Send + 'static,
     ) -> Result<T, String> {
         let container = self.cloned(&c)?;
         Ok(blocking(move || work(container)).await?)
@@ -203,7 +203,7 @@ impl wit::container::HostStreamObjectNames for Offers<'_> {
     destructor!(Names);
 }
 
-fn transfer(from: ObjectId, to: ObjectId, keep_source: bool) -> Answer<()> {
+fn transfer(from: ObjectId, to: ObjectId, keep_source: bool) -> StoreResult<()> {
     let (source, destination) = (Container::open(from.container)?, Container::open(to.container)?);
     destination.objects.set_from(&to.object, &mut source.object(&from.object)?)?;
     if keep_source || (source.name == destination.name && from.object == to.object) {

@@ -6,7 +6,7 @@ use super::wasi::{keyvalue0_2_0_draft as draft1, keyvalue0_2_0_draft2 as draft2}
 use super::{HasOffers, Offers, ResultSize, Streamed, blocking, streamed, with};
 use crate::ffi::Config;
 use crate::keyvalue::backend::{Bucket, Pairs};
-use crate::keyvalue::{Answer, Fault, Store, sqlite::SqliteStore};
+use crate::keyvalue::{Fault, Store, StoreResult, sqlite::SqliteStore};
 use crate::runtime_config;
 use draft2::atomics::CasError;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ pub struct Swap {
     old: Option<Vec<u8>>,
 }
 
-async fn open(config: &Config, label: String) -> Answer<Bucket> {
+async fn open(config: &Config, label: String) -> StoreResult<Bucket> {
     config.may_open(&label).then_some(()).ok_or(Fault::Denied)?;
     match runtime_config::store(&label) {
         Some(bucket) => Ok(bucket),
@@ -30,7 +30,7 @@ async fn open(config: &Config, label: String) -> Answer<Bucket> {
     }
 }
 
-async fn get_many(bucket: Bucket, keys: Vec<String>) -> Answer<Vec<(String, Option<Vec<u8>>)>> {
+async fn get_many(bucket: Bucket, keys: Vec<String>) -> StoreResult<Vec<(String, Option<Vec<u8>>)>> {
     let (mut found, mut size) = (Vec::new(), ResultSize::default());
     for key in keys {
         let value = bucket.clone().get(key.clone()).await?;
@@ -40,9 +40,9 @@ async fn get_many(bucket: Bucket, keys: Vec<String>) -> Answer<Vec<(String, Opti
     Ok(found)
 }
 
-async fn increment<N: Into<i128> + TryFrom<i128>>(bucket: Bucket, key: String, delta: N) -> Answer<N> {
+async fn increment<N: Into<i128> + TryFrom<i128>>(bucket: Bucket, key: String, delta: N) -> StoreResult<N> {
     let sum = bucket.increment(key, delta.into()).await?;
-    N::try_from(sum).map_err(|_| Fault::Other(format!("{sum} does not fit")))
+    N::try_from(sum).map_err(|_| Fault::Other(format!("the sum {sum} is out of range")))
 }
 
 macro_rules! errors {
@@ -64,7 +64,7 @@ impl Offers<'_> {
     fn numbered_bucket(&self, handle: u32) -> Result<Bucket, v1::Error> {
         self.state.get(handle).ok_or(v1::Error::InvalidStore)
     }
-    async fn begin_swap(&mut self, bucket: Bucket, key: String) -> Answer<Resource<Swap>> {
+    async fn begin_swap(&mut self, bucket: Bucket, key: String) -> StoreResult<Resource<Swap>> {
         let old = bucket.clone().get(key.clone()).await?;
         self.push(Swap { bucket, key, old })
     }

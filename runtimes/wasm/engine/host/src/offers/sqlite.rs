@@ -4,7 +4,7 @@ use super::fermyon::{spin::sqlite as v1, spin2_0_0::sqlite as v2};
 use super::spin::sqlite::sqlite as v3;
 use super::{HasOffers, Offers, blocking, streamed, with};
 use crate::ffi::Config;
-use crate::keyvalue::{Answer, Fault};
+use crate::keyvalue::{Fault, StoreResult};
 use crate::runtime_config;
 use crate::sql::Database;
 use rusqlite::types::Value as Stored;
@@ -42,7 +42,7 @@ fn from_stored(value: Stored) -> Value {
     }
 }
 
-async fn open(config: &Config, label: String) -> Answer<Database> {
+async fn open(config: &Config, label: String) -> StoreResult<Database> {
     config.may_query(&label).then_some(()).ok_or(Fault::Denied)?;
     blocking(move || Database::open(&label, runtime_config::database(&label))).await
 }
@@ -54,7 +54,7 @@ async fn execute(database: Database, statement: String, parameters: Vec<Value>) 
 }
 
 /// Reads a counter of a connection, which a running statement may have locked. The interface cannot report an error.
-async fn counter<N: Default + Send + 'static>(database: Answer<Database>, read: fn(&Database) -> N) -> N {
+async fn counter<N: Default + Send + 'static>(database: StoreResult<Database>, read: fn(&Database) -> N) -> N {
     blocking(move || Ok(read(&database?))).await.unwrap_or_default()
 }
 

@@ -5,6 +5,7 @@ mod client;
 use crate::ffi::Config;
 use crate::guest::Guest;
 use crate::serve::{Caller, is_chaining_host};
+use crate::snapshots::catch;
 use client::Endpoint;
 use http::uri::{Authority, PathAndQuery};
 use http::{Request, Response};
@@ -118,8 +119,5 @@ async fn send_p3(
         path_with_query.get_or_insert(PathAndQuery::from_static("/"));
         Ok(())
     })?;
-    match p3::bindings::http::client::HostWithStore::send(&store, request).await {
-        Ok(response) => Ok((Ok(response),)),
-        Err(e) => Ok((Err(e.downcast()?),)),
-    }
+    Ok((catch(p3::bindings::http::client::HostWithStore::send(&store, request).await)?,))
 }

@@ -5,7 +5,7 @@ mod parse;
 use crate::databases::{self, Kind};
 use crate::ffi::Config;
 use crate::keyvalue::backend::Bucket;
-use crate::keyvalue::{Answer, sqlite::SqliteStore};
+use crate::keyvalue::{StoreResult, sqlite::SqliteStore};
 use crate::sql;
 use parse::{Settings, Store};
 use std::collections::BTreeMap;
@@ -65,14 +65,14 @@ fn open_store(label: &str, store: &Store) -> Result<Option<Bucket>, String> {
     })
 }
 
-fn check_database(path: &Path) -> Answer<()> {
+fn check_database(path: &Path) -> StoreResult<()> {
     match sql::connect(path)?.query_row("PRAGMA schema_version", [], |_| Ok(())) {
         Err(e) if e.sqlite_error_code() == Some(rusqlite::ErrorCode::DatabaseBusy) => Ok(()), // Another replica writes.
         result => Ok(result?),
     }
 }
 
-fn in_file<T>(path: &Path, result: Answer<T>) -> Result<T, String> {
+fn in_file<T>(path: &Path, result: StoreResult<T>) -> Result<T, String> {
     result.map_err(|fault| format!("cannot open {path:?}: {}", String::from(fault)))
 }
 

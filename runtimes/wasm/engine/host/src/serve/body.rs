@@ -43,7 +43,7 @@ pub async fn collect(mut body: WasiBody, config: &Config) -> Result<Option<Vec<u
     Ok(Some(bytes))
 }
 
-/// How the delivery of a response has ended. Each case has the part of the body that nobody has read.
+/// How the delivery of a response has ended. Each case has the unread part of the body.
 pub enum Delivery {
     Complete(WasiBody),
     /// The request was a HEAD request, and the handler may be writing an endless stream.

@@ -72,7 +72,7 @@ impl Budget {
         store.set_epoch_deadline(1);
         store.epoch_deadline_callback(move |_| {
             let spent = self.spent.load(Relaxed);
-            ensure!(spent < self.limit.load(Relaxed), "the request has computed for longer than it may");
+            ensure!(spent < self.limit.load(Relaxed), "the request exceeded its CPU time limit");
             let queue = (!self.is_probe && spent > TICK.as_micros() as u64).then(|| TURN.with(Arc::clone));
             let pause = async move {
                 let _turn = futures::future::OptionFuture::from(queue.map(Semaphore::acquire_owned)).await;

@@ -166,7 +166,9 @@ impl Invocation {
         let is_wagi = self.route.wagi_argv.is_some();
         let found =
             self.handler().entry_points.iter().find(|(interface, _)| matches!(interface, Interface::Wagi) == is_wagi);
-        let Some(&(interface, entry)) = found else { bail!("the component does not fit the executor of its route") };
+        let Some(&(interface, entry)) = found else {
+            bail!("the component does not support the executor of its route")
+        };
         if !is_wagi {
             request.headers_mut().extend(std::mem::take(&mut self.route.headers));
         }

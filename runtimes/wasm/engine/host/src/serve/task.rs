@@ -26,7 +26,7 @@ const ABANDONED_GRACE: Duration = Duration::from_secs(1);
 const ABANDONED_CPU: Duration = Duration::from_secs(1);
 const DISCARDED_BYTES: usize = 1 << 20;
 
-/// Reads a body that nobody needs, because its guest would take a closed stream for an error and skip its remaining
+/// Reads an unused body, because its guest would take a closed stream for an error and skip its remaining
 /// work.
 async fn discard(mut body: WasiBody) {
     let mut bytes = 0;
@@ -138,7 +138,7 @@ pub async fn respond(
         outcome = response => outcome,
         () = stalled => {
             task.abort();
-            eprintln!("no answer within {} ms: the request was ended", server.limits.answer_ms);
+            eprintln!("no response within {} ms: the request was cancelled", server.limits.answer_ms);
             return plain(StatusCode::GATEWAY_TIMEOUT, b"the handler took too long\n");
         }
     };

@@ -63,7 +63,7 @@ fn status_of(headers: &mut HeaderMap) -> Result<StatusCode> {
     }
 }
 
-/// Parses the program's standard output. Like Spin, it skips lines that are no headers.
+/// Parses the program's standard output. Like Spin, it skips lines that are not headers.
 pub fn response(output: &Bytes) -> Result<Response<WasiBody>> {
     let (mut pairs, mut offset) = (Vec::new(), 0);
     for line in output.split_inclusive(|byte| *byte == b'\n') {

@@ -70,7 +70,7 @@ where
 }
 
 /// Separates the error code, which the guest receives, from a trap.
-fn catch<T, E>(result: Result<T, TrappableError<E>>) -> Result<Result<T, E>>
+pub fn catch<T, E>(result: Result<T, TrappableError<E>>) -> Result<Result<T, E>>
 where
     E: std::error::Error + Send + Sync + 'static,
 {
