@@ -238,7 +238,7 @@ static void events_enqueue(struct events *e, const struct k8s_object_reference *
     if (e->queue_len >= LIMIT_EVENTS_QUEUE) {
         e->dropped++;
         if (news)
-            log_warn("events", "too many events are waiting: this one is only logged",
+            log_warn("events", "the event queue is full, so this event is only logged",
                      "kind=%s object=%s/%s type=%s reason=%s message=" LOG_Q, str_or(about->kind, ""),
                      str_or(about->namespace, ""), str_or(about->name, ""), type, reason, LOG_QUOTE(message));
         return;

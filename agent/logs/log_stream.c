@@ -217,7 +217,7 @@ int log_stream_open(struct loop *loop, const char *path, const struct log_option
     s->events = *events;
     log_reader_init(&s->reader, path, options);
     buf_init(&s->ready, READY_BYTES);
-    loop_timer_init(&s->patience, loop, "line of a log", log_stream_on_patience);
+    loop_timer_init(&s->patience, loop, "partial log line", log_stream_on_patience);
     int r = options->follow ? watch_folder(s, path, err) : 0;
     if (r < 0)
         return r;

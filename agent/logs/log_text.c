@@ -8,26 +8,26 @@
 #include "base/mem.h"
 #include "logs/log_options.h"
 
-/* Returns the word up to the next space, and skips both. NULL: there is no space. */
-static const char *take_word(const char **at, const char *end, size_t *ret_len)
+/* Returns the field up to the next space and skips both. Returns NULL if there is no space. */
+static const char *take_log_field(const char **at, const char *end, size_t *ret_len)
 {
-    const char *word = *at;
-    const char *space = memchr(word, ' ', (size_t)(end - word));
+    const char *field = *at;
+    const char *space = memchr(field, ' ', (size_t)(end - field));
 
     if (!space)
         return NULL;
-    *ret_len = (size_t)(space - word);
+    *ret_len = (size_t)(space - field);
     *at = space + 1;
-    return word;
+    return field;
 }
 
 int log_record_parse(const char *data, size_t len, struct log_record *ret)
 {
     const char *at = data, *end = data + len;
     size_t stream_len = 0, tag_len = 0;
-    struct log_record r = { .time = take_word(&at, end, &r.time_len) };
-    const char *stream = r.time ? take_word(&at, end, &stream_len) : NULL;
-    const char *tag = stream ? take_word(&at, end, &tag_len) : NULL;
+    struct log_record r = { .time = take_log_field(&at, end, &r.time_len) };
+    const char *stream = r.time ? take_log_field(&at, end, &stream_len) : NULL;
+    const char *tag = stream ? take_log_field(&at, end, &tag_len) : NULL;
 
     if (!tag || stream_len != 6 || tag_len < 1)
         return -EINVAL;
@@ -90,7 +90,7 @@ static void put_text(struct log_text *t, struct buf *out, const struct log_recor
     t->in_line = r->partial;
 }
 
-static void put_open(struct log_text *t, size_t i, bool partial, struct buf *out)
+static void put_buffered_line(struct log_text *t, size_t i, bool partial, struct buf *out)
 {
     struct buf *data = &t->open[i].data;
     const size_t time_len = t->open[i].time_len;
@@ -110,7 +110,7 @@ void log_text_add(struct log_text *t, const struct log_record *r, struct buf *ou
     struct buf *data = &t->open[i].data;
 
     if (data->len && data->len + r->text_len > data->max_bytes)
-        put_open(t, i, true, out);
+        put_buffered_line(t, i, true, out);
     if (!data->len && (!r->partial || r->time_len + r->text_len > data->max_bytes)) {
         put_text(t, out, r);
         return;
@@ -121,10 +121,10 @@ void log_text_add(struct log_text *t, const struct log_record *r, struct buf *ou
     }
     buf_add(data, r->text, r->text_len);
     if (!r->partial)
-        put_open(t, i, false, out);
+        put_buffered_line(t, i, false, out);
 }
 
-/* The one that began first comes first. */
+/* Writes out the unfinished lines of both streams, the older line first. */
 void log_text_flush(struct log_text *t, struct buf *out)
 {
     const struct buf *a = &t->open[0].data, *b = &t->open[1].data;
@@ -132,7 +132,7 @@ void log_text_flush(struct log_text *t, struct buf *out)
 
     for (size_t i = 0; i < ARRAY_LEN(t->open); i++)
         if (t->open[i ^ first].data.len)
-            put_open(t, i ^ first, true, out);
+            put_buffered_line(t, i ^ first, true, out);
 }
 
 bool log_text_waits(const struct log_text *t)

@@ -213,8 +213,7 @@ static int addresses_choose(bool six_first, char ***ret, struct err *err)
         }
     }
     return err_set(err, -EADDRNOTAVAIL,
-                   "this machine has no default route with an address: say which is the node's "
-                   "with --node-ip");
+                   "this machine has no default route with an address: set the node's address with --node-ip");
 }
 
 int node_addresses(char *const *wanted, const char *server, char ***ret, struct err *err)

@@ -84,7 +84,7 @@ static int measure_name(const struct config *config, const struct utsname *u, st
         return 0;
     return err_set(err, -EINVAL,
                    "%s: \"%s\" is not a node name: it must consist of lower-case letters, digits, '-' and '.'",
-                   given ? "--hostname-override" : "the host's name (see --hostname-override)", f->name);
+                   given ? "--hostname-override" : "the hostname (see --hostname-override)", f->name);
 }
 
 static void measure_identity(const struct utsname *u, struct node_facts *f, struct err *shortage)
@@ -162,7 +162,7 @@ int node_facts_measure(const struct config *config, const char *server, struct n
         return shortage.code;
     }
     if (f.cpus < 1 || f.memory_bytes < 0)
-        return err_set(err, -ENODATA, "cannot measure this machine: /proc/meminfo or the number of processors");
+        return err_set(err, -ENODATA, "cannot determine the memory size (/proc/meminfo) or the number of CPUs");
     *ret = f;
     f = (struct node_facts){ .cpus = 0 };
     return 0;

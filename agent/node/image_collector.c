@@ -110,7 +110,7 @@ static void end_round(struct image_collector *c, const struct err *failed)
     else if (!all)
         check_round(c, &err);
     if (err.code) {
-        log_warn("image", "collection failed", "error=" LOG_Q, LOG_QUOTE(err.msg));
+        log_warn("image", "image garbage collection failed", "error=" LOG_Q, LOG_QUOTE(err.msg));
         if (c->failed_before) /* once may be chance */
             c->opts.record(c->opts.user, EVENT_WARNING, "ImageGCFailed", err.msg);
     }
@@ -168,7 +168,7 @@ static void on_image_removed(void *user, const struct err *err, const void *resu
     if (err && err->code != -EBUSY && !r->failed.code) /* busy: a container of another process has it */
         err_copy(&r->failed, err);
     if (err) {
-        log_info("image", "unused image stays", "image=%s error=" LOG_Q, r->id, LOG_QUOTE(err->msg));
+        log_info("image", "cannot remove an unused image", "image=%s error=" LOG_Q, r->id, LOG_QUOTE(err->msg));
         image_uses_keep(&c->uses, r->id);
     } else {
         image_uses_forget(&c->uses, r->id);

@@ -22,8 +22,8 @@ static void retry(struct node_lease *l, const struct err *why)
     l->object = k8s_object_unref(l->object);
     loop_timer_start(&l->timer, wait_ms);
     if (!l->failing)
-        log_warn("lease", "renewal failed, trying again", "node=%s retry_ms=%lld error=" LOG_Q, l->name,
-                 (long long)wait_ms, LOG_QUOTE(why->msg));
+        log_warn("lease", "renewal failed, retrying", "node=%s retry_ms=%lld error=" LOG_Q, l->name, (long long)wait_ms,
+                 LOG_QUOTE(why->msg));
     l->failing = true;
 }
 
@@ -49,7 +49,7 @@ static void node_lease_on_answer(struct k8s_call *c, const struct k8s_result *r)
     l->doing = LEASE_UPDATE;
     backoff_reset(&l->backoff);
     if (l->failing)
-        log_info("lease", "renewed again", "node=%s", l->name);
+        log_info("lease", "renewal has recovered", "node=%s", l->name);
     l->failing = false;
     loop_timer_start(&l->timer, l->duration_s * 1000 / 4);
 }

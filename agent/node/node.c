@@ -155,7 +155,7 @@ void node_take_newer(struct node *n, struct k8s_object *o)
 
 void node_object_is_gone(struct node *n)
 {
-    log_warn("node", "the node's object was deleted, registering again", "node=%s", n->facts->name);
+    log_warn("node", "the Node object was deleted, registering again", "node=%s", n->facts->name);
     n->object = k8s_object_unref(n->object);
     loop_defer_start(&n->reconcile_soon);
 }
@@ -166,7 +166,7 @@ static void node_on_read(struct k8s_call *c, const struct k8s_result *r)
 {
     struct node *n = container_of(c, struct node, read);
     if (r->outcome != K8S_OK)
-        log_warn("node", "the node's object cannot be read, trying again", "node=%s error=" LOG_Q, n->facts->name,
+        log_warn("node", "cannot read the Node object, retrying", "node=%s error=" LOG_Q, n->facts->name,
                  LOG_QUOTE(r->err.msg));
     if (r->outcome != K8S_OK || !n->object) { /* deleted meanwhile: what was read is of the past */
         loop_timer_start(&n->read_again, READ_AGAIN_MS);
@@ -230,9 +230,8 @@ static void node_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const
     n->version.stale = true; /* An upgrade of the API server interrupts the watch. */
     if (!log_is_news(clock_boot_ms(), "watch node %s %d %d", n->facts->name, outcome, err->code))
         return;
-    log_warn("node", "the node's object cannot be watched, trying again",
-             "node=%s outcome=%s retry_ms=%lld error=" LOG_Q, n->facts->name, k8s_outcome_str(outcome),
-             (long long)retry_ms, LOG_QUOTE(err->msg));
+    log_warn("node", "the Node object cannot be watched, retrying", "node=%s outcome=%s retry_ms=%lld error=" LOG_Q,
+             n->facts->name, k8s_outcome_str(outcome), (long long)retry_ms, LOG_QUOTE(err->msg));
 }
 
 /* ---- the header's functions ------------------------------------------------------------------------------ */

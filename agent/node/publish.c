@@ -27,7 +27,7 @@ static void on_images(void *user, const struct err *err, const void *result)
         return;
     n->listing = NULL;
     if (err) {
-        log_debug("node", "images cannot be listed", "error=" LOG_Q, LOG_QUOTE(err->msg));
+        log_debug("node", "cannot list the images", "error=" LOG_Q, LOG_QUOTE(err->msg));
         return;
     }
     for (size_t i = 0; i < n->collectors_len; i++)
@@ -186,7 +186,7 @@ static void node_fail(struct node *n, const struct err *why)
             clock_boot_ms() + wait_ms + backoff_next_ms(&n->labels_backoff, backoff_chance(n->facts->name));
     loop_timer_start(&n->timer, wait_ms);
     if (!n->failing)
-        log_warn("node", "failed, trying again", "node=%s doing=%s retry_ms=%lld error=" LOG_Q, n->facts->name,
+        log_warn("node", "API request failed, retrying", "node=%s doing=%s retry_ms=%lld error=" LOG_Q, n->facts->name,
                  doing[n->doing], (long long)wait_ms, LOG_QUOTE(why->msg));
     n->failing = true;
 }
@@ -335,8 +335,8 @@ void node_on_answer(struct k8s_call *c, const struct k8s_result *r)
     struct node *n = container_of(c, struct node, call);
     bool refused = r->outcome == K8S_FORBIDDEN || r->outcome == K8S_INVALID;
     if (n->doing == NODE_PATCHES_LABELS && refused) { /* NodeRestriction: a node without its labels is still a node */
-        log_warn("node", "labels refused, going on without", "node=%s error=" LOG_Q, n->facts->name,
-                 LOG_QUOTE(r->err.msg));
+        log_warn("node", "the API server refused the labels, continuing without them", "node=%s error=" LOG_Q,
+                 n->facts->name, LOG_QUOTE(r->err.msg));
         labels_are_sent(n, node_of(n->object));
         loop_defer_start(&n->reconcile_soon);
         return;
@@ -350,7 +350,7 @@ void node_on_answer(struct k8s_call *c, const struct k8s_result *r)
         return;
     }
     if (n->failing)
-        log_info("node", "the API server accepts the node's object again", "node=%s", n->facts->name);
+        log_info("node", "the API server accepts the Node object again", "node=%s", n->facts->name);
     n->failing = false;
     backoff_reset(&n->backoff);
     node_note_written(n, node_of(r->object));

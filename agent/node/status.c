@@ -71,7 +71,7 @@ static const char *why_not_ready(const struct node_status_in *in, bool was_ready
     if (!h->runtime_ready)
         reasons[len++] =
             arena_printf(arena, "container runtime not ready: RuntimeReady=false reason:RuntimeNotReady message:%s",
-                         str_or(h->runtime_message, "the runtime does not answer"));
+                         str_or(h->runtime_message, "the runtime is not responding"));
     if (!h->network_ready)
         reasons[len++] =
             arena_printf(arena,

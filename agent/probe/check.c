@@ -192,7 +192,7 @@ static struct check *check_exec_start(struct checks *all, const struct check_que
     x->timeout_ms = q->timeout_ms;
     x->hook = q->hook;
     if (!all->containers->ops->exec_sync)
-        (void)err_set(&err, -ENOTSUP, "this runtime runs no commands in its containers");
+        (void)err_set(&err, -ENOTSUP, "this runtime does not support exec in its containers");
     if (err.code || check_command(q, arena, words, &err) < 0) {
         check_end_later(&x->check, CHECK_UNKNOWN, xstrdup(err.msg));
         return &x->check;

@@ -339,7 +339,7 @@ void probes_metrics(const struct probes *all, struct buf *out)
     void *value;
     struct probe *p;
 
-    buf_puts(out, "# HELP prober_probe_total Answers to the probes of each container.\n"
+    buf_puts(out, "# HELP prober_probe_total Number of probe results for each container.\n"
                   "# TYPE prober_probe_total counter\n");
     for (size_t i = 0; map_next(&all->pods, &i, &uid, &value);)
         list_each(p, &((struct probed_pod *)value)->probes, struct probe, node) {

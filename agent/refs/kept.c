@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * kept.c - the objects that a pod was given last, as text for the disk: after a reboot without an API server it starts
- * with them. Pure.
+ * kept.c - serializes the objects that a pod last received, so that it can start with them after a reboot without the
+ * API server. This file does no I/O.
  */
 #include "base/arena.h"
 #include "base/buf.h"
@@ -17,22 +17,22 @@
 #include "k8s/token_request.h"
 #include "refs_private.h"
 
-#define KEPT_OBJECT_FIELDS(F)                               \
+#define SAVED_OBJECT_FIELDS(F)                              \
     F(value, const char *, kind, "kind", 0)                 \
     F(value, const char *, name, "name", 0)                 \
     F(value, const char *, audience, "audience", 0)         \
     F(value, int64_t, expiration_s, "expirationSeconds", 0) \
     F(value, uint32_t, source_index, "sourceIndex", 0)      \
     F(value, struct json_raw, object, "object", 0)
-JSON_DEFINE(kept_object, KEPT_OBJECT_FIELDS);
+JSON_DEFINE(saved_object, SAVED_OBJECT_FIELDS);
 
-#define KEPT_OBJECTS_FIELDS(F) F(objects, kept_object, items, "items", 0)
-JSON_DEFINE(kept_objects, KEPT_OBJECTS_FIELDS);
+#define SAVED_OBJECTS_FIELDS(F) F(objects, saved_object, items, "items", 0)
+JSON_DEFINE(saved_objects, SAVED_OBJECTS_FIELDS);
 
 static const struct {
     const char *name;
     const struct json_type *type;
-} kept_kinds[REFERENCE_KIND_NR] = {
+} saved_kinds[REFERENCE_KIND_NR] = {
     [REFERENCE_CONFIG_MAP] = { "ConfigMap", &k8s_config_map_type },
     [REFERENCE_SECRET] = { "Secret", &k8s_secret_type },
     [REFERENCE_TOKEN] = { "TokenRequest", &k8s_token_request_type },
@@ -44,12 +44,12 @@ static const struct {
     /* The private key of a pod certificate is never written to disk, so that kind has no name here. */
 };
 
-static void write_one(struct json_writer *w, const struct fetched *f)
+static void write_saved_object(struct json_writer *w, const struct fetched *f)
 {
-    if (!kept_kinds[f->kind].name)
+    if (!saved_kinds[f->kind].name)
         return;
     json_write_object(w);
-    json_write_key_string(w, "kind", kept_kinds[f->kind].name);
+    json_write_key_string(w, "kind", saved_kinds[f->kind].name);
     if (f->name)
         json_write_key_string(w, "name", f->name);
     if (f->audience)
@@ -63,8 +63,8 @@ static void write_one(struct json_writer *w, const struct fetched *f)
     json_write_end(w);
 }
 
-/* Those that the environment of its containers has. */
-static bool concerns(const struct k8s_object *service, const char *namespace_)
+/* Returns true if the Service appears in the environment of containers in this namespace. */
+static bool is_service_visible(const struct k8s_object *service, const char *namespace_)
 {
     const struct k8s_object_meta *meta = k8s_object_metadata(service);
 
@@ -80,28 +80,28 @@ void kept_write(const struct fetched_set *set, const char *namespace_, bool secr
     json_write_key_array(&w, "items");
     for (size_t i = 0; i < set->len; i++)
         if (secrets || (set->items[i].kind != REFERENCE_SECRET && set->items[i].kind != REFERENCE_TOKEN))
-            write_one(&w, &set->items[i]);
+            write_saved_object(&w, &set->items[i]);
     for (size_t i = 0; i < set->services_len; i++)
-        if (concerns(set->services[i], namespace_))
-            write_one(&w, &(struct fetched){ .kind = REFERENCE_SERVICES, .object = set->services[i] });
+        if (is_service_visible(set->services[i], namespace_))
+            write_saved_object(&w, &(struct fetched){ .kind = REFERENCE_SERVICES, .object = set->services[i] });
     json_write_end(&w);
     json_write_end(&w);
 }
 
 int kept_read(const char *text, struct arena *arena, struct fetched_set *ret, struct err *err)
 {
-    struct kept_objects all;
-    int r = json_decode(&kept_objects_type, text, strlen(text), NULL, arena, &all, err);
+    struct saved_objects all;
+    int r = json_decode(&saved_objects_type, text, strlen(text), NULL, arena, &all, err);
 
     for (size_t i = 0; r == 0 && i < all.items.len; i++) {
-        const struct kept_object *o = &all.items.items[i];
+        const struct saved_object *o = &all.items.items[i];
         AUTO(k8s_object_unref) struct k8s_object *object = NULL;
         enum reference_kind kind = 0;
-        while (kind < REFERENCE_KIND_NR && !str_eq(kept_kinds[kind].name, o->kind))
+        while (kind < REFERENCE_KIND_NR && !str_eq(saved_kinds[kind].name, o->kind))
             kind++;
-        if (kind == REFERENCE_KIND_NR || !kept_kinds[kind].type) /* of a newer version */
+        if (kind == REFERENCE_KIND_NR || !saved_kinds[kind].type) /* A newer version wrote this kind. */
             continue;
-        r = k8s_decode(kept_kinds[kind].type, o->object.text, o->object.len, &object, err);
+        r = k8s_decode(saved_kinds[kind].type, o->object.text, o->object.len, &object, err);
         const struct reference ref = { .kind = kind,
                                        .name = o->name,
                                        .audience = o->audience,

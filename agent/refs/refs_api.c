@@ -196,7 +196,7 @@ static struct held *held_of(struct refs_api *r, struct k8s_object *pod)
         report_empty_projections(r, K8S_OBJECT_AS(pod, k8s_pod));
         loop_timer_init(&h->timeout, k8s_client_loop(r->client), "references", refs_on_timeout);
         loop_timer_start(&h->timeout, ANSWER_TIMEOUT_MS);
-        loop_timer_init(&h->keep, k8s_client_loop(r->client), "kept references", on_keep);
+        loop_timer_init(&h->keep, k8s_client_loop(r->client), "saved references", on_keep);
         (void)map_put(&r->held, uid, h);
     }
     if (h->pod == pod)
@@ -305,7 +305,7 @@ static void on_kept(void *user, const char *uid, const char *text)
     h->kept_state = KEPT_READ;
     h->kept_arena = text ? arena_new(4 * LIMIT_POD_RECORD_BYTES) : NULL;
     if (text && kept_read(text, h->kept_arena, &h->kept, &err) < 0) {
-        log_warn("pod", "the objects that a pod refers to cannot be read, ignoring", "uid=%s error=" LOG_Q, uid,
+        log_warn("pod", "cannot read the saved objects of a pod, ignoring them", "uid=%s error=" LOG_Q, uid,
                  LOG_QUOTE(err.msg));
         fetched_done(&h->kept);
         h->kept_arena = arena_unref(h->kept_arena);
@@ -330,9 +330,9 @@ static int kept_answer(const struct held *h, const struct reference *ref, struct
         return REMEMBERED;
     if (ref->kind == REFERENCE_SECRET && !h->refs->keep_secrets)
         return err_set(err, -EAGAIN,
-                       "secret \"%s\" is not kept on this node (keepSecrets), and the API server does not answer",
+                       "secret \"%s\" is not stored on this node (keepSecrets), and the API server is not responding",
                        ref->name);
-    return err_set(err, -EAGAIN, "\"%s\" is not kept on this node, and the API server does not answer", ref->name);
+    return err_set(err, -EAGAIN, "\"%s\" is not stored on this node, and the API server is not responding", ref->name);
 }
 
 static int held_answer(struct held *h, const struct reference *ref, struct k8s_object **ret_object, struct err *err)
@@ -429,7 +429,7 @@ static void on_keep(struct loop_timer *t)
     kept_write(&set, meta->namespace, h->refs->keep_secrets, &text);
     uint64_t hash = str_hash(buf_str(&text), text.len);
     if (buf_too_large(&text)) {
-        log_warn("pod", "what a pod refers to is too large to be kept: after a reboot it waits for the API server",
+        log_warn("pod", "a pod's objects are too large to save: after a reboot it will wait for the API server",
                  "pod=%s/%s", meta->namespace, meta->name);
     } else if (hash != h->kept_hash) {
         h->kept_hash = hash;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * refs_private.h - what the API server is asked for one pod: service account tokens, and the PersistentVolumes behind
- * its claims (a node may get them, one by one, but not watch them). Both are asked for until they come. The error says
- * why they have not so far; changed() is called when that is another one, or when they have come; never from within.
+ * refs_private.h - the objects that are requested from the API server for each pod: service account tokens, and the
+ * PersistentVolumes bound to its claims (a node may get those individually, but not watch them). Requests are retried
+ * until they succeed, and the error holds the last failure. changed() is called when the error changes or the object
+ * arrives, but never synchronously.
  */
 #pragma once
 
@@ -17,32 +18,34 @@ struct k8s_token_request;
 
 /* ---- token.c ---- */
 
-/* For how long the answer is to be used: 80 % of its life, at most a day. */
+/* Returns how long a token may be used: 80% of its lifetime, but at most a day. */
 int64_t token_use_ms(const struct k8s_token_request *request, int64_t expiration_s);
 
 struct token;
-struct token *token_find(const struct list *tokens, const struct reference *ref); /* NULL: it has not been asked for */
+/* Returns NULL if the token has not been requested. */
+struct token *token_find(const struct list *tokens, const struct reference *ref);
 struct token *token_new(struct list *tokens, struct k8s_client *client, const struct k8s_pod *pod,
                         const struct reference *ref, void (*changed)(void *user), void *user);
-struct k8s_object *token_object(const struct token *t); /* a TokenRequest; NULL: not yet */
-const struct err *token_error(const struct token *t);   /* NULL: none */
+struct k8s_object *token_object(const struct token *t); /* Returns the TokenRequest, or NULL until it arrives. */
+const struct err *token_error(const struct token *t);   /* Returns NULL if there is no error. */
 void tokens_free(struct list *tokens);
 
 /* ---- kept.c ---- */
 
-/* set: what a pod of this namespace was given. secrets: Secrets and tokens, too. */
+/* Serializes the objects of a pod in this namespace. Secrets and tokens are included only if secrets is true. */
 void kept_write(const struct fetched_set *set, const char *namespace_, bool secrets, struct buf *out);
-/* ret: to be emptied with fetched_done(); its strings lie in the arena. */
+/* The caller releases ret with fetched_done(). Its strings are allocated in the arena. */
 int kept_read(const char *text, struct arena *arena, struct fetched_set *ret, struct err *err);
 
 /* ---- claim.c ---- */
 
 struct claim;
-struct claim *claim_find(const struct list *claims, const struct reference *ref); /* NULL: it has not been asked for */
+/* Returns NULL if the claim has not been requested. */
+struct claim *claim_find(const struct list *claims, const struct reference *ref);
 void claim_new(struct list *claims, struct k8s_client *client, const struct k8s_pod *pod, const struct reference *ref,
                void (*changed)(void *user), void *user);
-struct k8s_object *claim_volume(const struct claim *c); /* the PersistentVolume; NULL: not yet */
-const struct err *claim_error(const struct claim *c);   /* NULL: none */
-/* Reads the PersistentVolumes that have come once more. changed() is called for one that differs. */
+struct k8s_object *claim_volume(const struct claim *c); /* Returns the PersistentVolume, or NULL until it arrives. */
+const struct err *claim_error(const struct claim *c);   /* Returns NULL if there is no error. */
+/* Fetches the known PersistentVolumes again. changed() is called for each one that differs. */
 void claims_reread(struct list *claims);
 void claims_free(struct list *claims);

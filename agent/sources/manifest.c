@@ -182,7 +182,7 @@ static void add_object(const struct document *d, const struct manifest_kind *kin
             faults_add(&faults, "metadata.name", "", "already exists: another object of this kind has this name");
     }
     if (kind->is_past)
-        strv_pushf(&m->notes, "%s:%zu: %s of %s is read as that of today's version", d->file, d->root->line, d->kind,
+        strv_pushf(&m->notes, "%s:%zu: %s of %s is read as the current API version", d->file, d->root->line, d->kind,
                    d->api_version);
     add_faults(d, name, &faults, &m->faults);
     add_faults(d, name, &ignored, &m->notes);
@@ -204,15 +204,15 @@ static void add_object(const struct document *d, const struct manifest_kind *kin
 static const char *other_file(const struct yaml_node *root, const char *kind)
 {
     static const char kustomization[] =
-        "this looks like a kustomization: \"kubectl kustomize FOLDER\" makes Kubernetes objects of it";
+        "this looks like a kustomization: \"kubectl kustomize DIR\" converts it to Kubernetes objects";
     static const struct {
         const char *field, *advice;
     } files[] = {
-        { "services", "this looks like a file for docker-compose: \"kompose convert\" makes Kubernetes objects of it" },
+        { "services", "this looks like a docker-compose file: \"kompose convert\" converts it to Kubernetes objects" },
         { "resources", kustomization },
-        { "appVersion", "this looks like a Helm chart: \"helm template NAME FOLDER\" makes Kubernetes objects of it" },
-        { "replicaCount", "this looks like the values of a Helm chart: \"helm template NAME FOLDER\" makes Kubernetes "
-                          "objects of the chart" },
+        { "appVersion", "this looks like a Helm chart: \"helm template NAME DIR\" converts it to Kubernetes objects" },
+        { "replicaCount",
+          "this looks like the values of a Helm chart: \"helm template NAME DIR\" converts the chart to Kubernetes objects" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(files) && !*kind; i++)
@@ -227,7 +227,7 @@ static void refuse_document(const struct document *d)
     const char *advice = d->root->kind == YAML_MAP ? other_file(d->root, d->kind) : NULL;
 
     if (d->root->kind != YAML_MAP)
-        strv_pushf(&d->manifest->faults, "%s:%zu: this is no Kubernetes object", d->file, d->root->line);
+        strv_pushf(&d->manifest->faults, "%s:%zu: this is not a Kubernetes object", d->file, d->root->line);
     else if (advice)
         strv_pushf(&d->manifest->faults, "%s:%zu: %s", d->file, d->root->line, advice);
     else
@@ -296,7 +296,7 @@ int manifest_parse(struct manifest *m, const char *name, const char *text, size_
     }
     if (strv_len(m->faults) > faults)
         return err_set(err, -EINVAL, "%s", m->faults[faults]);
-    return m->len > objects ? 0 : err_set(err, -EINVAL, "%s: no object in it", name);
+    return m->len > objects ? 0 : err_set(err, -EINVAL, "%s: the manifest contains no objects", name);
 }
 
 /* ---- files ---- */
@@ -335,5 +335,5 @@ int manifest_load(struct manifest *m, const char *path, struct err *err)
         if (load_file(m, file, err) < 0)
             return err->code;
     }
-    return *names ? 0 : err_set(err, -ENOENT, "%s: there is no *.yaml, *.yml or *.json in this folder", path);
+    return *names ? 0 : err_set(err, -ENOENT, "%s: there is no *.yaml, *.yml or *.json in this directory", path);
 }

@@ -123,9 +123,9 @@ static void unknown_field(struct strict *s, const struct place *at, const struct
     if (strstr(at->field, "\u00a0")) {
         faults_take(
             s->unknown, path,
-            xasprintf("unknown field \"%s\": there are no-break spaces before or in it, as web pages have them: "
-                      "write ordinary ones",
-                      path),
+            xasprintf(
+                "unknown field \"%s\": there are no-break spaces before or in it, as in text copied from a web page: use ordinary spaces",
+                path),
             NULL);
         return;
     }
@@ -165,7 +165,7 @@ static const char *compose_habit(const struct json_type *type)
         { "k8s_env_var", "write each as \"- name: …\" and below it \"value: …\"" },
         { "k8s_container_port", "write each as \"- containerPort: …\", with \"hostPort: …\" for a port of the host" },
         { "k8s_volume_mount", "write each as \"- name: …\" and below it \"mountPath: …\"" },
-        { "k8s_volume", "write each as \"- name: …\" and below it what it is, as \"emptyDir: {}\"" },
+        { "k8s_volume", "write each as \"- name: …\" and below it the source, such as \"emptyDir: {}\"" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(habits); i++)
@@ -191,8 +191,7 @@ static char *advice(enum expected expected, const struct json_type *type, const 
     if (expected == EXPECT_LIST && n->text && !strchr(n->written, ' '))
         return xasprintf("write a list: [\"%s\"]", n->written);
     if (expected == EXPECT_LIST && n->text)
-        return xasprintf("write a list, each word on its own: [\"%.*s\", …]", (int)strcspn(n->written, " "),
-                         n->written);
+        return xasprintf("write a list, one item per word: [\"%.*s\", …]", (int)strcspn(n->written, " "), n->written);
     if (expected == EXPECT_LIST)
         return xstrdup("each entry of a list begins with \"- \"");
     return NULL;

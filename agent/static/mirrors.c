@@ -90,7 +90,7 @@ static void mirror_step_end(struct mirror *m, const struct err *err)
     }
     m->reported = false;
     if (err->code != -EEXIST || m->backoff.failures) /* After a restart, the watch has yet to show the mirror. */
-        log_warn("static", "the mirror of a static pod cannot be kept, trying again", "pod=%s error=" LOG_Q, m->name,
+        log_warn("static", "cannot sync the mirror pod of a static pod, retrying", "pod=%s error=" LOG_Q, m->name,
                  LOG_QUOTE(err->msg));
     loop_timer_start(&m->retry, mirror_retry_ms(m, err->code));
 }

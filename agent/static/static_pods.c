@@ -55,7 +55,7 @@ static void manifest_file_add(struct manifest_files *f, const char *path)
     if (stat(path, &st) < 0)
         (void)err_errno(&t->err, errno, "%s", path);
     else if (S_ISDIR(st.st_mode))
-        (void)err_set(&t->err, -EISDIR, "%s: folders in the folder of manifests are not read", path);
+        (void)err_set(&t->err, -EISDIR, "%s: subdirectories of the manifest directory are not read", path);
     else if (!S_ISREG(st.st_mode))
         (void)err_set(&t->err, -EINVAL, "%s: expected a file", path);
     else
@@ -265,7 +265,7 @@ static void reconcile(struct static_pods *s)
             const struct place *by = NULL;
             bool ignored = desired_of_name(s, meta->namespace, meta->name, &by) != w;
             if (ignored && !w->ignored)
-                log_warn(mod, "two manifests are of one pod; the one whose name sorts last is used",
+                log_warn(mod, "two manifests define the same pod; the one whose name sorts last is used",
                          "pod=%s/%s used=" LOG_Q " ignored=" LOG_Q, meta->namespace, meta->name, LOG_QUOTE(by->name),
                          LOG_QUOTE(p->name));
             w->ignored = ignored;
@@ -375,7 +375,7 @@ static void place_take(struct static_pods *s, struct place *p, const char *sourc
     p->text_hash = hash;
     if (!error && place_read(s, p, source, text, &err) < 0)
         error = err.msg;
-    report_once(&p->error, "a manifest cannot be used; its pod stays as it is", error);
+    report_once(&p->error, "cannot use a manifest; its pod is left unchanged", error);
 }
 
 /* ---- files ---- */
@@ -398,7 +398,7 @@ static void static_pods_on_read(struct worker_job *job)
     s->reading = false;
     if (s->stopped)
         return;
-    report_once(&s->folder_error, "manifests cannot be read; pods stay as they are",
+    report_once(&s->folder_error, "cannot read the manifests; static pods are left unchanged",
                 s->folder_err.code ? s->folder_err.msg : NULL);
     if (s->files.left_out && !s->left_out)
         log_error(mod, "there are too many manifests; those whose names sort last are not used",
@@ -454,7 +454,7 @@ static void static_pods_on_change(struct loop_fd *f, int events)
 
 /* ---- the URL ---- */
 
-static const char url_unreadable[] = "pods cannot be read from the URL, trying again";
+static const char url_unreadable[] = "cannot read pods from the URL, retrying";
 
 static void static_pods_on_http(struct http_call *call, const struct err *err)
 {
@@ -518,7 +518,7 @@ struct static_pods *static_pods_new(struct loop *loop, const struct static_pods_
     if (!s->files_ready) {
         s->inotify_fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
         if (s->inotify_fd < 0 || loop_fd_start(&s->changes, s->inotify_fd, LOOP_READ) < 0)
-            log_warn(mod, "changes of manifests are seen late", "error=inotify check_ms=%lld",
+            log_warn(mod, "cannot watch the manifests, polling instead", "error=inotify check_ms=%lld",
                      (long long)opts->file_check_ms);
         files_read(s);
     }

@@ -387,7 +387,7 @@ static void plan_make(struct planner *p, const struct container_ref *c, const st
         int64_t due_boot_ns = restart_due_boot_ns(rec, p->policy);
         if (!restart_is_counted(rec) && due_boot_ns > p->now->boot_ns) {
             planner_wake_at(p, due_boot_ns);
-            planner_wait(p, rec, "the end of its back-off: it has ended before");
+            planner_wait(p, rec, "the end of its restart back-off");
             return;
         }
     }
@@ -400,7 +400,7 @@ static void plan_make(struct planner *p, const struct container_ref *c, const st
                        : !p->sandbox                                            ? "the pod's sandbox and network"
                        : resizes                                                ? "the pod's new resources"
                        : p->before == PROGRESS_NONE                             ? "the containers before it"
-                       : !planner_may_try(p, &rec->live.create) ? "the next try: it could not be created"
+                       : !planner_may_try(p, &rec->live.create) ? "a retry, because it could not be created"
                                                                 : NULL;
     if (what) {
         planner_wait(p, rec, what);
@@ -417,10 +417,10 @@ static void plan_start(struct planner *p, const struct container_record *rec)
     const bool syncs = rec->live.sync == RUN_SYNC_NEEDED || rec->live.sync == RUN_SYNC_IN_FLIGHT;
     p->wants_sandbox = true;
     const char *what = !p->r->live.volumes_ready                ? "the pod's volumes"
-                       : syncs                                  ? "the sync of its record: it must not run twice"
+                       : syncs                                  ? "the fsync of its record, which prevents a second run"
                        : p->seen->awaits_cpusets                ? "the update of the cpusets"
                        : p->before != PROGRESS_PAST             ? "the containers before it"
-                       : !planner_may_try(p, &rec->live.create) ? "the next try: it could not be started"
+                       : !planner_may_try(p, &rec->live.create) ? "a retry, because it could not be started"
                                                                 : NULL;
     if (what) {
         planner_wait(p, rec, what);
@@ -717,7 +717,7 @@ void pod_plan(const struct k8s_pod *pod, const struct pod_record *r, const struc
         break;
     default:
         if (!seen->listed)
-            planner_wait(&p, NULL, "the termination message of a container, or the first list of its source");
+            planner_wait(&p, NULL, "a container's termination message, or the first pod list from its source");
         break;
     }
     plan_wakes(&p);

@@ -188,7 +188,7 @@ static void on_stopped(void *user, const struct err *err, const void *result)
     (void)result;
     keep_error(call, err);
     if (!err && c && c->state == RT_CONTAINER_RUNNING)
-        (void)err_set(&call->err, -EBUSY, "container %s still runs after it was stopped", call->container);
+        (void)err_set(&call->err, -EBUSY, "container %s is still running after it was stopped", call->container);
     act_end_kept(call);
 }
 
@@ -380,7 +380,7 @@ static void on_logs_removed(void *user, const struct err *err)
     if (err && errno_is_transient(err->code) && call_retry(call, FORGET_RETRY_MAX_MS, forget_pod))
         return;
     if (w && err)
-        log_warn("pod", "logs cannot be removed, ignoring", "pod=%s/%s error=" LOG_Q, w->record->namespace_,
+        log_warn("pod", "cannot remove the pod's logs, ignoring", "pod=%s/%s error=" LOG_Q, w->record->namespace_,
                  w->record->name, LOG_QUOTE(err->msg));
     if (w) {
         effect("pod forget");

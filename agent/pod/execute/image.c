@@ -29,7 +29,7 @@ struct image_want call_wanted_image(const struct pod_call *call)
     return want;
 }
 
-/* Says whether "docker.io/library/busybox@sha256:…" is of the repository that "busybox:1" names. */
+/* Returns true if the digest ("docker.io/library/busybox@sha256:…") is in the image's ("busybox:1") repository. */
 static bool is_of_repository(const char *digest, const char *image)
 {
     const char *slash = strrchr(image, '/');

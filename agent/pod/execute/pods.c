@@ -267,8 +267,7 @@ void pods_set(struct pods *p, struct k8s_object *object)
     if (!pod)
         return;
     if (!pod_is_sound(pod)) {
-        log_error("pod", "a pod's names are invalid, ignoring it", "pod=" LOG_Q,
-                  LOG_QUOTE(str_or(pod->metadata.name, "")));
+        log_error("pod", "ignoring a pod with invalid names", "pod=" LOG_Q, LOG_QUOTE(str_or(pod->metadata.name, "")));
         return;
     }
     struct pod_worker *w = worker_get(p, pod->metadata.uid);
@@ -432,7 +431,7 @@ static int pods_read_record(struct pod_store *store, const char *uid, const char
 {
     int r = pod_record_decode(text, strlen(text), ret, err);
     if (r == 0 && !str_eq((*ret)->uid, uid)) {
-        r = err_set(err, -EINVAL, "it is about pod %s", (*ret)->uid);
+        r = err_set(err, -EINVAL, "the record belongs to pod %s", (*ret)->uid);
         pod_record_free(TAKE_PTR(*ret));
     }
     if (r == -EPROTO)

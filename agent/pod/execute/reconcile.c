@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One pass over one pod: what is there is folded into what is known, the next actions are decided and begun, the
- * status is reported if it has changed, the record is saved if it has.
+ * reconcile.c - one reconcile pass over one pod. It merges the observed state into the pod's record, plans and starts
+ * the next actions, then reports the status and saves the record if they have changed.
  */
 #include "base/clock.h"
 
@@ -18,16 +18,16 @@
 #include "worker.h"
 
 /*
- * What there is of a pod, as decide/ wants it: the runtime is asked at each pass, by a plain call.
+ * Each pass reads the pod's state from the runtime with a synchronous call, and converts it for decide/.
  *
- * Two things are shown later than the runtime has them. What an action is under way for is shown when that has ended.
- * The end of a container is shown together with what it left as its last words (terminationMessagePath), so that no
- * status has the one without the other.
+ * Two kinds of change are held back. The effect of an action in flight is visible only after the action has completed.
+ * A container's exit is visible only together with its termination message (terminationMessagePath), so that no
+ * status has one without the other.
  */
 
-/* ---- the last words ---- */
+/* ---- termination messages ---- */
 
-/* The pod waits for the message meanwhile, so one that is being stopped waits less. */
+/* The pod is blocked while the read is retried, so a stopping pod has a shorter limit. */
 enum { READ_RETRY_MAX_MS = 10 * 60 * 1000, READ_RETRY_STOPPING_MS = 10 * 1000 };
 
 static void read_termination_file(struct loop_timer *t);
@@ -38,7 +38,7 @@ static bool retries_read(struct pod_call *call)
     return call_retry(call, stopping ? READ_RETRY_STOPPING_MS : READ_RETRY_MAX_MS, read_termination_file);
 }
 
-static void on_last_words(void *user, const char *text)
+static void on_termination_message(void *user, const char *text)
 {
     struct pod_call *call = user;
     struct pod_worker *w = call->worker;
@@ -66,11 +66,11 @@ static void on_termination_file(void *user, const char *text)
                     containers_find(pod, call->ended->name, &ref) &&
                     str_eq(ref.spec->termination_message_policy, "FallbackToLogsOnError");
     if (!fallback) {
-        on_last_words(call, text);
+        on_termination_message(call, text);
         return;
     }
     pod_files_read_log(call->all->ports->files, call->ended->log_path, TERMINATION_LOG_LINES, TERMINATION_LOG_BYTES,
-                       on_last_words, call);
+                       on_termination_message, call);
 }
 
 static void read_termination_file(struct loop_timer *t)
@@ -87,7 +87,7 @@ static void read_termination_file(struct loop_timer *t)
                         TERMINATION_FILE_BYTES, on_termination_file, call);
 }
 
-static void read_last_words(struct pod_worker *w, const struct rt_container *c)
+static void read_termination_message(struct pod_worker *w, const struct rt_container *c)
 {
     struct pod_call *call;
     list_each(call, &w->calls, struct pod_call, node)
@@ -100,32 +100,32 @@ static void read_last_words(struct pod_worker *w, const struct rt_container *c)
 
 /* ---- containers ---- */
 
-static bool is_end_of(const struct rt_container *known, const struct rt_container *c)
+static bool is_exit_of(const struct rt_container *known, const struct rt_container *c)
 {
     return known->state == RT_CONTAINER_EXITED && known->attempt == c->attempt;
 }
 
-/* NULL: it is not known yet. */
-static const struct rt_container *find_end(const struct pod_worker *w, const struct container_record *rec,
-                                           const struct rt_container *c)
+/* Returns the final state of an exited container, or NULL if its termination message has not been read yet. */
+static const struct rt_container *find_exit_state(const struct pod_worker *w, const struct container_record *rec,
+                                                  const struct rt_container *c)
 {
     for (size_t i = 0; i < w->ended_len; i++)
         if (str_eq(w->ended[i]->id, c->id))
             return w->ended[i];
-    return rec && (rec->current->attempt > c->attempt || is_end_of(rec->current, c)) ? c : NULL;
+    return rec && (rec->current->attempt > c->attempt || is_exit_of(rec->current, c)) ? c : NULL;
 }
 
-/* NULL: it is not shown. */
+/* Returns the container state that the planner should see, or NULL to hide the container. */
 static const struct rt_container *observe_container(struct pod_worker *w, const struct rt_container *c, bool *all_known)
 {
     const struct container_record *rec = pod_record_container(w->record, c->name);
     const struct rt_container *before = rec && str_eq(rec->current->id, c->id) ? rec->current : NULL;
     enum pod_act act = rec ? rec->live.in_flight : ACT_NONE;
     if (c->state == RT_CONTAINER_EXITED) {
-        const struct rt_container *end = find_end(w, rec, c);
+        const struct rt_container *end = find_exit_state(w, rec, c);
         if (end)
             return end;
-        read_last_words(w, c);
+        read_termination_message(w, c);
         *all_known = false;
         return before;
     }
@@ -135,15 +135,15 @@ static const struct rt_container *observe_container(struct pod_worker *w, const 
     return c;
 }
 
-/* Those whose container has gone are of no use any more. */
-static void forget_ends(struct pod_worker *w, const struct rt_container_list *list)
+/* Drops the cached exit states of containers that no longer exist. */
+static void prune_exit_states(struct pod_worker *w, const struct rt_container_list *list)
 {
     size_t kept = 0;
     for (size_t i = 0; i < w->ended_len; i++) {
-        bool there = false;
-        for (size_t j = 0; j < list->len && !there; j++)
-            there = str_eq(list->items[j]->id, w->ended[i]->id);
-        if (there)
+        bool exists = false;
+        for (size_t j = 0; j < list->len && !exists; j++)
+            exists = str_eq(list->items[j]->id, w->ended[i]->id);
+        if (exists)
             w->ended[kept++] = w->ended[i];
         else
             rt_container_unref(w->ended[i]);
@@ -153,7 +153,7 @@ static void forget_ends(struct pod_worker *w, const struct rt_container_list *li
 
 void observe_done(struct pod_worker *w)
 {
-    forget_ends(w, &(struct rt_container_list){ .len = 0 });
+    prune_exit_states(w, &(struct rt_container_list){ .len = 0 });
     free(w->ended);
 }
 
@@ -251,7 +251,7 @@ static struct pod_observed observe(struct pod_worker *w, struct arena *arena)
         .network_message = arena_strdup(arena, health.network_message),
     };
     bool all_known = shown;
-    forget_ends(w, &list);
+    prune_exit_states(w, &list);
     for (size_t i = 0; shown && i < list.len; i++) {
         const struct rt_container *c = observe_container(w, list.items[i], &all_known);
         if (c)
@@ -264,20 +264,20 @@ static struct pod_observed observe(struct pod_worker *w, struct arena *arena)
 
 /* ---- admission ---- */
 
-/* As the scheduler counts: what was removed by force is free for a successor, though it may still be ending here. */
+/* This follows the scheduler: a force-deleted pod frees its resources at once, even if it is still terminating. */
 static bool holds_resources(const struct pod_worker *w)
 {
     return (w->in_source || !(w->unwanted || w->all->sources_ready)) && w->record->verdict == VERDICT_ADMITTED &&
            !phase_is_terminal(w->record->phase) && w->object;
 }
 
-/* Those who are less important go; the pod waits for them (pods_room()). */
+/* Evicts less important pods. The new pod waits until they have stopped (pods_room()). */
 static enum admission_answer preempt_for(struct pods *p, const struct k8s_pod *pod, struct admission_pod *others,
                                          size_t len, struct refusal *ret)
 {
-    const struct word_text *preempted = word_text(WORD_PREEMPTED), *no_room = word_text(WORD_NO_ROOM);
+    const struct word_text *preempted = word_text(WORD_PREEMPTED), *no_capacity = word_text(WORD_NO_ROOM);
     if (!preemption_choose(pod, &p->settings->node, others, len)) {
-        *ret = (struct refusal){ no_room->reason, no_room->format };
+        *ret = (struct refusal){ no_capacity->reason, no_capacity->format };
         return ADMISSION_REFUSES;
     }
     for (size_t i = 0; i < len; i++) {
@@ -292,7 +292,7 @@ static enum admission_answer preempt_for(struct pods *p, const struct k8s_pod *p
     return ADMISSION_PREEMPTS;
 }
 
-/* What has ended asks for nothing; what is being stopped still runs. */
+/* A finished pod requests no resources. A stopping pod is still running, so it counts. */
 static const struct k8s_pod *pod_holding_resources(const struct pod_worker *w)
 {
     bool runs = w->object && !w->forgotten && w->record->verdict == VERDICT_ADMITTED &&
@@ -308,8 +308,8 @@ static void cache_requests(struct pod_worker *w)
         w->requests = admission_requests_of(worker_pod(w));
 }
 
-static enum admission_answer ask_admission(const struct pod_worker *w, const struct k8s_pod *pod, struct arena *arena,
-                                           struct refusal *ret)
+static enum admission_answer check_pod_admission(const struct pod_worker *w, const struct k8s_pod *pod,
+                                                 struct arena *arena, struct refusal *ret)
 {
     struct pods *p = w->all;
     struct admission_node node = p->settings->node;
@@ -323,24 +323,23 @@ static enum admission_answer ask_admission(const struct pod_worker *w, const str
                                                     .goes = other->record->stop != STOP_NONE };
     node.shuts_down = p->shutdown.begun;
     node.may_be_old = p->doubt && p->settings->node_read_boot_ns < w->came_boot_ns;
-    enum admission_answer answer = admission_answer(pod, &node, others, len, arena, ret);
-    return answer == ADMISSION_PREEMPTS && pod == worker_pod(w) ? preempt_for(p, pod, others, len, ret) : answer;
+    enum admission_answer result = admission_answer(pod, &node, others, len, arena, ret);
+    return result == ADMISSION_PREEMPTS && pod == worker_pod(w) ? preempt_for(p, pod, others, len, ret) : result;
 }
 
-/* Devices come from plugins, which may have to be awaited: those of a new pod before it is admitted, and after a reboot
- * those that an old one had. */
-static enum devices_answer ask_for_devices(struct pod_worker *w, const struct k8s_pod *pod, struct arena *arena,
-                                           const char **why)
+/* A pod may have to wait for a device plugin: a new pod before admission, and an admitted pod after a reboot. */
+static enum devices_answer request_pod_devices(struct pod_worker *w, const struct k8s_pod *pod, struct arena *arena,
+                                               const char **why)
 {
     *why = NULL;
-    enum devices_answer answer = pod_devices_ask(w->all->ports->devices, pod, arena, why);
-    if (answer == DEVICES_GRANTED)
+    enum devices_answer result = pod_devices_ask(w->all->ports->devices, pod, arena, why);
+    if (result == DEVICES_GRANTED)
         record_string(&w->devices_awaited, NULL);
-    else if (*why && !str_eq(*why, w->devices_awaited) && (answer != DEVICES_REFUSED || w->record->verdict)) {
+    else if (*why && !str_eq(*why, w->devices_awaited) && (result != DEVICES_REFUSED || w->record->verdict)) {
         record_string(&w->devices_awaited, *why);
-        report_warning(w, answer == DEVICES_UNPREPARED ? WORD_CLAIMS_AWAITED : WORD_DEVICES_AWAITED, *why);
+        report_warning(w, result == DEVICES_UNPREPARED ? WORD_CLAIMS_AWAITED : WORD_DEVICES_AWAITED, *why);
     }
-    return answer;
+    return result;
 }
 
 static bool has_pod_directory(const struct pod_worker *w, struct arena *arena)
@@ -349,7 +348,7 @@ static bool has_pod_directory(const struct pod_worker *w, struct arena *arena)
                                arena_printf(arena, "%s/pods/%s", w->all->settings->root_dir, w->record->uid));
 }
 
-/* A pod that has run here before is not asked again: its containers are the proof. */
+/* A pod that has already run on this node skips the admission checks. Its containers prove that it was admitted. */
 static void admit(struct pod_worker *w, const struct now *now, struct arena *arena)
 {
     struct pod_record *r = w->record;
@@ -360,37 +359,37 @@ static void admit(struct pod_worker *w, const struct now *now, struct arena *are
     struct refusal refusal;
     if (!w->came_boot_ns)
         w->came_boot_ns = now->boot_ns;
-    bool proven = w->has_containers || phase_is_terminal(reported) || reported == PHASE_RUNNING ||
-                  pod->metadata.deletion_timestamp.has;
-    enum admission_answer answer = proven ? ADMISSION_ADMITS : ask_admission(w, pod, arena, &refusal);
+    bool skips_checks = w->has_containers || phase_is_terminal(reported) || reported == PHASE_RUNNING ||
+                        pod->metadata.deletion_timestamp.has;
+    enum admission_answer result = skips_checks ? ADMISSION_ADMITS : check_pod_admission(w, pod, arena, &refusal);
     const enum pinning_result pinning =
-        answer == ADMISSION_ADMITS && !proven ? worker_request_pinning(w, arena, &refusal) : PINNING_GRANTED;
+        result == ADMISSION_ADMITS && !skips_checks ? worker_request_pinning(w, arena, &refusal) : PINNING_GRANTED;
     if (pinning == PINNING_AWAITED)
         return;
     if (pinning == PINNING_REFUSED)
-        answer = ADMISSION_REFUSES;
+        result = ADMISSION_REFUSES;
     enum devices_answer devices = DEVICES_GRANTED;
-    if (answer == ADMISSION_ADMITS && !proven)
-        devices = ask_for_devices(w, pod, arena, &refusal.message);
+    if (result == ADMISSION_ADMITS && !skips_checks)
+        devices = request_pod_devices(w, pod, arena, &refusal.message);
     if (devices == DEVICES_AWAITED || devices == DEVICES_UNPREPARED)
         return;
     if (devices == DEVICES_REFUSED) {
         refusal.reason = word_reason(WORD_NO_ROOM);
-        answer = ADMISSION_REFUSES;
+        result = ADMISSION_REFUSES;
     }
-    if (answer == ADMISSION_ADMITS) {
+    if (result == ADMISSION_ADMITS) {
         note_verdict(r, NULL, NULL);
         if (phase_is_terminal(reported) && !w->has_containers && !has_pod_directory(w, arena))
             note_nothing_created(r);
-        if (!proven && w->all->settings->node.lacks_selinux_module && pod_has_selinux_options(pod))
+        if (!skips_checks && w->all->settings->node.lacks_selinux_module && pod_has_selinux_options(pod))
             report_warning(w, WORD_SE_LINUX, NULL);
         return;
     }
-    if (answer == ADMISSION_ASKS_AGAIN) {
+    if (result == ADMISSION_ASKS_AGAIN) {
         w->all->doubt(w->all->doubt_user);
         return;
     }
-    if (answer == ADMISSION_PREEMPTS)
+    if (result == ADMISSION_PREEMPTS)
         return;
     note_verdict(r, refusal.reason, refusal.message);
     if (has_pod_directory(w, arena))
@@ -401,8 +400,8 @@ static void admit(struct pod_worker *w, const struct now *now, struct arena *are
              LOG_QUOTE(refusal.message));
 }
 
-/* The record of a pod of which something is left says which it has, whatever has become of the pod. */
-static void assign_users(struct pod_worker *w, struct arena *arena)
+/* Assigns the ID range of a user namespace. A pod's record reserves its range until the pod is fully cleaned up. */
+static void assign_user_namespace(struct pod_worker *w, struct arena *arena)
 {
     const struct pods *p = w->all;
     struct pod_record *r = w->record;
@@ -419,7 +418,7 @@ static void assign_users(struct pod_worker *w, struct arena *arena)
         note_users(r, &chosen);
 }
 
-/* Other resources are granted like those of a new pod; what runs keeps its own until they are. */
+/* A resize goes through the same admission as a new pod. The pod keeps its current resources until it is granted. */
 static void grant_resize(struct pod_worker *w, struct arena *arena, struct pod_events *events)
 {
     const struct k8s_pod *desired = K8S_OBJECT_AS(w->desired, k8s_pod);
@@ -432,20 +431,20 @@ static void grant_resize(struct pod_worker *w, struct arena *arena, struct pod_e
     const char *obstacle = worker_resize_obstacle(w, desired);
     if (obstacle)
         refusal = (struct refusal){ word_reason(WORD_INFEASIBLE), obstacle };
-    enum admission_answer answer =
+    enum admission_answer result =
         obstacle || admission_resize_is_infeasible(desired, &w->all->settings->node, arena, &refusal)
             ? ADMISSION_REFUSES
-            : ask_admission(w, desired, arena, &refusal);
-    if (answer == ADMISSION_ASKS_AGAIN) {
+            : check_pod_admission(w, desired, arena, &refusal);
+    if (result == ADMISSION_ASKS_AGAIN) {
         w->all->doubt(w->all->doubt_user);
-    } else if (answer != ADMISSION_ADMITS) { /* nobody has to go for what runs already */
+    } else if (result != ADMISSION_ADMITS) { /* A resize never preempts other pods. */
         note_resize_waits(r, desired, &refusal, events);
     } else {
         note_resize(r, worker_pod(w), desired, events);
         k8s_object_unref(w->object);
         w->object = TAKE_PTR(w->desired);
         w->object_unsaved = true;
-        r->live.volumes_stale = r->live.contents_stale = true; /* they may show what was allocated */
+        r->live.volumes_stale = r->live.contents_stale = true; /* Volumes may expose the allocated resources. */
         pods_room(w->all);
     }
 }
@@ -484,11 +483,12 @@ static void warn_of_unknown_fields(struct pod_worker *w, struct arena *arena)
 
 /* ---- the pass ---- */
 
-static void perform(struct pod_worker *w, const struct pod_plan *plan, const struct now *now, struct pod_events *events)
+static void start_planned_actions(struct pod_worker *w, const struct pod_plan *plan, const struct now *now,
+                                  struct pod_events *events)
 {
     for (size_t i = 0; i < plan->len; i++)
         note_begin(w->record, worker_pod(w), &plan->actions[i], &w->all->settings->policy, now, events);
-    report_events(w, events); /* before those of actions that fail at once */
+    report_events(w, events); /* These events must precede those of actions that fail at once. */
     pod_events_done(events);
     for (size_t i = 0; i < plan->len; i++)
         act_start(w, &plan->actions[i]);
@@ -497,24 +497,25 @@ static void perform(struct pod_worker *w, const struct pod_plan *plan, const str
 static void log_waiting(struct pod_worker *w, const struct pod_plan *plan)
 {
     char *now = !plan->waits_for      ? NULL
-                : w->backend_is_stale ? xstrdup("it waits for its container runtime, which cannot be reached")
-                : plan->waiter        ? xasprintf("container %s waits for %s", plan->waiter, plan->waits_for)
-                                      : xasprintf("it waits for %s", plan->waits_for);
+                : w->backend_is_stale ? xstrdup("the pod is waiting for its container runtime, which cannot be reached")
+                : plan->waiter        ? xasprintf("container %s is waiting for %s", plan->waiter, plan->waits_for)
+                                      : xasprintf("the pod is waiting for %s", plan->waits_for);
     if (now && !str_eq(now, w->waits_for))
-        log_debug("pod", "waits", "pod=%s/%s why=" LOG_Q, w->record->namespace_, w->record->name, LOG_QUOTE(now));
+        log_debug("pod", "waiting", "pod=%s/%s why=" LOG_Q, w->record->namespace_, w->record->name, LOG_QUOTE(now));
     free(w->waits_for);
     w->waits_for = now;
 }
 
-static void arm(struct pod_worker *w, const struct pod_plan *plan, int64_t boost_wake_ns, const struct now *now)
+static void arm_wake_timer(struct pod_worker *w, const struct pod_plan *plan, int64_t boost_wake_ns,
+                           const struct now *now)
 {
     bool retries = w->status_retry.not_before_boot_ns > now->boot_ns;
-    const int64_t promises_ns[] = { plan->wake_boot_ns, boost_wake_ns, report_save_held_until(w),
-                                    retries ? w->status_retry.not_before_boot_ns : report_held_until(w) };
+    const int64_t deadlines_ns[] = { plan->wake_boot_ns, boost_wake_ns, report_save_held_until(w),
+                                     retries ? w->status_retry.not_before_boot_ns : report_held_until(w) };
     int64_t due_ns = 0;
-    for (size_t i = 0; i < ARRAY_LEN(promises_ns); i++)
-        if (promises_ns[i] > now->boot_ns && (!due_ns || promises_ns[i] < due_ns))
-            due_ns = promises_ns[i];
+    for (size_t i = 0; i < ARRAY_LEN(deadlines_ns); i++)
+        if (deadlines_ns[i] > now->boot_ns && (!due_ns || deadlines_ns[i] < due_ns))
+            due_ns = deadlines_ns[i];
     if (due_ns)
         loop_timer_start(&w->wake, (due_ns - now->boot_ns + NS_PER_MS - 1) / NS_PER_MS);
     else
@@ -535,7 +536,7 @@ static void update_probes(struct pod_worker *w, struct arena *arena)
 }
 
 /* A pod that is ending starts nothing, so it needs no devices. It needs its tokens until its containers stop. */
-static void ask_for_references(struct pod_worker *w, struct pod_observed *seen, struct arena *arena)
+static void request_references(struct pod_worker *w, struct pod_observed *seen, struct arena *arena)
 {
     struct pod_refs *refs = w->all->ports->refs;
     const enum pod_stage stage = pod_stage(worker_pod(w), w->record, seen);
@@ -546,7 +547,7 @@ static void ask_for_references(struct pod_worker *w, struct pod_observed *seen, 
         return;
     seen->refs = refs->ops->known(refs, w->object);
     worker_observe_pinning(w, seen, arena);
-    seen->awaits_devices = ask_for_devices(w, worker_pod(w), arena, &why) != DEVICES_GRANTED;
+    seen->awaits_devices = request_pod_devices(w, worker_pod(w), arena, &why) != DEVICES_GRANTED;
 }
 
 /* Devices are released after the sandbox has stopped, because a network interface stays in it until then. */
@@ -602,29 +603,29 @@ void reconcile_pod(struct pod_worker *w)
     w->has_containers = seen.containers_len;
     if (w->object && seen.listed) {
         admit(w, &now, arena);
-        assign_users(w, arena);
+        assign_user_namespace(w, arena);
         check_support(w, arena);
         warn_of_unknown_fields(w, arena);
     }
     note_seen(w->record, worker_pod(w), &seen, policy, &now, &events);
     update_liveness(w, &seen);
     seen.has_claims = observe_claims(w);
-    ask_for_references(w, &seen, arena);
+    request_references(w, &seen, arena);
     if (seen.listed && !w->boost.in_flight)
         grant_resize(w, arena, &events);
     enum pod_stage stage = pod_stage(worker_pod(w), w->record, &seen);
-    log_debug("pod", "look", "pod=%s/%s stage=%s", w->record->namespace_, w->record->name, stage_name(stage));
+    log_debug("pod", "reconcile", "pod=%s/%s stage=%s", w->record->namespace_, w->record->name, stage_name(stage));
     if ((stage != STAGE_ACTIVE && stage != STAGE_UNKNOWN) || w->record->restarting_all)
         act_cancel_starts(w);
     report_save(w, &now);
     pod_plan(worker_pod(w), w->record, &seen, policy, &now, &plan);
     log_waiting(w, &plan);
-    perform(w, &plan, &now, &events);
+    start_planned_actions(w, &plan, &now, &events);
     if (!w->forgotten) {
-        if (report_compute(w, &seen, &now) || plan.len) /* else nothing was noted since */
+        if (report_compute(w, &seen, &now) || plan.len) /* Otherwise, the record has not changed. */
             report_save(w, &now);
         report_send(w, &now);
-        arm(w, &plan, boost_reconcile(w, &seen, &now), &now);
+        arm_wake_timer(w, &plan, boost_reconcile(w, &seen, &now), &now);
     }
     for (size_t i = 0; i < seen.containers_len; i++)
         rt_container_unref(seen.containers[i]);

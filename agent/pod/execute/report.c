@@ -112,7 +112,7 @@ static void on_reported(void *user, const struct err *err)
                 loop_timer_start(&w->doubt, DOUBT_MS);
         } else {
             k8s_writer_forget(&w->status_writer);
-            log_warn("pod", "status cannot be reported, trying again", "pod=%s/%s error=" LOG_Q, w->record->namespace_,
+            log_warn("pod", "cannot report the pod status, retrying", "pod=%s/%s error=" LOG_Q, w->record->namespace_,
                      w->record->name, LOG_QUOTE(err->msg));
             status_retry_later(w, err->code, &now);
             if (err->code == -EINVAL) /* refused; else the server may have taken it, or may not: it is sent again */
@@ -306,12 +306,12 @@ static void log_save(struct pod_worker *w, const struct err *err)
 {
     const struct pod_record *r = w->record;
     if (err && !str_eq(w->save_error, err->msg)) {
-        log_error("pod", "record cannot be saved, trying again", "pod=%s/%s error=" LOG_Q, r->namespace_, r->name,
+        log_error("pod", "cannot save the pod record, retrying", "pod=%s/%s error=" LOG_Q, r->namespace_, r->name,
                   LOG_QUOTE(err->msg));
         if (!r->live.on_disk) /* so nothing else of it is made either */
             report_warning(w, WORD_DATA_FOLDERS, err->msg);
     } else if (!err && w->save_error) {
-        log_info("pod", "record is saved again", "pod=%s/%s", r->namespace_, r->name);
+        log_info("pod", "saved the pod record after earlier failures", "pod=%s/%s", r->namespace_, r->name);
     }
     record_string(&w->save_error, err ? err->msg : NULL);
 }

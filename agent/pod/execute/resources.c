@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * resources.c - other cpu and memory for what runs: first what is used is measured, when a limit of memory is to fall;
- * then step by step. One that fails ends it: what is in force by then is known, and the next try goes on from there.
+ * resources.c - resizes the CPU and memory of a running pod, and maintains the QoS cgroups.
+ *
+ * If a memory limit decreases, the usage is measured first. The steps then run in order, and a failed step ends the
+ * resize. The values applied so far are known, so the next attempt continues from there.
  */
 #include <errno.h>
 #include <string.h>
@@ -17,7 +19,7 @@
 #include "translate.h"
 #include "worker.h"
 
-struct call_resize { /* in the arena of its call */
+struct call_resize { /* This is allocated in the call's arena. */
     struct resize_step *steps;
     size_t len, at;
     struct resize_use *uses;
@@ -44,18 +46,18 @@ static void on_step(void *user, const struct err *err, const void *result)
 static void resize_next(struct pod_call *call)
 {
     const struct rt_runtime *rt = call->all->ports->runtime;
-    const struct rt_call answer = { .done = on_step, .user = call };
+    const struct rt_call completion = { .done = on_step, .user = call };
     const struct resize_step *step = &call->resize->steps[call->resize->at];
     if (call->resize->at == call->resize->len) {
         act_end(call, NULL, NULL);
         return;
     }
     effect("resize");
-    call->op = step->container ? rt->containers->ops->update_resources(rt->containers, step->id, &step->to, &answer)
-                               : rt->sandboxes->ops->update_resources(rt->sandboxes, call->id, &step->to, &answer);
+    call->op = step->container ? rt->containers->ops->update_resources(rt->containers, step->id, &step->to, &completion)
+                               : rt->sandboxes->ops->update_resources(rt->sandboxes, call->id, &step->to, &completion);
 }
 
-/* ---- what is used ---- */
+/* ---- memory usage ---- */
 
 static void resize_measure(struct pod_call *call);
 
@@ -72,8 +74,8 @@ static void on_measured(void *user, const struct err *err, const void *result)
     const struct rt_container_stats *stats = result;
     call->op = NULL;
     if (!call->worker || err) {
-        resize_fail(call,
-                    arena_printf(call->arena, "unable to read memory usage: %s", err ? err->msg : "the pod goes"));
+        resize_fail(call, arena_printf(call->arena, "unable to read memory usage: %s",
+                                       err ? err->msg : "the pod is being removed"));
         return;
     }
     z->uses[z->measured++].bytes = stats->memory_usage_bytes;
@@ -122,14 +124,12 @@ void resize_start(struct pod_call *call)
     resize_measure(call);
 }
 
-/* ---- the groups that all pods lie in ---- */
+/* ---- QoS cgroups ---- */
 
-/*
- * The groups that all pods lie in, kept as the pods in them want them: after each round of passes what they are to have
- * is worked out anew, and what differs is written, one at a time.
- */
+/* The QoS cgroups are the parents of all pod cgroups. After each round of passes, their values are recomputed from
+ * the pods, and the cgroups that differ are updated one at a time. */
 
-enum { AGAIN_MS = 60 * 1000 };
+enum { QOS_RETRY_MS = 60 * 1000 };
 
 void qos_groups_set_request(struct pod_worker *w, const struct k8s_pod *pod)
 {
@@ -144,8 +144,8 @@ void qos_groups_set_request(struct pod_worker *w, const struct k8s_pod *pod)
     w->qos_group_memory = memory;
 }
 
-/* The protection changes with every pod, and that is no news about the node's limits. */
-static void report_top_group(const struct pods *p, const struct err *err)
+/* Memory protection changes with every pod, so it is not reported as a change of the node's limits. */
+static void report_top_cgroup(const struct pods *p, const struct err *err)
 {
     const struct rt_resources *written = &p->qos_groups.written;
     struct rt_resources before = p->qos_groups.have.of[QOS_GUARANTEED];
@@ -160,14 +160,14 @@ static void report_top_group(const struct pods *p, const struct err *err)
                                    written->memory_low_bytes > 0 ? written->memory_low_bytes : 0);
 }
 
-static void on_group_again(struct loop_timer *t)
+static void on_qos_cgroup_retry(struct loop_timer *t)
 {
     struct pods *p = container_of(t, struct pods, qos_groups.again);
     memset(p->qos_groups.failed, 0, sizeof(p->qos_groups.failed));
     qos_groups_follow(p);
 }
 
-static void on_group_written(void *user, const struct err *err, const void *result)
+static void on_qos_cgroup_written(void *user, const struct err *err, const void *result)
 {
     struct pods *p = user;
     const enum qos q = p->qos_groups.writing;
@@ -177,11 +177,10 @@ static void on_group_written(void *user, const struct err *err, const void *resu
     p->qos_groups.busy = false;
     p->qos_groups.failed[q] = err;
     if (q == QOS_GUARANTEED)
-        report_top_group(p, err);
+        report_top_cgroup(p, err);
     if (err) {
-        log_warn("pod", "the limits of the pods' groups cannot be set, trying again", "error=" LOG_Q,
-                 LOG_QUOTE(err->msg));
-        loop_timer_start(&p->qos_groups.again, AGAIN_MS);
+        log_warn("pod", "cannot set the limits of the QoS cgroups, retrying", "error=" LOG_Q, LOG_QUOTE(err->msg));
+        loop_timer_start(&p->qos_groups.again, QOS_RETRY_MS);
     } else {
         p->qos_groups.have.of[q] = p->qos_groups.written;
     }
@@ -205,7 +204,7 @@ void qos_groups_follow(struct pods *p)
         p->qos_groups.writing = q;
         p->qos_groups.written = wanted.of[q];
         (void)sandboxes->ops->update_parent(sandboxes, translate_qos_cgroup(p->settings, q, arena), &wanted.of[q],
-                                            &(struct rt_call){ .done = on_group_written, .user = p });
+                                            &(struct rt_call){ .done = on_qos_cgroup_written, .user = p });
         return;
     }
 }
@@ -224,5 +223,5 @@ void pods_on_protected(struct pods *p, pods_protected_fn fn, void *user)
 
 void qos_groups_init(struct pods *p)
 {
-    loop_timer_init(&p->qos_groups.again, p->ports->loop, "groups of pods", on_group_again);
+    loop_timer_init(&p->qos_groups.again, p->ports->loop, "QoS cgroups", on_qos_cgroup_retry);
 }

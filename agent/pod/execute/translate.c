@@ -543,7 +543,7 @@ static int translate_sleep(const struct translate_container_in *in, uint32_t *re
     if (!value)
         return 0;
     if (k8s_duration_parse(value, &ns) < 0 || ns < 0 || ns / 1000000 > UINT32_MAX)
-        return err_set(err, -EINVAL, "annotation " WASM_POD_SLEEP_AFTER ": \"%s\" is no duration such as \"60s\"",
+        return err_set(err, -EINVAL, "annotation " WASM_POD_SLEEP_AFTER ": \"%s\" is not a duration such as \"60s\"",
                        value);
     *ret_idle_ms = (uint32_t)(ns / 1000000);
     return 0;

@@ -226,7 +226,8 @@ char *files_of_node(const char *path, size_t max_bytes, struct err *transient)
     if (errno_is_transient(err.code))
         err_copy(transient, &err);
     else if (err.code != -ENOENT)
-        log_warn("pods", "a file of the node cannot be read; pods do not get it", "error=" LOG_Q, LOG_QUOTE(err.msg));
+        log_warn("pods", "cannot read a host file, so pods do not get its contents", "error=" LOG_Q,
+                 LOG_QUOTE(err.msg));
     return NULL;
 }
 
@@ -381,7 +382,7 @@ static int run_rotate(void *request, struct err *err)
 
     int r = log_files_rotate(w->path, w->max_log_bytes, w->max_log_files, err);
 
-    return r == -EAGAIN ? err_set(err, -EAGAIN, "not that large") : r;
+    return r == -EAGAIN ? err_set(err, -EAGAIN, "the log is too small to rotate") : r;
 }
 
 /* Nearly all logs are too small to be rotated. One job finds that out for all of them, instead of one job for each. */
@@ -419,7 +420,7 @@ static void on_size_checks(void *user, const struct err *err)
     struct size_check *c;
 
     (void)err;
-    (void)err_set(&small, -EAGAIN, "not that large");
+    (void)err_set(&small, -EAGAIN, "the log is too small to rotate");
     list_each(c, &checks->items, struct size_check, node) {
         if (c->is_small) {
             c->done(c->user, &small);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* io_private.h - what runner.c puts together. Everything is borrowed until the part is freed; NULL may be freed. */
+/* io_private.h - the components that runner.c assembles. Each borrows its arguments until it is freed. The free
+ * functions accept NULL. */
 #pragma once
 
 #include "base/cleanup.h"
@@ -10,20 +11,18 @@ struct loop;
 struct pods;
 
 struct pod_files *pod_files_new(struct loop *loop);
-struct pod_files *pod_files_free(struct pod_files *f); /* waits for workers; nobody is answered any more */
-/* A file that the node gives to its pods. Caller owns. NULL: there is none, or it cannot be read, which is logged. */
-/* Only a transient error sets *transient. */
+struct pod_files *pod_files_free(struct pod_files *f); /* Waits for the workers. No more callbacks run. */
+/* Reads a host file that the node passes to its pods. The caller owns the result. Returns NULL if the file is missing
+ * or unreadable, and logs the latter. Only a transient error sets *transient. */
 char *files_of_node(const char *path, size_t max_bytes, struct err *transient);
 
-/*
- * PATH becomes PATH.YYYYMMDD-HHMMSS, the one rotated before is compressed (.gz), and beyond max_files (PATH
- * itself included), or max_files times max_bytes, the oldest go. Blocking. 0: PATH is free, its writer has to open it
- * anew; -EAGAIN: it is not larger than max_bytes. Killed in between, the next rotation compresses and removes what this
- * one left.
- */
+/* Renames PATH to PATH.YYYYMMDD-HHMMSS and compresses the previously rotated file (.gz). Removes the oldest files
+ * beyond max_files (including PATH) or beyond max_files times max_bytes. This call blocks. Returns 0 if PATH was
+ * renamed, and its writer must then reopen it. Returns -EAGAIN if PATH is not larger than max_bytes. If the agent is
+ * killed midway, the next rotation compresses and removes the leftovers. */
 int log_files_rotate(const char *path, int64_t max_bytes, int64_t max_files, struct err *err);
-/* PATH is of a container's run, "…/7.log". What it and the runs before have written goes, the oldest first, until
- * max_bytes are left. Blocking. */
+/* PATH is the log of one container run, such as "…/7.log". Removes the logs of this and earlier runs, oldest first,
+ * until max_bytes remain. This call blocks. */
 void log_files_prune(const char *path, int64_t max_bytes);
 
 /* Returns NULL if there are no logs to retain or to remove. settings is borrowed. */
@@ -33,4 +32,4 @@ struct pod_log_retention *log_retention_new(struct loop *loop, const struct pod_
 void log_retention_free(struct pod_log_retention *port);
 
 int pod_store_new(struct loop *loop, const char *dir, struct pod_store **ret, struct err *err);
-struct pod_store *pod_store_free(struct pod_store *s); /* waits for what is being written */
+struct pod_store *pod_store_free(struct pod_store *s); /* Waits for writes in progress. */

@@ -41,7 +41,7 @@ static struct user_pool find_users(struct runner *r, const struct config *c, str
     if (host_users(c, &pool.ids, &err) < 0) {
         if (errno_is_transient(err.code))
             err_copy(transient, &err);
-        log_warn("pods", "no pod can have a user namespace of its own", "error=" LOG_Q, LOG_QUOTE(err.msg));
+        log_warn("pods", "user namespaces are unavailable for pods", "error=" LOG_Q, LOG_QUOTE(err.msg));
         pool = (struct user_pool){ .why_not = r->no_users = xstrdup(err.msg) };
     }
     return pool;

@@ -191,9 +191,9 @@ static void store_on_done(void *request, const struct err *err)
     store_start_first(w->store, w->uid);
     if (err && !w->done && !(w->run == run_keep_refs && map_get(&w->store->unwritten, w->uid)))
         log_error("record",
-                  w->run == run_removal       ? "record cannot be removed"
-                  : w->run == run_remove_refs ? "a finished pod's objects cannot be removed"
-                                              : "a pod's objects cannot be kept for a restart",
+                  w->run == run_removal       ? "cannot remove the pod record"
+                  : w->run == run_remove_refs ? "cannot remove the saved objects of a finished pod"
+                                              : "cannot save the objects that a pod refers to",
                   "uid=%s error=" LOG_Q, w->uid, LOG_QUOTE(err->msg));
     if (err && w->run == run_removal && errno_is_transient(err->code) && !map_get(&w->store->queues, w->uid))
         (void)map_put(&w->store->unremoved, w->uid, w->store);
