@@ -211,8 +211,8 @@ static const char *other_file(const struct yaml_node *root, const char *kind)
         { "services", "this looks like a docker-compose file: \"kompose convert\" converts it to Kubernetes objects" },
         { "resources", kustomization },
         { "appVersion", "this looks like a Helm chart: \"helm template NAME DIR\" converts it to Kubernetes objects" },
-        { "replicaCount",
-          "this looks like the values of a Helm chart: \"helm template NAME DIR\" converts the chart to Kubernetes objects" },
+        { "replicaCount", "this looks like the values of a Helm chart: \"helm template NAME DIR\" converts "
+                          "the chart to Kubernetes objects" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(files) && !*kind; i++)

@@ -121,12 +121,11 @@ static void unknown_field(struct strict *s, const struct place *at, const struct
     AUTO(free) char *path = place_path(at);
 
     if (strstr(at->field, "\u00a0")) {
-        faults_take(
-            s->unknown, path,
-            xasprintf(
-                "unknown field \"%s\": there are no-break spaces before or in it, as in text copied from a web page: use ordinary spaces",
-                path),
-            NULL);
+        faults_take(s->unknown, path,
+                    xasprintf("unknown field \"%s\": there are no-break spaces before or in it, as in text "
+                              "copied from a web page: use ordinary spaces",
+                              path),
+                    NULL);
         return;
     }
     if (!near)

@@ -297,10 +297,10 @@ int pod_record_decode(const char *text, size_t len, struct pod_record **ret, str
     if (file.version < 1)
         return err_set(err, -EINVAL, "record format %lld does not exist", (long long)file.version);
     if (file.version > POD_RECORD_VERSION)
-        return err_set(
-            err, -EPROTO,
-            "record format %lld is not supported (this version of oarsman reads up to %d): it was written by a newer version",
-            (long long)file.version, POD_RECORD_VERSION);
+        return err_set(err, -EPROTO,
+                       "record format %lld is not supported (this version of oarsman reads up to %d): "
+                       "it was written by a newer version",
+                       (long long)file.version, POD_RECORD_VERSION);
     struct pod_record *record = pod_record_new(file.uid, str_or(file.namespace_, ""), str_or(file.name, ""));
     record_from_file(record, &file);
     *ret = record;
