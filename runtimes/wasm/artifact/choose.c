@@ -32,14 +32,13 @@ struct choosing {
 static int refuse_compiled(const char *what, struct err *err)
 {
     return err_set(err, -EOPNOTSUPP,
-                   "%s is native code (ELF), not WebAssembly: code that was compiled elsewhere is never "
-                   "loaded, give the module itself",
+                   "%s is native code (ELF), not WebAssembly: precompiled code is never loaded; use the .wasm module",
                    what);
 }
 
 static int refuse_text(const char *what, struct err *err)
 {
-    return err_set(err, -EOPNOTSUPP, "%s is WebAssembly in its text format, which this node does not take", what);
+    return err_set(err, -EOPNOTSUPP, "%s is WebAssembly in its text format, which this node does not accept", what);
 }
 
 static int no_room(struct err *err)
@@ -76,17 +75,17 @@ static int check_layers(const struct wasm_image *image, const struct layers *l, 
     if (l->type == MEDIA_SPIN)
         return err_set(err, -EOPNOTSUPP, "the image is a Spin application without a description");
     if (l->type == MEDIA_CNCF && image->layers_len != 1)
-        return err_set(err, -EOPNOTSUPP, "a Wasm artifact has one layer, this one has %zu", image->layers_len);
+        return err_set(err, -EOPNOTSUPP, "a Wasm artifact must have one layer, but this one has %zu",
+                       image->layers_len);
     if (l->modules > 1)
         return err_set(err, -EOPNOTSUPP,
-                       "the image has %zu WebAssembly modules as layers, and none of them is said to be "
-                       "the one to run",
+                       "the image has %zu WebAssembly modules as layers, but does not specify which one to run",
                        l->modules);
     if (l->modules == 0 || !l->module->blob_path)
-        return err_set(err, -EOPNOTSUPP,
-                       "the image is an artifact of WebAssembly, but has no layer with a module: the "
-                       "first one is of type %s",
-                       image->layers_len ? str_or(image->layers[0].media_type, "(none)") : "(there is none)");
+        return err_set(
+            err, -EOPNOTSUPP,
+            "the image is a WebAssembly artifact, but has no layer with a module: the first one is of type %s",
+            image->layers_len ? str_or(image->layers[0].media_type, "(none)") : "(no layers)");
     return 0;
 }
 
@@ -211,13 +210,12 @@ static int refuse_image(const struct choosing *c, enum verdict verdict, struct e
         return refuse_compiled(path, err);
     case PROGRAM:
         return err_set(err, -EOPNOTSUPP,
-                       "the image says that it is WebAssembly, but its entry point %s is a native "
-                       "program",
-                       path);
+                       "the image is marked as WebAssembly, but its entry point %s is a native program", path);
     case UNKNOWN:
-        return err_set(err, -EOPNOTSUPP, "the image says that it is WebAssembly, but its entry point %s is not", path);
+        return err_set(err, -EOPNOTSUPP, "the image is marked as WebAssembly, but its entry point %s is not a module",
+                       path);
     default:
-        return err_set(err, -EOPNOTSUPP, "the image says that it is WebAssembly, but its entry point%s%s is not in it",
+        return err_set(err, -EOPNOTSUPP, "the image is marked as WebAssembly, but its entry point%s%s does not exist",
                        path[0] ? " " : "", path);
     }
 }
@@ -356,7 +354,7 @@ static int choose_file(const struct choosing *c, struct wasm_choice *ret, struct
     if (declared != DECLARED_NOT && c->image->lower_dirs.len == 0 && c->image->layers_len > 0)
         return err_set(err, -EOPNOTSUPP,
                        "the image is an artifact without a root file system, and its layer of type %s is "
-                       "not known as WebAssembly",
+                       "not a known WebAssembly layer",
                        str_or(c->image->layers[0].media_type, "(none)"));
     if (c->entry.path[0] && (!c->entry.bare || declared == DECLARED_BY_IMAGE) &&
         (!place.volume || declared != DECLARED_NOT))

@@ -93,7 +93,7 @@ static int merged_lookup(struct walk *w, const char *path, enum kind *ret, size_
     for (size_t i = 0; i < w->count && !hides; i++) {
         enum kind kind;
         if (++w->lookups > LIMIT_WASM_LOOKUPS)
-            return err_set(err, -ELOOP, "%s: its directories and links take too many steps to follow", path);
+            return err_set(err, -ELOOP, "%s: resolving its directories and symlinks takes too many steps", path);
         int rc = lookup_in_layer(w->roots[i], path, &kind, &hides, err);
         if (rc == -ENOENT)
             continue;
@@ -188,7 +188,7 @@ static int merged_found(struct walk *w, size_t layer, const char *path, struct a
         .inside = arena_printf(arena, "/%s", path),
     };
     if (!file.path || !file.inside)
-        return err_set(err, -E2BIG, "%s: no room for its path", path);
+        return err_set(err, -E2BIG, "%s: the resolved path exceeds the memory limit", path);
     file.fd = TAKE_FD(fd);
     *ret = file;
     return 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* backend_private.h - the pure parts of the backend, and the namespace that guests begin in. */
+/* backend_private.h - the internal interfaces of the Wasm backend. */
 #pragma once
 
 #include "base/buf.h"
@@ -15,31 +15,31 @@
 /*
  * ---- the arguments of a guest ----
  *
- * command and args count as with any container: command replaces the image's entry point and, with it, the image's
- * arguments. But an artifact is the module and has neither, so there all arguments are but arguments, and the guest
- * finds a name before them: the image's title, else the container's.
+ * As in any container, command replaces the image's entry point and the image's arguments. An artifact is only a
+ * module and has neither, so command and args are all plain arguments. Its argv[0] is the image's title, or else the
+ * container's name.
  */
 struct wasm_argv_input {                       /* all borrowed */
-    const struct rt_strings *command, *args;   /* the container's */
-    const struct rt_strings *entrypoint, *cmd; /* the image's */
-    const char *title;                         /* the image's; NULL: it has none */
-    const char *name;                          /* the container's */
+    const struct rt_strings *command, *args;   /* from the container */
+    const struct rt_strings *entrypoint, *cmd; /* from the image */
+    const char *title;                         /* the image's title, or NULL */
+    const char *name;                          /* the container's name */
     const struct wasm_choice *choice;
     const char *component; /* The id of a Spin command precedes all arguments. It is NULL for other guests. */
 };
 
-/* At least one; without the function of "module.wasm#function". Caller owns: strv_free(). */
+/* Returns at least one argument, with "#function" removed from the module's name. The caller calls strv_free(). */
 char **wasm_argv(const struct wasm_argv_input *in);
 
 /*
- * ---- the config.json of a Wasm bundle: what oarsman-wasm reads (host/bundle.h), and no more ----
+ * ---- the config.json of a Wasm bundle, with only the fields that oarsman-wasm reads (host/bundle.h) ----
  *
  * The pod's annotations are not passed on: the prefix is reserved for the agent.
  */
 struct wasm_spec_input {
     const struct rt_container_config *config;
     const struct rt_sandbox_place *place;
-    const char *rootfs; /* NULL: the image brings none */
+    const char *rootfs; /* NULL if the image has no root file system */
     const char *cgroup_path;
     char *const *args, *const *env;
     const char *cwd;
@@ -50,19 +50,19 @@ struct wasm_spec_input {
     enum rt_namespace_mode pid;
     int64_t target_pid;
     const char *artifact;                       /* compiled code */
-    const struct wasm_application *application; /* NULL: there is but one module */
-    uint16_t port;                              /* of a handler; 0: the usual one */
-    const char *files;                          /* folder of the application's files; NULL: it has none */
+    const struct wasm_application *application; /* NULL for a single module */
+    uint16_t port;                              /* an HTTP handler's port; 0: the default */
+    const char *files;                          /* the directory of the application's files, or NULL */
     const char *address;                        /* A handler listens on this IP address, or on all if it is NULL. */
     bool databases;                             /* A module needs the database drivers. */
     bool files_have_volumes;                    /* oarsman-wasm must create mount points among the files. */
     enum wasm_kind kind;
-    const char *function;     /* NULL: the usual export */
-    const char *mount_ns;     /* path of the small namespace */
-    const char *cgroup_procs; /* separated by colons */
+    const char *function;     /* the export to call; NULL: the default entry point */
+    const char *mount_ns;     /* the path of the empty mount namespace */
+    const char *cgroup_procs; /* the files for joining the cgroup, separated by colons */
 };
 
-/* -E2BIG beyond LIMIT_CONTAINER_SPEC_BYTES; -EINVAL for an invalid annotation of the pod. */
+/* Returns -E2BIG beyond LIMIT_CONTAINER_SPEC_BYTES, and -EINVAL for an invalid pod annotation. */
 int wasm_spec_write(const struct wasm_spec_input *in, struct buf *out, struct err *err);
 
 /* ---- application.c ---- */
@@ -106,7 +106,7 @@ struct placements {
 void placements_done(struct placements *all);
 DEFINE_CLEANUP_DONE(struct placements, placements_done)
 
-/* Appends to *ret, also if it fails. */
+/* Appends to *ret, even if it fails. */
 int placements_plan(const struct spin_application *app, const struct rt_strings *volumes, struct placements *ret,
                     struct err *err);
 /* Returns the innermost volume at or above the path, or NULL. */

@@ -193,13 +193,13 @@ static int wasm_request_fill(struct wasm_request *q, struct err *err)
     if (arena_failed(a))
         return err_set(err, -E2BIG, "the container's configuration is too large");
     if (c->devices_len > 0)
-        return err_set(err, -EOPNOTSUPP, "devices cannot be given to a WebAssembly module");
+        return err_set(err, -EOPNOTSUPP, "devices are not supported for a WebAssembly module");
     if (q->place.user_ns)
         return err_set(err, -EOPNOTSUPP, "a WebAssembly module cannot join a user namespace of its pod");
     if (q->spec.cwd[0] != '/')
         return err_set(err, -EINVAL, "working directory %s is not absolute", q->spec.cwd);
     if (q->bundle->pid == RT_NS_TARGET && q->bundle->target_pid <= 0)
-        return err_set(err, -EINVAL, "the target container %s does not run",
+        return err_set(err, -EINVAL, "the target container %s is not running",
                        str_or(c->security.target_container_id, "?"));
     return 0;
 }
@@ -316,7 +316,7 @@ static void on_application(void *user, const struct err *err, const struct appli
     if (err) {
         struct err own = *err;
 
-        (void)err_wrap(&own, "image %s: the Spin application in it", image_name(q->bundle));
+        (void)err_wrap(&own, "image %s: Spin application", image_name(q->bundle));
         q->ready(q->bundle, &own);
         return;
     }

@@ -17,8 +17,8 @@
 #include "base/str.h"
 #include "digest.h"
 
-/* Spin packs the files of each component into an archive when there would be 500 layers or more. The description does
- * not say which archive is whose: a file is found by its path and its digest. */
+/* Spin packs the files of each component into an archive when there would be 500 layers or more. The description
+ * does not map archives to components, so a file is found by its path and its digest. */
 #define ARCHIVE_TYPE "application/vnd.wasm.content.bundle.v1.tar+gzip"
 enum { UNPACK_MS = 2 * 60 * 1000 };
 
@@ -27,8 +27,8 @@ struct copier {
     char **archives; /* the directories that they are unpacked in */
     int64_t deadline_boot_ms;
     size_t part;           /* the current component */
-    int dir_fd;            /* of the current component */
-    uint64_t files, bytes; /* of all components so far */
+    int dir_fd;            /* the current component's directory */
+    uint64_t files, bytes; /* the totals of all components so far */
 };
 
 static int unpack_archive(const char *program, const char *blob, const char *dir, struct err *err)

@@ -281,7 +281,7 @@ int wasm_cache_get_once(const struct wasm_cache_config *config, const struct was
     module.exports = rt_strings_copy(arena, &entry.module.exports);
     entry_done(&entry);
     if (arena_failed(arena))
-        return err_set(err, -E2BIG, "no room for the names of the module's imports and exports");
+        return err_set(err, -E2BIG, "the module's import and export names exceed the memory limit");
     rc = wasm_entry(wasm_role_entry_kind(req->role, module.kind), &module.exports, req->function, &module.entry, err);
     if (rc == 0)
         *ret = module;

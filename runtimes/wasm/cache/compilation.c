@@ -205,10 +205,10 @@ int compilation_result(const struct compiler_end *end, struct err *err)
         return err_set(err, -ENOMEM, "compiling needs more than %llu MiB of memory",
                        (unsigned long long)(end->memory_max_bytes / MIB));
     if (end->exit.signal)
-        return err_set(err, -EIO, "the compiler was ended by signal %d%s%.*s", end->exit.signal, len ? ": " : "", shown,
-                       output);
+        return err_set(err, -EIO, "the compiler was killed by signal %d%s%.*s", end->exit.signal, len ? ": " : "",
+                       shown, output);
     if (len == 0)
-        return err_set(err, -EIO, "the compiler has failed with exit code %d", end->exit.code);
+        return err_set(err, -EIO, "the compiler failed with exit code %d", end->exit.code);
     return err_set(err, strstr(output, "No space left") ? -ENOSPC : -EINVAL, "%.*s", shown, output);
 }
 

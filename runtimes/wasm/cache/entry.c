@@ -38,7 +38,7 @@ int record_decode(const char *text, size_t len, const char *key, const char *eng
     if (rc < 0)
         return rc;
     if (r.version != WASM_RECORD_VERSION)
-        return err_set(err, -EBADMSG, "a record of version %d", r.version);
+        return err_set(err, -EBADMSG, "unsupported record version %d", r.version);
     rc = description_check(&r.module, engine, &kind, err);
     if (rc == 0)
         rc = record_role(&r, &role, err);
@@ -49,7 +49,7 @@ int record_decode(const char *text, size_t len, const char *key, const char *eng
         return err_set(err, -EBADMSG, "compiled for another processor, or another module");
     if (!str_has_prefix(r.digest, "sha256:") || digest_check(r.digest, NULL) < 0 ||
         r.size_bytes > LIMIT_WASM_ARTIFACT_BYTES)
-        return err_set(err, -EBADMSG, "an invalid digest or size of compiled code");
+        return err_set(err, -EBADMSG, "the record has an invalid digest or size for the compiled code");
     *ret = r;
     return 0;
 }
@@ -91,7 +91,7 @@ int entry_hash(int fd, char ret[DIGEST_TEXT_MAX], struct err *err)
         if (n < 0 && errno == EINTR)
             continue;
         if (n < 0)
-            return err_errno(err, errno, "reading a module");
+            return err_errno(err, errno, "read the module");
         if (n == 0)
             break;
         digest_add(d, piece, (size_t)n);
@@ -142,20 +142,20 @@ int entry_load(const struct cache_settings *s, const char *key, struct entry *re
         return rc;
     const char *path = arena_printf(arena, "%s/%s.cwasm", s->dir, key);
     if (!path)
-        return err_set(err, -E2BIG, "no room for a path");
+        return err_set(err, -E2BIG, "the cache entry's path exceeds the memory limit");
     AUTO(close) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (fd < 0)
-        return errno == ENOENT || errno == ELOOP ? broken(err, "the code is not there")
+        return errno == ENOENT || errno == ELOOP ? broken(err, "the compiled code is missing")
                                                  : err_errno(err, errno, "open %s", path);
     if (fstat(fd, &st) < 0)
         return err_errno(err, errno, "stat %s", path);
     if (!S_ISREG(st.st_mode) || st.st_uid != geteuid() || (uint64_t)st.st_size != record.size_bytes)
-        return broken(err, "the code is not the file that was written");
+        return broken(err, "the file of the compiled code does not match its record");
     rc = entry_hash(fd, digest, err);
     if (rc < 0)
         return rc;
     if (!str_eq(digest, record.digest))
-        return broken(err, "the code has another digest than what was written");
+        return broken(err, "the digest of the compiled code does not match its record");
     entry_fill(ret, &record, path, TAKE_PTR(arena), TAKE_FD(fd), &st);
     return 0;
 }
@@ -225,7 +225,7 @@ static int entry_write_record(const struct cache_settings *s, const char *key, c
     AUTO(free) char *path = xasprintf("%s/%s.json", s->dir, key);
     int rc = json_encode(&wasm_record_type, record, text);
     if (rc < 0)
-        return err_set(err, rc, "no room for the module's record");
+        return err_set(err, rc, "the module's record is too large");
     rc = entry_temp_make(s, key, "json", &temp, err);
     if (rc == 0)
         rc = file_write_all(temp.fd, buf_str(text), text->len, err);
@@ -245,7 +245,8 @@ int entry_store(const struct cache_settings *s, const char *key, const char *ide
     struct stat stamp;
     record.role = role == WASM_ROLE_PLAIN ? NULL : wasm_role_name(role);
     record.module = *description;
-    int rc = path ? entry_hash(code->fd, digest, err) : err_set(err, -E2BIG, "no room for a path");
+    int rc = path ? entry_hash(code->fd, digest, err)
+                  : err_set(err, -E2BIG, "the cache entry's path exceeds the memory limit");
     if (rc == 0)
         rc = give_name(code, path, err);
     if (rc < 0)

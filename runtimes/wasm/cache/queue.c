@@ -16,15 +16,15 @@ void queue_init(struct compile_queue *q)
     list_init(&q->waiting);
 }
 
-/* ---- entering ---- */
+/* ---- enqueueing ---- */
 
 static uint64_t round_after(uint64_t round, const struct queue_item *item, const char *tenant)
 {
     return str_eq(item->tenant, tenant) && item->round >= round ? item->round + 1 : round;
 }
 
-/* After everything else of this tenant, but never later than a tenant that comes for the first time. */
-static uint64_t next_round(const struct compile_queue *q, const struct queue_item *but, const char *tenant)
+/* Returns the round after the tenant's other items. A tenant without items gets the current round. */
+static uint64_t next_round(const struct compile_queue *q, const struct queue_item *except, const char *tenant)
 {
     uint64_t round = q->round;
     const struct queue_item *item;
@@ -32,7 +32,7 @@ static uint64_t next_round(const struct compile_queue *q, const struct queue_ite
         if (q->slots[i])
             round = round_after(round, q->slots[i], tenant);
     list_each(item, &q->waiting, struct queue_item, node)
-        if (item != but)
+        if (item != except)
             round = round_after(round, item, tenant);
     return round;
 }
@@ -53,9 +53,9 @@ void queue_add(struct compile_queue *q, struct queue_item *item, const char *ten
     list_push_back(after, &item->node);
 }
 
-/* ---- getting a slot ---- */
+/* ---- assigning slots ---- */
 
-static bool may_begin(const struct compile_queue *q, const struct queue_item *item)
+static bool may_start_compiling(const struct compile_queue *q, const struct queue_item *item)
 {
     int large = 0, own = 0;
     for (int i = 0; i < LIMIT_WASM_COMPILATIONS; i++)
@@ -75,8 +75,8 @@ struct queue_item *queue_next(struct compile_queue *q)
     if (slot == LIMIT_WASM_COMPILATIONS)
         return NULL;
     list_each(item, &q->waiting, struct queue_item, node)
-        if (may_begin(q, item)) {
-            if (&item->node == q->waiting.next) /* an item that overtakes does not move the queue */
+        if (may_start_compiling(q, item)) {
+            if (&item->node == q->waiting.next) /* An item that overtakes others does not advance the round. */
                 q->round = item->round;
             list_remove(&item->node);
             item->slot = slot;

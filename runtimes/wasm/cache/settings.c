@@ -89,7 +89,7 @@ int settings_init(struct cache_settings *s, const struct wasm_cache_config *conf
         return rc;
     size_t len = strcspn(buf_str(&version), "\n");
     if (exit.code != 0 || len == 0 || len + 1 != version.len)
-        return err_set(err, -EIO, "%s --version: no answer (exit code %d)", config->compile, exit.code);
+        return err_set(err, -EIO, "%s --version: no valid output (exit code %d)", config->compile, exit.code);
     *s = (struct cache_settings){
         .dir = xstrdup(config->dir),
         .compile = xstrdup(config->compile),

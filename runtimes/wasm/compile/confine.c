@@ -92,13 +92,13 @@ static int enter_empty_root(struct err *err)
 {
     static const char place[] = "/proc";
     if (unshare(CLONE_NEWNS) < 0)
-        return err_errno(err, errno, "a mount namespace of its own");
+        return err_errno(err, errno, "create a mount namespace");
     if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
-        return err_errno(err, errno, "making mounts private");
+        return err_errno(err, errno, "make mounts private");
     if (mount("none", place, "tmpfs", MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, "size=4k,mode=0555") < 0)
-        return err_errno(err, errno, "an empty file system");
+        return err_errno(err, errno, "mount an empty tmpfs");
     if (chdir(place) < 0 || syscall(SYS_pivot_root, ".", ".") < 0 || umount2(".", MNT_DETACH) < 0 || chdir("/") < 0)
-        return err_errno(err, errno, "leaving the old root");
+        return err_errno(err, errno, "pivot to the empty root");
     return 0;
 }
 
@@ -140,12 +140,12 @@ int compile_confine(uint64_t memory_max_bytes, int keep_fd, struct err *err)
         rc = enter_empty_root(err);
     for (unsigned cap = 0; rc == 0 && root && prctl(PR_CAPBSET_READ, cap, 0, 0, 0) >= 0; cap++)
         if (prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) < 0)
-            rc = err_errno(err, errno, "dropping capability %u", cap);
+            rc = err_errno(err, errno, "drop capability %u", cap);
     if (rc == 0 && root &&
         (setgroups(0, NULL) < 0 || setresgid(NOBODY, NOBODY, NOBODY) < 0 || setresuid(NOBODY, NOBODY, NOBODY) < 0))
-        rc = err_errno(err, errno, "becoming nobody");
+        rc = err_errno(err, errno, "switch to the user nobody");
     if (rc == 0 && syscall(SYS_capset, &header, none) < 0)
-        rc = err_errno(err, errno, "dropping capabilities");
+        rc = err_errno(err, errno, "drop capabilities");
     if (rc == 0 && (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0))
         rc = err_errno(err, errno, "no_new_privs");
     if (rc == 0)

@@ -32,7 +32,7 @@ int description_of(const struct wasm_scan *scan, enum wasm_kind kind, const char
     d.imports.items = names_of(&scan->imports, false, arena, &d.imports.len);
     d.exports.items = names_of(&scan->exports, !scan->component, arena, &d.exports.len);
     if (!d.imports.items || !d.exports.items)
-        return err_set(err, -E2BIG, "no room for the names of the module's imports and exports");
+        return err_set(err, -E2BIG, "the module's import and export names exceed the memory limit");
     *ret = d;
     return 0;
 }
@@ -51,10 +51,10 @@ int description_check(const struct wasm_description *d, const char *engine, enum
     size_t bytes = bytes_of(d->imports.items, d->imports.len) + bytes_of(d->exports.items, d->exports.len);
     if (d->imports.len > LIMIT_WASM_IMPORTS || d->exports.len > LIMIT_WASM_EXPORTS ||
         bytes > 3 * LIMIT_WASM_NAMES_BYTES)
-        return err_set(err, -EBADMSG, "more names than a module may have");
+        return err_set(err, -EBADMSG, "the module has too many imports or exports");
     if (!str_eq(d->engine, engine))
-        return err_set(err, -EBADMSG, "compiled by '%.100s', and this is '%.100s'", d->engine, engine);
+        return err_set(err, -EBADMSG, "compiled by '%.100s', but the current engine is '%.100s'", d->engine, engine);
     if (wasm_kind_parse(d->kind, ret_kind) < 0)
-        return err_set(err, -EBADMSG, "'%.100s' is no kind of module", d->kind);
+        return err_set(err, -EBADMSG, "unknown module kind '%.100s'", d->kind);
     return 0;
 }

@@ -57,7 +57,7 @@ static int compile_parse(char **argv, struct arguments *a, struct err *err)
             return err_set(
                 err, -EINVAL,
                 "usage: oarsman-wasm-compile [--text] [--role ROLE] [--describe FD] [--memory BYTES] <module "
-                ">code, --toml-to-json <toml >json, or --version; not %.100s",
+                ">code, --toml-to-json <toml >json, or --version; invalid argument: %.100s",
                 *arg);
     }
     return 0;
@@ -106,7 +106,7 @@ static int input_read(int fd, const char *what, struct buf *ret, struct err *err
         char *room = want ? buf_reserve(ret, want) : NULL;
         char beyond;
         if (want && !room)
-            return err_set(err, -ENOMEM, "no memory for the %s", what);
+            return err_set(err, -ENOMEM, "cannot allocate memory for the %s", what);
         ssize_t n = room ? read(fd, room, want) : read(fd, &beyond, 1);
         if (n < 0 && errno == EINTR)
             continue;
@@ -135,16 +135,16 @@ static int input_from_text(struct buf *module, bool text_allowed, struct err *er
     if (wasm_format(module->data, module->len) != WASM_FORMAT_OTHER || !looks_like_text(module))
         return 0;
     if (!text_allowed)
-        return err_set(err, -EOPNOTSUPP,
-                       "module is in text format (.wat), which this node does not take: it is to be "
-                       "translated to a binary (.wasm)");
+        return err_set(
+            err, -EOPNOTSUPP,
+            "module is in text format (.wat), which this node does not accept: convert it to a binary (.wasm)");
     wasmtime_error_t *error = wasmtime_wat2wasm(module->data, module->len, &binary);
     if (error)
         return compile_error(error, "the module's text", err);
     buf_clear(module);
     int rc = buf_receive(module, binary.data, binary.size);
     wasm_byte_vec_delete(&binary);
-    return rc < 0 ? err_set(err, rc, "no room for the module's binary") : 0;
+    return rc < 0 ? err_set(err, rc, "the module's binary is too large") : 0;
 }
 
 static int conversion_error(const wasm_byte_vec_t *message, const char *prefix, struct err *err)
@@ -182,7 +182,7 @@ static int compile_core(wasm_engine_t *engine, const void *module, size_t len, w
         return compile_error(error, "module cannot be compiled", err);
     error = wasmtime_module_serialize(made, ret_code);
     wasmtime_module_delete(made);
-    return error ? compile_error(error, "module's code", err) : 0;
+    return error ? compile_error(error, "cannot serialize the compiled module", err) : 0;
 }
 
 static bool is_all_types(const wasmtime_component_instance_type_t *instance, const wasm_engine_t *engine)
@@ -235,7 +235,7 @@ static int compile_component(wasm_engine_t *engine, const void *module, size_t l
     int rc = doubtful->len ? check_doubtful(made, engine, doubtful, err) : 0;
     if (rc == 0) {
         error = wasmtime_component_serialize(made, ret_code);
-        rc = error ? compile_error(error, "component's code", err) : 0;
+        rc = error ? compile_error(error, "cannot serialize the compiled component", err) : 0;
     }
     wasmtime_component_delete(made);
     return rc;
@@ -253,12 +253,12 @@ static int compile(const void *module, size_t len, enum wasm_kind kind, const st
     wasm_byte_vec_t code = { 0 };
     wasm_config_t *config = wasm_config_new();
     if (!config)
-        return err_set(err, -ENOMEM, "the engine cannot be set up");
+        return err_set(err, -ENOMEM, "cannot create the Wasm engine");
     engine_config_apply(config, kind);
     wasmtime_config_cranelift_opt_level_set(config, WASMTIME_OPT_LEVEL_SPEED);
     wasm_engine_t *engine = wasm_engine_new_with_config(config); /* takes it */
     if (!engine)
-        return err_set(err, -ENOMEM, "the engine cannot be set up");
+        return err_set(err, -ENOMEM, "cannot create the Wasm engine");
     int rc = kind == WASM_CORE ? compile_core(engine, module, len, &code, err)
                                : compile_component(engine, module, len, doubtful, &code, err);
     wasm_engine_delete(engine);
@@ -297,7 +297,7 @@ static int check_imports(const struct wasm_scan *scan, struct arena *arena, stru
         return rc;
     struct wasm_name *items = arena_alloc(arena, 2 * missing.len * sizeof(*items));
     if (!items)
-        return err_set(err, -E2BIG, "no room for the list of imports");
+        return err_set(err, -E2BIG, "the list of imports exceeds the memory limit");
     certain.items = items;
     doubtful.items = items + missing.len;
     for (size_t i = 0; i < missing.len; i++)
@@ -336,7 +336,7 @@ static int translate(const struct buf *module, struct arena *arena, const struct
     if (rc < 0)
         return rc;
     rc = json_encode(&wasm_description_type, &d, &text);
-    return rc < 0 ? err_set(err, rc, "no room for the module's description")
+    return rc < 0 ? err_set(err, rc, "the module's description is too large")
                   : write_all((int)a->describe_fd, buf_str(&text), text.len, "the module's description", err);
 }
 

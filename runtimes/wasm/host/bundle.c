@@ -42,7 +42,8 @@ static int check_namespaces(const struct oci_linux *l, struct err *err)
         if (k == ARRAY_LEN(known))
             return err_set(err, -EOPNOTSUPP, "linux.namespaces[%zu]: %s namespaces are not supported", i, n->type);
         if (str_eq(n->type, "mount") && n->path)
-            return err_set(err, -EOPNOTSUPP, "linux.namespaces[%zu]: a guest's mounts are its own", i);
+            return err_set(err, -EOPNOTSUPP, "linux.namespaces[%zu]: a guest cannot join an existing mount namespace",
+                           i);
     }
     return 0;
 }
@@ -54,7 +55,7 @@ static int check_linux(const struct bundle *b, struct err *err)
     if (check_namespaces(l, err) < 0)
         return err->code;
     if (!str_empty(l->resources.cpu.cpus) || !str_empty(l->resources.cpu.mems))
-        return err_set(err, -EOPNOTSUPP, "linux.resources.cpu: sets of cpus and memory nodes are not supported");
+        return err_set(err, -EOPNOTSUPP, "linux.resources.cpu: cpusets (cpus and mems) are not supported");
     if (l->resources.unified.len > 0)
         return err_set(err, -EOPNOTSUPP, "linux.resources.unified: %s is not supported",
                        l->resources.unified.items[0].key);
@@ -97,7 +98,7 @@ static int read_annotations(struct bundle *b, struct err *err)
         b->artifact = app->parts.len > 0 ? app->parts.items[0].artifact : NULL;
     }
     if ((b->artifact || application) && (!kind || wasm_kind_parse(kind, &b->kind) < 0))
-        return err_set(err, -EINVAL, "annotation " WASM_BUNDLE_KIND ": \"%s\" is no kind of module", str_or(kind, ""));
+        return err_set(err, -EINVAL, "annotation " WASM_BUNDLE_KIND ": unknown module kind \"%s\"", str_or(kind, ""));
     if (application && b->kind != WASM_HTTP && b->application->parts.len != 1)
         return err_set(err, -EINVAL, "annotation " WASM_BUNDLE_APPLICATION ": a command needs exactly one component");
     if (annotation_number(b, WASM_BUNDLE_PORT, UINT16_MAX, &port, err) < 0 ||
@@ -122,7 +123,7 @@ static int bundle_check(struct bundle *b, struct err *err)
     if (oci_process_check(&c->process, err) < 0 || oci_mounts_check(c, err) < 0)
         return err->code;
     if (oci_has_hooks(c))
-        return err_set(err, -EOPNOTSUPP, "hooks: there are none for WebAssembly");
+        return err_set(err, -EOPNOTSUPP, "hooks: not supported for WebAssembly");
     if (check_linux(b, err) < 0)
         return err->code;
     if (c->root.path && c->root.path[0] != '/') {

@@ -97,11 +97,11 @@ int confine_user(const struct oci_user *u, struct err *err)
     /* No program can ever regain these. Dropping them takes a capability itself, so it comes before the user. */
     for (unsigned cap = 0; prctl(PR_CAPBSET_READ, cap, 0, 0, 0) >= 0; cap++)
         if (prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) < 0)
-            return err_errno(err, errno, "dropping capability %u", cap);
+            return err_errno(err, errno, "drop capability %u", cap);
     if (init_set_credentials(u, err) < 0)
         return err->code;
     if (syscall(SYS_capset, &header, none) < 0)
-        return err_errno(err, errno, "dropping capabilities");
+        return err_errno(err, errno, "drop capabilities");
     if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0) /* A change of user sets this flag to fs.suid_dumpable. */
         return err_errno(err, errno, "clear the dumpable flag");
     return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ? err_errno(err, errno, "no_new_privs") : 0;
@@ -115,6 +115,6 @@ int confine_calls(enum wasm_kind kind, struct err *err)
     long r = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, &program);
 
     if (r > 0) /* a thread that could not be bound as well; there should be none but this one */
-        return err_set(err, -EBUSY, "system call filter: thread %ld is without", r);
-    return r < 0 ? err_errno(err, errno, "system call filter") : 0;
+        return err_set(err, -EBUSY, "seccomp filter: cannot synchronize thread %ld", r);
+    return r < 0 ? err_errno(err, errno, "load the seccomp filter") : 0;
 }

@@ -29,15 +29,15 @@ static int console_open(const struct bundle *b, const char *socket_path, int *re
     if (!b->config.process.terminal)
         return socket_path ? err_set(err, -EINVAL, "--console-socket: the container has no terminal") : 0;
     if (!socket_path)
-        return err_set(err, -EINVAL, "the container wants a terminal: --console-socket is needed");
+        return err_set(err, -EINVAL, "--console-socket is required for a container with a terminal");
     if (init_connect_console(socket_path, &socket_fd, err) < 0)
         return err->code;
     ours = open("/dev/ptmx", O_RDWR | O_NOCTTY | O_CLOEXEC);
     if (ours < 0 || ioctl(ours, TIOCSPTLCK, &unlock) < 0)
-        return err_errno(err, errno, "a terminal");
+        return err_errno(err, errno, "open /dev/ptmx");
     theirs = ioctl(ours, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
     if (theirs < 0)
-        return err_errno(err, errno, "a terminal");
+        return err_errno(err, errno, "open the pseudoterminal's peer");
     if (init_selinux_label_file(theirs, b->config.linux_.mount_label, err) < 0 ||
         init_send_terminal(socket_fd, ours, err) < 0)
         return err->code;

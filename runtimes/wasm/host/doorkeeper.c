@@ -13,91 +13,91 @@
 #include "base/mem.h"
 #include "host.h"
 
-#undef fork /* the child goes on in this very program */
+#undef fork /* The child continues in this program, without exec. */
 
 enum {
-    WAITING_MAX = 16, /* connections that have not said anything; one more wakes the handler */
+    WAITING_MAX = 16, /* The handler wakes when this many connections are open without having sent data. */
     HEAD_BYTES = 4096,
     TERMINATED = 128 + SIGTERM,
 };
 
-struct door {
-    struct pollfd fds[1 + WAITING_MAX]; /* the listening socket first */
+struct idle_listener {
+    struct pollfd fds[1 + WAITING_MAX]; /* The first entry is the listening socket. */
     nfds_t len;
 };
 
-static volatile sig_atomic_t ending;
+static volatile sig_atomic_t terminating;
 
 static void on_term(int signum)
 {
     (void)signum;
-    ending = 1;
+    terminating = 1;
 }
 
-/* ---- who is there? ---- */
+/* ---- classifying connections ---- */
 
-enum caller { CALLER_SILENT, CALLER_GONE, CALLER_PROBE, CALLER_CLIENT };
+enum peer_kind { PEER_SILENT, PEER_CLOSED, PEER_PROBE, PEER_CLIENT };
 
-/* A probe comes whole, in one packet, or is served as a client. */
-static enum caller caller_of(int fd)
+/* A probe is recognized only if its whole request has arrived. Otherwise it is served like any client. */
+static enum peer_kind classify_peer(int fd)
 {
     static const char probe[] = "\r\nuser-agent: kube-probe/";
     char head[HEAD_BYTES + 1];
     ssize_t len = recv(fd, head, HEAD_BYTES, MSG_PEEK | MSG_DONTWAIT);
 
     if (len < 0 && (errno == EAGAIN || errno == EINTR))
-        return CALLER_SILENT;
+        return PEER_SILENT;
     if (len <= 0)
-        return CALLER_GONE;
+        return PEER_CLOSED;
     head[len] = '\0';
     if (len < 4 || memcmp(head + len - 4, "\r\n\r\n", 4) != 0 || !strcasestr(head, probe))
-        return CALLER_CLIENT;
+        return PEER_CLIENT;
     (void)!recv(fd, head, (size_t)len, MSG_DONTWAIT);
-    return CALLER_PROBE;
+    return PEER_PROBE;
 }
 
-static void answer_probe(int fd)
+static void respond_to_probe(int fd)
 {
-    static const char answer[] = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
+    static const char response[] = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
 
-    (void)!send(fd, answer, sizeof(answer) - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+    (void)!send(fd, response, sizeof(response) - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-static void door_open(struct door *d)
+static void idle_listener_accept(struct idle_listener *listener)
 {
-    int fd = accept4(d->fds[0].fd, NULL, NULL, SOCK_CLOEXEC);
+    int fd = accept4(listener->fds[0].fd, NULL, NULL, SOCK_CLOEXEC);
 
     if (fd >= 0)
-        d->fds[d->len++] = (struct pollfd){ .fd = fd, .events = POLLIN };
+        listener->fds[listener->len++] = (struct pollfd){ .fd = fd, .events = POLLIN };
 }
 
-/* True: somebody wants more than a look. */
-static bool door_look(struct door *d)
+/* Handles the poll results. Returns true if the handler must wake: a client has sent data, or the table is full. */
+static bool idle_listener_dispatch(struct idle_listener *listener)
 {
-    bool wanted = false;
+    bool has_client = false;
 
-    for (nfds_t i = 1; i < d->len;) {
-        enum caller caller = d->fds[i].revents ? caller_of(d->fds[i].fd) : CALLER_SILENT;
+    for (nfds_t i = 1; i < listener->len;) {
+        enum peer_kind peer_kind = listener->fds[i].revents ? classify_peer(listener->fds[i].fd) : PEER_SILENT;
 
-        wanted |= caller == CALLER_CLIENT;
-        if (caller == CALLER_PROBE)
-            answer_probe(d->fds[i].fd);
-        if (caller == CALLER_PROBE || caller == CALLER_GONE) {
-            (void)close(d->fds[i].fd);
-            d->fds[i] = d->fds[--d->len];
+        has_client |= peer_kind == PEER_CLIENT;
+        if (peer_kind == PEER_PROBE)
+            respond_to_probe(listener->fds[i].fd);
+        if (peer_kind == PEER_PROBE || peer_kind == PEER_CLOSED) {
+            (void)close(listener->fds[i].fd);
+            listener->fds[i] = listener->fds[--listener->len];
         } else {
             i++;
         }
     }
-    if (d->fds[0].revents)
-        door_open(d);
-    return wanted || d->len == ARRAY_LEN(d->fds);
+    if (listener->fds[0].revents)
+        idle_listener_accept(listener);
+    return has_client || listener->len == ARRAY_LEN(listener->fds);
 }
 
-/* ---- asleep and awake ---- */
+/* ---- sleeping and waking ---- */
 
 /* After SIGTERM, clients that have already connected are still served. */
-static void sleep_until_wanted(struct door *d)
+static void sleep_until_request(struct idle_listener *listener)
 {
     static const struct timespec immediately = { 0, 0 };
     sigset_t none;
@@ -105,25 +105,25 @@ static void sleep_until_wanted(struct door *d)
     (void)sigemptyset(&none);
     (void)malloc_trim(0);
     for (;;) {
-        const int ready = ppoll(d->fds, d->len, ending ? &immediately : NULL, &none);
+        const int ready = ppoll(listener->fds, listener->len, terminating ? &immediately : NULL, &none);
 
-        if ((ready > 0 && door_look(d)) || (ready == 0 && d->len > 1))
+        if ((ready > 0 && idle_listener_dispatch(listener)) || (ready == 0 && listener->len > 1))
             return;
         if (ready == 0)
             _exit(TERMINATED);
     }
 }
 
-/* SIGTERM and SIGCHLD are blocked, so none is lost. Returns when the child has fallen asleep. */
+/* Returns when the child has exited because it was idle. SIGTERM and SIGCHLD are blocked, so neither is lost. */
 static void await_child(pid_t child, const sigset_t *signals)
 {
     int status;
 
     while (waitpid(child, &status, WNOHANG) == 0) {
-        if (ending)
+        if (terminating)
             (void)kill(child, SIGTERM);
         if (sigwaitinfo(signals, NULL) == SIGTERM)
-            ending = 1;
+            terminating = 1;
     }
     if (WIFSIGNALED(status))
         _exit(128 + WTERMSIG(status));
@@ -133,34 +133,34 @@ static void await_child(pid_t child, const sigset_t *signals)
 
 void doorkeeper(struct component_socket *socket)
 {
-    static int taken[WAITING_MAX];
+    static int accepted[WAITING_MAX];
     const struct sigaction term = { .sa_handler = on_term };
-    struct door d = { .fds = { { .fd = socket->listen_fd, .events = POLLIN } }, .len = 1 };
+    struct idle_listener listener = { .fds = { { .fd = socket->listen_fd, .events = POLLIN } }, .len = 1 };
     pid_t self = getpid(), child;
-    sigset_t signals, before;
+    sigset_t signals, old_mask;
 
     (void)sigemptyset(&signals);
     (void)sigaddset(&signals, SIGTERM);
     (void)sigaddset(&signals, SIGCHLD);
-    (void)sigprocmask(SIG_BLOCK, &signals, &before);
+    (void)sigprocmask(SIG_BLOCK, &signals, &old_mask);
     (void)sigaction(SIGTERM, &term, NULL);
-    for (;;) { /* the first child serves at once: nobody has seen yet that it can */
+    for (;;) { /* The first child starts at once, because the handler is not yet known to be healthy. */
         child = fork();
         if (child == 0)
             break;
-        for (; d.len > 1; d.len--)
-            (void)close(d.fds[d.len - 1].fd);
+        for (; listener.len > 1; listener.len--)
+            (void)close(listener.fds[listener.len - 1].fd);
         if (child > 0)
             await_child(child, &signals);
-        sleep_until_wanted(&d);
+        sleep_until_request(&listener);
     }
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != self)
         _exit(TERMINATED);
     (void)signal(SIGTERM, SIG_DFL);
-    (void)sigaddset(&before, SIGTERM); /* The signal would end the child before it has served its connections. */
-    (void)sigprocmask(SIG_SETMASK, &before, NULL);
-    for (socket->connections_len = 0; socket->connections_len < d.len - 1; socket->connections_len++)
-        taken[socket->connections_len] = d.fds[1 + socket->connections_len].fd;
-    socket->connections = taken;
+    (void)sigaddset(&old_mask, SIGTERM); /* The signal would end the child before it has served its connections. */
+    (void)sigprocmask(SIG_SETMASK, &old_mask, NULL);
+    for (socket->connections_len = 0; socket->connections_len < listener.len - 1; socket->connections_len++)
+        accepted[socket->connections_len] = listener.fds[1 + socket->connections_len].fd;
+    socket->connections = accepted;
 }

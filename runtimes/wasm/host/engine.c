@@ -79,7 +79,7 @@ static int core_load(struct engine_guest *g, void **ret, struct err *err)
     engine_config_apply(config, WASM_CORE);
     c->engine = wasm_engine_new_with_config(config);
     if (!c->engine)
-        return err_set(err, -EINVAL, "the engine does not start");
+        return err_set(err, -EINVAL, "cannot create the Wasm engine");
     *ret = c;
     linker = wasmtime_linker_new(c->engine);
     error = wasmtime_linker_define_wasi(linker);
@@ -212,7 +212,7 @@ static int core_run(void *loaded, const struct engine_guest *g, struct component
     if (make_store(c, g->configs, &store, err) < 0)
         return err->code;
     if (g->configs->before(g->configs->user) < 0)
-        return err_set(err, -EPERM, "the guest was not let in");
+        return err_set(err, -EPERM, "cannot start the guest");
     context = wasmtime_store_context(store);
     error = wasmtime_instance_pre_instantiate(c->pre, context, &instance, &trap);
     if (error && !c->exited)

@@ -282,7 +282,7 @@ static int guest_give_dirs(struct guest *g, size_t i, const struct component_dir
     for (size_t k = 0; dirs && k < all_len; k++)
         if (!str_eq(all[k].guest_path, "/") && !path_is_within(all[k].guest_path, WASM_STORES))
             dirs[c->dirs_len++] = all[k];
-    return arena_failed(arena) ? err_set(err, -E2BIG, "the application has too many folders") : 0;
+    return arena_failed(arena) ? err_set(err, -E2BIG, "the application has too many directories") : 0;
 }
 
 static int guest_enter(struct guest *g, struct err *err)

@@ -45,7 +45,7 @@ struct view {
     int namespace_fd; /* the empty mount namespace; -1: the node's is copied */
     int root_fd;      /* detached mount */
     bool readonly;
-    bool private_stores; /* "/.spin" is a file system in memory that only this container has. */
+    bool private_stores; /* "/.spin" is a tmpfs that only this container has. */
     const char *stage;   /* the directory to which the root is attached until it becomes "/" */
     struct view_mount {
         const char *destination;

@@ -96,7 +96,6 @@ int module_find(struct bundle *b, const char *cache_dir, const char **ret_artifa
     if (hash && hash[1])
         b->function = hash + 1;
     *ret_artifact = module.path;
-    return wasm_kind_parse(module.kind, ret_kind) < 0
-               ? err_set(err, -EINVAL, "\"%s\" is no kind of module", module.kind)
-               : 0;
+    return wasm_kind_parse(module.kind, ret_kind) < 0 ? err_set(err, -EINVAL, "unknown module kind \"%s\"", module.kind)
+                                                      : 0;
 }

@@ -186,7 +186,7 @@ int outbound_parse(const char *text, struct arena *arena, struct rt_strings *ret
     }
     for (size_t i = 0; r == 0 && i < all.len; i++)
         if (!outbound_is_well_formed(all.items[i]))
-            r = err_set(&own, -EINVAL, "\"%s\" is no host: NAME, *.NAME or NAME:PORT is expected", all.items[i]);
+            r = err_set(&own, -EINVAL, "\"%s\" is not a valid host: expected NAME, *.NAME or NAME:PORT", all.items[i]);
     if (r < 0 && err)
         err_copy(err, &own);
     if (r == 0)

@@ -47,7 +47,7 @@ static int open_bind(const char *source, const struct mount_options *o, int *ret
         return err_errno(err, errno, "mount %s", source);
     r = set_attributes(fd, o);
     if (r < 0)
-        return err_errno(err, -r, "options of mount %s", source);
+        return err_errno(err, -r, "set the options of mount %s", source);
     *ret_fd = TAKE_FD(fd);
     return 0;
 }
@@ -60,20 +60,20 @@ static int new_tmpfs(const struct mount_options *o, const char *label, int *ret_
     if (fs < 0 || fsconfig(fs, FSCONFIG_SET_STRING, "nr_inodes", TMPFS_INODES, 0) < 0 ||
         fsconfig(fs, FSCONFIG_SET_STRING, "size", size, 0) < 0 ||
         fsconfig(fs, FSCONFIG_SET_STRING, "mode", mode, 0) < 0)
-        return err_errno(err, errno, "a file system in memory (size=%s,mode=%s)", size, mode);
+        return err_errno(err, errno, "create a tmpfs (size=%s,mode=%s)", size, mode);
     for (size_t i = 0; i < o->data_len; i++) {
         const char *value = strchr(o->data[i], '=') + 1;
         AUTO(free) char *key = xstrndup(o->data[i], (size_t)(value - o->data[i] - 1));
 
         if (fsconfig(fs, FSCONFIG_SET_STRING, key, value, 0) < 0)
-            return err_errno(err, errno, "a file system in memory (%s)", o->data[i]);
+            return err_errno(err, errno, "create a tmpfs (%s)", o->data[i]);
     }
     if (init_selinux_set_mount_context(fs, label, err) < 0)
         return err->code;
     if (fsconfig(fs, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
-        return err_errno(err, errno, "a file system in memory");
+        return err_errno(err, errno, "create a tmpfs");
     *ret_fd = fsmount(fs, FSMOUNT_CLOEXEC, MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC);
-    return *ret_fd < 0 ? err_errno(err, errno, "a file system in memory") : 0;
+    return *ret_fd < 0 ? err_errno(err, errno, "create a tmpfs") : 0;
 }
 
 static int prepare_mount(const struct oci_mount *m, const char *label, struct view *v, struct err *err)
@@ -97,7 +97,7 @@ static int prepare_mount(const struct oci_mount *m, const char *label, struct vi
         r = set_attributes(to->tree_fd, &o);
     }
     if (r < 0)
-        return err_errno(err, -r, "options of mount %s", m->destination);
+        return err_errno(err, -r, "set the options of mount %s", m->destination);
     if (fstat(to->tree_fd, &st) < 0)
         return err_errno(err, errno, "mount %s", m->destination);
     to->destination = m->destination;

@@ -226,9 +226,10 @@ int wasm_entry(enum wasm_kind kind, const struct rt_strings *exports, const char
     if (best > 0)
         return 0;
     if (kind != WASM_CORE && !str_empty(function))
-        return err_set(err, -EINVAL, "%.200s cannot be called: of this component only %s is, and it exports %s",
-                       function, kinds[kind].entry, listing_text(&list));
-    return err_set(err, -EINVAL, "%s does not export %.200s, which is to be called: it exports %s",
+        return err_set(err, -EINVAL,
+                       "%.200s cannot be called: this component's only entry point is %s, and it exports %s", function,
+                       kinds[kind].entry, listing_text(&list));
+    return err_set(err, -EINVAL, "%s does not export the entry point %.200s: it exports %s",
                    kind == WASM_CORE ? "module" : "component", str_or(function, kinds[kind].entry),
                    listing_text(&list));
 }
@@ -241,7 +242,7 @@ int wasm_imports_missing(const struct wasm_scan *scan, struct arena *arena, stru
     struct wasm_name *items = arena_alloc(arena, scan->imports.len * sizeof(*items));
     size_t len = 0;
     if (!items)
-        return err_set(err, -E2BIG, "no room for the list of imports");
+        return err_set(err, -E2BIG, "the list of imports exceeds the memory limit");
     for (size_t i = 0; i < scan->imports.len; i++) {
         const struct wasm_name *import = &scan->imports.items[i];
         if (!offered_import(scan->component, import) && !map_put(&seen, import->name, items))
@@ -261,7 +262,6 @@ int wasm_imports_refuse(const struct wasm_names *missing, struct err *err)
     }
     listing_add_names(&list, missing);
     return err_set(err, -EOPNOTSUPP, "module needs imports that this node does not offer: %s%s%s", listing_text(&list),
-                   other_version ? " (of WASI it offers " WASI_VERSIONS ")" : "",
-                   unstable ? " (wasi_unstable came before WASI 0.1: build the module for wasi_snapshot_preview1)"
-                            : "");
+                   other_version ? " (it supports WASI " WASI_VERSIONS ")" : "",
+                   unstable ? " (wasi_unstable predates WASI 0.1: build the module for wasi_snapshot_preview1)" : "");
 }

@@ -153,11 +153,11 @@ static int scan_add(struct scanning *s, struct name_list *list, const struct nam
                        list->what);
     s->name_bytes += bytes;
     if (s->name_bytes > LIMIT_WASM_NAMES_BYTES)
-        return err_set(s->err, -E2BIG, "module has imports and exports whose names are more than %llu bytes",
+        return err_set(s->err, -E2BIG, "module has import and export names that total more than %llu bytes",
                        LIMIT_WASM_NAMES_BYTES);
     char *text = arena_alloc(s->arena, bytes + 1);
     if (!text || (list->len == list->cap && scan_grow(s, list) < 0))
-        return err_set(s->err, -E2BIG, "no room for the module's %s", list->what);
+        return err_set(s->err, -E2BIG, "the module's %s exceed the memory limit", list->what);
     if (module) {
         copy_visible(text, *module);
         text[module->len] = '.';
@@ -385,16 +385,15 @@ static int refuse_format(const uint8_t *data, size_t len, struct err *err)
 {
     char shown[3 * WASM_FORMAT_BYTES + 1] = "";
     if (wasm_format(data, len) == WASM_FORMAT_ELF)
-        return err_set(err, -EOPNOTSUPP,
-                       "compiled code (an ELF file) instead of a WebAssembly module: only what this node has "
-                       "compiled itself is run");
+        return err_set(
+            err, -EOPNOTSUPP,
+            "compiled code (an ELF file) instead of a WebAssembly module: this node runs only code that it has compiled itself");
     if (len == 0)
         return err_set(err, -EINVAL, "not a WebAssembly module: it is empty");
     for (size_t i = 0; i < len && i < WASM_FORMAT_BYTES; i++)
         (void)snprintf(shown + strlen(shown), 4, i ? " %02x" : "%02x", data[i]);
     if (len >= WASM_FORMAT_BYTES && memcmp(data, magic, sizeof(magic)) == 0)
-        return err_set(err, -EOPNOTSUPP, "a WebAssembly module of a version that is not known: it starts with %s",
-                       shown);
+        return err_set(err, -EOPNOTSUPP, "unknown WebAssembly binary version: the module starts with %s", shown);
     return err_set(err, -EINVAL, "not a WebAssembly module: it starts with %s", shown);
 }
 
@@ -415,7 +414,7 @@ int wasm_scan(const void *data, size_t len, struct arena *arena, struct wasm_sca
         uint8_t id = reader_u8(&r);
         struct reader body = reader_slice(&r, reader_u32(&r));
         if (r.bad)
-            return scan_malformed(&s, "a section reaches beyond its end");
+            return scan_malformed(&s, "a section is truncated");
         rc = format == WASM_FORMAT_COMPONENT ? scan_component_section(&s, id, &body) : scan_core_section(&s, id, &body);
         if (rc < 0)
             return rc;

@@ -64,7 +64,7 @@ static int read_executor(const struct spin_executor *executor, struct wasm_route
     if (!executor->type || str_eq(executor->type, "http") || str_eq(executor->type, "spin"))
         return 0;
     if (!str_eq(executor->type, "wagi"))
-        return err_set(err, -EOPNOTSUPP, "its executor \"%s\" is not offered on this node", executor->type);
+        return err_set(err, -EOPNOTSUPP, "its executor \"%s\" is not supported on this node", executor->type);
     if (executor->entrypoint && !str_eq(executor->entrypoint, "_start"))
         return err_set(err, -EOPNOTSUPP, "its Wagi entrypoint is \"%s\", but only _start is supported",
                        executor->entrypoint);

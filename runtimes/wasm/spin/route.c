@@ -90,7 +90,7 @@ static void add_request_headers(struct header_sink *sink, const char *base, cons
 
 /* ---- choosing the route ---- */
 
-static bool is_for(const struct wasm_route *r, const struct wasm_request_line *request)
+static bool route_accepts_host(const struct wasm_route *r, const struct wasm_request_line *request)
 {
     size_t len = strcspn(request->host, ":");
 
@@ -118,7 +118,7 @@ static const struct wasm_route *best_route(const struct wasm_application *app, c
     for (size_t i = 0; i < app->routes.len; i++) {
         const struct wasm_route *r = &app->routes.items[i];
 
-        if (is_for(r, request) && route_pattern_matches(r->pattern, path, NULL, NULL) &&
+        if (route_accepts_host(r, request) && route_pattern_matches(r->pattern, path, NULL, NULL) &&
             (!best || route_pattern_precedes(r->pattern, best->pattern)))
             best = r;
     }

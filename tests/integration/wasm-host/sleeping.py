@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A handler that ends while nobody asks for it: who wakes it, and who does not."""
+"""Tests which connections wake an HTTP handler that sleeps while it is idle."""
 
 import os
 import signal
@@ -19,11 +19,11 @@ class Sleeping(Serving):
         return read(f"/proc/{c.pid}/task/{c.pid}/children").split()
 
     def asleep(self, c):
-        wait_for(lambda: not self.child(c), "its sleep")
+        wait_for(lambda: not self.child(c), "the handler to sleep")
 
     def sleeper(self):
         c = self.serving(sleep_after=IDLE_MS)
-        self.assertEqual(get("/"), (200, b"hello\n"))  # it has been awake
+        self.assertEqual(get("/"), (200, b"hello\n"))  # The handler has now been awake.
         return c
 
     def test_a_request_wakes_it_and_then_it_sleeps_again(self):
@@ -51,11 +51,11 @@ class Sleeping(Serving):
         c = self.sleeper()
 
         def probed():
-            time.sleep(0.1)  # a connection that has said nothing yet keeps it awake
+            time.sleep(0.1)  # A connection that has sent no data yet keeps the handler awake.
             get("/", headers=PROBE)
             return not self.child(c)
 
-        wait_for(probed, "its sleep between probes")
+        wait_for(probed, "the handler to sleep between probes")
 
     def test_it_does_not_sleep_while_a_probe_fails(self):
         c = self.sleeper()
@@ -64,7 +64,7 @@ class Sleeping(Serving):
         self.assertEqual(len(self.child(c)), 1)
         self.assertEqual(get("/status?503", headers=PROBE)[0], 503)
 
-    def test_who_says_nothing_does_not_hold_up_others(self):
+    def test_silent_connections_do_not_block_others(self):
         c = self.sleeper()
         self.asleep(c)
         silent = [connect() for _ in range(5)]
@@ -74,7 +74,7 @@ class Sleeping(Serving):
         for client in silent:
             client.close()
 
-    def test_many_at_once_are_all_answered(self):
+    def test_concurrent_requests_all_get_responses(self):
         c = self.sleeper()
         self.asleep(c)
         clients = [serving.begin("/") for _ in range(40)]
@@ -99,15 +99,15 @@ class Sleeping(Serving):
         self.assertTrue(client.recv(100).startswith(b"HTTP/1.1 200"))
         self.assertEqual(c.wait().code, TERMINATED)
 
-    def test_the_end_of_who_serves_is_the_containers(self):
+    def test_the_container_exits_when_the_serving_child_is_killed(self):
         c = self.sleeper()
         get("/")
         os.kill(int(self.child(c)[0]), signal.SIGKILL)
         self.assertEqual(c.wait().code, KILLED)
 
-    def test_who_serves_does_not_outlive_the_container(self):
+    def test_the_serving_child_does_not_outlive_the_container(self):
         c = self.serving(sleep_after=60000)
         child = wait_for(lambda: self.child(c), "a child")[0]
         c.kill("KILL")
         self.assertEqual(c.wait().code, KILLED)
-        wait_for(lambda: not os.path.exists(f"/proc/{child}") or "Z" in read(f"/proc/{child}/stat"), "its end")
+        wait_for(lambda: not os.path.exists(f"/proc/{child}") or "Z" in read(f"/proc/{child}/stat"), "child exit")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a node offers to components of Spin and wasmCloud: stores, variables, and refusals at the call."""
+"""Tests the host interfaces for Spin and wasmCloud components: stores, variables, and unsupported imports."""
 
 import json
 import os
@@ -10,8 +10,8 @@ GUESTS = ("component",)
 
 
 class Stores(Case):
-    def keep(self, *orders, **more):
-        end = self.run_guest("keep", *orders, **more)
+    def keep(self, *commands, **more):
+        end = self.run_guest("keep", *commands, **more)
         self.assertEqual(end.code, 0, end)
         return end.out.splitlines()
 
@@ -35,17 +35,17 @@ class Stores(Case):
         with open(os.path.join(self.volume_path, "key-value/default/who%2Fme="), encoding="utf-8") as file:
             self.assertEqual(file.read(), "hello")
 
-    def test_containers_that_share_a_volume_add_up(self):
+    def test_containers_that_share_a_volume_increment_atomically(self):
         ends = [self.started("keep", *["add", "n", "1"] * 50, **self.volume()) for _ in range(4)]
         for container in ends:
             self.assertEqual(container.wait().code, 0)
         self.assertEqual(self.keep("get", "n", "set", "n", "x", "add", "n", "1", **self.volume()),
                          ["200", "done", "no number"])
 
-    def test_what_is_too_large_is_refused(self):
-        self.assertIn("a key has at most 1024 bytes, this one has 2000", self.keep("set", "k" * 2000, "v")[0])
+    def test_an_oversized_key_is_rejected(self):
+        self.assertIn("the key has 2000 bytes, but the limit is 1024", self.keep("set", "k" * 2000, "v")[0])
 
-    def test_a_user_without_rights_keeps_things_too(self):
+    def test_an_unprivileged_user_can_write_to_a_store(self):
         self.assertEqual(self.keep("set", "a", "1", "get", "a", user=(1000, 1000)), ["done", "1"])
 
     def test_a_read_only_root_has_writable_stores(self):
@@ -55,7 +55,7 @@ class Stores(Case):
             bundle.config.setdefault("root", {})["readonly"] = True
             self.assertEqual(self.run_bundle(bundle).out.splitlines(), ["done", "1", "rows:"])
 
-    def test_a_read_only_store_says_so(self):
+    def test_a_read_only_store_returns_an_error(self):
         more = {"mounts": [bind(self.volume_path, "/.spin", "ro")]}
         self.assertEqual(self.keep("open", "other", **more)[:2], ["store default: error 3", "store other: error 3"])
 
@@ -71,10 +71,10 @@ class Stores(Case):
         self.assertEqual(self.keep("variable", "greeting", "variable", "plain", "variable", "no", env=env),
                          ["hello", "x", "(none)"])
 
-    def test_what_is_not_to_be_had_ends_the_guest_when_it_is_called(self):
+    def test_an_unsupported_import_traps_when_it_is_called(self):
         end = self.run_guest("keep", "set", "a", "1", "llm")
         self.assertEqual((end.code, end.out), (134, "done\n"))
-        self.assertIn("fermyon:spin/llm@2.0.0#generate-embeddings is not to be had on this node", end.err)
+        self.assertIn("fermyon:spin/llm@2.0.0#generate-embeddings is not supported on this node", end.err)
 
 
 class Applications(Case):

@@ -10,13 +10,12 @@ FACT(a_failed_compilation_is_explained)
         const char *name;
         struct compiler_end end;
         int rc;
-        const char *words;
+        const char *message;
     } cases[] = {
         { "compiled", GROUP(.exit = { .code = 0 }, .error_output = ""), 0, "" },
         { "refused", GROUP(.exit = { .code = 1 }, .error_output = "module needs sleep\nand more\n"), -EINVAL,
           "module needs sleep" },
-        { "silent", GROUP(.exit = { .code = 1 }, .error_output = ""), -EIO,
-          "the compiler has failed with exit code 1" },
+        { "silent", GROUP(.exit = { .code = 1 }, .error_output = ""), -EIO, "the compiler failed with exit code 1" },
         { "a full disk", GROUP(.exit = { .code = 1 }, .error_output = "writing: No space left on device\n"), -ENOSPC,
           "writing: No space left on device" },
         { "too slow",
@@ -27,24 +26,24 @@ FACT(a_failed_compilation_is_explained)
           GROUP(.exit = GROUP(.code = 137, .signal = SIGKILL, .timed_out = true), .error_output = "",
                 .deadline_ms = 50),
           -ETIMEDOUT, "compiling took longer than 50 ms" },
-        { "its group was full",
+        { "the cgroup's memory limit was reached",
           GROUP(.exit = GROUP(.code = 137, .signal = SIGKILL), .error_output = "", .out_of_memory = true,
                 .memory_max_bytes = 1 * GIB),
           -ENOMEM, "compiling needs more than 1024 MiB of memory" },
-        { "its own bound was reached",
+        { "its own memory limit was reached",
           GROUP(.exit = GROUP(.code = 134, .signal = SIGABRT),
                 .error_output = "memory allocation of 180224 bytes failed\nstack backtrace:\n",
                 .memory_max_bytes = 60 * MIB),
           -ENOMEM, "compiling needs more than 60 MiB of memory" },
-        { "killed by somebody", GROUP(.exit = { .code = 137, .signal = SIGKILL }, .error_output = ""), -EIO,
-          "the compiler was ended by signal 9" },
+        { "killed by another process", GROUP(.exit = { .code = 137, .signal = SIGKILL }, .error_output = ""), -EIO,
+          "the compiler was killed by signal 9" },
         { "a bug", GROUP(.exit = { .code = 134, .signal = SIGABRT }, .error_output = "thread 'x' panicked at y:\nz\n"),
-          -EIO, "the compiler was ended by signal 6: thread 'x' panicked at y:" },
+          -EIO, "the compiler was killed by signal 6: thread 'x' panicked at y:" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct err err = ERR_INIT;
         int rc = compilation_result(&cases[i].end, &err);
-        if (rc != cases[i].rc || !str_eq(err.msg, cases[i].words))
+        if (rc != cases[i].rc || !str_eq(err.msg, cases[i].message))
             fail_msg("%s: %d %s", cases[i].name, rc, err.msg);
     }
 }

@@ -37,7 +37,7 @@ static const char *find(const char *target, char *headers, size_t bytes)
     return found ? found->pattern : "none";
 }
 
-FACT(the_most_exact_route_wins)
+FACT(the_most_specific_route_wins)
 {
     static const char *const cases[][2] = {
         { "/", "/" },
@@ -74,7 +74,7 @@ FACT(the_most_exact_route_wins)
             fail_msg("%s: %s, not %s", cases[i][0], find(cases[i][0], headers, sizeof(headers)), cases[i][1]);
 }
 
-FACT(a_handler_is_told_how_it_was_found)
+FACT(spin_headers_describe_the_matched_route)
 {
     char headers[512];
 
@@ -123,7 +123,7 @@ FACT(a_chained_request_bypasses_the_base_and_the_reserved_paths)
     assert_non_null(strstr(headers, "spin-client-addr: 0.0.0.0:0\nspin-path-info: " WASM_WELL_KNOWN "health\n"));
 }
 
-FACT(components_ask_each_other_by_name)
+FACT(components_call_each_other_by_name)
 {
     static const struct wasm_route all[] = { { .pattern = "/a" },
                                              { .pattern = "/...", .host = "b.spin.internal", .part = 1 } };
@@ -134,7 +134,7 @@ FACT(components_ask_each_other_by_name)
         { "b.spin.internal", "", &all[1] },
         { "b.spin.internal:80", "", &all[1] },
         { "c.spin.internal", "", NULL },
-        { "b.spin.internal", "1.2.3.4:5", &all[0] }, /* from outside it is a name like any other */
+        { "b.spin.internal", "1.2.3.4:5", &all[0] }, /* For a client, the name has no special meaning. */
     };
     const struct wasm_application app = { .routes = { all, 2 } };
     char headers[512];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * application.h - several components that are served together under one address: what a Spin application becomes.
+ * application.h - the runtime form of a Spin application: several components that are served under one address.
  *
  * The agent writes it into the bundle, from the description in the image (spin/); oarsman-wasm reads it from there.
  */
@@ -11,29 +11,29 @@
 
 #include "base/json.h"
 
-#define WASM_FILES "/.spin/files" /* in the guest's files: a folder for each component that has some, named by its id */
+#define WASM_FILES "/.spin/files" /* This guest path has a directory ID for each component that has files. */
 
-#define WASM_WELL_KNOWN "/.well-known/spin/" /* No request of a client for a path below it reaches a component. */
+#define WASM_WELL_KNOWN "/.well-known/spin/" /* Client requests below this path never reach a component. */
 
-#define WASM_PART_FIELDS(F)                                                  \
-    F(value, const char *, id, "id", JSON_REQUIRED)                          \
-    F(value, const char *, artifact, "artifact", 0) /* compiled code */      \
-    F(values, const char *, env, "env", 0)          /* "NAME=value" */       \
-    F(value, struct json_map, variables, "variables", 0)                     \
-    F(values, const char *, hosts, "hosts", 0) /* it may send requests to */ \
-    F(values, const char *, stores, "stores", 0)                             \
-    F(values, const char *, databases, "databases", 0)                       \
+#define WASM_PART_FIELDS(F)                                                 \
+    F(value, const char *, id, "id", JSON_REQUIRED)                         \
+    F(value, const char *, artifact, "artifact", 0) /* compiled code */     \
+    F(values, const char *, env, "env", 0)          /* "NAME=value" */      \
+    F(value, struct json_map, variables, "variables", 0)                    \
+    F(values, const char *, hosts, "hosts", 0) /* allowed outbound hosts */ \
+    F(values, const char *, stores, "stores", 0)                            \
+    F(values, const char *, databases, "databases", 0)                      \
     F(value, bool, has_files, "hasFiles", 0)
 JSON_STRUCT(wasm_part, WASM_PART_FIELDS);
 
-#define WASM_ROUTE_FIELDS(F)                                                                                          \
-    F(value, const char *, pattern, "pattern", JSON_REQUIRED | JSON_ALWAYS) /* "/base/a/:name/..." */                 \
-    F(value, const char *, declared, "declared", 0) /* as the manifest spells it; NULL: like the pattern */           \
-    F(value, const char *, host, "host", 0)         /* only for requests of other components; NULL: for all others */ \
-    F(value, uint32_t, part, "part", 0)                                                                               \
-    F(value, const char *, wagi_argv, "wagiArgv", 0) /* the argv template; NULL unless the executor is Wagi */        \
-    F(value, uint32_t, status, "status", 0)          /* of an answer without a component; 0: part answers */          \
-    F(value, const char *, body, "body", 0)                                                                           \
+#define WASM_ROUTE_FIELDS(F)                                                                                         \
+    F(value, const char *, pattern, "pattern", JSON_REQUIRED | JSON_ALWAYS) /* "/base/a/:name/..." */                \
+    F(value, const char *, declared, "declared", 0) /* as the manifest spells it; NULL: like the pattern */          \
+    F(value, const char *, host, "host", 0)         /* the host of chained requests; NULL: for all other requests */ \
+    F(value, uint32_t, part, "part", 0)                                                                              \
+    F(value, const char *, wagi_argv, "wagiArgv", 0) /* the argv template; NULL unless the executor is Wagi */       \
+    F(value, uint32_t, status, "status", 0)          /* a static response's status; 0: the part responds */          \
+    F(value, const char *, body, "body", 0)                                                                          \
     F(value, struct json_map, headers, "headers", 0)
 JSON_STRUCT(wasm_route, WASM_ROUTE_FIELDS);
 
@@ -50,15 +50,15 @@ struct wasm_request_line {
 };
 typedef void (*wasm_header_fn)(void *user, const char *name, const char *value);
 /*
- * wasm_route_find() - the route that fits a request best: of two that fit, the one that is more exact in the first part
- * of the path where they differ; of two equal ones the earlier.
+ * wasm_route_find() - returns the best matching route. Of two matches, the one that is more specific in the first
+ * differing segment wins. If they are equal, the earlier one wins.
  *
  * add_header: receives the spin-* headers of the request, or the headers of a static response
  *
- * Returns NULL: none. Pure.
+ * Returns NULL if no route matches. The function is pure.
  */
 const struct wasm_route *wasm_route_find(const struct wasm_application *app, const struct wasm_request_line *request,
                                          wasm_header_fn add_header, void *user);
 
-/* Of "NAME=value" texts; the last one of a name counts. NULL: not set. */
+/* Returns the value of the last "NAME=value" entry with that name, or NULL. */
 const char *wasm_env_get(const char *const *env, size_t len, const char *name);

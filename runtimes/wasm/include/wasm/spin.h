@@ -29,7 +29,7 @@
 
 #define SPIN_PORT_DEFAULT 80
 
-/* The first member that is set says where the bytes are. */
+/* The first member that is set locates the content. */
 struct spin_content {
     struct json_bytes inline_;
     const char *digest; /* of a layer, or of a file in an archive layer */

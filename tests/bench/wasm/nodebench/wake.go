@@ -11,30 +11,30 @@ import (
 	"oarsman.dev/tests/measure"
 )
 
-// ask is how long a new connection takes to the head of the pod's answer, in milliseconds.
-func (n *node) ask(name string) (float64, error) {
+// timeRequest returns the milliseconds from opening a connection to receiving the pod's response headers.
+func (n *node) timeRequest(name string) (float64, error) {
 	var o struct{ Status struct{ PodIP string } }
 	json.Unmarshal(n.server.get(podsPath+name), &o)
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
 	begin := time.Now()
-	answer, err := client.Get("http://" + o.Status.PodIP + ":8080/")
+	response, err := client.Get("http://" + o.Status.PodIP + ":8080/")
 	if err != nil {
 		return 0, err
 	}
 	took := measure.Milliseconds(begin, time.Now())
-	answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return 0, fmt.Errorf("%s answers %s", name, answer.Status)
+	response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return 0, fmt.Errorf("%s responded with %s", name, response.Status)
 	}
 	return took, nil
 }
 
-// measureWaking asks some of these sleeping pods twice.
+// measureWaking sends two requests to each of up to 50 sleeping pods. The first request wakes the pod.
 func (n *node) measureWaking(names []string) error {
 	var asleep, awake []float64
 	for _, name := range names[:min(len(names), 50)] {
 		for _, samples := range []*[]float64{&asleep, &awake} {
-			took, err := n.ask(name)
+			took, err := n.timeRequest(name)
 			if err != nil {
 				return err
 			}
@@ -42,7 +42,7 @@ func (n *node) measureWaking(names []string) error {
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
-	row("connection -> answer, asleep, ms", asleep, budget{most: measure.DistributionOf(awake).P50 + 10})
-	row("connection -> answer, awake, ms", awake, budget{})
+	row("connection -> response, asleep, ms", asleep, budget{most: measure.DistributionOf(awake).P50 + 10})
+	row("connection -> response, awake, ms", awake, budget{})
 	return nil
 }
