@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * credentials.c - secrets and files answer at once; then all plugins run at the same time, and the last answer ends the
- * search.
- */
+/* credentials.c - looks up the credentials for an image. Secrets and files are read at once. Then all plugins run
+ * concurrently, and the last response ends the search. */
 #include "credentials/credentials.h"
 
 #include <errno.h>
@@ -36,7 +34,7 @@ static const struct {
     { "kubernetes.io/dockercfg", ".dockercfg", RT_DOCKERCFG },
 };
 
-/* Adds the contents of the secrets of set. -EINVAL: one is invalid; the message names it. */
+/* Adds the secrets in set to the keyring. Returns -EINVAL if one is invalid, and the message names it. */
 static int secrets_read(struct rt_keyring *k, const struct fetched_set *set, struct err *err)
 {
     for (size_t i = 0; set && i < set->len; i++) {
@@ -62,9 +60,9 @@ static int secrets_read(struct rt_keyring *k, const struct fetched_set *set, str
     return 0;
 }
 
-/* ---- the node's own file ---- */
+/* ---- the node's credentials file ---- */
 
-/* "" is the working folder. */
+/* The relative paths refer to the working directory. */
 void node_file_init(struct node_file *f, const char *root_dir)
 {
     const char *home = str_or(getenv("HOME"), "/root");
@@ -72,31 +70,32 @@ void node_file_init(struct node_file *f, const char *root_dir)
     *f = (struct node_file){ .read = !root_dir };
     if (!root_dir)
         return;
-    f->places[0].path = xasprintf("%s/config.json", root_dir);
-    f->places[1].path = xstrdup("config.json");
-    f->places[2].path = xasprintf("%s/.docker/config.json", home);
-    f->places[3].path = xstrdup("/.docker/config.json");
-    f->places[4].path = xasprintf("%s/.dockercfg", root_dir);
-    f->places[5].path = xstrdup(".dockercfg");
-    f->places[6].path = xasprintf("%s/.dockercfg", home);
-    f->places[7].path = xstrdup("/.dockercfg");
+    f->candidates[0].path = xasprintf("%s/config.json", root_dir);
+    f->candidates[1].path = xstrdup("config.json");
+    f->candidates[2].path = xasprintf("%s/.docker/config.json", home);
+    f->candidates[3].path = xstrdup("/.docker/config.json");
+    f->candidates[4].path = xasprintf("%s/.dockercfg", root_dir);
+    f->candidates[5].path = xstrdup(".dockercfg");
+    f->candidates[6].path = xasprintf("%s/.dockercfg", home);
+    f->candidates[7].path = xstrdup("/.dockercfg");
 }
 
 void node_file_done(struct node_file *f)
 {
-    for (size_t i = 0; i < NODE_FILE_PLACES; i++)
-        free(f->places[i].path);
+    for (size_t i = 0; i < NODE_FILE_CANDIDATES; i++)
+        free(f->candidates[i].path);
     rt_keyring_free(f->keyring);
 }
 
-/* 0 and a keyring; -ENOENT: there is no file, or it is another program's config.json; else it is unreadable. */
-static int node_file_read(const struct node_file *f, size_t place, struct rt_keyring **ret, struct err *err)
+/* Returns 0 and a keyring, or -ENOENT if the file is missing or is another program's config.json. Any other error
+ * means that the file is unreadable. */
+static int node_file_read(const struct node_file *f, size_t candidate, struct rt_keyring **ret, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_IMAGE_AUTH_BYTES);
     AUTO(rt_keyring_free) struct rt_keyring *k = rt_keyring_new();
-    const enum rt_keyring_form form = place < NODE_FILE_PLACES / 2 ? RT_DOCKERCONFIGJSON : RT_DOCKERCFG;
+    const enum rt_keyring_form form = candidate < NODE_FILE_CANDIDATES / 2 ? RT_DOCKERCONFIGJSON : RT_DOCKERCFG;
 
-    int r = file_read(AT_FDCWD, f->places[place].path, &text, err);
+    int r = file_read(AT_FDCWD, f->candidates[candidate].path, &text, err);
     if (r == 0)
         r = rt_keyring_add(k, form, buf_str(&text), text.len, err);
     if (r == 0 && rt_keyring_is_empty(k))
@@ -112,27 +111,29 @@ int node_file_keyring(struct node_file *f, struct rt_keyring **ret, struct err *
     bool changed = !TAKE(f->read, true);
     size_t i = 0;
 
-    for (size_t k = 0; k < NODE_FILE_PLACES && f->places[k].path; k++) {
-        const struct file_stamp now = file_stamp(f->places[k].path);
-        changed = changed || !file_stamp_eq(&now, &f->places[k].seen);
-        f->places[k].seen = now;
+    for (size_t k = 0; k < NODE_FILE_CANDIDATES && f->candidates[k].path; k++) {
+        const struct file_stamp now = file_stamp(f->candidates[k].path);
+        changed = changed || !file_stamp_eq(&now, &f->candidates[k].seen);
+        f->candidates[k].seen = now;
     }
     *ret = f->keyring;
     if (!changed)
         return 0;
-    for (; !found && i < NODE_FILE_PLACES; i++) {
+    for (; !found && i < NODE_FILE_CANDIDATES; i++) {
         struct err cause = ERR_INIT;
         int r = node_file_read(f, i, &found, &cause);
         if (r == 0 || r == -ENOENT || r == -ENOTDIR)
             continue;
         if (errno_is_transient(r)) { /* The next call reads the files again. */
             f->read = false;
-            return f->keyring ? 0 : err_errno(err, -r, "read the node's registry credentials %s", f->places[i].path);
+            return f->keyring ? 0
+                              : err_errno(err, -r, "read the node's registry credentials %s", f->candidates[i].path);
         }
         const bool keeps = f->keyring && f->used == i;
-        log_warn("image", "the node's file of credentials for registries cannot be read",
-                 "file=%s then=" LOG_Q " error=" LOG_Q, f->places[i].path,
-                 LOG_QUOTE(keeps ? "what was read before holds on" : "it is passed over"), LOG_QUOTE(cause.msg));
+        log_warn("image", "cannot read the node's registry credentials file", "file=%s then=" LOG_Q " error=" LOG_Q,
+                 f->candidates[i].path,
+                 LOG_QUOTE(keeps ? "the previous credentials stay in use" : "the file is skipped"),
+                 LOG_QUOTE(cause.msg));
         if (keeps)
             return 0;
     }
@@ -146,17 +147,17 @@ int node_file_keyring(struct node_file *f, struct rt_keyring **ret, struct err *
 
 struct credentials {
     struct loop *loop;
-    const char *providers_dir; /* while their configuration is read */
+    const char *providers_dir; /* valid only while the configuration is read */
     struct credentials_accounts *accounts;
     struct node_file file;
-    struct arena *arena; /* of the providers' configuration */
+    struct arena *arena; /* holds the providers' configuration */
     struct provider **providers;
     size_t providers_len, providers_cap;
     struct list searches;
 };
 
-struct question {
-    struct provider_ask ask;
+struct provider_query {
+    struct provider_request request;
     struct search *search;
 };
 
@@ -171,9 +172,9 @@ struct search {
     struct credentials *credentials;
     char *image;
     struct auth_list found, others; /* As in struct rt_auths. */
-    struct arena *arena;            /* of what was found */
-    struct rt_keyring *provided;    /* by plugins */
-    struct question *questions;     /* one a provider */
+    struct arena *arena;            /* holds the credentials that were found */
+    struct rt_keyring *provided;    /* the credentials from plugins */
+    struct provider_query *queries; /* one per provider */
     size_t pending;
     struct loop_defer end;
     struct err err;
@@ -184,8 +185,8 @@ struct search {
 static void search_free(struct search *s)
 {
     for (size_t i = 0; i < s->credentials->providers_len; i++) {
-        provider_stop(&s->questions[i].ask);
-        free(s->questions[i].ask.owner);
+        provider_stop(&s->queries[i].request);
+        free(s->queries[i].request.owner);
     }
     loop_defer_stop(&s->end);
     list_remove(&s->node);
@@ -193,12 +194,13 @@ static void search_free(struct search *s)
     (void)arena_unref(s->arena);
     free(s->found.items);
     free(s->others.items);
-    free(s->questions);
+    free(s->queries);
     free(s->image);
     free(s);
 }
 
-/* Copies the credentials, because the keyring may go first. One that has lost its owner would count as the node's. */
+/* Copies the credentials, because the keyring may be freed first. An incomplete copy is an error, because a
+ * credential without its owner would count as the node's. */
 static void append_auths(struct search *s, struct auth_list *list, const struct rt_auth *items, size_t len)
 {
     list->items = xgrow(list->items, &list->cap, list->len + len, sizeof(*list->items));
@@ -208,7 +210,7 @@ static void append_auths(struct search *s, struct auth_list *list, const struct 
         (void)err_set(&s->err, -E2BIG, "too many registry credentials");
 }
 
-static void take_found(struct search *s, struct rt_keyring *k)
+static void append_matching_auths(struct search *s, struct rt_keyring *k)
 {
     const struct rt_auths found = k ? rt_keyring_find(k, s->image) : (struct rt_auths){ .len = 0 };
 
@@ -221,7 +223,7 @@ static void search_on_end(struct loop_defer *d)
     struct search *s = container_of(d, struct search, end);
     struct rt_auths all;
 
-    take_found(s, s->provided);
+    append_matching_auths(s, s->provided);
     all = (struct rt_auths){ s->found.items, s->found.len, s->others.items, s->others.len };
     s->done(s->user, s->err.code ? &s->err : NULL, s->err.code ? NULL : &all);
     search_free(s);
@@ -232,31 +234,31 @@ static void search_cancel(struct rt_op *op)
     struct search *s = container_of(op, struct search, op);
 
     for (size_t i = 0; i < s->credentials->providers_len; i++)
-        provider_stop(&s->questions[i].ask);
+        provider_stop(&s->queries[i].request);
     (void)err_set(&s->err, -ECANCELED, "cancelled");
     loop_defer_start(&s->end);
 }
 
-static void search_answered(struct search *s)
+static void search_source_done(struct search *s)
 {
     if (--s->pending == 0)
         loop_defer_start(&s->end);
 }
 
-static void search_on_provided(struct provider_ask *a, const char *auths)
+static void search_on_provided(struct provider_request *a, const char *auths)
 {
-    struct search *s = container_of(a, struct question, ask)->search;
+    struct search *s = container_of(a, struct provider_query, request)->search;
     struct err err = ERR_INIT;
 
     if (auths && (rt_keyring_set_owner(s->provided, a->owner, &err) < 0 ||
                   rt_keyring_add(s->provided, RT_DOCKERCFG, auths, strlen(auths), &err) < 0))
-        log_warn("image", "credentials of a provider cannot be read", "image=%s error=" LOG_Q, s->image,
+        log_warn("image", "cannot parse the credentials from a provider", "image=%s error=" LOG_Q, s->image,
                  LOG_QUOTE(err.msg));
-    search_answered(s);
+    search_source_done(s);
 }
 
 /* Plugins get the name without tag and digest. */
-static void ask_providers(struct search *s, const struct k8s_pod *pod)
+static void query_providers(struct search *s, const struct k8s_pod *pod)
 {
     char name[RT_IMAGE_REF_TEXT_MAX];
     struct rt_image_ref ref;
@@ -266,7 +268,7 @@ static void ask_providers(struct search *s, const struct k8s_pod *pod)
     rt_image_ref_name(&ref, name);
     for (size_t i = 0; i < s->credentials->providers_len; i++) {
         s->pending++;
-        provider_ask(&s->questions[i].ask, s->credentials->providers[i], pod, name);
+        provider_start(&s->queries[i].request, s->credentials->providers[i], pod, name);
     }
 }
 
@@ -281,21 +283,21 @@ struct rt_op *credentials_find(struct credentials *c, const struct k8s_pod *pod,
                           .image = xstrdup(image),
                           .arena = arena_new(LIMIT_IMAGE_AUTH_BYTES),
                           .provided = rt_keyring_new(),
-                          .questions = xcalloc(c->providers_len + 1, sizeof(*s->questions)),
+                          .queries = xcalloc(c->providers_len + 1, sizeof(*s->queries)),
                           .pending = 1,
                           .done = done,
                           .user = user };
     list_push_back(&c->searches, &s->node);
     loop_defer_init(&s->end, c->loop, "credentials", search_on_end);
     for (size_t i = 0; i < c->providers_len; i++)
-        s->questions[i] = (struct question){ .ask = { .fn = search_on_provided }, .search = s };
-    struct rt_keyring *of_node = NULL;
-    if (secrets_read(secrets, set, &s->err) == 0 && node_file_keyring(&c->file, &of_node, &s->err) == 0) {
-        take_found(s, secrets);
-        take_found(s, of_node);
-        ask_providers(s, pod);
+        s->queries[i] = (struct provider_query){ .request = { .fn = search_on_provided }, .search = s };
+    struct rt_keyring *node_keyring = NULL;
+    if (secrets_read(secrets, set, &s->err) == 0 && node_file_keyring(&c->file, &node_keyring, &s->err) == 0) {
+        append_matching_auths(s, secrets);
+        append_matching_auths(s, node_keyring);
+        query_providers(s, pod);
     }
-    search_answered(s);
+    search_source_done(s);
     return &s->op;
 }
 
@@ -305,7 +307,7 @@ static int add_provider(void *user, const struct provider_spec *spec, struct err
 
     for (size_t i = 0; i < c->providers_len; i++)
         if (str_eq(provider_name(c->providers[i]), spec->name))
-            return err_set(err, -EEXIST, "name: \"%s\" is there twice", spec->name);
+            return err_set(err, -EEXIST, "name: duplicate value \"%s\"", spec->name);
     c->providers = xgrow(c->providers, &c->providers_cap, c->providers_len + 1, sizeof(*c->providers));
     int r = provider_new(c->loop, c->providers_dir, spec, c->accounts, &c->providers[c->providers_len], err);
     c->providers_len += r == 0;

@@ -42,8 +42,8 @@ JSON_STRUCT(provider_spec, PROVIDER_SPEC_FIELDS);
     F(objects, provider_spec, providers, "providers", 0)
 JSON_STRUCT(provider_config, PROVIDER_CONFIG_FIELDS);
 
-/* Reads a file, or all *.json, *.yaml and *.yml of a folder in the order of their names, and calls each() for every
- * provider; spec lies in the arena. Errors name file and field. */
+/* Reads a file, or all *.json, *.yaml and *.yml files of a directory sorted by name, and calls each() for every
+ * provider. spec is allocated in the arena. Errors name the file and the field. */
 int provider_config_read(const char *path, struct arena *arena,
                          int (*each)(void *user, const struct provider_spec *spec, struct err *err), void *user,
                          struct err *err);
@@ -68,43 +68,44 @@ int provider_response_read(const struct provider_spec *spec, const char *token, 
 
 struct provider;
 
-/* spec: borrowed until provider_free(). -ENOENT, -EACCES: there is no such program. */
-int provider_new(struct loop *loop, const char *folder, const struct provider_spec *spec,
+/* spec is borrowed until provider_free(). Returns -ENOENT or -EACCES if the plugin is missing or not executable. */
+int provider_new(struct loop *loop, const char *dir, const struct provider_spec *spec,
                  struct credentials_accounts *accounts, struct provider **ret, struct err *err);
-struct provider *provider_free(struct provider *p); /* NULL. All requests have ended or were stopped */
+struct provider *provider_free(struct provider *p); /* Returns NULL. No request may be pending. */
 
 const char *provider_name(const struct provider *p);
 
-struct provider_ask; /* embedded, zeroed */
-/* auths: as in a .dockercfg; NULL: none, or the log has the error. May be called within provider_ask(). */
-typedef void (*provider_fn)(struct provider_ask *a, const char *auths);
-struct provider_ask {
+struct provider_request; /* The caller embeds and zeroes it. */
+/* auths has the format of a .dockercfg. It is NULL if there are no credentials, or after an error, which is logged.
+ * The callback may run before provider_start() returns. */
+typedef void (*provider_fn)(struct provider_request *a, const char *auths);
+struct provider_request {
     provider_fn fn;
     char *owner; /* The service account whose token the plugin got, or NULL. The caller frees it. */
     /* private */
     struct provider *provider; /* NULL: not running */
-    struct list node;          /* of a run's requests */
+    struct list node;          /* in provider_run.requests */
     char *image;
     const struct k8s_pod *pod;
-    bool account; /* is being requested */
+    bool account; /* The service account is being fetched. */
 };
-/* image: "docker.io/library/busybox". pod: borrowed until fn or stop. */
-void provider_ask(struct provider_ask *a, struct provider *p, const struct k8s_pod *pod, const char *image);
-void provider_stop(struct provider_ask *a);
+/* image is a name such as "docker.io/library/busybox". pod is borrowed until the callback or provider_stop(). */
+void provider_start(struct provider_request *a, struct provider *p, const struct k8s_pod *pod, const char *image);
+void provider_stop(struct provider_request *a);
 
-/* ---- credentials.c: the node's own file, the first that exists of the kubelet's list ---- */
-enum { NODE_FILE_PLACES = 8 };
+/* ---- credentials.c: the node's credentials file, which is the first one found on the kubelet's search path ---- */
+enum { NODE_FILE_CANDIDATES = 8 };
 
 struct node_file {
     struct {
         char *path;
         struct file_stamp seen;
-    } places[NODE_FILE_PLACES]; /* in their order; the second half has the older format */
+    } candidates[NODE_FILE_CANDIDATES]; /* in search order; the second half has the .dockercfg format */
     bool read;
-    size_t used;                /* the place that keyring was read from */
+    size_t used;                /* the index of the file that keyring was read from */
     struct rt_keyring *keyring; /* NULL: there is none */
 };
-/* root_dir NULL: no file is read. */
+/* If root_dir is NULL, no file is read. */
 void node_file_init(struct node_file *f, const char *root_dir);
 void node_file_done(struct node_file *f);
 

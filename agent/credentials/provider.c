@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* provider.c - request ─▶ service account token, if the plugin wants it ─▶ cached answer, or a shared run. */
+/* provider.c - runs a credential provider plugin. A request first fetches a service account token, if the plugin
+ * needs one. It then uses a cached response, or shares a run of the plugin with equal requests. */
 #include "credentials_private.h"
 
 #include <errno.h>
@@ -25,11 +26,11 @@ struct provider {
     const struct provider_spec *spec;
     struct credentials_accounts *accounts;
     char *path;
-    struct list runs, kept;
+    struct list runs, cache;
 };
 
-struct provider_kept { /* an answer */
-    struct list node;  /* the newest last */
+struct provider_cache_entry {
+    struct list node; /* in provider.cache, oldest first */
     char *key;
     char *auths;
     int64_t until_boot_ms;
@@ -38,14 +39,14 @@ struct provider_kept { /* an answer */
 struct provider_run {
     struct list node;
     struct provider *provider;
-    struct list asks;
+    struct list requests;
     char *image, *account, *token, *input;
     struct proc proc;
 };
 
-/* ---- cached answers ---- */
+/* ---- the response cache ---- */
 
-static void kept_answer_free(struct provider_kept *k)
+static void provider_cache_entry_free(struct provider_cache_entry *k)
 {
     list_remove(&k->node);
     free(k->key);
@@ -53,7 +54,7 @@ static void kept_answer_free(struct provider_kept *k)
     free(k);
 }
 
-static char *key_for(enum provider_cache_key type, const char *image, const char *account)
+static char *provider_cache_key_for(enum provider_cache_key type, const char *image, const char *account)
 {
     if (type == PROVIDER_CACHE_IMAGE)
         return xasprintf("image %s\n%s", image, account);
@@ -62,17 +63,17 @@ static char *key_for(enum provider_cache_key type, const char *image, const char
     return xasprintf("\n%s", account);
 }
 
-static const char *find_kept(struct provider *p, const char *image, const char *account)
+static const char *provider_cache_find(struct provider *p, const char *image, const char *account)
 {
     const int64_t now_ms = clock_boot_ms();
     const char *found = NULL;
-    struct provider_kept *k;
+    struct provider_cache_entry *k;
 
     for (enum provider_cache_key type = 0; !found && type < PROVIDER_CACHE_NR; type++) {
-        AUTO(free) char *key = key_for(type, image, account);
-        list_each(k, &p->kept, struct provider_kept, node) {
+        AUTO(free) char *key = provider_cache_key_for(type, image, account);
+        list_each(k, &p->cache, struct provider_cache_entry, node) {
             if (k->until_boot_ms <= now_ms)
-                kept_answer_free(k);
+                provider_cache_entry_free(k);
             else if (str_eq(k->key, key))
                 found = k->auths;
         }
@@ -80,21 +81,22 @@ static const char *find_kept(struct provider *p, const char *image, const char *
     return found;
 }
 
-static void keep(struct provider *p, char *key, const char *auths, int64_t for_ms) /* takes key */
+static void provider_cache_add(struct provider *p, char *key, const char *auths, int64_t ttl_ms) /* takes key */
 {
-    struct provider_kept *k;
+    struct provider_cache_entry *k;
     size_t len = 0;
 
-    list_each(k, &p->kept, struct provider_kept, node)
+    list_each(k, &p->cache, struct provider_cache_entry, node)
         len++;
     if (len >= LIMIT_CREDENTIALS_KEPT)
-        kept_answer_free(list_first(&p->kept, struct provider_kept, node));
-    k = NEW(struct provider_kept);
-    *k = (struct provider_kept){ .key = key, .auths = xstrdup(auths), .until_boot_ms = clock_boot_ms() + for_ms };
-    list_push_back(&p->kept, &k->node);
+        provider_cache_entry_free(list_first(&p->cache, struct provider_cache_entry, node));
+    k = NEW(struct provider_cache_entry);
+    *k =
+        (struct provider_cache_entry){ .key = key, .auths = xstrdup(auths), .until_boot_ms = clock_boot_ms() + ttl_ms };
+    list_push_back(&p->cache, &k->node);
 }
 
-/* ---- a run ---- */
+/* ---- running the plugin ---- */
 
 static void provider_run_free(struct provider_run *r)
 {
@@ -107,7 +109,7 @@ static void provider_run_free(struct provider_run *r)
     free(r);
 }
 
-static int take_response(struct provider_run *r, struct buf *auths, struct err *err)
+static int provider_run_read_response(struct provider_run *r, struct buf *auths, struct err *err)
 {
     struct provider_caching caching;
 
@@ -115,11 +117,12 @@ static int take_response(struct provider_run *r, struct buf *auths, struct err *
                                err) < 0)
         return err->code;
     if (caching.duration_ns >= NS_PER_MS)
-        keep(r->provider, key_for(caching.key, r->image, r->account), buf_str(auths), caching.duration_ns / NS_PER_MS);
+        provider_cache_add(r->provider, provider_cache_key_for(caching.key, r->image, r->account), buf_str(auths),
+                           caching.duration_ns / NS_PER_MS);
     return 0;
 }
 
-static void answer(struct provider_ask *a, const char *auths)
+static void provider_request_finish(struct provider_request *a, const char *auths)
 {
     list_remove(&a->node);
     free(TAKE_PTR(a->image));
@@ -129,13 +132,13 @@ static void answer(struct provider_ask *a, const char *auths)
 
 static void finish_run(struct provider_run *r, const char *auths, const struct err *err)
 {
-    struct provider_ask *a;
+    struct provider_request *a;
 
     if (err->code)
         log_warn("image", "a credential provider has failed", "provider=%s image=%s error=" LOG_Q,
                  r->provider->spec->name, r->image, LOG_QUOTE(err->msg));
-    while ((a = list_first(&r->asks, struct provider_ask, node)))
-        answer(a, err->code ? NULL : auths);
+    while ((a = list_first(&r->requests, struct provider_request, node)))
+        provider_request_finish(a, err->code ? NULL : auths);
     provider_run_free(r);
 }
 
@@ -150,12 +153,12 @@ static void run_on_exit(struct proc *proc, const struct proc_exit *exit)
     else if (exit->code)
         (void)err_set(&err, -EIO, "exit status %d: %s", exit->code, buf_str(&proc->error_out));
     else
-        (void)take_response(r, &auths, &err);
+        (void)provider_run_read_response(r, &auths, &err);
     finish_run(r, buf_str(&auths), &err);
 }
 
-static char *request_of(const struct provider_spec *s, const char *image, const struct credentials_account *account,
-                        const struct json_map *annotations)
+static char *provider_request_encode(const struct provider_spec *s, const char *image,
+                                     const struct credentials_account *account, const struct json_map *annotations)
 {
     struct buf out = BUF_INIT(LIMIT_IMAGE_AUTH_BYTES);
     struct json_writer w = JSON_WRITER(&out);
@@ -200,8 +203,9 @@ static int run_start(struct provider_run *r, struct err *err)
 
 /* ---- requests ---- */
 
-/* An answer may depend on the service account beside the image; as with the kubelet, not on the pod. */
-static char *account_key(const struct provider_ask *a, const struct credentials_account *account,
+/* A response may depend on the service account as well as on the image. As in the kubelet, the pod is not part of
+ * the cache key. */
+static char *account_key(const struct provider_request *a, const struct credentials_account *account,
                          const struct json_map *annotations)
 {
     struct buf key = BUF_INIT(SIZE_MAX / 2);
@@ -218,26 +222,26 @@ static char *account_key(const struct provider_ask *a, const struct credentials_
     return buf_take(&key);
 }
 
-static void ask_program(struct provider_ask *a, const struct credentials_account *account,
-                        const struct json_map *annotations)
+static void provider_request_dispatch(struct provider_request *a, const struct credentials_account *account,
+                                      const struct json_map *annotations)
 {
     struct provider *p = a->provider;
     AUTO(free) char *key = account_key(a, account, annotations);
     const char *token = account ? str_or(account->token, "") : "";
-    const char *kept = find_kept(p, a->image, key);
+    const char *cached = provider_cache_find(p, a->image, key);
     struct provider_run *r;
     struct err err = ERR_INIT;
 
     if (account && token[0])
         a->owner = rt_access_account_owner(a->pod->metadata.namespace, a->pod->spec.service_account_name, account->uid);
-    if (kept) {
-        AUTO(free) char *auths = xstrdup(kept);
-        answer(a, auths);
+    if (cached) {
+        AUTO(free) char *auths = xstrdup(cached);
+        provider_request_finish(a, auths);
         return;
     }
     list_each(r, &p->runs, struct provider_run, node)
         if (str_eq(r->image, a->image) && str_eq(r->account, key) && str_eq(r->token, token)) {
-            list_push_back(&r->asks, &a->node);
+            list_push_back(&r->requests, &a->node);
             return;
         }
     r = NEW(struct provider_run);
@@ -245,16 +249,16 @@ static void ask_program(struct provider_ask *a, const struct credentials_account
     r->image = xstrdup(a->image);
     r->account = TAKE_PTR(key);
     r->token = xstrdup(token);
-    r->input = request_of(p->spec, a->image, account, annotations);
-    list_init(&r->asks);
-    list_push_back(&r->asks, &a->node);
+    r->input = provider_request_encode(p->spec, a->image, account, annotations);
+    list_init(&r->requests);
+    list_push_back(&r->requests, &a->node);
     list_push_back(&p->runs, &r->node);
     proc_init(&r->proc, p->loop, "credential provider", run_on_exit);
     if (run_start(r, &err) < 0)
         finish_run(r, NULL, &err);
 }
 
-/* false: a required one is missing. So workloads can opt out. */
+/* Returns false if a required annotation is missing, which lets workloads opt out. */
 static bool choose_annotations(const struct provider_token *t, const struct json_map *all, struct json_pair *items,
                                struct json_map *ret)
 {
@@ -274,7 +278,7 @@ static bool choose_annotations(const struct provider_token *t, const struct json
 
 static void provider_on_account(void *user, const struct err *err, const struct credentials_account *account)
 {
-    struct provider_ask *a = user;
+    struct provider_request *a = user;
     const struct provider_token *t = a->provider->spec->token;
     AUTO(free)
     struct json_pair *items = xcalloc(t->required_annotations.len + t->optional_annotations.len + 1, sizeof(*items));
@@ -286,12 +290,12 @@ static void provider_on_account(void *user, const struct err *err, const struct 
                  a->provider->spec->name, a->image, a->pod->metadata.namespace, a->pod->metadata.name,
                  LOG_QUOTE(err->msg));
     if (err || !choose_annotations(t, account->annotations, items, &annotations))
-        answer(a, NULL);
+        provider_request_finish(a, NULL);
     else
-        ask_program(a, account, &annotations);
+        provider_request_dispatch(a, account, &annotations);
 }
 
-void provider_ask(struct provider_ask *a, struct provider *p, const struct k8s_pod *pod, const char *image)
+void provider_start(struct provider_request *a, struct provider *p, const struct k8s_pod *pod, const char *image)
 {
     static const struct json_map no_annotations;
     const struct provider_token *t = p->spec->token;
@@ -305,17 +309,17 @@ void provider_ask(struct provider_ask *a, struct provider *p, const struct k8s_p
     for (size_t i = 0; i < p->spec->match_images.len; i++)
         matches = matches || rt_keyring_matches(p->spec->match_images.items[i], image);
     if (!matches || (t && !has_account && t->require_account.value)) {
-        answer(a, NULL);
+        provider_request_finish(a, NULL);
     } else if (t && has_account) {
         a->account = true;
-        p->accounts->ask(p->accounts, pod, t->audience, provider_on_account, a);
+        p->accounts->fetch(p->accounts, pod, t->audience, provider_on_account, a);
     } else {
-        ask_program(a, NULL, &no_annotations);
+        provider_request_dispatch(a, NULL, &no_annotations);
     }
 }
 
-/* A run without requests goes on: its answer may be cached. */
-void provider_stop(struct provider_ask *a)
+/* A run continues even if no request is left, because its response may be cached. */
+void provider_stop(struct provider_request *a)
 {
     if (!a->provider)
         return;
@@ -328,17 +332,17 @@ void provider_stop(struct provider_ask *a)
 
 /* ---- the plugin ---- */
 
-int provider_new(struct loop *loop, const char *folder, const struct provider_spec *spec,
+int provider_new(struct loop *loop, const char *dir, const struct provider_spec *spec,
                  struct credentials_accounts *accounts, struct provider **ret, struct err *err)
 {
-    AUTO(free) char *path = xasprintf("%s/%s", folder, spec->name);
+    AUTO(free) char *path = xasprintf("%s/%s", dir, spec->name);
 
     if (access(path, X_OK) < 0)
         return err_errno(err, errno, "plugin binary executable %s", path);
     struct provider *p = NEW(struct provider);
     *p = (struct provider){ .loop = loop, .spec = spec, .accounts = accounts, .path = TAKE_PTR(path) };
     list_init(&p->runs);
-    list_init(&p->kept);
+    list_init(&p->cache);
     *ret = p;
     return 0;
 }
@@ -348,7 +352,7 @@ struct provider *provider_free(struct provider *p)
     if (!p)
         return NULL;
     list_destroy(&p->runs, struct provider_run, node, provider_run_free);
-    list_destroy(&p->kept, struct provider_kept, node, kept_answer_free);
+    list_destroy(&p->cache, struct provider_cache_entry, node, provider_cache_entry_free);
     free(p->path);
     free(p);
     return NULL;

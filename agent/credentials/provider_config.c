@@ -90,12 +90,12 @@ static int check_config(const struct provider_config *c, const struct json_paths
 
 struct provider_files {
     char **paths;
-    const char *folder;
+    const char *dir;
 };
 
-static int read_one(const char *path, struct arena *arena,
-                    int (*each)(void *user, const struct provider_spec *spec, struct err *err), void *user,
-                    struct err *err)
+static int provider_config_read_file(const char *path, struct arena *arena,
+                                     int (*each)(void *user, const struct provider_spec *spec, struct err *err),
+                                     void *user, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES), json = BUF_INIT(LIMIT_JSON_BYTES);
     struct json_paths unknown = { .items = NULL };
@@ -127,7 +127,7 @@ static int provider_collect(int dirfd, const char *name, void *user)
 
     (void)dirfd;
     if (str_has_suffix(name, ".json") || str_has_suffix(name, ".yaml") || str_has_suffix(name, ".yml"))
-        strv_pushf(&f->paths, "%s/%s", f->folder, name);
+        strv_pushf(&f->paths, "%s/%s", f->dir, name);
     return 0;
 }
 
@@ -135,20 +135,20 @@ int provider_config_read(const char *path, struct arena *arena,
                          int (*each)(void *user, const struct provider_spec *spec, struct err *err), void *user,
                          struct err *err)
 {
-    struct provider_files files = { .paths = strv_new(), .folder = path };
+    struct provider_files files = { .paths = strv_new(), .dir = path };
     struct stat st;
     int r = 0;
 
     if (stat(path, &st) == 0 && S_ISDIR(st.st_mode)) {
         r = path_each(path, provider_collect, &files, err);
         if (r == 0 && !files.paths[0])
-            r = err_set(err, -ENOENT, "%s: there are no files *.json, *.yaml or *.yml in it", path);
+            r = err_set(err, -ENOENT, "%s: the directory has no *.json, *.yaml or *.yml files", path);
         strv_sort(files.paths);
     } else {
         strv_push(&files.paths, path);
     }
     for (char **file = files.paths; r == 0 && *file; file++)
-        r = read_one(*file, arena, each, user, err);
+        r = provider_config_read_file(*file, arena, each, user, err);
     strv_free(files.paths);
     return r;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cri.c - the table of methods, what they share, and those that ask about the runtime itself. */
+/* cri.c - the CRI method table, shared helpers, and the methods that describe the runtime itself. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -16,7 +16,7 @@
 
 enum { IDLE_MS = 30000 };
 
-/* ---- what methods share ---- */
+/* ---- shared helpers ---- */
 
 void cri_fail(struct grpc_call *call, const struct err *err)
 {
@@ -43,12 +43,12 @@ bool cri_id_matches(const char *id, const char *wanted)
     return str_empty(wanted) || str_has_prefix(id, wanted);
 }
 
-/* ---- looking at the agent's things ---- */
+/* ---- reading the agent's state ---- */
 
-/* What the agent was given holds here, too. */
-static int take_settings_of(void *user, const struct host_place *place)
+/* Adopts the settings of the agent instance that uses the same run directory. */
+static int adopt_instance_settings(void *user, const struct host_place *instance)
 {
-    static const size_t taken[] = {
+    static const size_t adopted[] = {
         offsetof(struct config, state_dir),    offsetof(struct config, root_dir),
         offsetof(struct config, pod_logs_dir), offsetof(struct config, cgroup_root),
         offsetof(struct config, runtime_path), offsetof(struct config, conmon_path),
@@ -56,28 +56,28 @@ static int take_settings_of(void *user, const struct host_place *place)
     };
     struct cri *c = user;
 
-    if (!str_eq(place->config.run_dir, c->opts.config->run_dir))
+    if (!str_eq(instance->config.run_dir, c->opts.config->run_dir))
         return 0;
-    c->agent_runs = place->alive;
-    for (size_t i = 0; i < ARRAY_LEN(taken); i++) {
-        char **to = (char **)(void *)((char *)c->opts.config + taken[i]);
-        const char *from = *(char *const *)(const void *)((const char *)&place->config + taken[i]);
+    c->agent_runs = instance->alive;
+    for (size_t i = 0; i < ARRAY_LEN(adopted); i++) {
+        char **to = (char **)(void *)((char *)c->opts.config + adopted[i]);
+        const char *from = *(char *const *)(const void *)((const char *)&instance->config + adopted[i]);
         if (str_eq(*to, from))
             continue;
         free(*to);
         *to = xstrdup(from);
     }
     strv_free(c->opts.config->cni_bin_dirs);
-    c->opts.config->cni_bin_dirs = strv_copy((const char *const *)place->config.cni_bin_dirs);
+    c->opts.config->cni_bin_dirs = strv_copy((const char *const *)instance->config.cni_bin_dirs);
     return 1;
 }
 
-static int cri_take_settings(struct cri *c, struct err *err)
+static int cri_adopt_settings(struct cri *c, struct err *err)
 {
     struct config *config = c->opts.config;
 
     c->agent_runs = false;
-    int r = host_places_each(HOST_PLACES_DIR, take_settings_of, c, err);
+    int r = host_places_each(HOST_PLACES_DIR, adopt_instance_settings, c, err);
     char *root = NULL;
     const int code = host_cgroup_root(config, &root, err);
     if (code < 0)
@@ -95,7 +95,7 @@ static int cri_view_open(struct cri *c, struct err *err)
     const struct rt_sandboxes_config sandboxes = { .name = "oarsman", .run_dir = config->run_dir, .observes = true };
     struct cri_view *v = NEW(struct cri_view);
 
-    *v = (struct cri_view){ .before = c->view, .cgroup_root = xstrdup(config->cgroup_root) };
+    *v = (struct cri_view){ .previous = c->view, .cgroup_root = xstrdup(config->cgroup_root) };
     c->view = v;
     if (rt_cgroups_open(&cgroups, &v->cgroups, err) < 0 ||
         rt_sandboxes_new(c->loop, &sandboxes, &v->sandboxes, err) < 0)
@@ -115,29 +115,29 @@ static int cri_view_open(struct cri *c, struct err *err)
 static void cri_views_free(struct cri_view *v)
 {
     while (v) {
-        struct cri_view *before = v->before;
+        struct cri_view *previous = v->previous;
         rt_supervisor_free(v->supervisor);
         rt_sandboxes_free(v->sandboxes);
         rt_cgroups_free(v->cgroups);
         free(v->cgroup_root);
         free(v);
-        v = before;
+        v = previous;
     }
 }
 
-int cri_look(struct cri *c, struct err *err)
+int cri_refresh(struct cri *c, struct err *err)
 {
     const struct config *config = c->opts.config;
 
-    if (cri_take_settings(c, err) < 0)
+    if (cri_adopt_settings(c, err) < 0)
         return err->code;
     if (!c->view || !c->view->supervisor || !str_eq(c->view->cgroup_root, config->cgroup_root))
         return cri_view_open(c, err);
     return rt_sandboxes_look(c->view->sandboxes, err) < 0 ? err->code : rt_supervisor_look(c->view->supervisor, err);
 }
 
-/* A plugin's configuration can be read by all; what the built-in bridge lacks, the agent alone knows. */
-static int cri_judge_network(struct cri *c, struct rt_network_health *ret, struct err *err)
+/* Any process can read the CNI configuration, but only the agent knows the health of the built-in bridge. */
+static int cri_network_health(struct cri *c, struct rt_network_health *ret, struct err *err)
 {
     const struct config *config = c->opts.config;
     const struct rt_network_config network = {
@@ -148,7 +148,7 @@ static int cri_judge_network(struct cri *c, struct rt_network_health *ret, struc
 
     if (!str_eq(config->network_mode, "cni")) {
         *ret = (struct rt_network_health){ c->agent_runs,
-                                           "the built-in bridge is served by the agent, which does not run" };
+                                           "the built-in bridge is served by the agent, which is not running" };
         return 0;
     }
     if (!c->network && rt_network_new(c->loop, &network, &c->network, err) < 0)
@@ -157,7 +157,7 @@ static int cri_judge_network(struct cri *c, struct rt_network_health *ret, struc
     return 0;
 }
 
-/* The one whose id begins like this; ids: all of them. */
+/* Finds the only entry of ids that has the prefix id. */
 static int cri_match_one(const char *const *ids, size_t len, const char *what, const char *id, size_t *ret,
                          struct err *err)
 {
@@ -171,13 +171,13 @@ static int cri_match_one(const char *const *ids, size_t len, const char *what, c
             found++;
         }
     if (found > 1)
-        return err_set(err, -EINVAL, "%s \"%s\": %zu ids begin like this", what, id, found);
+        return err_set(err, -EINVAL, "%s \"%s\": ambiguous prefix of %zu ids", what, id, found);
     return found ? 0 : err_set(err, -ENOENT, "%s \"%s\": not found", what, id);
 }
 
 const struct rt_container *cri_find_container(struct cri *c, const char *id, struct err *err)
 {
-    if (cri_look(c, err) < 0)
+    if (cri_refresh(c, err) < 0)
         return NULL;
     struct rt_container_list list = c->containers->ops->list(c->containers, NULL);
     AUTO(free) const char **ids = xcalloc(list.len + 1, sizeof(*ids));
@@ -189,7 +189,7 @@ const struct rt_container *cri_find_container(struct cri *c, const char *id, str
 
 const struct rt_sandbox *cri_find_sandbox(struct cri *c, const char *id, struct err *err)
 {
-    if (cri_look(c, err) < 0)
+    if (cri_refresh(c, err) < 0)
         return NULL;
     struct rt_sandbox_list list = c->sandboxes->ops->list(c->sandboxes, NULL);
     AUTO(free) const char **ids = xcalloc(list.len + 1, sizeof(*ids));
@@ -209,12 +209,12 @@ struct json_map cri_info(struct arena *arena, const char *key, const struct buf 
     return (struct json_map){ pair, 1 };
 }
 
-/* ---- about the runtime ---- */
+/* ---- runtime information ---- */
 
 static void cri_version(void *user, struct grpc_call *call, const void *request)
 {
     const struct cri_version_response response = {
-        .version = "0.1.0", /* of this answer's form, as all runtimes have it */
+        .version = "0.1.0", /* All runtimes report this version of the response format. */
         .runtime_name = "oarsman",
         .runtime_version = OARSMAN_VERSION,
         .runtime_api_version = "v1",
@@ -254,7 +254,7 @@ static void cri_status(void *user, struct grpc_call *call, const void *request)
     };
     AUTO(buf_done) struct buf text = BUF_TEXT;
 
-    if (cri_take_settings(c, &err) < 0 || cri_judge_network(c, &network, &err) < 0) {
+    if (cri_adopt_settings(c, &err) < 0 || cri_network_health(c, &network, &err) < 0) {
         cri_fail(call, &err);
         return;
     }
@@ -271,7 +271,7 @@ static void cri_status(void *user, struct grpc_call *call, const void *request)
 
 static void cri_runtime_config(void *user, struct grpc_call *call, const void *request)
 {
-    enum { CGROUPFS = 1 }; /* control groups are files to us, whoever owns the tree */
+    enum { CGROUPFS = 1 }; /* The agent accesses cgroups as files, whichever manager owns the hierarchy. */
     const struct cri_runtime_config_response response = { .linux_ = &(struct cri_linux_runtime_configuration){
                                                               .cgroup_driver = CGROUPFS } };
 
@@ -316,22 +316,22 @@ static const struct grpc_method cri_methods[] = {
     IMAGES("ImageFsInfo", protobuf_nothing, cri_image_fs_info_response, cri_image_fs_info),
 };
 
-/* ---- beginning and end ---- */
+/* ---- startup and shutdown ---- */
 
 static void cri_on_idle(void *user)
 {
     struct cri *c = user;
 
-    loop_timer_start(&c->rest, IDLE_MS);
+    loop_timer_start(&c->idle_timer, IDLE_MS);
 }
 
-/* Whoever speaks with a container has no connection to this socket. */
-static void cri_on_rest(struct loop_timer *t)
+/* Streaming clients have no connection to the gRPC socket, so the streaming server also counts as activity. */
+static void cri_on_idle_timeout(struct loop_timer *t)
 {
-    struct cri *c = container_of(t, struct cri, rest);
+    struct cri *c = container_of(t, struct cri, idle_timer);
 
-    if (!list_empty(&c->ends)) /* nobody may wait for them, but they go on */
-        loop_timer_start(&c->rest, IDLE_MS);
+    if (!list_empty(&c->teardowns)) /* Teardowns continue even if no client waits for them. */
+        loop_timer_start(&c->idle_timer, IDLE_MS);
     else if (grpc_server_is_idle(c->grpc) && !c->streams && c->opts.on_idle)
         c->opts.on_idle(c->opts.user);
 }
@@ -342,16 +342,16 @@ int cri_new(struct loop *loop, const struct cri_opts *opts, struct cri **ret, st
     const struct grpc_server_opts grpc = {
         .methods = cri_methods,
         .methods_len = ARRAY_LEN(cri_methods),
-        .others = "pods of this node come from its cluster or its manifests, and only oarsman makes them",
+        .others = "pods of this node come from its cluster or its manifests, and only oarsman creates them",
         .user = c,
         .on_idle = cri_on_idle,
     };
 
     *c = (struct cri){ .loop = loop, .opts = *opts };
     list_init(&c->tickets);
-    list_init(&c->ends);
-    loop_timer_init(&c->rest, loop, "cri idle", cri_on_rest);
-    if (cri_look(c, err) < 0) /* which may change the configuration */
+    list_init(&c->teardowns);
+    loop_timer_init(&c->idle_timer, loop, "cri idle", cri_on_idle_timeout);
+    if (cri_refresh(c, err) < 0) /* This may change the configuration. */
         return err->code;
     const struct credentials_opts credentials = { .loop = loop,
                                                   .root_dir = opts->config->root_dir,
@@ -370,10 +370,10 @@ struct cri *cri_free(struct cri *c)
     if (!c)
         return NULL;
     grpc_server_free(c->grpc);
-    loop_timer_stop(&c->rest);
+    loop_timer_stop(&c->idle_timer);
     cri_exec_sessions_done(c);
     credentials_free(c->credentials);
-    rt_images_close(c->images); /* turns the loop until all workers are done: what they measure must be there still */
+    rt_images_close(c->images); /* This runs the loop until all workers are done. They still need the views. */
     cri_views_free(c->view);
     rt_network_free(c->network);
     free(c);

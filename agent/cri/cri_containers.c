@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cri_containers.c - containers: lists, and all that is known of one. */
+/* cri_containers.c - ListContainers and ContainerStatus. */
 #include <fcntl.h>
 
 #include "base/err.h"
@@ -9,7 +9,7 @@
 #include "cri_private.h"
 #include "image/image.h"
 
-/* States are the interface's own, in its order: the remains of a creation that was cut short are UNKNOWN. */
+/* Returns the CRI's ContainerState value. A container whose creation was interrupted is UNKNOWN. */
 static int32_t cri_state_of(const struct rt_container *c)
 {
     static const int32_t states[RT_CONTAINER_STATE_NR] = {
@@ -19,7 +19,7 @@ static int32_t cri_state_of(const struct rt_container *c)
     return states[c->state];
 }
 
-/* The digest by which its registry knows the image; its id, if it came another way or is gone. */
+/* Returns the image's repository digest, or its ID if it did not come from a registry or has been removed. */
 static const char *image_ref_of(struct cri *c, const struct rt_container *x)
 {
     const struct rt_image_detail *image = x->image_id ? rt_images_get(c->images, x->image_id) : NULL;
@@ -40,7 +40,7 @@ void cri_list_containers(void *user, struct grpc_call *call, const void *request
     struct cri *c = user;
     struct err err = ERR_INIT;
 
-    if (cri_look(c, &err) < 0) {
+    if (cri_refresh(c, &err) < 0) {
         cri_fail(call, &err);
         return;
     }
@@ -66,7 +66,7 @@ void cri_list_containers(void *user, struct grpc_call *call, const void *request
     grpc_answer(call, &response);
 }
 
-/* ---- what only the bundle knows: config.json ---- */
+/* ---- details from the bundle's config.json ---- */
 
 #define SPEC_MOUNT_FIELDS(F)                              \
     F(value, const char *, destination, "destination", 0) \
@@ -93,7 +93,7 @@ JSON_DEFINE(spec_linux, SPEC_LINUX_FIELDS);
     F(embed, spec_linux, linux_, "linux", 0)
 JSON_DEFINE(spec_bundle, SPEC_BUNDLE_FIELDS);
 
-/* text: as it is, for those who read it themselves. Nothing is known of a bundle that is being removed. */
+/* text receives the raw JSON, for clients that parse it. Both results are empty if the bundle is being removed. */
 static void cri_read_spec(const struct cri *c, const struct rt_container *x, struct arena *arena, struct buf *text,
                           struct spec_bundle *ret)
 {
@@ -106,7 +106,7 @@ static void cri_read_spec(const struct cri *c, const struct rt_container *x, str
     *ret = (struct spec_bundle){ .mounts = { .len = 0 } };
 }
 
-/* A device rule for all is what a privileged container begins with. */
+/* The first device rule of a privileged container allows all devices. */
 static bool spec_is_privileged(const struct spec_bundle *spec)
 {
     return spec->linux_.resources.devices.len && spec->linux_.resources.devices.items[0].allow;
@@ -132,7 +132,7 @@ static void list_mounts(const struct spec_bundle *spec, struct arena *arena, str
     }
 }
 
-/* ---- verbose: what crictl inspect prints beside the status, and what Falco reads ---- */
+/* ---- verbose information, which crictl inspect prints and Falco reads ---- */
 
 static void cri_write_strings(struct json_writer *w, const char *key, const char *const *items, size_t len)
 {

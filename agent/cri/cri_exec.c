@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * cri_exec.c - commands in containers.
+ * cri_exec.c - runs commands in containers.
  *
- * ExecSync runs one to its end. For Exec, Attach and PortForward the client gets a URL, and speaks there as with a
- * kubelet: it is the kubelet API's own handler, on a port of 127.0.0.1. A URL holds a ticket, which is good for one
- * request within a minute: whoever else can connect to that port gets nothing.
+ * ExecSync runs a command to completion. Exec, Attach and PortForward return a streaming URL, which the handlers of the
+ * kubelet API serve on a port of 127.0.0.1. The URL contains a ticket that is valid for one request within a minute, so
+ * other processes that can connect to the port get no access.
  */
 #include <errno.h>
 #include <gnutls/crypto.h>
@@ -23,18 +23,18 @@
 struct sync_output {
     struct cri_sync *sync;
     struct loop_fd source;
-    int fd; /* -1: it has ended */
+    int fd; /* -1: closed */
     struct buf text;
 };
 struct cri_sync {
     struct cri *cri;
     struct grpc_call *call;
     char *container_id;
-    struct rt_op *op; /* NULL: the command runs */
+    struct rt_op *op; /* NULL once the command is running */
     struct sync_output out, error_out;
 };
 
-/* The command, or a job that it has left, may go on writing. */
+/* The command, or a background job that it started, may continue to write. */
 static void sync_output_close(struct sync_output *o)
 {
     loop_fd_stop(&o->source);
@@ -100,7 +100,7 @@ static void cri_sync_on_exit(void *user, int exit_code, const struct err *err)
     cri_sync_free(s);
 }
 
-static void cri_sync_on_begun(void *user, const struct err *err, const void *result)
+static void cri_sync_on_started(void *user, const struct err *err, const void *result)
 {
     const struct rt_streams *streams = result;
     struct cri_sync *s = user;
@@ -117,7 +117,7 @@ static void cri_sync_on_begun(void *user, const struct err *err, const void *res
     (void)loop_fd_start(&s->error_out.source, s->error_out.fd, LOOP_READ);
 }
 
-/* The command runs on, and its output is discarded. */
+/* The command keeps running, and its output is discarded. */
 static void cri_sync_on_cancel(void *user)
 {
     struct cri_sync *s = user;
@@ -165,7 +165,7 @@ void cri_exec_sync(void *user, struct grpc_call *call, const void *request)
                                           .stderr_open = true,
                                           .timeout_ms = q->timeout > 0 ? q->timeout * 1000 : 0,
                                           .exited = cri_sync_on_exit };
-    s->op = c->containers->ops->exec(c->containers, &exec, &(struct rt_call){ .done = cri_sync_on_begun, .user = s });
+    s->op = c->containers->ops->exec(c->containers, &exec, &(struct rt_call){ .done = cri_sync_on_started, .user = s });
 }
 
 /* ---- tickets ---- */
@@ -174,23 +174,23 @@ enum { TICKET_BYTES = 16, TICKET_MS = 60000 };
 
 struct ticket {
     struct list node;
-    struct loop_timer life;
+    struct loop_timer expiry;
     char text[2 * TICKET_BYTES + 1];
-    char *id; /* of a container, or of a sandbox */
+    char *id; /* a container ID or a sandbox ID */
     bool tty, used;
 };
 
 static void ticket_free(struct ticket *t)
 {
-    loop_timer_stop(&t->life);
+    loop_timer_stop(&t->expiry);
     list_remove(&t->node);
     free(t->id);
     free(t);
 }
 
-static void ticket_on_end(struct loop_timer *timer)
+static void ticket_on_expiry(struct loop_timer *timer)
 {
-    ticket_free(container_of(timer, struct ticket, life));
+    ticket_free(container_of(timer, struct ticket, expiry));
 }
 
 static struct ticket *ticket_new(struct cri *c, const char *id, bool tty)
@@ -203,12 +203,12 @@ static struct ticket *ticket_new(struct cri *c, const char *id, bool tty)
     t->id = xstrdup(id);
     t->tty = tty;
     list_push_back(&c->tickets, &t->node);
-    loop_timer_init(&t->life, c->loop, "cri ticket", ticket_on_end);
-    loop_timer_start(&t->life, TICKET_MS);
+    loop_timer_init(&t->expiry, c->loop, "cri ticket", ticket_on_expiry);
+    loop_timer_start(&t->expiry, TICKET_MS);
     return t;
 }
 
-/* The server's question: what a path stands for. The ticket is the name of the pod there. */
+/* Resolves a request path for the streaming server. The path has the ticket in place of the pod name. */
 static int cri_find_target(void *user, const struct server_container *c, struct server_target *ret, struct err *err)
 {
     struct cri *cri = user;
@@ -216,13 +216,13 @@ static int cri_find_target(void *user, const struct server_container *c, struct 
 
     list_each(t, &cri->tickets, struct ticket, node)
         if (!t->used && str_eq(t->text, c->pod)) {
-            t->used = true; /* it goes later: what it says is borrowed */
+            t->used = true; /* The ticket is freed later, because the target borrows its ID. */
             *ret = (struct server_target){
                 .containers = cri->containers, .id = t->id, .pod = t->id, .uid = t->id, .tty = t->tty
             };
             return 0;
         }
-    (void)err_set(err, -ENOENT, "this address has been used, or is older than a minute");
+    (void)err_set(err, -ENOENT, "the streaming URL has already been used, or is older than a minute");
     return SERVER_NOT_FOUND;
 }
 
@@ -253,18 +253,18 @@ void cri_exec_sessions_done(struct cri *c)
         ticket_free(t);
 }
 
-/* ---- addresses ---- */
+/* ---- streaming URLs ---- */
 
-struct stream_wish {
+struct stream_params {
     const char *verb;
     const char *id;
-    bool container; /* else it is a sandbox's */
+    bool container; /* false: id is a sandbox ID */
     bool in, out, error_out, tty;
     const char *const *command;
     size_t command_len;
 };
 
-static void answer_url(struct cri *c, struct grpc_call *call, const struct stream_wish *w)
+static void respond_with_url(struct cri *c, struct grpc_call *call, const struct stream_params *w)
 {
     AUTO(buf_done) struct buf url = BUF_TEXT;
     struct err err = ERR_INIT;
@@ -299,16 +299,16 @@ void cri_exec(void *user, struct grpc_call *call, const void *request)
     if (err.code)
         cri_fail(call, &err);
     else
-        answer_url(user, call,
-                   &(struct stream_wish){ .verb = "exec",
-                                          .id = x->id,
-                                          .container = true,
-                                          .in = q->stdin_,
-                                          .out = q->stdout_,
-                                          .error_out = q->stderr_,
-                                          .tty = q->tty,
-                                          .command = q->cmd.items,
-                                          .command_len = q->cmd.len });
+        respond_with_url(user, call,
+                         &(struct stream_params){ .verb = "exec",
+                                                  .id = x->id,
+                                                  .container = true,
+                                                  .in = q->stdin_,
+                                                  .out = q->stdout_,
+                                                  .error_out = q->stderr_,
+                                                  .tty = q->tty,
+                                                  .command = q->cmd.items,
+                                                  .command_len = q->cmd.len });
 }
 
 void cri_attach(void *user, struct grpc_call *call, const void *request)
@@ -320,14 +320,14 @@ void cri_attach(void *user, struct grpc_call *call, const void *request)
     if (err.code)
         cri_fail(call, &err);
     else
-        answer_url(user, call,
-                   &(struct stream_wish){ .verb = "attach",
-                                          .id = x->id,
-                                          .container = true,
-                                          .in = q->stdin_,
-                                          .out = q->stdout_,
-                                          .error_out = q->stderr_,
-                                          .tty = q->tty });
+        respond_with_url(user, call,
+                         &(struct stream_params){ .verb = "attach",
+                                                  .id = x->id,
+                                                  .container = true,
+                                                  .in = q->stdin_,
+                                                  .out = q->stdout_,
+                                                  .error_out = q->stderr_,
+                                                  .tty = q->tty });
 }
 
 void cri_port_forward(void *user, struct grpc_call *call, const void *request)
@@ -341,5 +341,5 @@ void cri_port_forward(void *user, struct grpc_call *call, const void *request)
     if (!s || err.code)
         cri_fail(call, &err);
     else
-        answer_url(user, call, &(struct stream_wish){ .verb = "portForward", .id = s->id });
+        respond_with_url(user, call, &(struct stream_params){ .verb = "portForward", .id = s->id });
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cri_images.c - images, in the store that the agent uses, too. */
+/* cri_images.c - the CRI ImageService, which shares the agent's image store. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -12,7 +12,7 @@
 #include "image/keyring.h"
 #include "k8s/pod.h"
 
-/* Strings are the image's. */
+/* The result borrows its strings from the image. */
 static struct cri_image image_message(const struct rt_image *i, struct arena *arena)
 {
     struct cri_int64_value *uid = i->has_uid ? ARENA_NEW(arena, struct cri_int64_value) : NULL;
@@ -65,9 +65,9 @@ void cri_list_images(void *user, struct grpc_call *call, const void *request)
         (void)c->images->ops->status(c->images, name, &(struct rt_call){ .done = cri_on_filtered, .user = call });
 }
 
-/* ---- the status of one ---- */
+/* ---- ImageStatus ---- */
 
-struct image_asking {
+struct image_status_call {
     struct cri *cri;
     struct grpc_call *call;
     bool verbose;
@@ -93,7 +93,7 @@ static void write_image_info(const struct rt_image_detail *d, struct buf *out)
 
 static void cri_on_image(void *user, const struct err *err, const void *result)
 {
-    struct image_asking *a = user;
+    struct image_status_call *a = user;
     const struct rt_image_detail *d = result ? rt_images_get(a->cri->images, ((const struct rt_image *)result)->id)
                                              : NULL;
     struct arena *arena = grpc_call_arena(a->call);
@@ -112,7 +112,7 @@ static void cri_on_image(void *user, const struct err *err, const void *result)
     if (err)
         cri_fail(a->call, err);
     else
-        grpc_answer(a->call, &response); /* without an image, if it is not here */
+        grpc_answer(a->call, &response); /* The response is empty if the image is not present. */
     free(a);
 }
 
@@ -122,26 +122,26 @@ void cri_image_status(void *user, struct grpc_call *call, const void *request)
     struct cri *c = user;
 
     if (str_empty(q->image.image)) {
-        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the image is not named");
+        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the image name is missing");
         return;
     }
-    struct image_asking *a = NEW(struct image_asking);
-    *a = (struct image_asking){ .cri = c, .call = call, .verbose = q->verbose };
+    struct image_status_call *a = NEW(struct image_status_call);
+    *a = (struct image_status_call){ .cri = c, .call = call, .verbose = q->verbose };
     (void)c->images->ops->status(c->images, q->image.image, &(struct rt_call){ .done = cri_on_image, .user = a });
 }
 
 /* ---- pulling ---- */
 
-struct image_pulling {
+struct image_pull_call {
     struct cri *cri;
     struct grpc_call *call;
-    const char *image; /* of the request */
-    struct rt_op *op;  /* NULL: its answer is here, or it has not begun */
+    const char *image; /* borrowed from the request */
+    struct rt_op *op;  /* NULL before the start and after the result */
     struct rt_auth auth;
     unsigned char *pair; /* user and password, decoded */
 };
 
-static void image_pulling_free(struct image_pulling *p)
+static void image_pull_call_free(struct image_pull_call *p)
 {
     free(p->pair);
     free(p);
@@ -149,22 +149,22 @@ static void image_pulling_free(struct image_pulling *p)
 
 static void cri_on_pulled(void *user, const struct err *err, const void *result)
 {
-    struct image_pulling *p = user;
+    struct image_pull_call *p = user;
 
     if (err)
         grpc_fail(p->call, GRPC_UNKNOWN, "%s", err->msg);
     else
         grpc_answer(p->call, &(struct cri_pull_image_response){ .image_ref = ((const struct rt_image *)result)->id });
-    image_pulling_free(p);
+    image_pull_call_free(p);
 }
 
-/* A client that goes wants it no more. */
+/* The pull is cancelled when its client disconnects. */
 static void cri_on_pull_cancelled(void *user)
 {
-    rt_op_cancel(((struct image_pulling *)user)->op);
+    rt_op_cancel(((struct image_pull_call *)user)->op);
 }
 
-static void cri_pull_with(struct image_pulling *p, const struct rt_auths *auths)
+static void cri_pull_with(struct image_pull_call *p, const struct rt_auths *auths)
 {
     const struct rt_pull_request request = { .image = p->image, .auths = *auths, .for_files = true };
 
@@ -173,14 +173,14 @@ static void cri_pull_with(struct image_pulling *p, const struct rt_auths *auths)
 
 static void cri_on_credentials(void *user, const struct err *err, const struct rt_auths *auths)
 {
-    if (err) /* the client has gone: without a pod there is no secret that cannot be read */
+    if (err) /* There is no pod, so the cause is never an unreadable secret. The client may have disconnected. */
         cri_on_pulled(user, err, NULL);
     else
         cri_pull_with(user, auths);
 }
 
 /* "auth" is base64 of USER:PASSWORD. */
-static int take_auth(struct image_pulling *p, const struct cri_auth_config *a)
+static int cri_decode_auth(struct image_pull_call *p, const struct cri_auth_config *a)
 {
     size_t len;
 
@@ -206,26 +206,26 @@ static int take_auth(struct image_pulling *p, const struct cri_auth_config *a)
 
 void cri_pull_image(void *user, struct grpc_call *call, const void *request)
 {
-    static const struct k8s_pod nobody;
+    static const struct k8s_pod empty_pod;
     const struct cri_pull_image_request *q = request;
     struct cri *c = user;
 
     if (str_empty(q->image.image)) {
-        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the image is not named");
+        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the image name is missing");
         return;
     }
-    struct image_pulling *p = NEW(struct image_pulling);
-    *p = (struct image_pulling){ .cri = c, .call = call, .image = q->image.image };
-    if (q->auth && take_auth(p, q->auth) < 0) {
+    struct image_pull_call *p = NEW(struct image_pull_call);
+    *p = (struct image_pull_call){ .cri = c, .call = call, .image = q->image.image };
+    if (q->auth && cri_decode_auth(p, q->auth) < 0) {
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "auth: expected base64 of USER:PASSWORD");
-        image_pulling_free(p);
+        image_pull_call_free(p);
         return;
     }
     grpc_call_on_cancel(call, cri_on_pull_cancelled, p);
     if (q->auth)
         cri_pull_with(p, &(struct rt_auths){ .items = &p->auth, .len = 1 });
     else
-        p->op = credentials_find(c->credentials, &nobody, p->image, NULL, cri_on_credentials, p);
+        p->op = credentials_find(c->credentials, &empty_pod, p->image, NULL, cri_on_credentials, p);
 }
 
 /* ---- removing ---- */
@@ -245,7 +245,7 @@ void cri_remove_image(void *user, struct grpc_call *call, const void *request)
     struct cri *c = user;
 
     if (str_empty(q->image.image))
-        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the image is not named");
+        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the image name is missing");
     else
         (void)c->images->ops->remove(c->images, q->image.image,
                                      &(struct rt_call){ .done = cri_on_removed, .user = call });

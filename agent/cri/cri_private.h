@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * cri_private.h - what the files of cri/ share.
+ * cri_private.h - the declarations that the files of agent/cri share.
  *
- * A method has the form of struct grpc_method.serve; user is the struct cri. Answers are made in the call's arena.
+ * Each method is a grpc_method.serve whose user is the struct cri. Responses are allocated in the call's arena.
  */
 #pragma once
 
@@ -19,10 +19,10 @@
 struct credentials;
 struct server;
 
-/* A look at the agent's things. An agent with another group around its pods makes a new one; the old ones stay, since
- * somebody may still speak with a container through them. */
+/* A view observes the agent's sandboxes and containers. A new one is opened when the agent's cgroup root changes.
+ * The old views stay, because streaming sessions may still use them. */
 struct cri_view {
-    struct cri_view *before;
+    struct cri_view *previous;
     char *cgroup_root;
     struct rt_cgroups *cgroups;
     struct rt_sandboxes *sandboxes;
@@ -34,28 +34,29 @@ struct cri {
     struct cri_opts opts;
     struct grpc_server *grpc;
     bool agent_runs;
-    struct cri_view *view;            /* the last one */
-    struct rt_sandboxes *sandboxes;   /* its */
-    struct rt_containers *containers; /* likewise */
-    struct rt_network *network;       /* for its health; NULL: nobody has asked yet */
+    struct cri_view *view;            /* the newest view */
+    struct rt_sandboxes *sandboxes;   /* borrowed from view */
+    struct rt_containers *containers; /* borrowed from view */
+    struct rt_network *network;       /* reports the network's health; NULL until first used */
     struct rt_images *images;
     struct credentials *credentials;
-    struct server *streams; /* cri_exec.c; NULL: nobody has asked for one yet */
+    struct server *streams; /* the streaming server (cri_exec.c); NULL until first used */
     struct list tickets;
-    struct list ends;       /* of sandboxes: cri_sandboxes.c */
-    struct loop_timer rest; /* runs when nobody is connected */
+    struct list teardowns;        /* the queue of struct sandbox_teardown */
+    struct loop_timer idle_timer; /* runs while no client is connected */
 };
 
-int cri_look(struct cri *c, struct err *err); /* reads anew which sandboxes and containers there are */
-/* The same, and one of them: by its id, or by so much of its beginning as no other has. NULL: -ENOENT, -EINVAL. */
+int cri_refresh(struct cri *c, struct err *err); /* Reloads the lists of sandboxes and containers. */
+/* These refresh the lists and find an entry by its ID or a unique prefix. They return NULL after an error, such as
+ * -ENOENT or -EINVAL. */
 const struct rt_container *cri_find_container(struct cri *c, const char *id, struct err *err);
 const struct rt_sandbox *cri_find_sandbox(struct cri *c, const char *id, struct err *err);
-/* Whether labels have all that a filter asks for. Pure. */
+/* Returns true if labels contains every entry of the selector. Pure. */
 bool cri_labels_match(const struct json_map *labels, const struct json_map *selector);
 bool cri_id_matches(const char *id, const char *wanted); /* "" and NULL match all. Pure */
-/* An error of an operation, as a status: what is not there, and what has taken too long, have codes of their own. */
+/* Fails the call with the gRPC status that corresponds to the error, such as NOT_FOUND or DEADLINE_EXCEEDED. */
 void cri_fail(struct grpc_call *call, const struct err *err);
-/* {"info": text}: what verbose answers carry. text: of the arena. */
+/* Returns the map {key: text} for a verbose response. The text is copied into the arena. */
 struct json_map cri_info(struct arena *arena, const char *key, const struct buf *text);
 
 struct cri_pod_sandbox_metadata cri_sandbox_metadata(const struct rt_sandbox *s);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cri_sandboxes.c - sandboxes: one a pod. */
+/* cri_sandboxes.c - lists, describes, stops and removes pod sandboxes. */
 #include <errno.h>
 #include <unistd.h>
 
@@ -10,7 +10,7 @@
 #include "cri_private.h"
 
 enum { NAMESPACE_POD = 0, NAMESPACE_CONTAINER = 1, NAMESPACE_NODE = 2 };
-enum { END_MS = 30000, END_TEXT_BYTES = 4096 };
+enum { TEARDOWN_TIMEOUT_MS = 30000, TEARDOWN_STDERR_BYTES = 4096 };
 
 struct cri_pod_sandbox_metadata cri_sandbox_metadata(const struct rt_sandbox *s)
 {
@@ -25,7 +25,7 @@ void cri_list_sandboxes(void *user, struct grpc_call *call, const void *request)
     struct cri *c = user;
     struct err err = ERR_INIT;
 
-    if (cri_look(c, &err) < 0) {
+    if (cri_refresh(c, &err) < 0) {
         cri_fail(call, &err);
         return;
     }
@@ -34,7 +34,7 @@ void cri_list_sandboxes(void *user, struct grpc_call *call, const void *request)
     struct cri_list_pod_sandbox_response response = { .items = { items, 0 } };
     for (size_t i = 0; items && i < list.len; i++) {
         const struct rt_sandbox *s = &list.items[i];
-        const struct rt_sandbox_place *place = rt_sandboxes_place(c->sandboxes, s->id);
+        const struct rt_sandbox_place *details = rt_sandboxes_place(c->sandboxes, s->id);
         if (filter && (!cri_id_matches(s->id, filter->id) || !cri_labels_match(&s->labels, &filter->label_selector) ||
                        (filter->state && filter->state->state != (int32_t)s->state)))
             continue;
@@ -45,13 +45,13 @@ void cri_list_sandboxes(void *user, struct grpc_call *call, const void *request)
             .created_at = s->created_wall_ns,
             .labels = s->labels,
             .annotations = s->annotations,
-            .runtime_handler = place ? place->runtime_handler : NULL,
+            .runtime_handler = details ? details->runtime_handler : NULL,
         };
     }
     grpc_answer(call, &response);
 }
 
-/* ---- the status of one ---- */
+/* ---- PodSandboxStatus ---- */
 
 static void cri_write_map(struct json_writer *w, const char *key, const struct json_map *map)
 {
@@ -61,13 +61,13 @@ static void cri_write_map(struct json_writer *w, const char *key, const struct j
     json_write_end(w);
 }
 
-static void write_sandbox_info(const struct rt_sandbox *s, const struct rt_sandbox_place *place, struct buf *out)
+static void write_sandbox_info(const struct rt_sandbox *s, const struct rt_sandbox_place *details, struct buf *out)
 {
     struct json_writer w = JSON_WRITER(out);
 
     json_write_object(&w);
-    json_write_key_string(&w, "runtimeHandler", str_or(place->runtime_handler, ""));
-    json_write_key_string(&w, "netNS", str_or(place->net_ns, ""));
+    json_write_key_string(&w, "runtimeHandler", str_or(details->runtime_handler, ""));
+    json_write_key_string(&w, "netNS", str_or(details->net_ns, ""));
     json_write_key_object(&w, "config");
     json_write_key_object(&w, "metadata");
     json_write_key_string(&w, "name", s->name);
@@ -75,12 +75,12 @@ static void write_sandbox_info(const struct rt_sandbox *s, const struct rt_sandb
     json_write_key_string(&w, "namespace", s->namespace_);
     json_write_key_int(&w, "attempt", s->attempt);
     json_write_end(&w);
-    json_write_key_string(&w, "hostname", str_or(place->hostname, ""));
-    json_write_key_string(&w, "log_directory", str_or(place->log_directory, ""));
+    json_write_key_string(&w, "hostname", str_or(details->hostname, ""));
+    json_write_key_string(&w, "log_directory", str_or(details->log_directory, ""));
     cri_write_map(&w, "labels", &s->labels);
     cri_write_map(&w, "annotations", &s->annotations);
     json_write_key_object(&w, "linux");
-    json_write_key_string(&w, "cgroup_parent", str_or(place->cgroup_parent, ""));
+    json_write_key_string(&w, "cgroup_parent", str_or(details->cgroup_parent, ""));
     json_write_end(&w);
     json_write_end(&w);
     json_write_end(&w);
@@ -99,18 +99,18 @@ void cri_sandbox_status(void *user, struct grpc_call *call, const void *request)
         cri_fail(call, &err);
         return;
     }
-    const struct rt_sandbox_place *place = rt_sandboxes_place(c->sandboxes, s->id);
+    const struct rt_sandbox_place *details = rt_sandboxes_place(c->sandboxes, s->id);
     struct cri_pod_ip *more = arena_alloc(arena, (s->ips.len + 1) * sizeof(*more));
     struct cri_pod_sandbox_network_status network = { .ip = s->ips.len ? s->ips.items[0] : NULL };
     for (size_t i = 1; more && i < s->ips.len; i++)
         more[network.additional_ips.len++] = (struct cri_pod_ip){ .ip = s->ips.items[i] };
     network.additional_ips.items = more;
     const struct cri_namespace_option options = {
-        .network = place->net_ns ? NAMESPACE_POD : NAMESPACE_NODE,
-        .ipc = place->ipc_ns ? NAMESPACE_POD : NAMESPACE_NODE,
-        .pid = place->pid == RT_NS_POD    ? NAMESPACE_POD
-               : place->pid == RT_NS_NODE ? NAMESPACE_NODE
-                                          : NAMESPACE_CONTAINER,
+        .network = details->net_ns ? NAMESPACE_POD : NAMESPACE_NODE,
+        .ipc = details->ipc_ns ? NAMESPACE_POD : NAMESPACE_NODE,
+        .pid = details->pid == RT_NS_POD    ? NAMESPACE_POD
+               : details->pid == RT_NS_NODE ? NAMESPACE_NODE
+                                            : NAMESPACE_CONTAINER,
     };
     const struct cri_namespace namespaces = { .options = &options };
     const struct cri_pod_sandbox_status status = {
@@ -122,22 +122,22 @@ void cri_sandbox_status(void *user, struct grpc_call *call, const void *request)
         .linux_ = &(struct cri_linux_pod_sandbox_status){ .namespaces = &namespaces },
         .labels = s->labels,
         .annotations = s->annotations,
-        .runtime_handler = place->runtime_handler,
+        .runtime_handler = details->runtime_handler,
     };
     struct cri_pod_sandbox_status_response response = { .status = &status };
     if (q->verbose) {
-        write_sandbox_info(s, place, &info);
+        write_sandbox_info(s, details, &info);
         response.info = cri_info(arena, "info", &info);
     }
     grpc_answer(call, &response);
 }
 
-/* ---- ending one: a program of its own does it, since it may have to become the agent for a moment ---- */
+/* ---- stopping and removing: a child process does this, because it may have to act as the agent briefly ---- */
 
-/* One after the other: only one process can be the agent. Who asks again, as kubeadm does after two seconds, waits for
- * the same end. */
-struct sandbox_end {
-    struct list link; /* in cri.ends; the first one runs */
+/* Teardowns run one at a time, because only one process can be the agent. A repeated call, which kubeadm sends after
+ * two seconds, waits for the same teardown. */
+struct sandbox_teardown {
+    struct list link; /* in cri.teardowns; the first one is running */
     struct proc proc;
     struct cri *cri;
     struct grpc_call **calls;
@@ -146,7 +146,7 @@ struct sandbox_end {
     char *id;
 };
 
-static void sandbox_end_free(struct sandbox_end *e)
+static void sandbox_teardown_free(struct sandbox_teardown *e)
 {
     list_remove(&e->link);
     free(e->calls);
@@ -154,53 +154,53 @@ static void sandbox_end_free(struct sandbox_end *e)
     free(e);
 }
 
-static void sandbox_end_on_exit(struct proc *p, const struct proc_exit *exit);
+static void sandbox_teardown_on_exit(struct proc *p, const struct proc_exit *exit);
 
-static void sandbox_ends_go_on(struct cri *c)
+static void sandbox_teardown_start_next(struct cri *c)
 {
     struct err err = ERR_INIT;
 
-    while (!list_empty(&c->ends)) {
-        struct sandbox_end *e = container_of(c->ends.next, struct sandbox_end, link);
+    while (!list_empty(&c->teardowns)) {
+        struct sandbox_teardown *e = container_of(c->teardowns.next, struct sandbox_teardown, link);
         AUTO(strv_free) char **argv = strv_copy(c->opts.end_command);
         strv_push(&argv, e->action);
         strv_push(&argv, e->id);
         const struct proc_spec spec = { .path = argv[0],
                                         .argv = (const char *const *)argv,
                                         .env = (const char *const *)environ };
-        const struct proc_opts opts = { .deadline_ms = END_MS,
+        const struct proc_opts opts = { .deadline_ms = TEARDOWN_TIMEOUT_MS,
                                         .capture_error = true,
-                                        .capture_max_bytes = END_TEXT_BYTES };
-        proc_init(&e->proc, c->loop, "end of a sandbox", sandbox_end_on_exit);
+                                        .capture_max_bytes = TEARDOWN_STDERR_BYTES };
+        proc_init(&e->proc, c->loop, "sandbox teardown", sandbox_teardown_on_exit);
         if (proc_start(&e->proc, &spec, &opts, &err) == 0)
             return;
         for (size_t i = 0; i < e->calls_len; i++)
             cri_fail(e->calls[i], &err);
         proc_done(&e->proc);
-        sandbox_end_free(e);
+        sandbox_teardown_free(e);
     }
 }
 
-static void sandbox_end_on_exit(struct proc *p, const struct proc_exit *exit)
+static void sandbox_teardown_on_exit(struct proc *p, const struct proc_exit *exit)
 {
-    struct sandbox_end *e = container_of(p, struct sandbox_end, proc);
+    struct sandbox_teardown *e = container_of(p, struct sandbox_teardown, proc);
     const char *text = buf_str(&p->error_out);
     struct cri *c = e->cri;
 
     for (size_t i = 0; i < e->calls_len; i++)
         if (exit->timed_out)
-            grpc_fail(e->calls[i], GRPC_DEADLINE_EXCEEDED, "the pod does not end");
+            grpc_fail(e->calls[i], GRPC_DEADLINE_EXCEEDED, "timed out waiting for the pod to terminate");
         else if (exit->code)
             grpc_fail(e->calls[i], GRPC_UNKNOWN, "%.*s", (int)strcspn(text, "\n"),
-                      *text ? text : "it has ended without a word");
+                      *text ? text : "the sandbox teardown failed without an error message");
         else
             grpc_answer(e->calls[i], &(struct protobuf_nothing){ .unused = false });
     proc_done(&e->proc);
-    sandbox_end_free(e);
-    sandbox_ends_go_on(c);
+    sandbox_teardown_free(e);
+    sandbox_teardown_start_next(c);
 }
 
-/* Whether nothing is left to stop. */
+/* Returns true if the sandbox and all its containers have stopped. */
 static bool has_stopped(struct cri *c, const struct rt_sandbox *s)
 {
     struct rt_container_list list = c->containers->ops->list(c->containers, NULL);
@@ -211,44 +211,45 @@ static bool has_stopped(struct cri *c, const struct rt_sandbox *s)
     return s->state != RT_SANDBOX_READY;
 }
 
-static void cri_end_sandbox(struct cri *c, struct grpc_call *call, const char *action, const char *id)
+static void cri_tear_down_sandbox(struct cri *c, struct grpc_call *call, const char *action, const char *id)
 {
     struct err err = ERR_INIT;
     const struct rt_sandbox *s = cri_find_sandbox(c, id, &err);
-    struct sandbox_end *e = NULL, *other;
+    struct sandbox_teardown *e = NULL, *other;
 
     if (!s && err.code != -ENOENT) {
         cri_fail(call, &err);
         return;
     }
-    /* Those who clean up ask again and again. */
+    /* Clients repeat these calls during cleanup, so they are idempotent. */
     if (!s || (str_eq(action, "stop") && has_stopped(c, s))) {
         grpc_answer(call, &(struct protobuf_nothing){ .unused = false });
         return;
     }
-    bool idle = list_empty(&c->ends);
-    list_each(other, &c->ends, struct sandbox_end, link)
+    bool idle = list_empty(&c->teardowns);
+    list_each(other, &c->teardowns, struct sandbox_teardown, link)
         if (str_eq(other->id, s->id) && str_eq(other->action, action))
             e = other;
     if (!e) {
-        e = NEW(struct sandbox_end);
+        e = NEW(struct sandbox_teardown);
         e->cri = c;
         e->action = action;
         e->id = xstrdup(s->id);
-        list_push_back(&c->ends, &e->link);
+        list_push_back(&c->teardowns, &e->link);
     }
     e->calls = xgrow(e->calls, &e->calls_cap, e->calls_len + 1, sizeof(struct grpc_call *));
     e->calls[e->calls_len++] = call;
     if (idle)
-        sandbox_ends_go_on(c);
+        sandbox_teardown_start_next(c);
 }
 
 void cri_stop_sandbox(void *user, struct grpc_call *call, const void *request)
 {
-    cri_end_sandbox(user, call, "stop", ((const struct cri_stop_pod_sandbox_request *)request)->pod_sandbox_id);
+    cri_tear_down_sandbox(user, call, "stop", ((const struct cri_stop_pod_sandbox_request *)request)->pod_sandbox_id);
 }
 
 void cri_remove_sandbox(void *user, struct grpc_call *call, const void *request)
 {
-    cri_end_sandbox(user, call, "remove", ((const struct cri_remove_pod_sandbox_request *)request)->pod_sandbox_id);
+    cri_tear_down_sandbox(user, call, "remove",
+                          ((const struct cri_remove_pod_sandbox_request *)request)->pod_sandbox_id);
 }

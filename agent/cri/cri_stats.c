@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cri_stats.c - what containers, pods and images use: one look at the machine (sandbox/usage.h) for each answer. */
+/* cri_stats.c - the resource usage of containers, pods and images. Each call measures it once (sandbox/usage.h). */
 #include <stdlib.h>
 
 #include "base/clock.h"
@@ -11,36 +11,36 @@
 #include "oci/oci.h"
 #include "sandbox/usage.h"
 
-struct cri_use {
-    const struct rt_container *container; /* counted */
-    const struct rt_usage_container *now; /* NULL: it does not run */
-    char *layer;                          /* what it has written lies there */
+struct container_sample {
+    const struct rt_container *container; /* holds a reference */
+    const struct rt_usage_container *now; /* NULL: the container is not running */
+    char *layer;                          /* the path of the writable layer */
     int64_t layer_bytes;
 };
-struct measuring {
+struct stats_call {
     struct cri *cri;
     struct grpc_call *call;
-    void (*answer)(struct measuring *m);
+    void (*respond)(struct stats_call *m);
     struct worker_job job;
     struct arena *arena;
     struct rt_usage *usage;
-    struct cri_use *items;
+    struct container_sample *items;
     size_t len;
-    struct cri_pod_sandbox_attributes *pods; /* NULL: it is about containers alone */
+    struct cri_pod_sandbox_attributes *pods; /* NULL: the call is only for containers */
     size_t pods_len;
 };
 
-static struct measuring *measuring_new(struct cri *c, struct grpc_call *call, void (*answer)(struct measuring *m))
+static struct stats_call *stats_call_new(struct cri *c, struct grpc_call *call, void (*respond)(struct stats_call *m))
 {
-    struct measuring *m = NEW(struct measuring);
+    struct stats_call *m = NEW(struct stats_call);
 
-    *m = (struct measuring){ .cri = c, .call = call, .answer = answer, .arena = arena_new(SIZE_MAX) };
+    *m = (struct stats_call){ .cri = c, .call = call, .respond = respond, .arena = arena_new(SIZE_MAX) };
     m->usage = rt_usage_list(m->arena, c->view->cgroups,
                              &(struct rt_runtime){ .sandboxes = c->sandboxes, .containers = c->containers });
     return m;
 }
 
-static void measuring_free(struct measuring *m)
+static void stats_call_free(struct stats_call *m)
 {
     for (size_t i = 0; i < m->len; i++) {
         rt_container_unref(m->items[i].container);
@@ -52,7 +52,7 @@ static void measuring_free(struct measuring *m)
     free(m);
 }
 
-/* ---- one container's answer ---- */
+/* ---- the statistics of one container ---- */
 
 static struct cri_uint64_value *uint64_value(struct arena *arena, uint64_t value)
 {
@@ -101,7 +101,7 @@ static struct cri_filesystem_usage *disk_usage(struct arena *arena, const char *
     return u;
 }
 
-static struct cri_container_stats stats_of(const struct cri_use *u, struct arena *arena)
+static struct cri_container_stats stats_of(const struct container_sample *u, struct arena *arena)
 {
     const struct rt_container *x = u->container;
     const bool known = u->now && u->now->group.known;
@@ -121,7 +121,7 @@ static struct cri_container_stats stats_of(const struct cri_use *u, struct arena
 
 static void cri_measure(struct worker_job *job)
 {
-    struct measuring *m = container_of(job, struct measuring, job);
+    struct stats_call *m = container_of(job, struct stats_call, job);
 
     rt_usage_measure(m->usage, RT_USAGE_CONTAINERS | (m->pods ? RT_USAGE_PODS | RT_USAGE_NETWORK : 0));
     for (size_t i = 0; i < m->len; i++)
@@ -130,13 +130,13 @@ static void cri_measure(struct worker_job *job)
 
 static void cri_measured(struct worker_job *job)
 {
-    struct measuring *m = container_of(job, struct measuring, job);
+    struct stats_call *m = container_of(job, struct stats_call, job);
 
-    m->answer(m);
-    measuring_free(m);
+    m->respond(m);
+    stats_call_free(m);
 }
 
-static const struct rt_usage_container *find_use_of(const struct rt_usage *u, const char *id)
+static const struct rt_usage_container *find_container_usage(const struct rt_usage *u, const char *id)
 {
     for (size_t i = 0; i < u->len; i++)
         for (size_t k = 0; k < u->pods[i].containers_len; k++)
@@ -145,8 +145,8 @@ static const struct rt_usage_container *find_use_of(const struct rt_usage *u, co
     return NULL;
 }
 
-/* Those that run; of one container asked for by its id, also what it has left. */
-static void measure(struct measuring *m, const struct cri_container_stats_filter *f)
+/* Measures the running containers. A container that the filter selects by ID is included even if it has exited. */
+static void stats_call_start(struct stats_call *m, const struct cri_container_stats_filter *f)
 {
     struct rt_containers *containers = m->cri->containers;
     struct rt_container_list list = containers->ops->list(containers, NULL);
@@ -163,9 +163,9 @@ static void measure(struct measuring *m, const struct cri_container_stats_filter
         if (!cri_id_matches(x->id, f->id) || !cri_id_matches(x->sandbox_id, f->pod_sandbox_id) ||
             !cri_labels_match(&x->labels, &f->label_selector) || (x->state != RT_CONTAINER_RUNNING && str_empty(f->id)))
             continue;
-        m->items[m->len++] = (struct cri_use){
+        m->items[m->len++] = (struct container_sample){
             .container = rt_container_ref(x),
-            .now = find_use_of(usage, x->id),
+            .now = find_container_usage(usage, x->id),
             .layer = xasprintf("%s/" RT_OCI_LAYER "/upper", m->cri->opts.config->state_dir, x->id),
         };
     }
@@ -174,7 +174,7 @@ static void measure(struct measuring *m, const struct cri_container_stats_filter
 
 /* ---- containers ---- */
 
-static void answer_one_stats(struct measuring *m)
+static void send_container_stats(struct stats_call *m)
 {
     const struct cri_container_stats stats = stats_of(&m->items[0], grpc_call_arena(m->call));
 
@@ -188,13 +188,13 @@ void cri_container_stats(void *user, struct grpc_call *call, const void *request
     const struct rt_container *x = cri_find_container(user, q->container_id, &err);
 
     if (x)
-        measure(measuring_new(user, call, answer_one_stats),
-                &(struct cri_container_stats_filter){ .id = x->id, .pod_sandbox_id = x->sandbox_id });
+        stats_call_start(stats_call_new(user, call, send_container_stats),
+                         &(struct cri_container_stats_filter){ .id = x->id, .pod_sandbox_id = x->sandbox_id });
     else
         cri_fail(call, &err);
 }
 
-static void answer_all_stats(struct measuring *m)
+static void send_container_stats_list(struct stats_call *m)
 {
     struct arena *arena = grpc_call_arena(m->call);
     struct cri_container_stats *items = arena_alloc(arena, (m->len + 1) * sizeof(*items));
@@ -211,8 +211,8 @@ void cri_list_container_stats(void *user, struct grpc_call *call, const void *re
     const struct cri_list_container_stats_request *q = request;
     struct err err = ERR_INIT;
 
-    if (cri_look(user, &err) == 0)
-        measure(measuring_new(user, call, answer_all_stats), q->filter ? q->filter : &all);
+    if (cri_refresh(user, &err) == 0)
+        stats_call_start(stats_call_new(user, call, send_container_stats_list), q->filter ? q->filter : &all);
     else
         cri_fail(call, &err);
 }
@@ -254,7 +254,7 @@ static struct cri_network_usage *network_usage(struct arena *arena, const struct
 }
 
 static struct cri_pod_sandbox_stats
-stats_of_pod(const struct measuring *m, const struct cri_pod_sandbox_attributes *attributes, struct arena *arena)
+stats_of_pod(const struct stats_call *m, const struct cri_pod_sandbox_attributes *attributes, struct arena *arena)
 {
     struct cri_linux_pod_sandbox_stats *stats = ARENA_NEW(arena, struct cri_linux_pod_sandbox_stats);
     struct cri_container_stats *items = arena_alloc(arena, (m->len + 1) * sizeof(*items));
@@ -280,14 +280,14 @@ stats_of_pod(const struct measuring *m, const struct cri_pod_sandbox_attributes 
     return (struct cri_pod_sandbox_stats){ .attributes = *attributes, .linux_ = stats };
 }
 
-static void answer_one_pod_stats(struct measuring *m)
+static void send_pod_stats(struct stats_call *m)
 {
     const struct cri_pod_sandbox_stats stats = stats_of_pod(m, m->pods, grpc_call_arena(m->call));
 
     grpc_answer(m->call, &(struct cri_pod_sandbox_stats_response){ .stats = &stats });
 }
 
-static void answer_pod_stats(struct measuring *m)
+static void send_pod_stats_list(struct stats_call *m)
 {
     struct arena *arena = grpc_call_arena(m->call);
     struct cri_pod_sandbox_stats *items = arena_alloc(arena, (m->pods_len + 1) * sizeof(*items));
@@ -308,10 +308,10 @@ void cri_sandbox_stats(void *user, struct grpc_call *call, const void *request)
         cri_fail(call, &err);
         return;
     }
-    struct measuring *m = measuring_new(user, call, answer_one_pod_stats);
+    struct stats_call *m = stats_call_new(user, call, send_pod_stats);
     m->pods = NEW(struct cri_pod_sandbox_attributes);
     *m->pods = copy_attributes(s, grpc_call_arena(call));
-    measure(m, &(struct cri_container_stats_filter){ .pod_sandbox_id = m->pods->id });
+    stats_call_start(m, &(struct cri_container_stats_filter){ .pod_sandbox_id = m->pods->id });
 }
 
 void cri_list_sandbox_stats(void *user, struct grpc_call *call, const void *request)
@@ -322,23 +322,23 @@ void cri_list_sandbox_stats(void *user, struct grpc_call *call, const void *requ
     struct cri *c = user;
     struct err err = ERR_INIT;
 
-    if (cri_look(c, &err) < 0) {
+    if (cri_refresh(c, &err) < 0) {
         cri_fail(call, &err);
         return;
     }
     struct rt_sandbox_list list = c->sandboxes->ops->list(c->sandboxes, NULL);
-    struct measuring *m = measuring_new(c, call, answer_pod_stats);
+    struct stats_call *m = stats_call_new(c, call, send_pod_stats_list);
     m->pods = xcalloc(list.len + 1, sizeof(*m->pods));
     for (size_t i = 0; i < list.len; i++)
         if (list.items[i].state == RT_SANDBOX_READY && cri_id_matches(list.items[i].id, f->id) &&
             cri_labels_match(&list.items[i].labels, &f->label_selector))
             m->pods[m->pods_len++] = copy_attributes(&list.items[i], grpc_call_arena(call));
-    measure(m, &(struct cri_container_stats_filter){ .pod_sandbox_id = f->id });
+    stats_call_start(m, &(struct cri_container_stats_filter){ .pod_sandbox_id = f->id });
 }
 
 /* ---- images ---- */
 
-struct image_measuring {
+struct image_fs_call {
     struct work work;
     struct grpc_call *call;
     const char *path, *layers;
@@ -347,7 +347,7 @@ struct image_measuring {
 
 static int measure_images(void *request, struct err *err)
 {
-    struct image_measuring *m = request;
+    struct image_fs_call *m = request;
 
     (void)err;
     m->bytes = path_disk_use(arena_printf(m->work.arena, "%s/.", m->path), NULL);
@@ -355,9 +355,9 @@ static int measure_images(void *request, struct err *err)
     return 0;
 }
 
-static void measured_images(void *user, const struct err *err)
+static void send_image_fs_info(void *user, const struct err *err)
 {
-    const struct image_measuring *m = user;
+    const struct image_fs_call *m = user;
     struct arena *arena = grpc_call_arena(m->call);
     const struct cri_filesystem_usage *images = disk_usage(arena, m->path, m->bytes),
                                       *containers = disk_usage(arena, m->layers, m->layers_bytes);
@@ -371,11 +371,11 @@ static void measured_images(void *user, const struct err *err)
 void cri_image_fs_info(void *user, struct grpc_call *call, const void *request)
 {
     const struct cri *c = user;
-    struct image_measuring *m = work_new(sizeof(*m));
+    struct image_fs_call *m = work_new(sizeof(*m));
 
     (void)request;
     m->call = call;
     m->path = arena_printf(m->work.arena, "%s/images", c->opts.config->state_dir);
     m->layers = arena_printf(m->work.arena, "%s/containers", c->opts.config->state_dir);
-    work_start(&m->work, c->loop, WORKER_DISK, measure_images, measured_images, m);
+    work_start(&m->work, c->loop, WORKER_DISK, measure_images, send_image_fs_info, m);
 }

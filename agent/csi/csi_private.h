@@ -57,7 +57,7 @@ struct csi_reporter {
     bool has_replaced;     /* This run has removed them. */
     bool fixed_limit;      /* The server has refused to change a driver's volume limit in this run. */
     char **removed;        /* the names of deregistered drivers */
-    size_t removed_len;    /* This run removes so many of them. */
+    size_t removed_len;    /* the number of those names that this run removes */
     char *node_uid;        /* It is NULL until the node is registered. */
     struct backoff backoff;
     struct loop_timer retry;

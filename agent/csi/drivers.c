@@ -171,7 +171,7 @@ static void driver_deregister(void *user, const struct plugin *p)
 struct plugin_handler csi_plugin_handler(struct csi *c)
 {
     return (struct plugin_handler){
-        .type = "CSIPlugin", .check = driver_check, .come = driver_register, .gone = driver_deregister, .user = c
+        .type = "CSIPlugin", .check = driver_check, .added = driver_register, .removed = driver_deregister, .user = c
     };
 }
 

@@ -17,7 +17,7 @@ static void set_attribute(const struct migration *m, const char *key, const char
     json_map_set(&m->to->volume_attributes, key, value, m->arena);
 }
 
-/* "vol-0123", or "aws://eu-west-1a/vol-0123" */
+/* The volume ID has the form "vol-0123" or "aws://eu-west-1a/vol-0123". */
 static void migrate_aws(const struct migration *m)
 {
     const char *id = m->from->volume_id, *last = id ? strrchr(id, '/') : NULL;

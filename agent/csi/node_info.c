@@ -77,7 +77,7 @@ static void reporter_end(struct csi *c, const struct err *err)
     }
     p->running = false;
     if (err) {
-        log_warn("csi", "the API server does not know this node's drivers", "node=%s error=" LOG_Q, c->opts.node_name,
+        log_warn("csi", "cannot report the CSI drivers to the API server", "node=%s error=" LOG_Q, c->opts.node_name,
                  LOG_QUOTE(err->msg));
     } else {
         backoff_reset(&p->backoff);

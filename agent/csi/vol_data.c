@@ -161,7 +161,7 @@ static int parse_volume_data(void *user, const char *text, size_t len, struct er
     if (r < 0)
         return r;
     if (!path_is_name(str_or(data.driver, "")) || str_empty(data.volume_handle))
-        return err_set(err, -EINVAL, "it has no valid driverName and volumeHandle");
+        return err_set(err, -EINVAL, "the record has no valid driverName and volumeHandle");
     s->data = data;
     return 0;
 }

@@ -29,7 +29,7 @@ struct csi_record {
     bool is_block;
     struct csi_data data;
     bool is_missing;    /* The data is unknown, because no file with it could be read. */
-    bool is_orphan;     /* The pod has no directory, so nobody will ask for its teardown. */
+    bool is_orphan;     /* The pod has no directory, so its teardown will never be requested. */
     const char *source; /* It identifies what was mounted on the path at the start. It may be NULL. */
     struct csi_record *next;
 };

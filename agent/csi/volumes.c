@@ -382,7 +382,7 @@ static void identify_paths(struct csi *c)
     }
 }
 
-/* ---- the start ---- */
+/* ---- startup ---- */
 
 static void recover_path(struct csi *c, const struct csi_record *r, struct arena *arena)
 {

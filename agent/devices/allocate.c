@@ -2,7 +2,7 @@
 /*
  * allocate.c - carries out allocation_plan().
  *
- * A resource has one call in flight, in the order in which the pods asked: plugins that share a GPU infer the pod from
+ * A resource has one call in flight, in the order of the pods' requests: plugins that share a GPU infer the pod from
  * that order.
  */
 #include <errno.h>
@@ -58,7 +58,7 @@ static void allocation_fail(struct allocation *a, char *message, bool refused)
 {
     a->selected = false;
     a->refused = refused;
-    failure_note(a->d, &a->failure, a->record->resource, message, RETRY_MAX_MS);
+    devices_record_failure(a->d, &a->failure, a->record->resource, message, RETRY_MAX_MS);
 }
 
 static void allocation_call(struct allocation *a, const struct grpc_rpc *rpc, const void *message, grpc_done_fn on_done)
@@ -137,7 +137,7 @@ static void allocation_reserve(struct allocation *a, const struct device_ids *pr
     r.pre_start = e->options.pre_start_required;
     a->record = json_replace(&a->arena, &allocation_record_type, &r);
     a->selected = true;
-    if (preferred || s.kept || !e->options.get_preferred_allocation_available)
+    if (preferred || s.unchanged || !e->options.get_preferred_allocation_available)
         return;
     const struct container_preference container = { { s.available.items, s.available.len },
                                                     { s.must_include.items, s.must_include.len },
@@ -267,7 +267,7 @@ static const char *allocation_why(const struct allocation *a, struct arena *aren
 enum devices_answer allocations_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
                                         const char **why)
 {
-    enum devices_answer answer = DEVICES_GRANTED;
+    enum devices_answer verdict = DEVICES_GRANTED;
 
     *why = NULL;
     for (size_t i = 0; i < containers_len(pod); i++) {
@@ -275,13 +275,13 @@ enum devices_answer allocations_request(struct devices *d, const struct k8s_pod 
 
         for (size_t k = 0; k < c.spec->resources.limits.len; k++) {
             const struct allocation *a = allocation_for_limit(d, pod, &c, &c.spec->resources.limits.items[k]);
-            if (!a || a->step == ALLOCATION_READY || answer == DEVICES_REFUSED)
+            if (!a || a->step == ALLOCATION_READY || verdict == DEVICES_REFUSED)
                 continue;
-            answer = a->step == ALLOCATION_BACK_OFF && a->refused ? DEVICES_REFUSED : DEVICES_AWAITED;
-            *why = *why && answer == DEVICES_AWAITED ? *why : allocation_why(a, arena);
+            verdict = a->step == ALLOCATION_BACK_OFF && a->refused ? DEVICES_REFUSED : DEVICES_AWAITED;
+            *why = *why && verdict == DEVICES_AWAITED ? *why : allocation_why(a, arena);
         }
     }
-    return answer;
+    return verdict;
 }
 
 void allocations_done(struct devices *d)

@@ -58,8 +58,8 @@ static void checkpoint_on_written(void *user, const struct err *err)
     const uint64_t revision = TAKE(d->checkpoint.writing, 0);
 
     if (err) {
-        failure_note(d, &d->checkpoint.failure, "checkpoint",
-                     xasprintf("cannot write the device checkpoint: %s", err->msg), WRITE_RETRY_MAX_MS);
+        devices_record_failure(d, &d->checkpoint.failure, "checkpoint",
+                               xasprintf("cannot write the device checkpoint: %s", err->msg), WRITE_RETRY_MAX_MS);
         return;
     }
     pass_retry_clear(&d->checkpoint.failure);
@@ -98,7 +98,7 @@ static int checkpoint_parse(void *user, const char *text, size_t len, struct err
     if (json_decode(&device_checkpoint_type, text, len, NULL, arena, &all, err) < 0)
         return err->code;
     if (all.version > CHECKPOINT_VERSION)
-        return err_set(err, -ENOTSUP, "version %lld is of a newer oarsman", (long long)all.version);
+        return err_set(err, -ENOTSUP, "version %lld was written by a newer oarsman", (long long)all.version);
     const bool same_boot = str_eq(all.boot_id, clock_boot_id());
     d->checkpoint.kubelet_checksum = all.kubelet_checksum;
     for (size_t i = 0; i < all.resources.len; i++)

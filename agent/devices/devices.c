@@ -26,10 +26,10 @@ void devices_call(struct devices *d, struct grpc_ask *call, const char *socket, 
     grpc_ask_socket(call, d->pool, socket, rpc, message, on_done);
 }
 
-void failure_note(struct devices *d, struct pass_retry *f, const char *subject, char *message, int64_t max_ms)
+void devices_record_failure(struct devices *d, struct pass_retry *f, const char *subject, char *message, int64_t max_ms)
 {
     if (pass_retry_later(&d->pass, f, message, RETRY_FIRST_MS, max_ms))
-        log_warn(LOG_MODULE, "a step has failed", "subject=%s error=" LOG_Q, subject, LOG_QUOTE(message));
+        log_warn(LOG_MODULE, "a device operation failed", "subject=%s error=" LOG_Q, subject, LOG_QUOTE(message));
 }
 
 void pod_devices_listen(struct devices *d, const struct pod_devices_listener *listener)
@@ -52,12 +52,12 @@ enum devices_answer pod_devices_ask(struct devices *d, const struct k8s_pod *pod
         *why = pod->spec.resource_claims.len ? "there is no cluster that allocates resource claims" : NULL;
         return *why ? DEVICES_AWAITED : DEVICES_GRANTED;
     }
-    enum devices_answer answer = allocations_request(d, pod, arena, why);
-    if (answer == DEVICES_GRANTED && !dra_claims_request(d, pod, why))
-        answer = DEVICES_UNPREPARED;
-    *why = answer == DEVICES_REFUSED ? arena_printf(arena, "Allocate failed due to %s, which is unexpected", *why)
-                                     : arena_strdup(arena, *why);
-    return answer;
+    enum devices_answer verdict = allocations_request(d, pod, arena, why);
+    if (verdict == DEVICES_GRANTED && !dra_claims_request(d, pod, why))
+        verdict = DEVICES_UNPREPARED;
+    *why = verdict == DEVICES_REFUSED ? arena_printf(arena, "Allocate failed due to %s, which is unexpected", *why)
+                                      : arena_strdup(arena, *why);
+    return verdict;
 }
 
 int devices_new(struct loop *loop, const struct devices_opts *opts, struct devices **ret, struct err *err)

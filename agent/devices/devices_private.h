@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* devices_private.h - the state around the records of plan.h. Callbacks note a result and schedule a pass. */
+/* devices_private.h - the state around the records of plan.h. Callbacks store a result and schedule a pass. */
 #pragma once
 
 #include "base/backoff.h"
@@ -50,7 +50,8 @@ enum { RETRY_FIRST_MS = 500, RETRY_MAX_MS = 2 * 60 * 1000 };
 void devices_call(struct devices *d, struct grpc_ask *call, const char *socket, const struct grpc_rpc *rpc,
                   const void *message, grpc_done_fn on_done);
 /* Takes message, and logs it unless it is the same as the last one. */
-void failure_note(struct devices *d, struct pass_retry *f, const char *subject, char *message, int64_t max_ms);
+void devices_record_failure(struct devices *d, struct pass_retry *f, const char *subject, char *message,
+                            int64_t max_ms);
 
 /* ---- checkpoint.c ---- */
 
@@ -95,7 +96,7 @@ struct allocation {
     struct arena *arena;
     const struct allocation_record *record;
     uint64_t revision;
-    size_t count; /* of the devices that the pod requests; 0: it has not asked this process yet */
+    size_t count; /* the number of devices requested; 0: the pod has made no request to this process yet */
     bool selected, refused;
     struct grpc_ask call;
     struct pass_retry failure;
@@ -141,7 +142,7 @@ struct dra_claim_state {
     bool requested, unprepares, in_flight, ready;
     struct grpc_ask call;
     struct pass_retry failure;
-    char *why; /* that it does not progress, as its pods were last told */
+    char *why; /* the reason for the delay that was last reported to the claim's pods */
 };
 struct dra_claim_state *dra_claims_find(const struct devices *d, const char *namespace_, const char *name,
                                         const char *pod_uid); /* NULL unless the pod is in its record */

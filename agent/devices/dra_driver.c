@@ -63,7 +63,7 @@ static void dra_driver_set_reachable(struct dra_driver *v, bool reachable)
     dra_claims_driver_changed(v->d, v->name, true);
 }
 
-/* ---- ResourceSlices, which would make the scheduler allocate devices that nobody can prepare ---- */
+/* ---- ResourceSlices, which would make the scheduler allocate devices that no driver can prepare ---- */
 
 static void slices_on_deleted(struct k8s_call *call, const struct k8s_result *r)
 {
@@ -185,7 +185,7 @@ static int dra_driver_validate(void *user, const struct plugin *p, struct err *e
     if (strings_have(p->versions, p->versions_len, "v1.DRAPlugin") ||
         strings_have(p->versions, p->versions_len, "v1beta1.DRAPlugin"))
         return 0;
-    return err_set(err, -EINVAL, "none of its services is supported: v1.DRAPlugin, v1beta1.DRAPlugin");
+    return err_set(err, -EINVAL, "the driver supports neither v1.DRAPlugin nor v1beta1.DRAPlugin");
 }
 
 struct dra_driver *dra_driver_new(struct devices *d, const char *name)

@@ -129,12 +129,12 @@ int allocation_select(const struct selection_input *in, struct arena *arena, str
     if (available_len < in->count)
         return err_set(err, -EBUSY, "a terminating pod still has the devices of %s", r->resource);
     size_t len = in->preferred ? 0 : take_devices(in, r->ids.items, r->ids.len, uses, ids, 0);
-    const bool kept = len == in->count;
+    const bool unchanged = len == in->count;
     len = take_devices(in, reusable, reusable_len, uses, ids, len);
     if (in->preferred)
         len = take_devices(in, in->preferred->ids.items, in->preferred->ids.len, uses, ids, len);
     len = take_devices(in, available, available_len, uses, ids, len);
-    *ret = (struct selection){ { ids, len }, { available, available_len }, { reusable, reusable_len }, kept };
+    *ret = (struct selection){ { ids, len }, { available, available_len }, { reusable, reusable_len }, unchanged };
     return 0;
 }
 

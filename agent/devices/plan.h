@@ -62,12 +62,12 @@ struct selection_input {
         enum pod_liveness pod;
     } * holders; /* all allocations of the resource, oldest first */
     size_t holders_len, self, count;
-    const struct device_ids *preferred; /* NULL: the plugin has not been asked */
+    const struct device_ids *preferred; /* NULL: GetPreferredAllocation has not been called */
     uint64_t affinity;                  /* the NUMA nodes that the topology manager has chosen; 0: any */
 };
 struct selection {
     struct json_strings ids, available, must_include;
-    bool kept; /* These are the devices of the record. */
+    bool unchanged; /* These are the devices of the record. */
 };
 /* The result is in the arena. -EBUSY: pods that may be ending hold the devices. -ENODEV: there are too few. */
 int allocation_select(const struct selection_input *in, struct arena *arena, struct selection *ret, struct err *err);
@@ -83,21 +83,21 @@ int allocation_select(const struct selection_input *in, struct arena *arena, str
     F(values, const char *, cdi, "cdi", 0)
 JSON_STRUCT(claim_device, CLAIM_DEVICE_FIELDS);
 
-#define CLAIM_RECORD_FIELDS(F)                                                                                 \
-    F(value, const char *, namespace_, "namespace", JSON_REQUIRED)                                             \
-    F(value, const char *, name, "name", JSON_REQUIRED)                                                        \
-    F(value, const char *, uid, "uid", 0)                                                                      \
-    F(values, const char *, pods, "pods", 0)                                                                   \
-    F(values, const char *, drivers, "drivers", 0)                                                             \
-    F(value, uint32_t, called, "asked", 0)                  /* So many of the drivers may have prepared it. */ \
-    F(value, bool, prepared, "prepared", 0)                 /* All of them have, since the boot. */            \
-    F(objects, k8s_allocated_device, results, "results", 0) /* as the scheduler allocated them */              \
+#define CLAIM_RECORD_FIELDS(F)                                                                            \
+    F(value, const char *, namespace_, "namespace", JSON_REQUIRED)                                        \
+    F(value, const char *, name, "name", JSON_REQUIRED)                                                   \
+    F(value, const char *, uid, "uid", 0)                                                                 \
+    F(values, const char *, pods, "pods", 0)                                                              \
+    F(values, const char *, drivers, "drivers", 0)                                                        \
+    F(value, uint32_t, called, "asked", 0)                  /* This many drivers may have prepared it. */ \
+    F(value, bool, prepared, "prepared", 0)                 /* All of them have, since the boot. */       \
+    F(objects, k8s_allocated_device, results, "results", 0) /* as the scheduler allocated them */         \
     F(objects, claim_device, devices, "devices", 0)         /* as the drivers returned them */
 JSON_STRUCT(claim_record, CLAIM_RECORD_FIELDS);
 
 struct claim_facts {
     size_t active, ended; /* of the record's pods */
-    size_t responses;     /* So many drivers have prepared it in the current attempt. */
+    size_t responses;     /* This many drivers have prepared it in the current attempt. */
     bool requested, synced, in_flight, backs_off;
     bool has_driver; /* claim_next_driver() is reachable. */
 };

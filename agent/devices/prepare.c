@@ -77,11 +77,11 @@ static bool claim_call_has_succeeded(struct dra_claim_state *c, const struct grp
     if (error && !*error)
         pass_retry_clear(&c->failure);
     else
-        failure_note(c->d, &c->failure, name,
-                     text     ? xasprintf("%s: %s", method, text)
-                     : !error ? xasprintf("%s skipped 1 ResourceClaims", method)
-                              : xasprintf("%s failed for ResourceClaim %s: %s", method, name, error),
-                     RETRY_MAX_MS);
+        devices_record_failure(c->d, &c->failure, name,
+                               text     ? xasprintf("%s: %s", method, text)
+                               : !error ? xasprintf("%s skipped 1 ResourceClaims", method)
+                                        : xasprintf("%s failed for ResourceClaim %s: %s", method, name, error),
+                               RETRY_MAX_MS);
     return !c->failure.message;
 }
 
@@ -285,7 +285,7 @@ static void claim_request_on_fetched(struct k8s_call *call, const struct k8s_res
     char *why = result->object ? claim_request_join(q, K8S_OBJECT_AS(result->object, k8s_resource_claim_object))
                                : xasprintf("fetch ResourceClaim %s: %s", q->name, result->err.msg);
     if (why)
-        failure_note(q->d, &q->failure, q->name, why, RETRY_MAX_MS);
+        devices_record_failure(q->d, &q->failure, q->name, why, RETRY_MAX_MS);
     q->d->pods.wake(q->d->pods.user, q->pod_uid);
 }
 

@@ -27,7 +27,7 @@ static int remove_plugin_socket(int dir_fd, const char *name, void *user)
     return 0;
 }
 
-/* service NULL: the registration of device plugins */
+/* If service is NULL, the socket serves the registration of device plugins. */
 static int device_socket_open(struct device_socket *s, const struct grpc_server_opts *service, struct err *err)
 {
     static const struct grpc_method method = { "/v1beta1.Registration/Register", &register_request_message,

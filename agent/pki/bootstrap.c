@@ -50,11 +50,11 @@ int discovery_check_signature(const char *token, const char *text, size_t len, c
     unsigned char mac[HASH_BYTES];
 
     if (gnutls_hmac_fast(GNUTLS_MAC_SHA256, token + ID_LEN + 1, SECRET_LEN, message, strlen(message), mac) < 0)
-        return err_set(err, -EIO, "the signature cannot be checked");
+        return err_set(err, -EIO, "cannot verify the signature");
     AUTO(free) char *signature = base64url(mac, sizeof(mac));
     AUTO(free) char *expected = xasprintf("%s..%s", header, signature);
     if (strlen(jws) != strlen(expected) || gnutls_memcmp(jws, expected, strlen(expected)) != 0)
-        return err_set(err, -EKEYREJECTED, "its signer does not know this token");
+        return err_set(err, -EKEYREJECTED, "the signature does not match the bootstrap token");
     return 0;
 }
 
@@ -63,11 +63,11 @@ int discovery_check_hash(const char *hash, struct err *err)
     size_t len = strcspn(hash, ":"), digits = hash[len] ? strlen(hash + len + 1) : 0;
 
     if (!hash[len])
-        return err_set(err, -EINVAL, "\"%s\": expected \"sha256:\" before it", hash);
+        return err_set(err, -EINVAL, "\"%s\": expected the prefix \"sha256:\"", hash);
     if (len != strlen("sha256") || strncasecmp(hash, "sha256", len) != 0)
         return err_set(err, -EINVAL, "\"%s\": unknown hash format \"%.*s\": expected sha256", hash, (int)len, hash);
     if (digits != 2 * HASH_BYTES || strspn(hash + len + 1, "0123456789abcdefABCDEF") != digits)
-        return err_set(err, -EINVAL, "\"%s\": expected %d hexadecimal digits behind sha256:, got %zu characters", hash,
+        return err_set(err, -EINVAL, "\"%s\": expected %d hexadecimal digits after sha256:, got %zu characters", hash,
                        2 * HASH_BYTES, digits);
     return 0;
 }
@@ -80,7 +80,7 @@ int discovery_check_authority(const char *pem, const char *const *hashes, struct
     bool known = false;
 
     if (gnutls_x509_crt_list_import2(&list, &len, &text, GNUTLS_X509_FMT_PEM, 0) < 0)
-        return err_set(err, -EINVAL, "no certificate in PEM form");
+        return err_set(err, -EINVAL, "no certificate in PEM format");
     for (unsigned i = 0; i < len; i++) {
         unsigned char id[HASH_BYTES];
         char hex[2 * sizeof(id) + 1];
@@ -93,7 +93,7 @@ int discovery_check_authority(const char *pem, const char *const *hashes, struct
         gnutls_x509_crt_deinit(list[i]);
     }
     gnutls_free(list);
-    return known ? 0 : err_set(err, -EKEYREJECTED, "its authority has another hash than those given");
+    return known ? 0 : err_set(err, -EKEYREJECTED, "the CA certificate matches none of the given hashes");
 }
 
 /* ---- the first identity ---- */

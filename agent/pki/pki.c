@@ -125,7 +125,7 @@ static void pki_accept(struct pki *p, const struct json_bytes *signed_pem)
         return;
     }
     (void)unlink(p->next_path);
-    log_info(mod, "there is a new certificate", "use=%s request=%s path=" LOG_Q, uses[p->subject.use].word, p->name,
+    log_info(mod, "stored a new certificate", "use=%s request=%s path=" LOG_Q, uses[p->subject.use].word, p->name,
              LOG_QUOTE(p->path));
     pki_forget_request(p);
     p->reported = p->renew_at_once = false;
@@ -215,7 +215,7 @@ static void pki_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const 
     const struct pki *p = container_of(w, struct pki, watch);
 
     if (log_is_news(clock_boot_ms(), "watch request %d %d %d", p->subject.use, outcome, err->code))
-        log_warn(mod, "the request for a certificate cannot be watched", "use=%s outcome=%s retry_ms=%lld error=" LOG_Q,
+        log_warn(mod, "cannot watch the certificate signing request", "use=%s outcome=%s retry_ms=%lld error=" LOG_Q,
                  uses[p->subject.use].word, k8s_outcome_str(outcome), (long long)retry_ms, LOG_QUOTE(err->msg));
 }
 

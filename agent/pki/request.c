@@ -99,7 +99,7 @@ int pki_request_new(const char *key_pem, const struct pki_subject *subject, char
     gnutls_x509_crq_deinit(crq);
     gnutls_x509_privkey_deinit(key);
     if (r < 0)
-        return err_set(err, -EINVAL, "make a request for a certificate: %s", gnutls_strerror(r));
+        return err_set(err, -EINVAL, "create a certificate signing request: %s", gnutls_strerror(r));
     str_hex(id, id_len, hex);
     *ret_name = xasprintf("node-csr-%s", hex); /* the name is public, so it follows from the public key alone */
     *ret_pem = pem_take(&pem);
@@ -135,5 +135,5 @@ int certificate_facts(const struct certificate *c, const struct pki_subject *sub
         };
     }
     gnutls_x509_crt_deinit(crt);
-    return r < 0 ? err_set(err, -EINVAL, "no certificate in PEM form: %s", gnutls_strerror(r)) : 0;
+    return r < 0 ? err_set(err, -EINVAL, "no certificate in PEM format: %s", gnutls_strerror(r)) : 0;
 }

@@ -24,7 +24,7 @@
 
 enum { DATED_BYTES = sizeof("2026-12-22-23-14-05.pem") - 1 };
 
-/* "DIR/PREFIX"; NULL: the name has another form. */
+/* Returns "DIR/PREFIX" for "DIR/PREFIX-current.pem", or NULL if the path has another form. */
 static char *store_stem(const char *path)
 {
     return str_has_suffix(path, CURRENT) ? xstrndup(path, strlen(path) - strlen(CURRENT)) : NULL;
@@ -49,14 +49,14 @@ int pki_store_keep(const char *path, const struct certificate *c, struct err *er
     if (r < 0 || !stem)
         return r;
     AUTO(free) char *target = realpath(file, NULL), *fresh = xasprintf("%s-updated.pem", stem);
-    AUTO(free) char *folder = xstrdup(path);
-    AUTO(close) int fd = open(dirname(folder), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    AUTO(free) char *dir = xstrdup(path);
+    AUTO(close) int fd = open(dirname(dir), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (!target)
         return err_errno(err, errno, "%s", file);
     (void)unlink(fresh);
     if (fd < 0 || symlink(target, fresh) < 0 || rename(fresh, path) < 0 || fsync(fd) < 0)
         return err_errno(err, errno, "link %s to %s", path, target);
-    /* The old pair goes, if its name differs only by the date. */
+    /* The old certificate and key are removed if their file name differs only in the date. */
     size_t len = strlen(target);
     if (before && strlen(before) == len && len > DATED_BYTES && !strncmp(before, target, len - DATED_BYTES) &&
         !str_eq(before, target))
@@ -70,7 +70,7 @@ static int parse_stored_pair(void *user, const char *text, size_t len, struct er
 
     (void)user;
     (void)len;
-    return certificate_is_pair(&c) ? 0 : err_set(err, -EINVAL, "it does not hold a certificate and its key");
+    return certificate_is_pair(&c) ? 0 : err_set(err, -EINVAL, "the file does not hold a certificate and its key");
 }
 
 int pki_store_check(const char *path, struct err *err)
@@ -92,7 +92,7 @@ void pki_store_mend(const char *path)
         (void)rename(fresh, path);
 }
 
-static int store_forget_one(int dirfd, const char *name, void *user)
+static int store_remove_pem(int dirfd, const char *name, void *user)
 {
     const char *prefix = user;
 
@@ -103,10 +103,10 @@ static int store_forget_one(int dirfd, const char *name, void *user)
 
 void pki_store_forget(const char *path)
 {
-    AUTO(free) char *stem = store_stem(path), *folder = xstrdup(path);
+    AUTO(free) char *stem = store_stem(path), *dir = xstrdup(path);
     AUTO(free) char *prefix = stem ? xasprintf("%s-", basename(stem)) : NULL;
 
     if (prefix)
-        (void)path_each(dirname(folder), store_forget_one, prefix, NULL);
+        (void)path_each(dirname(dir), store_remove_pem, prefix, NULL);
     state_file_remove(path);
 }

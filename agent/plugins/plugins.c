@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * plugins.c - finds the sockets, and speaks with those behind them.
+ * plugins.c - finds the sockets of plugins, and runs the registration protocol on them.
  *
- *   found ─▶ GetInfo ─▶ check, come ─▶ answered ─▶ NotifyRegistrationStatus ─▶ registered
+ *   found ─▶ GetInfo ─▶ check, added ─▶ verdict ─▶ NotifyRegistrationStatus ─▶ registered
  *     ▲                                                 │ refused, or failed anywhere
- *     └──────────────── a little later ◀────────────────┘
+ *     └─────────────── after a backoff ◀────────────────┘
  *
- * The folder is read as a whole after any change in it. A socket that was made anew under its old name has another
- * inode or birth: the old plugin has gone, and a new one has come.
+ * The whole directory is rescanned after any change. A socket that was recreated under the same name has a different
+ * inode or birth time, and counts as a new plugin that replaces the old one.
  */
 #include "plugins/plugins.h"
 
@@ -49,7 +49,7 @@ PROTOBUF_DEFINE(plugin_info, PLUGIN_INFO_FIELDS);
     F(2, value, const char *, error)
 PROTOBUF_DEFINE(plugin_status, PLUGIN_STATUS_FIELDS);
 
-/* ---- what is known ---- */
+/* ---- state ---- */
 
 struct plugins {
     struct loop *loop;
@@ -60,33 +60,33 @@ struct plugins {
     int inotify_fd;
     struct loop_fd changes;
     struct loop_timer settle;
-    struct scan *scan; /* NULL: none is under way */
-    bool again;        /* something has changed since it began */
+    struct scan *scan; /* NULL: no scan is running */
+    bool rescan;       /* The directory has changed since the scan began. */
     struct list sockets;
 };
 
 struct socket_id {
     uint64_t inode;
-    int64_t born_ns;
+    int64_t btime_ns;
 };
 
 struct registration {
-    struct plugin plugin; /* first; its strings are ours */
+    struct plugin plugin; /* the first member; the registration owns its strings */
     struct list node;
     struct plugins *all;
     char *path;
     struct socket_id id;
-    const struct plugin_handler *handler; /* NULL: it has not come to any */
-    struct grpc_ask ask;
-    char *refused; /* NULL: it is taken */
+    const struct plugin_handler *handler; /* NULL: the plugin has not been added to a handler */
+    struct grpc_ask call;
+    char *refused; /* the reason for the rejection, or NULL */
     struct loop_timer retry;
     struct backoff backoff;
 };
 
-static void registration_forget(struct registration *r)
+static void registration_reset(struct registration *r)
 {
     if (r->handler)
-        r->handler->gone(r->handler->user, &r->plugin);
+        r->handler->removed(r->handler->user, &r->plugin);
     r->handler = NULL;
     free((void *)(uintptr_t)r->plugin.type);
     free((void *)(uintptr_t)r->plugin.name);
@@ -98,30 +98,30 @@ static void registration_forget(struct registration *r)
 
 static void registration_free(struct registration *r)
 {
-    grpc_ask_cancel(&r->ask);
+    grpc_ask_cancel(&r->call);
     loop_timer_stop(&r->retry);
-    registration_forget(r);
+    registration_reset(r);
     list_remove(&r->node);
     free(r->path);
     free(r);
 }
 
-/* ---- the conversation ---- */
+/* ---- the registration protocol ---- */
 
 static void registration_fail(struct registration *r, const char *why)
 {
     int64_t wait_ms = backoff_next_ms(&r->backoff, 0);
 
-    if (r->refused || wait_ms > FIRST_RETRY_MS) /* one that has just bound its socket may not listen yet */
-        log_warn(mod, "a plugin is not registered, trying again", "socket=%s retry_ms=%lld error=" LOG_Q, r->path,
+    if (r->refused || wait_ms > FIRST_RETRY_MS) /* A plugin that has just bound its socket may not listen yet. */
+        log_warn(mod, "cannot register a plugin, retrying", "socket=%s retry_ms=%lld error=" LOG_Q, r->path,
                  (long long)wait_ms, LOG_QUOTE(why));
-    registration_forget(r);
+    registration_reset(r);
     loop_timer_start(&r->retry, wait_ms);
 }
 
-static void registration_on_notified(struct grpc_ask *ask, const struct grpc_status *status, const void *response)
+static void registration_on_notified(struct grpc_ask *call, const struct grpc_status *status, const void *response)
 {
-    struct registration *r = container_of(ask, struct registration, ask);
+    struct registration *r = container_of(call, struct registration, call);
     AUTO(free) char *text = response ? xstrdup(r->refused) : grpc_status_text(status);
 
     (void)response;
@@ -140,7 +140,7 @@ static void registration_notify(struct registration *r)
                                          &plugin_status_message, &protobuf_nothing_message,
                                          .timeout_ms = NOTIFY_TIMEOUT_MS };
 
-    grpc_ask_socket(&r->ask, r->all->pool, r->path, &rpc, &status, registration_on_notified);
+    grpc_ask_socket(&r->call, r->all->pool, r->path, &rpc, &status, registration_on_notified);
 }
 
 void plugins_answer(const struct plugin *p, const struct err *err)
@@ -152,9 +152,9 @@ void plugins_answer(const struct plugin *p, const struct err *err)
     registration_notify(r);
 }
 
-static void registration_on_info(struct grpc_ask *ask, const struct grpc_status *status, const void *response)
+static void registration_on_info(struct grpc_ask *call, const struct grpc_status *status, const void *response)
 {
-    struct registration *r = container_of(ask, struct registration, ask);
+    struct registration *r = container_of(call, struct registration, call);
     const struct plugin_info *info = response;
     const struct plugin_handler *handler = NULL;
     struct err err = ERR_INIT;
@@ -182,7 +182,7 @@ static void registration_on_info(struct grpc_ask *ask, const struct grpc_status 
         r->refused = xasprintf("RegisterPlugin error -- plugin validation failed with err: %s", err.msg);
     if (handler && !r->refused) {
         r->handler = handler;
-        handler->come(handler->user, &r->plugin);
+        handler->added(handler->user, &r->plugin);
     } else {
         registration_notify(r);
     }
@@ -193,7 +193,7 @@ static void registration_begin(struct registration *r)
     static const struct grpc_rpc rpc = { "/pluginregistration.Registration/GetInfo", NULL, &plugin_info_message,
                                          .timeout_ms = INFO_TIMEOUT_MS };
 
-    grpc_ask_socket(&r->ask, r->all->pool, r->path, &rpc, NULL, registration_on_info);
+    grpc_ask_socket(&r->call, r->all->pool, r->path, &rpc, NULL, registration_on_info);
 }
 
 static void registration_on_retry(struct loop_timer *t)
@@ -201,7 +201,7 @@ static void registration_on_retry(struct loop_timer *t)
     registration_begin(container_of(t, struct registration, retry));
 }
 
-/* ---- the folder ---- */
+/* ---- scanning the directory ---- */
 
 struct found_socket {
     const char *path;
@@ -213,14 +213,14 @@ enum { SCAN_RETRY_MS = 2000 };
 struct scan {
     struct work work;
     struct plugins *all;
-    const char *dir; /* that is being read */
+    const char *dir; /* the directory that is being read */
     struct found_socket *sockets;
     size_t len, cap;
     unsigned depth;
     bool unwatched; /* Changes of some directory are not noticed, so the scan is repeated. */
 };
 
-static int scan_folder(struct scan *s, const char *dir, struct err *err);
+static int scan_plugin_dir(struct scan *s, const char *dir, struct err *err);
 
 static int scan_entry(int dirfd, const char *name, void *user)
 {
@@ -233,8 +233,8 @@ static int scan_entry(int dirfd, const char *name, void *user)
     if (statx(dirfd, name, AT_SYMLINK_NOFOLLOW, STATX_INO | STATX_TYPE | STATX_BTIME, &st) < 0)
         return errno_is_transient(-errno) ? -errno : 0;
     if (S_ISDIR(st.stx_mode) && s->depth < LIMIT_PLUGIN_FOLDERS_DEPTH) {
-        const int r = scan_folder(s, path, NULL);
-        return r == -E2BIG || errno_is_transient(r) ? r : 0; /* It may have gone meanwhile. */
+        const int r = scan_plugin_dir(s, path, NULL);
+        return r == -E2BIG || errno_is_transient(r) ? r : 0; /* The directory may have been removed meanwhile. */
     }
     if (!S_ISSOCK(st.stx_mode))
         return 0;
@@ -247,13 +247,13 @@ static int scan_entry(int dirfd, const char *name, void *user)
     return 0;
 }
 
-static int scan_folder(struct scan *s, const char *dir, struct err *err)
+static int scan_plugin_dir(struct scan *s, const char *dir, struct err *err)
 {
     const char *outer = s->dir;
 
     s->dir = dir;
     s->depth++;
-    /* Before it is read, so that no change is missed. */
+    /* The watch is added before the directory is read, so that no change is missed. */
     if (inotify_add_watch(s->all->inotify_fd, dir, IN_CREATE | IN_DELETE | IN_MOVED_TO | IN_MOVED_FROM | IN_ONLYDIR) <
         0)
         s->unwatched = s->unwatched || errno != ENOENT;
@@ -269,7 +269,7 @@ static int scan_run(void *request, struct err *err)
 
     if (path_mkdirs(s->all->dir, 0750, err) < 0)
         return err->code;
-    int r = scan_folder(s, s->all->dir, err);
+    int r = scan_plugin_dir(s, s->all->dir, err);
     if (errno_is_transient(r))
         return err_errno(err, -r, "list %s", s->all->dir);
     return r == -E2BIG ? err_set(err, r, "%s: more than %d sockets", s->all->dir, LIMIT_PLUGINS) : 0;
@@ -288,19 +288,19 @@ static void registration_new(struct plugins *all, const struct found_socket *fou
     registration_begin(r);
 }
 
-static void plugins_take(struct plugins *all, const struct scan *s)
+static void plugins_apply_scan(struct plugins *all, const struct scan *s)
 {
     struct registration *r;
 
     list_each(r, &all->sockets, struct registration, node) {
-        bool here = false;
+        bool present = false;
         for (size_t i = 0; i < s->len; i++)
-            here = here || (str_eq(s->sockets[i].path, r->path) && s->sockets[i].id.inode == r->id.inode &&
-                            s->sockets[i].id.born_ns == r->id.born_ns);
-        if (here)
+            present = present || (str_eq(s->sockets[i].path, r->path) && s->sockets[i].id.inode == r->id.inode &&
+                                  s->sockets[i].id.btime_ns == r->id.btime_ns);
+        if (present)
             continue;
         if (r->plugin.name)
-            log_info(mod, "gone", "type=%s name=%s socket=%s", r->plugin.type, r->plugin.name, r->path);
+            log_info(mod, "deregistered", "type=%s name=%s socket=%s", r->plugin.type, r->plugin.name, r->path);
         registration_free(r);
     }
     for (size_t i = 0; i < s->len; i++) {
@@ -319,11 +319,11 @@ static void plugins_on_scan(void *user, const struct err *err)
 
     all->scan = NULL;
     if (err)
-        log_warn(mod, "plugins cannot be found", "error=" LOG_Q, LOG_QUOTE(err->msg));
-    if (!err || err->code == -E2BIG) /* else it is not known which are there */
-        plugins_take(all, s);
+        log_warn(mod, "cannot scan the plugin directory", "error=" LOG_Q, LOG_QUOTE(err->msg));
+    if (!err || err->code == -E2BIG) /* After any other error, the set of sockets is unknown. */
+        plugins_apply_scan(all, s);
     free(s->sockets);
-    if (TAKE(all->again, false))
+    if (TAKE(all->rescan, false))
         loop_timer_start(&all->settle, SETTLE_MS);
     else if (s->unwatched || (err && errno_is_transient(err->code)))
         loop_timer_start(&all->settle, SCAN_RETRY_MS);
@@ -333,7 +333,7 @@ static void plugins_on_settled(struct loop_timer *t)
 {
     struct plugins *all = container_of(t, struct plugins, settle);
 
-    all->again = all->scan;
+    all->rescan = all->scan;
     if (all->scan)
         return;
     struct scan *s = all->scan = work_new(sizeof(*s));
@@ -344,11 +344,11 @@ static void plugins_on_settled(struct loop_timer *t)
 static void plugins_on_change(struct loop_fd *f, int events)
 {
     struct plugins *all = container_of(f, struct plugins, changes);
-    _Alignas(struct inotify_event) char what[4096];
+    _Alignas(struct inotify_event) char discarded[4096];
 
     (void)events;
-    while (read(all->inotify_fd, what, sizeof(what)) > 0)
-        ; /* the events do not matter: the folder is read */
+    while (read(all->inotify_fd, discarded, sizeof(discarded)) > 0)
+        ; /* The events are discarded, because the whole directory is rescanned. */
     if (!loop_timer_running(&all->settle))
         loop_timer_start(&all->settle, SETTLE_MS);
 }
@@ -367,7 +367,7 @@ struct plugins *plugins_new(struct loop *loop, const char *dir, const struct plu
     loop_fd_init(&all->changes, loop, mod, plugins_on_change);
     loop_timer_init(&all->settle, loop, mod, plugins_on_settled);
     if (all->inotify_fd < 0 || loop_fd_start(&all->changes, all->inotify_fd, LOOP_READ) < 0)
-        log_error(mod, "new plugins are not noticed: no inotify", "dir=%s", dir);
+        log_error(mod, "cannot watch the plugin directory with inotify", "dir=%s", dir);
     loop_timer_start(&all->settle, 0);
     return all;
 }

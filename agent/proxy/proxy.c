@@ -66,7 +66,7 @@ static void proxy_on_services(void *user, const struct err *err)
 
     if (!err)
         return;
-    log_warn(mod, "the rules of services cannot be updated, trying again", "retry_ms=%d error=" LOG_Q, AGAIN_MS,
+    log_warn(mod, "cannot update the Service rules, retrying", "retry_ms=%d error=" LOG_Q, AGAIN_MS,
              LOG_QUOTE(err->msg));
     loop_timer_start(&p->update, AGAIN_MS);
 }
@@ -101,7 +101,7 @@ static void on_routes(void *user, const struct err *err)
     }
     const uint64_t error_hash = err ? str_hash(err->msg, strlen(err->msg)) : 0;
     if (TAKE(r->error_hash, error_hash) != error_hash && err)
-        log_warn(mod, "pods of another node cannot be reached from here: it is not on the same link", "error=" LOG_Q,
+        log_warn(mod, "cannot route to the pods of another node: it is not on the same link", "error=" LOG_Q,
                  LOG_QUOTE(err->msg));
     if (TAKE(r->again, false))
         update_soon(r->proxy);
@@ -204,11 +204,12 @@ static void proxy_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, cons
     (void)w;
     if (!log_is_news(clock_boot_ms(), "watch services %d %d", outcome, err->code))
         return;
-    log_warn(
-        mod,
-        outcome == K8S_FORBIDDEN ? "nodes may not see services yet: kubectl apply -f manifests/cluster/services.yaml"
-                                 : "services cannot be watched",
-        "outcome=%s retry_ms=%lld error=" LOG_Q, k8s_outcome_str(outcome), (long long)retry_ms, LOG_QUOTE(err->msg));
+    log_warn(mod,
+             outcome == K8S_FORBIDDEN
+                 ? "nodes lack permission to watch Services: kubectl apply -f manifests/cluster/services.yaml"
+                 : "cannot watch Services",
+             "outcome=%s retry_ms=%lld error=" LOG_Q, k8s_outcome_str(outcome), (long long)retry_ms,
+             LOG_QUOTE(err->msg));
 }
 
 struct proxy *proxy_new(const struct proxy_opts *opts)

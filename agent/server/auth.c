@@ -135,7 +135,7 @@ int server_set_client_ca(struct server *s, const char *pem, struct err *err)
     int n = gnutls_x509_trust_list_add_trust_mem(list, &datum, NULL, GNUTLS_X509_FMT_PEM, 0, 0);
     if (n <= 0) {
         gnutls_x509_trust_list_deinit(list, 1);
-        return err_set(err, -EINVAL, "no certificate in it: %s", n < 0 ? gnutls_strerror(n) : "it is empty");
+        return err_set(err, -EINVAL, "no certificate found: %s", n < 0 ? gnutls_strerror(n) : "the CA bundle is empty");
     }
     if (s->auth.clients)
         gnutls_x509_trust_list_deinit(s->auth.clients, 1);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * pages.c - pages that a worker measures and writes, and /metrics among them.
+ * pages.c - builds the statistics pages, including /metrics, on a worker thread.
  *
- *   the loop lists what there is ──▶ a worker measures it, writes the page, compresses it ──▶ the loop sends it
+ * The loop lists the objects to measure. A worker measures them, and writes and compresses the page. The loop sends it.
  */
 #include "server_private.h"
 
@@ -17,7 +17,7 @@
 #include "volume/stats.h"
 #include "volume/volume.h"
 
-/* A page about a hundred pods is a megabyte, and a twentieth of that as gzip. */
+/* A page for a hundred pods is about a megabyte, and gzip reduces it to a twentieth. */
 static void page_zip(struct page *p)
 {
     struct buf zipped = BUF_TEXT;
@@ -26,9 +26,9 @@ static void page_zip(struct page *p)
     p->zip = p->zip && deflateInit2(&z, Z_BEST_SPEED, Z_DEFLATED, 15 + 16, 8, Z_DEFAULT_STRATEGY) == Z_OK;
     if (!p->zip)
         return;
-    const size_t most = deflateBound(&z, p->out.len);
-    z.next_out = (unsigned char *)buf_reserve(&zipped, most);
-    z.avail_out = (unsigned)most;
+    const size_t max_bytes = deflateBound(&z, p->out.len);
+    z.next_out = (unsigned char *)buf_reserve(&zipped, max_bytes);
+    z.avail_out = (unsigned)max_bytes;
     p->zip = z.next_out && deflate(&z, Z_FINISH) == Z_STREAM_END;
     if (p->zip) {
         buf_commit(&zipped, z.total_out);
@@ -40,7 +40,7 @@ static void page_zip(struct page *p)
     (void)deflateEnd(&z);
 }
 
-static int page_make(void *request, struct err *err)
+static int page_render(void *request, struct err *err)
 {
     struct page *p = request;
 
@@ -115,7 +115,7 @@ static void page_on_volumes_measured(void *user)
             volumes[i].room = arena_copy(p->work.arena, room, sizeof(*room));
     }
     p->usage.volumes = volumes;
-    work_start(&p->work, p->server->loop, WORKER_READ, page_make, page_send, p);
+    work_start(&p->work, p->server->loop, WORKER_READ, page_render, page_send, p);
 }
 
 void page_start(struct server *s, struct page *p)
@@ -149,23 +149,22 @@ void page_list_volumes(struct server *s, struct page *p)
         p->usage.volumes_len = s->deps.pods.volumes(s->deps.pods.user, p->work.arena, &p->usage.volumes);
 }
 
-/* ---- /metrics: the agent's own series, and how full claims are ---- */
+/* ---- /metrics: the agent's own series, and the volume statistics of claims ---- */
 
 static void write_claims(struct page *p)
 {
     static const struct {
         const char *name, *help;
         size_t value;
-    } rooms[] = {
+    } gauges[] = {
         { "kubelet_volume_stats_capacity_bytes", "Size of a claim's file system.",
           offsetof(struct volume_room, bytes) },
-        { "kubelet_volume_stats_available_bytes", "What is free there for all.",
+        { "kubelet_volume_stats_available_bytes", "Bytes available to unprivileged users.",
           offsetof(struct volume_room, available_bytes) },
-        { "kubelet_volume_stats_used_bytes", "What is in use.", offsetof(struct volume_room, used_bytes) },
-        { "kubelet_volume_stats_inodes", "Files that it can have.", offsetof(struct volume_room, inodes) },
-        { "kubelet_volume_stats_inodes_free", "Files that can still be made.",
-          offsetof(struct volume_room, inodes_free) },
-        { "kubelet_volume_stats_inodes_used", "Files that it has.", offsetof(struct volume_room, inodes_used) },
+        { "kubelet_volume_stats_used_bytes", "Bytes in use.", offsetof(struct volume_room, used_bytes) },
+        { "kubelet_volume_stats_inodes", "Total number of inodes.", offsetof(struct volume_room, inodes) },
+        { "kubelet_volume_stats_inodes_free", "Number of free inodes.", offsetof(struct volume_room, inodes_free) },
+        { "kubelet_volume_stats_inodes_used", "Number of used inodes.", offsetof(struct volume_room, inodes_used) },
     };
     const size_t len = p->usage.volumes_len;
     struct volume_room *found = arena_alloc(p->work.arena, (len + 1) * sizeof(*found));
@@ -181,14 +180,14 @@ static void write_claims(struct page *p)
         if (listed[i])
             (void)map_put(&claims, key, &found[i]);
     }
-    for (size_t n = 0; n < ARRAY_LEN(rooms); n++) {
-        metric_head(&p->out, rooms[n].name, "gauge", rooms[n].help);
+    for (size_t n = 0; n < ARRAY_LEN(gauges); n++) {
+        metric_head(&p->out, gauges[n].name, "gauge", gauges[n].help);
         for (size_t i = 0; i < len; i++) {
-            const int64_t value = *(const int64_t *)(const void *)((const char *)&found[i] + rooms[n].value);
+            const int64_t value = *(const int64_t *)(const void *)((const char *)&found[i] + gauges[n].value);
 
             if (!listed[i] || value < 0) /* A driver need not report all figures. */
                 continue;
-            metric_series(&p->out, rooms[n].name, "namespace", p->usage.volumes[i].namespace_, "persistentvolumeclaim",
+            metric_series(&p->out, gauges[n].name, "namespace", p->usage.volumes[i].namespace_, "persistentvolumeclaim",
                           p->usage.volumes[i].claim);
             buf_printf(&p->out, " %lld\n", (long long)value);
         }

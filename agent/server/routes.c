@@ -97,7 +97,7 @@ static void serve_node(struct server *s, struct httpd_request *r)
     AUTO(buf_done) struct buf out = BUF_INIT(LIMIT_K8S_OBJECT_BYTES);
 
     if (!s->deps.node)
-        httpd_answer_text(r, 404, "this is no node of a cluster\n");
+        httpd_answer_text(r, 404, "this node is not part of a cluster\n");
     else if (!s->deps.node(s->deps.user, &out))
         httpd_answer_text(
             r, 503, "the API server has not answered for this node yet: it cannot be reached, or refuses this node\n");

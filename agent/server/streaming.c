@@ -142,7 +142,7 @@ static void serve_remote_command(struct server *s, struct httpd_request *r, bool
     if (!find_target(s, r, true, &target))
         return;
     if (is_exec ? !target.containers->ops->exec : !target.containers->ops->attach) {
-        httpd_answer_text(r, 500, "the runtime of this container has no %s", is_exec ? "exec" : "attach");
+        httpd_answer_text(r, 500, "the runtime of this container does not support %s", is_exec ? "exec" : "attach");
         return;
     }
     struct stream_request *q = stream_request_new(s, STREAM_REMOTE_COMMAND, &target);
@@ -156,7 +156,7 @@ static void serve_remote_command(struct server *s, struct httpd_request *r, bool
                                           .error_out = error_out && !tty,
                                           .tty = tty };
     if (is_exec && !*q->words) {
-        httpd_answer_text(r, 400, "you must specify at least 1 word of a command");
+        httpd_answer_text(r, 400, "you must specify a command");
         stream_request_free(q);
         return;
     }
@@ -263,7 +263,7 @@ void serve_run(struct server *s, struct httpd_request *r)
         return;
     if (!*command || !target.containers->ops->exec_sync) {
         httpd_answer_text(r, *command ? 500 : 400, "%s",
-                          *command ? "the runtime of this container has no exec"
+                          *command ? "the runtime of this container does not support exec"
                                    : "query parameter \"cmd\" is required");
         return;
     }

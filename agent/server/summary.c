@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * summary.c - /stats/summary: what the node, its pods, containers and volumes use, as JSON
+ * summary.c - /stats/summary: the resource usage of the node, its pods, containers and volumes, as JSON
  * (k8s.io/kubelet/pkg/apis/stats/v1alpha1), for OpenTelemetry, Datadog and upstream's tests.
  *
- * Two things need an earlier look: the rate of cpu time, and what trees of files take, since walking them is the price
- * of that. So looks are remembered, by path. A tree is walked again at the earliest after a minute, and after a hundred
- * times what it took; a page spends a second on walks at most, and says nothing of the rest yet.
+ * Samples are cached by path, because the CPU rate needs an earlier sample and disk usage needs an expensive directory
+ * walk. A tree is walked again only after a minute plus a hundred times the duration of its last walk. A page starts no
+ * more walks once it has spent a second on them, and omits the figures that are not known yet.
  */
 #include "server_private.h"
 
@@ -31,29 +31,35 @@
 #include "sandbox/usage.h"
 #include "volume/volume.h"
 
-enum { RATE_NS = 1000000000, FORGET_MS = 600000, WALK_AGAIN_MS = 60000, WALK_SHARE = 100, WALKS_MS = 1000 };
+enum {
+    RATE_NS = 1000000000,
+    SAMPLE_EXPIRY_MS = 600000,
+    WALK_INTERVAL_MS = 60000,
+    WALK_SHARE = 100,
+    WALK_BUDGET_MS = 1000
+};
 
-/* ---- earlier looks ---- */
+/* ---- the sample cache ---- */
 
-struct look { /* at a group, or at a tree of files */
-    int64_t asked_ms;
+struct usage_sample { /* A sample describes a cgroup or a directory tree. */
+    int64_t accessed_ms;
     bool is_tree;
-    uint64_t cpu_ns, rate;                    /* rate: nanoseconds a second */
-    int64_t wall_ns;                          /* when cpu_ns was so much */
+    uint64_t cpu_ns, rate;                    /* rate is in nanoseconds per second. */
+    int64_t wall_ns;                          /* the time at which cpu_ns was read */
     int64_t walked_ms, took_ms, bytes, files; /* walked_ms 0: never */
 };
-static struct map looks;
-static pthread_mutex_t looks_mutex = PTHREAD_MUTEX_INITIALIZER; /* pages are written by several workers */
+static struct map samples;
+static pthread_mutex_t samples_mutex = PTHREAD_MUTEX_INITIALIZER; /* Several workers write pages. */
 
-static struct look *look_at(const char *path, int64_t now_ms)
+static struct usage_sample *usage_sample_get(const char *path, int64_t now_ms)
 {
-    struct look *l = map_get(&looks, path);
+    struct usage_sample *l = map_get(&samples, path);
 
     if (!l) {
-        l = NEW(struct look);
-        (void)map_put(&looks, path, l);
+        l = NEW(struct usage_sample);
+        (void)map_put(&samples, path, l);
     }
-    l->asked_ms = now_ms;
+    l->accessed_ms = now_ms;
     return l;
 }
 
@@ -61,33 +67,33 @@ static struct look *look_at(const char *path, int64_t now_ms)
  * Drops the measurements that a page has not used, because their pods or containers are gone. A brief page has no
  * directories, so it drops only those that no page has contained for a while.
  */
-static void expire_looks(int64_t page_began_ms, bool brief)
+static void usage_samples_expire(int64_t page_began_ms, bool brief)
 {
     const char *key;
-    const struct look *l;
+    const struct usage_sample *l;
 
-    (void)pthread_mutex_lock(&looks_mutex);
-    map_each_entry(key, l, &looks) {
-        if (page_began_ms - l->asked_ms > (brief && l->is_tree ? FORGET_MS : 0))
-            free(map_remove(&looks, key));
+    (void)pthread_mutex_lock(&samples_mutex);
+    map_each_entry(key, l, &samples) {
+        if (page_began_ms - l->accessed_ms > (brief && l->is_tree ? SAMPLE_EXPIRY_MS : 0))
+            free(map_remove(&samples, key));
     }
-    (void)pthread_mutex_unlock(&looks_mutex);
+    (void)pthread_mutex_unlock(&samples_mutex);
 }
 
-/* Without an earlier look it is the average since the start. */
+/* Without an earlier sample, the rate is the average since the start. */
 static uint64_t cpu_rate(const char *path, uint64_t cpu_ns, int64_t wall_ns, int64_t started_wall_ns)
 {
-    (void)pthread_mutex_lock(&looks_mutex);
-    struct look *l = look_at(path, clock_boot_ms());
+    (void)pthread_mutex_lock(&samples_mutex);
+    struct usage_sample *l = usage_sample_get(path, clock_boot_ms());
     if (!l->wall_ns || cpu_ns < l->cpu_ns)
-        *l = (struct look){ .asked_ms = l->asked_ms, .wall_ns = started_wall_ns };
+        *l = (struct usage_sample){ .accessed_ms = l->accessed_ms, .wall_ns = started_wall_ns };
     if (wall_ns - l->wall_ns >= RATE_NS) {
         l->rate = (uint64_t)((double)(cpu_ns - l->cpu_ns) * 1e9 / (double)(wall_ns - l->wall_ns));
         l->cpu_ns = cpu_ns;
         l->wall_ns = wall_ns;
     }
     uint64_t rate = l->rate;
-    (void)pthread_mutex_unlock(&looks_mutex);
+    (void)pthread_mutex_unlock(&samples_mutex);
     return rate;
 }
 
@@ -95,18 +101,18 @@ struct tree { /* -1: not known yet */
     int64_t bytes, files;
 };
 
-/* left_ms: of the time for walks. */
+/* left_ms is the page's remaining time budget for walks. */
 static struct tree tree_use(const char *path, int64_t *left_ms)
 {
     const int64_t now_ms = clock_boot_ms();
     struct tree t;
 
-    (void)pthread_mutex_lock(&looks_mutex);
-    struct look *l = look_at(path, now_ms);
+    (void)pthread_mutex_lock(&samples_mutex);
+    struct usage_sample *l = usage_sample_get(path, now_ms);
     l->is_tree = true;
-    bool due = !l->walked_ms || now_ms - l->walked_ms > WALK_AGAIN_MS + WALK_SHARE * l->took_ms;
+    bool due = !l->walked_ms || now_ms - l->walked_ms > WALK_INTERVAL_MS + WALK_SHARE * l->took_ms;
     t = l->walked_ms ? (struct tree){ l->bytes, l->files } : (struct tree){ -1, -1 };
-    (void)pthread_mutex_unlock(&looks_mutex);
+    (void)pthread_mutex_unlock(&samples_mutex);
     if (!due || *left_ms <= 0)
         return t;
     struct tree measured;
@@ -115,14 +121,14 @@ static struct tree tree_use(const char *path, int64_t *left_ms)
     *left_ms -= took_ms;
     if (errno_is_transient(r)) /* The earlier result stands, and the next page tries again. */
         return t;
-    (void)pthread_mutex_lock(&looks_mutex);
-    l = look_at(path, now_ms + took_ms); /* Another page may have dropped the entry meanwhile. */
+    (void)pthread_mutex_lock(&samples_mutex);
+    l = usage_sample_get(path, now_ms + took_ms); /* Another page may have dropped the entry meanwhile. */
     l->is_tree = true;
     l->took_ms = took_ms;
     l->walked_ms = now_ms;
     l->bytes = measured.bytes;
     l->files = measured.files;
-    (void)pthread_mutex_unlock(&looks_mutex);
+    (void)pthread_mutex_unlock(&samples_mutex);
     return measured;
 }
 
@@ -173,7 +179,7 @@ static struct tree all_layers_use(const char *layers_dir, int64_t *left_ms)
     return r == 0 && layers.complete ? layers.sum : (struct tree){ -1, -1 };
 }
 
-/* ---- parts ---- */
+/* ---- shared JSON objects ---- */
 
 static void write_time(struct json_writer *w, const char *key, int64_t wall_ns)
 {
@@ -220,9 +226,9 @@ static void write_pressure(struct json_writer *w, const struct rt_pressures *p)
 
 enum { NO_SWAP_LIMIT = -1 };
 
-/* cpu, memory, swap and, in the whole summary, io. started_wall_ns: of what the group holds. */
-static void write_group(struct json_writer *w, const struct rt_usage_group *g, int64_t started_wall_ns,
-                        int64_t swap_limit_bytes, bool brief)
+/* Writes cpu, memory, swap and, unless brief is set, io. started_wall_ns is the start time of the cgroup's workload. */
+static void write_cgroup_stats(struct json_writer *w, const struct rt_usage_group *g, int64_t started_wall_ns,
+                               int64_t swap_limit_bytes, bool brief)
 {
     const struct rt_cgroup_usage *u = &g->used;
 
@@ -264,19 +270,20 @@ static void write_group(struct json_writer *w, const struct rt_usage_group *g, i
     json_write_end(w);
 }
 
-/* The fields alone: a volume has them beside others. used: of a part of the file system; NULL: of all of it. */
-static void write_room(struct json_writer *w, const struct volume_room *room, const struct tree *used)
+/* Writes the fields without an enclosing object, because a volume has further fields. used is the usage of a part of
+ * the file system, or NULL for all of it. */
+static void write_fs_fields(struct json_writer *w, const struct volume_room *fs, const struct tree *used)
 {
     const struct {
         const char *name;
         int64_t value;
     } fields[] = {
-        { "availableBytes", room->available_bytes },
-        { "capacityBytes", room->bytes },
-        { "usedBytes", used ? used->bytes : room->used_bytes },
-        { "inodesFree", room->inodes_free },
-        { "inodes", room->inodes },
-        { "inodesUsed", used ? used->files : room->inodes_used },
+        { "availableBytes", fs->available_bytes },
+        { "capacityBytes", fs->bytes },
+        { "usedBytes", used ? used->bytes : fs->used_bytes },
+        { "inodesFree", fs->inodes_free },
+        { "inodes", fs->inodes },
+        { "inodesUsed", used ? used->files : fs->inodes_used },
     };
 
     write_time(w, "time", clock_wall_ns());
@@ -285,10 +292,10 @@ static void write_room(struct json_writer *w, const struct volume_room *room, co
             summary_number(w, fields[i].name, (uint64_t)fields[i].value);
 }
 
-static void write_fs(struct json_writer *w, const char *key, const struct volume_room *room, const struct tree *used)
+static void write_fs(struct json_writer *w, const char *key, const struct volume_room *fs, const struct tree *used)
 {
     json_write_key_object(w, key);
-    write_room(w, room, used);
+    write_fs_fields(w, fs, used);
     json_write_end(w);
 }
 
@@ -296,7 +303,7 @@ static void write_network(struct json_writer *w, const struct rt_usage_interface
 {
     json_write_key_object(w, "network");
     write_time(w, "time", clock_wall_ns());
-    for (size_t pass = 0; pass < 2; pass++) { /* the main one beside the list of all */
+    for (size_t pass = 0; pass < 2; pass++) { /* The default interface is written first, then the list of all. */
         for (size_t i = 0; i < len; i++) {
             if (!pass && !str_eq(items[i].name, "eth0") && len > 1)
                 continue;
@@ -328,11 +335,11 @@ static void write_system_container(struct json_writer *w, const char *name, cons
     json_write_object(w);
     json_write_key_string(w, "name", name);
     write_time(w, "startTime", started_wall_ns);
-    write_group(w, g, started_wall_ns, NO_SWAP_LIMIT, brief);
+    write_cgroup_stats(w, g, started_wall_ns, NO_SWAP_LIMIT, brief);
     json_write_end(w);
 }
 
-/* The agent itself: its group may be another's, too. */
+/* Measures the agent's process, because it may share its cgroup with other processes. */
 static struct rt_usage_group measure_self(void)
 {
     AUTO(fclose) FILE *statm = fopen("/proc/self/statm", "re");
@@ -371,19 +378,19 @@ static void write_system_containers(struct json_writer *w, const struct page *p,
 /* A CRI runtime reports one figure for images and writable layers. The kubelet also shows that one twice. */
 static void write_runtime_disks(struct json_writer *w, const struct rt_usage *u, int64_t *left_ms)
 {
-    struct tree of_images = { (int64_t)u->images_bytes, (int64_t)u->images_inodes }, of_containers = of_images;
+    struct tree images_usage = { (int64_t)u->images_bytes, (int64_t)u->images_inodes }, containers_usage = images_usage;
     struct volume_room imagefs;
 
     if (!u->images_dir || volume_measure(u->images_dir, &imagefs) < 0)
         return;
     if (u->layers_dir) {
         AUTO(free) char *images = xasprintf("%s/images/.", u->images_dir);
-        of_images = tree_use(images, left_ms);
-        of_containers = all_layers_use(u->layers_dir, left_ms);
+        images_usage = tree_use(images, left_ms);
+        containers_usage = all_layers_use(u->layers_dir, left_ms);
     }
     json_write_key_object(w, "runtime");
-    write_fs(w, "imageFs", &imagefs, &of_images);
-    write_fs(w, "containerFs", &imagefs, &of_containers);
+    write_fs(w, "imageFs", &imagefs, &images_usage);
+    write_fs(w, "containerFs", &imagefs, &containers_usage);
     json_write_end(w);
 }
 
@@ -403,7 +410,7 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
     /* availableBytes is written as the limit less the working set. The node's leaves out its huge pages too. */
     machine.used.memory_limit_bytes =
         available_bytes < 0 ? 0 : machine.used.memory_working_set_bytes + (uint64_t)available_bytes;
-    write_group(w, &machine, booted_wall_ns, p->usage.swap_bytes, p->brief);
+    write_cgroup_stats(w, &machine, booted_wall_ns, p->usage.swap_bytes, p->brief);
     if (!p->brief) {
         size_t len = usage_machine_interfaces(p->work.arena, &interfaces);
         write_network(w, interfaces, len);
@@ -427,32 +434,33 @@ static void write_container(struct json_writer *w, const struct page *p, const s
     json_write_object(w);
     json_write_key_string(w, "name", c->name);
     write_time(w, "startTime", c->started_wall_ns);
-    write_group(w, &c->group, c->started_wall_ns, c->resources.swap_bytes > 0 ? c->resources.swap_bytes : 0, p->brief);
+    write_cgroup_stats(w, &c->group, c->started_wall_ns, c->resources.swap_bytes > 0 ? c->resources.swap_bytes : 0,
+                       p->brief);
     if (!p->brief) {
         const char *name = strrchr(c->log_path, '/');
         AUTO(free) char *logs = xstrndup(c->log_path, name ? (size_t)(name - c->log_path) : 0);
-        const struct tree of_layer = layer_use(c, left_ms), of_logs = tree_use(logs, left_ms);
-        write_fs(w, "rootfs", nodefs, &of_layer);
-        write_fs(w, "logs", nodefs, &of_logs);
-        tree_add(sum, &of_layer);
-        tree_add(sum, &of_logs);
+        const struct tree layer_usage = layer_use(c, left_ms), logs_usage = tree_use(logs, left_ms);
+        write_fs(w, "rootfs", nodefs, &layer_usage);
+        write_fs(w, "logs", nodefs, &logs_usage);
+        tree_add(sum, &layer_usage);
+        tree_add(sum, &logs_usage);
     }
     json_write_end(w);
 }
 
 static void write_volume(struct json_writer *w, const struct server_volume *v, struct tree *sum, int64_t *left_ms)
 {
-    struct volume_room room;
+    struct volume_room fs;
     struct tree used = { -1, -1 };
 
-    if (page_measure_volume(v, &room) < 0)
+    if (page_measure_volume(v, &fs) < 0)
         return;
     if (v->on_node_disk) {
         used = tree_use(v->path, left_ms);
         tree_add(sum, &used);
     }
     json_write_object(w);
-    write_room(w, &room, v->on_node_disk ? &used : NULL);
+    write_fs_fields(w, &fs, v->on_node_disk ? &used : NULL);
     json_write_key_string(w, "name", v->name);
     if (v->claim) {
         json_write_key_object(w, "pvcRef");
@@ -477,10 +485,10 @@ static void write_pod(struct json_writer *w, const struct page *p, const struct 
     write_time(w, "startTime", pod->created_wall_ns);
     json_write_key_array(w, "containers");
     for (size_t i = 0; i < pod->containers_len; i++)
-        if (pod->containers[i].group.known) /* else it has ended meanwhile */
+        if (pod->containers[i].group.known) /* Otherwise the container has exited meanwhile. */
             write_container(w, p, &pod->containers[i], nodefs, &sum, left_ms);
     json_write_end(w);
-    write_group(w, &pod->group, pod->created_wall_ns, NO_SWAP_LIMIT, p->brief);
+    write_cgroup_stats(w, &pod->group, pod->created_wall_ns, NO_SWAP_LIMIT, p->brief);
     if (!p->brief) {
         if (pod->interfaces_len)
             write_network(w, pod->interfaces, pod->interfaces_len);
@@ -490,8 +498,8 @@ static void write_pod(struct json_writer *w, const struct page *p, const struct 
             write_volume(w, v, &sum, left_ms);
         json_write_end(w);
         AUTO(free) char *hosts = xasprintf("%s/pods/%s/etc-hosts", p->usage.config->root_dir, pod->uid);
-        const struct tree of_hosts = tree_use(hosts, left_ms);
-        tree_add(&sum, &of_hosts);
+        const struct tree hosts_usage = tree_use(hosts, left_ms);
+        tree_add(&sum, &hosts_usage);
         write_fs(w, "ephemeral-storage", nodefs, &sum);
         json_write_key_object(w, "process_stats");
         summary_number(w, "process_count", pod->group.used.pids);
@@ -506,7 +514,7 @@ static void write_summary(struct page *p)
     struct volume_room nodefs = { -1, -1, -1, -1, -1, -1 };
     AUTO(map_done) struct map first_volumes = MAP_INIT; /* by pod UID */
     const int64_t began_ms = clock_boot_ms();
-    int64_t left_ms = WALKS_MS;
+    int64_t left_ms = WALK_BUDGET_MS;
 
     for (size_t i = p->usage.volumes_len; i-- > 0;)
         (void)map_put(&first_volumes, p->usage.volumes[i].pod_uid, (void *)(uintptr_t)&p->usage.volumes[i]);
@@ -520,7 +528,7 @@ static void write_summary(struct page *p)
         write_pod(&w, p, &p->usage.pods->pods[i], &first_volumes, &nodefs, &left_ms);
     json_write_end(&w);
     json_write_end(&w);
-    expire_looks(began_ms, p->brief);
+    usage_samples_expire(began_ms, p->brief);
 }
 
 void serve_summary(struct server *s, struct httpd_request *r)

@@ -65,7 +65,7 @@ static void put_escaped(struct buf *out, const char *s)
 }
 
 /* A cached stat lets a directory be listed while a file system that is mounted in it hangs. */
-static int note_name(int dirfd, const char *name, void *user)
+static int system_log_add_name(int dirfd, const char *name, void *user)
 {
     struct stat st;
 
@@ -84,7 +84,7 @@ static int system_log_list(int fd, struct buf *out, struct err *err)
     AUTO(free) char *dir = xasprintf("/proc/self/fd/%d", fd);
     AUTO(strv_free) char **names = strv_new();
 
-    if (path_each(dir, note_name, &names, err) < 0)
+    if (path_each(dir, system_log_add_name, &names, err) < 0)
         return err->code;
     qsort(names, strv_len(names), sizeof(*names), compare_names);
     buf_puts(out, "<!doctype html>\n<meta name=\"viewport\" content=\"width=device-width\">\n<pre>\n");

@@ -293,7 +293,7 @@ static int read_websocket(struct link *l, struct err *err)
             return (int)n;
         buf_consume(&l->raw, (size_t)n);
         if (l->garbled)
-            return err_set(err, -EINVAL, "a message that is not in base64");
+            return err_set(err, -EINVAL, "the message is not valid base64");
         if (l->transport == STREAM_SPDY_IN_WEBSOCKET && read_spdy(l, &l->inner, err) < 0)
             return err->code;
     } while (can_receive(l) && l->raw.len + l->inner.len != before);
@@ -324,7 +324,7 @@ static void link_read(struct link *l)
             l->eof = true;
     }
     if ((l->websocket ? read_websocket(l, &err) : read_spdy(l, &l->raw, &err)) < 0) {
-        log_info(mod, "a client breaks the protocol", "error=" LOG_Q, LOG_QUOTE(err.msg));
+        log_info(mod, "a client violated the streaming protocol", "error=" LOG_Q, LOG_QUOTE(err.msg));
         l->over = true;
     }
     if (l->eof && !was_eof)

@@ -133,7 +133,7 @@ ssize_t websocket_read(struct websocket *w, const void *data, size_t len, struct
     int r = wslay_event_recv(w->ctx);
     websocket_flush(w); /* a pong; the answer to a close */
     if (r != 0 || (!wslay_event_get_read_enabled(w->ctx) && !websocket_is_closed(w)))
-        return err_set(err, -EINVAL, "a WebSocket frame that breaks the protocol");
+        return err_set(err, -EINVAL, "invalid WebSocket frame");
     return (ssize_t)(len - w->left);
 }
 

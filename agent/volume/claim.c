@@ -140,7 +140,7 @@ static int disk_check(const char *root_dir, const struct k8s_persistent_volume *
 
     if (fd >= 0 && is_root_of_mount(fd)) /* major 0: some file systems have no device of their own, and pass */
         return fstat(fd, &root) == 0 && stat(disk, &st) == 0 && major(root.st_dev) && root.st_dev != st.st_rdev
-                   ? err_set(err, -EBUSY, "another disk than %s is still mounted for a volume of this name", disk)
+                   ? err_set(err, -EBUSY, "a disk other than %s is still mounted for a volume of this name", disk)
                    : 1;
     if (!path_is_name(pv->metadata.name) || !path_is_name(type_of(pv)))
         return err_set(err, -EINVAL, "the name \"%s\" or its fsType \"%s\" is not a file name",
@@ -302,8 +302,7 @@ static int path_of_claimed(const struct k8s_persistent_volume *pv, const char **
     if (spec->csi)
         return csi_refuse(spec->csi->driver, err);
     if (!*ret)
-        return err_set(err, -ENOTSUP,
-                       "PersistentVolume %s is not of this node's kinds: expected hostPath, local or nfs",
+        return err_set(err, -ENOTSUP, "PersistentVolume %s has an unsupported type: expected hostPath, local or nfs",
                        pv->metadata.name);
     AUTO(strv_free) char **names = strv_split(*ret, '/');
     for (char **name = names; *name; name++)
@@ -490,7 +489,7 @@ static int claim_fill(const struct volume_request *req, const struct k8s_volume 
     const char *path;
 
     if (!pv)
-        return err_set(err, -ENOENT, "there is no API server that knows the claim");
+        return err_set(err, -ENOENT, "cannot fetch the claim: there is no API server");
     if (volume_check_mode(req->pod, v, pv, err) < 0)
         return err->code;
     if (pv->spec.nfs) {

@@ -174,7 +174,7 @@ static int payload_add_token(const struct payload_args *a, const struct k8s_serv
     if (!token && a->req->tokens_follow)
         return 0;
     if (!token)
-        return err_set(err, -ENOENT, "failed to fetch token: there is no API server to ask");
+        return err_set(err, -ENOENT, "failed to fetch token: there is no API server");
     const char *text = str_or(token->status.token, ""); /* empty: it follows when the API server answers */
     return payload_add_credential(a, t->path, text, t->user, err);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* kinds.c - the kinds that need no cluster: emptyDir, also of huge pages, hostPath and image. */
+/* kinds.c - the volume types that need no cluster: emptyDir (including huge pages), hostPath and image. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -29,7 +29,7 @@ static bool is_huge_pages(const char *medium)
     return str_has_prefix(medium, MEDIUM);
 }
 
-/* "2Mi" in bytes; -1: no size. */
+/* Converts a size such as "2Mi" to bytes. Returns -1 if it is invalid. */
 static int64_t page_bytes_of(const char *text)
 {
     struct k8s_quantity q;
@@ -39,12 +39,12 @@ static int64_t page_bytes_of(const char *text)
 
 struct page_search {
     const char *medium;
-    int64_t wanted_bytes; /* 0: whatever is asked for */
-    const char *resource; /* found; NULL: none yet */
+    int64_t wanted_bytes; /* 0: any page size that the pod requests */
+    const char *resource; /* the matching resource; NULL: none yet */
     int64_t page_bytes;
 };
 
-static int search_in(struct page_search *s, const struct k8s_resource_list *list, struct err *err)
+static int match_huge_page_limits(struct page_search *s, const struct k8s_resource_list *list, struct err *err)
 {
     for (size_t i = 0; i < list->len; i++) {
         const char *name = list->items[i].name;
@@ -60,16 +60,16 @@ static int search_in(struct page_search *s, const struct k8s_resource_list *list
     return 0;
 }
 
-static int search(struct page_search *s, const struct k8s_pod *pod, struct err *err)
+static int find_huge_page_resource(struct page_search *s, const struct k8s_pod *pod, struct err *err)
 {
     size_t len = strlen(MEDIUM);
 
     if (s->medium[len] && (s->medium[len] != '-' || (s->wanted_bytes = page_bytes_of(s->medium + len + 1)) <= 0))
         return err_set(err, -EINVAL, "unknown storage medium \"%s\"", s->medium);
-    if (pod->spec.resources && search_in(s, &pod->spec.resources->limits, err) < 0)
+    if (pod->spec.resources && match_huge_page_limits(s, &pod->spec.resources->limits, err) < 0)
         return err->code;
-    for (size_t i = 0; i < containers_len(pod); i++) /* requests are the same: the API has it so */
-        if (search_in(s, &containers_at(pod, i).spec->resources.limits, err) < 0)
+    for (size_t i = 0; i < containers_len(pod); i++) /* The API requires that requests equal limits. */
+        if (match_huge_page_limits(s, &containers_at(pod, i).spec->resources.limits, err) < 0)
             return err->code;
     if (!s->resource)
         return err_set(err, -EINVAL,
@@ -83,7 +83,7 @@ static int huge_pages_mount(const char *dir, const struct k8s_pod *pod, const ch
 {
     struct page_search s = { .medium = medium };
 
-    if (search(&s, pod, err) < 0)
+    if (find_huge_page_resource(&s, pod, err) < 0)
         return err->code;
     const int mounted = is_mount_point(dir, err);
     if (mounted != 0)
@@ -101,7 +101,7 @@ static int huge_pages_mount(const char *dir, const struct k8s_pod *pod, const ch
 
 /* ---- emptyDir: scratch space, on disk or in memory ---- */
 
-/* In memory it is the kernel's default for a tmpfs, as a kubelet leaves it. */
+/* As with the kubelet, a memory-backed volume has the kernel's default mode for a tmpfs. */
 static mode_t mode(const struct k8s_volume *v)
 {
     if (v->empty_dir->mode.has)
@@ -121,7 +121,7 @@ static int empty_dir_fill(const struct volume_request *req, const struct k8s_vol
         root.mode = volume_group_mode(S_IFDIR | root.mode, false) & 07777;
     if (is_huge_pages(s->medium))
         return huge_pages_mount(dir, req->pod, s->medium, &root, err);
-    /* The smaller of what the volume and the pod may have: memory given out here counts against the pod's. */
+    /* The size is capped at the pod's memory limit, because the pages of the tmpfs count against that limit. */
     if (req->memory_limit_bytes > 0 && (root.size_bytes <= 0 || req->memory_limit_bytes < root.size_bytes))
         root.size_bytes = req->memory_limit_bytes;
     if (str_eq(s->medium, "Memory"))
@@ -129,7 +129,7 @@ static int empty_dir_fill(const struct volume_request *req, const struct k8s_vol
     if (!str_empty(s->medium))
         return err_set(err, -EINVAL, "unknown storage medium \"%s\"", s->medium);
     path_count(dir);
-    return 0; /* what a container has made of its folder stays */
+    return 0; /* Changes that a container has made to the directory are preserved. */
 }
 
 const struct volume_kind volume_empty_dir = {
@@ -138,11 +138,11 @@ const struct volume_kind volume_empty_dir = {
     .fill = empty_dir_fill,
 };
 
-/* ---- hostPath: a file or folder of the node itself ---- */
+/* ---- hostPath: a file or directory on the node ---- */
 
 static const char *host_path(const struct k8s_volume *v)
 {
-    return str_or(v->host_path->path, "/"); /* fill() refuses an empty one */
+    return str_or(v->host_path->path, "/"); /* fill() rejects an empty path. */
 }
 
 static const struct host_path_type {
@@ -161,14 +161,15 @@ static const struct host_path_type {
     { "BlockDevice", S_IFBLK, false, "block device" },
 };
 
-/* In the kubelet's words. there: 0, or the error of stat(). */
-static int host_path_mismatch(const struct host_path_type *t, const char *path, int there, mode_t mode, struct err *err)
+/* The messages are the kubelet's. stat_errno is 0 if stat() succeeded. */
+static int host_path_mismatch(const struct host_path_type *t, const char *path, int stat_errno, mode_t mode,
+                              struct err *err)
 {
-    for (size_t i = 0; there == 0 && i < ARRAY_LEN(types); i++)
+    for (size_t i = 0; stat_errno == 0 && i < ARRAY_LEN(types); i++)
         if (types[i].format == (mode & S_IFMT) && !types[i].create)
             return err_set(err, -EINVAL, "hostPath type check failed: %s is not a %s, it's a %s", path, t->what,
                            types[i].name);
-    const char *why = there == ENOENT ? "does not exist" : there ? strerror(there) : "is a pipe";
+    const char *why = stat_errno == ENOENT ? "does not exist" : stat_errno ? strerror(stat_errno) : "is a pipe";
     return err_set(err, -EINVAL,
                    "hostPath type check failed, %s is not a %s, unable to determine its type: path \"%s\" %s", path,
                    t->what, path, why);
@@ -195,11 +196,11 @@ int host_path_prepare(const char *path, const char *type, struct err *err)
         return err_set(err, -EINVAL, "hostPath type \"%s\" is not known", type);
     if (str_empty(path) || path[0] != '/')
         return err_set(err, -EINVAL, "hostPath \"%s\" is not an absolute path", str_or(path, ""));
-    int there = stat(path, &st) < 0 ? errno : 0;
-    if (there && (t->create || !t->format)) /* without a type: whatever it is, it must be there to be mounted */
+    int stat_errno = stat(path, &st) < 0 ? errno : 0;
+    if (stat_errno && (t->create || !t->format)) /* Even a path without a type must exist to be mounted. */
         return t->create ? host_path_create(t, path, err) : host_path_create(&types[1], path, err);
-    if (there || (t->format && (st.st_mode & S_IFMT) != t->format))
-        return host_path_mismatch(t, path, there, st.st_mode, err);
+    if (stat_errno || (t->format && (st.st_mode & S_IFMT) != t->format))
+        return host_path_mismatch(t, path, stat_errno, st.st_mode, err);
     return 0;
 }
 
@@ -222,7 +223,7 @@ const struct volume_kind volume_host_path = {
     .fill = host_path_fill,
 };
 
-/* ---- image: the folder alone. The runtime mounts the files there when a container is made ---- */
+/* ---- image: only the directory. The runtime mounts the files there when it creates a container. ---- */
 
 const struct volume_kind volume_image = {
     .folder = "kubernetes.io~image",

@@ -320,7 +320,7 @@ static void volumes_on_programs(struct programs *p)
     if (!s->teardown)
         err_copy(&s->err, &p->err);
     else if (p->err.code) /* the next one tries again: nothing of this pod's is left */
-        log_warn(mod, "a disk stays mounted", "error=" LOG_Q, LOG_QUOTE(p->err.msg));
+        log_warn(mod, "cannot unmount a disk", "error=" LOG_Q, LOG_QUOTE(p->err.msg));
     s->mounted = true;
     if (s->teardown || s->err.code || s->cancelled)
         volumes_end(s);
@@ -588,7 +588,7 @@ static void volumes_on_torn_down(struct worker_job *job)
     struct step *s = container_of(job, struct step, job);
 
     if (s->has_external && s->unmounted)
-        err_set(&s->err, -EBUSY, "something mounts file systems in the directory of pod %s", s->uid);
+        err_set(&s->err, -EBUSY, "file systems keep being mounted in the directory of pod %s", s->uid);
     if (s->has_external && !s->unmounted) {
         external_start(s, external_unmount_run, external_on_unmounted);
     } else if (is_to_take_down(s)) {

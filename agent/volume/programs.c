@@ -29,7 +29,7 @@ static int start_program(struct programs *p, const struct volume_task *t, struct
     if (p->output_fd < 0)
         p->output_fd = memfd_create("output", MFD_CLOEXEC);
     if (ftruncate(p->output_fd, 0) < 0 || lseek(p->output_fd, 0, SEEK_SET) < 0)
-        return err_errno(err, errno, "make room for what %s says", t->argv[0]);
+        return err_errno(err, errno, "create the output buffer for %s", t->argv[0]);
     const struct proc_fd fds[] = { { p->output_fd, STDOUT_FILENO }, { p->output_fd, STDERR_FILENO } };
     const struct proc_spec spec = { .path = t->argv[0],
                                     .argv = (const char *const *)t->argv,
@@ -83,7 +83,7 @@ static void on_program(struct proc *proc, const struct proc_exit *exit)
 
     loop_timer_stop(&p->give_up);
     output[len > 0 ? len : 0] = '\0';
-    (void)snprintf(why, sizeof(why), exit->timed_out ? "no answer in %lld s" : "exit status %lld",
+    (void)snprintf(why, sizeof(why), exit->timed_out ? "timed out after %lld s" : "exit status %lld",
                    exit->timed_out ? (long long)p->deadline_ms / 1000 : (long long)exit->code);
     programs_go_on(p, &(struct volume_answer){ .code = exit->code, .why = why, .output = output });
 }

@@ -109,7 +109,7 @@ static int make_missing(int root_fd, const char *path, struct err *err)
     struct stat root;
 
     if (fstat(root_fd, &root) < 0)
-        return err_errno(err, errno, "look at the volume");
+        return err_errno(err, errno, "stat the volume");
     for (size_t len = strcspn(path, "/");; len += 1 + strcspn(path + len + 1, "/")) {
         AUTO(free) char *part = xstrndup(path, len);
         AUTO(close) int fd = -1;
@@ -153,7 +153,7 @@ static int make_target(const char *target, bool folder, struct err *err)
     if (path_mkdirs(parent, 0750, err) < 0)
         return err->code;
     if (folder)
-        return mkdir(target, 0750) < 0 && errno != EEXIST ? err_errno(err, errno, "make folder %s", target) : 0;
+        return mkdir(target, 0750) < 0 && errno != EEXIST ? err_errno(err, errno, "create directory %s", target) : 0;
     AUTO(close) int fd = open(target, O_CREAT | O_WRONLY | O_NOFOLLOW | O_CLOEXEC, 0640);
     return fd < 0 ? err_errno(err, errno, "create %s", target) : 0;
 }
@@ -167,7 +167,7 @@ int volume_subpath_mount(const char *volume, const char *path, const char *targe
     if (open_part(volume, path, &fd, err) < 0)
         return err->code;
     if (fstat(fd, &st) < 0)
-        return err_errno(err, errno, "look at %s", path);
+        return err_errno(err, errno, "stat %s", path);
     if (mount_shows_file(target, &st)) /* The mount of the container's last run is still right. */
         return 0;
     if (mount_point_remove(target, err) < 0 || make_target(target, S_ISDIR(st.st_mode), err) < 0)

@@ -157,7 +157,7 @@ static int remove_mount_points(const struct mount_set *set, struct err *err)
     return err_set(err, removal.err.code, "unmount %s: %s", set->top, removal.err.msg);
 }
 
-/* ---- both ---- */
+/* ---- choosing the unmount method ---- */
 
 static int unmount_tree(const char *top, const char *but, const char *copy_marker, bool external, struct err *err)
 {

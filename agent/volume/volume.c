@@ -126,9 +126,9 @@ static int make_folder(const char *dir, mode_t mode, gid_t gid, struct err *err)
     if (path_mkdirs(parent, 0755, err) < 0)
         return err->code;
     if (mkdir(temporary, 0700) < 0 && errno != EEXIST)
-        return err_errno(err, errno, "make folder %s", temporary);
+        return err_errno(err, errno, "create directory %s", temporary);
     if (chown(temporary, (uid_t)-1, gid) < 0 || chmod(temporary, mode) < 0 || rename(temporary, dir) < 0)
-        return err_errno(err, errno, "make folder %s", dir);
+        return err_errno(err, errno, "create directory %s", dir);
     return 0;
 }
 
@@ -264,7 +264,7 @@ static int volume_prepare(const struct volume_request *req, const struct k8s_vol
     if (!kind)
         return err_set(err, -ENOTSUP, "volumes of this kind are not supported by this node");
     if (!path_is_name(v->name) || !path_is_name(volume_shown_name(req, v)))
-        return err_set(err, -EINVAL, "the name is not a file name");
+        return err_set(err, -EINVAL, "the volume name is not a file name");
     AUTO(free) char *dir = volume_dir_of(req, kind, v);
     if (volume_nfs_of(req, v)) /* The directory is not accessed, because its server may be unreachable. */
         return kind->fill(req, v, dir, err);
@@ -486,7 +486,7 @@ static int program_after(const struct volume_task *t, const struct volume_answer
 {
     switch ((enum volume_program)t->program) {
     case PROGRAM_MAKE:
-        return a->code ? err_set(err, -EIO, "make %s: %s", t->place, a->output) : PROGRAM_READ;
+        return a->code ? err_set(err, -EIO, "create %s: %s", t->place, a->output) : PROGRAM_READ;
     case PROGRAM_READ:
         return a->code ? err_set(err, -EIO, "failed to get disk format of disk %s: it cannot be read: %s: %s",
                                  t->source, a->why, a->output)
@@ -508,7 +508,7 @@ static int program_after(const struct volume_task *t, const struct volume_answer
                        : PROGRAM_MOUNT;
     case PROGRAM_CHECK: /* bit 4: errors are left. From 8 on it could not check, e.g. without a program for this type */
         if (a->code > 128)
-            return err_set(err, -EINTR, "'fsck' of device %s has not come to its end: %s", t->source, a->why);
+            return err_set(err, -EINTR, "'fsck' of device %s did not finish: %s", t->source, a->why);
         return a->code < 8 && a->code & 4
                    ? err_set(err, -EUCLEAN, "'fsck' found errors on device %s but could not correct them: %s",
                              t->source, a->output)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * cri.h - the Container Runtime Interface (runtime.v1) of this machine, for those who ask a node about its containers:
- * kubeadm, crictl, Falco, Datadog.
+ * cri.h - serves the Container Runtime Interface (runtime.v1) to tools that query a node's containers, such as kubeadm,
+ * crictl, Falco and Datadog.
  *
- * It reads what the agent has written down, so it answers alike whether an agent runs or not, and it makes no pods.
+ * The server reads the agent's state files, so it works whether or not the agent is running. It creates no pods.
  */
 #pragma once
 
@@ -15,17 +15,17 @@ struct err;
 struct cri;
 
 struct cri_opts {
-    struct config *config; /* borrowed until cri_free(); what an agent in its run folder was given replaces it */
-    int fd;                /* a listening socket, taken; < 0: one is made at socket */
+    struct config *config; /* borrowed until cri_free(); overridden by the agent with the same run directory */
+    int fd;                /* a listening socket, which the server takes; < 0: it creates one at socket */
     const char *socket;
-    /* Ends a sandbox's containers and its network: path of a program and its arguments, behind which come "stop" or
-     * "remove" and the sandbox's id. NULL-terminated; borrowed until cri_free() */
+    /* This command tears down a sandbox's containers and network. "stop" or "remove" and the sandbox ID are appended
+     * to it. The array is NULL-terminated, and borrowed until cri_free(). */
     const char *const *end_command;
-    /* Nobody has asked for a while, and nothing would be lost with this process. NULL: nobody wants to know. */
+    /* This is called when there has been no request for a while and the process can exit safely. It may be NULL. */
     void (*on_idle)(void *user);
     void *user;
 };
-/* Blocks: start only. */
+/* This function blocks, so call it only at startup. */
 int cri_new(struct loop *loop, const struct cri_opts *opts, struct cri **ret, struct err *err);
-struct cri *cri_free(struct cri *c); /* NULL */
+struct cri *cri_free(struct cri *c); /* Returns NULL. */
 DEFINE_CLEANUP(struct cri *, cri_free)

@@ -22,7 +22,7 @@ struct devices_opts { /* All members are borrowed until devices_free(), except f
 
 /* Reads the checkpoint and opens the sockets. Blocking. */
 int devices_new(struct loop *loop, const struct devices_opts *opts, struct devices **ret, struct err *err);
-struct devices *devices_free(struct devices *d); /* NULL */
+struct devices *devices_free(struct devices *d); /* Returns NULL. */
 DEFINE_CLEANUP(struct devices *, devices_free)
 
 /* These handle the DRA drivers and the device plugins that register in ROOT/plugins_registry. */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * plugins.h - plugins that register with this node: a socket in ROOT/plugins_registry is asked who it is.
+ * plugins.h - discovers and registers the plugins that create a socket in ROOT/plugins_registry.
  *
- * The protocol is the kubelet's (pluginregistration.Registration), so registrars work as they are. Each type of plugin
- * has a handler, which is told of one that has come, answers whether it is taken, and is told when its socket has
- * gone. A plugin that is refused hears the reason, and is asked again later.
+ * The protocol is the kubelet's (pluginregistration.Registration), so registrars work unchanged. Each plugin type has a
+ * handler, which accepts or rejects a new plugin and is notified when its socket disappears. A rejected plugin receives
+ * the reason, and its registration is retried later.
  */
 #pragma once
 
@@ -16,7 +16,7 @@
 struct loop;
 struct plugins;
 
-struct plugin { /* one socket, for as long as it is there */
+struct plugin { /* A plugin exists for as long as its registration socket does. */
     const char *type, *name;
     const char *endpoint; /* the socket that serves it */
     const char *const *versions;
@@ -25,17 +25,19 @@ struct plugin { /* one socket, for as long as it is there */
 
 struct plugin_handler {
     const char *type; /* "CSIPlugin" */
-    /* -EINVAL: it is not taken, in words. */
+    /* Validates a plugin. To reject it, returns -EINVAL with the reason in err. */
     int (*check)(void *user, const struct plugin *p, struct err *err);
-    /* plugins_answer() is called once for each plugin that has come, unless it goes before. p lives until gone(). */
-    void (*come)(void *user, const struct plugin *p);
-    void (*gone)(void *user, const struct plugin *p); /* also for one that was refused, or is not answered yet */
+    /* The handler calls plugins_finish_registration() once for each added plugin, unless the plugin is removed
+     * first. p is valid until removed(). */
+    void (*added)(void *user, const struct plugin *p);
+    void (*removed)(void *user, const struct plugin *p); /* also called if the registration failed or is pending */
     void *user;
 };
 
-/* handlers: borrowed until plugins_free(). dir: made if it is absent, and watched from now on. */
+/* handlers is borrowed until plugins_free(). dir is created if it is missing, and is then watched. */
 struct plugins *plugins_new(struct loop *loop, const char *dir, const struct plugin_handler *handlers, size_t len);
-struct plugins *plugins_free(struct plugins *p); /* NULL; no handler is told */
+struct plugins *plugins_free(struct plugins *p); /* Returns NULL. No handler is notified. */
 DEFINE_CLEANUP(struct plugins *, plugins_free)
 
-void plugins_answer(const struct plugin *p, const struct err *err); /* err NULL: it is taken */
+/* Accepts the plugin if err is NULL, and otherwise rejects it. */
+void plugins_answer(const struct plugin *p, const struct err *err);

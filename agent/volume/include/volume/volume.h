@@ -109,7 +109,7 @@ void volumes_unused(const char *root_dir, struct volume_tasks *ret);
 
 struct volume_answer {
     int code;           /* exit code, 128 + signal, or VOLUME_NOT_RUN */
-    const char *why;    /* "exit status 32", "no answer in 120 s", … */
+    const char *why;    /* "exit status 32", "timed out after 120 s", … */
     const char *output; /* both streams */
 };
 enum { VOLUME_NOT_RUN = 127 };
