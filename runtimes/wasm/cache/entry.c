@@ -150,7 +150,7 @@ int entry_load(const struct cache_settings *s, const char *key, struct entry *re
     if (fstat(fd, &st) < 0)
         return err_errno(err, errno, "stat %s", path);
     if (!S_ISREG(st.st_mode) || st.st_uid != geteuid() || (uint64_t)st.st_size != record.size_bytes)
-        return broken(err, "the file of the compiled code does not match its record");
+        return broken(err, "the compiled code has the wrong file type, owner or size");
     rc = entry_hash(fd, digest, err);
     if (rc < 0)
         return rc;

@@ -51,7 +51,7 @@ int description_check(const struct wasm_description *d, const char *engine, enum
     size_t bytes = bytes_of(d->imports.items, d->imports.len) + bytes_of(d->exports.items, d->exports.len);
     if (d->imports.len > LIMIT_WASM_IMPORTS || d->exports.len > LIMIT_WASM_EXPORTS ||
         bytes > 3 * LIMIT_WASM_NAMES_BYTES)
-        return err_set(err, -EBADMSG, "the module has too many imports or exports");
+        return err_set(err, -EBADMSG, "the module's imports and exports exceed the limits");
     if (!str_eq(d->engine, engine))
         return err_set(err, -EBADMSG, "compiled by '%.100s', but the current engine is '%.100s'", d->engine, engine);
     if (wasm_kind_parse(d->kind, ret_kind) < 0)
