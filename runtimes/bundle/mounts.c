@@ -105,9 +105,9 @@ static int mount_check(const struct rt_mount *m, const char *path, bool privileg
     for (size_t i = 0; i < ARRAY_LEN(replaceable); i++)
         in_proc = in_proc && !str_eq(path, replaceable[i]);
     if (str_eq(path, "/"))
-        return refuse_mount(path, "a volume cannot take the place of the image", err);
+        return refuse_mount(path, "a volume cannot replace the container's root", err);
     if (in_proc && !privileged)
-        return refuse_mount(path, "in a container that is not privileged /proc is the kernel's own", err);
+        return refuse_mount(path, "only a privileged container can mount a volume at this path in /proc", err);
     return 0;
 }
 
@@ -121,7 +121,7 @@ static int check_for_other_runtime(const struct rt_mount *m, struct err *err)
     for (size_t i = 0; i < ARRAY_LEN(never_opened); i++)
         opened = opened && !str_eq(path, never_opened[i]);
     return opened ? refuse_mount(
-                        path, "under another runtime than oarsman-run, only a privileged container can replace it", err)
+                        path, "with a runtime other than oarsman-run, only a privileged container can replace it", err)
                   : 0;
 }
 
@@ -364,7 +364,7 @@ static int hang_outermost(const char *dir, struct own_mount *m, int users_fd, st
         return err->code;
     AUTO(close) int fd = open(path, folder ? O_PATH | O_CLOEXEC : O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0)
-        return err_errno(err, errno, "make %s", path);
+        return err_errno(err, errno, "create %s", path);
     if (hang(m, fd, users_fd, err) < 0)
         return err->code;
     m->mount.host_path = path;
@@ -419,7 +419,7 @@ static int mount_prepare_one(const char *dir, struct own_mount *m, int users_fd,
     if (users_fd < 0)
         return m->outer ? hang_inside(dir, m, arena, err) : 0;
     if (m->mount.propagation == RT_PROPAGATION_BIDIRECTIONAL)
-        return refuse_mount(m->place, "from a user namespace of the pod's own no mount can reach the node", err);
+        return refuse_mount(m->place, "mounts cannot propagate to the node from a pod's user namespace", err);
     m->outer = NULL;
     if (hang_outermost(dir, m, users_fd, arena, err) < 0)
         return err->code;

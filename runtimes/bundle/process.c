@@ -530,7 +530,7 @@ const char *own_cut_text(enum own_cut cut)
     case OWN_CUT_OOM_SCORE_ADJ:
         return "without CAP_SYS_RESOURCE a container's oom_score_adj cannot be lower than that of this process";
     case OWN_CUT_UNKNOWN_NAMES:
-        return "capabilities of unknown names are left out; a name in \"add\" must not begin with CAP_";
+        return "unknown capabilities are ignored; a name in \"add\" must not begin with CAP_";
     case OWN_CUT_NOFILE:
         return "containers may open fewer files than 524288: the hard limit of this process (ulimit -Hn) is lower";
     case OWN_CUT_ALL:

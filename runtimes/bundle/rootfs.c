@@ -101,7 +101,8 @@ static int open_layers(const struct rt_strings *lowerdirs, struct layers *ret, s
     if (lowerdirs->len == 0)
         return err_set(err, -EINVAL, "the image has no files, so there is nothing in it to run");
     if (lowerdirs->len > LIMIT_IMAGE_LAYERS)
-        return err_set(err, -E2BIG, "the image has %zu layers, %d are possible", lowerdirs->len, LIMIT_IMAGE_LAYERS);
+        return err_set(err, -E2BIG, "the image has %zu layers, but at most %d are supported", lowerdirs->len,
+                       LIMIT_IMAGE_LAYERS);
     for (size_t i = 0; r == 0 && i < lowerdirs->len; i++)
         r = add_layer(ret, lowerdirs->items[i], err);
     return r < 0 ? r : 0;
@@ -401,7 +402,7 @@ int folder_make(int root_fd, const char *path, int *ret_fd, struct err *err)
         free(place);
         place = next;
     }
-    return err_errno(err, ELOOP, "make folder %s", path);
+    return err_errno(err, ELOOP, "create the directory %s", path);
 }
 
 int folder_give(int root_fd, const char *path, const struct rt_ids *users, struct err *err)
@@ -484,7 +485,7 @@ int volumes_add(int root_fd, const struct rt_names *volumes, const struct rt_con
         const char *path = clean_place(volumes->items[i], arena), *real = NULL;
 
         if (!path)
-            return err_set(err, -EINVAL, "the image's volume %s is no place in it", volumes->items[i]);
+            return err_set(err, -EINVAL, "the image's volume %s contains \"..\" or is too long", volumes->items[i]);
         if (!*path || path_is_within(path, "/dev") || path_is_within(path, "/proc") || path_is_within(path, "/sys") ||
             pod_mounts_at(ret, path, arena))
             continue;

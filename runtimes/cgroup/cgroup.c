@@ -31,11 +31,11 @@
 int cgroup_path_check(const char *path, struct err *err)
 {
     if (str_empty(path) || path[0] != '/' || path[1] == '\0' || strlen(path) >= LIMIT_PATH_BYTES)
-        return err_set(err, -EINVAL, "cgroup path \"%.100s\": must be absolute and name a group", path ? path : "");
+        return err_set(err, -EINVAL, "cgroup path \"%.100s\": must be absolute and name a cgroup", path ? path : "");
     AUTO(strv_free) char **parts = strv_split(path + 1, '/');
     for (size_t i = 0; i < strv_len(parts); i++)
         if (!path_is_name(parts[i]))
-            return err_set(err, -EINVAL, "cgroup path \"%.100s\": \"%.50s\" is not a name", path, parts[i]);
+            return err_set(err, -EINVAL, "cgroup path \"%.100s\": \"%.50s\" is not a valid name", path, parts[i]);
     return 0;
 }
 
@@ -158,7 +158,7 @@ static int drop_one(const struct rt_cgroups *c, const char *path, struct err *er
     AUTO(free) char *file = record_file(c, path);
     effect("cgroup record removal");
     if (unlink(file) < 0 && errno != ENOENT)
-        return err_errno(err, errno, "forget cgroup %s", path);
+        return err_errno(err, errno, "remove the record of cgroup %s", path);
     return 0;
 }
 
@@ -365,7 +365,7 @@ static int make_everywhere(const struct rt_cgroups *c, const char *path, bool is
             effect("cgroup mkdir");
             int r = h->access->make(h, group);
             if (r < 0)
-                return err_errno(err, -r, "make cgroup %s", dir);
+                return err_errno(err, -r, "create cgroup %s", dir);
         }
         if (!is_leaf && c->version->number == 2)
             pass_controllers_on(h, group);

@@ -25,7 +25,7 @@
 
 /* ---- cgroup v2 ---- */
 
-enum { INSNS_PER_RULE = 12, INSNS_AROUND = 16 };
+enum { INSNS_PER_RULE = 12, INSNS_OVERHEAD = 16 };
 
 struct device_program {
     struct bpf_insn *insns;
@@ -83,7 +83,7 @@ static bool program_add_rule(struct device_program *p, const struct rt_device_ru
 /* The last matching rule wins, so the rules are tested in reverse order. */
 static struct device_program compile_device_rules(const struct rt_device_rule *rules, size_t len)
 {
-    struct device_program p = { .insns = xcalloc(len * INSNS_PER_RULE + INSNS_AROUND, sizeof(*p.insns)) };
+    struct device_program p = { .insns = xcalloc(len * INSNS_PER_RULE + INSNS_OVERHEAD, sizeof(*p.insns)) };
 
     program_add(&p, BPF_LDX | BPF_MEM | BPF_W, BPF_REG_2, BPF_REG_1, offsetof(struct bpf_cgroup_dev_ctx, access_type),
                 0);
@@ -179,14 +179,14 @@ static int inherit_cpuset(const struct cgroup_hierarchy *h, const char *cgroup, 
 
 int cgroup_create_in_hierarchy(const struct cgroup_hierarchy *h, const char *cgroup, struct err *err)
 {
-    const bool sets = h->controllers & CGROUP_CPUSET;
+    const bool is_cpuset = h->controllers & CGROUP_CPUSET;
     int r;
 
     effect("cgroup mkdir");
     r = cgroup_files_access.make(h, cgroup);
-    if (r == 0 && sets)
+    if (r == 0 && is_cpuset)
         r = inherit_cpuset(h, cgroup, "cpuset.cpus", false);
-    if (r == 0 && sets)
+    if (r == 0 && is_cpuset)
         r = inherit_cpuset(h, cgroup, "cpuset.mems", true);
     return r < 0 ? err_errno(err, -r, "create cgroup %s%s", h->mount, cgroup) : 0;
 }

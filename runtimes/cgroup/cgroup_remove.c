@@ -228,7 +228,7 @@ static int repeat(const struct rt_cgroups *c, const char *path, int64_t timeout_
             return err_errno(err, -r, "remove cgroup %s", path);
         blocked_rounds = us == PAUSE_MAX_US && members_are_blocked(c, path) ? blocked_rounds + 1 : 0;
         if (clock_boot_ms() >= end_ms || blocked_rounds >= BLOCKED_ROUNDS_MAX)
-            return err_set(err, -ETIMEDOUT, "cgroup %s: processes in it do not end", path);
+            return err_set(err, -ETIMEDOUT, "cgroup %s: timed out waiting for its processes to exit", path);
         (void)clock_nanosleep(CLOCK_MONOTONIC, 0, &(struct timespec){ .tv_nsec = us * 1000 }, NULL);
         us = us * 2 > PAUSE_MAX_US ? PAUSE_MAX_US : us * 2;
     }
@@ -276,7 +276,7 @@ int rt_cgroup_remove(const struct rt_cgroups *c, const char *path, int64_t timeo
         r = rt_cgroup_check(c, path, NULL);
         if (r < 0)
             return r == -ENOENT ? 0 : err_errno(err, -r, "look up cgroup %s", path);
-        return err_set(err, -EPERM, "cgroup %s was not made by this node agent: it is left alone", path);
+        return err_set(err, -EPERM, "refusing to remove cgroup %s: it was not created by this node agent", path);
     }
     return rt_cgroup_remove_recorded(c, path, timeout_ms, err);
 }

@@ -33,7 +33,7 @@ enum rt_container_state container_state(const struct container *c)
     if (!r->made)
         return RT_CONTAINER_NONE;
     if (r->refused)
-        return c->start_asked || r->starting_wall_ns ? RT_CONTAINER_EXITED : RT_CONTAINER_CREATED;
+        return c->start_requested || r->starting_wall_ns ? RT_CONTAINER_EXITED : RT_CONTAINER_CREATED;
     if (c->exited)
         return RT_CONTAINER_EXITED;
     return r->started_wall_ns ? RT_CONTAINER_RUNNING : RT_CONTAINER_CREATED;
@@ -50,7 +50,7 @@ const struct rt_method *container_method(const struct container *c)
 }
 
 /* Fills in the exit status, with the reasons that the Kubernetes API uses. */
-static void container_show_end(const struct container *c, struct rt_container *v)
+static void container_show_exit(const struct container *c, struct rt_container *v)
 {
     if (!v->started_wall_ns && !c->record.refused) /* The container exited before the runtime reported its start. */
         v->started_wall_ns = c->record.starting_wall_ns;
@@ -64,7 +64,7 @@ static void container_show_end(const struct container *c, struct rt_container *v
         v->reason = "StartError";
         v->message = c->record.refused;
         v->finished_wall_ns = c->record.starting_wall_ns;
-    } else if (c->ended_unseen) {
+    } else if (c->exit_unknown) {
         v->exit_code = EXIT_UNKNOWN;
         v->reason = "ContainerStatusUnknown";
         v->message = "The container ended while its supervisor was dead: its exit code is not known";
@@ -87,7 +87,7 @@ struct rt_container container_show(const struct container *c)
     if (c->exited)
         v.pid = 0;
     if (v.state == RT_CONTAINER_EXITED)
-        container_show_end(c, &v);
+        container_show_exit(c, &v);
     return v;
 }
 
@@ -135,7 +135,7 @@ struct background { /* This job owns copies of its inputs, because nothing waits
     bool *retry;                 /* the step's flag in container->retries */
     int result;
     struct rt_cgroups *cgroups;
-    char *group, **files;
+    char *cgroup, **files;
     pid_t pid;
 };
 
@@ -159,17 +159,17 @@ static void background_done(struct worker_job *job)
     }
     list_remove(&b->node);
     strv_free(b->files);
-    free(b->group);
+    free(b->cgroup);
     free(b);
 }
 
 /* After a timeout, the container's removal repeats the kill. */
-static void kill_group(struct worker_job *job)
+static void background_kill_cgroup(struct worker_job *job)
 {
     struct background *b = container_of(job, struct background, job);
 
     effect("kill group");
-    b->result = rt_cgroup_kill(b->cgroups, b->group, KILL_TIMEOUT_MS, NULL);
+    b->result = rt_cgroup_kill(b->cgroups, b->cgroup, KILL_TIMEOUT_MS, NULL);
 }
 
 void container_kill_cgroup(struct container *c)
@@ -180,8 +180,8 @@ void container_kill_cgroup(struct container *c)
         return;
     b = background_new(c, &c->retries.kill_cgroup);
     b->cgroups = c->s->cgroups;
-    b->group = xstrdup(c->record.cgroup_path);
-    worker_submit(c->s->loop, WORKER_RUNTIME, &b->job, kill_group, background_done);
+    b->cgroup = xstrdup(c->record.cgroup_path);
+    worker_submit(c->s->loop, WORKER_RUNTIME, &b->job, background_kill_cgroup, background_done);
 }
 
 static void move_process(struct worker_job *job)
@@ -222,16 +222,16 @@ static void container_on_kill_timer(struct loop_timer *t)
 
 void container_chown_pipes(const struct container *c, pid_t pid)
 {
-    const struct rt_sandbox_place *place = rt_sandboxes_place(c->s->sandboxes, c->record.sandbox_id);
+    const struct rt_sandbox_place *sandbox = rt_sandboxes_place(c->s->sandboxes, c->record.sandbox_id);
     const struct rt_user *user = c->record.user;
 
-    for (int fd = 0; fd < 3 && place && place->users.len && user; fd++) {
+    for (int fd = 0; fd < 3 && sandbox && sandbox->users.len && user; fd++) {
         char path[64];
         struct stat st;
 
         (void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int)pid, fd);
         if (stat(path, &st) == 0 && S_ISFIFO(st.st_mode))
-            (void)!chown(path, place->users.first + (uid_t)user->uid, place->users.first + (gid_t)user->gid);
+            (void)!chown(path, sandbox->users.first + (uid_t)user->uid, sandbox->users.first + (gid_t)user->gid);
     }
 }
 
@@ -308,7 +308,7 @@ static void container_init(void *object)
     loop_timer_init(&c->kill_timer, c->s->loop, "container kill", container_on_kill_timer);
 }
 
-static void container_leave(void *object)
+static void container_unwatch(void *object)
 {
     struct container *c = object;
     struct background *b;
@@ -339,7 +339,7 @@ static int container_adopt(void *object, struct err *err)
 
     (void)err;
     if (!str_eq(r->boot_id, clock_boot_id())) { /* The record is not on a tmpfs, and has survived a reboot. */
-        c->exited = c->ended_unseen = r->made && !r->refused;
+        c->exited = c->exit_unknown = r->made && !r->refused;
         c->finished_wall_ns = r->lost_wall_ns ? r->lost_wall_ns : r->started_wall_ns;
         return 0;
     }
@@ -353,7 +353,7 @@ static int container_adopt(void *object, struct err *err)
     if (c->retries.report_log_error)
         container_retry_later(c);
     if (r->lost_wall_ns) {
-        c->exited = c->ended_unseen = true;
+        c->exited = c->exit_unknown = true;
         c->finished_wall_ns = r->lost_wall_ns;
         return 0;
     }
@@ -363,7 +363,7 @@ static int container_adopt(void *object, struct err *err)
 
 const struct rt_kind container_kind = {
     .name = "container",
-    .folder_effect = "bundle folder",
+    .dir_effect = "bundle folder",
     .record_effect = "container record",
     .create_reason = "CreateContainerError",
     .object_bytes = sizeof(struct container),
@@ -371,19 +371,19 @@ const struct rt_kind container_kind = {
     .operation_bytes = sizeof(struct container_operation),
     .record_type = &container_record_type,
     .record_version = 1,
-    .folder_mode = 0700,
+    .dir_mode = 0700,
     .identity = container_identity,
     .pod_uid = container_pod_uid,
     .before = container_comes_before,
     .init = container_init,
-    .leave = container_leave,
+    .unwatch = container_unwatch,
     .done = container_done,
     .adopt = container_adopt,
     .clean = container_clean,
     .copy = container_copy_config,
     .describe = container_describe,
-    .make = container_build,
-    .unmake = container_unmake,
+    .create = container_build,
+    .destroy = container_destroy,
     .view = container_view,
 };
 
@@ -433,13 +433,13 @@ static void start_failed(struct rt_operation *o)
 {
     struct container *c = o->object;
 
-    c->record.refused = str_or(arena_strdup(c->object.arena, o->err.msg), "the runtime would not start it");
+    c->record.refused = str_or(arena_strdup(c->object.arena, o->err.msg), "the runtime failed to start the container");
     container_kill(c);
     container_save(c);
     start_refuse(o);
 }
 
-static void start_ask_run(struct rt_operation *op)
+static void start_query_runtime(struct rt_operation *op)
 {
     struct container_operation *o = container_of(op, struct container_operation, op);
     const struct container *c = o->op.object;
@@ -471,7 +471,7 @@ static void start_done(struct container_operation *o, const struct err *err)
     }
     err_copy(&o->op.err, err);
     if (o->begun_before)
-        rt_operation_worker(&o->op, WORKER_RUNTIME, start_ask_run, start_evaluate);
+        rt_operation_worker(&o->op, WORKER_RUNTIME, start_query_runtime, start_evaluate);
     else
         start_evaluate(&o->op);
 }
@@ -524,7 +524,7 @@ static void start_run(struct rt_operation *o)
         (void)err_set(&o->err, -ENOENT, "no such container");
         start_end(o);
     } else if (c->record.refused) {
-        c->start_asked = true;
+        c->start_requested = true;
         if (!c->record.starting_wall_ns) {
             c->record.starting_wall_ns = clock_wall_ns();
             container_save(c);
@@ -533,7 +533,7 @@ static void start_run(struct rt_operation *o)
     } else if (c->record.started_wall_ns) {
         rt_operation_end(o);
     } else if (c->exited) {
-        (void)err_set(&o->err, -ESRCH, "the container has ended before it was started");
+        (void)err_set(&o->err, -ESRCH, "the container exited before it was started");
         start_end(o);
     } else if (start_begin(container_of(o, struct container_operation, op)) < 0) {
         start_end(o);
@@ -547,7 +547,7 @@ struct rt_op *container_start_call(struct rt_containers *cs, const char *id, con
 
 /* ---- stop ---- */
 
-static void stop_ask(struct container *c, int64_t grace_ms)
+static void stop_with_grace_period(struct container *c, int64_t grace_ms)
 {
     int64_t now_ms = clock_boot_ms();
     int signum = SIGTERM;
@@ -579,7 +579,8 @@ static void stop_run(struct rt_operation *o)
         rt_operation_end(o);
         return;
     }
-    stop_ask(c, c->record.started_wall_ns ? container_of(o, struct container_operation, op)->grace_ms : 0);
+    stop_with_grace_period(c,
+                           c->record.started_wall_ns ? container_of(o, struct container_operation, op)->grace_ms : 0);
     container_wait_for_exit(o, rt_operation_end);
     rt_task_give_turn(&o->task);
 }

@@ -113,14 +113,15 @@ static int read_start_time(int64_t pid, uint64_t *ret_ticks, struct err *err)
     return r < 0 && r != -ESRCH ? err_errno(err, -r, "read the start time of process %lld", (long long)pid) : 0;
 }
 
-static int keep_result(struct container *c, const char *program, const struct monitor_result *result, struct err *err)
+static int record_monitor_result(struct container *c, const char *program, const struct monitor_result *result,
+                                 struct err *err)
 {
     struct container_record *r = &c->record;
 
     r->made = true;
     if (result->pid < 0) {
-        r->refused =
-            str_or(runtime_command_refusal(c->object.arena, program, result->message), "the runtime refused it");
+        r->refused = str_or(runtime_command_refusal(c->object.arena, program, result->message),
+                            "the runtime refused the container");
         return 0;
     }
     r->pid = result->pid;
@@ -142,7 +143,7 @@ static void create_on_monitor(struct monitor_launch *l, const struct monitor_res
         rt_create_fail(&o->op);
         return;
     }
-    if (keep_result(c, o->bundle.program, result, &o->op.err) < 0 || rt_object_save(c, &o->op.err) < 0) {
+    if (record_monitor_result(c, o->bundle.program, result, &o->op.err) < 0 || rt_object_save(c, &o->op.err) < 0) {
         c->record.made = false;
         rt_create_fail(&o->op);
         return;
@@ -166,22 +167,22 @@ static void create_launch(struct container_operation *o)
 
 /* ---- the bundle ---- */
 
-static int make_log_dir(const char *log_path, struct err *err)
+static int create_container_log_dir(const char *log_path, struct err *err)
 {
     effect("log folder");
     return path_mkdirs_parent(log_path, 0755, err);
 }
 
-static void make_bundle_run(struct rt_operation *op)
+static void write_bundle_run(struct rt_operation *op)
 {
     struct container_operation *o = container_of(op, struct container_operation, op);
     const struct container *c = o->op.object;
 
-    if (make_log_dir(c->record.log_path, &o->op.err) == 0)
+    if (create_container_log_dir(c->record.log_path, &o->op.err) == 0)
         (void)o->bundler->make(&o->bundle, &o->op.err);
 }
 
-static void make_bundle_done(struct rt_operation *op)
+static void write_bundle_done(struct rt_operation *op)
 {
     struct container_operation *o = container_of(op, struct container_operation, op);
     struct container *c = o->op.object;
@@ -201,9 +202,9 @@ static void make_bundle_done(struct rt_operation *op)
     }
 }
 
-static void make_bundle_attach(struct rt_operation *op)
+static void write_bundle_attach(struct rt_operation *op)
 {
-    container_attach_external(container_of(op, struct container_operation, op), make_bundle_done);
+    container_attach_external(container_of(op, struct container_operation, op), write_bundle_done);
 }
 
 static void create_abandon(struct container_operation *o)
@@ -252,12 +253,12 @@ static void write_bundle(struct rt_operation *op)
         create_abandon(o);
         return;
     }
-    rt_operation_worker(op, WORKER_RUNTIME, make_bundle_run, make_bundle_attach);
+    rt_operation_worker(op, WORKER_RUNTIME, write_bundle_run, write_bundle_attach);
     if (o->bundle.method->monitor == RT_MONITOR_LAUNCHER) /* create_launch() retries a failed spawn and reports it. */
         (void)monitor_spawn(&o->launch, op->object, &o->bundle, o->monitor, &ignored);
 }
 
-static void make_bundle(struct rt_operation *op)
+static void relabel_and_write_bundle(struct rt_operation *op)
 {
     container_relabel(container_of(op, struct container_operation, op), write_bundle);
 }
@@ -339,14 +340,14 @@ static void create_on_ready(struct rt_bundle *b, const struct err *err)
     o->op.task.early = NULL;
     rt_task_wait_end(&o->op.task);
     if (!err) {
-        make_bundle(&o->op);
+        relabel_and_write_bundle(&o->op);
         return;
     }
     err_copy(&o->op.err, err);
     create_abandon(o);
 }
 
-static void create_give_up(struct rt_task *t)
+static void create_on_cancel(struct rt_task *t)
 {
     struct container_operation *o = container_of(t, struct container_operation, op.task);
 
@@ -388,12 +389,12 @@ void container_build(struct rt_operation *op)
     } else if (code == RT_BUNDLE_NEEDS_LAYERS) {
         rt_operation_worker(op, WORKER_RUNTIME, mount_layers_run, mount_layers_done);
     } else if (!o->bundle.runtime) {
-        rt_operation_worker(op, WORKER_RUNTIME, inspect_run, make_bundle);
+        rt_operation_worker(op, WORKER_RUNTIME, inspect_run, relabel_and_write_bundle);
     } else if (o->bundler->await) {
-        op->task.early = create_give_up;
+        op->task.early = create_on_cancel;
         rt_task_wait_begin(&op->task, "compiling WebAssembly");
         o->bundler->await(o->bundler->user, &o->bundle, create_on_ready);
     } else {
-        make_bundle(&o->op);
+        relabel_and_write_bundle(&o->op);
     }
 }

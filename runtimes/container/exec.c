@@ -42,7 +42,7 @@ struct console {
 };
 
 /* Returns true if the runtime can send the terminal without detaching from the command. runc cannot. Pure. */
-static bool console_is_known_to(const char *runtime)
+static bool runtime_supports_console(const char *runtime)
 {
     return str_has_suffix(runtime, "/crun") || str_has_suffix(runtime, "/oarsman-run");
 }
@@ -98,7 +98,7 @@ static int console_listen(struct console *c, struct loop *loop, const char *dir,
     (void)unlinkat(c->dir_fd, c->name, 0); /* An earlier agent may have left a socket of this name. */
     if (c->fd < 0 || c->dir_fd < 0 || bind(c->fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
         listen(c->fd, 1) < 0 || loop_fd_start(&c->source, c->fd, LOOP_READ) < 0) {
-        (void)err_errno(err, errno, "a socket for the terminal in %s", dir);
+        (void)err_errno(err, errno, "create the console socket in %s", dir);
         console_done(c);
         return err ? err->code : -EIO;
     }
@@ -179,7 +179,7 @@ static void exec_command_done(struct exec_command *x)
 }
 
 /* A command with a terminal gets TERM=xterm, which replaces the container's own value. */
-static void name_terminal(struct exec_process *p, struct arena *arena)
+static void exec_enable_terminal(struct exec_process *p, struct arena *arena)
 {
     const char **env = arena_alloc(arena, (p->env.len + 1) * sizeof(*env));
     size_t len = 0;
@@ -210,7 +210,7 @@ static int exec_describe(struct exec_command *x, const struct container *c, bool
     bundle.process.args.len = strv_len(x->command);
     bundle.process.terminal = false;
     if (terminal)
-        name_terminal(&bundle.process, arena);
+        exec_enable_terminal(&bundle.process, arena);
     buf_clear(&text);
     r = json_encode(&exec_process_type, &bundle.process, &text);
     x->log_fd = memfd_create("log", MFD_CLOEXEC);
@@ -273,14 +273,14 @@ static int exec_launch(struct exec_command *x, const struct container *c, const 
     /* The runtime passes only descriptors 0 to 2 to the command. */
     struct proc_fd all[8] = { { x->log_fd, 3 }, { x->process_fd, 4 } };
     AUTO(free) char *socket = x->console ? xasprintf("--console-socket=/proc/self/fd/5/%s", x->console->name) : NULL;
-    const char *const words[] = { "--log-format=json",   "exec", "--process=/proc/self/fd/4", str_or(socket, x->id),
-                                  socket ? x->id : NULL, NULL };
+    const char *const args[] = { "--log-format=json",   "exec", "--process=/proc/self/fd/4", str_or(socket, x->id),
+                                 socket ? x->id : NULL, NULL };
     AUTO(strv_free)
-    char **argv = through_launcher(x->s, runtime_command_line(x->s, c->record.runtime, "--log=/proc/self/fd/3", words));
+    char **argv = through_launcher(x->s, runtime_command_line(x->s, c->record.runtime, "--log=/proc/self/fd/3", args));
     /* Older releases ran crun without a cgroup manager, so its exec has to start in the container's cgroups. */
-    AUTO(strv_free) char **groups = c->record.joins ? strv_split(c->record.joins, ':') : NULL;
+    AUTO(strv_free) char **cgroups = c->record.joins ? strv_split(c->record.joins, ':') : NULL;
     struct proc_spec spec = { .path = argv[0],
-                              .cgroup_procs = (const char *const *)groups,
+                              .cgroup_procs = (const char *const *)cgroups,
                               .argv = (const char *const *)argv,
                               .fds = all,
                               .fds_len = 2 + fds_len + (x->console != NULL),
@@ -313,7 +313,7 @@ static int exec_command_start(struct exec_command *x, const struct proc_fd *fds,
     return r < 0 ? r : exec_launch(x, c, fds, fds_len, terminal, opts, err);
 }
 
-static int exec_command_verdict(const struct exec_command *x, const struct proc_exit *exit, struct err *err)
+static int exec_command_error(const struct exec_command *x, const struct proc_exit *exit, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(4 * MESSAGE_BYTES);
     struct runtime_log_line line;
@@ -395,7 +395,7 @@ static void exec_sync_on_exit(struct proc *p, const struct proc_exit *exit)
     AUTO(buf_done) struct buf output = BUF_TEXT;
     struct err err = ERR_INIT;
 
-    (void)exec_command_verdict(&e->x, exit, &err);
+    (void)exec_command_error(&e->x, exit, &err);
     buf_add(&output, p->out.data, p->out.len);
     buf_add(&output, p->error_out.data, p->error_out.len);
     rt_task_end(&e->task, &err,
@@ -459,7 +459,7 @@ struct exec {
     bool running, reported; /* The command is running; its start has been reported. */
 };
 
-static void exec_free_if_over(struct exec *e)
+static void exec_free_if_done(struct exec *e)
 {
     if (e->running || !e->reported)
         return;
@@ -473,7 +473,7 @@ static void exec_on_reported(struct rt_task *t)
     struct exec *e = container_of(t, struct exec, task);
 
     e->reported = true;
-    exec_free_if_over(e);
+    exec_free_if_done(e);
 }
 
 /* Completes the start. terminal is -1 if the command exited before it had a terminal; its exit is reported next. */
@@ -498,7 +498,7 @@ static void exec_end(struct exec *e, int exit_code, const struct err *err)
     e->running = false;
     if (e->exited)
         e->exited(e->user, exit_code, err->code ? err : NULL);
-    exec_free_if_over(e);
+    exec_free_if_done(e);
 }
 
 /* The terminal in the container echoes and edits lines, so the agent's terminal must pass all bytes unchanged. */
@@ -520,7 +520,7 @@ static void exec_on_exit(struct proc *p, const struct proc_exit *exit)
     if (e->timed_out)
         (void)err_set(&err, -ETIMEDOUT, "command timed out");
     else
-        (void)exec_command_verdict(&e->x, exit, &err);
+        (void)exec_command_error(&e->x, exit, &err);
     exec_end(e, exit->code, &err);
 }
 
@@ -608,7 +608,7 @@ static void exec_run(struct rt_task *t)
     const struct proc_opts opts = { .deadline_ms = 0 };
     struct err err = ERR_INIT;
     const struct container *c = map_get(&e->x.s->objects.by_id, e->x.id);
-    bool console = e->tty && c && console_is_known_to(c->record.runtime);
+    bool console = e->tty && c && runtime_supports_console(c->record.runtime);
     int r = console ? console_listen(&e->console, e->x.s->loop, c->object.dir, exec_on_terminal, &err)
                     : open_streams(e, &s, theirs, &err);
 

@@ -111,7 +111,7 @@ static void external_on_released(struct isolated *child, const struct isolated_r
 
     if (r->err) {
         err_copy(&o->op.err, r->err);
-        o->op.unmade(&o->op);
+        o->op.destroyed(&o->op);
     } else {
         o->after_child(&o->op);
     }

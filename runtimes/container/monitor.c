@@ -118,9 +118,9 @@ static int monitor_parse_line(struct monitor_launch *l, struct arena *a, struct 
         return err_set(err, -EIO, "the container's supervisor failed with exit code %d: %s", l->exit.code,
                        l->proc.error_out.len > 0 ? runtime_command_message(l->proc.error_out.data) : "no message");
     if (l->line.len == 0)
-        return err_set(err, -EIO, "the container's supervisor ended without a message");
+        return err_set(err, -EIO, "the container's supervisor exited without a message");
     if (json_decode(&monitor_line_type, l->line.data, l->line.len, NULL, a, ret, err) < 0)
-        return err_wrap(err, "conmon's answer");
+        return err_wrap(err, "parse the response of the container's supervisor");
     /* A shortage on the machine fails only this attempt, whereas a refusal is the container's result. */
     return ret->retry ? err_set(err, -EAGAIN, "%s", str_or(ret->message, "the runtime gave no reason")) : 0;
 }
@@ -133,7 +133,7 @@ static void monitor_finish(struct monitor_launch *l)
     struct err err = ERR_INIT;
     monitor_fn fn = l->fn;
 
-    if (!fn || !l->exited || !l->answered)
+    if (!fn || !l->exited || !l->responded)
         return;
     if (monitor_parse_line(l, a, &line, &err) == 0 && read_pid(l->pid_path, &result.conmon_pid, &err) == 0) {
         result.pid = line.data > 0 ? line.data : -1;
@@ -149,8 +149,8 @@ static void monitor_finish(struct monitor_launch *l)
 static void monitor_on_sync(struct loop_fd *f, int events)
 {
     struct monitor_launch *l = container_of(f, struct monitor_launch, sync);
-    char *room = buf_reserve(&l->line, 4096);
-    ssize_t n = room ? read(l->sync_fd, room, 4096) : 0;
+    char *space = buf_reserve(&l->line, 4096);
+    ssize_t n = space ? read(l->sync_fd, space, 4096) : 0;
 
     (void)events;
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
@@ -160,7 +160,7 @@ static void monitor_on_sync(struct loop_fd *f, int events)
     if (n > 0 && l->line.data[l->line.len - 1] != '\n')
         return;
     loop_fd_stop(&l->sync);
-    l->answered = true;
+    l->responded = true;
     monitor_finish(l);
 }
 
@@ -171,7 +171,7 @@ static void monitor_on_child_exit(struct proc *p, const struct proc_exit *exit)
     l->exited = true;
     l->exit = *exit;
     if (exit->code != 0)
-        l->answered = true; /* A monitor that has failed sends no response. */
+        l->responded = true; /* A monitor that has failed sends no response. */
     monitor_finish(l);
 }
 
@@ -268,11 +268,11 @@ int monitor_reopen_log(const char *dir, struct err *err)
 {
     AUTO(free) char *path = xasprintf("%s/ctl", dir);
     AUTO(close) int fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
-    static const char order[] = "2 0 0\n";
+    static const char request[] = "2 0 0\n";
 
     if (fd < 0)
         return err_errno(err, errno, "%s", path);
-    if (write(fd, order, sizeof(order) - 1) != (ssize_t)sizeof(order) - 1)
+    if (write(fd, request, sizeof(request) - 1) != (ssize_t)sizeof(request) - 1)
         return err_errno(err, errno, "write to %s", path);
     return 0;
 }
@@ -314,7 +314,7 @@ const char *runtime_command_refusal(struct arena *a, const char *program, const 
     return arena_printf(a, "exec %s: %c%s", program, tolower((unsigned char)message[0]), message + (*message != '\0'));
 }
 
-static int explain(const char *verb, const struct proc_exit *exit, struct buf *text, struct err *err)
+static int runtime_command_error(const char *verb, const struct proc_exit *exit, struct buf *text, struct err *err)
 {
     if (exit->timed_out)
         return err_set(err, -ETIMEDOUT, "the runtime's %s took longer than %d s", verb, COMMAND_DEADLINE_MS / 1000);
@@ -343,7 +343,7 @@ static void runtime_command_on_child_exit(struct proc *p, const struct proc_exit
     struct runtime_command *c = container_of(p, struct runtime_command, proc);
     struct err err = ERR_INIT;
 
-    (void)explain(c->verb, exit, &p->error_out, &err);
+    (void)runtime_command_error(c->verb, exit, &p->error_out, &err);
     proc_done(p);
     c->fn(c, err.code ? &err : NULL);
 }

@@ -19,8 +19,8 @@
 #include "rt/log_error.h"
 #include "supervisor.h"
 
-static int unmake_bundle(const struct rt_supervisor *s, const char *id, const char *dir, const char *cgroup_path,
-                         struct err *err)
+static int destroy_bundle(const struct rt_supervisor *s, const char *id, const char *dir, const char *cgroup_path,
+                          struct err *err)
 {
     AUTO(free) char *full_path = cgroup_path ? xasprintf("%s%s", s->cgroup_prefix, cgroup_path) : NULL;
     const struct rt_bundle b = { .id = id, .dir = dir, .cgroup_path = full_path };
@@ -71,7 +71,7 @@ int container_clean(struct rt_objects *all, const char *id, struct err *err)
 {
     const struct rt_supervisor *s = container_of(all, struct rt_supervisor, objects);
     AUTO(free) char *dir = xasprintf("%s/%s", all->dir, id);
-    int r = unmake_bundle(s, id, dir, NULL, err);
+    int r = destroy_bundle(s, id, dir, NULL, err);
 
     return r < 0 ? r : remove_files(s, id, dir, err);
 }
@@ -93,9 +93,9 @@ static void remove_one_done(struct container_operation *o)
     if (o->op.err.code == 0 && o->command_err.code < 0)
         err_copy(&o->op.err, &o->command_err);
     if (o->op.err.code < 0)
-        o->op.unmade(&o->op);
+        o->op.destroyed(&o->op);
     else
-        rt_operation_worker(&o->op, WORKER_RUNTIME, remove_files_run, o->op.unmade);
+        rt_operation_worker(&o->op, WORKER_RUNTIME, remove_files_run, o->op.destroyed);
 }
 
 /* ---- second step: the runtime's state and the bundle, in parallel ---- */
@@ -128,15 +128,15 @@ static void remove_state(struct container_operation *o)
         err_clear(&o->command_err);
 }
 
-static void unmake_bundle_run(struct rt_operation *o)
+static void destroy_bundle_run(struct rt_operation *o)
 {
     const struct container *c = o->object;
 
-    if (unmake_bundle(c->s, c->record.id, c->object.dir, c->record.cgroup_path, &o->err) < 0)
+    if (destroy_bundle(c->s, c->record.id, c->object.dir, c->record.cgroup_path, &o->err) < 0)
         (void)err_wrap(&o->err, "remove container %s", c->record.id);
 }
 
-static void unmake_bundle_done(struct rt_operation *op)
+static void destroy_bundle_done(struct rt_operation *op)
 {
     remove_one_done(container_of(op, struct container_operation, op));
 }
@@ -147,14 +147,14 @@ static void remove_in_parallel(struct rt_operation *op)
     struct container *c = op->object;
 
     if (op->err.code < 0) {
-        op->unmade(op);
+        op->destroyed(op);
         return;
     }
     c->retries.save = c->retries.write_exit_file = false; /* A retry would recreate a file that is being removed. */
     err_clear(&o->command_err);
     o->pending = 1;
     remove_state(o);
-    rt_operation_worker(op, WORKER_DISK, unmake_bundle_run, unmake_bundle_done);
+    rt_operation_worker(op, WORKER_DISK, destroy_bundle_run, destroy_bundle_done);
 }
 
 static void remove_parts(struct rt_operation *op)
@@ -164,7 +164,7 @@ static void remove_parts(struct rt_operation *op)
 
 /* ---- first step: the processes ---- */
 
-void container_unmake(struct rt_operation *o)
+void container_destroy(struct rt_operation *o)
 {
     struct container *c = o->object;
 

@@ -36,7 +36,7 @@ static int attach_connect(const char *dir, bool with_input, int *ret_fd, struct 
         return err_errno(err, errno, "bind the attach socket");
     (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/attach", dir_fd);
     if (dir_fd < 0 || fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0)
-        return err_errno(err, errno, "the container's supervisor does not answer");
+        return err_errno(err, errno, "connect to the container's supervisor");
     *ret_fd = TAKE_FD(fd);
     return 0;
 }
@@ -97,8 +97,8 @@ static void attach_run_without_input(struct rt_operation *o)
 
 struct rt_op *attach_call(struct rt_containers *cs, const char *id, bool with_input, const struct rt_call *call)
 {
-    return rt_operation_start_beside(&supervisor_of(cs)->objects, id, call,
-                                     with_input ? attach_run_with_input : attach_run_without_input);
+    return rt_operation_start_concurrent(&supervisor_of(cs)->objects, id, call,
+                                         with_input ? attach_run_with_input : attach_run_without_input);
 }
 
 /* A supervisor reaps the container's process before it closes its attach sockets. */
@@ -116,7 +116,7 @@ bool container_is_running(struct rt_containers *cs, const char *id)
  * sandbox's network namespace, and the event loop connects it.
  */
 
-enum { CONNECT_BOUND_MS = 30 * 1000 };
+enum { CONNECT_TIMEOUT_MS = 30 * 1000 };
 
 struct dial {
     struct rt_task task; /* first */
@@ -221,13 +221,13 @@ static void dial_begin(struct dial *d)
 static void dial_run(struct rt_task *t)
 {
     struct dial *d = container_of(t, struct dial, task);
-    const struct rt_sandbox_place *place = rt_sandboxes_place(d->s->sandboxes, d->sandbox_id);
+    const struct rt_sandbox_place *sandbox = rt_sandboxes_place(d->s->sandboxes, d->sandbox_id);
     struct err err = ERR_INIT;
 
-    if (!place || place->state != RT_SANDBOX_READY)
+    if (!sandbox || sandbox->state != RT_SANDBOX_READY)
         (void)err_set(&err, -ENOENT, "sandbox %s is not running", d->sandbox_id);
-    else if (place->net_ns && (d->netns_fd = open(place->net_ns, O_RDONLY | O_CLOEXEC)) < 0)
-        (void)err_errno(&err, errno, "%s", place->net_ns);
+    else if (sandbox->net_ns && (d->netns_fd = open(sandbox->net_ns, O_RDONLY | O_CLOEXEC)) < 0)
+        (void)err_errno(&err, errno, "%s", sandbox->net_ns);
     if (err.code)
         rt_task_end(t, &err, NULL);
     else
@@ -239,7 +239,7 @@ struct rt_op *port_forward_call(struct rt_containers *cs, const char *sandbox_id
 {
     struct dial *d = NEW(struct dial);
     struct rt_supervisor *s = supervisor_of(cs);
-    struct rt_op *op = rt_task_init(&d->task, s->loop, call, CONNECT_BOUND_MS, dial_free);
+    struct rt_op *op = rt_task_init(&d->task, s->loop, call, CONNECT_TIMEOUT_MS, dial_free);
 
     d->s = s;
     d->sandbox_id = xstrdup(sandbox_id);

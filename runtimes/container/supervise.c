@@ -31,10 +31,10 @@ struct rt_supervisor *supervisor_of(struct rt_containers *cs)
 
 /* ---- listing ---- */
 
-static void containers_put(void *user, void *thing)
+static void containers_put(void *user, void *item)
 {
     struct rt_supervisor *s = user;
-    struct container *c = thing;
+    struct container *c = item;
     struct rt_container now = container_show(c);
     const struct json_pair boost = { RT_ANNOTATION_BOOST, json_map_get(&now.annotations, RT_ANNOTATION_BOOST) };
 
@@ -69,7 +69,7 @@ static bool refuse_unless_alive(struct rt_operation *o)
 {
     if (o->object && container_is_alive(o->object))
         return false;
-    (void)err_set(&o->err, -ENOENT, "no such container, or it has ended");
+    (void)err_set(&o->err, -ENOENT, "no such container, or it has exited");
     rt_operation_end(o);
     return true;
 }
@@ -266,7 +266,7 @@ int rt_supervisor_new(struct loop *loop, const struct rt_supervise_config *confi
 
 int rt_supervisor_look(struct rt_supervisor *s, struct err *err)
 {
-    return rt_objects_look(&s->objects, err);
+    return rt_objects_reload(&s->objects, err);
 }
 
 struct rt_supervisor *rt_supervisor_free(struct rt_supervisor *s)
@@ -341,7 +341,7 @@ void exits_report_log_error(struct container *c)
 }
 
 /* Resumes an operation that has waited for the exit. */
-static void exits_go_on(struct rt_task *t)
+static void exits_resume_operation(struct rt_task *t)
 {
     struct rt_operation *o = container_of(t, struct rt_operation, task);
 
@@ -369,16 +369,16 @@ static void exits_ended(struct container *c, bool quiet)
         exits_report(c, RT_EVENT_CONTAINER_EXITED, NULL);
     }
     list_each(t, &c->for_exit, struct rt_task, node)
-        rt_task_later(t, exits_go_on);
+        rt_task_later(t, exits_resume_operation);
 }
 
-static void ended_unseen(struct container *c, bool quiet)
+static void exits_ended_without_code(struct container *c, bool quiet)
 {
     if (!c->record.lost_wall_ns) {
         c->record.lost_wall_ns = clock_wall_ns();
         container_save(c);
     }
-    c->ended_unseen = true;
+    c->exit_unknown = true;
     c->finished_wall_ns = c->record.lost_wall_ns;
     exits_ended(c, quiet);
 }
@@ -510,7 +510,7 @@ static int watch_unsupervised(struct container *c, bool quiet)
     if (r == PATH_PRESENT)
         exits_ended(c, quiet);
     else if (r == PATH_ABSENT)
-        ended_unseen(c, quiet);
+        exits_ended_without_code(c, quiet);
     return r < 0 ? r : 0;
 }
 
@@ -550,7 +550,7 @@ static void exits_on_end(struct loop_fd *f, int events)
     (void)events;
     /* A process that nobody reaps stays a zombie, and its pidfd would fire again at once. */
     if (c->supervisor_lost)
-        ended_unseen(c, false);
+        exits_ended_without_code(c, false);
     else
         exits_observe(c, true, false);
 }

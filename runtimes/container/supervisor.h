@@ -86,9 +86,9 @@ struct container {
     int64_t finished_wall_ns;
     bool oom_killed;
     bool supervisor_lost;
-    bool ended_unseen; /* The container has exited, but its exit code is lost. */
-    bool start_asked;  /* Start was called, so a refused container is EXITED. */
-    int watch_fd;      /* pidfd of the monitor, or of the container if the monitor has died; -1: none */
+    bool exit_unknown;    /* The container has exited, but its exit code is lost. */
+    bool start_requested; /* Start was called, so a refused container is EXITED. */
+    int watch_fd;         /* pidfd of the monitor, or of the container if the monitor has died; -1: none */
     struct loop_fd watch;
     int init_fd;          /* pidfd of the container under conmon, which may lose the exit code; -1: none */
     struct list for_exit; /* the operations that wait for the exit */
@@ -155,7 +155,7 @@ struct monitor_launch {
     struct loop_timer deadline;
     int sync_fd;
     struct buf line;
-    bool waits, exited, answered;
+    bool waits, exited, responded;
     struct proc_exit exit;
     char *pid_path; /* NULL: nothing is spawned */
     monitor_fn fn;
@@ -240,7 +240,7 @@ void exits_report_log_error(struct container *c); /* Reports the monitor's log e
 const void *container_copy_config(struct arena *a, const void *config);
 void container_describe(struct rt_objects *all, const void *config, struct arena *a, void *record);
 void container_build(struct rt_operation *o);
-void container_unmake(struct rt_operation *o);
+void container_destroy(struct rt_operation *o);
 int container_clean(struct rt_objects *all, const char *id, struct err *err);
 
 /* ---- supervise.c ---- */

@@ -25,11 +25,11 @@ enum { EXIT_NOT_RUN = 127, SYNC_FD = 3 };
 
 struct command {
     const char *id;
-    struct run_bundle bundle; /* the container's */
+    struct run_bundle bundle; /* the container's bundle */
     struct oci_process process;
     struct run_privileges privileges;
     struct init_cgroup cgroup;
-    int pidfd;      /* of the container's init process */
+    int pidfd;      /* refers to the container's init process */
     int console_fd; /* the socket that receives the terminal; -1: there is no terminal */
     int sync_fd;    /* carries an error message, or is closed by execve */
 };

@@ -196,7 +196,7 @@ static int open_null_device(struct run_rootfs *f, int dir_fd, const char *path, 
     if (fd < 0 || fstat(fd, &st) < 0)
         return err_errno(err, errno, "open /dev/null");
     if (!S_ISCHR(st.st_mode) || st.st_rdev != makedev(1, 3))
-        return err_set(err, -EINVAL, "/dev/null is another device");
+        return err_set(err, -EINVAL, "/dev/null is the wrong device");
     f->null_fd = TAKE_FD(fd);
     return 0;
 }

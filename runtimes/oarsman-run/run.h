@@ -84,7 +84,7 @@ int run_rootfs_enter(const struct run_bundle *b, struct run_rootfs *f, int socke
                      struct err *err);
 /* Opens /dev/pts below root_fd (AT_FDCWD: the caller's root) and follows no symbolic link. Returns as open(2). */
 int run_open_devpts(int root_fd);
-/* Opens a new terminal of the devpts at dir_fd. -EINVAL: it is no devpts. */
+/* Opens a new terminal of the devpts at dir_fd. Returns -EINVAL if that is not a devpts. */
 int run_open_terminal(int dir_fd, int *ret_master, int *ret_slave, struct err *err);
 
 /* ---- devices.c: device nodes ---- */

@@ -98,7 +98,7 @@ static int choose_all(struct oci *oci, struct request *q, struct rt_bundle *b, s
     if (arena_failed(b->arena))
         return err_set(err, -E2BIG, "the container's configuration is too large");
     if (b->pid == RT_NS_TARGET && b->target_pid <= 0)
-        return err_set(err, -EINVAL, "the target container %s does not run",
+        return err_set(err, -EINVAL, "the target container %s is not running",
                        str_or(q->config->security.target_container_id, "?"));
     return 0;
 }
@@ -301,7 +301,7 @@ static int add_cdi_devices(struct request *q, struct arena *a, struct err *err)
     security->supplemental_groups = array_join(a, security->supplemental_groups, security->supplemental_groups_len,
                                                cdi->groups, cdi->groups_len, sizeof(*cdi->groups));
     if (!c->envs || !security->supplemental_groups)
-        return err_set(err, -E2BIG, "CDI devices bring too much");
+        return err_set(err, -E2BIG, "the CDI devices make the container's configuration too large");
     c->envs_len += cdi->envs_len;
     security->supplemental_groups_len += cdi->groups_len;
     q->spec.hooks = cdi->hooks;
@@ -624,7 +624,7 @@ int bundle_make(struct rt_bundle *b, struct err *err)
     /* The runtime goes to the root as the root of the pod, when that is another one. Nobody else gets past the folder:
      * the image may have programs with set-id bits or capabilities. */
     if (users->len && (chown(b->dir, 0, users->first) < 0 || chmod(b->dir, 0710) < 0))
-        return err_errno(err, errno, "open %s to the pod's root", b->dir);
+        return err_errno(err, errno, "give the pod's root user access to %s", b->dir);
     if (has_default_app_armor(q) && app_armor_reload(q->oci->app_armor_parser, q->oci->run_dir, err) < 0)
         return err->code;
     adapt_spec_to_runtime(b, q);

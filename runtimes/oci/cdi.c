@@ -78,7 +78,7 @@ struct cdi_source { /* a file that defines a requested device */
 struct cdi_match {
     struct cdi_source *source; /* NULL: no file defines the device. */
     const struct cdi_device *device;
-    const char *rival; /* the path of another file of the same directory that defines it too */
+    const char *conflict; /* the path of another file of the same directory that defines it too */
 };
 struct cdi_search {
     struct arena *arena;
@@ -98,7 +98,7 @@ static int cdi_read_file(struct cdi_search *f, const char *path, struct err *err
 
     if (file_read(AT_FDCWD, path, &text, err) < 0 || yaml_to_json(path, text.data, text.len, &json, err) != 0 ||
         json_decode(&cdi_file_type, json.data, json.len, NULL, scratch, &file, err) < 0)
-        return err->code ? err_wrap(err, "%s", path) : err_set(err, -EINVAL, "%s: it is empty", path);
+        return err->code ? err_wrap(err, "%s", path) : err_set(err, -EINVAL, "%s: the file is empty", path);
     for (size_t i = 0; i < file.devices.len; i++) {
         AUTO(free) char *name = xasprintf("%s=%s", file.kind, file.devices.items[i].name);
         struct cdi_match *m = map_get(&f->matches, name);
@@ -109,11 +109,11 @@ static int cdi_read_file(struct cdi_search *f, const char *path, struct err *err
         if (!source) {
             source = ARENA_NEW(f->arena, struct cdi_source);
             if (!source || json_copy(&cdi_file_type, &file, 0, f->arena, &copy) < 0)
-                return err_set(err, -E2BIG, "%s: it is too large", path);
+                return err_set(err, -E2BIG, "%s: the file is too large", path);
             *source = (struct cdi_source){ copy, arena_strdup(f->arena, path), f->directory, false };
         }
-        const char *rival = m->source && m->source->directory == f->directory ? m->source->path : NULL;
-        *m = (struct cdi_match){ source, &source->file->devices.items[i], rival };
+        const char *conflict = m->source && m->source->directory == f->directory ? m->source->path : NULL;
+        *m = (struct cdi_match){ source, &source->file->devices.items[i], conflict };
     }
     return 0;
 }
@@ -128,11 +128,11 @@ static int cdi_read_directory(struct cdi_search *f, const char *dir, struct err 
     for (int i = 0; i < len; i++) {
         const char *end = strrchr(names[i]->d_name, '.');
         AUTO(free) char *path = xasprintf("%s/%s", dir, names[i]->d_name);
-        struct err why = ERR_INIT;
+        struct err cause = ERR_INIT;
 
-        if (r == 0 && (str_eq(end, ".json") || str_eq(end, ".yaml")) && cdi_read_file(f, path, &why) < 0) {
-            r = errno_is_transient(why.code) ? err_set(err, why.code, "%s", why.msg) : 0;
-            f->first_error = f->first_error ? f->first_error : xstrdup(why.msg);
+        if (r == 0 && (str_eq(end, ".json") || str_eq(end, ".yaml")) && cdi_read_file(f, path, &cause) < 0) {
+            r = errno_is_transient(cause.code) ? err_set(err, cause.code, "%s", cause.msg) : 0;
+            f->first_error = f->first_error ? f->first_error : xstrdup(cause.msg);
         }
         free(names[i]);
     }
@@ -142,21 +142,21 @@ static int cdi_read_directory(struct cdi_search *f, const char *dir, struct err 
 
 /* ---- edits ---- */
 
-struct editing {
+struct cdi_editor {
     struct arena *arena;
     struct cdi_parts *to;
     size_t envs_cap, mounts_cap, devices_cap, hooks_cap, groups_cap;
 };
 
-static bool cdi_is_one_of(const char *word, const char *const *words)
+static bool cdi_is_one_of(const char *value, const char *const *values)
 {
-    return strv_has((char *const *)(uintptr_t)words, word);
+    return strv_has((char *const *)(uintptr_t)values, value);
 }
 
 /* A tmpfs gets the options that are not mount flags, so the kernel rejects unknown ones. */
 static int edit_mount(const struct cdi_mount *m, struct arena *arena, struct cdi_bind *ret, struct err *err)
 {
-    static const char *const follows[] = { "slave", "rslave", "shared", "rshared", NULL };
+    static const char *const propagating[] = { "slave", "rslave", "shared", "rshared", NULL };
     static const char *const defaults[] = { "defaults",    "rw",         "exec",      "dev",         "suid",
                                             "private",     "rprivate",   "relatime",  "noatime",     "atime",
                                             "strictatime", "nodiratime", "tmpcopyup", "notmpcopyup", NULL };
@@ -179,7 +179,7 @@ static int edit_mount(const struct cdi_mount *m, struct arena *arena, struct cdi
             to->denied |= str_eq(option, "noexec")  ? RT_MOUNT_NOEXEC
                           : str_eq(option, "nodev") ? RT_MOUNT_NODEV
                                                     : RT_MOUNT_NOSUID;
-        } else if (cdi_is_one_of(option, follows)) {
+        } else if (cdi_is_one_of(option, propagating)) {
             to->propagation = RT_PROPAGATION_HOST_TO_CONTAINER;
         } else if (!cdi_is_one_of(option, defaults)) {
             buf_printf(&data, "%s%s", data.len ? "," : "", option);
@@ -242,7 +242,7 @@ static int edit_hook(const struct spec_hook *hook, struct spec_hook *ret, struct
     ((e)->to->list = xgrow((e)->to->list, &(e)->list##_cap, (e)->to->list##_len + 1, sizeof(*(e)->to->list)), \
      &(e)->to->list[(e)->to->list##_len++])
 
-static int edit(struct editing *e, const struct cdi_edits *edits, struct err *err)
+static int cdi_apply_edits(struct cdi_editor *e, const struct cdi_edits *edits, struct err *err)
 {
     if (edits->net_devices.len || edits->intel_rdt.text)
         return err_set(err, -ENOTSUP, "%s is not supported", edits->net_devices.len ? "netDevices" : "intelRdt");
@@ -270,13 +270,13 @@ static int edit(struct editing *e, const struct cdi_edits *edits, struct err *er
 }
 
 /* The file's edits come first, so that a device overrides them. */
-static int edit_device(struct editing *e, const struct cdi_match *m, struct err *err)
+static int edit_device(struct cdi_editor *e, const struct cdi_match *m, struct err *err)
 {
-    if (m->rival)
-        return err_set(err, -EEXIST, "both %s and %s define it", m->rival, m->source->path);
-    if (!TAKE(m->source->is_applied, true) && edit(e, &m->source->file->edits, err) < 0)
+    if (m->conflict)
+        return err_set(err, -EEXIST, "both %s and %s define it", m->conflict, m->source->path);
+    if (!TAKE(m->source->is_applied, true) && cdi_apply_edits(e, &m->source->file->edits, err) < 0)
         return err->code;
-    return edit(e, &m->device->edits, err);
+    return cdi_apply_edits(e, &m->device->edits, err);
 }
 
 int cdi_find(const char *const *dirs, const struct rt_strings *names, struct arena *arena, struct cdi_parts *ret,
@@ -284,7 +284,7 @@ int cdi_find(const char *const *dirs, const struct rt_strings *names, struct are
 {
     AUTO(free) struct cdi_match *matches = xcalloc(names->len + 1, sizeof(*matches));
     struct cdi_search f = { .arena = arena, .matches = MAP_INIT };
-    struct editing e = { .arena = arena, .to = ret };
+    struct cdi_editor e = { .arena = arena, .to = ret };
     const char *name;
     void *match;
     int r = 0;

@@ -59,7 +59,7 @@ static void spec_write_process(const struct spec_input *in, struct json_writer *
     bundle_write_rlimits(w, &in->config->rlimits, in->nofile_soft, in->nofile_hard);
     if (in->app_armor)
         json_write_key_string(w, "apparmorProfile", in->app_armor);
-    if (in->selinux.process && !in->config->security.privileged) /* The policy chooses the label of the others. */
+    if (in->selinux.process && !in->config->security.privileged) /* The policy labels privileged containers. */
         json_write_key_string(w, "selinuxLabel", in->selinux.process);
     json_write_key_bool(w, "noNewPrivileges", in->config->security.no_new_privs);
     json_write_key_int(w, "oomScoreAdj", in->oom_score_adj);
@@ -68,7 +68,7 @@ static void spec_write_process(const struct spec_input *in, struct json_writer *
 
 /* ---- mounts ---- */
 
-#define OF_KERNEL "nosuid,noexec,nodev"
+#define KERNEL_FS_FLAGS "nosuid,noexec,nodev"
 
 /* A device still works through a read-only mount, but its owner cannot be changed there. This protects the container's
  * own /dev/null, or the node's if the node's /dev is mounted. mount_plan() omits the mount below a Bidirectional
@@ -83,22 +83,23 @@ static int spec_write_mounts(const struct spec_input *in, struct json_writer *w,
 {
     const struct rt_sandbox_place *p = in->place;
     bool privileged = in->config->security.privileged;
-    const char *file = in->config->security.readonly_rootfs ? "rbind,rprivate,ro," OF_KERNEL : "rbind,rprivate,rw";
+    const char *file = in->config->security.readonly_rootfs ? "rbind,rprivate,ro," KERNEL_FS_FLAGS
+                                                            : "rbind,rprivate,rw";
     /* A new cgroup2 mount in the node's cgroup namespace would reset the options of the node's own mount. oarsman-run
      * avoids that by itself. */
     const bool bind_cgroups = privileged && in->cgroup_version == 2 && !in->launcher;
     /* Programs map shared memory as executable, which containerd allows. Another runtime cannot clear the flag from
      * inside a user namespace. */
-    const char *shm = p->user_ns && !in->launcher ? "rbind," OF_KERNEL ",rw" : "rbind,nosuid,exec,nodev,rw";
+    const char *shm = p->user_ns && !in->launcher ? "rbind," KERNEL_FS_FLAGS ",rw" : "rbind,nosuid,exec,nodev,rw";
     const struct mount_line common[] = {
-        { "/proc", "proc", "proc", OF_KERNEL },
+        { "/proc", "proc", "proc", KERNEL_FS_FLAGS },
         { "/dev", "tmpfs", "tmpfs", "nosuid,strictatime,mode=755,size=65536k" },
         { "/dev/pts", "devpts", "devpts", "nosuid,noexec,newinstance,ptmxmode=0666,mode=0620,gid=5" },
-        { "/dev/mqueue", "mqueue", "mqueue", OF_KERNEL },
-        { "/sys", "sysfs", "sysfs", privileged ? OF_KERNEL ",rw" : OF_KERNEL ",ro" },
+        { "/dev/mqueue", "mqueue", "mqueue", KERNEL_FS_FLAGS },
+        { "/sys", "sysfs", "sysfs", privileged ? KERNEL_FS_FLAGS ",rw" : KERNEL_FS_FLAGS ",ro" },
         { "/sys/fs/cgroup", "cgroup", bind_cgroups ? NULL : "cgroup",
-          privileged ? OF_KERNEL ",relatime,rw" : OF_KERNEL ",relatime,ro" },
-        { "/sys/fs/cgroup", "bind", bind_cgroups ? "/sys/fs/cgroup" : NULL, "rbind,rprivate," OF_KERNEL ",rw" },
+          privileged ? KERNEL_FS_FLAGS ",relatime,rw" : KERNEL_FS_FLAGS ",relatime,ro" },
+        { "/sys/fs/cgroup", "bind", bind_cgroups ? "/sys/fs/cgroup" : NULL, "rbind,rprivate," KERNEL_FS_FLAGS ",rw" },
         { "/dev/shm", "bind", p->shm_dir, shm },
         { "/etc/resolv.conf", "bind", p->resolv_conf, file },
         { "/etc/hostname", "bind", p->hostname_file, file },
@@ -158,7 +159,7 @@ static const struct rt_device_rule default_devices[] = {
     { true, 'c', 5, 2, "rwm" },    { true, 'c', 136, -1, "rwm" }, /* ptmx, pts */
     { true, 'c', 10, 200, "rwm" },                                /* net/tun */
 };
-_Static_assert(ARRAY_LEN(default_devices) < SPEC_DEVICE_RULES, "room for them and the one before");
+_Static_assert(ARRAY_LEN(default_devices) < SPEC_DEVICE_RULES, "the default rules and the initial rule must fit");
 
 size_t spec_device_rules(const struct spec_input *in, struct rt_device_rule *ret)
 {
@@ -309,7 +310,7 @@ static void spec_write_devices(const struct spec_input *in, struct json_writer *
 static void spec_write_linux(const struct spec_input *in, struct json_writer *w)
 {
     const struct rt_security *security = &in->config->security;
-    bool open = security->privileged || security->unmasked_proc;
+    bool unmasked = security->privileged || security->unmasked_proc;
     enum rt_mount_propagation widest = RT_PROPAGATION_PRIVATE;
 
     for (size_t i = 0; i < in->config->mounts_len; i++)
@@ -330,7 +331,7 @@ static void spec_write_linux(const struct spec_input *in, struct json_writer *w)
             json_write_end(w);
         }
     }
-    if (!open) {
+    if (!unmasked) {
         write_masked_paths(in, w);
         spec_write_strings("readonlyPaths", rt_readonly_paths, ARRAY_LEN(rt_readonly_paths), w);
     }
@@ -383,7 +384,7 @@ static void spec_write_hooks(const struct spec_input *in, struct json_writer *w)
     json_write_end(w);
 }
 
-static void write_orders(const struct spec_input *in, struct json_writer *w)
+static void spec_write_annotations(const struct spec_input *in, struct json_writer *w)
 {
     char number[16];
 
@@ -421,7 +422,7 @@ int spec_write(const struct spec_input *in, struct buf *out, struct err *err)
     spec_write_linux(in, &w);
     if (in->hooks_len)
         spec_write_hooks(in, &w);
-    write_orders(in, &w);
+    spec_write_annotations(in, &w);
     json_write_end(&w);
     if (r == 0 && buf_too_large(out))
         r = err_set(err, -E2BIG, "config.json is larger than %llu bytes", LIMIT_CONTAINER_SPEC_BYTES);

@@ -25,10 +25,10 @@
 
 #define ID_BYTES     32
 #define CONFIG_BYTES (2 * LIMIT_POD_MANIFEST_BYTES)
-#define RECORD_BYTES (LIMIT_POD_MANIFEST_BYTES + LIMIT_NETWORK_RECORD_BYTES) /* as text */
-#define OBJECT_BYTES (4 * RECORD_BYTES)                                      /* its strings, some of them renewed */
+#define RECORD_BYTES (LIMIT_POD_MANIFEST_BYTES + LIMIT_NETWORK_RECORD_BYTES) /* the encoded record */
+#define OBJECT_BYTES (4 * RECORD_BYTES)                                      /* its strings, including replaced ones */
 
-#define COMMAND_LINE_BYTES (16 * KIB) /* a longer one is none of ours */
+#define COMMAND_LINE_BYTES (16 * KIB) /* The agent starts no process with a longer command line. */
 
 /* ---- the record ---- */
 
@@ -62,7 +62,7 @@ static int object_parse_record(void *user, const char *text, size_t len, struct 
     if (r < 0)
         return r;
     if (record->version > kind->record_version)
-        return err_set(err, -ENOTSUP, "version %d is newer than the %d that is known here", (int)record->version,
+        return err_set(err, -ENOTSUP, "version %d is newer than the supported version %d", (int)record->version,
                        (int)kind->record_version);
     AUTO(free) char *identity = str_eq(record->id, reading->id) ? kind->identity(record) : NULL;
     return identity ? 0 : err_set(err, -EINVAL, "it does not describe %s %s", kind->name, reading->id);
@@ -94,7 +94,7 @@ int rt_object_save(const void *object, struct err *err)
 
 static void object_free(struct rt_object *x)
 {
-    x->all->kind->leave(x);
+    x->all->kind->unwatch(x);
     if (x->all->kind->done)
         x->all->kind->done(x);
     arena_unref(x->arena);
@@ -108,7 +108,7 @@ static void object_drop(struct rt_object *x)
     struct rt_objects *all = x->all;
 
     x->gone = true;
-    all->kind->leave(x);
+    all->kind->unwatch(x);
     (void)map_remove(&all->by_id, x->record->id);
     rt_by_pod_remove(&all->by_pod, all->kind->pod_uid(x->record), x);
     if (map_get(&all->by_identity, x->identity) == x)
@@ -123,7 +123,7 @@ static void object_on_unused(struct rt_lane *lane)
 
     if (x->gone)
         object_free(x);
-    else if (!x->record->made && !x->has_dir) /* its creation was cancelled before its turn */
+    else if (!x->record->made && !x->has_dir) /* The creation was cancelled while it was queued. */
         object_drop(x);
 }
 
@@ -203,7 +203,7 @@ int rt_objects_adopt(struct rt_objects *all, struct err *err)
     return path_each(all->dir, object_adopt, &adoption, adoption.err);
 }
 
-int rt_objects_look(struct rt_objects *all, struct err *err)
+int rt_objects_reload(struct rt_objects *all, struct err *err)
 {
     objects_drop(all);
     return rt_objects_adopt(all, err);
@@ -246,7 +246,7 @@ static int kill_if_stray(int dirfd, const char *name, void *user)
     (void)dirfd;
     if (str_to_i64(name, 2, INT32_MAX, &pid) < 0 || pid == getpid())
         return 0;
-    AUTO(close) int fd = (int)syscall(SYS_pidfd_open, (pid_t)pid, 0); /* first, so that the one checked is killed */
+    AUTO(close) int fd = (int)syscall(SYS_pidfd_open, (pid_t)pid, 0); /* Opening it first guards against pid reuse. */
     int r = fd < 0 ? -errno : check_stray((pid_t)pid, strays);
     if (r == 0) {
         effect("kill stray");
@@ -299,8 +299,8 @@ static void operation_begin(struct rt_task *t)
     o->run(o);
 }
 
-static struct rt_operation *operation_make(struct rt_objects *all, struct rt_object *x, const struct rt_call *call,
-                                           int64_t bound_ms, rt_operation_fn run)
+static struct rt_operation *operation_alloc(struct rt_objects *all, struct rt_object *x, const struct rt_call *call,
+                                            int64_t bound_ms, rt_operation_fn run)
 {
     struct rt_operation *o = xcalloc(1, all->kind->operation_bytes);
 
@@ -315,7 +315,7 @@ void *rt_operation_new(struct rt_objects *all, const char *id, const struct rt_c
                        rt_operation_fn run)
 {
     struct rt_object *x = id ? map_get(&all->by_id, id) : NULL;
-    struct rt_operation *o = operation_make(all, x, call, bound_ms, run);
+    struct rt_operation *o = operation_alloc(all, x, call, bound_ms, run);
 
     rt_task_start(&o->task, x ? &x->lane : NULL, operation_begin);
     return o;
@@ -329,11 +329,11 @@ struct rt_op *rt_operation_start(struct rt_objects *all, const char *id, const s
     return &o->task.op;
 }
 
-struct rt_op *rt_operation_start_beside(struct rt_objects *all, const char *id, const struct rt_call *call,
-                                        rt_operation_fn run)
+struct rt_op *rt_operation_start_concurrent(struct rt_objects *all, const char *id, const struct rt_call *call,
+                                            rt_operation_fn run)
 {
     struct rt_object *x = map_get(&all->by_id, id);
-    struct rt_operation *o = operation_make(all, x, call, 0, run);
+    struct rt_operation *o = operation_alloc(all, x, call, 0, run);
 
     rt_task_start_beside(&o->task, x ? &x->lane : NULL, operation_begin);
     return &o->task.op;
@@ -351,7 +351,7 @@ static void operation_on_worker(struct worker_job *job)
     o->work(o);
 }
 
-static void operation_on_worked(struct worker_job *job)
+static void operation_on_worker_done(struct worker_job *job)
 {
     struct rt_operation *o = container_of(job, struct rt_operation, job);
 
@@ -362,19 +362,19 @@ void rt_operation_worker(struct rt_operation *o, enum worker_class class_, rt_op
 {
     o->work = work;
     o->then = then;
-    worker_submit(o->all->loop, class_, &o->job, operation_on_worker, operation_on_worked);
+    worker_submit(o->all->loop, class_, &o->job, operation_on_worker, operation_on_worker_done);
 }
 
 /* ---- remove ---- */
 
-static void object_unmake(struct rt_operation *o, rt_operation_fn unmade)
+static void object_destroy(struct rt_operation *o, rt_operation_fn destroyed)
 {
-    o->unmade = unmade;
+    o->destroyed = destroyed;
     err_clear(&o->err);
-    o->all->kind->unmake(o);
+    o->all->kind->destroy(o);
 }
 
-static void remove_unmade(struct rt_operation *o)
+static void remove_on_destroyed(struct rt_operation *o)
 {
     if (o->err.code == 0)
         object_drop(o->object);
@@ -384,7 +384,7 @@ static void remove_unmade(struct rt_operation *o)
 static void remove_run(struct rt_operation *o)
 {
     if (o->object)
-        object_unmake(o, remove_unmade);
+        object_destroy(o, remove_on_destroyed);
     else
         rt_operation_end(o);
 }
@@ -402,11 +402,11 @@ static void create_report(struct rt_operation *o)
     rt_operation_end(o);
 }
 
-static void create_undone(struct rt_operation *o)
+static void create_on_rolled_back(struct rt_operation *o)
 {
     if (o->err.code == 0)
-        object_drop(o->object); /* else it stays listed, for remove */
-    err_copy(&o->err, &o->why);
+        object_drop(o->object); /* Otherwise it stays listed, so that it can be removed. */
+    err_copy(&o->err, &o->cause);
     create_report(o);
 }
 
@@ -414,12 +414,12 @@ void rt_create_fail(struct rt_operation *o)
 {
     const struct rt_object *x = o->object;
 
-    err_copy(&o->why, &o->err);
+    err_copy(&o->cause, &o->err);
     if (x->has_dir) {
-        object_unmake(o, create_undone);
-    } else { /* nothing has been made yet */
+        object_destroy(o, create_on_rolled_back);
+    } else { /* Nothing has been created yet. */
         err_clear(&o->err);
-        create_undone(o);
+        create_on_rolled_back(o);
     }
 }
 
@@ -427,14 +427,14 @@ int rt_object_begin(struct rt_operation *o)
 {
     struct rt_object *x = o->object;
 
-    effect(x->all->kind->folder_effect);
-    if (mkdir(x->dir, x->all->kind->folder_mode) < 0)
-        return err_errno(&o->err, errno, "make %s", x->dir);
+    effect(x->all->kind->dir_effect);
+    if (mkdir(x->dir, x->all->kind->dir_mode) < 0)
+        return err_errno(&o->err, errno, "create %s", x->dir);
     x->has_dir = true;
     return rt_object_save(x, &o->err);
 }
 
-/* All of a new record but its id, which names the folder. */
+/* Fills in a new record. The id is preserved, because it names the directory. */
 static int object_describe(struct rt_objects *all, const void *config, struct arena *a, struct rt_record *record,
                            struct err *err)
 {
@@ -450,7 +450,7 @@ static int object_describe(struct rt_objects *all, const void *config, struct ar
                            : 0;
 }
 
-static void create_anew(struct rt_operation *o)
+static void object_recreate(struct rt_operation *o)
 {
     struct rt_object *x = o->object;
 
@@ -458,7 +458,7 @@ static void create_anew(struct rt_operation *o)
     if (o->err.code < 0 || object_describe(o->all, o->config, x->arena, x->record, &o->err) < 0)
         create_report(o);
     else
-        o->all->kind->make(o);
+        o->all->kind->create(o);
 }
 
 static void create_run(struct rt_operation *o)
@@ -466,19 +466,19 @@ static void create_run(struct rt_operation *o)
     const struct rt_object *x = o->object;
 
     if (!x && !o->err.code)
-        (void)err_set(&o->err, -EAGAIN, "the %s was removed meanwhile", o->all->kind->name);
+        (void)err_set(&o->err, -EAGAIN, "the %s was removed concurrently", o->all->kind->name);
     if (!x || o->err.code)
         create_report(o);
     else if (x->record->made)
         o->all->kind->view(o);
     else if (x->has_dir)
-        object_unmake(o, create_anew);
+        object_destroy(o, object_recreate);
     else
-        o->all->kind->make(o);
+        o->all->kind->create(o);
 }
 
-/* The object of this identity, or a new one. Its id is a name for the folder, the group and the network. */
-static int object_admit(struct rt_objects *all, const void *config, struct rt_object **ret, struct err *err)
+/* Finds the object with this identity, or allocates one. Its id names the directory, the cgroup and the network. */
+static int object_find_or_add(struct rt_objects *all, const void *config, struct rt_object **ret, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(OBJECT_BYTES);
     AUTO(free) struct rt_record *record = xcalloc(1, all->kind->record_type->size);
@@ -505,8 +505,8 @@ struct rt_op *rt_object_create(struct rt_objects *all, const void *config, const
     struct rt_operation *o;
     struct err err = ERR_INIT;
 
-    (void)object_admit(all, config, &x, &err);
-    o = operation_make(all, x, call, RT_OPERATION_BOUND_MS, create_run);
+    (void)object_find_or_add(all, config, &x, &err);
+    o = operation_alloc(all, x, call, RT_OPERATION_BOUND_MS, create_run);
     o->arena = arena;
     o->config = all->kind->copy(arena, config);
     err_copy(&o->err, &err);
@@ -516,7 +516,7 @@ struct rt_op *rt_object_create(struct rt_objects *all, const void *config, const
     return &o->task.op;
 }
 
-/* ---- turns ---- */
+/* ---- serialization of tasks ---- */
 
 void rt_lane_init(struct rt_lane *lane, unsigned width, void (*unused)(struct rt_lane *lane))
 {
@@ -530,7 +530,7 @@ static void task_begin(struct rt_task *t)
     t->run(t);
 }
 
-static void lane_give_turns(struct rt_lane *lane)
+static void lane_dispatch(struct rt_lane *lane)
 {
     struct rt_task *t;
 
@@ -552,7 +552,7 @@ void rt_task_start(struct rt_task *t, struct rt_lane *lane, rt_task_fn run)
     t->lane = lane;
     lane->users++;
     list_push_back(&lane->waiting, &t->node);
-    lane_give_turns(lane);
+    lane_dispatch(lane);
 }
 
 void rt_task_start_beside(struct rt_task *t, struct rt_lane *lane, rt_task_fn run)
@@ -570,10 +570,10 @@ void rt_task_give_turn(struct rt_task *t)
         return;
     t->has_turn = false;
     t->lane->taken--;
-    lane_give_turns(t->lane);
+    lane_dispatch(t->lane);
 }
 
-/* ---- one answer ---- */
+/* ---- completion: each task reports exactly once ---- */
 
 static void task_report(struct rt_task *t, const struct err *err, const void *result)
 {

@@ -145,7 +145,7 @@ static int sandbox_namespaces_in_child(void *arg)
     for (size_t i = HELD_NET; i < HELD_NR; i++)
         flags |= p->held[i].target ? p->held[i].flag : 0;
     if (unshare(flags) < 0)
-        return sandbox_namespaces_fail(p, "make", "namespaces");
+        return sandbox_namespaces_fail(p, "create", "namespaces");
     r = arrange(p, flags);
     for (size_t i = HELD_NET; r == 0 && i < HELD_NR; i++) {
         struct held *h = &p->held[i];
@@ -205,11 +205,11 @@ static int plan_sysctls(struct plan *p, const struct namespaces_request *req, st
         s->name = req->sysctls[i].name;
         s->value = req->sysctls[i].value;
         if (namespaces_sysctl_path(s->name, s->path, sizeof(s->path)) < 0)
-            return err_set(err, -EINVAL, "sysctl %s is not a namespaced one", s->name);
+            return err_set(err, -EINVAL, "sysctl %s is not namespaced", s->name);
         const int flag = sysctl_namespace(s->path + strlen(SYSCTLS));
         s->is_network = flag == CLONE_NEWNET;
         if (!has_namespace(p, flag))
-            return err_set(err, -EINVAL, "sysctl %s: the pod has no such namespace of its own", s->name);
+            return err_set(err, -EINVAL, "sysctl %s: the pod shares this namespace with the node", s->name);
     }
     return 0;
 }
@@ -224,7 +224,7 @@ static int sandbox_namespaces_run(struct plan *p, int (*in_child)(void *plan), s
     if (r < 0)
         return r;
     if (result < 0)
-        return err_errno(err, -result, "%s %s", str_or(p->step, "make"), str_or(p->detail, "namespaces"));
+        return err_errno(err, -result, "%s %s", str_or(p->step, "create"), str_or(p->detail, "namespaces"));
     return 0;
 }
 
@@ -249,7 +249,7 @@ static int namespaces_hold(const struct held *h, struct err *err)
     char source[32];
 
     (void)snprintf(source, sizeof(source), "/proc/self/fd/%d", h->fd);
-    return mount(source, h->target, NULL, MS_BIND, NULL) < 0 ? err_errno(err, errno, "hold %s", h->source) : 0;
+    return mount(source, h->target, NULL, MS_BIND, NULL) < 0 ? err_errno(err, errno, "bind-mount %s", h->source) : 0;
 }
 
 static struct plan plan_of_request(const struct namespaces_request *req)
@@ -340,6 +340,6 @@ int namespaces_drop(const char *path, struct err *err)
 {
     /* EINVAL: nothing is mounted there. */
     if (umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) < 0 && errno != EINVAL && errno != ENOENT)
-        return err_errno(err, errno, "let go of %s", path);
+        return err_errno(err, errno, "unmount %s", path);
     return 0;
 }

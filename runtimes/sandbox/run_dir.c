@@ -191,7 +191,7 @@ int rt_run_dir_pin_program(const char *run_dir, const char *handler, const char 
             return err_errno(err, errno, "unmount %s", path);
         int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0500);
         if (fd < 0)
-            return err_errno(err, errno, "make %s", path);
+            return err_errno(err, errno, "create %s", path);
         (void)close(fd);
         effect("pin program");
         if (mount(program, path, NULL, MS_BIND, NULL) < 0)

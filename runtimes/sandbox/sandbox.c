@@ -263,7 +263,7 @@ static int sandbox_clean(struct rt_objects *all, const char *id, struct err *err
 
 const struct rt_kind sandbox_kind = {
     .name = "sandbox",
-    .folder_effect = "sandbox folder",
+    .dir_effect = "sandbox folder",
     .record_effect = "sandbox record",
     .create_reason = "FailedCreatePodSandBox",
     .object_bytes = sizeof(struct sandbox),
@@ -271,18 +271,18 @@ const struct rt_kind sandbox_kind = {
     .operation_bytes = sizeof(struct sandbox_operation),
     .record_type = &sandbox_record_type,
     .record_version = 2,
-    .folder_mode = 0711,
+    .dir_mode = 0711,
     .identity = sandbox_identity,
     .pod_uid = sandbox_pod_uid,
     .before = sandbox_comes_before,
     .init = sandbox_init,
-    .leave = sandbox_unwatch_pause,
+    .unwatch = sandbox_unwatch_pause,
     .adopt = sandbox_adopt,
     .clean = sandbox_clean,
     .copy = sandbox_copy_config,
     .describe = sandbox_describe,
-    .make = sandbox_build,
-    .unmake = sandbox_end,
+    .create = sandbox_build,
+    .destroy = sandbox_end,
     .view = sandbox_view,
 };
 
@@ -359,7 +359,7 @@ static void sandboxes_update(struct rt_operation *o)
         rt_operation_worker(o, WORKER_RUNTIME, sandboxes_update_run, sandboxes_update_done);
         return;
     }
-    (void)err_set(&o->err, -ENOENT, "no such sandbox, or it has no group");
+    (void)err_set(&o->err, -ENOENT, "no such sandbox, or it has no cgroup");
     rt_operation_end(o);
 }
 
@@ -460,7 +460,7 @@ int rt_sandboxes_new(struct loop *loop, const struct rt_sandboxes_config *config
 
 int rt_sandboxes_look(struct rt_sandboxes *h, struct err *err)
 {
-    return rt_objects_look(&container_of(h, struct sandboxes, handle)->objects, err);
+    return rt_objects_reload(&container_of(h, struct sandboxes, handle)->objects, err);
 }
 
 struct rt_sandboxes *rt_sandboxes_free(struct rt_sandboxes *h)

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The life of a sandbox, on the loop. Creation: the network is planned, the record, the parts (a worker), the network,
- * its sysctls (a worker), the record again.
+ * sandbox_life.c - the lifecycle of a sandbox, driven by the event loop.
  *
- * The end has two steps that may be asked for apart. Stop detaches the network and releases the namespaces; remove does
- * that too if need be, and then erases what is left. Both start from any state.
+ * Creation plans the network, writes the record, creates the resources (on a worker), attaches the network, sets the
+ * network sysctls (on a worker), and writes the record again.
+ *
+ * Teardown has two steps that can be requested separately. Stop detaches the network and releases the namespaces.
+ * Remove does the same if necessary, and then deletes the rest. Both work from any state.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -188,14 +190,14 @@ static int sandbox_plan_network(struct rt_operation *o)
                : 0;
 }
 
-static void sandbox_make_done(struct rt_operation *op)
+static void sandbox_on_resources_created(struct rt_operation *op)
 {
     struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
     struct sandbox *b = o->op.object;
 
     b->record.pause_pid = o->pause.pid;
     b->record.pause_start_ticks = o->pause.start_ticks;
-    if (o->op.err.code == 0 && o->op.task.reported) /* cancelled or too late */
+    if (o->op.err.code == 0 && o->op.task.reported) /* The call was cancelled or has timed out. */
         (void)err_set(&o->op.err, -ECANCELED, "cancelled");
     if (o->op.err.code == 0 && o->pause.pid > 0)
         (void)rt_object_save(b, &o->op.err);
@@ -216,10 +218,10 @@ void sandbox_build(struct rt_operation *o)
     sandbox_fill_place(o->object);
     if (sandbox_assign_level(o->object, &config->selinux, &o->err) == 0 && sandbox_plan_network(o) == 0 &&
         rt_object_begin(o) == 0) {
-        rt_operation_worker(o, WORKER_RUNTIME, sandbox_make, sandbox_make_done);
+        rt_operation_worker(o, WORKER_RUNTIME, sandbox_make, sandbox_on_resources_created);
         return;
     }
-    if (b->s->network && !b->object.has_dir) /* else it is detached first */
+    if (b->s->network && !b->object.has_dir) /* Otherwise the rollback detaches the network first. */
         rt_network_forget(b->s->network, b->record.id);
     rt_create_fail(o);
 }
@@ -259,7 +261,7 @@ static void sandbox_on_detached(void *user, const struct err *err, const void *r
     rt_operation_worker(o, WORKER_RUNTIME, sandbox_release, sandbox_release_done);
 }
 
-static void sandbox_take_down(struct rt_operation *o, rt_operation_fn next)
+static void sandbox_tear_down(struct rt_operation *o, rt_operation_fn next)
 {
     const struct sandbox *b = o->object;
     const struct rt_call call = { .done = sandbox_on_detached, .user = o };
@@ -278,7 +280,7 @@ static void sandbox_stop(struct rt_operation *o)
     if (!b || b->record.stopped)
         rt_operation_end(o);
     else
-        sandbox_take_down(o, rt_operation_end);
+        sandbox_tear_down(o, rt_operation_end);
 }
 
 struct rt_op *sandbox_stop_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call)
@@ -291,9 +293,9 @@ struct rt_op *sandbox_stop_call(struct rt_sandboxes *h, const char *id, const st
 static void sandbox_erase_rest(struct rt_operation *o)
 {
     if (o->err.code < 0)
-        o->unmade(o);
+        o->destroyed(o);
     else
-        rt_operation_worker(o, WORKER_RUNTIME, sandbox_erase, o->unmade);
+        rt_operation_worker(o, WORKER_RUNTIME, sandbox_erase, o->destroyed);
 }
 
 void sandbox_end(struct rt_operation *o)
@@ -303,33 +305,31 @@ void sandbox_end(struct rt_operation *o)
     if (b->record.stopped)
         sandbox_erase_rest(o);
     else
-        sandbox_take_down(o, sandbox_erase_rest);
+        sandbox_tear_down(o, sandbox_erase_rest);
 }
 
-/* ---- the parts, in workers ---- */
+/* ---- the resources, which workers create ---- */
 
-/*
- * The parts of a sandbox, in workers. Everything here stands below the sandbox's folder, whose record has been
- * written before: what is found there belongs to it.
- */
+/* All files and mounts are below the sandbox's directory, whose record is written first. Everything in that
+ * directory therefore belongs to the sandbox. */
 
 #define PAUSE_DEADLINE_MS 10000
 #define SHM_DEFAULT_BYTES (64 * MIB)
 #define FILES_BYTES       (4 * LIMIT_POD_FILE_BYTES) /* resolv.conf twice, while it is written, and hostname */
-#define GROUP_TIMEOUT_MS  10000
+#define CGROUP_TIMEOUT_MS 10000
 
-static int make_file(const char *path, struct err *err)
+static int create_namespace_file(const char *path, struct err *err)
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0444);
 
     if (fd < 0)
-        return err_errno(err, errno, "make %s", path);
+        return err_errno(err, errno, "create %s", path);
     (void)close(fd);
     return 0;
 }
 
-/* Files to mount onto: one for each namespace that the pod has of its own. */
-static int make_places(const struct sandbox *b, struct err *err)
+/* Creates a file as the mount point for each of the pod's own namespaces. */
+static int create_namespace_mount_points(const struct sandbox *b, struct err *err)
 {
     AUTO(free) char *ns_dir = xasprintf("%s/ns", b->object.dir);
     const char *const files[] = { b->place.net_ns, b->place.ipc_ns, b->place.uts_ns, b->place.user_ns,
@@ -339,17 +339,18 @@ static int make_places(const struct sandbox *b, struct err *err)
     effect("namespace files");
     r = path_mkdirs(ns_dir, 0700, err);
     for (size_t i = 0; r == 0 && i < ARRAY_LEN(files); i++)
-        r = files[i] ? make_file(files[i], err) : 0;
+        r = files[i] ? create_namespace_file(files[i], err) : 0;
     return r;
 }
 
-static int make_tmpfs(const struct sandbox *b, const char *path, unsigned mode, uint64_t bytes, struct err *err)
+static int sandbox_mount_tmpfs(const struct sandbox *b, const char *path, unsigned mode, uint64_t bytes,
+                               struct err *err)
 {
-    const unsigned root = b->record.users.first; /* of the pod */
+    const unsigned root = b->record.users.first; /* the host id of the pod's root user */
     char options[96];
 
     if (mkdir(path, 0700) < 0 && errno != EEXIST)
-        return err_errno(err, errno, "make %s", path);
+        return err_errno(err, errno, "create %s", path);
     (void)snprintf(options, sizeof(options), "mode=%o,uid=%u,gid=%u,size=%llu", mode, root, root,
                    (unsigned long long)bytes);
     effect("mount tmpfs");
@@ -367,13 +368,13 @@ static int write_pod_file(const struct sandbox *b, const char *path, const struc
     return root && chown(path, root, root) < 0 ? err_errno(err, errno, "chown %s", path) : 0;
 }
 
-static void resolv_conf_line(const char *keyword, const struct rt_strings *words, struct buf *out)
+static void resolv_conf_line(const char *keyword, const struct rt_strings *values, struct buf *out)
 {
-    if (words->len == 0)
+    if (values->len == 0)
         return;
     buf_puts(out, keyword);
-    for (size_t i = 0; i < words->len; i++)
-        buf_printf(out, " %s", words->items[i]);
+    for (size_t i = 0; i < values->len; i++)
+        buf_printf(out, " %s", values->items[i]);
     buf_putc(out, '\n');
 }
 
@@ -386,7 +387,7 @@ void sandbox_resolv_conf(const struct rt_strings *servers, const struct rt_strin
     resolv_conf_line("options", options, out);
 }
 
-static int sandbox_make_files(const struct sandbox *b, const struct rt_sandbox_config *config, struct err *err)
+static int sandbox_write_files(const struct sandbox *b, const struct rt_sandbox_config *config, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_POD_FILE_BYTES);
     int r;
@@ -409,22 +410,26 @@ static int sandbox_make_files(const struct sandbox *b, const struct rt_sandbox_c
     return write_pod_file(b, b->hostname_path, &text, err);
 }
 
-/* ---- oarsman-pause: enters the pod's namespaces, makes the pid namespace and its first process, prints that
- * process's pid and ends. Its folder is among its arguments, so that an unrecorded one is found. ---- */
+/*
+ * ---- oarsman-pause ----
+ *
+ * The program joins the pod's namespaces, creates the pid namespace and its init process, prints that process's pid and
+ * exits. The sandbox's directory is one of its arguments, so that an unrecorded process can be found.
+ */
 
-static int hold_pid_namespace(const struct sandbox *b, int64_t pid, struct err *err)
+static int pin_pid_namespace(const struct sandbox *b, int64_t pid, struct err *err)
 {
     char source[64];
 
     (void)snprintf(source, sizeof(source), "/proc/%lld/ns/pid", (long long)pid);
     effect("hold pid namespace");
     if (mount(source, b->pid_path, NULL, MS_BIND, NULL) < 0)
-        return err_errno(err, errno, "hold %s", source);
+        return err_errno(err, errno, "bind-mount %s", source);
     return 0;
 }
 
-/* A group of its own below the pod's: version 2 allows processes in leaves alone. */
-static int pause_start_make_group(const struct sandbox *b, char ***ret_procs, struct err *err)
+/* The pause process gets its own cgroup below the pod's, because cgroup v2 allows processes only in leaf cgroups. */
+static int pause_create_cgroup(const struct sandbox *b, char ***ret_procs, struct err *err)
 {
     AUTO(free) char *path = NULL;
     int r;
@@ -458,7 +463,7 @@ static int pause_start(const struct sandbox *b, struct sandbox_operation *o, str
 
     if (!b->s->pause)
         return err_set(err, -ENOTSUP, "oarsman-pause is not installed: the containers cannot share a pid namespace");
-    r = pause_start_make_group(b, &procs, err);
+    r = pause_create_cgroup(b, &procs, err);
     if (r < 0)
         return r;
     spec.cgroup_procs = (const char *const *)procs;
@@ -467,15 +472,15 @@ static int pause_start(const struct sandbox *b, struct sandbox_operation *o, str
     if (r < 0)
         return r;
     if (exit.code != 0 || str_to_i64(buf_str(&out), 2, INT32_MAX, &pid) < 0)
-        return err_set(err, -EIO, "oarsman-pause: %s", str_or(buf_str(&text), "no answer"));
+        return err_set(err, -EIO, "oarsman-pause: %s", str_or(buf_str(&text), "no error message"));
     r = proc_start_time((pid_t)pid, &o->pause.start_ticks);
     if (r < 0)
-        return err_errno(err, -r, "oarsman-pause has ended");
+        return err_errno(err, -r, "read the start time of oarsman-pause");
     o->pause.pid = pid;
-    return hold_pid_namespace(b, pid, err);
+    return pin_pid_namespace(b, pid, err);
 }
 
-/* ---- all of it ---- */
+/* ---- creating all resources ---- */
 
 void sandbox_make(struct rt_operation *o)
 {
@@ -483,18 +488,18 @@ void sandbox_make(struct rt_operation *o)
     const struct rt_sandbox_config *config = o->config;
     struct err *err = &o->err;
     const struct namespaces_request req = namespaces_request_of(o);
-    int r = make_places(b, err);
+    int r = create_namespace_mount_points(b, err);
 
     if (r == 0)
         r = namespaces_make(&req, err);
-    /* What containers may write to has a file system of its own, which they can fill without taking the room that we
-     * and others need to go on. */
+    /* Files that containers can write are on separate file systems. A container that fills them takes no space that
+     * the agent or other pods need. */
     if (r == 0 && b->record.own_ipc)
-        r = make_tmpfs(b, b->shm_path, 01777, config->shm_bytes ? config->shm_bytes : SHM_DEFAULT_BYTES, err);
+        r = sandbox_mount_tmpfs(b, b->shm_path, 01777, config->shm_bytes ? config->shm_bytes : SHM_DEFAULT_BYTES, err);
     if (r == 0)
-        r = make_tmpfs(b, b->files_path, 0755, FILES_BYTES, err);
+        r = sandbox_mount_tmpfs(b, b->files_path, 0755, FILES_BYTES, err);
     if (r == 0)
-        r = sandbox_make_files(b, config, err);
+        r = sandbox_write_files(b, config, err);
     if (r == 0 && b->s->cgroups && !str_empty(b->record.cgroup_parent)) {
         effect("pod group");
         r = rt_cgroup_make_recorded(b->s->cgroups, b->record.cgroup_parent, &config->resources, err);
@@ -503,20 +508,20 @@ void sandbox_make(struct rt_operation *o)
         (void)pause_start(b, container_of(o, struct sandbox_operation, op), err);
 }
 
-/* ---- the end ---- */
+/* ---- teardown ---- */
 
-static int end_pause(struct rt_operation *o)
+static int kill_pause_process(struct rt_operation *o)
 {
     const struct sandbox *b = o->object;
     AUTO(close) int fd = -1;
 
     if (b->record.shared_pid && !b->record.made)
-        rt_object_kill_strays(o); /* one that a killed agent had just started */
+        rt_object_kill_strays(o); /* A killed agent may have started a pause process without recording it. */
     if (o->err.code < 0 || b->record.pause_pid <= 0)
         return o->err.code;
     int r = proc_open((pid_t)b->record.pause_pid, b->record.pause_start_ticks, &fd);
     effect("end pause");
-    /* It has nothing to lose, and takes the other processes along. */
+    /* The pause process has no state to save. Its exit kills the other processes of the pid namespace. */
     if (r == 0 && syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0) < 0)
         r = -errno;
     return r < 0 && r != -ESRCH ? err_errno(&o->err, -r, "kill oarsman-pause") : 0;
@@ -526,12 +531,12 @@ void sandbox_release(struct rt_operation *o)
 {
     const struct sandbox *b = o->object;
     const char *const mounts[] = { b->shm_path, b->files_path };
-    const char *const held[] = { b->net_path, b->ipc_path, b->uts_path, b->user_path, b->pid_path };
-    int r = end_pause(o);
+    const char *const pinned[] = { b->net_path, b->ipc_path, b->uts_path, b->user_path, b->pid_path };
+    int r = kill_pause_process(o);
 
     effect("release namespaces");
-    for (size_t i = 0; i < ARRAY_LEN(held) && r == 0; i++)
-        r = namespaces_drop(held[i], &o->err);
+    for (size_t i = 0; i < ARRAY_LEN(pinned) && r == 0; i++)
+        r = namespaces_drop(pinned[i], &o->err);
     for (size_t i = 0; i < ARRAY_LEN(mounts) && r == 0; i++)
         if (umount2(mounts[i], MNT_DETACH | UMOUNT_NOFOLLOW) < 0 && errno != EINVAL && errno != ENOENT)
             r = err_errno(&o->err, errno, "unmount %s", mounts[i]);
@@ -546,7 +551,7 @@ void sandbox_erase(struct rt_operation *o)
 
     if (b->s->cgroups && !str_empty(b->record.cgroup_parent)) {
         effect("remove pod group");
-        r = rt_cgroup_remove_recorded(b->s->cgroups, b->record.cgroup_parent, GROUP_TIMEOUT_MS, &o->err);
+        r = rt_cgroup_remove_recorded(b->s->cgroups, b->record.cgroup_parent, CGROUP_TIMEOUT_MS, &o->err);
     }
     if (r == 0) {
         effect("remove sandbox");

@@ -106,24 +106,24 @@ static int add_call(scmp_filter_ctx ctx, const char *name, uint32_t action, cons
                     unsigned len, struct err *err)
 {
     int number = seccomp_syscall_resolve_name(name);
-    unsigned together = len, seen = 0;
+    unsigned per_rule = len, seen = 0;
     int r = 0;
 
     if (number == __NR_SCMP_ERROR)
         return 0; /* The system call belongs to another architecture, or is newer than libseccomp. */
     for (unsigned i = 0; i < len; i++) {
-        together = seen & (1U << conditions[i].arg) ? 1 : together;
+        per_rule = seen & (1U << conditions[i].arg) ? 1 : per_rule;
         seen |= 1U << conditions[i].arg;
     }
-    for (unsigned i = 0; r == 0 && i < (len ? len : 1); i += together ? together : 1)
-        r = seccomp_rule_add_array(ctx, action, number, together, conditions + i);
+    for (unsigned i = 0; r == 0 && i < (len ? len : 1); i += per_rule ? per_rule : 1)
+        r = seccomp_rule_add_array(ctx, action, number, per_rule, conditions + i);
     if (r == -EEXIST)
         return err_set(err, r, "the rule for %s conflicts with an earlier one", name);
     return r < 0 ? err_errno(err, -r, "%s", name) : 0;
 }
 
-static int add_calls(scmp_filter_ctx ctx, const struct profile_calls *c, uint32_t usual, struct seccomp_newest *newest,
-                     struct err *err)
+static int add_calls(scmp_filter_ctx ctx, const struct profile_calls *c, uint32_t default_action,
+                     struct seccomp_newest *newest, struct err *err)
 {
     struct scmp_arg_cmp conditions[2 * ARGS_MAX] = { 0 };
     uint32_t action = 0;
@@ -137,7 +137,8 @@ static int add_calls(scmp_filter_ctx ctx, const struct profile_calls *c, uint32_
             return err_wrap(err, "args[%zu]", i);
     for (size_t i = 0; i < c->names.len; i++) {
         seccomp_note_call(newest, c->names.items[i]);
-        if (action != usual && add_call(ctx, c->names.items[i], action, conditions, (unsigned)c->args.len, err) < 0)
+        if (action != default_action &&
+            add_call(ctx, c->names.items[i], action, conditions, (unsigned)c->args.len, err) < 0)
             return err->code;
     }
     return 0;
@@ -177,14 +178,14 @@ static int flags_of(const struct profile *p, unsigned *ret, struct err *err)
     return 0;
 }
 
-static int fill(scmp_filter_ctx ctx, const struct profile *p, uint32_t usual, struct seccomp_newest *newest,
-                struct err *err)
+static int profile_fill_filter(scmp_filter_ctx ctx, const struct profile *p, uint32_t default_action,
+                               struct seccomp_newest *newest, struct err *err)
 {
     for (size_t i = 0; i < p->architectures.len; i++)
         if (add_architecture(ctx, p->architectures.items[i], err) < 0)
             return err->code;
     for (size_t i = 0; i < p->calls.len; i++)
-        if (add_calls(ctx, &p->calls.items[i], usual, newest, err) < 0)
+        if (add_calls(ctx, &p->calls.items[i], default_action, newest, err) < 0)
             return err_wrap(err, "syscalls[%zu]", i);
     return 0;
 }
@@ -301,17 +302,18 @@ static int profile_parse(const char *text, size_t len, struct arena *arena, stru
 static int profile_compile(const struct profile *p, struct buf *ret_program, struct err *err)
 {
     struct seccomp_newest newest = { { 0 } };
-    uint32_t usual = 0;
+    uint32_t default_action = 0;
 
-    if (action_of(p->action, &p->errnum, &usual, err) < 0)
+    if (action_of(p->action, &p->errnum, &default_action, err) < 0)
         return err_wrap(err, "defaultAction");
-    scmp_filter_ctx ctx = seccomp_init(usual);
+    scmp_filter_ctx ctx = seccomp_init(default_action);
     if (!ctx)
         return err_set(err, -ENOMEM, "cannot initialize libseccomp");
-    int r = fill(ctx, p, usual, &newest, err);
+    int r = profile_fill_filter(ctx, p, default_action, &newest, err);
     if (r == 0 && ret_program) {
         /* System calls that are newer than the profile fail with ENOSYS, so that programs fall back to older ones. */
-        if (usual != SCMP_ACT_ALLOW && usual != SCMP_ACT_LOG && usual != SCMP_ACT_ERRNO(ENOSYS))
+        if (default_action != SCMP_ACT_ALLOW && default_action != SCMP_ACT_LOG &&
+            default_action != SCMP_ACT_ERRNO(ENOSYS))
             seccomp_add_newer_calls(ctx, &newest, ret_program);
         r = seccomp_export(ctx, ret_program, err);
     }

@@ -370,7 +370,7 @@ int seccomp_compile(uint64_t capabilities, struct buf *ret_program, struct err *
     int r;
 
     if (!ctx)
-        return err_set(err, -ENOMEM, "seccomp cannot start");
+        return err_set(err, -ENOMEM, "cannot initialize libseccomp");
     r = seccomp_fill(ctx, capabilities, &newest, err);
     if (r == 0) {
         seccomp_add_newer_calls(ctx, &newest, ret_program);

@@ -40,7 +40,7 @@ int syscalls_allow_only(const char *const *names, size_t names_len, const struct
         return 0;
     scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ERRNO(ENOSYS));
     if (!filter)
-        return err_set(err, -ENOMEM, "no memory for a filter of system calls");
+        return err_set(err, -ENOMEM, "cannot allocate the seccomp filter");
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < names_len; i++)
         rc = add_name(filter, names[i]);
@@ -49,5 +49,5 @@ int syscalls_allow_only(const char *const *names, size_t names_len, const struct
     if (rc == 0)
         rc = seccomp_load(filter);
     seccomp_release(filter);
-    return rc < 0 ? err_errno(err, -rc, "the filter of system calls") : 0;
+    return rc < 0 ? err_errno(err, -rc, "install the seccomp filter") : 0;
 }

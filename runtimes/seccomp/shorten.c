@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * shorten.c - a program that says the same in a quarter of the instructions.
+ * shorten.c - rewrites a seccomp BPF program as an equivalent one with a quarter of the instructions.
  *
- * libseccomp compares with the number of each call, but neighbours mostly share their verdict. The kernel translates
- * every instruction at each start of a container. So the program is run here for one range of numbers after the other,
- * and a search tree over the ranges takes its place. What looks at a call's arguments is copied.
+ * libseccomp emits a comparison for each system call, although adjacent numbers mostly have the same action. The kernel
+ * translates every instruction at each container start. This code therefore interprets the program for each range of
+ * numbers, and replaces it with a binary search over the ranges. Instructions that test arguments are copied.
  *
- * The new program is written from its end, because all jumps lead forward. A label is a distance from that end.
+ * The new program is emitted backwards, because all jumps go forward. A label is a distance from the program's end.
  */
 #include <linux/seccomp.h>
 #include <stddef.h>
@@ -15,27 +15,27 @@
 #include "base/mem.h"
 #include "compile.h"
 
-enum { NR, ARCH, WORDS }; /* the first two of struct seccomp_data; arguments follow */
+enum { NR, ARCH, WORDS }; /* the first two 32-bit words of struct seccomp_data; the arguments come later */
 enum { JUMP_MAX = UINT8_MAX };
-#define BEYOND (UINT64_C(1) << 32)
+#define WORD_LIMIT (UINT64_C(1) << 32)
 _Static_assert(offsetof(struct seccomp_data, nr) == NR * 4 && offsetof(struct seccomp_data, arch) == ARCH * 4, "");
 
 struct shortener {
     const struct sock_filter *old;
     struct sock_filter backwards[BPF_MAXINSNS];
     size_t len;
-    size_t copy_of[BPF_MAXINSNS];     /* by place in the old program: its label; 0: none yet */
-    size_t nearest[BPF_MAXINSNS + 1]; /* by label: the latest that leads there */
-    uint64_t word[WORDS];             /* what the old program is run for */
-    uint64_t until[WORDS];            /* from these values on it may run another way */
-    bool failed;                      /* it does something that is not known here, or grows too long */
+    size_t copy_of[BPF_MAXINSNS];     /* the label of each old instruction; 0: not copied yet */
+    size_t nearest[BPF_MAXINSNS + 1]; /* for each label, the last emitted label that leads to it */
+    uint64_t word[WORDS];             /* the input with which the old program is interpreted */
+    uint64_t until[WORDS];            /* the lowest larger input that may take another branch */
+    bool failed;                      /* An instruction is unsupported, or the result is too long. */
 };
 struct range {
     uint32_t from;
     size_t label;
 };
 
-static size_t put(struct shortener *s, struct sock_filter f)
+static size_t emit_insn(struct shortener *s, struct sock_filter f)
 {
     if (s->len == BPF_MAXINSNS)
         s->failed = true;
@@ -44,33 +44,33 @@ static size_t put(struct shortener *s, struct sock_filter f)
     return s->nearest[s->len] = s->len;
 }
 
-/* A label that leads there, and that the next instruction reaches by skipping at most so many. */
-static size_t within(struct shortener *s, size_t label, size_t most)
+/* Returns a label that leads to label, and that the next instruction reaches by skipping at most max_skip others. */
+static size_t label_within_reach(struct shortener *s, size_t label, size_t max_skip)
 {
-    if (s->len - s->nearest[label] > most) {
-        size_t jump = put(s, (struct sock_filter)BPF_STMT(BPF_JMP | BPF_JA, (uint32_t)(s->len - label)));
+    if (s->len - s->nearest[label] > max_skip) {
+        size_t jump = emit_insn(s, (struct sock_filter)BPF_STMT(BPF_JMP | BPF_JA, (uint32_t)(s->len - label)));
 
         s->nearest[label] = jump;
     }
     return s->nearest[label];
 }
 
-static size_t put_branch(struct shortener *s, struct sock_filter f, size_t yes, size_t no)
+static size_t emit_branch(struct shortener *s, struct sock_filter f, size_t yes, size_t no)
 {
-    yes = within(s, yes, JUMP_MAX - 1); /* a jump for the other may come between */
-    no = within(s, no, JUMP_MAX);
+    yes = label_within_reach(s, yes, JUMP_MAX - 1); /* A jump for the other branch may be inserted in between. */
+    no = label_within_reach(s, no, JUMP_MAX);
     f.jt = (uint8_t)(s->len - yes);
     f.jf = (uint8_t)(s->len - no);
-    return put(s, f);
+    return emit_insn(s, f);
 }
 
-static size_t put_before(struct shortener *s, struct sock_filter f, size_t next)
+static size_t emit_before(struct shortener *s, struct sock_filter f, size_t next)
 {
-    (void)within(s, next, 0);
-    return put(s, f);
+    (void)label_within_reach(s, next, 0);
+    return emit_insn(s, f);
 }
 
-/* The old program from this place on. */
+/* Copies the old program from the instruction with this index, and returns the label of the copy. */
 static size_t copy_from(struct shortener *s, size_t at)
 {
     const struct sock_filter f = s->old[at];
@@ -78,21 +78,21 @@ static size_t copy_from(struct shortener *s, size_t at)
     if (s->copy_of[at])
         return s->copy_of[at];
     if (BPF_CLASS(f.code) == BPF_RET) {
-        s->copy_of[at] = put(s, f);
+        s->copy_of[at] = emit_insn(s, f);
     } else if (f.code == (BPF_JMP | BPF_JA)) {
         s->copy_of[at] = copy_from(s, at + 1 + f.k);
     } else if (BPF_CLASS(f.code) == BPF_JMP) {
         size_t yes = copy_from(s, at + 1 + f.jt), no = copy_from(s, at + 1 + f.jf);
 
-        s->copy_of[at] = put_branch(s, f, yes, no);
+        s->copy_of[at] = emit_branch(s, f, yes, no);
     } else {
-        s->copy_of[at] = put_before(s, f, copy_from(s, at + 1));
+        s->copy_of[at] = emit_before(s, f, copy_from(s, at + 1));
     }
     return s->copy_of[at];
 }
 
-/* Runs the old program for s->word. Returns the place of its verdict, or of its first look at an argument. */
-static size_t run_old(struct shortener *s)
+/* Interprets the old program for s->word. Returns the index of its return instruction or its first argument load. */
+static size_t interpret_old_program(struct shortener *s)
 {
     for (size_t at = 0, loaded = WORDS;; at++) {
         const struct sock_filter f = s->old[at];
@@ -122,23 +122,23 @@ static size_t run_old(struct shortener *s)
     }
 }
 
-static size_t put_tree(struct shortener *s, const struct range *r, size_t len)
+static size_t emit_search_tree(struct shortener *s, const struct range *r, size_t len)
 {
     if (len == 1)
         return r->label;
-    size_t above = put_tree(s, r + len / 2, len - len / 2), below = put_tree(s, r, len / 2);
-    return put_branch(s, (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, r[len / 2].from, 0, 0), above, below);
+    size_t above = emit_search_tree(s, r + len / 2, len - len / 2), below = emit_search_tree(s, r, len / 2);
+    return emit_branch(s, (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, r[len / 2].from, 0, 0), above, below);
 }
 
-/* A search for this word: for the architecture, and within each for the number. */
-static size_t put_search(struct shortener *s, unsigned which)
+/* Emits a binary search on one word. The search on the architecture leads to searches on the system call number. */
+static size_t emit_word_search(struct shortener *s, unsigned which)
 {
     AUTO(free) struct range *ranges = NULL;
     size_t len = 0, cap = 0;
 
-    for (s->word[which] = 0; s->word[which] < BEYOND && !s->failed; s->word[which] = s->until[which]) {
-        s->until[which] = BEYOND;
-        size_t label = which == ARCH ? put_search(s, NR) : copy_from(s, run_old(s));
+    for (s->word[which] = 0; s->word[which] < WORD_LIMIT && !s->failed; s->word[which] = s->until[which]) {
+        s->until[which] = WORD_LIMIT;
+        size_t label = which == ARCH ? emit_word_search(s, NR) : copy_from(s, interpret_old_program(s));
 
         if (len > 0 && ranges[len - 1].label == label)
             continue;
@@ -147,7 +147,8 @@ static size_t put_search(struct shortener *s, unsigned which)
     }
     if (len <= 1)
         return len ? ranges->label : 0;
-    return put_before(s, (struct sock_filter)BPF_STMT(BPF_LD | BPF_W | BPF_ABS, which * 4), put_tree(s, ranges, len));
+    return emit_before(s, (struct sock_filter)BPF_STMT(BPF_LD | BPF_W | BPF_ABS, which * 4),
+                       emit_search_tree(s, ranges, len));
 }
 
 void seccomp_shorten(struct buf *program)
@@ -158,7 +159,7 @@ void seccomp_shorten(struct buf *program)
     if (old_len == 0 || old_len > BPF_MAXINSNS)
         return;
     s->old = (const struct sock_filter *)(const void *)program->data;
-    (void)within(s, put_search(s, ARCH), 0);
+    (void)label_within_reach(s, emit_word_search(s, ARCH), 0);
     if (s->failed || s->len >= old_len)
         return;
     buf_clear(program);

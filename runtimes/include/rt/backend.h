@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* backend.h - for backends alone: what they share. To their callers struct rt_op is opaque. */
+/* backend.h - definitions that only the backends share. struct rt_op is opaque to their callers. */
 #pragma once
 
 #include "base/map.h"
 
 struct rt_op {
-    /* Asks for an early end; done() still comes, later, exactly once. May be called twice. NULL: cannot be hurried. */
+    /* Requests cancellation, and may be called twice. done() is still called later, exactly once. This is NULL if
+     * the operation cannot be cancelled. */
     void (*cancel)(struct rt_op *op);
     const char *waiting; /* This names the activity during a long wait, and is NULL otherwise. */
 };
 
-/* Which sandboxes or containers belong to a pod, in the order that list() promises. */
+/* struct rt_by_pod indexes sandboxes or containers by pod. This comparison gives the order that list() promises. */
 typedef bool (*rt_before_fn)(const void *a, const void *b);
 
 struct rt_of_pod {
@@ -22,8 +23,8 @@ struct rt_by_pod {
     rt_before_fn before;
 };
 
-void rt_by_pod_add(struct rt_by_pod *x, const char *pod_uid, void *thing);
-void rt_by_pod_remove(struct rt_by_pod *x, const char *pod_uid, const void *thing); /* nothing if it is not there */
-/* NULL: of all pods, one after the other. f: called for each. */
-void rt_by_pod_each(const struct rt_by_pod *x, const char *pod_uid, void (*f)(void *user, void *thing), void *user);
+void rt_by_pod_add(struct rt_by_pod *x, const char *pod_uid, void *item);
+void rt_by_pod_remove(struct rt_by_pod *x, const char *pod_uid, const void *item); /* The item may be absent. */
+/* Calls f for each item of the pod. If pod_uid is NULL, it does so for one pod after another. */
+void rt_by_pod_each(const struct rt_by_pod *x, const char *pod_uid, void (*f)(void *user, void *item), void *user);
 void rt_by_pod_done(struct rt_by_pod *x);

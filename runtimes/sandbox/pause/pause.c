@@ -70,7 +70,7 @@ static void leave_power(void)
     for (int cap = 0; prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) == 0; cap++)
         continue;
     if (setgroups(0, NULL) < 0 || setresgid(NOBODY, NOBODY, NOBODY) < 0 || setresuid(NOBODY, NOBODY, NOBODY) < 0)
-        die("become nobody");                   /* which also drops the capabilities */
+        die("switch to the user nobody");       /* which also drops the capabilities */
     if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0) /* A change of user sets this flag to fs.suid_dumpable. */
         die("clear the dumpable flag");
 }
@@ -117,7 +117,8 @@ int main(int argc, char **argv)
 
     if (argc != 6 && argc != 7) {
         (void)fprintf(
-            stderr, "usage: oarsman-pause DIR net|- ipc|- uts|- user|- [LABEL]\nStarted by oarsman, not by people.\n");
+            stderr,
+            "usage: oarsman-pause DIR net|- ipc|- uts|- user|- [LABEL]\nThis is an internal helper of oarsman.\n");
         return 2;
     }
     if (syscall(SYS_keyctl, KEYCTL_JOIN_SESSION_KEYRING, NULL) < 0 && errno != ENOSYS)
@@ -125,7 +126,7 @@ int main(int argc, char **argv)
     for (int i = 2; i < 6; i++)
         pause_enter(argv[1], argv[i]);
     if (unshare(CLONE_NEWPID | CLONE_NEWNS) < 0 || pipe2(ready, O_CLOEXEC) < 0)
-        die("make the pid namespace");
+        die("create the pid namespace");
     pid = fork();
     if (pid < 0)
         die("fork");

@@ -9,8 +9,8 @@
  * Below run_dir, a tmpfs:
  *   containers/ID/  the bundle: record.json, config.json, pidfile, conmon.pid, attach, ctl, oom
  *   exits/ID        the exit code, renamed into place by conmon
- *   state/          the runtime's own
- * The record is written before anything else is made, and goes last.
+ *   state/          the runtime's state directory
+ * The record is written before anything else is created, and is removed last.
  */
 #pragma once
 
@@ -28,29 +28,29 @@
 
 struct loop;
 
-/* One bundle being made. */
+/* This is the state of a bundle while it is being created. */
 struct rt_bundle {
     struct arena *arena; /* lives until free() */
-    const char *id;      /* the container's */
-    const char *dir;     /* exists, absolute */
+    const char *id;      /* the container's id */
+    const char *dir;     /* the absolute path of the bundle directory */
     const char *cgroup_path;
-    enum rt_cgroup_weights weights;           /* of the groups of other containers */
+    enum rt_cgroup_weights weights;           /* the CPU weight formula of the other containers' cgroups */
     const struct rt_container_config *config; /* a copy in arena */
-    const struct rt_sandbox_place *place;     /* valid in prepare() alone */
+    const struct rt_sandbox_place *place;     /* valid only during prepare() */
     const struct rt_image_run *image;         /* prepare() sets it; valid until free() */
-    const char *program; /* prepare() may set it: what will be executed, for messages that do not name it; in arena */
-    enum rt_namespace_mode pid;     /* the sandbox's, or TARGET */
-    const struct rt_user *user;     /* make() sets it: the user of the process; valid until free() */
-    int64_t target_pid;             /* first process of config->security.target_container_id; 0: none */
-    struct selinux_labels selinux;  /* in arena */
-    bool launcher_is_default;       /* for rt_method_choose() */
-    bool layers_mounted;            /* mount_layers() has run, so prepare() must not ask for it again. */
+    const char *program;           /* prepare() may set it: the executable, for error messages that omit it; in arena */
+    enum rt_namespace_mode pid;    /* the sandbox's mode, or RT_NS_TARGET */
+    const struct rt_user *user;    /* make() sets it: the user of the process; valid until free() */
+    int64_t target_pid;            /* first process of config->security.target_container_id; 0: none */
+    struct selinux_labels selinux; /* in arena */
+    bool launcher_is_default;      /* for rt_method_choose() */
+    bool layers_mounted;           /* mount_layers() has run, so prepare() must not ask for it again. */
     const struct rt_method *method; /* prepare() or inspect() chooses it */
     const char *runtime;            /* prepare() or inspect() sets the absolute path of the method's runtime */
     int mount_ns_fd;                /* the mount namespace that the runtime's create needs; borrowed. 0: the agent's */
     /* make() sets this to the configuration with all mounts, if it leaves the rest to attach() and finish(). */
     const struct rt_container_config *external;
-    void *data; /* the backend's */
+    void *data; /* the backend's private data */
 };
 enum { RT_BUNDLE_NOT_MINE = 1, RT_BUNDLE_NEEDS_LAYERS };
 typedef void (*rt_bundle_ready_fn)(struct rt_bundle *b, const struct err *err);
@@ -58,21 +58,22 @@ typedef void (*rt_bundle_ready_fn)(struct rt_bundle *b, const struct err *err);
 /* A backend writes the bundles of one kind of container. The first backend that accepts a container gets it. */
 struct rt_bundler {
     void *user;
-    /* Loop: looks up what make() needs, copies it into the bundle. Fast. RT_BUNDLE_NOT_MINE: this bundler does not
-     * handle it and has kept nothing; the next one is asked. The last one handles all. */
+    /* Loop: looks up the inputs of make(), and copies them into the bundle. It must be fast. RT_BUNDLE_NOT_MINE
+     * means that this bundler declines the container and retains nothing, so the next one is tried. The last one
+     * accepts all. */
     int (*prepare)(void *user, struct rt_bundle *b, struct err *err);
     /* Worker, only if prepare() has returned RT_BUNDLE_NEEDS_LAYERS: mounts the layers that prepare() has to read. Then
-     * free() is called, and the bundlers are asked again. */
+     * free() is called, and the bundlers are tried again. */
     int (*mount_layers)(struct rt_bundle *b, struct err *err);
     /* Worker, only if prepare() has set no runtime: reads the files that the choice of the method depends on, and
      * finds the runtime. It creates nothing for the container. */
     int (*inspect)(struct rt_bundle *b, struct err *err);
-    /* Loop, after prepare(), for what takes long before anything is made (a compilation): ready() is called once,
-     * later, on the loop, with err NULL on success. NULL: nothing does. */
+    /* Loop, after prepare(): waits for slow work, such as a compilation, before anything is created. ready() is
+     * called once, later, on the loop, with a NULL err on success. This is NULL if the backend has no such work. */
     void (*await)(void *user, struct rt_bundle *b, rt_bundle_ready_fn ready);
-    /* Cancelled: ready() does not come. */
+    /* Cancels await(), so that ready() is not called. */
     void (*unawait)(void *user, struct rt_bundle *b);
-    /* Worker: root file system and config.json. What it leaves behind when it fails, unmake() takes away. */
+    /* Worker: creates the root file system and config.json. After a failure, unmake() cleans up. */
     int (*make)(struct rt_bundle *b, struct err *err);
     /* A backend that accesses the sources of mounts has these two, for containers with an external mount. attach() runs
      * in a child process (base/isolate.h) after make(). finish() runs on a worker, and gets its output in the arena. */
@@ -86,20 +87,20 @@ struct rt_bundler {
 };
 
 struct rt_supervise_config {
-    const char *name;                  /* scheme of the ids */
-    const char *run_dir;               /* absolute, on a tmpfs; made when absent */
+    const char *name;                  /* the scheme of the container ids */
+    const char *run_dir;               /* absolute, on a tmpfs; created if it is missing */
     const char *conmon;                /* name or path, looked up when a container needs it; NULL: "conmon" */
     const char *launcher;              /* absolute path of oarsman-run; NULL: the node cannot run it */
     bool launcher_is_default;          /* see struct rt_method_input */
-    const char *cgroup_prefix;         /* what the cgroups put in front of paths; NULL: nothing */
-    const char *conmon_cgroup;         /* group for the supervisors; NULL: they stay in the caller's */
+    const char *cgroup_prefix;         /* the prefix of all cgroup paths; NULL: none */
+    const char *conmon_cgroup;         /* the monitors' cgroup; NULL: they stay in the caller's */
     struct rt_cgroups *cgroups;        /* borrowed until free */
-    enum rt_cgroup_weights weights;    /* how the runtime reckons them */
+    enum rt_cgroup_weights weights;    /* how the runtime converts CPU shares to weights */
     struct rt_sandboxes *sandboxes;    /* borrowed until free */
-    const struct rt_bundler *bundlers; /* asked in this order; copied */
+    const struct rt_bundler *bundlers; /* tried in this order; copied */
     size_t bundlers_len;
-    /* Another process runs the containers: they are listed with their labels, measured, and spoken with, but nothing is
-     * written down or removed. Of the other operations none is allowed. */
+    /* Another process manages the containers. They can be listed with their labels, measured and connected to, but
+     * nothing is written or removed. No other operation is allowed. */
     bool observes;
 };
 
@@ -109,12 +110,13 @@ char *rt_find_program(const char *name);
 
 struct rt_supervisor; /* owns a struct rt_containers */
 
-/* Makes the folders, adopts what is there (blocking: a few hundred microseconds a container) and watches it.
- * Strings are copied. An I/O error or a record of a newer format is an error that names its file. */
+/* Creates the directories, and adopts and watches the existing containers. It blocks for a few hundred microseconds
+ * per container. Strings are copied. An I/O error or a record of a newer format is an error that names its file. */
 int rt_supervisor_new(struct loop *loop, const struct rt_supervise_config *config, struct rt_supervisor **ret,
                       struct err *err);
-/* For one that observes: reads anew what there is. Blocking, as the beginning. */
+/* Rereads the containers of an observing supervisor. It blocks like rt_supervisor_new(). */
 int rt_supervisor_look(struct rt_supervisor *s, struct err *err);
-struct rt_supervisor *rt_supervisor_free(struct rt_supervisor *s); /* containers run on; no operation under way. NULL */
+/* The containers keep running. No operation may be in progress. Returns NULL. */
+struct rt_supervisor *rt_supervisor_free(struct rt_supervisor *s);
 struct rt_containers *rt_supervisor_containers(struct rt_supervisor *s); /* borrowed */
 void rt_supervisor_set_events(struct rt_supervisor *s, rt_event_fn fn, void *user);

@@ -58,7 +58,7 @@ struct rt_usage {
     struct rt_usage_pod *pods;
     size_t len;
     bool has_slices; /* A backend keeps its pods in systemd slices. */
-    /* These are those of the default backend. */
+    /* The following fields describe the default backend. */
     const char *images_dir, *layers_dir;
     uint64_t images_bytes, images_inodes;
 };
