@@ -226,9 +226,8 @@ int wasm_entry(enum wasm_kind kind, const struct rt_strings *exports, const char
     if (best > 0)
         return 0;
     if (kind != WASM_CORE && !str_empty(function))
-        return err_set(err, -EINVAL,
-                       "%.200s cannot be called: this component's only entry point is %s, and it exports %s", function,
-                       kinds[kind].entry, listing_text(&list));
+        return err_set(err, -EINVAL, "%.200s cannot be called: the component's entry point is %s, and it exports %s",
+                       function, kinds[kind].entry, listing_text(&list));
     return err_set(err, -EINVAL, "%s does not export the entry point %.200s: it exports %s",
                    kind == WASM_CORE ? "module" : "component", str_or(function, kinds[kind].entry),
                    listing_text(&list));

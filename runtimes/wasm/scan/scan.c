@@ -385,9 +385,9 @@ static int refuse_format(const uint8_t *data, size_t len, struct err *err)
 {
     char shown[3 * WASM_FORMAT_BYTES + 1] = "";
     if (wasm_format(data, len) == WASM_FORMAT_ELF)
-        return err_set(
-            err, -EOPNOTSUPP,
-            "compiled code (an ELF file) instead of a WebAssembly module: this node runs only code that it has compiled itself");
+        return err_set(err, -EOPNOTSUPP,
+                       "compiled code (an ELF file) instead of a WebAssembly module: "
+                       "this node runs only code that it has compiled");
     if (len == 0)
         return err_set(err, -EINVAL, "not a WebAssembly module: it is empty");
     for (size_t i = 0; i < len && i < WASM_FORMAT_BYTES; i++)
