@@ -363,7 +363,7 @@ static int container_adopt(void *object, struct err *err)
 
 const struct rt_kind container_kind = {
     .name = "container",
-    .dir_effect = "bundle folder",
+    .folder_effect = "bundle folder",
     .record_effect = "container record",
     .create_reason = "CreateContainerError",
     .object_bytes = sizeof(struct container),

@@ -427,7 +427,7 @@ int rt_object_begin(struct rt_operation *o)
 {
     struct rt_object *x = o->object;
 
-    effect(x->all->kind->dir_effect);
+    effect(x->all->kind->folder_effect);
     if (mkdir(x->dir, x->all->kind->dir_mode) < 0)
         return err_errno(&o->err, errno, "create %s", x->dir);
     x->has_dir = true;

@@ -263,7 +263,7 @@ static int sandbox_clean(struct rt_objects *all, const char *id, struct err *err
 
 const struct rt_kind sandbox_kind = {
     .name = "sandbox",
-    .dir_effect = "sandbox folder",
+    .folder_effect = "sandbox folder",
     .record_effect = "sandbox record",
     .create_reason = "FailedCreatePodSandBox",
     .object_bytes = sizeof(struct sandbox),

@@ -46,7 +46,7 @@ typedef void (*rt_operation_fn)(struct rt_operation *o);
 
 struct rt_kind {
     const char *name;                                    /* "sandbox", for messages */
-    const char *dir_effect, *record_effect;              /* for effect(): "sandbox folder", "sandbox record" */
+    const char *folder_effect, *record_effect;           /* the names of two crash points, for effect() */
     const char *create_reason;                           /* the default reason: "FailedCreatePodSandBox" */
     size_t object_bytes, record_offset, operation_bytes; /* for the kind's structs, which extend those below */
     const struct json_type *record_type;
