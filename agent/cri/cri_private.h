@@ -42,7 +42,7 @@ struct cri {
     struct credentials *credentials;
     struct server *streams; /* the streaming server (cri_exec.c); NULL until first used */
     struct list tickets;
-    struct list teardowns;        /* the queue of struct sandbox_teardown */
+    struct list teardowns;        /* the queue of struct cri_teardown */
     struct loop_timer idle_timer; /* runs while no client is connected */
 };
 

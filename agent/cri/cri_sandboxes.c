@@ -136,7 +136,7 @@ void cri_sandbox_status(void *user, struct grpc_call *call, const void *request)
 
 /* Teardowns run one at a time, because only one process can be the agent. A repeated call, which kubeadm sends after
  * two seconds, waits for the same teardown. */
-struct sandbox_teardown {
+struct cri_teardown {
     struct list link; /* in cri.teardowns; the first one is running */
     struct proc proc;
     struct cri *cri;
@@ -146,7 +146,7 @@ struct sandbox_teardown {
     char *id;
 };
 
-static void sandbox_teardown_free(struct sandbox_teardown *e)
+static void cri_teardown_free(struct cri_teardown *e)
 {
     list_remove(&e->link);
     free(e->calls);
@@ -154,14 +154,14 @@ static void sandbox_teardown_free(struct sandbox_teardown *e)
     free(e);
 }
 
-static void sandbox_teardown_on_exit(struct proc *p, const struct proc_exit *exit);
+static void cri_teardown_on_exit(struct proc *p, const struct proc_exit *exit);
 
-static void sandbox_teardown_start_next(struct cri *c)
+static void cri_teardown_start_next(struct cri *c)
 {
     struct err err = ERR_INIT;
 
     while (!list_empty(&c->teardowns)) {
-        struct sandbox_teardown *e = container_of(c->teardowns.next, struct sandbox_teardown, link);
+        struct cri_teardown *e = container_of(c->teardowns.next, struct cri_teardown, link);
         AUTO(strv_free) char **argv = strv_copy(c->opts.end_command);
         strv_push(&argv, e->action);
         strv_push(&argv, e->id);
@@ -171,19 +171,19 @@ static void sandbox_teardown_start_next(struct cri *c)
         const struct proc_opts opts = { .deadline_ms = TEARDOWN_TIMEOUT_MS,
                                         .capture_error = true,
                                         .capture_max_bytes = TEARDOWN_STDERR_BYTES };
-        proc_init(&e->proc, c->loop, "sandbox teardown", sandbox_teardown_on_exit);
+        proc_init(&e->proc, c->loop, "sandbox teardown", cri_teardown_on_exit);
         if (proc_start(&e->proc, &spec, &opts, &err) == 0)
             return;
         for (size_t i = 0; i < e->calls_len; i++)
             cri_fail(e->calls[i], &err);
         proc_done(&e->proc);
-        sandbox_teardown_free(e);
+        cri_teardown_free(e);
     }
 }
 
-static void sandbox_teardown_on_exit(struct proc *p, const struct proc_exit *exit)
+static void cri_teardown_on_exit(struct proc *p, const struct proc_exit *exit)
 {
-    struct sandbox_teardown *e = container_of(p, struct sandbox_teardown, proc);
+    struct cri_teardown *e = container_of(p, struct cri_teardown, proc);
     const char *text = buf_str(&p->error_out);
     struct cri *c = e->cri;
 
@@ -196,8 +196,8 @@ static void sandbox_teardown_on_exit(struct proc *p, const struct proc_exit *exi
         else
             grpc_answer(e->calls[i], &(struct protobuf_nothing){ .unused = false });
     proc_done(&e->proc);
-    sandbox_teardown_free(e);
-    sandbox_teardown_start_next(c);
+    cri_teardown_free(e);
+    cri_teardown_start_next(c);
 }
 
 /* Returns true if the sandbox and all its containers have stopped. */
@@ -215,7 +215,7 @@ static void cri_tear_down_sandbox(struct cri *c, struct grpc_call *call, const c
 {
     struct err err = ERR_INIT;
     const struct rt_sandbox *s = cri_find_sandbox(c, id, &err);
-    struct sandbox_teardown *e = NULL, *other;
+    struct cri_teardown *e = NULL, *other;
 
     if (!s && err.code != -ENOENT) {
         cri_fail(call, &err);
@@ -227,11 +227,11 @@ static void cri_tear_down_sandbox(struct cri *c, struct grpc_call *call, const c
         return;
     }
     bool idle = list_empty(&c->teardowns);
-    list_each(other, &c->teardowns, struct sandbox_teardown, link)
+    list_each(other, &c->teardowns, struct cri_teardown, link)
         if (str_eq(other->id, s->id) && str_eq(other->action, action))
             e = other;
     if (!e) {
-        e = NEW(struct sandbox_teardown);
+        e = NEW(struct cri_teardown);
         e->cri = c;
         e->action = action;
         e->id = xstrdup(s->id);
@@ -240,7 +240,7 @@ static void cri_tear_down_sandbox(struct cri *c, struct grpc_call *call, const c
     e->calls = xgrow(e->calls, &e->calls_cap, e->calls_len + 1, sizeof(struct grpc_call *));
     e->calls[e->calls_len++] = call;
     if (idle)
-        sandbox_teardown_start_next(c);
+        cri_teardown_start_next(c);
 }
 
 void cri_stop_sandbox(void *user, struct grpc_call *call, const void *request)
