@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# "./dev test machine" makes the package first.
+# "./dev test machine" builds the package first.
 foreach(test debian kubeadm numa reboots settings)
   add_test(NAME machine_${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${test} ${CMAKE_BINARY_DIR}-package)
   set_tests_properties(machine_${test} PROPERTIES LABELS machine TIMEOUT 1200 SKIP_RETURN_CODE 77)

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck disable=SC2154 # The scripts that source this file set some of its variables.
 # shellcheck shell=bash
-# A stock Debian machine as node "box" of a test cluster, in emulation; to be sourced after cluster/behaviour/lib.sh.
+# These functions run an emulated stock Debian machine as node "box" of a test cluster. Source this file after
+# cluster/behaviour/lib.sh.
 
 machine=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=../support/processes.sh
@@ -9,7 +10,8 @@ source "$machine/../support/processes.sh"
 address=10.77.0.2
 machine_layout=(-smp 2) # A test may replace these options for QEMU's CPUs and NUMA nodes.
 
-# machine_begin PACKAGES SUITE : a test's cluster in $S, and the machine's files in $disk; both go at its end
+# machine_begin PACKAGES SUITE : starts a test cluster in $S, and sets $disk to the directory of the machine's image.
+# The cluster and the machine are removed on exit.
 machine_begin() {
 	[[ $(id -u) -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
 	disk=$("$machine/build-image" "$1" "$2")
@@ -34,7 +36,7 @@ machine_end() {
 	exit "$status"
 }
 
-# make_kubeadm_package FILE : as its makers pack it; $kubeadm is its program
+# make_kubeadm_package FILE : packages the program $kubeadm as upstream does
 make_kubeadm_package() {
 	local root=$S/kubeadm-package
 	kubeadm=${kubeadm:-$("$tests/cluster/build-controlplane" --crictl)/kubeadm}
@@ -60,7 +62,8 @@ make_kubeadm_package() {
 	dpkg-deb -Znone --build "$root" "$1" >/dev/null
 }
 
-# init_configuration KUBEADM ADDRESS : of "kubeadm init", with the lines INIT_MORE and CLUSTER_MORE
+# init_configuration KUBEADM ADDRESS : prints a configuration for "kubeadm init", with the extra lines in INIT_MORE and
+# CLUSTER_MORE
 init_configuration() {
 	cat <<-END
 		apiVersion: kubeadm.k8s.io/v1beta4
@@ -77,14 +80,15 @@ init_configuration() {
 		apiVersion: kubeproxy.config.k8s.io/v1alpha1
 		kind: KubeProxyConfiguration
 		mode: nftables
-		conntrack: {maxPerCore: 0, min: 0} # the whole machine's
+		conntrack: {maxPerCore: 0, min: 0} # These settings would affect the whole machine.
 	END
 }
 
-# pause_image KUBEADM : what it pulls, and oarsman does not need
+# pause_image KUBEADM : prints the name of the pause image, which kubeadm pulls and oarsman does not need
 pause_image() { "$1" config images list --kubernetes-version "$("$1" version -o short)" | grep /pause:; }
 
-# machine_start DIR FILE... : boots it within the cluster's network, with MEMORY MiB and KERNEL_ARGUMENTS. FILEs are in its /root.
+# machine_start DIR FILE... : boots the image in the cluster's network, with MEMORY MiB and KERNEL_ARGUMENTS. The FILEs
+# are copied to /root.
 machine_start() {
 	local image=$1 files=() console=ttyS0 emulator=(qemu-system-x86_64 -M q35 -cpu max)
 	shift
@@ -106,19 +110,20 @@ machine_start() {
 	on 'tar -xf /dev/vdb'
 }
 
-# on SCRIPT : runs it on the machine, prints what it prints, ends as it ends
+# on SCRIPT : runs the script on the machine, prints its output and returns its exit code
 on() {
 	local reply
 	# shellcheck disable=SC2016 # for the other shells
 	reply=$(nsenter --net="$NETNS" -- timeout "${LIMIT:-600}" bash -c 'exec 3<>"/dev/tcp/$1/7" || exit
 		printf "(\n%s\n) </dev/null 2>&1\nprintf \"\\\\n%%d\" \$?\nexit\n" "$2" >&3
 		cat <&3' - $address "$1") || return 125
-	[[ ${reply##*$'\n'} =~ ^[0-9]+$ ]] || return 125 # it ended before the script did
+	[[ ${reply##*$'\n'} =~ ^[0-9]+$ ]] || return 125 # The connection closed before the script finished.
 	printf '%s\n' "${reply%$'\n'*}"
 	return "${reply##*$'\n'}"
 }
 
-# calmly SECONDS COMMAND... : like eventually, with PAUSE seconds between the looks: the machine needs the processors
+# calmly SECONDS COMMAND... : like eventually, but waits PAUSE seconds between attempts, because the emulator needs the
+# CPUs
 calmly() {
 	local end=$((SECONDS + $1))
 	while ((SECONDS < end)); do
@@ -129,11 +134,11 @@ calmly() {
 }
 
 machine_boot() { LIMIT=20 on 'cat /proc/sys/kernel/random/boot_id' 2>/dev/null; }
-machine_wait() { # until it answers, after a boot other than the one given
+machine_wait() { # machine_wait [BOOT-ID] : waits until the machine responds with a different boot ID
 	local end=$((SECONDS + 600)) boot
 	until boot=$(machine_boot) && [[ $boot != "${1-}" ]]; do
-		process_alive "$S" box || fail "the machine has ended: $(tail -n 5 "$S/console")"
-		[[ $SECONDS -lt $end ]] || fail "the machine does not answer: $(tail -n 20 "$S/console")"
+		process_alive "$S" box || fail "the emulator has exited: $(tail -n 5 "$S/console")"
+		[[ $SECONDS -lt $end ]] || fail "the machine does not respond: $(tail -n 20 "$S/console")"
 		sleep 0.5
 	done
 }
@@ -144,10 +149,10 @@ machine_reboot() {
 	machine_wait "$boot"
 }
 
-must_leave_nothing() { # must_leave_nothing SECONDS : "kubeadm reset"; what is slower than its patience goes on behind it
+must_leave_nothing() { # must_leave_nothing SECONDS : waits for the cleanup, which can outlast the timeouts of "kubeadm reset"
 	local left end=$((SECONDS + $1))
 	until nothing_is_left; do
-		[[ $SECONDS -lt $end ]] || fail "there is still: $left"$'\n'"kubeadm said: $told"
+		[[ $SECONDS -lt $end ]] || fail "left after the reset: $left"$'\n'"kubeadm printed: $output"
 		sleep 1
 	done
 }

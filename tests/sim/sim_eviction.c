@@ -553,9 +553,9 @@ FACT(a_pod_above_its_own_limit_is_evicted_before_any_other)
 FACT(a_pending_resize_does_not_protect_a_pod)
 {
     static const struct k8s_resource huge = { "memory", { .whole = INT64_C(1) << 50, .has = true } };
-    static const struct k8s_resource room[] = { { "memory", { .whole = CAPACITY, .has = true } },
-                                                { "pods", { .whole = 10, .has = true } } };
-    static const struct k8s_resource_list allocatable = { room, ARRAY_LEN(room) };
+    static const struct k8s_resource amounts[] = { { "memory", { .whole = CAPACITY, .has = true } },
+                                                   { "pods", { .whole = 10, .has = true } } };
+    static const struct k8s_resource_list allocatable = { amounts, ARRAY_LEN(amounts) };
 
     world.settings.node.allocatable = &allocatable;
     add_server("small", 10, 0);

@@ -118,7 +118,7 @@ FACT(a_container_that_was_stopped_for_a_new_image_runs_again_although_it_exited_
     assert_int_equal(status_of(uid)->restart_count, 1);
 }
 
-FACT(a_pod_that_never_restarts_says_why_its_other_containers_did_not_start)
+FACT(a_pod_that_never_restarts_reports_why_its_other_containers_did_not_start)
 {
     rt_fake_script(world.fake, "slow:1", &(struct rt_fake_script){ .pull_ms = 60000 });
     const char *uid = world_create(&world, "{'metadata':{'name':'job'},'spec':{'restartPolicy':'Never',"

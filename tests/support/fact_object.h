@@ -5,7 +5,7 @@
 #include "fact.h"
 #include "k8s/object.h"
 
-/* From JSON, which may be written with single quotes. The caller unrefs. */
+/* Decodes an object from JSON, which may be written with single quotes. The caller unrefs it. */
 static inline struct k8s_object *fact_object(const struct json_type *type, const char *json)
 {
     struct k8s_object *o = NULL;

@@ -138,7 +138,7 @@ says() { # says POD WANTED : waits until the pod has ended, and checks its log
 	local check_log
 	eventually 60 is_over "$1"
 	check_log=$(k logs "$1") || fail "the log of $1 cannot be read"
-	[[ $check_log == "$2" ]] || fail "$1 says: $check_log"
+	[[ $check_log == "$2" ]] || fail "unexpected log of $1: $check_log"
 }
 
 waits() { eventually 20 waits_with "$@"; } # waits POD REASON MESSAGE-PATTERN : the state of its first container

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A storage driver, a device plugin and a driver of resource claims beside a node, and what they still hold."""
+"""Runs a CSI driver, a device plugin and a DRA driver for a node, and reports resources that were not released."""
 
 import json
 import os
@@ -22,9 +22,9 @@ class Drivers:
         (self.dir / "csi/volumes").mkdir(parents=True)
         (self.dir / "csi/volumes/driven").symlink_to(n1.cluster.claimed)
         self.inside(node.ROOT + "/plugins_registry").mkdir()
-        self.describe(RESOURCE, {f"device-{n}": f"PLUGGED{n}=yes" for n in range(4)})
-        self.describe(CLAIMS + "/claimed", {"a": "CLAIMED=a"})
-        self.make_objects(n1.cluster.api)
+        self.write_cdi_spec(RESOURCE, {f"device-{n}": f"PLUGGED{n}=yes" for n in range(4)})
+        self.write_cdi_spec(CLAIMS + "/claimed", {"a": "CLAIMED=a"})
+        self.create_objects(n1.cluster.api)
         self.running, self.registered_at = {}, None
         self.start("storage", storage, "-name", STORAGE, "-data", self.dir / "csi")
         self.start("claims", self.devices, "driver", CLAIMS, "n1", node.ROOT)
@@ -32,13 +32,13 @@ class Drivers:
     def inside(self, path):
         return self.inner / path.lstrip("/")
 
-    def describe(self, kind, variables):
+    def write_cdi_spec(self, kind, variables):
         devices = [{"name": name, "containerEdits": {"env": [variable]}} for name, variable in variables.items()]
         self.inside(f"{node.CDI}/{kind.partition('/')[0]}.json").write_text(
             json.dumps({"cdiVersion": "0.6.0", "kind": kind, "devices": devices}))
 
-    def make_objects(self, api):
-        """The claim of devices is allocated here: the pods name their node, so no scheduler sees them."""
+    def create_objects(self, api):
+        """The ResourceClaim is allocated here: the pods name their node, so no scheduler sees them."""
         common, size = {"storageClassName": "", "accessModes": ["ReadWriteOnce"]}, {"storage": "1Mi"}
         named = {"metadata": {"name": "driven"}}
         api.must("POST", "/apis/storage.k8s.io/v1/csidrivers",
@@ -54,7 +54,7 @@ class Drivers:
         api.must("PUT", CLAIM + "/crash/status", claim | {"status": {"allocation": {"devices": {"results": [result]}}}})
 
     def start(self, name, *command):
-        """In the node's mounts, and outside of its groups: they are not the agent's processes."""
+        """Starts a driver in the node's mount namespace, but outside its cgroups: it is not the agent's process."""
         self.end(name)
         with open(self.dir / f"{name}.log", "ab") as log:
             self.running[name] = subprocess.Popen(
@@ -67,17 +67,17 @@ class Drivers:
             process.wait()
 
     def keep_running(self):
-        """Many plugins end when the node's socket is made anew, and are started again."""
+        """Restarts the device plugin when kubelet.sock is recreated. Many real plugins exit and restart then."""
         try:
-            made_at = self.inside(node.ROOT + "/device-plugins/kubelet.sock").stat().st_ctime_ns
+            created_at = self.inside(node.ROOT + "/device-plugins/kubelet.sock").stat().st_ctime_ns
         except FileNotFoundError:
             return
-        if made_at != self.registered_at or self.running["plugin"].poll() is not None:
-            self.registered_at = made_at
+        if created_at != self.registered_at or self.running["plugin"].poll() is not None:
+            self.registered_at = created_at
             self.start("plugin", self.devices, "plugin", RESOURCE)
 
     def left(self):
-        """What a driver was not asked to take back. A volume would be among the node's mounts."""
+        """Reports a claim that was not unprepared. A leaked volume would show up in the node's mounts."""
         calls = [line for line in (self.dir / "claims.log").read_text().splitlines() if "prepare " in line]
         return [] if calls[-1:] == ["unprepare crash"] else ["+ the claim is still prepared"]
 

@@ -38,9 +38,9 @@ struct site {
 _Static_assert(sizeof(struct site) == 64, "the layout is shared");
 
 enum {
-    LOOKS = CAN_ENOMEM | CAN_EIO,
-    WRITES = LOOKS | CAN_ENOSPC,
-    OPENS = LOOKS | CAN_EMFILE,
+    ACCESSES = CAN_ENOMEM | CAN_EIO,
+    WRITES = ACCESSES | CAN_ENOSPC,
+    OPENS = ACCESSES | CAN_EMFILE,
     ALLOCATES = CAN_ENOMEM,
     NEW_FD = CAN_ENOMEM | CAN_EMFILE,
 };
@@ -74,59 +74,59 @@ static unsigned by_number(long number)
 }
 
 /* X(function, result of a failure, possible errors). The arguments are a, b, c and so on. */
-#define CALLS(X)                              \
-    X(open64, -1, by_flags(b))                \
-    X(__open64_2, -1, OPENS)                  \
-    X(openat64, -1, by_flags(c))              \
-    X(__openat64_2, -1, OPENS)                \
-    X(fopen, 0, OPENS)                        \
-    X(fopen64, 0, OPENS)                      \
-    X(setmntent, 0, OPENS)                    \
-    X(opendir, 0, OPENS)                      \
-    X(readdir64, 0, LOOKS)                    \
-    X(read, -1, if_file(a, LOOKS))            \
-    X(__read_chk, -1, if_file(a, LOOKS))      \
-    X(pread64, -1, if_file(a, LOOKS))         \
-    X(__pread64_chk, -1, if_file(a, LOOKS))   \
-    X(write, -1, if_file(a, WRITES))          \
-    X(pwrite64, -1, if_file(a, WRITES))       \
-    X(fsync, -1, WRITES)                      \
-    X(access, -1, LOOKS)                      \
-    X(faccessat, -1, LOOKS)                   \
-    X(stat64, -1, LOOKS)                      \
-    X(lstat64, -1, LOOKS)                     \
-    X(fstatat64, -1, LOOKS)                   \
-    X(statx, -1, LOOKS)                       \
-    X(statfs64, -1, LOOKS)                    \
-    X(statvfs64, -1, LOOKS)                   \
-    X(readlink, -1, LOOKS)                    \
-    X(readlinkat, -1, LOOKS)                  \
-    X(realpath, 0, LOOKS)                     \
-    X(getxattr, -1, LOOKS)                    \
-    X(mkdir, -1, WRITES)                      \
-    X(mkdirat, -1, WRITES)                    \
-    X(symlink, -1, WRITES)                    \
-    X(symlinkat, -1, WRITES)                  \
-    X(rename, -1, WRITES)                     \
-    X(renameat, -1, WRITES)                   \
-    X(chmod, -1, LOOKS)                       \
-    X(chown, -1, WRITES)                      \
-    X(unlink, -1, LOOKS)                      \
-    X(unlinkat, -1, LOOKS)                    \
-    X(rmdir, -1, LOOKS)                       \
-    X(mount, -1, ALLOCATES | CAN_ENOSPC)      \
-    X(move_mount, -1, ALLOCATES | CAN_ENOSPC) \
-    X(umount2, -1, ALLOCATES)                 \
-    X(fsopen, -1, NEW_FD)                     \
-    X(fsmount, -1, NEW_FD)                    \
-    X(open_tree, -1, NEW_FD)                  \
-    X(socket, -1, NEW_FD)                     \
-    X(socketpair, -1, NEW_FD)                 \
-    X(pipe2, -1, NEW_FD)                      \
-    X(memfd_create, -1, NEW_FD)               \
-    X(inotify_init1, -1, NEW_FD)              \
-    X(inotify_add_watch, -1, CAN_ENOSPC)      \
-    X(clone, -1, NEW_FD)                      \
+#define CALLS(X)                               \
+    X(open64, -1, by_flags(b))                 \
+    X(__open64_2, -1, OPENS)                   \
+    X(openat64, -1, by_flags(c))               \
+    X(__openat64_2, -1, OPENS)                 \
+    X(fopen, 0, OPENS)                         \
+    X(fopen64, 0, OPENS)                       \
+    X(setmntent, 0, OPENS)                     \
+    X(opendir, 0, OPENS)                       \
+    X(readdir64, 0, ACCESSES)                  \
+    X(read, -1, if_file(a, ACCESSES))          \
+    X(__read_chk, -1, if_file(a, ACCESSES))    \
+    X(pread64, -1, if_file(a, ACCESSES))       \
+    X(__pread64_chk, -1, if_file(a, ACCESSES)) \
+    X(write, -1, if_file(a, WRITES))           \
+    X(pwrite64, -1, if_file(a, WRITES))        \
+    X(fsync, -1, WRITES)                       \
+    X(access, -1, ACCESSES)                    \
+    X(faccessat, -1, ACCESSES)                 \
+    X(stat64, -1, ACCESSES)                    \
+    X(lstat64, -1, ACCESSES)                   \
+    X(fstatat64, -1, ACCESSES)                 \
+    X(statx, -1, ACCESSES)                     \
+    X(statfs64, -1, ACCESSES)                  \
+    X(statvfs64, -1, ACCESSES)                 \
+    X(readlink, -1, ACCESSES)                  \
+    X(readlinkat, -1, ACCESSES)                \
+    X(realpath, 0, ACCESSES)                   \
+    X(getxattr, -1, ACCESSES)                  \
+    X(mkdir, -1, WRITES)                       \
+    X(mkdirat, -1, WRITES)                     \
+    X(symlink, -1, WRITES)                     \
+    X(symlinkat, -1, WRITES)                   \
+    X(rename, -1, WRITES)                      \
+    X(renameat, -1, WRITES)                    \
+    X(chmod, -1, ACCESSES)                     \
+    X(chown, -1, WRITES)                       \
+    X(unlink, -1, ACCESSES)                    \
+    X(unlinkat, -1, ACCESSES)                  \
+    X(rmdir, -1, ACCESSES)                     \
+    X(mount, -1, ALLOCATES | CAN_ENOSPC)       \
+    X(move_mount, -1, ALLOCATES | CAN_ENOSPC)  \
+    X(umount2, -1, ALLOCATES)                  \
+    X(fsopen, -1, NEW_FD)                      \
+    X(fsmount, -1, NEW_FD)                     \
+    X(open_tree, -1, NEW_FD)                   \
+    X(socket, -1, NEW_FD)                      \
+    X(socketpair, -1, NEW_FD)                  \
+    X(pipe2, -1, NEW_FD)                       \
+    X(memfd_create, -1, NEW_FD)                \
+    X(inotify_init1, -1, NEW_FD)               \
+    X(inotify_add_watch, -1, CAN_ENOSPC)       \
+    X(clone, -1, NEW_FD)                       \
     X(syscall, -1, by_number(a))
 
 /* All of these take at most six integers or pointers, which are passed in registers, so one type fits them all. */

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154 # sourced by ../run, which has the cluster
-# A driver that many clusters run, from the manifests that it comes with. Only the registry of its images is another.
+# This test installs the widely used secrets-store-csi-driver from its own manifests. Only the image registry is
+# changed.
 
 manifests=${drivers[0]}/secrets-store
-installed() {
+driver_manifests() {
 	local name
 	for name in csidriver rbac-secretproviderclass secrets-store.csi.x-k8s.io_secretproviderclass{es,podstatuses} secrets-store-csi-driver; do
 		echo ---
@@ -11,8 +12,8 @@ installed() {
 	done
 }
 
-fact "secrets-store-csi-driver registers, and brings a pod what its provider has"
-installed | k apply -f - >/dev/null
+fact "secrets-store-csi-driver registers, and mounts its provider's secret in a pod"
+driver_manifests | k apply -f - >/dev/null
 k wait --for=condition=Established crd --all >/dev/null
 pod provider <<END
 containers:
@@ -31,8 +32,8 @@ END
 eventually 90 is pod reader '{.status.phase}' Running
 [[ $(k exec reader -- cat /v/password) == sesame ]] || fail "the secret is not there"
 
-fact "its volume goes with the pod, and the driver leaves the node with its DaemonSet"
+fact "the volume is unmounted with its pod, and the driver is unregistered with its DaemonSet"
 k delete pod reader provider --timeout=60s >/dev/null
 must prints_no 'kubernetes.io~csi' on_node cat /proc/self/mounts
-installed | k delete -f - --timeout=60s >/dev/null
+driver_manifests | k delete -f - --timeout=60s >/dev/null
 eventually 30 is csinode n1 '{.spec.drivers[*].name}' ""

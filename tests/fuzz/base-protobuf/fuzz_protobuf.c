@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_protobuf.c - any bytes as a message with members of every kind. What is decoded, encoded and decoded again is
- * the same. */
+/* fuzz_protobuf.c - decodes arbitrary bytes as a message with fields of every type. A decoded message must survive a
+ * round trip through the encoder and the decoder. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

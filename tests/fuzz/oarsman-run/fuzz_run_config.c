@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * fuzz_run_config.c - config.json of a container that oarsman-run makes. It is refused with a message, or the steps
- * that follow may rely on it. The first byte is the size of the arena.
- */
+/* fuzz_run_config.c - fuzzes the config.json parser of oarsman-run. A configuration is either rejected with a
+ * message, or meets the invariants that later steps rely on. The first byte is the size of the arena. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,7 +24,7 @@ static void check_privileges(const struct run_bundle *b)
     must(b->config.process.args.len > 0 && b->config.process.args.items[0] && b->config.process.cwd[0] == '/');
     must(b->config.process.capabilities.ambient.len == 0 && b->config.process.capabilities.inheritable.len == 0);
     must(!r->seccomp.program.len == !r->seccomp.program.filter);
-    for (unsigned i = 0; i < r->seccomp.program.len; i++) /* all of it is there */
+    for (unsigned i = 0; i < r->seccomp.program.len; i++) /* The whole program must be readable. */
         must(r->seccomp.program.filter[i].code <= UINT16_MAX);
 }
 

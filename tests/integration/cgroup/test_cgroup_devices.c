@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rules for devices with version 2, on this machine's kernel: a group of its own, and a process in it that tries. */
+/* Tests cgroup v2 device rules on the running kernel. A process in a new cgroup tries to access devices. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -10,7 +10,7 @@
 #include "cgroup_internal.h"
 #include "fact.h"
 
-static char *dir; /* of the group */
+static char *dir; /* the cgroup's directory */
 
 static void set_up(void)
 {
@@ -31,8 +31,8 @@ static void tear_down(void)
 }
 EACH_FACT(set_up, tear_down);
 
-/* In the group: the errno of opening or making it; 0: it went well. */
-static int try_device(const char *path, int flags, bool make)
+/* Opens or creates a device node from inside the cgroup. Returns the errno, or 0 on success. */
+static int try_device(const char *path, int flags, bool create)
 {
     AUTO(free) char *procs = xasprintf("%s/cgroup.procs", dir);
     const char *node = fact_path("node");
@@ -42,7 +42,7 @@ static int try_device(const char *path, int flags, bool make)
     if (pid == 0) {
         if (file_write_value(AT_FDCWD, procs, "0", NULL) < 0)
             _exit(200);
-        if (make)
+        if (create)
             _exit(mknod(node, S_IFCHR | 0600, makedev(1, 5)) < 0 ? errno : 0);
         _exit(open(path, flags) < 0 ? errno : 0);
     }
@@ -52,7 +52,7 @@ static int try_device(const char *path, int flags, bool make)
     return WEXITSTATUS(status);
 }
 
-FACT(the_last_rule_that_fits_counts)
+FACT(the_last_matching_rule_wins)
 {
     static const struct rt_device_rule rules[] = {
         { false, 'a', -1, -1, "rwm" }, { true, 'c', 1, 3, "rwm" }, { true, 'c', 1, 8, "r" },

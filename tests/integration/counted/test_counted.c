@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A folder's use, counted by the file system where it can, and walked through where it cannot. */
+/* A directory's disk usage comes from project quotas where they are available, and from a tree walk otherwise. */
 #include "base/counted.h"
 
 #include <errno.h>
@@ -47,14 +47,14 @@ static void unmount_disk(void)
 }
 EACH_FACT(NULL, unmount_disk);
 
-/* A file system at "disk" that counts projects, if this kernel can. */
-static bool mount_disk(bool counts)
+/* Mounts a file system at "disk", optionally with project quotas. Returns false if the kernel cannot mount it. */
+static bool mount_disk(bool quotas)
 {
     AUTO(free)
     char *script = xasprintf("cd '%s' && mkdir disk && truncate -s 32M image && "
                              "mkfs.ext4 -q %s image && mount -o loop%s image disk",
-                             fact_folder(), counts ? "-O quota,project -E quotatype=prjquota" : "",
-                             counts ? ",prjquota" : "");
+                             fact_folder(), quotas ? "-O quota,project -E quotatype=prjquota" : "",
+                             quotas ? ",prjquota" : "");
     return run_shell(script) == 0;
 }
 
@@ -67,7 +67,7 @@ static void write_file(const char *name, size_t bytes)
     sync();
 }
 
-static void assert_uses(const char *name, int64_t from_bytes, int64_t files)
+static void assert_disk_usage(const char *name, int64_t from_bytes, int64_t files)
 {
     int64_t have, bytes = path_disk_use(fact_path("%s", name), &have);
     print_message("    %s: %lld bytes, %lld files\n", name, (long long)bytes, (long long)have);
@@ -75,7 +75,7 @@ static void assert_uses(const char *name, int64_t from_bytes, int64_t files)
     assert_int_equal(have, files);
 }
 
-FACT(a_folder_that_nobody_counts_is_walked_through)
+FACT(a_directory_without_a_project_quota_is_walked)
 {
     int64_t bytes, files;
     assert_true(mount_disk(false));
@@ -83,10 +83,10 @@ FACT(a_folder_that_nobody_counts_is_walked_through)
     path_count(fact_path("disk/a"));
     assert_false(path_counted(fact_path("disk/a"), &bytes, &files));
     write_file("disk/a/x", BIG_BYTES);
-    assert_uses("disk/a", BIG_BYTES, 2);
+    assert_disk_usage("disk/a", BIG_BYTES, 2);
 }
 
-FACT(the_file_system_counts_where_it_can)
+FACT(project_quotas_are_used_where_available)
 {
     int64_t bytes, files;
     if (!mount_disk(true)) {
@@ -94,7 +94,7 @@ FACT(the_file_system_counts_where_it_can)
         return;
     }
     assert_int_equal(path_mkdirs(fact_path("disk/a/upper"), 0700, NULL), 0);
-    path_count(fact_path("disk/a")); /* it is not empty */
+    path_count(fact_path("disk/a")); /* The directory is not empty. */
     assert_false(path_counted(fact_path("disk/a"), &bytes, &files));
     assert_int_equal(path_mkdirs(fact_path("disk/b"), 0700, NULL), 0);
     path_count(fact_path("disk/b"));
@@ -102,10 +102,10 @@ FACT(the_file_system_counts_where_it_can)
     write_file("disk/b/upper/x", BIG_BYTES);
     write_file("disk/a/y", BIG_BYTES);
     assert_true(path_counted(fact_path("disk/b/upper"), &bytes, &files));
-    assert_uses("disk/b", BIG_BYTES, 3);
-    assert_uses("disk/b/upper", BIG_BYTES, 3);
+    assert_disk_usage("disk/b", BIG_BYTES, 3);
+    assert_disk_usage("disk/b/upper", BIG_BYTES, 3);
     assert_int_equal(unlink(fact_path("disk/b/upper/x")), 0);
-    assert_uses("disk/b", 0, 2);
+    assert_disk_usage("disk/b", 0, 2);
     assert_int_equal(rename(fact_path("disk/a/y"), fact_path("disk/b/y")), -1);
     assert_int_equal(errno, EXDEV);
 }

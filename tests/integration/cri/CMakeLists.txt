@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Root, conmon, crun, nft, docker-registry, skopeo, and Go for crictl and kubeadm; in namespaces of the test's own.
+# The test runs in its own namespaces. It needs root, conmon, crun, nft, docker-registry, skopeo, and Go to build crictl
+# and kubeadm.
 add_test(NAME test_cri COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_cri $<TARGET_FILE:oarsman>)
-set_tests_properties(test_cri PROPERTIES LABELS integration TIMEOUT 1800 SKIP_RETURN_CODE 77) # the first run builds them
+set_tests_properties(test_cri PROPERTIES LABELS integration TIMEOUT 1800 SKIP_RETURN_CODE 77) # The first run builds both tools.

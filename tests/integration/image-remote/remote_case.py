@@ -68,7 +68,7 @@ class Case(test_images.Case):
         return self.bad("--hosts-dir", self.hosts_dir, "pull", image)
 
     def manifest(self, image, *options, status=0):
-        answer = test_images.Answer(
+        result = test_images.Answer(
             subprocess.run(
                 [self.fetch_tool, "--hosts-dir", self.hosts_dir, *options, image],
                 capture_output=True,
@@ -77,8 +77,8 @@ class Case(test_images.Case):
                 check=False,
             )
         )
-        self.assertEqual(answer.status, status, answer.text)
-        return answer
+        self.assertEqual(result.status, status, result.text)
+        return result
 
     def blob(self, size, seed=0):
         return self.blobs.add(random.Random(seed).randbytes(size), "application/octet-stream")["digest"]
@@ -114,7 +114,7 @@ class Case(test_images.Case):
     def fetch(self, image, digest, *options, status=0):
         process, (reader,) = self.start_fetch(image, [digest], *options)
         received = reader.digest()
-        answer = self.finish_fetch(process, status)
+        result = self.finish_fetch(process, status)
         if status == 0:
             self.assertEqual(received, digest)
-        return answer
+        return result

@@ -75,10 +75,10 @@ def refuse(call, error, argument=None, value=None):
 class Case(test_images.Case):
     def need(self, name):
         with tempfile.TemporaryDirectory(dir=self.dir) as store:
-            answer = self.tool("--format", name, "ls", store=store)
-        if answer.status:
-            self.assertRegex(answer.text, "this kernel (has no EROFS|cannot mount EROFS from a file)|/dev/loop-control")
-            self.skipTest(answer.text)
+            result = self.tool("--format", name, "ls", store=store)
+        if result.status:
+            self.assertRegex(result.text, "this kernel (has no EROFS|cannot mount EROFS from a file)|/dev/loop-control")
+            self.skipTest(result.text)
 
     def each_format(self, check, names=FORMATS):
         for name in names:
@@ -432,8 +432,8 @@ class Streaming(Case):
         broken.faults[broken.manifest["layers"][0]["digest"]] = lambda request, content: (
             self.wait_until(lambda: sound.asked_for(upper)) or request.send(404, b"")
         )
-        answer = self.tool("pull", broken.image, "-a", sound.image)
-        self.assertEqual((len(answer.values("failed")), len(answer.images())), (1, 1), answer.text)
+        result = self.tool("pull", broken.image, "-a", sound.image)
+        self.assertEqual((len(result.values("failed")), len(result.images())), (1, 1), result.text)
         self.assert_tree(sound.image, [base, Layer().file("sound")])
 
     def test_wrong_bytes_are_reported_as_a_wrong_digest_and_not_as_a_bad_archive(self):
@@ -545,10 +545,10 @@ class PowerCut(Case):
     def crash(self, effect, *arguments):
         log = pathlib.Path(self.dir, "effects")
         log.unlink(missing_ok=True)
-        answer = self.tool(*arguments, env={"CRASH_AT": str(effect), "CRASH_LOG": str(log)})
+        result = self.tool(*arguments, env={"CRASH_AT": str(effect), "CRASH_LOG": str(log)})
         if not log.exists():
             self.skipTest("built without OARSMAN_CRASH_POINTS")
-        return answer.status == -signal.SIGKILL
+        return result.status == -signal.SIGKILL
 
     def test_a_cut_before_each_effect_of_a_pull_and_after_the_last(self):
         torn = torn_indexes = 0

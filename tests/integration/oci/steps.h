@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * steps.h - steps for tests that look at a container from the inside. They assert what they need.
+ * steps.h - steps for tests that inspect a container from the inside. They assert their preconditions.
  *
  * The test program runs in mount and network namespaces of its own, so it may mount and change propagation freely.
  * OARSMAN_TEST_RUNTIME selects the runtime. Returned strings and arrays live until steps_end().

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What oarsman-run promises about the boundary of a container: one fact a rule (runtimes/oarsman-run/README.md). */
+/* Tests the isolation guarantees of oarsman-run, with one fact for each rule in runtimes/oarsman-run/README.md. */
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/socket.h>
@@ -31,24 +31,24 @@ static char *output_of(const char *name, const char *script)
     return world_output(&w, &c);
 }
 
-/* In an image with a layer on top in which path is a link to target; NULL: no link. The answer to its creation. */
+/* Creates a container from an image whose top layer has a symlink from path to target. Returns the result. */
 static struct answer create_with_link(const char *name, const char *path, const char *target,
                                       struct rt_container_config *c)
 {
     AUTO(free) char *dir = xasprintf("%s/layer-%s", w.state_dir, name);
     AUTO(free) char *link = xasprintf("%s%s", dir, path);
     const char *dirs[] = { dir, w.layer_dir };
-    struct rt_strings right = w.image.lowerdirs;
+    struct rt_strings original = w.image.lowerdirs;
 
     assert_int_equal(path_mkdirs(dir, 0755, NULL), 0);
     assert_int_equal(symlink(target, link), 0);
     w.image.lowerdirs = (struct rt_strings){ dirs, ARRAY_LEN(dirs) };
     struct answer a = world_create(&w, c);
-    w.image.lowerdirs = right;
+    w.image.lowerdirs = original;
     return a;
 }
 
-FACT(an_image_cannot_lead_the_kernels_files_elsewhere)
+FACT(an_image_cannot_redirect_dev_proc_or_sys_with_a_symlink)
 {
     static const char *const names[] = { "dev", "proc", "sys" };
 
@@ -84,7 +84,7 @@ FACT(a_volume_behind_a_link_stays_within_the_root)
     assert_false(path_exists(outside));
 }
 
-FACT(a_device_outside_of_dev_is_made_within_the_root)
+FACT(a_device_outside_of_dev_is_created_within_the_root)
 {
     AUTO(free) char *outside = xasprintf("%s/outside", w.state_dir);
     AUTO(free) char *target = xasprintf("../../../../../..%s", outside);
@@ -103,10 +103,10 @@ FACT(a_device_outside_of_dev_is_made_within_the_root)
     AUTO(free) char *text = world_log_text(a.log_path);
     assert_string_equal(text, "character special file 1:5 666\ncharacter special file 1:7 666\n3\n");
     assert_null(strstr(w.warnings, "not by oarsman-run"));
-    assert_int_equal(rmdir(outside), 0); /* it is empty */
+    assert_int_equal(rmdir(outside), 0); /* The directory is still empty. */
 }
 
-FACT(a_supervisor_whose_bundle_never_comes_makes_nothing)
+FACT(a_supervisor_that_never_receives_its_bundle_creates_nothing)
 {
     AUTO(free) char *dir = xasprintf("%s/no-bundle", w.state_dir);
     AUTO(free) char *program = xasprintf("%s/bin/oarsman-run", w.run_dir);
@@ -126,12 +126,12 @@ FACT(a_supervisor_whose_bundle_never_comes_makes_nothing)
     assert_int_equal(proc_run(&spec, 10000, NULL, NULL, &exit, NULL), 0);
     (void)close(ends[1]);
     assert_int_equal(exit.code, 1);
-    assert_int_equal(read(ends[0], &byte, 1), 0); /* it has not missed config.json: it has not looked */
+    assert_int_equal(read(ends[0], &byte, 1), 0); /* No error arrives, so config.json was never opened. */
     (void)close(ends[0]);
     assert_int_equal(rmdir(dir), 0);
 }
 
-FACT(masked_files_are_empty_and_groups_cannot_be_changed)
+FACT(masked_files_are_empty_and_cgroups_are_read_only)
 {
     AUTO(free)
     char *text = output_of("masks",
@@ -142,8 +142,8 @@ FACT(masked_files_are_empty_and_groups_cannot_be_changed)
     assert_string_equal(text, "0\n0\n");
 }
 
-/* What a privileged container has at /dev may be arranged by others that have the same folder. */
-FACT(a_false_null_and_a_false_terminal_are_refused)
+/* Others that share a privileged container's /dev directory can tamper with it. */
+FACT(a_fake_dev_null_and_a_fake_terminal_are_rejected)
 {
     AUTO(free) char *dev = xasprintf("%s/dev", w.state_dir), *null = xasprintf("%s/null", dev);
     AUTO(free) char *pts = xasprintf("%s/pts", dev), *ptmx = xasprintf("%s/ptmx", pts);
@@ -187,7 +187,7 @@ FACT(unmounting_the_root_does_not_reveal_the_shared_staging_directory)
     assert_string_equal(text, "hidden\n");
 }
 
-/* In kB. */
+/* Returns the supervisor's anonymous RSS in kB. */
 static long supervisors_memory(const char *id)
 {
     AUTO(free) char *pid_path = xasprintf("%s/containers/%s/conmon.pid", w.run_dir, id);
@@ -198,7 +198,7 @@ static long supervisors_memory(const char *id)
     return line ? strtol(line + strlen("RssAnon:"), NULL, 10) : -1;
 }
 
-FACT(output_without_end_takes_no_memory)
+FACT(an_endless_output_line_does_not_grow_the_supervisor)
 {
     struct rt_container_config c =
         world_shell(&w, "endless", "touch /tmp/a; head -c 20000000 /dev/zero | tr '\\0' x; touch /tmp/b; sleep 1000");
@@ -213,18 +213,18 @@ FACT(output_without_end_takes_no_memory)
     assert_true(supervisors_memory(a.id) <= before + 64);
 }
 
-FACT(the_first_process_has_three_descriptors_and_no_rights_to_inherit)
+FACT(the_first_process_has_three_descriptors_and_no_inheritable_capabilities)
 {
     AUTO(free)
     char *text = output_of("descriptors", "exec sh -c 'set -- /proc/1/fd/*; echo $#;"
                                           "grep -E \"Cap(Inh|Amb)\" /proc/1/status | cut -f2'");
-    /* and the one by which the shell reads its folder */
+    /* The shell may have a fourth descriptor open, to list the directory. */
     assert_non_null(strstr(text, "\n0000000000000000\n0000000000000000\n"));
     assert_true(text[0] == '3' || text[0] == '4');
 }
 
-/* While it waits for its start it is root, and others in the pod can see it. */
-FACT(a_container_that_waits_cannot_be_looked_into)
+/* Until the container starts, its process runs as root and is visible to the other containers of the pod. */
+FACT(a_created_container_cannot_be_inspected_through_proc)
 {
     struct rt_sandbox_config config = world_pod(&w, "shared");
     struct answer pod, a, b;
@@ -232,21 +232,21 @@ FACT(a_container_that_waits_cannot_be_looked_into)
     config.pid = RT_NS_POD;
     pod = world_make_pod(&w, &config);
     assert_string_equal(pod.message, "");
-    struct rt_container_config waits = world_container(&w, pod.id, "waits", COMMAND("true"));
-    struct rt_container_config looks =
+    struct rt_container_config waiting = world_container(&w, pod.id, "waits", COMMAND("true"));
+    struct rt_container_config observer =
         world_container(&w, pod.id, "looks",
                         COMMAND("sh", "-c",
                                 "for p in /proc/[0-9]*; do grep -q oarsman-run $p/comm || continue; echo it waits;"
                                 "for f in $p/exe $p/cwd $p/fd/*; do readlink $f; done; done; echo done"));
-    a = world_create(&w, &waits);
+    a = world_create(&w, &waiting);
     assert_string_equal(a.message, "");
-    b = world_run(&w, &looks);
+    b = world_run(&w, &observer);
     AUTO(free) char *text = world_log_text(b.log_path);
     assert_string_equal(text, "it waits\ndone\n");
 }
 
-/* Its file looks right, and the kernel refuses it nevertheless. */
-FACT(a_program_that_is_none_is_a_failed_start)
+/* The file appears to be executable, but execve() rejects it. */
+FACT(an_invalid_executable_is_a_start_error)
 {
     AUTO(free) char *program = xasprintf("%s/bin/not-for-this-machine", w.layer_dir);
     struct rt_container_config c = world_container(&w, w.pod_id, "none", COMMAND("not-for-this-machine"));
@@ -258,7 +258,7 @@ FACT(a_program_that_is_none_is_a_failed_start)
     assert_non_null(strstr(a.end_message, "Exec format error"));
 }
 
-FACT(a_profile_of_the_node_is_the_containers)
+FACT(a_localhost_seccomp_profile_is_applied)
 {
     AUTO(free) char *path = xasprintf("%s/profile.json", w.state_dir);
     static const char profile[] = "{\"defaultAction\": \"SCMP_ACT_ALLOW\", \"syscalls\": ["
@@ -272,7 +272,7 @@ FACT(a_profile_of_the_node_is_the_containers)
     assert_non_null(strstr(text, "No space left on device\na file\n"));
 }
 
-FACT(what_it_cannot_do_others_do_and_it_is_said_once)
+FACT(an_unsupported_feature_falls_back_to_another_runtime_with_one_warning)
 {
     AUTO(free) char *dir = xasprintf("%s/cdi", w.state_dir), *path = xasprintf("%s/vendor.json", dir);
     AUTO(free) char *hooked = xasprintf("%s/hooked", w.state_dir);
@@ -293,14 +293,14 @@ FACT(what_it_cannot_do_others_do_and_it_is_said_once)
         assert_string_equal(text, "it runs\n");
         assert_int_equal(unlink(hooked), 0);
     }
-    const char *said = strstr(w.warnings, "not by oarsman-run");
-    assert_non_null(said);
-    assert_null(strstr(said + 1, "not by oarsman-run"));
+    const char *warning = strstr(w.warnings, "not by oarsman-run");
+    assert_non_null(warning);
+    assert_null(strstr(warning + 1, "not by oarsman-run"));
 }
 
-/* ---- the death of its maker ---- */
+/* ---- a supervisor that is killed during creation ---- */
 
-static int find_maker(int dir_fd, const char *id, void *user)
+static int find_supervisor(int dir_fd, const char *id, void *user)
 {
     AUTO(free) char *path = xasprintf("%s/conmon.pid", id);
     AUTO(buf_done) struct buf text = BUF_INIT(32);
@@ -312,7 +312,7 @@ static int find_maker(int dir_fd, const char *id, void *user)
     return 1;
 }
 
-static void count_answer(void *user, const struct err *err, const void *result)
+static void count_completion(void *user, const struct err *err, const void *result)
 {
     (void)result;
     ++*(int *)user;
@@ -328,7 +328,7 @@ static void remove_containers(void)
         assert_string_equal(world_remove(&w, left.items[0]->id).message, "");
 }
 
-FACT(a_maker_that_is_killed_at_any_moment_leaves_nothing)
+FACT(a_supervisor_that_is_killed_at_any_moment_leaks_nothing)
 {
     enum { STEPS = 24, STEP_NS = 1500000 };
     AUTO(free) char *bundles = xasprintf("%s/containers", w.run_dir);
@@ -337,20 +337,20 @@ FACT(a_maker_that_is_killed_at_any_moment_leaves_nothing)
     for (int step = 0; step < STEPS; step++) {
         const struct timespec moment = { .tv_nsec = (long)step * STEP_NS };
         struct rt_container_config c = world_shell(&w, "killed", "sleep 1000");
-        pid_t maker = 0;
-        int answers = 0;
+        pid_t supervisor = 0;
+        int completions = 0;
 
         (void)w.rt->containers->ops->create(w.rt->containers, &c,
-                                            &(struct rt_call){ .done = count_answer, .user = &answers });
-        while (!answers && path_each(bundles, find_maker, &maker, NULL) == 0)
+                                            &(struct rt_call){ .done = count_completion, .user = &completions });
+        while (!completions && path_each(bundles, find_supervisor, &supervisor, NULL) == 0)
             (void)loop_once(w.loop, 1);
         (void)nanosleep(&moment, NULL);
-        if (maker)
-            (void)kill(maker, SIGKILL);
-        while (!answers)
+        if (supervisor)
+            (void)kill(supervisor, SIGKILL);
+        while (!completions)
             (void)loop_once(w.loop, 1000);
         remove_containers();
         assert_int_equal(world_list(&w).len, 0);
     }
-    /* and world_done() looks for mounts, groups and processes */
+    /* world_done() checks for leaked mounts, cgroups and processes. */
 }

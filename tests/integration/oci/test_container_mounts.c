@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Volumes that runc accepts work, and only the mounts that a pod asks for reach the node. */
+/* Volumes that runc accepts work, and only the mounts that a pod requests reach the node. */
 #include <fcntl.h>
 #include <sched.h>
 #include <sys/mount.h>

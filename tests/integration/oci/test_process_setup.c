@@ -97,7 +97,7 @@ FACT(a_program_is_found_with_the_capabilities_of_the_container)
 {
     struct rt_container_config c = script_in(w.pod_id, "");
 
-    if (str_eq(getenv("OARSMAN_TEST_RUNTIME"), "crun")) /* crun looks with the real ids alone */
+    if (str_eq(getenv("OARSMAN_TEST_RUNTIME"), "crun")) /* crun checks access with the real IDs only. */
         skip();
     (void)node_dir("entry/bin");
     AUTO(buf_done) struct buf program = BUF_INIT(16 * MIB);

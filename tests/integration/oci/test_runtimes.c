@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * What a container finds does not tell which OCI runtime has made it: crun and runc fill in what a specification leaves
- * out, each in its own way, so ours leaves out nothing of that. Runtimes also touch devices of the machine, so this
- * one's are of the test's own.
- */
+/* A container's environment must not depend on the OCI runtime. crun and runc have different defaults for omitted
+ * fields, so our spec sets all of those fields. Runtimes also modify the host's device nodes, so the test mounts its
+ * own /dev. */
 #include <fcntl.h>
 #include <sched.h>
 #include <sys/mount.h>
@@ -21,7 +19,7 @@ static void make_device(const char *path, unsigned major, unsigned minor)
         fail_msg("mknod %s: %s", path, strerror(errno));
 }
 
-static void own_devices(void)
+static void mount_private_dev(void)
 {
     assert_int_equal(unshare(CLONE_NEWNS), 0);
     assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
@@ -43,7 +41,7 @@ static void setup(void)
 {
     world_need();
     world_leave_network();
-    own_devices();
+    mount_private_dev();
 }
 static void teardown(void)
 {
@@ -51,26 +49,26 @@ static void teardown(void)
 ALL_FACTS(setup, teardown);
 
 static const char *const runtimes[] = { "crun", "runc", "oarsman" };
-typedef void (*ask_fn)(struct rt_container_config *c); /* what it is to have */
+typedef void (*configure_fn)(struct rt_container_config *c); /* adjusts a container's configuration */
 
-/* A pod for one runtime. Its id */
+/* Creates a pod with the given runtime. The result contains its ID. */
 static struct answer begin(struct world *w, const char *runtime)
 {
     world_init(w, runtime);
     w->runtime = runtime;
     world_open(w);
     struct rt_sandbox_config pod = world_pod(w, "same");
-    struct answer made = world_make_pod(w, &pod);
-    assert_string_equal(made.message, "");
-    return made;
+    struct answer created = world_make_pod(w, &pod);
+    assert_string_equal(created.message, "");
+    return created;
 }
 
-static char *output_of(const char *runtime, const char *script, ask_fn ask)
+static char *output_of(const char *runtime, const char *script, configure_fn configure)
 {
     struct world w;
     struct answer pod = begin(&w, runtime);
     struct rt_container_config c = world_container(&w, pod.id, "c", COMMAND("sh", "-c", script));
-    ask(&c);
+    configure(&c);
     char *text = world_output(&w, &c);
     world_done(&w);
     /* conmon logs the CR at the end of a terminal's lines, and oarsman-run does not. */
@@ -79,11 +77,11 @@ static char *output_of(const char *runtime, const char *script, ask_fn ask)
     return text;
 }
 
-/* Line by line: the whole is too long to be read. */
-static void assert_same(const char *runtime, const char *script, ask_fn ask)
+/* Compares line by line, because the whole output is too long for a readable failure message. */
+static void assert_same(const char *runtime, const char *script, configure_fn configure)
 {
-    AUTO(free) char *a = output_of(runtimes[0], script, ask);
-    AUTO(free) char *b = output_of(runtime, script, ask);
+    AUTO(free) char *a = output_of(runtimes[0], script, configure);
+    AUTO(free) char *b = output_of(runtime, script, configure);
     AUTO(strv_free) char **x = strv_split(a, '\n');
     AUTO(strv_free) char **y = strv_split(b, '\n');
     assert_true(strv_len(x) > 50);
@@ -92,9 +90,9 @@ static void assert_same(const char *runtime, const char *script, ask_fn ask)
             fail_msg("%s: %s; %s: %s", runtimes[0], str_or(x[i], "-"), runtime, str_or(y[i], "-"));
 }
 
-/* But for what crun alone makes and nobody misses: a link /dev/core, a rule for consoles; and the folder of groups,
- * which only oarsman-run makes read-only. */
-static const char look[] =
+/* This script prints a container's environment. It omits the /dev/core symlink and the console device rule, which
+ * only crun adds and no program needs, and the mode of the cgroup mount, which only oarsman-run makes read-only. */
+static const char inspect_script[] =
     "find /dev -exec stat -c '%A %u:%g %t:%T %N' {} + | grep -v /dev/core | sort -k4; ulimit -a; umask; id;"
     "grep -E 'Umask|Groups|Sig[BIC]|Cap|NoNew|Seccomp' /proc/self/status; cat /proc/self/limits /proc/self/oom_score_adj;"
     "cat /sys/fs/cgroup/devices/devices.list 2>/dev/null | grep -v 'c 5:1 ' | sort;"
@@ -105,12 +103,12 @@ static const char look[] =
     "stat -c '%A %u:%g %n' /made /made/for 2>/dev/null;"
     "stat -L -c '%F %t:%T' /dev/stdin";
 
-static void ask_nothing(struct rt_container_config *c)
+static void with_defaults(struct rt_container_config *c)
 {
     (void)c;
 }
 
-static void ask_for_a_user(struct rt_container_config *c)
+static void with_user(struct rt_container_config *c)
 {
     c->security.has_uid = c->security.has_gid = true;
     c->security.uid = 1000;
@@ -118,28 +116,28 @@ static void ask_for_a_user(struct rt_container_config *c)
     c->security.readonly_rootfs = c->security.no_new_privs = true;
 }
 
-static void ask_for_privileges(struct rt_container_config *c)
+static void with_privileges(struct rt_container_config *c)
 {
     c->security.privileged = true;
 }
 
-static void ask_for_the_devices_of_the_machine(struct rt_container_config *c)
+static void with_host_devices(struct rt_container_config *c)
 {
     static const struct rt_mount dev = { .container_path = "/dev", .host_path = "/dev" };
-    ask_for_a_user(c);
-    ask_for_privileges(c);
+    with_user(c);
+    with_privileges(c);
     c->mounts = &dev;
     c->mounts_len = 1;
 }
 
-static void ask_for_a_place_that_the_image_lacks(struct rt_container_config *c)
+static void with_missing_mount_point(struct rt_container_config *c)
 {
     static const struct rt_mount deep = { .container_path = "/made/for/it", .host_path = "/usr/share" };
     c->mounts = &deep;
     c->mounts_len = 1;
 }
 
-static void ask_for_a_terminal(struct rt_container_config *c)
+static void with_terminal(struct rt_container_config *c)
 {
     c->tty = true;
 }
@@ -148,23 +146,23 @@ FACT(containers_are_the_same)
 {
     static const struct {
         const char *name;
-        ask_fn ask;
+        configure_fn configure;
     } cases[] = {
-        { "ordinary", ask_nothing },
-        { "of a user", ask_for_a_user },
-        { "privileged", ask_for_privileges },
-        { "with the machine's devices", ask_for_the_devices_of_the_machine },
-        { "with a volume", ask_for_a_place_that_the_image_lacks },
-        { "with a terminal", ask_for_a_terminal },
+        { "ordinary", with_defaults },
+        { "of a user", with_user },
+        { "privileged", with_privileges },
+        { "with the machine's devices", with_host_devices },
+        { "with a volume", with_missing_mount_point },
+        { "with a terminal", with_terminal },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         print_message("    %s\n", cases[i].name);
         for (size_t k = 1; k < ARRAY_LEN(runtimes); k++)
-            assert_same(runtimes[k], look, cases[i].ask);
+            assert_same(runtimes[k], inspect_script, cases[i].configure);
     }
 }
 
-/* ---- what runs ---- */
+/* ---- running containers ---- */
 
 struct executed {
     bool done;
@@ -183,8 +181,8 @@ static void on_executed(void *user, const struct err *err, const void *result)
 
 static struct executed execute(struct world *w, const char *id, const char *script)
 {
-    const char *const words[] = { "sh", "-c", script };
-    const struct rt_strings command = { words, 3 };
+    const char *const argv[] = { "sh", "-c", script };
+    const struct rt_strings command = { argv, 3 };
     struct executed x = { .done = false };
     (void)w->rt->containers->ops->exec_sync(w->rt->containers, id, &command,
                                             &(struct rt_call){ .done = on_executed, .user = &x });
@@ -193,24 +191,24 @@ static struct executed execute(struct world *w, const char *id, const char *scri
     return x;
 }
 
-static struct answer run_one(struct world *w, const struct answer *pod, const char *name, ask_fn ask,
+static struct answer run_one(struct world *w, const struct answer *pod, const char *name, configure_fn configure,
                              const struct rt_resources *resources)
 {
     struct rt_container_config c = world_container(w, pod->id, name, COMMAND("sleep", "1000"));
-    ask(&c);
+    configure(&c);
     c.resources = *resources;
     struct answer a = world_create(w, &c);
     assert_string_equal(world_start(w, a.id).message, "");
     return a;
 }
 
-/* Below the mount of version 2, where both versions are there. */
-static int is_hidden_there(void *path)
+/* Checks whether the path exists underneath the cgroup v2 mount of a hybrid hierarchy. */
+static int exists_under_mount(void *path)
 {
     return unshare(CLONE_NEWNS) < 0 || umount2("/sys/fs/cgroup/unified", MNT_DETACH) < 0 ? -errno : path_exists(path);
 }
 
-FACT(no_runtime_leaves_groups_that_nobody_sees)
+FACT(no_runtime_leaves_directories_hidden_under_the_cgroup2_mount)
 {
     if (!path_exists("/sys/fs/cgroup/unified"))
         skip();
@@ -219,21 +217,21 @@ FACT(no_runtime_leaves_groups_that_nobody_sees)
         struct answer pod = begin(&w, runtimes[i]);
         AUTO(free) char *path = xasprintf("/sys/fs/cgroup/unified%s", w.groups_prefix);
         int hidden = -1;
-        (void)run_one(&w, &pod, "c", ask_nothing, &(struct rt_resources){ .pids = 0 });
-        assert_int_equal(proc_call(is_hidden_there, path, &hidden, NULL), 0);
+        (void)run_one(&w, &pod, "c", with_defaults, &(struct rt_resources){ .pids = 0 });
+        assert_int_equal(proc_call(exists_under_mount, path, &hidden, NULL), 0);
         world_done(&w);
         assert_int_equal(hidden, 0);
     }
 }
 
-/* As a probe does. What a command is not given is /dev/null of the machine, which the runtime passes on. */
-FACT(a_command_in_a_container_leaves_the_machines_devices_as_they_are)
+/* The command runs like an exec probe. Its unused streams are the host's /dev/null, which the runtime passes on. */
+FACT(exec_does_not_change_the_owner_of_host_devices)
 {
     for (size_t i = 0; i < ARRAY_LEN(runtimes); i++) {
         struct world w;
         struct stat st;
         struct answer pod = begin(&w, runtimes[i]);
-        struct answer a = run_one(&w, &pod, "c", ask_for_a_user, &(struct rt_resources){ .pids = 0 });
+        struct answer a = run_one(&w, &pod, "c", with_user, &(struct rt_resources){ .pids = 0 });
         int code = execute(&w, a.id, "cat; echo to nobody >/dev/null; exit 7").code;
         world_done(&w);
         assert_int_equal(code, 7);
@@ -243,9 +241,9 @@ FACT(a_command_in_a_container_leaves_the_machines_devices_as_they_are)
     }
 }
 
-FACT(a_resized_container_has_what_one_has_that_was_made_so)
+FACT(a_resized_container_has_the_same_limits_as_a_new_one)
 {
-    static const char groups[] =
+    static const char limits_script[] =
         "cd /sys/fs/cgroup; for f in cpu/cpu.shares cpu/cpu.cfs_quota_us memory/memory.limit_in_bytes"
         " memory/memory.memsw.limit_in_bytes cpu.weight cpu.max memory.max memory.swap.max"
         " memory.oom.group; do [ ! -e $f ] || echo \"$f $(cat $f)\"; done";
@@ -256,12 +254,12 @@ FACT(a_resized_container_has_what_one_has_that_was_made_so)
     for (size_t i = 0; i < ARRAY_LEN(runtimes); i++) {
         struct world w;
         struct answer pod = begin(&w, runtimes[i]), done = { .done = false };
-        struct answer resized = run_one(&w, &pod, "resized", ask_nothing, &before);
-        struct answer made = run_one(&w, &pod, "made", ask_nothing, &after);
+        struct answer resized = run_one(&w, &pod, "resized", with_defaults, &before);
+        struct answer created = run_one(&w, &pod, "made", with_defaults, &after);
         struct rt_call call = world_call(&done, world_on_nothing);
         (void)w.rt->containers->ops->update_resources(w.rt->containers, resized.id, &after, &call);
         world_wait(&w, &done);
-        struct executed a = execute(&w, resized.id, groups), b = execute(&w, made.id, groups);
+        struct executed a = execute(&w, resized.id, limits_script), b = execute(&w, created.id, limits_script);
         world_done(&w);
         print_message("    %s: %s", runtimes[i], b.output);
         assert_string_equal(done.message, "");

@@ -239,7 +239,7 @@ static void on_exec_started(void *user, const struct err *err, const void *resul
 /* runc relays the streams, so only the process list shows whether the command is gone. */
 FACT(the_command_of_an_exec_ends_with_the_runtime)
 {
-    static const char *const words[] = { "sh", "-c", "trap '' TERM; echo; exec sleep 1000" };
+    static const char *const argv[] = { "sh", "-c", "trap '' TERM; echo; exec sleep 1000" };
     AUTO(close) int out = -1;
     char byte;
 
@@ -250,7 +250,7 @@ FACT(the_command_of_an_exec_ends_with_the_runtime)
     }
     const struct answer a = start_waiting("exit 7");
     const struct rt_exec_request request = { .container_id = a.id,
-                                             .command = { words, ARRAY_LEN(words) },
+                                             .command = { argv, ARRAY_LEN(argv) },
                                              .stdout_open = true };
     (void)w.rt->containers->ops->exec(w.rt->containers, &request,
                                       &(struct rt_call){ .done = on_exec_started, .user = &out });

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Pods with a user namespace of their own. */
+/* Tests pods that have their own user namespace. */
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -27,7 +27,7 @@ static void teardown(void)
 
     world_done(&w);
     assert_int_equal(stat("/dev/null", &st), 0);
-    assert_int_equal(st.st_uid, 0); /* runtimes have given it away */
+    assert_int_equal(st.st_uid, 0); /* Some runtimes have changed the owner of /dev/null. */
 }
 ALL_FACTS(setup, teardown);
 
@@ -40,7 +40,7 @@ static struct rt_sandbox_config pod_of(const char *uid, uint32_t first)
     return pod;
 }
 
-static const char *make(const struct rt_sandbox_config *config)
+static const char *create_userns_pod(const struct rt_sandbox_config *config)
 {
     static char id[80];
     struct answer pod = world_make_pod(&w, config);
@@ -69,9 +69,9 @@ static char *volume(const char *name, uid_t uid, gid_t gid)
     return path;
 }
 
-static void assert_owner(const char *folder, const char *name, uid_t uid, gid_t gid)
+static void assert_owner(const char *dir, const char *name, uid_t uid, gid_t gid)
 {
-    AUTO(free) char *path = xasprintf("%s/%s", folder, name);
+    AUTO(free) char *path = xasprintf("%s/%s", dir, name);
     struct stat st;
 
     assert_int_equal(stat(path, &st), 0);
@@ -79,11 +79,11 @@ static void assert_owner(const char *folder, const char *name, uid_t uid, gid_t 
     assert_int_equal(st.st_gid, gid);
 }
 
-FACT(root_inside_is_nobody_outside)
+FACT(root_in_the_pod_is_unprivileged_on_the_host)
 {
     const struct rt_sandbox_config config = pod_of("root", FIRST);
     struct rt_container_config c =
-        world_container(&w, make(&config), "root",
+        world_container(&w, create_userns_pod(&config), "root",
                         COMMAND("sh", "-c",
                                 "cat /proc/self/uid_map /proc/self/gid_map; id -u; stat -c %u:%g / /bin /dev/shm "
                                 "/etc/resolv.conf /etc/hostname; touch /new"));
@@ -108,7 +108,7 @@ FACT(files_of_volumes_have_the_owners_they_have_on_the_node)
         { .container_path = "/dev/termination-log", .host_path = hosts },
     };
     struct rt_container_config c =
-        world_container(&w, make(&config), "volumes",
+        world_container(&w, create_userns_pod(&config), "volumes",
                         COMMAND("sh", "-c",
                                 "stat -c %u:%g /outer/file /outer/inner/file /etc/hosts /dev/termination-log; "
                                 "touch /outer/new; cat /outer/file; touch /outer/inner/new"));
@@ -129,7 +129,7 @@ FACT(a_file_system_that_cannot_be_mapped_is_named)
 {
     const struct rt_sandbox_config config = pod_of("proc", FIRST);
     const struct rt_mount mount = { .container_path = "/host-proc", .host_path = "/proc" };
-    struct rt_container_config c = world_container(&w, make(&config), "proc", COMMAND("true"));
+    struct rt_container_config c = world_container(&w, create_userns_pod(&config), "proc", COMMAND("true"));
 
     c.mounts = &mount;
     c.mounts_len = 1;
@@ -138,7 +138,7 @@ FACT(a_file_system_that_cannot_be_mapped_is_named)
                         "support idmap mounts on this kernel?)");
 }
 
-FACT(the_network_is_the_pods_own_to_change)
+FACT(a_pod_can_configure_its_own_network_namespace)
 {
     struct rt_sandbox_config config = pod_of("network", FIRST);
     const struct rt_sysctl sysctls[] = { { "net.ipv4.ip_local_port_range", "2000 3000" },
@@ -149,7 +149,7 @@ FACT(the_network_is_the_pods_own_to_change)
     config.sysctls = sysctls;
     config.sysctls_len = ARRAY_LEN(sysctls);
     struct rt_container_config c = world_container(
-        &w, make(&config), "network",
+        &w, create_userns_pod(&config), "network",
         COMMAND("sh", "-c",
                 "ip link set lo down && ip link set lo up && ping -c 1 127.0.0.1 | grep -c 'bytes from'; "
                 "cd /proc/sys; cat net/ipv4/ip_local_port_range kernel/shm_rmid_forced "
@@ -160,11 +160,12 @@ FACT(the_network_is_the_pods_own_to_change)
     expect(&c, "1\n2000\t3000\n1\nexample\n7\n0\t65535\n");
 }
 
-FACT(outputs_can_be_opened_once_more)
+FACT(stdout_can_be_reopened)
 {
     const struct rt_sandbox_config config = pod_of("outputs", FIRST);
-    struct rt_container_config c = world_container(
-        &w, make(&config), "outputs", COMMAND("sh", "-c", "echo once >/dev/stdout; echo more >/dev/stdout"));
+    struct rt_container_config c =
+        world_container(&w, create_userns_pod(&config), "outputs",
+                        COMMAND("sh", "-c", "echo once >/dev/stdout; echo more >/dev/stdout"));
 
     expect(&c, "once\nmore\n");
     c.name = "alice";
@@ -173,13 +174,13 @@ FACT(outputs_can_be_opened_once_more)
     expect(&c, "once\nmore\n");
 }
 
-FACT(files_made_for_the_container_belong_to_its_root)
+FACT(files_created_for_the_container_belong_to_its_root)
 {
     static const char *const volumes[] = { "/data/volume" };
     static const struct rt_image_run run = { .working_dir = "/work/here", .volumes = { volumes, 1 } };
     const struct rt_sandbox_config config = pod_of("made", FIRST);
     struct rt_container_config c = world_container(
-        &w, make(&config), "made",
+        &w, create_userns_pod(&config), "made",
         COMMAND("sh", "-c",
                 "pwd; stat -c %u . .. /data /data/volume; touch /data/volume/new && ls /data/volume; touch new 2>&1"));
 
@@ -191,11 +192,11 @@ FACT(files_made_for_the_container_belong_to_its_root)
     w.image.run = before;
 }
 
-FACT(a_privileged_container_has_power_over_its_pod_alone)
+FACT(a_privileged_container_has_privileges_only_in_its_pod)
 {
     const struct rt_sandbox_config config = pod_of("privileged", FIRST);
     struct rt_container_config c = world_container(
-        &w, make(&config), "privileged",
+        &w, create_userns_pod(&config), "privileged",
         COMMAND("sh", "-c",
                 "mount -t tmpfs x /tmp && echo mounted; exec 2>&-; (echo 1 >/proc/sys/kernel/panic) || echo refused; "
                 "head -c 1 /dev/kmsg || echo refused"));
@@ -204,13 +205,13 @@ FACT(a_privileged_container_has_power_over_its_pod_alone)
     expect(&c, "mounted\nrefused\nrefused\n");
 }
 
-FACT(a_shared_pid_namespace_is_the_pods_own_too)
+FACT(a_shared_pid_namespace_belongs_to_the_user_namespace)
 {
     struct rt_sandbox_config config = pod_of("pids", FIRST);
 
     config.pid = RT_NS_POD;
-    struct rt_container_config c =
-        world_container(&w, make(&config), "pids", COMMAND("sh", "-c", "cat /proc/1/comm; grep Uid /proc/1/status"));
+    struct rt_container_config c = world_container(&w, create_userns_pod(&config), "pids",
+                                                   COMMAND("sh", "-c", "cat /proc/1/comm; grep Uid /proc/1/status"));
 
     expect(&c, "oarsman-pause\nUid:\t65535\t65535\t65535\t65535\n");
 }

@@ -226,9 +226,9 @@ static void driver_on_registration(struct loop_timer *t)
     const struct plugin_handler handler = devices_plugin_handler(bed.world.ports.devices);
 
     if (TAKE(v->registered, v->up))
-        handler.gone(handler.user, &v->plugin);
+        handler.removed(handler.user, &v->plugin);
     if (v->up && handler.check(handler.user, &v->plugin, NULL) == 0)
-        handler.come(handler.user, &v->plugin);
+        handler.added(handler.user, &v->plugin);
 }
 
 void driver_crash(struct bed_driver *v)
@@ -516,7 +516,7 @@ void __wrap_worker_drain(struct loop *loop)
     (void)loop;
 }
 
-/* ---- the whole ---- */
+/* ---- setup ---- */
 
 void peers_init(void)
 {

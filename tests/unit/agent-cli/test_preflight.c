@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What speaks against a machine's becoming a node. */
+/* Tests the preflight checks that run before a machine joins a cluster. */
 #include "join.h"
 
 #include <arpa/inet.h>
@@ -73,7 +73,7 @@ FACT(name_port_and_other_kubelets_are_checked)
     assert_true(fd >= 0 && bind(fd, (struct sockaddr *)&any, len) == 0 && listen(fd, 1) == 0);
     assert_int_equal(getsockname(fd, (struct sockaddr *)&any, &len), 0);
 
-    config.port = 1; /* no server uses it */
+    config.port = 1; /* No server uses this port. */
     preflight_machine(&p, &found);
     expect("has 64 characters");
     name[63] = '\0';
@@ -100,7 +100,7 @@ FACT(name_port_and_other_kubelets_are_checked)
     preflight_machine(&p, &found);
     expect(NULL);
 
-    config.port = ntohs(any.sin_port); /* of its own agent */
+    config.port = ntohs(any.sin_port); /* The machine's own agent holds the port. */
     p.joins_again = true;
     preflight_machine(&p, &found);
     expect(NULL);

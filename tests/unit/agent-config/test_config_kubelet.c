@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_config_kubelet.c - all that a kubelet of Kubernetes 1.37 takes is taken, and means the same. */
+/* test_config_kubelet.c - every setting of the kubelet 1.37 is accepted and has the same meaning. */
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
@@ -12,13 +12,13 @@
 #include "setting.h"
 #include "test.h"
 
-static void gather(void *user, const char *message)
+static void collect_warning(void *user, const char *message)
 {
     buf_printf(user, "%s\n", message);
 }
 
-/* Those of `kubelet --help`, at once, each with a value that asks for something. */
-FACT(each_flag_of_a_kubelet_is_taken)
+/* The test passes all flags of `kubelet --help` at once, each with a value that has an effect. */
+FACT(every_kubelet_flag_is_accepted)
 {
     static const char flags[] =
         "kubelet --address=127.0.0.1 --allowed-unsafe-sysctls=net.core.somaxconn --anonymous-auth "
@@ -65,7 +65,7 @@ FACT(each_flag_of_a_kubelet_is_taken)
     struct config c;
 
     config_init(&c);
-    if (config_parse(&c, (int)strv_len(all), all, &(struct config_warn){ gather, &warnings }, &err) < 0)
+    if (config_parse(&c, (int)strv_len(all), all, &(struct config_warn){ collect_warning, &warnings }, &err) < 0)
         fail_msg("%s", err.msg);
     assert_non_null(strstr(buf_str(&warnings), "--read-only-port: not honoured: there is no port"));
     assert_int_equal(c.max_pods, 0);
@@ -75,7 +75,7 @@ FACT(each_flag_of_a_kubelet_is_taken)
     config_done(&c);
 }
 
-/* All of v1beta1, at values that are not the defaults. */
+/* The test sets all fields of v1beta1 to non-default values. */
 FACT(each_field_of_a_kubelet_is_known)
 {
     static const char text[] = KUBELET
@@ -128,19 +128,19 @@ FACT(each_field_of_a_kubelet_is_known)
     struct err err = ERR_INIT;
     struct config c;
 
-    if (parse(&c, text, &(struct config_warn){ gather, &warnings }, &err) < 0 || config_validate(&c, &err) < 0)
+    if (parse(&c, text, &(struct config_warn){ collect_warning, &warnings }, &err) < 0 || config_validate(&c, &err) < 0)
         fail_msg("%s", err.msg);
     if (strstr(buf_str(&warnings), "unknown field"))
         fail_msg("%s", buf_str(&warnings));
     assert_string_equal(c.static_pod_headers.items[0].value, "b, c");
-    assert_string_equal(c.static_pod_path, "m"); /* the text is no file's */
+    assert_string_equal(c.static_pod_path, "m"); /* The path stays relative, because no file was read. */
     config_done(&c);
 }
 
-FACT(what_is_written_means_what_a_kubelet_understands)
+FACT(values_are_interpreted_as_by_the_kubelet)
 {
     static const struct {
-        const char *text, *shown; /* a part of the configuration in force */
+        const char *text, *shown; /* shown is a part of the effective configuration */
     } cases[] = {
         { "evictionHard: {}", "\"evictionHard\":{}" },
         { "evictionHard: null", "\"evictionHard\":{\"memory.available\":\"100Mi\"," },

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_credentials.c - secrets, a file, and real programs: shell scripts that note how they are called. */
+/* test_credentials.c - tests pull secrets, the node's file, and provider plugins: scripts that log their calls. */
 #include "credentials/credentials.h"
 
 #include <sys/stat.h>
@@ -25,7 +25,7 @@ static struct {
     struct loop_defer soon;
 } account;
 
-static void tell_account(struct loop_defer *d)
+static void deliver_account(struct loop_defer *d)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(1 << 16);
     struct json_map map = { .items = NULL };
@@ -39,15 +39,15 @@ static void tell_account(struct loop_defer *d)
                  &(struct credentials_account){ .uid = "u", .annotations = &map, .token = "sesame" });
 }
 
-static void account_ask(struct credentials_accounts *a, const struct k8s_pod *p, const char *audience,
-                        void (*done)(void *user, const struct err *err, const struct credentials_account *account),
-                        void *user)
+static void fake_account_get(struct credentials_accounts *a, const struct k8s_pod *p, const char *audience,
+                             void (*done)(void *user, const struct err *err, const struct credentials_account *account),
+                             void *user)
 {
     (void)a, (void)p;
     assert_string_equal(audience, "registry");
     account.done = done;
     account.user = user;
-    loop_defer_init(&account.soon, loop, "account", tell_account);
+    loop_defer_init(&account.soon, loop, "account", deliver_account);
     loop_defer_start(&account.soon);
 }
 static void account_forget(struct credentials_accounts *a, void *user)
@@ -55,7 +55,7 @@ static void account_forget(struct credentials_accounts *a, void *user)
     (void)a, (void)user;
     loop_defer_stop(&account.soon);
 }
-static struct credentials_accounts accounts = { account_ask, account_forget };
+static struct credentials_accounts accounts = { fake_account_get, account_forget };
 
 /* ---- fixture ---- */
 
@@ -79,13 +79,13 @@ static void setup(void)
 }
 EACH_FACT(setup, teardown);
 
-/* A program that notes its question in the file "asked" and answers with what it is given as answer. */
-static void provider(const char *name, const char *answer)
+/* Installs a plugin that appends its request to the file "asked" and prints the given response. */
+static void provider(const char *name, const char *response)
 {
     AUTO(free) char *file = xasprintf("bin/%s", name);
     AUTO(free)
     char *script = xasprintf("#!/bin/sh\ncat >>%s\necho \" $* $WHO\" >>%s\ncat <<'END'\n%s\nEND\n", fact_path("asked"),
-                             fact_path("asked"), fact_json(answer));
+                             fact_path("asked"), fact_json(response));
     assert_int_equal(chmod(fact_file(file, script), 0755), 0);
 }
 
@@ -102,15 +102,15 @@ static int begin(const char *config, struct err *err)
     return credentials_new(&opts, &c, err);
 }
 
-static struct answer {
+static struct lookup {
     bool done;
     int code;
     char text[1024]; /* "user:password " … */
-} answers[3];
+} lookups[3];
 
 static void on_found(void *user, const struct err *err, const struct rt_auths *auths)
 {
-    struct answer *a = user;
+    struct lookup *a = user;
     assert_false(a->done);
     a->done = true;
     a->code = err ? err->code : 0;
@@ -122,24 +122,25 @@ static void on_found(void *user, const struct err *err, const struct rt_auths *a
 
 static struct rt_op *find(size_t i, const char *image)
 {
-    answers[i] = (struct answer){ .done = false };
-    return credentials_find(c, K8S_OBJECT_AS(pod, k8s_pod), image, &set, on_found, &answers[i]);
+    lookups[i] = (struct lookup){ .done = false };
+    return credentials_find(c, K8S_OBJECT_AS(pod, k8s_pod), image, &set, on_found, &lookups[i]);
 }
 
 static void expect(size_t i, const char *text)
 {
-    for (int64_t end_ms = clock_boot_ms() + 20000; !answers[i].done && clock_boot_ms() < end_ms;)
+    for (int64_t end_ms = clock_boot_ms() + 20000; !lookups[i].done && clock_boot_ms() < end_ms;)
         (void)loop_once(loop, 100);
-    assert_string_equal(answers[i].text, text);
+    assert_string_equal(lookups[i].text, text);
 }
 
-static void finds(const char *image, const char *text)
+static void expect_found(const char *image, const char *text)
 {
     (void)find(0, image);
     expect(0, text);
 }
 
-static void asked(const char *text) /* since the last look */
+/* Checks the requests that plugins have received since the last check. */
+static void expect_requests(const char *text)
 {
     if (*text)
         fact_file_says("asked", text);
@@ -153,11 +154,11 @@ static void asked(const char *text) /* since the last look */
 #define ONE              \
     "- {name: one, " API \
     ", matchImages: ['*.b', '*.c'], defaultCacheDuration: 1h, args: [get], env: [{name: WHO, value: me}]"
-#define ANSWER(type, more)                                                                                           \
+#define RESPONSE(type, more)                                                                                         \
     "{'kind':'CredentialProviderResponse','apiVersion':'credentialprovider.kubelet.k8s.io/v1','cacheKeyType':'" type \
     "'" more "}"
 #define AUTH ",'auth':{'a.b':{'username':'u','password':'p'},'*.b':{'username':'v','password':'q'}}"
-#define QUESTION(image, more)                  \
+#define REQUEST(image, more)                   \
     "{\"kind\":\"CredentialProviderRequest\"," \
     "\"apiVersion\":\"credentialprovider.kubelet.k8s.io/v1\",\"image\":\"" image "\"" more "}"
 
@@ -167,9 +168,9 @@ static void asked(const char *text) /* since the last look */
 
 /* ---- facts ---- */
 
-FACT(secrets_come_first_then_the_file_then_programs)
+FACT(secrets_come_first_then_the_file_then_plugins)
 {
-    provider("one", ANSWER("Image", AUTH));
+    provider("one", RESPONSE("Image", AUTH));
     secrets[0] =
         fact_object(&k8s_secret_type,
                     SECRET("good", "{\\\"b\\\":{\\\"auth\\\":\\\"eDp5\\\"},\\\"*.b\\\":{\\\"auth\\\":\\\"dTpw\\\"}}"));
@@ -177,12 +178,12 @@ FACT(secrets_come_first_then_the_file_then_programs)
     set.len = 1;
     (void)fact_file("root/config.json", fact_json("{'auths':{'a.b':{'username':'node','password':'n'}}}"));
     assert_int_equal(begin(CONFIG ONE "}", NULL), 0);
-    finds("a.b/x:1", "u:p node:n u:p v:q ");
-    asked(QUESTION("a.b/x", "") " get me\n");
+    expect_found("a.b/x:1", "u:p node:n u:p v:q ");
+    expect_requests(REQUEST("a.b/x", "") " get me\n");
     (void)fact_file("root/config.json", fact_json("{'auths':{'a.b':{'username':'node','password':'renewed'}}}"));
-    finds("a.b/x:1", "u:p node:renewed u:p v:q ");
-    finds("busybox", "");
-    asked("");
+    expect_found("a.b/x:1", "u:p node:renewed u:p v:q ");
+    expect_found("busybox", "");
+    expect_requests("");
 }
 
 FACT(an_unreadable_secret_is_named_with_the_cause)
@@ -191,44 +192,44 @@ FACT(an_unreadable_secret_is_named_with_the_cause)
     fetched[0] = (struct fetched){ .kind = REFERENCE_SECRET, .object = secrets[0] };
     set.len = 1;
     assert_int_equal(begin(NULL, NULL), 0);
-    finds("a.b/x", "secret \"bad\": auths[\"a.b\"].auth: illegal base64 data at input byte 0");
-    assert_int_equal(answers[0].code, -EINVAL);
+    expect_found("a.b/x", "secret \"bad\": auths[\"a.b\"].auth: illegal base64 data at input byte 0");
+    assert_int_equal(lookups[0].code, -EINVAL);
 }
 
-FACT(answers_are_cached_by_their_key_type)
+FACT(responses_are_cached_by_their_key_type)
 {
     static const struct {
-        const char *answer;
-        bool again_same, again_image, again_registry; /* is it asked once more for the same image, for another of this
-                                                         registry, for one of another? */
+        const char *response;
+        /* Whether the plugin runs again for the same image, another image of the registry, and another registry. */
+        bool again_same, again_image, again_registry;
     } cases[] = {
-        { ANSWER("Image", AUTH), false, true, true },
-        { ANSWER("Registry", AUTH), false, false, true },
-        { ANSWER("Global", AUTH), false, false, false },
-        { ANSWER("Global", AUTH ",'cacheDuration':'0s'"), true, true, true },
-        { ANSWER("Global", ",'auth':null"), false, false, false },
-        { ANSWER("nonsense", AUTH), true, true, true },
+        { RESPONSE("Image", AUTH), false, true, true },
+        { RESPONSE("Registry", AUTH), false, false, true },
+        { RESPONSE("Global", AUTH), false, false, false },
+        { RESPONSE("Global", AUTH ",'cacheDuration':'0s'"), true, true, true },
+        { RESPONSE("Global", ",'auth':null"), false, false, false },
+        { RESPONSE("nonsense", AUTH), true, true, true },
         { "{'apiVersion':'v1'}", true, true, true },
         { "no JSON", true, true, true },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         const char *found = i < 4 ? "u:p v:q " : "";
-        provider("one", cases[i].answer);
+        provider("one", cases[i].response);
         assert_int_equal(begin(CONFIG ONE "}", NULL), 0);
-        finds("a.b/x:1", found);
-        asked(QUESTION("a.b/x", "") " get me\n");
-        finds("a.b/x:2", found);
-        asked(cases[i].again_same ? QUESTION("a.b/x", "") " get me\n" : "");
-        finds("a.b/y", found);
-        asked(cases[i].again_image ? QUESTION("a.b/y", "") " get me\n" : "");
-        finds("b.c/x", "");
-        asked(cases[i].again_registry ? QUESTION("b.c/x", "") " get me\n" : "");
+        expect_found("a.b/x:1", found);
+        expect_requests(REQUEST("a.b/x", "") " get me\n");
+        expect_found("a.b/x:2", found);
+        expect_requests(cases[i].again_same ? REQUEST("a.b/x", "") " get me\n" : "");
+        expect_found("a.b/y", found);
+        expect_requests(cases[i].again_image ? REQUEST("a.b/y", "") " get me\n" : "");
+        expect_found("b.c/x", "");
+        expect_requests(cases[i].again_registry ? REQUEST("b.c/x", "") " get me\n" : "");
     }
 }
 
 FACT(equal_requests_share_a_run)
 {
-    provider("one", ANSWER("Image", AUTH));
+    provider("one", RESPONSE("Image", AUTH));
     assert_int_equal(begin(CONFIG ONE "}", NULL), 0);
     (void)find(0, "a.b/x");
     struct rt_op *second = find(1, "a.b/x");
@@ -238,51 +239,51 @@ FACT(equal_requests_share_a_run)
     expect(0, "u:p v:q ");
     expect(1, "cancelled");
     expect(2, "u:p v:q ");
-    asked(QUESTION("a.b/x", "") " get me\n");
+    expect_requests(REQUEST("a.b/x", "") " get me\n");
 }
 
 FACT(a_failed_plugin_returns_no_credentials)
 {
     assert_int_equal(chmod(fact_file("bin/one", "#!/bin/sh\necho no luck >&2\nexit 3\n"), 0755), 0);
-    provider("two", ANSWER("Image", AUTH));
+    provider("two", RESPONSE("Image", AUTH));
     assert_int_equal(
         begin(CONFIG ONE "}\n- {name: two, " API ", matchImages: [a.b/x], defaultCacheDuration: 0s}", NULL), 0);
-    finds("a.b/x", "u:p v:q ");
-    finds("a.b/y", "");
+    expect_found("a.b/x", "u:p v:q ");
+    expect_found("a.b/y", "");
     assert_int_equal(unlink(fact_path("bin/one")), 0);
-    finds("a.b/x", "u:p v:q ");
+    expect_found("a.b/x", "u:p v:q ");
 }
 
 FACT(a_plugin_may_get_a_service_account_token)
 {
 #define TOKEN ", tokenAttributes: {serviceAccountTokenAudience: registry, requireServiceAccount: true, cacheType: "
-    provider("one", ANSWER("Global", AUTH));
+    provider("one", RESPONSE("Global", AUTH));
     assert_int_equal(begin(CONFIG ONE TOKEN "ServiceAccount, requiredServiceAccountAnnotationKeys: [role], "
                                             "optionalServiceAccountAnnotationKeys: [also]}}",
                            NULL),
                      0);
-    finds("a.b/x", ""); /* it has no role */
+    expect_found("a.b/x", ""); /* The required annotation is missing. */
     annotations = NULL;
-    finds("a.b/x", "");
-    asked("");
+    expect_found("a.b/x", "");
+    expect_requests("");
     annotations = "{\"role\":\"r\",\"other\":\"o\"}";
-    finds("a.b/x", "u:p v:q ");
-    finds("a.b/x", "u:p v:q ");
-    asked(QUESTION("a.b/x",
-                   ",\"serviceAccountToken\":\"sesame\",\"serviceAccountAnnotations\":{\"role\":\"r\"}") " get me\n");
+    expect_found("a.b/x", "u:p v:q ");
+    expect_found("a.b/x", "u:p v:q ");
+    expect_requests(REQUEST(
+        "a.b/x", ",\"serviceAccountToken\":\"sesame\",\"serviceAccountAnnotations\":{\"role\":\"r\"}") " get me\n");
     annotations = "{\"role\":\"another\"}";
-    finds("a.b/x", "u:p v:q ");
-    asked(QUESTION(
+    expect_found("a.b/x", "u:p v:q ");
+    expect_requests(REQUEST(
         "a.b/x",
         ",\"serviceAccountToken\":\"sesame\",\"serviceAccountAnnotations\":{\"role\":\"another\"}") " get me\n");
-    rt_op_cancel(find(0, "a.b/x")); /* while the account is being asked for */
+    rt_op_cancel(find(0, "a.b/x")); /* The account lookup is still pending. */
     expect(0, "cancelled");
 
-    provider("one", ANSWER("Global", ",'auth':{'*.b':{'username':'u','password':'sesame'}}"));
+    provider("one", RESPONSE("Global", ",'auth':{'*.b':{'username':'u','password':'sesame'}}"));
     assert_int_equal(begin(CONFIG ONE TOKEN "ServiceAccount}}", NULL), 0);
-    finds("a.b/x", ""); /* the token itself is nothing to be kept for others */
+    expect_found("a.b/x", ""); /* The token itself must not be cached for other pods. */
     assert_int_equal(begin(CONFIG ONE TOKEN "Token}}", NULL), 0);
-    finds("a.b/x", "u:sesame ");
+    expect_found("a.b/x", "u:sesame ");
 }
 
 FACT(configured_files_must_exist)

@@ -36,18 +36,18 @@ static void expect_user(const char *user)
     assert_string_equal(found.len ? found.items[0].username : "nobody", user);
 }
 
-FACT(the_first_existing_file_counts)
+FACT(the_first_existing_file_wins)
 {
-    static const char *const places[] = { "home/.dockercfg",          ".dockercfg",  "root/.dockercfg",
-                                          "home/.docker/config.json", "config.json", "root/config.json" };
+    static const char *const paths[] = { "home/.dockercfg",          ".dockercfg",  "root/.dockercfg",
+                                         "home/.docker/config.json", "config.json", "root/config.json" };
     expect_user("nobody");
-    for (size_t i = 0; i < ARRAY_LEN(places); i++) {
-        put_user(places[i], places[i]);
-        expect_user(places[i]);
+    for (size_t i = 0; i < ARRAY_LEN(paths); i++) {
+        put_user(paths[i], paths[i]);
+        expect_user(paths[i]);
     }
     put_user("root/config.json", "renewed");
     expect_user("renewed");
-    (void)fact_file("root/config.json", "{\"credsStore\":\"x\"}"); /* names no registry */
+    (void)fact_file("root/config.json", "{\"credsStore\":\"x\"}"); /* This file names no registry. */
     expect_user("config.json");
     assert_int_equal(unlink(fact_path("config.json")), 0);
     expect_user("home/.docker/config.json");
@@ -57,7 +57,7 @@ FACT(an_unreadable_file_keeps_its_last_contents)
 {
     static const char half[] = "{\"auths\":{\"a.b\":{\"usern";
     put_user("home/.docker/config.json", "home");
-    (void)fact_file("root/config.json", half); /* never was readable */
+    (void)fact_file("root/config.json", half); /* This file has never been valid. */
     expect_user("home");
     put_user("root/config.json", "root");
     expect_user("root");
@@ -91,7 +91,7 @@ FACT(a_shortage_does_not_mean_that_there_are_no_credentials)
     expect_user("root");
 }
 
-FACT(without_a_folder_no_file_is_read)
+FACT(without_a_root_directory_no_file_is_read)
 {
     struct node_file none;
     put_user("home/.docker/config.json", "home");

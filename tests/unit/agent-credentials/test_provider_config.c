@@ -8,7 +8,7 @@
 #define GOOD "{name: p, " API ", matchImages: ['*.io'], defaultCacheDuration: 12h"
 
 static char names[64];
-static int note_name(void *user, const struct provider_spec *spec, struct err *err)
+static int record_name(void *user, const struct provider_spec *spec, struct err *err)
 {
     (void)user, (void)err;
     strcat(strcat(names, spec->name), " ");
@@ -19,7 +19,7 @@ static int read_text(const char *name, const char *text, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(1 << 20);
     names[0] = '\0';
-    return provider_config_read(fact_file(name, text), arena, note_name, NULL, err);
+    return provider_config_read(fact_file(name, text), arena, record_name, NULL, err);
 }
 
 FACT(files_are_read_or_refused_with_the_field)
@@ -59,15 +59,15 @@ FACT(files_are_read_or_refused_with_the_field)
     }
 }
 
-FACT(a_folder_is_read_in_the_order_of_its_names)
+FACT(a_directory_is_read_in_name_order)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(1 << 20);
     struct err err = ERR_INIT;
-    assert_int_equal(provider_config_read(fact_folder(), arena, note_name, NULL, &err), -ENOENT);
+    assert_int_equal(provider_config_read(fact_folder(), arena, record_name, NULL, &err), -ENOENT);
     (void)read_text("b.json", HEAD "- {name: two, " API ", matchImages: [a], defaultCacheDuration: 1s}", &err);
     (void)read_text("a.yml", HEAD "- {name: one, " API ", matchImages: [a], defaultCacheDuration: 1s}", &err);
     (void)read_text("0.txt", "rubbish", &err);
     names[0] = '\0';
-    assert_int_equal(provider_config_read(fact_folder(), arena, note_name, NULL, &err), 0);
+    assert_int_equal(provider_config_read(fact_folder(), arena, record_name, NULL, &err), 0);
     assert_string_equal(names, "one two ");
 }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_migrated.c - old volumes have the names under which the cluster's controllers attach them. */
+/* test_migrated.c - migrated in-tree volumes get the handles under which the cluster's controllers attach them. */
 #include "csi/csi.h"
 #include "fact.h"
 #include "k8s/object.h"
 #include "k8s/persistent_volume.h"
 
-/* "DRIVER HANDLE KEY=VALUE …", or the error */
+/* Returns "DRIVER HANDLE KEY=VALUE …", or the error message. */
 static const char *migrate(const char *spec)
 {
     static char text[400];
@@ -31,7 +31,7 @@ static const char *migrate(const char *spec)
     return text;
 }
 
-FACT(old_plugins_volumes_go_to_their_drivers)
+FACT(in_tree_volumes_are_translated_for_their_csi_drivers)
 {
     static const char *const cases[][2] = {
         { "{\"awsElasticBlockStore\":{\"volumeID\":\"aws://z1/vol-1\"}}", "ebs.csi.aws.com vol-1 partition=0" },

@@ -59,7 +59,7 @@ static void end(void)
 EACH_FACT(begin, end);
 
 /* The checkpoint has the format of the first release with devices. */
-static enum devices_answer ask_after_start(const char *boot_id, const char *allocated)
+static enum devices_answer request_after_start(const char *boot_id, const char *allocated)
 {
     const char *why = NULL;
 
@@ -93,7 +93,7 @@ FACT(a_released_checkpoint_gives_a_container_its_mounts_and_cdi_devices_once)
 
     protobuf_encode(&container_response_message, &response, &encoded);
     AUTO(free) char *base64 = str_base64_encode(encoded.data, encoded.len);
-    assert_int_equal(ask_after_start(clock_boot_id(), arena_printf(arena, "'made':true,'answer':'%s'", base64)),
+    assert_int_equal(request_after_start(clock_boot_id(), arena_printf(arena, "'made':true,'answer':'%s'", base64)),
                      DEVICES_GRANTED);
     assert_int_equal(pod_devices_of(d, pod, pod->spec.containers.items, arena, &parts, NULL), 0);
     assert_string_equal(json_map_get(&parts.envs, "MODE"), "");
@@ -107,12 +107,12 @@ FACT(a_released_checkpoint_gives_a_container_its_mounts_and_cdi_devices_once)
 
 FACT(an_unfinished_allocation_is_repeated)
 {
-    assert_int_equal(ask_after_start(clock_boot_id(), "'made':false"), DEVICES_AWAITED);
+    assert_int_equal(request_after_start(clock_boot_id(), "'made':false"), DEVICES_AWAITED);
 }
 
 FACT(an_allocation_of_another_boot_is_repeated)
 {
-    assert_int_equal(ask_after_start("another", "'made':true"), DEVICES_AWAITED);
+    assert_int_equal(request_after_start("another", "'made':true"), DEVICES_AWAITED);
 }
 
 FACT(damaged_checkpoints_do_not_stop_the_start)

@@ -51,7 +51,7 @@ FACT(the_watchdog_is_fed_while_the_start_blocks)
     assert_int_equal(service_manager_end_startup(), 501);
 }
 
-FACT(without_a_socket_nobody_listens)
+FACT(without_a_socket_notifications_are_ignored)
 {
     assert_int_equal(service_manager_open(NULL), 0);
     assert_false(service_manager_listens());

@@ -6,7 +6,7 @@
 #include "host/place.h"
 
 static const struct {
-    const char *uids, *gids; /* NULL: the same */
+    const char *uids, *gids; /* gids is NULL if it equals uids */
     int64_t ids_per_pod, max_pods;
     const char *expected; /* "first length", or the error */
 } cases[] = {
@@ -26,7 +26,7 @@ static const struct {
     { "kubelet:65536:7208960\n", NULL, 65536, 111, "kubelet user assigned IDs are not enough to support 111 pods" },
 };
 
-FACT(subordinate_ids_are_taken_or_refused_as_a_kubelet_does)
+FACT(subordinate_ids_are_validated_as_by_the_kubelet)
 {
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         const struct config c = { .ids_per_pod = cases[i].ids_per_pod, .max_pods = cases[i].max_pods };

@@ -13,10 +13,10 @@ static void put(const char *path, const char *text)
     assert_int_equal(file_write_atomic(AT_FDCWD, path, text, strlen(text), 0600, 0, NULL), 0);
 }
 
-FACT(a_line_goes_on_in_the_next_file)
+FACT(a_partial_line_continues_in_the_next_file)
 {
     AUTO(free) char *path = xasprintf("%s/0.log", fact_folder());
-    AUTO(free) char *aside = xasprintf("%s.1", path);
+    AUTO(free) char *rotated = xasprintf("%s.1", path);
     AUTO(buf_done) struct buf out = BUF_INIT(8u << 20);
     struct log_options options;
     struct log_reader r;
@@ -27,11 +27,11 @@ FACT(a_line_goes_on_in_the_next_file)
     log_reader_init(&r, path, &options);
     assert_int_equal(log_reader_open(&r, NULL), 0);
     assert_int_equal(log_reader_read(&r, true, false, &out, 4096), LOG_STREAM_WAIT);
-    assert_int_equal(rename(path, aside), 0);
+    assert_int_equal(rename(path, rotated), 0);
     put(path, "2Z stderr F x\n3Z stdout P e,\n");
     assert_int_equal(log_reader_read(&r, true, false, &out, 4096), 0);
     assert_string_equal(buf_str(&out), "2Z x\n");
-    assert_int_equal(log_reader_read(&r, true, true, &out, 4096), 0); /* impatient */
+    assert_int_equal(log_reader_read(&r, true, true, &out, 4096), 0); /* This read flushes the partial line. */
     assert_string_equal(buf_str(&out), "2Z x\n1Z one,");
     log_reader_done(&r);
 }

@@ -6,7 +6,7 @@
 #include "base/file.h"
 #include "fact.h"
 
-FACT(the_last_lines_of_a_log)
+FACT(the_tail_is_limited_by_lines_and_bytes)
 {
 #define R "2026-01-01T00:00:00.0Z stdout "
     static const struct {
@@ -30,7 +30,7 @@ FACT(the_last_lines_of_a_log)
     }
 }
 
-/* However the records of two streams lie among each other. */
+/* The records of stdout and stderr are interleaved at random. */
 FACT(the_last_lines_may_be_of_either_stream)
 {
     unsigned state = 1;
@@ -39,7 +39,7 @@ FACT(the_last_lines_may_be_of_either_stream)
         for (unsigned i = 0, n = round * 3; i <= n + 1; i++) {
             state = state * 1103515245 + 12345;
             const unsigned dice = state >> 16;
-            const bool err = i < n ? dice & 1 : i == n; /* both lines end */
+            const bool err = i < n ? dice & 1 : i == n; /* The last two records end the lines of both streams. */
             buf_printf(&log, "2026-01-01T00:00:00Z std%s %c %u%.*s\n", err ? "err" : "out",
                        i < n && dice & 6 ? 'P' : 'F', i, (int)(dice % 60),
                        "------------------------------------------------------------");

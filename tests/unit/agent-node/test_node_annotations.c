@@ -11,20 +11,20 @@ FACT(annotations_match_the_scheduler_hooks)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(100000);
     AUTO(buf_done) struct buf want = BUF_INIT(10000), got = BUF_INIT(10000);
-    const struct node_annotations words = { .waiting_percent = 20, .good = 96, .failed = 4, .joules = 12 };
+    const struct node_annotations measured = { .waiting_percent = 20, .good = 96, .failed = 4, .joules = 12 };
     const struct config config = { .max_pods = 1 };
     struct json_map before = { .len = 0 };
-    struct json_map all = node_annotations_missing(&words, &config, "docker.io/library/module:1", &before, arena);
+    struct json_map all = node_annotations_missing(&measured, &config, "docker.io/library/module:1", &before, arena);
     assert_int_equal(file_read(AT_FDCWD, "data/hooks/words.json", &want, NULL), 0);
     assert_int_equal(json_encode(&json_map_type, &all, &got), 0);
     buf_putc(&got, '\n');
     assert_string_equal(buf_str(&got), buf_str(&want));
-    assert_int_equal(node_annotations_missing(&words, &config, "docker.io/library/module:1", &all, arena).len, 0);
-    assert_string_equal(node_annotations_missing(&words, &config, "", &all, arena).items[0].value,
-                        ""); /* its image has gone */
+    assert_int_equal(node_annotations_missing(&measured, &config, "docker.io/library/module:1", &all, arena).len, 0);
+    assert_string_equal(node_annotations_missing(&measured, &config, "", &all, arena).items[0].value,
+                        ""); /* The image was removed. */
 }
 
-FACT(cloud_controllers_learn_the_address_that_was_given)
+FACT(the_configured_node_ip_is_published_for_cloud_controllers)
 {
     static char v4[] = "10.0.0.1", v6[] = "fd00::1", any[] = "0.0.0.0", external[] = "external";
     static char *one[] = { v4, NULL }, *both[] = { v4, v6, NULL }, *none[] = { any, NULL };
@@ -38,11 +38,11 @@ FACT(cloud_controllers_learn_the_address_that_was_given)
         { { .cloud_provider = external }, NULL },
         { { .node_ips = one }, NULL },
     };
-    const struct node_annotations words = { .waiting_percent = -1 };
+    const struct node_annotations measured = { .waiting_percent = -1 };
     const struct json_map before = { .len = 0 };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         AUTO(arena_unref) struct arena *arena = arena_new(100000);
-        struct json_map all = node_annotations_missing(&words, &cases[i].config, "", &before, arena);
+        struct json_map all = node_annotations_missing(&measured, &cases[i].config, "", &before, arena);
         const char *value = json_map_get(&all, "alpha.kubernetes.io/provided-node-ip");
         assert_true(cases[i].value ? str_eq(value, cases[i].value) : !value);
     }
@@ -52,7 +52,7 @@ FACT(waiting_is_published_in_steps_that_do_not_flicker)
 {
     static const int64_t steps[][3] = {
         { -1, 3, 0 }, { 0, 7, 0 }, { 0, 8, 10 }, { 10, 3, 10 }, { 10, 2, 0 }, { 10, 97, 100 }, { 40, -1, -1 }
-    }; /* published, measured, published then */
+    }; /* previously published, measured, newly published */
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
         assert_int_equal(node_percent_step(steps[i][0], steps[i][1]), steps[i][2]);
     static const uint64_t starts[][2] = { { 0, 0 }, { 3, 3 }, { 5, 4 }, { 7, 6 }, { 1000, 768 } };
@@ -60,7 +60,7 @@ FACT(waiting_is_published_in_steps_that_do_not_flicker)
         assert_int_equal(node_number_step(starts[i][0]), starts[i][1]);
 }
 
-/* In the kernel's form: two packages, and a platform that counts both again; one counter overflows meanwhile. */
+/* The data has the kernel's format: two packages, and a platform zone that includes both. One counter wraps around. */
 FACT(energy_counts_the_busy_time_of_processors)
 {
     struct node_energy e = { .begun = false };
@@ -72,7 +72,7 @@ FACT(energy_counts_the_busy_time_of_processors)
     assert_int_equal(node_energy_joules(&e), 15); /* 600 + 900 joules in 100 seconds of work */
 }
 
-FACT(a_node_announces_its_routes_and_withdraws_that)
+FACT(a_node_announces_and_withdraws_its_pod_routes)
 {
     static char builtin[] = "builtin", external[] = "external";
     static const char key[] = "node.oarsman.dev/pod-routes";

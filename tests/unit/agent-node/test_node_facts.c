@@ -25,11 +25,11 @@ FACT(changed_facts_are_adopted)
         int64_t cpus, memory;
         const char *os;
         bool changed;
-        int64_t memory_then;
+        int64_t expected_memory;
     } cases[] = {
         { "192.0.2.1", 2, 10000, "A", false, 10000 }, { "192.0.2.2", 2, 10000, "A", true, 10000 },
         { "192.0.2.1", 3, 10000, "A", true, 10000 },  { "192.0.2.1", 2, 20000, "A", true, 20000 },
-        { "192.0.2.1", 2, 10100, "A", false, 10000 }, /* it wobbles */
+        { "192.0.2.1", 2, 10100, "A", false, 10000 }, /* A small fluctuation is ignored. */
         { "192.0.2.1", 2, 10000, "B", true, 10000 },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -44,12 +44,12 @@ FACT(changed_facts_are_adopted)
         assert_string_equal(f.ips[0], cases[i].ip);
         assert_null(f.ips[1]);
         assert_int_equal(f.cpus, cases[i].cpus);
-        assert_int_equal(f.memory_bytes, cases[i].memory_then);
+        assert_int_equal(f.memory_bytes, cases[i].expected_memory);
         assert_string_equal(f.os_image, cases[i].os);
     }
 }
 
-FACT(an_address_that_has_gone_stays)
+FACT(the_last_address_is_retained_when_none_is_found)
 {
     AUTO(node_facts_done) struct node_facts f = facts_of("192.0.2.1", 2, 10000, "A");
     AUTO(node_facts_done) struct node_facts none = facts_of("192.0.2.2", 2, 10000, "A");
@@ -59,6 +59,6 @@ FACT(an_address_that_has_gone_stays)
     none.ips = strv_new();
     assert_false(node_facts_follow(&f, &none));
     assert_string_equal(f.ips[0], "192.0.2.1");
-    assert_true(node_facts_follow(&none, &now)); /* the first one */
+    assert_true(node_facts_follow(&none, &now)); /* The node gets its first address. */
     assert_string_equal(none.ips[0], "192.0.2.2");
 }

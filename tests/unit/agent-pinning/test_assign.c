@@ -8,7 +8,7 @@
 #define MEMORY      " --memory-manager-policy=Static --reserved-memory=0:memory=1Gi"
 #define TOPOLOGY(p) " --topology-manager-policy=" p
 #define SINGLE      TOPOLOGY("single-numa-node")
-#define NO_ROOM     "UnexpectedAdmissionError"
+#define NO_FIT      "UnexpectedAdmissionError"
 #define UNALIGNED   "TopologyAffinityError"
 
 static const struct machine_shape laptop = { 1, 1, 1, 4, 8 }, hybrid = { 1, 1, 1, 4, 6 }, dual = { 2, 2, 2, 8, 16 },
@@ -42,12 +42,12 @@ static void check_assignments(const struct assign_case *cases, size_t len)
 FACT(cpus_are_packed_into_whole_units)
 {
     static const struct assign_case cases[] = {
-        { &laptop, CPUS, "m1 m2 m3 m1 m1", "4 1,5 2-3,6 7 " NO_ROOM },
+        { &laptop, CPUS, "m1 m2 m3 m1 m1", "4 1,5 2-3,6 7 " NO_FIT },
         { &laptop, CPUS, "m1.5+m2", "shared+1,5" },
-        { &laptop, CPUS, "m7 m1 -0 m1", "1-7 " NO_ROOM " 4" },
-        { &laptop, CPUS, "m4294967297", NO_ROOM },
+        { &laptop, CPUS, "m7 m1 -0 m1", "1-7 " NO_FIT " 4" },
+        { &laptop, CPUS, "m4294967297", NO_FIT },
         { &laptop, CPUS " --reserved-cpus=3,7", "m6", "0-2,4-6" },
-        { &laptop, CPUS " --reserved-cpus=99", "m8 m7", NO_ROOM " 1-7" },
+        { &laptop, CPUS " --reserved-cpus=99", "m8 m7", NO_FIT " 1-7" },
         { &laptop, CPUS " --system-reserved=cpu=600m", "m1", "1" },
         { &hybrid, CPUS " --reserved-cpus=2,3", "m2 m2", "0,4 1,5" },
         { &dual, CPUS, "m8 m2", "4-7,12-15 1,9" },
@@ -61,13 +61,13 @@ FACT(cpus_are_packed_into_whole_units)
 FACT(only_the_resources_of_init_containers_are_reused)
 {
     static const struct assign_case cases[] = {
-        { &laptop, CPUS, "i6+m2+m4 m1 m1", "1-3,5-7+1,5+2-3,6-7 4 " NO_ROOM },
+        { &laptop, CPUS, "i6+m2+m4 m1 m1", "1-3,5-7+1,5+2-3,6-7 4 " NO_FIT },
         { &laptop, CPUS, "s2+i2+m2", "1,5+2,6+2,6" },
-        { &laptop, CPUS, "s4+m4 m7", NO_ROOM " 1-7" },
+        { &laptop, CPUS, "s4+m4 m7", NO_FIT " 1-7" },
         { &laptop, CPUS OPTION("full-pcpus-only"), "i6+m6", "1-3,5-7+1-3,5-7" },
         { &dual, CPUS SINGLE, "i8+m2", "4-7,12-15+4,12" },
-        { &laptop, CPUS MEMORY, "i1/6+m1/6 m1/1 m1/1", "4@0+4@0 1@0 " NO_ROOM },
-        { &laptop, CPUS MEMORY, "s1/4+m1/4", NO_ROOM },
+        { &laptop, CPUS MEMORY, "i1/6+m1/6 m1/1 m1/1", "4@0+4@0 1@0 " NO_FIT },
+        { &laptop, CPUS MEMORY, "s1/4+m1/4", NO_FIT },
     };
 
     check_assignments(cases, ARRAY_LEN(cases));
@@ -137,10 +137,10 @@ FACT(cpus_and_memory_follow_the_devices)
 FACT(a_node_serves_its_memory_alone_or_in_one_group)
 {
     static const struct assign_case cases[] = {
-        { &dual, CPUS MEMORY, "m0.5/8 m0.5/7 m0.5/1", "shared@1 shared@0 " NO_ROOM },
+        { &dual, CPUS MEMORY, "m0.5/8 m0.5/7 m0.5/1", "shared@1 shared@0 " NO_FIT },
         { &dual, CPUS MEMORY, "m0.5/9 m0.5/1", "shared@0-1 shared@0-1" },
-        { &dual, CPUS MEMORY, "m0.5/1 m0.5/9 -0 m0.5/9", "shared@0 " NO_ROOM " shared@0-1" },
-        { &dual, CPUS MEMORY SINGLE, "m2/8 m2/1/2 m2/1/1", "4,12@1 1,9@0 " NO_ROOM },
+        { &dual, CPUS MEMORY, "m0.5/1 m0.5/9 -0 m0.5/9", "shared@0 " NO_FIT " shared@0-1" },
+        { &dual, CPUS MEMORY SINGLE, "m2/8 m2/1/2 m2/1/1", "4,12@1 1,9@0 " NO_FIT },
         { &dual, CPUS MEMORY SINGLE, "m2/9", UNALIGNED },
     };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The managers on a sysfs of plain files, with a runtime whose updates end when the test says so. */
+/* Tests the managers on a sysfs of plain files. The test decides when the fake runtime completes an update. */
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/worker.h"

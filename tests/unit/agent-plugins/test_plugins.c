@@ -25,16 +25,16 @@ PROTOBUF_TYPE(outcome, OUTCOME_FIELDS);
 
 static struct loop *loop;
 static struct plugins *plugins;
-static const char *folder;
-static struct info said;
-static char *told;                  /* to the registrar; NULL: nothing yet */
-static struct buf notes = BUF_TEXT; /* what the handler was told */
+static const char *registry_dir;
+static struct info plugin_info;
+static char *notified;                      /* the status that the registrar received, or NULL */
+static struct buf handler_calls = BUF_TEXT; /* the calls that the handler received */
 static const struct plugin *waiting;
 
 static void get_info(void *user, struct grpc_call *c, const void *request)
 {
     (void)user, (void)request;
-    grpc_answer(c, &said);
+    grpc_answer(c, &plugin_info);
 }
 
 static void notify(void *user, struct grpc_call *c, const void *request)
@@ -42,8 +42,8 @@ static void notify(void *user, struct grpc_call *c, const void *request)
     const struct outcome *outcome = request;
 
     (void)user;
-    free(told);
-    told = xasprintf("%s%s", outcome->registered ? "yes" : "", str_or(outcome->error, ""));
+    free(notified);
+    notified = xasprintf("%s%s", outcome->registered ? "yes" : "", str_or(outcome->error, ""));
     grpc_answer(c, &(struct protobuf_nothing){ .unused = false });
 }
 
@@ -55,7 +55,7 @@ static struct grpc_server *registrar_new(const char *name)
           notify },
     };
     const struct grpc_server_opts opts = { .methods = methods, .methods_len = ARRAY_LEN(methods) };
-    AUTO(free) char *path = xasprintf("%s/%s", folder, name);
+    AUTO(free) char *path = xasprintf("%s/%s", registry_dir, name);
     struct grpc_server *server;
 
     assert_int_equal(grpc_server_new(loop, &opts, -1, path, &server, NULL), 0);
@@ -70,34 +70,34 @@ static int check(void *user, const struct plugin *p, struct err *err)
     return p->versions_len ? 0 : err_set(err, -EINVAL, "%s has no version", p->name);
 }
 
-static void come(void *user, const struct plugin *p)
+static void added(void *user, const struct plugin *p)
 {
     (void)user;
-    buf_printf(&notes, "+%s", p->name);
+    buf_printf(&handler_calls, "+%s", p->name);
     waiting = p;
 }
 
-static void gone(void *user, const struct plugin *p)
+static void removed(void *user, const struct plugin *p)
 {
     (void)user;
-    buf_printf(&notes, "-%s", p->name);
+    buf_printf(&handler_calls, "-%s", p->name);
 }
 
 static void plugins_begin(void)
 {
     static const char *const versions[] = { "1.0" };
-    static const struct plugin_handler handler = { .type = "Test", .check = check, .come = come, .gone = gone };
+    static const struct plugin_handler handler = { .type = "Test", .check = check, .added = added, .removed = removed };
 
-    folder = fact_path("registry");
-    told = NULL;
+    registry_dir = fact_path("registry");
+    notified = NULL;
     waiting = NULL;
-    buf_clear(&notes);
-    said = (struct info){ .type = "Test", .name = "one" };
-    said.versions.items = versions;
-    said.versions.len = 1;
-    assert_int_equal(path_mkdirs(folder, 0755, NULL), 0);
+    buf_clear(&handler_calls);
+    plugin_info = (struct info){ .type = "Test", .name = "one" };
+    plugin_info.versions.items = versions;
+    plugin_info.versions.len = 1;
+    assert_int_equal(path_mkdirs(registry_dir, 0755, NULL), 0);
     assert_int_equal(loop_new(&loop, NULL), 0);
-    plugins = plugins_new(loop, folder, &handler, 1);
+    plugins = plugins_new(loop, registry_dir, &handler, 1);
 }
 
 static void plugins_end(void)
@@ -106,89 +106,89 @@ static void plugins_end(void)
     while (loop_once(loop, 0))
         ;
     loop = loop_free(loop);
-    free(told);
-    buf_done(&notes);
+    free(notified);
+    buf_done(&handler_calls);
 }
 EACH_FACT(plugins_begin, plugins_end);
 
-static void turn_until_noted(const char *wanted)
+static void wait_for_handler_calls(const char *wanted)
 {
-    while (!str_eq(buf_str(&notes), wanted))
+    while (!str_eq(buf_str(&handler_calls), wanted))
         (void)loop_once(loop, -1);
 }
 
-static void turn_until_told(const char *wanted)
+static void wait_for_notification(const char *wanted)
 {
-    while (!told)
+    while (!notified)
         (void)loop_once(loop, -1);
-    assert_string_equal(told, wanted);
-    free(TAKE_PTR(told));
+    assert_string_equal(notified, wanted);
+    free(TAKE_PTR(notified));
 }
 
-FACT(a_plugin_comes_is_answered_and_goes)
+FACT(a_plugin_is_registered_notified_and_unregistered)
 {
     struct grpc_server *server = registrar_new("one.sock");
 
-    turn_until_noted("+one");
+    wait_for_handler_calls("+one");
     assert_string_equal(waiting->versions[0], "1.0");
     plugins_answer(waiting, NULL);
-    turn_until_told("yes");
+    wait_for_notification("yes");
     grpc_server_free(server);
-    turn_until_noted("+one-one");
+    wait_for_handler_calls("+one-one");
 }
 
-FACT(one_that_is_made_anew_under_its_name_is_another)
+FACT(a_recreated_socket_is_a_new_plugin)
 {
     struct grpc_server *server = registrar_new("one.sock");
 
-    turn_until_noted("+one");
+    wait_for_handler_calls("+one");
     grpc_server_free(server);
     server = registrar_new("one.sock");
-    turn_until_noted("+one-one+one");
+    wait_for_handler_calls("+one-one+one");
     plugins_answer(waiting, NULL);
-    turn_until_told("yes");
+    wait_for_notification("yes");
     grpc_server_free(server);
 }
 
-FACT(a_socket_in_a_folder_that_comes_later_is_found)
+FACT(a_socket_in_a_new_subdirectory_is_found)
 {
-    AUTO(free) char *below = xasprintf("%s/vendor", folder);
+    AUTO(free) char *subdir = xasprintf("%s/vendor", registry_dir);
 
     (void)loop_once(loop, 0);
-    assert_int_equal(path_mkdirs(below, 0755, NULL), 0);
+    assert_int_equal(path_mkdirs(subdir, 0755, NULL), 0);
     struct grpc_server *server = registrar_new("vendor/one.sock");
-    turn_until_noted("+one");
+    wait_for_handler_calls("+one");
     grpc_server_free(server);
 }
 
 static void expect_refusal(const char *wanted)
 {
     struct grpc_server *server = registrar_new("one.sock");
-    AUTO(free) char *text = xasprintf(wanted, folder);
+    AUTO(free) char *text = xasprintf(wanted, registry_dir);
 
-    turn_until_told(text);
+    wait_for_notification(text);
     grpc_server_free(server);
 }
 
-FACT(one_that_is_refused_hears_why)
+FACT(a_rejected_plugin_receives_the_reason)
 {
-    said.type = "Other";
+    plugin_info.type = "Other";
     expect_refusal("RegisterPlugin error -- no handler registered for plugin type: Other at socket %s/one.sock");
-    said.type = "Test";
-    said.versions.len = 0;
+    plugin_info.type = "Test";
+    plugin_info.versions.len = 0;
     expect_refusal("RegisterPlugin error -- plugin validation failed with err: one has no version");
-    assert_int_equal(notes.len, 0);
+    assert_int_equal(handler_calls.len, 0);
 }
 
-FACT(one_that_cannot_be_taken_hears_why_and_is_asked_again)
+FACT(a_failed_registration_is_reported_and_retried)
 {
     struct grpc_server *server = registrar_new("one.sock");
     struct err err = ERR_INIT;
 
     err_set(&err, -EIO, "no reason");
-    turn_until_noted("+one");
+    wait_for_handler_calls("+one");
     plugins_answer(waiting, &err);
-    turn_until_told("RegisterPlugin error -- plugin registration failed with err: no reason");
-    turn_until_noted("+one-one+one");
+    wait_for_notification("RegisterPlugin error -- plugin registration failed with err: no reason");
+    wait_for_handler_calls("+one-one+one");
     grpc_server_free(server);
 }

@@ -8,30 +8,30 @@
 #include "base/loop.h"
 #include "fact.h"
 
-struct answer {
+struct read_result {
     struct loop *loop;
-    char said[2 * ERR_MSG_MAX];
+    char text[2 * ERR_MSG_MAX];
 };
 
 static void on_resolver(void *user, const struct err *err, const char *text)
 {
-    struct answer *a = user;
-    (void)snprintf(a->said, sizeof(a->said), "%s%s", err ? "failed: " : "", err ? err->msg : text);
+    struct read_result *a = user;
+    (void)snprintf(a->text, sizeof(a->text), "%s%s", err ? "failed: " : "", err ? err->msg : text);
     loop_stop(a->loop);
 }
 
-FACT(a_resolver_file_that_is_not_there_is_named_as_a_kubelet_names_it)
+FACT(a_missing_resolv_conf_is_reported_with_the_kubelets_message)
 {
     AUTO(free) char *path = xstrdup(fact_path("resolv.conf"));
     AUTO(free) char *missing = xasprintf("failed: open %s: no such file or directory", path);
     const char *const wanted[] = { missing, "nameserver 192.0.2.1\n" };
-    struct answer a = { .loop = NULL };
+    struct read_result a = { .loop = NULL };
     assert_int_equal(loop_new(&a.loop, NULL), 0);
     struct pod_files *files = pod_files_new(a.loop);
     for (size_t i = 0; i < ARRAY_LEN(wanted); i++) {
         pod_files_read_resolver(files, path, on_resolver, &a);
         loop_run(a.loop);
-        assert_string_equal(a.said, wanted[i]);
+        assert_string_equal(a.text, wanted[i]);
         assert_int_equal(file_write_atomic(AT_FDCWD, path, wanted[1], strlen(wanted[1]), 0600, 0, NULL), 0);
     }
     pod_files_free(files);
@@ -45,13 +45,13 @@ static void on_tail(void *user, const char *text)
 
 FACT(a_nul_byte_does_not_truncate_a_termination_message)
 {
-    struct answer a = { .loop = NULL };
+    struct read_result a = { .loop = NULL };
     assert_int_equal(loop_new(&a.loop, NULL), 0);
     assert_int_equal(file_write_atomic(AT_FDCWD, fact_path("message"), "\0out of\0 luck", 13, 0600, 0, NULL), 0);
     struct pod_files *files = pod_files_new(a.loop);
     pod_files_read_tail(files, fact_path("message"), 4096, on_tail, &a);
     loop_run(a.loop);
-    assert_string_equal(a.said, "out of luck");
+    assert_string_equal(a.text, "out of luck");
     pod_files_free(files);
     loop_free(a.loop);
 }

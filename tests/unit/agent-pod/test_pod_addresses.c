@@ -3,8 +3,8 @@
 
 #include "fixture.h"
 
-/* As the kubelet's own table has it (TestSortPodIPs), and what a plugin may say beyond that. */
-FACT(one_address_of_each_family_the_nodes_own_first)
+/* The cases are those of the kubelet's TestSortPodIPs, plus other results that a network plugin may return. */
+FACT(a_pod_has_one_address_per_family_with_the_nodes_family_first)
 {
     static const struct {
         const char *node, *given, *wanted;

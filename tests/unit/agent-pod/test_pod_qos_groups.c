@@ -5,7 +5,7 @@
 
 EACH_FACT(scene_setup, scene_done);
 
-FACT(only_what_burstable_pods_ask_for_counts)
+FACT(only_the_requests_of_burstable_pods_count)
 {
     static const struct {
         const char *name, *spec;
@@ -27,7 +27,7 @@ FACT(only_what_burstable_pods_ask_for_counts)
     }
 }
 
-FACT(the_groups_weigh_as_a_kubelets)
+FACT(qos_cgroups_have_the_same_cpu_shares_as_with_the_kubelet)
 {
     static const struct {
         int64_t burstable_milli;

@@ -5,7 +5,7 @@
 
 enum { UNIT = 65536 };
 
-/* Units, where a range begins; -1: there is none left. */
+/* Returns the start of the chosen range in multiples of UNIT, or -1 if no range is free. */
 static int64_t choose(const struct user_pool *pool, const struct rt_ids *taken, size_t taken_len)
 {
     struct rt_ids chosen;
@@ -25,7 +25,7 @@ FACT(a_pod_gets_the_lowest_range_that_is_free)
     assert_int_equal(choose(&pool, taken, ARRAY_LEN(taken)), 5);
 }
 
-FACT(a_full_node_has_none)
+FACT(an_exhausted_pool_has_no_range)
 {
     const struct user_pool pool = { .ids = { 3 * UNIT, 2 * UNIT }, .ids_a_pod = UNIT }, none = { .why_not = "x" };
     const struct rt_ids taken[] = { { 3 * UNIT, UNIT }, { 4 * UNIT, UNIT } };
@@ -33,7 +33,7 @@ FACT(a_full_node_has_none)
     assert_int_equal(choose(&none, NULL, 0), -1);
 }
 
-FACT(ranges_of_another_size_are_not_touched)
+FACT(a_new_range_does_not_overlap_ranges_of_another_size)
 {
     const struct user_pool large = { .ids = { 2 * UNIT, 20 * UNIT }, .ids_a_pod = 2 * UNIT };
     const struct rt_ids small[] = { { 2 * UNIT, UNIT }, { 5 * UNIT, UNIT } };
@@ -43,8 +43,8 @@ FACT(ranges_of_another_size_are_not_touched)
     assert_int_equal(choose(&pool, wide, 2), 6);
 }
 
-/* It is what system calls take for "none". */
-FACT(the_last_id_of_all_is_never_given)
+/* System calls treat (uid_t)-1 as "no ID". */
+FACT(the_highest_id_is_never_allocated)
 {
     const struct user_pool pool = { .ids = { 65534u * UNIT, 2u * UNIT - 1 }, .ids_a_pod = UNIT };
     const struct rt_ids taken = { 65534u * UNIT, UNIT };

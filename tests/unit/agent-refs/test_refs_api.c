@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_refs_api.c - what a pod knows of the objects that it refers to. The test answers for the API server. */
+/* test_refs_api.c - tests the lookup of the objects that a pod refers to, with a fake API server. */
 #include "base/loop.h"
 #include "credentials/credentials.h"
 #include "environment/projected_pem.h"
@@ -22,12 +22,12 @@ struct token {
 
 static struct {
     struct loop *loop;
-    enum k8s_interest_state states[K8S_KIND_NR]; /* of all objects of a kind */
+    enum k8s_interest_state states[K8S_KIND_NR]; /* All objects of a kind share one state. */
     struct k8s_object *object;
     struct err why;
     bool services, has_token;
     struct token token;
-    struct k8s_watch *watch; /* of the services */
+    struct k8s_watch *watch; /* the watch on Services */
 } server;
 
 struct loop *k8s_client_loop(const struct k8s_client *c)
@@ -204,7 +204,7 @@ void pod_store_read_refs(struct pod_store *s, const char *uid, pod_store_refs_fn
     disk.user = user;
 }
 
-/* ---- a pod that refers to one of each ---- */
+/* ---- a pod with one reference of each kind ---- */
 
 static struct refs_api *refs;
 static struct pod_refs *port;
@@ -253,7 +253,7 @@ FACT(a_runtime_class_is_enough_for_a_sandbox_and_tokens_come_last)
     assert_int_equal(port->ops->known(port, pod), REFS_NONE);
     server.states[K8S_KIND_RUNTIME_CLASS] = K8S_INTEREST_PRESENT;
     assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
-    server.states[K8S_KIND_CONFIG_MAP] = K8S_INTEREST_ABSENT; /* an answer like any other */
+    server.states[K8S_KIND_CONFIG_MAP] = K8S_INTEREST_ABSENT; /* An absent object counts as known. */
     assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
     server.services = true;
     assert_int_equal(port->ops->known(port, pod), REFS_OBJECTS);
@@ -261,7 +261,7 @@ FACT(a_runtime_class_is_enough_for_a_sandbox_and_tokens_come_last)
     assert_int_equal(port->ops->known(port, pod), REFS_ALL);
 }
 
-FACT(an_object_is_taken_as_it_is_at_that_moment)
+FACT(get_returns_the_current_version_of_an_object)
 {
     AUTO(fetched_done) struct fetched_set first = { .len = 0 }, second = { .len = 0 };
     (void)port->ops->known(port, pod);
@@ -302,7 +302,7 @@ FACT(a_pull_secret_that_cannot_be_read_is_left_out)
     assert_int_equal(set.len, 0);
 }
 
-FACT(a_server_that_does_not_answer_is_an_error_after_ten_seconds)
+FACT(an_unresponsive_server_is_an_error_after_ten_seconds)
 {
     AUTO(fetched_done) struct fetched_set set = { .len = 0 };
     struct err err = ERR_INIT;
@@ -317,9 +317,9 @@ FACT(a_server_that_does_not_answer_is_an_error_after_ten_seconds)
     assert_string_equal(err.msg, "failed to sync objects the pod refers to: timed out waiting for the condition");
 }
 
-FACT(without_a_server_a_pod_gets_what_it_was_given_last)
+FACT(without_a_server_a_pod_gets_its_persisted_objects)
 {
-    struct pod_store *store = (struct pod_store *)&disk; /* never looked into */
+    struct pod_store *store = (struct pod_store *)&disk; /* The pointer is never dereferenced. */
     const struct reference token = { .kind = REFERENCE_TOKEN, .expiration_s = 3600 };
     AUTO(fetched_done) struct fetched_set set = { .len = 0 };
     struct err err = ERR_INIT;
@@ -330,9 +330,9 @@ FACT(without_a_server_a_pod_gets_what_it_was_given_last)
     assert_int_equal(get_map(false, &set, &err), 0);
     sim_run_for(server.loop, 2001);
     assert_non_null(strstr(disk.text, "ConfigMap"));
-    assert_null(strstr(disk.text, "TokenRequest")); /* a secret */
+    assert_null(strstr(disk.text, "TokenRequest")); /* Tokens are secret. */
 
-    refs_api_free(refs); /* a reboot, and nobody answers */
+    refs_api_free(refs); /* The node reboots, and the server is unreachable. */
     fetched_done(&set);
     server.states[K8S_KIND_RUNTIME_CLASS] = server.states[K8S_KIND_CONFIG_MAP] = K8S_INTEREST_FAILED;
     server.services = server.has_token = false;
@@ -356,7 +356,7 @@ FACT(without_a_server_a_pod_gets_what_it_was_given_last)
         0);
     assert_null(K8S_OBJECT_AS(fetched_token(&set, NULL, 3600), k8s_token_request)->status.token);
 
-    err_set(&server.why, -EPERM, "forbidden"); /* by a server that does not know the pod yet */
+    err_set(&server.why, -EPERM, "forbidden"); /* The server does not know the pod yet. */
     const struct reference map = { .kind = REFERENCE_CONFIG_MAP, .name = "m" };
     assert_int_equal(get_map(false, &set, &err), 0);
     assert_false(fetched_is_current(&set, &map));
@@ -364,7 +364,7 @@ FACT(without_a_server_a_pod_gets_what_it_was_given_last)
     fetched_done(&set);
     assert_int_equal(get_map(false, &set, &err), 0);
     assert_true(fetched_is_current(&set, &map));
-    server.states[K8S_KIND_CONFIG_MAP] = K8S_INTEREST_ABSENT; /* an answer */
+    server.states[K8S_KIND_CONFIG_MAP] = K8S_INTEREST_ABSENT; /* This response overrides the persisted copy. */
     fetched_done(&set);
     assert_int_equal(get_map(false, &set, &err), 0);
     assert_int_equal(set.len, 0);

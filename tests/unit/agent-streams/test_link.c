@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * test_link.c - data of channels arrives whole in both directions, in pieces of any size and at slow readers, over each
- * transport.
- */
+/* test_link.c - channel data arrives intact in both directions over each transport, with any chunk size and with
+ * slow readers. */
 #include "link.h"
 
 #include <sys/socket.h>
@@ -23,7 +21,7 @@ static const char *const transports[] = {
 };
 
 static struct loop *loop;
-static char *bytes; /* that are sent: they do not repeat themselves soon */
+static char *bytes; /* the pseudo-random payload */
 
 /* The owner of the link, and the data that it has taken. */
 static struct {
@@ -75,18 +73,18 @@ static bool is_spdy(void)
     return client.transport == STREAM_SPDY || client.transport == STREAM_SPDY_IN_WEBSOCKET;
 }
 
-static void client_hear(const void *data, size_t len)
+static void client_receive(const void *data, size_t len)
 {
     buf_add(&client.got, data, len);
 }
 
-static void client_hear_spdy(struct buf *from)
+static void client_receive_spdy(struct buf *from)
 {
     struct spdy_event e;
     ssize_t n;
     for (; (n = spdy_read(&client.spdy, buf_str(from), from->len, &e, NULL)) > 0; buf_consume(from, (size_t)n))
         if (e.kind == SPDY_DATA)
-            client_hear(e.data, e.len);
+            client_receive(e.data, e.len);
     assert_int_equal(n, 0);
 }
 
@@ -100,7 +98,7 @@ static void on_part(void *user, const void *data, size_t len, bool first, bool l
     if (!last)
         return;
     if (client.transport == STREAM_SPDY_IN_WEBSOCKET) {
-        client_hear_spdy(&client.message);
+        client_receive_spdy(&client.message);
         return;
     }
     data = client.message.data + 1;
@@ -108,9 +106,9 @@ static void on_part(void *user, const void *data, size_t len, bool first, bool l
     assert_int_equal(client.message.data[0], client.transport == STREAM_WEBSOCKET ? CHANNEL : '0' + CHANNEL);
     if (client.transport == STREAM_WEBSOCKET_BASE64) {
         assert_int_equal(str_base64_decode(data, len, &plain, &plain_len), 0);
-        client_hear(plain, plain_len);
+        client_receive(plain, plain_len);
     } else {
-        client_hear(data, len);
+        client_receive(data, len);
     }
     buf_clear(&client.message);
 }
@@ -121,7 +119,7 @@ static bool on_ready(void *user)
     return true;
 }
 
-/* A message of the WebSocket, or a piece of SPDY. */
+/* Writes a WebSocket message, or raw SPDY bytes. */
 static void client_write(const void *data, size_t len)
 {
     if (client.transport == STREAM_SPDY)
@@ -132,7 +130,7 @@ static void client_write(const void *data, size_t len)
         websocket_write(client.socket, data, len);
 }
 
-static void client_say(const char *data, size_t len, bool last)
+static void client_queue_data(const char *data, size_t len, bool last)
 {
     AUTO(buf_done) struct buf message = BUF_TEXT;
     AUTO(free) char *text = str_base64_encode(data, len);
@@ -229,7 +227,7 @@ static void teardown(void)
 }
 EACH_FACT(setup, teardown);
 
-/* The next bytes go on their way, as far as they fit. */
+/* Sends up to len pending bytes, as many as the socket accepts. */
 static void client_push(size_t len)
 {
     len = client.out.len < len ? client.out.len : len;
@@ -240,13 +238,13 @@ static void client_push(size_t len)
 
 static void client_pull(size_t len)
 {
-    char *room = buf_reserve(&client.in, len);
-    ssize_t n = recv(client.fd, room, len, MSG_DONTWAIT);
+    char *space = buf_reserve(&client.in, len);
+    ssize_t n = recv(client.fd, space, len, MSG_DONTWAIT);
     if (n <= 0)
         return;
     buf_commit(&client.in, (size_t)n);
     if (client.transport == STREAM_SPDY) {
-        client_hear_spdy(&client.in);
+        client_receive_spdy(&client.in);
         return;
     }
     assert_int_equal(websocket_read(client.socket, buf_str(&client.in), client.in.len, NULL), client.in.len);
@@ -268,7 +266,7 @@ static bool is_whole(const struct buf *got, size_t len)
     return got->len == len && memcmp(got->data, bytes, len) == 0;
 }
 
-/* Until cond holds, or ten seconds have passed. */
+/* Loops until cond holds or ten seconds have passed. */
 #define WHILE_NOT(cond) for (int64_t end_ms = clock_boot_ms() + 10000; !(cond) && clock_boot_ms() < end_ms;)
 
 /* ---- facts ---- */
@@ -290,7 +288,7 @@ FACT(input_arrives_whole_in_pieces_of_any_size)
         size_t frame = cases[i / 4].frame, total = cases[i / 4].total;
         open_link((enum stream_transport)(i % 4));
         for (size_t at = 0; at < total; at += frame)
-            client_say(bytes + at, total - at < frame ? total - at : frame, total - at <= frame);
+            client_queue_data(bytes + at, total - at < frame ? total - at : frame, total - at <= frame);
         WHILE_NOT(owner.got.len >= total)
         {
             client_push(cases[i / 4].push);
@@ -308,8 +306,8 @@ FACT(the_last_input_arrives_after_a_full_channel_and_a_closed_connection)
     for (size_t i = 0; i < ARRAY_LEN(transports); i++) {
         const size_t total = LINK_CHANNEL_BYTES + 20000;
         open_link((enum stream_transport)i);
-        client_say(bytes, LINK_CHANNEL_BYTES, false);
-        client_say(bytes + LINK_CHANNEL_BYTES, 20000, true);
+        client_queue_data(bytes, LINK_CHANNEL_BYTES, false);
+        client_queue_data(bytes + LINK_CHANNEL_BYTES, 20000, true);
         WHILE_NOT(!client.out.len && owner.channel && owner.channel->in.len >= LINK_CHANNEL_BYTES)
         {
             client_push(SIZE_MAX);
@@ -337,12 +335,12 @@ FACT(output_arrives_whole_at_a_slow_reader_that_sends_pings)
         open_link((enum stream_transport)i);
         WHILE_NOT(client.got.len >= MANY / 2)
         {
-            size_t room = owner.channel ? link_room(owner.link) : 0, left = MANY / 2 - written;
-            room = room < 16 * KIB ? room : 16 * KIB;
-            room = room < left ? room : left;
-            if (room)
-                link_write(owner.link, owner.channel, bytes + written, room);
-            written += room;
+            size_t chunk = owner.channel ? link_room(owner.link) : 0, left = MANY / 2 - written;
+            chunk = chunk < 16 * KIB ? chunk : 16 * KIB;
+            chunk = chunk < left ? chunk : left;
+            if (chunk)
+                link_write(owner.link, owner.channel, bytes + written, chunk);
+            written += chunk;
             if (written < MANY / 2 && client.transport == STREAM_SPDY)
                 spdy_write_ping(1, &client.out);
             client_push(SIZE_MAX);
@@ -355,7 +353,7 @@ FACT(output_arrives_whole_at_a_slow_reader_that_sends_pings)
     }
 }
 
-FACT(text_may_have_lines_and_is_refused_when_it_is_no_base64)
+FACT(text_may_have_line_breaks_but_must_be_valid_base64)
 {
     static const struct {
         const char *message, *got;
@@ -377,7 +375,7 @@ FACT(text_may_have_lines_and_is_refused_when_it_is_no_base64)
     }
 }
 
-FACT(a_connection_that_is_silent_for_too_long_is_closed)
+FACT(an_idle_connection_is_closed)
 {
     open_idle_link(STREAM_WEBSOCKET, 1);
     WHILE_NOT(owner.gone)

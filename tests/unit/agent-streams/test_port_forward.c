@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_port_forward.c - a port of a pod whose end the test holds, and a client with a pair of channels for it. */
+/* test_port_forward.c - the test acts as the pod's socket, and as a client with a data and an error channel. */
 #include "client.h"
 
 #include <sys/socket.h>
@@ -72,13 +72,13 @@ static void teardown(void)
 }
 EACH_FACT(setup, teardown);
 
-/* The bytes that reach the pod until the end, or until no more arrive. */
-static size_t hear(size_t most)
+/* Reads at the pod's socket until EOF, the given number of bytes, or a timeout. Returns the number of bytes read. */
+static size_t read_at_pod(size_t max_bytes)
 {
     static char piece[65536];
     size_t total = 0;
     ssize_t n = -1;
-    for (int64_t end_ms = clock_boot_ms() + 10000; n != 0 && total < most && clock_boot_ms() < end_ms;) {
+    for (int64_t end_ms = clock_boot_ms() + 10000; n != 0 && total < max_bytes && clock_boot_ms() < end_ms;) {
         n = recv(pod, piece, sizeof(piece), 0);
         total += n > 0 ? (size_t)n : 0;
         (void)loop_once(loop, 0);
@@ -86,12 +86,12 @@ static size_t hear(size_t most)
     return total;
 }
 
-FACT(a_request_arrives_whole_and_is_answered_after_its_end)
+FACT(a_request_arrives_intact_and_the_response_follows_its_eof)
 {
     AUTO(free) char *large = xcalloc(1, LARGE);
     client_send(&client, DATA, large, LARGE);
     client_end(&client, DATA);
-    assert_int_equal(hear(SIZE_MAX), LARGE);
+    assert_int_equal(read_at_pod(SIZE_MAX), LARGE);
     assert_int_equal(send(pod, "heard", 5, 0), 5);
     (void)close(TAKE_FD(pod));
     DRIVE(loop, client.closed);
@@ -99,11 +99,11 @@ FACT(a_request_arrives_whole_and_is_answered_after_its_end)
     assert_int_equal(client.got[ERROR].len, PORT_NUMBER_BYTES);
 }
 
-FACT(the_answer_of_a_pod_that_stops_reading_arrives)
+FACT(the_response_of_a_pod_that_stops_reading_arrives)
 {
     AUTO(free) char *large = xcalloc(1, LARGE);
     client_send(&client, DATA, large, LARGE);
-    assert_true(hear(1000) >= 1000);
+    assert_true(read_at_pod(1000) >= 1000);
     (void)shutdown(pod, SHUT_RD);
     for (int i = 0; i < 10; i++)
         (void)loop_once(loop, 0);
@@ -122,12 +122,12 @@ FACT(a_late_failure_reaches_the_error_channel)
                         "error forwarding port 80 to pod web, uid 1: refused");
 }
 
-FACT(data_sent_before_a_client_leaves_arrives)
+FACT(data_sent_before_a_client_disconnects_arrives)
 {
     AUTO(free) char *some = xcalloc(1, SOME);
     client_send(&client, DATA, some, SOME);
     DRIVE(loop, !client.out.len);
     loop_fd_stop(&client.source);
     (void)close(TAKE_FD(client.fd));
-    assert_int_equal(hear(SIZE_MAX), SOME);
+    assert_int_equal(read_at_pod(SIZE_MAX), SOME);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_grpc_client.c - the client, with our server at the other end, or one that sends a stream's frames blindly. */
+/* test_grpc_client.c - tests the client against our server, and against a fake that sends canned stream frames. */
 #include "base/grpc.h"
 
 #include <sys/socket.h>
@@ -19,9 +19,9 @@ static const char *path;
 static struct grpc_call *waiting;
 static unsigned char large[17 * MIB];
 
-struct answer {
-    struct grpc_ask ask;
-    char *status, *customer; /* NULL: not yet; no response */
+struct outcome {
+    struct grpc_ask call;
+    char *status, *customer; /* status is NULL until the call ends; customer is NULL without a response */
     int error;
     unsigned messages, cancel_at;
 };
@@ -62,9 +62,9 @@ static void client_end(void)
 }
 EACH_FACT(client_begin, client_end);
 
-static void client_on_done(struct grpc_ask *ask, const struct grpc_status *status, const void *response)
+static void client_on_done(struct grpc_ask *call, const struct grpc_status *status, const void *response)
 {
-    struct answer *a = container_of(ask, struct answer, ask);
+    struct outcome *a = container_of(call, struct outcome, call);
 
     a->status = grpc_status_text(status);
     a->error = status->error;
@@ -72,7 +72,7 @@ static void client_on_done(struct grpc_ask *ask, const struct grpc_status *statu
         a->customer = xstrdup(((const struct shop_order *)response)->customer);
 }
 
-static void client_ask(struct answer *a, const char *socket, const char *customer, int64_t timeout_ms)
+static void start_echo_call(struct outcome *a, const char *socket, const char *customer, int64_t timeout_ms)
 {
     const struct grpc_request request = { .socket = socket,
                                           .method = ECHO,
@@ -81,17 +81,17 @@ static void client_ask(struct answer *a, const char *socket, const char *custome
                                           .message = &(struct shop_order){ .customer = customer },
                                           .timeout_ms = timeout_ms };
 
-    if (!a->ask.on_done)
-        grpc_ask_init(&a->ask, NULL, client_on_done);
-    assert_int_equal(grpc_ask_start(&a->ask, pool, &request, NULL), 0);
+    if (!a->call.on_done)
+        grpc_ask_init(&a->call, NULL, client_on_done);
+    assert_int_equal(grpc_ask_start(&a->call, pool, &request, NULL), 0);
 }
 
 static void expect_status(const char *socket, const char *customer, int64_t timeout_ms, int error, const char *status)
 {
-    struct answer a = { 0 };
+    struct outcome a = { 0 };
     AUTO(free) char *expected = xasprintf(status, socket);
 
-    client_ask(&a, socket, customer, timeout_ms);
+    start_echo_call(&a, socket, customer, timeout_ms);
     while (!a.status)
         (void)loop_once(loop, -1);
     assert_string_equal(a.status, expected);
@@ -100,12 +100,12 @@ static void expect_status(const char *socket, const char *customer, int64_t time
     free(a.status);
 }
 
-FACT(a_call_brings_its_response)
+FACT(each_call_receives_its_own_response)
 {
-    struct answer a[3] = { 0 };
+    struct outcome a[3] = { 0 };
 
     for (size_t i = 0; i < ARRAY_LEN(a); i++)
-        client_ask(&a[i], path, i ? "me" : "later", 0);
+        start_echo_call(&a[i], path, i ? "me" : "later", 0);
     while (!a[1].status || !a[2].status || !waiting)
         (void)loop_once(loop, -1);
     assert_null(a[0].status);
@@ -121,7 +121,7 @@ FACT(a_call_brings_its_response)
     }
 }
 
-FACT(a_failure_is_told_as_go_tells_it)
+FACT(errors_have_the_same_text_as_in_grpc_go)
 {
     AUTO(free) char *none = xasprintf("%s.none", path);
 
@@ -140,14 +140,14 @@ FACT(a_call_has_a_deadline)
     grpc_answer(TAKE_PTR(waiting), &(struct shop_order){ .paid = true });
 }
 
-FACT(a_cancelled_call_says_nothing)
+FACT(a_cancelled_call_does_not_run_its_callback)
 {
-    struct answer a = { 0 };
+    struct outcome a = { 0 };
 
-    client_ask(&a, path, "later", 0);
+    start_echo_call(&a, path, "later", 0);
     while (!waiting)
         (void)loop_once(loop, -1);
-    grpc_ask_cancel(&a.ask);
+    grpc_ask_cancel(&a.call);
     grpc_answer(TAKE_PTR(waiting), &(struct shop_order){ .paid = true });
     expect_status(path, "nobody", 0, 0, "rpc error: code = NotFound desc = there is no \"é\" (100%%)");
     assert_null(a.status);
@@ -165,7 +165,7 @@ static void put_http2(struct buf *out, int type, int flags, const void *payload,
     buf_add(out, payload, len);
 }
 
-/* Listens; what is in frames goes to whoever connects. */
+/* Returns a listening Unix socket for the fake server. */
 static int stream_listen(const char *socket_path)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
@@ -177,17 +177,17 @@ static int stream_listen(const char *socket_path)
     return fd;
 }
 
-static void stream_on_message(struct grpc_ask *ask, const void *message)
+static void stream_on_message(struct grpc_ask *call, const void *message)
 {
-    struct answer *a = container_of(ask, struct answer, ask);
+    struct outcome *a = container_of(call, struct outcome, call);
     const struct shop_order *order = message;
 
     assert_int_equal(order->small, a->messages + 1);
     if (++a->messages == a->cancel_at)
-        grpc_ask_cancel(ask);
+        grpc_ask_cancel(call);
 }
 
-/* Three messages, cut where no frame of HTTP/2 should matter, and the trailers. */
+/* Writes three messages and the trailers. One message spans two HTTP/2 frames. */
 static void put_stream(struct buf *out)
 {
     static const char ok[] = "\x88\x00\x0c"
@@ -215,43 +215,43 @@ static void put_stream(struct buf *out)
     put_http2(out, HEADERS, END_HEADERS | END_STREAM, trailers, sizeof(trailers) - 1);
 }
 
-static void stream_ask(struct answer *a)
+static void run_stream_call(struct outcome *a)
 {
     AUTO(free) char *socket_path = xasprintf("%s.stream", path);
     AUTO(buf_done) struct buf frames = BUF_TEXT;
     char request[4096];
     int listener = stream_listen(socket_path), fd;
 
-    grpc_ask_init(&a->ask, stream_on_message, client_on_done);
-    client_ask(a, socket_path, "me", 0);
+    grpc_ask_init(&a->call, stream_on_message, client_on_done);
+    start_echo_call(a, socket_path, "me", 0);
     while ((fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK)) < 0)
         (void)loop_once(loop, 10);
     while (read(fd, request, sizeof(request)) < 0)
         (void)loop_once(loop, 10);
     put_stream(&frames);
     assert_int_equal(write(fd, frames.data, frames.len), frames.len);
-    while (!a->status && a->ask.impl)
+    while (!a->status && a->call.impl)
         (void)loop_once(loop, 10);
     (void)close(fd);
     (void)close(listener);
     (void)unlink(socket_path);
 }
 
-FACT(a_stream_brings_each_message_and_its_end)
+FACT(a_stream_delivers_each_message_and_its_status)
 {
-    struct answer a = { 0 };
+    struct outcome a = { 0 };
 
-    stream_ask(&a);
+    run_stream_call(&a);
     assert_int_equal(a.messages, 3);
     assert_string_equal(a.status, "rpc error: code = Unavailable desc = gone");
     free(a.status);
 }
 
-FACT(a_stream_may_be_cancelled_by_its_own_message)
+FACT(a_stream_can_be_cancelled_from_its_message_callback)
 {
-    struct answer a = { .cancel_at = 2 };
+    struct outcome a = { .cancel_at = 2 };
 
-    stream_ask(&a);
+    run_stream_call(&a);
     assert_int_equal(a.messages, 2);
     assert_null(a.status);
 }

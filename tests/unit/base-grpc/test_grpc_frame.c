@@ -19,7 +19,7 @@ FACT(a_timeout_has_a_unit)
     }
 }
 
-FACT(a_text_in_a_header_is_plain)
+FACT(grpc_message_is_percent_encoded)
 {
     AUTO(buf_done) struct buf out = BUF_TEXT;
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_grpc_server.c - the server, asked by libcurl, which speaks HTTP/2 by itself. */
+/* test_grpc_server.c - tests the server with libcurl as an independent HTTP/2 client. */
 #include "base/grpc_server.h"
 
 #include <curl/curl.h>
@@ -17,7 +17,7 @@ static struct loop *loop;
 static struct grpc_server *server;
 static const char *path;
 static CURLM *client;
-static struct grpc_call *waiting; /* of "later" */
+static struct grpc_call *waiting; /* the pending call of the customer "later" */
 static unsigned cancelled, idle;
 static char *large;
 
@@ -76,7 +76,7 @@ EACH_FACT(server_begin, server_end);
 
 /* ---- the client ---- */
 
-struct ask {
+struct exchange {
     CURL *curl;
     struct curl_slist *headers;
     struct buf request, body, trailers;
@@ -88,7 +88,7 @@ static size_t on_body(char *data, size_t size, size_t len, void *user)
     return size * len;
 }
 
-static void ask_start(struct ask *a, const char *method, const char *timeout)
+static void exchange_start(struct exchange *a, const char *method, const char *timeout)
 {
     AUTO(free) char *url = xasprintf("http://localhost%s", method);
 
@@ -110,8 +110,8 @@ static void ask_start(struct ask *a, const char *method, const char *timeout)
     (void)curl_multi_add_handle(client, a->curl);
 }
 
-/* Until the client has its answer, or the condition holds. */
-static void turn_until(const void *condition)
+/* Runs the loop until the client has its response, or the pointer at condition is set. */
+static void run_loop_until(const void *condition)
 {
     int running = 1;
 
@@ -121,7 +121,7 @@ static void turn_until(const void *condition)
     }
 }
 
-static void ask_done(struct ask *a)
+static void exchange_done(struct exchange *a)
 {
     (void)curl_multi_remove_handle(client, a->curl);
     curl_easy_cleanup(a->curl);
@@ -139,9 +139,9 @@ static void put_frame(struct buf *out, const void *message, size_t len)
     buf_add(out, message, len);
 }
 
-static struct ask ask_for(const char *customer)
+static struct exchange exchange_for(const char *customer)
 {
-    struct ask a = { .request = BUF_TEXT, .body = BUF_TEXT, .trailers = BUF_TEXT };
+    struct exchange a = { .request = BUF_TEXT, .body = BUF_TEXT, .trailers = BUF_TEXT };
     AUTO(buf_done) struct buf message = BUF_TEXT;
 
     protobuf_encode(&shop_order_message, &(struct shop_order){ .customer = customer }, &message);
@@ -149,118 +149,119 @@ static struct ask ask_for(const char *customer)
     return a;
 }
 
-static void check_ask(struct ask a, const char *method, const char *status, const char *message)
+static void check_exchange(struct exchange a, const char *method, const char *status, const char *message)
 {
     AUTO(free)
     char *expected = xasprintf("grpc-status: %s\r\n%s%s", status, message ? "grpc-message: " : "", str_or(message, ""));
 
-    ask_start(&a, method, NULL);
-    turn_until(NULL);
+    exchange_start(&a, method, NULL);
+    run_loop_until(NULL);
     if (!strstr(buf_str(&a.trailers), expected))
         fail_msg("expected %s, got %s", expected, buf_str(&a.trailers));
-    ask_done(&a);
+    exchange_done(&a);
 }
 
 /* ---- the facts ---- */
 
-FACT(the_outcome_of_a_call_stands_in_the_trailers)
+FACT(the_status_of_a_call_is_in_the_trailers)
 {
-    struct ask a = ask_for("me");
+    struct exchange a = exchange_for("me");
 
-    ask_start(&a, ECHO, NULL);
-    turn_until(NULL);
+    exchange_start(&a, ECHO, NULL);
+    run_loop_until(NULL);
     assert_non_null(strstr(buf_str(&a.trailers), "HTTP/2 200"));
     assert_non_null(strstr(buf_str(&a.trailers), "grpc-status: 0"));
     assert_int_equal(a.body.len, a.request.len);
     assert_memory_equal(a.body.data, a.request.data, a.body.len);
-    ask_done(&a);
-    check_ask(ask_for("nobody"), ECHO, "5", "there is no nobody");
+    exchange_done(&a);
+    check_exchange(exchange_for("nobody"), ECHO, "5", "there is no nobody");
 }
 
 FACT(the_authority_may_be_the_path_of_the_socket)
 {
-    struct ask a = ask_for("me");
+    struct exchange a = exchange_for("me");
 
-    ask_start(&a, ECHO, "Host: /var/lib/kubelet/device-plugins/kubelet.sock");
-    turn_until(NULL);
+    exchange_start(&a, ECHO, "Host: /var/lib/kubelet/device-plugins/kubelet.sock");
+    run_loop_until(NULL);
     assert_non_null(strstr(buf_str(&a.trailers), "grpc-status: 0"));
-    ask_done(&a);
+    exchange_done(&a);
 }
 
-FACT(what_is_not_served_is_said_in_words)
+FACT(an_unknown_method_is_rejected_with_a_reason)
 {
-    check_ask(ask_for("me"), "/shop.v1.Shop/Buy", "12", "unknown method /shop.v1.Shop/Buy: the shop only echoes");
+    check_exchange(exchange_for("me"), "/shop.v1.Shop/Buy", "12",
+                   "unknown method /shop.v1.Shop/Buy: the shop only echoes");
 }
 
-FACT(a_bad_request_has_its_reason)
+FACT(a_bad_request_is_rejected_with_a_reason)
 {
-    struct ask malformed = { .request = BUF_TEXT }, packed = ask_for("me"), empty = { .request = BUF_TEXT },
-               huge = { .request = BUF_TEXT };
+    struct exchange malformed = { .request = BUF_TEXT }, compressed = exchange_for("me"),
+                    empty = { .request = BUF_TEXT }, huge = { .request = BUF_TEXT };
     AUTO(free) char *text = xcalloc(1, LIMIT_GRPC_REQUEST_BYTES);
 
     put_frame(&malformed.request, "\x0a\x05", 2);
-    packed.request.data[0] = 1;
+    compressed.request.data[0] = 1;
     put_frame(&huge.request, text, LIMIT_GRPC_REQUEST_BYTES);
     malformed.body = malformed.trailers = empty.body = empty.trailers = huge.body = huge.trailers =
         (struct buf)BUF_TEXT;
-    check_ask(malformed, ECHO, "13", "shop_order: malformed");
-    check_ask(packed, ECHO, "12", "the message is compressed");
-    check_ask(empty, ECHO, "13", "there is no message");
-    check_ask(huge, ECHO, "8", "the request is too large");
+    check_exchange(malformed, ECHO, "13", "shop_order: malformed");
+    check_exchange(compressed, ECHO, "12", "the message is compressed");
+    check_exchange(empty, ECHO, "13", "there is no message");
+    check_exchange(huge, ECHO, "8", "the request is too large");
 }
 
-FACT(an_answer_may_be_larger_than_the_window)
+FACT(a_response_may_be_larger_than_the_window)
 {
-    struct ask a = ask_for("large");
+    struct exchange a = exchange_for("large");
 
     large = xmalloc(3 * MIB);
     memset(large, 'x', 3 * MIB - 1);
     large[3 * MIB - 1] = '\0';
-    ask_start(&a, ECHO, NULL);
-    turn_until(NULL);
-    assert_int_equal(a.body.len, 5 + 1 + 4 + 3 * MIB - 1 + 2); /* behind it is an empty message */
+    exchange_start(&a, ECHO, NULL);
+    run_loop_until(NULL);
+    assert_int_equal(a.body.len, 5 + 1 + 4 + 3 * MIB - 1 + 2); /* An empty embedded message follows the string. */
     assert_non_null(strstr(buf_str(&a.trailers), "grpc-status: 0"));
     free(large);
-    ask_done(&a);
+    exchange_done(&a);
 }
 
 FACT(a_response_that_did_not_fit_into_its_arena_is_an_error)
 {
-    check_ask(ask_for("greedy"), ECHO, "8", "the response is too large");
+    check_exchange(exchange_for("greedy"), ECHO, "8", "the response is too large");
 }
 
-FACT(an_answer_may_come_later)
+FACT(a_response_may_be_deferred)
 {
-    struct ask a = ask_for("later");
+    struct exchange a = exchange_for("later");
 
-    ask_start(&a, ECHO, NULL);
-    turn_until(&waiting);
+    exchange_start(&a, ECHO, NULL);
+    run_loop_until(&waiting);
     grpc_answer(waiting, &(struct shop_order){ .paid = true });
-    turn_until(NULL);
+    run_loop_until(NULL);
     assert_int_equal(a.body.len, 5 + 2 + 2);
     assert_int_equal(cancelled, 0);
-    ask_done(&a);
+    exchange_done(&a);
 }
 
-FACT(a_deadline_is_answered_and_the_owner_may_stop)
+FACT(an_expired_deadline_fails_the_call_and_cancels_the_handler)
 {
-    struct ask a = ask_for("later");
+    struct exchange a = exchange_for("later");
 
-    ask_start(&a, ECHO, "grpc-timeout: 20m");
-    turn_until(NULL);
+    exchange_start(&a, ECHO, "grpc-timeout: 20m");
+    run_loop_until(NULL);
     assert_non_null(strstr(buf_str(&a.trailers), "grpc-status: 4"));
     assert_int_equal(cancelled, 1);
-    grpc_answer(waiting, &(struct shop_order){ .paid = true }); /* too late, and nobody's harm */
-    ask_done(&a);
+    grpc_answer(waiting, &(struct shop_order){ .paid = true }); /* A late response is harmless. */
+    exchange_done(&a);
 }
 
-FACT(a_client_that_goes_cancels_its_call)
+FACT(a_client_that_disconnects_cancels_its_call)
 {
-    struct ask a = ask_for("later");
+    struct exchange a = exchange_for("later");
 
-    ask_start(&a, ECHO, NULL);
-    turn_until(&waiting);
-    ask_done(&a);
+    exchange_start(&a, ECHO, NULL);
+    run_loop_until(&waiting);
+    exchange_done(&a);
     (void)curl_multi_cleanup(client);
     client = curl_multi_init();
     while (!cancelled || !idle)
@@ -270,18 +271,18 @@ FACT(a_client_that_goes_cancels_its_call)
 
 FACT(a_call_may_outlive_its_server)
 {
-    struct ask a = ask_for("later");
+    struct exchange a = exchange_for("later");
 
-    ask_start(&a, ECHO, NULL);
-    turn_until(&waiting);
+    exchange_start(&a, ECHO, NULL);
+    run_loop_until(&waiting);
     server = grpc_server_free(server);
     assert_int_equal(cancelled, 1);
     assert_int_equal(access(path, F_OK), -1);
     grpc_answer(waiting, &(struct shop_order){ .paid = true });
-    ask_done(&a);
+    exchange_done(&a);
 }
 
-static int connect_plainly(void)
+static int connect_raw(void)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -291,7 +292,7 @@ static int connect_plainly(void)
     return fd;
 }
 
-static void turn_until_closed(int fd)
+static void run_loop_until_closed(int fd)
 {
     struct pollfd poll_fd = { .fd = fd, .events = POLLRDHUP };
 
@@ -302,20 +303,20 @@ static void turn_until_closed(int fd)
 
 FACT(another_protocol_ends_the_connection)
 {
-    int fd = connect_plainly();
+    int fd = connect_raw();
 
     assert_int_equal(send(fd, "GET / HTTP/1.1\r\nHost: shop\r\n\r\n", 30, MSG_NOSIGNAL), 30);
-    turn_until_closed(fd);
+    run_loop_until_closed(fd);
 }
 
-FACT(a_connection_that_asks_nothing_makes_room)
+FACT(an_idle_connection_is_closed_at_the_connection_limit)
 {
     int fds[LIMIT_GRPC_CONNECTIONS];
 
     for (size_t i = 0; i < ARRAY_LEN(fds); i++)
-        fds[i] = connect_plainly();
-    check_ask(ask_for("me"), ECHO, "0", NULL);
-    turn_until_closed(fds[0]);
+        fds[i] = connect_raw();
+    check_exchange(exchange_for("me"), ECHO, "0", NULL);
+    run_loop_until_closed(fds[0]);
     for (size_t i = 1; i < ARRAY_LEN(fds); i++)
         (void)close(fds[i]);
 }

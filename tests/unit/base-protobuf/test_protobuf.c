@@ -29,7 +29,7 @@ static void check_refused(const void *text, size_t len, int code, const char *me
 }
 #define REFUSED(text, code, message) check_refused(text, sizeof(text) - 1, code, message)
 
-FACT(each_kind_of_member_has_its_form_on_the_wire)
+FACT(each_field_type_has_its_wire_format)
 {
     static const struct json_pair labels[] = { { "a", "b" }, { "c", "" } };
     static const int64_t numbers[] = { 1, -1 };
@@ -73,7 +73,7 @@ FACT(each_kind_of_member_has_its_form_on_the_wire)
     assert_memory_equal(out.data, expected, out.len);
 }
 
-FACT(a_message_comes_back_as_it_was)
+FACT(a_message_survives_a_round_trip)
 {
     static const struct json_pair labels[] = { { "a", "b" } };
     static const struct shop_shelf inner[] = { { .height = 1 }, { .height = -2 } };
@@ -127,7 +127,7 @@ FACT(numbers_may_be_packed)
     assert_int_equal(order.numbers.items[3], 6);
 }
 
-FACT(a_message_in_two_parts_is_one)
+FACT(two_occurrences_of_a_message_field_are_merged)
 {
     struct shop_order order;
 
@@ -138,13 +138,13 @@ FACT(a_message_in_two_parts_is_one)
     assert_string_equal(order.gift->tags.items[1], "y");
 }
 
-FACT(what_is_malformed_is_refused_with_its_place)
+FACT(malformed_input_is_rejected_with_the_field_path)
 {
-    REFUSED("\x0a\x05me", -EINVAL, "shop_order: malformed"); /* longer than what is there */
+    REFUSED("\x0a\x05me", -EINVAL, "shop_order: malformed"); /* The length exceeds the input. */
     REFUSED("\x18\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01", -EINVAL, "shop_order: malformed");
     REFUSED("\x0b\x0c", -EINVAL, "shop_order: malformed");              /* a group */
     REFUSED("\x02\0", -EINVAL, "shop_order: malformed");                /* field 0 */
-    REFUSED("\x4a\x01\x80", -EINVAL, "shop_order: numbers: malformed"); /* packed, and cut */
+    REFUSED("\x4a\x01\x80", -EINVAL, "shop_order: numbers: malformed"); /* a truncated packed field */
     REFUSED("\x08\x01", -EINVAL, "shop_order: customer: expected string, got wire type 0");
     REFUSED("\x12\x01x", -EINVAL, "shop_order: paid: expected bool, got wire type 2");
     REFUSED("\x52\x04\x0a\x02g\0", -EINVAL, "shop_order: gift: name: a string with a NUL character");
@@ -156,7 +156,7 @@ FACT(depth_and_size_have_limits)
     struct err err = ERR_INIT;
     struct shop_order order;
 
-    for (int i = 0; i < LIMIT_PROTOBUF_DEPTH; i++) { /* { len 0 }, and around it what holds it */
+    for (int i = 0; i < LIMIT_PROTOBUF_DEPTH; i++) { /* Each round wraps the message in another one. */
         AUTO(buf_done) struct buf around = BUF_TEXT;
         buf_putc(&around, 0x0a);
         buf_putc(&around, (char)deep.len);
@@ -169,7 +169,7 @@ FACT(depth_and_size_have_limits)
     assert_non_null(strstr(err.msg, "nested deeper than 32 levels"));
     assert_int_equal(protobuf_decode(&shop_shelf_message, deep.data + 2, deep.len - 2, arena, &shelf, &err), 0);
 
-    for (int i = 0; i < 4096; i++) /* 12 KiB on the wire, and a hundred in memory */
+    for (int i = 0; i < 4096; i++) /* This takes 12 KiB on the wire, and about 100 KiB in memory. */
         buf_add(&wide, "\x82\x01\0", 3);
     assert_int_equal(protobuf_decode(&shop_order_message, wide.data, wide.len, arena, &order, &err), -E2BIG);
     assert_string_equal(err.msg, "shop_order: the message is too large");

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_http_proxy.c - the variables about proxies, as Go's programs read them. */
+/* test_http_proxy.c - the proxy environment variables are interpreted as in Go. */
 #include "http_private.h"
 
 #include "fact.h"
 
-FACT(which_proxy_a_url_is_asked_through)
+FACT(the_proxy_depends_on_the_scheme_and_on_no_proxy)
 {
     static const struct {
         const char *no_proxy, *url;

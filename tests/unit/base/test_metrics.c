@@ -11,7 +11,7 @@ static void assert_text(struct metric *m, const char *text)
     assert_string_equal(buf_str(&out), text);
 }
 
-FACT(counters_are_there_before_the_first_event)
+FACT(counters_are_exported_before_the_first_event)
 {
     static struct metric plain = METRIC_COUNTER(""), labelled = METRIC_COUNTER("code,method");
 
@@ -24,7 +24,7 @@ FACT(counters_are_there_before_the_first_event)
                            "m{code=\"a\\\"b\\\\c\\nd\",method=\"GET\"} 2\n");
 }
 
-FACT(a_histogram_counts_what_is_within_each_bound)
+FACT(histogram_buckets_are_cumulative)
 {
     static const struct metric_bound bounds[] = { LE(0.5), LE(3.0517578125), { .text = NULL } };
     static struct metric m = METRIC_HISTOGRAM("of", bounds);
@@ -37,7 +37,7 @@ FACT(a_histogram_counts_what_is_within_each_bound)
                     "m_bucket{of=\"x\",le=\"+Inf\"} 3\nm_sum{of=\"x\"} 5.5\nm_count{of=\"x\"} 3\n");
 }
 
-FACT(without_labels_a_histogram_has_its_bounds_alone)
+FACT(an_unlabelled_histogram_has_only_the_le_label)
 {
     static const struct metric_bound bounds[] = { LE(1), { .text = NULL } };
     static struct metric m = METRIC_HISTOGRAM("", bounds);

@@ -49,7 +49,7 @@ static struct greeting *greeting_to(const char *name)
     return g;
 }
 
-static char answer[64];
+static char result[64];
 
 static void on_greeted(void *user, const struct err *err)
 {
@@ -58,18 +58,18 @@ static void on_greeted(void *user, const struct err *err)
     assert_true(pthread_equal(pthread_self(), loop_thread));
     assert_null(err);
     assert_true(g->ran_elsewhere);
-    (void)snprintf(answer, sizeof(answer), "%s", g->text);
+    (void)snprintf(result, sizeof(result), "%s", g->text);
 }
 
-FACT(the_answer_finds_what_the_worker_has_made)
+FACT(the_callback_sees_the_result_of_the_worker)
 {
     struct greeting *g = greeting_to("world");
 
-    answer[0] = '\0';
+    result[0] = '\0';
     work_start(&g->work, loop, WORKER_RUNTIME, greet, on_greeted, g);
-    assert_string_equal(answer, "");
+    assert_string_equal(result, "");
     loop_run(loop);
-    assert_string_equal(answer, "hello world");
+    assert_string_equal(result, "hello world");
 }
 
 static void on_failed(void *user, const struct err *err)
@@ -92,10 +92,10 @@ static void never(void *user, const struct err *err)
 {
     (void)user;
     (void)err;
-    fail_msg("answered after its owner had gone");
+    fail_msg("the callback ran after its owner was gone");
 }
 
-FACT(work_whose_owner_has_gone_runs_to_its_end_and_does_not_answer)
+FACT(abandoned_work_completes_without_its_callback)
 {
     struct list works = LIST_INIT(works);
     unsigned runs[3] = { 0 };

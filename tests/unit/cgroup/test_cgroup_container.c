@@ -8,15 +8,15 @@
 #define LINEAR RT_CGROUP_WEIGHTS_LINEAR
 #define CURVED RT_CGROUP_WEIGHTS_CURVED
 
-FACT(a_group_shows_how_it_was_reckoned)
+FACT(the_weight_formula_is_inferred_from_a_cgroups_weight)
 {
     static const struct {
         uint64_t weight, shares;
         enum rt_cgroup_weights usual, shown;
     } cases[] = {
         { 4, 102, CURVED, LINEAR },        { 17, 102, LINEAR, CURVED },
-        { 1, 2, LINEAR, LINEAR },          { 1, 2, CURVED, CURVED },    /* the same either way */
-        { 10000, 262144, CURVED, CURVED }, { 33, 102, CURVED, CURVED }, /* somebody else has set it */
+        { 1, 2, LINEAR, LINEAR },          { 1, 2, CURVED, CURVED },    /* Both formulas match. */
+        { 10000, 262144, CURVED, CURVED }, { 33, 102, CURVED, CURVED }, /* Another program set the weight. */
         { 33, 102, LINEAR, LINEAR },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)

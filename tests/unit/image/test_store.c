@@ -40,7 +40,7 @@ FACT(a_failed_pull_keeps_only_the_parts_that_no_stored_image_has)
     map_done(&s.held);
 }
 
-FACT(a_collection_that_lacks_descriptors_asks_for_another_run)
+FACT(a_collection_that_lacks_descriptors_requests_another_run)
 {
     AUTO(free) char *root = xstrdup(fact_path("store"));
     AUTO(free) char *blob = xstrdup(fact_file("store/blobs/sha256/unused", "x"));

@@ -26,7 +26,7 @@ static int find(const char *name, const char *other, struct err *err)
     return cdi_find(dirs, &(struct rt_strings){ names, other ? 2 : 1 }, arena, &parts, err);
 }
 
-FACT(a_device_brings_what_its_file_says_of_it_and_of_all)
+FACT(a_device_gets_its_own_edits_and_the_common_edits_of_its_file)
 {
     struct err err = ERR_INIT;
 
@@ -52,7 +52,7 @@ FACT(a_device_brings_what_its_file_says_of_it_and_of_all)
     assert_int_equal(parts.devices[1].type, 'c');
     assert_int_equal(parts.devices[1].major, 1);
     assert_int_equal(parts.devices[1].minor, 3);
-    assert_int_equal(parts.mounts_len, 1); /* once, however many devices */
+    assert_int_equal(parts.mounts_len, 1); /* The file's edits apply once for all devices. */
     assert_true(parts.mounts[0].mount.readonly);
     assert_int_equal(parts.mounts[0].mount.denied, RT_MOUNT_NOSUID);
     assert_int_equal(parts.hooks_len, 1);
@@ -60,7 +60,7 @@ FACT(a_device_brings_what_its_file_says_of_it_and_of_all)
     assert_int_equal(parts.groups[0], 44);
 }
 
-FACT(the_later_folder_counts)
+FACT(the_later_directory_wins)
 {
     fact_file("first/a.yaml", "cdiVersion: 0.5.0\nkind: a.b/c\ndevices: [{name: x, containerEdits: {env: [V=1]}}]\n");
     fact_file("second/a.yaml", "cdiVersion: 0.5.0\nkind: a.b/c\ndevices: [{name: x, containerEdits: {env: [V=2]}}]\n");
@@ -91,7 +91,7 @@ FACT(the_files_that_a_driver_has_leaked_hide_no_device)
     assert_int_equal(find("a.b/c=x1100", NULL, NULL), 0);
 }
 
-FACT(what_cannot_be_had_is_named)
+FACT(errors_name_the_unresolvable_device_or_unsupported_edit)
 {
     struct err err = ERR_INIT;
 

@@ -184,12 +184,12 @@ FACT(a_handler_is_offered_with_the_features_of_its_backend)
 FACT(operations_follow_the_sandbox)
 {
     const struct outcome local = create("local", ""), remote = create(CONTRACT_POD, "kata");
-    const struct outcome made = create_remote_container(remote.sandbox.id);
+    const struct outcome created = create_remote_container(remote.sandbox.id);
 
-    assert_good(&made);
-    assert_int_equal(container_start(&world, made.container.id).err.code, 0);
+    assert_good(&created);
+    assert_int_equal(container_start(&world, created.container.id).err.code, 0);
     assert_int_equal(rt_fake_counts(fakes[REMOTE]).running, 1);
-    assert_int_equal(container_status(&world, made.container.id).container.state, RT_CONTAINER_RUNNING);
+    assert_int_equal(container_status(&world, created.container.id).container.state, RT_CONTAINER_RUNNING);
     assert_int_equal(world.runtime->sandboxes->ops->list(world.runtime->sandboxes, NULL).len, 2);
     assert_int_equal(sandbox_remove(&world, local.sandbox.id).err.code, 0);
     assert_int_equal(rt_fake_counts(fakes[LOCAL]).sandboxes, 0);

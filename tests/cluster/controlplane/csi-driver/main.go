@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command csi-driver is a small CSI driver of the tests, and its registrar. A volume is a folder below -data, which it binds to
-// where it is asked to. It writes down each call in -data/calls, and fails as the file -data/fail-METHOD says ("Unavailable why"),
-// or hangs for as long as -data/hang-METHOD is there.
+// Command csi-driver is a small CSI driver for tests, with its registrar. A volume is a directory below -data, which
+// the driver bind-mounts at the requested path. The driver logs each call to -data/calls. A call fails with the status
+// in the file -data/fail-METHOD ("Unavailable message"), and hangs while -data/hang-METHOD exists.
 package main
 
 import (
@@ -28,40 +28,40 @@ import (
 )
 
 var (
-	name  = flag.String("name", "test.csi.oarsman.dev", "of the driver")
-	root  = flag.String("root", "/var/lib/kubelet", "the kubelet's folder")
-	data  = flag.String("data", "/data", "where volumes, notes and faults are")
-	can   = flag.String("can", "1,2,3", "numbers of its capabilities")
+	name  = flag.String("name", "test.csi.oarsman.dev", "name of the driver")
+	root  = flag.String("root", "/var/lib/kubelet", "the kubelet's root directory")
+	data  = flag.String("data", "/data", "directory for volumes, the call log and fault files")
+	can   = flag.String("can", "1,2,3", "comma-separated numbers of the node capabilities")
 	other = flag.String("endpoint", "", "socket of another driver, which is registered under the name instead")
-	notes sync.Mutex
+	logMu sync.Mutex
 )
 
 type driver struct{ csi.UnimplementedNodeServer }
 
-// begin writes a call down, and fails or hangs as the test wants it.
-func begin(ctx context.Context, method string, request any) error {
+// beginCall logs a call, and injects the failure or hang that the test has configured.
+func beginCall(ctx context.Context, method string, request any) error {
 	text, _ := json.Marshal(request)
-	notes.Lock()
+	logMu.Lock()
 	file, err := os.OpenFile(*data+"/calls", os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err == nil {
 		_, err = fmt.Fprintf(file, "%s %s\n", method, text)
 		file.Close()
 	}
-	notes.Unlock()
+	logMu.Unlock()
 	if err != nil {
 		return err
 	}
 	for _, err := os.Stat(*data + "/hang-" + method); err == nil; _, err = os.Stat(*data + "/hang-" + method) {
 		time.Sleep(50 * time.Millisecond)
 	}
-	if ctx.Err() != nil { // who asked has gone, and may have taken it back
+	if ctx.Err() != nil { // The caller is gone, and may already have undone this call.
 		return status.FromContextError(ctx.Err()).Err()
 	}
 	if fault, err := os.ReadFile(*data + "/fail-" + method); err == nil {
-		word, why, _ := strings.Cut(strings.TrimSpace(string(fault)), " ")
+		codeName, message, _ := strings.Cut(strings.TrimSpace(string(fault)), " ")
 		for code := codes.OK; code <= codes.Unauthenticated; code++ {
-			if code.String() == word {
-				return status.Error(code, why)
+			if code.String() == codeName {
+				return status.Error(code, message)
 			}
 		}
 	}
@@ -100,7 +100,7 @@ func unbind(path string) error {
 	return nil
 }
 
-// source is the folder of a volume, or its disk, which the test has made.
+// source returns a volume's directory, or the block device that the test has created for it.
 func source(volume string, capability *csi.VolumeCapability) (string, error) {
 	path := filepath.Join(*data, "volumes", volume)
 	if capability.GetBlock() != nil {
@@ -116,7 +116,7 @@ func (driver) NodeGetInfo(ctx context.Context, r *csi.NodeGetInfoRequest) (*csi.
 	}
 	return &csi.NodeGetInfoResponse{NodeId: node, MaxVolumesPerNode: 7,
 		AccessibleTopology: &csi.Topology{Segments: map[string]string{"topology." + *name + "/zone": "z1"}},
-	}, begin(ctx, "NodeGetInfo", r)
+	}, beginCall(ctx, "NodeGetInfo", r)
 }
 
 func (driver) NodeGetCapabilities(context.Context, *csi.NodeGetCapabilitiesRequest) (*csi.NodeGetCapabilitiesResponse, error) {
@@ -131,7 +131,7 @@ func (driver) NodeGetCapabilities(context.Context, *csi.NodeGetCapabilitiesReque
 }
 
 func (driver) NodeStageVolume(ctx context.Context, r *csi.NodeStageVolumeRequest) (*csi.NodeStageVolumeResponse, error) {
-	if err := begin(ctx, "NodeStageVolume", r); err != nil {
+	if err := beginCall(ctx, "NodeStageVolume", r); err != nil {
 		return nil, err
 	}
 	from, err := source(r.VolumeId, r.VolumeCapability)
@@ -142,7 +142,7 @@ func (driver) NodeStageVolume(ctx context.Context, r *csi.NodeStageVolumeRequest
 }
 
 func (driver) NodeUnstageVolume(ctx context.Context, r *csi.NodeUnstageVolumeRequest) (*csi.NodeUnstageVolumeResponse, error) {
-	if err := begin(ctx, "NodeUnstageVolume", r); err != nil {
+	if err := beginCall(ctx, "NodeUnstageVolume", r); err != nil {
 		return nil, err
 	}
 	// The node owns the staging directory, so files in it are no error.
@@ -153,7 +153,7 @@ func (driver) NodeUnstageVolume(ctx context.Context, r *csi.NodeUnstageVolumeReq
 }
 
 func (driver) NodePublishVolume(ctx context.Context, r *csi.NodePublishVolumeRequest) (*csi.NodePublishVolumeResponse, error) {
-	if err := begin(ctx, "NodePublishVolume", r); err != nil {
+	if err := beginCall(ctx, "NodePublishVolume", r); err != nil {
 		return nil, err
 	}
 	from, err := source(r.VolumeId, r.VolumeCapability)
@@ -167,14 +167,14 @@ func (driver) NodePublishVolume(ctx context.Context, r *csi.NodePublishVolumeReq
 }
 
 func (driver) NodeUnpublishVolume(ctx context.Context, r *csi.NodeUnpublishVolumeRequest) (*csi.NodeUnpublishVolumeResponse, error) {
-	if err := begin(ctx, "NodeUnpublishVolume", r); err != nil {
+	if err := beginCall(ctx, "NodeUnpublishVolume", r); err != nil {
 		return nil, err
 	}
 	return &csi.NodeUnpublishVolumeResponse{}, unbind(r.TargetPath)
 }
 
 func (driver) NodeExpandVolume(ctx context.Context, r *csi.NodeExpandVolumeRequest) (*csi.NodeExpandVolumeResponse, error) {
-	return &csi.NodeExpandVolumeResponse{CapacityBytes: r.CapacityRange.RequiredBytes}, begin(ctx, "NodeExpandVolume", r)
+	return &csi.NodeExpandVolumeResponse{CapacityBytes: r.CapacityRange.RequiredBytes}, beginCall(ctx, "NodeExpandVolume", r)
 }
 
 func (driver) NodeGetVolumeStats(context.Context, *csi.NodeGetVolumeStatsRequest) (*csi.NodeGetVolumeStatsResponse, error) {
@@ -197,7 +197,7 @@ func (registrar) NotifyRegistrationStatus(ctx context.Context, r *registration.R
 	*registration.RegistrationStatusResponse, error) {
 	log.Printf("registered: %t %s", r.PluginRegistered, r.Error)
 	if !r.PluginRegistered {
-		time.AfterFunc(100*time.Millisecond, func() { os.Exit(1) }) // as registrars do
+		time.AfterFunc(100*time.Millisecond, func() { os.Exit(1) }) // Real registrars exit too.
 	}
 	return &registration.RegistrationStatusResponse{}, nil
 }

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// devices plugin RESOURCE : a device plugin that has all that upstream's sample lacks: it is asked which devices to
-// prefer and before each start, and names devices by CDI; it prints the calls. devices list SOCKET : what the node tells
-// others about who has which device, as JSON. devices driver NAME NODE ROOT : a driver of resource claims, which prints
-// the calls and names its devices by CDI; KUBECONFIG says where it publishes them.
+// Command devices has three modes.
+//
+// "devices plugin RESOURCE" is a device plugin with the features that upstream's sample lacks: GetPreferredAllocation,
+// PreStartContainer and CDI devices. It prints the calls.
+//
+// "devices list SOCKET" prints the responses of the pod resources API as JSON.
+//
+// "devices driver NAME NODE ROOT" is a DRA driver that prints the calls and returns CDI devices. It publishes its
+// devices in the cluster that KUBECONFIG names.
 package main
 
 import (
@@ -40,7 +45,7 @@ func main() {
 	case len(os.Args) == 3 && os.Args[1] == "list":
 		err = list(os.Args[2])
 	case len(os.Args) == 5 && os.Args[1] == "driver":
-		err = drive(os.Args[2], os.Args[3], os.Args[4])
+		err = runDriver(os.Args[2], os.Args[3], os.Args[4])
 	default:
 		err = fmt.Errorf("usage: devices plugin RESOURCE | devices list SOCKET | devices driver NAME NODE ROOT")
 	}
@@ -63,10 +68,10 @@ func serve(resource string) error {
 	stub := plugin.NewDevicePluginStub(klog.FromContext(ctx), devices, socket, resource, true, true)
 	stub.SetGetPreferredAllocFunc(func(r *pluginapi.PreferredAllocationRequest, _ map[string]*pluginapi.Device) (*pluginapi.PreferredAllocationResponse, error) {
 		response := &pluginapi.PreferredAllocationResponse{}
-		for _, wish := range r.ContainerRequests {
-			fmt.Printf("prefer %d of %d\n", wish.AllocationSize, len(wish.AvailableDeviceIDs))
-			slices.Sort(wish.AvailableDeviceIDs) // The kubelet sends them in random order.
-			last := wish.AvailableDeviceIDs[len(wish.AvailableDeviceIDs)-int(wish.AllocationSize):]
+		for _, request := range r.ContainerRequests {
+			fmt.Printf("prefer %d of %d\n", request.AllocationSize, len(request.AvailableDeviceIDs))
+			slices.Sort(request.AvailableDeviceIDs) // The kubelet sends them in random order.
+			last := request.AvailableDeviceIDs[len(request.AvailableDeviceIDs)-int(request.AllocationSize):]
 			response.ContainerResponses = append(response.ContainerResponses, &pluginapi.ContainerPreferredAllocationResponse{DeviceIDs: last})
 		}
 		return response, nil
@@ -96,7 +101,7 @@ func serve(resource string) error {
 	return nil
 }
 
-// driver is both what registers and what serves, on one socket.
+// driver serves the registration service and the DRA service on one socket.
 type driver struct {
 	dra.UnimplementedDRAPluginServer
 	registration.UnimplementedRegistrationServer
@@ -146,7 +151,7 @@ func (d *driver) NodeUnprepareResources(_ context.Context, r *dra.NodeUnprepareR
 	return response, nil
 }
 
-func drive(name, node, root string) error {
+func runDriver(name, node, root string) error {
 	config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("KUBECONFIG"))
 	if err != nil {
 		return err

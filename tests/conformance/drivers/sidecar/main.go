@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command sidecar plays the small programs beside storage drivers that are no Go modules. Its name says which:
+// Command sidecar replaces the CSI sidecars that are not available as Go modules. The program's name selects one:
 //
 //	csi-node-driver-registrar  registers the driver at -csi-address with the node
-//	livenessprobe              answers /healthz while that driver answers
-//	hostpathplugin             is upstream's mock driver at -endpoint, or joins each client there with a client of
+//	livenessprobe              serves /healthz, which succeeds while that driver responds
+//	hostpathplugin             is upstream's mock driver at -endpoint, or connects each client there to a client of
 //	                           -proxy-endpoint, which is upstream's test
 //	provider                   gives secrets-store-csi-driver one file, "password", at the socket -endpoint
 package main
@@ -37,14 +37,14 @@ import (
 
 var (
 	driverSocket = flag.String("csi-address", "", "the driver's socket")
-	nodeSocket   = flag.String("kubelet-registration-path", "", "the same, as the node sees it")
+	nodeSocket   = flag.String("kubelet-registration-path", "", "the path of the driver's socket on the node")
 	health       = flag.String("http-endpoint", "", "where /healthz is served")
-	endpoint     = flag.String("endpoint", "", "a socket to make")
+	endpoint     = flag.String("endpoint", "", "the socket to listen on")
 	proxy        = flag.String("proxy-endpoint", "", "tcp://ADDRESS")
 	driverName   = flag.String("drivername", "", "the mock driver's name")
-	attach       = flag.Bool("enable-attach", false, "its volumes are attached")
-	attachLimit  = flag.Int64("attach-limit", 0, "so many at most")
-	topology     = flag.Bool("enable-topology", false, "it tells where the node is")
+	attach       = flag.Bool("enable-attach", false, "require volumes to be attached")
+	attachLimit  = flag.Int64("attach-limit", 0, "the maximum number of attached volumes")
+	topology     = flag.Bool("enable-topology", false, "report the node's topology")
 	nodeExpands  = flag.Bool("node-expand-required", false, "the node has to expand its volumes")
 	_            = flag.String("statedir", "", "no effect")
 	_            = flag.String("v", "", "no effect")
@@ -109,7 +109,7 @@ func register(ending context.Context) {
 	go serveHealth(func(context.Context) error { return nil })
 	go server.Serve(listen("/registration/" + info.Name + "-reg.sock"))
 	<-ending.Done()
-	server.Stop() // it removes the socket
+	server.Stop() // Stop removes the socket.
 }
 
 func probe() {
@@ -120,7 +120,7 @@ func probe() {
 	})
 }
 
-func join() {
+func runProxy() {
 	clients, test := listen(*endpoint), must(net.Listen("tcp", strings.TrimPrefix(*proxy, "tcp://")))
 	pass := func(to, from net.Conn) {
 		io.Copy(to, from)
@@ -134,8 +134,8 @@ func join() {
 	}
 }
 
-// tellCall prints a call as upstream's specs read it from the driver's log.
-func tellCall(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+// logCall prints a call in the format that upstream's specs parse from the driver's log.
+func logCall(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	response, err := handle(ctx, request)
 	call := map[string]any{"Method": info.FullMethod, "Request": request, "Response": response}
 	if err != nil {
@@ -145,9 +145,10 @@ func tellCall(ctx context.Context, request any, info *grpc.UnaryServerInfo, hand
 	return response, err
 }
 
-// likeHostPath adds what the hostpath driver can do and the mock cannot: it has inline volumes, and mounts what is no longer attached.
+// likeHostPath adds two features of the hostpath driver that the mock lacks: inline volumes, and mounting a volume that
+// is no longer attached.
 func likeHostPath(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-	const inline = "csi-" // how a node begins the ids of those
+	const inline = "csi-" // The node gives the IDs of inline volumes this prefix.
 	attached := map[string]string{"device": "/dev/mock"}
 	switch r := request.(type) {
 	case *csi.NodeStageVolumeRequest:
@@ -165,17 +166,17 @@ func likeHostPath(ctx context.Context, request any, _ *grpc.UnaryServerInfo, han
 	return handle(ctx, request)
 }
 
-func drive() {
+func runMockDriver() {
 	service := mock.New(mock.Config{DriverName: *driverName, DisableAttach: !*attach, AttachLimit: *attachLimit,
 		EnableTopology: *topology, NodeExpansionRequired: *nodeExpands})
-	server := grpc.NewServer(grpc.ChainUnaryInterceptor(tellCall, likeHostPath))
+	server := grpc.NewServer(grpc.ChainUnaryInterceptor(logCall, likeHostPath))
 	csi.RegisterIdentityServer(server, service)
 	csi.RegisterControllerServer(server, service)
 	csi.RegisterNodeServer(server, service)
 	log.Fatal(server.Serve(listen(*endpoint)))
 }
 
-func provide() {
+func runProvider() {
 	os.Remove(*endpoint)
 	server := must(fake.NewMocKCSIProviderServer(*endpoint))
 	server.SetObjects(map[string]string{"password": "1"})
@@ -196,12 +197,12 @@ func main() {
 		go probe()
 	case "hostpathplugin":
 		if *proxy == "" {
-			go drive()
+			go runMockDriver()
 		} else {
-			go join()
+			go runProxy()
 		}
 	case "provider":
-		provide()
+		runProvider()
 	default:
 		log.Fatalf("there is no sidecar %q", name)
 	}
