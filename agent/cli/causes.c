@@ -41,7 +41,7 @@ static const struct cause waiting[] = {
 static const struct cause failed[] = {
     { "Evicted", NULL, "the node evicted it",
       "the message names the resource: raise the pod's limit, or free some on the node" },
-    { "OutOf", NULL, "the node had too little capacity for its requests", "lower them, or remove other pods" },
+    { "OutOf", NULL, "the node had insufficient capacity for its requests", "lower them, or remove other pods" },
     { "NodeAffinity", NULL, "this node does not match its nodeSelector or affinity",
       "compare them with the node's labels" },
     { "DeadlineExceeded", NULL, "it ran longer than activeDeadlineSeconds", "raise it, or find out what took so long" },
@@ -56,7 +56,7 @@ static const struct cause conditions[] = {
       "set podCIDR (--pod-cidr) to an unused range, such as 10.85.0.0/24" },
     { "Ready", "failed (status)", "the CNI plugin reports that it is not ready",
       "check the plugin's pod on this node" },
-    { "Ready", "network not ready", "pods get no network yet",
+    { "Ready", "network not ready", "the pod network is not ready",
       "install a CNI plugin, which writes its configuration to /etc/cni/net.d, or set network.mode: bridge" },
     { "Ready", NULL, "it accepts no pods", "see the message, and the agent's log" },
     { "MemoryPressure", NULL, "memory is low", "remove pods, or set memory limits" },
@@ -69,7 +69,7 @@ static const struct cause conditions[] = {
 
 /* Problems between the node and its cluster; the last row is for all others. */
 static const struct cause reaching[] = {
-    { "", "has expired on", "the cluster does not know this node any more", "oarsman join again" },
+    { "", "has expired on", "the node's client certificate has expired", "run oarsman join again" },
     { "", "not yet valid", "the API server's certificate is not valid at this time",
       "compare the two times: set this machine's clock (timedatectl set-ntp true), or renew that certificate" },
     { "", "unknown authority", "the responding server does not belong to the cluster that this node has joined",
@@ -77,7 +77,7 @@ static const struct cause reaching[] = {
     { "", "x509: certificate is", "the API server's certificate lacks the name in the kubeconfig",
       "use one of its names in the kubeconfig, or set tls-server-name" },
     { "", "machine's clock is", "the API server may refuse certificates and tokens", "timedatectl set-ntp true" },
-    { "", "nauthorized", "the cluster does not know this node", "oarsman join again" },
+    { "", "nauthorized", "the API server rejects the node's credentials", "run oarsman join again" },
     { "", NULL, "the API server cannot be reached",
       "check its address in the kubeconfig, routes, firewalls and proxies" },
 };
@@ -154,9 +154,10 @@ size_t check_pod(const struct k8s_pod *pod, struct buf *out)
         found++;
     }
     if (!found && str_eq(str_or(s->phase, "Pending"), "Pending")) {
-        buf_puts(out,
-                 "pod: it is being created\n    → if that lasts, volumes or its network are missing: the pod's events "
-                 "(FailedMount, FailedCreatePodSandBox) say which\n");
+        buf_puts(
+            out,
+            "pod: it is being created\n    → if this persists, volumes or its network are missing: the pod's events "
+            "(FailedMount, FailedCreatePodSandBox) say which\n");
         found++;
     }
     return found;

@@ -2,8 +2,9 @@
 /*
  * cri.c - "oarsman cri": the Container Runtime Interface on a socket of its own, also while no agent runs.
  *
- * It only looks. To end a sandbox it starts itself once more: that process asks the agent, or, where none runs, takes
- * its place for a moment, so that nobody else works on the same pods.
+ * The server does not modify pods. To stop a sandbox, it runs this command in a child process. The child sends a
+ * request to the agent or, if none is running, briefly takes the agent's lock, so that only one process manages the
+ * pods.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -26,12 +27,12 @@
 #include "io/runner.h"
 
 struct cri_arguments {
-    const char *socket; /* NULL: RUN-DIR/cri.sock */
+    const char *socket; /* NULL selects RUN-DIR/cri.sock. */
 };
 
 /* ---- serving ---- */
 
-/* A socket that systemd has opened and passes on, man 3 sd_listen_fds; -1: none. */
+/* Returns the socket from systemd's socket activation (sd_listen_fds(3)), or -1 if there is none. */
 static int take_listening_socket(void)
 {
     enum { FIRST_FD = 3 };
@@ -64,7 +65,7 @@ static int cri_serve(struct config *config, const char *socket, struct err *err)
         return err->code;
     AUTO(loop_free) struct loop *loop = NULL;
     AUTO(free) char *program = host_program("oarsman"), *run_dir = xasprintf("--run-dir=%s", config->run_dir);
-    AUTO(free) char *usual = xasprintf("%s/cri.sock", config->run_dir);
+    AUTO(free) char *default_socket = xasprintf("%s/cri.sock", config->run_dir);
     const char *const end_command[] = { program, "cri", run_dir, NULL };
     struct loop_signal term = { .loop = NULL }, interrupt = { .loop = NULL };
     struct cri *cri = NULL;
@@ -74,9 +75,9 @@ static int cri_serve(struct config *config, const char *socket, struct err *err)
         return err->code;
     const struct cri_opts opts = { .config = config,
                                    .fd = fd,
-                                   .socket = str_or(socket, usual),
+                                   .socket = str_or(socket, default_socket),
                                    .end_command = end_command,
-                                   .on_idle = fd >= 0 ? stop_serving : NULL, /* systemd starts us again */
+                                   .on_idle = fd >= 0 ? stop_serving : NULL, /* systemd restarts us on demand. */
                                    .user = loop };
     if (fd < 0 && path_mkdirs(config->run_dir, 0755, err) < 0)
         return err->code;
@@ -93,7 +94,7 @@ static int cri_serve(struct config *config, const char *socket, struct err *err)
     return r;
 }
 
-/* ---- ending a sandbox ---- */
+/* ---- stopping a sandbox ---- */
 
 struct cri_end {
     const char *run_dir, *id;
@@ -111,7 +112,7 @@ static void cri_end_on_done(void *user, const struct err *err, const void *resul
     loop_stop(e->loop);
 }
 
-/* The agent makes the sandbox anew if its pod is still wanted, and then removes the old one. */
+/* The agent recreates the sandbox if its pod is still desired, and then removes the old one. */
 static int cri_end_by_agent(struct cri_end *e)
 {
     AUTO(free) char *socket = xasprintf("%s/oarsman.sock", e->run_dir);
@@ -122,30 +123,31 @@ static int cri_end_by_agent(struct cri_end *e)
     return status == 200 ? 0 : status < 0 ? status : agent_socket_refused(fd, status, &e->err);
 }
 
-/* What this machine cannot give to pods is the agent's to say: none is made here. */
+/* Discards warnings about missing host features. The agent reports them, and this command creates no pods. */
 static void cri_on_warn(void *user, const char *text)
 {
     (void)user;
     (void)text;
 }
 
-static int cri_end_at(void *user, const struct host_place *place)
+static int cri_end_in_instance(void *user, const struct host_place *instance)
 {
     const struct config_warn warn = { .fn = cri_on_warn };
     struct cri_end *e = user;
     struct host *host = NULL;
 
-    if (!str_eq(place->config.run_dir, e->run_dir))
+    if (!str_eq(instance->config.run_dir, e->run_dir))
         return 0;
-    if (place->alive)
+    if (instance->alive)
         return cri_end_by_agent(e) < 0 ? e->err.code : 1;
-    if (loop_new(&e->loop, &e->err) == 0 && host_open(e->loop, &place->config, &warn, &host, &e->err) == 0) {
+    if (loop_new(&e->loop, &e->err) == 0 && host_open(e->loop, &instance->config, &warn, &host, &e->err) == 0) {
         host_end_sandbox(host_runtime(host), e->id, e->remove, &(struct rt_call){ .done = cri_end_on_done, .user = e });
         loop_run(e->loop);
     }
-    /* The last one, as in "kubeadm reset": nothing of the agent's runs on, and the next may serve another cluster. */
-    if (host && host_has_sandboxes(&place->config, NULL) == 0) {
-        AUTO(free) char *records = host_records_dir(&place->config);
+    /* After the last sandbox is removed, as in "kubeadm reset", clean up the host state. Nothing of the agent keeps
+     * running, and the next agent may belong to another cluster. */
+    if (host && host_has_sandboxes(&instance->config, NULL) == 0) {
+        AUTO(free) char *records = host_records_dir(&instance->config);
         (void)runner_forget_objects(records, e->err.code ? NULL : &e->err);
         host = host_remove(host);
     }
@@ -157,7 +159,7 @@ static int cri_end_at(void *user, const struct host_place *place)
 static int cri_end(const struct config *config, char **names, struct err *err)
 {
     struct cri_end e = { .run_dir = config->run_dir, .id = names[1], .remove = str_eq(names[0], "remove") };
-    int r = host_places_each(HOST_PLACES_DIR, cri_end_at, &e, err);
+    int r = host_places_each(HOST_PLACES_DIR, cri_end_in_instance, &e, err);
 
     if (r == 0)
         return err_set(err, -ENOENT, "no agent has run in %s", config->run_dir);
@@ -168,7 +170,7 @@ static int cri_end(const struct config *config, char **names, struct err *err)
 
 /* ---- the command ---- */
 
-static int cri_act(struct config *config, char **names, const struct cri_arguments *a, struct err *err)
+static int cri_dispatch(struct config *config, char **names, const struct cri_arguments *a, struct err *err)
 {
     if (geteuid() != 0)
         return err_set(err, -EPERM, "must be run as root");
@@ -190,7 +192,7 @@ static int run_cri(int argc, char **argv)
     if (!command_parse(&command_cri, argc, argv, &a, &line))
         return line.code;
     if (config_parse(&config, (int)strv_len(line.settings), line.settings, NULL, &err) < 0 ||
-        cri_act(&config, line.names, &a, &err) < 0)
+        cri_dispatch(&config, line.names, &a, &err) < 0)
         return command_fail("cri", "%s", err.msg);
     return 0;
 }

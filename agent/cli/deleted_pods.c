@@ -32,7 +32,7 @@ static int find_deleted_pods(const char *run_dir, struct deleted_pods *pods, str
 {
     struct logs_dir_search search = { .run_dir = run_dir, .dirs = strv_new() };
     int r = geteuid() == 0 ? host_places_each(HOST_PLACES_DIR, collect_logs_dir, &search, err)
-                           : err_set(err, -EPERM, "needs root, as the agent does");
+                           : err_set(err, -EPERM, "must be run as root");
 
     for (size_t i = 0; r == 0 && search.dirs[i]; i++)
         r = deleted_logs_list(search.dirs[i], pods, err);

@@ -137,7 +137,7 @@ static int take_authority(struct join *j, const char *kubeconfig, struct err *er
     const struct yaml_node *cluster = clusters && clusters->first ? yaml_get(clusters->first, "cluster") : NULL;
     const struct yaml_node *ca = yaml_get(cluster, "certificate-authority-data");
     if (!ca || !ca->text || str_base64_decode(ca->text, ca->len, &pem, &len) < 0)
-        return err_set(err, -EINVAL, "cluster-info: it names no certificate authority");
+        return err_set(err, -EINVAL, "cluster-info contains no certificate authority");
     const struct yaml_node *server = yaml_get(cluster, "server");
     j->advertised_server = xstrdup(server ? server->text : NULL);
     j->authority = xstrndup((const char *)pem, len);
@@ -156,7 +156,7 @@ static int join_discover(struct join *j, struct err *err)
     if (!info)
         return err->code ? err->code : err_set(err, -EIO, "no response");
     if (!kubeconfig)
-        return err_set(err, -EINVAL, "cluster-info holds no kubeconfig");
+        return err_set(err, -EINVAL, "cluster-info contains no kubeconfig");
     if (!signature)
         return err_set(err, -EKEYREJECTED,
                        "the cluster does not know the token %.*s: it has expired, or belongs to another cluster",
@@ -486,7 +486,7 @@ static void check_arguments(const struct join *j, struct complaints *out)
         complaints_add(out, "expected the API server's address, such as 10.0.0.1:6443, got \"%s\"",
                        str_or(j->address, ""));
     if (!j->token || !discovery_is_token(j->token))
-        complaints_add(out, "--token: expected one such as abcdef.0123456789abcdef");
+        complaints_add(out, "--token: expected a token such as abcdef.0123456789abcdef");
     if (!*j->hashes && !j->any_authority)
         complaints_add(out, "--discovery-token-ca-cert-hash: expected sha256:HEX (kubeadm token create "
                             "--print-join-command prints it)");

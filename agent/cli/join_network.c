@@ -40,7 +40,7 @@ static void choose_by_probe(const struct network_evidence *e, struct network_cho
 bool join_network_choose(const struct network_evidence *e, struct network_choice *ret)
 {
     if (e->requested.mode)
-        choose_mode(ret, e->requested.mode, "you asked for it");
+        choose_mode(ret, e->requested.mode, "you requested it");
     else if (e->has_cri_endpoint)
         choose_mode(ret, "cni", "the pods of a CRI runtime cannot use the built-in bridge");
     else if (e->earlier.mode)

@@ -22,7 +22,7 @@ static const char manual_settings[] =
     ".BR \\-\\-config .\nThat file contains a KubeletConfiguration, an OarsmanConfiguration, or both.\n"
     "Flags take precedence.\n";
 
-static const char manual_tail[] =
+static const char manual_files[] =
     ".SH FILES\n"
     ".TP\n/etc/oarsman/config.yaml\nthe node's configuration\n"
     ".TP\n/etc/default/oarsman\nthe flags (OARSMAN_FLAGS) and the environment of the service\n"
@@ -30,14 +30,52 @@ static const char manual_tail[] =
     ".TP\n/var/lib/kubelet\nvolumes, certificates and plugin sockets\n"
     ".TP\n/var/lib/oarsman\nimages, writable layers and pod records\n"
     ".TP\n/run/oarsman\nthe state of sandboxes and containers\n"
-    ".TP\n/var/log/pods\ncontainer logs\n"
+    ".TP\n/var/log/pods\ncontainer logs\n";
+
+static const char manual_tail[] =
     ".SH INTERNAL PROGRAMS\n"
     "The agent starts these programs from its own directory. Their arguments are not a stable interface.\n"
-    ".TP\n.B oarsman\\-unpack\nextracts an image layer in a sandbox\n"
-    ".TP\n.B oarsman\\-erofs\nwrites the EROFS metadata of a layer\n"
-    ".TP\n.B oarsman\\-pause\nis PID 1 of a pod with shareProcessNamespace\n"
-    ".TP\n.B oarsman\\-wasm\\-compile\ncompiles a WebAssembly module in a sandbox\n"
-    ".TP\n.B oarsman\\-wasm\\-db\nis oarsman\\-wasm with database clients\n"
+    ".SS oarsman\\-run [OPTION...] create|start|state|kill|delete|exec ID\n"
+    "runs containers from OCI bundles; see oarsman\\-run(8)\n"
+    ".TP\n.B \\-\\-root DIR\ndirectory for container state\n"
+    ".TP\n.B \\-\\-log FILE\nalso append errors to this file\n"
+    ".TP\n.B \\-\\-log\\-format text|json\nformat of that file\n"
+    ".TP\n.B \\-b, \\-\\-bundle DIR\ncreate: the bundle directory\n"
+    ".TP\n.B \\-\\-pid\\-file FILE\ncreate: write the pid of the main process to this file\n"
+    ".TP\n.B \\-\\-console\\-socket SOCKET\nUnix socket that receives the master of the terminal\n"
+    ".TP\n.B \\-\\-process FILE\nexec: the process, as in config.json\n"
+    ".TP\n.B \\-f, \\-\\-force\ndelete: kill the container first if it is running\n"
+    ".TP\n.B \\-\\-all\nkill: accepted for compatibility\n"
+    ".TP\n.B \\-v, \\-\\-version\nprint the version\n"
+    ".TP\n.B \\-h, \\-\\-help\nprint the help\n"
+    ".SS oarsman\\-wasm [OPTION...] create|start|state|kill|delete ID\n"
+    "runs WebAssembly modules from OCI bundles; see oarsman\\-wasm(8).\n"
+    "It has the options of oarsman\\-run except \\-\\-process, and this one:\n"
+    ".TP\n.B \\-\\-cache DIR\ndirectory for compiled modules\n"
+    ".SS oarsman\\-wasm\\-db\n"
+    "is oarsman\\-wasm with database clients, and has the same options\n"
+    ".SS oarsman\\-wasm\\-compile [OPTION...] <MODULE >CODE\n"
+    "compiles a WebAssembly module in a sandbox\n"
+    ".TP\n.B \\-\\-text\nalso accept the text format\n"
+    ".TP\n.B \\-\\-role ROLE\nplain (the default), spin\\-http, spin\\-wagi or spin\\-command\n"
+    ".TP\n.B \\-\\-describe FD\nwrite a JSON description of the module to this file descriptor\n"
+    ".TP\n.B \\-\\-memory BYTES\nmemory limit of the compiler; 0 means no limit\n"
+    ".TP\n.B \\-\\-toml\\-to\\-json\nconvert TOML to JSON instead of compiling\n"
+    ".TP\n.B \\-\\-version\nprint the engine's version and settings\n"
+    ".SS oarsman\\-unpack [OPTION...] [LOWER...] <LAYER >RESULT\n"
+    "extracts an image layer into the working directory, in a sandbox.\n"
+    "LOWER are the directories of the lower layers, nearest first.\n"
+    ".TP\n.B \\-\\-max\\-bytes N\nlimit for the uncompressed size\n"
+    ".TP\n.B \\-\\-max\\-entries N\nlimit for the number of archive entries\n"
+    ".TP\n.B \\-\\-digest sha256|sha512\ndigest algorithm (default sha256)\n"
+    ".TP\n.B \\-\\-inflate isal|zlib\ngzip decompressor (default isal)\n"
+    ".TP\n.B \\-\\-format directory|erofs\nwith erofs, write the input of oarsman\\-erofs to descriptors 4 and 5\n"
+    ".TP\n.B \\-\\-below arguments|socket\nwith socket, receive the lower layers on descriptor 3\n"
+    ".SS oarsman\\-erofs\n"
+    "writes the EROFS metadata of a layer, and takes no arguments\n"
+    ".SS oarsman\\-pause DIR net|\\- ipc|\\- uts|\\- user|\\- [LABEL]\n"
+    "is PID 1 of a pod with shareProcessNamespace.\n"
+    "It joins the named namespaces in DIR/ns; \\- skips one. LABEL is its SELinux label.\n"
     ".SH SEE ALSO\n.BR oarsman\\-hooks (8),\n.BR oarsman\\-install (8),\n.BR oarsman\\-run (8),\n"
     ".BR oarsman\\-wasm (8)\n";
 
@@ -93,5 +131,6 @@ void manual_print(struct buf *out)
         manual_put_command(out, *c);
     buf_puts(out, manual_settings);
     config_print_manual(out);
+    buf_puts(out, manual_files);
     buf_puts(out, manual_tail);
 }

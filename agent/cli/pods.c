@@ -35,33 +35,33 @@ void pod_arguments_done(struct pod_arguments *a)
 /* ---- pods ---- */
 
 struct machine_search {
-    const char *run_dir; /* NULL: everywhere */
+    const char *run_dir; /* NULL selects all instances. */
     machine_pod_fn each;
     void *user;
     struct err *err;
     bool served;
-    char *left; /* the run folder of a killed agent or play that has left pods; NULL: none */
+    char *orphan_dir; /* the run directory of a killed agent or play process that left pods, or NULL */
 };
 
-/* A process that starts or ends at this moment does not serve, and is no error. */
-static int search_place(void *user, const struct host_place *place)
+/* A process that is starting or exiting does not listen on its socket, which is not an error. */
+static int list_instance_pods(void *user, const struct host_place *instance)
 {
     struct machine_search *s = user;
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_SERVER_PODS_BYTES);
-    AUTO(free) char *socket = xasprintf("%s/oarsman.sock", place->config.run_dir);
-    AUTO(free) char *wanted = path_clean(str_or(s->run_dir, place->config.run_dir));
-    AUTO(free) char *here = path_clean(place->config.run_dir);
+    AUTO(free) char *socket = xasprintf("%s/oarsman.sock", instance->config.run_dir);
+    AUTO(free) char *wanted = path_clean(str_or(s->run_dir, instance->config.run_dir));
+    AUTO(free) char *run_dir = path_clean(instance->config.run_dir);
 
-    if (!str_eq(wanted, here))
+    if (!str_eq(wanted, run_dir))
         return 0;
-    if (!place->alive) {
-        if (!s->left && host_has_pods(&place->config))
-            s->left = xstrdup(place->config.run_dir);
+    if (!instance->alive) {
+        if (!s->orphan_dir && host_has_pods(&instance->config))
+            s->orphan_dir = xstrdup(instance->config.run_dir);
         return 0;
     }
     int r = agent_socket_get(socket, "/pods", &text, s->err);
-    if (r == -ETIMEDOUT) { /* stopped with Ctrl-Z, for example */
-        (void)fprintf(stderr, "oarsman: process %lld does not respond: %s\n", (long long)place->pid, here);
+    if (r == -ETIMEDOUT) { /* The process may be suspended, for example with Ctrl-Z. */
+        (void)fprintf(stderr, "oarsman: process %lld does not respond: %s\n", (long long)instance->pid, run_dir);
         return 0;
     }
     if (r < 0)
@@ -81,27 +81,27 @@ static int search_place(void *user, const struct host_place *place)
 int machine_pods_each(const char *run_dir, machine_pod_fn each, void *user, struct err *err)
 {
     struct machine_search search = { .run_dir = run_dir, .each = each, .user = user, .err = err };
-    int r = geteuid() == 0 ? host_places_each(HOST_PLACES_DIR, search_place, &search, err)
+    int r = geteuid() == 0 ? host_places_each(HOST_PLACES_DIR, list_instance_pods, &search, err)
                            : err_set(err, -EPERM, "must be run as root");
 
-    AUTO(free) char *left = search.left;
+    AUTO(free) char *orphan_dir = search.orphan_dir;
 
     if (r < 0 || search.served)
         return r < 0 ? r : 0;
     return err_set(err, -ENOENT, "no agent or play process is running %s%s%s%s%s", run_dir ? "in " : "on this machine",
-                   str_or(run_dir, ""), left ? "; one that was killed has left pods in " : "", str_or(left, ""),
-                   left ? ": oarsman reset removes them" : "");
+                   str_or(run_dir, ""), orphan_dir ? "; one that was killed has left pods in " : "",
+                   str_or(orphan_dir, ""), orphan_dir ? ": oarsman reset removes them" : "");
 }
 
 /* ---- one pod ---- */
 
 struct pod_search {
     const struct pod_arguments *arguments;
-    struct pod_place *place;
-    char *other; /* socket of another pod of this name; NULL: there is none */
+    struct pod_location *location;
+    char *other; /* the socket that serves another pod of this name, or NULL */
 };
 
-void pod_place_done(struct pod_place *p)
+void pod_location_done(struct pod_location *p)
 {
     free(p->socket);
     free(p->container);
@@ -111,24 +111,24 @@ static bool pod_search_each(void *user, const char *socket, const struct k8s_pod
 {
     struct pod_search *s = user;
     const struct pod_arguments *a = s->arguments;
-    const char *usual = json_map_get(&pod->metadata.annotations, "kubectl.kubernetes.io/default-container");
+    const char *default_container = json_map_get(&pod->metadata.annotations, "kubectl.kubernetes.io/default-container");
 
     if (!str_eq(pod->metadata.name, a->line.names[0]) || !str_eq(pod->metadata.namespace, a->namespace_))
         return true;
-    if (s->place->socket) {
+    if (s->location->socket) {
         s->other = xstrdup(socket);
         return false;
     }
-    if (!usual && pod->spec.containers.len)
-        usual = pod->spec.containers.items[0].name;
-    s->place->socket = xstrdup(socket);
-    s->place->container = xstrdup(str_or(a->container, usual));
+    if (!default_container && pod->spec.containers.len)
+        default_container = pod->spec.containers.items[0].name;
+    s->location->socket = xstrdup(socket);
+    s->location->container = xstrdup(str_or(a->container, default_container));
     return true;
 }
 
-int pod_place_find(const struct pod_arguments *a, struct pod_place *ret, struct err *err)
+int pod_location_find(const struct pod_arguments *a, struct pod_location *ret, struct err *err)
 {
-    struct pod_search search = { .arguments = a, .place = ret };
+    struct pod_search search = { .arguments = a, .location = ret };
     int r = machine_pods_each(a->run_dir, pod_search_each, &search, err);
 
     AUTO(free) char *other = search.other;
@@ -176,12 +176,12 @@ static void put_containers(const struct k8s_pod *pod, const struct k8s_container
 
 static bool ps_each(void *user, const char *socket, const struct k8s_pod *pod)
 {
-    bool *headed = user;
+    bool *has_heading = user;
 
     (void)socket;
-    if (!*headed)
+    if (!*has_heading)
         put_heading();
-    *headed = true;
+    *has_heading = true;
     put_containers(pod, pod->status.init_container_statuses.items, pod->status.init_container_statuses.len);
     put_containers(pod, pod->status.container_statuses.items, pod->status.container_statuses.len);
     return true;
@@ -191,7 +191,7 @@ static int run_ps(int argc, char **argv)
 {
     AUTO(pod_arguments_done) struct pod_arguments a;
     struct err err = ERR_INIT;
-    bool headed = false;
+    bool has_heading = false;
 
     if (!pod_arguments_parse(&a, &command_ps, argc, argv))
         return a.line.code;
@@ -199,9 +199,9 @@ static int run_ps(int argc, char **argv)
         return command_fail("ps", "expected %s", command_ps.arguments);
     if (a.list_deleted)
         return deleted_pods_print(a.run_dir, &err) < 0 ? command_fail("ps", "%s", err.msg) : 0;
-    if (machine_pods_each(a.run_dir, ps_each, &headed, &err) < 0)
+    if (machine_pods_each(a.run_dir, ps_each, &has_heading, &err) < 0)
         return command_fail("ps", "%s", err.msg);
-    if (!headed)
+    if (!has_heading)
         put_heading();
     return 0;
 }
@@ -225,17 +225,17 @@ const struct command command_ps = {
 
 /* ---- oarsman logs ---- */
 
-enum { LOG_PIECE_BYTES = 64 * 1024 };
+enum { LOG_CHUNK_BYTES = 64 * 1024 };
 
-/* since: a time; "": from the beginning */
+/* since is a timestamp, or "" for the whole log. */
 static int print_container_log(const struct pod_arguments *a, const char *since, struct err *err)
 {
-    AUTO(pod_place_done) struct pod_place place = { NULL, NULL };
+    AUTO(pod_location_done) struct pod_location location = { NULL, NULL };
     AUTO(close) int fd = -1;
-    char data[LOG_PIECE_BYTES];
+    char data[LOG_CHUNK_BYTES];
     ssize_t n;
 
-    if (pod_place_find(a, &place, err) < 0) {
+    if (pod_location_find(a, &location, err) < 0) {
         const struct err missing = *err;
         const int r = missing.code == -ENOENT ? deleted_pod_print_log(a, 1, since, err) : missing.code;
 
@@ -244,10 +244,10 @@ static int print_container_log(const struct pod_arguments *a, const char *since,
     AUTO(free)
     char *head = xasprintf(
         "GET /containerLogs/%s/%s/%s?follow=%s&previous=%s&timestamps=%s%s%s%s%s%s%s HTTP/1.0\r\n\r\n", a->namespace_,
-        a->line.names[0], place.container, a->follow ? "true" : "false", str_or(a->previous, "false"),
+        a->line.names[0], location.container, a->follow ? "true" : "false", str_or(a->previous, "false"),
         a->timestamps ? "true" : "false", a->tail ? "&tailLines=" : "", str_or(a->tail, ""),
         a->limit ? "&limitBytes=" : "", str_or(a->limit, ""), *since ? "&sinceTime=" : "", since);
-    int status = agent_socket_ask(place.socket, head, 0, &fd, err);
+    int status = agent_socket_ask(location.socket, head, 0, &fd, err);
     if (status != 200)
         return status < 0 ? status : agent_socket_refused(fd, status, err);
     while ((n = read(fd, data, sizeof(data))) > 0)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pods.h - the pods of this machine for commands: their common flags, the socket that serves a pod, and diagnoses. */
+/* pods.h - helpers for commands that work on local pods: common flags, pod lookup and diagnosis. */
 #pragma once
 
 #include <stdbool.h>
@@ -17,7 +17,7 @@ struct pod_arguments {
     const char *namespace_, *container, *run_dir; /* NULL: not given */
     const char *tail, *since, *limit, *previous, *deleted;
     bool in, tty, follow, timestamps, list_deleted;
-    struct command_line line; /* its names: the pod, and what follows it */
+    struct command_line line; /* line.names has the pod's name and the arguments after it. */
 };
 
 /* Rows for a command's table of options. */
@@ -34,25 +34,26 @@ struct pod_arguments {
 #define POD_OPTION_RUN_DIR \
     POD_OPTION('r', "run-dir", "DIR", run_dir, "query only the agent or play process with this run directory")
 
-/* false: there is nothing to do; exit with a->line.code. */
+/* Returns false if the command should exit at once with a->line.code. */
 bool pod_arguments_parse(struct pod_arguments *a, const struct command *c, int argc, char **argv);
 void pod_arguments_done(struct pod_arguments *a);
 DEFINE_CLEANUP_DONE(struct pod_arguments, pod_arguments_done)
 
-/* All pods of the agents and plays on this machine, or only of the one with run_dir if that is not NULL, until each()
- * returns false. pod and socket are borrowed during the call. -ENOENT: no process serves. */
+/* Calls each() for the pods of all local agents and play processes until it returns false. If run_dir is not NULL,
+ * only that instance is queried. pod and socket are borrowed during the call. Returns -ENOENT if no process
+ * responds. */
 typedef bool (*machine_pod_fn)(void *user, const char *socket, const struct k8s_pod *pod);
 int machine_pods_each(const char *run_dir, machine_pod_fn each, void *user, struct err *err);
 
-struct pod_place {
+struct pod_location {
     char *socket;
-    char *container; /* the one given, else the one that kubectl would take */
+    char *container; /* the requested container, or kubectl's default */
 };
-void pod_place_done(struct pod_place *p);
-DEFINE_CLEANUP_DONE(struct pod_place, pod_place_done)
+void pod_location_done(struct pod_location *p);
+DEFINE_CLEANUP_DONE(struct pod_location, pod_location_done)
 
 /* Finds the pod that the arguments name. */
-int pod_place_find(const struct pod_arguments *a, struct pod_place *ret, struct err *err);
+int pod_location_find(const struct pod_arguments *a, struct pod_location *ret, struct err *err);
 
 /* ---- deleted_pods.c ---- */
 
@@ -61,12 +62,13 @@ enum { DELETED_POD_NOT_FOUND = 1 };
 /* Prints the log of the nth most recently deleted pod with the name in the arguments. since is a time, or "". */
 int deleted_pod_print_log(const struct pod_arguments *a, uint64_t nth, const char *since, struct err *err);
 
-/* ---- causes.c: problems and their remedies. Each appends a paragraph a finding and returns their number. Pure. ----
- * */
+/* ---- causes.c: problems and their remedies ----
+ *
+ * Each function appends one paragraph per problem, and returns the number of problems. Pure. */
 
 size_t check_pod(const struct k8s_pod *pod, struct buf *out);
 size_t check_node(const struct k8s_node *node, struct buf *out);
-/* trouble: the agent's problems with the API server, one a line. */
+/* trouble lists the agent's problems with the API server, one per line. */
 size_t check_cluster(const char *trouble, struct buf *out);
-/* rules: of the machine, as "nft list ruleset" prints them; bridge: of its pods. */
+/* rules is the output of "nft list ruleset", and bridge is the name of the pod bridge. */
 size_t check_firewall(const char *rules, const char *bridge, struct buf *out);

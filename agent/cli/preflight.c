@@ -39,13 +39,13 @@ void complaints_done(struct complaints *c)
 
 /* ---- this machine ---- */
 
-/* check: as kubeadm names it. People write these names in any case. */
-static void report(const struct preflight *p, const char *check, const char *text, struct complaints *out)
+/* Reports a failed check unless it is ignored. check is kubeadm's name for it, and is matched case-insensitively. */
+static void preflight_report(const struct preflight *p, const char *check, const char *text, struct complaints *out)
 {
     AUTO(strv_free) char **ignored = strv_split(str_or(p->ignored, ""), ',');
 
-    for (char **one = ignored; *one; one++)
-        if (!strcasecmp(*one, "all") || !strcasecmp(*one, check)) {
+    for (char **name = ignored; *name; name++)
+        if (!strcasecmp(*name, "all") || !strcasecmp(*name, check)) {
             (void)printf("ignored: %s\n", text);
             return;
         }
@@ -80,12 +80,12 @@ static void preflight_port(const struct preflight *p, struct complaints *out)
     char *text = xasprintf("port %lld is in use: does a kubelet run here? (systemctl disable --now kubelet; ss -ltnp "
                            "shows the process; --port chooses another one)",
                            (long long)c->port);
-    report(p, check, text, out);
+    preflight_report(p, check, text, out);
 }
 
 void preflight_machine(const struct preflight *p, struct complaints *out)
 {
-    AUTO(free) char *flags = xasprintf("%s/kubeadm-flags.env", p->config->root_dir); /* of a kubelet, by kubeadm */
+    AUTO(free) char *flags = xasprintf("%s/kubeadm-flags.env", p->config->root_dir); /* kubeadm writes this file. */
     size_t len = strlen(p->facts->name);
 
     if (len > LABEL_MAX)
@@ -100,7 +100,7 @@ void preflight_machine(const struct preflight *p, struct complaints *out)
     char *text = xasprintf("this machine is already the node of a kubelet: %s exists (kubeadm reset undoes it)",
                            is_node ? p->kubeconfig : flags);
     if (is_node || path_presence(flags, NULL) != PATH_ABSENT)
-        report(p, "FileAvailable--etc-kubernetes-kubelet.conf", text, out);
+        preflight_report(p, "FileAvailable--etc-kubernetes-kubelet.conf", text, out);
     preflight_port(p, out);
 }
 
@@ -114,7 +114,7 @@ static bool node_is_ready(const struct k8s_node *node)
     return false;
 }
 
-/* A copied disk may make names equal, but two machines never share an address. */
+/* Compares addresses, because machines with a cloned disk may share a name, but never an address. */
 static bool is_this_machine(const struct k8s_node *node, char *const *ips)
 {
     for (; *ips; ips++)

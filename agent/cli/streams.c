@@ -55,11 +55,11 @@ static int exit_code_of(const char *verb, const struct buf *text)
 
 static int exec_container(const char *verb, const struct pod_arguments *a)
 {
-    AUTO(pod_place_done) struct pod_place place = { NULL, NULL };
+    AUTO(pod_location_done) struct pod_location place = { NULL, NULL };
     AUTO(buf_done) struct buf status = BUF_INIT(STREAM_TEXT_BYTES);
     struct err err = ERR_INIT;
 
-    if (pod_place_find(a, &place, &err) < 0)
+    if (pod_location_find(a, &place, &err) < 0)
         return command_fail(verb, "%s", err.msg);
     AUTO(free) char *resource = exec_resource(verb, a, place.container);
     if (!resource)
@@ -202,7 +202,7 @@ static int forward_listen(struct forwarded_port *p, const char *text, struct err
 /* Returns only if it cannot start. */
 static int forward_ports(const struct pod_arguments *a, struct err *err)
 {
-    AUTO(pod_place_done) struct pod_place place = { NULL, NULL };
+    AUTO(pod_location_done) struct pod_location place = { NULL, NULL };
     struct forwarded_port ports[LIMIT_STREAM_PORTS];
     struct pollfd fds[LIMIT_STREAM_PORTS];
     size_t len = strv_len(a->line.names + 1);
@@ -210,7 +210,7 @@ static int forward_ports(const struct pod_arguments *a, struct err *err)
 
     if (len > ARRAY_LEN(ports))
         return err_set(err, -E2BIG, "cannot forward more than %zu ports", ARRAY_LEN(ports));
-    if (pod_place_find(a, &place, err) < 0)
+    if (pod_location_find(a, &place, err) < 0)
         return err->code;
     (void)sem_init(&room, 0, CONNECTIONS);
     (void)signal(SIGPIPE, SIG_IGN); /* write() reports a client that has gone */

@@ -312,14 +312,14 @@ static void drop_useless(struct config *c, struct findings *findings)
             c->cluster_dns[kept++] = *ip;
             continue;
         }
-        findings_warn_value(findings, c, &c->cluster_dns, "\"%s\" does not count: it is no IP address", *ip);
+        findings_warn_value(findings, c, &c->cluster_dns, "\"%s\" is ignored: it is not an IP address", *ip);
         free(*ip);
     }
     if (c->cluster_dns)
         c->cluster_dns[kept] = NULL;
     if (!str_empty(c->cloud_provider) && !str_eq(c->cloud_provider, "external")) {
         findings_warn_value(findings, c, &c->cloud_provider,
-                            "\"%s\" does not count: only \"external\" has a meaning, for nodes of a cloud controller",
+                            "\"%s\" is ignored: only \"external\" is supported, for a cloud controller manager",
                             c->cloud_provider);
         free(TAKE_PTR(c->cloud_provider));
     }

@@ -193,7 +193,7 @@ static void read_field(const struct document *d, const struct yaml_node *n, cons
     struct err why = ERR_INIT;
 
     if (n->replaced)
-        findings_warn(d->findings, place_of(d, n), "%s: is there twice; line %zu does not count", path, n->replaced);
+        findings_warn(d->findings, place_of(d, n), "%s: duplicate field; line %zu is ignored", path, n->replaced);
     if (s && !set_value(d, s, n))
         return;
     if (unsupported) {
@@ -290,12 +290,12 @@ void document_read(struct config *c, const struct source *source, const char *te
         if (fault) /* the reader's own messages name file and line */
             findings_refuse(findings, r < 0 ? (struct place){ .name = NULL } : place_of(&d, root), "%s", fault);
         else if ((d.kind = identify(&d, root)) == DOC_KUBELET && TAKE(kubelet, true))
-            findings_warn(findings, place_of(&d, root), "a second KubeletConfiguration does not count");
+            findings_warn(findings, place_of(&d, root), "a second KubeletConfiguration is ignored");
         else if (d.kind != DOC_NONE)
             read_fields(&d, root, "");
     }
     if (!found)
-        findings_refuse(findings, (struct place){ d.file, 0 }, "no configuration in it");
+        findings_refuse(findings, (struct place){ d.file, 0 }, "the file contains no configuration");
 }
 
 /* ---- the configuration of a cluster's other nodes ---- */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* findings.c - collects refusals and warnings, and reports them together. */
+/* findings.c - collects configuration errors and warnings, and reports them together. */
 #include "setting.h"
 
 #include <errno.h>
@@ -83,14 +83,14 @@ void findings_warn_value(struct findings *r, const struct config *c, const void 
     va_end(ap);
 }
 
-/* before: the previous finding; a second one in the same file needs only the line's number. */
-static char *finding_text(const struct finding *m, const struct finding *before)
+/* Formats a finding. The file name is omitted if the previous finding is in the same file. */
+static char *finding_text(const struct finding *m, const struct finding *previous)
 {
     if (str_empty(m->at.name))
         return xstrdup(m->text);
     if (!m->at.line)
         return xasprintf("%s: %s", m->at.name, m->text);
-    if (before && str_eq(before->at.name, m->at.name))
+    if (previous && str_eq(previous->at.name, m->at.name))
         return xasprintf("line %zu: %s", m->at.line, m->text);
     return xasprintf("%s:%zu: %s", m->at.name, m->at.line, m->text);
 }
@@ -105,28 +105,28 @@ static void findings_report(const struct config_warn *warn, const struct finding
 
 enum { CLOSING_BYTES = 2 };
 
-/* Either the refusals or the warnings. */
-static const struct finding *findings_join(const struct findings *r, bool refusals, const struct finding *before,
+/* Appends either the errors or the warnings to out. Findings that do not fit are passed to warn. */
+static const struct finding *findings_join(const struct findings *r, bool errors, const struct finding *previous,
                                            struct buf *out, const struct config_warn *warn)
 {
-    const char *separator = refusals ? "" : " (warnings: ";
+    const char *separator = errors ? "" : " (warnings: ";
 
     for (size_t i = 0; i < r->len; i++) {
         const struct finding *m = &r->items[i];
-        if (m->refuses != refusals)
+        if (m->refuses != errors)
             continue;
-        AUTO(free) char *text = finding_text(m, before);
+        AUTO(free) char *text = finding_text(m, previous);
         if (out->len + strlen(separator) + strlen(text) + CLOSING_BYTES > ERR_MSG_MAX) {
             findings_report(warn, m);
             continue;
         }
         buf_printf(out, "%s%s", separator, text);
         separator = "; ";
-        before = m;
+        previous = m;
     }
-    if (!refusals && str_eq(separator, "; "))
+    if (!errors && str_eq(separator, "; "))
         buf_puts(out, ")");
-    return before;
+    return previous;
 }
 
 int findings_end(struct findings *r, const struct config_warn *warn, struct err *err)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* print.c - the table of settings as help, documentation and manual page, and the configuration in force as JSON. */
+/* print.c - prints the settings as help, Markdown and manual page, and the effective configuration as JSON. */
 #include "setting.h"
 
 #include <stdio.h>
@@ -25,7 +25,7 @@ void config_print_help(struct buf *out)
             buf_printf(out, " (default %s)", s->fallback);
         buf_puts(out, "\n");
     }
-    buf_puts(out, "\nEverything else is set in the file of --config; \"oarsman help settings\" lists it.\n");
+    buf_puts(out, "\nOther settings belong in the --config file; \"oarsman help settings\" lists them.\n");
 }
 
 void config_print_markdown(struct buf *out)
@@ -90,7 +90,7 @@ void config_print_flags(struct buf *out)
             buf_printf(out, "%s--%s", i ? " " : "", settings[i].flag);
 }
 
-/* ---- the configuration in force as a KubeletConfiguration in JSON, as a kubelet shows it at /configz ---- */
+/* ---- the effective configuration as a KubeletConfiguration in JSON, as a kubelet serves it at /configz ---- */
 
 static void configz_text(struct buf *out, const char *text)
 {
@@ -108,7 +108,7 @@ static void put_map(struct buf *out, const struct setting *s, const struct confi
         bool enabled;
         if (s->offset == offsetof(struct config, feature_gates))
             buf_puts(out, bool_parse(m->items[i].value, &enabled) && enabled ? "true" : "false");
-        else if (s->of_lists) /* headers may hold a token: a kubelet hides them, too */
+        else if (s->of_lists) /* Headers may contain a token, so they are masked, as by the kubelet. */
             buf_puts(out, "[\"<masked>\"]");
         else
             configz_text(out, m->items[i].value);
@@ -200,7 +200,7 @@ void config_print_values(const struct config *c, struct buf *out)
     }
 }
 
-/* The fields below a path of len characters, each once, in the order of the table. */
+/* Prints the fields under the first len characters of path, each once, in table order. */
 static void put_object(struct buf *out, const struct config *c, const char *path, size_t len)
 {
     bool first = true;

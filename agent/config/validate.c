@@ -311,7 +311,7 @@ static void check_class_handlers(const struct check *k)
         else if (str_eq(p->key, "oarsman"))
             REFUSE(k, runtime_handlers, "\"%s\" is the handler of oarsman-run", p->key);
         else if (strv_has(handlers, p->key))
-            REFUSE(k, runtime_handlers, "\"%s\" is a handler of WebAssembly", p->key);
+            REFUSE(k, runtime_handlers, "\"%s\" is a WebAssembly handler", p->key);
     for (char **h = handlers; h && *h; h++) {
         char **before = handlers;
         while (!str_eq(*before, *h))
@@ -322,7 +322,7 @@ static void check_class_handlers(const struct check *k)
         else if (str_eq(*h, "crun") || str_eq(*h, "runc") || str_eq(*h, "oarsman"))
             REFUSE(k, wasm_handlers, "\"%s\" is the handler of an OCI runtime", *h);
         else if (before != h)
-            REFUSE(k, wasm_handlers, "\"%s\" is there twice", *h);
+            REFUSE(k, wasm_handlers, "\"%s\" is listed twice", *h);
     }
 }
 
@@ -554,7 +554,7 @@ static void tls_check(const struct config *c, struct findings *findings)
         if (str_to_i64(*curve, 1, UINT16_MAX, &id) < 0)
             findings_refuse_value(findings, c, &c->tls_curves, "expected numbers such as 29, got \"%s\"", *curve);
         else if (!part_find(curves, ARRAY_LEN(curves), *curve))
-            findings_warn_value(findings, c, &c->tls_curves, "%s does not count: the curves are 23, 24, 25 and 29",
+            findings_warn_value(findings, c, &c->tls_curves, "%s is ignored: supported curves are 23, 24, 25 and 29",
                                 *curve);
     }
 }

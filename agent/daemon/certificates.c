@@ -81,10 +81,10 @@ static void report_change(const char *what, const char *path, struct file_stamp 
     if (errno_is_transient(r))
         *seen = (struct file_stamp){ 0 };
     if (r < 0)
-        log_warn(mod, "a file has changed and cannot be used; the previous one stays in use", "what=%s error=" LOG_Q,
-                 what, LOG_QUOTE(err->msg));
+        log_warn(mod, "cannot reload a changed file; the previous one stays in use", "what=%s error=" LOG_Q, what,
+                 LOG_QUOTE(err->msg));
     else
-        log_info(mod, "a file has changed and is used from now on", "what=%s path=" LOG_Q, what, LOG_QUOTE(path));
+        log_info(mod, "reloaded a changed file", "what=%s path=" LOG_Q, what, LOG_QUOTE(path));
 }
 
 /* The self-signed one: renewed in time, and when the clock that it was made by was wrong. */
@@ -163,7 +163,7 @@ static int no_bootstrap(const struct config *c, struct err *err)
     AUTO(free) char *expired = k8s_access_expired(access, clock_wall_ns() / NS_PER_S);
     if (!expired)
         return err->code;
-    log_error(mod, "the node's identity has expired and cannot be replaced: oarsman join again",
+    log_error(mod, "the client certificate has expired and cannot be renewed: run oarsman join again",
               "identity=" LOG_Q " error=" LOG_Q, LOG_QUOTE(expired), LOG_QUOTE(err->msg));
     err_clear(err);
     return 0;
@@ -199,7 +199,7 @@ static void on_bootstrapped(void *user, const struct err *failure)
     struct err err = ERR_INIT;
 
     if (failure || k8s_kubeconfig_load(d->config->kubeconfig, NULL, &access, &err) < 0) {
-        log_error(mod, "the kubeconfig cannot be created: the agent ends, and its next start retries", "error=" LOG_Q,
+        log_error(mod, "cannot create the kubeconfig: the agent exits, and retries at its next start", "error=" LOG_Q,
                   LOG_QUOTE(failure ? failure->msg : err.msg));
         loop_stop(d->loop);
         return;
@@ -344,14 +344,14 @@ static void check_node_identity(struct loop_timer *timer)
 
     if (expired && !str_empty(d->config->bootstrap_kubeconfig) &&
         path_presence(d->config->bootstrap_kubeconfig, NULL) == PATH_PRESENT) {
-        log_error(mod, "the node's identity has expired: the agent ends, and its next start requests another",
+        log_error(mod, "the client certificate has expired: the agent exits, and its next start requests another",
                   "identity=" LOG_Q " with=" LOG_Q, LOG_QUOTE(expired), LOG_QUOTE(d->config->bootstrap_kubeconfig));
         free(expired);
         loop_stop(d->loop); /* pods run on */
         return;
     }
     if (expired && !str_eq(expired, t->expired))
-        log_error(mod, "the cluster does not know this node any more: oarsman join again", "error=" LOG_Q,
+        log_error(mod, "the client certificate has expired: run oarsman join again", "error=" LOG_Q,
                   LOG_QUOTE(expired));
     free(t->expired);
     t->expired = expired;
@@ -359,7 +359,7 @@ static void check_node_identity(struct loop_timer *timer)
     if (ahead_s && llabs(ahead_s - t->ahead_s) > CLOCK_OFF_S)
         log_warn(mod, "this machine's clock differs from the API server's", "ahead_s=%lld", (long long)ahead_s);
     else if (!ahead_s && t->ahead_s)
-        log_info(mod, "this machine's clock is right again", "ahead_s=0");
+        log_info(mod, "this machine's clock is in sync again", "ahead_s=0");
     t->ahead_s = ahead_s;
     loop_timer_start(timer, CHECK_MS);
 }

@@ -55,7 +55,7 @@ static void daemon_on_terminate(struct loop_signal *s, int signum)
 {
     struct daemon *d = signum == SIGTERM ? container_of(s, struct daemon, terminate)
                                          : container_of(s, struct daemon, interrupt);
-    log_info(mod, "stopping; pods run on", "signal=%d", signum);
+    log_info(mod, "stopping; pods keep running", "signal=%d", signum);
     daemon_terminate(d);
 }
 
@@ -125,7 +125,7 @@ static void use_range(struct daemon *d, const char *cidr)
     free(d->range);
     d->range = xstrdup(cidr);
     if (file_write_atomic(AT_FDCWD, path, cidr, strlen(cidr), 0644, FILE_SYNC, &err) < 0)
-        log_warn(mod, "spec.podCIDR cannot be written down", "error=" LOG_Q, LOG_QUOTE(err.msg));
+        log_warn(mod, "cannot persist spec.podCIDR", "error=" LOG_Q, LOG_QUOTE(err.msg));
 }
 
 static int parse_range(void *user, const char *text, size_t len, struct err *err)
@@ -133,7 +133,7 @@ static int parse_range(void *user, const char *text, size_t len, struct err *err
     struct daemon *d = user;
 
     if (strlen(text) != len)
-        return err_set(err, -EINVAL, "it is not text");
+        return err_set(err, -EINVAL, "the file contains a NUL byte");
     if (host_set_bridge_cidr(d->host, text, err) < 0)
         return err->code;
     d->range = xstrdup(text);
@@ -241,11 +241,10 @@ static void on_identity(void *user, const struct err *err)
     const struct daemon *d = user;
 
     if (err)
-        log_warn(mod, "a file has changed and cannot be used; the previous one stays in use",
-                 "what=kubeconfig error=" LOG_Q, LOG_QUOTE(err->msg));
+        log_warn(mod, "cannot reload a changed file; the previous one stays in use", "what=kubeconfig error=" LOG_Q,
+                 LOG_QUOTE(err->msg));
     else
-        log_info(mod, "a file has changed and is used from now on", "what=kubeconfig path=" LOG_Q,
-                 LOG_QUOTE(d->config->kubeconfig));
+        log_info(mod, "reloaded a changed file", "what=kubeconfig path=" LOG_Q, LOG_QUOTE(d->config->kubeconfig));
 }
 
 static int open_cluster(struct daemon *d, struct err *err)
@@ -479,7 +478,7 @@ static int daemon_start(struct daemon *d, struct err *err)
     const struct config_warn warn = { .fn = on_config_warning };
 
     if (geteuid() != 0)
-        return err_set(err, -EPERM, "needs root: it makes namespaces, mounts and cgroups");
+        return err_set(err, -EPERM, "must be run as root, to create namespaces, mounts and cgroups");
     if (service_manager_open(err) < 0 || loop_new(&d->loop, err) < 0)
         return err->code;
     loop_on_slow(d->loop, on_slow);
@@ -522,7 +521,7 @@ static int daemon_start(struct daemon *d, struct err *err)
     daemon_find_pods(d);
     if (loop_signal_start(&d->terminate, d->loop, SIGTERM, daemon_on_terminate) < 0 ||
         loop_signal_start(&d->interrupt, d->loop, SIGINT, daemon_on_terminate) < 0)
-        return err_set(err, -EIO, "signals cannot be watched");
+        return err_set(err, -EIO, "cannot install the signal handlers");
     return 0;
 }
 

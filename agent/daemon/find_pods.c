@@ -77,8 +77,8 @@ static void on_pods_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const
 {
     (void)w;
     if (log_is_news(clock_boot_ms(), "watch pods %d %d", outcome, err->code))
-        log_warn(mod, "pods cannot be watched, trying again", "outcome=%s retry_ms=%lld error=" LOG_Q,
-                 k8s_outcome_str(outcome), (long long)retry_ms, LOG_QUOTE(err->msg));
+        log_warn(mod, "cannot watch pods, retrying", "outcome=%s retry_ms=%lld error=" LOG_Q, k8s_outcome_str(outcome),
+                 (long long)retry_ms, LOG_QUOTE(err->msg));
 }
 
 /* ---- manifests ---- */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * machine.c - changes of the machine while the agent runs, and its shutdown.
+ * machine.c - handles changes to the machine while the agent runs, and graceful node shutdown.
  *
- * DHCP may assign another address, a disk may grow, memory or processors may be added. The agent measures the machine
- * before each status of the node, and soon after a change of an address.
+ * DHCP may assign another address, a disk may grow, and memory or CPUs may be added. The agent rereads the machine's
+ * capacity and addresses before each node status update, and shortly after an address changes.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -30,7 +30,7 @@
 static const char mod[] = "agent";
 
 enum {
-    SETTLES_MS = 500, /* a lease brings an address, and then a route */
+    ADDRESS_SETTLE_MS = 500, /* A DHCP lease adds an address first, and a route afterwards. */
     SYSTEMCTL_MS = 5000,
     NODE_STATUS_MS = 5000, /* how long a shutdown waits for the node's last status */
     NODE_STATUS_POLL_MS = 100,
@@ -63,7 +63,7 @@ static bool machine_has_changed(struct daemon *d)
     if (!reason)
         d->unmeasurable = false;
     else if (!TAKE(d->unmeasurable, true))
-        log_warn(mod, "this machine cannot be measured; the last values stay in use", "error=" LOG_Q,
+        log_warn(mod, "cannot read the machine's capacity or address; the last values stay in use", "error=" LOG_Q,
                  LOG_QUOTE(reason));
     if (r < 0)
         return false;
@@ -84,7 +84,7 @@ void daemon_measure_machine(void *user)
 
 /* ---- limits ---- */
 
-/* As events about nodes name it: the UID is the name. */
+/* Returns the node's reference for events, in which the UID is the node name. */
 static struct k8s_object_reference daemon_node_reference(const struct daemon *d)
 {
     return (struct k8s_object_reference){ .kind = "Node", .name = d->facts.name, .uid = d->facts.name };
@@ -117,20 +117,20 @@ static void on_pods_protected(void *user, int64_t min_bytes, int64_t low_bytes)
     unit_memory_set(d->unit_memory, min_bytes, low_bytes);
 }
 
-static int limit_reserved(struct daemon *d, const char *what, const char *words, const char *group,
+static int limit_reserved(struct daemon *d, const char *option, const char *description, const char *cgroup,
                           const struct config_map *reserved, struct err *err)
 {
-    AUTO(free) char *of_cpu = xasprintf("%s-compressible", what);
-    AUTO(free) char *done = xasprintf("Updated limits on %s cgroup %s", words, group);
-    bool cpu_alone = config_enforces(d->config, of_cpu);
+    AUTO(free) char *cpu_option = xasprintf("%s-compressible", option);
+    AUTO(free) char *done = xasprintf("Updated limits on %s cgroup %s", description, cgroup);
+    bool cpu_only = config_enforces(d->config, cpu_option);
 
-    if (!cpu_alone && !config_enforces(d->config, what))
+    if (!cpu_only && !config_enforces(d->config, option))
         return 0;
-    struct rt_resources limits = node_reserved_limits(reserved, cpu_alone);
+    struct rt_resources limits = node_reserved_limits(reserved, cpu_only);
     if (config_has_memory_qos(d->config))
         limits.memory_min_bytes = limits.memory_bytes;
-    if (host_limit_group(group, &limits, err) < 0)
-        return err_wrap(err, "enforceNodeAllocatable: %s", what);
+    if (host_limit_group(cgroup, &limits, err) < 0)
+        return err_wrap(err, "enforceNodeAllocatable: %s", option);
     record_enforcement(d, NULL, done, NULL);
     return 0;
 }
@@ -139,10 +139,10 @@ int daemon_protect_machine(struct daemon *d, struct err *err)
 {
     const struct config *c = d->config;
     AUTO(free) char *score = xasprintf("%lld", (long long)c->oom_score_adj);
-    struct err refused = ERR_INIT;
+    struct err write_err = ERR_INIT;
 
-    if (file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", score, &refused) < 0)
-        log_warn(mod, "oomScoreAdj cannot be set", "error=" LOG_Q, LOG_QUOTE(refused.msg));
+    if (file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", score, &write_err) < 0)
+        log_warn(mod, "cannot set oomScoreAdj", "error=" LOG_Q, LOG_QUOTE(write_err.msg));
     pods_on_limited(d->runner->pods, on_pods_limited, d);
     if (host_has_cgroup_v2(d->host))
         d->unit_memory = unit_memory_new(d->loop, host_cgroup_prefix(d->host));
@@ -208,10 +208,10 @@ static void on_address(struct loop_fd *f, int events)
     while ((n = recv(f->fd, datagram, sizeof(datagram), 0)) > 0 || (n < 0 && errno == ENOBUFS))
         missed = n < 0 || local_addresses_parse(datagram, (size_t)n, &changed) < 0 || missed;
     if ((changed.len || missed) && !loop_timer_running(&d->addresses_settle))
-        loop_timer_start(&d->addresses_settle, SETTLES_MS);
+        loop_timer_start(&d->addresses_settle, ADDRESS_SETTLE_MS);
 }
 
-/* If it fails, the next status notices the address. */
+/* If the netlink subscription fails, the next status update still detects an address change. */
 void daemon_watch_machine(struct daemon *d)
 {
     const struct sockaddr_nl groups = { .nl_family = AF_NETLINK, .nl_groups = RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR };
@@ -221,21 +221,22 @@ void daemon_watch_machine(struct daemon *d)
     loop_fd_init(&d->addresses, d->loop, "addresses", on_address);
     if (fd >= 0 && bind(fd, (const struct sockaddr *)&groups, sizeof(groups)) == 0 &&
         loop_fd_start(&d->addresses, fd, LOOP_READ) == 0)
-        (void)TAKE_FD(fd); /* for as long as the agent runs */
+        (void)TAKE_FD(fd); /* The socket stays open until the agent exits. */
     watch_oom_kills(d);
 }
 
 /* ---- shutdown ----
  *
- * Pods run on after the agent's end, except when the machine shuts down and the configuration gives them time to end
- * first. systemd sends the same signal for an upgrade, so the agent asks it for the system's state. */
+ * Pods keep running after the agent exits, unless the machine is shutting down and a shutdown grace period is set.
+ * systemd sends the same signal for an upgrade, so the agent queries the system state. */
 
 static void daemon_end(struct daemon *d)
 {
     loop_stop(d->loop);
 }
 
-/* The last status says that the node is not ready, and releases its volumes, which other nodes may be waiting for. */
+/* Waits for the final status update. It marks the node as not ready and releases its volumes, which other nodes may
+ * be waiting for. */
 static void end_after_node_status(struct loop_timer *t)
 {
     struct daemon *d = container_of(t, struct daemon, last_status);
@@ -270,12 +271,12 @@ static void extend_stop_timeout(const struct daemon *d)
 static void on_system_state(struct proc *p, const struct proc_exit *exit)
 {
     struct daemon *d = container_of(p, struct daemon, system_state);
-    (void)exit; /* only the output counts: the command fails in all states but one */
+    (void)exit; /* Only the output matters, because the command fails in all states but one. */
     if (!str_has_prefix(buf_str(&p->out), "stopping") && !str_has_prefix(buf_str(&p->out), "shutdown")) {
         daemon_end(d);
         return;
     }
-    log_info(mod, "the machine is shutting down; ending pods", "groups=%zu", d->shutdown_groups_len);
+    log_info(mod, "the machine is shutting down; terminating pods", "groups=%zu", d->shutdown_groups_len);
     const struct k8s_object_reference node = daemon_node_reference(d);
     extend_stop_timeout(d);
     events_record(d->events, &node, EVENT_NORMAL, "Shutdown", "Shutdown manager detected shutdown event");

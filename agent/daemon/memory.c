@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* memory.c - the agent keeps its code in memory, and gives back what its start or a burst of pods has needed. */
+/* memory.c - locks the agent's code in memory, and releases memory after startup and after a burst of pods. */
 #include <errno.h>
 #include <link.h>
 #include <malloc.h>
@@ -20,11 +20,11 @@
 size_t __sanitizer_get_current_allocated_bytes(void); /* NOLINT */
 #endif
 
-enum { TRIM_AFTER_MS = 3000, HEAPS_MAX = 2, MMAP_FROM_BYTES = 128 * KIB };
+enum { TRIM_AFTER_MS = 3000, MALLOC_ARENAS_MAX = 2, MMAP_THRESHOLD_BYTES = 128 * KIB };
 
-/* The pages of code that are used from now on stay in memory. anew: those that were used before are let go; nobody has
- * written to them, so the kernel maps them again from their file. Returns 0 or an errno. */
-static int lock_code_of(struct dl_phdr_info *object, size_t size, void *anew)
+/* Locks an object's read-only pages as they are faulted in. If *reset is true, the resident pages are dropped first.
+ * They are clean, so the kernel can map them from the file again. Returns 0 or an errno. */
+static int lock_object_code(struct dl_phdr_info *object, size_t size, void *reset)
 {
     const uintptr_t page = (uintptr_t)getpagesize();
 
@@ -36,7 +36,7 @@ static int lock_code_of(struct dl_phdr_info *object, size_t size, void *anew)
 
         if (h->p_type != PT_LOAD || (h->p_flags & PF_W))
             continue;
-        if (*(const bool *)anew && munlock(from, len) == 0)
+        if (*(const bool *)reset && munlock(from, len) == 0)
             (void)madvise(from, len, MADV_DONTNEED);
         if (mlock2(from, len, MLOCK_ONFAULT) < 0)
             return errno;
@@ -45,38 +45,40 @@ static int lock_code_of(struct dl_phdr_info *object, size_t size, void *anew)
 }
 
 /*
- * When memory is short the kernel takes the pages of programs first, and the agent would wait for a busy disk just when
- * it has to evict. So those that it has used stay. A group's memory.low would need one on each group above it.
+ * Under memory pressure the kernel reclaims code pages first, so the agent would wait for a busy disk just when it
+ * has to evict pods. The pages that it has used are therefore locked. memory.low would have to be set on every
+ * ancestor cgroup too.
  *
- * But the start runs through some forty libraries, most of which libcurl brings and nothing calls afterwards (SSH,
- * Kerberos, LDAP). So when the start is over, the agent begins anew.
+ * Startup touches about forty libraries, mostly dependencies of libcurl that are never called again (SSH, Kerberos,
+ * LDAP). The set of locked pages is therefore reset after startup.
  */
-static void keep_code_in_memory(bool anew)
+static void lock_code_in_memory(bool reset)
 {
-    int errnum = dl_iterate_phdr(lock_code_of, &anew);
+    int errnum = dl_iterate_phdr(lock_object_code, &reset);
 
-    if (errnum && !anew)
-        log_info("agent", "the agent's code may leave the memory when that is short", "error=%s", strerror(errnum));
+    if (errnum && !reset)
+        log_info("agent", "cannot lock the agent's code in memory", "error=%s", strerror(errnum));
 }
 
-/* A burst of pods leaves holes in the heap. When it is over, the allocator returns them; and once more when the watches
- * of their ConfigMaps and Secrets have ended. */
+/* A burst of pods fragments the heap. Free pages are returned to the kernel after the burst, and again when the
+ * watches of the pods' ConfigMaps and Secrets have ended. */
 static void on_trim(struct loop_timer *t)
 {
     struct daemon_memory *m = container_of(t, struct daemon_memory, trim);
 
     (void)malloc_trim(0);
     if (TAKE(m->holds_start, false))
-        keep_code_in_memory(true);
+        lock_code_in_memory(true);
     if (TAKE(m->trim_again, false))
         loop_timer_start(t, K8S_INTEREST_LINGER_MS);
 }
 
 void daemon_memory_init(struct daemon_memory *m, struct loop *loop)
 {
-    (void)mallopt(M_ARENA_MAX, HEAPS_MAX); /* one for the loop, one for all workers: each is mostly empty */
-    (void)mallopt(M_MMAP_THRESHOLD, MMAP_FROM_BYTES);
-    keep_code_in_memory(false);
+    (void)mallopt(M_ARENA_MAX,
+                  MALLOC_ARENAS_MAX); /* The loop has one arena and all workers share one: each is mostly empty. */
+    (void)mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES);
+    lock_code_in_memory(false);
     *m = (struct daemon_memory){ .holds_start = true };
     loop_timer_init(&m->trim, loop, "trim", on_trim);
     loop_timer_start(&m->trim, TRIM_AFTER_MS);

@@ -32,22 +32,21 @@ static const struct {
     struct metric *metric;
     const char *name, *help;
 } kept[] = {
-    { &rt_calls, "kubelet_runtime_operations_total", "What was asked of the container runtime." },
-    { &rt_call_errors, "kubelet_runtime_operations_errors_total", "What of it failed." },
-    { &rt_call_seconds, "kubelet_runtime_operations_duration_seconds", "How long it took." },
-    { &pods_start_seconds, "kubelet_pod_start_duration_seconds", "From a pod's arrival until it runs." },
-    { &pods_work_seconds, "kubelet_pod_worker_duration_seconds",
-      "How long it took to create a pod, and to look after one (sync)." },
-    { &pods_look_seconds, "kubelet_pleg_relist_duration_seconds", "How long it took to go through all containers." },
-    { &pods_look_interval_seconds, "kubelet_pleg_relist_interval_seconds", "How much time was between that." },
-    { &rt_cgroup_seconds, "kubelet_cgroup_manager_duration_seconds", "How long work on control groups took." },
-    { &volume_seconds, "storage_operation_duration_seconds", "How long it took to make volumes." },
+    { &rt_calls, "kubelet_runtime_operations_total", "Number of container runtime operations." },
+    { &rt_call_errors, "kubelet_runtime_operations_errors_total", "Number of failed runtime operations." },
+    { &rt_call_seconds, "kubelet_runtime_operations_duration_seconds", "Duration of runtime operations." },
+    { &pods_start_seconds, "kubelet_pod_start_duration_seconds", "Time from first seeing a pod until it runs." },
+    { &pods_work_seconds, "kubelet_pod_worker_duration_seconds", "Duration of pod create and sync operations." },
+    { &pods_look_seconds, "kubelet_pleg_relist_duration_seconds", "Duration of a scan of all containers." },
+    { &pods_look_interval_seconds, "kubelet_pleg_relist_interval_seconds", "Interval between container scans." },
+    { &rt_cgroup_seconds, "kubelet_cgroup_manager_duration_seconds", "Duration of cgroup operations." },
+    { &volume_seconds, "storage_operation_duration_seconds", "Duration of volume setup." },
     { &pki_failures[PKI_CLIENT], "kubelet_certificate_manager_client_expiration_renew_errors",
-      "Failures to renew the node's identity." },
+      "Failures to renew the client certificate." },
     { &pki_failures[PKI_SERVING], "kubelet_server_expiration_renew_errors",
       "Failures to renew the serving certificate." },
     { &k8s_requests, "rest_client_requests_total", "Requests to the API server." },
-    { &k8s_request_seconds, "rest_client_request_duration_seconds", "How long they took." },
+    { &k8s_request_seconds, "rest_client_request_duration_seconds", "Duration of requests to the API server." },
 };
 
 /* A counter that appears with its first event hides that event. */
@@ -82,7 +81,7 @@ static void put_running_containers(const struct daemon *d, struct buf *out)
 
     for (size_t i = 0; i < list.len; i++)
         of[list.items[i]->state]++;
-    metric_head(out, "kubelet_running_containers", "gauge", "Containers, by their state.");
+    metric_head(out, "kubelet_running_containers", "gauge", "Number of containers by state.");
     for (size_t i = 0; i < RT_CONTAINER_STATE_NR; i++) {
         metric_series(out, "kubelet_running_containers", "container_state", states[i]);
         buf_printf(out, " %zu\n", of[i]);
@@ -116,7 +115,7 @@ static void put_volume_counts(const struct daemon *d, struct buf *out)
     for (size_t i = 0; pods_next_active(d->runner->pods, &i, &view);)
         for (size_t k = 0; view.pod && k < view.pod->spec.volumes.len && len < ARRAY_LEN(plugins); k++)
             count_volume(plugins, &len, &view.pod->spec.volumes.items[k], view.sandbox_id);
-    metric_head(out, "volume_manager_total_volumes", "gauge", "Volumes of pods: wanted, and there.");
+    metric_head(out, "volume_manager_total_volumes", "gauge", "Number of desired and actual pod volumes.");
     for (size_t i = 0; i < len; i++) {
         metric_series(out, "volume_manager_total_volumes", "plugin_name", plugins[i].name, "state",
                       "desired_state_of_world");
@@ -154,13 +153,13 @@ static void put_version(const struct daemon *d, struct buf *out)
 {
     AUTO(free) char *platform = xasprintf("linux/%s", d->facts.architecture);
 
-    metric_head(out, "kubelet_node_name", "gauge", "The node's name. The count is always 1.");
+    metric_head(out, "kubelet_node_name", "gauge", "The node's name. The value is always 1.");
     metric_series(out, "kubelet_node_name", "node", d->facts.name);
     buf_puts(out, " 1\n");
-    metric_head(out, "kubernetes_build_info", "gauge", "The version of Kubernetes. The count is always 1.");
+    metric_head(out, "kubernetes_build_info", "gauge", "The version of Kubernetes. The value is always 1.");
     metric_series(out, "kubernetes_build_info", "git_version", node_kubernetes_version(d->node), "platform", platform);
     buf_puts(out, " 1\n");
-    metric_head(out, "oarsman_build_info", "gauge", "The version. The count is always 1.");
+    metric_head(out, "oarsman_build_info", "gauge", "The version of oarsman. The value is always 1.");
     metric_series(out, "oarsman_build_info", "version", build_version);
     buf_puts(out, " 1\n");
 }
@@ -200,25 +199,25 @@ void daemon_put_metrics(void *user, struct buf *out)
         double value;
     } metrics[] = {
         { "kubelet_running_pods", "gauge", "Pods that have a sandbox.", (double)running_pods },
-        { "kubelet_desired_pods", "gauge", "Pods that this node knows.", (double)pods_len(d->runner->pods) },
+        { "kubelet_desired_pods", "gauge", "Pods known to this node.", (double)pods_len(d->runner->pods) },
         { "kubelet_started_containers_total", "counter", "Containers that were started.",
           (double)(starts.good + starts.failed) },
-        { "kubelet_started_containers_errors_total", "counter", "Those of them that failed to start.",
+        { "kubelet_started_containers_errors_total", "counter", "Containers that failed to start.",
           (double)starts.failed },
         { "kubelet_started_user_namespaced_pods_total", "counter", "Pods started with a user namespace of their own.",
           (double)starts.with_users },
-        { "kubelet_started_user_namespaced_pods_errors_total", "counter", "Those of them that failed to start.",
+        { "kubelet_started_user_namespaced_pods_errors_total", "counter", "User-namespaced pods that failed to start.",
           (double)starts.with_users_failed },
-        { "kubelet_node_config_error", "gauge", "Whether the configuration has an error: the agent would not run.", 0 },
-        { "kubelet_certificate_manager_client_ttl_seconds", "gauge", "How long the node's identity is valid.",
+        { "kubelet_node_config_error", "gauge", "Always 0, because a configuration error prevents startup.", 0 },
+        { "kubelet_certificate_manager_client_ttl_seconds", "gauge", "Seconds until the client certificate expires.",
           client_s },
-        { "kubelet_certificate_manager_server_ttl_seconds", "gauge", "How long the serving certificate is valid.",
+        { "kubelet_certificate_manager_server_ttl_seconds", "gauge", "Seconds until the serving certificate expires.",
           serving_s },
-        { "oarsman_node_ready", "gauge", "Whether the node is Ready, as computed last.", node_ready(d->node) },
+        { "oarsman_node_ready", "gauge", "Whether the node is Ready, as last computed.", node_ready(d->node) },
         { "oarsman_events_dropped_total", "counter", "Events that were not sent.", (double)events_dropped(d->events) },
         { "oarsman_heap_allocated_bytes", "gauge", "Heap memory that the agent has allocated and not freed.",
           (double)daemon_heap_bytes() },
-        { "oarsman_wasm_cache_hits_total", "counter", "Modules that were found compiled.", (double)wasm.hits },
+        { "oarsman_wasm_cache_hits_total", "counter", "Hits in the compiled module cache.", (double)wasm.hits },
         { "oarsman_wasm_compilations_total", "counter", "Modules that were compiled.", (double)wasm.done },
         { "oarsman_wasm_compile_failures_total", "counter", "Modules that could not be compiled.",
           (double)wasm.failed },

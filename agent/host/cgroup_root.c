@@ -103,7 +103,7 @@ int cgroup_root_choose(const struct config *config, const struct config_warn *wa
     if (has_sandboxes < 0)
         return has_sandboxes;
     if (!has_sandboxes && delegates)
-        return delegation_take(config->cgroup_root, ret_cgroup, err);
+        return delegation_acquire(config->cgroup_root, ret_cgroup, err);
     if (!has_sandboxes)
         return guess_cgroup_root(config, false, ret_cgroup, err);
     if (read_root_record(config, 0, ret_cgroup, err) < 0 ||

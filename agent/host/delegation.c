@@ -23,32 +23,31 @@
 
 enum { SYSTEMD_MS = 30000, SHARES_PER_CPU = 1024 };
 
-static int ask_systemd(const char *const *argv, struct buf *out, struct err *err)
+static int delegation_systemctl(const char *const *argv, struct buf *out, struct err *err)
 {
-    AUTO(buf_done) struct buf complaint = BUF_INIT(KIB);
+    AUTO(buf_done) struct buf error_output = BUF_INIT(KIB);
     struct proc_exit exit = { .code = 0 };
-    int r = proc_run(&(struct proc_spec){ .path = argv[0], .argv = argv }, SYSTEMD_MS, out, &complaint, &exit, err);
+    int r = proc_run(&(struct proc_spec){ .path = argv[0], .argv = argv }, SYSTEMD_MS, out, &error_output, &exit, err);
 
     if (r < 0)
         return r;
     if (exit.timed_out)
-        return err_set(err, -ETIMEDOUT, "cgroupDriver: systemd: %s did not end within %d s", argv[0],
-                       SYSTEMD_MS / 1000);
+        return err_set(err, -ETIMEDOUT, "cgroupDriver: systemd: %s timed out after %d s", argv[0], SYSTEMD_MS / 1000);
     if (exit.code)
-        return err_set(err, -EIO, "cgroupDriver: systemd: %s: %.*s", argv[0], (int)strcspn(buf_str(&complaint), "\n"),
-                       buf_str(&complaint));
+        return err_set(err, -EIO, "cgroupDriver: systemd: %s: %.*s", argv[0],
+                       (int)strcspn(buf_str(&error_output), "\n"), buf_str(&error_output));
     return 0;
 }
 
-int delegation_find(char **ret_group, struct err *err)
+int delegation_find(char **ret_cgroup, struct err *err)
 {
     static const char *const show[] = {
         "systemctl", "show", "--property=ControlGroup", "--value", DELEGATION_UNIT, NULL
     };
     AUTO(buf_done) struct buf out = BUF_INIT(KIB);
-    int r = ask_systemd(show, &out, err);
+    int r = delegation_systemctl(show, &out, err);
 
-    *ret_group = r < 0 ? NULL : xstrndup(buf_str(&out), strcspn(buf_str(&out), "\n"));
+    *ret_cgroup = r < 0 ? NULL : xstrndup(buf_str(&out), strcspn(buf_str(&out), "\n"));
     return r;
 }
 
@@ -79,27 +78,28 @@ static int start_unit(const char *slice, struct err *err)
 {
     static const char *const reset[] = { "systemctl", "reset-failed", DELEGATION_UNIT, NULL };
     static const char *const restart[] = { "systemctl", "restart", DELEGATION_UNIT, NULL };
-    /* The pods' share beside the system's is the machine's, as for a kubelet's kubepods. */
+    /* The pods' CPU weight is proportional to the number of CPUs, as for the kubelet's kubepods cgroup. */
     const uint64_t shares = (uint64_t)sysconf(_SC_NPROCESSORS_ONLN) * SHARES_PER_CPU;
     AUTO(free) char *text = xasprintf(UNIT_TEXT, slice, rt_cgroup_weight(shares, RT_CGROUP_WEIGHTS_LINEAR));
     struct err ignored = ERR_INIT;
 
     if (file_write_atomic(AT_FDCWD, UNIT_FILE, text, strlen(text), 0644, 0, err) < 0)
         return err->code;
-    (void)ask_systemd(reset, NULL, &ignored); /* This unloads the failed transient unit of an earlier release. */
-    return ask_systemd(restart, NULL, err);
+    (void)delegation_systemctl(reset, NULL,
+                               &ignored); /* This unloads the failed transient unit of an earlier release. */
+    return delegation_systemctl(restart, NULL, err);
 }
 
-static int ensure_unit(const char *slice, char **ret_group, struct err *err)
+static int ensure_unit(const char *slice, char **ret_cgroup, struct err *err)
 {
-    if (delegation_find(ret_group, err) < 0)
+    if (delegation_find(ret_cgroup, err) < 0)
         return err->code;
-    if (!str_empty(*ret_group))
+    if (!str_empty(*ret_cgroup))
         return 0;
-    free(TAKE_PTR(*ret_group));
-    if (start_unit(slice, err) < 0 || delegation_find(ret_group, err) < 0)
+    free(TAKE_PTR(*ret_cgroup));
+    if (start_unit(slice, err) < 0 || delegation_find(ret_cgroup, err) < 0)
         return err->code;
-    return str_empty(*ret_group) ? err_set(err, -EIO, "cgroupDriver: systemd: " DELEGATION_UNIT " has no cgroup") : 0;
+    return str_empty(*ret_cgroup) ? err_set(err, -EIO, "cgroupDriver: systemd: " DELEGATION_UNIT " has no cgroup") : 0;
 }
 
 /* "/kubelet" is the slice kubelet.slice, and "/a/b" is a-b.slice, as a kubelet reads cgroupRoot. */
@@ -113,34 +113,34 @@ static char *slice_of(const char *cgroup_root)
     return str_has_suffix(path, ".slice") ? xstrdup(path + 1) : xasprintf("%s.slice", path[1] ? path + 1 : "-");
 }
 
-int delegation_take(const char *cgroup_root, char **ret_group, struct err *err)
+int delegation_acquire(const char *cgroup_root, char **ret_cgroup, struct err *err)
 {
     AUTO(free) char *slice = slice_of(cgroup_root);
 
-    return ensure_unit(slice, ret_group, err);
+    return ensure_unit(slice, ret_cgroup, err);
 }
 
-/* systemd still reports the cgroup of a stopped unit while processes are in it, so only the state tells. */
-int delegation_renew(const char *group, struct err *err)
+/* Checks ActiveState, because systemd still reports the cgroup of a stopped unit while processes are in it. */
+int delegation_renew(const char *cgroup, struct err *err)
 {
     static const char *const show[] = {
         "systemctl", "show", "--property=ActiveState", "--value", DELEGATION_UNIT, NULL
     };
-    AUTO(strv_free) char **levels = strv_split(group, '/'); /* "", the slices, and the unit */
+    AUTO(strv_free) char **levels = strv_split(cgroup, '/'); /* "", the slices, and the unit */
     AUTO(buf_done) struct buf state = BUF_INIT(KIB);
     const size_t len = strv_len(levels);
 
-    if (ask_systemd(show, &state, err) < 0)
+    if (delegation_systemctl(show, &state, err) < 0)
         return err->code;
     if (!str_eq(buf_str(&state), "inactive\n") && !str_eq(buf_str(&state), "failed\n"))
         return 0;
     return start_unit(len > 2 ? levels[len - 2] : "-.slice", err);
 }
 
-int delegation_give_back(struct err *err)
+int delegation_release(struct err *err)
 {
     static const char *const stop[] = { "systemctl", "stop", DELEGATION_UNIT, NULL };
-    const int r = ask_systemd(stop, NULL, err);
+    const int r = delegation_systemctl(stop, NULL, err);
 
     if (r < 0)
         return r;

@@ -98,7 +98,7 @@ static bool runs_wasm(const struct config *config)
 static void log_image_warning(const char *message)
 {
     if (log_is_news(clock_boot_ms(), "images %s", message))
-        log_warn("images", "a source of images has a problem", "problem=" LOG_Q, LOG_QUOTE(message));
+        log_warn("images", "an image source reported a problem", "problem=" LOG_Q, LOG_QUOTE(message));
 }
 
 int host_open_images(struct loop *loop, const struct config *config, bool read_only, struct rt_images **ret,
@@ -200,7 +200,7 @@ static void on_memory_alarm_set(void *user, const struct err *err)
     struct memory_alarm *a = user;
 
     if (err)
-        log_info("agent", "the kernel does not report when pods run out of memory; looking regularly", "error=" LOG_Q,
+        log_info("agent", "the kernel does not report when pods run out of memory; polling instead", "error=" LOG_Q,
                  LOG_QUOTE(err->msg));
     else
         a->fn(a->user, a->fd);
@@ -291,7 +291,7 @@ static int find_image(void *user, const char *image_id, struct arena *arena, str
     void *run = NULL;
 
     if (!d)
-        return err_set(err, -ENOENT, "image %s is not here", image_id);
+        return err_set(err, -ENOENT, "image %s is not on this node", image_id);
     (void)json_copy(&rt_image_run_type, &d->run, 0, arena, &run);
     *ret = (struct rt_oci_image){ .lowerdirs = rt_strings_copy(arena, &d->lower_dirs), .run = run };
     return arena_failed(arena) ? err_set(err, -E2BIG, "image %s: its configuration is too large", image_id) : 0;
@@ -590,7 +590,7 @@ static int remove_cgroup_prefix(const struct host *h, struct err *err)
     if (!h->cgroup_prefix)
         return 0;
     if (h->delegated)
-        return delegation_give_back(err);
+        return delegation_release(err);
     if (rt_cgroups_open(&config, &all, err) < 0)
         return err->code;
     AUTO(free) char *around = xstrndup(h->cgroup_prefix, (size_t)(strrchr(h->cgroup_prefix, '/') - h->cgroup_prefix));

@@ -82,7 +82,7 @@ static int host_place_parse(void *user, const char *text, size_t text_len, struc
 
     if (!space || str_to_i64(space + 1, 1, INT32_MAX, &ret->pid) < 0 || !str_empty(lines[len - 1]) ||
         strlen(text) != text_len || config_parse(&ret->config, (int)len - 1, lines, NULL, NULL) < 0)
-        return err_set(err, -EINVAL, "it does not hold a process and its flags");
+        return err_set(err, -EINVAL, "the file does not contain a process ID and flags");
     ret->config.guest = str_has_prefix(lines[0], "play ");
     return 0;
 }

@@ -15,11 +15,11 @@
 
 #define USER "kubelet"
 
-enum { ASK_DEADLINE_MS = 10000, GUEST_PODS = 128, PARTS = 256 };
+enum { GETSUBIDS_TIMEOUT_MS = 10000, GUEST_PODS = 128, SUBRANGES = 256 };
 
 /* ---- parsing ---- */
 
-/* "0: kubelet 65536 7208960", or "kubelet:65536:7208960". */
+/* Parses "0: kubelet 65536 7208960", or "kubelet:65536:7208960". */
 static int users_parse_line(const char *text, struct rt_ids *ret, struct err *err)
 {
     AUTO(free) char *line = xstrndup(text, strcspn(text, "\n"));
@@ -42,53 +42,53 @@ static int users_parse_line(const char *text, struct rt_ids *ret, struct err *er
 
 static int users_check(const struct rt_ids *ids, const struct config *c, struct err *err)
 {
-    const uint32_t a_pod = (uint32_t)c->ids_per_pod;
+    const uint32_t per_pod = (uint32_t)c->ids_per_pod;
 
-    if (ids->first % a_pod)
-        return err_set(err, -EINVAL, USER " user assigned ID %u is not a multiple of %u", ids->first, a_pod);
-    if (ids->first < a_pod)
-        return err_set(err, -EINVAL, USER " user assigned ID %u must be greater or equal to %u", ids->first, a_pod);
-    if (ids->len % a_pod)
-        return err_set(err, -EINVAL, USER " user assigned IDs length %u is not a multiple of %u", ids->len, a_pod);
-    if (ids->len / a_pod < c->max_pods)
+    if (ids->first % per_pod)
+        return err_set(err, -EINVAL, USER " user assigned ID %u is not a multiple of %u", ids->first, per_pod);
+    if (ids->first < per_pod)
+        return err_set(err, -EINVAL, USER " user assigned ID %u must be greater or equal to %u", ids->first, per_pod);
+    if (ids->len % per_pod)
+        return err_set(err, -EINVAL, USER " user assigned IDs length %u is not a multiple of %u", ids->len, per_pod);
+    if (ids->len / per_pod < c->max_pods)
         return err_set(err, -EINVAL, USER " user assigned IDs are not enough to support %lld pods",
                        (long long)c->max_pods);
     return 0;
 }
 
-static struct rt_ids part_of_guest(struct rt_ids all, const struct config *c)
+static struct rt_ids guest_id_range(struct rt_ids all, const struct config *c)
 {
     const uint32_t part = (uint32_t)c->ids_per_pod * GUEST_PODS;
     const uint64_t hash = str_hash(c->run_dir, strlen(c->run_dir));
 
-    if (all.len / c->ids_per_pod < GUEST_PODS * PARTS)
-        return all; /* the administrator has set few ids apart */
-    return (struct rt_ids){ all.first + part * (1 + (uint32_t)(hash % (PARTS - 1))), part };
+    if (all.len / c->ids_per_pod < GUEST_PODS * SUBRANGES)
+        return all; /* The configured range is too small to divide. */
+    return (struct rt_ids){ all.first + part * (1 + (uint32_t)(hash % (SUBRANGES - 1))), part };
 }
 
 int host_users_parse(const char *uids, const char *gids, const struct config *c, struct rt_ids *ret, struct err *err)
 {
-    const uint32_t a_pod = (uint32_t)c->ids_per_pod;
+    const uint32_t per_pod = (uint32_t)c->ids_per_pod;
 
-    *ret = (struct rt_ids){ a_pod, UINT32_MAX - a_pod + 1 };
+    *ret = (struct rt_ids){ per_pod, UINT32_MAX - per_pod + 1 };
     if (!str_eq(uids, gids))
         return err_set(err, -EINVAL, "mismatched subuids and subgids for user \"" USER "\"");
     if (!str_empty(uids) && (users_parse_line(uids, ret, err) < 0 || users_check(ret, c, err) < 0))
         return err->code;
     if (c->guest)
-        *ret = part_of_guest(*ret, c);
+        *ret = guest_id_range(*ret, c);
     return 0;
 }
 
 /* ---- getsubids, or the files ---- */
 
-/* -ENOENT: there is no such program. Else its output: empty when no ids are set apart. */
-static int users_ask(bool groups, struct buf *ret)
+/* Returns the output of getsubids, which is empty if no IDs are assigned, or -ENOENT if the program is missing. */
+static int run_getsubids(bool groups, struct buf *ret)
 {
     const char *const argv[] = { "getsubids", groups ? "-g" : USER, groups ? USER : NULL, NULL };
     const struct proc_spec spec = { .path = argv[0], .argv = argv };
     struct proc_exit exit;
-    int r = proc_run(&spec, ASK_DEADLINE_MS, ret, NULL, &exit, NULL);
+    int r = proc_run(&spec, GETSUBIDS_TIMEOUT_MS, ret, NULL, &exit, NULL);
 
     if (r == 0 && exit.code != 0)
         buf_clear(ret);
@@ -113,14 +113,14 @@ int host_users(const struct config *c, struct rt_ids *ret, struct err *err)
 {
     AUTO(buf_done) struct buf uids = BUF_INIT(64 * KIB);
     AUTO(buf_done) struct buf gids = BUF_INIT(64 * KIB);
-    int r = users_ask(false, &uids);
+    int r = run_getsubids(false, &uids);
 
     if (r == -ENOENT) {
         r = read_lines("/etc/subuid", &uids);
         if (r == 0)
             r = read_lines("/etc/subgid", &gids);
     } else if (r == 0) {
-        r = users_ask(true, &gids);
+        r = run_getsubids(true, &gids);
     }
     if (r < 0) /* The default range could overlap the ids of other users. */
         return err_errno(err, -r, "read the subordinate ids of the user " USER);

@@ -46,10 +46,10 @@ struct neighbour_search {
     struct neighbours *found;
 };
 
-static int neighbours_add(void *user, const struct host_place *place)
+static int neighbours_add(void *user, const struct host_place *instance)
 {
     const struct neighbour_search *search = user;
-    const struct config *other = &place->config;
+    const struct config *other = &instance->config;
     struct neighbours *found = search->found;
     AUTO(free) char *records = host_records_dir(other);
 
@@ -58,7 +58,7 @@ static int neighbours_add(void *user, const struct host_place *place)
     strv_push(&found->run_dirs, other->run_dir);
     strv_push(&found->record_dirs, records);
     found->uses_cni |= str_eq(other->network_mode, "cni");
-    found->is_hidden |= place->alive && path_presence(other->run_dir, NULL) != PATH_PRESENT;
+    found->is_hidden |= instance->alive && path_presence(other->run_dir, NULL) != PATH_PRESENT;
     return 0;
 }
 

@@ -1,4 +1,5 @@
-# A ServiceAccount that may read the metrics of all nodes: for a Prometheus that finds nodes by itself (kubernetes_sd_configs).
+# This ServiceAccount may read the metrics of all nodes. It is for a Prometheus that discovers nodes with
+# kubernetes_sd_configs.
 #   kubectl create token -n kube-system oarsman-monitoring
 apiVersion: v1
 kind: ServiceAccount

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-# A node of kind that runs on oarsman instead of the kubelet and containerd. Both packages lie beside this file.
+# This kind node image runs oarsman instead of the kubelet and containerd. Both packages must be next to this file.
 ARG NODE=kindest/node:v1.37.2
 
-# The cluster's own images, out of containerd's store.
+# Export the cluster's system images from containerd's store.
 FROM $NODE AS images
 RUN containerd >/containerd.log 2>&1 & \
     until ctr version >/dev/null 2>&1; do kill -0 $! || { cat /containerd.log; exit 1; }; sleep 0.1; done; \

@@ -1,5 +1,5 @@
-# Has the Prometheus Operator scrape the kubelet API of all nodes, oarsman's and others, for clusters without kube-prometheus, which
-# brings the same. The operator maintains the Service with --kubelet-service=kube-system/kubelet.
+# This ServiceMonitor scrapes the kubelet API of all nodes, with or without oarsman. kube-prometheus already includes an
+# equivalent. The Prometheus Operator maintains the Service with --kubelet-service=kube-system/kubelet.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
@@ -7,7 +7,7 @@ metadata:
   namespace: kube-system
   labels: {app.kubernetes.io/name: kubelet}
 spec:
-  jobLabel: k8s-app # dashboards and alerts ask for job="kubelet"
+  jobLabel: k8s-app # Dashboards and alerts select job="kubelet".
   selector: {matchLabels: {k8s-app: kubelet}}
   endpoints:
   - &page
@@ -17,7 +17,7 @@ spec:
     interval: 30s
     honorLabels: true
     bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
-    tlsConfig: {insecureSkipVerify: true} # nodes may have certificates that they have signed themselves
+    tlsConfig: {insecureSkipVerify: true} # Nodes may have self-signed certificates.
     relabelings: [{sourceLabels: [__metrics_path__], targetLabel: metrics_path}]
   - {<<: *page, path: /metrics/cadvisor, honorTimestamps: false}
   - {<<: *page, path: /metrics/probes}

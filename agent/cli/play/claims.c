@@ -22,7 +22,7 @@ void claims_done(struct claims *c)
     for (size_t i = 0; i < c->len; i++)
         k8s_object_unref(c->volumes[i]);
     free(c->volumes);
-    strv_free(c->folders);
+    strv_free(c->directories);
     strv_free(c->notes);
     *c = (struct claims){ .volumes = NULL };
 }
@@ -126,7 +126,7 @@ static int bind_claim(struct claims *c, const struct manifest *m, const char *di
     if (best && (best->spec.local || best->spec.host_path))
         pv = *best;
     else
-        strv_push(&c->folders, folder);
+        strv_push(&c->directories, folder);
     if (best && pv.spec.local == &local)
         strv_pushf(&c->notes, "%s: uses a local directory: PersistentVolume \"%s\" is neither hostPath nor local", name,
                    best->metadata.name);
@@ -156,9 +156,9 @@ int claims_bind(struct claims *c, const struct manifest *m, const char *dir, str
 /* ---- folders ---- */
 
 /* Any user can write, as with the storage classes for single machines. */
-int claims_make(const struct claims *c, struct err *err)
+int claims_create(const struct claims *c, struct err *err)
 {
-    for (char **folder = c->folders; folder && *folder; folder++)
+    for (char **folder = c->directories; folder && *folder; folder++)
         if (path_mkdirs(*folder, 0755, err) < 0 || chmod(*folder, 0777) < 0)
             return err->code ? err->code : err_errno(err, errno, "chmod %s", *folder);
     return 0;
@@ -168,7 +168,7 @@ void claims_remove(const struct claims *c)
 {
     struct err err = ERR_INIT;
 
-    for (char **folder = c->folders; folder && *folder; folder++)
+    for (char **folder = c->directories; folder && *folder; folder++)
         if (path_remove_tree(*folder, &err) < 0)
             terminal_note("%s", err.msg);
 }

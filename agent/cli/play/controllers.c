@@ -24,7 +24,7 @@
 #include "sources/workload.h"
 #include "terminal.h"
 
-/* ---- which objects are played ---- */
+/* ---- selecting the objects to run ---- */
 
 static bool has_workload(const struct manifest *m, const struct k8s_owner_reference *owner, const char *namespace_)
 {
@@ -37,9 +37,9 @@ static bool has_workload(const struct manifest *m, const struct k8s_owner_refere
     return false;
 }
 
-/* Notes why an object is left out: another object creates it (`kubectl get all` lists a Deployment, its ReplicaSet and
- * their pods), or it is a Helm hook for another moment than the installation. */
-static bool is_played(struct play_pods *p, const struct k8s_object *object)
+/* Returns false, and adds a notice, if the object is skipped: either its owner creates it (`kubectl get all` lists a
+ * Deployment, its ReplicaSet and their pods), or it is a Helm hook for a phase other than installation. */
+static bool should_play_object(struct play_pods *p, const struct k8s_object *object)
 {
     const struct k8s_object_meta *meta = k8s_object_metadata(object);
     const char *hooks = json_map_get(&meta->annotations, "helm.sh/hook");
@@ -55,7 +55,7 @@ static bool is_played(struct play_pods *p, const struct k8s_object *object)
         }
     }
     for (char **hook = all; *hook; hook++)
-        wanted = wanted || str_has_suffix(*hook, "-install"); /* blanks may stand before it */
+        wanted = wanted || str_has_suffix(*hook, "-install"); /* The name may have leading spaces. */
     if (!wanted)
         strv_pushf(&p->notes, "%s: skipped: it is a Helm hook for %s", meta->name, hooks);
     return wanted;
@@ -77,9 +77,9 @@ void play_pods_done(struct play_pods *p)
     *p = (struct play_pods){ .items = NULL };
 }
 
-/* ---- what a cluster would add to a pod ---- */
+/* ---- pod fields that a cluster would set ---- */
 
-static const char *make_uid(struct arena *arena)
+static const char *generate_pod_uid(struct arena *arena)
 {
     unsigned char b[16];
 
@@ -101,12 +101,12 @@ static bool has_config_map(const struct manifest *m, const char *namespace_, con
     return false;
 }
 
-/* Leaves out service accounts' tokens and the cluster's certificate: there is no API server to use them with. */
+/* Omits service account tokens and the cluster's CA certificate, because there is no API server to use them with. */
 static void adapt_volumes(struct play_pods *p, struct k8s_pod *pod, struct arena *arena)
 {
     static const struct k8s_empty_dir_volume_source empty_dir;
     struct k8s_volume *volumes = arena_copy(arena, pod->spec.volumes.items, pod->spec.volumes.len * sizeof(*volumes));
-    bool left_out = false;
+    bool omitted = false;
 
     for (size_t i = 0; volumes && i < pod->spec.volumes.len; i++) {
         struct k8s_volume *v = &volumes[i];
@@ -114,7 +114,7 @@ static void adapt_volumes(struct play_pods *p, struct k8s_pod *pod, struct arena
         struct k8s_volume_projection *sources =
             copy ? arena_copy(arena, copy->sources.items, copy->sources.len * sizeof(*sources)) : NULL;
         size_t len = 0;
-        if (v->ephemeral) /* deleted with its pod */
+        if (v->ephemeral) /* An ephemeral volume is deleted with its pod. */
             *v = (struct k8s_volume){ .name = v->name, .empty_dir = &empty_dir };
         if (!sources)
             continue;
@@ -122,7 +122,7 @@ static void adapt_volumes(struct play_pods *p, struct k8s_pod *pod, struct arena
             const struct k8s_config_map_projection *map = sources[k].config_map;
             if (sources[k].service_account_token || (map && str_eq(map->name, "kube-root-ca.crt") &&
                                                      !has_config_map(p->manifest, pod->metadata.namespace, map->name)))
-                left_out = true;
+                omitted = true;
             else
                 sources[len++] = sources[k];
         }
@@ -130,7 +130,7 @@ static void adapt_volumes(struct play_pods *p, struct k8s_pod *pod, struct arena
         copy->sources.len = len;
         v->projected = copy;
     }
-    if (left_out)
+    if (omitted)
         strv_pushf(&p->notes, "%s: has no service account token or ca.crt: there is no API server", pod->metadata.name);
     pod->spec.volumes.items = volumes;
 }
@@ -141,7 +141,7 @@ static void add_pod(struct play_pods *p, struct k8s_object *pod)
     p->items[p->len++] = k8s_object_ref(pod);
 }
 
-/* Replaces the pod, when all of them are known. */
+/* Replaces pod i with a copy that is bound to this node. Call it once all pods are known. */
 static int bind_pod(struct play_pods *p, size_t i, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
@@ -149,7 +149,7 @@ static int bind_pod(struct play_pods *p, size_t i, struct err *err)
     bool app_armor = false;
     struct k8s_object *bound;
 
-    pod.metadata.uid = make_uid(arena);
+    pod.metadata.uid = generate_pod_uid(arena);
     pod.metadata.generation = 1;
     pod.metadata.creation_timestamp = (struct k8s_time){ .has = true, .unix_ns = clock_wall_ns() };
     pod.spec.node_name = p->opts.node_name;
@@ -176,7 +176,7 @@ static int bind_pod(struct play_pods *p, size_t i, struct err *err)
 
 /* ---- workloads ---- */
 
-static bool is_taken(struct play_pods *p, const char *namespace_, const char *name)
+static bool is_pod_name_taken(struct play_pods *p, const char *namespace_, const char *name)
 {
     for (size_t i = 0; i < p->len; i++) {
         const struct k8s_object_meta *meta = k8s_object_metadata(p->items[i]);
@@ -186,21 +186,21 @@ static bool is_taken(struct play_pods *p, const char *namespace_, const char *na
     return false;
 }
 
-/* Pods are numbered; a single one that is not of a StatefulSet has its workload's name, unless another pod has it. */
-static char *pod_name(struct play_pods *p, const struct workload *w, int32_t number, int32_t of)
+/* Pod names are numbered. A single pod outside a StatefulSet gets its workload's name, unless that name is taken. */
+static char *pod_name(struct play_pods *p, const struct workload *w, int32_t number, int32_t replicas)
 {
-    if (!w->set && of == 1 && !is_taken(p, w->namespace_, w->name))
+    if (!w->set && replicas == 1 && !is_pod_name_taken(p, w->namespace_, w->name))
         return xstrdup(w->name);
     for (int32_t i = number;; i++) {
         char *name = xasprintf("%s-%d", w->name, i);
-        if (!is_taken(p, w->namespace_, name))
+        if (!is_pod_name_taken(p, w->namespace_, name))
             return name;
         free(name);
     }
 }
 
-/* Fields of a Job that are not honoured here. */
-static void note_job(struct play_pods *p, const struct workload *w)
+/* Adds a notice for each Job field that is not honoured. */
+static void warn_of_ignored_job_fields(struct play_pods *p, const struct workload *w)
 {
     const struct k8s_job_spec *job = w->job;
 
@@ -216,9 +216,9 @@ static int add_run(struct play_pods *p, struct play_job *job, struct err *err)
 {
     AUTO(k8s_object_unref) struct k8s_object *pod = NULL;
     int32_t index = job_next_index(job->runs, job->len);
-    bool alone = job->work.job->completions.has ? job->work.job->completions.value == 1
-                                                : !job->work.job->parallelism.has;
-    AUTO(free) char *name = pod_name(p, &job->work, (int32_t)job->len, alone ? 1 : 2);
+    bool is_single = job->work.job->completions.has ? job->work.job->completions.value == 1
+                                                    : !job->work.job->parallelism.has;
+    AUTO(free) char *name = pod_name(p, &job->work, (int32_t)job->len, is_single ? 1 : 2);
 
     if (workload_pod(&job->work, name, index, &pod, err) < 0)
         return err->code;
@@ -235,7 +235,7 @@ static int add_job(struct play_pods *p, const struct workload *w, struct err *er
     struct play_job *job;
     int32_t start;
 
-    note_job(p, w);
+    warn_of_ignored_job_fields(p, w);
     p->jobs = xrealloc(p->jobs, (p->jobs_len + 1) * sizeof(*p->jobs));
     job = &p->jobs[p->jobs_len++];
     *job = (struct play_job){ .work = *w };
@@ -248,17 +248,17 @@ static int add_job(struct play_pods *p, const struct workload *w, struct err *er
 
 static int add_workload(struct play_pods *p, const struct workload *w, struct err *err)
 {
-    int32_t of = p->opts.replicas ? (int32_t)p->opts.replicas : 1;
+    int32_t replicas = p->opts.replicas ? (int32_t)p->opts.replicas : 1;
     int32_t first = w->set && w->set->ordinals ? w->set->ordinals->start : 0;
 
     if (w->replicas == 0 && !p->opts.replicas) {
         strv_pushf(&p->notes, "%s: skipped: replicas is 0 (--replicas starts some)", w->name);
         return 0;
     }
-    if (w->replicas > of && !p->opts.replicas)
-        strv_pushf(&p->notes, "%s: %d of %d replicas (--replicas starts more)", w->name, of, w->replicas);
-    for (int32_t i = 0; i < of; i++) {
-        AUTO(free) char *name = pod_name(p, w, first + i, of);
+    if (w->replicas > replicas && !p->opts.replicas)
+        strv_pushf(&p->notes, "%s: %d of %d replicas (--replicas starts more)", w->name, replicas, w->replicas);
+    for (int32_t i = 0; i < replicas; i++) {
+        AUTO(free) char *name = pod_name(p, w, first + i, replicas);
         AUTO(k8s_object_unref) struct k8s_object *pod = NULL;
         if (workload_pod(w, name, first + i, &pod, err) < 0)
             return err->code;
@@ -283,10 +283,10 @@ int play_pods_make(struct play_pods *p, const struct manifest *m, const struct p
     p->manifest = m;
     p->opts = *opts;
     for (size_t i = 0; i < m->len; i++)
-        if (k8s_object_type(m->objects[i]) == &k8s_pod_type && is_played(p, m->objects[i]))
+        if (k8s_object_type(m->objects[i]) == &k8s_pod_type && should_play_object(p, m->objects[i]))
             add_pod(p, m->objects[i]);
     for (size_t i = 0; i < m->len; i++)
-        if (workload_of_object(m->objects[i], &workload) && is_played(p, m->objects[i]) &&
+        if (workload_of_object(m->objects[i], &workload) && should_play_object(p, m->objects[i]) &&
             (workload.job ? add_job : add_workload)(p, &workload, err) < 0)
             return err->code;
     services_init(&p->services, m, p->items, p->len);
@@ -298,7 +298,7 @@ int play_pods_make(struct play_pods *p, const struct manifest *m, const struct p
     return p->len ? 0 : err_set(err, -EINVAL, "these files contain no pod and no workload that creates one");
 }
 
-/* ---- Jobs while their pods run ---- */
+/* ---- the Job controller ---- */
 
 static void end_job(const struct play_pods *p, struct play_job *job, struct pods *pods, enum job_state state)
 {

@@ -16,9 +16,9 @@
 #include "pod/pods.h"
 #include "terminal.h"
 
-enum { PATIENCE = 3 /* tries */ };
+enum { FAILURE_THRESHOLD = 3 };
 
-static char mark; /* a value for sets */
+static char mark; /* Maps that serve as sets use its address as their value. */
 
 void reporter_done(struct reporter *r)
 {
@@ -27,26 +27,27 @@ void reporter_done(struct reporter *r)
     free(r->failure);
 }
 
-static bool is_first(struct reporter *r, const char *what)
+static bool is_first_report(struct reporter *r, const char *key)
 {
-    return !map_put(&r->reported, what, &mark);
+    return !map_put(&r->reported, key, &mark);
 }
 
-/* Counts in the addresses of an array: the map keeps pointers. */
-static bool is_patience_over(struct reporter *r, const struct k8s_pod *pod, const char *reason)
+/* Counts a failure, and returns whether the threshold is reached. The map stores pointers, so the count is encoded
+ * as an address in an array. */
+static bool reporter_count_failure(struct reporter *r, const struct k8s_pod *pod, const char *reason)
 {
-    static char counts[PATIENCE + 1];
+    static char counts[FAILURE_THRESHOLD + 1];
     AUTO(free) char *key = xasprintf("%s %s", pod->metadata.uid, reason);
     char *before = map_get(&r->tries, key);
-    char *now = before ? before + (before < counts + PATIENCE) : counts + 1;
+    char *now = before ? before + (before < counts + FAILURE_THRESHOLD) : counts + 1;
 
     (void)map_put(&r->tries, key, now);
-    return now == counts + PATIENCE;
+    return now == counts + FAILURE_THRESHOLD;
 }
 
 /* ---- events ---- */
 
-/* All is well, or the container's state will be reported with more details. */
+/* Returns true for routine events, and for those that the container's state reports in more detail. */
 static bool is_noise(const struct pod_event *e)
 {
     switch (e->word) {
@@ -71,93 +72,93 @@ bool report_event(struct reporter *r, const struct k8s_pod *pod, const struct po
     char *line = xasprintf("%s%s%s: %s: %s", pod->metadata.name, e->container ? "/" : "", str_or(e->container, ""),
                            word_reason(e->word), message);
 
-    /* Programs need a moment before they answer. */
-    if (is_noise(e) || (e->word == WORD_PROBE_FAILED && !is_patience_over(r, pod, str_or(e->container, ""))))
+    /* Probes often fail while a program is starting. */
+    if (is_noise(e) || (e->word == WORD_PROBE_FAILED && !reporter_count_failure(r, pod, str_or(e->container, ""))))
         return false;
     if (word_text(e->word)->warning) {
         free(r->failure);
         r->failure = xstrdup(message);
     }
-    if (is_first(r, line))
+    if (is_first_report(r, line))
         terminal_note("%s", line);
     return (e->word == WORD_MOUNT_FAILED || e->word == WORD_SANDBOX_FAILED) &&
-           is_patience_over(r, pod, word_reason(e->word));
+           reporter_count_failure(r, pod, word_reason(e->word));
 }
 
 /* ---- containers ---- */
 
-static void report_end(const struct reporter *r, const struct k8s_pod *pod, const char *container,
-                       const struct k8s_container_state_terminated *end, bool again)
+static void report_container_exit(const struct reporter *r, const struct k8s_pod *pod, const char *container,
+                                  const struct k8s_container_state_terminated *end, bool restarts)
 {
     bool known = str_empty(end->message) || (r->failure && strstr(r->failure, end->message));
     int len = known ? 0 : (int)strcspn(end->message, "\n");
 
     terminal_note("%s/%s: exited with %d%s%s%s%s%.*s%s", pod->metadata.name, container, end->exit_code,
                   str_empty(end->reason) ? "" : " (", str_or(end->reason, ""), str_empty(end->reason) ? "" : ")",
-                  len ? ": " : "", len, str_or(end->message, ""), again ? "; restarting" : "");
+                  len ? ": " : "", len, str_or(end->message, ""), restarts ? "; restarting" : "");
 }
 
-static const struct k8s_container_state_terminated *last_end(const struct k8s_container_status *c)
+static const struct k8s_container_state_terminated *container_last_termination(const struct k8s_container_status *c)
 {
     return c->state.terminated ? c->state.terminated : c->last_state.terminated;
 }
 
 bool report_container(struct reporter *r, const struct k8s_pod *pod, const struct k8s_container_status *c)
 {
-    /* These pass by themselves. */
-    const char *const passing[] = { word_reason(WORD_CONTAINER_CREATING), word_reason(WORD_POD_INITIALIZING),
-                                    word_reason(WORD_CRASH_LOOP), word_reason(WORD_RUN_ERROR) };
+    /* These reasons are transient. */
+    const char *const transient[] = { word_reason(WORD_CONTAINER_CREATING), word_reason(WORD_POD_INITIALIZING),
+                                      word_reason(WORD_CRASH_LOOP), word_reason(WORD_RUN_ERROR) };
     const struct k8s_container_state_waiting *waiting = c->state.waiting;
-    const struct k8s_container_state_terminated *end = last_end(c);
+    const struct k8s_container_state_terminated *end = container_last_termination(c);
     const char *policy = str_or(pod->spec.restart_policy, "Always");
     AUTO(free)
     char *run = xasprintf("%s %s %s %d", pod->metadata.uid, c->name, end ? str_or(end->container_id, "") : "",
                           end ? end->exit_code : 0);
     AUTO(free) char *hint = xasprintf("%s always", pod->metadata.uid);
 
-    if (end && is_first(r, run)) {
+    if (end && is_first_report(r, run)) {
         if (end->exit_code)
-            report_end(r, pod, c->name, end, !str_eq(policy, "Never"));
-        else if (str_eq(policy, "Always") && is_first(r, hint))
+            report_container_exit(r, pod, c->name, end, !str_eq(policy, "Never"));
+        else if (str_eq(policy, "Always") && is_first_report(r, hint))
             terminal_note("%s/%s: exited with 0; restartPolicy is Always (the default), so it is restarted. "
                           "`restartPolicy: Never` runs it once",
                           pod->metadata.name, c->name);
     }
     if (end && str_eq(end->reason, "StartError") && c->restart_count > 0)
-        return true; /* a program that cannot be started the second time either */
+        return true; /* The program failed to start after a restart too. */
     if (!waiting || str_empty(waiting->reason))
         return false;
-    for (size_t i = 0; i < ARRAY_LEN(passing); i++)
-        if (str_eq(waiting->reason, passing[i]))
+    for (size_t i = 0; i < ARRAY_LEN(transient); i++)
+        if (str_eq(waiting->reason, transient[i]))
             return false;
     AUTO(free)
     char *line = xasprintf("%s/%s: %s: %s", pod->metadata.name, c->name, waiting->reason, str_or(waiting->message, ""));
     bool pull = str_eq(waiting->reason, word_reason(WORD_ERR_IMAGE_PULL)) ||
                 str_eq(waiting->reason, word_reason(WORD_PULL_BACKOFF));
-    if (!(pull && r->failure) && is_first(r, line))
+    if (!(pull && r->failure) && is_first_report(r, line))
         terminal_note("%s", line);
     return true;
 }
 
 void report_address(struct reporter *r, const struct k8s_pod *pod, const char *address)
 {
-    AUTO(buf_done) struct buf places = BUF_TEXT;
+    AUTO(buf_done) struct buf endpoints = BUF_TEXT;
     AUTO(free) char *key = xasprintf("%s address", pod->metadata.uid);
 
-    if (str_empty(address) || !is_first(r, key))
+    if (str_empty(address) || !is_first_report(r, key))
         return;
     for (size_t i = 0; i < pod->spec.containers.len; i++) {
         const struct k8s_container *c = &pod->spec.containers.items[i];
         for (size_t k = 0; k < c->ports.len; k++) {
             const struct k8s_container_port *p = &c->ports.items[k];
-            buf_printf(&places, "%s%s:%d%s%s", places.len ? ", " : "", address, p->container_port,
+            buf_printf(&endpoints, "%s%s:%d%s%s", endpoints.len ? ", " : "", address, p->container_port,
                        str_eq(p->protocol, "TCP") ? "" : "/", str_eq(p->protocol, "TCP") ? "" : p->protocol);
             if (p->host_port && !pod->spec.host_network)
-                buf_printf(&places, " (port %d of this machine)", p->host_port);
+                buf_printf(&endpoints, " (port %d of this machine)", p->host_port);
         }
     }
-    if (places.len)
-        terminal_note("%s is at %s", pod->metadata.name, buf_str(&places));
+    if (endpoints.len)
+        terminal_note("%s is at %s", pod->metadata.name, buf_str(&endpoints));
 }
 
 int pod_exit_code(const struct k8s_pod_status *status, int refused)
@@ -171,7 +172,7 @@ int pod_exit_code(const struct k8s_pod_status *status, int refused)
             i < status->container_statuses.len
                 ? &status->container_statuses.items[i]
                 : &status->init_container_statuses.items[i - status->container_statuses.len];
-        const struct k8s_container_state_terminated *end = last_end(c);
+        const struct k8s_container_state_terminated *end = container_last_termination(c);
         if (end && end->exit_code > worst)
             worst = end->exit_code;
     }
@@ -180,17 +181,17 @@ int pod_exit_code(const struct k8s_pod_status *status, int refused)
 
 /* ---- logs ---- */
 
-enum { SHOWN_BYTES = 64 * 1024, PREFIX_WIDTH = 16, COLORS = 6, FIRST_COLOR = 31 };
+enum { LOG_CHUNK_BYTES = 64 * 1024, PREFIX_WIDTH = 16, COLORS = 6, FIRST_COLOR = 31 };
 
 struct follower {
     struct list node;
-    struct followers *of;
-    char *id; /* the runtime's, of this run */
+    struct followers *owner;
+    char *id; /* the runtime's container ID for this run */
     char *namespace_, *pod, *container;
     bool ended;
     char *prefix; /* "hello/web", before every line */
     unsigned color;
-    bool in_line; /* the last output has not ended its line */
+    bool in_line; /* The last output did not end with a newline. */
     struct log_stream *stream;
 };
 
@@ -236,12 +237,12 @@ static void follower_on_change(void *user)
         return;
     do {
         buf_clear(&text);
-        r = log_stream_read(f->stream, &text, SHOWN_BYTES, NULL);
+        r = log_stream_read(f->stream, &text, LOG_CHUNK_BYTES, NULL);
         follower_print(f, buf_str(&text), text.len);
     } while (r == 0);
     if (r == LOG_STREAM_END || r < 0 || ferror(stdout)) {
         f->ended = true;
-        f->of->on_end(f->of->user);
+        f->owner->on_end(f->owner->user);
     }
 }
 
@@ -250,35 +251,35 @@ static bool is_running(void *user)
     const struct follower *f = user;
     struct pod_log log;
 
-    return pods_log(f->of->pods, f->namespace_, f->pod, f->container, false, &log) && log.running &&
+    return pods_log(f->owner->pods, f->namespace_, f->pod, f->container, false, &log) && log.running &&
            str_eq(log.container_id, f->id);
 }
 
-/* NULL: the log cannot be opened (yet). */
-static struct follower *follower_new(struct followers *of, const struct k8s_pod *pod, const char *container,
+/* Returns NULL if the log cannot be opened, possibly because it does not exist yet. */
+static struct follower *follower_new(struct followers *owner, const struct k8s_pod *pod, const char *container,
                                      const char *id)
 {
     struct log_options options;
     struct pod_log log;
 
-    if (!pods_log(of->pods, pod->metadata.namespace, pod->metadata.name, container, false, &log) ||
+    if (!pods_log(owner->pods, pod->metadata.namespace, pod->metadata.name, container, false, &log) ||
         !str_eq(log.container_id, id))
         return NULL;
     struct follower *f = NEW(struct follower);
-    *f = (struct follower){ .of = of,
+    *f = (struct follower){ .owner = owner,
                             .id = xstrdup(id),
                             .namespace_ = xstrdup(pod->metadata.namespace),
                             .pod = xstrdup(pod->metadata.name),
                             .container = xstrdup(container),
                             .prefix = xasprintf("%s/%s", pod->metadata.name, container),
-                            .color = FIRST_COLOR + of->started % COLORS };
+                            .color = FIRST_COLOR + owner->started % COLORS };
     log_options_init(&options);
     options.follow = true;
     const struct log_stream_events events = { .on_change = follower_on_change, .is_running = is_running, .user = f };
-    if (log_stream_open(of->loop, log.path, &options, &events, &f->stream, NULL) < 0)
+    if (log_stream_open(owner->loop, log.path, &options, &events, &f->stream, NULL) < 0)
         return follower_free(f);
-    of->started++;
-    list_push_back(&of->all, &f->node);
+    owner->started++;
+    list_push_back(&owner->all, &f->node);
     return f;
 }
 
@@ -298,12 +299,12 @@ void followers_done(struct followers *f)
 void followers_wake(struct followers *f, const struct k8s_pod *pod, const struct k8s_container_status *c)
 {
     const char *separator = c->container_id ? strstr(c->container_id, "://") : NULL;
-    struct follower *one, *found = NULL;
+    struct follower *follower, *found = NULL;
 
     if (!separator)
         return;
-    list_each(one, &f->all, struct follower, node)
-        found = str_eq(one->id, separator + 3) ? one : found;
+    list_each(follower, &f->all, struct follower, node)
+        found = str_eq(follower->id, separator + 3) ? follower : found;
     if (!found)
         found = follower_new(f, pod, c->name, separator + 3);
     if (found && !found->ended)
@@ -312,10 +313,10 @@ void followers_wake(struct followers *f, const struct k8s_pod *pod, const struct
 
 bool followers_have_ended(const struct followers *f)
 {
-    struct follower *one;
+    struct follower *follower;
 
-    list_each(one, &f->all, struct follower, node) {
-        if (!one->ended)
+    list_each(follower, &f->all, struct follower, node) {
+        if (!follower->ended)
             return false;
     }
     return true;

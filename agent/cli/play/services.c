@@ -17,14 +17,14 @@
 #include "terminal.h"
 
 enum {
-    NAMES_MAX = 0xfffe, /* addresses in the block */
-    NAME_FORMS = 5,     /* "db", "db.shop", … */
-    STICKY_S = 10800,   /* Kubernetes' default */
+    NAMES_MAX = 0xfffe,         /* the number of virtual IPs */
+    NAME_FORMS = 5,             /* "db", "db.shop", … */
+    AFFINITY_TIMEOUT_S = 10800, /* the default session affinity timeout of Kubernetes */
     FIRST_NODE_PORT = 30000,
-    LAST_NODE_PORT = 32767 /* an API server's defaults */
+    LAST_NODE_PORT = 32767 /* The range is the API server's default. */
 };
 
-/* Is the service for a pod with this metadata? */
+/* Returns whether the Service selects a pod with this metadata. */
 static bool service_selects(const struct k8s_service *s, const struct k8s_object_meta *pod)
 {
     for (size_t i = 0; i < s->spec.selector.len; i++)
@@ -33,12 +33,12 @@ static bool service_selects(const struct k8s_service *s, const struct k8s_object
     return s->spec.selector.len && str_eq(pod->namespace, s->metadata.namespace);
 }
 
-static bool is_for_outside(const struct k8s_service *s)
+static bool service_needs_host_port(const struct k8s_service *s)
 {
     return str_eq(s->spec.type, "NodePort") || str_eq(s->spec.type, "LoadBalancer");
 }
 
-/* The port of the pod that a service's port leads to; 0: the pod has none of that name. */
+/* Resolves the targetPort of a Service port. Returns 0 if the pod has no port of that name. */
 static int target_port(const struct k8s_service_port *port, const struct k8s_pod *pod)
 {
     if (port->target_port.is_int)
@@ -74,8 +74,8 @@ static void services_add_name(struct play_services *s, const struct k8s_object_m
                    (unsigned)number & 0xff);
 }
 
-static void services_note(struct play_services *s, const struct k8s_service *service, struct k8s_object *const *pods,
-                          size_t len)
+static void services_add_notices(struct play_services *s, const struct k8s_service *service,
+                                 struct k8s_object *const *pods, size_t len)
 {
     const char *name = service->metadata.name;
     const struct json_map *selector = &service->spec.selector;
@@ -94,7 +94,7 @@ static void services_note(struct play_services *s, const struct k8s_service *ser
     if (service->spec.external_ips.len || !str_empty(service->spec.load_balancer_ip))
         strv_pushf(&s->notes, "%s: externalIPs and loadBalancerIP need a cluster", name);
     if (affinity && affinity->client_ip && affinity->client_ip->timeout_seconds.has &&
-        affinity->client_ip->timeout_seconds.value != STICKY_S)
+        affinity->client_ip->timeout_seconds.value != AFFINITY_TIMEOUT_S)
         strv_pushf(&s->notes, "%s: sessionAffinityConfig is ignored: a client stays with its pod", name);
 }
 
@@ -103,7 +103,7 @@ void services_init(struct play_services *s, const struct manifest *m, struct k8s
     for (size_t i = 0; i < m->len; i++) {
         const struct k8s_service *service = K8S_OBJECT_AS(m->objects[i], k8s_service);
         if (service)
-            services_note(s, service, pods, pods_len);
+            services_add_notices(s, service, pods, pods_len);
         if (service && !str_eq(service->spec.type, "ExternalName"))
             services_add_name(s, &service->metadata, service, NULL);
     }
@@ -125,9 +125,10 @@ void services_done(struct play_services *s)
     *s = (struct play_services){ .names = NULL };
 }
 
-/* "db", "db.shop", "db.shop.svc", "db.shop.svc.cluster.local"; the first only in the same namespace. */
-static void make_host_alias(const struct play_name *name, const char *namespace_, const char *domain,
-                            struct arena *arena, struct k8s_host_alias *ret)
+/* Builds the names "db", "db.shop", "db.shop.svc" and "db.shop.svc.cluster.local". The first applies only in the
+ * same namespace. */
+static void build_host_alias(const struct play_name *name, const char *namespace_, const char *domain,
+                             struct arena *arena, struct k8s_host_alias *ret)
 {
     const char **forms = (const char **)arena_alloc(arena, (NAME_FORMS + 1) * sizeof(*forms));
     const char *dot = str_empty(name->subdomain) ? "" : ".";
@@ -163,9 +164,9 @@ void services_add_hosts(const struct play_services *s, struct k8s_pod *pod, cons
         aliases[i] = pod->spec.host_aliases.items[i];
     for (size_t i = 0; i < s->len; i++) {
         const struct play_name *name = &s->names[i];
-        make_host_alias(name, pod->metadata.namespace, cluster_domain, arena, &aliases[len]);
+        build_host_alias(name, pod->metadata.namespace, cluster_domain, arena, &aliases[len]);
         if (!name->service && str_eq(name->name, pod->metadata.name) &&
-            str_eq(name->namespace_, pod->metadata.namespace)) { /* its own address, which has the first form already */
+            str_eq(name->namespace_, pod->metadata.namespace)) { /* The pod's own IP already has the first form. */
             aliases[len].ip = NULL;
             aliases[len].hostnames.items++;
             aliases[len].hostnames.len--;
@@ -176,7 +177,7 @@ void services_add_hosts(const struct play_services *s, struct k8s_pod *pod, cons
     pod->spec.host_aliases.len = len;
 }
 
-/* ---- ports of this machine ---- */
+/* ---- host ports ---- */
 
 static bool pod_has_host_port(const struct k8s_pod *pod, int port)
 {
@@ -192,7 +193,8 @@ static bool is_same_port(const struct k8s_container_port *a, const struct k8s_co
     return a->container_port == b->container_port && str_eq(a->protocol, b->protocol);
 }
 
-/* Adds it to the container that declares the port. As no container has to declare any, the first one is the default. */
+/* Adds the host port to the container that declares the port. Declaring ports is optional, so the default is the
+ * first container. */
 static void add_host_port(struct k8s_pod *pod, const struct k8s_container_port *port, struct arena *arena)
 {
     struct k8s_container *containers =
@@ -216,7 +218,7 @@ static void add_host_port(struct k8s_pod *pod, const struct k8s_container_port *
     pod->spec.containers.items = containers;
 }
 
-/* The first free port, if the Service names none. */
+/* Reserves the host port, or the first free node port if the Service specifies none. */
 static bool reserve_port(struct play_services *s, struct k8s_container_port *port)
 {
     if (port->host_port)
@@ -239,7 +241,7 @@ static void add_service_ports(struct play_services *s, const struct k8s_service 
             .protocol = str_or(p->protocol, "TCP"),
             .container_port = target_port(p, pod),
             .host_port = str_eq(service->spec.type, "LoadBalancer") ? p->port : p->node_port,
-            /* only a cluster can let in other ranges: here it is this machine alone */
+            /* Only a cluster can admit other source ranges, so the port is restricted to loopback. */
             .host_ip = service->spec.load_balancer_source_ranges.len ? "127.0.0.1" : NULL,
         };
         if (!port.container_port || (port.host_port && pod_has_host_port(pod, port.host_port)))
@@ -258,7 +260,7 @@ void services_add_ports(struct play_services *s, const struct manifest *m, struc
     for (size_t n = 0; n < m->len && !pod->spec.host_network; n++) {
         const struct k8s_service *service = K8S_OBJECT_AS(m->objects[n], k8s_service);
         size_t first = 0;
-        if (!service || !is_for_outside(service))
+        if (!service || !service_needs_host_port(service))
             continue;
         while (first < i && !service_selects(service, k8s_object_metadata(pods[first])))
             first++;
@@ -267,9 +269,9 @@ void services_add_ports(struct play_services *s, const struct manifest *m, struc
     }
 }
 
-/* ---- the kernel's rules ---- */
+/* ---- nftables rules ---- */
 
-struct endpoint { /* a pod as it is now */
+struct endpoint { /* a pod with its current status */
     const struct k8s_pod *pod;
     const struct k8s_pod_status *status;
 };
@@ -290,9 +292,10 @@ static bool endpoint_is_target(const struct endpoint *e, const struct play_name 
     return ready && service_selects(s, &e->pod->metadata);
 }
 
-/* port NULL: every port, unchanged. */
-static bool make_rule(const struct play_name *name, const struct k8s_service_port *port,
-                      const struct endpoint *endpoints, size_t len, struct arena *arena, struct rt_service *ret)
+/* If port is NULL, the rule forwards all ports unchanged. */
+static bool build_service_rule(const struct play_name *name, const struct k8s_service_port *port,
+                               const struct endpoint *endpoints, size_t len, struct arena *arena,
+                               struct rt_service *ret)
 {
     struct rt_service_target *targets = arena_alloc(arena, (len + 1) * sizeof(*targets));
     size_t n = 0;
@@ -308,21 +311,21 @@ static bool make_rule(const struct play_name *name, const struct k8s_service_por
                     : str_eq(port->protocol, "UDP")        ? RT_UDP
                                                            : RT_SCTP,
         .port = port ? port->port : 0,
-        .sticky_s = name->service && str_eq(name->service->spec.session_affinity, "ClientIP") ? STICKY_S : 0,
+        .sticky_s = name->service && str_eq(name->service->spec.session_affinity, "ClientIP") ? AFFINITY_TIMEOUT_S : 0,
         .targets = targets,
         .targets_len = n,
     };
     return targets != NULL;
 }
 
-/* The host port that one of the pods has for the service: services_add_ports() adds it as the last. 0: there is none,
- * or not for all addresses. */
+/* Returns the host port that one of the pods has for the Service, which services_add_ports() appended last. Returns
+ * 0 if there is none, or if it is not bound to all addresses. */
 static int service_host_port(const struct k8s_service *s, const struct k8s_service_port *port,
                              const struct endpoint *endpoints, size_t len)
 {
     int found = 0;
 
-    for (size_t i = 0; i < len && is_for_outside(s); i++)
+    for (size_t i = 0; i < len && service_needs_host_port(s); i++)
         for (size_t k = 0; service_selects(s, &endpoints[i].pod->metadata) && k < endpoints[i].pod->spec.containers.len;
              k++) {
             const struct k8s_container *c = &endpoints[i].pod->spec.containers.items[k];
@@ -356,7 +359,7 @@ void services_update(struct play_services *s)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     struct pod_view view;
-    size_t endpoints_len = 0, most = 0, len = 0;
+    size_t endpoints_len = 0, max_rules = 0, len = 0;
 
     if (!s->rules)
         return;
@@ -365,16 +368,16 @@ void services_update(struct play_services *s)
         if (view.pod && view.status)
             endpoints[endpoints_len++] = (struct endpoint){ view.pod, view.status };
     for (size_t i = 0; i < s->len; i++)
-        most += s->names[i].service ? 2 * s->names[i].service->spec.ports.len + 1 : 1;
-    struct rt_service *rules = endpoints ? arena_alloc(arena, (most + 1) * sizeof(*rules)) : NULL;
+        max_rules += s->names[i].service ? 2 * s->names[i].service->spec.ports.len + 1 : 1;
+    struct rt_service *rules = endpoints ? arena_alloc(arena, (max_rules + 1) * sizeof(*rules)) : NULL;
     for (size_t i = 0; rules && i < s->len; i++) {
         const struct play_name *name = &s->names[i];
-        /* A headless service is only a name, which leads to the pods themselves. */
-        bool whole = !name->service || str_eq(name->service->spec.cluster_ip, "None");
-        for (size_t k = 0; k < (whole ? 1 : name->service->spec.ports.len); k++) {
-            const struct k8s_service_port *port = whole ? NULL : &name->service->spec.ports.items[k];
+        /* A headless Service is only a name for its pods, so all ports are forwarded. */
+        bool all_ports = !name->service || str_eq(name->service->spec.cluster_ip, "None");
+        for (size_t k = 0; k < (all_ports ? 1 : name->service->spec.ports.len); k++) {
+            const struct k8s_service_port *port = all_ports ? NULL : &name->service->spec.ports.items[k];
             int host_port = port ? service_host_port(name->service, port, endpoints, endpoints_len) : 0;
-            if (!make_rule(name, port, endpoints, endpoints_len, arena, &rules[len++]))
+            if (!build_service_rule(name, port, endpoints, endpoints_len, arena, &rules[len++]))
                 return;
             if (host_port) {
                 rules[len] = rules[len - 1];

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * users.h - the node's user ids that its pods may have in user namespaces of their own: the subordinate ids of the user
- * "kubelet", else all but the lowest.
- */
+/* users.h - the range of host IDs for the user namespaces of pods. It consists of the subordinate IDs of the user
+ * "kubelet", or else of all IDs but the lowest. */
 #pragma once
 
 #include "config/config.h"
@@ -10,9 +8,10 @@
 
 struct err;
 
-/* A guest has a part of them, called after its run folder, and leaves the first to the node's agent. The error is
- * the kubelet's message. Blocks: start only. */
+/* Returns the range. A guest (a play process) gets a subrange that is chosen by a hash of its run directory, and
+ * leaves the first subrange to the node's agent. Validation errors have the kubelet's wording. This function blocks,
+ * so call it only at startup. */
 int host_users(const struct config *c, struct rt_ids *ret, struct err *err);
 
-/* uids, gids: what getsubids(1) prints, or lines of subuid(5); "" for none. Pure. */
+/* uids and gids are the output of getsubids(1) or lines of subuid(5), or "" if there are none. Pure. */
 int host_users_parse(const char *uids, const char *gids, const struct config *c, struct rt_ids *ret, struct err *err);
