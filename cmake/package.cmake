@@ -87,7 +87,7 @@ set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 
 set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_NAME oarsman)
 set(CPACK_COMPONENT_UNSPECIFIED_DESCRIPTION "Kubernetes node agent that runs pods as containers and WebAssembly")
-set(OARSMAN_DEPENDS "" CACHE STRING "what the package depends on; empty: found by its libraries, if they are this machine's")
+set(OARSMAN_DEPENDS "" CACHE STRING "package dependencies; if empty, a native build derives them from the libraries")
 if(OARSMAN_DEPENDS)
   set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_DEPENDS "${OARSMAN_DEPENDS}")
 elseif(NOT OARSMAN_SYSROOT) # A static release depends on nothing.
@@ -99,7 +99,7 @@ set(scripts ${PROJECT_SOURCE_DIR}/manifests/node/package)
 set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_CONTROL_EXTRA "${scripts}/postinst;${scripts}/prerm;${scripts}/postrm")
 
 set(CPACK_DEBIAN_KUBELET_PACKAGE_NAME oarsman-kubelet)
-set(CPACK_COMPONENT_KUBELET_DESCRIPTION "oarsman in the place of the kubelet, for kubeadm")
+set(CPACK_COMPONENT_KUBELET_DESCRIPTION "oarsman as a replacement for the kubelet, for kubeadm")
 set(CPACK_DEBIAN_KUBELET_PACKAGE_ARCHITECTURE all)
 set(CPACK_DEBIAN_KUBELET_PACKAGE_DEPENDS "oarsman, containernetworking-plugins | kubernetes-cni")
 # kubeadm's package asks for a kubelet of some version.

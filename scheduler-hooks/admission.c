@@ -50,7 +50,7 @@ int gate_review(const char *body, size_t len, bool open, struct buf *answer, str
     }
     json_write_end(&w);
     json_write_end(&w);
-    return buf_too_large(answer) ? err_set(err, -E2BIG, "the answer is too large") : 0;
+    return buf_too_large(answer) ? err_set(err, -E2BIG, "the response is too large") : 0;
 }
 
 #define PEM_END "-----END CERTIFICATE-----\n"

@@ -14,7 +14,7 @@
 #include "image/ref.h"
 #include "world.h"
 
-/* ---- strings that are kept as numbers ---- */
+/* ---- strings that are stored as hashes ---- */
 
 static int hash_decode(const struct json_token *t, struct arena *arena, void *dest, struct err *err)
 {
@@ -37,13 +37,13 @@ static int image_decode(const struct json_token *t, struct arena *arena, void *d
     memcpy(text, t->text, t->len);
     text[t->len] = '\0';
     if (rt_image_ref_parse(text, &ref, NULL) < 0)
-        return hash_decode(t, arena, dest, err); /* a file of the node, or nonsense: equal only to itself */
+        return hash_decode(t, arena, dest, err); /* A local file or an invalid reference is hashed unchanged. */
     rt_image_ref_text(&ref, whole);
     *(uint64_t *)dest = str_hash(whole, strlen(whole));
     return 0;
 }
 
-/* Read only: no table here is ever written. */
+/* These types have no encoder, because they are only read. */
 static const struct json_scalar hash_scalar = { .expected = "string", .decode = hash_decode };
 static const struct json_scalar image_scalar = { .expected = "string", .decode = image_decode };
 const struct json_type hook_hash_type = {
@@ -95,9 +95,10 @@ static int round_trip_read(const struct json_pair *pair, struct round_trip *ret,
     return 0;
 }
 
-static int config_take(const struct hook_settings *s, struct hook_config *ret, struct err *err)
+static int hook_config_from_settings(const struct hook_settings *s, struct hook_config *ret, struct err *err)
 {
-#define WEIGHT(F, name, usual, of_pod, of_node) ret->weight[HOOK_##name] = setting_or(&s->weights.name, usual);
+#define WEIGHT(F, name, default_weight, of_pod, of_node) \
+    ret->weight[HOOK_##name] = setting_or(&s->weights.name, default_weight);
     HOOKS(WEIGHT, )
     ret->bytes_per_second = setting_or(&s->bytes_per_second, 50e6);
     ret->compiled_per_second = setting_or(&s->compiled_per_second, 2e6);
@@ -111,7 +112,7 @@ static int config_take(const struct hook_settings *s, struct hook_config *ret, s
         return err_set(err, -EINVAL, "cheapBy: expected cost or energy");
     for (unsigned i = 0; i < HOOK_NR; i++)
         if (ret->weight[i] < 0)
-            return err_set(err, -EINVAL, "weights: none may be below 0");
+            return err_set(err, -EINVAL, "weights: must not be negative");
     ret->diverse_by = xstrdup(str_or(s->diverse_by, "node.oarsman.dev/engine"));
     ret->round_trips = xcalloc(s->round_trip_ms.len + 1, sizeof *ret->round_trips);
     for (; ret->round_trips_len < s->round_trip_ms.len; ret->round_trips_len++)
@@ -138,9 +139,9 @@ int hook_config_load(const char *path, struct hook_config *ret, struct err *err)
         if (r < 0)
             return r;
         if (unknown.len)
-            return err_set(err, -EINVAL, "%s: %s: there is no such field", path, unknown.items[0]);
+            return err_set(err, -EINVAL, "%s: %s: unknown field", path, unknown.items[0]);
     }
-    int r = config_take(&settings, ret, err);
+    int r = hook_config_from_settings(&settings, ret, err);
     if (r < 0)
         hook_config_done(ret);
     return r < 0 ? err_wrap(err, "%s", path) : 0;
@@ -157,7 +158,7 @@ void hook_config_done(struct hook_config *c)
 
 struct loading {
     struct arena *arena;
-    struct world *world; /* NULL: only the first pod is wanted */
+    struct world *world; /* If it is NULL, only the first pod is loaded. */
     objects_pod_fn on_pod;
     void *user;
     const struct hook_pod *pod; /* the first one */
@@ -173,7 +174,7 @@ static int object_decode(struct loading *l, const struct yaml_node *root, const 
     return json_decode(type, json.data, json.len, NULL, l->arena, *ret, err);
 }
 
-static int object_take(struct loading *l, const struct yaml_node *root, struct err *err)
+static int load_yaml_object(struct loading *l, const struct yaml_node *root, struct err *err)
 {
     const struct yaml_node *kind = yaml_get(root, "kind"), *items = yaml_get(root, "items");
     const struct yaml_node *job = yaml_get(yaml_get(root, "spec"), "jobTemplate"); /* of a CronJob */
@@ -182,7 +183,7 @@ static int object_take(struct loading *l, const struct yaml_node *root, struct e
     int r = 0;
     if (items) {
         for (const struct yaml_node *i = items->first; i && r == 0; i = i->next)
-            r = object_take(l, i, err);
+            r = load_yaml_object(l, i, err);
         return r;
     }
     if (l->world && kind && str_eq(kind->text, "Node")) {
@@ -204,7 +205,7 @@ static int object_take(struct loading *l, const struct yaml_node *root, struct e
     return r;
 }
 
-static int file_take(const char *path, struct loading *l, struct err *err)
+static int load_objects_file(const char *path, struct loading *l, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_K8S_LIST_BYTES);
     const struct yaml_node *root;
@@ -213,7 +214,7 @@ static int file_take(const char *path, struct loading *l, struct err *err)
         return r;
     AUTO(yaml_reader_free) struct yaml_reader *reader = yaml_reader_new(path, text.data, text.len);
     while ((r = yaml_next_tree(reader, &root, err)) == 0) {
-        r = object_take(l, root, err);
+        r = load_yaml_object(l, root, err);
         if (r < 0)
             return err_wrap(err, "%s:%zu", path, root->line);
     }
@@ -223,15 +224,16 @@ static int file_take(const char *path, struct loading *l, struct err *err)
 int objects_load(const char *path, struct arena *arena, struct world *world, objects_pod_fn on_pod, void *user,
                  struct err *err)
 {
-    return file_take(path, &(struct loading){ .arena = arena, .world = world, .on_pod = on_pod, .user = user }, err);
+    return load_objects_file(path, &(struct loading){ .arena = arena, .world = world, .on_pod = on_pod, .user = user },
+                             err);
 }
 
 int objects_load_pod(const char *path, struct arena *arena, const struct hook_pod **ret, struct err *err)
 {
     struct loading l = { .arena = arena };
-    int r = file_take(path, &l, err);
+    int r = load_objects_file(path, &l, err);
     if (r == 0 && !l.pod)
-        return err_set(err, -EINVAL, "%s: there is no pod in it", path);
+        return err_set(err, -EINVAL, "%s: the file contains no pod", path);
     *ret = l.pod;
     return r;
 }

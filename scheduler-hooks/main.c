@@ -41,7 +41,7 @@ static void line_print(const struct world *w, const struct hook_request *q, cons
             buf_puts(&why, "; ");
         (void)hooks[h]->score(&w->hooks, l->place, q, &why);
     }
-    printf("   %s\n", why.len ? buf_str(&why) : "no hook has an opinion");
+    printf("   %s\n", why.len ? buf_str(&why) : "no hook scored this node");
 }
 
 static void table_print(const struct world *w, const struct hook_pod *pod)
@@ -181,7 +181,7 @@ static int explain_run(const struct options *o, struct err *err)
     AUTO(arena_unref) struct arena *arena = arena_new(4 * GIB);
     const struct hook_pod *pod;
     if (!o->file || !o->objects == !o->kubeconfig)
-        return err_set(err, -EINVAL, "a file with the pod is needed, and one of --objects and --kubeconfig");
+        return err_set(err, -EINVAL, "a pod manifest and exactly one of --objects and --kubeconfig are required");
     int r = objects_load_pod(o->file, arena, &pod, err);
     if (r < 0)
         return r;
@@ -192,7 +192,7 @@ static int plan_run(const struct options *o, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(4 * GIB);
     if (!o->objects == !o->kubeconfig)
-        return err_set(err, -EINVAL, "one of --objects and --kubeconfig is needed");
+        return err_set(err, -EINVAL, "exactly one of --objects and --kubeconfig is required");
     return o->objects ? run_offline(o, NULL, arena, err) : run_in_cluster(o, NULL, err);
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* score.c - combines the hooks' scores; answers the scheduler with them, and plans by them. */
+/* score.c - combines the hooks' scores for scheduler requests and for the planner. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,16 +29,16 @@ static void score_scale(struct hook_scores *all, size_t len, unsigned hook)
 /* A node on which a hook abstains counts as average; if it abstains on all, its weight does not count. */
 static double score_add(struct hook_scores *all, size_t len, unsigned hook, double weight)
 {
-    double sum = 0, judged = 0;
+    double sum = 0, scored = 0;
     for (size_t i = 0; i < len; i++) {
         if (isnan(all[i].by_hook[hook]))
             continue;
         sum += all[i].by_hook[hook];
-        judged++;
+        scored++;
     }
-    for (size_t i = 0; judged > 0 && i < len; i++)
-        all[i].score += weight * (isnan(all[i].by_hook[hook]) ? sum / judged : all[i].by_hook[hook]);
-    return judged > 0 ? weight : 0;
+    for (size_t i = 0; scored > 0 && i < len; i++)
+        all[i].score += weight * (isnan(all[i].by_hook[hook]) ? sum / scored : all[i].by_hook[hook]);
+    return scored > 0 ? weight : 0;
 }
 
 void hooks_ask(const struct hook_world *w, const struct hook_pod *pod, struct hook_request *ret)
@@ -103,7 +103,7 @@ bool hook_number(const char *text, double *ret)
     F(objects, hook_hash, names, "NodeNames", JSON_REQUIRED)
 JSON_DEFINE(scheduler_request, SCHEDULER_REQUEST_FIELDS);
 
-int prioritize(struct world *w, const char *body, size_t len, int64_t now_ms, struct buf *answer,
+int prioritize(struct world *w, const char *body, size_t len, int64_t now_ms, struct buf *response,
                struct prioritize_stats *stats, struct err *err)
 {
     static const char *const ends[] = { "0}", "1}", "2}", "3}", "4}", "5}", "6}", "7}", "8}", "9}", "10}" };
@@ -117,7 +117,7 @@ int prioritize(struct world *w, const char *body, size_t len, int64_t now_ms, st
     AUTO(free) void *memory = xcalloc(q.names.len + 1, sizeof(void *));
     const struct place **places = memory;
     size_t known = 0;
-    world_assume_no_more(w, &q.pod); /* it is asked about again */
+    world_assume_no_more(w, &q.pod); /* The scheduler is retrying this pod. */
     for (size_t i = 0; i < q.names.len; i++)
         known += (places[known] = world_place(w, q.names.items[i].value)) != NULL;
     hooks_score(&w->hooks, &q.pod, places, known, scores);
@@ -136,19 +136,19 @@ int prioritize(struct world *w, const char *body, size_t len, int64_t now_ms, st
             likely = places[i];
         }
     }
-    buf_putc(answer, '[');
+    buf_putc(response, '[');
     for (size_t i = 0; i < known; i++) {
         if (lround(scores[i].score) == lowest)
             continue;
-        if (answer->len > 1)
-            buf_putc(answer, ',');
-        buf_puts(answer, places[i]->answer);
-        buf_puts(answer, ends[lround(scores[i].score) - lowest]);
+        if (response->len > 1)
+            buf_putc(response, ',');
+        buf_puts(response, places[i]->answer);
+        buf_puts(response, ends[lround(scores[i].score) - lowest]);
     }
-    buf_putc(answer, ']');
+    buf_putc(response, ']');
     if (likely)
         world_assume(w, &q.pod, likely, now_ms);
-    return buf_too_large(answer) ? err_set(err, -E2BIG, "the answer is too large") : 0;
+    return buf_too_large(response) ? err_set(err, -E2BIG, "the response is too large") : 0;
 }
 
 /* ---- plans ---- */
@@ -161,8 +161,8 @@ bool plan_is_waiting(const struct hook_pod *pod)
     return false;
 }
 
-/* Where a pod may be: the scheduler's rules that separate kinds of nodes. A missed rule only costs the plan: the
- * scheduler finds another node. */
+/* These functions implement the scheduler's filters that distinguish kinds of nodes. A missing filter only wastes
+ * the plan, because the scheduler then finds another node. */
 
 static bool plan_tolerates(const struct hook_pod *pod, const struct k8s_taint *taint)
 {
@@ -176,7 +176,7 @@ static bool plan_tolerates(const struct hook_pod *pod, const struct k8s_taint *t
     return str_eq(taint->effect, "PreferNoSchedule");
 }
 
-static int64_t place_free_cpu(const struct place *at)
+static int64_t plan_node_free_cpu(const struct place *at)
 {
     return k8s_quantity_milli(&at->node->status.allocatable.cpu) - at->use.cpu_milli;
 }
@@ -185,7 +185,7 @@ static bool plan_allows(const struct hook_pod *pod, const struct place_use *need
 {
     const struct hook_node_spec *spec = &at->node->spec;
     const struct hook_amounts *all = &at->node->status.allocatable;
-    if (spec->unschedulable || place_free_cpu(at) < needs->cpu_milli ||
+    if (spec->unschedulable || plan_node_free_cpu(at) < needs->cpu_milli ||
         k8s_quantity_value(&all->memory) - at->use.memory_bytes < needs->memory_bytes ||
         k8s_quantity_value(&all->pods) <= (int64_t)at->pods_len)
         return false;
@@ -199,7 +199,7 @@ static bool plan_allows(const struct hook_pod *pod, const struct place_use *need
     return true;
 }
 
-/* Of equal nodes the one with the most room: siblings that follow want to be there, too, because it has the image. */
+/* A tie goes to the node with the most free CPU, because later replicas will prefer the node that has the image. */
 const struct place *plan_best(const struct world *w, const struct hook_pod *pod)
 {
     size_t len = 0;
@@ -215,7 +215,7 @@ const struct place *plan_best(const struct world *w, const struct hook_pod *pod)
         len += plan_allows(pod, &needs, places[len]);
     hooks_score(&w->hooks, pod, places, len, scores);
     for (size_t i = 0; i < len; i++) {
-        int64_t cpu = place_free_cpu(places[i]);
+        int64_t cpu = plan_node_free_cpu(places[i]);
         if (scores[i].score < best_score || (scores[i].score <= best_score && cpu <= best_cpu))
             continue;
         best = places[i];

@@ -80,12 +80,12 @@ static void service_metrics(struct service *s, struct httpd_request *r)
 {
     AUTO(buf_done) struct buf out = BUF_TEXT;
     int64_t since = s->view.trouble_since_ms;
-    metric(&out, "calls_total", "counter", "questions of the scheduler", (double)s->stats.calls);
-    metric(&out, "busy_seconds_total", "counter", "time spent on them", (double)s->busy_ns / 1e9);
-    metric(&out, "nodes_total", "counter", "nodes that were offered", (double)s->stats.nodes);
-    metric(&out, "blind_seconds", "gauge", "seconds without news from the API server",
+    metric(&out, "calls_total", "counter", "requests from the scheduler", (double)s->stats.calls);
+    metric(&out, "busy_seconds_total", "counter", "time spent on scheduler requests", (double)s->busy_ns / 1e9);
+    metric(&out, "nodes_total", "counter", "candidate nodes in scheduler requests", (double)s->stats.nodes);
+    metric(&out, "blind_seconds", "gauge", "seconds since the API server watches began to fail",
            since ? (double)(clock_boot_ms() - since) / 1000 : 0);
-    buf_puts(&out, "# HELP oarsman_hooks_opinions_total nodes on which a hook had an opinion, or none\n"
+    buf_puts(&out, "# HELP oarsman_hooks_opinions_total nodes that a hook scored or abstained on\n"
                    "# TYPE oarsman_hooks_opinions_total counter\n");
     for (unsigned h = 0; h < HOOK_NR; h++) {
         metric_series(&out, "oarsman_hooks_opinions_total", "hook", hook_names[h], "has", "yes");
@@ -118,7 +118,7 @@ static void service_serve(void *user, struct httpd_request *r)
             return;
         }
     httpd_answer_text(r, 404,
-                      "there is POST /prioritize, GET /readyz and GET /metrics; for the API server POST /gate\n");
+                      "endpoints: POST /prioritize, GET /readyz, GET /metrics, and POST /gate for the API server\n");
 }
 
 static void service_stop(struct loop_signal *signal, int signum)

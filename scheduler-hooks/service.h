@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* service.h - the program around the pure part: commands, watches on the cluster, the planner, the webhook. */
+/* service.h - the parts that do I/O: commands, cluster watches, the planner and the webhook. */
 #pragma once
 
 #include "base/certificate.h"
@@ -12,7 +12,7 @@
 /* ---- main.c: commands and flags ---- */
 
 struct options {
-    const char *file; /* the argument that is no flag */
+    const char *file; /* This is the positional argument. */
     bool label_runtimes;
     const char *objects, *kubeconfig, *config, *listen, *observe, *gate; /* NULL: not given */
 };
@@ -31,22 +31,22 @@ struct cluster_view {
     void (*on_listed)(struct cluster_view *s); /* both lists are complete */
     void (*on_node)(struct cluster_view *s, const struct hook_node *now);
     void (*on_pod)(struct cluster_view *s, const struct hook_pod *now);
-    void (*on_trouble)(struct cluster_view *s, const char *kind, const struct err *err); /* once, until it is over */
-    int64_t trouble_since_ms; /* since when the watches fail; 0: they work */
+    void (*on_trouble)(struct cluster_view *s, const char *kind, const struct err *err); /* It runs once per outage. */
+    int64_t trouble_since_ms; /* The watches have failed since this time. It is 0 while they work. */
 };
-/* kubeconfig: path; NULL: this runs in a pod, with a service account. config: path, or NULL. s is filled also on
- * failure, and ends with cluster_view_done(). */
+/* kubeconfig is a path, or NULL to use the pod's service account. config is a path or NULL. Call cluster_view_done()
+ * even after a failure. */
 int cluster_view_open(struct cluster_view *s, const char *kubeconfig, const char *config, struct err *err);
 void cluster_view_done(struct cluster_view *s);
 DEFINE_CLEANUP_DONE(struct cluster_view, cluster_view_done)
 bool cluster_view_listed(const struct cluster_view *s);
 
 /*
- * ---- planner.c: gives every pod that waits for a plan its node, and removes its gate ----
+ * ---- planner.c: nominates a node for every gated pod, and removes its scheduling gate ----
  *
- * The node is a hint (status.nominatedNodeName), then the gate goes, and any scheduler binds the pod there if it fits,
- * else elsewhere. The pod alone shows the next step, so a later planner finishes the work of a dead one, and several
- * may plan at a time: a hint names the version of the pod that it is for, so only one succeeds, and the others wait.
+ * The planner sets status.nominatedNodeName and then removes the gate. Any scheduler binds the pod to that node if it
+ * fits, and elsewhere if not. All state is in the pod, so a planner can finish the work of one that died. Several may
+ * run at once: a nomination carries the pod's resourceVersion, so only one succeeds and the others wait.
  */
 #define PLANNER_LANES 8 /* requests at a time */
 
@@ -54,34 +54,34 @@ struct planner_lane {
     struct k8s_call call;
     struct planner *planner;
     struct k8s_object *pod; /* NULL: idle */
-    char *node;             /* its hint; NULL: none */
+    char *node;             /* This is the nominated node, or NULL. */
     bool released;
 };
 
 struct planner {
     struct cluster_view *view;
-    /* Both may be NULL. node: NULL: there was none for it. */
+    /* Both callbacks may be NULL. node is NULL if no node fits the pod. */
     void (*on_placed)(struct planner *p, const struct hook_pod *pod, const char *node);
-    /* No pod waits any more; or err says why some do, and it is tried again. */
+    /* It runs when no pod is waiting, or with the error that left some waiting. The planner then retries. */
     void (*on_idle)(struct planner *p, const struct err *err);
     struct loop_timer timer;   /* waits for the rest of an application's pods */
-    int64_t first_ms;          /* since when it waits for them; 0: it does not */
+    int64_t first_ms;          /* The wait began at this time. It is 0 if the planner is not waiting. */
     struct k8s_object **queue; /* pods, in plan_order() */
     size_t len, cap, next;
     struct planner_lane lanes[PLANNER_LANES];
     struct err err;
 };
 void planner_init(struct planner *p, struct cluster_view *view);
-void planner_on_pod(struct planner *p, const struct hook_pod *pod); /* any pod that has changed */
+void planner_on_pod(struct planner *p, const struct hook_pod *pod); /* Call it for every pod that changes. */
 void planner_run(struct planner *p);                                /* plans all waiting pods now */
 void planner_stop(struct planner *p);
 
 /*
  * ---- webhook.c: makes the API server call this service ----
  *
- * It listens with a certificate of its own, for the host in the MutatingWebhookConfiguration "oarsman-hooks", and adds
- * that certificate to the trusted ones there (caBundle). The key never leaves the process. Several services have a
- * certificate each, and the newest ones stay.
+ * The webhook generates a certificate for the host in the MutatingWebhookConfiguration "oarsman-hooks", and adds it
+ * to the caBundle there. The key never leaves the process. Each replica has its own certificate, and the caBundle
+ * retains the newest ones.
  */
 #define WEBHOOK_CONFIGURATION "oarsman-hooks"
 
@@ -95,9 +95,9 @@ struct webhook {
     struct k8s_writer writer; /* A CA injector or a GitOps tool may undo each write. */
     struct loop_timer again;
     struct certificate certificate;
-    char *host; /* of the certificate; NULL: not known yet */
+    char *host; /* This is the certificate's host name, or NULL until it is known. */
     int64_t made_ms;
 };
 void webhook_start(struct webhook *w, struct k8s_client *client, struct httpd *httpd,
                    const struct httpd_listen *listen);
-void webhook_stop(struct webhook *w); /* also when it was never started */
+void webhook_stop(struct webhook *w); /* Accepts a webhook that was never started. */

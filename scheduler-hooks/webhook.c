@@ -49,7 +49,7 @@ static int webhook_certify(struct webhook *w, const char *host, struct err *err)
     w->certificate = made;
     w->host = xstrdup(host);
     w->made_ms = clock_boot_ms();
-    log_info("hooks", "answering the API server", "host=%s port=%u", host, httpd_port(w->httpd, listen.id));
+    log_info("hooks", "serving the admission webhook", "host=%s port=%u", host, httpd_port(w->httpd, listen.id));
     return 0;
 }
 

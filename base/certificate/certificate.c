@@ -140,7 +140,7 @@ int certificate_key_new(char **ret_pem, struct err *err)
         r = gnutls_x509_privkey_export2(key, GNUTLS_X509_FMT_PEM, &pem);
     gnutls_x509_privkey_deinit(key);
     if (r < 0)
-        return err_set(err, -EIO, "make a key: %s", gnutls_strerror(r));
+        return err_set(err, -EIO, "generate a key: %s", gnutls_strerror(r));
     *ret_pem = pem_take(&pem);
     return 0;
 }
@@ -217,7 +217,7 @@ int certificate_make(const char *name, const char *const *addresses, int64_t now
     gnutls_x509_privkey_deinit(key);
     if (r < 0) {
         certificate_done(&c);
-        return err_set(err, -EIO, "make a serving certificate: %s", gnutls_strerror(r));
+        return err_set(err, -EIO, "generate a serving certificate: %s", gnutls_strerror(r));
     }
     c.cert = pem_take(&pem);
     *ret = c;
@@ -295,7 +295,7 @@ int certificate_self_signed(const char *dir, const char *name, const char *const
     if (r == 0)
         r = file_write_atomic(AT_FDCWD, cert_path, c.cert, strlen(c.cert), 0644, FILE_SYNC, err);
     if (r < 0 && !state_file_disk_refuses(r))
-        return err_wrap(err, "keep the serving certificate");
+        return err_wrap(err, "save the serving certificate");
     err_clear(err);
     *ret = TAKE(c, ((struct certificate){ 0 }));
     return r < 0 ? CERTIFICATE_NOT_STORED : 0;

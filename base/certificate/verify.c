@@ -40,8 +40,8 @@ static const char *common_name(gnutls_x509_crt_t crt, bool issuer, char out[NAME
     return r >= 0 ? out : "?";
 }
 
-/* whose: of an authority; "": the server's own. */
-static int verify_times(gnutls_x509_crt_t crt, const char *whose, int64_t now_s, struct err *err)
+/* authority is the common name of a CA certificate, or "" for the server's own certificate. */
+static int verify_times(gnutls_x509_crt_t crt, const char *authority, int64_t now_s, struct err *err)
 {
     int64_t from_s = gnutls_x509_crt_get_activation_time(crt), until_s = gnutls_x509_crt_get_expiration_time(crt);
     char now[TIME_BYTES], then[TIME_BYTES];
@@ -51,12 +51,12 @@ static int verify_times(gnutls_x509_crt_t crt, const char *whose, int64_t now_s,
         return 0;
     return err_set(err, -EKEYREJECTED,
                    "x509: certificate %s%s%shas expired or is not yet valid: current time %s is %s %s%s",
-                   whose[0] ? "of authority \"" : "", whose, whose[0] ? "\" " : "", print_time(now_s, now),
+                   authority[0] ? "of authority \"" : "", authority, authority[0] ? "\" " : "", print_time(now_s, now),
                    early ? "before" : "after", print_time(early ? from_s : until_s, then),
                    early ? " (is this machine's clock right?)" : "");
 }
 
-/* The names of one kind that it has: "a, b". */
+/* Writes the certificate's IP or DNS subject alternative names, as in "a, b". */
 static void certificate_names(gnutls_x509_crt_t crt, bool addresses, struct buf *out)
 {
     unsigned char name[NAME_BYTES];
@@ -97,13 +97,13 @@ static int verify_authority(gnutls_x509_crt_t *chain, unsigned len, const char *
 {
     gnutls_x509_trust_list_t trusted;
     gnutls_x509_crt_t issuer = NULL;
-    gnutls_datum_t words = { 0 };
+    gnutls_datum_t reason = { 0 };
     char name[NAME_BYTES];
     unsigned status = 0;
     int r = 0;
 
     if (gnutls_x509_trust_list_init(&trusted, 0) < 0)
-        return err_set(err, -ENOMEM, "certificate authorities");
+        return err_set(err, -ENOMEM, "cannot allocate the list of certificate authorities");
     if (!authorities)
         authorities = ca_bundle_find();
     if (authorities)
@@ -115,9 +115,9 @@ static int verify_authority(gnutls_x509_crt_t *chain, unsigned len, const char *
         r = err_set(err, -EKEYREJECTED, "x509: certificate signed by unknown authority (\"%s\")",
                     common_name(chain[len - 1], true, name));
     } else if (status) {
-        (void)gnutls_certificate_verification_status_print(status, GNUTLS_CRT_X509, &words, 0);
-        r = err_set(err, -EKEYREJECTED, "%s", words.data ? (char *)words.data : "the certificate is not trusted");
-        gnutls_free(words.data);
+        (void)gnutls_certificate_verification_status_print(status, GNUTLS_CRT_X509, &reason, 0);
+        r = err_set(err, -EKEYREJECTED, "%s", reason.data ? (char *)reason.data : "the certificate is not trusted");
+        gnutls_free(reason.data);
     } else if (gnutls_x509_trust_list_get_issuer(trusted, chain[len - 1], &issuer, 0) >= 0) {
         r = verify_times(issuer, common_name(issuer, false, name), now_s, err);
     }

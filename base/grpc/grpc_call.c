@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* grpc_call.c - one call: from the headers of its request to its answer. */
+/* grpc_call.c - handles one call on the server, from the request headers to the response. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -30,7 +30,7 @@ static void grpc_call_cancel(struct grpc_call *c)
         cancel(c->cancel_user);
 }
 
-/* ---- the answer ---- */
+/* ---- the response ---- */
 
 #define HEADER(header, text)                                                                                      \
     {                                                                                                             \
@@ -58,15 +58,15 @@ static ssize_t grpc_call_on_read(nghttp2_session *session, int32_t stream, uint8
     return (ssize_t)len;
 }
 
-/* The first word counts: the deadline may have been faster than the owner. */
-static bool grpc_call_may_answer(struct grpc_call *c)
+/* Only the first response is sent. The deadline may have expired before the owner responds. */
+static bool grpc_call_begin_response(struct grpc_call *c)
 {
-    bool first = c->connection && !c->answered;
+    bool first = c->connection && !c->responded;
 
-    c->answered = true;
+    c->responded = true;
     loop_timer_stop(&c->deadline);
     if (first)
-        loop_defer_start(&c->connection->soon);
+        loop_defer_start(&c->connection->flush);
     return first;
 }
 
@@ -75,7 +75,7 @@ static void grpc_call_send_error(struct grpc_call *c, enum grpc_code code, const
     AUTO(buf_done) struct buf message = BUF_TEXT;
     char status[16];
 
-    if (!grpc_call_may_answer(c))
+    if (!grpc_call_begin_response(c))
         return;
     (void)snprintf(status, sizeof(status), "%d", (int)code);
     grpc_message_write(text, &message);
@@ -91,7 +91,7 @@ void grpc_answer(struct grpc_call *c, const void *response)
 
     if (arena_failed(c->arena)) { /* A list without the items that did not fit would look complete. */
         grpc_call_send_error(c, GRPC_RESOURCE_EXHAUSTED, "the response is too large");
-    } else if (grpc_call_may_answer(c)) {
+    } else if (grpc_call_begin_response(c)) {
         grpc_frame_write(c->method->response, response, &c->body);
         (void)nghttp2_submit_response(c->connection->session, c->stream, headers, ARRAY_LEN(headers), &data);
     }
@@ -153,7 +153,7 @@ int grpc_call_header(struct grpc_call *c, const char *name, const char *value)
 
 void grpc_call_receive(struct grpc_call *c, const void *data, size_t len)
 {
-    if (c->answered)
+    if (c->responded)
         return;
     if (c->connection->held_bytes + len > LIMIT_GRPC_HELD_BYTES || buf_receive(&c->body, data, len) < 0) {
         grpc_call_drop_request(c);
@@ -178,7 +178,7 @@ void grpc_call_complete(struct grpc_call *c)
     const char *message;
     size_t len;
 
-    if (c->answered)
+    if (c->responded)
         return;
     for (size_t i = 0; i < s->opts.methods_len && !c->method; i++)
         if (str_eq(s->opts.methods[i].path, c->path))
@@ -212,7 +212,7 @@ void grpc_call_complete(struct grpc_call *c)
 void grpc_call_close(struct grpc_call *c)
 {
     list_remove(&c->node);
-    if (!c->answered && !c->owned)
+    if (!c->responded && !c->owned)
         grpc_call_drop_request(c);
     c->connection = NULL;
     loop_timer_stop(&c->deadline);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* grpc_client.c - one call to a server, as an HTTP/2 request whose outcome stands in the trailers. */
+/* grpc_client.c - sends a gRPC call as an HTTP/2 request, and reads its status from the trailers. */
 #include "base/grpc.h"
 
 #include <errno.h>
@@ -14,37 +14,37 @@
 #include "base/str.h"
 #include "grpc_frame.h"
 
-enum { CHUNK_BYTES = 64 * 1024 }; /* more than arrives at once, behind a message that was not complete */
+enum { CHUNK_BYTES = 64 * 1024 }; /* This is enough for one read that follows an incomplete message. */
 
 struct grpc_exchange {
-    struct grpc_ask *ask; /* NULL: cancelled */
+    struct grpc_ask *call; /* It is NULL once the call is cancelled. */
     struct http_call http;
     const struct protobuf_type *response_type;
-    char *place; /* "unix /run/x.sock", "tcp 10.0.0.1:80" */
+    char *endpoint; /* "unix /run/x.sock", "tcp 10.0.0.1:80" */
     struct buf received;
-    bool delivering; /* on_message is on the stack */
+    bool delivering; /* on_message is running. */
 };
 
 static void grpc_exchange_free(struct grpc_exchange *x)
 {
     http_call_cancel(&x->http);
     buf_done(&x->received);
-    free(x->place);
+    free(x->endpoint);
     free(x);
 }
 
 static void grpc_exchange_end(struct grpc_exchange *x, const struct grpc_status *status, const void *response)
 {
-    struct grpc_ask *ask = x->ask;
+    struct grpc_ask *call = x->call;
 
-    ask->impl = NULL;
-    x->ask = NULL;
-    ask->on_done(ask, status, response);
+    call->impl = NULL;
+    x->call = NULL;
+    call->on_done(call, status, response);
 }
 
-/* ---- what the server sends ---- */
+/* ---- responses ---- */
 
-/* As Go's programs report what they cannot read. */
+/* Maps a decoding error to the status code that grpc-go reports. */
 static enum grpc_code grpc_code_of(int error)
 {
     return error == -E2BIG ? GRPC_RESOURCE_EXHAUSTED : error == -ENOTSUP ? GRPC_UNIMPLEMENTED : GRPC_INTERNAL;
@@ -59,7 +59,7 @@ static int grpc_exchange_deliver(struct grpc_exchange *x, const char *data, size
     if (r < 0)
         return r;
     x->delivering = true;
-    x->ask->on_message(x->ask, message);
+    x->call->on_message(x->call, message);
     x->delivering = false;
     return 0;
 }
@@ -73,11 +73,11 @@ static enum http_data grpc_exchange_on_data(struct http_call *call, const void *
     int r = buf_receive(&x->received, data, len);
 
     if (r < 0)
-        err_set(&err, r, "the answer is larger than one message may be");
+        err_set(&err, r, "the response exceeds the maximum message size");
     while (r >= 0 && (r = grpc_frame_first(x->received.data, x->received.len, &message, &message_len, &err)) > 0 &&
-           x->ask->on_message) {
+           x->call->on_message) {
         r = grpc_exchange_deliver(x, message, message_len, &err);
-        if (!x->ask) {
+        if (!x->call) {
             grpc_exchange_free(x);
             return HTTP_DATA_OK;
         }
@@ -90,7 +90,7 @@ static enum http_data grpc_exchange_on_data(struct http_call *call, const void *
     return HTTP_DATA_OK;
 }
 
-static void grpc_exchange_answer(struct grpc_exchange *x)
+static void grpc_exchange_decode_response(struct grpc_exchange *x)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_GRPC_ARENA_BYTES);
     void *response = arena_alloc(arena, x->response_type->size);
@@ -105,7 +105,7 @@ static void grpc_exchange_answer(struct grpc_exchange *x)
                       r < 0 ? NULL : response);
 }
 
-static void grpc_exchange_judge(struct grpc_exchange *x)
+static void grpc_exchange_read_status(struct grpc_exchange *x)
 {
     const char *status = http_call_header(&x->http, "grpc-status");
     AUTO(buf_done) struct buf message = BUF_TEXT;
@@ -115,15 +115,15 @@ static void grpc_exchange_judge(struct grpc_exchange *x)
         buf_printf(&message, "unexpected HTTP status code received from server: %d", http_call_status(&x->http));
     else
         grpc_message_read(str_or(http_call_header(&x->http, "grpc-message"), ""), &message);
-    if (code == GRPC_OK && !x->ask->on_message)
-        grpc_exchange_answer(x);
+    if (code == GRPC_OK && !x->call->on_message)
+        grpc_exchange_decode_response(x);
     else
         grpc_exchange_end(x, &(struct grpc_status){ .code = (enum grpc_code)code, .message = buf_str(&message) }, NULL);
 }
 
-/* ---- what keeps the server from it ---- */
+/* ---- connection errors ---- */
 
-static char *grpc_why_unreached(const struct grpc_exchange *x, const struct err *err)
+static char *grpc_connection_error_text(const struct grpc_exchange *x, const struct err *err)
 {
     const char *why = err->code == -ENOENT         ? "no such file or directory"
                       : err->code == -ECONNREFUSED ? "connection refused"
@@ -131,8 +131,8 @@ static char *grpc_why_unreached(const struct grpc_exchange *x, const struct err 
                                                    : NULL;
 
     if (why)
-        return xasprintf("connection error: desc = \"transport: Error while dialing: dial %s: connect: %s\"", x->place,
-                         why);
+        return xasprintf("connection error: desc = \"transport: Error while dialing: dial %s: connect: %s\"",
+                         x->endpoint, why);
     return err->code == -ETIMEDOUT    ? xstrdup("context deadline exceeded")
            : err->code == -ECONNRESET ? xstrdup("error reading from server: EOF")
                                       : xasprintf("connection error: desc = \"%s\"", err->msg);
@@ -143,16 +143,16 @@ static void grpc_exchange_on_done(struct http_call *call, const struct err *err)
     struct grpc_exchange *x = container_of(call, struct grpc_exchange, http);
 
     if (err->code) {
-        AUTO(free) char *why = grpc_why_unreached(x, err);
+        AUTO(free) char *why = grpc_connection_error_text(x, err);
         enum grpc_code code = err->code == -ETIMEDOUT ? GRPC_DEADLINE_EXCEEDED : GRPC_UNAVAILABLE;
         grpc_exchange_end(x, &(struct grpc_status){ .code = code, .message = why, .error = err->code }, NULL);
     } else {
-        grpc_exchange_judge(x);
+        grpc_exchange_read_status(x);
     }
     grpc_exchange_free(x);
 }
 
-/* ---- the header's functions ---- */
+/* ---- public functions ---- */
 
 char *grpc_status_text(const struct grpc_status *s)
 {
@@ -185,9 +185,9 @@ int grpc_ask_start(struct grpc_ask *a, struct http_pool *pool, const struct grpc
     struct grpc_exchange *x = NEW(struct grpc_exchange);
 
     grpc_frame_write(r->type, r->message, &body);
-    x->ask = a;
+    x->call = a;
     x->response_type = r->response_type;
-    x->place = r->socket ? xasprintf("unix %s", r->socket) : xasprintf("tcp %s", authority);
+    x->endpoint = r->socket ? xasprintf("unix %s", r->socket) : xasprintf("tcp %s", authority);
     buf_init(&x->received, (r->socket ? LIMIT_GRPC_RESPONSE_BYTES : LIMIT_GRPC_TCP_BYTES) + CHUNK_BYTES);
     http_call_init(&x->http, NULL, grpc_exchange_on_data, grpc_exchange_on_done);
     const struct http_request request = {
@@ -215,7 +215,7 @@ void grpc_ask_cancel(struct grpc_ask *a)
 
     if (!x)
         return;
-    x->ask = NULL;
+    x->call = NULL;
     if (!x->delivering)
         grpc_exchange_free(x);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* grpc_connection.c - one client: its socket, and HTTP/2 on it. */
+/* grpc_connection.c - runs the HTTP/2 session on the socket of one client. */
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "grpc_private.h"
 
-enum { PIECE_BYTES = 16 * 1024, OUT_BYTES = 64 * 1024 };
+enum { READ_BYTES = 16 * 1024, OUT_BYTES = 64 * 1024 };
 
 void grpc_connection_end(struct grpc_connection *c)
 {
@@ -21,7 +21,7 @@ void grpc_connection_end(struct grpc_connection *c)
     list_remove(&c->node);
     s->connections_len--;
     loop_fd_stop(&c->source);
-    loop_defer_stop(&c->soon);
+    loop_defer_stop(&c->flush);
     loop_timer_stop(&c->stall);
     nghttp2_session_del(c->session);
     buf_done(&c->out);
@@ -31,7 +31,7 @@ void grpc_connection_end(struct grpc_connection *c)
         s->opts.on_idle(s->opts.user);
 }
 
-/* ---- what the client sends ---- */
+/* ---- receiving ---- */
 
 static int grpc_on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame, void *user)
 {
@@ -40,7 +40,7 @@ static int grpc_on_begin_headers(nghttp2_session *session, const nghttp2_frame *
     if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
         struct grpc_call *call = grpc_call_new(c, frame->hd.stream_id);
         (void)nghttp2_session_set_stream_user_data(session, frame->hd.stream_id, call);
-        list_remove(&c->node); /* the least idle one now */
+        list_remove(&c->node); /* The most recently used connection goes last. */
         list_push_back(&c->server->connections, &c->node);
     }
     return 0;
@@ -51,7 +51,7 @@ static int grpc_on_header(nghttp2_session *session, const nghttp2_frame *frame, 
 {
     struct grpc_call *call = nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
 
-    (void)name_len; /* the library ends both with a NUL */
+    (void)name_len; /* nghttp2 terminates the name and the value with a NUL. */
     (void)value_len;
     (void)flags;
     (void)user;
@@ -94,10 +94,10 @@ static int grpc_on_stream_close(nghttp2_session *session, int32_t stream, uint32
     return 0;
 }
 
-/* false: the connection is over. */
+/* Returns false if the connection must be closed. */
 static bool grpc_connection_read(struct grpc_connection *c)
 {
-    uint8_t data[PIECE_BYTES];
+    uint8_t data[READ_BYTES];
     ssize_t n = read(c->fd, data, sizeof(data));
 
     if (n < 0)
@@ -105,9 +105,9 @@ static bool grpc_connection_read(struct grpc_connection *c)
     return n > 0 && nghttp2_session_mem_recv(c->session, data, (size_t)n) == n;
 }
 
-/* ---- what we send ---- */
+/* ---- sending ---- */
 
-/* false: the connection is over. */
+/* Returns false if the connection must be closed. */
 static bool grpc_connection_flush(struct grpc_connection *c)
 {
     const uint8_t *data;
@@ -129,13 +129,13 @@ static bool grpc_connection_flush(struct grpc_connection *c)
     return nghttp2_session_want_read(c->session) || nghttp2_session_want_write(c->session);
 }
 
-/* Whether an answer waits for its client to take it. */
-static bool grpc_connection_owes(const struct grpc_connection *c)
+/* Returns true if output is waiting for the client to read it. */
+static bool grpc_connection_has_output(const struct grpc_connection *c)
 {
     struct grpc_call *call;
 
     list_each(call, &c->calls, struct grpc_call, node)
-        if (call->answered && call->sent < call->body.len)
+        if (call->responded && call->sent < call->body.len)
             return true;
     return c->out.len > 0;
 }
@@ -148,7 +148,7 @@ static void grpc_connection_advance(struct grpc_connection *c)
         grpc_server_watch(s);
         return;
     }
-    if (!grpc_connection_owes(c))
+    if (!grpc_connection_has_output(c))
         loop_timer_stop(&c->stall);
     else if (!loop_timer_running(&c->stall))
         loop_timer_start(&c->stall, LIMIT_GRPC_STALL_S * 1000);
@@ -161,7 +161,7 @@ static void grpc_connection_on_ready(struct loop_fd *f, int events)
 
     if (events & (LOOP_READ | LOOP_HANGUP) && !grpc_connection_read(c)) {
         struct grpc_server *s = c->server;
-        (void)grpc_connection_flush(c); /* why, if it was the client's mistake */
+        (void)grpc_connection_flush(c); /* After a protocol error, this sends the reason to the client. */
         grpc_connection_end(c);
         grpc_server_watch(s);
         return;
@@ -169,9 +169,9 @@ static void grpc_connection_on_ready(struct loop_fd *f, int events)
     grpc_connection_advance(c);
 }
 
-static void grpc_connection_on_soon(struct loop_defer *d)
+static void grpc_connection_on_flush(struct loop_defer *d)
 {
-    grpc_connection_advance(container_of(d, struct grpc_connection, soon));
+    grpc_connection_advance(container_of(d, struct grpc_connection, flush));
 }
 
 static void grpc_connection_on_stall(struct loop_timer *t)
@@ -183,7 +183,7 @@ static void grpc_connection_on_stall(struct loop_timer *t)
     grpc_server_watch(s);
 }
 
-/* ---- the beginning ---- */
+/* ---- setup ---- */
 
 static nghttp2_session *grpc_session_new(struct grpc_connection *c)
 {
@@ -218,7 +218,7 @@ void grpc_connection_start(struct grpc_server *s, int fd)
     list_push_back(&s->connections, &c->node);
     s->connections_len++;
     loop_fd_init(&c->source, s->loop, "grpc", grpc_connection_on_ready);
-    loop_defer_init(&c->soon, s->loop, "grpc", grpc_connection_on_soon);
+    loop_defer_init(&c->flush, s->loop, "grpc", grpc_connection_on_flush);
     loop_timer_init(&c->stall, s->loop, "grpc stall", grpc_connection_on_stall);
     c->session = grpc_session_new(c);
     grpc_connection_advance(c);

@@ -8,7 +8,7 @@
 #include "base/limits.h"
 #include "base/str.h"
 
-enum { HEAD_BYTES = 5 }; /* whether it is compressed; the length, big-endian */
+enum { HEAD_BYTES = 5 }; /* The prefix has a compression flag and a big-endian length. */
 
 void grpc_frame_write(const struct protobuf_type *type, const void *message, struct buf *out)
 {
@@ -53,7 +53,7 @@ int grpc_timeout_parse(const char *text, int64_t *ret_ms)
 {
     static const struct {
         char unit;
-        int64_t of_ms, per_ms; /* how many ms it has, and how many it takes for one */
+        int64_t of_ms, per_ms; /* One unit is of_ms / per_ms milliseconds. */
     } units[] = { { 'H', 3600000, 1 }, { 'M', 60000, 1 }, { 'S', 1000, 1 },
                   { 'm', 1, 1 },       { 'u', 1, 1000 },  { 'n', 1, 1000000 } };
     size_t len = strlen(text);

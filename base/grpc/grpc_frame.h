@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * grpc_frame.h - private: what gRPC adds to HTTP/2. Pure.
+ * grpc_frame.h - message framing and header encodings of gRPC. The functions do no I/O.
  *
  * Spec: github.com/grpc/grpc, doc/PROTOCOL-HTTP2.md
  */
@@ -14,15 +14,16 @@
 
 struct err;
 
-/* A message with its length in front. */
+/* Appends a length-prefixed message. */
 void grpc_frame_write(const struct protobuf_type *type, const void *message, struct buf *out);
-/* The message at the beginning of data, without what is in front; data behind it is the next one. 1; 0: it is not
- * complete. -ENOTSUP: it is compressed. -E2BIG: it is larger than a client takes. */
+/* Finds the first message in data and returns it without its prefix. Returns 1, or 0 if the message is incomplete,
+ * -ENOTSUP if it is compressed, or -E2BIG if it exceeds the client's size limit. */
 int grpc_frame_first(const char *data, size_t len, const char **ret_message, size_t *ret_len, struct err *err);
-/* The one message of a body, without what is in front. -EINVAL; -ENOTSUP: it is compressed. */
+/* Finds the only message of a body and returns it without its prefix. Returns -EINVAL unless there is exactly one
+ * message, and the errors of grpc_frame_first(). */
 int grpc_frame_read(const struct buf *body, const char **ret_message, size_t *ret_len, struct err *err);
-/* "10S", "500m": the value of grpc-timeout. -EINVAL. */
+/* Parses a grpc-timeout value such as "10S" or "500m". Returns 0 or -EINVAL. */
 int grpc_timeout_parse(const char *text, int64_t *ret_ms);
-/* As the header grpc-message carries a text: %XX for what is no plain character. */
+/* These functions write and read the percent-encoding of the grpc-message header. */
 void grpc_message_write(const char *text, struct buf *out);
 void grpc_message_read(const char *header, struct buf *out);

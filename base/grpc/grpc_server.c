@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* grpc_server.c - the socket, and the connections that come in. */
+/* grpc_server.c - listens on the socket and accepts connections. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,8 +15,8 @@
 
 enum { GRPC_ACCEPT_PAUSE_MS = 200, GRPC_BACKLOG = 128 };
 
-/* Clients of gRPC connect anew by themselves, so one that asks nothing makes room. */
-static bool grpc_server_has_room(struct grpc_server *s)
+/* gRPC clients reconnect automatically, so an idle connection may be closed for a new one. */
+static bool grpc_server_can_accept(struct grpc_server *s)
 {
     struct grpc_connection *c;
 
@@ -28,7 +28,7 @@ static bool grpc_server_has_room(struct grpc_server *s)
     return false;
 }
 
-static void grpc_server_make_room(struct grpc_server *s)
+static void grpc_server_evict_idle(struct grpc_server *s)
 {
     struct grpc_connection *c;
 
@@ -43,7 +43,7 @@ static void grpc_server_make_room(struct grpc_server *s)
 
 void grpc_server_watch(struct grpc_server *s)
 {
-    if (s->fd >= 0 && grpc_server_has_room(s) && !loop_timer_running(&s->pause))
+    if (s->fd >= 0 && grpc_server_can_accept(s) && !loop_timer_running(&s->pause))
         (void)loop_fd_start(&s->source, s->fd, LOOP_READ);
     else
         loop_fd_stop(&s->source);
@@ -56,10 +56,10 @@ static void grpc_server_on_connect(struct loop_fd *f, int events)
 
     (void)events;
     if (fd >= 0) {
-        grpc_server_make_room(s);
+        grpc_server_evict_idle(s);
         grpc_connection_start(s, fd);
     } else if (errno != EAGAIN && errno != EINTR && errno != ECONNABORTED) {
-        loop_timer_start(&s->pause, GRPC_ACCEPT_PAUSE_MS); /* it would be reported again at once */
+        loop_timer_start(&s->pause, GRPC_ACCEPT_PAUSE_MS); /* The error would otherwise repeat in a busy loop. */
     }
     grpc_server_watch(s);
 }

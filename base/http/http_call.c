@@ -158,7 +158,7 @@ static size_t http_call_on_body(char *data, size_t size, size_t n, void *user)
         return len + 1;
     t->active_ms = clock_boot_ms();
     if (len > t->body_max - t->body_seen) {
-        transfer_fail(t, -E2BIG, "the answer is larger than expected");
+        transfer_fail(t, -E2BIG, "the response is larger than expected");
         return len + 1;
     }
     if (!t->call->on_data) {
@@ -402,7 +402,7 @@ static void set_callbacks(struct transfer *t)
 static int transfer_prepare(struct transfer *t, const struct http_request *r, struct err *err)
 {
     if (!token_ok(r->method))
-        return err_set(err, -EINVAL, "HTTP method \"%s\" is not a word", str_or(r->method, ""));
+        return err_set(err, -EINVAL, "HTTP method \"%s\" is not a valid token", str_or(r->method, ""));
     if (r->redirects_max > 0 && r->tls && r->tls->cert_path)
         return err_set(err, -EINVAL, "redirects are not followed with a client certificate");
     t->easy = curl_easy_init();
@@ -415,7 +415,7 @@ static int transfer_prepare(struct transfer *t, const struct http_request *r, st
         return err->code;
     (void)curl_easy_setopt(t->easy, CURLOPT_HTTPHEADER, t->headers);
     if (tls_apply(t->tls, t->easy) < 0)
-        return err_set(err, -EIO, "libcurl does not take the TLS settings");
+        return err_set(err, -EIO, "libcurl rejected the TLS settings");
     return 0;
 }
 

@@ -14,10 +14,10 @@
 struct target {
     char *scheme, *host, *port;
     unsigned char address[16];
-    size_t address_len; /* 0: the host is a name */
+    size_t address_len; /* It is 0 if the host is a DNS name. */
 };
 
-/* Also of IPv4 in IPv6's clothes, which becomes plain IPv4. */
+/* Parses an IP address. An IPv4-mapped IPv6 address becomes plain IPv4. */
 static size_t proxy_ip(const char *text, unsigned char ret[16])
 {
     static const unsigned char mapped[12] = { [10] = 0xff, [11] = 0xff };
@@ -44,7 +44,7 @@ static void to_lower(char *s)
         *s = (char)tolower((unsigned char)*s);
 }
 
-/* "10.0.0.0/8". -1: it is none. */
+/* Matches a CIDR range such as "10.0.0.0/8". Returns -1 if the rule is not a range. */
 static int matches_range(const struct target *t, const char *rule)
 {
     const char *slash = strchr(rule, '/');
@@ -61,7 +61,7 @@ static int matches_range(const struct target *t, const char *rule)
            (rest == 0 || (address[whole] & mask) == (t->address[whole] & mask));
 }
 
-/* "host:port" and "[address]:port" become the host alone. NULL: the rule names no port. */
+/* Reduces "host:port" or "[address]:port" to the host. Returns the port, or NULL if the rule has none. */
 static const char *proxy_take_port(char *rule)
 {
     char *colon = strrchr(rule, ':');
@@ -75,7 +75,8 @@ static const char *proxy_take_port(char *rule)
     return colon + 1;
 }
 
-/* One of NO_PROXY: "*", a range, an address, "example.org" with all below it, ".example.org" for these alone. */
+/* Matches one NO_PROXY entry: "*", a CIDR range, an address, "example.org" for a domain and its subdomains, or
+ * ".example.org" for the subdomains only. */
 static bool matches_rule(const struct target *t, char *rule)
 {
     int in_range = matches_range(t, rule);
@@ -90,18 +91,18 @@ static bool matches_rule(const struct target *t, char *rule)
         return same_port && address_len == t->address_len && memcmp(address, t->address, address_len) == 0;
     if (str_has_prefix(rule, "*."))
         rule++;
-    AUTO(free) char *below = xasprintf("%s%s", rule[0] == '.' ? "" : ".", rule);
-    return same_port && rule[0] && (str_has_suffix(t->host, below) || str_eq(t->host, rule));
+    AUTO(free) char *suffix = xasprintf("%s%s", rule[0] == '.' ? "" : ".", rule);
+    return same_port && rule[0] && (str_has_suffix(t->host, suffix) || str_eq(t->host, rule));
 }
 
-static const char *variable(const char *upper, const char *lower)
+static const char *proxy_getenv(const char *upper, const char *lower)
 {
     return str_or(getenv(upper), str_or(getenv(lower), ""));
 }
 
 static bool is_direct(const struct target *t)
 {
-    AUTO(strv_free) char **rules = strv_split(variable("NO_PROXY", "no_proxy"), ',');
+    AUTO(strv_free) char **rules = strv_split(proxy_getenv("NO_PROXY", "no_proxy"), ',');
     bool direct = is_loopback(t);
 
     for (char **r = rules; *r && !direct; r++) {
@@ -140,8 +141,8 @@ char *http_proxy_for(const char *url)
     const char *proxy = "";
 
     if (target_read(url, &t) && !is_direct(&t))
-        proxy = str_eq(t.scheme, "https") ? variable("HTTPS_PROXY", "https_proxy")
-                                          : variable("HTTP_PROXY", "http_proxy");
+        proxy = str_eq(t.scheme, "https") ? proxy_getenv("HTTPS_PROXY", "https_proxy")
+                                          : proxy_getenv("HTTP_PROXY", "http_proxy");
     curl_free(t.scheme);
     curl_free(t.port);
     free(t.host);

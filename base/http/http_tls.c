@@ -74,7 +74,7 @@ static int http_tls_check(const struct http_tls_opts *o, struct err *err)
 int http_tls_new(const struct http_tls_opts *o, struct http_tls **ret_tls, struct err *err)
 {
     if (!o->cert != !o->key)
-        return err_set(err, -EINVAL, "client certificate and key: one without the other");
+        return err_set(err, -EINVAL, "client certificate and key: both must be set, or neither");
     if (http_tls_check(o, err) < 0)
         return err->code;
     struct http_tls *tls = NEW(struct http_tls);

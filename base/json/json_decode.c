@@ -132,7 +132,7 @@ static int target_get(struct json_decoder *d, struct target *t)
         *t = (struct target){ .type = d->type, .dest = d->root };
         return 0;
     }
-    return decoder_fail(d, -EINVAL, "no place for this value");
+    return decoder_fail(d, -EINVAL, "no destination for this value");
 }
 
 /* After a whole value: the root is complete, an element of an each list is handed over. */
@@ -334,7 +334,7 @@ int decoder_begin_list(struct json_decoder *d)
     if (t.storage == JSON_EACH) {
         f = d->opts.each && !d->each_element ? push(d, FRAME_EACH, NULL, NULL) : NULL;
         if (!f)
-            return d->status ? d->status : decoder_fail(d, -EINVAL, "nobody takes these elements");
+            return d->status ? d->status : decoder_fail(d, -EINVAL, "no callback accepts the elements of this array");
         f->note_root = true;
         return 0;
     }

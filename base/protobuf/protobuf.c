@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * protobuf.c - the wire format, walked by the tables.
+ * protobuf.c - reads and writes the wire format, driven by the field tables.
  *
- * A message is read twice: its lists are counted first, then all is filled in. What lies inside a field costs nothing
- * in the first pass, since its length stands in front of it.
+ * A message is read in two passes. The first counts the elements of repeated fields, and the second fills the struct.
+ * The first pass skips nested content cheaply, because it is length-prefixed.
  *
  * Spec: protobuf.dev, "Encoding"
  */
@@ -28,7 +28,7 @@ PLAIN(u32, uint32_t, PROTOBUF_U32);
 PLAIN(i64, int64_t, PROTOBUF_I64);
 PLAIN(u64, uint64_t, PROTOBUF_U64);
 
-static const struct protobuf_field *fields_of_nothing(size_t *ret_n)
+static const struct protobuf_field *protobuf_no_fields(size_t *ret_n)
 {
     *ret_n = 0;
     return NULL;
@@ -37,7 +37,7 @@ static const struct protobuf_field *fields_of_nothing(size_t *ret_n)
 const struct protobuf_type protobuf_nothing_message = { .name = "protobuf_nothing",
                                                         .shape = PROTOBUF_MESSAGE,
                                                         .size = sizeof(struct protobuf_nothing),
-                                                        .fields = fields_of_nothing };
+                                                        .fields = protobuf_no_fields };
 
 /* An entry of a map<string, string> is a message of two fields. */
 #define PAIR_FIELDS(F)             \
@@ -45,7 +45,7 @@ const struct protobuf_type protobuf_nothing_message = { .name = "protobuf_nothin
     F(2, value, const char *, value)
 PROTOBUF_TYPE(json_pair, PAIR_FIELDS);
 
-struct items { /* how every list and map begins */
+struct items { /* Every list and map begins with this layout. */
     const void *items;
     size_t len;
 };
@@ -60,8 +60,8 @@ struct cursor {
 struct raw_field {
     uint64_t number;
     unsigned wire;
-    uint64_t value;       /* WIRE_VARINT */
-    struct cursor inside; /* else */
+    uint64_t value;        /* WIRE_VARINT */
+    struct cursor payload; /* other wire types */
 };
 
 struct reader {
@@ -85,7 +85,7 @@ static bool read_varint(struct cursor *c, uint64_t *ret)
     return false;
 }
 
-/* false: malformed. Groups, which proto3 does not have, are, too. */
+/* Returns false for a malformed field. That includes groups, which proto3 does not have. */
 static bool protobuf_read_field(struct cursor *c, struct raw_field *ret)
 {
     uint64_t key, len = 0;
@@ -104,7 +104,7 @@ static bool protobuf_read_field(struct cursor *c, struct raw_field *ret)
         return false;
     if (len > (size_t)(c->end - c->at))
         return false;
-    ret->inside = (struct cursor){ c->at, c->at + len };
+    ret->payload = (struct cursor){ c->at, c->at + len };
     c->at += len;
     return true;
 }
@@ -139,12 +139,12 @@ static size_t count_elements(const struct protobuf_field *f, const struct raw_fi
 
     if (!is_packed(f, raw))
         return 1;
-    for (const unsigned char *at = raw->inside.at; at < raw->inside.end; at++)
+    for (const unsigned char *at = raw->payload.at; at < raw->payload.end; at++)
         len += !(*at & 0x80);
     return len;
 }
 
-static int read_full(struct reader *r)
+static int protobuf_fail_too_large(struct reader *r)
 {
     return err_set(r->err, -E2BIG, "the message is too large");
 }
@@ -169,21 +169,21 @@ static void store_number(const struct protobuf_type *type, uint64_t value, void 
 static int protobuf_read_value(struct reader *r, const struct protobuf_type *type, const struct raw_field *raw,
                                void *dest)
 {
-    size_t len = (size_t)(raw->inside.end - raw->inside.at);
+    size_t len = (size_t)(raw->payload.end - raw->payload.at);
 
     if (raw->wire != (type->shape >= PROTOBUF_BOOL ? WIRE_VARINT : WIRE_BYTES))
         return err_set(r->err, -EINVAL, "expected %s, got wire type %u", type->name, raw->wire);
     if (type->shape == PROTOBUF_MESSAGE)
-        return read_message(r, type, raw->inside, dest);
+        return read_message(r, type, raw->payload, dest);
     if (type->shape == PROTOBUF_STRING) {
-        if (memchr(raw->inside.at, '\0', len))
-            return err_set(r->err, -EINVAL, "a string with a NUL character");
-        *(const char **)dest = arena_strndup(r->arena, (const char *)raw->inside.at, len);
-        return *(const char **)dest ? 0 : read_full(r);
+        if (memchr(raw->payload.at, '\0', len))
+            return err_set(r->err, -EINVAL, "the string contains a NUL character");
+        *(const char **)dest = arena_strndup(r->arena, (const char *)raw->payload.at, len);
+        return *(const char **)dest ? 0 : protobuf_fail_too_large(r);
     }
     if (type->shape == PROTOBUF_BYTES) {
-        *(struct json_bytes *)dest = (struct json_bytes){ arena_copy(r->arena, raw->inside.at, len), len };
-        return ((struct json_bytes *)dest)->data ? 0 : read_full(r);
+        *(struct json_bytes *)dest = (struct json_bytes){ arena_copy(r->arena, raw->payload.at, len), len };
+        return ((struct json_bytes *)dest)->data ? 0 : protobuf_fail_too_large(r);
     }
     store_number(type, raw->value, dest);
     return 0;
@@ -197,8 +197,8 @@ static int read_elements(struct reader *r, const struct protobuf_field *f, struc
 
     if (!is_packed(f, raw))
         return protobuf_read_value(r, type, raw, items + list->len++ * type->size);
-    while (raw->inside.at < raw->inside.end) {
-        if (!read_varint(&raw->inside, &value))
+    while (raw->payload.at < raw->payload.end) {
+        if (!read_varint(&raw->payload, &value))
             return err_set(r->err, -EINVAL, "malformed");
         store_number(type, value, items + list->len++ * type->size);
     }
@@ -213,14 +213,14 @@ static int read_member(struct reader *r, const struct protobuf_field *f, struct 
         void **object = (void **)(void *)member;
         if (!*object)
             *object = arena_alloc(r->arena, f->type->size);
-        return *object ? protobuf_read_value(r, f->type, raw, *object) : read_full(r);
+        return *object ? protobuf_read_value(r, f->type, raw, *object) : protobuf_fail_too_large(r);
     }
     return protobuf_read_value(r, f->type, raw, member);
 }
 
-/* Room behind what the lists have already, if the message came in parts. */
-static int protobuf_make_room(struct reader *r, const struct protobuf_field *fields, const size_t *counts, size_t n,
-                              char *record)
+/* Grows the lists. They already have elements if the message occurs more than once and is merged. */
+static int protobuf_grow_lists(struct reader *r, const struct protobuf_field *fields, const size_t *counts, size_t n,
+                               char *record)
 {
     for (size_t i = 0; i < n; i++) {
         struct items *list = (struct items *)(void *)(record + fields[i].offset);
@@ -229,7 +229,7 @@ static int protobuf_make_room(struct reader *r, const struct protobuf_field *fie
             continue;
         char *items = arena_alloc(r->arena, (list->len + counts[i]) * size);
         if (!items)
-            return read_full(r);
+            return protobuf_fail_too_large(r);
         if (list->len)
             memcpy(items, list->items, list->len * size);
         list->items = items;
@@ -271,7 +271,7 @@ static int read_message(struct reader *r, const struct protobuf_type *type, stru
         if (f && is_list(f))
             counts[f - fields] += count_elements(f, &raw);
     }
-    if (protobuf_make_room(r, fields, counts, n, record) < 0)
+    if (protobuf_grow_lists(r, fields, counts, n, record) < 0)
         return -E2BIG;
     r->depth++;
     while (protobuf_read_field(&c, &raw)) {
@@ -294,7 +294,7 @@ int protobuf_decode(const struct protobuf_type *type, const void *data, size_t l
     void *record = arena_alloc(arena, type->size);
 
     if (!record)
-        (void)read_full(&r);
+        (void)protobuf_fail_too_large(&r);
     if (!record || read_message(&r, type, all, record) < 0) {
         err_copy(err, &why);
         return err_wrap(err, "%s", type->name);
@@ -334,7 +334,7 @@ static uint64_t protobuf_number(const struct protobuf_type *type, const void *va
     case PROTOBUF_BOOL:
         return *(const bool *)value;
     case PROTOBUF_I32:
-        return (uint64_t)(int64_t)(*(const int32_t *)value); /* a negative one takes ten bytes, as int64 */
+        return (uint64_t)(int64_t)(*(const int32_t *)value); /* A negative value takes ten bytes, like an int64. */
     case PROTOBUF_U32:
         return *(const uint32_t *)value;
     default:
@@ -355,7 +355,7 @@ static void write_value(const struct protobuf_type *type, const void *value, str
         write_bytes(out, bytes->data, bytes->len);
     } else if (type->shape != PROTOBUF_MESSAGE) {
         write_varint(out, protobuf_number(type, value));
-    } else { /* its length, which stands in front, is known behind it */
+    } else { /* The length prefix is known only after encoding, so it is inserted then. */
         begin = out->len;
         protobuf_encode(type, value, out);
         len = out->len - begin;

@@ -142,16 +142,16 @@ void spdy_headers_done(struct spdy_headers *h)
     h->ready = false;
 }
 
-/* A few bytes may stand for many: what comes out has a limit. */
+/* The output is limited, because a few compressed bytes can expand enormously. */
 static int spdy_inflate(z_stream *z, const void *block, size_t len, struct buf *out, struct err *err)
 {
     z->next_in = (Bytef *)(uintptr_t)block;
     z->avail_in = (uInt)len;
     for (;;) {
-        char *room = buf_reserve(out, 1024);
-        if (!room)
-            return err_set(err, -E2BIG, "headers of more than %llu bytes", LIMIT_STREAM_HEADERS_BYTES);
-        z->next_out = (Bytef *)room;
+        char *space = buf_reserve(out, 1024);
+        if (!space)
+            return err_set(err, -E2BIG, "the headers are larger than %llu bytes", LIMIT_STREAM_HEADERS_BYTES);
+        z->next_out = (Bytef *)space;
         z->avail_out = 1024;
         int r = inflate(z, Z_SYNC_FLUSH);
         buf_commit(out, 1024 - z->avail_out);
@@ -161,7 +161,7 @@ static int spdy_inflate(z_stream *z, const void *block, size_t len, struct buf *
             r = inflateSetDictionary(z, (const Bytef *)dictionary.data, (uInt)dictionary.len);
         }
         if (r != Z_OK && r != Z_BUF_ERROR)
-            return err_set(err, -EINVAL, "headers that cannot be decompressed");
+            return err_set(err, -EINVAL, "cannot decompress the headers");
         if (r == Z_BUF_ERROR || (z->avail_in == 0 && z->avail_out > 0))
             return 0;
     }
@@ -189,7 +189,7 @@ static bool spdy_take_string(struct cursor *c, const char **ret, size_t *ret_len
     return true;
 }
 
-/* Values of one name are separated by a NUL. false: there are too many. */
+/* The values of one name are separated by NULs. Returns false if there are too many. */
 static bool add_values(char ***headers, size_t *headers_len, const char *name, size_t name_len, const char *values,
                        size_t len)
 {
@@ -218,10 +218,10 @@ int spdy_headers_read(struct spdy_headers *h, const void *block, size_t len, cha
         return r;
     c.end = c.at + plain.len;
     if (!take_u32(&c, &count))
-        return err_set(err, -EINVAL, "headers that are cut off");
+        return err_set(err, -EINVAL, "the header block is truncated");
     for (; count > 0; count--) {
         if (!spdy_take_string(&c, &name, &name_len) || !spdy_take_string(&c, &value, &value_len))
-            return err_set(err, -EINVAL, "headers that are cut off");
+            return err_set(err, -EINVAL, "the header block is truncated");
         if (!add_values(&headers, &headers_len, name, name_len, value, value_len))
             return err_set(err, -E2BIG, "more than %d headers", LIMIT_STREAM_HEADERS);
     }
@@ -239,10 +239,10 @@ int spdy_headers_write(struct spdy_headers *h, const char *const *headers, struc
     h->out.next_in = (Bytef *)plain.data;
     h->out.avail_in = (uInt)plain.len;
     do {
-        char *room = buf_reserve(out, 1024);
-        if (!room)
+        char *space = buf_reserve(out, 1024);
+        if (!space)
             return -E2BIG;
-        h->out.next_out = (Bytef *)room;
+        h->out.next_out = (Bytef *)space;
         h->out.avail_out = 1024;
         (void)deflate(&h->out, Z_SYNC_FLUSH);
         buf_commit(out, 1024 - h->out.avail_out);
@@ -280,7 +280,7 @@ void spdy_done(struct spdy *s)
     spdy_headers_done(&s->headers);
 }
 
-/* Control frames: body is complete. */
+/* The following functions receive the complete body of a control frame. */
 
 static int read_syn_stream(struct spdy *s, const unsigned char *body, size_t len, unsigned flags,
                            struct spdy_event *ret, struct err *err)
@@ -289,7 +289,7 @@ static int read_syn_stream(struct spdy *s, const unsigned char *body, size_t len
     uint32_t stream = len >= FIXED ? get_stream(body) : 0;
 
     if (stream % 2 == 0 || stream <= s->last_stream)
-        return err_set(err, -EINVAL, "a client's stream cannot have the number %u", stream);
+        return err_set(err, -EINVAL, "invalid client stream ID %u", stream);
     int r = spdy_headers_read(&s->headers, body + FIXED, len - FIXED, &ret->headers, err);
     if (r < 0)
         return r;
@@ -300,14 +300,14 @@ static int read_syn_stream(struct spdy *s, const unsigned char *body, size_t len
     return 0;
 }
 
-/* Their contents are not needed, but they belong to the one compressed stream. */
-static int pass_headers(struct spdy *s, const unsigned char *body, size_t len, unsigned flags, struct spdy_event *ret,
-                        struct err *err)
+/* These headers are unused, but must be decompressed to keep the zlib stream in sync. */
+static int spdy_skip_headers(struct spdy *s, const unsigned char *body, size_t len, unsigned flags,
+                             struct spdy_event *ret, struct err *err)
 {
     AUTO(strv_free) char **headers = NULL;
 
     if (len < 4)
-        return err_set(err, -EINVAL, "a frame that is too short");
+        return err_set(err, -EINVAL, "the frame is too short");
     ret->stream = get_stream(body);
     if (flags & FLAG_FIN) {
         ret->kind = SPDY_DATA;
@@ -320,7 +320,7 @@ static int spdy_read_number(const unsigned char *body, size_t len, enum spdy_eve
                             struct err *err)
 {
     if (len < 4)
-        return err_set(err, -EINVAL, "a frame that is too short");
+        return err_set(err, -EINVAL, "the frame is too short");
     ret->kind = kind;
     ret->stream = get_u32(body);
     return 0;
@@ -334,14 +334,14 @@ static int read_control(struct spdy *s, unsigned type, unsigned flags, const uns
         return read_syn_stream(s, body, len, flags, ret, err);
     case SYN_REPLY:
     case HEADERS:
-        return pass_headers(s, body, len, flags, ret, err);
+        return spdy_skip_headers(s, body, len, flags, ret, err);
     case RST_STREAM:
         return spdy_read_number(body, len, SPDY_RESET, ret, err);
     case PING:
         return spdy_read_number(body, len, SPDY_PING, ret, err);
     case GOAWAY:
         return spdy_read_number(body, len, SPDY_GOAWAY, ret, err);
-    default: /* settings, windows, and what the specification leaves to the future */
+    default: /* SETTINGS, WINDOW_UPDATE and unknown frame types are ignored. */
         return 0;
     }
 }
@@ -381,25 +381,25 @@ ssize_t spdy_read(struct spdy *s, const void *data, size_t len, struct spdy_even
         return SPDY_HEADER_BYTES;
     }
     if ((p[0] & 0x7f) != 0 || p[1] != VERSION)
-        return err_set(err, -EINVAL, "a frame of another version than SPDY/3");
+        return err_set(err, -EINVAL, "the frame's version is not SPDY/3");
     if (body_len > LIMIT_STREAM_FRAME_BYTES)
-        return err_set(err, -E2BIG, "a control frame of more than %llu bytes", LIMIT_STREAM_FRAME_BYTES);
+        return err_set(err, -E2BIG, "the control frame is larger than %llu bytes", LIMIT_STREAM_FRAME_BYTES);
     if (len < SPDY_HEADER_BYTES + body_len)
         return 0;
     int r = read_control(s, (unsigned)p[2] << 8 | p[3], flags, p + SPDY_HEADER_BYTES, body_len, ret, err);
     return r < 0 ? r : (ssize_t)(SPDY_HEADER_BYTES + body_len);
 }
 
-/* ---- what is sent ---- */
+/* ---- writing ---- */
 
-/* A frame's first word, its flags, and the length of what follows. */
+/* Writes a frame header: the first 32 bits, the flags and the payload length. */
 static void put_header(struct buf *out, uint32_t first, unsigned flags, size_t len)
 {
     put_u32(out, first);
     put_u32(out, flags << 24 | (uint32_t)len);
 }
 
-/* A control frame of numbers alone. */
+/* Writes a control frame whose payload consists of 32-bit integers. */
 static void put_control(struct buf *out, enum control_type type, const uint32_t *numbers, size_t numbers_len)
 {
     put_header(out, CONTROL | type, 0, 4 * numbers_len);

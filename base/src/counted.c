@@ -15,8 +15,8 @@
 #ifndef SYS_quotactl_fd
 #define SYS_quotactl_fd 443 /* since Linux 5.14; the same on all architectures */
 #endif
-#define PROJECTS 2 /* PRJQUOTA, which some headers lack */
-#define OURS     0x80000000U
+#define PROJECTS        2 /* PRJQUOTA, which some headers lack */
+#define OWN_PROJECT_BIT 0x80000000U
 
 static int open_counted(const char *path)
 {
@@ -25,8 +25,8 @@ static int open_counted(const char *path)
 
 static bool is_empty(int fd)
 {
-    int folder = openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *d = folder < 0 ? NULL : fdopendir(folder);
+    int dir_fd = openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *d = dir_fd < 0 ? NULL : fdopendir(dir_fd);
     int names = 0;
 
     while (d && names < 3 && readdir(d))
@@ -36,7 +36,7 @@ static bool is_empty(int fd)
     return d && names < 3;
 }
 
-/* Fails where projects are not counted. */
+/* Fails if the file system has no project quota accounting. */
 static int project_use(int fd, uint32_t project, struct dqblk *ret)
 {
     *ret = (struct dqblk){ .dqb_valid = 0 };
@@ -50,12 +50,12 @@ void path_count(const char *path)
     struct dqblk use;
     struct stat st;
 
-    if (fd < 0 || fstat(fd, &st) < 0 || st.st_ino >= OURS || project_use(fd, 0, &use) < 0 ||
+    if (fd < 0 || fstat(fd, &st) < 0 || st.st_ino >= OWN_PROJECT_BIT || project_use(fd, 0, &use) < 0 ||
         ioctl(fd, FS_IOC_FSGETXATTR, &x) < 0 || x.fsx_projid != 0 || !is_empty(fd))
         return;
-    x.fsx_projid = OURS | (uint32_t)st.st_ino;
+    x.fsx_projid = OWN_PROJECT_BIT | (uint32_t)st.st_ino;
     x.fsx_xflags |= FS_XFLAG_PROJINHERIT;
-    (void)ioctl(fd, FS_IOC_FSSETXATTR, &x); /* refused: it is walked through */
+    (void)ioctl(fd, FS_IOC_FSSETXATTR, &x); /* If this fails, usage is measured by walking the directory. */
 }
 
 bool directory_counted(int fd, int64_t *ret_bytes, int64_t *ret_files)
@@ -63,7 +63,8 @@ bool directory_counted(int fd, int64_t *ret_bytes, int64_t *ret_files)
     struct fsxattr x;
     struct dqblk use;
 
-    if (ioctl(fd, FS_IOC_FSGETXATTR, &x) < 0 || !(x.fsx_projid & OURS) || project_use(fd, x.fsx_projid, &use) < 0)
+    if (ioctl(fd, FS_IOC_FSGETXATTR, &x) < 0 || !(x.fsx_projid & OWN_PROJECT_BIT) ||
+        project_use(fd, x.fsx_projid, &use) < 0)
         return false;
     *ret_bytes = (int64_t)use.dqb_curspace;
     *ret_files = (int64_t)use.dqb_curinodes;

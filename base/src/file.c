@@ -222,7 +222,7 @@ int file_write_value(int dirfd, const char *path, const char *value, struct err 
     if (n < 0)
         return err_errno(err, errno, "write \"%s\" to %s", value, path);
     if ((size_t)n != len)
-        return err_set(err, -EIO, "write \"%s\" to %s: only %zd bytes taken", value, path, n);
+        return err_set(err, -EIO, "write \"%s\" to %s: only %zd bytes written", value, path, n);
     return 0;
 }
 

@@ -49,11 +49,11 @@ static struct metric_row *row_of(struct metric *m, const char *const *values)
     for (size_t k = 0; k < labels; k++)
         row->values[k] = xstrdup(values[k]);
     if (m->bounds)
-        row->less = xcalloc(bounds_len(m) + 1, sizeof(*row->less));
+        row->buckets = xcalloc(bounds_len(m) + 1, sizeof(*row->buckets));
     return row;
 }
 
-void metric_note(struct metric *m, double value, const char *const *values)
+void metric_record(struct metric *m, double value, const char *const *values)
 {
     (void)pthread_mutex_lock(&mutex);
     struct metric_row *row = row_of(m, values);
@@ -61,8 +61,8 @@ void metric_note(struct metric *m, double value, const char *const *values)
     if (m->bounds) {
         size_t len = bounds_len(m);
         for (size_t i = 0; i < len; i++)
-            row->less[i] += value <= m->bounds[i].most;
-        row->less[len]++;
+            row->buckets[i] += value <= m->bounds[i].upper;
+        row->buckets[len]++;
     }
     (void)pthread_mutex_unlock(&mutex);
 }
@@ -74,7 +74,7 @@ void metric_row(struct metric *m, const char *const *values)
     (void)pthread_mutex_unlock(&mutex);
 }
 
-/* ---- as text ---- */
+/* ---- text format ---- */
 
 void metric_head(struct buf *out, const char *name, const char *type, const char *help)
 {
@@ -119,7 +119,7 @@ void metric_write_series(struct buf *out, const char *name, const char *const *p
     buf_putc(out, '}');
 }
 
-/* "{code="200",le="0.1"}"; nothing where there are no labels. */
+/* Writes labels such as {code="200",le="0.1"}, or nothing if there are none. */
 static void write_labels(const struct metric *m, const struct metric_row *row, const char *bound, struct buf *out)
 {
     const char *name = m->labels;
@@ -146,13 +146,13 @@ static void write_histogram(const struct metric *m, const struct metric_row *row
     for (size_t i = 0; i <= len; i++) {
         buf_printf(out, "%s_bucket", name);
         write_labels(m, row, i < len ? m->bounds[i].text : "+Inf", out);
-        buf_printf(out, " %llu\n", (unsigned long long)row->less[i]);
+        buf_printf(out, " %llu\n", (unsigned long long)row->buckets[i]);
     }
     buf_printf(out, "%s_sum", name);
     write_labels(m, row, NULL, out);
     buf_printf(out, " %.9g\n%s_count", row->sum, name);
     write_labels(m, row, NULL, out);
-    buf_printf(out, " %llu\n", (unsigned long long)row->less[len]);
+    buf_printf(out, " %llu\n", (unsigned long long)row->buckets[len]);
 }
 
 void metric_write(struct metric *m, const char *name, const char *help, struct buf *out)

@@ -90,7 +90,7 @@ int path_mkdirs(const char *path, mode_t mode, struct err *err)
         copy[len] = '/';
         r = path_make_dir(copy, mode);
     }
-    return r < 0 ? err_errno(err, -r, "make folder %s", path) : 0;
+    return r < 0 ? err_errno(err, -r, "create directory %s", path) : 0;
 }
 
 static int open_beneath(int root_fd, const char *path, int flags, mode_t mode)
@@ -174,7 +174,7 @@ int path_mkdirs_beneath(int root_fd, const char *path, mode_t mode, int *ret_fd,
         r = fd < 0 ? fd : 0;
     }
     if (r < 0)
-        return err_errno(err, -r, "make folder %s", path);
+        return err_errno(err, -r, "create directory %s", path);
     if (ret_fd)
         *ret_fd = TAKE_FD(fd);
     return 0;
@@ -406,7 +406,7 @@ int path_remove_tree(const char *path, struct err *err)
     folder[len] = '\0';
     name = strrchr(folder, '/') + 1;
     if (!path_is_name(name))
-        return err_set(err, -EINVAL, "remove \"%s\": not a plain name at its end", path);
+        return err_set(err, -EINVAL, "remove \"%s\": the last path component is not a plain name", path);
     if (name - folder == 1) {
         parent_fd = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
     } else {

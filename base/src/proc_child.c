@@ -208,7 +208,7 @@ static int proc_plan_find_program(const char *name, char **ret_path, struct err 
     AUTO(strv_free) char **folders = NULL;
 
     if (str_empty(name))
-        return err_set(err, -EINVAL, "start a program: no name");
+        return err_set(err, -EINVAL, "start a program: the program name is empty");
     if (name[0] == '/') {
         *ret_path = xstrdup(name);
         return 0;
@@ -249,7 +249,7 @@ static bool fd_named(const struct proc_plan *plan, int child_fd)
 static int add_fd(struct proc_plan *plan, int from, int child_fd, struct err *err)
 {
     if (from < 0 || child_fd < 0)
-        return err_set(err, -EBADF, "%s: descriptor %d as %d", plan->path, from, child_fd);
+        return err_set(err, -EBADF, "%s: cannot pass descriptor %d as %d", plan->path, from, child_fd);
     if (fd_named(plan, child_fd))
         return err_set(err, -EINVAL, "%s: descriptor %d is given twice", plan->path, child_fd);
     plan->fds[plan->fds_len++] = (struct proc_plan_fd){ .from = from, .child_fd = child_fd };
@@ -538,8 +538,8 @@ static const struct {
     [PROC_STEP_NET_NS] = { step_net_ns, "enter network namespace" },
     [PROC_STEP_MOUNT_NS] = { step_mount_ns, "enter mount namespace" },
     [PROC_STEP_FDS] = { step_fds, "pass descriptors" },
-    [PROC_STEP_TERMINAL] = { step_terminal, "take its terminal" },
-    [PROC_STEP_CWD] = { step_cwd, "change to its folder" },
+    [PROC_STEP_TERMINAL] = { step_terminal, "set the controlling terminal" },
+    [PROC_STEP_CWD] = { step_cwd, "change to the working directory" },
     [PROC_STEP_LIMITS] = { step_limits, "set resource limits" },
     [PROC_STEP_BOUNDING_SET] = { step_bounding_set, "drop the bounding set" },
     [PROC_STEP_IDS] = { step_ids, "change user and group" },
@@ -672,5 +672,5 @@ int proc_user_ns(uint32_t first, uint32_t len, int *ret_fd, struct err *err)
 
     if (r == 0)
         *ret_fd = ns.fd;
-    return r < 0 ? err_wrap(err, "make a user namespace") : 0;
+    return r < 0 ? err_wrap(err, "create a user namespace") : 0;
 }

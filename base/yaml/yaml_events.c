@@ -46,7 +46,7 @@ static int yaml_core_kind(const struct yaml_events *y, const yaml_event_t *e, en
             continue;
         if (kind == core[i].kind || kind == core[i].or_kind)
             return 0;
-        return yaml_fail(y->tree->name, line_of(y, &e->start_mark), y->err, "\"%.64s\" is no %s",
+        return yaml_fail(y->tree->name, line_of(y, &e->start_mark), y->err, "\"%.64s\" is not a valid %s",
                          (const char *)e->data.scalar.value, strrchr(tag, ':') + 1);
     }
     return yaml_fail(y->tree->name, line_of(y, &e->start_mark), y->err, "tag %.64s is not supported", tag);
@@ -118,7 +118,7 @@ static int put_value(struct yaml_events *y, size_t line, const struct yaml_node 
     if (!yaml_tree_wants_key(y->tree))
         return yaml_tree_add(y->tree, line, node, y->err);
     if (!node->text)
-        return yaml_fail(y->tree->name, line, y->err, "a key must be a single word or text");
+        return yaml_fail(y->tree->name, line, y->err, "a key must be a scalar");
     if (node->len == 0)
         return yaml_fail(y->tree->name, line, y->err, "a key is missing");
     return yaml_tree_key(y->tree, line, node->text, node->len, y->err);
@@ -146,7 +146,7 @@ static int on_yaml_alias(struct yaml_events *y, const yaml_event_t *e)
 
     for (size_t i = 0; !node && i < y->tree->depth; i++)
         if (str_eq(y->tree->levels[i].anchor, name))
-            return yaml_fail(y->tree->name, line, y->err, "what anchor %.64s stands for contains itself", name);
+            return yaml_fail(y->tree->name, line, y->err, "the value of anchor %.64s contains itself", name);
     if (!node)
         return yaml_fail(y->tree->name, line, y->err, "there is no anchor %.64s in this document", name);
     return put_value(y, line, node);
@@ -162,7 +162,7 @@ static int on_yaml_begin(struct yaml_events *y, const yaml_event_t *e)
     if (tag && !str_eq(tag, map ? YAML_MAP_TAG : YAML_SEQ_TAG) && !str_eq(tag, "!"))
         return yaml_fail(y->tree->name, line, y->err, "tag %.64s is not supported", tag);
     if (yaml_tree_wants_key(y->tree))
-        return yaml_fail(y->tree->name, line, y->err, "a key must be a single word or text%s",
+        return yaml_fail(y->tree->name, line, y->err, "a key must be a scalar%s",
                          is_near(y, e->start_mark.line, "{{") ? TEMPLATE : "");
     if (yaml_tree_begin(y->tree, line, map ? YAML_MAP : YAML_LIST, y->err) < 0)
         return y->err->code;
@@ -220,17 +220,17 @@ static const char *usual_cause(const struct yaml_events *y)
     if (is_near(y, at, "{{"))
         return TEMPLATE;
     if (is_near(y, at, "\u00a0"))
-        return ": there is a no-break space, as web pages have them: write an ordinary one";
+        return ": there is a no-break space, perhaps copied from a web page; use an ordinary space";
     if (len >= 3 && memcmp(line, "```", 3) == 0)
-        return ": this line is Markdown's, and no part of the YAML within";
+        return ": this line is Markdown, not YAML";
     if (strstr(problem, "cannot start any token") && memchr(line, '\t', len))
         return ": there is a tab; YAML is indented with spaces";
     if (strstr(problem, "cannot start any token"))
-        return ": a text that begins with @, ` or % wants quotes";
+        return ": a string that begins with @, ` or % must be quoted";
     if (strstr(problem, "mapping values are not allowed"))
-        return ": is the indent that of the line above? A text with \": \" in it wants quotes";
+        return ": check the indentation against the line above, and quote strings that contain \": \"";
     if (strstr(problem, "did not find expected key"))
-        return ": is the indent that of the lines above?";
+        return ": check the indentation against the lines above";
     return "";
 }
 
@@ -242,7 +242,7 @@ static int no_yaml(struct yaml_events *y)
         return yaml_fail(y->tree->name, line_of(y, &y->parser.problem_mark), y->err, "%s%s", problem, usual_cause(y));
     bool control = strstr(problem, "control characters") != NULL;
     return yaml_fail(y->tree->name, line_of_byte(y, y->parser.problem_offset), y->err, "%s%s", problem,
-                     control ? "" : ": this is no UTF-8; save the file as UTF-8");
+                     control ? "" : ": this is not valid UTF-8; save the file as UTF-8");
 }
 
 int yaml_parse_events(struct yaml_tree *t, const char *text, size_t len, size_t lines, struct err *err)

@@ -138,7 +138,7 @@ static int yaml_count(struct yaml_tree *t, const struct yaml_node *node, struct 
     if (l->node->height <= node->height)
         l->node->height = node->height + 1;
     if (l->node->values > LIMIT_YAML_VALUES)
-        return yaml_fail(t->name, node->line, err, "more than %d values, with what its aliases stand for",
+        return yaml_fail(t->name, node->line, err, "more than %d values after expanding aliases",
                          (int)LIMIT_YAML_VALUES);
     return 0;
 }
@@ -175,7 +175,7 @@ static int yaml_merge_map(struct yaml_tree *t, const struct yaml_node *from, str
     struct yaml_level *l = yaml_top(t);
 
     if (from->kind != YAML_MAP)
-        return yaml_fail(t->name, from->line, err, "a merge key (<<) wants a map, or a list of maps");
+        return yaml_fail(t->name, from->line, err, "a merge key (<<) requires a map or a list of maps");
     for (const struct yaml_node *e = from->first; e; e = e->next) {
         if (++t->merged > LIMIT_YAML_VALUES)
             return yaml_fail(t->name, from->line, err, "merge keys (<<) name more than %d values",

@@ -199,8 +199,10 @@ static int refuse_unsupported(const struct source *s, struct err *err)
         const char *why;
     } refused[] = {
         { "auth-provider", s->user->auth_provider, NULL, "not supported; use a client certificate or a token" },
-        { "username", s->user->username, "\"\"", "API servers no longer take passwords; use a certificate or a token" },
-        { "password", s->user->password, "\"\"", "API servers no longer take passwords; use a certificate or a token" },
+        { "username", s->user->username, "\"\"",
+          "API servers no longer accept passwords; use a certificate or a token" },
+        { "password", s->user->password, "\"\"",
+          "API servers no longer accept passwords; use a certificate or a token" },
         { "as", s->user->as, "\"\"", "impersonation is not supported" },
         { "as-uid", s->user->as_uid, "\"\"", "impersonation is not supported" },
         { "as-groups", s->user->as_groups, "[]", "impersonation is not supported" },
@@ -253,7 +255,7 @@ static int take_cluster(const struct source *s, struct k8s_identity *i, struct e
     if (c->insecure && identity_has(i, IDENTITY_CA))
         return err_set(
             err, -EINVAL,
-            "clusters[%zu].cluster: insecure-skip-tls-verify: must not be true beside a certificate-authority",
+            "clusters[%zu].cluster: insecure-skip-tls-verify: must not be true if certificate-authority is set",
             s->cluster_at);
     return 0;
 }

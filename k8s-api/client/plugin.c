@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * plugin.c - credentials from a program that the kubeconfig names, as client-go runs it (client.authentication.k8s.io).
+ * plugin.c - runs the kubeconfig's exec credential plugin, as client-go does (client.authentication.k8s.io).
  *
- *   a request without usable credentials waits ─▶ the program runs ─▶ all that wait go on, or fail with its error
+ * Requests without usable credentials wait for the plugin. They then all continue, or fail with its error.
  *
- * It runs again when the credentials expire and when the server rejects them, but after a while only: a program that
- * fails, a wrong clock or a missing role must not become a storm of programs.
+ * The plugin runs again when the credentials expire or the server rejects them. A backoff keeps a failing plugin, a
+ * wrong clock or a missing role from causing a storm of processes.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -24,7 +24,7 @@
 #include "k8s/time.h"
 
 #define RUN_DEADLINE_MS (60 * 1000)
-#define LIFE_LEAST_MS   (60 * 1000) /* in case a clock is wrong */
+#define LIFETIME_MIN_MS (60 * 1000) /* The minimum protects against a wrong clock. */
 
 #define EXEC_STATUS_FIELDS(F)                                       \
     F(embed, k8s_time, expires, "expirationTimestamp", 0)           \
@@ -62,10 +62,11 @@ struct plugin *plugin_free(struct plugin *p)
     return NULL;
 }
 
-/* ---- the answer ------------------------------------------------------------------------------------------ */
+/* ---- the plugin's output ---- */
 
-/* Its contents must not get into an error: they are credentials. */
-static int read_answer(const struct plugin *p, struct arena *arena, const struct exec_status **ret, struct err *err)
+/* The output contains credentials, so it must not appear in an error. */
+static int parse_exec_credential(const struct plugin *p, struct arena *arena, const struct exec_status **ret,
+                                 struct err *err)
 {
     AUTO(buf_done) struct buf json = BUF_INIT(2 * LIMIT_KUBECONFIG_BYTES);
     struct exec_credential c;
@@ -89,36 +90,36 @@ static int read_answer(const struct plugin *p, struct arena *arena, const struct
     return 0;
 }
 
-static int take_answer(struct plugin *p, struct err *err)
+static int apply_exec_credential(struct plugin *p, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(4 * LIMIT_KUBECONFIG_BYTES);
     const struct exec_status *s = NULL;
-    (void)read_answer(p, arena, &s, err);
+    (void)parse_exec_credential(p, arena, &s, err);
     if (!s)
         return err->code;
     if (client_take_credentials(p->client, s->token, s->certificate, s->key, err) < 0)
         return err_wrap(err, "failed parsing client key/certificate");
-    int64_t life_ms = (s->expires.unix_ns - clock_wall_ns()) / NS_PER_MS;
-    if (life_ms < LIFE_LEAST_MS)
-        life_ms = LIFE_LEAST_MS;
-    p->until_ms = s->expires.has ? clock_boot_ms() + life_ms : INT64_MAX;
+    int64_t lifetime_ms = (s->expires.unix_ns - clock_wall_ns()) / NS_PER_MS;
+    if (lifetime_ms < LIFETIME_MIN_MS)
+        lifetime_ms = LIFETIME_MIN_MS;
+    p->until_ms = s->expires.has ? clock_boot_ms() + lifetime_ms : INT64_MAX;
     p->answers++;
     return 0;
 }
 
-/* ---- a run ----------------------------------------------------------------------------------------------- */
+/* ---- running the plugin ---- */
 
 static void plugin_finish(struct plugin *p, const struct err *err)
 {
-    struct list told = LIST_INIT(told);
+    struct list waiters = LIST_INIT(waiters);
     struct credentials_wait *w;
     p->running = false;
     p->not_before_ms = clock_boot_ms() + backoff_next_ms(&p->again, backoff_chance(p->command));
-    while ((w = list_first(&p->waiting, struct credentials_wait, node))) { /* some will soon wait again */
+    while ((w = list_first(&p->waiting, struct credentials_wait, node))) { /* A callback may wait again. */
         list_remove(&w->node);
-        list_push_back(&told, &w->node);
+        list_push_back(&waiters, &w->node);
     }
-    while ((w = list_first(&told, struct credentials_wait, node))) {
+    while ((w = list_first(&waiters, struct credentials_wait, node))) {
         list_remove(&w->node);
         w->fn(w, err->code ? err : NULL);
     }
@@ -129,18 +130,18 @@ static void plugin_on_exit(struct proc *proc, const struct proc_exit *exit)
     struct plugin *p = container_of(proc, struct plugin, proc);
     struct err err = ERR_INIT;
     if (exit->timed_out)
-        err_set(&err, -ETIMEDOUT, "exec: executable %s has not ended within %d s", p->command, RUN_DEADLINE_MS / 1000);
+        err_set(&err, -ETIMEDOUT, "exec: executable %s did not exit within %d s", p->command, RUN_DEADLINE_MS / 1000);
     else if (exit->code)
         err_set(&err, -EIO, "exec: executable %s failed with exit code %d%s%.*s", p->command, exit->code,
                 proc->error_out.len ? ": " : "", (int)strcspn(buf_str(&proc->error_out), "\r\n"),
                 buf_str(&proc->error_out));
     else
-        (void)take_answer(p, &err);
+        (void)apply_exec_credential(p, &err);
     proc_done(proc);
     plugin_finish(p, &err);
 }
 
-/* KUBERNETES_EXEC_INFO, with the fields of client-go's encoder. */
+/* Writes KUBERNETES_EXEC_INFO with the same fields as client-go. */
 static int write_request(const struct plugin *p, bool interactive, struct buf *out, struct err *err)
 {
     const struct k8s_access *a = p->client->access;
@@ -219,7 +220,7 @@ static void plugin_on_timer(struct loop_timer *t)
         plugin_finish(p, &err);
 }
 
-/* ---- its users ------------------------------------------------------------------------------------------- */
+/* ---- functions for the client ---- */
 
 bool client_has_credentials(struct k8s_client *c, struct credentials_wait *w)
 {

@@ -235,7 +235,7 @@ static void request_send(struct request *r)
     loop_timer_stop(&r->timer);
     if (clock_boot_ms() >= r->deadline_ms)
         err_set(&err, -ETIMEDOUT, "%s %s: no %s before the timeout", r->method, buf_str(&r->url),
-                list_linked(&r->wait.node) ? "credentials" : "turn within the rate limit");
+                list_linked(&r->wait.node) ? "credentials" : "token from the client rate limiter");
     if (err.code || request_start_http(r, &err) < 0)
         request_fail(r, K8S_UNREACHABLE, &err);
 }
@@ -396,7 +396,7 @@ static int resource_path_add_part(struct buf *out, const char *what, const char 
     if (!part)
         return 0;
     if (!*part || str_eq(part, ".") || str_eq(part, ".."))
-        return err_set(err, -EINVAL, "%s: \"%s\" is not a name", what, part);
+        return err_set(err, -EINVAL, "%s: \"%s\" is not a valid name", what, part);
     buf_putc(out, '/');
     resource_path_escape(out, part);
     return 0;

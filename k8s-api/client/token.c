@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* token.c - the one request that is posted to another kind than its answer's: a token of a service account. */
+/* token.c - requests a service account token. Unlike other requests, it is posted to a resource of a different kind
+ * than its response. */
 #include "k8s/rest.h"
 #include "k8s/token_request.h"
 

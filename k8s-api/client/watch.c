@@ -214,7 +214,7 @@ static void list_complete(struct watch *w)
     struct k8s_list list;
     struct err err = ERR_INIT;
     int ret = w->list ? k8s_list_decoder_finish(w->list, &list, &err)
-                      : err_set(&err, -EBADMSG, "list %s: the answer is empty", w->kind->plural);
+                      : err_set(&err, -EBADMSG, "list %s: the response is empty", w->kind->plural);
     if (ret < 0) {
         forget_version(w);
         watch_trouble(w, K8S_BAD_ANSWER, &err, -1);
@@ -279,7 +279,7 @@ static void watch_ended(struct watch *w)
         watch_go_on(w);
         return;
     }
-    err_set(&err, -ECONNRESET, "the server has ended a watch at once");
+    err_set(&err, -ECONNRESET, "the server closed the watch immediately");
     watch_trouble(w, K8S_SERVER_ERROR, &err, -1);
 }
 

@@ -89,7 +89,7 @@ static int download_check_response(struct download_part *p, struct err *err)
             p->skip_bytes = d->rejects_ranges ? p->first : 0;
             return 0;
         }
-        return err_set(err, -EPROTO, "%s: the registry sent a range that was not asked for", d->opts.path);
+        return err_set(err, -EPROTO, "%s: the registry sent a range that was not requested", d->opts.path);
     }
     if (p->end != OPEN_END) {
         d->failed_splits = SPLITS_MAX;
@@ -99,7 +99,7 @@ static int download_check_response(struct download_part *p, struct err *err)
     if (size >= 0 &&
         str_to_i64(str_or(http_call_header(&p->get.call, "Content-Length"), ""), 0, INT64_MAX, &length) == 0 &&
         length != size)
-        return err_set(err, -EBADMSG, "%s: %lld bytes came instead of %lld", d->opts.path, (long long)length,
+        return err_set(err, -EBADMSG, "%s: %lld bytes received instead of %lld", d->opts.path, (long long)length,
                        (long long)size);
     return 0;
 }
@@ -212,7 +212,7 @@ static void download_on_response_end(struct registry_get *g, const struct err *f
     if (failed)
         err_copy(&err, failed);
     else if (size >= 0)
-        (void)err_set(&err, -ECONNRESET, "%s: only %llu of %lld bytes came", d->opts.path,
+        (void)err_set(&err, -ECONNRESET, "%s: only %llu of %lld bytes received", d->opts.path,
                       (unsigned long long)p->offset, (long long)size);
     if (progressed)
         p->failures = 0;

@@ -109,9 +109,9 @@ static int run_read(void *request, struct err *err)
     AUTO(close) int fd = -1;
     int rc = path_open_beneath(r->dir_fd, r->source, O_RDONLY | O_NONBLOCK, 0, &fd, err);
     while (rc == 0) {
-        char *room = buf_reserve(&r->data, 16384);
-        ssize_t n = room ? read(fd, room, 16384) : -1;
-        if (!room)
+        char *space = buf_reserve(&r->data, 16384);
+        ssize_t n = space ? read(fd, space, 16384) : -1;
+        if (!space)
             rc = err_set(err, -E2BIG, "%s is larger than %zu bytes", r->source, r->data.max_bytes);
         else if (n < 0)
             rc = err_errno(err, errno, "read %s", r->source);

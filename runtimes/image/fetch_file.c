@@ -36,7 +36,7 @@ static int file_source_open(struct file_source *s)
     if (!S_ISREG(st.st_mode))
         return err_set(&s->err, -EINVAL, "%s is not a regular file", s->path);
     if (s->opts.size_bytes >= 0 && st.st_size != s->opts.size_bytes)
-        return err_set(&s->err, -EBADMSG, "%s: %lld bytes came instead of %lld", s->path, (long long)st.st_size,
+        return err_set(&s->err, -EBADMSG, "%s: the file has %lld bytes instead of %lld", s->path, (long long)st.st_size,
                        (long long)s->opts.size_bytes);
     return 0;
 }

@@ -149,7 +149,7 @@ static void ingest_end(struct ingest *in)
     char actual[DIGEST_TEXT_MAX];
     digest_text(in->hash, actual);
     if (!err.code && in->opts.size_bytes >= 0 && in->bytes != (uint64_t)in->opts.size_bytes)
-        (void)err_set(&err, -EBADMSG, "%s: %llu bytes came instead of %lld", str_or(in->digest, "content"),
+        (void)err_set(&err, -EBADMSG, "%s: %llu bytes received instead of %lld", str_or(in->digest, "content"),
                       (unsigned long long)in->bytes, (long long)in->opts.size_bytes);
     if (!err.code && in->digest && !str_eq(actual, in->digest))
         (void)err_set(&err, -EBADMSG, "unexpected digest %s, expected %s", actual, in->digest);
@@ -252,7 +252,7 @@ int ingest_put(struct ingest *in, uint64_t offset, const void *data, size_t len,
     const uint64_t max = in->opts.size_bytes >= 0 ? (uint64_t)in->opts.size_bytes : in->opts.max_bytes;
     const uint64_t end = offset + len, before = in->bytes;
     if (end > max)
-        return err_set(err, -EBADMSG, "%s: more than %llu bytes came", str_or(in->digest, "content"),
+        return err_set(err, -EBADMSG, "%s: more than %llu bytes received", str_or(in->digest, "content"),
                        (unsigned long long)max);
     if (ingest_chunks_up_to(in, end) > in->account.chunks)
         return INGEST_FULL;

@@ -190,9 +190,9 @@ char **files_names(const struct rt_image_layer *layers, size_t len, struct err *
         char *name = layers[i].title ? xstrdup(layers[i].title) : xasprintf("%.6s-%s", digest, digest_hex(digest));
         for (char **other = names; *other; other++)
             if (str_eq(*other, name))
-                wrong = "is that of another layer, too";
+                wrong = "is also used by another layer";
         if (!path_is_name(name))
-            wrong = "is no name of a file";
+            wrong = "is not a valid file name";
         if (wrong) {
             (void)err_set(err, -EINVAL, "the artifact cannot be mounted: the title \"%.255s\" of layers[%zu] %s", name,
                           i, wrong);
@@ -367,7 +367,7 @@ struct rt_op *rt_images_tag(struct rt_images *images, const char *image, const c
     struct err err = ERR_INIT;
     char text[RT_IMAGE_REF_TEXT_MAX];
     if (rt_image_ref_parse(name, &ref, &err) == 0 && ref.digest[0])
-        (void)err_set(&err, -EINVAL, "%s: a digest cannot be given to an image as its name", name);
+        (void)err_set(&err, -EINVAL, "%s: a digest cannot be used as an image name", name);
     if (err.code) {
         image_op_fail_later(o, &err);
         return &o->task.op;

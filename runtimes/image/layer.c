@@ -122,7 +122,7 @@ static int mark_opaque(int fs_fd, const char *escaped, struct err *err)
     if (rc < 0)
         return err_set(err, rc, "'%.200s': cannot be opened to be marked opaque", path);
     if (fsetxattr(fd, "trusted.overlay.opaque", "y", 1, 0) < 0)
-        return err_errno(err, errno, "'%.200s': marking it opaque (trusted.overlay.opaque) was refused", path);
+        return err_errno(err, errno, "'%.200s': cannot mark the directory opaque (trusted.overlay.opaque)", path);
     return 0;
 }
 
@@ -257,7 +257,7 @@ static int check_exit(struct layer_work *w, const struct proc_exit *ended, struc
     if (ended->timed_out)
         return err_set(err, -ETIMEDOUT, "unpacking took longer than %lld s", (long long)HELPER_DEADLINE_MS / 1000);
     if (ended->signal)
-        return err_set(err, -EIO, "%s was ended by signal %d", program, ended->signal);
+        return err_set(err, -EIO, "%s was killed by signal %d", program, ended->signal);
     if (ended->code && !len)
         return err_set(err, -EINVAL, "%s has failed", program);
     if (ended->code)
@@ -270,7 +270,7 @@ static int read_result(struct layer_work *w, struct err *err)
     struct json_decode_opts opts = { .max_bytes = LIMIT_IMAGE_UNPACK_RESULT_BYTES };
     int rc = json_decode(&layer_result_type, buf_str(&w->proc.out), w->proc.out.len, &opts, w->arena, &w->result, err);
     if (rc < 0)
-        return err_wrap(err, "the unpacker's answer");
+        return err_wrap(err, "the unpacker's result");
     if (!w->opts.diff_id || str_eq(w->opts.diff_id, w->result.diff_id))
         return 0;
     w->retry_with_zlib = w->result.used_isal && !w->opts.use_zlib;

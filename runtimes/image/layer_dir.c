@@ -16,13 +16,13 @@
 #include "digest.h"
 #include "layer.h"
 
-#define ABOUT_ATTRIBUTE "trusted.oarsman.layer" /* "CHAIN BYTES" */
-#define RENAME_TRIES    1000                    /* while another process takes an old one away: a millisecond each */
+#define LAYER_XATTR  "trusted.oarsman.layer" /* "CHAIN BYTES" */
+#define RENAME_TRIES 1000                    /* Each try waits 1 ms for another process to remove an old layer. */
 
 bool layer_is(const char *dir, const char *chain, int64_t *ret_bytes)
 {
     char about[DIGEST_TEXT_MAX + 32];
-    ssize_t len = getxattr(dir, ABOUT_ATTRIBUTE, about, sizeof(about) - 1);
+    ssize_t len = getxattr(dir, LAYER_XATTR, about, sizeof(about) - 1);
     /* The first release did not mark its layers. It identified them by the short name alone, and did not size them. */
     if (len < 0 && errno == ENODATA) {
         *ret_bytes = 0;
@@ -87,8 +87,8 @@ int layer_put_in_place(const char *temp_dir, const char *final_dir, const char *
     if (rc < 0)
         return err_errno(err, -rc, "lock %s", fs);
     AUTO(free) char *about = xasprintf("%s %llu", chain, (unsigned long long)bytes);
-    if (setxattr(temp_dir, ABOUT_ATTRIBUTE, about, strlen(about), 0) < 0)
-        return err_errno(err, errno, "marking %s (" ABOUT_ATTRIBUTE ") was refused", temp_dir);
+    if (setxattr(temp_dir, LAYER_XATTR, about, strlen(about), 0) < 0)
+        return err_errno(err, errno, "cannot set " LAYER_XATTR " on %s", temp_dir);
     effect("layer.rename");
     for (int tries = 0; rename(temp_dir, final_dir) < 0; tries++) {
         if ((errno != ENOTEMPTY && errno != EEXIST) || tries == RENAME_TRIES)

@@ -7,13 +7,15 @@
 
 #include "base/err.h"
 
-/* Is this directory of a layer that of this chain? Its name is too short to say so. ret_bytes is the size of all files
- * in it, or 0 if that is not known. */
+/* Returns true if the layer directory belongs to this chain ID. Its name is too short to prove that. ret_bytes is
+ * the size of all files in it, or 0 if that is not known. */
 bool layer_is(const char *dir, const char *chain, int64_t *ret_bytes);
 bool layer_is_erofs(const char *fs);
-/* Holds dir/fs, if that is this chain's. -ENOENT, -EBUSY: none is there; -EEXIST: another's. */
+/* Locks dir/fs if it belongs to this chain ID. Returns -ENOENT or -EBUSY if no layer is available there, and -EEXIST
+ * if the layer belongs to another chain. */
 int layer_hold(const char *dir, const char *chain, int *ret_fd, struct err *err);
-/* temp_dir, with the layer in "fs" or in LAYER_EROFS_FILE, becomes final_dir, held from before it can be seen. Where
- * another process has made the same layer meanwhile, that one is held instead, and temp_dir stays. Blocking. */
+/* Renames temp_dir, with the layer in "fs" or in LAYER_EROFS_FILE, to final_dir. The layer is locked before it
+ * becomes visible. If another process has created the same layer meanwhile, that one is locked instead and temp_dir
+ * stays. The function blocks. */
 int layer_put_in_place(const char *temp_dir, const char *final_dir, const char *chain, uint64_t bytes, int *ret_fd,
                        struct err *err);

@@ -19,7 +19,7 @@
 
 static int module_too_large(const char *path, struct err *err)
 {
-    return err_set(err, -E2BIG, "%s is too large for a module: it may have %llu bytes", path, LIMIT_WASM_MODULE_BYTES);
+    return err_set(err, -E2BIG, "%s is too large for a module: the limit is %llu bytes", path, LIMIT_WASM_MODULE_BYTES);
 }
 
 /* Nothing but a regular file is opened for reading, and it is the one that was looked at. */

@@ -74,7 +74,7 @@ int manifest_check_usable(const struct image_document *d, bool is_image, bool fo
     }
     if (is_image || for_files || wasm)
         return 0;
-    return err_set(err, -EOPNOTSUPP, "it is no image but an artifact of type %s: there is nothing in it to run",
+    return err_set(err, -EOPNOTSUPP, "it is not an image but an artifact of type %s: there is nothing in it to run",
                    str_or(d->artifact_type, str_or(d->config->media_type, "unknown")));
 }
 
@@ -239,7 +239,7 @@ static int no_platform(const struct image_document *index, const struct rt_platf
             buf_printf(&have, "%s%s/%s%s%s", have.len ? ", " : "", str_or(p->os, "?"), str_or(p->architecture, "?"),
                        str_empty(p->variant) ? "" : "/", str_or(p->variant, ""));
     }
-    int rc = err_set(err, -ENOENT, "no match for platform in manifest: %s is wanted, there is %s",
+    int rc = err_set(err, -ENOENT, "no match for platform in manifest: wanted %s, found %s",
                      str_or(buf_str(&want), "?"), str_or(buf_str(&have), "none"));
     buf_done(&want);
     buf_done(&have);
@@ -383,7 +383,7 @@ int layout_for_us(const struct image_document *layout, struct platform_order pla
 {
     size_t len = layout->manifests.len, kept = 0;
     if (len > ENTRIES_MAX)
-        return err_set(err, -E2BIG, "%zu images: more than %d are not looked at together", len, ENTRIES_MAX);
+        return err_set(err, -E2BIG, "%zu images: at most %d can be loaded together", len, ENTRIES_MAX);
     struct image_descriptor *chosen = arena_alloc(arena, (len + 1) * sizeof(*chosen));
     struct image_descriptor *group = arena_alloc(arena, (len + 1) * sizeof(*group));
     if (!chosen || !group)

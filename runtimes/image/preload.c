@@ -23,7 +23,7 @@
 
 enum {
     SETTLE_MS = 200,
-    UNWATCHED_PERIOD_MS = 10 * 1000, /* The directory is absent, or inotify has no room. */
+    UNWATCHED_PERIOD_MS = 10 * 1000, /* The directory is absent, or an inotify limit is reached. */
     WATCHED_PERIOD_MS = 60 * 1000,   /* New links and directories cause no event. */
     RETRY_FAILED_MS = 10 * 60 * 1000,
     STARTING_MAX_MS = 10 * 60 * 1000, /* A hung mount must not keep pods from starting for ever. */
@@ -155,7 +155,7 @@ static void write_pins(struct preload *p, const struct snapshot *image, char *co
     store_add(&p->images->store, snapshot_amendment(image, NULL, pins), on_pins_written, p);
 }
 
-static void note_failure(struct preload *p, const char *stamp, const char *reason)
+static void preload_record_failure(struct preload *p, const char *stamp, const char *reason)
 {
     log_warn("image", "cannot preload an image archive", "dir=" LOG_Q " file=" LOG_Q " error=" LOG_Q, LOG_QUOTE(p->dir),
              LOG_QUOTE(archive_name(stamp)), LOG_QUOTE(reason));
@@ -211,7 +211,7 @@ static void on_archive_loaded(void *user, const struct err *err, const void *res
         return;
     const char *stamp = p->stamps[p->next - 1];
     if (err || !loaded->len) {
-        note_failure(p, stamp, err ? err->msg : "it has no images");
+        preload_record_failure(p, stamp, err ? err->msg : "it has no images");
     } else {
         AUTO(strv_free) char **entries = loaded_names(loaded);
 

@@ -483,7 +483,7 @@ static int use_document(struct pull *p, struct doc *d, struct err *err)
     }
     if (manifest_is_index(&doc)) {
         if (++p->depth > LIMIT_IMAGE_INDEX_DEPTH)
-            return err_set(err, -ELOOP, "indexes within indexes");
+            return err_set(err, -ELOOP, "image indexes are nested too deeply");
         if (p->opts.registry) {
             struct pull_index *index = &p->indexes[p->indexes_len++];
             (void)snprintf(index->digest, sizeof(index->digest), "%s", d->digest);

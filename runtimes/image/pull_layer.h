@@ -14,9 +14,9 @@ enum pull_layer_state { LAYER_WANTED, LAYER_RUNNING, LAYER_DONE };
 
 struct pull_layer {
     struct pull *pull;
-    struct image_layer_record record; /* chain NULL: kept as a blob */
-    char *source;                     /* where the blob is */
-    char *chain, *blob_path;          /* blob_path: the file in ingest/, NULL: none */
+    struct image_layer_record record; /* Its chain is NULL if the layer is stored as a blob. */
+    char *source;                     /* This is the location of the blob. */
+    char *chain, *blob_path;          /* blob_path is the file in ingest/, or NULL. */
     enum pull_layer_state state;
     uint64_t bytes;
     bool is_top;   /* No tar layer is above it. */

@@ -343,7 +343,7 @@ static int send_request(struct registry_get *g, struct err *err)
         g->auth = g->login->auth;
     buf_clear(&g->refusal);
     if (++g->tries > TRIES_MAX + LIMIT_HOSTS_CLIENTS)
-        return err_set(err, -EACCES, "the registry asks for authorization again and again");
+        return err_set(err, -EACCES, "the registry sent too many authentication challenges");
     return http_call_start(&g->call, g->registry->pool, &request, err);
 }
 

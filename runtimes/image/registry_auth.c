@@ -133,7 +133,7 @@ static void registry_auth_on_token(struct http_call *c, const struct err *transp
             accept_authorization(l, xasprintf("Bearer %s", token));
             return;
         }
-        (void)err_set(&l->refusal, -EPROTO, "failed to authorize: the token server's answer holds no token");
+        (void)err_set(&l->refusal, -EPROTO, "failed to authorize: the token server's response contains no token");
     } else {
         char said[512];
         registry_message(body, said, sizeof(said));
@@ -156,8 +156,8 @@ static int choose_token_server(struct registry_login *l, struct err *err)
         return -E2BIG;
     if (!server || !server->host[0] || strchr(server->host, '@') ||
         (plain && !l->owner->own.route.plain_http && !registry_is_loopback(server->host)))
-        return err_set(err, -EACCES,
-                       "failed to authorize: the token server '%s' is not asked: it is not reached over TLS", realm);
+        return err_set(err, -EACCES, "failed to authorize: refusing to contact the token server '%s' without TLS",
+                       realm);
     l->token_server = server;
     l->token_route = server->route;
     /* A CA from certs_dir is trusted only for its own registry. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A request for an image that is already being pulled with the same credentials, preference among the entries of an
- * index and purpose joins that pull. With other credentials it gets a pull of its own, which also proves that the
- * caller may have the image; layers that have come for one serve the other all the same, because the store shares them.
+ * A request joins a running pull of the same image if the credentials, the platform preference and the purpose match.
+ * With other credentials it gets its own pull, which also proves that the caller may access the image. Such pulls
+ * still share their layers through the store.
  */
 #include <errno.h>
 
@@ -14,13 +14,13 @@
 #include "images.h"
 
 struct shared_pull {     /* a pull and the operations that wait for it */
-    struct rt_task task; /* first */
+    struct rt_task task; /* It must be the first member. */
     struct list node;
     struct images *images;
-    char *key; /* reference, credentials, preference, purpose; of a file the reference alone */
+    char *key; /* It joins reference, credentials, preference and purpose. A file has only the reference. */
     char *text;
-    struct pull *pull;       /* NULL: it has come to its end */
-    struct loop_timer start; /* of the pull, when its rate allows it */
+    struct pull *pull;       /* It is NULL once the pull has finished. */
+    struct loop_timer start; /* It starts the pull when the rate limit allows. */
     struct list waiters;     /* struct image_op.task.node */
 };
 
@@ -36,7 +36,7 @@ static void shared_pull_free(struct rt_task *t)
     free(s);
 }
 
-static void tell_progress(const struct shared_pull *s, const struct rt_pull_progress *progress)
+static void shared_pull_report_progress(const struct shared_pull *s, const struct rt_pull_progress *progress)
 {
     if (s->images->on_progress)
         s->images->on_progress(s->images->progress_user, s->text, progress);
@@ -46,7 +46,7 @@ static void shared_pull_on_progress(void *user, const struct rt_pull_progress *p
 {
     struct shared_pull *s = user;
     struct image_op *o;
-    tell_progress(s, progress);
+    shared_pull_report_progress(s, progress);
     list_each(o, &s->waiters, struct image_op, task.node)
         if (o->progress)
             o->progress(o->task.call.user, progress);
@@ -66,7 +66,7 @@ static void shared_pull_on_done(void *user, const struct err *failed, const void
     struct err err = ERR_INIT;
     struct image_op *o;
     s->key[0] = '\0'; /* no other operation joins it any more */
-    tell_progress(s, NULL);
+    shared_pull_report_progress(s, NULL);
     if (failed) {
         err_copy(&err, failed);
         (void)err_wrap(&err, "failed to pull and unpack image \"%s\"", s->text);
@@ -79,7 +79,7 @@ static void shared_pull_on_done(void *user, const struct err *failed, const void
         m->pulled(m->pulled_user);
 }
 
-static void shared_pull_leave(struct image_op *o)
+static void shared_pull_detach(struct image_op *o)
 {
     struct shared_pull *s = o->owner;
     if (!list_empty(&s->waiters))
@@ -88,7 +88,7 @@ static void shared_pull_leave(struct image_op *o)
     rt_op_cancel(&s->task.op);
 }
 
-/* ---- a place, then a start at the rate that is allowed ---- */
+/* ---- waiting for a free slot, and then for the rate limit ---- */
 
 static void shared_pull_on_start(struct loop_timer *timer)
 {
@@ -141,7 +141,7 @@ static struct shared_pull *shared_pull_find(struct images *m, const char *key)
     return NULL;
 }
 
-/* Of opts only where it comes from need be filled. */
+/* The caller only needs to set the members of opts that describe the image's source. */
 static struct shared_pull *shared_pull_start(struct images *m, const char *key, const char *text,
                                              const struct pull_opts *opts, bool wasm_first)
 {
@@ -169,7 +169,7 @@ static void shared_pull_join(struct image_op *o, struct shared_pull *s, const st
 {
     o->progress = req->progress;
     o->owner = s;
-    o->leave = shared_pull_leave;
+    o->leave = shared_pull_detach;
     list_push_back(&s->waiters, &o->task.node);
 }
 
@@ -221,7 +221,7 @@ static void pull_from_registry(struct image_op *o, const struct rt_pull_request 
     shared_pull_join(o, s, req);
 }
 
-/* It needs no credentials, so all requests share it; the image goes by the reference as it is. */
+/* A local file needs no credentials, so all requests share one pull. The image is named by the unchanged reference. */
 static void pull_file(struct image_op *o, const struct rt_pull_request *req, const char *path)
 {
     struct images *m = o->images;

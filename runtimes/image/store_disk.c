@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What processes agree upon through the disk alone: the index and the turn to change it, the kernel's list of mounts,
- * and collection. Nothing here knows the loop.
+ * store_disk.c - the on-disk state through which processes share the store: the index and its lock, the mount table,
+ * and garbage collection. Nothing here uses the event loop.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -25,24 +25,23 @@
 
 #define INDEX_BACKUP   "index.json.backup"
 #define EROFS_BOOT     "erofs"
-#define TURN_WAIT_MS   30000
-#define TURN_LOOK_MS   5
+#define LOCK_WAIT_MS   30000
+#define LOCK_POLL_MS   5
 #define READ_TRIES_MAX 20
 
 int store_take_turn(int root_fd, int *ret_fd, struct err *err)
 {
-    static const struct timespec pause = { .tv_nsec = TURN_LOOK_MS * 1000000L };
+    static const struct timespec pause = { .tv_nsec = LOCK_POLL_MS * 1000000L };
     AUTO(close) int fd = openat(root_fd, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0 && errno == EROFS)
         fd = openat(root_fd, "lock", O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return err_errno(err, errno, "open lock");
-    for (int waited_ms = 0; flock(fd, LOCK_EX | LOCK_NB) < 0; waited_ms += TURN_LOOK_MS) {
+    for (int waited_ms = 0; flock(fd, LOCK_EX | LOCK_NB) < 0; waited_ms += LOCK_POLL_MS) {
         if (errno != EWOULDBLOCK && errno != EINTR)
             return err_errno(err, errno, "lock");
-        if (waited_ms > TURN_WAIT_MS)
-            return err_set(err, -EBUSY, "another process has changed the store of images for %d s now",
-                           TURN_WAIT_MS / 1000);
+        if (waited_ms > LOCK_WAIT_MS)
+            return err_set(err, -EBUSY, "another process has held the image store lock for %d s", LOCK_WAIT_MS / 1000);
         (void)nanosleep(&pause, NULL);
     }
     *ret_fd = TAKE_FD(fd);
@@ -52,9 +51,9 @@ int store_take_turn(int root_fd, int *ret_fd, struct err *err)
 bool store_is_index(int root_fd, int index_fd)
 {
     struct stat named, opened;
-    bool there = fstatat(root_fd, "index.json", &named, 0) == 0;
-    if (index_fd < 0 || !there)
-        return index_fd < 0 && !there;
+    bool exists = fstatat(root_fd, "index.json", &named, 0) == 0;
+    if (index_fd < 0 || !exists)
+        return index_fd < 0 && !exists;
     return fstat(index_fd, &opened) == 0 && file_is_same(&named, &opened);
 }
 
@@ -141,9 +140,9 @@ void store_repair_index(const char *root, int root_fd)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     AUTO(free) char *path = xasprintf("%s/index.json", root), *backup = xasprintf("%s/" INDEX_BACKUP, root);
-    AUTO(close) int turn_fd = -1;
+    AUTO(close) int lock_fd = -1;
     struct image_index index;
-    if (store_take_turn(root_fd, &turn_fd, NULL) < 0)
+    if (store_take_turn(root_fd, &lock_fd, NULL) < 0)
         return;
     const struct file_stamp before = file_stamp(backup);
     if (file_stamp(path).modified_wall_ns >= before.modified_wall_ns)
@@ -171,18 +170,18 @@ static int read_index(const char *root, int root_fd, struct arena *arena, struct
     return 0;
 }
 
-/* ---- what of it is whole ---- */
+/* ---- integrity checks ---- */
 
 bool store_record_lost(const struct image_record *r)
 {
-    bool whole = (!r->unsynced_boot || str_eq(r->unsynced_boot, clock_boot_id())) && digest_check(r->id, NULL) == 0 &&
-                 digest_check(r->config_digest, NULL) == 0 &&
-                 (!r->manifest_digest || digest_check(r->manifest_digest, NULL) == 0);
-    for (size_t i = 0; whole && i < r->layers.len; i++) {
+    bool intact = (!r->unsynced_boot || str_eq(r->unsynced_boot, clock_boot_id())) && digest_check(r->id, NULL) == 0 &&
+                  digest_check(r->config_digest, NULL) == 0 &&
+                  (!r->manifest_digest || digest_check(r->manifest_digest, NULL) == 0);
+    for (size_t i = 0; intact && i < r->layers.len; i++) {
         const struct image_layer_record *l = &r->layers.items[i];
-        whole = (!l->digest || digest_check(l->digest, NULL) == 0) && (!l->chain || digest_check(l->chain, NULL) == 0);
+        intact = (!l->digest || digest_check(l->digest, NULL) == 0) && (!l->chain || digest_check(l->chain, NULL) == 0);
     }
-    return !whole;
+    return !intact;
 }
 
 struct blob_reading {
@@ -194,7 +193,7 @@ static int parse_blob(void *user, const char *text, size_t len, struct err *err)
 {
     const struct blob_reading *reading = user;
     if (!digest_matches(reading->digest, text, len))
-        return err_set(err, -EBADMSG, "its content does not have its digest");
+        return err_set(err, -EBADMSG, "its content does not match its digest");
     buf_add(reading->text, text, len);
     return 0;
 }
@@ -226,7 +225,7 @@ static int check_layer(const char *root, const struct image_layer_record *l, uns
     }
     if (l->chain || l->size <= 0 || st.st_size == l->size)
         return 0;
-    state_file_set_aside(path, flags, "it does not have the size of its layer");
+    state_file_set_aside(path, flags, "its size does not match the layer's size");
     return STATE_FILE_DAMAGED;
 }
 
@@ -280,7 +279,7 @@ int store_read_images(const char *root, int root_fd, bool read_only, struct imag
             hidden = hidden || (!set.items[set.len] && !store_record_lost(&index.images.items[i]));
             set.len += set.items[set.len] != NULL;
         }
-        /* What is missing may have been taken away while we read: then there is a newer index. */
+        /* A missing image may have been removed during the read. There is a newer index in that case. */
         if (rc == 0 && (set.len == index.images.len || tries == READ_TRIES_MAX || store_is_index(root_fd, fd))) {
             *hides = *hides || hidden;
             *ret_set = set;
@@ -295,7 +294,7 @@ int store_read_images(const char *root, int root_fd, bool read_only, struct imag
 
 /* ---- mounts ---- */
 
-/* "/s/layers/0123/fs", or "0123/fs" where the list escapes something of the path. */
+/* Returns "/s/layers/0123/fs", or only "0123/fs" if mountinfo would escape a character of the path. */
 static const char *text_to_find(const char *layer)
 {
     const char *at = layer + strlen(layer);
@@ -307,7 +306,7 @@ static const char *text_to_find(const char *layer)
     return at;
 }
 
-/* "… - overlay overlay ro,lowerdir=/…/layers/0123/fs:/…/layers/4567/fs,…", or one option each. */
+/* Matches "… - overlay overlay ro,lowerdir=/…/layers/0123/fs:/…/layers/4567/fs,…", or one option per layer. */
 bool mounted_layer_in(const char *text, const char *layer)
 {
     const char *find = layer ? text_to_find(layer) : NULL;
@@ -317,7 +316,8 @@ bool mounted_layer_in(const char *text, const char *layer)
     return false;
 }
 
-/* The first path after "lowerdir=" or "lowerdir+="; or the source, where the layers are given as descriptors. */
+/* The top layer is the first path after "lowerdir=" or "lowerdir+=". If the layers were passed as descriptors, it is
+ * the mount source. */
 bool mounted_top_in(const char *text, const char *layer)
 {
     static const char kind[] = " - overlay ";
@@ -348,47 +348,48 @@ char *mounted_read(void)
 
 struct collection {
     const char *root, *scratch;
-    bool quick;        /* Nothing is deleted but single files. */
-    bool found;        /* There is something to collect. */
-    bool incomplete;   /* A step has failed with a transient error. */
-    bool left;         /* Something that should go may still be there. */
-    unsigned serial;   /* of what is put into scratch/gone */
-    struct map wanted; /* paths that the index refers to */
-    char *mounts;      /* the kernel's list; NULL: not read yet */
-    char *folder;      /* that is being gone through */
-    bool layers;       /* its entries are directories of layers */
+    bool quick;            /* Nothing is deleted but single files. */
+    bool found;            /* There is something to collect. */
+    bool incomplete;       /* A step has failed with a transient error. */
+    bool left;             /* Some garbage may remain. */
+    unsigned serial;       /* It numbers the scratch/gone-N entries. */
+    struct map referenced; /* The index refers to these paths. */
+    char *mounts;          /* It caches mountinfo, and is NULL until that is read. */
+    char *dir;             /* This directory is being scanned. */
+    bool layers;           /* The entries of dir are layer directories. */
 };
 
-static int note_result(struct collection *c, int rc)
+static int track_transient_error(struct collection *c, int rc)
 {
     c->incomplete = c->incomplete || errno_is_transient(rc);
     return rc;
 }
 
-static void want(struct collection *c, char *path) /* takes path */
+static void mark_referenced(struct collection *c, char *path) /* takes path */
 {
-    (void)map_put(&c->wanted, path, c);
+    (void)map_put(&c->referenced, path, c);
     free(path);
 }
 
-/* An index, and those that it leads to. */
-static void want_index(struct collection *c, const char *digest, unsigned depth)
+/* Marks an image index and its nested indexes as referenced. */
+static void mark_index_referenced(struct collection *c, const char *digest, unsigned depth)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     AUTO(buf_done) struct buf data = BUF_INIT(LIMIT_IMAGE_MANIFEST_BYTES);
     AUTO(free) char *path = blob_file_path(c->root, digest);
     struct image_document index;
-    const int rc = depth > LIMIT_IMAGE_INDEX_DEPTH ? -ELOOP : note_result(c, file_read(AT_FDCWD, path, &data, NULL));
+    const int rc = depth > LIMIT_IMAGE_INDEX_DEPTH ? -ELOOP
+                                                   : track_transient_error(c, file_read(AT_FDCWD, path, &data, NULL));
     if (errno_is_transient(rc))
-        want(c, TAKE_PTR(path));
+        mark_referenced(c, TAKE_PTR(path));
     if (rc < 0 || manifest_decode(buf_str(&data), data.len, arena, &index, NULL) < 0 || !manifest_is_index(&index))
         return;
-    want(c, TAKE_PTR(path));
+    mark_referenced(c, TAKE_PTR(path));
     for (size_t i = 0; i < index.manifests.len; i++)
-        want_index(c, index.manifests.items[i].digest, depth + 1);
+        mark_index_referenced(c, index.manifests.items[i].digest, depth + 1);
 }
 
-static int read_wanted(struct collection *c)
+static int read_referenced_paths(struct collection *c)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     struct image_index index;
@@ -399,18 +400,18 @@ static int read_wanted(struct collection *c)
         const struct image_record *r = &index.images.items[i];
         if (store_record_lost(r))
             continue;
-        want(c, blob_file_path(c->root, r->config_digest));
+        mark_referenced(c, blob_file_path(c->root, r->config_digest));
         if (r->manifest_digest)
-            want(c, blob_file_path(c->root, r->manifest_digest));
+            mark_referenced(c, blob_file_path(c->root, r->manifest_digest));
         for (size_t k = 0; k < r->digests.len; k++) {
             const char *at = strrchr(r->digests.items[k], '@');
             if (at && digest_check(at + 1, NULL) == 0)
-                want_index(c, at + 1, 1);
+                mark_index_referenced(c, at + 1, 1);
         }
         for (size_t k = 0; k < r->layers.len; k++) {
             const struct image_layer_record *l = &r->layers.items[k];
             if (l->chain || l->digest)
-                want(c, l->chain ? layer_dir_path(c->root, l->chain) : blob_file_path(c->root, l->digest));
+                mark_referenced(c, l->chain ? layer_dir_path(c->root, l->chain) : blob_file_path(c->root, l->digest));
         }
     }
     return rc;
@@ -422,7 +423,7 @@ static void collect_in_place(struct collection *c, const char *path, const char 
 {
     AUTO(free) char *gone = xasprintf("%s/rm", path);
     /* An EROFS layer is a single file. Unlinking it needs no free block. */
-    if (c->layers && unlink(fs) < 0 && rename(fs, gone) < 0 && note_result(c, -errno) != -ENOENT) {
+    if (c->layers && unlink(fs) < 0 && rename(fs, gone) < 0 && track_transient_error(c, -errno) != -ENOENT) {
         c->left = true;
         return;
     }
@@ -430,22 +431,22 @@ static void collect_in_place(struct collection *c, const char *path, const char 
         return;
     c->left = c->left || (!c->layers && errno != EISDIR && errno != ENOENT);
     if (!c->quick)
-        (void)note_result(c, path_remove_tree(path, NULL));
+        (void)track_transient_error(c, path_remove_tree(path, NULL));
 }
 
 static int collect_one(int dirfd, const char *name, void *user)
 {
     struct collection *c = user;
-    AUTO(free) char *path = xasprintf("%s/%s", c->folder, name);
+    AUTO(free) char *path = xasprintf("%s/%s", c->dir, name);
     AUTO(free) char *fs = xasprintf("%s/fs", path);
     AUTO(close) int fd = -1;
     (void)dirfd;
-    if (map_get(&c->wanted, path))
+    if (map_get(&c->referenced, path))
         return 0;
-    /* First the lock, then the mounts: a process that mounts a layer holds it until the kernel's list has it. */
-    int rc = note_result(c, file_hold(c->layers ? fs : path, true, &fd));
+    /* Lock before reading the mounts. A process that mounts a layer holds its lock until mountinfo shows it. */
+    int rc = track_transient_error(c, file_hold(c->layers ? fs : path, true, &fd));
     c->left = c->left || (rc < 0 && rc != -ENOENT && rc != -ENOTDIR && rc != -EBUSY);
-    if (rc < 0 && !(c->layers && rc == -ENOENT)) /* half a layer can go */
+    if (rc < 0 && !(c->layers && rc == -ENOENT)) /* An incomplete layer can be removed. */
         return 0;
     if (c->layers && !c->mounts)
         c->mounts = mounted_read();
@@ -453,7 +454,7 @@ static int collect_one(int dirfd, const char *name, void *user)
         c->incomplete = c->left = true;
     if (c->layers && (!c->mounts || mounted_layer_in(c->mounts, fs)))
         return 0;
-    /* Into a folder of our own, at once: whatever is there is gone for others, and can be removed in peace. */
+    /* The rename hides the entry from other processes atomically, so it can be deleted later without the lock. */
     AUTO(free) char *target = c->scratch ? xasprintf("%s/gone-%u", c->scratch, ++c->serial) : NULL;
     c->found = true;
     effect("image.collect");
@@ -469,34 +470,34 @@ static int discard_gone(int dirfd, const char *name, void *user)
     (void)dirfd;
     effect("image.discard");
     if (str_has_prefix(name, "gone-"))
-        (void)note_result(c, path_remove_tree(path, NULL));
+        (void)track_transient_error(c, path_remove_tree(path, NULL));
     return 0;
 }
 
-/* Decided from what is on the disk in this moment: this process knows no better than any other what is in use. */
+/* The decision rests only on the current disk state, because other processes use the store too. */
 struct collect_result store_collect_run(const char *root, int root_fd, const char *scratch, bool quick)
 {
-    static const char *const folders[] = { "layers", "blobs/sha256", "blobs/sha512",
-                                           "ingest" /* those of running processes are held */ };
+    static const char *const dirs[] = { "layers", "blobs/sha256", "blobs/sha512",
+                                        "ingest" /* Running processes lock their entries. */ };
     struct collection c = { .root = root, .scratch = scratch, .quick = quick };
     const bool discards = scratch && !quick;
-    int turn_fd = -1;
+    int lock_fd = -1;
     if (discards) /* These are left by a quick run. */
         (void)path_each(scratch, discard_gone, &c, NULL);
-    if (note_result(&c, store_take_turn(root_fd, &turn_fd, NULL)) < 0)
+    if (track_transient_error(&c, store_take_turn(root_fd, &lock_fd, NULL)) < 0)
         return (struct collect_result){ .needs_another = c.incomplete };
-    int rc = note_result(&c, read_wanted(&c));
-    for (size_t i = 0; rc == 0 && i < ARRAY_LEN(folders); i++) {
-        c.folder = xasprintf("%s/%s", root, folders[i]);
+    int rc = track_transient_error(&c, read_referenced_paths(&c));
+    for (size_t i = 0; rc == 0 && i < ARRAY_LEN(dirs); i++) {
+        c.dir = xasprintf("%s/%s", root, dirs[i]);
         c.layers = i == 0;
-        if (note_result(&c, path_each(c.folder, collect_one, &c, NULL)) < 0)
+        if (track_transient_error(&c, path_each(c.dir, collect_one, &c, NULL)) < 0)
             c.left = true;
-        free(c.folder);
+        free(c.dir);
     }
-    (void)close(turn_fd);
+    (void)close(lock_fd);
     if (discards)
-        (void)note_result(&c, path_each(scratch, discard_gone, &c, NULL));
-    map_done(&c.wanted);
+        (void)track_transient_error(&c, path_each(scratch, discard_gone, &c, NULL));
+    map_done(&c.referenced);
     free(c.mounts);
     return (struct collect_result){ .needs_another = c.incomplete || (quick && c.found), .swept = rc == 0 && !c.left };
 }

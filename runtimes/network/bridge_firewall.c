@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * bridge_firewall.c - which rules of the bridge mode go to nft, and when; and living beside other firewalls.
+ * bridge_firewall.c - maintains the nftables rules of the bridge mode, alongside other firewalls.
  *
- * The table is replaced as a whole, from the records, once after a start (and whenever the range changes, or somebody
- * else has removed the rules); after that a pod's ports are single elements. A batch is made when it is queued, and
- * pods that leave are in no later replacement: so the order of the queue decides. Changes during a replacement wait for
- * it.
+ * The whole table is rebuilt from the records after a start, when the range changes, and when another program has
+ * removed the rules. After that, a pod's ports are added and deleted as map elements. A batch is generated when it is
+ * queued, and later replacements omit pods that are being detached, so the queue order determines the result. Changes
+ * wait for a replacement that is in progress.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -42,23 +42,23 @@ static void add_ports(struct ports *ports, const struct network_record *r)
     }
 }
 
-/* Else packets of a flow that is older than a host port, or goes to a pod that has gone, would still go where they
- * went. gone: no pod has these ports any more. */
+/* Deletes the conntrack entries of flows that predate a host port or lead to a deleted pod. Their packets would
+ * otherwise keep their old destination. gone means that no pod has these ports any more. */
 static void delete_stale_flows(struct rt_network *n, const struct ports *ports, bool gone)
 {
-    struct conntrack_flows fit = { 0 };
+    struct conntrack_flows allowed = { 0 };
     for (size_t i = 0; i < ports->len; i++) {
         const struct network_port *p = ports->items[i].port;
         uint32_t address = 0;
         if (p->protocol != RT_UDP || (!nft_rules_for_all_addresses(p) && address_parse(p->host_ip, &address) < 0))
             continue;
         uint64_t service = conntrack_end(address, p->host_port);
-        conntrack_flows_add(&fit, service, 0);
+        conntrack_flows_add(&allowed, service, 0);
         if (!gone)
-            conntrack_flows_add(&fit, service, conntrack_end(ports->items[i].address, p->container_port));
+            conntrack_flows_add(&allowed, service, conntrack_end(ports->items[i].address, p->container_port));
     }
-    if (fit.len)
-        conntrack_sweep(n->loop, fit);
+    if (allowed.len)
+        conntrack_sweep(n->loop, allowed);
 }
 
 static void all_ports(const struct rt_network *n, struct ports *ret)
@@ -98,9 +98,9 @@ static struct nft_table table_of(const struct rt_network *n, const struct ports 
                                .ports_len = ports->len };
 }
 
-/* A kernel without NF_TABLES_BRIDGE refuses the whole batch for one table, and unguarded pods are better than none. If
- * the cause was another, the second try fails, too. */
-static bool tries_without_owners(struct net_op *op, const struct err *err)
+/* A kernel without NF_TABLES_BRIDGE rejects the whole batch because of the anti-spoofing table. Pods without that
+ * protection are better than no pods. If the error had another cause, the retry fails too. */
+static bool retry_without_anti_spoofing(struct net_op *op, const struct err *err)
 {
     if (!err || !op->nft.whole || op->trusting || !strstr(err->msg, strerror(EOPNOTSUPP)))
         return false;
@@ -114,7 +114,7 @@ static void on_batch(struct nft_batch *b, const struct err *err)
     struct net_op *op = container_of(b, struct net_op, nft);
     struct rt_network *n = op->n;
     n->bridge.nft_coming &= !op->nft.whole;
-    if (tries_without_owners(op, err))
+    if (retry_without_anti_spoofing(op, err))
         return;
     if (op->nft.whole && op->trusting) {
         n->bridge.trusting = !err;
@@ -128,11 +128,11 @@ static void on_batch(struct nft_batch *b, const struct err *err)
     }
     if (op->nft.whole || (!err && n->bridge.nft_ready)) {
         op->then(op, err);
-    } else if (n->bridge.has_range) { /* our table was changed, or is missing: make it anew */
+    } else if (n->bridge.has_range) { /* The table was modified or is missing, so it is recreated. */
         n->bridge.nft_ready = false;
         bridge_nft_replace(op, op->then);
     } else {
-        op->then(op, NULL); /* the elements are gone with their table */
+        op->then(op, NULL); /* The elements were deleted with their table. */
     }
 }
 
@@ -196,7 +196,7 @@ void bridge_nft_map(struct net_op *op, net_step_fn then)
 void bridge_nft_unmap(struct net_op *op, net_step_fn then)
 {
     struct rt_network *n = op->n;
-    if (map_get(&n->leaving, op->sandbox_id)) { /* a replacement without it is queued already */
+    if (map_get(&n->leaving, op->sandbox_id)) { /* A replacement without this pod is already queued. */
         then(op, NULL);
         return;
     }
@@ -227,9 +227,9 @@ int bridge_nft_check(const struct rt_network *n, const struct network_record *wa
 /*
  * ---- route_localnet ----
  *
- * 127.0.0.1 and a host port lead to a pod only with route_localnet on the bridge. That would also let pods reach the
- * node's own loopback, were it not for the chain "guard" of our table, which others may remove. So it is on only while
- * a host port is mapped, the table is there, and the kernel reports its loss.
+ * A host port on 127.0.0.1 reaches a pod only with route_localnet on the bridge. That setting would also expose the
+ * node's loopback to pods. The chain "guard" prevents this, but other programs may remove it. The setting is therefore
+ * on only while a host port is mapped, the table exists, and the table is watched for removal.
  */
 
 static bool start_watching(struct rt_network *n);
@@ -238,7 +238,7 @@ static void localnet_set(const struct rt_network *n, bool on)
 {
     AUTO(free) char *path = xasprintf("/proc/sys/net/ipv4/conf/%s/route_localnet", n->bridge.name);
     effect("route_localnet");
-    (void)file_write_value(AT_FDCWD, path, on ? "1" : "0", NULL); /* no bridge, no hole */
+    (void)file_write_value(AT_FDCWD, path, on ? "1" : "0", NULL); /* Without a bridge, nothing is exposed. */
 }
 
 static bool has_host_port(const struct rt_network *n)
@@ -252,7 +252,7 @@ static bool has_host_port(const struct rt_network *n)
 
 void bridge_localnet_follow(struct rt_network *n)
 {
-    /* Also without host ports: the same table has the rules that pods need to reach the outside. */
+    /* The table is watched even without host ports, because it also has the rules for outbound traffic. */
     bool watched = n->bridge.watch.socket || (n->bridge.nft_ready && start_watching(n));
     bool wanted = watched && n->bridge.nft_ready && has_host_port(n);
     if (wanted != n->bridge.localnet)
@@ -262,7 +262,7 @@ void bridge_localnet_follow(struct rt_network *n)
 
 void bridge_localnet_start(struct rt_network *n)
 {
-    n->bridge.localnet = has_host_port(n); /* as our predecessor left it */
+    n->bridge.localnet = has_host_port(n); /* The previous agent process left this setting. */
     if (!n->bridge.localnet)
         localnet_set(n, false);
 }
@@ -299,10 +299,10 @@ static void on_table_lost(struct nft_watch *w)
 }
 
 /*
- * ---- Docker, which makes a machine drop packets that it forwards for others ----
+ * ---- Docker, whose firewall rules drop other forwarded packets ----
  *
- * The chain DOCKER-USER is for others' rules: Docker consults it first, and keeps it when it restarts. iptables edits
- * it, which Docker itself needs: so the rule is where Docker's are, whatever the backend.
+ * Docker evaluates the chain DOCKER-USER first and preserves it across restarts. The chain is edited with iptables,
+ * which Docker itself needs, so the rule lands in the same backend as Docker's rules.
  */
 
 static const char *const directions[] = { "-i", "-o" };
@@ -318,35 +318,35 @@ static bool docker_rule(const char *verb, const char *direction, const char *bri
            exit.code == 0;
 }
 
-static bool docker_is_here(void)
+static bool docker_bridge_exists(void)
 {
     return if_nametoindex("docker0") != 0;
 }
 
 void docker_admit_bridge(const char *bridge)
 {
-    for (size_t i = 0; i < ARRAY_LEN(directions) && docker_is_here(); i++)
+    for (size_t i = 0; i < ARRAY_LEN(directions) && docker_bridge_exists(); i++)
         if (!docker_rule("-C", directions[i], bridge))
             (void)docker_rule("-I", directions[i], bridge);
 }
 
 void docker_forget_bridge(const char *bridge)
 {
-    for (size_t i = 0; i < ARRAY_LEN(directions) && docker_is_here(); i++)
+    for (size_t i = 0; i < ARRAY_LEN(directions) && docker_bridge_exists(); i++)
         (void)docker_rule("-D", directions[i], bridge);
 }
 
-/* Docker has been started, or has made its rules anew. */
+/* Docker may have started or recreated its rules. */
 static void on_firewall_settled(struct loop_timer *t)
 {
     struct rt_network *n = container_of(t, struct rt_network, bridge.settling);
     if (n->bridge.repairing)
         loop_timer_start(t, SETTLES_MS);
-    else if (docker_is_here())
+    else if (docker_bridge_exists())
         bridge_repair(n);
 }
 
-static void on_others(struct nft_watch *w)
+static void on_foreign_change(struct nft_watch *w)
 {
     struct rt_network *n = container_of(w, struct rt_network, bridge.watch);
     if (!loop_timer_running(&n->bridge.settling))
@@ -357,7 +357,7 @@ static bool start_watching(struct rt_network *n)
 {
     if (nft_watch_start(&n->bridge.watch, n->loop, n->bridge.table, "guard", on_table_lost, NULL) < 0)
         return false;
-    n->bridge.watch.on_others = on_others;
+    n->bridge.watch.on_foreign_change = on_foreign_change;
     loop_timer_init(&n->bridge.settling, n->loop, "firewall", on_firewall_settled);
     return true;
 }

@@ -86,14 +86,15 @@ static void cni_chain_on_exit(struct proc *p, const struct proc_exit *exit)
     struct json_decode_opts opts = { .max_bytes = LIMIT_CNI_RESULT_BYTES };
     struct err err = ERR_INIT;
     if (exit->timed_out)
-        (void)err_set(&err, -ETIMEDOUT, "it did not end within %lld s and was killed", (long long)c->timeout_ms / 1000);
+        (void)err_set(&err, -ETIMEDOUT, "the plugin did not exit within %lld s and was killed",
+                      (long long)c->timeout_ms / 1000);
     else if (exit->code != 0)
         cni_result_error(buf_str(&p->out), p->out.len, buf_str(&p->error_out), exit->code, &err);
     else if (c->request.command == CNI_ADD && p->out.len > LIMIT_CNI_RESULT_BYTES)
-        (void)err_set(&err, -E2BIG, "its result is too long");
+        (void)err_set(&err, -E2BIG, "the plugin's result is too long");
     else if (c->request.command == CNI_ADD && json_decode(&json_raw_type, buf_str(&p->out), p->out.len, &opts, c->arena,
                                                           &c->request.prev_result, &err) < 0)
-        (void)err_wrap(&err, "its result");
+        (void)err_wrap(&err, "the plugin's result");
     const bool rejected = exit->code != 0 && !exit->signal && !exit->timed_out;
     proc_done(p);
     cni_chain_ended(c, &err, rejected);

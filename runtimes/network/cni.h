@@ -14,9 +14,9 @@
  *
  * A configuration is a list of plugins, or a single one, which counts as a list of one ("Section 1").
  */
-#define CNI_INTERFACE "eth0" /* made by plugins in the pod; the cluster does not use others */
+#define CNI_INTERFACE "eth0" /* Plugins create it in the pod. The cluster uses no other interface. */
 
-/* An object as it was written: any keys, any values. */
+/* This is an unparsed JSON object with arbitrary keys and values. */
 JSON_DICT(json_raw);
 struct cni_object {
     const struct json_raw_entry *items;
@@ -25,26 +25,26 @@ struct cni_object {
 
 struct cni_plugin {
     const char *type;
-    struct cni_object capabilities; /* those whose value is "true" */
+    struct cni_object capabilities; /* A capability is enabled if its value is "true". */
     struct json_raw config;
 };
 
 struct cni_config {
     const char *name;
-    const char *version; /* the highest that both sides know; static */
+    const char *version; /* This static string is the highest version that both sides support. */
     const struct cni_plugin *plugins;
     size_t plugins_len;
-    struct json_raw text; /* all of it, compact: for the record */
+    struct json_raw text; /* The record stores this compact copy of the whole configuration. */
 };
 
-/* text: borrowed; the result lies in arena. -EINVAL, -ENOTSUP (version), -E2BIG. */
+/* Borrows text and allocates the result in arena. Fails with -EINVAL, -E2BIG, or -ENOTSUP for an unknown version. */
 int cni_config_parse(const char *text, size_t len, struct arena *arena, struct cni_config *ret, struct err *err);
 /* Returns the name of the subdirectory whose *.conf files add plugins to this list, or NULL if it has none. */
 const char *cni_config_plugin_dir(const struct buf *list, struct arena *arena);
 /* Writes the list with more plugins, each of them a JSON text, after its own. -EINVAL, -E2BIG. */
 int cni_config_add_plugins(const struct buf *list, char *const *plugins, struct arena *arena, struct buf *ret,
                            struct err *err);
-/* < 0, 0, > 0; both of those that cni_config_parse() gives. */
+/* Compares two versions from cni_config_parse(), with a result like that of strcmp(). */
 int cni_version_compare(const char *a, const char *b);
 
 /* A plugin gets its configuration on stdin, the rest in the environment ("Section 2", "Section 3"). */
@@ -54,21 +54,21 @@ struct cni_request {
     enum cni_command command;
     const struct cni_config *config;
     const struct network_record *pod;
-    const char *netns_path;       /* "": gone */
-    const char *const *bin_dirs;  /* NULL-terminated, as is inherited */
-    const char *const *inherited; /* this program's environment: plugins get all of it */
-    struct json_raw prev_result;  /* text NULL: none */
+    const char *netns_path;       /* It is "" if the namespace no longer exists. */
+    const char *const *bin_dirs;  /* This array and inherited are NULL-terminated. */
+    const char *const *inherited; /* Plugins inherit this process's whole environment. */
+    struct json_raw prev_result;  /* Its text is NULL if there is no previous result. */
 };
 
-/* The configuration of plugin i with name, cniVersion, prevResult and runtimeConfig put in.
- * -EINVAL, -E2BIG. */
+/* Writes the configuration of plugin i, adding name, cniVersion, prevResult and runtimeConfig. Fails with -EINVAL or
+ * -E2BIG. */
 int cni_request_config(const struct cni_request *q, size_t i, struct arena *arena, struct buf *ret, struct err *err);
 char **cni_request_env(const struct cni_request *q); /* caller owns, strv_free() */
-/* Values for plugins beside host ports, by the name of the capability, as the record keeps them for DEL. */
+/* Writes the capability arguments other than host ports, keyed by capability. The record stores them for DEL. */
 void cni_request_capabilities(const struct rt_network_pod *pod, const char *cgroup_prefix, struct buf *ret);
 
-/* A plugin's answer ("Section 5"): the addresses inside the pod, without prefix length, in the plugin's order. -EINVAL:
- * no result, or none in it. */
+/* Extracts the pod's addresses from a plugin's result ("Section 5"), in order and without prefix lengths. Returns
+ * -EINVAL if the result is invalid or has no such address. */
 int cni_result_addresses(const char *text, size_t len, struct arena *arena, struct rt_strings *ret, struct err *err);
 /* The error of a failed plugin as one line: its JSON message and details, else its stderr, else its exit code. */
 void cni_result_error(const char *out, size_t out_len, const char *error_out, int exit_code, struct err *ret);
@@ -78,17 +78,17 @@ bool cni_error_means_deleted(const struct err *err, const char *netns_path);
 /*
  * ---- cni.c: runs the plugins of a configuration one after the other, each a child with a deadline ----
  *
- * ADD goes through the list and hands each plugin the result of the one before; the first failure ends it, as it ends
- * STATUS. DEL goes backwards and through to the end, whatever fails on the way; the first failure is reported.
+ * ADD runs the plugins in order and passes each one the previous result. ADD and STATUS stop at the first failure.
+ * DEL runs all plugins in reverse order, even after a failure, and reports the first failure.
  */
 struct cni_chain;
-typedef void (*cni_chain_fn)(struct cni_chain *c, const struct err *err); /* err NULL: done */
-struct cni_chain { /* embedded in its owner, who keeps it until fn */
+typedef void (*cni_chain_fn)(struct cni_chain *c, const struct err *err); /* err is NULL on success. */
+struct cni_chain { /* The owner embeds it and keeps it alive until fn runs. */
     struct loop *loop;
     struct cni_request request; /* filled by the owner */
-    int64_t timeout_ms;         /* of one plugin */
+    int64_t timeout_ms;         /* It applies to each plugin. */
     cni_chain_fn fn;
-    struct arena *arena; /* of the run; after ADD, request.prev_result (the chain's result) lies in it */
+    struct arena *arena; /* After ADD, it holds the chain's result, request.prev_result. */
     size_t ran;          /* how many plugins have run */
     bool lacks_plugin;   /* a plugin is not installed */
     /* The number of plugins at the end of the list that hold nothing, because they rejected the ADD or did not get
@@ -120,15 +120,15 @@ void cni_status_refresh(struct rt_network *n);               /* The configuratio
 void cni_status_stop(struct rt_network *n);
 
 /*
- * ---- cni_watch.c: the configuration in force, which is the first good file of a folder, in the order of names ----
+ * ---- cni_watch.c: the active configuration, which is the first valid file of a directory in name order ----
  *
- * The folder is watched (inotify), also before it exists: a configuration is often written long after the node has
- * started, by a pod. Reading happens on a worker, but for the first time.
+ * The directory is watched with inotify even before it exists, because a pod often writes the configuration long after
+ * the node has started. All reads but the first run on a worker.
  */
 struct cni_found {       /* immutable */
-    struct arena *arena; /* NULL: nothing */
+    struct arena *arena; /* It is NULL if no configuration was found. */
     struct cni_config *config;
-    char message[ERR_MSG_MAX]; /* "", or why there is none, or why the first file was skipped */
+    char message[ERR_MSG_MAX]; /* It explains a missing configuration or a skipped first file, or is "". */
     bool incomplete;           /* A transient error has prevented a result. */
 };
 
@@ -146,9 +146,9 @@ struct cni_watch {
     struct loop_fd fd;
     struct loop_timer settle;
     struct worker_job job;
-    struct cni_found next; /* the worker's */
+    struct cni_found next; /* The worker fills it. */
     bool reading, again, stopped;
 };
 
 int cni_watch_start(struct cni_watch *w, struct loop *loop, const char *dir, cni_watch_fn fn, struct err *err);
-void cni_watch_stop(struct cni_watch *w); /* waits for a reading under way */
+void cni_watch_stop(struct cni_watch *w); /* Waits for a read in progress. */

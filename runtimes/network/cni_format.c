@@ -14,7 +14,7 @@
 
 /* ---- the configuration ---- */
 
-/* In rising order. A configuration that names no version has the first. */
+/* The versions are in ascending order. The first is the default for a configuration that names none. */
 static const char *const versions[] = { "0.1.0", "0.2.0", "0.3.0", "0.3.1", "0.4.0", "1.0.0", "1.1.0" };
 
 JSON_DICT_TYPE(json_raw);
@@ -85,11 +85,11 @@ int cni_config_parse(const char *text, size_t len, struct arena *arena, struct c
     if (str_empty(c.name))
         return err_set(err, -EINVAL, "name: must not be empty");
     if (c.plugins_len == 0 || c.plugins_len > LIMIT_CNI_PLUGINS)
-        return err_set(err, -EINVAL, "plugins: between 1 and %d are possible, not %zu", LIMIT_CNI_PLUGINS,
+        return err_set(err, -EINVAL, "plugins: expected between 1 and %d entries, got %zu", LIMIT_CNI_PLUGINS,
                        c.plugins_len);
     struct cni_plugin *plugins = arena_alloc(arena, c.plugins_len * sizeof(*plugins));
     if (!plugins)
-        return err_set(err, -E2BIG, "too big");
+        return err_set(err, -E2BIG, "the configuration is too big");
     for (size_t i = 0; i < c.plugins_len; i++) {
         r = parse_plugin(single ? &whole : &list.plugins.items[i], arena, &plugins[i], err);
         if (r < 0)
@@ -251,14 +251,14 @@ int cni_request_config(const struct cni_request *q, size_t i, struct arena *aren
     return buf_too_large(ret) ? err_set(err, -E2BIG, "configuration of plugin %s is too big", plugin->type) : 0;
 }
 
-/* CNI_ARGS is "K=V;K=V": a value cannot hold these two characters. Names of Kubernetes have neither. */
+/* CNI_ARGS has the form "K=V;K=V", so a value cannot contain ';' or '='. Kubernetes names never do. */
 static const char *arg(const char *value)
 {
     return value && !strpbrk(value, ";=") ? value : "";
 }
 
 /* Adds variables whose names are not there yet. */
-static void push_others(char ***env, const char *const *others)
+static void cni_add_missing_variables(char ***env, const char *const *others)
 {
     size_t ours = strv_len(*env);
     for (; others && *others; others++) {
@@ -272,7 +272,7 @@ static void push_others(char ***env, const char *const *others)
 
 char **cni_request_env(const struct cni_request *q)
 {
-    static const char *const usual[] = { "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", NULL };
+    static const char *const defaults[] = { "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", NULL };
     static const char *const commands[] = { [CNI_ADD] = "ADD", [CNI_DEL] = "DEL", [CNI_STATUS] = "STATUS" };
     const struct network_record *pod = q->pod;
     struct buf path = BUF_TEXT;
@@ -290,8 +290,8 @@ char **cni_request_env(const struct cni_request *q)
                    arg(pod->namespace_), arg(pod->name), arg(pod->sandbox_id), arg(pod->uid));
     }
     strv_pushf(&env, "CNI_PATH=%s", buf_str(&path));
-    push_others(&env, q->inherited);
-    push_others(&env, usual);
+    cni_add_missing_variables(&env, q->inherited);
+    cni_add_missing_variables(&env, defaults);
     buf_done(&path);
     return env;
 }
@@ -306,7 +306,7 @@ static void write_strings(struct json_writer *w, const char *key, const struct r
 
 void cni_request_capabilities(const struct rt_network_pod *pod, const char *cgroup_prefix, struct buf *ret)
 {
-    const uint64_t most = UINT32_MAX; /* the kubelet's annotations name no burst, and the plugin refuses to have none */
+    const uint64_t burst = UINT32_MAX; /* The annotations specify no burst, but the plugin requires one. */
     struct json_writer w = JSON_WRITER(ret);
     json_write_object(&w);
     if (pod->ingress_bits || pod->egress_bits) {
@@ -314,11 +314,11 @@ void cni_request_capabilities(const struct rt_network_pod *pod, const char *cgro
         json_write_key(&w, "ingressRate");
         json_write_uint(&w, pod->ingress_bits);
         json_write_key(&w, "ingressBurst");
-        json_write_uint(&w, pod->ingress_bits ? most : 0);
+        json_write_uint(&w, pod->ingress_bits ? burst : 0);
         json_write_key(&w, "egressRate");
         json_write_uint(&w, pod->egress_bits);
         json_write_key(&w, "egressBurst");
-        json_write_uint(&w, pod->egress_bits ? most : 0);
+        json_write_uint(&w, pod->egress_bits ? burst : 0);
         json_write_end(&w);
     }
     json_write_key_object(&w, "dns");
@@ -375,7 +375,7 @@ static bool is_sandboxed_eth0(const struct cni_interface *in)
 
 /* The address of an interface on the node (a bridge's) is not the pod's, and the cluster does not use addresses of a
  * second network. The optional field "sandbox" counts only if the node's eth0 may be listed beside the pod's. */
-static bool is_inside(const struct cni_result *result, const struct cni_ip *ip)
+static bool cni_is_pod_address(const struct cni_result *result, const struct cni_ip *ip)
 {
     int32_t i = ip->interface.value;
     if (!ip->interface.has)
@@ -407,11 +407,11 @@ int cni_result_addresses(const char *text, size_t len, struct arena *arena, stru
         char *address = arena_strndup(arena, ip->address, strcspn(ip->address, "/"));
         if (!address || ip_parse(address, bytes) == 0)
             return err_set(err, -EINVAL, "CNI result: ips[%zu].address: \"%.64s\" is not an address", i, ip->address);
-        if (is_inside(&result, ip))
+        if (cni_is_pod_address(&result, ip))
             items[n++] = address;
     }
     if (n == 0)
-        return err_set(err, -EINVAL, "CNI result: no address of the pod's " CNI_INTERFACE " in it");
+        return err_set(err, -EINVAL, "CNI result: no address for the pod's " CNI_INTERFACE);
     *ret = (struct rt_strings){ items, n };
     return 0;
 }

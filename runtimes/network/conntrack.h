@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * conntrack.h - deletes connection-tracking entries of UDP that no longer fit the Services, or the host ports, each of
- * which counts as a Service of this node.
+ * conntrack.h - deletes stale UDP conntrack entries of Services. A host port counts as a Service of this node.
  *
- * For as long as packets come, the kernel sends a flow where it began: to a target that has gone, or past the first
- * target that has come. Without its entry, the next packet reaches a current target.
+ * While packets keep arriving, the kernel keeps a flow's original destination. That may be a deleted endpoint, or no
+ * endpoint if the flow predates the first one. Once the entry is deleted, the next packet reaches a current endpoint.
  */
 #pragma once
 
@@ -15,24 +14,24 @@
 #include "base/cleanup.h"
 #include "network/services.h"
 
-struct conntrack_flow { /* two ends, each address << 16 | port */
-    uint64_t service;   /* the address that the sender uses; address 0: any of this node */
-    uint64_t target;    /* the address that answers */
+struct conntrack_flow { /* Each end is encoded as address << 16 | port. */
+    uint64_t service;   /* This is the original destination. Address 0 matches any address of this node. */
+    uint64_t target;    /* This is the source of the replies. */
 };
-struct conntrack_flows { /* allowed ones. target 0 stands for the service itself */
+struct conntrack_flows { /* These are the allowed flows. Target 0 stands for the service itself. */
     struct conntrack_flow *items;
     size_t len, cap;
 };
 uint64_t conntrack_end(uint32_t address, int port);
 void conntrack_flows_add(struct conntrack_flows *c, uint64_t service, uint64_t target);
-/* Sorted. */
+/* Returns the allowed flows of the services, sorted. */
 void conntrack_flows_of(const struct rt_service *services, size_t len, struct conntrack_flows *ret);
 void conntrack_flows_done(struct conntrack_flows *c);
 DEFINE_CLEANUP_DONE(struct conntrack_flows, conntrack_flows_done)
-/* Whether a flow may go on, of sorted ones; flows to none of the services may. here: the address that the sender uses
- * is this node's. Pure. */
+/* Returns true if a flow is in the sorted set c, or goes to none of its services. here means that the flow's
+ * original destination is an address of this node. */
 bool conntrack_flow_fits(const struct conntrack_flows *c, struct conntrack_flow one, bool here);
 
 struct loop;
-/* Deletes all others from the kernel, on a worker. Takes c. */
+/* Deletes the flows that c does not allow from the kernel, on a worker. Takes ownership of c. */
 void conntrack_sweep(struct loop *loop, struct conntrack_flows c);

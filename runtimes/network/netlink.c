@@ -100,7 +100,7 @@ int netlink_open_in(int netns_fd, struct netlink **ret, struct err *err)
     while (waitpid(pid, NULL, __WCLONE) < 0 && errno == EINTR)
         ;
     if (w.fd < 0)
-        return err_errno(err, -w.fd, "make a socket in the network namespace");
+        return err_errno(err, -w.fd, "create a socket in the network namespace");
     struct mnl_socket *socket = mnl_socket_fdopen(w.fd); /* takes it */
     if (!socket)
         (void)close(w.fd);
@@ -211,7 +211,7 @@ int netlink_set_mac(struct netlink *nl, int index, const uint8_t mac[NETLINK_MAC
     mnl_attr_put(h, IFLA_ADDRESS, NETLINK_MAC_BYTES, mac);
     effect("link hardware address");
     int r = talk(nl, h, NULL, NULL);
-    return r < 0 ? err_errno(err, -r, "give network interface %d its hardware address", index) : 0;
+    return r < 0 ? err_errno(err, -r, "set the hardware address of network interface %d", index) : 0;
 }
 
 struct bridges_search {
@@ -323,7 +323,7 @@ int netlink_add_bridge(struct netlink *nl, const char *name, const uint8_t mac[6
     mnl_attr_put_strz(h, IFLA_INFO_KIND, "bridge");
     mnl_attr_nest_end(h, info);
     int r = talk(nl, h, NULL, NULL);
-    return r < 0 ? err_errno(err, -r, "make bridge %s", name) : 0;
+    return r < 0 ? err_errno(err, -r, "create bridge %s", name) : 0;
 }
 
 int netlink_disable_snooping(struct netlink *nl, int index, struct err *err)
@@ -372,7 +372,8 @@ int netlink_add_veth(struct netlink *nl, const struct netlink_veth *veth, struct
     int r = talk(nl, h, NULL, NULL);
     if (r == -EXFULL)
         return err_set(err, r, "the bridge is full: Linux allows 1023 ports, and each pod needs one");
-    return r < 0 ? err_errno(err, -r, "make the pod's network interface %s (%s outside)", veth->peer_name, veth->name)
+    return r < 0 ? err_errno(err, -r, "create the pod's network interface %s (%s on the host)", veth->peer_name,
+                             veth->name)
                  : 0;
 }
 
@@ -429,7 +430,7 @@ int netlink_add_address(struct netlink *nl, int index, uint32_t address, unsigne
     mnl_attr_put_u32(h, IFA_BROADCAST, htonl(address | UINT32_MAX >> prefix_len));
     effect("link address");
     int r = talk(nl, h, NULL, NULL);
-    return r < 0 && r != -EEXIST ? err_errno(err, -r, "give network interface %d its address", index) : 0;
+    return r < 0 && r != -EEXIST ? err_errno(err, -r, "add an address to network interface %d", index) : 0;
 }
 
 int netlink_delete_address(struct netlink *nl, int index, uint32_t address, struct err *err)
@@ -439,7 +440,7 @@ int netlink_delete_address(struct netlink *nl, int index, uint32_t address, stru
     mnl_attr_put_u32(h, IFA_LOCAL, htonl(address));
     effect("link address removal");
     int r = talk(nl, h, NULL, NULL);
-    return r < 0 && r != -EADDRNOTAVAIL ? err_errno(err, -r, "take its old address from network interface %d", index)
+    return r < 0 && r != -EADDRNOTAVAIL ? err_errno(err, -r, "remove the old address from network interface %d", index)
                                         : 0;
 }
 

@@ -56,7 +56,7 @@ static int check_name(const char *what, const char *name, size_t max_len, struct
         name[strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.")] != '\0')
         return err_set(err, -EINVAL,
                        "network: %s \"%.64s\": expected a letter, then letters, digits, '-', '_' or '.', at "
-                       "most %zu together",
+                       "most %zu characters in total",
                        what, name, max_len);
     return 0;
 }
@@ -215,7 +215,7 @@ static int plan_ports(struct network_record *want, const struct rt_network_pod *
                       struct err *err)
 {
     if (pod->ports_len > LIMIT_NETWORK_PORTS)
-        return err_set(err, -E2BIG, "a pod with %zu ports: at most %d are possible", pod->ports_len,
+        return err_set(err, -E2BIG, "the pod has %zu ports: at most %d are supported", pod->ports_len,
                        LIMIT_NETWORK_PORTS);
     struct network_port *ports = arena_alloc(arena, (pod->ports_len + 1) * sizeof(*ports));
     size_t len = 0;
@@ -251,7 +251,7 @@ int rt_network_plan(struct rt_network *n, const struct rt_network_pod *pod, stru
                                    .ingress_bits = pod->ingress_bits,
                                    .egress_bits = pod->egress_bits };
     if (!path_is_name(pod->sandbox_id))
-        return err_set(err, -EINVAL, "sandbox id \"%.100s\" is not a name", pod->sandbox_id);
+        return err_set(err, -EINVAL, "sandbox id \"%.100s\" is not a valid name", pod->sandbox_id);
     int r = plan_ports(&want, pod, own, err);
     if (r == 0 && n->mode == &network_cni) {
         cni_request_capabilities(pod, n->cni.cgroup_prefix, &capabilities);
@@ -399,7 +399,7 @@ int network_record_parse(const char *sandbox_id, const struct json_raw *text, st
     if (r == 0 && ret->version > NETWORK_RECORD_VERSION)
         r = err_set(err, -ENOTSUP, "version %d is newer than this program's %d", ret->version, NETWORK_RECORD_VERSION);
     if (r == 0 && !str_eq(ret->sandbox_id, sandbox_id))
-        r = err_set(err, -EINVAL, "is about sandbox \"%.100s\"", ret->sandbox_id);
+        r = err_set(err, -EINVAL, "belongs to sandbox \"%.100s\"", ret->sandbox_id);
     return r < 0 ? err_wrap(err, "network record of sandbox %.100s", sandbox_id) : 0;
 }
 

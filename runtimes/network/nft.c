@@ -21,7 +21,7 @@ enum {
     DEADLINE_MS = 20000,
     TASK_COMM_LEN = 16,
     MESSAGE_BYTES = 256,
-    ANSWER_BYTES = 32 * 1024,
+    RECEIVE_BYTES = 32 * 1024,
     TYPE_NFT = NFNL_SUBSYS_NFTABLES << 8,
 };
 
@@ -60,10 +60,10 @@ static void nft_run_on_exit(struct proc *p, const struct proc_exit *exit)
     struct nft_runner *r = container_of(p, struct nft_runner, proc);
     struct err err = ERR_INIT;
     if (exit->timed_out)
-        (void)err_set(&err, -ETIMEDOUT, "%s did not end within %d s", r->program, DEADLINE_MS / 1000);
-    else if (exit->code != 0) /* the first line has the reason, the others only mark the place */
+        (void)err_set(&err, -ETIMEDOUT, "%s did not exit within %d s", r->program, DEADLINE_MS / 1000);
+    else if (exit->code != 0) /* The first line has the reason. The others only show the source position. */
         (void)err_set(&err, -EIO, "%s: %.*s", r->program, (int)strcspn(buf_str(&p->error_out), "\n"),
-                      str_or(buf_str(&p->error_out), "failed without a word"));
+                      str_or(buf_str(&p->error_out), "failed without a message"));
     proc_done(p);
     nft_run_finish(r, &err);
 }
@@ -78,7 +78,7 @@ static void nft_run_start(struct nft_runner *r)
         return;
     nft_run_join(&r->waiting, r->alone > 0, &r->running, &r->text);
     r->alone -= r->alone > 0;
-    if (!r->text.len) { /* they have only waited for earlier batches */
+    if (!r->text.len) { /* These batches are empty and only waited for earlier ones. */
         nft_run_finish(r, &err);
         return;
     }
@@ -93,8 +93,8 @@ static void nft_run_start(struct nft_runner *r)
     nft_run_finish(r, &err);
 }
 
-/* One answer a turn, after which nothing is touched: fn may free the runner. */
-static void nft_run_go_on(struct loop_defer *d)
+/* Runs one callback per loop iteration and touches nothing afterwards, because fn may free the runner. */
+static void nft_run_advance(struct loop_defer *d)
 {
     struct nft_runner *r = container_of(d, struct nft_runner, next);
     struct nft_batch *b = list_first(&r->ended, struct nft_batch, node);
@@ -118,7 +118,7 @@ void nft_runner_init(struct nft_runner *r, struct loop *loop, const char *progra
     list_init(&r->running);
     list_init(&r->ended);
     buf_init(&r->text, LIMIT_NFT_BYTES);
-    loop_defer_init(&r->next, loop, "nft", nft_run_go_on);
+    loop_defer_init(&r->next, loop, "nft", nft_run_advance);
 }
 
 void nft_runner_done(struct nft_runner *r)
@@ -141,11 +141,11 @@ void nft_run(struct nft_runner *r, struct nft_batch *b, char *text, nft_batch_fn
 
 /* ---- small changes ---- */
 
-struct nft_talk { /* one transaction */
+struct nft_transaction {
     char bytes[(NFT_ELEMENTS_MAX + 2) * MESSAGE_BYTES] __attribute__((aligned(NLMSG_ALIGNTO)));
-    size_t len;            /* before the last message */
-    struct nlmsghdr *last; /* NULL: there is none yet */
-    size_t missing;        /* answers */
+    size_t len;            /* This is the offset of the last message. */
+    struct nlmsghdr *last; /* It is NULL before the first message. */
+    size_t pending_acks;   /* This many acknowledgements are outstanding. */
 };
 
 static struct nlmsghdr *put_nft_header(char *at, int type, int flags, uint8_t family, uint16_t resource)
@@ -158,29 +158,29 @@ static struct nlmsghdr *put_nft_header(char *at, int type, int flags, uint8_t fa
     return h;
 }
 
-/* Attributes may follow. Messages with NLM_F_ACK are answered. */
-static struct nlmsghdr *put_message(struct nft_talk *t, int type, int flags, uint8_t family, uint16_t resource)
+/* Appends a message, to which attributes may be added. The kernel acknowledges messages with NLM_F_ACK. */
+static struct nlmsghdr *put_message(struct nft_transaction *t, int type, int flags, uint8_t family, uint16_t resource)
 {
     t->len += t->last ? t->last->nlmsg_len : 0;
     t->last = put_nft_header(t->bytes + t->len, type, flags, family, resource);
-    t->missing += (flags & NLM_F_ACK) != 0;
+    t->pending_acks += (flags & NLM_F_ACK) != 0;
     return t->last;
 }
 
-static void put_bracket(struct nft_talk *t, int type)
+static void put_batch_marker(struct nft_transaction *t, int type)
 {
     (void)put_message(t, type, 0, AF_UNSPEC, NFNL_SUBSYS_NFTABLES);
 }
 
-static void put_address(struct nlmsghdr *h, uint16_t what, uint32_t address)
+static void put_address(struct nlmsghdr *h, uint16_t type, uint32_t address)
 {
-    struct nlattr *data = mnl_attr_nest_start(h, what);
+    struct nlattr *data = mnl_attr_nest_start(h, type);
 
     mnl_attr_put_u32(h, NFTA_DATA_VALUE, htonl(address));
     mnl_attr_nest_end(h, data);
 }
 
-static void put_element(struct nft_talk *t, const char *table, const char *map, const struct nft_element *e)
+static void put_element(struct nft_transaction *t, const char *table, const char *map, const struct nft_element *e)
 {
     struct nlmsghdr *h = put_message(t, TYPE_NFT | (e->gone ? NFT_MSG_DELSETELEM : NFT_MSG_NEWSETELEM),
                                      NLM_F_ACK | (e->gone ? 0 : NLM_F_CREATE), NFPROTO_INET, 0);
@@ -196,10 +196,10 @@ static void put_element(struct nft_talk *t, const char *table, const char *map, 
     mnl_attr_nest_end(h, list);
 }
 
-/* All are there by the time that the transaction is sent. */
-static int read_answers(struct nft_talk *t, const struct mnl_socket *socket)
+/* The kernel has queued all acknowledgements by the time that the send returns. */
+static int nft_read_acks(struct nft_transaction *t, const struct mnl_socket *socket)
 {
-    while (t->missing) {
+    while (t->pending_acks) {
         ssize_t got = mnl_socket_recvfrom(socket, t->bytes, sizeof(t->bytes));
         int n = (int)got;
         if (got <= 0)
@@ -208,80 +208,80 @@ static int read_answers(struct nft_talk *t, const struct mnl_socket *socket)
             const struct nlmsgerr *e = mnl_nlmsg_get_payload(h);
             if (h->nlmsg_type == NLMSG_ERROR && e->error)
                 return e->error;
-            t->missing -= h->nlmsg_type == NLMSG_ERROR && t->missing;
+            t->pending_acks -= h->nlmsg_type == NLMSG_ERROR && t->pending_acks;
         }
     }
     return 0;
 }
 
-static int nft_talk(struct nft_talk *t)
+static int nft_transaction_commit(struct nft_transaction *t)
 {
     struct mnl_socket *socket = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK);
     int r = -errno;
 
     if (!socket)
         return r;
-    put_bracket(t, NFNL_MSG_BATCH_END);
+    put_batch_marker(t, NFNL_MSG_BATCH_END);
     bool sent = mnl_socket_bind(socket, 0, MNL_SOCKET_AUTOPID) == 0 &&
                 mnl_socket_sendto(socket, t->bytes, t->len + t->last->nlmsg_len) >= 0;
-    r = sent ? read_answers(t, socket) : -errno;
+    r = sent ? nft_read_acks(t, socket) : -errno;
     (void)mnl_socket_close(socket);
     return r;
 }
 
 int nft_change_elements(const char *table, const char *map, const struct nft_element *items, size_t len)
 {
-    struct nft_talk t = { .len = 0 };
+    struct nft_transaction t = { .len = 0 };
 
-    put_bracket(&t, NFNL_MSG_BATCH_BEGIN);
+    put_batch_marker(&t, NFNL_MSG_BATCH_BEGIN);
     for (size_t i = 0; i < len; i++)
         put_element(&t, table, map, &items[i]);
     effect("nft elements");
-    return nft_talk(&t);
+    return nft_transaction_commit(&t);
 }
 
 int nft_delete_table(uint8_t family, const char *table)
 {
-    struct nft_talk t = { .len = 0 };
+    struct nft_transaction t = { .len = 0 };
 
-    put_bracket(&t, NFNL_MSG_BATCH_BEGIN);
+    put_batch_marker(&t, NFNL_MSG_BATCH_BEGIN);
     mnl_attr_put_strz(put_message(&t, TYPE_NFT | NFT_MSG_DELTABLE, NLM_F_ACK, family, 0), NFTA_TABLE_NAME, table);
     effect("nft delete table");
-    int r = nft_talk(&t);
+    int r = nft_transaction_commit(&t);
     return r == -ENOENT ? 0 : r;
 }
 
 /* ---- the watch ---- */
 
-static void nft_watch_ask(struct nft_watch *w)
+static void nft_watch_query_chain(struct nft_watch *w)
 {
     char request[MESSAGE_BYTES] = { 0 };
     struct nlmsghdr *h = put_nft_header(request, TYPE_NFT | NFT_MSG_GETCHAIN, 0, NFPROTO_INET, 0);
     mnl_attr_put_strz(h, NFTA_CHAIN_TABLE, w->table);
     mnl_attr_put_strz(h, NFTA_CHAIN_NAME, w->chain);
-    (void)mnl_socket_sendto(w->socket, h, h->nlmsg_len); /* unsent, the next change asks again */
+    (void)mnl_socket_sendto(w->socket, h, h->nlmsg_len); /* If this fails, the next change repeats the query. */
 }
 
-static int take_program(const struct nlattr *a, void *user)
+static int detect_foreign_program(const struct nlattr *a, void *user)
 {
     if (mnl_attr_get_type(a) == NFTA_GEN_PROC_NAME && mnl_attr_validate(a, MNL_TYPE_NUL_STRING) == 0) {
-        const char *program = mnl_attr_get_str(a); /* as the kernel knows it: cut */
+        const char *program = mnl_attr_get_str(a); /* The kernel truncates this name. */
         *(bool *)user = !str_eq(program, "nft") &&
                         strncmp(program, program_invocation_short_name, TASK_COMM_LEN - 1) != 0;
     }
     return MNL_CB_OK;
 }
 
-static void nft_watch_read(struct nft_watch *w, const char *answer, int len)
+static void nft_watch_read(struct nft_watch *w, const char *messages, int len)
 {
-    for (const struct nlmsghdr *h = (const void *)answer; mnl_nlmsg_ok(h, len); h = mnl_nlmsg_next(h, &len)) {
+    for (const struct nlmsghdr *h = (const void *)messages; mnl_nlmsg_ok(h, len); h = mnl_nlmsg_next(h, &len)) {
         const struct nlmsgerr *e = mnl_nlmsg_get_payload(h);
         if (h->nlmsg_type == (TYPE_NFT | NFT_MSG_NEWGEN)) {
-            bool others = false;
+            bool foreign = false;
             w->changed = true;
-            (void)mnl_attr_parse(h, sizeof(struct nfgenmsg), take_program, &others);
-            if (w->on_others && others)
-                w->on_others(w);
+            (void)mnl_attr_parse(h, sizeof(struct nfgenmsg), detect_foreign_program, &foreign);
+            if (w->on_foreign_change && foreign)
+                w->on_foreign_change(w);
         } else if (h->nlmsg_type == NLMSG_ERROR && e->error == -ENOENT)
             w->fn(w);
     }
@@ -290,17 +290,17 @@ static void nft_watch_read(struct nft_watch *w, const char *answer, int len)
 static void nft_watch_on_readable(struct loop_fd *f, int events)
 {
     struct nft_watch *w = container_of(f, struct nft_watch, fd);
-    char answer[ANSWER_BYTES] __attribute__((aligned(NLMSG_ALIGNTO)));
+    char messages[RECEIVE_BYTES] __attribute__((aligned(NLMSG_ALIGNTO)));
     ssize_t n;
     (void)events;
-    while (w->socket && ((n = mnl_socket_recvfrom(w->socket, answer, sizeof(answer))) > 0 || errno == ENOBUFS)) {
+    while (w->socket && ((n = mnl_socket_recvfrom(w->socket, messages, sizeof(messages))) > 0 || errno == ENOBUFS)) {
         if (n > 0)
-            nft_watch_read(w, answer, (int)n);
+            nft_watch_read(w, messages, (int)n);
         else
-            w->changed = true; /* changes were lost for want of room */
+            w->changed = true; /* The socket buffer overflowed, so notifications were lost. */
     }
     if (w->socket && TAKE(w->changed, false))
-        nft_watch_ask(w);
+        nft_watch_query_chain(w);
 }
 
 int nft_watch_start(struct nft_watch *w, struct loop *loop, const char *table, const char *chain, nft_watch_fn fn,

@@ -48,7 +48,7 @@ static void routes_run(struct worker_job *job)
             continue;
         address_text(w->network, network);
         address_text(w->gateway, gateway);
-        (void)err_errno(&j->err, -r, "route to %s/%u by %s", network, w->prefix_len, gateway);
+        (void)err_errno(&j->err, -r, "route to %s/%u via %s", network, w->prefix_len, gateway);
     }
 }
 
@@ -75,7 +75,7 @@ void rt_routes_set(struct loop *loop, const struct rt_route *routes, size_t len,
         if (address_parse(routes[i].gateway, &r->gateway) < 0 ||
             address_range_parse(routes[i].range, &range, NULL) < 0) {
             if (!j->err.code)
-                (void)err_set(&j->err, -EINVAL, "route to %s by %s: not an IPv4 range and an address", routes[i].range,
+                (void)err_set(&j->err, -EINVAL, "route to %s via %s: not an IPv4 range and an address", routes[i].range,
                               routes[i].gateway);
             continue;
         }

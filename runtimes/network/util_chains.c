@@ -10,13 +10,13 @@
 #include "base/proc.h"
 #include "base/str.h"
 
-enum { CHECK_MS = 60000, COMMAND_MS = 30000, RULE_WORDS_MAX = 16, NOT_FOUND_EXIT_CODE = 1 };
+enum { CHECK_MS = 60000, COMMAND_MS = 30000, RULE_ARGS_MAX = 16, NOT_FOUND_EXIT_CODE = 1 };
 
 /* kube-proxy creates the same rules, and finds ours only if they are identical. */
 static const struct chain_item {
     const char *table, *chain;
     const char *check, *create;
-    const char *rule[RULE_WORDS_MAX];
+    const char *rule[RULE_ARGS_MAX];
 } chain_items[] = {
     { "mangle", "KUBE-IPTABLES-HINT", "-S", "-N", { NULL } },
     { "filter", "KUBE-FIREWALL", "-S", "-N", { NULL } },
@@ -64,14 +64,14 @@ static void family_on_exit(struct proc *p, const struct proc_exit *exit);
 static void family_run(struct chain_family *f)
 {
     const struct chain_item *item = &chain_items[f->item];
-    const char *argv[8 + RULE_WORDS_MAX] = { f->program, "-w",        "5",
-                                             "-t",       item->table, f->creating ? item->create : item->check,
-                                             item->chain };
+    const char *argv[8 + RULE_ARGS_MAX] = { f->program, "-w",        "5",
+                                            "-t",       item->table, f->creating ? item->create : item->check,
+                                            item->chain };
     const struct proc_spec spec = { .path = f->program, .argv = argv, .death_signal = SIGKILL };
     const struct proc_opts opts = { .deadline_ms = COMMAND_MS, .capture_error = true };
     struct err err = ERR_INIT;
 
-    for (size_t i = 0; i < RULE_WORDS_MAX; i++)
+    for (size_t i = 0; i < RULE_ARGS_MAX; i++)
         argv[7 + i] = item->rule[i];
     proc_init(&f->proc, f->timer.loop, "iptables", family_on_exit);
     if (proc_start(&f->proc, &spec, &opts, &err) == 0)

@@ -53,7 +53,7 @@ static double near_score(const struct hook_world *w, const struct place *at, con
     if (weights <= 0)
         return HOOK_ABSTAINS;
     if (why)
-        buf_printf(why, "%.1f ms to what it calls", us / weights / 1000);
+        buf_printf(why, "%.1f ms to the applications it calls", us / weights / 1000);
     return -us / weights;
 }
 

@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * counted.h - folders whose use the file system counts by itself, with project quotas, so that nobody has to walk
- * through them. path_disk_use() (file.h) makes use of it.
+ * counted.h - tracks the disk usage of directories with project quotas, which avoids walking them. path_disk_use()
+ * relies on it.
  *
- * A folder's project is the number of its inode with the highest bit set: nothing has to be kept, and projects that an
- * administrator numbers are left alone. No limit is set. All functions block for a short while.
+ * The project ID of a directory is its inode number with the highest bit set. This needs no state file, and stays
+ * clear of the IDs that an administrator assigns. No quota limit is set. All functions block briefly.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* From now on, if the folder is empty and its file system can. Files cannot be renamed or linked from elsewhere into it
- * any more (EXDEV). */
+/* Starts tracking a directory, if it is empty and its file system supports project quotas. Renaming or linking files
+ * into it from elsewhere then fails with EXDEV. */
 void path_count(const char *path);
-/* What is in the counted folder that path is, or lies in. False: it is not counted. */
+/* Gets the usage of the tracked directory that is, or contains, path. Returns false if there is none. */
 bool path_counted(const char *path, int64_t *ret_bytes, int64_t *ret_files);
 bool directory_counted(int fd, int64_t *ret_bytes, int64_t *ret_files); /* does the same for an open directory */

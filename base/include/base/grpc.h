@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * grpc.h - the outcomes of gRPC, and calls to servers, on unix sockets or TCP.
+ * grpc.h - gRPC status codes, and a client for unix sockets and TCP.
  *
- * A call is one request in flight, embedded in its owner and found again with container_of(), with the same rules as an
- * http_call: on_done comes exactly once for each started call, later, and never after grpc_ask_cancel(). Any callback
- * may start and cancel any call, and free its owner after cancelling or in on_done.
+ * A call is one request in flight. Its owner embeds it and uses container_of(). The rules are those of an http_call:
+ * on_done runs asynchronously, exactly once for each started call, and never after grpc_ask_cancel(). Any
+ * callback may start or cancel any call. It may free its owner after cancelling, or in on_done.
  *
- * Every call makes a connection of its own, so a server that hangs or starts anew harms nothing but its own calls.
+ * Every call opens its own connection, so a server that hangs or restarts affects only the calls to it.
  */
 #pragma once
 
@@ -40,43 +40,45 @@ enum grpc_code {
 
 struct grpc_status {
     enum grpc_code code;
-    const char *message; /* the server's, or why there is no answer; never NULL */
-    int error;           /* 0: the server has answered; else why it has not: -ETIMEDOUT, -ECONNREFUSED, -ENOENT … */
+    const char *message; /* This is the server's message or the local error. It is never NULL. */
+    int error;           /* It is 0 if the server responded, else an error such as -ETIMEDOUT or -ENOENT. */
 };
-/* "rpc error: code = Unavailable desc = …", as Go's programs print it, and tools look for it. Caller owns. Pure */
+/* Formats "rpc error: code = Unavailable desc = …" like grpc-go, because tools match on it. The caller frees it. */
 char *grpc_status_text(const struct grpc_status *s);
 
-/* One request. All of it is borrowed during grpc_ask_start() only. */
+/* All members are borrowed only during grpc_ask_start(). */
 struct grpc_request {
-    const char *socket;    /* path; NULL: TCP to the authority */
-    const char *authority; /* "10.0.0.1:50051"; NULL: "localhost" */
+    const char *socket;    /* If this path is NULL, the call uses TCP to the authority. */
+    const char *authority; /* An example is "10.0.0.1:50051". NULL means "localhost". */
     const char *method;    /* "/csi.v1.Node/NodeGetInfo" */
     const struct protobuf_type *type, *response_type;
     const void *message;
-    int64_t timeout_ms; /* from start to done, and the server is told; 0: none, as streams need it */
+    int64_t timeout_ms; /* It covers the whole call and is sent to the server. Streams use 0 for no timeout. */
 };
 
 struct grpc_ask;
-/* Each message of a stream, borrowed. */
+/* Receives each message of a stream. The message is borrowed. */
 typedef void (*grpc_message_fn)(struct grpc_ask *a, const void *message);
-/* response: of a unary call with GRPC_OK, else NULL. Borrowed, as status is. */
+/* response is NULL unless a unary call ends with GRPC_OK. Both status and response are borrowed. */
 typedef void (*grpc_done_fn)(struct grpc_ask *a, const struct grpc_status *status, const void *response);
 
 struct grpc_ask {
-    grpc_message_fn on_message; /* NULL: a unary call */
+    grpc_message_fn on_message; /* It is NULL for a unary call. */
     grpc_done_fn on_done;
-    void *impl; /* private; NULL: not in flight */
+    void *impl; /* It is private, and NULL unless the call is in flight. */
 };
 void grpc_ask_init(struct grpc_ask *a, grpc_message_fn on_message, grpc_done_fn on_done);
-/* pool: of grpc_pool_new(). -EINVAL: authority is none, and nothing will come; on a socket there is no such error. */
+/* pool comes from grpc_pool_new(). Returns -EINVAL for an invalid authority, and no callback runs then. That error
+ * does not occur with a unix socket. */
 int grpc_ask_start(struct grpc_ask *a, struct http_pool *pool, const struct grpc_request *request, struct err *err);
-void grpc_ask_cancel(struct grpc_ask *a); /* also when not in flight; afterwards the owner may be freed */
+/* The call need not be in flight. Its owner may be freed afterwards. */
+void grpc_ask_cancel(struct grpc_ask *a);
 
-struct grpc_rpc { /* a method, as its clients see it */
+struct grpc_rpc { /* It describes a method for clients. */
     const char *method;
-    const struct protobuf_type *request, *response; /* request NULL: it is empty, and so the message is not used. */
+    const struct protobuf_type *request, *response; /* A NULL request type sends an empty message. */
     int64_t timeout_ms;
-    grpc_message_fn on_message; /* of a stream */
+    grpc_message_fn on_message; /* It is set for a streaming method. */
 };
 
 /* Initialises and starts a call to a unix socket, which cannot fail. */
@@ -90,5 +92,5 @@ static inline void grpc_ask_socket(struct grpc_ask *a, struct http_pool *pool, c
     (void)grpc_ask_start(a, pool, &request, NULL);
 }
 
-/* To be freed with http_pool_free(), after its calls were cancelled. name: static, for logs. */
+/* Free the pool with http_pool_free() after cancelling its calls. name is a static string for logs. */
 struct http_pool *grpc_pool_new(struct loop *loop, const char *name);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * protobuf.h - protobuf messages (proto3) to and from C structs, by tables, as json.h does it for JSON.
+ * protobuf.h - converts proto3 messages to and from C structs with field tables, as json.h does for JSON.
  *
  *   #define SHOP_ORDER_FIELDS(F)              \
  *       F(1, value, const char *, customer)   \
@@ -21,10 +21,10 @@
  * T says how a value is read and written: const char * (string), struct json_bytes (bytes), struct json_map
  * (map<string, string>), bool, int32_t (also enums), uint32_t, int64_t, uint64_t. Any other does not compile.
  *
- * A decoded message lies in the arena, and nothing points into the input. Unknown fields are skipped. If a field comes
- * twice, the last one wins, and messages merge. A map keeps the order of the wire, and a repeated key stays twice. A
- * string with a NUL in it, which a C string cannot carry, is refused. A decoded string is never NULL; the encoder takes
- * NULL as "".
+ * A decoded message is allocated in the arena and does not point into the input. Unknown fields are skipped. If a
+ * field occurs twice, the last value wins, and messages are merged. A map keeps the wire order and duplicate keys. A
+ * string that contains a NUL is rejected, because a C string cannot hold it. A decoded string is never NULL, and the
+ * encoder treats NULL as "".
  */
 #pragma once
 
@@ -42,41 +42,42 @@ enum protobuf_shape {
     PROTOBUF_BYTES,
     PROTOBUF_MAP,
     PROTOBUF_MESSAGE,
-    PROTOBUF_BOOL, /* from here on: varints */
+    PROTOBUF_BOOL, /* This shape and the following ones are varints. */
     PROTOBUF_I32,
     PROTOBUF_U32,
     PROTOBUF_I64,
     PROTOBUF_U64,
 };
 enum protobuf_storage { PROTOBUF_IN_PLACE, PROTOBUF_POINTER, PROTOBUF_LIST };
-enum { PROTOBUF_FIELDS_MAX = 32 }; /* rows of one table */
+enum { PROTOBUF_FIELDS_MAX = 32 }; /* It limits the rows of one table. */
 
 struct protobuf_type;
 struct protobuf_field {
     uint32_t number;
     uint32_t offset;
-    const struct protobuf_type *type; /* of the value, or of the list's elements */
+    const struct protobuf_type *type; /* For a list, this is the element type. */
     enum protobuf_storage storage;
     const char *name; /* for errors */
 };
 struct protobuf_type {
     const char *name;
     enum protobuf_shape shape;
-    uint32_t size;                                         /* of the C type */
+    uint32_t size;                                         /* This is the size of the C type. */
     const struct protobuf_field *(*fields)(size_t *ret_n); /* PROTOBUF_MESSAGE */
 };
 
 extern const struct protobuf_type protobuf_string, protobuf_bytes, protobuf_map, protobuf_bool, protobuf_i32,
     protobuf_u32, protobuf_i64, protobuf_u64;
 
-/* A message without fields, or none that matters. */
+/* This message has no fields, or only ignored ones. */
 struct protobuf_nothing {
     bool unused;
 };
 extern const struct protobuf_type protobuf_nothing_message;
 
-/* One whole message; ret_struct: of the type's size, written on success only. -EINVAL: malformed, or not of this type;
- * -E2BIG: nested deeper than LIMIT_PROTOBUF_DEPTH, or the arena is full. err names message and field. */
+/* Decodes one complete message. ret_struct has the type's size and is written only on success. Returns -EINVAL for
+ * malformed input or the wrong type, and -E2BIG if nesting exceeds LIMIT_PROTOBUF_DEPTH or the arena is full. err
+ * names the message and the field. */
 int protobuf_decode(const struct protobuf_type *type, const void *data, size_t len, struct arena *arena,
                     void *ret_struct, struct err *err);
 

@@ -3,7 +3,7 @@
  * spdy.h - SPDY/3.1, as far as Kubernetes uses it: bytes in, events out; and the frames that a server or a client
  * sends. Only clients open streams. A client reads its server's frames with the same events. Pure.
  *
- * Flow control windows are not kept: the clients in use neither honour nor send them (they rely on the connection's own
+ * Flow control windows are ignored: the clients in use neither honour nor send them (they rely on the connection's own
  * back-pressure), so a server that waited for a window would wait for ever.
  */
 #pragma once
@@ -18,35 +18,35 @@
 
 struct err;
 
-/* Header blocks: names and values, compressed with a dictionary that both sides know. All blocks of a connection are
- * one compressed stream for each direction, so all of them must be read, in order. */
+/* Header blocks hold names and values, compressed with a preset dictionary. The blocks of each direction form one
+ * zlib stream, so all of them must be read, in order. */
 struct spdy_headers {
     z_stream in, out;
     bool ready;
 };
 int spdy_headers_init(struct spdy_headers *h, struct err *err);
-void spdy_headers_done(struct spdy_headers *h); /* also when all zero */
+void spdy_headers_done(struct spdy_headers *h); /* Accepts a zeroed struct. */
 DEFINE_CLEANUP_DONE(struct spdy_headers, spdy_headers_done)
 
-/* *ret: name, value, name, value, …: caller owns. Several values of a name are one each. -EINVAL, -E2BIG: the
- * connection cannot go on. */
+/* Returns alternating names and values in *ret, which the caller frees. A name with several values is repeated. The
+ * errors -EINVAL and -E2BIG are fatal for the connection. */
 int spdy_headers_read(struct spdy_headers *h, const void *block, size_t len, char ***ret, struct err *err);
-/* headers: NULL-terminated, as above; appended to out. */
+/* Appends a header block to out. headers alternates names and values, and ends with NULL. */
 int spdy_headers_write(struct spdy_headers *h, const char *const *headers, struct buf *out);
-const char *spdy_header(char *const *headers, const char *name); /* the first; NULL: absent */
+const char *spdy_header(char *const *headers, const char *name); /* Returns the first value, or NULL. */
 
 enum spdy_event_kind {
-    SPDY_NOTHING, /* of interest: go on */
-    SPDY_OPEN,    /* the client has made a stream: headers */
-    SPDY_DATA,    /* a part of the data of a stream, of SPDY_PART_BYTES at most; a frame may come in many */
-    SPDY_RESET,   /* the stream is over in both directions */
-    SPDY_PING,    /* to be answered by spdy_write_ping() */
-    SPDY_GOAWAY,  /* the client ends */
+    SPDY_NOTHING, /* The frame needs no action. */
+    SPDY_OPEN,    /* The client has opened a stream, and headers is set. */
+    SPDY_DATA,    /* Up to SPDY_PART_BYTES of stream data have arrived. A frame may yield many events. */
+    SPDY_RESET,   /* The stream is closed in both directions. */
+    SPDY_PING,    /* The caller replies with spdy_write_ping(). */
+    SPDY_GOAWAY,  /* The client is closing the connection. */
 };
 enum { SPDY_HEADER_BYTES = 8, SPDY_PART_BYTES = 16 * 1024 };
 struct spdy_event {
     enum spdy_event_kind kind;
-    uint32_t stream; /* or the ping's number */
+    uint32_t stream; /* For SPDY_PING, this is the ping ID. */
     char **headers;  /* caller owns */
     const char *data;
     size_t len;
@@ -55,20 +55,20 @@ struct spdy_event {
 
 struct spdy {
     struct spdy_headers headers;
-    uint32_t data_stream, data_left; /* of a data frame that is being read */
+    uint32_t data_stream, data_left; /* They describe the data frame that is being read. */
     bool data_last, in_data;
-    uint32_t last_stream; /* the client's */
+    uint32_t last_stream; /* This is the last stream that the client opened. */
 };
 int spdy_init(struct spdy *s, struct err *err);
 void spdy_done(struct spdy *s);
 
-/* Reads one event from the beginning of data and returns how many bytes it has used. 0: more is needed. < 0: the client
- * breaks the protocol: the connection cannot go on. */
+/* Reads one event from the start of data. Returns the number of bytes consumed, 0 if more input is needed, or a
+ * negative value for a protocol error, which is fatal for the connection. */
 ssize_t spdy_read(struct spdy *s, const void *data, size_t len, struct spdy_event *ret, struct err *err);
 
 enum spdy_reset { SPDY_PROTOCOL_ERROR = 1, SPDY_REFUSED_STREAM = 3, SPDY_CANCEL = 5 };
 void spdy_write_open(struct spdy *s, uint32_t stream, const char *const *headers, struct buf *out);
-void spdy_write_reply(struct spdy *s, uint32_t stream, struct buf *out); /* to SPDY_OPEN */
+void spdy_write_reply(struct spdy *s, uint32_t stream, struct buf *out); /* Replies to SPDY_OPEN. */
 void spdy_write_data(uint32_t stream, const void *data, size_t len, bool last, struct buf *out);
 void spdy_write_reset(uint32_t stream, enum spdy_reset why, struct buf *out);
 void spdy_write_ping(uint32_t number, struct buf *out);

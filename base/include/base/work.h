@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * work.h - do this on a worker, then answer.
+ * work.h - runs a request on a worker thread, and then a callback on the loop.
  *
- * A request is a struct that begins with a struct work. It lies in an arena of its own, as may all that it needs and
- * finds, and is freed as a whole after its answer:
+ * A request is a struct that begins with a struct work. It has its own arena, which may also hold its inputs and
+ * results. The arena is freed after the callback:
  *
  *     struct removal { struct work work; const char *path; };
  *
@@ -17,14 +17,14 @@
 #include "base/err.h"
 #include "base/worker.h"
 
-/* On a pool thread; request is what work_new() gave. May allocate in its arena. */
+/* Runs on a pool thread. request comes from work_new(), and the function may allocate in its arena. */
 typedef int (*work_run_fn)(void *request, struct err *err);
-/* On the loop, later, once. err is NULL after success. A request that its answer needs is given as user. */
+/* Runs once on the loop, asynchronously. err is NULL on success. Pass the request as user if the callback needs it. */
 typedef void (*work_done_fn)(void *user, const struct err *err);
 
 struct work {
-    struct arena *arena; /* has no maximum: what a peer can size is limited where it is read */
-    struct list node;    /* for an owner that may go first: in a list for works_forget() */
+    struct arena *arena; /* It is unbounded. Sizes that a peer controls are limited where they are read. */
+    struct list node;    /* An owner that may be freed first links it into a list for works_forget(). */
     /* private */
     struct worker_job job;
     struct err err;
@@ -33,7 +33,7 @@ struct work {
     void *user;
 };
 
-void *work_new(size_t bytes); /* zeroed */
+void *work_new(size_t bytes); /* Returns a zeroed request. */
 void work_start(struct work *w, struct loop *loop, enum worker_class class_, work_run_fn run, work_done_fn done,
                 void *user);           /* done may be NULL */
-void works_forget(struct list *works); /* they run to their end, and none answers */
+void works_forget(struct list *works); /* The requests run to completion, but without their callbacks. */

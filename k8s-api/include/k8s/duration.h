@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * duration.h - spans of time as the API and Go write them: "1h30m", "1.5s", "-2m".
+ * duration.h - durations as the API and Go write them: "1h30m", "1.5s", "-2m".
  */
 #pragma once
 
 #include <stdint.h>
 
-/* 0; -EINVAL: it is none; -ERANGE: int64 nanoseconds cannot hold it. Pure. */
+/* Returns 0, -EINVAL if text is not a duration, or -ERANGE if it overflows int64 nanoseconds. */
 int k8s_duration_parse(const char *text, int64_t *ret_ns);
-/* "10s", "2m40s", "1.5s", as Go prints durations; finer than milliseconds is cut. Returns out. */
+/* Formats a duration as Go does ("10s", "2m40s", "1.5s"), truncated to milliseconds. Returns out. */
 char *k8s_duration_print(int64_t ns, char out[32]);

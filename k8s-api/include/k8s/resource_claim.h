@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * resource_claim.h - ResourceClaim, resource.k8s.io/v1: of its allocation what a node needs.
+ * resource_claim.h - ResourceClaim, resource.k8s.io/v1, with the allocation fields that a node needs.
  */
 #pragma once
 
@@ -37,4 +37,5 @@ JSON_STRUCT(k8s_resource_claim_status, K8S_RESOURCE_CLAIM_STATUS_FIELDS);
     F(value, const char *, api_version, "apiVersion", 0) \
     F(embed, k8s_object_meta, metadata, "metadata", 0)   \
     F(embed, k8s_resource_claim_status, status, "status", 0)
-JSON_STRUCT(k8s_resource_claim_object, K8S_RESOURCE_CLAIM_OBJECT_FIELDS); /* k8s_resource_claim: a container's wish */
+/* The name k8s_resource_claim is taken by a container's reference to a claim. */
+JSON_STRUCT(k8s_resource_claim_object, K8S_RESOURCE_CLAIM_OBJECT_FIELDS);

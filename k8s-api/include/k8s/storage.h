@@ -70,7 +70,7 @@ JSON_STRUCT(k8s_csi_node_status, K8S_CSI_NODE_STATUS_FIELDS);
     F(embed, k8s_csi_node_status, status, "status", 0)
 JSON_STRUCT(k8s_csi_node, K8S_CSI_NODE_FIELDS);
 
-/* What a node reads of it: it never writes one. */
+/* A node never writes a VolumeAttachment, so these tables have only the fields that it reads. */
 #define K8S_VOLUME_ERROR_FIELDS(F)                \
     F(ignored, json_any, time, "time", 0)         \
     F(value, const char *, message, "message", 0) \

@@ -56,7 +56,7 @@ int below_receive(int socket_fd, struct below *ret, struct err *err)
             continue;
         size_t len = (c->cmsg_len - CMSG_LEN(0)) / sizeof(int);
         if (len > LIMIT_IMAGE_LAYERS - ret->len)
-            return err_set(err, -E2BIG, "too many layers below");
+            return err_set(err, -E2BIG, "too many lower layers");
         memcpy(ret->fds + ret->len, CMSG_DATA(c), len * sizeof(int));
         ret->len += len;
     }

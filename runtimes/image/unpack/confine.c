@@ -87,9 +87,9 @@ static int enter_mount_namespace(struct err *err)
 {
     char path[LIMIT_PATH_BYTES];
     if (!getcwd(path, sizeof(path)))
-        return err_errno(err, errno, "the current directory");
+        return err_errno(err, errno, "getting the current directory");
     if (unshare(CLONE_NEWNS) < 0)
-        return err_errno(err, errno, "a mount namespace of its own");
+        return err_errno(err, errno, "creating a mount namespace");
     if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
         return err_errno(err, errno, "making mounts private");
     return enter_root(path, err);

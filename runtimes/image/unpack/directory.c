@@ -262,8 +262,8 @@ static int write_leaf(struct directory *d, const struct dentry *entry, int dir_f
     struct inode *inode = entry->inode;
     if (S_ISCHR(inode->mode) && mknodat(dir_fd, entry->name, S_IFCHR, 0) < 0)
         return err_errno(err, errno,
-                         "making a whiteout (character device 0:0) was refused; Linux 5.8 or newer and a file system "
-                         "that holds devices are needed");
+                         "cannot create a whiteout (character device 0:0); Linux 5.8 or newer and a file system "
+                         "that supports device nodes are required");
     if (!S_ISREG(inode->mode))
         return S_ISCHR(inode->mode) ? 0 : write_special(d, inode, dir_fd, entry->name, err);
     int rc = entry->is_hard_link || d->moved_fd >= 0 ? link_inode(d, inode, dir_fd, entry->name, err) : 0;

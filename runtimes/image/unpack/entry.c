@@ -16,7 +16,7 @@ int entry_clean_path(const char *path, char ret[LIMIT_PATH_BYTES], struct err *e
         size_t part = strcspn(s, "/");
         if (part == 2 && memcmp(s, "..", 2) == 0) {
             if (depth-- == 0)
-                return err_set(err, -EINVAL, "'%.200s': it leaves the layer", path);
+                return err_set(err, -EINVAL, "'%.200s': the path escapes the layer", path);
             const char *slash = memrchr(ret, '/', len);
             len = slash ? (size_t)(slash - ret) : 0;
             s += part + strspn(s + part, "/");

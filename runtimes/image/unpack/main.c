@@ -120,7 +120,7 @@ static int parse_arguments(struct arguments *a, char **argv, struct err *err)
     if (*arg && a->below_on_socket)
         return err_set(err, -EINVAL, "--below socket takes no lower layers as arguments");
     if (strv_len(arg) > LIMIT_IMAGE_LAYERS)
-        return err_set(err, -E2BIG, "too many layers below");
+        return err_set(err, -E2BIG, "too many lower layers");
     for (; rc == 0 && *arg; arg++)
         rc = open_below(*arg, &a->below.fds[a->below.len++], err);
     return rc;

@@ -75,7 +75,7 @@ static int tar_body_block(struct tar *t, union tar_block *ret, struct err *err)
 {
     size_t len = 0;
     if (t->left < sizeof(*ret))
-        return err_set(err, -EINVAL, "'%.200s': its list of holes has no end", str_or(t->entry.path, ""));
+        return err_set(err, -EINVAL, "'%.200s': the sparse map is not terminated", str_or(t->entry.path, ""));
     int rc = stream_read(t->in, ret->bytes, sizeof(*ret), &len, err);
     t->left -= len;
     return rc < 0 ? rc : len < sizeof(*ret) ? tar_cut_short(t, err) : 0;
@@ -133,16 +133,15 @@ static int read_header(struct tar *t, union tar_block *b, struct err *err)
     if (rc < 0 || len == 0)
         return rc;
     if (!is_zero(b) && (len < sizeof(*b) || !checksum_ok(b)))
-        return t->begun ? err_set(err, -EINVAL, "after '%.200s' comes no valid entry of a tar archive",
-                                  str_or(t->entry.path, "a header"))
-                        : err_set(err, -EINVAL, "it is no tar archive");
+        return t->begun ? err_set(err, -EINVAL, "invalid tar entry after '%.200s'", str_or(t->entry.path, "a header"))
+                        : err_set(err, -EINVAL, "it is not a tar archive");
     t->begun = true;
     if (!is_zero(b))
         return 1;
     rc = stream_read(t->in, b->bytes, sizeof(*b), &len, err);
     if (rc < 0 || len < sizeof(*b) || is_zero(b))
         return rc;
-    return err_set(err, -EINVAL, "the archive goes on after an empty block");
+    return err_set(err, -EINVAL, "the archive continues after an empty block");
 }
 
 static int read_text(struct tar *t, struct buf *ret, struct err *err)
@@ -210,7 +209,7 @@ const struct tar_record *tar_record(const struct tar_entry *e, const char *key)
 
 static int refuse_map(const struct tar *t, struct err *err)
 {
-    return err_set(err, -EINVAL, "'%.200s': its list of holes is invalid", t->entry.path);
+    return err_set(err, -EINVAL, "'%.200s': the sparse map is invalid", t->entry.path);
 }
 
 /* Offset and length by turns. They ascend, and do not overlap. */

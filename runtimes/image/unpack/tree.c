@@ -97,7 +97,7 @@ static int copy_from_below(struct inodes *inodes, struct inode *dir, int like_fd
     struct stat st;
     AUTO(close) int fd = openat(like_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &st) < 0)
-        return err_errno(err, errno, "read the directory below");
+        return err_errno(err, errno, "read the directory in the lower layers");
     dir->mode = S_IFDIR | (st.st_mode & 07777);
     dir->uid = st.st_uid;
     dir->gid = st.st_gid;
@@ -333,7 +333,7 @@ static int put_whiteout(struct builder *b, const struct entry *e, const char *na
         return 0;
     name += strlen(WHITEOUT_PREFIX);
     if (!name[0] || str_eq(name, ".") || str_eq(name, ".."))
-        return err_set(err, -EINVAL, "a whiteout of nothing");
+        return err_set(err, -EINVAL, "the whiteout has no valid target name");
     return hide(b, name, err);
 }
 
@@ -373,7 +373,7 @@ static int put_hard_link(struct builder *b, const struct entry *e, const char *n
     if ((!inode || S_ISCHR(inode->mode)) && map_get(&b->skipped, path))
         return skip_device(b, e, name, err);
     if (!inode || S_ISCHR(inode->mode) || S_ISDIR(inode->mode))
-        return err_set(err, -EINVAL, "hard link to '%.200s', which is no file of this layer", e->link);
+        return err_set(err, -EINVAL, "hard link to '%.200s': no file of this layer has that path", e->link);
     if (old && is_within(b->target.dir, old))
         return err_set(err, -ENOENT, "hard link to '%.200s', which is in the directory that it replaces", e->link);
     remove_existing(b, name);

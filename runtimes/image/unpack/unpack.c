@@ -88,7 +88,7 @@ static int convert_entry(struct unpacker *u, struct entry *e, struct err *err)
     case ENTRY_SYMLINK:
         e->link = from->link;
         if (!e->link[0])
-            return err_set(err, -EINVAL, "a symbolic link to nothing");
+            return err_set(err, -EINVAL, "the symbolic link has an empty target");
         if (strlen(e->link) >= LIMIT_PATH_BYTES)
             return err_set(err, -ENAMETOOLONG, "the target of the symbolic link is too long");
         return convert_attributes(u, e, err);
@@ -160,7 +160,7 @@ static int copy_content(struct tar *tar, int fd, struct err *err)
         end = offset + len;
     }
     if (rc == 0 && end < tar->entry.size_bytes && ftruncate(fd, (off_t)tar->entry.size_bytes) < 0)
-        return err_errno(err, errno, "set its size");
+        return err_errno(err, errno, "set the file size");
     return rc;
 }
 
