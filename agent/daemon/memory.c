@@ -75,8 +75,8 @@ static void on_trim(struct loop_timer *t)
 
 void daemon_memory_init(struct daemon_memory *m, struct loop *loop)
 {
-    (void)mallopt(M_ARENA_MAX,
-                  MALLOC_ARENAS_MAX); /* The loop has one arena and all workers share one: each is mostly empty. */
+    /* The loop has one arena and all workers share one, because each is mostly empty. */
+    (void)mallopt(M_ARENA_MAX, MALLOC_ARENAS_MAX);
     (void)mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES);
     lock_code_in_memory(false);
     *m = (struct daemon_memory){ .holds_start = true };
