@@ -57,13 +57,13 @@ struct walk_level {
 
 struct disk_walk {
     int top_fd;
-    int fd; /* of the deepest level */
+    int fd; /* This is the directory of the deepest level. */
     struct walk_level *levels;
     size_t depth, levels_cap;
-    struct buf names; /* holds the subdirectories of one level after another, each name with its NUL */
-    size_t unvisited; /* is at least the number of names that have not been opened yet */
+    struct buf names; /* It holds the subdirectories of one level after another, each name with its NUL. */
+    size_t unvisited; /* It is at least the number of names that have not been opened yet. */
     double bytes, files;
-    int error; /* is the first errno that left a file uncounted */
+    int error; /* This is the first errno that left a file uncounted. */
 };
 
 static int open_on_same_mount(int dirfd, const char *path)

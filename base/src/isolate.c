@@ -46,7 +46,7 @@ struct exchange {
     atomic_bool finished; /* err is final. */
     bool overflowed;
     struct err err;
-    char path[LIMIT_PATH_BYTES];     /* as the user knows it, for the error message */
+    char path[LIMIT_PATH_BYTES];     /* The error message shows this path, which the user knows. */
     char accessed[LIMIT_PATH_BYTES]; /* without symbolic links; the child is remembered as stuck on this path */
     max_align_t output[];
 };

@@ -27,7 +27,7 @@ bool pass_is_before(struct pass *p, int64_t boot_ms);   /* If so, the pass runs 
 void pass_set_deadline(struct pass *p, int64_t *deadline, int64_t delay_ms);
 bool pass_is_due(struct pass *p, int64_t *deadline);
 
-struct pass_retry { /* of a step that has failed; all zero: it has not */
+struct pass_retry { /* It tracks a failed step, and is all zero if the step has not failed. */
     char *message;
     unsigned count;
     int64_t retry_boot_ms; /* for pass_is_before() */

@@ -12,7 +12,7 @@ struct worker_sample {
     size_t threads, busy;
     uint64_t finished; /* the number of jobs so far */
     int64_t cpu_ns;    /* the total CPU time of the threads that run a job */
-    pid_t thread_id;   /* of one of these threads; 0: there is none */
+    pid_t thread_id;   /* It identifies one of these threads, or is 0. */
 };
 
-struct worker_sample worker_sample(struct loop *loop, enum worker_class class_); /* on the loop */
+struct worker_sample worker_sample(struct loop *loop, enum worker_class class_); /* Call it on the loop. */

@@ -27,7 +27,7 @@ enum {
 
 struct k8s_writer { /* All zero is a writer that has not written yet. */
     bool has_desired;
-    uint64_t desired, difference; /* of the last write */
+    uint64_t desired, difference; /* They describe the last write. */
     uint64_t persistent;          /* a difference that writing does not remove; 0: none */
     int64_t sent_ms;
     int64_t refilled_ms, repeats_refilled_ms; /* when each burst is fully available again */
