@@ -133,7 +133,7 @@ int cri_refresh(struct cri *c, struct err *err)
         return err->code;
     if (!c->view || !c->view->supervisor || !str_eq(c->view->cgroup_root, config->cgroup_root))
         return cri_view_open(c, err);
-    return rt_sandboxes_look(c->view->sandboxes, err) < 0 ? err->code : rt_supervisor_look(c->view->supervisor, err);
+    return rt_sandboxes_look(c->view->sandboxes, err) < 0 ? err->code : rt_supervisor_reload(c->view->supervisor, err);
 }
 
 /* Any process can read the CNI configuration, but only the agent knows the health of the built-in bridge. */
@@ -222,7 +222,7 @@ static void cri_version(void *user, struct grpc_call *call, const void *request)
 
     (void)user;
     (void)request;
-    grpc_answer(call, &response);
+    grpc_respond(call, &response);
 }
 
 static void cri_write_config(const struct config *config, struct buf *out)
@@ -266,7 +266,7 @@ static void cri_status(void *user, struct grpc_call *call, const void *request)
         cri_write_config(config, &text);
         response.info = cri_info(grpc_call_arena(call), "config", &text);
     }
-    grpc_answer(call, &response);
+    grpc_respond(call, &response);
 }
 
 static void cri_runtime_config(void *user, struct grpc_call *call, const void *request)
@@ -277,7 +277,7 @@ static void cri_runtime_config(void *user, struct grpc_call *call, const void *r
 
     (void)user;
     (void)request;
-    grpc_answer(call, &response);
+    grpc_respond(call, &response);
 }
 
 #define RUNTIME(name, request, response, serve)                                            \

@@ -63,7 +63,7 @@ void cri_list_containers(void *user, struct grpc_call *call, const void *request
                 .annotations = x->annotations,
             };
     }
-    grpc_answer(call, &response);
+    grpc_respond(call, &response);
 }
 
 /* ---- details from the bundle's config.json ---- */
@@ -242,5 +242,5 @@ void cri_container_status(void *user, struct grpc_call *call, const void *reques
         write_container_info(x, &spec, &text, &info);
         response.info = cri_info(arena, "info", &info);
     }
-    grpc_answer(call, &response);
+    grpc_respond(call, &response);
 }

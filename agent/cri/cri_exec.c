@@ -92,10 +92,10 @@ static void cri_sync_on_exit(void *user, int exit_code, const struct err *err)
         cri_fail(s->call, err);
     } else {
         const struct buf *out = &s->out.text, *error_out = &s->error_out.text;
-        grpc_answer(s->call, &(struct cri_exec_sync_response){
-                                 .stdout_ = { (const unsigned char *)out->data, out->len },
-                                 .stderr_ = { (const unsigned char *)error_out->data, error_out->len },
-                                 .exit_code = exit_code });
+        grpc_respond(s->call, &(struct cri_exec_sync_response){
+                                  .stdout_ = { (const unsigned char *)out->data, out->len },
+                                  .stderr_ = { (const unsigned char *)error_out->data, error_out->len },
+                                  .exit_code = exit_code });
     }
     cri_sync_free(s);
 }
@@ -285,7 +285,7 @@ static void respond_with_url(struct cri *c, struct grpc_call *call, const struct
     if (url.len > LIMIT_HTTPD_HEAD_BYTES / 2)
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the command is too long");
     else
-        grpc_answer(call, &(struct cri_exec_response){ .url = buf_str(&url) });
+        grpc_respond(call, &(struct cri_exec_response){ .url = buf_str(&url) });
 }
 
 void cri_exec(void *user, struct grpc_call *call, const void *request)

@@ -42,7 +42,7 @@ static void cri_on_images(void *user, const struct err *err, const void *result)
     struct cri_list_images_response response = { .images = { items, items ? list->len : 0 } };
     for (size_t i = 0; i < response.images.len; i++)
         items[i] = image_message(&list->items[i], grpc_call_arena(call));
-    grpc_answer(call, &response);
+    grpc_respond(call, &response);
 }
 
 /* A filter names one image, as ImageStatus does. */
@@ -112,7 +112,7 @@ static void cri_on_image(void *user, const struct err *err, const void *result)
     if (err)
         cri_fail(a->call, err);
     else
-        grpc_answer(a->call, &response); /* The response is empty if the image is not present. */
+        grpc_respond(a->call, &response); /* The response is empty if the image is not present. */
     free(a);
 }
 
@@ -154,7 +154,7 @@ static void cri_on_pulled(void *user, const struct err *err, const void *result)
     if (err)
         grpc_fail(p->call, GRPC_UNKNOWN, "%s", err->msg);
     else
-        grpc_answer(p->call, &(struct cri_pull_image_response){ .image_ref = ((const struct rt_image *)result)->id });
+        grpc_respond(p->call, &(struct cri_pull_image_response){ .image_ref = ((const struct rt_image *)result)->id });
     image_pull_call_free(p);
 }
 
@@ -236,7 +236,7 @@ static void cri_on_removed(void *user, const struct err *err, const void *result
     if (err)
         cri_fail(user, err);
     else
-        grpc_answer(user, &(struct protobuf_nothing){ .unused = false });
+        grpc_respond(user, &(struct protobuf_nothing){ .unused = false });
 }
 
 void cri_remove_image(void *user, struct grpc_call *call, const void *request)

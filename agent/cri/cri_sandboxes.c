@@ -48,7 +48,7 @@ void cri_list_sandboxes(void *user, struct grpc_call *call, const void *request)
             .runtime_handler = details ? details->runtime_handler : NULL,
         };
     }
-    grpc_answer(call, &response);
+    grpc_respond(call, &response);
 }
 
 /* ---- PodSandboxStatus ---- */
@@ -129,7 +129,7 @@ void cri_sandbox_status(void *user, struct grpc_call *call, const void *request)
         write_sandbox_info(s, details, &info);
         response.info = cri_info(arena, "info", &info);
     }
-    grpc_answer(call, &response);
+    grpc_respond(call, &response);
 }
 
 /* ---- stopping and removing: a child process does this, because it may have to act as the agent briefly ---- */
@@ -194,7 +194,7 @@ static void cri_teardown_on_exit(struct proc *p, const struct proc_exit *exit)
             grpc_fail(e->calls[i], GRPC_UNKNOWN, "%.*s", (int)strcspn(text, "\n"),
                       *text ? text : "the sandbox teardown failed without an error message");
         else
-            grpc_answer(e->calls[i], &(struct protobuf_nothing){ .unused = false });
+            grpc_respond(e->calls[i], &(struct protobuf_nothing){ .unused = false });
     proc_done(&e->proc);
     cri_teardown_free(e);
     cri_teardown_start_next(c);
@@ -223,7 +223,7 @@ static void cri_tear_down_sandbox(struct cri *c, struct grpc_call *call, const c
     }
     /* Clients repeat these calls during cleanup, so they are idempotent. */
     if (!s || (str_eq(action, "stop") && has_stopped(c, s))) {
-        grpc_answer(call, &(struct protobuf_nothing){ .unused = false });
+        grpc_respond(call, &(struct protobuf_nothing){ .unused = false });
         return;
     }
     bool idle = list_empty(&c->teardowns);

@@ -178,7 +178,7 @@ static void send_container_stats(struct stats_call *m)
 {
     const struct cri_container_stats stats = stats_of(&m->items[0], grpc_call_arena(m->call));
 
-    grpc_answer(m->call, &(struct cri_container_stats_response){ .stats = &stats });
+    grpc_respond(m->call, &(struct cri_container_stats_response){ .stats = &stats });
 }
 
 void cri_container_stats(void *user, struct grpc_call *call, const void *request)
@@ -202,7 +202,7 @@ static void send_container_stats_list(struct stats_call *m)
 
     for (size_t i = 0; i < response.stats.len; i++)
         items[i] = stats_of(&m->items[i], arena);
-    grpc_answer(m->call, &response);
+    grpc_respond(m->call, &response);
 }
 
 void cri_list_container_stats(void *user, struct grpc_call *call, const void *request)
@@ -284,7 +284,7 @@ static void send_pod_stats(struct stats_call *m)
 {
     const struct cri_pod_sandbox_stats stats = stats_of_pod(m, m->pods, grpc_call_arena(m->call));
 
-    grpc_answer(m->call, &(struct cri_pod_sandbox_stats_response){ .stats = &stats });
+    grpc_respond(m->call, &(struct cri_pod_sandbox_stats_response){ .stats = &stats });
 }
 
 static void send_pod_stats_list(struct stats_call *m)
@@ -295,7 +295,7 @@ static void send_pod_stats_list(struct stats_call *m)
 
     for (size_t i = 0; i < response.stats.len; i++)
         items[i] = stats_of_pod(m, &m->pods[i], arena);
-    grpc_answer(m->call, &response);
+    grpc_respond(m->call, &response);
 }
 
 void cri_sandbox_stats(void *user, struct grpc_call *call, const void *request)
@@ -363,9 +363,9 @@ static void send_image_fs_info(void *user, const struct err *err)
                                       *containers = disk_usage(arena, m->layers, m->layers_bytes);
 
     (void)err;
-    grpc_answer(m->call,
-                &(struct cri_image_fs_info_response){ .image_filesystems = { images, images != NULL },
-                                                      .container_filesystems = { containers, containers != NULL } });
+    grpc_respond(m->call,
+                 &(struct cri_image_fs_info_response){ .image_filesystems = { images, images != NULL },
+                                                       .container_filesystems = { containers, containers != NULL } });
 }
 
 void cri_image_fs_info(void *user, struct grpc_call *call, const void *request)

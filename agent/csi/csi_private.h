@@ -30,7 +30,7 @@ struct csi_driver {
     struct csi *csi;
     const struct plugin *plugin;
     uint64_t version; /* the highest that it supports */
-    struct grpc_ask get_info;
+    struct grpc_client_call get_info;
     struct loop_timer refresh; /* It repeats NodeGetInfo, if the CSIDriver has an update period. */
     struct arena *arena;       /* It holds the next two. */
     const char *node_id;       /* It is NULL until NodeGetInfo has succeeded. */
@@ -136,7 +136,7 @@ struct csi_operation {
     enum grpc_code code; /* of its call */
     struct err err;
     struct k8s_call request;
-    struct grpc_ask call;
+    struct grpc_client_call call;
     struct isolated child;
     struct arena *arena; /* It holds the results of earlier steps, which follow. */
     struct csi_secret *secrets;

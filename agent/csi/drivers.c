@@ -89,7 +89,7 @@ static void driver_refresh_later(struct csi_driver *d)
         loop_timer_start(&d->refresh, period_s * 1000);
 }
 
-static void driver_on_info(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void driver_on_info(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct csi_driver *d = container_of(call, struct csi_driver, get_info);
     const struct csi_node_info *info = response;
@@ -109,15 +109,15 @@ static void driver_on_info(struct grpc_ask *call, const struct grpc_status *stat
         log_warn("csi", "cannot refresh a driver's volume limit", "driver=%s error=" LOG_Q, d->plugin->name,
                  LOG_QUOTE(err.msg));
     else if (err.code)
-        plugins_answer(d->plugin, &err);
+        plugins_finish_registration(d->plugin, &err);
 }
 
 void csi_driver_get_info(struct csi_driver *d)
 {
     const struct grpc_rpc rpc = { "/csi.v1.Node/NodeGetInfo", NULL, &csi_node_info_message, CSI_TIMEOUT_MS, NULL };
 
-    grpc_ask_cancel(&d->get_info);
-    grpc_ask_socket(&d->get_info, d->csi->pool, d->plugin->endpoint, &rpc, NULL, driver_on_info);
+    grpc_client_cancel(&d->get_info);
+    grpc_client_start_unix(&d->get_info, d->csi->pool, d->plugin->endpoint, &rpc, NULL, driver_on_info);
 }
 
 static void driver_on_refresh(struct loop_timer *t)
@@ -132,7 +132,7 @@ void csi_driver_on_reported(struct csi_driver *d, const struct err *err)
     d->is_registered = !err;
     if (!err)
         csi_volumes_retry(d->csi, d->plugin->name);
-    plugins_answer(d->plugin, err);
+    plugins_finish_registration(d->plugin, err);
 }
 
 static void driver_register(void *user, const struct plugin *p)
@@ -148,7 +148,7 @@ static void driver_register(void *user, const struct plugin *p)
 
 static void driver_free(struct csi_driver *d)
 {
-    grpc_ask_cancel(&d->get_info);
+    grpc_client_cancel(&d->get_info);
     loop_timer_stop(&d->refresh);
     list_remove(&d->node);
     arena_unref(d->arena);

@@ -40,7 +40,7 @@ static void store_capabilities(struct csi_volume_state *v, const struct csi_capa
     for (size_t i = 0; i < list->items.len; i++)
         if (list->items.items[i].rpc && (uint32_t)list->items.items[i].rpc->type < 32)
             bits |= 1U << list->items.items[i].rpc->type;
-    csi_note_capabilities(v, bits);
+    csi_apply_capabilities(v, bits);
 }
 
 static void store_stats(struct csi_mount *t, const struct csi_stats_response *stats)
@@ -56,7 +56,7 @@ static void store_stats(struct csi_mount *t, const struct csi_stats_response *st
     t->has_stats = true;
 }
 
-static void on_driver_response(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void on_driver_response(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct csi_operation *op = container_of(call, struct csi_operation, call);
     AUTO(free) char *text = response ? NULL : grpc_status_text(status);
@@ -89,7 +89,7 @@ int csi_call(struct csi_operation *op, const char *method, const struct protobuf
     op->is_committed = response == &protobuf_nothing_message; /* The other calls only read. */
     if (op->is_committed)
         effect(method);
-    grpc_ask_socket(&op->call, c->pool, socket, &rpc, message, on_driver_response);
+    grpc_client_start_unix(&op->call, c->pool, socket, &rpc, message, on_driver_response);
     return CSI_PENDING;
 }
 
@@ -120,10 +120,10 @@ static void on_attachment(struct k8s_call *request, const struct k8s_result *r)
         k8s_object_unref(TAKE(v->attachment, k8s_object_ref(r->object)));
         v->publish_context = a->status.attachment_metadata;
         const uint64_t context = json_hash(&json_map_type, &v->publish_context);
-        csi_note_attachment(&v->state, json_hash_mix(context, json_hash_string(a->metadata.uid)) | 1);
+        csi_apply_attachment(&v->state, json_hash_mix(context, json_hash_string(a->metadata.uid)) | 1);
     }
     if (op->err.code && (a || r->outcome == K8S_NOT_FOUND))
-        csi_note_attachment(&v->state, 0);
+        csi_apply_attachment(&v->state, 0);
     csi_resume(op);
 }
 
@@ -539,7 +539,7 @@ void csi_operation_free(struct csi_operation *op)
 {
     op->volume->operation = NULL;
     k8s_call_cancel(&op->request);
-    grpc_ask_cancel(&op->call);
+    grpc_client_cancel(&op->call);
     isolated_cancel(&op->child);
     arena_unref(op->arena);
     free(op->secrets);

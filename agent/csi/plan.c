@@ -175,7 +175,7 @@ bool csi_is_uncertain(enum grpc_code code)
            code == GRPC_RESOURCE_EXHAUSTED || code == GRPC_ABORTED;
 }
 
-static void note_target_outcome(struct csi_volume_state *v, const struct csi_action *a, const struct csi_outcome *o)
+static void apply_target_outcome(struct csi_volume_state *v, const struct csi_action *a, const struct csi_outcome *o)
 {
     struct csi_path *t = a->target, *staging = list_first(&v->stagings, struct csi_path, node);
     const enum csi_state proven = !o->has_failed              ? CSI_MOUNTED
@@ -207,14 +207,14 @@ static void note_target_outcome(struct csi_volume_state *v, const struct csi_act
         t->goal = CSI_KEEP;
 }
 
-void csi_note_outcome(struct csi_volume_state *v, const struct csi_action *a, const struct csi_outcome *outcome)
+void csi_apply_outcome(struct csi_volume_state *v, const struct csi_action *a, const struct csi_outcome *outcome)
 {
     struct csi_path *t = a->op == CSI_UNPUBLISH ? a->path : a->target;
 
     v->has_capabilities &= !outcome->has_failed;
     v->has_attachment &= !outcome->has_failed && a->op != CSI_PUBLISH;
     if (a->target)
-        note_target_outcome(v, a, outcome);
+        apply_target_outcome(v, a, outcome);
     else if (a->op != CSI_GET_CAPABILITIES)
         a->path->state = outcome->has_failed ? CSI_UNCERTAIN : CSI_ABSENT;
     if (!a->target && outcome->has_failed)
@@ -225,7 +225,7 @@ void csi_note_outcome(struct csi_volume_state *v, const struct csi_action *a, co
     }
 }
 
-void csi_note_capabilities(struct csi_volume_state *v, uint32_t capabilities)
+void csi_apply_capabilities(struct csi_volume_state *v, uint32_t capabilities)
 {
     struct csi_path *staging = list_first(&v->stagings, struct csi_path, node);
 
@@ -236,7 +236,7 @@ void csi_note_capabilities(struct csi_volume_state *v, uint32_t capabilities)
     v->has_capabilities = true;
 }
 
-void csi_note_attachment(struct csi_volume_state *v, uint64_t id)
+void csi_apply_attachment(struct csi_volume_state *v, uint64_t id)
 {
     struct csi_path *staging = list_first(&v->stagings, struct csi_path, node);
 
@@ -246,7 +246,7 @@ void csi_note_attachment(struct csi_volume_state *v, uint64_t id)
     v->has_attachment = id != 0;
 }
 
-void csi_note_goal(struct csi_volume_state *v, struct csi_path *target, enum csi_goal goal, int64_t now_ms)
+void csi_apply_goal(struct csi_volume_state *v, struct csi_path *target, enum csi_goal goal, int64_t now_ms)
 {
     v->has_attachment &= goal != CSI_SET_UP || target->state == CSI_MOUNTED;
     if (target->goal == CSI_TEAR_DOWN && target->state == CSI_MOUNTED) /* NodeUnpublishVolume may be in flight. */

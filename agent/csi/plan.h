@@ -95,10 +95,10 @@ struct csi_outcome {
 };
 
 struct csi_action csi_plan(const struct csi_volume_state *v, const struct csi_facts *facts);
-void csi_note_outcome(struct csi_volume_state *v, const struct csi_action *a, const struct csi_outcome *outcome);
-void csi_note_capabilities(struct csi_volume_state *v, uint32_t capabilities);
-void csi_note_attachment(struct csi_volume_state *v, uint64_t id); /* id is 0 if the volume is detached. */
-void csi_note_goal(struct csi_volume_state *v, struct csi_path *target, enum csi_goal goal, int64_t now_ms);
+void csi_apply_outcome(struct csi_volume_state *v, const struct csi_action *a, const struct csi_outcome *outcome);
+void csi_apply_capabilities(struct csi_volume_state *v, uint32_t capabilities);
+void csi_apply_attachment(struct csi_volume_state *v, uint64_t id); /* id is 0 if the volume is detached. */
+void csi_apply_goal(struct csi_volume_state *v, struct csi_path *target, enum csi_goal goal, int64_t now_ms);
 bool csi_is_uncertain(enum grpc_code code); /* The call may have had its effect, or may still have it. */
 
 static inline bool csi_supports(const struct csi_volume_state *v, enum csi_rpc_type capability)

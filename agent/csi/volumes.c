@@ -279,7 +279,7 @@ void csi_volume_on_outcome(const struct csi_operation *op)
                  "path=" LOG_Q " error=" LOG_Q, LOG_QUOTE(m->record.path), LOG_QUOTE(op->err.msg));
     if (!op->err.code && op->action.op == CSI_UNMOUNT && v->csi->opts.client && m->record.source)
         log_warn("csi", "unmounted a volume whose driver is unknown", "path=" LOG_Q, LOG_QUOTE(m->record.path));
-    csi_note_outcome(&v->state, &op->action, &outcome);
+    csi_apply_outcome(&v->state, &op->action, &outcome);
     /* A directory with leftover files stays, but it is no mount, so it must not hold back the other volumes. */
     if (v == v->csi->unidentified && op->action.op == CSI_UNMOUNT && op->err.code == -ENOTEMPTY)
         mount_assign(m, node_volume_get(v->csi, &(struct csi_data){ .volume_handle = "leftovers" }));
@@ -455,7 +455,7 @@ void csi_wake(struct csi *c)
     c->may_identify = true;
     map_each(v, &c->volumes) {
         if (!strv_has(c->node_attached, v->name))
-            csi_note_attachment(&v->state, 0);
+            csi_apply_attachment(&v->state, 0);
         if (is_new(v) && !needs_attach(v))
             v->new_until_ms = CSI_NEVER;
         pass_schedule(&v->pass);
@@ -538,7 +538,7 @@ static struct csi_pod *begin_request(struct csi *c, const char *uid, enum csi_go
 
 static void set_target_goal(struct csi_mount *t, enum csi_goal goal)
 {
-    csi_note_goal(&t->volume->state, &t->path, goal, clock_boot_ms());
+    csi_apply_goal(&t->volume->state, &t->path, goal, clock_boot_ms());
     pass_schedule(&t->volume->pass);
 }
 

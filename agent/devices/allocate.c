@@ -46,7 +46,7 @@ struct allocation *allocation_next(const struct devices *d, const struct k8s_pod
 
 static void allocation_free(struct allocation *a)
 {
-    grpc_ask_cancel(&a->call);
+    grpc_client_cancel(&a->call);
     pass_retry_clear(&a->failure);
     arena_unref(a->arena);
     free(a);
@@ -67,7 +67,7 @@ static void allocation_call(struct allocation *a, const struct grpc_rpc *rpc, co
     devices_call(a->d, &a->call, a->resource->endpoint->socket, rpc, message, on_done);
 }
 
-static struct allocation *allocation_of_call(struct grpc_ask *call)
+static struct allocation *allocation_of_call(struct grpc_client_call *call)
 {
     struct allocation *a = container_of(call, struct allocation, call);
 
@@ -77,7 +77,8 @@ static struct allocation *allocation_of_call(struct grpc_ask *call)
 }
 
 /* A broken connection is no response of the plugin, so it does not fail the pod. */
-static void allocation_on_allocated(struct grpc_ask *call, const struct grpc_status *status, const void *message)
+static void allocation_on_allocated(struct grpc_client_call *call, const struct grpc_status *status,
+                                    const void *message)
 {
     struct allocation *a = allocation_of_call(call);
     const struct allocate_response *response = message;
@@ -99,7 +100,8 @@ static void allocation_on_allocated(struct grpc_ask *call, const struct grpc_sta
 static void allocation_reserve(struct allocation *a, const struct device_ids *preferred);
 
 /* The preference is a hint. Without one, the reserved devices are allocated. */
-static void allocation_on_preferred(struct grpc_ask *call, const struct grpc_status *status, const void *message)
+static void allocation_on_preferred(struct grpc_client_call *call, const struct grpc_status *status,
+                                    const void *message)
 {
     struct allocation *a = allocation_of_call(call);
     const struct device_id_lists *response = message;

@@ -127,7 +127,8 @@ int pod_devices_of(const struct devices *d, const struct k8s_pod *pod, const str
 
 /* ---- PreStartContainer ---- */
 
-static void pre_start_on_response(struct grpc_ask *call, const struct grpc_status *status, const void *response);
+static void pre_start_on_response(struct grpc_client_call *call, const struct grpc_status *status,
+                                  const void *response);
 
 /* Returns 1 if a call is in flight. */
 static int pre_start_continue(struct devices *d, struct pre_start s, struct err *err)
@@ -150,7 +151,7 @@ static int pre_start_continue(struct devices *d, struct pre_start s, struct err 
     return 0;
 }
 
-static void pre_start_on_response(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void pre_start_on_response(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct allocation *a = container_of(call, struct allocation, call);
     const struct pre_start s = a->pre_start;

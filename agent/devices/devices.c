@@ -18,12 +18,12 @@ static void devices_on_pass(struct pass *pass)
     checkpoint_write(d);
 }
 
-void devices_call(struct devices *d, struct grpc_ask *call, const char *socket, const struct grpc_rpc *rpc,
+void devices_call(struct devices *d, struct grpc_client_call *call, const char *socket, const struct grpc_rpc *rpc,
                   const void *message, grpc_done_fn on_done)
 {
     if (message)
         effect(strrchr(rpc->method, '/') + 1);
-    grpc_ask_socket(call, d->pool, socket, rpc, message, on_done);
+    grpc_client_start_unix(call, d->pool, socket, rpc, message, on_done);
 }
 
 void devices_record_failure(struct devices *d, struct pass_retry *f, const char *subject, char *message, int64_t max_ms)

@@ -47,7 +47,7 @@ struct devices {
 
 enum { RETRY_FIRST_MS = 500, RETRY_MAX_MS = 2 * 60 * 1000 };
 /* message is NULL if the request is empty. Any other call is a crash point. */
-void devices_call(struct devices *d, struct grpc_ask *call, const char *socket, const struct grpc_rpc *rpc,
+void devices_call(struct devices *d, struct grpc_client_call *call, const char *socket, const struct grpc_rpc *rpc,
                   const void *message, grpc_done_fn on_done);
 /* Takes message, and logs it unless it is the same as the last one. */
 void devices_record_failure(struct devices *d, struct pass_retry *f, const char *subject, char *message,
@@ -70,7 +70,7 @@ struct endpoint { /* a registered device plugin */
     const struct plugin *registry;  /* NULL unless it has registered in plugins_registry */
     int64_t dial_deadline, give_up_boot_ms;
     unsigned redials;
-    struct grpc_ask call;
+    struct grpc_client_call call;
     struct plugin_options options;
     struct arena *arena; /* of the inventory; NULL until the first list */
     struct inventory inventory;
@@ -98,7 +98,7 @@ struct allocation {
     uint64_t revision;
     size_t count; /* the number of devices requested; 0: the pod has made no request to this process yet */
     bool selected, refused;
-    struct grpc_ask call;
+    struct grpc_client_call call;
     struct pass_retry failure;
     enum allocation_step step; /* of the last pass */
     struct pre_start {
@@ -124,8 +124,8 @@ void allocations_done(struct devices *d);
 
 /* Returns the newest reachable instance, or NULL. */
 const struct dra_driver *dra_driver_find(const struct devices *d, const char *name);
-void dra_driver_call(const struct dra_driver *v, struct grpc_ask *call, struct grpc_rpc rpc, const void *message,
-                     grpc_done_fn on_done);
+void dra_driver_call(const struct dra_driver *v, struct grpc_client_call *call, struct grpc_rpc rpc,
+                     const void *message, grpc_done_fn on_done);
 struct k8s_resource_health dra_device_health(const struct devices *d, const struct claim_device *device); /* borrowed */
 struct dra_driver *dra_driver_new(struct devices *d, const char *name); /* NULL stands for all that are absent. */
 void dra_drivers_reconcile(struct devices *d);
@@ -140,7 +140,7 @@ struct dra_claim_state {
     uint64_t revision, join_revision; /* of the last change, and of the last one that added a pod */
     size_t responses;
     bool requested, unprepares, in_flight, ready;
-    struct grpc_ask call;
+    struct grpc_client_call call;
     struct pass_retry failure;
     char *why; /* the reason for the delay that was last reported to the claim's pods */
 };

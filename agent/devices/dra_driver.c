@@ -22,7 +22,7 @@ struct dra_driver { /* one instance; during a rolling update there are two */
     char *name, *socket;         /* name NULL stands for the drivers that have not returned since the start. */
     const char *version, *health_method;
     bool reachable;
-    struct grpc_ask watch;
+    struct grpc_client_call watch;
     struct k8s_call wipe;
     unsigned wipe_failures;
     int64_t watch_deadline, health_deadline, wipe_deadline;
@@ -44,8 +44,8 @@ const struct dra_driver *dra_driver_find(const struct devices *d, const char *na
     return NULL;
 }
 
-void dra_driver_call(const struct dra_driver *v, struct grpc_ask *call, struct grpc_rpc rpc, const void *message,
-                     grpc_done_fn on_done)
+void dra_driver_call(const struct dra_driver *v, struct grpc_client_call *call, struct grpc_rpc rpc,
+                     const void *message, grpc_done_fn on_done)
 {
     AUTO(free) char *method = xasprintf("/k8s.io.kubelet.pkg.apis.dra.%s.DRAPlugin/%s", v->version, rpc.method);
 
@@ -116,7 +116,7 @@ static void dra_health_expire(struct dra_driver *v, int64_t boot_ms)
 }
 
 /* A device that a report omits keeps its health until that expires. */
-static void dra_health_on_report(struct grpc_ask *stream, const void *message)
+static void dra_health_on_report(struct grpc_client_call *stream, const void *message)
 {
     struct dra_driver *v = container_of(stream, struct dra_driver, watch);
     const struct health_report *report = message;
@@ -138,7 +138,8 @@ static void dra_health_on_report(struct grpc_ask *stream, const void *message)
     dra_health_expire(v, clock_boot_ms());
 }
 
-static void dra_driver_on_watch_end(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void dra_driver_on_watch_end(struct grpc_client_call *call, const struct grpc_status *status,
+                                    const void *response)
 {
     struct dra_driver *v = container_of(call, struct dra_driver, watch);
 
@@ -210,7 +211,7 @@ static void dra_driver_on_registered(void *user, const struct plugin *p)
         v->health_method = "/v1.DRAResourceHealth/NodeWatchResources";
     else if (strings_have(p->versions, p->versions_len, "v1alpha1.DRAResourceHealth"))
         v->health_method = "/v1alpha1.DRAResourceHealth/NodeWatchResources";
-    plugins_answer(p, NULL);
+    plugins_finish_registration(p, NULL);
     dra_driver_set_reachable(v, true);
     dra_driver_watch(v);
 }
@@ -223,7 +224,7 @@ static void dra_driver_on_deregistered(void *user, const struct plugin *p)
         if (v->plugin == p) {
             v->plugin = NULL;
             v->watch_deadline = 0;
-            grpc_ask_cancel(&v->watch);
+            grpc_client_cancel(&v->watch);
             dra_driver_set_reachable(v, false);
         }
 }
@@ -236,7 +237,7 @@ struct plugin_handler devices_plugin_handler(struct devices *d)
 
 static void dra_driver_free(struct dra_driver *v)
 {
-    grpc_ask_cancel(&v->watch);
+    grpc_client_cancel(&v->watch);
     k8s_call_cancel(&v->wipe);
     map_destroy(&v->health, free);
     list_remove(&v->node);

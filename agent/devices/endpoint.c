@@ -67,7 +67,7 @@ static void endpoint_free(struct endpoint *e, const char *why)
 {
     if (e->registration)
         grpc_fail(e->registration, GRPC_UNKNOWN, "failed to dial device plugin: %s", why);
-    grpc_ask_cancel(&e->call);
+    grpc_client_cancel(&e->call);
     list_remove(&e->node);
     map_done(&e->inventory.by_id);
     arena_unref(e->arena);
@@ -92,7 +92,7 @@ static void endpoint_replace_older(struct endpoint *e)
 }
 
 /* If an ID is listed twice, its last entry counts. */
-static void endpoint_on_list(struct grpc_ask *call, const void *message)
+static void endpoint_on_list(struct grpc_client_call *call, const void *message)
 {
     struct endpoint *e = container_of(call, struct endpoint, call);
     const struct list_and_watch *list = message;
@@ -128,7 +128,7 @@ static void endpoint_on_list(struct grpc_ask *call, const void *message)
 }
 
 /* A plugin does not register again unless it restarts, so a connection that has only broken is dialled again. */
-static void endpoint_on_end(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void endpoint_on_end(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct endpoint *e = container_of(call, struct endpoint, call);
 
@@ -149,7 +149,7 @@ static void endpoint_on_end(struct grpc_ask *call, const struct grpc_status *sta
     endpoint_free(e, status->message);
 }
 
-static void endpoint_on_options(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void endpoint_on_options(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     static const struct grpc_rpc list = { "/v1beta1.DevicePlugin/ListAndWatch", NULL, &list_and_watch_message, 0,
                                           endpoint_on_list };
@@ -161,7 +161,7 @@ static void endpoint_on_options(struct grpc_ask *call, const struct grpc_status 
     }
     e->options = *(const struct plugin_options *)response;
     if (e->registration)
-        grpc_answer(TAKE_PTR(e->registration), &(struct protobuf_nothing){ false });
+        grpc_respond(TAKE_PTR(e->registration), &(struct protobuf_nothing){ false });
     devices_call(e->d, call, e->socket, &list, NULL, endpoint_on_end);
 }
 
@@ -240,7 +240,7 @@ static int endpoint_validate(void *user, const struct plugin *p, struct err *err
 static void endpoint_on_registered(void *user, const struct plugin *p)
 {
     endpoint_add(user, p->name, p->endpoint, NULL, p);
-    plugins_answer(p, NULL);
+    plugins_finish_registration(p, NULL);
 }
 
 /* The endpoint stays for as long as its stream does. */

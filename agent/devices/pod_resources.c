@@ -121,7 +121,7 @@ static void list_pod_resources(void *to, const struct k8s_pod *pod)
     l->pods[l->len++] = (struct pod_resources){ pod->metadata.name, pod->metadata.namespace, { containers, len } };
 }
 
-/* grpc_answer() sends an error instead of the response if the arena has run full. */
+/* grpc_respond() sends an error instead of the response if the arena has run full. */
 static void pod_resources_get(void *user, struct grpc_call *call, const void *request)
 {
     const struct devices *d = user;
@@ -131,7 +131,7 @@ static void pod_resources_get(void *user, struct grpc_call *call, const void *re
     if (l.filter && !l.len)
         grpc_fail(call, GRPC_UNKNOWN, "pod %s in namespace %s not found", l.filter->pod_name, l.filter->pod_namespace);
     else
-        grpc_answer(call, &(struct pod_resources_list){ { l.pods, l.filter ? 1 : l.len } });
+        grpc_respond(call, &(struct pod_resources_list){ { l.pods, l.filter ? 1 : l.len } });
     free(l.pods);
 }
 
@@ -168,7 +168,7 @@ static void pod_resources_allocatable(void *user, struct grpc_call *call, const 
             if (bytes)
                 memory[response.memory.len++] = memory_entry(type, bytes, UINT64_C(1) << node, grpc_call_arena(call));
         }
-    grpc_answer(call, &response);
+    grpc_respond(call, &response);
 }
 
 struct grpc_server_opts pod_resources_service(struct devices *d)

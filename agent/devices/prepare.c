@@ -52,7 +52,7 @@ struct dra_claim_state *dra_claims_add(struct devices *d, const struct claim_rec
 
 static void claim_state_free(struct dra_claim_state *c)
 {
-    grpc_ask_cancel(&c->call);
+    grpc_client_cancel(&c->call);
     pass_retry_clear(&c->failure);
     arena_unref(c->arena);
     free(c->why);
@@ -86,7 +86,7 @@ static bool claim_call_has_succeeded(struct dra_claim_state *c, const struct grp
 }
 
 /* The first response of an attempt replaces the devices of earlier attempts. */
-static void claim_on_prepared(struct grpc_ask *call, const struct grpc_status *status, const void *message)
+static void claim_on_prepared(struct grpc_client_call *call, const struct grpc_status *status, const void *message)
 {
     struct dra_claim_state *c = container_of(call, struct dra_claim_state, call);
     const struct prepare_response *response = message;
@@ -115,7 +115,7 @@ static void claim_on_prepared(struct grpc_ask *call, const struct grpc_status *s
     claim_update(c, &r);
 }
 
-static void claim_on_unprepared(struct grpc_ask *call, const struct grpc_status *status, const void *message)
+static void claim_on_unprepared(struct grpc_client_call *call, const struct grpc_status *status, const void *message)
 {
     struct dra_claim_state *c = container_of(call, struct dra_claim_state, call);
     const struct unprepare_response *response = message;

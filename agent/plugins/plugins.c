@@ -77,7 +77,7 @@ struct registration {
     char *path;
     struct socket_id id;
     const struct plugin_handler *handler; /* NULL: the plugin has not been added to a handler */
-    struct grpc_ask call;
+    struct grpc_client_call call;
     char *refused; /* the reason for the rejection, or NULL */
     struct loop_timer retry;
     struct backoff backoff;
@@ -98,7 +98,7 @@ static void registration_reset(struct registration *r)
 
 static void registration_free(struct registration *r)
 {
-    grpc_ask_cancel(&r->call);
+    grpc_client_cancel(&r->call);
     loop_timer_stop(&r->retry);
     registration_reset(r);
     list_remove(&r->node);
@@ -119,7 +119,8 @@ static void registration_fail(struct registration *r, const char *why)
     loop_timer_start(&r->retry, wait_ms);
 }
 
-static void registration_on_notified(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void registration_on_notified(struct grpc_client_call *call, const struct grpc_status *status,
+                                     const void *response)
 {
     struct registration *r = container_of(call, struct registration, call);
     AUTO(free) char *text = response ? xstrdup(r->refused) : grpc_status_text(status);
@@ -140,10 +141,10 @@ static void registration_notify(struct registration *r)
                                          &plugin_status_message, &protobuf_nothing_message,
                                          .timeout_ms = NOTIFY_TIMEOUT_MS };
 
-    grpc_ask_socket(&r->call, r->all->pool, r->path, &rpc, &status, registration_on_notified);
+    grpc_client_start_unix(&r->call, r->all->pool, r->path, &rpc, &status, registration_on_notified);
 }
 
-void plugins_answer(const struct plugin *p, const struct err *err)
+void plugins_finish_registration(const struct plugin *p, const struct err *err)
 {
     struct registration *r = container_of((void *)(uintptr_t)p, struct registration, plugin);
 
@@ -152,7 +153,7 @@ void plugins_answer(const struct plugin *p, const struct err *err)
     registration_notify(r);
 }
 
-static void registration_on_info(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void registration_on_info(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct registration *r = container_of(call, struct registration, call);
     const struct plugin_info *info = response;
@@ -193,7 +194,7 @@ static void registration_begin(struct registration *r)
     static const struct grpc_rpc rpc = { "/pluginregistration.Registration/GetInfo", NULL, &plugin_info_message,
                                          .timeout_ms = INFO_TIMEOUT_MS };
 
-    grpc_ask_socket(&r->call, r->all->pool, r->path, &rpc, NULL, registration_on_info);
+    grpc_client_start_unix(&r->call, r->all->pool, r->path, &rpc, NULL, registration_on_info);
 }
 
 static void registration_on_retry(struct loop_timer *t)

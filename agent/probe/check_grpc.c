@@ -20,7 +20,7 @@ PROTOBUF_TYPE(health_response, HEALTH_RESPONSE_FIELDS);
 
 struct grpc_check {
     struct check check; /* first */
-    struct grpc_ask call;
+    struct grpc_client_call call;
     struct loop_timer retry;
     char *service, *authority;
     int64_t timeout_ms, end_ms;
@@ -30,7 +30,7 @@ static void grpc_check_free(struct check *c)
 {
     struct grpc_check *g = container_of(c, struct grpc_check, check);
 
-    grpc_ask_cancel(&g->call);
+    grpc_client_cancel(&g->call);
     loop_timer_stop(&g->retry);
     free(g->service);
     free(g->authority);
@@ -50,7 +50,7 @@ static void grpc_check_ask(struct grpc_check *g)
         .timeout_ms = left_ms > 0 ? left_ms : 1,
     };
 
-    if (grpc_ask_start(&g->call, g->check.all->grpc, &request, &err) < 0)
+    if (grpc_client_start(&g->call, g->check.all->grpc, &request, &err) < 0)
         check_end_later(&g->check, check_failure(err.code),
                         xasprintf("error: failed to connect service at \"%s\": %s", g->authority, err.msg));
 }
@@ -86,7 +86,7 @@ static char *grpc_check_judge(const struct grpc_check *g, const struct grpc_stat
 }
 
 /* A server that cannot be reached may be there in a second: it is tried again until the timeout. */
-static void grpc_check_on_done(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void grpc_check_on_done(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct grpc_check *g = container_of(call, struct grpc_check, call);
 
@@ -103,7 +103,7 @@ struct check *check_grpc_start(struct checks *all, const struct check_question *
     struct grpc_check *g = NEW(struct grpc_check);
 
     check_init(&g->check, all, grpc_check_free);
-    grpc_ask_init(&g->call, NULL, grpc_check_on_done);
+    grpc_client_init(&g->call, NULL, grpc_check_on_done);
     loop_timer_init(&g->retry, all->loop, "grpc probe", grpc_check_on_retry);
     g->service = xstrdup(q->grpc->service);
     g->authority = check_authority(q, NULL, q->grpc->port);

@@ -199,7 +199,7 @@ struct accounts *accounts_new(struct k8s_client *client)
 {
     struct accounts *a = NEW(struct accounts);
 
-    *a = (struct accounts){ .port = { .ask = accounts_start_lookup, .forget = accounts_cancel_lookups },
+    *a = (struct accounts){ .port = { .fetch = accounts_start_lookup, .forget = accounts_cancel_lookups },
                             .client = client };
     list_init(&a->lookups);
     list_init(&a->tokens);

@@ -72,7 +72,7 @@ static bool is_service_visible(const struct k8s_object *service, const char *nam
            (str_eq(meta->namespace, "default") && str_eq(meta->name, "kubernetes"));
 }
 
-void kept_write(const struct fetched_set *set, const char *namespace_, bool secrets, struct buf *out)
+void saved_refs_encode(const struct fetched_set *set, const char *namespace_, bool secrets, struct buf *out)
 {
     struct json_writer w = JSON_WRITER(out);
 
@@ -88,7 +88,7 @@ void kept_write(const struct fetched_set *set, const char *namespace_, bool secr
     json_write_end(&w);
 }
 
-int kept_read(const char *text, struct arena *arena, struct fetched_set *ret, struct err *err)
+int saved_refs_decode(const char *text, struct arena *arena, struct fetched_set *ret, struct err *err)
 {
     struct saved_objects all;
     int r = json_decode(&saved_objects_type, text, strlen(text), NULL, arena, &all, err);

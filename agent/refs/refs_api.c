@@ -304,7 +304,7 @@ static void on_kept(void *user, const char *uid, const char *text)
         return;
     h->kept_state = KEPT_READ;
     h->kept_arena = text ? arena_new(4 * LIMIT_POD_RECORD_BYTES) : NULL;
-    if (text && kept_read(text, h->kept_arena, &h->kept, &err) < 0) {
+    if (text && saved_refs_decode(text, h->kept_arena, &h->kept, &err) < 0) {
         log_warn("pod", "cannot read the saved objects of a pod, ignoring them", "uid=%s error=" LOG_Q, uid,
                  LOG_QUOTE(err.msg));
         fetched_done(&h->kept);
@@ -426,14 +426,14 @@ static void on_keep(struct loop_timer *t)
 
     if (held_collect(h, &h->all, &set, NULL) < 0 || set.remembered)
         return;
-    kept_write(&set, meta->namespace, h->refs->keep_secrets, &text);
+    saved_refs_encode(&set, meta->namespace, h->refs->keep_secrets, &text);
     uint64_t hash = str_hash(buf_str(&text), text.len);
     if (buf_too_large(&text)) {
         log_warn("pod", "a pod's objects are too large to save: after a reboot it will wait for the API server",
                  "pod=%s/%s", meta->namespace, meta->name);
     } else if (hash != h->kept_hash) {
         h->kept_hash = hash;
-        pod_store_keep_refs(h->refs->store, meta->uid, buf_str(&text));
+        pod_store_save_refs(h->refs->store, meta->uid, buf_str(&text));
     }
 }
 

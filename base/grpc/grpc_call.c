@@ -84,7 +84,7 @@ static void grpc_call_send_error(struct grpc_call *c, enum grpc_code code, const
     (void)nghttp2_submit_response(c->connection->session, c->stream, headers, ARRAY_LEN(headers), NULL);
 }
 
-void grpc_answer(struct grpc_call *c, const void *response)
+void grpc_respond(struct grpc_call *c, const void *response)
 {
     const nghttp2_nv headers[] = { HEADER(":status", "200"), HEADER("content-type", "application/grpc") };
     const nghttp2_data_provider data = { .source.ptr = c, .read_callback = grpc_call_on_read };

@@ -17,7 +17,7 @@
 enum { CHUNK_BYTES = 64 * 1024 }; /* This is enough for one read that follows an incomplete message. */
 
 struct grpc_exchange {
-    struct grpc_ask *call; /* It is NULL once the call is cancelled. */
+    struct grpc_client_call *call; /* It is NULL once the call is cancelled. */
     struct http_call http;
     const struct protobuf_type *response_type;
     char *endpoint; /* "unix /run/x.sock", "tcp 10.0.0.1:80" */
@@ -35,7 +35,7 @@ static void grpc_exchange_free(struct grpc_exchange *x)
 
 static void grpc_exchange_end(struct grpc_exchange *x, const struct grpc_status *status, const void *response)
 {
-    struct grpc_ask *call = x->call;
+    struct grpc_client_call *call = x->call;
 
     call->impl = NULL;
     x->call = NULL;
@@ -168,12 +168,12 @@ char *grpc_status_text(const struct grpc_status *s)
     return xasprintf("rpc error: code = Code(%d) desc = %s", (int)s->code, s->message);
 }
 
-void grpc_ask_init(struct grpc_ask *a, grpc_message_fn on_message, grpc_done_fn on_done)
+void grpc_client_init(struct grpc_client_call *a, grpc_message_fn on_message, grpc_done_fn on_done)
 {
-    *a = (struct grpc_ask){ .on_message = on_message, .on_done = on_done };
+    *a = (struct grpc_client_call){ .on_message = on_message, .on_done = on_done };
 }
 
-int grpc_ask_start(struct grpc_ask *a, struct http_pool *pool, const struct grpc_request *r, struct err *err)
+int grpc_client_start(struct grpc_client_call *a, struct http_pool *pool, const struct grpc_request *r, struct err *err)
 {
     const char *authority = str_or(r->authority, "localhost");
     AUTO(free) char *url = xasprintf("http://%s%s", authority, r->method);
@@ -209,7 +209,7 @@ int grpc_ask_start(struct grpc_ask *a, struct http_pool *pool, const struct grpc
     return ret;
 }
 
-void grpc_ask_cancel(struct grpc_ask *a)
+void grpc_client_cancel(struct grpc_client_call *a)
 {
     struct grpc_exchange *x = TAKE_PTR(a->impl);
 

@@ -264,7 +264,7 @@ int rt_supervisor_new(struct loop *loop, const struct rt_supervise_config *confi
     return 0;
 }
 
-int rt_supervisor_look(struct rt_supervisor *s, struct err *err)
+int rt_supervisor_reload(struct rt_supervisor *s, struct err *err)
 {
     return rt_objects_reload(&s->objects, err);
 }

@@ -40,7 +40,7 @@ struct cri_entry { /* This is a sandbox or a container in the cache. */
     const struct rt_resources *resized; /* It replaces the resources of the record, unless it is NULL. */
     struct rt_container_usage usage;
 
-    struct grpc_ask fetch;
+    struct grpc_client_call fetch;
     struct list fetch_node; /* in cri_cache.queued or .fetching */
     struct list waiters;    /* struct cri_task.wait_node */
     char *fetch_error;      /* It is NULL unless the last status request has failed. */
@@ -58,7 +58,7 @@ struct cri_cache {
 
 struct cri_monitor {
     struct loop_timer tick;
-    struct grpc_ask poll, events, cidr_update;
+    struct grpc_client_call poll, events, cidr_update;
     unsigned idle_ticks;
     bool is_polling, is_due;
     bool is_identified; /* The version and the cgroup driver are those of the running process. */
@@ -73,7 +73,7 @@ struct cri_monitor {
 
 struct cri_stats_poller {
     struct loop_timer timer;
-    struct grpc_ask call;
+    struct grpc_client_call call;
     char *images_dir;
 };
 
@@ -148,7 +148,7 @@ struct cri_task {
 
     /* private */
     struct list node, wait_node;
-    struct grpc_ask call;
+    struct grpc_client_call call;
     struct loop_timer retry;
     struct worker_job job;
     cri_response_fn on_response;

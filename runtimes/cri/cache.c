@@ -121,7 +121,7 @@ static void cri_entry_wake(struct cri_entry *entry, const struct grpc_status *fa
 
 static void cri_entry_free(struct cri_entry *entry)
 {
-    grpc_ask_cancel(&entry->fetch);
+    grpc_client_cancel(&entry->fetch);
     list_remove(&entry->fetch_node);
     rt_container_unref(entry->container);
     arena_unref(entry->resized_arena);
@@ -211,7 +211,7 @@ static void cri_entry_receive(struct cri_entry *entry, const void *response)
 static void cri_cache_advance(struct cri_client *client);
 static void cri_entry_fetch(struct cri_entry *entry, bool verbose);
 
-static void cri_entry_on_status(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void cri_entry_on_status(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct cri_entry *entry = container_of(call, struct cri_entry, fetch);
     struct cri_client *client = entry->client;
@@ -239,11 +239,11 @@ static void cri_entry_fetch(struct cri_entry *entry, bool verbose)
     list_push_back(&client->cache.fetching, &entry->fetch_node);
     entry->fetch_is_verbose = verbose && entry->kind == CRI_CONTAINER;
     if (entry->kind == CRI_SANDBOX)
-        grpc_ask_socket(&entry->fetch, client->pool, client->socket,
-                        RUNTIME_RPC("PodSandboxStatus", cri_id, cri_pod_sandbox_status_response, CRI_QUERY_MS),
-                        &(struct cri_id){ entry->id }, cri_entry_on_status);
+        grpc_client_start_unix(&entry->fetch, client->pool, client->socket,
+                               RUNTIME_RPC("PodSandboxStatus", cri_id, cri_pod_sandbox_status_response, CRI_QUERY_MS),
+                               &(struct cri_id){ entry->id }, cri_entry_on_status);
     else
-        grpc_ask_socket(
+        grpc_client_start_unix(
             &entry->fetch, client->pool, client->socket,
             RUNTIME_RPC("ContainerStatus", cri_container_status_request, cri_container_status_response, CRI_QUERY_MS),
             &(struct cri_container_status_request){ .container_id = entry->id, .verbose = verbose },
@@ -273,7 +273,7 @@ void cri_cache_refresh(struct cri_client *client, enum cri_kind kind, const char
     }
     if (waiter)
         list_push_back(&entry->waiters, &waiter->wait_node);
-    grpc_ask_cancel(&entry->fetch); /* Its response could be older than the cause of this refresh. */
+    grpc_client_cancel(&entry->fetch); /* Its response could be older than the cause of this refresh. */
     list_remove(&entry->fetch_node);
     if (list_empty(&entry->waiters))
         list_push_back(&cache->queued, &entry->fetch_node);

@@ -72,7 +72,7 @@ void cri_monitor_check_cache(struct cri_client *client)
 
 /* ---- Events ---- */
 
-static void on_runtime_event(struct grpc_ask *call, const void *message)
+static void on_runtime_event(struct grpc_client_call *call, const void *message)
 {
     struct cri_client *client = CLIENT_OF(call, monitor.events);
     const struct cri_container_event_response *event = message;
@@ -88,7 +88,7 @@ static void on_runtime_event(struct grpc_ask *call, const void *message)
         cri_cache_refresh(client, kind, id, NULL);
 }
 
-static void on_runtime_events_end(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void on_runtime_events_end(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct cri_monitor *m = container_of(call, struct cri_monitor, events);
 
@@ -109,12 +109,12 @@ static void subscribe_to_events(struct cri_client *client)
         return;
     m->is_subscribed = true;
     rpc.on_message = on_runtime_event;
-    grpc_ask_socket(&m->events, client->pool, client->socket, &rpc, NULL, on_runtime_events_end);
+    grpc_client_start_unix(&m->events, client->pool, client->socket, &rpc, NULL, on_runtime_events_end);
 }
 
 /* ---- Pod CIDRs ---- */
 
-static void on_pod_cidrs_sent(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void on_pod_cidrs_sent(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     container_of(call, struct cri_monitor, cidr_update)->cidrs_sent = response || status->code == GRPC_UNIMPLEMENTED;
 }
@@ -127,8 +127,8 @@ static void send_pod_cidrs(struct cri_client *client)
     if (m->cidrs_sent || str_empty(m->pod_cidrs))
         return;
     m->cidrs_sent = true;
-    grpc_ask_cancel(&m->cidr_update);
-    grpc_ask_socket(
+    grpc_client_cancel(&m->cidr_update);
+    grpc_client_start_unix(
         &m->cidr_update, client->pool, client->socket,
         RUNTIME_RPC("UpdateRuntimeConfig", cri_update_runtime_config_request, protobuf_nothing, CRI_QUERY_MS), &request,
         on_pod_cidrs_sent);
@@ -193,11 +193,11 @@ static bool update_handlers(struct cri_client *client, const struct cri_status_r
 static void poll_request(struct cri_client *client, const struct grpc_rpc *rpc, const void *request, grpc_done_fn done)
 {
     client->monitor.is_polling = true;
-    grpc_ask_socket(&client->monitor.poll, client->pool, client->socket, rpc, request, done);
+    grpc_client_start_unix(&client->monitor.poll, client->pool, client->socket, rpc, request, done);
 }
 
 /* Returns NULL if the poll has failed. */
-static struct cri_client *poll_continue(struct grpc_ask *call, const struct grpc_status *status, bool succeeded)
+static struct cri_client *poll_continue(struct grpc_client_call *call, const struct grpc_status *status, bool succeeded)
 {
     struct cri_client *client = CLIENT_OF(call, monitor.poll);
 
@@ -209,7 +209,7 @@ static struct cri_client *poll_continue(struct grpc_ask *call, const struct grpc
     return NULL;
 }
 
-static void poll_on_containers(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void poll_on_containers(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct cri_client *client = poll_continue(call, status, response);
     const struct cri_list_containers_response *list = response;
@@ -234,7 +234,7 @@ static void poll_on_containers(struct grpc_ask *call, const struct grpc_status *
     cri_monitor_check_cache(client);
 }
 
-static void poll_on_sandboxes(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void poll_on_sandboxes(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct cri_client *client = poll_continue(call, status, response);
     const struct cri_list_pod_sandbox_response *list = response;
@@ -271,7 +271,7 @@ static char *unmet_condition(const struct cri_runtime_status *status, const char
     return xasprintf("the runtime does not report the condition %s", type);
 }
 
-static void poll_on_status(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void poll_on_status(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct cri_client *client = poll_continue(call, status, response);
     const struct cri_status_response *reported = response;
@@ -309,7 +309,7 @@ static void poll_status(struct cri_client *client)
                  poll_on_status);
 }
 
-static void poll_on_config(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void poll_on_config(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct cri_client *client = poll_continue(call, status, response || status->code == GRPC_UNIMPLEMENTED);
     const struct cri_runtime_config_response *config = response;
@@ -333,7 +333,7 @@ static const char *find_socket_alias(const struct cri_client *client)
     return NULL;
 }
 
-static void poll_on_version(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void poll_on_version(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct cri_client *client = poll_continue(call, status, response);
     const struct cri_version_response *version = response;
@@ -391,9 +391,9 @@ void cri_monitor_stop(struct cri_client *client)
     struct cri_monitor *m = &client->monitor;
 
     loop_timer_stop(&m->tick);
-    grpc_ask_cancel(&m->poll);
-    grpc_ask_cancel(&m->events);
-    grpc_ask_cancel(&m->cidr_update);
+    grpc_client_cancel(&m->poll);
+    grpc_client_cancel(&m->events);
+    grpc_client_cancel(&m->cidr_update);
     m->has_listed = false;
     free(TAKE_PTR(m->failure));
     free(TAKE_PTR(m->network_message));

@@ -8,7 +8,8 @@
 
 enum { POLL_MS = 10000 };
 
-static void on_all_container_stats(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void on_all_container_stats(struct grpc_client_call *call, const struct grpc_status *status,
+                                   const void *response)
 {
     struct cri_client *client = CLIENT_OF(call, stats.call);
     const struct cri_list_container_stats_response *list = response;
@@ -40,7 +41,7 @@ static void update_image_filesystem(struct cri_client *client, const struct cri_
     cri_client_emit(client, &(struct rt_event){ .kind = RT_EVENT_HEALTH_CHANGED });
 }
 
-static void on_image_filesystems(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void on_image_filesystems(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct cri_client *client = CLIENT_OF(call, stats.call);
     const struct cri_image_fs_info_response *info = response;
@@ -52,19 +53,19 @@ static void on_image_filesystems(struct grpc_ask *call, const struct grpc_status
     if (status->error || !map_len(&client->cache.entries[CRI_CONTAINER]))
         loop_timer_start(&client->stats.timer, POLL_MS);
     else
-        grpc_ask_socket(call, client->pool, client->socket,
-                        RUNTIME_RPC("ListContainerStats", cri_list_container_stats_request,
-                                    cri_list_container_stats_response, CRI_OPERATION_MS),
-                        &(struct cri_list_container_stats_request){ &filter }, on_all_container_stats);
+        grpc_client_start_unix(call, client->pool, client->socket,
+                               RUNTIME_RPC("ListContainerStats", cri_list_container_stats_request,
+                                           cri_list_container_stats_response, CRI_OPERATION_MS),
+                               &(struct cri_list_container_stats_request){ &filter }, on_all_container_stats);
 }
 
 void cri_stats_poll_now(struct cri_client *client)
 {
     loop_timer_stop(&client->stats.timer);
-    grpc_ask_cancel(&client->stats.call);
-    grpc_ask_socket(&client->stats.call, client->pool, client->socket,
-                    IMAGE_RPC("ImageFsInfo", protobuf_nothing, cri_image_fs_info_response, CRI_OPERATION_MS), NULL,
-                    on_image_filesystems);
+    grpc_client_cancel(&client->stats.call);
+    grpc_client_start_unix(&client->stats.call, client->pool, client->socket,
+                           IMAGE_RPC("ImageFsInfo", protobuf_nothing, cri_image_fs_info_response, CRI_OPERATION_MS),
+                           NULL, on_image_filesystems);
 }
 
 static void cri_stats_on_timer(struct loop_timer *timer)
@@ -80,7 +81,7 @@ void cri_stats_init(struct cri_client *client)
 void cri_stats_stop(struct cri_client *client)
 {
     loop_timer_stop(&client->stats.timer);
-    grpc_ask_cancel(&client->stats.call);
+    grpc_client_cancel(&client->stats.call);
     client->runtime.images_dir = NULL;
     free(client->stats.images_dir);
 }

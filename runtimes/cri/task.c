@@ -43,7 +43,7 @@ static void cri_task_free(struct rt_task *task)
 
     if (t->kind->cleanup)
         t->kind->cleanup(t);
-    grpc_ask_cancel(&t->call);
+    grpc_client_cancel(&t->call);
     loop_timer_stop(&t->retry);
     list_remove(&t->wait_node);
     list_remove(&t->node);
@@ -184,7 +184,7 @@ void *cri_task_copy(struct cri_task *t, const struct protobuf_type *type, const 
     return copy;
 }
 
-static void cri_task_on_response(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void cri_task_on_response(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct cri_task *t = container_of(call, struct cri_task, call);
 
@@ -195,8 +195,8 @@ static void cri_task_on_response(struct grpc_ask *call, const struct grpc_status
 void cri_task_call(struct cri_task *t, const struct grpc_rpc *rpc, const void *request, cri_response_fn on_response)
 {
     t->on_response = on_response;
-    grpc_ask_cancel(&t->call);
-    grpc_ask_socket(&t->call, t->client->pool, t->client->socket, rpc, request, cri_task_on_response);
+    grpc_client_cancel(&t->call);
+    grpc_client_start_unix(&t->call, t->client->pool, t->client->socket, rpc, request, cri_task_on_response);
 }
 
 static void cri_task_on_worker(struct worker_job *job)

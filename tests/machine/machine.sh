@@ -122,9 +122,9 @@ on() {
 	return "${reply##*$'\n'}"
 }
 
-# calmly SECONDS COMMAND... : like eventually, but waits PAUSE seconds between attempts, because the emulator needs the
+# poll_slowly SECONDS COMMAND... : like eventually, but waits PAUSE seconds between attempts, because the emulator needs the
 # CPUs
-calmly() {
+poll_slowly() {
 	local end=$((SECONDS + $1))
 	while ((SECONDS < end)); do
 		if "${@:2}" >/dev/null 2>&1; then return 0; fi

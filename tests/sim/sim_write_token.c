@@ -96,7 +96,7 @@ FACT(a_rejected_token_for_an_image_pull_takes_few_requests)
 
     api_patch(K8S_KIND_SERVICE_ACCOUNT, "{'metadata':{'name':'default'}}");
     api.kinds[K8S_KIND_TOKEN_REQUEST].validate = reject;
-    port->ask(port, &pod, "registry", on_account, &result);
+    port->fetch(port, &pod, "registry", on_account, &result);
     assert_in_range(api_requests_during(K8S_KIND_TOKEN_REQUEST, MINUTE_MS), 4, 6);
     assert_int_equal(result, -EPERM);
     accounts_free(accounts);

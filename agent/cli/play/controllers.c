@@ -276,7 +276,7 @@ struct play_job *job_of_pod(const struct play_pods *p, size_t pod)
     return NULL;
 }
 
-int play_pods_make(struct play_pods *p, const struct manifest *m, const struct play_pods_opts *opts, struct err *err)
+int play_pods_create(struct play_pods *p, const struct manifest *m, const struct play_pods_opts *opts, struct err *err)
 {
     struct workload workload;
 

@@ -271,7 +271,7 @@ static int read_manifests(struct play *p, const struct play_pods_opts *opts, str
         buf_printf(&line, " and %zu more", len - NAMED);
     if (len)
         terminal_note("skipped, because they need a cluster: %s", buf_str(&line));
-    if (play_pods_make(&p->pods, &p->manifest, opts, err) < 0)
+    if (play_pods_create(&p->pods, &p->manifest, opts, err) < 0)
         return err->code;
     print_notes(p->pods.notes);
     print_notes(p->pods.claims.notes);

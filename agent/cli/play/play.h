@@ -149,7 +149,7 @@ struct play_pods {
 };
 
 /* p must be zeroed except for services.take_port. Returns -EINVAL if the objects create no pod. */
-int play_pods_make(struct play_pods *p, const struct manifest *m, const struct play_pods_opts *opts, struct err *err);
+int play_pods_create(struct play_pods *p, const struct manifest *m, const struct play_pods_opts *opts, struct err *err);
 void play_pods_done(struct play_pods *p);
 /* Starts the Job pods that are due. The timer wait is set to fire when a Job's back-off ends. */
 void jobs_continue(struct play_pods *p, struct pods *pods, struct loop_timer *wait);

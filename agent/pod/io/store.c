@@ -266,7 +266,7 @@ void pod_store_remove_refs(struct pod_store *s, const char *uid)
     store_queue(store_work_new(s, uid, run_remove_refs));
 }
 
-void pod_store_keep_refs(struct pod_store *s, const char *uid, const char *text)
+void pod_store_save_refs(struct pod_store *s, const char *uid, const char *text)
 {
     struct store_work *w = store_work_new(s, uid, run_keep_refs);
     w->refs = arena_strdup(w->work.arena, text);
@@ -307,7 +307,7 @@ static void store_on_sync(struct loop_timer *t)
     void *text;
     for (size_t i = 0; map_next(&s->unwritten, &i, &uid, &text);)
         if (!map_get(&s->queues, uid)) /* Otherwise a newer text may be on its way. */
-            pod_store_keep_refs(s, uid, text);
+            pod_store_save_refs(s, uid, text);
     struct store_work *w = work_new(sizeof(*w));
     w->store = s;
     w->directories = TAKE(s->unsynced, (struct map)MAP_INIT);

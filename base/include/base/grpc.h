@@ -3,7 +3,7 @@
  * grpc.h - gRPC status codes, and a client for unix sockets and TCP.
  *
  * A call is one request in flight. Its owner embeds it and uses container_of(). The rules are those of an http_call:
- * on_done runs asynchronously, exactly once for each started call, and never after grpc_ask_cancel(). Any
+ * on_done runs asynchronously, exactly once for each started call, and never after grpc_client_cancel(). Any
  * callback may start or cancel any call. It may free its owner after cancelling, or in on_done.
  *
  * Every call opens its own connection, so a server that hangs or restarts affects only the calls to it.
@@ -46,7 +46,7 @@ struct grpc_status {
 /* Formats "rpc error: code = Unavailable desc = …" like grpc-go, because tools match on it. The caller frees it. */
 char *grpc_status_text(const struct grpc_status *s);
 
-/* All members are borrowed only during grpc_ask_start(). */
+/* All members are borrowed only during grpc_client_start(). */
 struct grpc_request {
     const char *socket;    /* If this path is NULL, the call uses TCP to the authority. */
     const char *authority; /* An example is "10.0.0.1:50051". NULL means "localhost". */
@@ -56,23 +56,24 @@ struct grpc_request {
     int64_t timeout_ms; /* It covers the whole call and is sent to the server. Streams use 0 for no timeout. */
 };
 
-struct grpc_ask;
+struct grpc_client_call;
 /* Receives each message of a stream. The message is borrowed. */
-typedef void (*grpc_message_fn)(struct grpc_ask *a, const void *message);
+typedef void (*grpc_message_fn)(struct grpc_client_call *a, const void *message);
 /* response is NULL unless a unary call ends with GRPC_OK. Both status and response are borrowed. */
-typedef void (*grpc_done_fn)(struct grpc_ask *a, const struct grpc_status *status, const void *response);
+typedef void (*grpc_done_fn)(struct grpc_client_call *a, const struct grpc_status *status, const void *response);
 
-struct grpc_ask {
+struct grpc_client_call {
     grpc_message_fn on_message; /* It is NULL for a unary call. */
     grpc_done_fn on_done;
     void *impl; /* It is private, and NULL unless the call is in flight. */
 };
-void grpc_ask_init(struct grpc_ask *a, grpc_message_fn on_message, grpc_done_fn on_done);
+void grpc_client_init(struct grpc_client_call *a, grpc_message_fn on_message, grpc_done_fn on_done);
 /* pool comes from grpc_pool_new(). Returns -EINVAL for an invalid authority, and no callback runs then. That error
  * does not occur with a unix socket. */
-int grpc_ask_start(struct grpc_ask *a, struct http_pool *pool, const struct grpc_request *request, struct err *err);
+int grpc_client_start(struct grpc_client_call *a, struct http_pool *pool, const struct grpc_request *request,
+                      struct err *err);
 /* The call need not be in flight. Its owner may be freed afterwards. */
-void grpc_ask_cancel(struct grpc_ask *a);
+void grpc_client_cancel(struct grpc_client_call *a);
 
 struct grpc_rpc { /* It describes a method for clients. */
     const char *method;
@@ -82,14 +83,14 @@ struct grpc_rpc { /* It describes a method for clients. */
 };
 
 /* Initialises and starts a call to a unix socket, which cannot fail. */
-static inline void grpc_ask_socket(struct grpc_ask *a, struct http_pool *pool, const char *socket,
-                                   const struct grpc_rpc *rpc, const void *message, grpc_done_fn on_done)
+static inline void grpc_client_start_unix(struct grpc_client_call *a, struct http_pool *pool, const char *socket,
+                                          const struct grpc_rpc *rpc, const void *message, grpc_done_fn on_done)
 {
     const struct protobuf_type *type = rpc->request ? rpc->request : &protobuf_nothing_message;
     const struct grpc_request request = { socket, NULL, rpc->method, type, rpc->response, message, rpc->timeout_ms };
 
-    grpc_ask_init(a, rpc->on_message, on_done);
-    (void)grpc_ask_start(a, pool, &request, NULL);
+    grpc_client_init(a, rpc->on_message, on_done);
+    (void)grpc_client_start(a, pool, &request, NULL);
 }
 
 /* Free the pool with http_pool_free() after cancelling its calls. name is a static string for logs. */

@@ -3,7 +3,7 @@
  * grpc_server.h - gRPC on unix sockets: unary calls, served on the loop.
  *
  * The owner provides a table of methods. A handler receives each call once, with the decoded request. It must call
- * grpc_answer() or grpc_fail() exactly once, immediately or later. It owns the call until then, even if the client
+ * grpc_respond() or grpc_fail() exactly once, immediately or later. It owns the call until then, even if the client
  * has disconnected or the deadline has expired. The response is then dropped; see grpc_call_on_cancel().
  */
 #pragma once
@@ -46,9 +46,9 @@ DEFINE_CLEANUP(struct grpc_server *, grpc_server_free)
 bool grpc_server_is_idle(const struct grpc_server *s); /* Returns true if no client is connected. */
 
 /* Returns the arena for building the response, which is freed with the call. If an allocation from it has failed,
- * grpc_answer() sends RESOURCE_EXHAUSTED instead of the response. */
+ * grpc_respond() sends RESOURCE_EXHAUSTED instead of the response. */
 struct arena *grpc_call_arena(struct grpc_call *c);
 /* fn is called at most once, if the client stops waiting before the handler has responded. */
 void grpc_call_on_cancel(struct grpc_call *c, void (*fn)(void *user), void *user);
-void grpc_answer(struct grpc_call *c, const void *response); /* Borrows a response of the method's type. */
+void grpc_respond(struct grpc_call *c, const void *response); /* Borrows a response of the method's type. */
 void grpc_fail(struct grpc_call *c, enum grpc_code code, const char *fmt, ...) __attribute__((format(printf, 3, 4)));

@@ -88,7 +88,7 @@ def header(name, value):  # never indexed, not compressed
 SERVICES = {b"": 1, b"good": 1, b"bad": 2}
 
 
-def grpc_answer(request):
+def grpc_respond(request):
     """Frames for a request's message."""
     service = request[7:] if len(request) > 5 else b""
     if service == b"silent":
@@ -118,7 +118,7 @@ def grpc_serve(connection):
         elif kind == 0:
             request += payload
             if flags & 1:
-                connection.sendall(grpc_answer(request))
+                connection.sendall(grpc_respond(request))
 
 
 def grpc_listen():

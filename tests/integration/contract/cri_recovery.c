@@ -183,7 +183,7 @@ FACT(an_exit_is_found_without_events)
 {
     const struct seen_container c = running("a");
 
-    grpc_ask_cancel(&CLIENT->monitor.events);
+    grpc_client_cancel(&CLIENT->monitor.events);
     CLIENT->monitor.events_work = false;
     signal_process(c.pid, SIGKILL);
     WAIT_UNTIL(seen(c.id).state == RT_CONTAINER_EXITED);

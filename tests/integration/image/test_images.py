@@ -424,8 +424,8 @@ class Honest(Case):
         self.assertEqual(self.left("blobs/sha256"), [])
 
     def test_an_artifact_whose_titles_are_no_names_is_not_mounted(self):
-        for titles, why in ((("a", "../b"), r'the title "../b" of layers[1] is no name of a file'),
-                            (("a", "a"), r'the title "a" of layers[1] is that of another layer, too')):
+        for titles, why in ((("a", "../b"), r'the title "../b" of layers[1] is not a valid file name'),
+                            (("a", "a"), r'the title "a" of layers[1] is also used by another layer')):
             with self.subTest(titles=titles):
                 image = self.faulty(images.files(*titles)).image
                 self.good("pull", image, "-o", "1")
@@ -503,8 +503,8 @@ class Refused(Case):
         content = registry.blobs.content
         cases = {
             "wrong layer": (layer, registry.answer(200, b"x" * len(content[layer])), "unexpected digest sha256:"),
-            "long layer": (layer, registry.answer(200, content[layer] + b"x"), "bytes came"),
-            "short layer": (layer, registry.answer(200, content[layer][:1000]), "bytes came"),
+            "long layer": (layer, registry.answer(200, content[layer] + b"x"), "bytes received"),
+            "short layer": (layer, registry.answer(200, content[layer][:1000]), "bytes received"),
             "wrong config": (config, registry.answer(200, b"{}"), "unexpected digest"),
             "big manifest": ("1", registry.answer(200, b"[" * (5 << 20)), "failed to resolve reference"),
             "no manifest": ("1", registry.answer(200, b"<html>"), "manifest"),
@@ -1100,7 +1100,7 @@ class Local(Case):
         cases = {
             "dir.wasm": "is a directory, not a module", "fifo.wasm": "is not a regular file",
             "device.wasm": "is not a regular file", "zero.wasm": "is not a regular file", "socket.wasm": "is not a regular file",
-            "large.wasm": "is too large for a module: it may have 268435456 bytes",
+            "large.wasm": "is too large for a module: the limit is 268435456 bytes",
             "elf.wasm": "is native code (ELF), not WebAssembly: give the module itself", "elf.wat": "is native code (ELF)",
             "empty.wasm": "is empty", "short.wasm": "is not a WebAssembly module", "text.wasm": "is not a WebAssembly module",
             "secret": "is not a WebAssembly module", "nowhere.wasm": "No such file or directory",

@@ -241,8 +241,8 @@ static const struct {
 } failures[] = {
     { "fails", "plugin type=\"fails\" failed (add): no such luck; at all", -EIO },
     { "dies", "plugin type=\"dies\" failed (add): exit code 139: segmentation fault", -EIO },
-    { "hangs", "plugin type=\"hangs\" failed (add): it did not end within 3 s", -ETIMEDOUT },
-    { "babbles", "plugin type=\"babbles\" failed (add): its result", -EINVAL },
+    { "hangs", "plugin type=\"hangs\" failed (add): the plugin did not exit within 3 s", -ETIMEDOUT },
+    { "babbles", "plugin type=\"babbles\" failed (add): the plugin's result", -EINVAL },
     { "absent", "failed to find plugin \"absent\" in path [/tmp/bin /usr/lib/cni]", -ENOENT },
 };
 

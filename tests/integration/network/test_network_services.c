@@ -296,7 +296,7 @@ FACT(routes_are_replaced)
     set_routes(one, 1, "");
     AUTO(free) char *b = node_output(list);
     assert_string_equal(b, "10.1.2.0/24 via 192.0.2.3;10.1.9.0/24 dev up0;");
-    set_routes(far, 2, "route to 10.1.3.0/24 by 203.0.113.1: Network is unreachable");
+    set_routes(far, 2, "route to 10.1.3.0/24 via 203.0.113.1: Network is unreachable");
     AUTO(free) char *c = node_output(list);
     assert_string_equal(c, "10.1.4.0/24 via " NODE_OUTSIDE ";10.1.9.0/24 dev up0;");
 

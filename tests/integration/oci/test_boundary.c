@@ -148,7 +148,7 @@ FACT(a_fake_dev_null_and_a_fake_terminal_are_rejected)
     AUTO(free) char *dev = xasprintf("%s/dev", w.state_dir), *null = xasprintf("%s/null", dev);
     AUTO(free) char *pts = xasprintf("%s/pts", dev), *ptmx = xasprintf("%s/ptmx", pts);
     const struct rt_mount mount = { .container_path = "/dev", .host_path = dev };
-    static const char *const messages[] = { "/dev/null is another device", "/dev/pts is not a devpts file system" };
+    static const char *const messages[] = { "/dev/null is the wrong device", "/dev/pts is not a devpts file system" };
 
     assert_int_equal(path_mkdirs(pts, 0755, NULL), 0);
     assert_int_equal(file_write_atomic(AT_FDCWD, null, "", 0, 0666, 0, NULL), 0);

@@ -34,7 +34,7 @@ def form_row(form, **want):
 # What each form is found to be. blob: the layer is the module; file: this file in the root file system is.
 FORMS = dict([
     form_row("cncf", blob=True),
-    form_row("cncf-two-layers", refused="has one layer, this one has 2"),
+    form_row("cncf-two-layers", refused="must have one layer, but this one has 2"),
     form_row("krustlet", blob=True),
     form_row("runwasi", blob=True),
     form_row("runwasi-mixed", blob=True, rootfs=True),
@@ -176,7 +176,7 @@ class Forms(Case):
                     out.write(module)
                 self.good("-l", "pull", reference)
                 if name.endswith(".wat"):
-                    self.assertIn("in its text format, which this node does not take", self.refusal_of(reference))
+                    self.assertIn("in its text format, which this node does not accept", self.refusal_of(reference))
                 self.assertEqual(self.module_of(reference, "-t", "1"), (module, mkimage.digest(module)))
                 self.assertEqual(self.choose(reference, "-t", "1").values("rootfs"), ["no"])
 
@@ -208,14 +208,14 @@ class Refused(Case):
             reference = f"{address}/{form}:text"
             self.wasm_image(form, b"(module)", reference)
             self.good("pull", reference)
-            self.assertIn("in its text format, which this node does not take", self.refusal_of(reference))
+            self.assertIn("in its text format, which this node does not accept", self.refusal_of(reference))
             self.assertEqual(self.module_of(reference, "-t", "1")[0], b"(module)")
 
     def test_an_index_without_an_entry_for_a_node_without_wasm(self):
         address = self.registry()
         self.wasm_image("index-wasm-only", MODULE, f"{address}/x:1")
         native = f"linux/{mkimage.machine()}"
-        self.assertIn(f"no match for platform in manifest: {native} is wanted, there is wasi/wasm", self.bad("pull", f"{address}/x:1"))
+        self.assertIn(f"no match for platform in manifest: wanted {native}, found wasi/wasm", self.bad("pull", f"{address}/x:1"))
         self.good("-m", "pull", f"{address}/x:1")
         self.good("rm", f"{address}/x:1")
         self.assert_clean()

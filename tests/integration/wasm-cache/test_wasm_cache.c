@@ -137,7 +137,7 @@ FACT(each_request_gets_its_own_function)
     compiled(&other);
     assert_string_equal(other.entry, "again");
     struct answer none = world_get_function(&w, path, "sha256:hello", "never");
-    assert_string_equal(none.err.msg, "module does not export never, which is to be called: it exports _start, again");
+    assert_string_equal(none.err.msg, "module does not export the entry point never: it exports _start, again");
     assert_int_equal(compilations(), 1);
 }
 
@@ -292,7 +292,7 @@ FACT(a_compiler_that_was_killed_leaves_nothing)
     (void)ask_slow(&a);
     assert_int_equal(rt_cgroup_kill(w.cgroups, "/oarsman-compile/0", 5000, NULL), 0);
     world_wait(&w, &a);
-    assert_string_equal(a.err.msg, "the compiler was ended by signal 9");
+    assert_string_equal(a.err.msg, "the compiler was killed by signal 9");
     assert_int_equal(world_files(&w, ""), 0);
     assert_int_equal(wasm_cache_counters(w.cache).failures, 1);
 }
@@ -503,5 +503,5 @@ FACT(without_a_compiler_there_is_no_cache)
     assert_null(cache);
     config.compile = "/bin/false";
     assert_int_equal(wasm_cache_open(w.loop, &config, &cache, &err), -EIO);
-    assert_string_equal(err.msg, "/bin/false --version: no answer (exit code 1)");
+    assert_string_equal(err.msg, "/bin/false --version: no valid output (exit code 1)");
 }

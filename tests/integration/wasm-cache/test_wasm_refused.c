@@ -55,7 +55,7 @@ FACT(modules_are_told_apart)
         { "a host that is not here", "(module (import \"env\" \"log\" (func)) (func (export \"_start\")))",
           "module needs imports that this node does not offer: env.log", WASM_CORE },
         { "the oldest WASI", "(module (import \"wasi_unstable\" \"fd_write\" (func)) (func (export \"_start\")))",
-          "wasi_unstable came before WASI 0.1", WASM_CORE },
+          "wasi_unstable predates WASI 0.1", WASM_CORE },
         { "a filter", "(module (func (export \"proxy_abi_version_0_2_1\")))", "proxy-wasm filter", WASM_CORE },
         { "nothing to call", "(module (memory (export \"m\") 1))", "module has no function to call", WASM_CORE },
         { "code that is none", "(module (func (export \"_start\") i32.add drop))",
@@ -87,8 +87,8 @@ FACT(compiled_code_is_refused)
     assert_int_equal(good.err.code, 0);
     struct answer a = world_get(&w, good.path, "sha256:precompiled");
     assert_string_equal(a.err.msg,
-                        "compiled code (an ELF file) instead of a WebAssembly module: only what this node has "
-                        "compiled itself is run");
+                        "compiled code (an ELF file) instead of a WebAssembly module: this node runs only code "
+                        "that it has compiled");
 }
 
 FACT(text_is_accepted_if_allowed)
@@ -101,8 +101,8 @@ FACT(text_is_accepted_if_allowed)
     w.config.text_format = false;
     world_open(&w);
     a = world_get(&w, path, "sha256:more text");
-    assert_string_equal(a.err.msg, "module is in text format (.wat), which this node does not take: it is to be "
-                                   "translated to a binary (.wasm)");
+    assert_string_equal(a.err.msg, "module is in text format (.wat), which this node does not accept: "
+                                   "convert it to a binary (.wasm)");
 }
 
 FACT(declared_memory_costs_nothing)

@@ -70,7 +70,7 @@ class Outbound(Net):
                       f"https://127.0.0.1:{port}", "https://*:*"):
             self.fetch(f"http://127.0.0.1:{port}/no", 1, "error", allowed_hosts=hosts)
         self.assertNotIn("/no", server.seen)
-        self.assertIn("is no host", self.refused_bundle(self.bundle("fetch", allowed_hosts="a b/c")))
+        self.assertIn("is not a valid host", self.refused_bundle(self.bundle("fetch", allowed_hosts="a b/c")))
 
     def test_by_name_and_by_the_other_family(self):
         hosts = [bind(write(f"{self.dir}/hosts", "127.0.0.1 server.test\n::1 six.test\n"), "/etc/hosts")]

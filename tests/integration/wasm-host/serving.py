@@ -203,7 +203,7 @@ class Fairness(Serving):
             client, before = begin("/spin"), cpu_seconds(c.pid)
             wait_for(lambda: cpu_seconds(c.pid) > before + 0.05, "its computing")
             client.close()
-            wait_for(lambda: host.read(c.err).count("computed for longer than it may") == count, "its end")
+            wait_for(lambda: host.read(c.err).count("exceeded its CPU time limit") == count, "its end")
 
     def test_clients_that_leave_free_their_places(self):
         self.serving()
@@ -279,7 +279,7 @@ class Limits(Serving):
     def test_time_until_an_answer_begins(self):
         self.limited()
         self.assertEqual(get("/sleep?5000"), (504, b"the handler took too long\n"))
-        self.assertIn("no answer within 500 ms", self.said())
+        self.assertIn("no response within 500 ms", self.said())
         self.assertEqual(get("/drip?8")[0], 200)  # once it has begun it may go on
 
     def test_that_time_counts_from_the_last_byte_of_an_upload(self):
@@ -308,7 +308,7 @@ class Limits(Serving):
         begun = time.monotonic()
         self.assertEqual(get("/spin"), (500, b"the handler failed\n"))
         self.assertLess(time.monotonic() - begun, 3)
-        self.assertIn("computed for longer than it may", self.said())
+        self.assertIn("exceeded its CPU time limit", self.said())
 
     def test_time_for_the_head_of_a_request(self):
         self.limited()

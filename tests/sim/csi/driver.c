@@ -22,7 +22,7 @@ static const char *const method_names[METHODS] = { "NodeGetInfo",         "NodeG
 
 struct rpc {
     struct list node;
-    struct grpc_ask *caller; /* NULL: nobody waits for the response any more. */
+    struct grpc_client_call *caller; /* NULL: nobody waits for the response any more. */
     enum method method;
     struct sim_volume *volume;
     struct sim_path *at;
@@ -91,11 +91,11 @@ static void respond(struct rpc *rpc, enum grpc_code code)
     const void *response = rpc->method == GET_CAPABILITIES ? (const void *)&capabilities
                            : rpc->method == GET_STATS      ? (const void *)&stats
                                                            : (const void *)&info;
-    struct grpc_ask *caller = rpc->caller;
+    struct grpc_client_call *caller = rpc->caller;
 
     if (!caller)
         return;
-    grpc_ask_cancel(caller);
+    grpc_client_cancel(caller);
     if (!world.is_dying)
         caller->on_done(caller, &(struct grpc_status){ .code = code, .message = "" }, code ? NULL : response);
 }
@@ -223,12 +223,13 @@ static int64_t draw_fate(struct rpc *rpc)
 
 /* ---- base/grpc.h ---- */
 
-void grpc_ask_init(struct grpc_ask *a, grpc_message_fn on_message, grpc_done_fn on_done)
+void grpc_client_init(struct grpc_client_call *a, grpc_message_fn on_message, grpc_done_fn on_done)
 {
-    *a = (struct grpc_ask){ .on_message = on_message, .on_done = on_done };
+    *a = (struct grpc_client_call){ .on_message = on_message, .on_done = on_done };
 }
 
-int grpc_ask_start(struct grpc_ask *a, struct http_pool *pool, const struct grpc_request *request, struct err *err)
+int grpc_client_start(struct grpc_client_call *a, struct http_pool *pool, const struct grpc_request *request,
+                      struct err *err)
 {
     int64_t takes_ms = 0;
 
@@ -261,7 +262,7 @@ int grpc_ask_start(struct grpc_ask *a, struct http_pool *pool, const struct grpc
     return 0;
 }
 
-void grpc_ask_cancel(struct grpc_ask *a)
+void grpc_client_cancel(struct grpc_client_call *a)
 {
     struct rpc *rpc = TAKE_PTR(a->impl);
 
@@ -325,16 +326,16 @@ void driver_register(void)
     struct err err = ERR_INIT;
     if (handler.check(handler.user, &plugin, &err) < 0)
         violation("the driver is refused: %s", err.msg);
-    handler.come(handler.user, &plugin);
+    handler.added(handler.user, &plugin);
 }
 
 void driver_deregister(void)
 {
     if (TAKE(world.driver.is_registered, false) && agent_is_alive())
-        csi_plugin_handler(world.csi).gone(world.csi, &plugin);
+        csi_plugin_handler(world.csi).removed(world.csi, &plugin);
 }
 
-void plugins_answer(const struct plugin *p, const struct err *err)
+void plugins_finish_registration(const struct plugin *p, const struct err *err)
 {
     (void)p;
     trace("registration: %s", err ? err->msg : "ok");

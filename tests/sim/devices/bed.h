@@ -26,7 +26,7 @@ struct bed_plugin {
     bool registering, advertised, fails_options;
     uint32_t unhealthy, allocated, pre_started; /* bit masks */
     unsigned allocations;
-    struct grpc_ask *streams[8];
+    struct grpc_client_call *streams[8];
     struct loop_timer send, registration;
     struct device_resource shown; /* in the Node's status */
 };
@@ -37,7 +37,7 @@ struct bed_driver {
     char owners[DRIVER_DEVICES][16]; /* the UID of the claim that the device is prepared for */
     bool usable[DRIVER_DEVICES];     /* A reboot clears this, but not the owner. */
     unsigned prepares, unprepares;
-    struct grpc_ask *health; /* Only driver 0 serves this stream. */
+    struct grpc_client_call *health; /* Only driver 0 serves this stream. */
     struct loop_timer registration;
 };
 

@@ -36,7 +36,7 @@ static void plugin_on_registration(struct loop_timer *t)
     }
 }
 
-void grpc_answer(struct grpc_call *c, const void *response)
+void grpc_respond(struct grpc_call *c, const void *response)
 {
     (void)response;
     ((struct bed_plugin *)(void *)c)->registering = false;
@@ -45,7 +45,7 @@ void grpc_answer(struct grpc_call *c, const void *response)
 void grpc_fail(struct grpc_call *c, enum grpc_code code, const char *fmt, ...)
 {
     (void)code, (void)fmt;
-    grpc_answer(c, NULL);
+    grpc_respond(c, NULL);
     plugin_register_soon((struct bed_plugin *)(void *)c);
 }
 
@@ -73,7 +73,7 @@ static void plugin_on_send(struct loop_timer *t)
 void plugin_break_stream(struct bed_plugin *p)
 {
     for (size_t i = 0; i < ARRAY_LEN(p->streams); i++) {
-        struct grpc_ask *stream = TAKE_PTR(p->streams[i]);
+        struct grpc_client_call *stream = TAKE_PTR(p->streams[i]);
 
         if (stream)
             stream->on_done(stream, &(struct grpc_status){ GRPC_UNAVAILABLE, "EOF", -ECONNRESET }, NULL);
@@ -123,7 +123,7 @@ static void plugin_apply(struct answer *a)
 }
 
 /* The plugin prefers the last devices, whether or not they are available, and one that does not exist. */
-static void plugin_respond(struct answer *a, struct grpc_ask *call, const struct grpc_status *ok)
+static void plugin_respond(struct answer *a, struct grpc_client_call *call, const struct grpc_status *ok)
 {
     static const char *const preferred[] = { "none", "3", "3", "2" };
     const struct bed_plugin *p = &bed.plugins[a->numbers[PEER]];
@@ -203,7 +203,7 @@ static void driver_apply(struct answer *a)
 }
 
 /* Driver 0 names the request of its device, and driver 1 names none. */
-static void driver_respond(struct answer *a, struct grpc_ask *call, const struct grpc_status *ok)
+static void driver_respond(struct answer *a, struct grpc_client_call *call, const struct grpc_status *ok)
 {
     static const char *const requests[] = { "it" };
     AUTO(free) char *name = xasprintf("dra.example.org/%d=%d", (int)a->numbers[PEER], (int)a->numbers[DEVICE]);
@@ -233,7 +233,7 @@ static void driver_on_registration(struct loop_timer *t)
 
 void driver_crash(struct bed_driver *v)
 {
-    struct grpc_ask *stream = TAKE_PTR(v->health);
+    struct grpc_client_call *stream = TAKE_PTR(v->health);
 
     v->up = false;
     if (stream)
@@ -248,7 +248,7 @@ void driver_set_up(struct bed_driver *v, bool up)
         loop_timer_start(&v->registration, (int64_t)sim_random(sim_chance(10) ? 20000 : 300));
 }
 
-void plugins_answer(const struct plugin *p, const struct err *err)
+void plugins_finish_registration(const struct plugin *p, const struct err *err)
 {
     (void)p, (void)err;
 }
@@ -257,7 +257,7 @@ void plugins_answer(const struct plugin *p, const struct err *err)
 
 static void grpc_deliver(struct answer *a)
 {
-    struct grpc_ask *call = a->user;
+    struct grpc_client_call *call = a->user;
     const bool is_driver = a->numbers[METHOD] == PREPARE || a->numbers[METHOD] == UNPREPARE;
     struct grpc_status status = { a->err.code ? GRPC_UNKNOWN : GRPC_OK, a->err.msg, 0 };
 
@@ -307,7 +307,8 @@ static enum method method_of(const char *path)
     return (enum method)i;
 }
 
-int grpc_ask_start(struct grpc_ask *call, struct http_pool *pool, const struct grpc_request *r, struct err *err)
+int grpc_client_start(struct grpc_client_call *call, struct http_pool *pool, const struct grpc_request *r,
+                      struct err *err)
 {
     const size_t peer = str_has_suffix(r->socket, "NIC") || str_has_suffix(r->socket, "1");
 
@@ -348,14 +349,14 @@ int grpc_ask_start(struct grpc_ask *call, struct http_pool *pool, const struct g
     return 0;
 }
 
-void grpc_ask_init(struct grpc_ask *a, grpc_message_fn on_message, grpc_done_fn on_done)
+void grpc_client_init(struct grpc_client_call *a, grpc_message_fn on_message, grpc_done_fn on_done)
 {
     if (a->impl)
         bed_violate("a call is started while it is in flight");
-    *a = (struct grpc_ask){ .on_message = on_message, .on_done = on_done };
+    *a = (struct grpc_client_call){ .on_message = on_message, .on_done = on_done };
 }
 
-void grpc_ask_cancel(struct grpc_ask *call)
+void grpc_client_cancel(struct grpc_client_call *call)
 {
     struct answer *a = TAKE_PTR(call->impl);
 

@@ -109,7 +109,7 @@ FACT(a_plugin_in_the_registry_is_dialled_until_it_responds)
     run_s(30);
     gpu->up = gpu->fails_options = gpu->registering = true; /* It never calls Register. */
     assert_int_equal(handler.check(handler.user, &plugin, NULL), 0);
-    handler.come(handler.user, &plugin);
+    handler.added(handler.user, &plugin);
     run_s(60);
     assert_int_equal(gpu->shown.allocatable, 0);
     gpu->fails_options = false;
@@ -298,7 +298,7 @@ FACT(a_driver_that_leaves_soon_after_the_start_has_its_full_time_to_return)
     world_start_agent(w);
     run_s(25);
     const struct plugin_handler handler = devices_plugin_handler(w->ports.devices);
-    handler.gone(handler.user, &driver->plugin);
+    handler.removed(handler.user, &driver->plugin);
     bed.deleted_slices[0] = '\0';
     run_s(10);
     assert_non_null(strstr(bed.deleted_slices, "spec.driver%21%3Ddra.example.org0"));
@@ -312,7 +312,7 @@ FACT(the_older_instance_of_a_driver_is_called_if_the_newer_one_has_crashed)
 
     run_s(10);
     bed.deleted_slices[0] = '\0';
-    handler.come(handler.user, &newer);
+    handler.added(handler.user, &newer);
     const char *pod = with_claim("one");
     run_s(60);
     assert_true(runs(pod));

@@ -27,13 +27,13 @@ static const struct {
     { false, "{phase: Running, containerStatuses: [{name: a, state: {running: {}}}]}",
       "container a: it runs, but is not ready" },
     { false, "{phase: Failed, reason: OutOfcpu, message: Node didn't have enough resource}",
-      "pod: the node had too little capacity" },
+      "pod: the node had insufficient capacity" },
     { false, "{phase: Failed, containerStatuses: [{name: a, state: {terminated: {exitCode: 137, reason: OOMKilled}}}]}",
       "container a: it exited with code 137 (OOMKilled)\n    → raise resources.limits.memory" },
     { true, "{conditions: [{type: Ready, status: 'True'}, {type: DiskPressure, status: 'False'}]}", "" },
     { true,
       "{conditions: [{type: Ready, status: 'False', reason: KubeletNotReady, message: container runtime network not ready}]}",
-      "node: pods get no network yet (KubeletNotReady)" },
+      "node: the pod network is not ready (KubeletNotReady)" },
     { true,
       "{conditions: [{type: Ready, status: 'False', reason: KubeletNotReady, message: 'network not ready: no address range yet'}]}",
       "node: pods have no addresses" },
@@ -99,8 +99,8 @@ FACT(each_problem_with_the_api_server_has_a_remedy)
     } cases_[] = {
         { "", "" },
         { "the identity in /etc/k.pem has expired on 2025-12-31T00:00:00Z: GET nodes: Unauthorized\n",
-          "cluster: the cluster does not know this node any more\n    the identity in /etc/k.pem has expired on "
-          "2025-12-31T00:00:00Z: GET nodes: Unauthorized\n    → oarsman join again\n" },
+          "cluster: the node's client certificate has expired\n    the identity in /etc/k.pem has expired on "
+          "2025-12-31T00:00:00Z: GET nodes: Unauthorized\n    → run oarsman join again\n" },
         { "x509: certificate has expired or is not yet valid: current time 2 is before 3",
           "cluster: the API server's certificate is not valid at this time" },
         { "x509: certificate signed by unknown authority",

@@ -19,10 +19,10 @@ static const struct {
     { { PROBED, .has_cri_endpoint = true }, "cni", "external", "CRI runtime" },
     { { .has_ipv4 = true, .is_kind = true }, "bridge", "builtin", "kind" },
     { { .is_kind = true }, "cni", "external", "no IPv4 address" },
-    { { .has_ipv4 = true, .is_kind = true, .requested = { "cni", NULL } }, "cni", "external", "you asked" },
-    { { .requested = { "bridge", NULL } }, "bridge", "builtin", "you asked" },
+    { { .has_ipv4 = true, .is_kind = true, .requested = { "cni", NULL } }, "cni", "external", "you requested" },
+    { { .requested = { "bridge", NULL } }, "bridge", "builtin", "you requested" },
     { { .earlier = { "bridge", "external" } }, "bridge", "external", "before" },
-    { { .earlier = { "bridge", "builtin" }, .requested = { "cni", NULL } }, "cni", "external", "you asked" },
+    { { .earlier = { "bridge", "builtin" }, .requested = { "cni", NULL } }, "cni", "external", "you requested" },
 };
 
 FACT(the_mode_follows_the_strongest_evidence)

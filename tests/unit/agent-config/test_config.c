@@ -85,12 +85,12 @@ FACT(flags_of_kubelets)
     } cases[] = {
         { "--container-runtime-endpoint=unix:///run/containerd/containerd.sock", "not honoured: containers are run",
           false },
-        { "--pod-infra-container-image=registry.k8s.io/pause:3.10", "not honoured: pods need no such image", false },
+        { "--pod-infra-container-image=registry.k8s.io/pause:3.10", "not honoured: pods need no pause image", false },
         { "--container-runtime=remote", "not honoured: containers are run by this agent itself", false },
         { "--network-plugin=cni", "not honoured: see network.mode", false },
         { "--experimental-dockershim-root-directory=/x", "not honoured: containers are run", false },
         { "--cloud-provider=external", NULL, false },
-        { "--cloud-provider=aws", "--cloud-provider: \"aws\" does not count", false },
+        { "--cloud-provider=aws", "--cloud-provider: \"aws\" is ignored", false },
         { "--cloud-provider=", NULL, false },
         { "--cgroup-driver=systemd", NULL, false },
         { "--feature-gates=A=true,B=false",
@@ -121,7 +121,7 @@ FACT(flags_of_kubelets)
         { "--cgroup-root=", NULL, false },
         { "--file-check-frequency=0s", NULL, false },
         { "--cluster-dns=10.0.0.10, 10.0.0.11", NULL, false },
-        { "--cluster-dns=10.0.0.10,kube-dns", "--cluster-dns: \"kube-dns\" does not count", false },
+        { "--cluster-dns=10.0.0.10,kube-dns", "--cluster-dns: \"kube-dns\" is ignored", false },
         { "--node-cidr=10.0.0.0/8", "unknown flag --node-cidr", true },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

@@ -177,9 +177,9 @@ FACT(unsupported_values_are_reported)
           "FILE:4: authentication.webhook.enable: unknown field: did you mean authentication.webhook.enabled?" },
         { "registerWithTaints: [{key: a, effect: NoSchedule, colour: red}]\n",
           "FILE:3: registerWithTaints[0].colour: unknown field" },
-        { "port: 1\nport: 2\n", "FILE:4: port: is there twice; line 3 does not count" },
+        { "port: 1\nport: 2\n", "FILE:4: port: duplicate field; line 3 is ignored" },
         { "authentication: {webhook: {enabled: false}}\nauthentication: {}\n",
-          "FILE:4: authentication: is there twice; line 3 does not count" },
+          "FILE:4: authentication: duplicate field; line 3 is ignored" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         AUTO(free) char *text = xasprintf(KUBELET "%s", cases[i].text);
@@ -306,8 +306,8 @@ FACT(errors_name_file_line_and_field)
     static const struct {
         const char *text, *message;
     } cases[] = {
-        { "", "FILE: no configuration in it" },
-        { "# nothing\n---\n", "FILE: no configuration in it" },
+        { "", "FILE: the file contains no configuration" },
+        { "# nothing\n---\n", "FILE: the file contains no configuration" },
         { "port: 1\n", "FILE:1: kind: expected KubeletConfiguration or OarsmanConfiguration, got \"\"" },
         { "kind: Pod\napiVersion: v1\n",
           "FILE:1: kind: expected KubeletConfiguration or OarsmanConfiguration, got \"Pod\"" },
@@ -345,7 +345,7 @@ FACT(errors_name_file_line_and_field)
         { OARSMAN "network: {mode: host}\n", "FILE:3: network.mode: expected one of cni|bridge, got \"host\"" },
         { OARSMAN "port: 1\n", "FILE:3: port: unknown field" },
         { KUBELET "---\n" OARSMAN "x: 1\n", "FILE:6: x: unknown field" },
-        { KUBELET "? [a]\n: b\n", "FILE:3: a key must be a single word or text" },
+        { KUBELET "? [a]\n: b\n", "FILE:3: a key must be a scalar" },
         { KUBELET "\ta: b\n", "FILE:3: found a tab character that violates indentation" },
         { KUBELET "a: \"x\n", NULL },
         { KUBELET "a: b: c\n", NULL },

@@ -26,7 +26,7 @@ static void request(struct csi_path *target, enum csi_goal goal)
 {
     if (!list_linked(&target->node))
         list_push_back(&volume.targets, &target->node);
-    csi_note_goal(&volume, target, goal, facts.now_ms);
+    csi_apply_goal(&volume, target, goal, facts.now_ms);
     volume.has_attachment = true;
 }
 
@@ -38,7 +38,7 @@ static void expect(enum csi_op op, const struct csi_path *path, enum grpc_code c
     assert_int_equal(action.op, op);
     assert_ptr_equal(action.path, path);
     if (op != CSI_NONE)
-        csi_note_outcome(&volume, &action, &(struct csi_outcome){ code != GRPC_OK, code, facts.now_ms, 0 });
+        csi_apply_outcome(&volume, &action, &(struct csi_outcome){ code != GRPC_OK, code, facts.now_ms, 0 });
     volume.has_capabilities = volume.has_attachment = true;
 }
 
@@ -167,7 +167,7 @@ FACT(a_new_attachment_is_staged_again_and_unstaged_first_if_no_pod_has_the_old_o
 {
     for (int is_held = 0; is_held < 2; is_held++) {
         begin(CSI_MOUNTED);
-        csi_note_attachment(&volume, 2);
+        csi_apply_attachment(&volume, 2);
         request(&second, CSI_SET_UP);
         if (!is_held) {
             request(&first, CSI_TEAR_DOWN);
@@ -183,7 +183,7 @@ FACT(a_new_pod_does_not_rely_on_the_attachment_that_was_fetched_for_another)
 {
     begin(CSI_MOUNTED);
     list_push_back(&volume.targets, &second.node);
-    csi_note_goal(&volume, &second, CSI_SET_UP, facts.now_ms);
+    csi_apply_goal(&volume, &second, CSI_SET_UP, facts.now_ms);
     expect(CSI_GET_ATTACHMENT, &second, GRPC_OK);
     expect(CSI_PUBLISH, &second, GRPC_OK);
 
@@ -192,7 +192,7 @@ FACT(a_new_pod_does_not_rely_on_the_attachment_that_was_fetched_for_another)
     request(&second, CSI_SET_UP);
     expect(CSI_STAGE, &staging, GRPC_OK);
     const struct csi_action publish = csi_plan(&volume, &facts);
-    csi_note_outcome(&volume, &publish, &(struct csi_outcome){ .code = GRPC_OK });
+    csi_apply_outcome(&volume, &publish, &(struct csi_outcome){ .code = GRPC_OK });
     expect(CSI_GET_ATTACHMENT, &second, GRPC_OK);
 }
 
@@ -202,7 +202,7 @@ FACT(a_driver_that_begins_to_stage_does_so_before_it_publishes_again)
         begin(CSI_MOUNTED);
         volume.capabilities = before << CSI_STAGE_UNSTAGE_VOLUME;
         request(&second, CSI_SET_UP);
-        csi_note_capabilities(&volume, 1U << CSI_STAGE_UNSTAGE_VOLUME);
+        csi_apply_capabilities(&volume, 1U << CSI_STAGE_UNSTAGE_VOLUME);
         if (!before)
             expect(CSI_STAGE, &staging, GRPC_OK);
         expect(CSI_PUBLISH, &second, GRPC_OK);

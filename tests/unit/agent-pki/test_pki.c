@@ -143,11 +143,11 @@ FACT(invalid_hashes_are_refused)
     } cases[] = {
         { "sha256:aa42dd73b28e9d20186fb29cdeb7d37fb67a2108b54261a64c43fff3f052a71b", NULL },
         { "SHA256:AA42DD73B28E9D20186FB29CDEB7D37FB67A2108B54261A64C43FFF3F052A71B", NULL },
-        { "aa42dd73b28e9d20186fb29cdeb7d37fb67a2108b54261a64c43fff3f052a71b", "expected \"sha256:\" before it" },
+        { "aa42dd73b28e9d20186fb29cdeb7d37fb67a2108b54261a64c43fff3f052a71b", "expected the prefix \"sha256:\"" },
         { "sha1:aa42", "unknown hash format \"sha1\"" },
-        { "sha256:aa42", "expected 64 hexadecimal digits behind sha256:, got 4" },
+        { "sha256:aa42", "expected 64 hexadecimal digits after sha256:, got 4" },
         { "sha256:xa42dd73b28e9d20186fb29cdeb7d37fb67a2108b54261a64c43fff3f052a71b", "expected 64 hexadecimal digits" },
-        { "", "expected \"sha256:\" before it" },
+        { "", "expected the prefix \"sha256:\"" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct err err = ERR_INIT;

@@ -25,7 +25,7 @@ static void make_pods(const char *text, int taken_port)
     pods.services.take_port = is_free;
     pods.services.take_port_user = &taken_port;
     if (manifest_parse(&manifest, "x.yaml", text, strlen(text), &err) < 0 ||
-        play_pods_make(&pods, &manifest, &opts, &err) < 0)
+        play_pods_create(&pods, &manifest, &opts, &err) < 0)
         fail_msg("%s", err.msg);
 }
 

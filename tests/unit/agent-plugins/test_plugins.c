@@ -34,7 +34,7 @@ static const struct plugin *waiting;
 static void get_info(void *user, struct grpc_call *c, const void *request)
 {
     (void)user, (void)request;
-    grpc_answer(c, &plugin_info);
+    grpc_respond(c, &plugin_info);
 }
 
 static void notify(void *user, struct grpc_call *c, const void *request)
@@ -44,7 +44,7 @@ static void notify(void *user, struct grpc_call *c, const void *request)
     (void)user;
     free(notified);
     notified = xasprintf("%s%s", outcome->registered ? "yes" : "", str_or(outcome->error, ""));
-    grpc_answer(c, &(struct protobuf_nothing){ .unused = false });
+    grpc_respond(c, &(struct protobuf_nothing){ .unused = false });
 }
 
 static struct grpc_server *registrar_new(const char *name)
@@ -131,7 +131,7 @@ FACT(a_plugin_is_registered_notified_and_unregistered)
 
     wait_for_handler_calls("+one");
     assert_string_equal(waiting->versions[0], "1.0");
-    plugins_answer(waiting, NULL);
+    plugins_finish_registration(waiting, NULL);
     wait_for_notification("yes");
     grpc_server_free(server);
     wait_for_handler_calls("+one-one");
@@ -145,7 +145,7 @@ FACT(a_recreated_socket_is_a_new_plugin)
     grpc_server_free(server);
     server = registrar_new("one.sock");
     wait_for_handler_calls("+one-one+one");
-    plugins_answer(waiting, NULL);
+    plugins_finish_registration(waiting, NULL);
     wait_for_notification("yes");
     grpc_server_free(server);
 }
@@ -187,7 +187,7 @@ FACT(a_failed_registration_is_reported_and_retried)
 
     err_set(&err, -EIO, "no reason");
     wait_for_handler_calls("+one");
-    plugins_answer(waiting, &err);
+    plugins_finish_registration(waiting, &err);
     wait_for_notification("RegisterPlugin error -- plugin registration failed with err: no reason");
     wait_for_handler_calls("+one-one+one");
     grpc_server_free(server);

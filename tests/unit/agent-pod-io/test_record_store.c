@@ -125,7 +125,7 @@ FACT(referenced_objects_are_written_after_a_shortage)
     assert_int_equal(path_mkdirs(fact_path("pods/u1"), 0700, NULL), 0);
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, usual.rlim_max }), 0);
-    pod_store_keep_refs(store, "u1", "{}");
+    pod_store_save_refs(store, "u1", "{}");
     worker_drain(loop);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
     assert_int_equal(access(fact_path("pods/u1/objects.json"), F_OK), -1);

@@ -112,7 +112,7 @@ FACT(bad_records_are_refused)
         { "", -EINVAL, "" },
         { "{}", -EINVAL, "version" },
         { "{\"version\":1}", -EINVAL, "uid" },
-        { "{\"version\":2,\"uid\":\"u\"}", -EPROTO, "written by a newer one" },
+        { "{\"version\":2,\"uid\":\"u\"}", -EPROTO, "written by a newer version" },
         { "{\"version\":0,\"uid\":\"u\"}", -EINVAL, "record format 0 does not exist" },
         { "{\"version\":1,\"uid\":\"u\",\"containers\":[{}]}", -EINVAL, "name" },
         { "{\"version\":1,\"uid\":\"u\",\"containers\":7}", -EINVAL, "containers" },

@@ -189,7 +189,7 @@ static struct {
     void *user;
 } disk;
 
-void pod_store_keep_refs(struct pod_store *s, const char *uid, const char *text)
+void pod_store_save_refs(struct pod_store *s, const char *uid, const char *text)
 {
     (void)s;
     assert_string_equal(uid, "u");
@@ -383,9 +383,9 @@ FACT(trust_bundles_are_stored_for_a_reboot_but_private_keys_are_not)
 
     fetched_add(&set, &bundle, anchors);
     fetched_add(&set, &certificate, key);
-    kept_write(&set, "ns", true, &text);
+    saved_refs_encode(&set, "ns", true, &text);
     assert_null(strstr(buf_str(&text), "privateKey"));
-    assert_int_equal(kept_read(buf_str(&text), arena, &read, NULL), 0);
+    assert_int_equal(saved_refs_decode(buf_str(&text), arena, &read, NULL), 0);
     assert_string_equal(
         K8S_OBJECT_AS(fetched_projection(&read, REFERENCE_TRUST_BUNDLE, "v", 2), projected_pem)->certificates, "A");
 }

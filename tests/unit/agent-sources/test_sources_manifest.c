@@ -103,7 +103,7 @@ FACT(errors_name_file_line_and_field)
         const char *text, *message;
     } cases[] = {
         { "a: b\n", "FILE:1: kind: Required value" },
-        { "hello\n", "FILE:1: this is no Kubernetes object" },
+        { "hello\n", "FILE:1: this is not a Kubernetes object" },
         { "[1]\n", NULL },
         { "kind: Pod\n", "FILE:1: Pod: apiVersion: Required value" },
         { "apiVersion: v1\nkind: Deployment\n",
@@ -127,9 +127,9 @@ FACT(errors_name_file_line_and_field)
         { "\tkind: Pod\n", NULL },
         { "a: &x 1\nb: *y\n", NULL },
         { "services:\n  web: {image: nginx}\n",
-          "FILE:1: this looks like a file for docker-compose: \"kompose convert\" makes Kubernetes objects of it" },
+          "FILE:1: this looks like a docker-compose file: \"kompose convert\" converts it to Kubernetes objects" },
         { "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n",
-          "FILE:1: this looks like a kustomization: \"kubectl kustomize FOLDER\" makes Kubernetes objects of it" },
+          "FILE:1: this looks like a kustomization: \"kubectl kustomize DIR\" converts it to Kubernetes objects" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         AUTO(manifest_done) struct manifest m = { 0 };
@@ -158,8 +158,8 @@ FACT(typing_errors_are_explained)
         { "    environment: {A: b}", "unknown field \"spec.containers[0].environment\": did you mean \"env\"?" },
         { "  zzz: 1", "unknown field \"spec.zzz\"" },
         { "\u00a0\u00a0tty: true",
-          "unknown field \"\u00a0\u00a0tty\": there are no-break spaces before or in it, as web "
-          "pages have them: write ordinary ones" },
+          "unknown field \"\u00a0\u00a0tty\": there are no-break spaces before or in it, as in text "
+          "copied from a web page: use ordinary spaces" },
         { "    env: [{name: PORT, value: 8080}]",
           "spec.containers[0].env[0].value: expected string, got number: write \"8080\" in quotes" },
         { "    env: [{name: A, value: n}]",
@@ -170,7 +170,7 @@ FACT(typing_errors_are_explained)
           "spec.containers[0].ports[0]: expected map, got string: write each as \"- containerPort: …\", "
           "with \"hostPort: …\" for a port of the host" },
         { "    command: sleep 1",
-          "spec.containers[0].command: expected list, got string: write a list, each word on its own: [\"sleep\", …]" },
+          "spec.containers[0].command: expected list, got string: write a list, one item per word: [\"sleep\", …]" },
         { "    command: ls", "spec.containers[0].command: expected list, got string: write a list: [\"ls\"]" },
         { "    securityContext: {runAsUser: '1000'}",
           "spec.containers[0].securityContext.runAsUser: expected integer, got string: write a number, without quotes" },
@@ -248,7 +248,7 @@ FACT(kinds_that_need_a_cluster_are_named_and_left_out)
     assert_int_equal(strv_len(m.left_out), 3);
     assert_string_equal(m.left_out[0], "ServiceAccount web");
     assert_string_equal(m.left_out[2], "ServiceMonitor m");
-    assert_string_equal(m.notes[0], "FILE:14: Deployment of extensions/v1beta1 is read as that of today's version");
+    assert_string_equal(m.notes[0], "FILE:14: Deployment of extensions/v1beta1 is read as the current API version");
 }
 
 FACT(faults_of_a_template_have_its_path)
@@ -314,6 +314,6 @@ FACT(files_and_their_absence)
     assert_int_equal(manifest_load(&m, "/no/such/file.yaml", &err), -ENOENT);
     assert_string_equal(err.msg, "read /no/such/file.yaml: No such file or directory");
     assert_true(manifest_load(&m, "/proc/self/task", &err) == -ENOENT);
-    assert_string_equal(err.msg, "/proc/self/task: there is no *.yaml, *.yml or *.json in this folder");
+    assert_string_equal(err.msg, "/proc/self/task: there is no *.yaml, *.yml or *.json in this directory");
     assert_true(manifest_load(&m, "/dev/zero", &err) == -E2BIG);
 }

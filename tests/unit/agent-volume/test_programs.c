@@ -72,6 +72,6 @@ FACT(all_are_mounted_or_the_first_that_is_not_is_named)
 FACT(a_server_that_is_gone_is_given_up)
 {
     AUTO(free) char *late = mount_both("gone:/x", "b:/y", false), *cancelled = mount_both("gone:/x", "a:/x", true);
-    assert_non_null(strstr(late, "mount failed: no answer in 1 s\n"));
+    assert_non_null(strstr(late, "mount failed: timed out after 1 s\n"));
     assert_non_null(strstr(cancelled, "mount failed: exit status 137\n"));
 }

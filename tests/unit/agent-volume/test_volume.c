@@ -165,7 +165,7 @@ FACT(errors_name_the_volume)
         { "u1", "{'name':'h','hostPath':{'path':'/x','type':'Magic'}}",
           "MountVolume.SetUp failed for volume \"h\" : hostPath type \"Magic\" is not known" },
         { "u1", "{'name':'../../x','emptyDir':{}}",
-          "MountVolume.SetUp failed for volume \"../../x\" : the name is not a file name" },
+          "MountVolume.SetUp failed for volume \"../../x\" : the volume name is not a file name" },
         { "../u", "{'name':'e','emptyDir':{}}", "pod uid \"../u\" is not a file name" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

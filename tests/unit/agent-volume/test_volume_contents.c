@@ -134,7 +134,7 @@ FACT(missing_objects_and_keys_have_the_kubelets_messages)
         { "{'downwardAPI':{'items':[{'path':'f','fieldRef':{'fieldPath':'spec.nonsense'}}]}}",
           "unsupported fieldPath: spec.nonsense" },
         { "{'serviceAccountToken':{'path':'t','expirationSeconds':77}}",
-          "failed to fetch token: there is no API server to ask" },
+          "failed to fetch token: there is no API server" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         AUTO(payload_done) struct payload p = { 0 };

@@ -20,7 +20,7 @@ static struct grpc_call *waiting;
 static unsigned char large[17 * MIB];
 
 struct outcome {
-    struct grpc_ask call;
+    struct grpc_client_call call;
     char *status, *customer; /* status is NULL until the call ends; customer is NULL without a response */
     int error;
     unsigned messages, cancel_at;
@@ -36,9 +36,9 @@ static void echo(void *user, struct grpc_call *c, const void *request)
     else if (str_eq(order->customer, "nobody"))
         grpc_fail(c, GRPC_NOT_FOUND, "there is no \"é\" (100%%)");
     else if (str_eq(order->customer, "large"))
-        grpc_answer(c, &(struct shop_order){ .seal = { large, sizeof(large) } });
+        grpc_respond(c, &(struct shop_order){ .seal = { large, sizeof(large) } });
     else
-        grpc_answer(c, order);
+        grpc_respond(c, order);
 }
 
 static void client_begin(void)
@@ -62,7 +62,7 @@ static void client_end(void)
 }
 EACH_FACT(client_begin, client_end);
 
-static void client_on_done(struct grpc_ask *call, const struct grpc_status *status, const void *response)
+static void client_on_done(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct outcome *a = container_of(call, struct outcome, call);
 
@@ -82,8 +82,8 @@ static void start_echo_call(struct outcome *a, const char *socket, const char *c
                                           .timeout_ms = timeout_ms };
 
     if (!a->call.on_done)
-        grpc_ask_init(&a->call, NULL, client_on_done);
-    assert_int_equal(grpc_ask_start(&a->call, pool, &request, NULL), 0);
+        grpc_client_init(&a->call, NULL, client_on_done);
+    assert_int_equal(grpc_client_start(&a->call, pool, &request, NULL), 0);
 }
 
 static void expect_status(const char *socket, const char *customer, int64_t timeout_ms, int error, const char *status)
@@ -109,7 +109,7 @@ FACT(each_call_receives_its_own_response)
     while (!a[1].status || !a[2].status || !waiting)
         (void)loop_once(loop, -1);
     assert_null(a[0].status);
-    grpc_answer(TAKE_PTR(waiting), &(struct shop_order){ .customer = "late" });
+    grpc_respond(TAKE_PTR(waiting), &(struct shop_order){ .customer = "late" });
     while (!a[0].status)
         (void)loop_once(loop, -1);
     assert_string_equal(a[0].customer, "late");
@@ -137,7 +137,7 @@ FACT(errors_have_the_same_text_as_in_grpc_go)
 FACT(a_call_has_a_deadline)
 {
     expect_status(path, "later", 20, -ETIMEDOUT, "rpc error: code = DeadlineExceeded desc = context deadline exceeded");
-    grpc_answer(TAKE_PTR(waiting), &(struct shop_order){ .paid = true });
+    grpc_respond(TAKE_PTR(waiting), &(struct shop_order){ .paid = true });
 }
 
 FACT(a_cancelled_call_does_not_run_its_callback)
@@ -147,8 +147,8 @@ FACT(a_cancelled_call_does_not_run_its_callback)
     start_echo_call(&a, path, "later", 0);
     while (!waiting)
         (void)loop_once(loop, -1);
-    grpc_ask_cancel(&a.call);
-    grpc_answer(TAKE_PTR(waiting), &(struct shop_order){ .paid = true });
+    grpc_client_cancel(&a.call);
+    grpc_respond(TAKE_PTR(waiting), &(struct shop_order){ .paid = true });
     expect_status(path, "nobody", 0, 0, "rpc error: code = NotFound desc = there is no \"é\" (100%%)");
     assert_null(a.status);
 }
@@ -177,14 +177,14 @@ static int stream_listen(const char *socket_path)
     return fd;
 }
 
-static void stream_on_message(struct grpc_ask *call, const void *message)
+static void stream_on_message(struct grpc_client_call *call, const void *message)
 {
     struct outcome *a = container_of(call, struct outcome, call);
     const struct shop_order *order = message;
 
     assert_int_equal(order->small, a->messages + 1);
     if (++a->messages == a->cancel_at)
-        grpc_ask_cancel(call);
+        grpc_client_cancel(call);
 }
 
 /* Writes three messages and the trailers. One message spans two HTTP/2 frames. */
@@ -222,7 +222,7 @@ static void run_stream_call(struct outcome *a)
     char request[4096];
     int listener = stream_listen(socket_path), fd;
 
-    grpc_ask_init(&a->call, stream_on_message, client_on_done);
+    grpc_client_init(&a->call, stream_on_message, client_on_done);
     start_echo_call(a, socket_path, "me", 0);
     while ((fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK)) < 0)
         (void)loop_once(loop, 10);

@@ -37,11 +37,11 @@ static void echo(void *user, struct grpc_call *c, const void *request)
         waiting = c;
     } else if (str_eq(order->customer, "greedy")) {
         assert_null(arena_alloc(grpc_call_arena(c), LIMIT_GRPC_ARENA_BYTES));
-        grpc_answer(c, order);
+        grpc_respond(c, order);
     } else if (str_eq(order->customer, "nobody")) {
         grpc_fail(c, GRPC_NOT_FOUND, "there is no %s", order->customer);
     } else {
-        grpc_answer(c, str_eq(order->customer, "large") ? &(struct shop_order){ .customer = large } : order);
+        grpc_respond(c, str_eq(order->customer, "large") ? &(struct shop_order){ .customer = large } : order);
     }
 }
 
@@ -236,7 +236,7 @@ FACT(a_response_may_be_deferred)
 
     exchange_start(&a, ECHO, NULL);
     run_loop_until(&waiting);
-    grpc_answer(waiting, &(struct shop_order){ .paid = true });
+    grpc_respond(waiting, &(struct shop_order){ .paid = true });
     run_loop_until(NULL);
     assert_int_equal(a.body.len, 5 + 2 + 2);
     assert_int_equal(cancelled, 0);
@@ -251,7 +251,7 @@ FACT(an_expired_deadline_fails_the_call_and_cancels_the_handler)
     run_loop_until(NULL);
     assert_non_null(strstr(buf_str(&a.trailers), "grpc-status: 4"));
     assert_int_equal(cancelled, 1);
-    grpc_answer(waiting, &(struct shop_order){ .paid = true }); /* A late response is harmless. */
+    grpc_respond(waiting, &(struct shop_order){ .paid = true }); /* A late response is harmless. */
     exchange_done(&a);
 }
 
@@ -278,7 +278,7 @@ FACT(a_call_may_outlive_its_server)
     server = grpc_server_free(server);
     assert_int_equal(cancelled, 1);
     assert_int_equal(access(path, F_OK), -1);
-    grpc_answer(waiting, &(struct shop_order){ .paid = true });
+    grpc_respond(waiting, &(struct shop_order){ .paid = true });
     exchange_done(&a);
 }
 

@@ -147,7 +147,7 @@ FACT(malformed_input_is_rejected_with_the_field_path)
     REFUSED("\x4a\x01\x80", -EINVAL, "shop_order: numbers: malformed"); /* a truncated packed field */
     REFUSED("\x08\x01", -EINVAL, "shop_order: customer: expected string, got wire type 0");
     REFUSED("\x12\x01x", -EINVAL, "shop_order: paid: expected bool, got wire type 2");
-    REFUSED("\x52\x04\x0a\x02g\0", -EINVAL, "shop_order: gift: name: a string with a NUL character");
+    REFUSED("\x52\x04\x0a\x02g\0", -EINVAL, "shop_order: gift: name: the string contains a NUL character");
 }
 
 FACT(depth_and_size_have_limits)

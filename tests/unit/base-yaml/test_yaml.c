@@ -50,15 +50,15 @@ FACT(errors_name_file_line_and_cause)
         const char *yaml, *error;
     } cases[] = {
         { "a: b\nc: *x\n", "f:2: there is no anchor x in this document" },
-        { "a: &x\n  b: *x\n", "f:2: what anchor x stands for contains itself" },
-        { "a: b\n<<: 5\n", "f:2: a merge key (<<) wants a map, or a list of maps" },
+        { "a: &x\n  b: *x\n", "f:2: the value of anchor x contains itself" },
+        { "a: b\n<<: 5\n", "f:2: a merge key (<<) requires a map or a list of maps" },
         { "a: 1\nb: 2\na: 3\n", "f:3: duplicate key \"a\"" },
         { "a: b\n  c: d\n",
-          "f:2: mapping values are not allowed in this context: is the indent that of the line above? A text with \": \" in it wants quotes" },
+          "f:2: mapping values are not allowed in this context: check the indentation against the line above, and quote strings that contain \": \"" },
         { "a: .inf\n", "f:1: .inf is not a number that JSON can hold" },
         { "\n\na: !!binary aGk=\n", "f:3: tag tag:yaml.org,2002:binary is not supported" },
-        { "a: !!int x\n", "f:1: \"x\" is no int" },
-        { "? [a, b]\n: c\n", "f:1: a key must be a single word or text" },
+        { "a: !!int x\n", "f:1: \"x\" is not a valid int" },
+        { "? [a, b]\n: c\n", "f:1: a key must be a scalar" },
         { "a: b\n---\nc: d\n", "f:3: a second document; only one is expected" },
         { "a: \"open\n", "f:2: found unexpected end of stream" },
         { "\ta: b\n",
@@ -66,18 +66,17 @@ FACT(errors_name_file_line_and_cause)
         { "a: 1\nb:\n\t- c\n",
           "f:3: found character that cannot start any token: there is a tab; YAML is indented with spaces" },
         { "a: @b\n",
-          "f:1: found character that cannot start any token: a text that begins with @, ` or % wants quotes" },
+          "f:1: found character that cannot start any token: a string that begins with @, ` or % must be quoted" },
         { "a: 1\n{{- if .Values.a }}\n",
           "f:3: could not find expected ':': this is a template, which has to be rendered first (helm template)" },
         { "a: {{ .Values.a }}\n",
-          "f:1: a key must be a single word or text: this is a template, which has to be rendered first (helm template)" },
-        { "```yaml\na: b\n```\n",
-          "f:1: found character that cannot start any token: this line is Markdown's, and no part of the YAML within" },
-        { "a:\n  b: c\n d: e\n", "f:3: did not find expected key: is the indent that of the lines above?" },
+          "f:1: a key must be a scalar: this is a template, which has to be rendered first (helm template)" },
+        { "```yaml\na: b\n```\n", "f:1: found character that cannot start any token: this line is Markdown, not YAML" },
+        { "a:\n  b: c\n d: e\n", "f:3: did not find expected key: check the indentation against the lines above" },
         { "a:\u00a0b\nc: d\n",
-          "f:2: mapping values are not allowed in this context: there is a no-break space, as web pages "
-          "have them: write an ordinary one" },
-        { "a: 1\nb: \xff\xfe\n", "f:2: invalid leading UTF-8 octet: this is no UTF-8; save the file as UTF-8" },
+          "f:2: mapping values are not allowed in this context: there is a no-break space, perhaps copied from "
+          "a web page; use an ordinary space" },
+        { "a: 1\nb: \xff\xfe\n", "f:2: invalid leading UTF-8 octet: this is not valid UTF-8; save the file as UTF-8" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct buf out = BUF_INIT(4096);

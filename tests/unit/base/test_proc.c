@@ -178,11 +178,11 @@ FACT(a_failed_start_names_the_program)
         const char *msg;
     } cases[] = {
         { { .path = "no-such-program" }, -ENOENT, "no-such-program: not found in PATH (" },
-        { { .path = "" }, -EINVAL, "start a program: no name" },
+        { { .path = "" }, -EINVAL, "start a program: the program name is empty" },
         { { .path = "bin/sh" }, -EINVAL, "bin/sh: neither absolute nor a plain name" },
         { { .path = "/no/such" }, -ENOENT, "/no/such: execute: No such file or directory" },
         { { .path = "/etc/passwd" }, -EACCES, "/etc/passwd: execute: Permission denied" },
-        { { .path = "/bin/sh", .cwd = "/no" }, -ENOENT, "/bin/sh: change to its folder /no: No such file" },
+        { { .path = "/bin/sh", .cwd = "/no" }, -ENOENT, "/bin/sh: change to the working directory /no: No such file" },
         { { .path = "/bin/sh", .cgroup_procs = (const char *const[]){ "/no/cgroup.procs", NULL } },
           -ENOENT,
           "/bin/sh: join cgroup /no/cgroup.procs: No such file" },

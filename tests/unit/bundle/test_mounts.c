@@ -60,7 +60,7 @@ FACT(no_volume_replaces_the_root_or_proc)
         if (!str_has_prefix(got, "mountPath /"))
             fail_msg("%s: %s", refused[i], got);
     }
-    PLANNED("mountPath /: a volume cannot take the place of the image", true, "/..");
+    PLANNED("mountPath /: a volume cannot replace the container's root", true, "/..");
 }
 
 FACT(a_volume_hides_the_kernel_file_systems_below_it)

@@ -35,7 +35,7 @@ FACT(states_and_ends_are_derived)
         { "a child was out of memory",
           GROUP(.record = GROUP(.made = true, .started_wall_ns = 1), .exited = true, .oom_killed = true),
           RT_CONTAINER_EXITED, "OOMKilled", 0 },
-        { "ended unseen", GROUP(.record = { .made = true, .started_wall_ns = 1 }, .exited = true, .ended_unseen = true),
+        { "ended unseen", GROUP(.record = { .made = true, .started_wall_ns = 1 }, .exited = true, .exit_unknown = true),
           RT_CONTAINER_EXITED, "ContainerStatusUnknown", 137 },
         { "killed before the start", GROUP(.record.made = true, .exited = true, .exit_code = 137), RT_CONTAINER_EXITED,
           "Error", 137 },

@@ -333,7 +333,7 @@ FACT(a_bad_response_is_an_error)
     const char *const cases[][2] = {
         { "HTTP/1.1 404 Not Found\r\n\r\n", "the upgrade to SPDY was refused: HTTP/1.1 404 Not Found" },
         { UPGRADE("v2.channel.k8s.io"), "does not confirm the protocol v4.channel.k8s.io" },
-        { UPGRADE("v4.channel.k8s.io") "\x80\x02......", "another version" },
+        { UPGRADE("v4.channel.k8s.io") "\x80\x02......", "is not SPDY/3" },
         { endless, "the response head is longer" },
     };
 

@@ -19,13 +19,13 @@ FACT(a_layer_is_called_by_its_title_or_else_by_its_digest)
         { { NULL, "a" }, "sha256-0|a", NULL },
         { { NULL, NULL }, "sha256-0|sha256-1", NULL },
         { { "..a", ".b" }, "..a|.b", NULL },
-        { { "a", "a" }, NULL, "the title \"a\" of layers[1] is that of another layer" },
-        { { NULL, "sha256-0" }, NULL, "layers[1] is that of another layer" },
-        { { "a/b", "c" }, NULL, "the title \"a/b\" of layers[0] is no name of a file" },
-        { { "/etc", "c" }, NULL, "no name of a file" },
-        { { "..", "c" }, NULL, "no name of a file" },
-        { { "a", "." }, NULL, "no name of a file" },
-        { { LONG_NAME, "c" }, NULL, "no name of a file" },
+        { { "a", "a" }, NULL, "the title \"a\" of layers[1] is also used by another layer" },
+        { { NULL, "sha256-0" }, NULL, "layers[1] is also used by another layer" },
+        { { "a/b", "c" }, NULL, "the title \"a/b\" of layers[0] is not a valid file name" },
+        { { "/etc", "c" }, NULL, "not a valid file name" },
+        { { "..", "c" }, NULL, "not a valid file name" },
+        { { "a", "." }, NULL, "not a valid file name" },
+        { { LONG_NAME, "c" }, NULL, "not a valid file name" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         const struct rt_image_layer layers[] = {

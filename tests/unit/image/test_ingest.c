@@ -208,9 +208,12 @@ FACT(wrong_content_is_refused_and_leaves_nothing)
         uint64_t max;
         const char *why;
     } cases[] = {
-        { "abd", 3, 10, "unexpected digest sha256:" },        { "ab", 3, 10, "2 bytes came instead of 3" },
-        { "abcd", 3, 10, "more than 3 bytes came" },          { "", 3, 10, "0 bytes came instead of 3" },
-        { "abcdefghijk", -1, 10, "more than 10 bytes came" }, { "abx", -1, 10, "unexpected digest sha256:" },
+        { "abd", 3, 10, "unexpected digest sha256:" },
+        { "ab", 3, 10, "2 bytes received instead of 3" },
+        { "abcd", 3, 10, "more than 3 bytes received" },
+        { "", 3, 10, "0 bytes received instead of 3" },
+        { "abcdefghijk", -1, 10, "more than 10 bytes received" },
+        { "abx", -1, 10, "unexpected digest sha256:" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         char digest[DIGEST_TEXT_MAX];

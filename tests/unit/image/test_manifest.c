@@ -244,10 +244,10 @@ FACT(what_there_is_instead_is_said)
     struct err err = ERR_INIT;
     assert_int_equal(decode("{'manifests':[" AMD "," ARM7 "]}", arena, &d, NULL), 0);
     assert_int_equal(manifest_choose(&d, &wanted, 1, &chosen, &err), -ENOENT);
-    assert_string_equal(err.msg, "no match for platform in manifest: linux/s390x is wanted, there "
-                                 "is linux/amd64, linux/arm/v7");
+    assert_string_equal(err.msg, "no match for platform in manifest: wanted linux/s390x, "
+                                 "found linux/amd64, linux/arm/v7");
     assert_int_equal(manifest_choose(&d, rt_platforms_wasm, 3, &chosen, &err), -ENOENT);
-    assert_non_null(strstr(err.msg, ": wasi/wasm, wasi/wasm32 or wasip2/wasm is wanted, there is"));
+    assert_non_null(strstr(err.msg, ": wanted wasi/wasm, wasi/wasm32 or wasip2/wasm, found"));
 }
 
 FACT(a_configuration_is_read)

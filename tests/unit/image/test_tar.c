@@ -152,10 +152,10 @@ FACT(an_archive_may_end_as_its_writer_left_it)
         { "one", 0, 1024 + 100, 0, "f a 0:one\n" },
         { "one", 510, 0, 0, "f a 0:on\nerror: 'a': the archive ends in the middle of it" },
         { "one", 0, 100, 0, "f a 0:one\n" },
-        { "one", 0, 100, 'x', "f a 0:one\nerror: after 'a' comes no valid entry of a tar archive" },
-        { "one", 0, 512, 'x', "f a 0:one\nerror: after 'a' comes no valid entry of a tar archive" },
-        { "", 512, 300, 'x', "error: it is no tar archive" },
-        { "", 512, 3000, 'x', "error: it is no tar archive" },
+        { "one", 0, 100, 'x', "f a 0:one\nerror: invalid tar entry after 'a'" },
+        { "one", 0, 512, 'x', "f a 0:one\nerror: invalid tar entry after 'a'" },
+        { "", 512, 300, 'x', "error: it is not a tar archive" },
+        { "", 512, 3000, 'x', "error: it is not a tar archive" },
         { "", 512, 0, 0, "" }, /* nothing at all */
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -177,7 +177,7 @@ FACT(what_follows_one_empty_block_is_not_left_out)
     put_padded(&w, "", 0);
     buf_add(&w.out, (char[TAR_BLOCK_BYTES]){ 0 }, TAR_BLOCK_BYTES);
     put(&w, '0', "b", "", "");
-    assert_string_equal(read_all(&w), "f a\nerror: the archive goes on after an empty block");
+    assert_string_equal(read_all(&w), "f a\nerror: the archive continues after an empty block");
 }
 
 FACT(old_and_odd_headers_are_read)
@@ -265,7 +265,7 @@ FACT(lists_of_holes_that_lie_are_refused)
         RECORDS(&w, "GNU.sparse.size=2000", maps[i]);
         put(&w, '0', "s", "", "onetwo");
         const char *read = read_all(&w);
-        if (!str_has_prefix(read, "error: 's': its list of holes"))
+        if (!str_has_prefix(read, "error: 's': the sparse map"))
             fail_msg("%s: %s", maps[i], read);
     }
 }

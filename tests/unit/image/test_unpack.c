@@ -163,8 +163,8 @@ FACT(nothing_escapes)
     static const struct {
         const char *entries, *why; /* why NULL: it is unpacked, but inside */
     } cases[] = {
-        { "f ../escaped x", "it leaves the layer" },
-        { "f a/../../escaped x", "it leaves the layer" },
+        { "f ../escaped x", "the path escapes the layer" },
+        { "f a/../../escaped x", "the path escapes the layer" },
         { "f /escaped x", NULL },
         { "l out /tmp\nf out/escaped x", NULL },
         { "l out ../../..\nf out/escaped x", NULL },
@@ -172,12 +172,12 @@ FACT(nothing_escapes)
         { "l a b\nl b a\nf a/escaped x", "too many symbolic links" },
         { "l out /etc\nh passwd out/passwd", "is not in this layer" },
         { "h passwd /etc/passwd", "not in this layer" },
-        { "h passwd ../../etc/passwd", "it leaves the layer" },
-        { "h self .", "is no file of this layer" },
+        { "h passwd ../../etc/passwd", "the path escapes the layer" },
+        { "h self .", "no file of this layer" },
         { "l out /tmp\nf out/.wh.escaped x", NULL },
-        { "f .wh... x", "a whiteout of nothing" },
-        { "f .wh.. x", "a whiteout of nothing" },
-        { "f .wh. x", "a whiteout of nothing" },
+        { "f .wh... x", "the whiteout has no valid target name" },
+        { "f .wh.. x", "the whiteout has no valid target name" },
+        { "f .wh. x", "the whiteout has no valid target name" },
         { "l out /tmp\nf out/.wh..wh..opq", NULL },
         { "l out /tmp\nd out\nf out/escaped x", NULL },
         { "f file x\nf file/escaped x", "is not a directory" },

@@ -55,7 +55,7 @@ FACT(errors_name_file_field_and_reason)
         { CONFIG(SERVER, "{auth-provider: {name: gcp}}"), NULL,
           "kubeconfig f: users[0].user.auth-provider: not supported; use a client certificate or a token" },
         { CONFIG(SERVER, "{username: a, password: b}"), NULL,
-          "kubeconfig f: users[0].user.username: API servers no longer take passwords; use a certificate or a token" },
+          "kubeconfig f: users[0].user.username: API servers no longer accept passwords; use a certificate or a token" },
         { CONFIG(SERVER, "{username: '', as-groups: [a]}"), NULL,
           "kubeconfig f: users[0].user.as-groups: impersonation is not supported" },
         { CONFIG(SERVER, "{as: admin}"), NULL, "kubeconfig f: users[0].user.as: impersonation is not supported" },
@@ -67,8 +67,8 @@ FACT(errors_name_file_field_and_reason)
           "kubeconfig f: clusters[0].cluster: certificate authority: no PEM certificate found" },
         { CONFIG("{server: 'https://h', certificate-authority-data: aGVsbG8=, insecure-skip-tls-verify: true}", "{}"),
           NULL,
-          "kubeconfig f: clusters[0].cluster: insecure-skip-tls-verify: must not be true beside a "
-          "certificate-authority" },
+          "kubeconfig f: clusters[0].cluster: insecure-skip-tls-verify: must not be true if "
+          "certificate-authority is set" },
         { CONFIG(SERVER, "{client-certificate-data: aGVsbG8=}"), NULL,
           "kubeconfig f: users[0].user: client-key: not set, but client-certificate is" },
         { CONFIG(SERVER, "{client-key-data: aGVsbG8=}"), NULL,

@@ -80,7 +80,7 @@ static const struct one artifacts[] = {
     { "its entry point names a function", CNCF, GROUP(WASM), "component", "#f", .wasm = "/component", .function = "f" },
     { "or names a module, too", CNCF, GROUP(WASM), "component", "x.wasm#f", .wasm = "/component", .function = "f" },
     { "any other '#' is its own", CNCF, GROUP(WASM), "component", "http://a/#f", .wasm = "/component" },
-    { "two layers in a CNCF artifact", CNCF, GROUP(WASM, WASM), "component", .why = "has one layer, this one has 2" },
+    { "two layers in a CNCF artifact", CNCF, GROUP(WASM, WASM), "component", .why = "one layer, but this one has 2" },
     { "a second layer of another type", CNCF, GROUP(WASM, "text/plain"), "component", .why = "this one has 2" },
     { "no layer", CNCF, GROUP(NULL), NULL, .why = "this one has 0" },
     { "a layer of another type", CNCF, GROUP("text/plain"), "component",
@@ -88,7 +88,7 @@ static const struct one artifacts[] = {
              "of type text/plain" },
     { "code that was compiled elsewhere", CNCF, GROUP(WASM), "elf", .why = "the image's layer is native code (ELF)" },
     { "text that is not allowed", CNCF, GROUP(WASM), "text",
-      .why = "in its text format, which this node does not take" },
+      .why = "in its text format, which this node does not accept" },
     { "text that is allowed", CNCF, GROUP(WASM), "text", .text = true, .wasm = "/text" },
     { "rubbish is the compiler's to refuse", CNCF, GROUP(WASM), "junk", .wasm = "/junk" },
     { "a type of configuration with an artifactType", EMPTY, GROUP(WASM), "module", .artifact_type = CNCF,
@@ -100,7 +100,7 @@ static const struct one artifacts[] = {
     { "with a layer of the newer type", OLD, GROUP(WASM), "module", .wasm = "/module" },
     { "with something beside it", OLD, GROUP(CONTENT, "text/plain"), "module", .wasm = "/module" },
     { "with several modules", OLD, GROUP(CONTENT, CONTENT), "module", .why = "has 2 WebAssembly modules as layers" },
-    { "without a layer", OLD, GROUP(NULL), NULL, .why = "the first one is of type (there is none)" },
+    { "without a layer", OLD, GROUP(NULL), NULL, .why = "the first one is of type (no layers)" },
     /* row 3 */
     { "runwasi's image", IMAGE, GROUP(RUNWASI), "module", "#f", .platform = "wasi/wasm", .wasm = "/module",
       .function = "f" },
@@ -119,7 +119,7 @@ static const struct one artifacts[] = {
     { "another artifact is not ours", "application/vnd.cncf.helm.config.v1+json", GROUP("text/plain"), "junk",
       .wasm = NULL },
     { "unless the pod says so", EMPTY, GROUP("text/plain"), "module", .wanted = true,
-      .why = "type text/plain is not known" },
+      .why = "type text/plain is not a known" },
 };
 
 static const struct one images[] = {
@@ -161,9 +161,9 @@ static const struct one images[] = {
     { "a Wasm platform with a native program", IMAGE, GROUP(TAR), NULL, "/bin/sh", .platform = "wasi/wasm",
       .why = "its entry point /bin/sh is a native program" },
     { "a Wasm platform without a program", IMAGE, GROUP(TAR), NULL, "/nope", .platform = "wasip2/wasm",
-      .why = "its entry point /nope is not in it" },
+      .why = "its entry point /nope does not exist" },
     { "a Wasm platform with nothing to run", IMAGE, GROUP(TAR), NULL, NULL, .platform = "wasi/wasm32",
-      .why = "its entry point is not in it" },
+      .why = "its entry point does not exist" },
     { "a Wasm platform with another file", IMAGE, GROUP(TAR), NULL, "/junk", .platform = "wasi/wasm",
       .why = "its entry point /junk is not" },
     { "a Wasm platform and a bare name", IMAGE, GROUP(TAR), NULL, "current", .platform = "wasi/wasm",
@@ -198,7 +198,7 @@ static const struct one images[] = {
     { "a plugin that is native", IMAGE, GROUP(TAR), NULL, NULL, .annotation = VARIANT, .of_image = "compat", .dirs = 1,
       .first = 3, .why = "/plugin.wasm is native code" },
     { "no plugin in the last layer", IMAGE, GROUP(TAR), NULL, NULL, .annotation = VARIANT, .of_image = "compat",
-      .why = "its entry point is not in it" },
+      .why = "its entry point does not exist" },
     /* in a volume, if the pod asks for WebAssembly */
     { "a module in a volume", IMAGE, GROUP(TAR), NULL, "/v/app.wasm", .wanted = true, .volume = "/v",
       .wasm = "/app.wasm" },

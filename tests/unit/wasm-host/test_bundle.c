@@ -156,7 +156,7 @@ static const struct {
     { WITH("'hooks':{'poststop':[{'path':'/x'}]}"), -EOPNOTSUPP, "hooks" },
     { WITH("'linux':{'namespaces':[{'type':'user'}]}"), -EOPNOTSUPP, "linux.namespaces[0]: user" },
     { WITH("'linux':{'namespaces':[{'type':'time'}]}"), -EOPNOTSUPP, "linux.namespaces[0]: time" },
-    { WITH("'linux':{'namespaces':[{'type':'mount','path':'/m'}]}"), -EOPNOTSUPP, "mounts are its own" },
+    { WITH("'linux':{'namespaces':[{'type':'mount','path':'/m'}]}"), -EOPNOTSUPP, "existing mount namespace" },
     { WITH("'linux':{'resources':{'cpu':{'cpus':'0-1'}}}"), -EOPNOTSUPP, "linux.resources.cpu" },
     { WITH("'linux':{'resources':{'cpu':{'mems':'0'}}}"), -EOPNOTSUPP, "linux.resources.cpu" },
     { WITH("'linux':{'resources':{'unified':{'memory.high':'1'}}}"), -EOPNOTSUPP, "memory.high" },
@@ -165,14 +165,15 @@ static const struct {
       "kernel.core_pattern" },
     { WITH("'linux':{'namespaces':[{'type':'network'}],'sysctl':{'net./../../core_pattern':'x'}}"), -EOPNOTSUPP,
       "linux.sysctl" },
-    { NOTES("\"" WASM_BUNDLE_ARTIFACT "':'/x'"), -EINVAL, WASM_BUNDLE_KIND ": \"\" is no kind" },
-    { NOTES("\"" WASM_BUNDLE_ARTIFACT "':'/x','" WASM_BUNDLE_KIND "':'native'"), -EINVAL, "\"native\" is no kind" },
+    { NOTES("\"" WASM_BUNDLE_ARTIFACT "':'/x'"), -EINVAL, WASM_BUNDLE_KIND ": unknown module kind \"\"" },
+    { NOTES("\"" WASM_BUNDLE_ARTIFACT "':'/x','" WASM_BUNDLE_KIND "':'native'"), -EINVAL, "kind \"native\"" },
     { NOTES("\"" WASM_BUNDLE_APPLICATION "':'{'"), -EINVAL, WASM_BUNDLE_APPLICATION ": " },
     { NOTES("\"" WASM_BUNDLE_SLEEP_AFTER "':'1s'"), -EINVAL, WASM_BUNDLE_SLEEP_AFTER ": \"1s\"" },
     { NOTES("\"" WASM_BUNDLE_PORT "':'65536'"), -EINVAL, WASM_BUNDLE_PORT ": \"65536\"" },
     { NOTES("\"" WASM_BUNDLE_PORT "':'http'"), -EINVAL, WASM_BUNDLE_PORT ": \"http\"" },
     { NOTES("\"" WASM_BUNDLE_MAX_OUTBOUND "':'-1'"), -EINVAL, WASM_BUNDLE_MAX_OUTBOUND ": \"-1\"" },
-    { NOTES("\"" WASM_BUNDLE_ALLOWED_HOSTS "':'a/b'"), -EINVAL, WASM_BUNDLE_ALLOWED_HOSTS ": \"a/b\" is no host" },
+    { NOTES("\"" WASM_BUNDLE_ALLOWED_HOSTS "':'a/b'"), -EINVAL,
+      WASM_BUNDLE_ALLOWED_HOSTS ": \"a/b\" is not a valid host" },
 };
 
 FACT(every_refusal_names_the_field)

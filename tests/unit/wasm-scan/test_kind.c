@@ -106,14 +106,14 @@ FACT(missing_imports_are_named)
         { false, GROUP({ "wasi_snapshot_preview1.fd_fly", 0 }), "wasi_snapshot_preview1.fd_fly" },
         { false, GROUP({ "wasi_snapshot_preview1.fd_writ", 0 }), "wasi_snapshot_preview1.fd_writ" },
         { false, GROUP({ "env.a", 0 }, GROUP("env.a", 0), GROUP("wasi_unstable.fd_write", 0)),
-          "env.a, wasi_unstable.fd_write (wasi_unstable came before WASI 0.1: build the module for "
+          "env.a, wasi_unstable.fd_write (wasi_unstable predates WASI 0.1: build the module for "
           "wasi_snapshot_preview1)" },
         { true, GROUP({ "wasi:cli/environment@0.2.0", 5 }, { "wasi:http/types@0.2.12", 5 }), NULL },
         { true, GROUP({ "wasi:nn/graph@0.2.0", 5 }), "wasi:nn/graph@0.2.0" },
         { true, GROUP({ "wasi:io/poll@0.2.13", 5 }, GROUP("wasi:io/poll@0.3.0", 5), GROUP("wasi:io/poll", 5)),
-          "wasi:io/poll@0.2.13, wasi:io/poll@0.3.0, wasi:io/poll (of WASI it offers 0.2.0 to 0.2.12 or 0.3)" },
+          "wasi:io/poll@0.2.13, wasi:io/poll@0.3.0, wasi:io/poll (it supports WASI 0.2.0 to 0.2.12 or 0.3)" },
         { true, GROUP({ "wasi:http/client@0.3.1", 5 }, GROUP("wasi:http/client@0.2.0", 5)),
-          "wasi:http/client@0.2.0 (of WASI it offers 0.2.0 to 0.2.12 or 0.3)" },
+          "wasi:http/client@0.2.0 (it supports WASI 0.2.0 to 0.2.12 or 0.3)" },
         /* What a toolkit imports, called or not; the call fails. */
         { true,
           GROUP({ "fermyon:spin/llm@2.0.0", 5 }, { "spin:redis/redis@3.0.0", 5 },
@@ -121,7 +121,7 @@ FACT(missing_imports_are_named)
           NULL },
         { true, GROUP({ "wasi:io/pollution@0.2.0", 5 }), "wasi:io/pollution@0.2.0" },
         { true, GROUP({ "wasi:io/poll@0.2.0", 1 }, { "log", 1 }, { "thing", 3 }, { "m", 0 }, { "v", 2 }, { "c", 4 }),
-          "wasi:io/poll@0.2.0, log, thing (a type), m (a module), v (a value) and 1 more (of WASI it offers 0.2.0 to "
+          "wasi:io/poll@0.2.0, log, thing (a type), m (a module), v (a value) and 1 more (it supports WASI 0.2.0 to "
           "0.2.12 or 0.3)" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

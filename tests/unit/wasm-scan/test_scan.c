@@ -61,9 +61,9 @@ FACT(other_formats_are_refused_with_their_first_bytes)
         { "\x7f"
           "ELF\2\1\1\0",
           8, -EOPNOTSUPP,
-          "compiled code (an ELF file) instead of a WebAssembly module: only what this node has compiled itself is run" },
+          "compiled code (an ELF file) instead of a WebAssembly module: this node runs only code that it has compiled" },
         { "\0asm\2\0\0\0", 8, -EOPNOTSUPP,
-          "a WebAssembly module of a version that is not known: it starts with 00 61 73 6d 02 00 00 00" },
+          "unknown WebAssembly binary version: the module starts with 00 61 73 6d 02 00 00 00" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct scanned s = scan_bytes(cases[i].bytes, cases[i].len);
@@ -299,7 +299,7 @@ FACT(imports_exports_and_names_are_limited)
         { 1, LIMIT_WASM_NAME_BYTES, NULL },
         { 1, LIMIT_WASM_NAME_BYTES + 1, "module has a name of more than 4096 bytes among its imports" },
         { 64, 4096, NULL },
-        { 65, 4096, "module has imports and exports whose names are more than 262144 bytes" },
+        { 65, 4096, "module has import and export names that total more than 262144 bytes" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct scanned s = scan_many(cases[i].count, cases[i].bytes);

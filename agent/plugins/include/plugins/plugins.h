@@ -40,4 +40,4 @@ struct plugins *plugins_free(struct plugins *p); /* Returns NULL. No handler is 
 DEFINE_CLEANUP(struct plugins *, plugins_free)
 
 /* Accepts the plugin if err is NULL, and otherwise rejects it. */
-void plugins_answer(const struct plugin *p, const struct err *err);
+void plugins_finish_registration(const struct plugin *p, const struct err *err);

@@ -115,7 +115,7 @@ struct rt_supervisor; /* owns a struct rt_containers */
 int rt_supervisor_new(struct loop *loop, const struct rt_supervise_config *config, struct rt_supervisor **ret,
                       struct err *err);
 /* Rereads the containers of an observing supervisor. It blocks like rt_supervisor_new(). */
-int rt_supervisor_look(struct rt_supervisor *s, struct err *err);
+int rt_supervisor_reload(struct rt_supervisor *s, struct err *err);
 /* The containers keep running. No operation may be in progress. Returns NULL. */
 struct rt_supervisor *rt_supervisor_free(struct rt_supervisor *s);
 struct rt_containers *rt_supervisor_containers(struct rt_supervisor *s); /* borrowed */
