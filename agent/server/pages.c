@@ -7,8 +7,8 @@
 #include "server_private.h"
 
 #include <errno.h>
+#include <isa-l/igzip_lib.h>
 #include <string.h>
-#include <zlib.h>
 
 #include "base/mem.h"
 #include "base/metric_labels.h"
@@ -20,24 +20,28 @@
 /* A page for a hundred pods is about a megabyte, and gzip reduces it to a twentieth. */
 static void page_zip(struct page *p)
 {
-    struct buf zipped = BUF_TEXT;
-    z_stream z = { .next_in = (unsigned char *)p->out.data, .avail_in = (unsigned)p->out.len };
+    enum { GZIP_OVERHEAD_BYTES = 1024 };
 
-    p->zip = p->zip && deflateInit2(&z, Z_BEST_SPEED, Z_DEFLATED, 15 + 16, 8, Z_DEFAULT_STRATEGY) == Z_OK;
     if (!p->zip)
         return;
-    const size_t max_bytes = deflateBound(&z, p->out.len);
-    z.next_out = (unsigned char *)buf_reserve(&zipped, max_bytes);
-    z.avail_out = (unsigned)max_bytes;
-    p->zip = z.next_out && deflate(&z, Z_FINISH) == Z_STREAM_END;
-    if (p->zip) {
-        buf_commit(&zipped, z.total_out);
-        buf_done(&p->out);
-        p->out = zipped;
-    } else {
-        buf_done(&zipped);
-    }
-    (void)deflateEnd(&z);
+    AUTO(buf_done) struct buf zipped = BUF_TEXT;
+    AUTO(free) struct isal_zstream *z = NEW(struct isal_zstream);
+
+    isal_deflate_stateless_init(z);
+    z->level = 1; /* This level can work without a level_buf. */
+    z->gzip_flag = IGZIP_GZIP;
+    z->end_of_stream = 1;
+    z->next_in = (uint8_t *)p->out.data;
+    z->avail_in = (uint32_t)p->out.len;
+    z->avail_out = z->avail_in + GZIP_OVERHEAD_BYTES;
+    z->next_out = (uint8_t *)buf_reserve(&zipped, z->avail_out);
+    p->zip = z->next_out && isal_deflate_stateless(z) == COMP_OK;
+    if (!p->zip)
+        return;
+    buf_commit(&zipped, z->total_out);
+    buf_done(&p->out);
+    p->out = zipped;
+    zipped = (struct buf)BUF_TEXT;
 }
 
 static int page_render(void *request, struct err *err)
