@@ -174,6 +174,8 @@ static size_t http_call_on_body(char *data, size_t size, size_t n, void *user)
     return t->call ? len : len + 1;
 }
 
+enum { KEEPALIVE_PROBES = 4 }; /* One probe is sent in each of the last seconds of HTTP_SILENCE_MS. */
+
 /* A silent peer: keep-alive probes start early, and unanswered data or probes end the connection (tcp(7)). */
 static int on_socket_made(void *user, curl_socket_t fd, curlsocktype purpose)
 {
@@ -363,8 +365,8 @@ static void set_transport(struct transfer *t, const struct http_request *r)
     (void)curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
     if (!pool->single_use) { /* a connection that lives on may fall silent */
         (void)curl_easy_setopt(e, CURLOPT_TCP_KEEPALIVE, 1L);
-        (void)curl_easy_setopt(e, CURLOPT_TCP_KEEPIDLE, HTTP_SILENCE_MS / 2000L);
-        (void)curl_easy_setopt(e, CURLOPT_TCP_KEEPINTVL, 2L);
+        (void)curl_easy_setopt(e, CURLOPT_TCP_KEEPIDLE, HTTP_SILENCE_MS / 1000L - KEEPALIVE_PROBES);
+        (void)curl_easy_setopt(e, CURLOPT_TCP_KEEPINTVL, 1L);
         (void)curl_easy_setopt(e, CURLOPT_SOCKOPTFUNCTION, on_socket_made);
         (void)curl_easy_setopt(e, CURLOPT_SOCKOPTDATA, t);
     }
