@@ -150,6 +150,13 @@ static void cpuset_update_send(struct cpuset_update *u, const struct rt_resource
 
 /* ---- the pass ---- */
 
+static void pinned_pod_set_intruder(struct pinned_pod *pod, const struct cpuset_update *u)
+{
+    pod->intruder = xstrdup(u->id);
+    free(pod->warning);
+    pod->warning = xasprintf("container %s cannot be moved off the exclusive CPUs: %s", u->id, u->failure.message);
+}
+
 /* The container may run on its listed CPUs, and on those of an update that is in flight or has failed. */
 static void block_pods_behind(struct pinning *p, const struct rt_container *c, const struct cpuset_update *u,
                               struct map *blocked)
@@ -169,8 +176,7 @@ static void block_pods_behind(struct pinning *p, const struct rt_container *c, c
         if (!cpuset_update_is_stuck(u))
             (void)map_put(blocked, uid, pod);
         else if (!pod->intruder)
-            pod->intruder =
-                xasprintf("container %s cannot be moved off the exclusive CPUs: %s", u->id, u->failure.message);
+            pinned_pod_set_intruder(pod, u);
     }
 }
 
@@ -224,6 +230,9 @@ void pinning_enforce(struct pinning *p)
         if (is_over)
             cpuset_update_free(map_remove(&p->updates, key));
     }
+    map_each_entry(key, pod, &p->pods)
+        if (pod->intruder && !map_get(&p->updates, pod->intruder))
+            free(TAKE_PTR(pod->intruder));
     /* A full disk stops no pod: without the checkpoint, the next agent assigns the pod's resources anew. */
     map_each_entry(key, pod, &p->pods)
         if (pod->assignment && !pod->is_ready && !map_get(&blocked, key) &&
@@ -242,7 +251,7 @@ bool pinning_may_start(struct pod_pinning *port, const char *uid, const struct r
     struct rt_resources changes = { .cpuset_cpus = NULL };
 
     if (pod && pod->intruder)
-        *ret_warning = pod->intruder;
+        *ret_warning = pod->warning;
     if (cpuset_changes(p, uid, c, arena, &changes) || map_get(&p->updates, c->id)) {
         struct cpuset_update *u = cpuset_update_add(p, uid, c->id);
 

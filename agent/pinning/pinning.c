@@ -24,6 +24,7 @@ static void pinned_pod_free(struct pinned_pod *pod)
 {
     arena_unref(pod->arena);
     free(pod->intruder);
+    free(pod->warning);
     free(pod);
 }
 

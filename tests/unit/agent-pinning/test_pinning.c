@@ -194,6 +194,7 @@ static void bed_pin(size_t pod, const char *containers, enum rt_container_state 
 
 static bool bed_may_start(size_t pod)
 {
+    bed.warning = NULL;
     return pinning_may_start(&bed.pinning->port, uids[pod], bed.containers[pod], &bed.warning);
 }
 
@@ -265,6 +266,7 @@ FACT(a_container_that_cannot_be_moved_is_reported_and_retried)
     assert_string_equal(bed.warning, "container a cannot be moved off the exclusive CPUs: busy");
     bed.fails_updates = false;
     UNTIL(bed_runs_on(POD_A, "0-1"));
+    UNTIL(bed_may_start(POD_B) && !bed.warning);
 }
 
 FACT(a_new_pod_waits_only_for_pods_that_are_being_stopped)
