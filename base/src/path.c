@@ -349,7 +349,7 @@ static int empty_and_remove(struct removal *rm, int parent_fd, const char *name,
 {
     AUTO(closedir) DIR *dir = fdopendir(fd);
     unsigned moved;
-    int r;
+    int r, errnum = ENOTEMPTY;
 
     if (!dir) {
         r = -errno;
@@ -363,13 +363,14 @@ static int empty_and_remove(struct removal *rm, int parent_fd, const char *name,
             return r;
         if (unlinkat(parent_fd, name, AT_REMOVEDIR) == 0 || errno == ENOENT)
             return 0;
+        errnum = errno;
         if (r == 0)
-            return -errno;
+            break;
         if (depth == 0 && rm->moved != moved)
             scans = -1; /* there is new work, and each move has made the tree less deep */
         rewinddir(dir);
     }
-    return -ENOTEMPTY;
+    return -errnum;
 }
 
 static int remove_below(struct removal *rm, int parent_fd, const char *name)
