@@ -388,10 +388,14 @@ void cgroup_note(const char *operation, int64_t began_ns)
     metric_observe(&rt_cgroup_seconds, (double)(clock_boot_ns() - began_ns) / 1e9, operation);
 }
 
-/* is_recorded: the last level, by the caller. container_weights is NULL unless the cgroup is a container's. */
-static int make_levels(const struct rt_cgroups *c, const char *path, bool is_leaf, bool is_recorded,
-                       const struct rt_resources *limits, const enum rt_cgroup_weights *container_weights,
-                       struct err *err)
+struct cgroup_creation {
+    bool is_parent;   /* The agent will create cgroups below this one. */
+    bool is_recorded; /* The caller has recorded the last level. */
+    const struct rt_resources *limits;
+    const enum rt_cgroup_weights *container_weights; /* This is NULL unless the cgroup is a container's. */
+};
+
+static int make_levels(const struct rt_cgroups *c, const char *path, struct cgroup_creation how, struct err *err)
 {
     const int64_t began_ns = clock_boot_ns();
     const bool by_levels = c->version->number == 2;
@@ -406,15 +410,15 @@ static int make_levels(const struct rt_cgroups *c, const char *path, bool is_lea
             r = make_everywhere(c, level, false, NULL, err);
         *slash = '/';
     }
-    if (r == 0 && !is_recorded)
-        r = is_leaf ? cgroup_record_add(c, path, err) : cgroup_record_add_if_new(c, path, err);
+    if (r == 0 && !how.is_recorded)
+        r = how.is_parent ? cgroup_record_add_if_new(c, path, err) : cgroup_record_add(c, path, err);
     bool existed = false;
     if (r == 0)
-        r = make_everywhere(c, path, is_leaf, &existed, err);
-    if (r == 0 && limits) {
-        const struct rt_resources changes = existed ? *limits : cgroup_limits_without_defaults(limits);
-        r = container_weights ? cgroup_limits_write_container(c, path, &changes, *container_weights, err)
-                              : cgroup_limits_write(c, path, &changes, RT_CGROUP_WEIGHTS_LINEAR, err);
+        r = make_everywhere(c, path, !how.is_parent, &existed, err);
+    if (r == 0 && how.limits) {
+        const struct rt_resources changes = existed ? *how.limits : cgroup_limits_without_defaults(how.limits);
+        r = how.container_weights ? cgroup_limits_write_container(c, path, &changes, *how.container_weights, err)
+                                  : cgroup_limits_write(c, path, &changes, RT_CGROUP_WEIGHTS_LINEAR, err);
     }
     cgroup_note("create", began_ns);
     return r;
@@ -422,19 +426,19 @@ static int make_levels(const struct rt_cgroups *c, const char *path, bool is_lea
 
 int rt_cgroup_make(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits, struct err *err)
 {
-    return make_levels(c, path, true, false, limits, NULL, err);
+    return make_levels(c, path, (struct cgroup_creation){ .limits = limits }, err);
 }
 
 int rt_cgroup_make_container(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
                              enum rt_cgroup_weights weights, struct err *err)
 {
-    return make_levels(c, path, true, false, limits, &weights, err);
+    return make_levels(c, path, (struct cgroup_creation){ .limits = limits, .container_weights = &weights }, err);
 }
 
 int rt_cgroup_make_recorded(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
                             struct err *err)
 {
-    return make_levels(c, path, true, true, limits, NULL, err);
+    return make_levels(c, path, (struct cgroup_creation){ .is_recorded = true, .limits = limits }, err);
 }
 
 /* Version 2 kills until a new limit holds, version 1 refuses one below what is in use. The members of these groups are
@@ -455,7 +459,7 @@ int rt_cgroup_make_parent(const struct rt_cgroups *c, const char *path, const st
                           struct err *err)
 {
     int r = limits ? check_room(c, path, limits->memory_bytes, err) : 0;
-    return r < 0 ? r : make_levels(c, path, false, false, limits, NULL, err);
+    return r < 0 ? r : make_levels(c, path, (struct cgroup_creation){ .is_parent = true, .limits = limits }, err);
 }
 
 int rt_cgroup_update(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits, struct err *err)
