@@ -230,7 +230,7 @@ static void node_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const
     n->version.stale = true; /* An upgrade of the API server interrupts the watch. */
     if (!log_is_news(clock_boot_ms(), "watch node %s %d %d", n->facts->name, outcome, err->code))
         return;
-    log_warn("node", "the Node object cannot be watched, retrying", "node=%s outcome=%s retry_ms=%lld error=" LOG_Q,
+    log_warn("node", "cannot watch the Node object, retrying", "node=%s outcome=%s retry_ms=%lld error=" LOG_Q,
              n->facts->name, k8s_outcome_str(outcome), (long long)retry_ms, LOG_QUOTE(err->msg));
 }
 
