@@ -3,7 +3,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"sync"
 	"time"
@@ -25,7 +24,7 @@ func (m moment) String() string { return [...]string{"bound", "Running", "ended"
 type life struct {
 	at    [moments]time.Time
 	phase string
-	last  string // of its status, for those who wonder
+	last  object // of its status, for those who wonder
 }
 
 // lives are all pods, by name.
@@ -41,7 +40,7 @@ func newLives() *lives {
 	return l
 }
 
-func (l *lives) mark(name string, m moment, when time.Time, phase, text string) {
+func (l *lives) mark(name string, m moment, when time.Time, phase string, status object) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	one := l.byName[name]
@@ -55,27 +54,26 @@ func (l *lives) mark(name string, m moment, when time.Time, phase, text string) 
 	if phase != "" {
 		one.phase = phase
 	}
-	if text != "" {
-		one.last = text
+	if status != nil {
+		one.last = status
 	}
 	l.changed.Broadcast()
 }
 
 // onStatus is the server's.
 func (l *lives) onStatus(name string, status object, when time.Time) {
-	text, _ := json.Marshal(status)
 	phase, _ := status["phase"].(string)
 	switch phase {
 	case "Running":
-		l.mark(name, running, when, phase, string(text))
+		l.mark(name, running, when, phase, status)
 	case "Succeeded", "Failed":
-		l.mark(name, ended, when, phase, string(text))
+		l.mark(name, ended, when, phase, status)
 	default:
-		l.mark(name, bound, when, phase, string(text)) // known already
+		l.mark(name, bound, when, phase, status) // known already
 	}
 }
 
-func (l *lives) onGone(name string, when time.Time) { l.mark(name, gone, when, "", "") }
+func (l *lives) onGone(name string, when time.Time) { l.mark(name, gone, when, "", nil) }
 
 // wait returns when the pod came there.
 func (l *lives) wait(name string, m moment, patience time.Duration) (time.Time, error) {
@@ -90,7 +88,7 @@ func (l *lives) wait(name string, m moment, patience time.Duration) (time.Time, 
 		case one != nil && !one.at[m].IsZero():
 			return one.at[m], nil
 		case one != nil && one.phase == "Failed" && m != gone: // a guest that is ended by SIGTERM has failed, too
-			return time.Time{}, fmt.Errorf("pod %s has failed: %s", name, one.last)
+			return time.Time{}, fmt.Errorf("pod %s has failed: %v", name, one.last)
 		case time.Now().After(deadline):
 			return time.Time{}, fmt.Errorf("pod %s is not %s after %v: %+v", name, m, patience, one)
 		}

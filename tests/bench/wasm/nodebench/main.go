@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"time"
@@ -73,6 +74,7 @@ func main() {
 		fmt.Fprint(os.Stderr, help)
 		os.Exit(2)
 	}
+	debug.SetGCPercent(1000) // The heap is small, and the collector would take CPU time from the node.
 	o := &options{}
 	o.parse(os.Args[2:])
 	if err := run(os.Args[1], o); err != nil {

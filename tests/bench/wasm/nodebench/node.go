@@ -71,7 +71,7 @@ func (n *node) bind(s spec) string {
 	n.count++
 	name := fmt.Sprintf("pod-%d", n.count)
 	manifest := s.manifest(n.node, name)
-	n.lives.mark(name, bound, time.Now(), "Pending", "")
+	n.lives.mark(name, bound, time.Now(), "Pending", nil)
 	n.server.put(podsPath+name, manifest)
 	return name
 }

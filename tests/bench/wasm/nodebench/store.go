@@ -51,8 +51,8 @@ func metadata(o object) object {
 	return m
 }
 
-// tell is called with the mutex held.
-func (s *store) tell(kind, path string, o object) {
+// tell is called with the mutex held. It returns the encoded object.
+func (s *store) tell(kind, path string, o object) []byte {
 	inner, err := json.Marshal(o)
 	if err != nil {
 		panic(err) // it came from JSON
@@ -69,6 +69,7 @@ func (s *store) tell(kind, path string, o object) {
 			close(w.pending)
 		}
 	}
+	return inner
 }
 
 // put creates or replaces an object; the answer is a copy of its text.
@@ -91,12 +92,9 @@ func (s *store) putLocked(path string, o object) []byte {
 	}
 	s.objects[path] = o
 	if there {
-		s.tell("MODIFIED", path, o)
-	} else {
-		s.tell("ADDED", path, o)
+		return s.tell("MODIFIED", path, o)
 	}
-	text, _ := json.Marshal(o)
-	return text
+	return s.tell("ADDED", path, o)
 }
 
 // change lets f work on a copy of an object. Nil: there is none.
