@@ -143,7 +143,7 @@ int node_file_keyring(struct node_file *f, struct rt_keyring **ret, struct err *
     return 0;
 }
 
-/* ---- a search ---- */
+/* ---- searching for credentials ---- */
 
 struct credentials {
     struct loop *loop;

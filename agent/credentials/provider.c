@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* provider.c - runs a credential provider plugin. A request first fetches a service account token, if the plugin
- * needs one. It then uses a cached response, or shares a run of the plugin with equal requests. */
+ * needs one. It then uses a cached response, or shares a run of the plugin with identical requests. */
 #include "credentials_private.h"
 
 #include <errno.h>

@@ -40,7 +40,8 @@ struct csi_driver {
     bool is_in_run;            /* The current run of node_info.c includes it. */
 };
 struct csi_driver *csi_driver_find(const struct csi *c, const char *name); /* NULL: no such driver is registered. */
-const struct k8s_csi_driver_spec *csi_driver_spec(const struct csi *c, const char *name); /* or else the defaults */
+/* Returns the defaults if there is no CSIDriver object. */
+const struct k8s_csi_driver_spec *csi_driver_spec(const struct csi *c, const char *name);
 void csi_driver_get_info(struct csi_driver *d);
 void csi_driver_on_reported(struct csi_driver *d, const struct err *err); /* node_info.c reports its result. */
 
@@ -48,8 +49,8 @@ void csi_driver_on_reported(struct csi_driver *d, const struct err *err); /* nod
 
 struct csi_reporter {
     struct k8s_call call;
-    enum k8s_verb verb;    /* of the call */
-    enum k8s_kind_id kind; /* of the call: the Node or the CSINode */
+    enum k8s_verb verb;    /* the verb of the current call */
+    enum k8s_kind_id kind; /* the kind of its object: Node or CSINode */
     bool known;            /* The CSINode exists. */
     bool wanted;           /* Another run is needed. */
     bool running;          /* A run is in progress. */
@@ -81,7 +82,7 @@ struct csi {
     struct list mounts, works;
     struct loop_timer scan_retry;
     struct err scan_err;    /* While this is set, the records are unknown and nothing is changed. */
-    struct err release_err; /* of the last failed teardown */
+    struct err release_err; /* the error of the last failed teardown */
     int64_t registration_ms;
     bool pods_known, may_identify; /* The latter is set when there is news about unidentified paths. */
 };
@@ -117,7 +118,7 @@ struct csi_mount { /* a staging path or a target path */
     /* A target has these after its pod's first set-up. */
     struct k8s_object *pod, *persistent;
     const struct k8s_persistent_volume_spec *spec;  /* It is NULL for an inline volume. */
-    struct k8s_csi_persistent_volume_source source; /* That of an inline volume is converted. */
+    struct k8s_csi_persistent_volume_source source; /* An inline volume's source is converted. */
     struct k8s_secret_reference inline_secret;
     char **names; /* A pod can have several volumes with the same claim. */
     bool is_read_only, needs_fs_group, has_stats;
@@ -133,7 +134,7 @@ struct csi_operation {
     const struct k8s_csi_driver_spec *driver; /* It is set for a target, and is valid only during a step. */
     size_t step;
     bool is_committed;   /* It may have had an effect, so it cannot be abandoned. */
-    enum grpc_code code; /* of its call */
+    enum grpc_code code; /* the status of the driver call */
     struct err err;
     struct k8s_call request;
     struct grpc_client_call call;

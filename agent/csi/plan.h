@@ -27,7 +27,7 @@ enum csi_goal { CSI_KEEP, CSI_SET_UP, CSI_TEAR_DOWN }; /* the request of a targe
 struct csi_path { /* All times are on the boot clock. */
     struct list node;
     enum csi_state state;
-    unsigned failures; /* of its teardown, which is retried at retry_ms */
+    unsigned failures; /* This counts failed teardowns. The next attempt is at retry_ms. */
     int64_t retry_ms;
     /* The other members are for targets. */
     enum csi_goal goal;

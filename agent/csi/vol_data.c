@@ -146,7 +146,7 @@ struct scan {
     struct arena *arena;
     struct err *err;
     struct csi_record *first, **end;
-    struct csi_data data; /* of the file that was parsed last */
+    struct csi_data data; /* the contents of the file that was parsed last */
     enum record_kind kind;
     const char *outer;
     bool has_missing;

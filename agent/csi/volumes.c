@@ -22,7 +22,7 @@ struct csi_pod {
     struct csi *csi;
     char *uid;
     struct list targets;
-    enum csi_goal goal; /* of the pending request; CSI_KEEP: there is none */
+    enum csi_goal goal; /* the goal of the pending request, or CSI_KEEP if there is none */
     csi_done_fn done;
     void *user;
     struct err err;
@@ -112,7 +112,7 @@ static bool is_operated_on(const struct csi_mount *m)
     return op && (op->mount == m || op->target == m);
 }
 
-static void mount_assign(struct csi_mount *m, struct csi_node_volume *v) /* v is NULL if the path has gone. */
+static void mount_assign(struct csi_mount *m, struct csi_node_volume *v) /* v is NULL if the path has been removed. */
 {
     struct csi_node_volume *old = TAKE(m->volume, v);
 
@@ -155,7 +155,7 @@ static void mount_free(struct csi_mount *m)
     free(m);
 }
 
-/* ---- a pass ---- */
+/* ---- reconciliation ---- */
 
 static void identify_paths(struct csi *c);
 static struct csi_node_volume *node_volume_get(struct csi *c, const struct csi_data *data);

@@ -76,7 +76,7 @@ static struct allocation *allocation_of_call(struct grpc_client_call *call)
     return a;
 }
 
-/* A broken connection is no response of the plugin, so it does not fail the pod. */
+/* A broken connection is not a response from the plugin, so it does not fail the pod. */
 static void allocation_on_allocated(struct grpc_client_call *call, const struct grpc_status *status,
                                     const void *message)
 {

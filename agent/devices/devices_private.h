@@ -34,7 +34,7 @@ struct devices {
     struct {
         char *path;
         uint64_t revision, writing, synced; /* Each change has a revision. writing is 0 between writes. */
-        uint32_t kubelet_checksum;          /* of the kubelet's claim checkpoint that was imported last */
+        uint32_t kubelet_checksum;          /* identifies the kubelet's claim checkpoint that was imported last */
         struct pass_retry failure;
         struct list works;
     } checkpoint;
@@ -72,7 +72,7 @@ struct endpoint { /* a registered device plugin */
     unsigned redials;
     struct grpc_client_call call;
     struct plugin_options options;
-    struct arena *arena; /* of the inventory; NULL until the first list */
+    struct arena *arena; /* holds the inventory; NULL until the first list */
     struct inventory inventory;
 };
 struct plugin_resource {
@@ -83,7 +83,7 @@ struct plugin_resource {
     uint64_t revision;
     char name[];
 };
-struct plugin_resource *plugin_resource_add(struct devices *d, const char *name); /* or the existing one */
+struct plugin_resource *plugin_resource_add(struct devices *d, const char *name); /* Finds or adds it. */
 void endpoint_register(struct devices *d, const char *dir, struct grpc_call *call, const struct register_request *q);
 void endpoints_reconcile(struct devices *d);
 void endpoints_done(struct devices *d);
@@ -100,7 +100,7 @@ struct allocation {
     bool selected, refused;
     struct grpc_client_call call;
     struct pass_retry failure;
-    enum allocation_step step; /* of the last pass */
+    enum allocation_step step; /* the step that the last pass chose */
     struct pre_start {
         const struct k8s_pod *pod; /* NULL: no PreStartContainer is in flight */
         const struct k8s_container *container;
@@ -109,7 +109,7 @@ struct allocation {
         void *user;
     } pre_start;
 };
-struct allocation *allocation_add(struct devices *d, const struct allocation_record *record); /* or the existing one */
+struct allocation *allocation_add(struct devices *d, const struct allocation_record *record); /* Finds or adds it. */
 /* Iterates over the allocations of a container, from *i = 0. */
 struct allocation *allocation_next(const struct devices *d, const struct k8s_pod *pod, const struct k8s_container *c,
                                    size_t *i);
@@ -137,7 +137,7 @@ struct dra_claim_state {
     struct devices *d;
     struct arena *arena;
     const struct claim_record *record;
-    uint64_t revision, join_revision; /* of the last change, and of the last one that added a pod */
+    uint64_t revision, join_revision; /* the revisions of the last change and of the last added pod */
     size_t responses;
     bool requested, unprepares, in_flight, ready;
     struct grpc_client_call call;
@@ -146,7 +146,7 @@ struct dra_claim_state {
 };
 struct dra_claim_state *dra_claims_find(const struct devices *d, const char *namespace_, const char *name,
                                         const char *pod_uid); /* NULL unless the pod is in its record */
-struct dra_claim_state *dra_claims_add(struct devices *d, const struct claim_record *record); /* or the existing one */
+struct dra_claim_state *dra_claims_add(struct devices *d, const struct claim_record *record); /* Finds or adds it. */
 bool dra_claims_request(struct devices *d, const struct k8s_pod *pod, const char **why);      /* true: all are ready */
 /* Wakes the pods that use the driver. With retry, failed calls to it are repeated at once. */
 void dra_claims_driver_changed(struct devices *d, const char *driver, bool retry);

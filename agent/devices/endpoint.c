@@ -11,7 +11,7 @@ enum {
     CONNECT_MS = 10 * 1000,
     EXPIRY_MS = 5 * 60 * 1000, /* A plugin that is being updated returns within this time. */
     RESOURCES_MAX = 4 * LIMIT_DEVICE_PLUGINS,
-    DEVICES_MAX = 200 * 1000, /* A longer list would hold the event loop. */
+    DEVICES_MAX = 200 * 1000, /* A longer list would block the event loop. */
 };
 
 /* A name is never forgotten, because a pod that requests it must not start without its devices. */
@@ -134,7 +134,7 @@ static void endpoint_on_end(struct grpc_client_call *call, const struct grpc_sta
 
     (void)response;
     if (e->arena) {
-        e->redials = clock_boot_ms() < e->give_up_boot_ms ? e->redials : 0; /* A stream may break again and again. */
+        e->redials = clock_boot_ms() < e->give_up_boot_ms ? e->redials : 0; /* A stream may break repeatedly. */
         e->give_up_boot_ms = clock_boot_ms() + CONNECT_MS;
         e->arena = arena_unref(e->arena);
     }
@@ -193,9 +193,9 @@ static int endpoint_check(const struct devices *d, const char *name, struct err 
         name[strspn(name, ALPHANUMERIC "-_./")])
         return err_set(err, -EINVAL, "the ResourceName \"%s\" is invalid", name);
     if (list_len(&d->endpoints) >= LIMIT_DEVICE_PLUGINS)
-        return err_set(err, -E2BIG, "%d device plugins are registered already", LIMIT_DEVICE_PLUGINS);
+        return err_set(err, -E2BIG, "%d device plugins are already registered", LIMIT_DEVICE_PLUGINS);
     if (map_len(&d->resources) >= RESOURCES_MAX && !map_get(&d->resources, name))
-        return err_set(err, -E2BIG, "%d resources have been registered already", RESOURCES_MAX);
+        return err_set(err, -E2BIG, "%d resources have already been registered", RESOURCES_MAX);
     return 0;
 }
 
@@ -209,7 +209,7 @@ static void endpoint_add(struct devices *d, const char *name, const char *socket
     e->give_up_boot_ms = clock_boot_ms() + CONNECT_MS;
     list_push_back(&d->endpoints, &e->node);
     pass_set_deadline(&d->pass, &e->dial_deadline, 0);
-    log_info(LOG_MODULE, "a device plugin registers", "resource=%s socket=" LOG_Q, name, LOG_QUOTE(socket));
+    log_info(LOG_MODULE, "registering a device plugin", "resource=%s socket=" LOG_Q, name, LOG_QUOTE(socket));
 }
 
 /* The response waits for the connection, so that a plugin can retry a failed registration. */

@@ -96,7 +96,7 @@ JSON_STRUCT(claim_device, CLAIM_DEVICE_FIELDS);
 JSON_STRUCT(claim_record, CLAIM_RECORD_FIELDS);
 
 struct claim_facts {
-    size_t active, ended; /* of the record's pods */
+    size_t active, ended; /* These count the record's pods. */
     size_t responses;     /* This many drivers have prepared it in the current attempt. */
     bool requested, synced, in_flight, backs_off;
     bool has_driver; /* claim_next_driver() is reachable. */

@@ -10,9 +10,9 @@ static const struct grpc_rpc unprepare_rpc = { "NodeUnprepareResources", &dra_re
                                                &unprepare_response_message, .timeout_ms = 45 * 1000 };
 enum { AUTHORIZER_LAG_MS = 1000, AUTHORIZER_RETRY_MS = 50 }; /* The Node authorizer sees a new pod a little later. */
 
-struct claim_request { /* of a pod that is not in the claim's record yet */
+struct claim_request { /* A pod has a request until it is in the claim's record. */
     struct devices *d;
-    struct arena *arena; /* of the strings */
+    struct arena *arena; /* holds the strings */
     const char *pod_uid, *pod_name, *namespace_, *name;
     bool generated;
     int64_t created_boot_ms;

@@ -53,7 +53,7 @@ static int device_socket_open_standard(struct device_socket *s, struct err *err)
     (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s/kubelet.sock", s->dir);
     AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd >= 0 && connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
-        return err_set(err, -EADDRINUSE, "%s is served already", address.sun_path);
+        return err_set(err, -EADDRINUSE, "the socket %s is already in use", address.sun_path);
     if (errno != ENOENT && errno != ECONNREFUSED)
         return err_errno(err, errno, "connect to %s", address.sun_path);
     return device_socket_open(s, NULL, err);

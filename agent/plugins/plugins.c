@@ -218,7 +218,7 @@ struct scan {
     struct found_socket *sockets;
     size_t len, cap;
     unsigned depth;
-    bool unwatched; /* Changes of some directory are not noticed, so the scan is repeated. */
+    bool unwatched; /* A directory has no inotify watch, so the scan is repeated. */
 };
 
 static int scan_plugin_dir(struct scan *s, const char *dir, struct err *err);

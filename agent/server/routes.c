@@ -99,8 +99,8 @@ static void serve_node(struct server *s, struct httpd_request *r)
     if (!s->deps.node)
         httpd_answer_text(r, 404, "this node is not part of a cluster\n");
     else if (!s->deps.node(s->deps.user, &out))
-        httpd_answer_text(
-            r, 503, "the API server has not answered for this node yet: it cannot be reached, or refuses this node\n");
+        httpd_answer_text(r, 503,
+                          "the Node object is not available yet: the API server is unreachable or rejects this node\n");
     else
         httpd_answer(r, 200, "application/json", buf_str(&out), out.len);
 }

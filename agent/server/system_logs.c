@@ -40,9 +40,9 @@ struct system_log {
     struct loop *loop;
     char *root, *path;
     struct system_log_header file; /* The size is that at the request, because a log can grow faster than it is sent. */
-    int64_t offset;                /* of the next chunk; 0: the response has not begun */
+    int64_t offset;                /* the file offset of the next chunk; 0: the response has not begun */
     struct buf chunk;
-    size_t sent; /* of the chunk */
+    size_t sent; /* the number of bytes sent from the chunk */
     int error;
 };
 
@@ -172,7 +172,7 @@ static void system_log_on_free(struct httpd_body *b)
 }
 
 /* An empty chunk means that the file was truncated, which ends it. */
-static void system_log_take_chunk(struct system_log *l, const struct isolated_result *r)
+static void system_log_store_chunk(struct system_log *l, const struct isolated_result *r)
 {
     const struct system_log_header *header = r->output;
 
@@ -190,7 +190,7 @@ static void system_log_on_chunk(struct isolated *child, const struct isolated_re
     if (r->err)
         l->error = r->err->code;
     else
-        system_log_take_chunk(l, r);
+        system_log_store_chunk(l, r);
     httpd_body_wake(&l->body);
 }
 
@@ -220,7 +220,7 @@ static void system_log_on_opened(struct isolated *child, const struct isolated_r
 
     httpd_request_on_end(request, NULL, NULL);
     if (!r->err)
-        system_log_take_chunk(l, r);
+        system_log_store_chunk(l, r);
     if (!r->err && !l->file.is_directory) {
         httpd_answer_body(request, "text/plain; charset=utf-8", &l->body);
         return;

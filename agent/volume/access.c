@@ -24,7 +24,7 @@ struct volume_access { /* The struct and its strings are allocated in the arena 
     struct isolated child;
     work_run_fn run;
     void (*finish)(struct volume_access *a, const struct err *err, const char *output, size_t output_len);
-    struct buf output; /* of a worker */
+    struct buf output; /* the output, if the request runs on a worker */
     void *user;
     /* to mount subPaths */
     struct pod_volume_part *parts;
@@ -183,7 +183,7 @@ static void env_file_finish(struct volume_access *a, const struct err *err, cons
 {
     (void)len;
     if (err)
-        log_warn(mod, "cannot read a file of a volume", "volume=%s error=" LOG_Q, a->volume, LOG_QUOTE(err->msg));
+        log_warn(mod, "cannot read a file in a volume", "volume=%s error=" LOG_Q, a->volume, LOG_QUOTE(err->msg));
     a->read(a->user, err ? NULL : text);
 }
 

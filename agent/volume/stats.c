@@ -19,7 +19,7 @@ enum { STATFS_DEADLINE_MS = 1000, PAGE_WAIT_MS = 3000, RETRY_MS = 2000, FORGET_M
 struct statfs_result { /* A child writes one for each of its paths. */
     int code;
     bool slow; /* It has taken too long for a batch that pages wait for. */
-    struct volume_room room;
+    struct volume_room fs;
 };
 
 struct measured_volume {
@@ -85,7 +85,7 @@ static int statfs_batch_run(struct isolated *job, struct err *err)
         struct statfs_result result = { .code = isolated_enter(m->volumes[i]->path, NULL) };
 
         if (result.code == 0)
-            result.code = volume_measure(m->volumes[i]->path, &result.room);
+            result.code = volume_measure(m->volumes[i]->path, &result.fs);
         result.slow = clock_boot_ms() - began_ms > STATFS_DEADLINE_MS / 2;
         isolated_write(&result, sizeof(result));
     }
@@ -226,7 +226,7 @@ const struct volume_room *volume_stats_get(const struct volume_stats *s, const c
 {
     const struct measured_volume *v = map_get(&s->volumes, path);
 
-    return v && v->result.code == 0 ? &v->result.room : NULL;
+    return v && v->result.code == 0 ? &v->result.fs : NULL;
 }
 
 struct volume_stats *volume_stats_new(struct loop *loop)

@@ -20,5 +20,6 @@ struct volume_stats *volume_stats_free(struct volume_stats *s); /* Calls the pen
  * before it returns. paths is borrowed during the call. */
 void volume_stats_refresh(struct volume_stats *s, const char *const *paths, size_t len, void (*done)(void *user),
                           void *user);
-/* The last result, valid until the loop turns. NULL: the path has not been measured, or that has failed. */
+/* Returns the last result, which is valid until the next loop iteration. Returns NULL if the path has not been
+ * measured, or if the measurement failed. */
 const struct volume_room *volume_stats_get(const struct volume_stats *s, const char *path);
