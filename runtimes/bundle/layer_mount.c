@@ -32,7 +32,7 @@ struct layer_mount {
     /* table_lock protects the following members. */
     unsigned refs;
     bool direct;
-    bool wanted; /* It has had another user than layer_root_isolate(). */
+    bool wanted; /* A caller other than layer_root_isolate() has used the mount. */
     int64_t used_ms;
 };
 
@@ -64,7 +64,7 @@ int layer_file_mark(const char *path, int64_t *ret_bytes, struct err *err)
     return 0;
 }
 
-/* Returns 0 for a marked file, -ENOTDIR for an unmarked one, and -EBADMSG if the mark does not fit. */
+/* Returns 0 for a marked file, -ENOTDIR for an unmarked one, and -EBADMSG for a mismatched mark. */
 static int layer_file_check(const char *path, int64_t bytes)
 {
     AUTO(free) char *expected = mark_for(bytes);
@@ -190,7 +190,7 @@ static int mount_erofs(int file_fd, bool direct, int *ret_mount_fd, int *ret_loo
     return erofs_mount_loop(file_fd, direct, ret_mount_fd, ret_loop, err);
 }
 
-/* Threads that want the same file take turns, so that it gets one mount. Other files do not wait. */
+/* Threads that need the same file are serialized, so that it is mounted once. Other files do not wait. */
 static void begin_mounting(const char *layer)
 {
     (void)pthread_mutex_lock(&table_lock);

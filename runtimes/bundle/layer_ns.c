@@ -15,7 +15,7 @@
 #include "base/proc.h"
 #include "bundle/precreate.h"
 
-#define REMOVE_TRIES 3 /* A mount that still stays goes with the namespace. */
+#define REMOVE_TRIES 3 /* Any remaining mount is released with the namespace. */
 
 /* The descriptors do not change while a slot exists, so the owner of a slot reads them without the lock. */
 static struct {

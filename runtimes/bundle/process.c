@@ -526,7 +526,7 @@ const char *own_cut_text(enum own_cut cut)
 {
     switch (cut) {
     case OWN_CUT_CAPABILITIES:
-        return "containers get only the capabilities in the bounding set of this process, which is not complete";
+        return "containers are limited to the capability bounding set of this process, which is not complete";
     case OWN_CUT_OOM_SCORE_ADJ:
         return "without CAP_SYS_RESOURCE a container's oom_score_adj cannot be lower than that of this process";
     case OWN_CUT_UNKNOWN_NAMES:

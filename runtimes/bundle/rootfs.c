@@ -276,8 +276,7 @@ static int mount_at_once(const struct overlay *o, bool short_paths, struct err *
     for (int is_volatile = o->upper != NULL; r == -EINVAL && is_volatile >= 0; is_volatile--) {
         if (put_options(&options, o, short_paths, is_volatile) < 0) {
             err_clear(err);
-            return err_set(err, -E2BIG, "the image has %zu layers, which are more than this kernel can mount",
-                           o->lowerdirs.len);
+            return err_set(err, -E2BIG, "the image has %zu layers, more than this kernel can mount", o->lowerdirs.len);
         }
         r = attempt_mount(&(struct attempt){ o, short_paths ? o->lowerdirs.items[0] : "overlay", buf_str(&options) },
                           err);

@@ -99,7 +99,7 @@ static int slice_systemctl(const char *verb, const char *unit, char *const *prop
                  &exit, err) < 0)
         return err->code;
     if (exit.timed_out)
-        return err_set(err, -ETIMEDOUT, "systemctl %s %s did not end within %d s", verb, unit, SYSTEMCTL_MS / 1000);
+        return err_set(err, -ETIMEDOUT, "systemctl %s %s timed out after %d s", verb, unit, SYSTEMCTL_MS / 1000);
     if (exit.code)
         return err_set(err, -EIO, "systemctl %s %s: %.*s", verb, unit, (int)strcspn(buf_str(&errors), "\n"),
                        buf_str(&errors));

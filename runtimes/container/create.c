@@ -189,7 +189,7 @@ static void write_bundle_done(struct rt_operation *op)
     void *user;
 
     if (o->bundle.user && json_copy(&rt_user_type, o->bundle.user, 0, c->object.arena, &user) == 0)
-        c->record.user = user; /* Only the status needs the user, so a failed copy is no error. */
+        c->record.user = user; /* Only the status needs the user, so a failed copy is not an error. */
     o->bundler->free(o->bundler->user, &o->bundle);
     /* The call was cancelled or has timed out, so the container is not launched. */
     if (o->op.err.code == 0 && o->op.task.reported)

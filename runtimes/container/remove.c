@@ -124,7 +124,7 @@ static void remove_state(struct container_operation *o)
     if (runtime_command_start(&o->command, c->s, c->record.runtime, "delete", args, remove_on_deleted,
                               &o->command_err) == 0)
         o->pending++;
-    else if (o->command_err.code == -ENOENT) /* The runtime has been uninstalled. Its state goes with the bundle. */
+    else if (o->command_err.code == -ENOENT) /* The runtime was uninstalled. Its state is removed with the bundle. */
         err_clear(&o->command_err);
 }
 

@@ -159,7 +159,7 @@ struct cri_task {
 extern const struct rt_call cri_background_call; /* It discards the result. */
 void *cri_task_new(struct cri_client *client, const struct cri_task_kind *kind, const char *id,
                    const struct rt_call *call); /* call may be NULL. */
-/* Tasks with the same lane name run in turn; NULL means no lane. A task whose err is set fails without running. */
+/* Tasks with the same lane name are serialized; NULL means no lane. A task whose err is set fails without running. */
 struct rt_op *cri_task_start(struct cri_task *t, const char *lane);
 void *cri_task_copy(struct cri_task *t, const struct protobuf_type *type, const void *message); /* It can set t->err. */
 void cri_task_call(struct cri_task *t, const struct grpc_rpc *rpc, const void *request, cri_response_fn on_response);
@@ -167,7 +167,7 @@ void cri_task_work(struct cri_task *t, enum worker_class class_, cri_step_fn wor
 /* Continues with next() once the cache has a status of t->id that is newer than this call. t->err is preserved. */
 void cri_task_refresh(struct cri_task *t, enum cri_kind kind, cri_step_fn next);
 void cri_task_resume(struct cri_task *t, const struct grpc_status *failure); /* The cache ends that wait with this. */
-/* Starts again with run() after a pause. Returns false unless t->err says that an earlier call is still at work. */
+/* Retries run() after a delay. Returns false unless t->err reports that an earlier call is still in progress. */
 bool cri_task_retry_if_busy(struct cri_task *t);
 void cri_task_ignore_absence(struct cri_task *t);
 void cri_task_end(struct cri_task *t, const void *result);
@@ -229,7 +229,7 @@ extern const struct rt_images_ops cri_images_ops;
 extern const struct rt_sandboxes_ops cri_sandboxes_ops;
 extern const struct rt_containers_ops cri_containers_ops;
 void cri_sandboxes_collect_cgroups(struct cri_client *client);
-/* Returns the container t->id. If that does not run, it ends the task with -ENOENT and returns NULL. */
+/* Returns the container t->id. If it is not running, this ends the task with -ENOENT and returns NULL. */
 struct cri_entry *cri_require_running(struct cri_task *t);
 
 #define CLIENT_OF(pointer, member) container_of(pointer, struct cri_client, member)

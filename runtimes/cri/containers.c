@@ -111,7 +111,7 @@ static void create_container_report(struct cri_task *t)
     if (entry || t->err.code)
         cri_task_end(t, entry ? entry->container : NULL);
     else
-        cri_task_fail(t, -EIO, "container", "has vanished after its creation");
+        cri_task_fail(t, -EIO, "container", "disappeared after its creation");
 }
 
 static void create_container_on_response(struct cri_task *t, const void *response)
@@ -167,7 +167,7 @@ static void create_container_on_cleared(struct cri_task *t, const void *response
         t->kind->run(t);
 }
 
-/* A runtime reserves a name and attempt for the pod, so an unused container in an older sandbox is in the way. */
+/* A runtime reserves a name and attempt for the pod, so an unused container in an older sandbox would conflict. */
 static void create_container_begin(struct cri_task *t)
 {
     const struct cri_create_container_request *request = CONTAINER_TASK(t)->request;
@@ -253,7 +253,7 @@ static void start_container_begin(struct cri_task *t)
     } else if (CONTAINER_TASK(t)->start_was_sent) {
         start_container_report(t);
     } else {
-        cri_task_fail(t, -EALREADY, "container", "was started before");
+        cri_task_fail(t, -EALREADY, "container", "has already been started");
     }
 }
 

@@ -11,21 +11,21 @@
 #include "image/access.h"
 #include "image/ref.h"
 
-#define GRANTS_LANE "image grants" /* The writers of the file take turns on it. */
+#define GRANTS_LANE "image grants" /* This lane serializes the writers of the grants file. */
 
 struct image_task {
     struct cri_task t;
     const char *grants_text;
     uint64_t grants_generation;
 
-    /* A pull has these. */
+    /* Only a pull uses the following members. */
     char reference[RT_IMAGE_REF_TEXT_MAX], repository[RT_IMAGE_REF_TEXT_MAX];
     const char *handler;
     struct rt_auth *auths;
     size_t auths_len, auth_index;
     bool for_pod, is_private, has_intent;
     enum cri_pull_outcome outcome;
-    struct rt_task slot; /* It holds a turn on the pull lane. */
+    struct rt_task slot; /* This task holds a slot in the pull lane. */
     struct loop_timer rate_delay;
 };
 #define IMAGE_TASK(task) container_of(task, struct image_task, t)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sandboxes.c - the operations on sandboxes. Those of one pod take turns, because its sandboxes share a cgroup. */
+/* sandboxes.c - the operations on sandboxes. They are serialized per pod, because its sandboxes share a cgroup. */
 #include <errno.h>
 
 #include "backend.h"

@@ -99,7 +99,7 @@ static int command_delete(const struct init_options *o, struct err *err)
 
     if (r == -ENOENT && o->force) {
         err_clear(err);
-        /* An interrupted "create" has taken the process with it. */
+        /* The process of an interrupted "create" has died with its parent. */
         return init_state_remove(o->root, o->id, err);
     }
     if (r < 0)

@@ -25,7 +25,7 @@
 
 /* Key permissions, see keyrings(7). The kernel's public headers do not define them. */
 enum { KEY_POSSESSOR_ALL = 0x3f000000, KEY_OWNER_SEARCH = 0x00080000 };
-#define PASSWD_BYTES_MAX (16 * MIB) /* users beyond it have no home directory */
+#define PASSWD_BYTES_MAX (16 * MIB) /* Users beyond this limit get no home directory. */
 
 /* The profile is set through the node's /proc, because the container can have anything at that path. */
 static int set_app_armor_profile(const char *profile, struct err *err)

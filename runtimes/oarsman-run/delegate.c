@@ -40,7 +40,7 @@ static int accept_terminal(int listen_fd, int *ret_fd, struct err *err)
     char name[64];
 
     if (fd < 0 || init_receive_message(fd, name, sizeof(name), ret_fd) < 0 || *ret_fd < 0)
-        return err_set(err, -EIO, "the runtime has sent no terminal");
+        return err_set(err, -EIO, "the runtime did not send a terminal");
     return 0;
 }
 
@@ -111,7 +111,7 @@ int run_call_runtime(const struct run_monitor *s, const int streams[3], struct i
         file_read(AT_FDCWD, s->options.pid_file, &text, err) < 0)
         return err->code;
     if (str_to_i64(buf_str(&text), 1, INT32_MAX, &pid) < 0)
-        return err_set(err, -EIO, "%s: the runtime has written no pid", s->options.pid_file);
+        return err_set(err, -EIO, "%s: the runtime did not write a pid", s->options.pid_file);
     init.pid = (pid_t)pid; /* The pid cannot be reused until this process reaps it. */
     init.pidfd = (int)syscall(SYS_pidfd_open, init.pid, 0);
     if (init.pidfd < 0)

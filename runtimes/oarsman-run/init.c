@@ -15,7 +15,7 @@
 #include "run.h"
 
 enum { PARENT_FD = 3, START_FD = 4, EXIT_NOT_RUN = 127 };
-enum { MANY_MOUNTS = 256 }; /* each needs a descriptor, and the usual soft limit is 1024 */
+enum { MANY_MOUNTS = 256 }; /* Each mount needs a descriptor, and the usual soft limit is 1024. */
 
 static int set_streams(const struct run_init_args *plan, int terminal, int null_fd, struct err *err)
 {

@@ -165,7 +165,7 @@ static int attach_v1_cgroups(const struct run_rootfs *f, const struct run_mount 
             return err_errno(err, errno, "attach %s", name);
     }
     return m->readonly && mount_setattr(m->tree_fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0
-               ? err_errno(err, errno, "set it read-only")
+               ? err_errno(err, errno, "set the mount read-only")
                : 0;
 }
 

@@ -27,7 +27,7 @@ static int route_scan_entry(int dir_fd, const char *name, void *user)
     char endpoint[LIMIT_PATH_BYTES];
     const ssize_t len = readlinkat(dir_fd, name, endpoint, sizeof(endpoint) - 1);
 
-    if (len < 0) /* EINVAL means that the entry is no link. */
+    if (len < 0) /* EINVAL means that the entry is not a symlink. */
         return errno == EINVAL ? 0 : err_errno(scan->err, errno, "read the link %s/%s", scan->dir, name);
     endpoint[len] = '\0';
     scan->found(scan->user, name, endpoint);
@@ -91,7 +91,7 @@ int router_add_route(struct routed_backend *b, const char *pod_uid, struct err *
     if (path_mkdirs(r->routes_dir, 0700, err) < 0)
         return err->code;
     effect("route");
-    (void)unlink(path); /* An entry that is no valid route would be in the way. */
+    (void)unlink(path); /* An entry that is not a valid route would block the new link. */
     if (symlink(b->endpoint, path) < 0)
         return err_errno(err, errno, "create %s", path);
     (void)map_put(&r->routes, pod_uid, b);

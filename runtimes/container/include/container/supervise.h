@@ -32,7 +32,7 @@ struct loop;
 struct rt_bundle {
     struct arena *arena; /* lives until free() */
     const char *id;      /* the container's id */
-    const char *dir;     /* the absolute path of the bundle directory */
+    const char *dir;     /* the absolute path of the bundle directory, which exists before make() */
     const char *cgroup_path;
     enum rt_cgroup_weights weights;           /* the CPU weight formula of the other containers' cgroups */
     const struct rt_container_config *config; /* a copy in arena */
@@ -44,7 +44,7 @@ struct rt_bundle {
     int64_t target_pid;            /* first process of config->security.target_container_id; 0: none */
     struct selinux_labels selinux; /* in arena */
     bool launcher_is_default;      /* for rt_method_choose() */
-    bool layers_mounted;           /* mount_layers() has run, so prepare() must not ask for it again. */
+    bool layers_mounted;           /* mount_layers() has run, so prepare() must not request it again. */
     const struct rt_method *method; /* prepare() or inspect() chooses it */
     const char *runtime;            /* prepare() or inspect() sets the absolute path of the method's runtime */
     int mount_ns_fd;                /* the mount namespace that the runtime's create needs; borrowed. 0: the agent's */

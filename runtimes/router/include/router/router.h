@@ -23,7 +23,7 @@ struct rt_router_config {                     /* The arrays and strings are copi
     const struct rt_router_backend *backends; /* The first one is the local backend. */
     size_t backends_len, default_index;
     const char *routes_dir;      /* It is on a tmpfs, because no pod runs after a reboot. */
-    void (*changed)(void *user); /* The health or the images of a backend have changed. */
+    void (*changed)(void *user); /* This is called when the health or the images of a backend change. */
     /* A backend has become reachable, or else problem says why it has not. This may be NULL. */
     void (*connection)(void *user, const char *endpoint, const char *problem);
     void (*warn)(void *user, const char *text);
