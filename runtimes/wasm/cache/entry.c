@@ -46,7 +46,7 @@ int record_decode(const char *text, size_t len, const char *key, const char *eng
         return rc;
     key_of(r.identity, role, engine, cpu, expected);
     if (!str_eq(expected, key))
-        return err_set(err, -EBADMSG, "compiled for another processor, or another module");
+        return err_set(err, -EBADMSG, "the record belongs to a different CPU or module");
     if (!str_has_prefix(r.digest, "sha256:") || digest_check(r.digest, NULL) < 0 ||
         r.size_bytes > LIMIT_WASM_ARTIFACT_BYTES)
         return err_set(err, -EBADMSG, "the record has an invalid digest or size for the compiled code");

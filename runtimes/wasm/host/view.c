@@ -73,7 +73,7 @@ static int new_tmpfs(const struct mount_options *o, const char *label, int *ret_
     if (fsconfig(fs, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
         return err_errno(err, errno, "create a tmpfs");
     *ret_fd = fsmount(fs, FSMOUNT_CLOEXEC, MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC);
-    return *ret_fd < 0 ? err_errno(err, errno, "create a tmpfs") : 0;
+    return *ret_fd < 0 ? err_errno(err, errno, "mount a tmpfs") : 0;
 }
 
 static int prepare_mount(const struct oci_mount *m, const char *label, struct view *v, struct err *err)

@@ -11,7 +11,7 @@
 
 #include "base/json.h"
 
-#define WASM_FILES "/.spin/files" /* This guest path has a directory ID for each component that has files. */
+#define WASM_FILES "/.spin/files" /* In the guest, each component with files has a subdirectory named by its id. */
 
 #define WASM_WELL_KNOWN "/.well-known/spin/" /* Client requests below this path never reach a component. */
 
