@@ -163,7 +163,7 @@ static void service_on_plan(struct planner *p, const struct err *err)
 {
     (void)p;
     if (err)
-        log_warn("hooks", "pods cannot be planned, trying again", "error=" LOG_Q, LOG_QUOTE(err->msg));
+        log_warn("hooks", "cannot plan pods, retrying", "error=" LOG_Q, LOG_QUOTE(err->msg));
 }
 
 static void service_on_listed(struct cluster_view *s)

@@ -109,7 +109,7 @@ static void spdy_put_string(struct buf *out, const char *s)
     buf_puts(out, s);
 }
 
-static void make_dictionary(struct buf *out)
+static void spdy_build_dictionary(struct buf *out)
 {
     for (size_t i = 0; i < ARRAY_LEN(words); i++)
         spdy_put_string(out, words[i]);
@@ -121,7 +121,7 @@ int spdy_headers_init(struct spdy_headers *h, struct err *err)
     AUTO(buf_done) struct buf dictionary = BUF_TEXT;
 
     *h = (struct spdy_headers){ .ready = false };
-    make_dictionary(&dictionary);
+    spdy_build_dictionary(&dictionary);
     if (inflateInit(&h->in) != Z_OK)
         return err_set(err, -ENOMEM, "out of memory");
     if (deflateInit2(&h->out, Z_BEST_SPEED, Z_DEFLATED, 11, 1, Z_DEFAULT_STRATEGY) != Z_OK) {
@@ -157,7 +157,7 @@ static int spdy_inflate(z_stream *z, const void *block, size_t len, struct buf *
         buf_commit(out, 1024 - z->avail_out);
         if (r == Z_NEED_DICT) {
             AUTO(buf_done) struct buf dictionary = BUF_TEXT;
-            make_dictionary(&dictionary);
+            spdy_build_dictionary(&dictionary);
             r = inflateSetDictionary(z, (const Bytef *)dictionary.data, (uInt)dictionary.len);
         }
         if (r != Z_OK && r != Z_BUF_ERROR)

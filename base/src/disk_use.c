@@ -74,7 +74,7 @@ static int open_on_same_mount(int dirfd, const char *path)
     return (int)syscall(SYS_openat2, dirfd, path, &how, sizeof(how));
 }
 
-/* A file that was removed or replaced during the walk is no error, and neither is a mount point. */
+/* A file that was removed or replaced during the walk is not an error, and neither is a mount point. */
 static void walk_failed(struct disk_walk *w, int error)
 {
     if (!w->error && error != ENOENT && error != ENOTDIR && error != ELOOP && error != EXDEV)
@@ -105,7 +105,7 @@ static void walk_count_entry(struct disk_walk *w, int dirfd, const char *name, u
     }
 }
 
-/* Counts the files of a directory and notes its subdirectories. fdopendir() would cost three more system calls. */
+/* Counts the files of a directory and lists its subdirectories. fdopendir() would cost three more system calls. */
 static void walk_count_entries(struct disk_walk *w, int fd)
 {
     struct dirent64 entries[64];

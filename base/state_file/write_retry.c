@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* write_retry.c - repeats a write of the start until its disk accepts it. */
+/* write_retry.c - retries a startup write until the disk accepts it. */
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"

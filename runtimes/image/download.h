@@ -25,14 +25,14 @@ struct download_opts {
     int64_t size_bytes; /* It is negative if it is not known. */
     struct ingest *ingest;
     void (*on_progress)(void *user); /* It must not free the download. */
-    /* It comes once, and may free the download. After an error, the ingest holds nothing behind its first gap. */
+    /* It runs once, and may free the download. After an error, the ingest holds nothing behind its first gap. */
     void (*on_done)(void *user, const struct err *err);
     void *user;
 };
 
 struct download;
-struct download *download_start(const struct download_opts *opts); /* No callback comes from within. */
-struct download *download_free(struct download *d);                /* It returns NULL. NULL is fine. */
+struct download *download_start(const struct download_opts *opts); /* It runs no callback synchronously. */
+struct download *download_free(struct download *d);                /* Accepts and returns NULL. */
 void download_on_space(struct download *d);                        /* The ingest's window has moved. */
 
 /* Checks the Content-Range of a 206 response to a request from the offset first. size_bytes may be negative. Pure. */

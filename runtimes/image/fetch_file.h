@@ -15,11 +15,11 @@ struct file_source_opts {
     int64_t size_bytes; /* A file of another size is -EBADMSG. It is negative if it is not known. */
     struct ingest *ingest;
     void (*on_progress)(void *user);                    /* It must not free the source. */
-    void (*on_done)(void *user, const struct err *err); /* It comes once, and may free the source. */
+    void (*on_done)(void *user, const struct err *err); /* It runs once, and may free the source. */
     void *user;
 };
 
 struct file_source;
 int file_source_start(const struct file_source_opts *opts, struct file_source **ret, struct err *err);
-struct file_source *file_source_free(struct file_source *s); /* It returns NULL. NULL is fine. */
+struct file_source *file_source_free(struct file_source *s); /* Accepts and returns NULL. */
 void file_source_on_space(struct file_source *s);            /* The ingest's window has moved. */

@@ -24,15 +24,15 @@ struct ingest_opts {
     int64_t size_bytes;             /* If it is negative, the size is not known and max_bytes limits it. */
     uint64_t max_bytes;
     void (*on_space)(void *user); /* The window has moved. */
-    /* It comes once, and also early if a write fails. Wrong content is -EBADMSG. The descriptor is closed by then. */
+    /* It runs once, and also early if a write fails. Wrong content is -EBADMSG. The descriptor is closed by then. */
     void (*on_finish)(void *user, const struct err *err);
     void *user;
 };
 
 struct ingest;
-/* The strings are copied. No callback comes from within a function of this header. */
+/* The strings are copied. No callback runs from within a function of this header. */
 int ingest_new(const struct ingest_opts *opts, struct ingest **ret, struct err *err);
-/* Returns NULL. No callback comes afterwards, and a file that was not verified is removed. NULL is fine. */
+/* Returns NULL. No callback runs afterwards, and a file that was not verified is removed. NULL is fine. */
 struct ingest *ingest_free(struct ingest *in);
 
 enum { INGEST_TAKEN, INGEST_FULL };
@@ -44,6 +44,6 @@ bool ingest_reserve(struct ingest *in, uint64_t end);
 /* Drops the bytes behind the first gap, and the reservation. */
 void ingest_rewind(struct ingest *in);
 uint64_t ingest_bytes(const struct ingest *in); /* This many bytes have arrived before the first gap. */
-/* Returns whether more than half a minimum window of those bytes waits for the consumer. If so, on_space will come. */
+/* Returns whether more than half a minimum window of those bytes waits for the consumer. If so, on_space will run. */
 bool ingest_has_backlog(const struct ingest *in);
-void ingest_finish(struct ingest *in); /* No more bytes come. */
+void ingest_finish(struct ingest *in); /* Signals the end of the data. */

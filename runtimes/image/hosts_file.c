@@ -290,15 +290,15 @@ static const char *hosts_api_path(const struct hosts_parser *p, const char *text
     AUTO(free) char *given = xstrndup(text, len);
     AUTO(strv_free) char **parts = strv_split(given, '/');
     AUTO(buf_done) struct buf path = BUF_TEXT;
-    size_t kept = 0;
+    size_t depth = 0;
     AUTO(free) const char **stack = xcalloc(strv_len(parts) + 1, sizeof(*stack));
     for (char **part = parts; *part; part++) {
         if (str_eq(*part, ".."))
-            kept -= kept > 0;
+            depth -= depth > 0;
         else if (**part && !str_eq(*part, "."))
-            stack[kept++] = *part;
+            stack[depth++] = *part;
     }
-    for (size_t i = 0; i < kept; i++)
+    for (size_t i = 0; i < depth; i++)
         buf_printf(&path, "/%s", stack[i]);
     if (!p->override_path && !str_has_suffix(buf_str(&path), "/v2"))
         buf_puts(&path, "/v2");

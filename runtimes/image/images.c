@@ -350,8 +350,8 @@ static void untag_now(struct rt_task *t)
     if (!name || !snapshot_has_name(s, name))
         name = NULL; /* by its id */
     if (!name && tags->len > 1) {
-        (void)err_set(&err, -EINVAL, "image %.19s has %zu names, %s is one: remove them one by one", o->id, tags->len,
-                      tags->items[0]);
+        (void)err_set(&err, -EINVAL, "image %.19s has %zu names, including %s: remove them one by one", o->id,
+                      tags->len, tags->items[0]);
         rt_task_end(t, &err, NULL);
     } else if (name) {
         store_untag(&m->store, name, images_removed, o);

@@ -120,7 +120,7 @@ static int mark_opaque(int fs_fd, const char *escaped, struct err *err)
     if (rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP)
         return 0;
     if (rc < 0)
-        return err_set(err, rc, "'%.200s': cannot be opened to be marked opaque", path);
+        return err_set(err, rc, "'%.200s': cannot open the directory to mark it opaque", path);
     if (fsetxattr(fd, "trusted.overlay.opaque", "y", 1, 0) < 0)
         return err_errno(err, errno, "'%.200s': cannot mark the directory opaque (trusted.overlay.opaque)", path);
     return 0;

@@ -21,18 +21,18 @@
 
 bool layer_is(const char *dir, const char *chain, int64_t *ret_bytes)
 {
-    char about[DIGEST_TEXT_MAX + 32];
-    ssize_t len = getxattr(dir, LAYER_XATTR, about, sizeof(about) - 1);
+    char marker[DIGEST_TEXT_MAX + 32];
+    ssize_t len = getxattr(dir, LAYER_XATTR, marker, sizeof(marker) - 1);
     /* The first release did not mark its layers. It identified them by the short name alone, and did not size them. */
     if (len < 0 && errno == ENODATA) {
         *ret_bytes = 0;
         return true;
     }
-    about[len > 0 ? len : 0] = '\0';
-    char *space = strchr(about, ' ');
+    marker[len > 0 ? len : 0] = '\0';
+    char *space = strchr(marker, ' ');
     if (space)
         *space = '\0';
-    return space && str_eq(about, chain) && str_to_i64(space + 1, 0, INT64_MAX, ret_bytes) == 0;
+    return space && str_eq(marker, chain) && str_to_i64(space + 1, 0, INT64_MAX, ret_bytes) == 0;
 }
 
 bool layer_is_erofs(const char *fs)
@@ -86,8 +86,8 @@ int layer_put_in_place(const char *temp_dir, const char *final_dir, const char *
     rc = file_hold(fs, false, &fd);
     if (rc < 0)
         return err_errno(err, -rc, "lock %s", fs);
-    AUTO(free) char *about = xasprintf("%s %llu", chain, (unsigned long long)bytes);
-    if (setxattr(temp_dir, LAYER_XATTR, about, strlen(about), 0) < 0)
+    AUTO(free) char *marker = xasprintf("%s %llu", chain, (unsigned long long)bytes);
+    if (setxattr(temp_dir, LAYER_XATTR, marker, strlen(marker), 0) < 0)
         return err_errno(err, errno, "cannot set " LAYER_XATTR " on %s", temp_dir);
     effect("layer.rename");
     for (int tries = 0; rename(temp_dir, final_dir) < 0; tries++) {

@@ -17,12 +17,12 @@ struct preload;
 /* After preload_stop(), nothing new begins. preload_free() follows when the store is closed. Both accept NULL. */
 void preload_stop(struct preload *p);
 struct preload *preload_free(struct preload *p);
-/* Says whether the archives that were there at the start are still being loaded, and may add or replace this image.
+/* Returns true if the archives that existed at startup are still being loaded, and may add or replace this image.
  * Accepts NULL. */
 bool preload_delays(const struct preload *p, const char *image);
 
-/* Says whether all images of the archive with this stamp are pinned, and all of its names exist. stamps lists the whole
- * directory. Pure. */
+/* Returns true if all images of the archive with this stamp are pinned, and all of its names exist. stamps lists the
+ * whole directory. Pure. */
 bool preload_is_loaded(const struct image_set *images, const char *stamp, char *const *stamps);
 /* Returns the image's pins that still hold: their archive is among stamps, or was replaced by one that has failed to
  * load. The caller frees the list. Pure. */

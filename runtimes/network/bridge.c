@@ -351,7 +351,7 @@ int rt_network_uninstall(struct rt_network *n, struct err *err)
     if (r == 0)
         r = nft_delete_table(NFPROTO_INET, services);
     if (r < 0)
-        return err_errno(err, -r, "delete the tables %s of nftables", n->bridge.table);
+        return err_errno(err, -r, "delete the nftables tables %s", n->bridge.table);
     n->bridge.link_ready = n->bridge.nft_ready = false;
     if (!ours)
         return 0;

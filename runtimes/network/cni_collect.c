@@ -30,7 +30,7 @@ struct stale_attachment {
     const struct network_record *record;
     struct arena *config_arena; /* It is set while the plugins run. */
     struct cni_chain chain;
-    bool uses_current; /* The running chain has the configuration in force instead of the recorded one. */
+    bool uses_current; /* The running chain has the active configuration instead of the recorded one. */
     bool awaited;      /* An ADD of the same pod waits for the next attempt. */
     unsigned failures;
     int64_t failed_ms, due_ms;
@@ -105,7 +105,7 @@ static int stale_start_chain(struct stale_attachment *s, const struct json_raw *
     return 0;
 }
 
-/* The recorded configuration may name a plugin that has been uninstalled. The configuration in force can replace it if
+/* The recorded configuration may name a plugin that has been uninstalled. The active configuration can replace it if
  * it is that of the same network. */
 static bool may_use_current(const struct stale_attachment *s)
 {
@@ -236,7 +236,7 @@ static void collector_scan(struct cni_collector *c)
     work_start(&w->work, n->loop, WORKER_DISK, scan_work_run, scan_work_done, w);
 }
 
-/* ---- what is due ---- */
+/* ---- scheduling ---- */
 
 static bool is_of_pod(const struct stale_attachment *s, const struct network_record *pod)
 {

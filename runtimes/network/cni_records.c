@@ -17,7 +17,7 @@ enum { SANDBOX_ID_CHARS = 64 };
 
 /* ---- one file ---- */
 
-static int make_record_dir(const char *dir, struct err *err)
+static int cni_create_record_dir(const char *dir, struct err *err)
 {
     AUTO(free) char *parent = xasprintf("%s/..", dir);
 
@@ -34,7 +34,7 @@ static int cni_record_write(const char *dir, const char *sandbox_id, const struc
     AUTO(free) char *path = xasprintf("%s/%s", dir, sandbox_id);
 
     effect("cni record");
-    if (make_record_dir(dir, err) < 0)
+    if (cni_create_record_dir(dir, err) < 0)
         return err->code;
     return file_write_atomic(AT_FDCWD, path, text->text, text->len, 0600, FILE_SYNC, err);
 }
@@ -114,7 +114,7 @@ static int parse_cni_record(void *user, const char *text, size_t len, struct err
     return r;
 }
 
-/* The record names no configuration, so its DEL uses the one that is in force then. If the file cannot be written, the
+/* The record names no configuration, so its DEL uses the one that is active then. If the file cannot be written, the
  * attachment is still released while this process runs. */
 static void add_unrecorded(struct cni_scan *scan, const struct rt_lost_sandbox *sandbox)
 {

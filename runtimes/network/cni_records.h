@@ -20,7 +20,7 @@ struct cni_scan {
     const char *dir;
     bool is_first;                   /* No ADD or DEL runs during the first scan, so it may repair any file. */
     bool uses_cni;                   /* The node is in the CNI mode. */
-    const struct cni_config *config; /* the configuration in force; NULL: there is none */
+    const struct cni_config *config; /* This is the active configuration, or NULL. */
     struct map live;                 /* sandbox ID → the struct json_raw of its record, which is empty before ADD */
     const struct rt_lost_sandbox *lost;
     size_t lost_len;

@@ -310,7 +310,7 @@ int nft_watch_start(struct nft_watch *w, struct loop *loop, const char *table, c
     *w = (struct nft_watch){ .table = table, .chain = chain, .fn = fn };
     w->socket = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (!w->socket)
-        return err_errno(err, errno, "watch the rules of nftables");
+        return err_errno(err, errno, "watch the nftables rules");
     loop_fd_init(&w->fd, loop, "nft watch", nft_watch_on_readable);
     if (mnl_socket_bind(w->socket, 0, MNL_SOCKET_AUTOPID) < 0 ||
         mnl_socket_setsockopt(w->socket, NETLINK_ADD_MEMBERSHIP, &group, sizeof(group)) < 0)
@@ -319,7 +319,7 @@ int nft_watch_start(struct nft_watch *w, struct loop *loop, const char *table, c
         r = loop_fd_start(&w->fd, mnl_socket_get_fd(w->socket), LOOP_READ);
     if (r < 0)
         nft_watch_stop(w);
-    return r < 0 ? err_errno(err, -r, "watch the rules of nftables") : 0;
+    return r < 0 ? err_errno(err, -r, "watch the nftables rules") : 0;
 }
 
 void nft_watch_stop(struct nft_watch *w)

@@ -41,7 +41,7 @@ enum grpc_code {
 struct grpc_status {
     enum grpc_code code;
     const char *message; /* This is the server's message or the local error. It is never NULL. */
-    int error;           /* It is 0 if the server responded, else an error such as -ETIMEDOUT or -ENOENT. */
+    int error;           /* It is 0 if the server responded, or else an error such as -ETIMEDOUT or -ENOENT. */
 };
 /* Formats "rpc error: code = Unavailable desc = …" like grpc-go, because tools match on it. The caller frees it. */
 char *grpc_status_text(const struct grpc_status *s);

@@ -21,7 +21,7 @@ void pass_init(struct pass *p, struct loop *loop, const char *name, pass_fn fn);
 void pass_stop(struct pass *p);
 void pass_schedule(struct pass *p);                     /* Several calls cause one run. */
 void pass_schedule_at(struct pass *p, int64_t boot_ms); /* The earliest time counts. It may be in the past. */
-bool pass_is_before(struct pass *p, int64_t boot_ms);   /* If so, the pass runs at that time. */
+bool pass_is_before(struct pass *p, int64_t boot_ms);   /* If boot_ms is in the future, schedules a run for then. */
 
 /* A deadline is a time, or 0. It is due in one run, which clears it. */
 void pass_set_deadline(struct pass *p, int64_t *deadline, int64_t delay_ms);

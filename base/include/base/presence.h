@@ -17,5 +17,5 @@ int path_presence(const char *path, struct err *err) __attribute__((warn_unused_
 /* Works as file_read(), but returns PATH_ABSENT for a missing file. */
 int file_read_optional(int dirfd, const char *path, struct buf *ret, struct err *err)
     __attribute__((warn_unused_result));
-/* Removes a file. A missing file is no error. */
+/* Removes a file. A missing file is not an error. */
 int path_unlink(const char *path, struct err *err) __attribute__((warn_unused_result));

@@ -52,11 +52,11 @@ void state_file_remove(const char *path); /* The backup and the damaged file are
 
 /* Returns true for the errors of a full or read-only file system. */
 bool state_file_disk_refuses(int code);
-/* The same as path_mkdirs(), but a full or read-only file system is no error. The user of the directory must then
+/* Works like path_mkdirs(), but a full or read-only file system is not an error. The user of the directory must then
  * create it before its first write. */
 int state_file_try_mkdirs(const char *path, unsigned mode, struct err *err);
 
-/* A step of the start that writes to a disk. It is embedded in its owner, and must be safe to repeat. */
+/* This is a startup step that writes to a disk. It is embedded in its owner, and must be safe to repeat. */
 struct write_retry;
 typedef int (*write_retry_fn)(struct write_retry *retry, struct err *err);
 struct write_retry {
@@ -67,4 +67,4 @@ struct write_retry {
  * what: a static name for the log. */
 int write_retry_start(struct write_retry *retry, struct loop *loop, const char *what, write_retry_fn fn,
                       struct err *err);
-void write_retry_stop(struct write_retry *retry); /* A zeroed one is fine. */
+void write_retry_stop(struct write_retry *retry); /* Accepts a zeroed struct. */
