@@ -348,7 +348,7 @@ static int write_index(struct store *s, struct store_change *c, struct err *err)
     effect("image.index");
     rc = store_write_index(s->root, s->root_fd, &c->text, c->sync_follows, err);
     if (rc == -ENOSPC || rc == -EDQUOT)
-        (void)err_set(err, rc, "no space left for the image index in %s", s->root);
+        (void)err_set(err, rc, "no space left for the index of the image store %s", s->root);
     if (rc < 0)
         return rc;
     c->index_fd = openat(s->root_fd, "index.json", O_RDONLY | O_CLOEXEC);
