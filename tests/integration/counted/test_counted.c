@@ -47,7 +47,7 @@ static void unmount_disk(void)
 }
 EACH_FACT(NULL, unmount_disk);
 
-/* Mounts a file system at "disk", optionally with project quotas. Returns false if the kernel cannot mount it. */
+/* Mounts a file system at "disk", optionally with project quotas. Returns false on failure. */
 static bool mount_disk(bool quotas)
 {
     AUTO(free)
@@ -56,6 +56,13 @@ static bool mount_disk(bool quotas)
                              fact_folder(), quotas ? "-O quota,project -E quotatype=prjquota" : "",
                              quotas ? ",prjquota" : "");
     return run_shell(script) == 0;
+}
+
+/* ext4 needs CONFIG_QFMT_V2 to mount with quotas. Returns false if the kernel's configuration is unavailable. */
+static bool kernel_lacks_quotas(void)
+{
+    return run_shell("config=$(zcat /proc/config.gz 2>/dev/null || cat /boot/config-$(uname -r)) && "
+                     "! echo \"$config\" | grep -q '^CONFIG_QFMT_V2='") == 0;
 }
 
 static void write_file(const char *name, size_t bytes)
@@ -90,6 +97,7 @@ FACT(project_quotas_are_used_where_available)
 {
     int64_t bytes, files;
     if (!mount_disk(true)) {
+        assert_true(kernel_lacks_quotas());
         print_message("    this kernel has no project quotas\n");
         return;
     }

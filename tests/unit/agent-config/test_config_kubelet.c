@@ -2,7 +2,6 @@
 /* test_config_kubelet.c - every setting of the kubelet 1.37 is accepted and has the same meaning. */
 #include <fcntl.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -139,7 +138,8 @@ FACT(each_field_of_a_kubelet_is_known)
 
 FACT(values_are_interpreted_as_by_the_kubelet)
 {
-    static const struct {
+    AUTO(free) char *beside_config = xasprintf("\"resolvConf\":\"%s\"", fact_path("resolv.conf"));
+    const struct {
         const char *text, *shown; /* shown is a part of the effective configuration */
     } cases[] = {
         { "evictionHard: {}", "\"evictionHard\":{}" },
@@ -155,11 +155,11 @@ FACT(values_are_interpreted_as_by_the_kubelet)
         { "clusterDNS: [kube-dns, 10.0.0.10]", "\"clusterDNS\":[\"10.0.0.10\"]" },
         { "streamingConnectionIdleTimeout: 0s", "\"streamingConnectionIdleTimeout\":\"4h0m0s\"" },
         { "maxPods: 20\n---\n" KUBELET "maxPods: 30", "\"maxPods\":20" },
-        { "resolvConf: resolv.conf", "\"resolvConf\":\"/tmp/resolv.conf\"" },
+        { "resolvConf: resolv.conf", beside_config },
         { "resolvConf: /etc/resolv.conf", "\"resolvConf\":\"/etc/resolv.conf\"" },
         { "resolvConf: \"\"", "\"resolvConf\":\"\"" },
     };
-    static const char path[] = "/tmp/test-config-kubelet.yaml";
+    const char *path = fact_path("kubelet.yaml");
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         char *argv[] = { (char *)"kubelet", (char *)"--config", (char *)path };
@@ -176,5 +176,4 @@ FACT(values_are_interpreted_as_by_the_kubelet)
             fail_msg("%s: %s is not in %s", cases[i].text, cases[i].shown, buf_str(&shown));
         config_done(&c);
     }
-    assert_int_equal(unlink(path), 0);
 }

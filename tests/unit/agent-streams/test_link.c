@@ -382,5 +382,6 @@ FACT(an_idle_connection_is_closed)
     {
         (void)loop_once(loop, 10);
     }
+    assert_true(owner.gone);
     close_link();
 }
