@@ -78,7 +78,7 @@ static int pinning_checkpoint_parse(void *user, const char *text, size_t len, st
 
         pod->assignment = json_replace(&pod->arena, &pod_assignment_type, &file.pods.items[i]);
         if (file.static_cpus != p->policy.static_cpus || file.static_memory != p->policy.static_memory)
-            pinned_pod_displace(pod, &p->topology); /* All pods are assigned anew under the new policies. */
+            pinned_pod_displace(pod, &p->topology); /* All pods are reassigned under the new policies. */
     }
     for (size_t i = 0; i < file.displaced.len; i++)
         pinned_pod_add(p, file.displaced.items[i].uid)->previous_nodes = file.displaced.items[i].previous_nodes;

@@ -233,7 +233,7 @@ void pinning_enforce(struct pinning *p)
     map_each_entry(key, pod, &p->pods)
         if (pod->intruder && !map_get(&p->updates, pod->intruder))
             free(TAKE_PTR(pod->intruder));
-    /* A full disk stops no pod: without the checkpoint, the next agent assigns the pod's resources anew. */
+    /* A full disk stops no pod: without the checkpoint, the next agent reassigns the pod's resources. */
     map_each_entry(key, pod, &p->pods)
         if (pod->assignment && !pod->is_ready && !map_get(&blocked, key) &&
             (pod->revision <= p->checkpoint.written || p->checkpoint.failure.message)) {

@@ -22,22 +22,22 @@ struct pod_certificate_state pod_certificate_initial(bool was_running, const str
     };
 }
 
-void pod_certificate_note_call_error(struct pod_certificate_state *s, const struct now *now, uint64_t chance)
+void pod_certificate_record_call_error(struct pod_certificate_state *s, const struct now *now, uint64_t chance)
 {
     s->request = POD_REQUEST_NONE;
     s->not_before_boot_ms = now->boot_ns / NS_PER_MS + backoff_next_ms(&s->call_errors, chance);
 }
 
 /* The delay counts from the creation, so a request that was pending for a long time is replaced at once. */
-void pod_certificate_note_lost(struct pod_certificate_state *s, uint64_t chance)
+void pod_certificate_record_lost(struct pod_certificate_state *s, uint64_t chance)
 {
     s->request = POD_REQUEST_NONE;
     s->not_before_boot_ms = s->created_boot_ms + backoff_next_ms(&s->lost_requests, chance);
 }
 
-void pod_certificate_note_issued(struct pod_certificate_state *s,
-                                 const struct k8s_pod_certificate_request_status *status, const struct now *now,
-                                 uint64_t chance)
+void pod_certificate_record_issued(struct pod_certificate_state *s,
+                                   const struct k8s_pod_certificate_request_status *status, const struct now *now,
+                                   uint64_t chance)
 {
     const int64_t now_ms = now->wall_ns / NS_PER_MS;
     const int64_t expiry_ms = status->not_after.has ? status->not_after.unix_ns / NS_PER_MS : INT64_MAX;

@@ -46,11 +46,11 @@ struct pod_certificate_state {
 /* was_running: the pod has a certificate from an earlier run of the agent, which counts as due for a refresh. */
 struct pod_certificate_state pod_certificate_initial(bool was_running, const struct now *now);
 /* These record that no request could be created, or that a request was deleted or had an unusable result. */
-void pod_certificate_note_call_error(struct pod_certificate_state *s, const struct now *now, uint64_t chance);
-void pod_certificate_note_lost(struct pod_certificate_state *s, uint64_t chance);
-void pod_certificate_note_issued(struct pod_certificate_state *s,
-                                 const struct k8s_pod_certificate_request_status *status, const struct now *now,
-                                 uint64_t chance);
+void pod_certificate_record_call_error(struct pod_certificate_state *s, const struct now *now, uint64_t chance);
+void pod_certificate_record_lost(struct pod_certificate_state *s, uint64_t chance);
+void pod_certificate_record_issued(struct pod_certificate_state *s,
+                                   const struct k8s_pod_certificate_request_status *status, const struct now *now,
+                                   uint64_t chance);
 
 struct pod_certificate_plan {
     bool send_request;

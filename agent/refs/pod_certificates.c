@@ -110,7 +110,7 @@ static void pod_certificate_retry(struct pod_certificate *c, const char *step, c
     const struct now now = pod_certificates_now(c->all);
     AUTO(free) char *cause = xasprintf("%s: %s", step, err->msg);
 
-    pod_certificate_note_call_error(&c->state, &now, pod_certificate_chance(c));
+    pod_certificate_record_call_error(&c->state, &now, pod_certificate_chance(c));
     pod_certificate_report_delay(c, cause);
     pod_certificate_sync_soon(c);
 }
@@ -131,7 +131,7 @@ static void pod_certificate_lose_request(struct pod_certificate *c, const char *
     char *cause =
         xasprintf("PodCertificateRequest %s/%s: %s", certificate_pod(c)->metadata.namespace, c->request_name, reason);
 
-    pod_certificate_note_lost(&c->state, pod_certificate_chance(c));
+    pod_certificate_record_lost(&c->state, pod_certificate_chance(c));
     pod_certificate_report_delay(c, cause);
     pod_certificate_end_request(c);
 }
@@ -146,7 +146,7 @@ static void pod_certificate_accept(struct pod_certificate *c, const struct k8s_p
         pod_certificate_lose_request(c, err.msg);
         return;
     }
-    pod_certificate_note_issued(&c->state, status, &now, pod_certificate_chance(c));
+    pod_certificate_record_issued(&c->state, status, &now, pod_certificate_chance(c));
     pod_certificate_publish(c, projected_pem_new(c->key->pem, buf_str(&chain)));
     pod_certificate_end_request(c);
 }

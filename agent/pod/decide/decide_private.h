@@ -12,7 +12,7 @@
 /* ---- situation.c: containers and sandboxes ---- */
 
 enum { EXIT_CODE_KILLED = 137 };   /* This is also used if the exit was not observed. */
-enum { EXIT_CODE_REBOOTED = 255 }; /* containerd's code for a container that has ended with the machine */
+enum { EXIT_CODE_REBOOTED = 255 }; /* containerd's code for a container that was killed by a reboot */
 
 /* Returns the sandbox in which containers can be started, or NULL. pod may be NULL. */
 const struct seen_sandbox *sandbox_usable(const struct k8s_pod *pod, const struct pod_observed *seen);

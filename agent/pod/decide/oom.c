@@ -40,7 +40,7 @@ static char *describe_oom_kill(const struct oom_kill *kill, const char *pod_uid,
                      rounded_mebibytes(kill->peak_bytes));
 }
 
-bool oom_note_kill(struct pod_record *r, const struct oom_kill *kill, const struct now *now)
+bool oom_record_kill(struct pod_record *r, const struct oom_kill *kill, const struct now *now)
 {
     const int64_t earliest_ns = now->boot_ns + EXIT_WAIT_S * NS_PER_S;
 

@@ -8,7 +8,7 @@
 
 enum { NAMES_MAX = 8 };
 
-/* Returns the type of a record's field, or of its elements if it is a list. NULL: the record has no such field. */
+/* Returns the type of a record's field, or of its elements if it is a list. Returns NULL for an unknown field. */
 static const struct json_type *type_of_field(const struct json_type *record, const char *key, size_t key_len)
 {
     size_t len = 0;

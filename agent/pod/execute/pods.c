@@ -387,7 +387,7 @@ void pods_note_oom_kill(struct pods *p, const struct oom_kill *kill)
     const struct now now = clock_now();
     struct pod_worker *w;
     for (size_t i = 0; (w = worker_next_active(p, &i));)
-        if (oom_note_kill(w->record, kill, &now))
+        if (oom_record_kill(w->record, kill, &now))
             worker_dirty(w);
 }
 

@@ -18,6 +18,6 @@ struct oom_kill {
 };
 
 /* Returns false if the victim was in none of the pod's containers. */
-bool oom_note_kill(struct pod_record *r, const struct oom_kill *kill, const struct now *now);
+bool oom_record_kill(struct pod_record *r, const struct oom_kill *kill, const struct now *now);
 /* Adds the events that are due. Call it after the runtime's state has been merged into the record. */
 void oom_add_events(struct pod_record *r, const struct now *now, struct pod_events *events);

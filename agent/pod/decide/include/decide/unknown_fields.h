@@ -9,7 +9,7 @@
 
 #include "base/json.h"
 
-/* Returns the names of the unknown fields, separated by commas, in the arena. NULL: there are none. */
+/* Returns the names of the unknown fields, separated by commas, in the arena, or NULL if there are none. */
 const char *unknown_fields_list(const struct json_paths *paths, struct arena *arena);
 /* Returns the path of the first string that contained a NUL, or NULL. */
 const char *unknown_fields_find_nul(const struct json_paths *paths);
