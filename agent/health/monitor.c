@@ -52,7 +52,7 @@ struct loop_monitor {
     struct loop_fd stop, listener;
     struct loop_progress progress;
     struct isolated reporter;
-    char *cause; /* NULL: the loop runs */
+    char *cause; /* This is NULL while the loop runs. */
     int64_t blocked_wall_ns;
 };
 

@@ -23,7 +23,7 @@
 enum { WATCHDOG_MIN_US = 1000 * 1000 }; /* The kubelet has the same limit. */
 
 static struct {
-    char *socket; /* NULL: no service manager listens */
+    char *socket; /* This is NULL if no service manager listens. */
     int64_t watchdog_interval_ms;
     bool has_thread;
     pthread_t thread;

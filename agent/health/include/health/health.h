@@ -29,5 +29,5 @@ struct health_opts {                                /* The strings are borrowed 
 int health_new(struct loop *loop, const struct health_opts *opts, struct health **ret, struct err *err);
 struct health *health_free(struct health *h);
 
-/* Why the agent makes no progress, or NULL. The text is valid until the next call of changed(). */
+/* Returns why the agent makes no progress, or NULL. The text is valid until the next call of changed(). */
 const char *health_stall(const struct health *h);

@@ -24,7 +24,7 @@ struct leftovers_opts { /* All of it is borrowed until leftovers_free(). */
     const struct config *config;
     struct host *host;
     struct pods *pods;
-    const char *links_dir; /* NULL: links are not collected */
+    const char *links_dir; /* If this is NULL, links are not collected. */
     bool spares_kubelet;   /* A kubelet may own the node by now, so only provably our pods' directories are removed. */
     struct config_warn warn; /* It is called once for each failure, until the host is closed. */
 };
