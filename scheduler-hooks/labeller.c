@@ -45,7 +45,7 @@ static void labeller_send(struct labeller *l, struct labelled_node *node, int64_
     struct err err = ERR_INIT;
 
     k8s_writer_sent(&node->writer, hash, hash, now_ms);
-    k8s_writer_note_remaining(&node->writer, hash); /* This holds until the watch shows the labels. */
+    k8s_writer_set_remaining(&node->writer, hash); /* This holds until the watch shows the labels. */
     l->active = node;
     effect("label node");
     if (k8s_call_start(&l->call, l->client, &request, &err) == 0)
@@ -122,7 +122,7 @@ void labeller_on_node(struct labeller *l, const struct hook_node *node)
     free(known->patch);
     known->patch = differs ? buf_take(&patch) : NULL;
     if (!differs)
-        k8s_writer_note_remaining(&known->writer, 0);
+        k8s_writer_set_remaining(&known->writer, 0);
     if (!k8s_call_running(&l->call))
         loop_timer_start(&l->timer, pause_ms > 0 ? pause_ms : 0);
 }

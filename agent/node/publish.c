@@ -324,7 +324,7 @@ static void node_note_written(struct node *n, const struct k8s_node *stored)
     if (n->doing == NODE_CREATES)
         log_info("node", "registered", "node=%s", n->facts->name);
     else
-        k8s_writer_note_remaining(&n->writers[NODE_PATCHES_STATUS], status_difference(n, &stored->status));
+        k8s_writer_set_remaining(&n->writers[NODE_PATCHES_STATUS], status_difference(n, &stored->status));
     node_status_events(before ? &before->status : &no_status, &n->status, node_record_status, n);
     n->reported_ms = clock_boot_ms();
     n->in_use_pending = false;

@@ -233,7 +233,7 @@ static int scan_entry(int dirfd, const char *name, void *user)
         return 0;
     if (statx(dirfd, name, AT_SYMLINK_NOFOLLOW, STATX_INO | STATX_TYPE | STATX_BTIME, &st) < 0)
         return errno_is_transient(-errno) ? -errno : 0;
-    if (S_ISDIR(st.stx_mode) && s->depth < LIMIT_PLUGIN_FOLDERS_DEPTH) {
+    if (S_ISDIR(st.stx_mode) && s->depth < LIMIT_PLUGIN_SUBDIRS_DEPTH) {
         const int r = scan_plugin_dir(s, path, NULL);
         return r == -E2BIG || errno_is_transient(r) ? r : 0; /* The directory may have been removed meanwhile. */
     }

@@ -165,7 +165,7 @@ static void mirror_write_status(struct mirror *m, const struct k8s_pod *object)
     if (!mirror_take_turn(m, &m->status_writer, desired, difference))
         return;
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
-    k8s_writer_note_remaining(&m->status_writer, difference);
+    k8s_writer_set_remaining(&m->status_writer, difference);
     m->busy = m->reported = true;
     cluster->ops->status(cluster, m->object, pod_status_ours(&object->status, arena), m->status, mirror_on_done, m);
 }
@@ -302,7 +302,7 @@ void mirrors_seen(struct mirrors *all, const char *namespace_, const char *name,
         loop_timer_stop(&m->retry); /* it was for the other one */
     }
     if (object && m->status && pod_status_agrees(m->status, &K8S_OBJECT_AS(object, k8s_pod)->status))
-        k8s_writer_note_remaining(&m->status_writer, 0);
+        k8s_writer_set_remaining(&m->status_writer, 0);
     m->seen = true;
     k8s_object_unref(m->object);
     m->object = object ? k8s_object_ref(object) : NULL;

@@ -35,7 +35,7 @@ void k8s_writer_sent(struct k8s_writer *w, uint64_t desired, uint64_t difference
     w->sent_ms = now_ms;
 }
 
-void k8s_writer_note_remaining(struct k8s_writer *w, uint64_t difference)
+void k8s_writer_set_remaining(struct k8s_writer *w, uint64_t difference)
 {
     if (difference == 0 || difference == w->difference)
         w->persistent = difference;

@@ -223,7 +223,7 @@ static int files_make(const struct rt_image_detail *image, const char *temp_dir,
             rc = err_errno(err, errno, "link %s to %s", blob, path);
     }
     if (rc == 0)
-        rc = layer_put_in_place(temp_dir, dir, image->manifest_digest, image->image.size_bytes, ret_fd, err);
+        rc = layer_publish(temp_dir, dir, image->manifest_digest, image->image.size_bytes, ret_fd, err);
     (void)path_remove_tree(temp_dir, NULL); /* nothing, when it is in its place */
     return rc;
 }

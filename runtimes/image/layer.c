@@ -147,8 +147,7 @@ static void run_publish(struct worker_job *job)
     struct layer_work *w = container_of(job, struct layer_work, job);
     int rc = w->opts.format == LAYER_FORMAT_EROFS ? remove_entries_file(w, &w->err) : mark_all_opaque(w, &w->err);
     if (rc == 0 && w->opts.final_dir)
-        (void)layer_put_in_place(w->opts.temp_dir, w->opts.final_dir, w->opts.chain, w->result.bytes, &w->held_fd,
-                                 &w->err);
+        (void)layer_publish(w->opts.temp_dir, w->opts.final_dir, w->opts.chain, w->result.bytes, &w->held_fd, &w->err);
 }
 
 static void publish_done(struct worker_job *job)

@@ -47,7 +47,7 @@ typedef void (*layer_done_fn)(struct layer *l, const struct err *err);
 struct layer { /* It is embedded in its owner. */
     layer_done_fn on_done;
     int64_t bytes; /* After a success, this is the size of all files. */
-    int held_fd; /* After a success, the caller owns this lock from layer_put_in_place(). It is -1 without final_dir. */
+    int held_fd;   /* After a success, the caller owns this lock from layer_publish(). It is -1 without final_dir. */
     /* After a failure, this means that ISA-L may be at fault. The owner should start again with use_zlib. */
     bool retry_with_zlib;
     /* private */

@@ -74,8 +74,8 @@ static int adopt_erofs(const char *temp_dir, const char *fs, uint64_t *bytes, st
     return 0;
 }
 
-int layer_put_in_place(const char *temp_dir, const char *final_dir, const char *chain, uint64_t bytes, int *ret_fd,
-                       struct err *err)
+int layer_publish(const char *temp_dir, const char *final_dir, const char *chain, uint64_t bytes, int *ret_fd,
+                  struct err *err)
 {
     static const struct timespec pause = { .tv_nsec = 1000000 };
     AUTO(free) char *fs = xasprintf("%s/fs", temp_dir);

@@ -17,5 +17,5 @@ int layer_hold(const char *dir, const char *chain, int *ret_fd, struct err *err)
 /* Renames temp_dir, with the layer in "fs" or in LAYER_EROFS_FILE, to final_dir. The layer is locked before it
  * becomes visible. If another process has created the same layer meanwhile, that one is locked instead and temp_dir
  * stays. The function blocks. */
-int layer_put_in_place(const char *temp_dir, const char *final_dir, const char *chain, uint64_t bytes, int *ret_fd,
-                       struct err *err);
+int layer_publish(const char *temp_dir, const char *final_dir, const char *chain, uint64_t bytes, int *ret_fd,
+                  struct err *err);

@@ -145,7 +145,7 @@
 
 /* plugins of the node (agent/plugins, agent/csi) */
 #define LIMIT_PLUGINS              256 /* sockets in plugins_registry: further ones are left out, with a warning */
-#define LIMIT_PLUGIN_FOLDERS_DEPTH 8   /* of folders in it: deeper ones are not read */
+#define LIMIT_PLUGIN_SUBDIRS_DEPTH 8   /* Deeper subdirectories are not scanned. */
 #define LIMIT_CSI_DATA_BYTES       (64 * KIB) /* vol_data.json of a volume: it cannot be taken away beyond */
 
 /* the Container Runtime Interface (agent/cri) */

@@ -38,6 +38,6 @@ int64_t k8s_writer_due_ms(const struct k8s_writer *w, uint64_t desired, uint64_t
 void k8s_writer_sent(struct k8s_writer *w, uint64_t desired, uint64_t difference, int64_t now_ms);
 /* Records the difference that remains after the last write, or 0 once the object is as desired. A difference counts as
  * persistent only if that write was meant to remove it. Any other one may come from a concurrent write. */
-void k8s_writer_note_remaining(struct k8s_writer *w, uint64_t difference);
+void k8s_writer_set_remaining(struct k8s_writer *w, uint64_t difference);
 /* Makes the next write count as a new state. This is for a retry or a heartbeat, whose time the caller decides. */
 void k8s_writer_forget(struct k8s_writer *w);

@@ -69,7 +69,7 @@ FACT(a_claim_is_bound_to_the_fitting_volume_of_the_files)
         assert_string_equal(pv->spec.local ? pv->spec.local->path : pv->spec.host_path->path, rows[i].path);
         assert_string_equal(pv->spec.claim_ref->name, "data");
         /* a volume of the user is never removed as a claim's folder */
-        assert_int_equal(strv_len(pods.claims.folders), str_has_prefix(rows[i].path, "/claims"));
+        assert_int_equal(strv_len(pods.claims.directories), str_has_prefix(rows[i].path, "/claims"));
         forget();
     }
 }

@@ -44,7 +44,7 @@ static bool kill_at(const char *cgroup, const char *limit_cgroup, int64_t ms)
     const struct now now = fixture_now(ms);
     const struct oom_kill kill = { "java", 50 * MIB, cgroup, limit_cgroup, 63 * MIB, 64 * MIB };
 
-    return oom_note_kill(scene.record, &kill, &now);
+    return oom_record_kill(scene.record, &kill, &now);
 }
 
 FACT(a_fatal_kill_gets_one_event_with_the_kernels_figures)

@@ -77,7 +77,7 @@ FACT(missing_and_contradictory_times_still_give_a_refresh)
         struct pod_certificate_state state = pod_certificate_initial(false, &now);
 
         state.created_boot_ms = 9 * MINUTE;
-        pod_certificate_note_issued(&state, &status, &now, cases[i].chance);
+        pod_certificate_record_issued(&state, &status, &now, cases[i].chance);
         assert_int_equal(state.refresh_wall_ms, cases[i].refresh_ms);
         assert_int_equal(state.not_before_boot_ms, 14 * MINUTE);
     }

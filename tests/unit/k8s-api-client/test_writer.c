@@ -40,10 +40,10 @@ FACT(a_persistent_difference_waits_for_the_resync)
     struct k8s_writer w = { 0 };
 
     k8s_writer_sent(&w, 1, 6, START_MS);
-    k8s_writer_note_remaining(&w, 7); /* Another client may have caused it. */
+    k8s_writer_set_remaining(&w, 7); /* Another client may have caused it. */
     assert_true(k8s_writer_due_ms(&w, 1, 7) <= START_MS);
     k8s_writer_sent(&w, 1, 7, START_MS);
-    k8s_writer_note_remaining(&w, 7);
+    k8s_writer_set_remaining(&w, 7);
     assert_int_equal(k8s_writer_due_ms(&w, 1, 7), START_MS + K8S_WRITER_RESYNC_MS);
     assert_true(k8s_writer_due_ms(&w, 1, 8) <= START_MS);
     assert_true(k8s_writer_due_ms(&w, 2, 7) <= START_MS);
