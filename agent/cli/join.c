@@ -37,6 +37,7 @@
 #include "node/facts.h"
 #include "node/registration.h"
 #include "pki/pki.h"
+#include "service_flags.h"
 #define MARK           "# Written by \"oarsman join\" for node %s and %s\n" /* the configuration begins with it */
 #define FLAGS_FILE     "/etc/default/oarsman"                               /* read by the service */
 #define PENDING_SUFFIX ".joining" /* of the kubeconfig until the network mode is chosen */
@@ -224,6 +225,19 @@ static int write_settings(const struct join *j, const char *node_name, const str
 
 /* ---- the service ---- */
 
+/* If flags is NULL, the assignment is removed, and so is a file that holds nothing else. */
+static int write_service_flags(const char *flags, struct err *err)
+{
+    AUTO(buf_done) struct buf before = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+    if (path_presence(FLAGS_FILE, NULL) != PATH_ABSENT && file_read(AT_FDCWD, FLAGS_FILE, &before, err) < 0)
+        return err->code;
+    AUTO(free) char *text = service_flags_replace(buf_str(&before), flags);
+    if (*text)
+        return write_private(FLAGS_FILE, text, err);
+    return unlink(FLAGS_FILE) == 0 || errno == ENOENT ? 0 : err_errno(err, errno, "remove %s", FLAGS_FILE);
+}
+
 static int start_service(const struct join *j, struct err *err)
 {
     AUTO(buf_done) struct buf flags = BUF_TEXT;
@@ -235,8 +249,7 @@ static int start_service(const struct join *j, struct err *err)
         (void)printf("start it: oarsman agent %s\n", buf_str(&flags));
         return 0;
     }
-    AUTO(free) char *text = xasprintf("# Written by \"oarsman join\"\nOARSMAN_FLAGS=\"%s\"\n", buf_str(&flags));
-    if (write_private(FLAGS_FILE, text, err) < 0)
+    if (write_service_flags(buf_str(&flags), err) < 0)
         return err->code;
     if (agent_service_enable(err) < 0)
         return err_wrap(err, "cannot start the service (see %s)", agent_service_log_command());
@@ -286,8 +299,8 @@ int join_undo(const char *config, struct err *err)
         (void)rmdir(dir);
     }
     if (path_presence(FLAGS_FILE, NULL) != PATH_ABSENT && agent_service_is_installed() &&
-        agent_service_disable(NULL) == 0)
-        (void)unlink(FLAGS_FILE);
+        agent_service_disable(NULL) == 0 && write_service_flags(NULL, err) < 0)
+        return err->code;
     AUTO(free) char *dir = xstrdup(m.kubeconfig);
     AUTO(free) char *authority = xasprintf("%s/pki/ca.crt", dirname(dir));
     AUTO(free) char *pending = xasprintf("%s" PENDING_SUFFIX, m.kubeconfig);
@@ -373,16 +386,14 @@ static char **join_agent_argv(const struct join *j, char *const *flags)
 /* The service's flags override the configuration file. */
 static struct network_settings join_earlier_network(const struct join *j)
 {
-    static const char assignment[] = "OARSMAN_FLAGS=\"";
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
     AUTO(free) char *joined = join_node_name(j->config);
 
     if (!joined || path_presence(j->kubeconfig, NULL) == PATH_ABSENT)
         return (struct network_settings){ .mode = NULL };
-    const char *begin = file_read(AT_FDCWD, FLAGS_FILE, &text, NULL) == 0 ? strstr(buf_str(&text), assignment) : NULL;
-    begin = begin && strstr(begin, j->config) ? begin + strlen(assignment) : "";
-    AUTO(free) char *line = xstrndup(begin, strcspn(begin, "\""));
-    AUTO(strv_free) char **flags = strv_split(line, ' ');
+    (void)file_read(AT_FDCWD, FLAGS_FILE, &text, NULL);
+    AUTO(free) char *line = service_flags_value(buf_str(&text));
+    AUTO(strv_free) char **flags = strv_split(line && strstr(line, j->config) ? line : "", ' ');
     AUTO(strv_free) char **argv = join_agent_argv(j, flags);
     return join_network_settings(argv);
 }

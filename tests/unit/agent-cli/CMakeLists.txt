@@ -5,3 +5,4 @@ oarsman_unit_test(test_command SOURCES ${cli}/command.c ${cli}/terminal.c INCLUD
 oarsman_unit_test(test_preflight SOURCES ${cli}/preflight.c INCLUDE ${cli} LINK agent_config agent_node agent_pki k8s_types base_yaml)
 oarsman_unit_test(test_join_network SOURCES ${cli}/join_network.c ${cli}/join_probe.c INCLUDE ${cli}
   LINK agent_config agent_decide k8s_client base_io)
+oarsman_unit_test(test_service_flags SOURCES ${cli}/service_flags.c INCLUDE ${cli} LINK base)

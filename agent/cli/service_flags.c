@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "service_flags.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/str.h"
+
+#define HEADING    "# Written by \"oarsman join\"\n"
+#define ASSIGNMENT "OARSMAN_FLAGS="
+
+/* Returns the length of the line with its newline. Our assignment continues inside quotes and after a backslash. */
+static size_t environment_entry_length(const char *line)
+{
+    size_t len = 0;
+
+    if (str_has_prefix(line, ASSIGNMENT)) {
+        char quote = 0;
+
+        for (; line[len] && (quote || line[len] != '\n'); len++) {
+            if (line[len] == '\\' && quote != '\'' && line[len + 1])
+                len++;
+            else if (line[len] == quote)
+                quote = 0;
+            else if (!quote && strchr("\"'", line[len]))
+                quote = line[len];
+        }
+        if (quote) /* An unclosed quote must not take the rest of the file with it. */
+            len = 0;
+    }
+    len += strcspn(line + len, "\n");
+    return len + (line[len] == '\n');
+}
+
+char *service_flags_replace(const char *text, const char *flags)
+{
+    AUTO(buf_done) struct buf out = BUF_TEXT;
+
+    for (size_t len; *text; text += len) {
+        len = environment_entry_length(text);
+        if (str_has_prefix(text, ASSIGNMENT) || str_has_prefix(text, HEADING))
+            continue;
+        buf_add(&out, text, len);
+        if (text[len - 1] != '\n')
+            buf_putc(&out, '\n');
+    }
+    if (flags)
+        buf_printf(&out, HEADING ASSIGNMENT "\"%s\"\n", flags);
+    return xstrdup(buf_str(&out));
+}
+
+char *service_flags_value(const char *text)
+{
+    const char *value = NULL;
+
+    for (; *text; text += environment_entry_length(text))
+        if (str_has_prefix(text, ASSIGNMENT "\""))
+            value = text + strlen(ASSIGNMENT "\"");
+    return value ? xstrndup(value, strcspn(value, "\"")) : NULL;
+}
