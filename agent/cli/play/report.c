@@ -27,7 +27,7 @@ void reporter_done(struct reporter *r)
     free(r->failure);
 }
 
-static bool is_first_report(struct reporter *r, const char *key)
+static bool is_new_message(struct reporter *r, const char *key)
 {
     return !map_put(&r->reported, key, &mark);
 }
@@ -79,7 +79,7 @@ bool report_event(struct reporter *r, const struct k8s_pod *pod, const struct po
         free(r->failure);
         r->failure = xstrdup(message);
     }
-    if (is_first_report(r, line))
+    if (is_new_message(r, line))
         terminal_note("%s", line);
     return (e->word == WORD_MOUNT_FAILED || e->word == WORD_SANDBOX_FAILED) &&
            reporter_count_failure(r, pod, word_reason(e->word));
@@ -116,10 +116,10 @@ bool report_container(struct reporter *r, const struct k8s_pod *pod, const struc
                           end ? end->exit_code : 0);
     AUTO(free) char *hint = xasprintf("%s always", pod->metadata.uid);
 
-    if (end && is_first_report(r, run)) {
+    if (end && is_new_message(r, run)) {
         if (end->exit_code)
             report_container_exit(r, pod, c->name, end, !str_eq(policy, "Never"));
-        else if (str_eq(policy, "Always") && is_first_report(r, hint))
+        else if (str_eq(policy, "Always") && is_new_message(r, hint))
             terminal_note("%s/%s: exited with 0; restartPolicy is Always (the default), so it is restarted. "
                           "`restartPolicy: Never` runs it once",
                           pod->metadata.name, c->name);
@@ -135,7 +135,7 @@ bool report_container(struct reporter *r, const struct k8s_pod *pod, const struc
     char *line = xasprintf("%s/%s: %s: %s", pod->metadata.name, c->name, waiting->reason, str_or(waiting->message, ""));
     bool pull = str_eq(waiting->reason, word_reason(WORD_ERR_IMAGE_PULL)) ||
                 str_eq(waiting->reason, word_reason(WORD_PULL_BACKOFF));
-    if (!(pull && r->failure) && is_first_report(r, line))
+    if (!(pull && r->failure) && is_new_message(r, line))
         terminal_note("%s", line);
     return true;
 }
@@ -145,7 +145,7 @@ void report_address(struct reporter *r, const struct k8s_pod *pod, const char *a
     AUTO(buf_done) struct buf endpoints = BUF_TEXT;
     AUTO(free) char *key = xasprintf("%s address", pod->metadata.uid);
 
-    if (str_empty(address) || !is_first_report(r, key))
+    if (str_empty(address) || !is_new_message(r, key))
         return;
     for (size_t i = 0; i < pod->spec.containers.len; i++) {
         const struct k8s_container *c = &pod->spec.containers.items[i];
