@@ -144,6 +144,11 @@ class RuntimeConfig(ServiceTest):
 
 
 class Interfaces(ServiceTest):
+    def test_sqlite_ignores_a_pragma_after_the_first_statement(self):
+        self.serve(application())
+        self.check("sqlite1", "default", ("SELECT 1; PRAGMA query_only = 1", "Ok([[Integer(1)]])"),
+                   ("PRAGMA query_only", "Ok([[Integer(0)]])"))
+
     def test_sqlite_attaches_only_temporary_databases(self):
         volume = scratch()
         pod = self.serve(application(), mounts={"/.spin": volume})

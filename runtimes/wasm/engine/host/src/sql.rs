@@ -5,6 +5,7 @@ use crate::offers::ResultSize;
 use rusqlite::fallible_iterator::FallibleIterator;
 use rusqlite::types::Value;
 use rusqlite::{Batch, Connection, ErrorCode, InterruptHandle, ffi, params_from_iter};
+use std::cell::Cell;
 use std::ffi::{CStr, c_char, c_int, c_void};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, Once};
@@ -15,6 +16,11 @@ const DATABASES: &str = "/.spin/sqlite";
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 /// These would affect all databases and key-value stores of the process.
 const GLOBAL_PRAGMAS: [&[u8]; 3] = [b"hard_heap_limit", b"soft_heap_limit", b"temp_store_directory"];
+
+thread_local! {
+    /// The authorizer denies each PRAGMA while this is set, because preparing one is enough to apply it.
+    static ONLY_PARSING: Cell<bool> = const { Cell::new(false) };
+}
 
 #[derive(Clone)]
 pub struct Database {
@@ -71,6 +77,7 @@ unsafe extern "C" fn authorize(
     // SQLite passes no file name if the name is an expression or a parameter.
     let name = (!name.is_null()).then(|| unsafe { CStr::from_ptr(name) }.to_bytes());
     match (action, name) {
+        (ffi::SQLITE_PRAGMA, _) if ONLY_PARSING.get() => ffi::SQLITE_DENY,
         (ffi::SQLITE_ATTACH, Some(b"" | b":memory:")) => ffi::SQLITE_OK,
         (ffi::SQLITE_ATTACH, _) if may_attach.is_null() => ffi::SQLITE_DENY,
         (ffi::SQLITE_PRAGMA, Some(name)) if GLOBAL_PRAGMAS.iter().any(|global| name.eq_ignore_ascii_case(global)) => {
@@ -107,7 +114,10 @@ impl Database {
         static WARNING: Once = Once::new();
         let mut statements = Batch::new(connection, statement);
         let mut statement = statements.next()?.ok_or(rusqlite::Error::Empty)?;
-        if !matches!(statements.next(), Ok(None)) {
+        ONLY_PARSING.set(true);
+        let has_more = !matches!(statements.next(), Ok(None));
+        ONLY_PARSING.set(false);
+        if has_more {
             WARNING.call_once(|| eprintln!("SQLite: a call has several statements; as in Spin, only the first runs"));
         }
         let mut all = Rows { columns: statement.column_names().map(str::to_owned).collect(), rows: vec![] };
