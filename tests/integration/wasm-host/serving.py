@@ -292,6 +292,17 @@ class Limits(Serving):
         status, body = get("/echo", method="POST", body=upload())
         self.assertEqual((status, body.partition(b"\n")[2]), (200, b"x" * 40))
 
+    def test_a_stalled_upload_gives_its_instance_to_a_waiting_request(self):
+        self.limited(requests=1, answer_ms=2000, cpu_ms=30000, header_ms=30000)
+        with connect() as client, http.client.HTTPResponse(client) as response:
+            client.sendall(b"POST /upload HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nx")
+            response.begin()
+            self.assertEqual(response.read(5), b"begun")
+            self.assertEqual(get("/"), (200, b"hello\n"))
+            self.assertIn("its upload has stalled", self.said())
+            with self.assertRaises((http.client.IncompleteRead, ConnectionResetError)):
+                response.read()
+
     def test_all_threads_finish_their_requests_after_sigterm(self):
         server = self.limited(requests=8, connections=100, cpu_ms=30000, answer_ms=30000, header_ms=30000)
         self.assertEqual(get("/")[0], 200)

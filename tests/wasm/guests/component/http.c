@@ -4,6 +4,7 @@
  *
  *   /              hello                      /status?503      an empty answer with that status
  *   /echo          method, path, headers, body, and the body itself
+ *   /upload        begins its response, and then reads the body
  *   /env?NAME      the environment variable   /log?WORDS       on standard output
  *   /sleep?MS      waits in the host          /spin            loops for ever
  *   /hog?MIB       takes memory               /big?MIB         a long answer
@@ -156,6 +157,15 @@ static void do_echo(const struct request *r)
     free(body);
 }
 
+static void do_upload(const struct request *r)
+{
+    uint32_t len;
+    struct answer a = answer_begin(r->outparam, 200);
+    answer_write(&a, "begun", 5);
+    free(read_body(r->handle, &len));
+    answer_end(&a);
+}
+
 static void do_env(const struct request *r)
 {
     struct line line = { .len = 0 };
@@ -260,9 +270,10 @@ static const struct {
     const char *path;
     void (*fn)(const struct request *r);
 } routes[] = {
-    { "/", do_hello },      { "/status", do_status }, { "/echo", do_echo },   { "/env", do_env }, { "/log", do_log },
-    { "/sleep", do_sleep }, { "/spin", do_spin },     { "/hog", do_hog },     { "/big", do_big }, { "/drip", do_drip },
-    { "/trap", do_trap },   { "/silent", do_silent }, { "/fetch", do_fetch },
+    { "/", do_hello },      { "/status", do_status }, { "/echo", do_echo }, { "/env", do_env },
+    { "/log", do_log },     { "/sleep", do_sleep },   { "/spin", do_spin }, { "/hog", do_hog },
+    { "/big", do_big },     { "/drip", do_drip },     { "/trap", do_trap }, { "/silent", do_silent },
+    { "/fetch", do_fetch }, { "/upload", do_upload },
 };
 
 static void not_found(const struct request *r)

@@ -8,6 +8,7 @@ mod listener;
 mod pool;
 mod slots;
 mod task;
+mod upload;
 mod wagi;
 
 pub use pool::engine_config;

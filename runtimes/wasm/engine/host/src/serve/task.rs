@@ -7,16 +7,16 @@ use super::activity::Active;
 use super::body::{self, Delivery, plain};
 use super::cpu::Budget;
 use super::handler::{Invocation, Outcome};
+use super::upload::Upload;
 use super::{Caller, millis};
 use futures::FutureExt;
 use http::{Request, Response, StatusCode};
 use http_body_util::BodyExt;
-use hyper::body::Body;
 use std::future::pending;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 use wasmtime_wasi_http::WasiBody;
 
@@ -77,20 +77,6 @@ async fn cancellation(caller: Caller, delivery: oneshot::Receiver<Delivery>, bud
     }
 }
 
-/// Makes a request's body notify the returned object whenever the handler reads from it.
-fn watch_upload(request: &mut Request<WasiBody>) -> Arc<Notify> {
-    let progress = Arc::new(Notify::new());
-    if !request.body().is_end_stream() {
-        let progress = progress.clone();
-        let body = std::mem::take(request.body_mut()).map_frame(move |frame| {
-            progress.notify_one();
-            frame
-        });
-        *request.body_mut() = body.boxed_unsync();
-    }
-    progress
-}
-
 /// Hands the wait for a response over to the handler's task if the client leaves first.
 struct Awaited(Option<(oneshot::Receiver<Outcome>, oneshot::Sender<Delivery>)>);
 
@@ -117,7 +103,11 @@ pub async fn respond(
             return plain(StatusCode::SERVICE_UNAVAILABLE, b"the application is overloaded\n");
         }
     };
-    let progress = watch_upload(&mut request);
+    let upload = Upload::observe(&mut request);
+    let stalled = upload.clone().idle(millis(server.limits.answer_ms));
+    // A bidirectional stream may pause for long, so it is cancelled only if its slot is needed.
+    let preempted =
+        upload.stall(millis(server.limits.answer_ms) + ABANDONED_GRACE, move || server.slots.offer(position));
     let (responder, response) = oneshot::channel();
     let (report_delivery, delivery) = oneshot::channel();
     let held = (slot, active.clone(), server.clock.keep_ticking());
@@ -128,9 +118,9 @@ pub async fn respond(
             biased;
             result = budget.charge(handler) => result.unwrap_or_else(|e| eprintln!("request failed: {e:?}")),
             reason = cancellation(caller, delivery, &budget) => eprintln!("handler cancelled: {reason}"),
+            () = preempted => eprintln!("handler cancelled: its upload has stalled, and other requests are waiting"),
         }
     });
-    let stalled = async { while timeout(millis(server.limits.answer_ms), progress.notified()).await.is_ok() {} };
     let mut awaited = Awaited(None);
     let (response, _) = awaited.0.insert((response, report_delivery));
     let outcome = tokio::select! {
