@@ -150,13 +150,6 @@ static void cpuset_update_send(struct cpuset_update *u, const struct rt_resource
 
 /* ---- the pass ---- */
 
-static void pinned_pod_set_intruder(struct pinned_pod *pod, const struct cpuset_update *u)
-{
-    pod->intruder = xstrdup(u->id);
-    free(pod->warning);
-    pod->warning = xasprintf("container %s cannot be moved off the exclusive CPUs: %s", u->id, u->failure.message);
-}
-
 /* The container may run on its listed CPUs, and on those of an update that is in flight or has failed. */
 static void block_pods_behind(struct pinning *p, const struct rt_container *c, const struct cpuset_update *u,
                               struct map *blocked)
@@ -176,7 +169,8 @@ static void block_pods_behind(struct pinning *p, const struct rt_container *c, c
         if (!cpuset_update_is_stuck(u))
             (void)map_put(blocked, uid, pod);
         else if (!pod->intruder)
-            pinned_pod_set_intruder(pod, u);
+            pod->intruder =
+                xasprintf("container %s cannot be moved off the exclusive CPUs: %s", u->id, u->failure.message);
     }
 }
 
@@ -230,9 +224,10 @@ void pinning_enforce(struct pinning *p)
         if (is_over)
             cpuset_update_free(map_remove(&p->updates, key));
     }
-    map_each_entry(key, pod, &p->pods)
-        if (pod->intruder && !map_get(&p->updates, pod->intruder))
+    if (map_len(&p->updates) == 0) { /* Every container is on its own CPUs. */
+        map_each_entry(key, pod, &p->pods)
             free(TAKE_PTR(pod->intruder));
+    }
     /* A full disk stops no pod: without the checkpoint, the next agent reassigns the pod's resources. */
     map_each_entry(key, pod, &p->pods)
         if (pod->assignment && !pod->is_ready && !map_get(&blocked, key) &&
@@ -251,7 +246,7 @@ bool pinning_may_start(struct pod_pinning *port, const char *uid, const struct r
     struct rt_resources changes = { .cpuset_cpus = NULL };
 
     if (pod && pod->intruder)
-        *ret_warning = pod->warning;
+        *ret_warning = pod->intruder;
     if (cpuset_changes(p, uid, c, arena, &changes) || map_get(&p->updates, c->id)) {
         struct cpuset_update *u = cpuset_update_add(p, uid, c->id);
 

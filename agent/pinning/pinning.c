@@ -24,7 +24,6 @@ static void pinned_pod_free(struct pinned_pod *pod)
 {
     arena_unref(pod->arena);
     free(pod->intruder);
-    free(pod->warning);
     free(pod);
 }
 

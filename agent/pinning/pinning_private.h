@@ -21,8 +21,7 @@ struct pinned_pod {
     uint64_t previous_nodes;                 /* of an assignment that no longer fitted */
     int64_t retry_deadline;
     bool is_ready;  /* The checkpoint is written, and all other containers have left its CPUs. */
-    char *intruder; /* The container with this ID cannot be moved off the CPUs. It is NULL if there is none. */
-    char *warning;  /* This message gives the reason while intruder is set. */
+    char *intruder; /* Why a container cannot be moved off its CPUs; NULL: there is none. */
 };
 
 struct pinning {
