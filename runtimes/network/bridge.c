@@ -208,49 +208,6 @@ static void bridge_attach(struct net_op *op, net_step_fn then)
 
 /* ---- detach ---- */
 
-/* Deleting an interface takes the kernel some 30 ms, in which no other can be made; deleting many at once takes as
- * long. So one batch runs, and later ones are collected for the next. */
-static void start_unlinking(struct rt_network *n);
-
-static void unlinked(struct worker_job *job)
-{
-    struct bridge_unlink *u = container_of(job, struct bridge_unlink, job);
-    struct rt_network *n = container_of(u, struct rt_network, bridge.unlink);
-    struct err batch = u->err;
-    struct list gone;
-    free(u->names);
-    u->names = NULL;
-    list_init(&gone);
-    while (!list_empty(&n->bridge.unlinking)) {
-        struct list *first = n->bridge.unlinking.next;
-        list_remove(first);
-        list_push_back(&gone, first);
-    }
-    start_unlinking(n);
-    while (!list_empty(&gone)) {
-        struct net_op *op = list_first(&gone, struct net_op, unlink_node);
-        list_remove(&op->unlink_node);
-        net_mode_end(op, &batch);
-    }
-}
-
-static void start_unlinking(struct rt_network *n)
-{
-    struct bridge_unlink *u = &n->bridge.unlink;
-    size_t cap = 0;
-    if (u->names || list_empty(&n->bridge.unlink_waiting))
-        return;
-    u->len = 0;
-    while (!list_empty(&n->bridge.unlink_waiting)) {
-        struct net_op *op = list_first(&n->bridge.unlink_waiting, struct net_op, unlink_node);
-        list_remove(&op->unlink_node);
-        list_push_back(&n->bridge.unlinking, &op->unlink_node);
-        u->names = xgrow(u->names, &cap, u->len + 1, sizeof(*u->names));
-        u->names[u->len++] = op->link.name;
-    }
-    bridge_unlink_submit(u, n->loop, unlinked);
-}
-
 static void unmapped(struct net_op *op, const struct err *err)
 {
     const struct network_record *r = network_record_get(&op->n->records, op->sandbox_id);
@@ -259,8 +216,7 @@ static void unmapped(struct net_op *op, const struct err *err)
         return;
     }
     op->link.name = arena_strdup(op->arena, r->link);
-    list_push_back(&op->n->bridge.unlink_waiting, &op->unlink_node);
-    start_unlinking(op->n);
+    bridge_unlink(op);
 }
 
 static void bridge_detach(struct net_op *op, net_step_fn then)
@@ -588,20 +544,4 @@ void bridge_link_submit(struct bridge_link *l, struct loop *loop, worker_fn done
 {
     err_clear(&l->err);
     worker_submit(loop, WORKER_RUNTIME, &l->job, bridge_link_on_worker, done);
-}
-
-static void on_unlink_worker(struct worker_job *job)
-{
-    struct bridge_unlink *u = container_of(job, struct bridge_unlink, job);
-    AUTO(netlink_close) struct netlink *nl = NULL;
-    if (netlink_open(&nl, &u->err) < 0)
-        return;
-    effect("veth removal");
-    (void)netlink_delete_links(nl, u->names, u->len, &u->err);
-}
-
-void bridge_unlink_submit(struct bridge_unlink *u, struct loop *loop, worker_fn done)
-{
-    err_clear(&u->err);
-    worker_submit(loop, WORKER_RUNTIME, &u->job, on_unlink_worker, done);
 }

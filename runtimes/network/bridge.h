@@ -12,6 +12,12 @@ void bridge_follow_range(struct rt_network *n);
 
 void bridge_repair_run(struct net_op *op); /* for bridge_repair() */
 
+/* ---- bridge_unlink.c ---- */
+/* Deletes the interface op->link.name, and then calls net_mode_end(). */
+void bridge_unlink(struct net_op *op);
+/* Lets a request whose operations have all ended outlive the network. */
+void bridge_unlink_abandon(struct rt_network *n);
+
 /* ---- bridge_firewall.c ---- */
 /* Host ports and masquerading. then() comes later, or at once when there is nothing to do. */
 void bridge_nft_map(struct net_op *op, net_step_fn then); /* those of op's record; before them the shared rules */

@@ -25,13 +25,6 @@ struct bridge_link { /* filled by the owner, who keeps it and its strings until 
     struct err err; /* code 0: done */
 };
 
-struct bridge_unlink { /* deletes interfaces */
-    struct worker_job job;
-    const char **names; /* the owner's */
-    size_t len;
-    struct err err;
-};
-
 /* The link group of our bridges: whether the machine forwarded packets before the first of them. */
 enum { BRIDGE_GROUP_OF_HOST = 0x4f415230, BRIDGE_GROUP_OF_ROUTER = 0x4f415231 };
 static inline bool bridge_group_is_ours(uint32_t group)
@@ -46,4 +39,3 @@ int bridge_link_restore_forwarding(struct netlink *nl, uint32_t group, struct er
 #define BRIDGE_LINK_NAME_BYTES 16
 void bridge_link_name(const char *sandbox_id, char out[BRIDGE_LINK_NAME_BYTES]); /* pure */
 void bridge_link_submit(struct bridge_link *l, struct loop *loop, worker_fn done);
-void bridge_unlink_submit(struct bridge_unlink *u, struct loop *loop, worker_fn done);

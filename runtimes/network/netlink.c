@@ -40,12 +40,12 @@ struct netlink {
     char answer[ANSWER_BYTES];
 };
 
-static int opened(struct mnl_socket *socket, struct netlink **ret, struct err *err)
+static int opened(struct mnl_socket *socket, unsigned groups, struct netlink **ret, struct err *err)
 {
     if (!socket)
         return err_errno(err, errno, "open netlink");
     struct timeval wait = { .tv_sec = ANSWER_SECONDS };
-    if (mnl_socket_bind(socket, 0, MNL_SOCKET_AUTOPID) < 0 ||
+    if (mnl_socket_bind(socket, groups, MNL_SOCKET_AUTOPID) < 0 ||
         setsockopt(mnl_socket_get_fd(socket), SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait)) < 0) {
         int r = err_errno(err, errno, "bind netlink");
         (void)mnl_socket_close(socket);
@@ -59,7 +59,7 @@ static int opened(struct mnl_socket *socket, struct netlink **ret, struct err *e
 
 int netlink_open(struct netlink **ret, struct err *err)
 {
-    return opened(mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC), ret, err);
+    return opened(mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC), 0, ret, err);
 }
 
 /* ---- a socket in another namespace ---- */
@@ -104,7 +104,7 @@ int netlink_open_in(int netns_fd, struct netlink **ret, struct err *err)
     struct mnl_socket *socket = mnl_socket_fdopen(w.fd); /* takes it */
     if (!socket)
         (void)close(w.fd);
-    return opened(socket, ret, err);
+    return opened(socket, 0, ret, err);
 }
 
 struct netlink *netlink_close(struct netlink *nl)
@@ -586,4 +586,47 @@ int netlink_delete_links(struct netlink *nl, const char *const *names, size_t le
     mnl_attr_put_u32(h, IFLA_GROUP, LINK_GROUP);
     int r = talk(nl, h, NULL, NULL);
     return r < 0 && r != -ENODEV ? err_errno(err, -r, "delete %zu network interfaces", len) : 0;
+}
+
+/* ---- announcements ---- */
+
+enum { ANNOUNCEMENTS_PER_READ = 256 };
+
+int netlink_watch_links(struct netlink **ret)
+{
+    const int r = opened(mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC | SOCK_NONBLOCK), RTMGRP_LINK, ret, NULL);
+    return r < 0 ? r : mnl_socket_get_fd((*ret)->socket);
+}
+
+struct link_listener {
+    netlink_link_name_fn fn;
+    void *user;
+};
+
+static int take_link_name(const struct nlattr *attr, void *user)
+{
+    const struct link_listener *listener = user;
+    if (mnl_attr_get_type(attr) == IFLA_IFNAME && mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) == 0)
+        listener->fn(listener->user, mnl_attr_get_str(attr));
+    return MNL_CB_OK;
+}
+
+/* With the family AF_BRIDGE, the same message only means that a port has left its bridge. */
+static int take_deleted_link(const struct nlmsghdr *h, void *user)
+{
+    const struct ifinfomsg *m = mnl_nlmsg_get_payload(h);
+    if (h->nlmsg_type != RTM_DELLINK || m->ifi_family != AF_UNSPEC)
+        return MNL_CB_OK;
+    return mnl_attr_parse(h, sizeof(*m), take_link_name, user);
+}
+
+int netlink_read_deleted_links(struct netlink *nl, netlink_link_name_fn fn, void *user)
+{
+    struct link_listener listener = { fn, user };
+    for (int i = 0; i < ANNOUNCEMENTS_PER_READ; i++) {
+        const ssize_t n = mnl_socket_recvfrom(nl->socket, nl->answer, sizeof(nl->answer));
+        if (n < 0 || mnl_cb_run(nl->answer, (size_t)n, 0, 0, take_deleted_link, &listener) < 0)
+            return errno == EAGAIN ? 0 : -errno;
+    }
+    return 0;
 }

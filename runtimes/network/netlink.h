@@ -86,3 +86,9 @@ int netlink_delete_route(struct netlink *nl, const struct netlink_route *r);
 int netlink_delete_link(struct netlink *nl, const char *name, struct err *err); /* absent is fine */
 /* Many for the time of one: the kernel waits once for all. */
 int netlink_delete_links(struct netlink *nl, const char *const *names, size_t len, struct err *err);
+
+/* Opens a socket for the kernel's announcements of interfaces. Returns its descriptor or -errno. It does not block. */
+int netlink_watch_links(struct netlink **ret);
+/* Reads a limited number of queued announcements without blocking, and calls fn for each deleted interface. */
+typedef void (*netlink_link_name_fn)(void *user, const char *name);
+int netlink_read_deleted_links(struct netlink *nl, netlink_link_name_fn fn, void *user);

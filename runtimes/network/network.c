@@ -67,7 +67,6 @@ static int set_bridge(struct rt_network *n, const struct rt_network_config *c, s
     n->bridge.table = xstrdup(str_or(c->nft_table, n->bridge.name));
     n->bridge.mtu = c->mtu;
     list_init(&n->bridge.unlink_waiting);
-    list_init(&n->bridge.unlinking);
     nft_runner_init(&n->bridge.nft, n->loop, str_or(c->nft, "nft"));
     n->bridge.guest = c->guest;
     int r = check_name("bridge", n->bridge.name, IFNAMSIZ - 1, err);
@@ -121,6 +120,7 @@ static void network_free_now(struct loop_defer *d)
     struct rt_network *n = container_of(d, struct rt_network, free_later);
     const struct network_record *r;
     loop_defer_stop(d);
+    bridge_unlink_abandon(n);
     cni_status_stop(n);
     cni_watch_stop(&n->cni.watch);
     if (n->bridge.nft.loop)

@@ -62,8 +62,8 @@ struct rt_network {
         struct bridge_masquerade masquerade;
         unsigned generation; /* It grows when the whole table becomes outdated. */
         struct nft_runner nft;
-        struct list unlink_waiting, unlinking; /* struct net_op.unlink_node */
-        struct bridge_unlink unlink;
+        struct list unlink_waiting; /* struct net_op.unlink_node */
+        struct unlink_batch *unlinking;
     } bridge;
     struct { /* cni */
         char **bin_dirs, *cgroup_prefix, *record_dir, *netns_dir;
