@@ -109,12 +109,12 @@ static const char *file_split(const char *path, char folder[LIMIT_PATH_BYTES])
 
 /* Whether name is the file just opened, and that file has no other name that we would write
  * through. */
-static bool file_is_ours(int folder_fd, const char *name, int fd)
+static bool file_is_ours(int folder_fd, const char *name, int fd, struct stat *opened)
 {
-    struct stat opened, named;
+    struct stat named;
 
-    return fstat(fd, &opened) == 0 && fstatat(folder_fd, name, &named, AT_SYMLINK_NOFOLLOW) == 0 &&
-           file_is_same(&opened, &named) && S_ISREG(opened.st_mode) && opened.st_nlink == 1;
+    return fstat(fd, opened) == 0 && fstatat(folder_fd, name, &named, AT_SYMLINK_NOFOLLOW) == 0 &&
+           file_is_same(opened, &named) && S_ISREG(opened->st_mode) && opened->st_nlink == 1;
 }
 
 /*
@@ -123,7 +123,7 @@ static bool file_is_ours(int folder_fd, const char *name, int fd)
  * none's, and is opened again. Whatever else has that name (a link, a pipe, a file we may not
  * write) is removed: the name is ours.
  */
-static int open_temporary(int folder_fd, const char *name, int *ret_fd)
+static int open_temporary(int folder_fd, const char *name, int *ret_fd, struct stat *ret_stat)
 {
     for (int i = 0; i < OPEN_RETRIES; i++) {
         AUTO(close)
@@ -134,7 +134,7 @@ static int open_temporary(int folder_fd, const char *name, int *ret_fd)
             return -errno;
         if (fd >= 0 && flock(fd, LOCK_EX) < 0 && errno != EINTR)
             return -errno;
-        if (fd >= 0 && file_is_ours(folder_fd, name, fd)) {
+        if (fd >= 0 && file_is_ours(folder_fd, name, fd, ret_stat)) {
             *ret_fd = TAKE_FD(fd);
             return 0;
         }
@@ -151,16 +151,18 @@ static int file_replace(int folder_fd, const char *name, const void *data, size_
     AUTO(close) int fd = -1;
     struct err err = ERR_INIT;
     char temporary[NAME_MAX + 1];
+    struct stat st = { .st_size = 0 };
     int r;
 
     if (!path_is_name(name))
         return -EINVAL;
     if (snprintf(temporary, sizeof(temporary), ".%s.tmp", name) >= (int)sizeof(temporary))
         return -ENAMETOOLONG;
-    r = open_temporary(folder_fd, temporary, &fd);
+    r = open_temporary(folder_fd, temporary, &fd, &st);
     if (r < 0)
         return r;
-    if (ftruncate(fd, 0) < 0 || fchmod(fd, mode) < 0)
+    /* ext4 flushes a truncated file when it is closed, even if it was empty before. */
+    if ((st.st_size > 0 && ftruncate(fd, 0) < 0) || ((st.st_mode & ALLPERMS) != mode && fchmod(fd, mode) < 0))
         r = -errno;
     if (r == 0)
         r = file_write_all(fd, data, len, &err);
