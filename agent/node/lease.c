@@ -14,6 +14,8 @@
 
 #define NAMESPACE "kube-node-lease"
 
+enum { PATCHES_PER_CHECK = 6 };
+
 static void node_lease_next(struct node_lease *l);
 
 static void retry(struct node_lease *l, const struct err *why)
@@ -39,8 +41,10 @@ static void node_lease_on_answer(struct k8s_call *c, const struct k8s_result *r)
         retry(l, &r->err);
         return;
     }
-    k8s_object_unref(l->object);
-    l->object = k8s_object_ref(r->object);
+    if (r->object) {
+        k8s_object_unref(l->object);
+        l->object = k8s_object_ref(r->object);
+    }
     if (l->doing == LEASE_GET) { /* got: renewed at once */
         l->doing = LEASE_UPDATE;
         node_lease_next(l);
@@ -54,12 +58,15 @@ static void node_lease_on_answer(struct k8s_call *c, const struct k8s_result *r)
     loop_timer_start(&l->timer, l->duration_s * 1000 / 4);
 }
 
-/* Renewals are most of an idle node's traffic. The patch also resets managedFields, which is half of each response. */
+/* Renewals are most of an idle node's traffic, so only some of them request the whole Lease, to check its other fields.
+ * Those also reset managedFields, which would be half of each response. */
 static int node_lease_patch_time(struct node_lease *l, struct err *err)
 {
+    const bool checks = l->patches++ % PATCHES_PER_CHECK == 0;
     char now[K8S_TIME_TEXT_BYTES];
     AUTO(free)
-    char *patch = xasprintf("{\"metadata\":{\"managedFields\":[{}]},\"spec\":{\"renewTime\":\"%s\"}}",
+    char *patch = xasprintf("{%s\"spec\":{\"renewTime\":\"%s\"}}",
+                            checks ? "\"metadata\":{\"managedFields\":[{}]}," : "",
                             k8s_time_print(clock_wall_ns(), 6, now));
     const struct k8s_request request = { .verb = K8S_PATCH,
                                          .purpose = K8S_FOR_HEARTBEAT,
@@ -67,6 +74,7 @@ static int node_lease_patch_time(struct node_lease *l, struct err *err)
                                          .namespace = NAMESPACE,
                                          .name = l->name,
                                          .patch_type = K8S_MERGE_PATCH,
+                                         .discard_response = !checks,
                                          .body = patch,
                                          .body_len = strlen(patch) };
     return k8s_call_start(&l->call, l->client, &request, err);
@@ -96,6 +104,7 @@ static int node_lease_send(struct node_lease *l, struct err *err)
     lease.spec.lease_duration_seconds = (struct opt_i32){ true, (int32_t)l->duration_s };
     if (l->doing == LEASE_UPDATE && json_equal(&k8s_lease_type, &lease, k8s_object_get(l->object)))
         return node_lease_patch_time(l, err);
+    l->patches = 0;
     lease.spec.renew_time = (struct k8s_micro_time){ true, clock_wall_ns() };
     q.verb = l->doing == LEASE_CREATE ? K8S_CREATE : K8S_UPDATE;
     q.object = &lease;

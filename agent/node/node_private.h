@@ -235,6 +235,7 @@ struct node_lease {
     struct loop_timer timer;
     struct k8s_object *object; /* of the last answer; NULL: to be got */
     enum { LEASE_GET, LEASE_CREATE, LEASE_UPDATE } doing;
+    unsigned patches; /* It counts the renewals since the whole Lease was written. */
     struct backoff backoff;
     bool failing; /* and logged */
 };
