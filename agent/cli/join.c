@@ -230,7 +230,7 @@ static int write_service_flags(const char *flags, struct err *err)
 {
     AUTO(buf_done) struct buf before = BUF_INIT(LIMIT_CONFIG_BYTES);
 
-    if (path_presence(FLAGS_FILE, NULL) != PATH_ABSENT && file_read(AT_FDCWD, FLAGS_FILE, &before, err) < 0)
+    if (file_read_optional(AT_FDCWD, FLAGS_FILE, &before, err) < 0)
         return err->code;
     AUTO(free) char *text = service_flags_replace(buf_str(&before), flags);
     if (*text)

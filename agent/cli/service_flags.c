@@ -48,7 +48,7 @@ char *service_flags_replace(const char *text, const char *flags)
     }
     if (flags)
         buf_printf(&out, HEADING ASSIGNMENT "\"%s\"\n", flags);
-    return xstrdup(buf_str(&out));
+    return buf_take(&out);
 }
 
 char *service_flags_value(const char *text)
