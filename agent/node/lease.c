@@ -142,6 +142,7 @@ void node_lease_run(struct node_lease *l, const char *node_uid)
         return;
     free(l->node_uid);
     l->node_uid = xstrdup(node_uid);
+    l->object = k8s_object_unref(l->object); /* Its resourceVersion may be too old for an update. */
     if (!k8s_call_running(&l->call))
         loop_timer_start(&l->timer, 0);
 }

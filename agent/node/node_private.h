@@ -233,7 +233,7 @@ struct node_lease {
     int64_t duration_s;
     struct k8s_call call;
     struct loop_timer timer;
-    struct k8s_object *object; /* of the last answer; NULL: to be got */
+    struct k8s_object *object; /* This is the last Lease that a response has contained, or NULL. */
     enum { LEASE_GET, LEASE_CREATE, LEASE_UPDATE } doing;
     unsigned patches; /* It counts the renewals since the whole Lease was written. */
     struct backoff backoff;

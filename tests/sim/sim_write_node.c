@@ -349,6 +349,16 @@ FACT(a_lease_is_renewed_every_ten_seconds_whatever_the_server_stores)
     }
 }
 
+FACT(a_lease_that_another_client_has_changed_is_repaired)
+{
+    for (int i = 0; i < 6; i++) {
+        sim_run_for(api.loop, MINUTE_MS + 10LL * i * SECOND_MS);
+        api_patch(K8S_KIND_LEASE, "{'spec':{'leaseDurationSeconds':1}}");
+        sim_run_for(api.loop, 80LL * SECOND_MS);
+        assert_int_equal(API_OBJECT(K8S_KIND_LEASE, k8s_lease)->spec.lease_duration_seconds.value, 40);
+    }
+}
+
 static void delete_event(void)
 {
     api_delete(K8S_KIND_EVENT);
