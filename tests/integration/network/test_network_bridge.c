@@ -487,6 +487,23 @@ FACT(an_address_is_not_reused_at_once)
     assert_clean();
 }
 
+/* The request that has deleted the interface usually still waits in the kernel when the next round begins. */
+FACT(a_detached_pods_name_and_address_can_be_used_at_once)
+{
+    AUTO(close) int at_node = node_listen(NULL, SOCK_STREAM, 81);
+    char ip[64];
+    for (int i = 0; i < 20; i++) {
+        attach_pod("a", NULL, 0, ip);
+        assert_reached("/tmp/ns/a", SOCK_STREAM, "10.85.0.1", 81, at_node, ip);
+        assert_int_equal(node_detach(loop, network, "a", NULL).err.code, 0);
+        assert_int_equal(count("ip -o link show type veth | grep -c oar"), 0);
+        node_drop_netns("a");
+        network = rt_network_free(network);
+        network = start(NODE_CIDR);
+    }
+    assert_clean();
+}
+
 FACT(a_failed_attachment_leaves_nothing)
 {
     struct rt_network_pod pod = pod_of("a");
