@@ -572,8 +572,6 @@ int netlink_delete_link(struct netlink *nl, const char *name, struct err *err)
 int netlink_delete_links(struct netlink *nl, const char *const *names, size_t len, struct err *err)
 {
     struct ifinfomsg m = { .ifi_family = AF_UNSPEC };
-    if (len == 1)
-        return netlink_delete_link(nl, names[0], err);
     for (size_t i = 0; i < len; i++) {
         struct nlmsghdr *h = netlink_begin(nl, RTM_SETLINK, 0, &m, sizeof(m));
         mnl_attr_put_strz(h, IFLA_IFNAME, names[i]);
@@ -611,11 +609,14 @@ static int take_link_name(const struct nlattr *attr, void *user)
     return MNL_CB_OK;
 }
 
-/* With the family AF_BRIDGE, the same message only means that a port has left its bridge. */
+/* With the family AF_BRIDGE, the same message only means that a port has left its bridge. The link group shows that
+ * netlink_delete_links() no longer needs the name, so it cannot delete a new interface that reuses it. */
 static int take_deleted_link(const struct nlmsghdr *h, void *user)
 {
     const struct ifinfomsg *m = mnl_nlmsg_get_payload(h);
-    if (h->nlmsg_type != RTM_DELLINK || m->ifi_family != AF_UNSPEC)
+    struct netlink_link link = { .group = 0 };
+    if (h->nlmsg_type != RTM_DELLINK || m->ifi_family != AF_UNSPEC || take_link(h, &link) < 0 ||
+        link.group != LINK_GROUP)
         return MNL_CB_OK;
     return mnl_attr_parse(h, sizeof(*m), take_link_name, user);
 }

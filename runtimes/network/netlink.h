@@ -89,6 +89,7 @@ int netlink_delete_links(struct netlink *nl, const char *const *names, size_t le
 
 /* Opens a socket for the kernel's announcements of interfaces. Returns its descriptor or -errno. It does not block. */
 int netlink_watch_links(struct netlink **ret);
-/* Reads a limited number of queued announcements without blocking, and calls fn for each deleted interface. */
+/* Reads a limited number of queued announcements without blocking, and calls fn for each interface that
+ * netlink_delete_links() has deleted. */
 typedef void (*netlink_link_name_fn)(void *user, const char *name);
 int netlink_read_deleted_links(struct netlink *nl, netlink_link_name_fn fn, void *user);
