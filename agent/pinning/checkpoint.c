@@ -108,7 +108,7 @@ static int replace_kubelet_state(const struct config *config, const char *name, 
     AUTO(free) char *path = xasprintf("%s/%s", config->root_dir, name);
 
     if (text)
-        return file_write_atomic(AT_FDCWD, path, text, strlen(text), 0600, 0, err);
+        return file_write_atomic(AT_FDCWD, path, text, strlen(text), 0600, FILE_SYNC, err);
     return unlink(path) < 0 && errno != ENOENT ? err_errno(err, errno, "remove %s", path) : 0;
 }
 
