@@ -81,7 +81,7 @@ static void unlink_done(struct worker_job *job)
         unlink_start_batch(batch->n);
     }
     while (!list_empty(&batch->ops))
-        unlink_end(list_first(&batch->ops, struct net_op, unlink_node), &batch->err);
+        unlink_end(list_entry(batch->ops.next, struct net_op, unlink_node), &batch->err);
     strv_free(batch->names);
     free(batch);
 }
