@@ -64,6 +64,7 @@ box_start() {
 		setfattr -n trusted.overlay.opaque -v y "$own/upper/$directory"
 	done
 	mount -t overlay -o "lowerdir=/,upperdir=$own/upper,workdir=$own/work" overlay "$own/root"
+	rm -f "$own/root/usr/sbin/policy-rc.d" # A machine that comes from a container image forbids all service starts.
 	engine run -d --name "${S##*/}-$box" --hostname "$box" --privileged --systemd=false --tmpfs /run --tmpfs /tmp --cgroupns=private --network=none \
 		"${limits[@]}" -v "$S/shared:/shared" -v "$own/state:/var/lib/oarsman" -v "$own/etcd:/var/lib/etcd" --rootfs "$own/root" \
 		/lib/systemd/systemd --unit=basic.target >/dev/null
