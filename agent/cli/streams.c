@@ -55,17 +55,17 @@ static int exit_code_of(const char *verb, const struct buf *text)
 
 static int exec_container(const char *verb, const struct pod_arguments *a)
 {
-    AUTO(pod_location_done) struct pod_location place = { NULL, NULL };
+    AUTO(pod_location_done) struct pod_location location = { NULL, NULL };
     AUTO(buf_done) struct buf status = BUF_INIT(STREAM_TEXT_BYTES);
     struct err err = ERR_INIT;
 
-    if (pod_location_find(a, &place, &err) < 0)
+    if (pod_location_find(a, &location, &err) < 0)
         return command_fail(verb, "%s", err.msg);
-    AUTO(free) char *resource = exec_resource(verb, a, place.container);
+    AUTO(free) char *resource = exec_resource(verb, a, location.container);
     if (!resource)
         return command_fail(verb, "the command is too long");
     struct agent_stream stream = {
-        .socket = place.socket,
+        .socket = location.socket,
         .resource = resource,
         .protocol = "v5.channel.k8s.io",
         .in = a->in ? STDIN_FILENO : -1,
@@ -120,11 +120,11 @@ const struct command command_attach = {
 enum { CONNECTIONS = 32, PORT_NUMBER_BYTES = 2 };
 
 struct forwarded_port {
-    int fd; /* listens */
+    int fd; /* This is the listening socket. */
     uint16_t port;
     const char *socket;
     char *resource;
-    sem_t *room;
+    sem_t *free_slots;
 };
 
 struct forwarded {
@@ -151,7 +151,7 @@ static void *forwarded_run(void *user)
     if (agent_stream_run(&stream, &err) < 0 || why.len)
         (void)command_fail("port-forward", "%s", why.len ? buf_str(&why) : err.msg);
     (void)close(f->fd);
-    (void)sem_post(f->port->room);
+    (void)sem_post(f->port->free_slots);
     free(f);
     return NULL;
 }
@@ -160,7 +160,7 @@ static void forward_accept(const struct forwarded_port *p)
 {
     pthread_t thread;
 
-    while (sem_wait(p->room) < 0)
+    while (sem_wait(p->free_slots) < 0)
         ;
     int fd = accept4(p->fd, NULL, NULL, SOCK_CLOEXEC);
     struct forwarded *f = NEW(struct forwarded);
@@ -172,21 +172,21 @@ static void forward_accept(const struct forwarded_port *p)
     if (fd >= 0)
         (void)close(fd);
     free(f);
-    (void)sem_post(p->room);
+    (void)sem_post(p->free_slots);
 }
 
-/* PORT, HERE:PORT, or :PORT for any free one here. */
+/* The text is PORT, LOCAL:PORT, or :PORT for any free local port. */
 static int forward_listen(struct forwarded_port *p, const char *text, struct err *err)
 {
     const char *colon = strchr(text, ':');
-    AUTO(free) char *here = colon ? xstrndup(text, (size_t)(colon - text)) : xstrdup(text);
+    AUTO(free) char *local_text = colon ? xstrndup(text, (size_t)(colon - text)) : xstrdup(text);
     struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
     socklen_t len = sizeof(address);
     uint64_t local = 0, port;
 
     if (str_to_u64(colon ? colon + 1 : text, UINT16_MAX, &port) < 0 || port == 0 ||
-        (!str_empty(here) && str_to_u64(here, UINT16_MAX, &local) < 0))
-        return err_set(err, -EINVAL, "expected PORT or HERE:PORT, got \"%s\"", text);
+        (!str_empty(local_text) && str_to_u64(local_text, UINT16_MAX, &local) < 0))
+        return err_set(err, -EINVAL, "expected PORT or LOCAL:PORT, got \"%s\"", text);
     address.sin_port = htons((uint16_t)local);
     p->port = (uint16_t)port;
     p->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -202,20 +202,20 @@ static int forward_listen(struct forwarded_port *p, const char *text, struct err
 /* Returns only if it cannot start. */
 static int forward_ports(const struct pod_arguments *a, struct err *err)
 {
-    AUTO(pod_location_done) struct pod_location place = { NULL, NULL };
+    AUTO(pod_location_done) struct pod_location location = { NULL, NULL };
     struct forwarded_port ports[LIMIT_STREAM_PORTS];
     struct pollfd fds[LIMIT_STREAM_PORTS];
     size_t len = strv_len(a->line.names + 1);
-    sem_t room;
+    sem_t free_slots;
 
     if (len > ARRAY_LEN(ports))
         return err_set(err, -E2BIG, "cannot forward more than %zu ports", ARRAY_LEN(ports));
-    if (pod_location_find(a, &place, err) < 0)
+    if (pod_location_find(a, &location, err) < 0)
         return err->code;
-    (void)sem_init(&room, 0, CONNECTIONS);
+    (void)sem_init(&free_slots, 0, CONNECTIONS);
     (void)signal(SIGPIPE, SIG_IGN); /* write() reports a client that has gone */
     for (size_t i = 0; i < len; i++) {
-        ports[i] = (struct forwarded_port){ .socket = place.socket, .room = &room };
+        ports[i] = (struct forwarded_port){ .socket = location.socket, .free_slots = &free_slots };
         if (forward_listen(&ports[i], a->line.names[i + 1], err) < 0)
             return err->code;
         ports[i].resource = xasprintf("/portForward/%s/%s?port=%u", a->namespace_, a->line.names[0], ports[i].port);
@@ -250,7 +250,7 @@ static const char *const port_forward_examples[] = { "oarsman port-forward web 8
 
 const struct command command_port_forward = {
     .name = "port-forward",
-    .arguments = "[-n NAMESPACE] POD [HERE:]PORT…",
+    .arguments = "[-n NAMESPACE] POD [LOCAL:]PORT…",
     .summary = "forward local ports to a pod",
     .examples = port_forward_examples,
     .options = port_forward_options,
