@@ -23,6 +23,6 @@ oarsman_component(rt_image
     pull_plan.c record.c registry.c registry_auth.c registry_hosts.c registry_route.c shared_pull.c store.c
     store_disk.c store_format.c toml.c verify.c
   LINK base rt_contract rt_image_names
-  LINK_PRIVATE rt_operation rt_bundle rt_digest base_io base_json base_http base_state_file)
+  LINK_PRIVATE rt_operation rt_bundle rt_digest rt_selinux base_io base_json base_http base_state_file)
 # rt_image runs it; it does not link it.
 add_subdirectory(unpack)

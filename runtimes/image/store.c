@@ -20,6 +20,8 @@
 #include "base/work.h"
 #include "bundle/layers.h"
 #include "layer.h"
+#include "selinux_labels/policy.h"
+#include "selinux_labels/relabel.h"
 
 #define RETRY_MS      1000
 #define SCRATCH_TRIES 16
@@ -620,7 +622,12 @@ static void on_tidy_timer(struct loop_timer *t)
     loop_timer_start(&s->tidy_timer, TIDY_DELAY_MS);
 }
 
-/* The collection of another process can take the directory before it is locked. Another one is created then. */
+/*
+ * The collection of another process can take the directory before it is locked. Another one is created then.
+ *
+ * New layers inherit the directory's SELinux label. Containers must be able to read that label, because mprotect(2)
+ * checks the layer's own file and not that of the overlay.
+ */
 static int make_scratch(struct store *s, struct err *err)
 {
     int rc = -EBUSY;
@@ -629,11 +636,13 @@ static int make_scratch(struct store *s, struct err *err)
         effect("image.scratch");
         if (!mkdtemp(path))
             return err_errno(err, errno, "mkdir %s", path);
-        rc = file_hold(path, true, &s->scratch_fd);
+        rc = selinux_relabel_file(path, selinux_readonly_label(), NULL);
+        if (rc == 0)
+            rc = file_hold(path, true, &s->scratch_fd);
         if (rc == 0)
             s->scratch = TAKE_PTR(path);
     }
-    return rc < 0 ? err_errno(err, -rc, "lock a directory in %s/ingest", s->root) : 0;
+    return rc < 0 ? err_errno(err, -rc, "prepare a directory in %s/ingest", s->root) : 0;
 }
 
 static int store_open_root(struct store *s, struct err *err)
