@@ -39,7 +39,8 @@ static int relabel_in_child(struct isolated *child, struct err *err)
     const struct rt_container_config *config = o->bundle.config;
     AUTO(free) char *label = NULL;
 
-    if (selinux_label_check(o->bundle.selinux.process, NULL, err) < 0 ||
+    /* The policy chooses the process label of a privileged container. */
+    if ((!config->security.privileged && selinux_label_check(o->bundle.selinux.process, NULL, err) < 0) ||
         selinux_label_check(o->bundle.selinux.file, &label, err) < 0)
         return err->code;
     for (size_t i = 0; i < config->mounts_len; i++)
