@@ -33,19 +33,29 @@ static int update_file_label(const char *path, const char *label, const char *na
     return set_file_label(path, label, name, err);
 }
 
-static int relabel_entry(void *user, int fd, const struct stat *st, const char *name, struct err *err)
+static int relabel_open_file(int fd, const char *label, const char *name, struct err *err)
 {
-    const char *const *label = user;
     char path[32];
     struct statx attributes;
 
-    (void)st;
     if (statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &attributes) < 0)
         return err_errno(err, errno, "stat %s", name);
     if (attributes.stx_attributes & STATX_ATTR_MOUNT_ROOT)
         return TREE_SKIP;
     (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd); /* This names a link itself, and not its target. */
-    return update_file_label(path, *label, name, err);
+    return update_file_label(path, label, name, err);
+}
+
+static int relabel_entry(void *user, int fd, const struct stat *st, const char *name, struct err *err)
+{
+    const char *const *label = user;
+    const int r = relabel_open_file(fd, *label, name, err);
+
+    (void)st;
+    if (r != -ENOENT && r != -ESTALE)
+        return r;
+    err_clear(err); /* On a network file system, a descriptor does not keep a file that another client removes. */
+    return TREE_SKIP;
 }
 
 int selinux_relabel_file(const char *path, const char *label, struct err *err)

@@ -3,12 +3,27 @@
 #include <sched.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/xattr.h>
+#include <unistd.h>
 
 #include "fact.h"
 #include "selinux_labels/relabel.h"
 
 #define LABEL "system_u:object_r:container_file_t:s0:c1,c5"
+
+static int regular_file_errno;
+
+/* This replaces the C library's function, so that a test can make it fail for regular files. */
+int setxattr(const char *path, const char *name, const void *value, size_t size, int flags)
+{
+    struct stat st;
+
+    if (regular_file_errno == 0 || stat(path, &st) < 0 || !S_ISREG(st.st_mode))
+        return (int)syscall(SYS_setxattr, path, name, value, size, flags);
+    errno = regular_file_errno;
+    return -1;
+}
 
 static bool has_label(const char *name)
 {
@@ -48,6 +63,22 @@ FACT(a_tree_can_be_one_file_but_must_exist)
     assert_int_equal(selinux_relabel_tree(fact_path("volume/c/file"), LABEL, NULL), 0);
     assert_true(has_label("volume/c/file"));
     assert_int_equal(selinux_relabel_tree(fact_path("missing"), LABEL, NULL), -ENOENT);
+}
+
+static int relabel_with_failing_files(int errnum)
+{
+    regular_file_errno = errnum;
+    const int r = selinux_relabel_tree(fact_path("volume"), LABEL, NULL);
+    regular_file_errno = 0;
+    return r;
+}
+
+FACT(a_file_that_is_removed_during_the_walk_is_skipped)
+{
+    create_volume();
+    assert_int_equal(relabel_with_failing_files(ESTALE), 0);
+    assert_true(has_label("volume/a/b") && has_label("volume/c"));
+    assert_int_equal(relabel_with_failing_files(ENOENT), 0);
 }
 
 FACT(a_read_only_volume_keeps_its_labels)
