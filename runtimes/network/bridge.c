@@ -47,7 +47,7 @@ static struct rt_network_health bridge_health(struct rt_network *n)
 {
     if (!n->bridge.has_range)
         return (struct rt_network_health){ false, "bridge network: no address range yet (the node's spec.podCIDR, or "
-                                                  "network.cidr in the configuration)" };
+                                                  "podCIDR in the configuration)" };
     n->bridge.nft_found = n->bridge.nft_found || program_exists(n->bridge.nft.program);
     if (!n->bridge.nft_found) /* until it is found; if it is removed later, attaching fails */
         return (struct rt_network_health){ false, "bridge network: the program nft was not found (install nftables)" };
