@@ -78,6 +78,8 @@ static const struct cause reaching[] = {
       "use one of its names in the kubeconfig, or set tls-server-name" },
     { "", "machine's clock is", "the API server may refuse certificates and tokens", "timedatectl set-ntp true" },
     { "", "nauthorized", "the API server rejects the node's credentials", "run oarsman join again" },
+    { "", "permission to watch Services", "pods cannot reach Services",
+      "kubectl apply -f manifests/cluster/services.yaml" },
     { "", NULL, "the API server cannot be reached",
       "check its address in the kubeconfig, routes, firewalls and proxies" },
 };

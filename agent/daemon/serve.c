@@ -46,7 +46,7 @@ static void serve_trouble(struct server *s, struct httpd_request *r)
 {
     const struct daemon *d = server_deps(s)->user;
     AUTO(buf_done) struct buf out = BUF_INIT(LIMIT_CONFIG_BYTES);
-    const char *trouble = k8s_client_trouble(d->client);
+    const char *trouble = str_or(k8s_client_trouble(d->client), proxy_trouble(d->proxy));
 
     if (trouble)
         buf_printf(&out, "%s\n", trouble);

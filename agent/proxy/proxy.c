@@ -19,6 +19,8 @@
 #include "network/network.h"
 #include "plan.h"
 
+#define NO_PERMISSION "nodes lack permission to watch Services"
+
 static const char mod[] = "proxy";
 
 enum { TOGETHER_MS = 20, AGAIN_MS = 10000, RESYNC_ROUTES_MS = 10000 };
@@ -32,6 +34,7 @@ struct proxy {
     struct watched_kind {
         struct k8s_watch watch;
         struct proxy *proxy;
+        bool forbidden; /* The last failure of the watch was a 403. */
     } kinds[WATCHED_NR];
     struct loop_timer update;
     struct loop_timer resync_routes; /* An interface loses its routes when it goes down or its manager restarts. */
@@ -201,15 +204,22 @@ static void proxy_on_listed(struct k8s_watch *w, bool first)
 /* Nodes may read these only with a binding for their group: the message has the command. */
 static void proxy_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err, int64_t retry_ms)
 {
-    (void)w;
+    container_of(w, struct watched_kind, watch)->forbidden = outcome == K8S_FORBIDDEN;
     if (!log_is_news(clock_boot_ms(), "watch services %d %d", outcome, err->code))
         return;
     log_warn(mod,
-             outcome == K8S_FORBIDDEN
-                 ? "nodes lack permission to watch Services: kubectl apply -f manifests/cluster/services.yaml"
-                 : "cannot watch Services",
+             outcome == K8S_FORBIDDEN ? NO_PERMISSION ": kubectl apply -f manifests/cluster/services.yaml"
+                                      : "cannot watch Services",
              "outcome=%s retry_ms=%lld error=" LOG_Q, k8s_outcome_str(outcome), (long long)retry_ms,
              LOG_QUOTE(err->msg));
+}
+
+const char *proxy_trouble(const struct proxy *p)
+{
+    for (size_t i = 0; p && i < WATCHED_NR; i++)
+        if (p->kinds[i].forbidden && !k8s_watch_listed(&p->kinds[i].watch))
+            return NO_PERMISSION;
+    return NULL;
 }
 
 struct proxy *proxy_new(const struct proxy_opts *opts)

@@ -19,6 +19,8 @@ struct proxy_opts {
     const char *table;          /* of nftables */
 };
 struct proxy *proxy_new(const struct proxy_opts *opts);
+/* Returns a static message if a lack of permissions keeps the proxy from starting, or else NULL. p may be NULL. */
+const char *proxy_trouble(const struct proxy *p);
 /* The kernel's rules stay, so the agent's end stops no connection. */
 struct proxy *proxy_free(struct proxy *p); /* NULL */
 DEFINE_CLEANUP(struct proxy *, proxy_free)
