@@ -14,6 +14,7 @@
 #include "config/config.h"
 #include "credentials/credentials.h"
 #include "host/host.h"
+#include "host/place.h"
 #include "image/image.h"
 #include "terminal.h"
 
@@ -252,6 +253,18 @@ static int image_act(char **names, const struct image_arguments *a, const struct
     return r < 0 ? err_wrap(err, "%s", *names) : 0;
 }
 
+static int warn_of_other_store(void *user, const struct host_place *instance)
+{
+    const struct config *own = user;
+
+    if (!instance->config.guest && !str_eq(instance->config.state_dir, own->state_dir))
+        (void)fprintf(stderr,
+                      "oarsman image: warning: using the images in %s, but the agent uses %s; pass its --config or "
+                      "--state-dir\n",
+                      own->state_dir, instance->config.state_dir);
+    return 0;
+}
+
 static int run_image(int argc, char **argv)
 {
     AUTO(command_line_done) struct command_line line;
@@ -262,6 +275,8 @@ static int run_image(int argc, char **argv)
     config_init(&config);
     if (!command_parse(&command_image, argc, argv, &a, &line))
         return line.code;
+    if (strv_len(line.settings) <= 1) /* The first word is not a flag. */
+        (void)host_places_each(HOST_PLACES_DIR, warn_of_other_store, &config, NULL);
     if (config_parse(&config, (int)strv_len(line.settings), line.settings, NULL, &err) < 0 ||
         image_act(line.names, &a, &config, &err) < 0)
         return command_fail("image", "%s", err.msg);
