@@ -85,15 +85,22 @@ write_cdi_files() { # The agent needs the flag --cdi-dirs "$S/cdi".
 }
 
 # The device plugin offers four of example.org/gpu and prefers the last free one. It knows only /var/lib/kubelet.
-start_device_plugins() {
+start_device_plugin() {
 	local programs root=$S/oarsman-n1/root
 	programs=$("$tests/cluster/build-controlplane" --device-plugin)
 	eventually 60 test -S "$root/device-plugins/kubelet.sock"
-	rm -f -- "$S/device-plugin.log" "$S/dra-driver.log"
+	rm -f -- "$S/device-plugin.log"
 	# shellcheck disable=SC2016 # for the other shell
 	process_start "$S" device-plugin "$node_oarsman" exec "$S" n1 unshare --mount sh -c \
 		'mount -t tmpfs none /var/lib && mkdir /var/lib/kubelet && mount --bind "$1" /var/lib/kubelet && exec "$2" plugin example.org/gpu' \
 		sh "$root" "$programs/devices"
+}
+
+start_device_plugins() { # This function also starts a DRA driver.
+	local programs root=$S/oarsman-n1/root
+	programs=$("$tests/cluster/build-controlplane" --device-plugin)
+	start_device_plugin
+	rm -f -- "$S/dra-driver.log"
 	process_start "$S" dra-driver "$node_oarsman" exec "$S" n1 env KUBECONFIG="$S/admin.kubeconfig" \
 		"$programs/devices" driver "$dra_driver" n1 "$root"
 	expect 4 field node n1 '{.status.allocatable.example\.org/gpu}'
