@@ -49,9 +49,16 @@ static int read_all(int fd, struct buf *buf)
     }
 }
 
+int file_open_input(int dirfd, const char *path)
+{
+    const int fd = openat(dirfd, path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+
+    return fd < 0 && strcmp(path, "/dev/stdin") == 0 ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0) : fd;
+}
+
 int file_read(int dirfd, const char *path, struct buf *ret, struct err *err)
 {
-    AUTO(close) int fd = openat(dirfd, path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+    AUTO(close) int fd = file_open_input(dirfd, path);
     size_t before = ret->len;
     int r = fd < 0 ? -errno : read_all(fd, ret);
 

@@ -268,7 +268,8 @@ static void load_begin(struct rt_task *t)
     struct load *l = container_of(t, struct image_op, task)->owner;
     struct err err = ERR_INIT;
     struct stat st;
-    if (stat(l->path, &st) < 0) {
+    AUTO(close) int fd = file_open_input(AT_FDCWD, l->path);
+    if (fd < 0 || fstat(fd, &st) < 0) {
         (void)err_errno(&err, errno, "open");
         load_end(l, &err);
         return;
@@ -277,11 +278,7 @@ static void load_begin(struct rt_task *t)
         load_look_into(l, l->path);
         return;
     }
-    AUTO(close) int fd = open(l->path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        (void)err_errno(&err, errno, "open");
-    else
-        l->temp_dir = store_temp_path(&l->images->store, &err);
+    l->temp_dir = store_temp_path(&l->images->store, &err);
     struct layer_opts opts = {
         .loop = l->images->loop,
         .unpack_path = l->images->unpack_path,

@@ -20,6 +20,9 @@
 
 struct err;
 
+/* Opens path for reading, and returns the descriptor or -1 with errno. "/dev/stdin" also works if the standard input is
+ * a socket, which cannot be opened, or if the machine lacks that link. */
+int file_open_input(int dirfd, const char *path);
 /* Appends to ret, bounded by its maximum: -E2BIG. A failure changes nothing. */
 int file_read(int dirfd, const char *path, struct buf *ret, struct err *err);
 int file_write_all(int fd, const void *data, size_t len, struct err *err);

@@ -982,6 +982,12 @@ class ByHand(Case):
         self.assertEqual(self.names(), [])
         self.assertIn("no such image", self.image("rm", "localhost/two:1", code=1))
 
+    def test_an_archive_may_come_through_a_socket(self):
+        reader, writer = socket.socketpair()
+        with reader, subprocess.Popen(["cat", self.saved("pause", None)], stdout=writer):
+            writer.close()
+            self.assertIn(" localhost/sent:latest", self.image("load", "--name", "localhost/sent", "-", stdin=reader))
+
     def test_an_archive_may_come_through_a_pipe_packed_and_without_a_name(self):
         path = self.saved("pause", None)
         with subprocess.Popen(["xz", "-0c", path], stdout=subprocess.PIPE) as packed:

@@ -11,6 +11,7 @@ import os
 import pathlib
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -37,10 +38,10 @@ class Charts(unittest.TestCase):
         subprocess.run([OARSMAN, "image", "load", f"--state-dir={self.dir}/state", f"{self.dir}/images"],
                        check=True, capture_output=True)
 
-    def play(self, files, umask=-1):
+    def play(self, files, umask=-1, stdin=None):
         with open(f"{self.dir}/said", "w", encoding="utf-8") as said:
             play = subprocess.Popen([OARSMAN, "play", f"--state-dir={self.dir}/state", f"--run-dir={self.dir}/run", files],
-                                    stdout=said, stderr=subprocess.STDOUT, umask=umask)
+                                    stdin=stdin, stdout=said, stderr=subprocess.STDOUT, umask=umask)
         self.addCleanup(self.stop, play)
         return play
 
@@ -92,6 +93,16 @@ class Charts(unittest.TestCase):
         pathlib.Path(f"{self.dir}/pod.json").write_text(json.dumps(pod))
         code = self.play(f"{self.dir}/pod.json", umask=0o077).wait(PATIENCE_S)
         self.assertEqual(code, 0, pathlib.Path(f"{self.dir}/said").read_text())
+
+    def test_a_manifest_may_come_through_a_socket(self):
+        pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": {
+            "restartPolicy": "Never", "containers": [{"name": "c", "image": "busybox:1", "command": ["sh", "-c", "exit 7"]}]}}
+        reader, writer = socket.socketpair()
+        with reader, writer:
+            writer.sendall(json.dumps(pod).encode())
+            writer.shutdown(socket.SHUT_WR)
+            code = self.play("-", stdin=reader).wait(PATIENCE_S)
+        self.assertEqual(code, 7, pathlib.Path(f"{self.dir}/said").read_text())
 
     def test_what_a_chart_lacks_is_named(self):
         for path in sorted((HERE / "missing").iterdir()):
