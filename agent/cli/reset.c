@@ -166,7 +166,7 @@ static int clear_begin(struct clear *c, const struct config *config, struct err 
     AUTO(free) char *records = host_records_dir(config);
     const struct config_warn warn = { clear_failed, c };
 
-    if (loop_new(&c->loop, err) < 0 || host_open(c->loop, config, &warn, &c->host, err) < 0)
+    if (loop_new(&c->loop, err) < 0 || host_open(c->loop, config, &host_no_warnings, &c->host, err) < 0)
         return err->code;
     rt_network_release_all(host_network(c->host), clear_warn_of_attachment, NULL);
     c->refs = refs_static_new(c->loop, NULL, 0, NULL);
@@ -279,7 +279,7 @@ static int clear_place(void *user, const struct host_place *place)
         pods_stop(c.runner->pods);
     }
     if (c.runner && pods_len(c.runner->pods) == 0)
-        host_remove(c.host);
+        host_remove(c.host, &(struct config_warn){ clear_failed, &c });
     else
         host_close(c.host);
     if (!*c.failures)
