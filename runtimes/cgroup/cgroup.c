@@ -377,8 +377,14 @@ static int make_everywhere(const struct rt_cgroups *c, const char *path, bool is
  * removed. */
 static int make_prefix(const struct rt_cgroups *c, struct err *err)
 {
-    pass_controllers_on(cgroup_hierarchy_of(c, CGROUP_MEMORY), "");
-    return c->prefix[0] ? make_everywhere(c, "", false, NULL, err) : 0;
+    const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, CGROUP_MEMORY);
+    const int r = c->prefix[0] ? make_everywhere(c, "", true, NULL, err) : 0;
+    /* A controller reaches the prefix only if the root and each level below it pass it on. */
+    for (const char *end = c->prefix; r == 0 && end; end = *end ? strchrnul(end + 1, '/') : NULL) {
+        AUTO(free) char *level = xstrndup(c->prefix, (size_t)(end - c->prefix));
+        pass_controllers_on(h, level);
+    }
+    return r;
 }
 
 struct metric rt_cgroup_seconds = METRIC_HISTOGRAM("operation_type", metric_seconds);

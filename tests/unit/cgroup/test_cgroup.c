@@ -60,6 +60,29 @@ static int remember(const char *path, void *user)
     return 0;
 }
 
+FACT(each_level_of_the_prefix_passes_controllers_on)
+{
+    static const char *const levels[] = { "fs/outer", "fs/outer/middle", "fs/outer/middle/inner" };
+    const struct rt_cgroups_config config = { .mounts_path = fact_path("mounts"),
+                                              .record_dir = fact_path("records"),
+                                              .prefix = "/outer/middle/inner" };
+    struct err err = ERR_INIT;
+
+    for (size_t i = 0; i < ARRAY_LEN(levels); i++) {
+        AUTO(free) char *offered = xasprintf("%s/cgroup.controllers", levels[i]);
+        AUTO(free) char *passed = xasprintf("%s/cgroup.subtree_control", levels[i]);
+        put(offered, "cpu\n");
+        put(passed, "");
+    }
+    t->c = rt_cgroups_free(t->c);
+    assert_int_equal(rt_cgroups_open(&config, &t->c, &err), 0);
+    assert_int_equal(rt_cgroup_make(t->c, "/pod1", NULL, &err), 0);
+    for (size_t i = 0; i < ARRAY_LEN(levels); i++) {
+        AUTO(free) char *passed = xasprintf("%s/cgroup.subtree_control", levels[i]);
+        assert_file(passed, "+cpu");
+    }
+}
+
 FACT(making_a_group_passes_controllers_on_and_writes_limits)
 {
     struct err err = ERR_INIT;
