@@ -48,7 +48,7 @@ var budgets = []budget{
 	{"compiled Wasm pod, created -> Ready, p90", "ms", of(wasm, readyP90), shownOnly},
 	{"deleted -> gone, p50", "ms", of(bare, goneP50), limit{share: 1.0 / 24}},
 	{"deleted -> gone, p90", "ms", of(bare, func(l *lives) float64 { return l.Gone.P90 }), limit{share: 1.0 / 10}},
-	{"exec, asked -> first word, p50", "ms", of(streamed, func(s *streams) float64 { return s.Start.P50 }), limit{share: 1.0 / 2}},
+	{"exec, request -> first output, p50", "ms", of(streamed, func(s *streams) float64 { return s.Start.P50 }), limit{share: 1.0 / 2}},
 	{"exec of 100 MiB, p50", "ms", of(streamed, func(s *streams) float64 { return s.Volume.P50 }), limit{share: 1 / 0.8}},
 	{"five volumes, beyond a bare pod, p50", "ms", of(volumes, func(m *mounted) float64 { return m.With.Ready.P50 - m.Without.Ready.P50 }), limit{absolute: 10}},
 	{"agent CPU with 1000 idle ConfigMaps", "%", of(idleMaps, func(u *usage) float64 { return u.Agent.CPU }), limit{absolute: 0.2}},

@@ -140,7 +140,7 @@ func (r *result) print(out io.Writer) {
 		}
 	}
 	if r.Streams != nil {
-		row("exec: asked -> first word", r.Streams.Start)
+		row("exec: request -> first output", r.Streams.Start)
 		row(fmt.Sprintf("exec: %d MiB", volume), r.Streams.Volume)
 	}
 	if r.Answer != nil {
