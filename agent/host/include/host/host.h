@@ -18,7 +18,7 @@ struct host;
 struct rt_network;
 struct rt_usage;
 
-/* The warnings of host_open() are about features that new pods would lack. Commands that create no pods discard them. */
+/* host_open() warns about features that new pods would lack. Commands that create no pods discard the warnings. */
 extern const struct config_warn host_no_warnings;
 
 /* Programs of ours (oarsman-unpack, oarsman-pause) are looked for beside this one.
