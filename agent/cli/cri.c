@@ -123,8 +123,16 @@ static int cri_end_by_agent(struct cri_end *e)
     return status == 200 ? 0 : status < 0 ? status : agent_socket_refused(fd, status, &e->err);
 }
 
+/* Discards warnings about missing host features. The agent reports them, and this command creates no pods. */
+static void cri_on_warn(void *user, const char *text)
+{
+    (void)user;
+    (void)text;
+}
+
 static int cri_end_in_instance(void *user, const struct host_place *instance)
 {
+    const struct config_warn warn = { .fn = cri_on_warn };
     struct cri_end *e = user;
     struct host *host = NULL;
 
@@ -132,8 +140,7 @@ static int cri_end_in_instance(void *user, const struct host_place *instance)
         return 0;
     if (instance->alive)
         return cri_end_by_agent(e) < 0 ? e->err.code : 1;
-    if (loop_new(&e->loop, &e->err) == 0 &&
-        host_open(e->loop, &instance->config, &host_no_warnings, &host, &e->err) == 0) {
+    if (loop_new(&e->loop, &e->err) == 0 && host_open(e->loop, &instance->config, &warn, &host, &e->err) == 0) {
         host_end_sandbox(host_runtime(host), e->id, e->remove, &(struct rt_call){ .done = cri_end_on_done, .user = e });
         loop_run(e->loop);
     }
@@ -142,7 +149,7 @@ static int cri_end_in_instance(void *user, const struct host_place *instance)
     if (host && host_has_sandboxes(&instance->config, NULL) == 0) {
         AUTO(free) char *records = host_records_dir(&instance->config);
         (void)runner_forget_objects(records, e->err.code ? NULL : &e->err);
-        host = host_remove(host, &host_no_warnings);
+        host = host_remove(host);
     }
     host_close(host);
     loop_free(e->loop);

@@ -166,8 +166,11 @@ static int clear_begin(struct clear *c, const struct config *config, struct err 
     AUTO(free) char *records = host_records_dir(config);
     const struct config_warn warn = { clear_failed, c };
 
-    if (loop_new(&c->loop, err) < 0 || host_open(c->loop, config, &host_no_warnings, &c->host, err) < 0)
+    if (loop_new(&c->loop, err) < 0 || host_open(c->loop, config, &warn, &c->host, err) < 0)
         return err->code;
+    /* The warnings of a host that has opened are about features that new pods would lack, so they are not failures. */
+    strv_free(c->failures);
+    c->failures = strv_new();
     rt_network_release_all(host_network(c->host), clear_warn_of_attachment, NULL);
     c->refs = refs_static_new(c->loop, NULL, 0, NULL);
     /* The drivers end with the other pods, so their volumes are unmounted without them, as by "kubeadm reset". */
@@ -279,7 +282,7 @@ static int clear_place(void *user, const struct host_place *place)
         pods_stop(c.runner->pods);
     }
     if (c.runner && pods_len(c.runner->pods) == 0)
-        host_remove(c.host, &(struct config_warn){ clear_failed, &c });
+        host_remove(c.host);
     else
         host_close(c.host);
     if (!*c.failures)

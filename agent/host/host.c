@@ -493,14 +493,6 @@ static int open_parts(struct host *h, struct loop *loop, const struct config *co
     return open_runtime(h, loop, config, err);
 }
 
-static void discard_warning(void *user, const char *text)
-{
-    (void)user;
-    (void)text;
-}
-
-const struct config_warn host_no_warnings = { .fn = discard_warning };
-
 int host_open(struct loop *loop, const struct config *config, const struct config_warn *warn, struct host **ret,
               struct err *err)
 {
@@ -528,7 +520,7 @@ int host_open(struct loop *loop, const struct config *config, const struct confi
     }
     if (open_parts(h, loop, config, err) < 0) {
         if (!host_has_pods(config))
-            host_remove(TAKE_PTR(h), warn); /* A failed start leaves nothing behind. */
+            host_remove(TAKE_PTR(h)); /* A failed start leaves nothing behind. */
         return err->code;
     }
     *ret = TAKE_PTR(h);
@@ -640,7 +632,7 @@ static int remove_run_dir(const char *run_dir, struct err *err)
     return r;
 }
 
-struct host *host_remove(struct host *h, const struct config_warn *failed)
+struct host *host_remove(struct host *h)
 {
     struct err err = ERR_INIT;
 
@@ -652,20 +644,21 @@ struct host *host_remove(struct host *h, const struct config_warn *failed)
     AUTO(close) int place_fd = TAKE_FD(h->place_fd); /* nobody takes the place before all is gone */
     (void)place_fd;
     bool guest = h->guest && shared;
+    const struct config_warn warn = h->warn;
     if (h->network && rt_network_uninstall(h->network, &err) < 0)
-        failed->fn(failed->user, err.msg);
+        warn.fn(warn.user, err.msg);
     AUTO(free) char *records = xasprintf("%s/cgroups", run_dir);
     if (h->cgroups &&
         (remove_cgroups(h, &err) < 0 || path_remove_tree(records, &err) < 0 || remove_cgroup_prefix(h, &err) < 0))
-        failed->fn(failed->user, err.msg);
+        warn.fn(warn.user, err.msg);
     host_close(h);
     if (shared && !guest)
         rt_run_dir_unshare(shared);
     /* What still holds it for a moment does not keep it: no other process has this folder. */
     if (guest && (rt_run_dir_remove(shared, &err) < 0 || path_remove_tree(shared, &err) < 0))
-        failed->fn(failed->user, err.msg);
+        warn.fn(warn.user, err.msg);
     if (remove_run_dir(run_dir, &err) < 0)
-        failed->fn(failed->user, err.msg);
+        warn.fn(warn.user, err.msg);
     /* The registration stays as long as an attachment does, so that "oarsman reset" finds that. */
     if (!(rmdir(attachments) < 0 && errno == ENOTEMPTY) && !err.code)
         host_place_forget(HOST_PLACES_DIR, run_dir);

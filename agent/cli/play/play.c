@@ -367,7 +367,7 @@ static void play_finish(struct play *p)
     if (p->runner)
         pods_stop(p->runner->pods);
     if (clean)
-        host_remove(p->host, &(struct config_warn){ .fn = terminal_on_warn });
+        host_remove(p->host);
     else
         host_close(p->host);
     runner_free(p->runner); /* its pods release their references */

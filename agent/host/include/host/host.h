@@ -18,9 +18,6 @@ struct host;
 struct rt_network;
 struct rt_usage;
 
-/* host_open() warns about features that new pods would lack. Commands that create no pods discard the warnings. */
-extern const struct config_warn host_no_warnings;
-
 /* Programs of ours (oarsman-unpack, oarsman-pause) are looked for beside this one.
  * config is borrowed until the host is closed. Blocks: start only. err names what is missing and what to install. */
 int host_open(struct loop *loop, const struct config *config, const struct config_warn *warn, struct host **ret,
@@ -30,8 +27,8 @@ struct host *host_close(struct host *h); /* NULL */
 DEFINE_CLEANUP(struct host *, host_close)
 
 /* For a process that leaves nothing behind: closes, and takes away what was made on this machine beside containers and
- * images (bridge, cgroups, run directory). No pod may be left. Each failure is reported to failed. */
-struct host *host_remove(struct host *h, const struct config_warn *failed); /* NULL */
+ * images (bridge, cgroups, run directory). No pod may be left. Failures go to warn. */
+struct host *host_remove(struct host *h); /* NULL */
 
 struct host_compilations { /* of Wasm modules, since the start; all 0 where none are run */
     uint64_t hits, done, failed;
