@@ -333,7 +333,7 @@ char **rt_cgroup_join_files(const struct rt_cgroups *c, const char *path, unsign
 /* What a level of version 2 may pass on of what its parent gives it. */
 static void pass_controllers_on(const struct cgroup_hierarchy *h, const char *group)
 {
-    static const char *const wanted[] = { "cpu", "memory", "pids", "cpuset", "io", "hugetlb" };
+    static const char *const wanted[] = { "memory", "cpu", "pids", "cpuset", "io", "hugetlb" };
     AUTO(strv_free) char **offered = NULL;
     AUTO(strv_free) char **passed = NULL;
     if (read_words(h, group, "cgroup.controllers", &offered) < 0)
@@ -344,7 +344,10 @@ static void pass_controllers_on(const struct cgroup_hierarchy *h, const char *gr
             continue;
         AUTO(free) char *word = xasprintf("+%s", wanted[i]);
         effect("cgroup controllers");
-        (void)h->access->write(h, group, "cgroup.subtree_control", word); /* refused: writing the limit will say so */
+        /* A cgroup with processes refuses memory, but would accept cpu and become a threaded domain. Any refusal is
+         * reported when a limit is written. */
+        if (h->access->write(h, group, "cgroup.subtree_control", word) == -EBUSY)
+            return;
     }
 }
 
