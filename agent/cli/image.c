@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -256,12 +257,13 @@ static int image_act(char **names, const struct image_arguments *a, const struct
 static int warn_of_other_store(void *user, const struct host_place *instance)
 {
     const struct config *own = user;
+    AUTO(free) char *state_dir = path_clean(instance->config.state_dir);
 
-    if (!instance->config.guest && !str_eq(instance->config.state_dir, own->state_dir))
+    if (!instance->config.guest && !str_eq(state_dir, own->state_dir))
         (void)fprintf(stderr,
                       "oarsman image: warning: using the images in %s, but the agent uses %s; pass its --config or "
                       "--state-dir\n",
-                      own->state_dir, instance->config.state_dir);
+                      own->state_dir, state_dir);
     return 0;
 }
 
@@ -275,10 +277,12 @@ static int run_image(int argc, char **argv)
     config_init(&config);
     if (!command_parse(&command_image, argc, argv, &a, &line))
         return line.code;
-    if (strv_len(line.settings) <= 1) /* The first word is not a flag. */
+    AUTO(free) char *default_state_dir = xstrdup(config.state_dir);
+    if (config_parse(&config, (int)strv_len(line.settings), line.settings, NULL, &err) < 0)
+        return command_fail("image", "%s", err.msg);
+    if (str_eq(config.state_dir, default_state_dir))
         (void)host_places_each(HOST_PLACES_DIR, warn_of_other_store, &config, NULL);
-    if (config_parse(&config, (int)strv_len(line.settings), line.settings, NULL, &err) < 0 ||
-        image_act(line.names, &a, &config, &err) < 0)
+    if (image_act(line.names, &a, &config, &err) < 0)
         return command_fail("image", "%s", err.msg);
     return 0;
 }
