@@ -982,6 +982,12 @@ class ByHand(Case):
         self.assertEqual(self.names(), [])
         self.assertIn("no such image", self.image("rm", "localhost/two:1", code=1))
 
+    def test_a_closed_standard_input_is_an_empty_archive(self):
+        done = subprocess.run(["sh", "-c", 'exec "$@" <&-', "sh", os.path.join(os.path.dirname(UNPACK), "oarsman"), "image", "load",
+                               f"--state-dir={self.dir}/state", "-"], capture_output=True, text=True, timeout=60)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn("failed to load /dev/stdin", done.stderr)
+
     def test_an_archive_may_come_through_a_socket(self):
         reader, writer = socket.socketpair()
         with reader, subprocess.Popen(["cat", self.saved("pause", None)], stdout=writer):
