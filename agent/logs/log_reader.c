@@ -36,6 +36,7 @@ enum {
 struct log_scan {
     const struct log_options *options;
     int64_t lines; /* still wanted */
+    off_t end;     /* The last complete record ends at this offset. */
     struct {
         off_t from;
         bool seen;  /* a line of it is wanted */
@@ -91,7 +92,7 @@ static void scan_file(struct log_scan *s, int fd, off_t size)
             if (whole)
                 scan_record(s, at + 1, (size_t)(piece + n - at) - 1, next);
             else
-                s->streams[0].from = s->streams[1].from = next;
+                s->end = s->streams[0].from = s->streams[1].from = next;
             whole = true;
             if (scan_is_over(s))
                 return;
@@ -105,7 +106,9 @@ static void scan_file(struct log_scan *s, int fd, off_t size)
 
 void log_reader_init(struct log_reader *r, const char *path, const struct log_options *options)
 {
-    *r = (struct log_reader){ .path = xstrdup(path), .options = *options, .fd = -1, .is_new = !options->since_wall_ns };
+    *r = (struct log_reader){
+        .path = xstrdup(path), .options = *options, .fd = -1, .end = -1, .is_new = !options->since_wall_ns
+    };
     buf_init(&r->pending, LIMIT_CONTAINER_LOG_LINE_BYTES);
     log_text_init(&r->text, options->timestamps, options->limit_bytes ? options->limit_bytes : INT64_MAX);
 }
@@ -150,8 +153,12 @@ int log_reader_open(struct log_reader *r, struct err *err)
         return failed.code;
     }
     /* Lines whose last record is too old, and those before the last tail_lines, are not wanted. */
-    if ((o->has_tail || o->since_wall_ns) && fstat(r->fd, &st) == 0)
+    if ((o->has_tail || o->since_wall_ns) && fstat(r->fd, &st) == 0) {
         scan_file(&scan, r->fd, st.st_size);
+        /* The scan has counted neither an incomplete record nor later lines, and they must not exceed tail_lines. */
+        if (o->has_tail && !o->follow)
+            r->end = scan.lines > 0 ? st.st_size : scan.end;
+    }
     r->from[0] = scan.streams[0].from;
     r->from[1] = scan.streams[1].from;
     r->is_new = !o->since_wall_ns || scan.streams[0].seen || scan.streams[1].seen;
@@ -200,6 +207,7 @@ static void put_rest(struct log_reader *r, struct buf *out, bool ended)
 {
     if (r->pending.len && r->text.left_bytes)
         put_record(r, out, buf_str(&r->pending), r->pending.len, r->offset, ended);
+    r->offset += (off_t)r->pending.len;
     buf_clear(&r->pending);
 }
 
@@ -232,13 +240,20 @@ static int at_end(struct log_reader *r, bool running, bool impatient, struct buf
     return out->len > before ? 0 : over ? LOG_STREAM_END : LOG_STREAM_WAIT;
 }
 
+static size_t next_piece_bytes(const struct log_reader *r)
+{
+    const off_t left = r->end - r->offset - (off_t)r->pending.len;
+
+    return r->end < 0 || left > LOG_PIECE_BYTES ? LOG_PIECE_BYTES : (size_t)left;
+}
+
 int log_reader_read(struct log_reader *r, bool running, bool impatient, struct buf *out, size_t max_bytes)
 {
     size_t before = out->len;
 
     while (out->len - before < max_bytes && r->text.left_bytes) {
         char *room = buf_reserve(&r->pending, LOG_PIECE_BYTES);
-        ssize_t n = r->fd >= 0 && room ? read(r->fd, room, LOG_PIECE_BYTES) : 0;
+        ssize_t n = r->fd >= 0 && room ? read(r->fd, room, next_piece_bytes(r)) : 0;
         if (n > 0) {
             buf_commit(&r->pending, (size_t)n);
             cut_records(r, out);

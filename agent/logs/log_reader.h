@@ -56,6 +56,7 @@ struct log_reader {
     bool is_new;        /* this file has a line that is new enough: the later ones are, too */
     struct buf pending; /* read, not yet cut into records */
     off_t offset;       /* of the first of them, in the file */
+    off_t end;          /* Reading stops at this offset. It is -1 if the reader continues to the end of the file. */
     struct log_text text;
     bool rotated; /* was known before the rest was read */
 };

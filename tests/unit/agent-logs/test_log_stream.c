@@ -257,6 +257,33 @@ FACT(tail_finds_lines_across_pieces)
     reads(buf_str(&want), LOG_STREAM_END);
 }
 
+FACT(tail_returns_no_more_lines_while_the_log_grows)
+{
+    static const struct {
+        int64_t lines;
+        const char *at_request, *appended, *rest;
+    } cases[] = {
+        { 1, L1 L2, L4, "" },
+        { 1, L1 L2 "2026-01-01T00:00:03Z stdout F thr", "ee\n" L4, "" },
+        { 2, L2 "2026-01-01T00:00:03Z stdout F three and a ha", "lf\n" L4 L4, "three and a ha" },
+    };
+
+    o.has_tail = true;
+    for (size_t i = 0; i < 2 * ARRAY_LEN(cases); i++) {
+        AUTO(buf_done) struct buf out = BUF_INIT(1u << 20);
+
+        running = i % 2;
+        o.tail_lines = cases[i / 2].lines;
+        (void)unlink(path);
+        append(path, cases[i / 2].at_request);
+        open_stream(false);
+        assert_int_equal(read_piece(&out, NULL), 0);
+        assert_string_equal(buf_str(&out), "two\n");
+        append(path, cases[i / 2].appended);
+        reads(cases[i / 2].rest, LOG_STREAM_END);
+    }
+}
+
 FACT(a_pipe_is_refused_without_blocking)
 {
     AUTO(buf_done) struct buf out = BUF_INIT(1u << 20);
