@@ -138,6 +138,12 @@ struct json_map node_annotations_missing(const struct node_annotations *w, const
     return (struct json_map){ len ? missing : NULL, len };
 }
 
+bool node_annotations_are_urgent(const struct node_annotations *published, const struct node_annotations *measured)
+{
+    return measured->waiting_percent > published->waiting_percent || measured->failed != published->failed ||
+           measured->compiled != published->compiled || (measured->joules && !published->joules);
+}
+
 int64_t node_percent_step(int64_t published, int64_t percent)
 {
     if (percent < 0 || (published >= 0 && percent > published - 8 && percent < published + 8))

@@ -120,6 +120,9 @@ struct node_annotations {
  * lacks, or has with another value, sorted by key; in arena. */
 struct json_map node_annotations_missing(const struct node_annotations *a, const struct config *config,
                                          const char *compiled, const struct json_map *before, struct arena *arena);
+/* Returns true if a scheduler should learn of the change at once. Other changes are collected, because each update of
+ * the Node is sent to all of its watchers. */
+bool node_annotations_are_urgent(const struct node_annotations *published, const struct node_annotations *measured);
 /* The percentage to publish: steps of ten; a small change keeps the published one. -1: none. */
 int64_t node_percent_step(int64_t published, int64_t percent);
 uint64_t node_number_step(uint64_t number); /* likewise: 1, 2, 3, 4, 6, 8, 12, 16 … */
@@ -285,6 +288,7 @@ struct node {
     int64_t labels_retry_ms;
     char *labelled_uid; /* of the object whose labels are as they should be */
     struct node_annotations annotations, annotations_sent;
+    int64_t annotations_due_ms; /* Changes that are not urgent wait until this time. */
     struct node_energy energy;
     bool was_ready; /* it was Ready once, and the API server knows */
     int64_t started_ms, reported_ms;

@@ -145,12 +145,9 @@ void node_build_status(struct node *n, bool beat)
     n->ready = ready;
 }
 
-void node_measure(struct node *n)
+static void measure_annotations(struct node *n, struct node_annotations *a)
 {
-    struct node_annotations *a = &n->annotations;
     struct node_usage usage;
-    if (n->opts.refresh)
-        n->opts.refresh(n->opts.user);
     node_usage_measure(n->config, NULL, &usage);
     a->waiting_percent = node_percent_step(a->waiting_percent, usage.waiting_percent);
     if (n->opts.starts)
@@ -172,6 +169,20 @@ void node_measure(struct node *n)
         n->compiled_version = version;
         a->compiled = json_hash_string(n->compiled);
     }
+}
+
+void node_measure(struct node *n)
+{
+    struct node_annotations measured = n->annotations;
+    const int64_t now_ms = clock_boot_ms();
+
+    if (n->opts.refresh)
+        n->opts.refresh(n->opts.user);
+    measure_annotations(n, &measured);
+    if (now_ms < n->annotations_due_ms && !node_annotations_are_urgent(&n->annotations, &measured))
+        return;
+    n->annotations = measured;
+    n->annotations_due_ms = now_ms + n->config->status_report_ms;
 }
 
 /* ---- requests -------------------------------------------------------------------------------------------- */

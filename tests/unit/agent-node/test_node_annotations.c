@@ -60,6 +60,26 @@ FACT(waiting_is_published_in_steps_that_do_not_flicker)
         assert_int_equal(node_number_step(starts[i][0]), starts[i][1]);
 }
 
+FACT(only_rising_pressure_failures_and_new_facts_are_urgent)
+{
+    static const struct {
+        struct node_annotations published, measured;
+        bool urgent;
+    } cases[] = {
+        { { .waiting_percent = -1 }, { .waiting_percent = 0 }, true },
+        { { .waiting_percent = 10 }, { .waiting_percent = 20 }, true },
+        { { .waiting_percent = 20 }, { .waiting_percent = 20 }, false },
+        { { .waiting_percent = 20 }, { .waiting_percent = 0 }, false },
+        { { .good = 4 }, { .good = 6 }, false },
+        { { .good = 4 }, { .good = 4, .failed = 1 }, true },
+        { { .compiled = 7 }, { .compiled = 3 }, true },
+        { { .joules = 0 }, { .joules = 12 }, true },
+        { { .joules = 12 }, { .joules = 16 }, false },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+        assert_int_equal(node_annotations_are_urgent(&cases[i].published, &cases[i].measured), cases[i].urgent);
+}
+
 /* The data has the kernel's format: two packages, and a platform zone that includes both. One counter wraps around. */
 FACT(energy_counts_the_busy_time_of_processors)
 {
