@@ -16,7 +16,7 @@
 #define PROTECTION "kubernetes.io/pvc-protection"
 
 /* The Node authorizer sees a new pod a little later than we do. */
-enum { QUIET_MS = 1000, QUIET_RETRY_MS = 50 };
+enum { QUIET_MS = 1000 };
 
 struct claim {
     struct list node;
@@ -126,7 +126,7 @@ static void claim_on_answer(struct k8s_call *call, const struct k8s_result *resu
     if (c->is_rereading) {
         update_volume(c, result->object);
     } else if (result->outcome == K8S_FORBIDDEN && clock_boot_ms() - c->since_boot_ms < QUIET_MS) {
-        loop_timer_start(&c->retry, QUIET_RETRY_MS);
+        loop_timer_start(&c->retry, backoff_catch_up_ms(clock_boot_ms() - c->since_boot_ms));
     } else if (!result->object) {
         AUTO(free)
         char *text = xasprintf("failed to fetch %s from API server: %s", c->claim ? "PV" : "PVC", result->err.msg);

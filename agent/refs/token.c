@@ -18,7 +18,7 @@
 #include "k8s/token_request.h"
 #include "refs_private.h"
 
-enum { QUIET_MS = 1000, QUIET_RETRY_MS = 50, RENEW_RETRY_MS = 15000, LOOK_MS = 60000 };
+enum { QUIET_MS = 1000, RENEW_RETRY_MS = 15000, LOOK_MS = 60000 };
 
 static const struct renewal token_renewal = { .first_permille = 800,
                                               .last_permille = 800,
@@ -82,9 +82,10 @@ static void token_on_answer(struct k8s_call *c, const struct k8s_result *result)
 {
     struct token *t = container_of(c, struct token, call);
     bool lagging = result->outcome == K8S_FORBIDDEN || result->outcome == K8S_NOT_FOUND;
+    const int64_t waited_ms = clock_boot_ms() - t->asked_boot_ms;
 
-    if (lagging && !t->object && !t->err.code && clock_boot_ms() - t->asked_boot_ms < QUIET_MS) {
-        loop_timer_start(&t->retry, QUIET_RETRY_MS);
+    if (lagging && !t->object && !t->err.code && waited_ms < QUIET_MS) {
+        loop_timer_start(&t->retry, backoff_catch_up_ms(waited_ms));
         return;
     }
     t->asked_boot_ms = 0;

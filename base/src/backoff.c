@@ -23,3 +23,12 @@ void backoff_reset(struct backoff *b)
 {
     b->failures = 0;
 }
+
+int64_t backoff_catch_up_ms(int64_t waited_ms)
+{
+    enum { SHORTEST_MS = 4, LONGEST_MS = 50 };
+
+    if (waited_ms < SHORTEST_MS)
+        return SHORTEST_MS;
+    return waited_ms < LONGEST_MS ? waited_ms : LONGEST_MS;
+}

@@ -39,8 +39,7 @@
 #define WATCH_SECONDS_MIN 300    /* the server ends a watch after that time, doubled at most */
 #define WATCH_IDLE_MS     130000 /* the server sends a bookmark every minute: two have not come */
 #define SERVED_WELL_MS    5000   /* a watch that lived this long ends the back-off */
-#define QUIET_RETRY_MS    50
-#define CHANGES_PER_ROUND 500 /* of a list; the loop serves its other sources between two rounds */
+#define CHANGES_PER_ROUND 500    /* of a list; the loop serves its other sources between two rounds */
 
 enum watch_phase { WATCH_WAITING, WATCH_LISTING, WATCH_REPORTING, WATCH_WATCHING };
 
@@ -52,7 +51,7 @@ struct watch {
     const char *api_version;
     const struct json_type *type;
     char *namespace, *field_selector, *label_selector;
-    int64_t quiet_until_ms;
+    int64_t quiet_from_ms, quiet_until_ms;
     struct watch_cache cache;
     enum watch_phase phase;
     bool listed;
@@ -147,7 +146,7 @@ static void watch_trouble(struct watch *w, enum k8s_outcome outcome, const struc
     int64_t now_ms = clock_boot_ms();
     bool expired = outcome == K8S_GONE && now_ms - w->relisted_ms > SERVED_WELL_MS;
     bool quiet = expired || (outcome == K8S_FORBIDDEN && now_ms < w->quiet_until_ms);
-    int64_t wait_ms = expired ? 0 : QUIET_RETRY_MS;
+    int64_t wait_ms = expired ? 0 : backoff_catch_up_ms(now_ms - w->quiet_from_ms);
     if (outcome == K8S_GONE)
         w->relisted_ms = now_ms;
     if (!quiet)
@@ -465,7 +464,8 @@ void k8s_watch_start(struct k8s_watch *owner, struct k8s_client *client, const s
     w->namespace = xstrdup(opts->namespace);
     w->field_selector = xstrdup(opts->field_selector);
     w->label_selector = xstrdup(opts->label_selector);
-    w->quiet_until_ms = clock_boot_ms() + opts->quiet_ms;
+    w->quiet_from_ms = clock_boot_ms();
+    w->quiet_until_ms = w->quiet_from_ms + opts->quiet_ms;
     w->relisted_ms = clock_boot_ms() - 2 * SERVED_WELL_MS;
     w->refused = (struct backoff){ .first_ms = 800, .max_ms = 30000, .jitter_percent = 100 };
     w->unreachable = (struct backoff){ .first_ms = 100, .max_ms = 2000, .jitter_percent = 50 };

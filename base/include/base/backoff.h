@@ -21,3 +21,6 @@ int64_t backoff_next_ms(struct backoff *b, uint64_t chance);
 void backoff_reset(struct backoff *b);
 /* Returns first_ms * 2^doublings, but at most max_ms. It is for callers that count the failures themselves. */
 int64_t backoff_delay_ms(int64_t first_ms, int64_t max_ms, unsigned doublings);
+/* Returns the delay before a retry at a peer that usually catches up within milliseconds, such as the API server's
+ * Node authorizer after a binding. `waited_ms` counts from the first attempt. The delay grows from 4 to 50 ms. */
+int64_t backoff_catch_up_ms(int64_t waited_ms);

@@ -30,3 +30,11 @@ FACT(the_delay_never_overflows)
     for (unsigned doublings = 56; doublings < 70; doublings++)
         assert_int_equal(backoff_delay_ms(200, INT64_MAX, doublings), INT64_MAX);
 }
+
+FACT(a_lagging_peer_is_retried_soon_but_not_in_a_tight_loop)
+{
+    static const int64_t attempts_ms[] = { 0, 4, 8, 16, 32, 64, 114, 164 };
+
+    for (size_t i = 1; i < sizeof(attempts_ms) / sizeof(attempts_ms[0]); i++)
+        assert_int_equal(attempts_ms[i - 1] + backoff_catch_up_ms(attempts_ms[i - 1]), attempts_ms[i]);
+}
