@@ -81,6 +81,11 @@ struct sandbox_operation {
         int64_t pid;
         uint64_t start_ticks;
     } pause;
+    struct { /* This job of a creation runs in parallel with the operation's own job. */
+        struct worker_job job;
+        struct err err;
+    } files;
+    unsigned pending_jobs;
     struct rt_resources resources; /* of an update */
     const char *parent;            /* the group that it is for, in the arena; NULL: the sandbox's */
 };
@@ -99,7 +104,11 @@ void sandbox_end(struct rt_operation *o);
 struct rt_op *sandbox_stop_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call);
 
 /* ---- sandbox_life.c: what workers do ---- */
-void sandbox_make(struct rt_operation *o);    /* all but the network; what it leaves on failure, the other two remove */
+/* sandbox_release() and sandbox_erase() remove everything that these three functions leave after a failure. */
+void sandbox_create_namespaces(struct rt_operation *o);
+void sandbox_create_files_and_cgroup(struct worker_job *job); /* The job is sandbox_operation.files.job. */
+void sandbox_start_pause(struct rt_operation *o);
+
 void sandbox_release(struct rt_operation *o); /* namespaces, mounts, oarsman-pause; files and the group stay */
 void sandbox_erase(struct rt_operation *o);   /* the rest, the record last */
 /* "search …", "nameserver …", "options …", as resolv.conf(5) has it. Pure. */

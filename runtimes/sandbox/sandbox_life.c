@@ -2,8 +2,9 @@
 /*
  * sandbox_life.c - the lifecycle of a sandbox, driven by the event loop.
  *
- * Creation plans the network, writes the record, creates the resources (on a worker), attaches the network, sets the
- * network sysctls (on a worker), and writes the record again.
+ * Creation plans the network and writes the record. One worker then creates the namespaces, while another creates the
+ * files and the cgroup. The last steps start oarsman-pause if it is needed, attach the network, set the network
+ * sysctls, and write the record again.
  *
  * Teardown has two steps that can be requested separately. Stop detaches the network and releases the namespaces.
  * Remove does the same if necessary, and then deletes the rest. Both work from any state.
@@ -23,6 +24,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/proc.h"
 #include "base/str.h"
 #include "sandbox_internal.h"
@@ -210,6 +212,35 @@ static void sandbox_on_resources_created(struct rt_operation *op)
         sandbox_configure_network(&o->op);
 }
 
+/* A rollback must not start before both jobs have finished. */
+static void sandbox_on_job_done(struct rt_operation *op)
+{
+    struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
+    const struct sandbox *b = op->object;
+
+    if (--o->pending_jobs > 0)
+        return;
+    if (op->err.code == 0 && o->files.err.code < 0)
+        err_copy(&op->err, &o->files.err);
+    if (op->err.code == 0 && b->record.shared_pid)
+        rt_operation_worker(op, WORKER_RUNTIME, sandbox_start_pause, sandbox_on_resources_created);
+    else
+        sandbox_on_resources_created(op);
+}
+
+static void sandbox_on_files_done(struct worker_job *job)
+{
+    sandbox_on_job_done(&container_of(job, struct sandbox_operation, files.job)->op);
+}
+
+static void sandbox_create_resources(struct sandbox_operation *o)
+{
+    o->pending_jobs = 2;
+    rt_operation_worker(&o->op, WORKER_RUNTIME, sandbox_create_namespaces, sandbox_on_job_done);
+    worker_submit(o->op.all->loop, WORKER_RUNTIME, &o->files.job, sandbox_create_files_and_cgroup,
+                  sandbox_on_files_done);
+}
+
 void sandbox_build(struct rt_operation *o)
 {
     const struct sandbox *b = o->object;
@@ -218,7 +249,7 @@ void sandbox_build(struct rt_operation *o)
     sandbox_fill_place(o->object);
     if (sandbox_assign_level(o->object, &config->selinux, &o->err) == 0 && sandbox_plan_network(o) == 0 &&
         rt_object_begin(o) == 0) {
-        rt_operation_worker(o, WORKER_RUNTIME, sandbox_make, sandbox_on_resources_created);
+        sandbox_create_resources(container_of(o, struct sandbox_operation, op));
         return;
     }
     if (b->s->network && !b->object.has_dir) /* Otherwise the rollback detaches the network first. */
@@ -395,8 +426,8 @@ static int sandbox_write_files(const struct sandbox *b, const struct rt_sandbox_
     if (config->dns_servers.len + config->dns_searches.len + config->dns_options.len > 0) {
         sandbox_resolv_conf(&config->dns_servers, &config->dns_searches, &config->dns_options, &text);
     } else {
-        r = file_read(AT_FDCWD, "/etc/resolv.conf", &text, err);
-        if (r < 0 && r != -ENOENT)
+        r = file_read_optional(AT_FDCWD, "/etc/resolv.conf", &text, err);
+        if (r < 0)
             return r;
     }
     if (buf_too_large(&text))
@@ -482,19 +513,25 @@ static int pause_start(const struct sandbox *b, struct sandbox_operation *o, str
 
 /* ---- creating all resources ---- */
 
-void sandbox_make(struct rt_operation *o)
+void sandbox_create_namespaces(struct rt_operation *o)
 {
-    const struct sandbox *b = o->object;
-    const struct rt_sandbox_config *config = o->config;
-    struct err *err = &o->err;
     const struct namespaces_request req = namespaces_request_of(o);
-    int r = create_namespace_mount_points(b, err);
 
-    if (r == 0)
-        r = namespaces_make(&req, err);
+    if (create_namespace_mount_points(o->object, &o->err) == 0)
+        (void)namespaces_make(&req, &o->err);
+}
+
+void sandbox_create_files_and_cgroup(struct worker_job *job)
+{
+    struct sandbox_operation *o = container_of(job, struct sandbox_operation, files.job);
+    const struct sandbox *b = o->op.object;
+    const struct rt_sandbox_config *config = o->op.config;
+    struct err *err = &o->files.err;
+    int r = 0;
+
     /* Files that containers can write are on separate file systems. A container that fills them takes no space that
      * the agent or other pods need. */
-    if (r == 0 && b->record.own_ipc)
+    if (b->record.own_ipc)
         r = sandbox_mount_tmpfs(b, b->shm_path, 01777, config->shm_bytes ? config->shm_bytes : SHM_DEFAULT_BYTES, err);
     if (r == 0)
         r = sandbox_mount_tmpfs(b, b->files_path, 0755, FILES_BYTES, err);
@@ -502,10 +539,13 @@ void sandbox_make(struct rt_operation *o)
         r = sandbox_write_files(b, config, err);
     if (r == 0 && b->s->cgroups && !str_empty(b->record.cgroup_parent)) {
         effect("pod group");
-        r = rt_cgroup_make_recorded(b->s->cgroups, b->record.cgroup_parent, &config->resources, err);
+        (void)rt_cgroup_make_recorded(b->s->cgroups, b->record.cgroup_parent, &config->resources, err);
     }
-    if (r == 0 && b->record.shared_pid)
-        (void)pause_start(b, container_of(o, struct sandbox_operation, op), err);
+}
+
+void sandbox_start_pause(struct rt_operation *o)
+{
+    (void)pause_start(o->object, container_of(o, struct sandbox_operation, op), &o->err);
 }
 
 /* ---- teardown ---- */

@@ -274,3 +274,15 @@ FACT(a_sparse_file_in_a_volume_of_the_image_stays_sparse)
     next_image("holes", &run);
     assert_string_equal(result_of(&c), "16777216\nsmall\nfirst\nmiddle\n");
 }
+
+FACT(a_pod_without_dns_settings_runs_on_a_node_without_resolv_conf)
+{
+    const struct rt_sandbox_config config = world_pod(&w, "no-resolver");
+
+    assert_int_equal(mount("tmpfs", "/etc", "tmpfs", 0, NULL), 0); /* The test has a private mount namespace. */
+    const struct answer pod = world_make_pod(&w, &config);
+    assert_int_equal(umount2("/etc", MNT_DETACH), 0);
+    assert_string_equal(pod.message, "");
+    const struct rt_container_config c = script_in(pod.id, "wc -c </etc/resolv.conf");
+    assert_string_equal(result_of(&c), "0\n");
+}
