@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a node is made of, as sets of lines that can be compared: a list for each kind of thing that can leak."""
 
+import contextlib
 import glob
 import os
 import re
@@ -119,6 +120,16 @@ class World:
     def processes(self):
         for pid in self.pids():
             yield f"{pid} {read(f'/proc/{pid}/cmdline').replace(chr(0), ' ').strip()}"
+
+    def abandoned_shims(self):
+        """Yields the shims that have no child, and whose bundle, which is their working directory, is deleted."""
+        pids = list(self.pids())
+        parents = {parent for pid in pids for parent in read(f"/proc/{pid}/stat").rpartition(")")[2].split()[1:2]}
+        for pid in pids:
+            if read(f"/proc/{pid}/comm") == "containerd-shim\n" and pid not in parents:
+                with contextlib.suppress(OSError):
+                    if os.readlink(f"/proc/{pid}/cwd").endswith(" (deleted)"):
+                        yield int(pid)
 
     def namespaces(self):
         """Those that a process is in or a descriptor of the agent holds. (A mount that holds one is among the mounts.)"""
