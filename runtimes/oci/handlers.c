@@ -155,16 +155,20 @@ static const char *runtime_name(const struct oci_runtime *runtime)
 
 /* A runtime that the configuration selects is probed at the start, because the Node reports its name and features. So
  * is a crun that adopted containers may use, because that renews its read-only mount after an upgrade of crun. */
-static void add_runtimes(struct oci *oci, const struct rt_oci_config *config)
+static int add_runtimes(struct oci *oci, const struct rt_oci_config *config, struct err *err)
 {
     AUTO(free) char *pinned = xasprintf("%s/bin/crun", config->run_dir);
+    const int presence = path_presence(pinned, err);
 
+    if (presence < 0)
+        return presence;
     oci->runtimes = xcalloc(config->handlers_len + 1, sizeof(*oci->runtimes));
     for (size_t i = 0; i < config->handlers_len; i++)
         probe_or_warn(oci, add_runtime(oci, config->handlers[i].name, config->handlers[i].program));
     oci->node_runtime = add_runtime(oci, NULL, config->runtime);
-    if (config->runtime || !oci->launcher_is_default || path_presence(pinned, NULL) != PATH_ABSENT)
+    if (config->runtime || !oci->launcher_is_default || presence == PATH_PRESENT)
         probe_or_warn(oci, oci->node_runtime);
+    return 0;
 }
 
 /* ---- oarsman-run ---- */
@@ -273,9 +277,8 @@ int handlers_init(struct oci *oci, const struct rt_oci_config *config, struct er
 {
     oci->empty_ns_fd = oci->hybrid.mount_ns_fd = oci->hybrid.tmpfs_fd = -1;
     (void)pthread_mutex_init(&oci->probe_lock, NULL);
-    if (add_launcher(oci, config, err) < 0)
+    if (add_launcher(oci, config, err) < 0 || add_runtimes(oci, config, err) < 0)
         return err->code;
-    add_runtimes(oci, config);
     const int idmapped = try_idmapped_tmpfs();
     if (errno_is_transient(idmapped))
         return err_errno(err, -idmapped, "check for idmapped mounts");
