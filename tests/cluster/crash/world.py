@@ -84,6 +84,8 @@ class World:
                 for name in folders + files:
                     if name.endswith(".backup") and name.removesuffix(".backup") in files:
                         continue  # A backup is optional: after a failed write, the next save or start creates it.
+                    if name.endswith(".backup.tmp") and name[1:].removesuffix(".backup.tmp") in files:
+                        continue  # The cleanup after that write may fail too. The next write reuses this file.
                     yield f"{folder}/{name}".removeprefix(inner)
 
     def containerd_objects(self):
