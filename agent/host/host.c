@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "backends.h"
+#include "base/boot_id.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/file.h"
@@ -109,6 +110,8 @@ int host_open_images(struct loop *loop, const struct config *config, bool read_o
     if (found < 0)
         return found;
     if (selinux_policy_load(err) < 0)
+        return err->code;
+    if (boot_id_check(err) < 0) /* Every user of records opens the image store first. */
         return err->code;
     AUTO(free) char *root = xasprintf("%s/images", config->state_dir);
     AUTO(free) char *unpack = host_program("oarsman-unpack");

@@ -2,13 +2,17 @@
 /* clock.c - the system's clocks and the identity of this boot. */
 #include "base/clock.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/boot_id.h"
 #include "base/cleanup.h"
+#include "base/err.h"
+#include "base/transient.h"
 
 #undef clock_gettime /* this is the file that everybody else asks */
 
@@ -40,14 +44,19 @@ struct now clock_now(void)
     return (struct now){ .wall_ns = clock_wall_ns(), .boot_ns = clock_boot_ns() };
 }
 
+#define BOOT_ID_PATH "/proc/sys/kernel/random/boot_id"
+
 static char boot_id[64] = "unknown";
+static int boot_id_errno;
 
 static void read_boot_id(void)
 {
-    AUTO(close) int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+    AUTO(close) int fd = open(BOOT_ID_PATH, O_RDONLY | O_CLOEXEC);
     char text[sizeof(boot_id)];
     ssize_t len = fd < 0 ? -1 : read(fd, text, sizeof(text) - 1);
 
+    if (len < 0)
+        boot_id_errno = errno;
     if (len <= 0)
         return;
     text[len] = '\0';
@@ -61,4 +70,10 @@ const char *clock_boot_id(void)
 
     (void)pthread_once(&once, read_boot_id);
     return boot_id;
+}
+
+int boot_id_check(struct err *err)
+{
+    (void)clock_boot_id();
+    return errno_is_transient(-boot_id_errno) ? err_errno(err, boot_id_errno, "read " BOOT_ID_PATH) : 0;
 }
