@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "cgroup/cgroup.h"
 #include "cgroup_internal.h"
 
@@ -250,10 +251,10 @@ static int find_hierarchies(struct rt_cgroups *c, const char *mounts_path, struc
         r = cgroup_files_mount(mounts, "cgroup", "name=systemd", &services, err);
     if (r == 0)
         r = cgroup_files_mount(mounts, "cgroup", NULL, &any_v1, err);
+    if (r == 0 && !mounts_path && any_v1)
+        r = cgroup_library_find(c, v2, err);
     if (r < 0)
         return r;
-    if (!mounts_path && any_v1)
-        cgroup_library_find(c, v2);
     if (services)
         cgroup_add_hierarchy(c, services, "name=systemd", CGROUP_SERVICES, &cgroup_files_access);
     bool v1 = cgroup_hierarchy_of(c, CGROUP_CPU) && cgroup_hierarchy_of(c, CGROUP_MEMORY);
@@ -638,7 +639,7 @@ static void library_quiet(void *user, int level, const char *fmt, va_list ap)
     (void)user, (void)level, (void)fmt, (void)ap; /* what matters is returned; by itself it writes to stdout */
 }
 
-void cgroup_library_find(struct rt_cgroups *c, const char *v2_mount)
+int cgroup_library_find(struct rt_cgroups *c, const char *v2_mount, struct err *err)
 {
     struct cgroup_mount_point found;
     void *handle = NULL;
@@ -647,10 +648,13 @@ void cgroup_library_find(struct rt_cgroups *c, const char *v2_mount)
     cgroup_set_logger(library_quiet, CGROUP_LOG_ERROR, NULL);
     r = cgroup_init();
     mem_return_zeroed(); /* it has cleared a table of 800 KiB, of which it uses a tenth */
+    if (r == ECGOTHER && errno_is_transient(-cgroup_get_last_errno()))
+        return err_errno(err, cgroup_get_last_errno(), "list the cgroup v1 hierarchies");
     if (r != 0)
-        return;
+        return 0;
     for (r = cgroup_get_controller_begin(&handle, &found); r == 0; r = cgroup_get_controller_next(&handle, &found))
         if (!str_eq(found.path, v2_mount))
             cgroup_add_hierarchy(c, found.path, found.name, library_controller(found.name), &library_access);
     (void)cgroup_get_controller_end(&handle);
+    return 0;
 }

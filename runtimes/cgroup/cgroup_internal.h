@@ -54,7 +54,7 @@ struct rt_cgroups {
 
 /* ---- cgroup.c ---- */
 /* Adds the hierarchies of version 1 that are mounted, but for v2_mount (NULL: none). */
-void cgroup_library_find(struct rt_cgroups *c, const char *v2_mount);
+int cgroup_library_find(struct rt_cgroups *c, const char *v2_mount, struct err *err);
 extern const struct cgroup_access cgroup_files_access;
 /* Finds the first mount of this type, with this option if one is named. The caller owns *ret; NULL: there is none. */
 int cgroup_files_mount(const char *mounts_path, const char *type, const char *option, char **ret, struct err *err);

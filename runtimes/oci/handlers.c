@@ -60,8 +60,11 @@ static int hide_unified(struct oci_hybrid *hybrid, struct err *err)
     struct statfs root, unified;
     int result = 0;
 
-    if (hybrid->mount_ns_fd >= 0 || statfs(CGROUP_ROOT, &root) < 0 || root.f_type != TMPFS_MAGIC ||
-        statfs(UNIFIED, &unified) < 0 || unified.f_type != CGROUP2_SUPER_MAGIC)
+    if (hybrid->mount_ns_fd >= 0)
+        return 0;
+    if (statfs(CGROUP_ROOT, &root) < 0 || statfs(UNIFIED, &unified) < 0)
+        return errno == ENOENT ? 0 : err_errno(err, errno, "look up " UNIFIED);
+    if (root.f_type != TMPFS_MAGIC || unified.f_type != CGROUP2_SUPER_MAGIC)
         return 0;
     effect("mount view");
     if (proc_call(hide_unified_in_child, hybrid, &result, err) < 0)
