@@ -130,12 +130,20 @@ static struct oci_runtime *add_runtime(struct oci *oci, const char *handler, con
     return runtime;
 }
 
-static void probe_or_warn(struct oci *oci, struct oci_runtime *runtime)
+/* Only a new container repeats a probe. Adopted containers need the mount for exec and removal, so it cannot wait. */
+static int probe_at_start(struct oci *oci, struct oci_runtime *runtime, struct err *err)
 {
-    struct err err = ERR_INIT;
+    struct err cause = ERR_INIT;
 
-    if (handlers_require_runtime(oci, runtime, &err) < 0)
-        oci_warn(oci, "%s; containers that need it will wait", err.msg);
+    if (handlers_require_runtime(oci, runtime, &cause) == 0)
+        return 0;
+    if (errno_is_transient(cause.code) &&
+        rt_run_dir_pin_is_lost(oci->run_dir, runtime->handler, str_or(runtime->program, "crun"))) {
+        err_copy(err, &cause);
+        return cause.code;
+    }
+    oci_warn(oci, "%s; containers that need it will wait", cause.msg);
+    return 0;
 }
 
 static bool is_installed(const char *program)
@@ -167,10 +175,11 @@ static int add_runtimes(struct oci *oci, const struct rt_oci_config *config, str
         return presence;
     oci->runtimes = xcalloc(config->handlers_len + 1, sizeof(*oci->runtimes));
     for (size_t i = 0; i < config->handlers_len; i++)
-        probe_or_warn(oci, add_runtime(oci, config->handlers[i].name, config->handlers[i].program));
+        if (probe_at_start(oci, add_runtime(oci, config->handlers[i].name, config->handlers[i].program), err) < 0)
+            return err->code;
     oci->node_runtime = add_runtime(oci, NULL, config->runtime);
     if (config->runtime || !oci->launcher_is_default || presence == PATH_PRESENT)
-        probe_or_warn(oci, oci->node_runtime);
+        return probe_at_start(oci, oci->node_runtime, err);
     return 0;
 }
 

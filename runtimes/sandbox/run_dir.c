@@ -176,14 +176,27 @@ static bool is_pinned(const char *path, const char *program)
            (fs.f_flag & ST_RDONLY);
 }
 
+static char *pin_path(const char *run_dir, const char *handler, const char *program)
+{
+    const char *slash = strrchr(program, '/'), *name = slash ? slash + 1 : program;
+
+    return handler ? xasprintf("%s/bin/%s.handler/%s", run_dir, handler, name) : xasprintf("%s/bin/%s", run_dir, name);
+}
+
+bool rt_run_dir_pin_is_lost(const char *run_dir, const char *handler, const char *program)
+{
+    AUTO(free) char *path = pin_path(run_dir, handler, program);
+    struct stat st;
+
+    return stat(path, &st) == 0 ? st.st_size == 0 : errno != ENOENT;
+}
+
 int rt_run_dir_pin_program(const char *run_dir, const char *handler, const char *program, char **ret_path,
                            struct err *err)
 {
-    const char *slash = strrchr(program, '/');
-    AUTO(free) char *dir = handler ? xasprintf("%s/bin/%s.handler", run_dir, handler) : xasprintf("%s/bin", run_dir);
-    AUTO(free) char *path = xasprintf("%s/%s", dir, slash ? slash + 1 : program);
+    AUTO(free) char *path = pin_path(run_dir, handler, program);
 
-    if (path_mkdirs(dir, 0700, err) < 0)
+    if (path_mkdirs_parent(path, 0700, err) < 0)
         return err->code;
     if (!is_pinned(path, program)) {
         /* An old one, perhaps half made. EINVAL: nothing is mounted. */

@@ -29,3 +29,5 @@ int rt_run_dir_remove(const char *path, struct err *err);
  * *ret_path. Blocking. */
 int rt_run_dir_pin_program(const char *run_dir, const char *handler, const char *program, char **ret_path,
                            struct err *err);
+/* Returns true if a failed rt_run_dir_pin_program() has left only the empty mount point, or if that is unknown. */
+bool rt_run_dir_pin_is_lost(const char *run_dir, const char *handler, const char *program);
