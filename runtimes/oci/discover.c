@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "base/transient.h"
 
 #define VERSION_DEADLINE_MS 5000
 
@@ -87,8 +88,10 @@ int discover(const char *runtime, struct discovered *ret, struct err *err)
     AUTO(buf_done) struct buf says = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
 
     d.runtime = rt_find_program(runtime ? runtime : "crun");
-    if (!d.runtime && !runtime)
+    if (!d.runtime && !runtime && !errno_is_transient(-errno))
         d.runtime = rt_find_program("runc");
+    if (!d.runtime && errno_is_transient(-errno))
+        return err_errno(err, errno, "look up the OCI runtime %s", str_or(runtime, "crun or runc"));
     if (!d.runtime && runtime)
         return err_set(err, -ENOENT, "the OCI runtime %s is not installed", runtime);
     if (!d.runtime)

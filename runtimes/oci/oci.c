@@ -11,6 +11,7 @@
 #include "base/presence.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "rt/masked_paths.h"
 
 #define BACKEND_NAME "oarsman"
@@ -109,14 +110,20 @@ static int start_supervisor(struct oci *oci, const struct rt_oci_config *config,
 }
 
 /* As with containerd, a node without the parser or without securityfs, or one that is itself a container, has no
- * AppArmor. On any other node no container runs without its profile. */
-static void load_app_armor(struct oci *oci, const char *run_dir)
+ * AppArmor. On any other node no container runs without its profile. The result holds until a restart, so a passing
+ * shortage or a failed search for the parser fails the start. */
+static int load_app_armor(struct oci *oci, const char *run_dir, struct err *ret_err)
 {
     const char *parser = oci->app_armor_parser = rt_find_program("apparmor_parser");
+    const int search_errno = parser ? 0 : errno;
     struct err err = ERR_INIT;
 
     if (app_armor_load(APP_ARMOR_PARAMETER, parser, run_dir, &oci->app_armor, &err) == 0 || oci->app_armor)
-        return;
+        return 0;
+    if (errno_is_transient(-search_errno))
+        return err_errno(ret_err, search_errno, "look up apparmor_parser");
+    if (errno_is_shortage(err.code))
+        return err_set(ret_err, err.code, "cannot load the AppArmor profile " APP_ARMOR_DEFAULT ": %s", err.msg);
     const bool required = parser && path_presence(APP_ARMOR_FS, NULL) != PATH_ABSENT && str_empty(getenv("container"));
     AUTO(free)
     char *text = xasprintf("%s: %s",
@@ -128,6 +135,7 @@ static void load_app_armor(struct oci *oci, const char *run_dir)
     oci_warn(oci, "%s", text);
     if (required)
         oci->app_armor_failure = TAKE_PTR(text);
+    return 0;
 }
 
 static int oci_start(struct oci *oci, const struct rt_oci_config *config, struct err *err)
@@ -144,7 +152,7 @@ static int oci_start(struct oci *oci, const struct rt_oci_config *config, struct
     if (r == 0)
         r = rt_masked_paths_find(&oci->masked_paths, err);
     if (r == 0)
-        load_app_armor(oci, config->run_dir);
+        r = load_app_armor(oci, config->run_dir, err);
     return r;
 }
 

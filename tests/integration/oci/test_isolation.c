@@ -262,3 +262,31 @@ FACT(a_profile_that_is_gone_is_loaded_again_for_the_next_container)
     set_app_armor_parser("echo the second load >&2; exit 1");
     assert_contains(result_of(&c), "the second load");
 }
+
+static int parser_lookup_errno;
+
+/* This replaces libc's function in the backend, which is linked statically. */
+int access(const char *name, int type)
+{
+    if (!parser_lookup_errno || !str_has_suffix(name, "/apparmor_parser"))
+        return faccessat(AT_FDCWD, name, type, 0);
+    errno = parser_lookup_errno;
+    return -1;
+}
+
+FACT(a_failed_search_for_the_parser_does_not_disable_app_armor)
+{
+    struct rt_runtime *rt = NULL;
+    struct err err = ERR_INIT;
+
+    begin_fake_app_armor("true");
+    const struct rt_oci_config config = { .run_dir = node_dir("other/run"),
+                                          .state_dir = node_dir("other/state"),
+                                          .runtime = "not-installed",
+                                          .sandboxes = w.sandboxes };
+    parser_lookup_errno = ENOMEM;
+    const int r = rt_oci_new(w.loop, &config, &rt, &err);
+    parser_lookup_errno = 0;
+    assert_int_equal(r, -ENOMEM);
+    assert_contains(err.msg, "look up apparmor_parser");
+}

@@ -105,7 +105,7 @@ struct rt_supervise_config {
 };
 
 /* Searches PATH and the usual directories, unless name contains a slash. Returns NULL if no such executable exists. The
- * caller frees the path. */
+ * caller frees the path. With NULL, a transient errno means that the program may be installed nevertheless. */
 char *rt_find_program(const char *name);
 
 struct rt_supervisor; /* owns a struct rt_containers */
