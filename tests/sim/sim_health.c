@@ -46,7 +46,9 @@ FACT(readiness_comes_back_though_the_answer_to_its_loss_was_lost)
     sim_run_for(world.loop, 1000);
     world.fails[CALL_STATUS] = FAULT_NONE;
     assert_false(world_container(&world, uid, "c")->ready);
-    sim_run_for(world.loop, 62000);
+    sim_run_for(world.loop, 3000); /* The repair of a status that never appears would take five seconds. */
+    assert_true(world_container(&world, uid, "c")->ready);
+    sim_run_for(world.loop, 59000);
     assert_true(world_container(&world, uid, "c")->ready);
 }
 

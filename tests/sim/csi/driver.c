@@ -69,10 +69,12 @@ static void apply_effect(const struct rpc *rpc)
         rpc->volume->node_bytes = rpc->value;
     if (rpc->method != UNPUBLISH && rpc->method != UNSTAGE)
         return;
+    /* A driver that has left a file in the staging path of a block volume does not remove it in a repeated call. */
+    const bool may_remove = at->is_active || rpc->method != UNSTAGE || !rpc->volume->is_block;
     at->is_active = false;
     at->mounts -= at->mounts && !draw_fault();
     counts[COUNT_LEFT_MOUNTS] += at->mounts > 0;
-    if (!at->mounts && sim_chance(50))
+    if (!at->mounts && sim_chance(50) && may_remove)
         disk_remove_tree(at->path);
 }
 
