@@ -21,7 +21,8 @@ ERRORS = (errno.ENOSPC, errno.EMFILE, errno.ENOMEM, errno.EIO)  # in the order o
 INJECTED = re.compile(r"^injected (\d+) (\d+)$", re.MULTILINE)
 CRASHED = re.compile(r"^crashed \d+ (\d+)$", re.MULTILINE)
 STARTED = re.compile(r"started.* version=")
-STEP_S, SETTLE_S, PULL_S, POLL_S = 150, 20, 3, 0.25
+STEP_S, PULL_S, POLL_S = 150, 3, 0.25
+SETTLE_S = 70  # The agent retries a QoS cgroup after a minute, as the kubelet does.
 ADOPTION_S = 1.5  # A wrong conclusion about an adopted container has this long to reach the API.
 BROKEN_MAX, LOG_LINES = 5, 200
 
