@@ -81,6 +81,7 @@ class Sweep:
         table = n1.cluster.dir / "sites"
         self.sites = Sites(table, n1.program)
         n1.wrap = f"env LD_PRELOAD={library} INJECT_TABLE={table}"
+        n1.calls_fail = True
         self.log = n1.dir / "agent.log"
         self.log.touch()
         self.before, self.pods, self.broken, self.injected = None, 0, [], []

@@ -9,6 +9,7 @@ import subprocess
 import time
 
 BASELINE_S, BASELINE_TRIES = 1, 30
+TEMPORARY = re.compile(r"\.(.+?)(\.backup)?\.tmp")
 
 
 def output(*command):
@@ -34,6 +35,7 @@ class World:
 
     def __init__(self, node):
         self.node = node
+        self.calls_fail = getattr(node, "calls_fail", False)  # The error sweep sets this.
 
     def look(self):
         return {
@@ -84,8 +86,8 @@ class World:
                 for name in folders + files:
                     if name.endswith(".backup") and name.removesuffix(".backup") in files:
                         continue  # A backup is optional: after a failed write, the next save or start creates it.
-                    if name.endswith(".backup.tmp") and name[1:].removesuffix(".backup.tmp") in files:
-                        continue  # The cleanup after that write may fail too. The next write reuses this file.
+                    if self.calls_fail and (match := TEMPORARY.fullmatch(name)) and match[1] in files:
+                        continue  # The cleanup after a failed write may fail too. The next write reuses this file.
                     yield f"{folder}/{name}".removeprefix(inner)
 
     def containerd_objects(self):
