@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "base/version.h"
 #include "base/worker.h"
 #include "daemon_private.h"
@@ -463,14 +464,22 @@ static void open_node(struct daemon *d)
 }
 
 /* It is needed before the node has an identity, so the bootstrap kubeconfig will do as well. */
-static char *server_url(const struct config *c)
+static int read_server_url(const struct config *c, char **ret, struct err *err)
 {
-    AUTO(k8s_access_free) struct k8s_access *access = NULL;
+    const char *paths[] = { c->kubeconfig, c->bootstrap_kubeconfig };
 
-    if ((str_empty(c->kubeconfig) || k8s_kubeconfig_load(c->kubeconfig, NULL, &access, NULL) < 0) &&
-        (str_empty(c->bootstrap_kubeconfig) || k8s_kubeconfig_load(c->bootstrap_kubeconfig, NULL, &access, NULL) < 0))
-        return NULL;
-    return xstrdup(access->server);
+    for (size_t i = 0; i < ARRAY_LEN(paths); i++) {
+        AUTO(k8s_access_free) struct k8s_access *access = NULL;
+        struct err cause = ERR_INIT;
+
+        if (!str_empty(paths[i]) && k8s_kubeconfig_load(paths[i], NULL, &access, &cause) == 0) {
+            *ret = xstrdup(access->server);
+            break;
+        }
+        if (errno_is_transient(cause.code)) /* Without the URL the node could choose another address. */
+            return err_set(err, cause.code, "%s", cause.msg);
+    }
+    return 0;
 }
 
 static int daemon_start(struct daemon *d, struct err *err)
@@ -485,7 +494,8 @@ static int daemon_start(struct daemon *d, struct err *err)
     daemon_memory_init(&d->memory, d->loop);
     if (path_mkdirs(d->config->root_dir, 0755, err) < 0)
         return err_wrap(err, "--root-dir");
-    d->server_url = server_url(d->config);
+    if (read_server_url(d->config, &d->server_url, err) < 0)
+        return err->code;
     if (node_facts_measure(d->config, d->server_url, &d->facts, err) < 0 || open_cluster(d, err) < 0 ||
         node_resources_check(&d->facts, d->config, err) < 0 || daemon_read_certificates(d, err) < 0 ||
         host_open(d->loop, d->config, &warn, &d->host, err) < 0 || daemon_open_pinning(d, err) < 0 ||
