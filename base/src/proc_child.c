@@ -35,6 +35,7 @@
 #include "base/file.h"
 #include "base/kernel.h"
 #include "base/mem.h"
+#include "base/program.h"
 #include "base/sanitizer.h"
 #include "base/str.h"
 #include "loop_impl.h"
@@ -189,24 +190,8 @@ struct proc_plan {
 
 /* ---- the plan: a spec turned into all that the child needs, so that it computes nothing ---- */
 
-#define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-
-static const char *search_path(void)
-{
-    return str_or(getenv("PATH"), DEFAULT_PATH);
-}
-
-static bool is_program(const char *path)
-{
-    struct stat st;
-
-    return stat(path, &st) == 0 && S_ISREG(st.st_mode) && access(path, X_OK) == 0;
-}
-
 static int proc_plan_find_program(const char *name, char **ret_path, struct err *err)
 {
-    AUTO(strv_free) char **folders = NULL;
-
     if (str_empty(name))
         return err_set(err, -EINVAL, "start a program: the program name is empty");
     if (name[0] == '/') {
@@ -215,19 +200,7 @@ static int proc_plan_find_program(const char *name, char **ret_path, struct err 
     }
     if (strchr(name, '/'))
         return err_set(err, -EINVAL, "%s: neither absolute nor a plain name", name);
-    folders = strv_split(search_path(), ':');
-    for (size_t i = 0; folders[i]; i++) {
-        AUTO(free) char *path = NULL;
-
-        if (folders[i][0] != '/') /* "" and relative folders would depend on the working directory */
-            continue;
-        path = xasprintf("%s/%s", folders[i], name);
-        if (is_program(path)) {
-            *ret_path = TAKE_PTR(path);
-            return 0;
-        }
-    }
-    return err_set(err, -ENOENT, "%s: not found in PATH (%s)", name, search_path());
+    return program_find(name, NULL, ret_path, err);
 }
 
 static int compare_fds(const void *a, const void *b)
@@ -342,7 +315,7 @@ static int proc_plan_init(struct proc_plan *plan, const struct proc_spec *spec, 
     if (spec->env) {
         plan->env = spec->env;
     } else {
-        plan->path_variable = xasprintf("PATH=%s", search_path());
+        plan->path_variable = xasprintf("PATH=%s", program_search_path());
         plan->minimal_env[0] = plan->path_variable;
         plan->env = plan->minimal_env;
     }

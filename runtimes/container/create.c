@@ -220,7 +220,9 @@ static void find_monitor(struct container_operation *o, const struct rt_supervis
         o->monitor = s->launcher;
         return;
     }
-    AUTO(free) char *path = rt_find_program(s->conmon);
+    AUTO(free) char *path = NULL;
+    if (rt_find_program(s->conmon, &path, &o->op.err) < 0)
+        return;
     if (path) {
         o->monitor = arena_strdup(o->op.arena, path);
         return;

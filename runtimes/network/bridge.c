@@ -25,22 +25,16 @@
 #include "base/ip.h"
 #include "base/mem.h"
 #include "base/presence.h"
+#include "base/program.h"
 #include "base/str.h"
 #include "netlink.h"
 #include "network/services.h"
 
 static bool program_exists(const char *program)
 {
-    if (strchr(program, '/'))
-        return access(program, X_OK) == 0;
-    AUTO(strv_free)
-    char **dirs = strv_split(str_or(getenv("PATH"), "/usr/sbin:/usr/bin:/sbin:/bin"), ':');
-    for (size_t i = 0; i < strv_len(dirs); i++) {
-        AUTO(free) char *path = xasprintf("%s/%s", dirs[i], program);
-        if (access(path, X_OK) == 0)
-            return true;
-    }
-    return false;
+    AUTO(free) char *path = NULL;
+
+    return program_find(program, NULL, &path, NULL) == 0;
 }
 
 static struct rt_network_health bridge_health(struct rt_network *n)

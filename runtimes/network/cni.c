@@ -18,6 +18,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/program.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "cni_records.h"
@@ -33,21 +34,15 @@ static size_t current(const struct cni_chain *c)
     return c->request.command == CNI_DEL ? c->request.config->plugins_len - 1 - c->ran : c->ran;
 }
 
-static char *find_plugin(const struct cni_chain *c, const char *type, struct err *err)
+static int find_plugin(const struct cni_chain *c, const char *type, char **ret_path, struct err *err)
 {
-    struct buf dirs = BUF_TEXT;
-    for (const char *const *dir = c->request.bin_dirs; *dir; dir++) {
-        char *path = xasprintf("%s/%s", *dir, type);
-        if (access(path, X_OK) == 0) {
-            buf_done(&dirs);
-            return path;
-        }
-        free(path);
+    AUTO(buf_done) struct buf dirs = BUF_TEXT;
+    const int r = program_find_in(c->request.bin_dirs, type, ret_path, err);
+    if (r != -ENOENT)
+        return r;
+    for (const char *const *dir = c->request.bin_dirs; *dir; dir++)
         buf_printf(&dirs, "%s%s", dirs.len > 0 ? " " : "", *dir);
-    }
-    (void)err_set(err, -ENOENT, "failed to find plugin \"%s\" in path [%s]", type, buf_str(&dirs));
-    buf_done(&dirs);
-    return NULL;
+    return err_set(err, -ENOENT, "failed to find plugin \"%s\" in path [%s]", type, buf_str(&dirs));
 }
 
 static void cni_chain_start_next(struct cni_chain *c);
@@ -102,12 +97,13 @@ static void cni_chain_on_exit(struct proc *p, const struct proc_exit *exit)
 
 static int cni_chain_run_plugin(struct cni_chain *c, struct err *err)
 {
-    AUTO(free) char *program = find_plugin(c, c->request.config->plugins[current(c)].type, err);
-    c->lacks_plugin = c->lacks_plugin || !program;
-    if (!program)
-        return -ENOENT;
+    AUTO(free) char *program = NULL;
+    int r = find_plugin(c, c->request.config->plugins[current(c)].type, &program, err);
+    c->lacks_plugin = c->lacks_plugin || r == -ENOENT;
+    if (r < 0)
+        return r;
     buf_clear(&c->input);
-    int r = cni_request_config(&c->request, current(c), c->arena, &c->input, err);
+    r = cni_request_config(&c->request, current(c), c->arena, &c->input, err);
     if (r < 0)
         return r;
     AUTO(strv_free) char **env = cni_request_env(&c->request);

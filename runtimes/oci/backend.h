@@ -31,6 +31,8 @@ DEFINE_CLEANUP_DONE(struct discovered, discovered_done)
 
 /* runtime: a path or a name; NULL: crun, or else runc. -ENOENT: the message says what to install. */
 int discover(const char *runtime, struct discovered *ret, struct err *err);
+/* Finds the same program without running it. The result is that of rt_find_program(). */
+int discover_program(const char *runtime, char **ret_path, struct err *err);
 /* The version in what `PROGRAM --version` prints, "" when there is none. Caller frees. Pure. */
 char *discover_version(const char *text);
 /* Whether a crun of this version has the annotation (0.17 and later). Pure. */

@@ -10,7 +10,6 @@
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
-#include "base/transient.h"
 
 #define VERSION_DEADLINE_MS 5000
 
@@ -82,16 +81,20 @@ static int discover_ask(const char *program, struct buf *out, struct err *err)
     return 0;
 }
 
+int discover_program(const char *runtime, char **ret_path, struct err *err)
+{
+    const int r = rt_find_program(runtime ? runtime : "crun", ret_path, err);
+
+    return r < 0 || *ret_path || runtime ? r : rt_find_program("runc", ret_path, err);
+}
+
 int discover(const char *runtime, struct discovered *ret, struct err *err)
 {
     AUTO(discovered_done) struct discovered d = { 0 };
     AUTO(buf_done) struct buf says = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
 
-    d.runtime = rt_find_program(runtime ? runtime : "crun");
-    if (!d.runtime && !runtime && !errno_is_transient(-errno))
-        d.runtime = rt_find_program("runc");
-    if (!d.runtime && errno_is_transient(-errno))
-        return err_errno(err, errno, "look up the OCI runtime %s", str_or(runtime, "crun or runc"));
+    if (discover_program(runtime, &d.runtime, err) < 0)
+        return err->code;
     if (!d.runtime && runtime)
         return err_set(err, -ENOENT, "the OCI runtime %s is not installed", runtime);
     if (!d.runtime)

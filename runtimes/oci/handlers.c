@@ -146,22 +146,13 @@ static int probe_at_start(struct oci *oci, struct oci_runtime *runtime, struct e
     return 0;
 }
 
-static bool is_installed(const char *program)
-{
-    AUTO(free) char *path = rt_find_program(program);
-
-    return path != NULL;
-}
-
-/* Returns the name that a runtime reports or, before it has been probed, the name of its file. */
-static const char *runtime_name(const struct oci_runtime *runtime)
+/* Returns the name that a runtime reports or, before it has been probed, the file name of program. */
+static const char *runtime_name(const struct oci_runtime *runtime, const char *program)
 {
     if (runtime->path)
         return runtime->found.name;
-    if (!runtime->program)
-        return is_installed("crun") || !is_installed("runc") ? "crun" : "runc";
-    const char *slash = strrchr(runtime->program, '/');
-    return slash ? slash + 1 : runtime->program;
+    const char *slash = strrchr(program, '/');
+    return slash ? slash + 1 : program;
 }
 
 /* A runtime that the configuration selects is probed at the start, because the Node reports its name and features. So
@@ -245,13 +236,12 @@ static void add_handler(struct oci *oci, const char *name, struct rt_handler fea
 }
 
 /* The first handler after "" is the one that the Node reports as its engine. */
-static void add_handlers(struct oci *oci, const char *const *wasm_handlers, bool user_namespaces)
+static void add_handlers(struct oci *oci, const char *node_name, const char *const *wasm_handlers, bool user_namespaces)
 {
     const struct rt_handler all = { .recursive_readonly_mounts = true, .user_namespaces = user_namespaces };
     const struct rt_handler wasm = { .recursive_readonly_mounts = true, .wasm = true }, none = { .wasm = false };
     const struct oci_target by_default = { RT_HANDLER_DEFAULT, oci->node_runtime };
     const struct oci_target launcher = { RT_HANDLER_LAUNCHER, oci->node_runtime };
-    const char *node_name = runtime_name(oci->node_runtime);
     struct oci_target named_like_node = { RT_HANDLER_OCI, oci->node_runtime };
     const size_t capacity = 3 + oci->runtimes_len + strv_len((char *const *)(uintptr_t)wasm_handlers);
 
@@ -267,7 +257,8 @@ static void add_handlers(struct oci *oci, const char *const *wasm_handlers, bool
     if (oci->launcher)
         add_handler(oci, RT_OCI_LAUNCHER, all, launcher);
     for (struct oci_runtime *runtime = oci->runtimes; runtime != oci->node_runtime; runtime++) {
-        const bool known = str_eq(runtime_name(runtime), "crun") || str_eq(runtime_name(runtime), "runc");
+        const char *name = runtime_name(runtime, runtime->program);
+        const bool known = str_eq(name, "crun") || str_eq(name, "runc");
 
         add_handler(oci, runtime->handler, known ? all : none, (struct oci_target){ RT_HANDLER_OCI, runtime });
     }
@@ -294,7 +285,11 @@ int handlers_init(struct oci *oci, const struct rt_oci_config *config, struct er
     const int idmapped = try_idmapped_tmpfs();
     if (errno_is_transient(idmapped))
         return err_errno(err, -idmapped, "check for idmapped mounts");
-    add_handlers(oci, config->other ? config->other_handlers : NULL, idmapped == 0);
+    AUTO(free) char *installed = NULL;
+    if (!config->runtime && discover_program(NULL, &installed, err) < 0)
+        return err->code;
+    const char *node_name = runtime_name(oci->node_runtime, str_or(config->runtime, str_or(installed, "crun")));
+    add_handlers(oci, node_name, config->other ? config->other_handlers : NULL, idmapped == 0);
     return 0;
 }
 

@@ -114,14 +114,14 @@ static int start_supervisor(struct oci *oci, const struct rt_oci_config *config,
  * shortage or a failed search for the parser fails the start. */
 static int load_app_armor(struct oci *oci, const char *run_dir, struct err *ret_err)
 {
-    const char *parser = oci->app_armor_parser = rt_find_program("apparmor_parser");
-    const int search_errno = parser ? 0 : errno;
-    struct err err = ERR_INIT;
+    struct err search = ERR_INIT, err = ERR_INIT;
+    const int r = rt_find_program("apparmor_parser", &oci->app_armor_parser, &search);
+    const char *parser = oci->app_armor_parser;
 
     if (app_armor_load(APP_ARMOR_PARAMETER, parser, run_dir, &oci->app_armor, &err) == 0 || oci->app_armor)
         return 0;
-    if (errno_is_transient(-search_errno))
-        return err_errno(ret_err, search_errno, "look up apparmor_parser");
+    if (r < 0)
+        return err_set(ret_err, r, "%s", search.msg);
     if (errno_is_shortage(err.code))
         return err_set(ret_err, err.code, "cannot load the AppArmor profile " APP_ARMOR_DEFAULT ": %s", err.msg);
     const bool required = parser && path_presence(APP_ARMOR_FS, NULL) != PATH_ABSENT && str_empty(getenv("container"));

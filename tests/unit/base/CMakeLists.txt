@@ -17,3 +17,5 @@ oarsman_unit_test(test_http_proxy LINK base_http INCLUDE ${PROJECT_SOURCE_DIR}/b
 oarsman_unit_test(test_http_system_cas LINK base_http INCLUDE ${PROJECT_SOURCE_DIR}/base/http)
 oarsman_unit_test(test_path_measure LINK base_io)
 target_link_options(test_path_measure PRIVATE -Wl,--wrap=statx)
+oarsman_unit_test(test_program LINK base_io)
+target_link_options(test_program PRIVATE -Wl,--wrap=access)

@@ -104,9 +104,9 @@ struct rt_supervise_config {
     bool observes;
 };
 
-/* Searches PATH and the usual directories, unless name contains a slash. Returns NULL if no such executable exists. The
- * caller frees the path. With NULL, a transient errno means that the program may be installed nevertheless. */
-char *rt_find_program(const char *name);
+/* Searches PATH and the usual directories, unless name contains a slash. The caller frees *ret_path, which is NULL if
+ * the program is not installed. An error means that this is unknown. */
+int rt_find_program(const char *name, char **ret_path, struct err *err) __attribute__((warn_unused_result));
 
 struct rt_supervisor; /* owns a struct rt_containers */
 

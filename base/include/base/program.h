@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * program.h - finds executable files. Blocking.
+ *
+ * Only -ENOENT means that a program is not installed. Any other error is transient, and leaves that unknown.
+ */
+#pragma once
+
+struct err;
+
+/* Returns PATH, or the system's directories if PATH is not set. */
+const char *program_search_path(void);
+
+/* Searches dirs, which ends with NULL. The caller frees *ret_path. */
+int program_find_in(const char *const *dirs, const char *name, char **ret_path, struct err *err)
+    __attribute__((warn_unused_result));
+
+/* Searches the absolute directories of PATH, and then more_dirs, which may be NULL. A name with a slash is only
+ * checked. The caller frees *ret_path. */
+int program_find(const char *name, const char *const *more_dirs, char **ret_path, struct err *err)
+    __attribute__((warn_unused_result));

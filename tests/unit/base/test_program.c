@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "base/program.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "fact.h"
+
+int real_access(const char *path, int mode) __asm__("__real_access");
+int failing_access(const char *path, int mode) __asm__("__wrap_access");
+
+int failing_access(const char *path, int mode)
+{
+    if (!strstr(path, "/broken/"))
+        return real_access(path, mode);
+    errno = EIO;
+    return -1;
+}
+
+static const char *install(const char *name)
+{
+    const char *path = fact_file(name, "");
+
+    assert_int_equal(chmod(path, 0755), 0);
+    return path;
+}
+
+FACT(the_first_executable_regular_file_is_found)
+{
+    const char *dirs[] = { fact_path("missing"), fact_path("a"), fact_path("b"), fact_path("c"), fact_path("d"), NULL };
+    const char *expected = install("c/tool");
+    AUTO(free) char *path = NULL;
+
+    (void)fact_file("a/tool/file", "");
+    (void)fact_file("b/tool", "");
+    (void)install("d/tool");
+    assert_int_equal(program_find_in(dirs, "tool", &path, NULL), 0);
+    assert_string_equal(path, expected);
+    assert_int_equal(program_find_in(dirs, "other", &path, NULL), -ENOENT);
+}
+
+FACT(an_io_error_is_reported_unless_another_directory_has_the_program)
+{
+    const char *dirs[] = { fact_path("broken"), fact_path("bin"), NULL };
+    AUTO(free) char *path = NULL;
+    struct err err = ERR_INIT;
+
+    assert_int_equal(program_find_in(dirs, "tool", &path, &err), -EIO);
+    assert_string_equal(err.msg, "look up the program tool: Input/output error");
+    assert_int_equal(program_find("no-such-tool", dirs, &path, NULL), -EIO);
+    assert_int_equal(program_find(fact_path("broken/tool"), NULL, &path, NULL), -EIO);
+    (void)install("bin/tool");
+    assert_int_equal(program_find_in(dirs, "tool", &path, NULL), 0);
+}
+
+FACT(only_the_absolute_entries_of_path_come_before_the_other_directories)
+{
+    const char *more[] = { fact_path("more"), NULL }, *expected = install("bin/tool");
+    AUTO(free) char *entries = xasprintf(":%s:%s", fact_path("relative") + 1, fact_path("bin"));
+    AUTO(free) char *path = NULL;
+
+    (void)install("relative/tool");
+    (void)install("more/tool");
+    assert_int_equal(chdir("/"), 0);
+    assert_int_equal(setenv("PATH", entries, 1), 0);
+    assert_int_equal(program_find("tool", more, &path, NULL), 0);
+    assert_string_equal(path, expected);
+}
