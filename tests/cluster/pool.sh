@@ -15,6 +15,7 @@ pool_name() { printf '%s/%s' "$1" "${state##*/}"; }
 # Prints everything about the cluster that is neither in etcd nor restored by a reset.
 fingerprint() {
 	local pids=() part
+	ip -n "$netns" -brief link | awk '{ print $1 }'
 	ip -n "$netns" -brief -4 address | awk '{ $2 = ""; print }'
 	ip -n "$netns" -4 route show table all | sed 's/ linkdown//'
 	ip -n "$netns" -4 rule
