@@ -352,7 +352,8 @@ static void join_check(struct join *j, const struct config *c, struct node_facts
         return;
     }
     /* A node whose identity has expired joins again: its agent, if it runs, goes on with the new one. */
-    if (joined && path_presence(j->kubeconfig, NULL) != PATH_ABSENT && pki_is_bootstrapped(j->kubeconfig, facts->name))
+    if (joined && path_presence(j->kubeconfig, NULL) != PATH_ABSENT &&
+        pki_is_bootstrapped(j->kubeconfig, facts->name, NULL) != 0)
         complaints_add(out, "this machine has joined a cluster: %s exists (oarsman reset undoes it)", j->kubeconfig);
     if (!joined && path_presence(j->config, NULL) != PATH_ABSENT)
         complaints_add(out, "%s was not written by oarsman join and is not replaced: name another file with --config",

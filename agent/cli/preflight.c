@@ -95,7 +95,7 @@ void preflight_machine(const struct preflight *p, struct complaints *out)
     if (p->joins_again)
         return;
     bool is_node = path_presence(p->kubeconfig, NULL) != PATH_ABSENT &&
-                   pki_is_bootstrapped(p->kubeconfig, p->facts->name);
+                   pki_is_bootstrapped(p->kubeconfig, p->facts->name, NULL) != 0;
     AUTO(free)
     char *text = xasprintf("this machine is already the node of a kubelet: %s exists (kubeadm reset undoes it)",
                            is_node ? p->kubeconfig : flags);

@@ -176,18 +176,23 @@ static char *client_certificate_path(const struct config *c)
     return xasprintf("%s/kubelet-client-current.pem", dir);
 }
 
-/* An embedded certificate that has expired is no identity, unless rotation has stored a successor at path. */
-static bool daemon_has_identity(const struct daemon *d, const char *path)
+/* Returns 1, 0 or an error. An embedded certificate that has expired is no identity, unless rotation has stored a
+ * successor at path. */
+static int daemon_has_identity(const struct daemon *d, const char *path, struct err *err)
 {
     const int64_t now_s = clock_wall_ns() / NS_PER_S;
     AUTO(k8s_access_free) struct k8s_access *access = NULL;
+    int r = pki_is_bootstrapped(d->config->kubeconfig, d->facts.name, err);
 
-    if (!pki_is_bootstrapped(d->config->kubeconfig, d->facts.name) ||
-        k8s_kubeconfig_load(d->config->kubeconfig, NULL, &access, NULL) < 0)
-        return false;
+    if (r <= 0)
+        return r;
+    if (k8s_kubeconfig_load(d->config->kubeconfig, NULL, &access, err) < 0)
+        return err->code;
     AUTO(free) char *expired = k8s_access_expired(access, now_s);
-    return !expired || (d->config->rotate_certificates &&
-                        pki_check_stored_identity(NULL, path, d->facts.name, now_s) == PKI_STORED_ISSUED);
+    if (!expired || !d->config->rotate_certificates)
+        return !expired;
+    r = pki_check_stored_identity(NULL, path, d->facts.name, now_s, err);
+    return r < 0 ? r : r == PKI_STORED_ISSUED;
 }
 
 static void daemon_rotate_identity(struct daemon *d);
@@ -221,8 +226,11 @@ static int daemon_bootstrap(struct daemon *d, struct err *err)
     pki_store_mend(path);
     if (pki_store_check(path, err) < 0)
         return err->code;
-    if (str_empty(c->bootstrap_kubeconfig) || str_empty(c->kubeconfig) || daemon_has_identity(d, path))
+    if (str_empty(c->bootstrap_kubeconfig) || str_empty(c->kubeconfig))
         return 0;
+    const int has_identity = daemon_has_identity(d, path, err);
+    if (has_identity != 0)
+        return has_identity < 0 ? has_identity : 0;
     if (k8s_kubeconfig_load(c->bootstrap_kubeconfig, NULL, &access, err) < 0)
         return no_bootstrap(c, err);
     if (runner_forget_objects(records, err) < 0) /* the pods that are known may be another cluster's */
@@ -238,50 +246,53 @@ static int daemon_bootstrap(struct daemon *d, struct err *err)
 }
 
 /* Sets trust.identity_path. With rotateCertificates, a certificate issued earlier replaces that of access. */
-static void daemon_choose_identity(struct daemon *d, struct k8s_access *access)
+static int daemon_choose_identity(struct daemon *d, struct k8s_access *access, struct err *ret_err)
 {
     struct trust *t = &d->trust;
     struct err err = ERR_INIT;
 
     t->identity_path = xstrdup(k8s_access_identity_file(access));
     if (t->identity_path || !d->config->rotate_certificates)
-        return;
+        return 0;
     if (k8s_access_has_plugin(access)) {
         log_warn(mod, "rotateCertificates has no effect, because an exec plugin supplies the credentials",
                  "kubeconfig=" LOG_Q, LOG_QUOTE(d->config->kubeconfig));
-        return;
+        return 0;
     }
     t->identity_path = client_certificate_path(d->config);
     AUTO(certificate_done) struct certificate configured = { 0 };
     const bool has_certificate = k8s_access_get_certificate(access, &configured, NULL) == 0;
-    const enum pki_stored_identity stored = pki_check_stored_identity(
-        has_certificate ? &configured : NULL, t->identity_path, d->facts.name, clock_wall_ns() / NS_PER_S);
+    const int stored = pki_check_stored_identity(has_certificate ? &configured : NULL, t->identity_path, d->facts.name,
+                                                 clock_wall_ns() / NS_PER_S, ret_err);
 
+    if (stored < 0)
+        return stored;
     if (stored == PKI_STORED_ISSUED) {
         if (k8s_access_use_identity_file(access, t->identity_path, &err) < 0)
             log_warn(mod, "the rotated client certificate cannot be used", "error=" LOG_Q, LOG_QUOTE(err.msg));
-        return;
+        return 0;
     }
     t->renew_identity_at_once = k8s_access_embeds_certificate(access);
     t->identity_is_copy = stored != PKI_STORED_NONE;
     if (stored == PKI_STORED_STALE && pki_copy_identity(&configured, t->identity_path, &err) < 0)
         log_warn(mod, "the kubeconfig's client certificate cannot be stored", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    return 0;
 }
 
 int daemon_open_client(struct daemon *d, const struct k8s_client_opts *opts, struct err *err)
 {
     const struct config *c = d->config;
     struct trust *t = &d->trust;
-    struct k8s_access *access = NULL;
+    AUTO(k8s_access_free) struct k8s_access *access = NULL;
 
     if (daemon_bootstrap(d, err) < 0 ||
         k8s_kubeconfig_load(t->bootstrap ? c->bootstrap_kubeconfig : c->kubeconfig, NULL, &access, err) < 0)
         return err->code;
     if (t->bootstrap)
         t->identity_path = client_certificate_path(c);
-    else
-        daemon_choose_identity(d, access);
-    d->client = k8s_client_new(d->loop, access, opts);
+    else if (daemon_choose_identity(d, access, err) < 0)
+        return err->code;
+    d->client = k8s_client_new(d->loop, TAKE_PTR(access), opts);
     if (t->bootstrap)
         k8s_client_suspend(d->client, "the cluster has not issued this node's client certificate yet");
     return 0;

@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/pem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "k8s/client.h"
 #include "request.h"
 
@@ -100,20 +101,29 @@ int discovery_check_authority(const char *pem, const char *const *hashes, struct
 
 static const char mod[] = "pki";
 
+static int false_unless_transient(const struct err *cause, struct err *err)
+{
+    return errno_is_transient(cause->code) ? err_set(err, cause->code, "%s", cause->msg) : false;
+}
+
 /* A kubeconfig with a token or inline data is the administrator's matter. */
-bool pki_is_bootstrapped(const char *kubeconfig, const char *node_name)
+int pki_is_bootstrapped(const char *kubeconfig, const char *node_name, struct err *err)
 {
     const struct pki_subject subject = { .use = PKI_CLIENT, .node_name = node_name };
     AUTO(k8s_access_free) struct k8s_access *access = NULL;
     AUTO(certificate_done) struct certificate c = { 0 };
     struct certificate_facts facts;
+    struct err cause = ERR_INIT;
 
-    if (k8s_kubeconfig_load(kubeconfig, NULL, &access, NULL) < 0)
-        return false;
+    if (k8s_kubeconfig_load(kubeconfig, NULL, &access, &cause) < 0)
+        return false_unless_transient(&cause, err);
     const char *pem_path = k8s_access_identity_file(access);
-    return !pem_path ||
-           (certificate_load(pem_path, pem_path, &c, NULL) == 0 && certificate_facts(&c, &subject, &facts, NULL) == 0 &&
-            certificate_plan(&facts, clock_wall_ns() / NS_PER_S).usable);
+    if (!pem_path)
+        return true;
+    if (certificate_load(pem_path, pem_path, &c, &cause) < 0)
+        return false_unless_transient(&cause, err);
+    return certificate_facts(&c, &subject, &facts, NULL) == 0 &&
+           certificate_plan(&facts, clock_wall_ns() / NS_PER_S).usable;
 }
 
 struct pki_bootstrapper {

@@ -8,6 +8,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "request.h"
 
 /* The cluster's signer backdates certificates by five minutes, and clocks differ. */
@@ -42,13 +43,16 @@ enum pki_stored_identity pki_compare_identities(const struct certificate *config
     return configured_facts.from_s > stored_facts.from_s + BACKDATING_S ? PKI_STORED_STALE : PKI_STORED_ISSUED;
 }
 
-enum pki_stored_identity pki_check_stored_identity(const struct certificate *configured, const char *path,
-                                                   const char *node_name, int64_t now_s)
+int pki_check_stored_identity(const struct certificate *configured, const char *path, const char *node_name,
+                              int64_t now_s, struct err *err)
 {
     AUTO(certificate_done) struct certificate stored = { 0 };
-    const bool loaded = certificate_load(path, path, &stored, NULL) == 0;
+    struct err cause = ERR_INIT;
+    const int r = certificate_load(path, path, &stored, &cause);
 
-    return pki_compare_identities(configured, loaded ? &stored : NULL, node_name, now_s);
+    if (errno_is_transient(r))
+        return err_errno(err, -r, "read the client certificate %s", path);
+    return (int)pki_compare_identities(configured, r == 0 ? &stored : NULL, node_name, now_s);
 }
 
 int pki_copy_identity(const struct certificate *configured, const char *path, struct err *err)

@@ -2,11 +2,14 @@
 /* test_rotation.c - which client certificate a node uses, and how soon it requests the next one. */
 #include "pki/rotation.h"
 
+#include <errno.h>
+
 #include "base/clock.h"
 #include "fact.h"
 #include "k8s/backoff.h"
 #include "k8s/identity_file.h"
 #include "pki.h"
+#include "pki/pki.h"
 #include "request.h"
 
 enum { DAY_S = 86400 };
@@ -103,11 +106,44 @@ FACT(an_embedded_certificate_is_copied_and_then_replaced_by_the_file)
     assert_true(k8s_access_use_identity_file(access, path, &err) < 0);
     assert_true(k8s_access_embeds_certificate(access));
     assert_int_equal(k8s_access_get_certificate(access, &embedded, &err), 0);
-    assert_int_equal(pki_check_stored_identity(&embedded, path, "n1", now_s), PKI_STORED_STALE);
+    assert_int_equal(pki_check_stored_identity(&embedded, path, "n1", now_s, NULL), PKI_STORED_STALE);
     assert_int_equal(pki_copy_identity(&embedded, path, &err), 0);
-    assert_int_equal(pki_check_stored_identity(&embedded, path, "n1", now_s), PKI_STORED_COPY);
+    assert_int_equal(pki_check_stored_identity(&embedded, path, "n1", now_s, NULL), PKI_STORED_COPY);
     assert_int_equal(k8s_access_use_identity_file(access, path, &err), 0);
     assert_string_equal(k8s_access_identity_file(access), path);
+}
+
+#define UNREADABLE "/proc/self/mem" /* Nothing is mapped at offset 0, so a read fails with EIO. */
+
+static int is_bootstrapped_with(const char *pem_path)
+{
+    AUTO(free)
+    char *text = xasprintf("clusters: [{name: c, cluster: {server: 'https://127.0.0.1:1'}}]\n"
+                           "users: [{name: u, user: {client-certificate: '%s', client-key: '%s'}}]\n"
+                           "contexts: [{name: x, context: {cluster: c, user: u}}]\ncurrent-context: x\n",
+                           pem_path, pem_path);
+
+    return pki_is_bootstrapped(fact_file("kubeconfig", text), "n1", NULL);
+}
+
+FACT(a_missing_or_damaged_identity_is_replaced)
+{
+    const char *files[] = { fact_path("missing"), fact_file("empty", ""), fact_file("damaged", "{damaged") };
+
+    for (size_t i = 0; i < ARRAY_LEN(files); i++) {
+        assert_int_equal(pki_is_bootstrapped(files[i], "n1", NULL), 0);
+        assert_int_equal(is_bootstrapped_with(files[i]), 0);
+        assert_int_equal(pki_check_stored_identity(&samples[OLD], files[i], "n1", now_s, NULL), PKI_STORED_STALE);
+    }
+    assert_int_equal(pki_copy_identity(&samples[CURRENT], fact_path("valid.pem"), NULL), 0);
+    assert_int_equal(is_bootstrapped_with(fact_path("valid.pem")), 1);
+}
+
+FACT(an_identity_that_cannot_be_read_is_not_replaced)
+{
+    assert_int_equal(pki_is_bootstrapped(UNREADABLE, "n1", NULL), -EIO);
+    assert_int_equal(is_bootstrapped_with(UNREADABLE), -EIO);
+    assert_int_equal(pki_check_stored_identity(&samples[OLD], UNREADABLE, "n1", now_s, NULL), -EIO);
 }
 
 FACT(certificates_that_are_due_at_once_slow_the_requests_down)

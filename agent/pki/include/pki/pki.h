@@ -65,9 +65,9 @@ struct pki_bootstrapper *pki_bootstrapper_free(struct pki_bootstrapper *b); /* N
 /* Does the same, and blocks until the cluster has signed. */
 int pki_bootstrap(struct k8s_access *credentials, const char *kubeconfig, const char *pem_path, const char *node_name,
                   struct err *err);
-/* Does kubeconfig exist, and is the certificate that it names, if any, valid for this node today? Blocking (small
- * files). */
-bool pki_is_bootstrapped(const char *kubeconfig, const char *node_name);
+/* Returns 1 if kubeconfig exists and the certificate that it names, if any, is valid for this node today, and otherwise
+ * 0. An I/O error or a shortage leaves that unknown, and is returned. Blocking (small files). */
+int pki_is_bootstrapped(const char *kubeconfig, const char *node_name, struct err *err);
 
 /* Verification of a cluster by bootstrap token and hash, as kubeadm does it. Pure. */
 bool discovery_is_token(const char *token); /* "abcdef.0123456789abcdef" */

@@ -24,8 +24,9 @@ enum pki_stored_identity {
 /* Either certificate is NULL if there is none. Pure. */
 enum pki_stored_identity pki_compare_identities(const struct certificate *configured, const struct certificate *stored,
                                                 const char *node_name, int64_t now_s);
-/* Compares the file at path with the kubeconfig's certificate. Blocking (small files). */
-enum pki_stored_identity pki_check_stored_identity(const struct certificate *configured, const char *path,
-                                                   const char *node_name, int64_t now_s);
+/* Compares the file at path with the kubeconfig's certificate. Returns an enum pki_stored_identity, or the I/O error or
+ * shortage that prevents reading the file. Blocking (small files). */
+int pki_check_stored_identity(const struct certificate *configured, const char *path, const char *node_name,
+                              int64_t now_s, struct err *err);
 /* Writes the kubeconfig's certificate to path, and creates its directory. Blocking (small files). */
 int pki_copy_identity(const struct certificate *configured, const char *path, struct err *err);
