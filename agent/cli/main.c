@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/log_format.h"
 #include "base/mem.h"
+#include "base/program.h"
 #include "base/str.h"
 #include "base/version.h"
 #include "command.h"
@@ -205,6 +206,7 @@ int main(int argc, char **argv)
     const char *name = argc > 1 ? argv[1] : "help";
 
     reserve_standard_streams();
+    program_add_sbin_to_path();
     (void)umask(022); /* Containers of every user must be able to enter the directories that are created for them. */
     if (argc > 0 && str_eq(basename(argv[0]), "kubelet"))
         return run_as_kubelet(argc, argv);

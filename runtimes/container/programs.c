@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* programs.c - finds the node's programs, such as conmon and crun. */
-#include <errno.h>
-
 #include "base/err.h"
 #include "base/program.h"
+#include "base/transient.h"
 #include "container/supervise.h"
 
 /* These directories are searched after PATH, which can be short in a service. */
@@ -17,7 +16,7 @@ int rt_find_program(const char *name, char **ret_path, struct err *err)
     struct err cause = ERR_INIT;
 
     *ret_path = NULL;
-    if (program_find(name, directories, ret_path, &cause) == 0 || cause.code == -ENOENT)
+    if (program_find(name, directories, ret_path, &cause) == 0 || !errno_is_transient(cause.code))
         return 0;
     err_copy(err, &cause);
     return cause.code;

@@ -99,7 +99,7 @@ static int cni_chain_run_plugin(struct cni_chain *c, struct err *err)
 {
     AUTO(free) char *program = NULL;
     int r = find_plugin(c, c->request.config->plugins[current(c)].type, &program, err);
-    c->lacks_plugin = c->lacks_plugin || r == -ENOENT;
+    c->lacks_plugin = c->lacks_plugin || (r < 0 && !errno_is_transient(r));
     if (r < 0)
         return r;
     buf_clear(&c->input);

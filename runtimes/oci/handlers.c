@@ -286,8 +286,9 @@ int handlers_init(struct oci *oci, const struct rt_oci_config *config, struct er
     if (errno_is_transient(idmapped))
         return err_errno(err, -idmapped, "check for idmapped mounts");
     AUTO(free) char *installed = NULL;
-    if (!config->runtime && discover_program(NULL, &installed, err) < 0)
-        return err->code;
+    const int r = config->runtime ? 0 : discover_program(NULL, &installed, NULL);
+    if (errno_is_shortage(r)) /* The result is only a name, so a broken directory must not prevent every start. */
+        return err_errno(err, -r, "look up the OCI runtime");
     const char *node_name = runtime_name(oci->node_runtime, str_or(config->runtime, str_or(installed, "crun")));
     add_handlers(oci, node_name, config->other ? config->other_handlers : NULL, idmapped == 0);
     return 0;

@@ -2,7 +2,8 @@
 /*
  * program.h - finds executable files. Blocking.
  *
- * Only -ENOENT means that a program is not installed. Any other error is transient, and leaves that unknown.
+ * -ENOENT means that a program is not installed, and -EACCES that its file is not executable. After a transient error
+ * both are unknown.
  */
 #pragma once
 
@@ -10,6 +11,10 @@ struct err;
 
 /* Returns PATH, or the system's directories if PATH is not set. */
 const char *program_search_path(void);
+
+/* Appends the sbin directories that PATH lacks, as it does under cron or after a plain "su". Call it before any thread
+ * starts. */
+void program_add_sbin_to_path(void);
 
 /* Searches dirs, which ends with NULL. The caller frees *ret_path. */
 int program_find_in(const char *const *dirs, const char *name, char **ret_path, struct err *err)

@@ -49,12 +49,32 @@ FACT(an_io_error_is_reported_unless_another_directory_has_the_program)
     AUTO(free) char *path = NULL;
     struct err err = ERR_INIT;
 
+    (void)install("broken/tool");
+    (void)fact_file("bin/tool", "");
     assert_int_equal(program_find_in(dirs, "tool", &path, &err), -EIO);
-    assert_string_equal(err.msg, "look up the program tool: Input/output error");
-    assert_int_equal(program_find("no-such-tool", dirs, &path, NULL), -EIO);
+    assert_string_equal(err.msg, fact_path("broken/tool: Input/output error"));
+    assert_int_equal(program_find("tool", dirs, &path, NULL), -EIO);
     assert_int_equal(program_find(fact_path("broken/tool"), NULL, &path, NULL), -EIO);
     (void)install("bin/tool");
     assert_int_equal(program_find_in(dirs, "tool", &path, NULL), 0);
+}
+
+FACT(a_file_that_is_not_executable_is_named)
+{
+    const char *dirs[] = { fact_path("plain"), fact_path("missing"), NULL };
+    AUTO(free) char *path = NULL;
+    struct err err = ERR_INIT;
+
+    (void)fact_file("plain/tool", "");
+    assert_int_equal(program_find_in(dirs, "tool", &path, &err), -EACCES);
+    assert_string_equal(err.msg, fact_path("plain/tool: Permission denied"));
+}
+
+FACT(missing_sbin_directories_are_appended_to_path)
+{
+    assert_int_equal(setenv("PATH", "/usr/bin:/usr/sbin:/bin", 1), 0);
+    program_add_sbin_to_path();
+    assert_string_equal(program_search_path(), "/usr/bin:/usr/sbin:/bin:/usr/local/sbin:/sbin");
 }
 
 FACT(only_the_absolute_entries_of_path_come_before_the_other_directories)
