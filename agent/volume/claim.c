@@ -114,12 +114,15 @@ struct mount_attr volume_bind_attributes(const char *options)
 
 #define PLACES "%s/plugins/kubernetes.io/local-volume/mounts"
 
-static bool is_local_disk(const struct k8s_persistent_volume *pv)
+/* Returns 1, 0 or an error. */
+static int is_local_disk(const struct k8s_persistent_volume *pv, struct err *err)
 {
     struct stat st;
 
-    return pv->spec.local && !str_eq(pv->spec.volume_mode, "Block") && stat(pv->spec.local->path, &st) == 0 &&
-           S_ISBLK(st.st_mode);
+    if (!pv->spec.local || str_eq(pv->spec.volume_mode, "Block"))
+        return 0;
+    return stat(pv->spec.local->path, &st) < 0 ? err_errno(err, errno, "stat %s", pv->spec.local->path)
+                                               : S_ISBLK(st.st_mode);
 }
 
 static char *disk_place(const char *root_dir, const struct k8s_persistent_volume *pv)
@@ -145,9 +148,9 @@ static int disk_check(const char *root_dir, const struct k8s_persistent_volume *
     if (!path_is_name(pv->metadata.name) || !path_is_name(type_of(pv)))
         return err_set(err, -EINVAL, "the name \"%s\" or its fsType \"%s\" is not a file name",
                        str_or(pv->metadata.name, ""), type_of(pv));
-    return volume_is_lent(root_dir, disk)
-               ? err_set(err, -EBUSY, "disk %s is in use by another pod, which writes to it as a raw device", disk)
-               : 0;
+    const int lent = volume_is_lent(root_dir, disk, err);
+    return lent > 0 ? err_set(err, -EBUSY, "disk %s is in use by another pod, which writes to it as a raw device", disk)
+                    : lent;
 }
 
 void volume_disk_task(const struct k8s_persistent_volume *pv, char *place, bool readonly, struct volume_task *ret)
@@ -180,7 +183,7 @@ static int add_if_unused(int dirfd, const char *name, void *user)
     AUTO(free) char *place = xasprintf("%s/%s", s->places, name);
 
     (void)dirfd;
-    if (volume_is_lent(s->root_dir, place))
+    if (volume_is_lent(s->root_dir, place, NULL) != 0)
         return 0;
     s->found->items = xgrow(s->found->items, &s->cap, s->found->len + 1, sizeof(*s->found->items));
     s->found->items[s->found->len++] = (struct volume_task){ .program = PROGRAM_UNMOUNT,
@@ -225,9 +228,9 @@ static int nfs_fill(const struct volume_request *req, const struct k8s_volume *v
     return volume_create_mount_point(dir, false, err);
 }
 
-static bool volume_is_nfs(const struct volume_request *req, const struct k8s_volume *v)
+static int needs_mount_task(const struct volume_request *req, const struct k8s_volume *v, struct err *err)
 {
-    return volume_nfs_of(req, v) != NULL;
+    return volume_nfs_of(req, v) ? 1 : is_local_disk(volume_claimed(req, v), err);
 }
 
 static void nfs_task(const struct volume_request *req, const struct k8s_volume *v, const char *dir,
@@ -250,7 +253,7 @@ static void nfs_task(const struct volume_request *req, const struct k8s_volume *
 const struct volume_kind volume_nfs = {
     .folder = "kubernetes.io~nfs",
     .fill = nfs_fill,
-    .needs_task = volume_is_nfs,
+    .needs_task = needs_mount_task,
     .task = nfs_task,
 };
 
@@ -338,7 +341,8 @@ struct user_search {
     struct statx source;
     const char *except; /* Mount points that contain this text do not count. It may be NULL. */
     char *device;       /* of the mount that the source is on */
-    bool found;
+    int found;          /* 1, 0 or an error */
+    struct err *err;
 };
 
 static void find_source_device(const struct mount_entry *m, void *user)
@@ -360,31 +364,31 @@ static void find_claim_of_source(const struct mount_entry *m, void *user)
     if (s->except && strstr(m->point, s->except))
         return;
     if (cached_stat(AT_FDCWD, m->point, 0, &st) < 0)
-        s->found = errno_is_transient(-errno);
+        s->found = errno_is_transient(-errno) ? err_errno(s->err, errno, "stat %s", m->point) : 0;
     else
         s->found = st.st_ino == s->source.stx_ino &&
                    st.st_dev == makedev(s->source.stx_dev_major, s->source.stx_dev_minor);
 }
 
-/* After an error the result is true, because the path may be in use. */
-static bool is_mounted_as_claim(const char *root_dir, const char *path, const char *except_uid)
+/* Returns 1, 0 or an error. */
+static int is_mounted_as_claim(const char *root_dir, const char *path, const char *except_uid, struct err *err)
 {
     AUTO(free) char *pods = xasprintf("%s/pods", root_dir);
     AUTO(free) char *except = except_uid ? xasprintf("/%s/volume", except_uid) : NULL;
-    struct user_search s = { .except = except };
+    struct user_search s = { .except = except, .err = err };
 
     if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_INO | STATX_MNT_ID, &s.source) < 0)
-        return errno != ENOENT;
-    if (mount_table_each(NULL, find_source_device, &s, NULL) < 0 ||
-        mount_table_each(pods, find_claim_of_source, &s, NULL) < 0)
-        s.found = true;
+        return errno == ENOENT ? 0 : err_errno(err, errno, "stat %s", path);
+    int r = mount_table_each(NULL, find_source_device, &s, err);
+    if (r >= 0)
+        r = mount_table_each(pods, find_claim_of_source, &s, err);
     free(s.device);
-    return s.found;
+    return r < 0 ? r : s.found;
 }
 
-bool volume_is_lent(const char *root_dir, const char *path)
+int volume_is_lent(const char *root_dir, const char *path, struct err *err)
 {
-    return is_mounted_as_claim(root_dir, path, NULL);
+    return is_mounted_as_claim(root_dir, path, NULL, err);
 }
 
 /*
@@ -402,9 +406,9 @@ static int acquire_claim(const struct volume_request *req, const struct k8s_volu
     const int linked = claim_is_linked(req, v, target, err);
     if (linked != 0)
         return linked < 0 ? linked : 0;
-    const int in_use = source && is_mounted_as_claim(req->root_dir, source, req->pod->metadata.uid)
-                           ? 1
-                           : claim_link_create_exclusive(req, v, target, err);
+    int in_use = source ? is_mounted_as_claim(req->root_dir, source, req->pod->metadata.uid, err) : 0;
+    if (in_use == 0)
+        in_use = claim_link_create_exclusive(req, v, target, err);
     if (in_use <= 0)
         return in_use;
     return err_set(err, -EBUSY, "volume uses the ReadWriteOncePod access mode and is already in use by another pod");
@@ -425,8 +429,9 @@ static int local_apply_fs_group(const struct volume_request *req, const char *pa
 
     if (!volume_group_of(req->pod, &gid))
         return 0;
-    if (!volume_is_lent(req->root_dir, path))
-        return volume_apply_fs_group(req, mount_fd, err);
+    const int lent = volume_is_lent(req->root_dir, path, err);
+    if (lent <= 0)
+        return lent < 0 ? lent : volume_apply_fs_group(req, mount_fd, err);
     if (req->refusals)
         req->refusals->is_shared = fstat(mount_fd, &root) == 0 && root.st_gid != gid;
     return 0;
@@ -471,7 +476,10 @@ static int local_fill(const struct volume_request *req, const struct k8s_volume 
 
     if (check_local_path(pv, pv->spec.local->path, err) < 0)
         return err->code;
-    AUTO(free) char *place = is_local_disk(pv) ? disk_place(req->root_dir, pv) : NULL;
+    const int is_disk = is_local_disk(pv, err);
+    if (is_disk < 0)
+        return is_disk;
+    AUTO(free) char *place = is_disk ? disk_place(req->root_dir, pv) : NULL;
     const char *path = str_or(place, pv->spec.local->path);
     /* The descriptor keeps a disk mounted, should its last other pod end just now. */
     AUTO(close) int fd = open(path, O_PATH | O_CLOEXEC);
@@ -505,11 +513,6 @@ static int claim_fill(const struct volume_request *req, const struct k8s_volume 
     return acquire_claim(req, v, path, path, err);
 }
 
-static bool claim_needs_task(const struct volume_request *req, const struct k8s_volume *v)
-{
-    return volume_is_nfs(req, v) || is_local_disk(volume_claimed(req, v));
-}
-
 static void claim_task(const struct volume_request *req, const struct k8s_volume *v, const char *dir,
                        struct volume_task *ret)
 {
@@ -524,6 +527,6 @@ static void claim_task(const struct volume_request *req, const struct k8s_volume
 const struct volume_kind volume_claim = {
     .folder = "kubernetes.io~local-volume",
     .fill = claim_fill,
-    .needs_task = claim_needs_task,
+    .needs_task = needs_mount_task,
     .task = claim_task,
 };

@@ -199,9 +199,10 @@ int volume_is_mounted(const struct volume_request *req, const char *dir, struct 
 int volume_needs_task(const struct volume_request *req, const struct k8s_volume *v, struct err *err)
 {
     const struct volume_kind *kind = volume_kind_of(v);
+    const int needed = kind && kind->needs_task ? kind->needs_task(req, v, err) : 0;
 
-    if (!kind || !kind->needs_task || !kind->needs_task(req, v))
-        return 0;
+    if (needed <= 0)
+        return needed < 0 ? volume_set_up_failed(req, v, err) : 0;
     AUTO(free) char *dir = volume_dir_of(req, kind, v);
     const int mounted = volume_is_mounted(req, dir, err);
     return mounted < 0 ? volume_set_up_failed(req, v, err) : !mounted;

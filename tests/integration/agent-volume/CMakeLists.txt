@@ -9,6 +9,7 @@ oarsman_unit_test(test_volume_mounts SOURCES ${PROJECT_SOURCE_DIR}/base/src/effe
 target_compile_definitions(test_volume_mounts PRIVATE OARSMAN_CRASH_POINTS)
 oarsman_unit_test(test_volume_parts INCLUDE ${volume} LINK agent_volume base_io Threads::Threads)
 oarsman_unit_test(test_volume_disk INCLUDE ${volume} LINK agent_volume)
+target_link_options(test_volume_disk PRIVATE -Wl,--wrap=statx,--wrap=stat64)
 oarsman_unit_test(test_volume_claims INCLUDE ${volume} LINK agent_volume)
 foreach(part mounts parts disk claims)
   set_tests_properties(test_volume_${part} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)

@@ -3,6 +3,7 @@
  * test_volume_disk.c - disks that hold files: loop devices over files of the test's own, which the kernel detaches when
  * the test ends, however it does. Data on a disk is never destroyed.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/loop.h>
 #include <sched.h>
@@ -23,6 +24,31 @@ static const char mark[] = "nobody may overwrite this";
 static int loop_fd, file_fd;
 static char *disk;
 static const char *const *elsewhere;
+
+static int stats_until_error; /* With 0, no call fails. */
+
+int real_stat(const char *path, struct stat *st) __asm__("__real_stat64");
+int failing_stat(const char *path, struct stat *st) __asm__("__wrap_stat64");
+int real_statx(int fd, const char *path, int flags, unsigned mask, struct statx *st) __asm__("__real_statx");
+int failing_statx(int fd, const char *path, int flags, unsigned mask, struct statx *st) __asm__("__wrap_statx");
+
+static bool stat_fails(void)
+{
+    if (stats_until_error == 0 || --stats_until_error > 0)
+        return false;
+    errno = ENOMEM;
+    return true;
+}
+
+int failing_stat(const char *path, struct stat *st)
+{
+    return stat_fails() ? -1 : real_stat(path, st);
+}
+
+int failing_statx(int fd, const char *path, int flags, unsigned mask, struct statx *st)
+{
+    return stat_fails() ? -1 : real_statx(fd, path, flags, mask, st);
+}
 
 static void setup_all(void)
 {
@@ -111,7 +137,7 @@ static char *lend_to(const char *uid, const char *mode)
     const struct k8s_volume *v = &req.pod->spec.volumes.items[0];
     if (volumes_prepare(&req, &err) == 0 && volume_needs_task(&req, v, &err) > 0)
         volume_tasks_add(&tasks, &req, v);
-    if (tasks.len && run_all(&tasks, &err) == 0 && volumes_prepare(&req, &err) == 0)
+    if (tasks.len && run_all(&tasks, &err) == 0 && volumes_prepare(&req, &err) == 0 && !stats_until_error)
         assert_is_not_mounted_again(&req, v);
     volume_tasks_done(&tasks);
     return xstrdup(err.code ? err.msg : "");
@@ -173,6 +199,26 @@ FACT(an_empty_disk_is_formatted_once_and_mounted_for_as_long_as_a_pod_has_it)
     assert_false(path_exists(place));
     assert_lent("b");
     assert_true(path_exists(in("b", "kept")));
+}
+
+FACT(after_any_failed_stat_the_disk_is_still_mounted_with_the_pods_group)
+{
+    int errors = 0;
+
+    for (bool has_failed = true; has_failed; errors += has_failed) {
+        struct stat st;
+
+        stats_until_error = errors + 1;
+        AUTO(free) char *error = lend_to("a", "Filesystem");
+        has_failed = TAKE(stats_until_error, 0) == 0;
+        if (*error)
+            assert_lent("a");
+        if (stat(in("a", "lost+found"), &st) < 0 || st.st_gid != 4242)
+            fail_msg("the volume is wrong after call %d has failed with the error \"%s\"", errors + 1, error);
+        assert_int_equal(chown(in("a", "lost+found"), 0, 0), 0);
+        take_from("a");
+    }
+    assert_true(errors > 0);
 }
 
 static void assert_refused(const char *part, const char *mode)

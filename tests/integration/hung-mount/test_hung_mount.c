@@ -247,8 +247,8 @@ FACT(workers_do_not_access_the_mounts_of_pods)
     assert_true(path_disk_use(fact_path("tree"), &files) > 0);
     assert_int_equal(files, 4);
     assert_int_equal(path_disk_use(remote, NULL), 0);
-    assert_true(volume_is_lent(fact_folder(), fact_path("local")));
-    assert_false(volume_is_lent(fact_folder(), fact_path("tree")));
+    assert_int_equal(volume_is_lent(fact_folder(), fact_path("local"), NULL), 1);
+    assert_int_equal(volume_is_lent(fact_folder(), fact_path("tree"), NULL), 0);
     assert_int_equal(volumes_teardown(fact_folder(), "u1", NULL), VOLUMES_EXTERNAL_MOUNTS);
     assert_int_equal(count_requests(), before);
     (void)path_disk_use(fact_path("tree/remote/."), &files);
