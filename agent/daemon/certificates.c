@@ -261,7 +261,9 @@ static int daemon_choose_identity(struct daemon *d, struct k8s_access *access, s
     }
     t->identity_path = client_certificate_path(d->config);
     AUTO(certificate_done) struct certificate configured = { 0 };
-    const bool has_certificate = k8s_access_get_certificate(access, &configured, NULL) == 0;
+    const bool has_certificate = k8s_access_get_certificate(access, &configured, &err) == 0;
+    if (errno_is_transient(err.code))
+        return err_set(ret_err, err.code, "%s", err.msg);
     const int stored = pki_check_stored_identity(has_certificate ? &configured : NULL, t->identity_path, d->facts.name,
                                                  clock_wall_ns() / NS_PER_S, ret_err);
 
@@ -298,18 +300,24 @@ int daemon_open_client(struct daemon *d, const struct k8s_client_opts *opts, str
     return 0;
 }
 
+static void use_issued_identity(struct daemon *d)
+{
+    struct err err = ERR_INIT;
+
+    if (k8s_client_use_identity_file(d->client, d->trust.identity_path, &err) < 0)
+        log_warn(mod, "the rotated client certificate cannot be used", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    d->trust.identity_needs_retry = errno_is_transient(err.code);
+}
+
 /* The kubeconfig's credentials stay in use until the cluster has issued a certificate. From then on the client checks
  * the file before each request. */
 static void on_client_certificate(void *user, const struct certificate *c)
 {
     struct daemon *d = user;
-    struct err err = ERR_INIT;
 
     (void)c;
-    if (d->trust.identity_is_copy && !pki_has_renewed(d->trust.client))
-        return;
-    if (k8s_client_use_identity_file(d->client, d->trust.identity_path, &err) < 0)
-        log_warn(mod, "the rotated client certificate cannot be used", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    if (!d->trust.identity_is_copy || pki_has_renewed(d->trust.client))
+        use_issued_identity(d);
 }
 
 static void on_serving_certificate(void *user, const struct certificate *c)
@@ -351,8 +359,10 @@ static void check_node_identity(struct loop_timer *timer)
     struct daemon *d = container_of(timer, struct daemon, trust.check);
     struct trust *t = &d->trust;
     int64_t ahead_s = (clock_wall_ns() - k8s_client_wall_ns(d->client)) / NS_PER_S;
-    char *expired = k8s_client_expired(d->client);
 
+    if (t->identity_needs_retry)
+        use_issued_identity(d);
+    char *expired = k8s_client_expired(d->client);
     if (expired && !str_empty(d->config->bootstrap_kubeconfig) &&
         path_presence(d->config->bootstrap_kubeconfig, NULL) == PATH_PRESENT) {
         log_error(mod, "the client certificate has expired: the agent exits, and its next start requests another",

@@ -38,6 +38,7 @@ struct trust {
     struct file_stamp client_ca_seen;
     char *identity_path;                /* the file with the client certificate and its key; NULL: there is none */
     bool identity_is_copy;              /* At the start, that file got a copy of the kubeconfig's certificate. */
+    bool identity_needs_retry;          /* The client could not read the issued certificate. */
     bool renew_identity_at_once;        /* The kubeconfig embeds the certificate that is in use. */
     struct pki_bootstrapper *bootstrap; /* NULL: the node has an identity */
     struct pki *client, *serving;       /* NULL: not renewed here */

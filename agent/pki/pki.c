@@ -24,6 +24,7 @@
 #include "base/mem.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "k8s/backoff.h"
 #include "k8s/certificate_signing_request.h"
 #include "k8s/watch.h"
@@ -237,8 +238,11 @@ static int pki_next_key(struct pki *p, const struct certificate *current, struct
                                      .flags = STATE_FILE_CACHE,
                                      .parse = pki_parse_next_key,
                                      .user = &text };
+    const int loaded = state_file_load(&file, err);
 
-    if (state_file_load(&file, NULL) == 0 && !(current->key && strstr(current->key, buf_str(&text)))) {
+    if (loaded < 0)
+        return loaded;
+    if (loaded == 0 && !(current->key && strstr(current->key, buf_str(&text)))) {
         p->key = buf_take(&text);
         return 0;
     }
@@ -256,7 +260,7 @@ static void pki_send_request(struct pki *p, const struct certificate *current)
     struct err err = ERR_INIT;
 
     if (pki_next_key(p, current, &err) < 0 || pki_request_new(p->key, &p->subject, &p->request, &p->name, &err) < 0) {
-        pki_try_later(p, true, err.msg);
+        pki_try_later(p, !errno_is_transient(err.code), err.msg);
         return;
     }
     AUTO(free) char *selector = xasprintf("metadata.name=%s", p->name);

@@ -136,8 +136,11 @@ int identity_read_token(struct k8s_identity *i, char **ret_authorization, struct
     struct identity_origin *o = &i->origins[IDENTITY_TOKEN];
     AUTO(buf_done) struct buf text = BUF_INIT(TOKEN_BYTES);
     stamp(o);
-    if (file_read(AT_FDCWD, o->path, &text, err) < 0)
+    if (file_read(AT_FDCWD, o->path, &text, err) < 0) {
+        if (errno_is_transient(err->code)) /* The next check retries. */
+            o->seen = (struct file_stamp){ 0 };
         return err->code;
+    }
     size_t len = text.len;
     while (len > 0 && strchr(" \t\r\n", text.data[len - 1]))
         len--;

@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 #include <gnutls/x509.h>
+#include <sys/resource.h>
 
 #include "base/file.h"
 #include "fact.h"
@@ -131,6 +132,21 @@ FACT(inline_credentials_can_be_combined_with_files)
     close_access();
     open_access(CONFIG("{" SERVER "}", "{token: abc}"));
     assert_null(k8s_access_identity_file(a));
+}
+
+FACT(a_token_file_is_read_again_after_a_shortage)
+{
+    struct rlimit usual;
+    put("token", "one\n");
+    open_access(CONFIG("{" SERVER "}", "{tokenFile: token}"));
+    put("token", "two\n");
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, usual.rlim_max }), 0);
+    const int r = access_renew(a, &err);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(r, -EMFILE);
+    assert_int_equal(access_renew(a, &err), 0);
+    assert_string_equal(a->authorization, "Bearer two");
 }
 
 FACT(a_token_file_is_followed)
