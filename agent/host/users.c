@@ -82,19 +82,6 @@ int host_users_parse(const char *uids, const char *gids, const struct config *c,
 
 /* ---- getsubids, or the files ---- */
 
-/* Returns the output of getsubids, which is empty if no IDs are assigned, or -ENOENT if the program is missing. */
-static int run_getsubids(bool groups, struct buf *ret)
-{
-    const char *const argv[] = { "getsubids", groups ? "-g" : USER, groups ? USER : NULL, NULL };
-    const struct proc_spec spec = { .path = argv[0], .argv = argv };
-    struct proc_exit exit;
-    int r = proc_run(&spec, GETSUBIDS_TIMEOUT_MS, ret, NULL, &exit, NULL);
-
-    if (r == 0 && exit.code != 0)
-        buf_clear(ret);
-    return r;
-}
-
 static int read_lines(const char *path, struct buf *ret)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(MIB);
@@ -109,19 +96,28 @@ static int read_lines(const char *path, struct buf *ret)
     return 0;
 }
 
+/* The result is empty if no IDs are assigned. getsubids reports that like any other failure, so then the file decides. */
+static int read_subordinate_ids(bool groups, struct buf *ret)
+{
+    const char *const argv[] = { "getsubids", groups ? "-g" : USER, groups ? USER : NULL, NULL };
+    const struct proc_spec spec = { .path = argv[0], .argv = argv };
+    struct proc_exit exit;
+    const int r = proc_run(&spec, GETSUBIDS_TIMEOUT_MS, ret, NULL, &exit, NULL);
+
+    if (r == 0 ? exit.code == 0 : r != -ENOENT && r != -EACCES)
+        return r;
+    buf_clear(ret);
+    return read_lines(groups ? "/etc/subgid" : "/etc/subuid", ret);
+}
+
 int host_users(const struct config *c, struct rt_ids *ret, struct err *err)
 {
     AUTO(buf_done) struct buf uids = BUF_INIT(64 * KIB);
     AUTO(buf_done) struct buf gids = BUF_INIT(64 * KIB);
-    int r = run_getsubids(false, &uids);
+    int r = read_subordinate_ids(false, &uids);
 
-    if (r == -ENOENT) {
-        r = read_lines("/etc/subuid", &uids);
-        if (r == 0)
-            r = read_lines("/etc/subgid", &gids);
-    } else if (r == 0) {
-        r = run_getsubids(true, &gids);
-    }
+    if (r == 0)
+        r = read_subordinate_ids(true, &gids);
     if (r < 0) /* The default range could overlap the ids of other users. */
         return err_errno(err, -r, "read the subordinate ids of the user " USER);
     return host_users_parse(buf_str(&uids), buf_str(&gids), c, ret, err);
