@@ -27,6 +27,7 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "base/yaml.h"
 #include "command.h"
 #include "config/config.h"
@@ -263,31 +264,40 @@ struct membership {
     char node[256], kubeconfig[PATH_MAX];
 };
 
-static bool membership_read(const char *config, struct membership *ret)
+/* Returns 1 if "oarsman join" has written config, 0 if not, or a transient error. */
+static int membership_read(const char *config, struct membership *ret, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
+    const int r = file_read(AT_FDCWD, config, &text, NULL);
 
-    return file_read(AT_FDCWD, config, &text, NULL) == 0 &&
-           sscanf(buf_str(&text), "# Written by \"oarsman join\" for node %255s and %4095[^\n]", ret->node,
+    if (r < 0)
+        return errno_is_transient(r) ? err_errno(err, -r, "read %s", config) : 0;
+    return sscanf(buf_str(&text), "# Written by \"oarsman join\" for node %255s and %4095[^\n]", ret->node,
                   ret->kubeconfig) == 2;
 }
 
-char *join_node_name(const char *config)
+int join_node_name(const char *config, char **ret, struct err *err)
 {
-    struct membership m;
+    struct membership m = { .node = "" };
+    const int r = membership_read(config, &m, err);
 
-    return membership_read(config, &m) ? xstrdup(m.node) : NULL;
+    *ret = r > 0 ? xstrdup(m.node) : NULL;
+    return r < 0 ? r : 0;
 }
 
 int join_undo(const char *config, struct err *err)
 {
     static const char *const certificates[] = { "kubelet-client-current.pem", "kubelet-server-current.pem" };
     AUTO(k8s_access_free) struct k8s_access *access = NULL;
-    struct membership m;
+    struct membership m = { .node = "" };
+    struct err cause = ERR_INIT;
+    const int joined = membership_read(config, &m, err);
 
-    if (!membership_read(config, &m))
-        return 0;
-    if (k8s_kubeconfig_load(m.kubeconfig, NULL, &access, NULL) == 0 && k8s_access_identity_file(access)) {
+    if (joined <= 0)
+        return joined;
+    if (errno_is_transient(k8s_kubeconfig_load(m.kubeconfig, NULL, &access, &cause))) /* Only it names the keys. */
+        return err_set(err, cause.code, "%s", cause.msg);
+    if (access && k8s_access_identity_file(access)) {
         AUTO(free) char *identity = xstrdup(k8s_access_identity_file(access));
         const char *dir = dirname(identity);
         for (size_t i = 0; i < ARRAY_LEN(certificates); i++) {
@@ -335,13 +345,18 @@ static void check_cluster_knows(struct join *j, const struct preflight *p, struc
 /* Collects all problems, so that one attempt reports everything. */
 static void join_check(struct join *j, const struct config *c, struct node_facts *facts, struct complaints *out)
 {
-    AUTO(free) char *joined = join_node_name(j->config);
+    AUTO(free) char *joined = NULL;
+    struct err err = ERR_INIT;
+
+    if (join_node_name(j->config, &joined, &err) < 0) {
+        complaints_add(out, "%s", err.msg);
+        return;
+    }
     AUTO(free) char *server = xasprintf("https://%s", j->address), *folder = path_clean(c->root_dir);
     const struct preflight p = {
         .config = c, .facts = facts, .kubeconfig = j->kubeconfig, .ignored = j->ignored_checks, .joins_again = joined
     };
     struct config existing = *c;
-    struct err err = ERR_INIT;
 
     /* The root directory may not exist yet. Then the one that will hold it is measured. */
     while (path_presence(folder, NULL) == PATH_ABSENT && folder[1])
@@ -352,8 +367,12 @@ static void join_check(struct join *j, const struct config *c, struct node_facts
         return;
     }
     /* A node whose identity has expired joins again: its agent, if it runs, goes on with the new one. */
-    if (joined && path_presence(j->kubeconfig, NULL) != PATH_ABSENT &&
-        pki_is_bootstrapped(j->kubeconfig, facts->name, NULL) != 0)
+    const int is_node = pki_is_bootstrapped(j->kubeconfig, facts->name, &err);
+    if (is_node < 0) {
+        complaints_add(out, "%s", err.msg);
+        return;
+    }
+    if (joined && is_node)
         complaints_add(out, "this machine has joined a cluster: %s exists (oarsman reset undoes it)", j->kubeconfig);
     if (!joined && path_presence(j->config, NULL) != PATH_ABSENT)
         complaints_add(out, "%s was not written by oarsman join and is not replaced: name another file with --config",
@@ -388,9 +407,9 @@ static char **join_agent_argv(const struct join *j, char *const *flags)
 static struct network_settings join_earlier_network(const struct join *j)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
-    AUTO(free) char *joined = join_node_name(j->config);
+    AUTO(free) char *joined = NULL;
 
-    if (!joined || path_presence(j->kubeconfig, NULL) == PATH_ABSENT)
+    if (join_node_name(j->config, &joined, NULL) < 0 || !joined || path_presence(j->kubeconfig, NULL) == PATH_ABSENT)
         return (struct network_settings){ .mode = NULL };
     (void)file_read(AT_FDCWD, FLAGS_FILE, &text, NULL);
     AUTO(free) char *line = service_flags_value(buf_str(&text));

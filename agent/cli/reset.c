@@ -383,10 +383,12 @@ static bool is_confirmed(const struct reset *r)
 
 static int reset_all(struct reset *r)
 {
-    AUTO(free) char *node = join_node_name(r->config);
+    AUTO(free) char *node = NULL;
     struct err err = ERR_INIT;
-    int found = host_places_each(HOST_PLACES_DIR, inspect_place, r, &err);
 
+    if (join_node_name(r->config, &node, &err) < 0)
+        return command_fail("reset", "%s", err.msg);
+    int found = host_places_each(HOST_PLACES_DIR, inspect_place, r, &err);
     if (found < 0)
         return found == -EBUSY ? 1 : command_fail("reset", "%s", err.msg);
     for (char **line = r->seen; *line; line++)
