@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -241,6 +242,8 @@ static void on_identity(void *user, const struct err *err)
 {
     const struct daemon *d = user;
 
+    if (err && errno_is_transient(err->code) && !log_is_news(clock_boot_ms(), "reload identity %d", err->code))
+        return; /* Each request retries. */
     if (err)
         log_warn(mod, "cannot reload a changed file; the previous one stays in use", "what=kubeconfig error=" LOG_Q,
                  LOG_QUOTE(err->msg));
