@@ -93,7 +93,10 @@ static void config_take_folder(struct config *c, const char *path, struct findin
         struct stat st;
         if (str_eq(entry->d_name, ".") || str_eq(entry->d_name, ".."))
             continue;
-        if (lstat(inner, &st) == 0 && S_ISDIR(st.st_mode))
+        const bool exists = lstat(inner, &st) == 0;
+        if (!exists && errno != ENOENT)
+            findings_refuse(findings, (struct place){ CONFIG_DIR, 0 }, "%s: %s", inner, strerror(errno));
+        else if (exists && S_ISDIR(st.st_mode))
             config_take_folder(c, inner, findings);
         else if (str_has_suffix(entry->d_name, ".conf"))
             config_take_file(c, CONFIG_DIR, inner, findings);
