@@ -35,7 +35,7 @@ func newBench(o *options) (*bench, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &bench{options: o, api: a, run: fmt.Sprintf("run-%d", time.Now().UnixMilli())}
+	b := &bench{options: o, api: a, run: fmt.Sprintf("run-%d", time.Now().UnixMicro())}
 	b.result = newResult(o)
 	b.watch, err = a.watch(byRun(b.run), nil)
 	return b, err

@@ -17,6 +17,8 @@ import (
 
 const help = `usage: podbench measure [FLAG...]      measures one node; prints a table, and JSON with -json FILE
        podbench trace [FLAG...]        one pod's start, step by step
+       podbench alternate [FLAG...] NODE...
+                                       compares the start times of running nodes and the floor, pod by pod
        podbench compare [-wasm] [-theirs FILE] [-floor FILE] FILE
                                        results side by side, and the budgets that the last one must keep
        podbench idle [-for 60s]        waits until the machine has nothing else to do
@@ -97,6 +99,10 @@ func main() {
 	case "trace":
 		o.flags(command).Parse(arguments)
 		err = trace(&o)
+	case "alternate":
+		f := o.flags(command)
+		f.Parse(arguments)
+		err = alternate(&o, f.Args())
 	case "compare":
 		err = compareFiles(arguments)
 	case "idle":
@@ -114,19 +120,27 @@ func main() {
 	}
 }
 
+func connectFloor(o *options, node string) (*floor, error) {
+	a, err := newAPI(o.server, o.pki, "node-"+node)
+	if err != nil {
+		return nil, err
+	}
+	f, err := startFloor(a, node)
+	if err != nil {
+		return nil, fmt.Errorf("the stand-in node: %w", err)
+	}
+	return f, nil
+}
+
 func measureAll(o *options) error {
 	steps, err := parseSteps(o.steps)
 	if err != nil {
 		return err
 	}
 	if o.floor {
-		a, err := newAPI(o.server, o.pki, "node-"+o.node)
+		f, err := connectFloor(o, o.node)
 		if err != nil {
 			return err
-		}
-		f, err := startFloor(a, o.node)
-		if err != nil {
-			return fmt.Errorf("the stand-in node: %w", err)
 		}
 		defer f.stop()
 	}
