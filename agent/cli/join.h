@@ -13,7 +13,8 @@ struct err;
 
 #define JOIN_CONFIG "/etc/oarsman/config.yaml"
 
-/* *ret is the name of the node that this machine became when "oarsman join" wrote config; NULL: there is none. Caller frees. */
+/* *ret is the name of the node that this machine became when "oarsman join" wrote config; NULL: there is none.
+ * The caller frees it. */
 int join_node_name(const char *config, char **ret, struct err *err);
 /* Removes identity, kubeconfig and configuration, and disables the service. Absent files are fine. */
 int join_undo(const char *config, struct err *err);

@@ -96,7 +96,7 @@ static int read_lines(const char *path, struct buf *ret)
     return 0;
 }
 
-/* The result is empty if no IDs are assigned. getsubids reports that like any other failure, so then the file decides. */
+/* The result is empty if no IDs are assigned. getsubids reports that like any other failure, so the file decides. */
 static int read_subordinate_ids(bool groups, struct buf *ret)
 {
     const char *const argv[] = { "getsubids", groups ? "-g" : USER, groups ? USER : NULL, NULL };

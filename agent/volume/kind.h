@@ -65,7 +65,8 @@ struct volume_kind {
     mode_t (*mode)(const struct k8s_volume *v); /* of the folder when it is made; NULL: 0755 */
     /* dir exists (and is a tmpfs when in_memory); NULL when folder is. fill NULL: the folder is all there is. */
     int (*fill)(const struct volume_request *req, const struct k8s_volume *v, const char *dir, struct err *err);
-    /* Returns 1 if programs mount the volume, 0, or an error; NULL: they never do. It may access the volume's source. */
+    /* Returns 1 if programs mount the volume, 0, or an error; NULL: they never do.
+     * It may access the volume's source. */
     int (*needs_task)(const struct volume_request *req, const struct k8s_volume *v, struct err *err);
     /* What they have to do to mount it on dir. Pure. */
     void (*task)(const struct volume_request *req, const struct k8s_volume *v, const char *dir,
@@ -125,7 +126,8 @@ const struct k8s_nfs_volume_source *volume_nfs_of(const struct volume_request *r
 char *volume_mount_options(const struct k8s_persistent_volume *pv, bool readonly);
 /* Their meaning for a bind mount. As with mount(8), options of file systems are skipped. Pure. */
 struct mount_attr volume_bind_attributes(const char *options);
-/* Returns 1 if a pod here has this directory or device mounted as a claim, 0, or an error. It accesses no file system but that of path. */
+/* Returns 1 if a pod here has this directory or device mounted as a claim, 0, or an error.
+ * It accesses no file system but that of path. */
 int volume_is_lent(const char *root_dir, const char *path, struct err *err);
 
 /* place: taken. */

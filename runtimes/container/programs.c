@@ -18,6 +18,5 @@ int rt_find_program(const char *name, char **ret_path, struct err *err)
     *ret_path = NULL;
     if (program_find(name, directories, ret_path, &cause) == 0 || !errno_is_transient(cause.code))
         return 0;
-    err_copy(err, &cause);
-    return cause.code;
+    return err_set(err, cause.code, "look up %s: %s", name, cause.msg);
 }
