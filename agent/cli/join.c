@@ -268,10 +268,10 @@ struct membership {
 static int membership_read(const char *config, struct membership *ret, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
-    const int r = file_read(AT_FDCWD, config, &text, NULL);
+    struct err cause = ERR_INIT;
 
-    if (r < 0)
-        return errno_is_transient(r) ? err_errno(err, -r, "read %s", config) : 0;
+    if (file_read(AT_FDCWD, config, &text, &cause) < 0)
+        return err_if_transient(err, &cause);
     return sscanf(buf_str(&text), "# Written by \"oarsman join\" for node %255s and %4095[^\n]", ret->node,
                   ret->kubeconfig) == 2;
 }
@@ -295,8 +295,9 @@ int join_undo(const char *config, struct err *err)
 
     if (joined <= 0)
         return joined;
-    if (errno_is_transient(k8s_kubeconfig_load(m.kubeconfig, NULL, &access, &cause))) /* Only it names the keys. */
-        return err_set(err, cause.code, "%s", cause.msg);
+    (void)k8s_kubeconfig_load(m.kubeconfig, NULL, &access, &cause);
+    if (err_if_transient(err, &cause) < 0) /* Only the kubeconfig names the keys. */
+        return cause.code;
     if (access && k8s_access_identity_file(access)) {
         AUTO(free) char *identity = xstrdup(k8s_access_identity_file(access));
         const char *dir = dirname(identity);

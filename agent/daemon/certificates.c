@@ -262,8 +262,8 @@ static int daemon_choose_identity(struct daemon *d, struct k8s_access *access, s
     t->identity_path = client_certificate_path(d->config);
     AUTO(certificate_done) struct certificate configured = { 0 };
     const bool has_certificate = k8s_access_get_certificate(access, &configured, &err) == 0;
-    if (errno_is_transient(err.code))
-        return err_set(ret_err, err.code, "%s", err.msg);
+    if (err_if_transient(ret_err, &err) < 0)
+        return err.code;
     const int stored = pki_check_stored_identity(has_certificate ? &configured : NULL, t->identity_path, d->facts.name,
                                                  clock_wall_ns() / NS_PER_S, ret_err);
 

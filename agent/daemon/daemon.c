@@ -479,8 +479,8 @@ static int read_server_url(const struct config *c, char **ret, struct err *err)
             *ret = xstrdup(access->server);
             break;
         }
-        if (errno_is_transient(cause.code)) /* Without the URL the node could choose another address. */
-            return err_set(err, cause.code, "%s", cause.msg);
+        if (err_if_transient(err, &cause) < 0) /* Without the URL the node could choose another address. */
+            return cause.code;
     }
     return 0;
 }

@@ -101,11 +101,6 @@ int discovery_check_authority(const char *pem, const char *const *hashes, struct
 
 static const char mod[] = "pki";
 
-static int false_unless_transient(const struct err *cause, struct err *err)
-{
-    return errno_is_transient(cause->code) ? err_set(err, cause->code, "%s", cause->msg) : false;
-}
-
 /* A kubeconfig with a token or inline data is the administrator's matter. */
 int pki_is_bootstrapped(const char *kubeconfig, const char *node_name, struct err *err)
 {
@@ -116,12 +111,12 @@ int pki_is_bootstrapped(const char *kubeconfig, const char *node_name, struct er
     struct err cause = ERR_INIT;
 
     if (k8s_kubeconfig_load(kubeconfig, NULL, &access, &cause) < 0)
-        return false_unless_transient(&cause, err);
+        return err_if_transient(err, &cause);
     const char *pem_path = k8s_access_identity_file(access);
     if (!pem_path)
         return true;
     if (certificate_load(pem_path, pem_path, &c, &cause) < 0)
-        return false_unless_transient(&cause, err);
+        return err_if_transient(err, &cause);
     return certificate_facts(&c, &subject, &facts, NULL) == 0 &&
            certificate_plan(&facts, clock_wall_ns() / NS_PER_S).usable;
 }

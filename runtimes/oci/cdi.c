@@ -131,7 +131,7 @@ static int cdi_read_directory(struct cdi_search *f, const char *dir, struct err 
         struct err cause = ERR_INIT;
 
         if (r == 0 && (str_eq(end, ".json") || str_eq(end, ".yaml")) && cdi_read_file(f, path, &cause) < 0) {
-            r = errno_is_transient(cause.code) ? err_set(err, cause.code, "%s", cause.msg) : 0;
+            r = err_if_transient(err, &cause);
             f->first_error = f->first_error ? f->first_error : xstrdup(cause.msg);
         }
         free(names[i]);

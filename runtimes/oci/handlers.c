@@ -192,8 +192,8 @@ static int add_launcher(struct oci *oci, const struct rt_oci_config *config, str
     if (!config->launcher)
         return 0;
     if (check_launcher(config->launcher, &unusable) < 0) {
-        if (errno_is_transient(unusable.code))
-            return err_set(err, unusable.code, "%s", unusable.msg);
+        if (err_if_transient(err, &unusable) < 0)
+            return unusable.code;
         if (config->launches_by_default)
             oci_warn(oci, "conmon and an OCI runtime run containers, not oarsman-run: %s", unusable.msg);
         return 0;

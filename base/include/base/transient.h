@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <stdbool.h>
 
+#include "base/err.h"
+
 /* The machine is short of disk space, descriptors or memory. */
 static inline bool errno_is_shortage(int code)
 {
@@ -16,4 +18,13 @@ static inline bool errno_is_shortage(int code)
 static inline bool errno_is_transient(int code)
 {
     return errno_is_shortage(code) || code == -EIO;
+}
+
+/* Copies a transient cause to err, and returns its code. Returns 0 for any other cause, including an empty one. */
+static inline int err_if_transient(struct err *err, const struct err *cause)
+{
+    if (!errno_is_transient(cause->code))
+        return 0;
+    err_copy(err, cause);
+    return cause->code;
 }
