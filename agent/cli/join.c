@@ -354,9 +354,6 @@ static void join_check(struct join *j, const struct config *c, struct node_facts
         return;
     }
     AUTO(free) char *server = xasprintf("https://%s", j->address), *folder = path_clean(c->root_dir);
-    const struct preflight p = {
-        .config = c, .facts = facts, .kubeconfig = j->kubeconfig, .ignored = j->ignored_checks, .joins_again = joined
-    };
     struct config existing = *c;
 
     /* The root directory may not exist yet. Then the one that will hold it is measured. */
@@ -378,6 +375,12 @@ static void join_check(struct join *j, const struct config *c, struct node_facts
     if (!joined && path_presence(j->config, NULL) != PATH_ABSENT)
         complaints_add(out, "%s was not written by oarsman join and is not replaced: name another file with --config",
                        j->config);
+    const struct preflight p = { .config = c,
+                                 .facts = facts,
+                                 .kubeconfig = j->kubeconfig,
+                                 .ignored = j->ignored_checks,
+                                 .joins_again = joined,
+                                 .has_identity = is_node };
     preflight_machine(&p, out);
     if (join_discover(j, &err) < 0)
         complaints_add(out, "%s: %s", j->address, err.msg);

@@ -34,6 +34,7 @@ struct preflight {
     const char *kubeconfig;
     const char *ignored; /* "all", or names of kubeadm's checks, with commas; NULL: none */
     bool joins_again;    /* this machine has joined before; its agent may run */
+    bool has_identity;   /* The kubeconfig has usable credentials. */
 };
 /* The name, the kubelet API's port, and whether another program made this machine a node. */
 void preflight_machine(const struct preflight *p, struct complaints *out);

@@ -15,7 +15,6 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
-#include "pki/pki.h"
 
 enum { LABEL_MAX = 63 };
 
@@ -94,12 +93,10 @@ void preflight_machine(const struct preflight *p, struct complaints *out)
                        p->facts->name, len, LABEL_MAX);
     if (p->joins_again)
         return;
-    bool is_node = path_presence(p->kubeconfig, NULL) != PATH_ABSENT &&
-                   pki_is_bootstrapped(p->kubeconfig, p->facts->name, NULL) != 0;
     AUTO(free)
     char *text = xasprintf("this machine is already the node of a kubelet: %s exists (kubeadm reset undoes it)",
-                           is_node ? p->kubeconfig : flags);
-    if (is_node || path_presence(flags, NULL) != PATH_ABSENT)
+                           p->has_identity ? p->kubeconfig : flags);
+    if (p->has_identity || path_presence(flags, NULL) != PATH_ABSENT)
         preflight_report(p, "FileAvailable--etc-kubernetes-kubelet.conf", text, out);
     preflight_port(p, out);
 }

@@ -93,6 +93,10 @@ FACT(name_port_and_other_kubelets_are_checked)
     p.ignored = NULL;
 
     config.port = 1;
+    p.has_identity = true;
+    preflight_machine(&p, &found);
+    expect("none exists");
+    p.has_identity = false;
     (void)fact_file("kubeadm-flags.env", "KUBELET_KUBEADM_ARGS=\n");
     preflight_machine(&p, &found);
     expect("kubeadm reset");
