@@ -285,30 +285,35 @@ int join_node_name(const char *config, char **ret, struct err *err)
     return r < 0 ? r : 0;
 }
 
-int join_undo(const char *config, struct err *err)
+/* The credentials are not loaded, because an earlier attempt may have removed some of them. */
+static int remove_keys(const char *kubeconfig, struct err *err)
 {
     static const char *const certificates[] = { "kubelet-client-current.pem", "kubelet-server-current.pem" };
-    AUTO(k8s_access_free) struct k8s_access *access = NULL;
-    struct membership m = { .node = "" };
+    AUTO(free) char *identity = NULL;
     struct err cause = ERR_INIT;
+
+    if (k8s_kubeconfig_identity_file(kubeconfig, &identity, &cause) < 0 || !identity)
+        return err_if_transient(err, &cause);
+    const char *dir = dirname(identity);
+    for (size_t i = 0; i < ARRAY_LEN(certificates); i++) {
+        AUTO(free) char *path = xasprintf("%s/%s", dir, certificates[i]);
+        AUTO(free) char *next = xasprintf("%s.next", path);
+        if (pki_store_forget(path, err) < 0 || path_unlink(next, err) < 0)
+            return err->code;
+    }
+    (void)rmdir(dir);
+    return 0;
+}
+
+int join_undo(const char *config, struct err *err)
+{
+    struct membership m = { .node = "" };
     const int joined = membership_read(config, &m, err);
 
     if (joined <= 0)
         return joined;
-    (void)k8s_kubeconfig_load(m.kubeconfig, NULL, &access, &cause);
-    if (err_if_transient(err, &cause) < 0) /* Only the kubeconfig names the keys. */
-        return cause.code;
-    if (access && k8s_access_identity_file(access)) {
-        AUTO(free) char *identity = xstrdup(k8s_access_identity_file(access));
-        const char *dir = dirname(identity);
-        for (size_t i = 0; i < ARRAY_LEN(certificates); i++) {
-            AUTO(free) char *path = xasprintf("%s/%s", dir, certificates[i]);
-            AUTO(free) char *next = xasprintf("%s.next", path);
-            pki_store_forget(path);
-            (void)unlink(next);
-        }
-        (void)rmdir(dir);
-    }
+    if (remove_keys(m.kubeconfig, err) < 0) /* Only the kubeconfig names the keys, so it must stay. */
+        return err->code;
     if (path_presence(FLAGS_FILE, NULL) != PATH_ABSENT && agent_service_is_installed() &&
         agent_service_disable(NULL) == 0 && write_service_flags(NULL, err) < 0)
         return err->code;

@@ -92,21 +92,27 @@ void pki_store_mend(const char *path)
         (void)rename(fresh, path);
 }
 
+struct pem_removal {
+    const char *dir, *prefix;
+    struct err *err;
+};
+
 static int store_remove_pem(int dirfd, const char *name, void *user)
 {
-    const char *prefix = user;
+    const struct pem_removal *r = user;
 
-    if (str_has_prefix(name, prefix) && str_has_suffix(name, ".pem"))
-        (void)unlinkat(dirfd, name, 0);
+    if (str_has_prefix(name, r->prefix) && str_has_suffix(name, ".pem") && unlinkat(dirfd, name, 0) < 0 &&
+        errno != ENOENT)
+        return err_errno(r->err, errno, "remove %s/%s", r->dir, name);
     return 0;
 }
 
-void pki_store_forget(const char *path)
+int pki_store_forget(const char *path, struct err *err)
 {
     AUTO(free) char *stem = store_stem(path), *dir = xstrdup(path);
     AUTO(free) char *prefix = stem ? xasprintf("%s-", basename(stem)) : NULL;
+    struct pem_removal removal = { .dir = dirname(dir), .prefix = prefix, .err = err };
+    const int r = prefix ? path_each(removal.dir, store_remove_pem, &removal, err) : 0;
 
-    if (prefix)
-        (void)path_each(dirname(dir), store_remove_pem, prefix, NULL);
-    state_file_remove(path);
+    return r < 0 ? r : state_file_unlink(path, err);
 }

@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 
 #define BACKUP_SUFFIX  ".backup"
@@ -201,14 +202,22 @@ int state_file_save(const char *path, const void *data, size_t len, int write_fl
     return r;
 }
 
-void state_file_remove(const char *path)
+int state_file_unlink(const char *path, struct err *err)
 {
     static const char *const suffixes[] = { "", BACKUP_SUFFIX, DAMAGED_SUFFIX };
+    int failure = 0;
 
     for (size_t i = 0; i < ARRAY_LEN(suffixes); i++) {
         AUTO(free) char *name = xasprintf("%s%s", path, suffixes[i]);
-        (void)unlink(name);
+        const int r = path_unlink(name, err);
+        failure = r < 0 ? r : failure;
     }
+    return failure;
+}
+
+void state_file_remove(const char *path)
+{
+    (void)state_file_unlink(path, NULL);
 }
 
 int state_file_try_mkdirs(const char *path, unsigned mode, struct err *err)

@@ -125,6 +125,7 @@ struct source {
     const struct kubeconfig_cluster *cluster;
     const struct kubeconfig_user *user; /* NULL: none */
     size_t context_at, cluster_at, user_at;
+    bool paths_only; /* The files that the kubeconfig names are not read. */
 };
 
 static char *kubeconfig_resolve(const char *dir, const char *path)
@@ -395,8 +396,8 @@ static int interpret(struct source *s, const char *context, struct k8s_access *a
     ret = ret ? ret : take_cluster(s, a->identity, err);
     ret = ret || !s->user ? ret : kubeconfig_take_user(s, a->identity, err);
     ret = ret || !s->user ? ret : take_plugin(s, a->identity, err);
-    ret = ret ? ret : read_tls(s, a, err);
-    ret = ret ? ret : read_token(s, a, err);
+    ret = ret || s->paths_only ? ret : read_tls(s, a, err);
+    ret = ret || s->paths_only ? ret : read_token(s, a, err);
     if (ret < 0)
         return ret;
     a->proxy = xstrdup(str_empty(s->cluster->proxy_url) ? NULL : s->cluster->proxy_url);
@@ -408,7 +409,7 @@ static int interpret(struct source *s, const char *context, struct k8s_access *a
 /* ---- the header's functions ------------------------------------------------------------------------------ */
 
 static int kubeconfig_decode(const char *name, const char *dir, const void *data, size_t len, const char *context,
-                             struct k8s_access *a, struct err *err)
+                             bool paths_only, struct k8s_access *a, struct err *err)
 {
     AUTO(buf_done) struct buf json = BUF_INIT(2 * LIMIT_KUBECONFIG_BYTES);
     AUTO(yaml_reader_free) struct yaml_reader *reader = yaml_reader_new(name, data, len);
@@ -422,7 +423,7 @@ static int kubeconfig_decode(const char *name, const char *dir, const void *data
     struct kubeconfig config;
     ret = json_decode(&kubeconfig_type, json.data, json.len, NULL, arena, &config, err);
     if (ret == 0) {
-        struct source s = { .dir = dir, .config = &config };
+        struct source s = { .dir = dir, .config = &config, .paths_only = paths_only };
         ret = interpret(&s, context, a, err);
     }
     return ret < 0 ? err_wrap(err, "kubeconfig %s", name) : 0;
@@ -433,13 +434,19 @@ int k8s_kubeconfig_parse(const char *name, const char *dir, const void *data, si
 {
     AUTO(k8s_access_free) struct k8s_access *a = NEW(struct k8s_access);
     struct err local = ERR_INIT;
-    int ret = kubeconfig_decode(name, dir, data, len, context, a, &local);
+    int ret = kubeconfig_decode(name, dir, data, len, context, false, a, &local);
     if (ret < 0) {
         err_copy(err, &local);
         return ret;
     }
     *ret_access = TAKE_PTR(a);
     return 0;
+}
+
+static char *kubeconfig_dir(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash ? xstrndup(path, slash > path ? (size_t)(slash - path) : 1) : xstrdup(".");
 }
 
 int k8s_kubeconfig_load(const char *path, const char *context, struct k8s_access **ret_access, struct err *err)
@@ -452,9 +459,20 @@ int k8s_kubeconfig_load(const char *path, const char *context, struct k8s_access
         err_copy(err, &local);
         return ret;
     }
-    const char *slash = strrchr(path, '/');
-    AUTO(free) char *dir = slash ? xstrndup(path, slash > path ? (size_t)(slash - path) : 1) : xstrdup(".");
+    AUTO(free) char *dir = kubeconfig_dir(path);
     return k8s_kubeconfig_parse(path, dir, data.data, data.len, context, ret_access, err);
+}
+
+int k8s_kubeconfig_identity_file(const char *path, char **ret_file, struct err *err)
+{
+    AUTO(buf_done) struct buf data = BUF_INIT(LIMIT_KUBECONFIG_BYTES);
+    AUTO(k8s_access_free) struct k8s_access *a = NEW(struct k8s_access);
+    AUTO(free) char *dir = kubeconfig_dir(path);
+    int ret = file_read(AT_FDCWD, path, &data, err);
+    ret = ret ? ret : kubeconfig_decode(path, dir, data.data, data.len, NULL, true, a, err);
+    if (ret == 0)
+        *ret_file = xstrdup(k8s_access_identity_file(a));
+    return ret;
 }
 
 static void wipe_authorization(struct k8s_access *a)

@@ -49,6 +49,8 @@ int state_file_save(const char *path, const void *data, size_t len, int write_fl
 /* For a caller that has written the file by itself. */
 void state_file_write_backup(const char *path, const void *data, size_t len);
 void state_file_remove(const char *path); /* The backup and the damaged file are removed too. */
+/* Works as state_file_remove(), but returns an error if one of the files stays. */
+int state_file_unlink(const char *path, struct err *err);
 
 /* Returns true for the errors of a full or read-only file system. */
 bool state_file_disk_refuses(int code);

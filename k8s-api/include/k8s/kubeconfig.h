@@ -36,6 +36,9 @@ int k8s_kubeconfig_parse(const char *name, const char *dir, const void *data, si
                          struct k8s_access **ret_access, struct err *err);
 /* The file that holds both the client certificate and its key, as of a node that renews them; NULL: there is none. */
 const char *k8s_access_identity_file(const struct k8s_access *a);
+/* Finds that file in the kubeconfig at path, even if the credentials are missing or damaged. The caller frees
+ * *ret_file. err must not be NULL. */
+int k8s_kubeconfig_identity_file(const char *path, char **ret_file, struct err *err);
 bool k8s_access_has_certificate(const struct k8s_access *a);
 /* "the identity in FILE has expired on DATE" by now_s; caller frees. NULL: it is valid, or there is none. */
 char *k8s_access_expired(const struct k8s_access *a, int64_t now_s);

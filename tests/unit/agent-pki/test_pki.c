@@ -3,6 +3,7 @@
 #include "pki/pki.h"
 
 #include <gnutls/x509.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include "base/clock.h"
@@ -166,8 +167,20 @@ FACT(a_damaged_identity_is_restored_from_its_backup)
     assert_int_equal(truncate(path, (off_t)strlen(made.cert)), 0);
     assert_int_equal(pki_store_check(path, NULL), 0);
     assert_int_equal(certificate_load(path, path, &loaded, NULL), 0);
-    pki_store_forget(path);
+    assert_int_equal(pki_store_forget(path, NULL), 0);
     assert_int_equal(rmdir(fact_folder()), 0);
+}
+
+FACT(a_store_that_cannot_be_listed_is_not_reported_as_removed)
+{
+    const char *path = fact_path("kubelet-client-current.pem");
+    struct rlimit usual;
+
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, usual.rlim_max }), 0);
+    const int r = pki_store_forget(path, NULL);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    assert_int_equal(r, -EMFILE);
 }
 
 /* A kubelet refuses to renew a certificate whose current file is not a link. */
@@ -207,7 +220,7 @@ FACT(a_renewed_identity_lies_as_the_kubelet_has_it)
     assert_int_equal(pki_store_keep(plain, &a, NULL), 0);
     assert_true(lstat(plain, &st) == 0 && S_ISREG(st.st_mode));
 
-    pki_store_forget(path);
+    assert_int_equal(pki_store_forget(path, NULL), 0);
     assert_int_not_equal(access(now, F_OK), 0);
     assert_int_not_equal(lstat(path, &st), 0);
     assert_int_equal(access(fact_path("kubelet-server-2026-01-01-00-00-00.pem"), F_OK), 0);

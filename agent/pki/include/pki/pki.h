@@ -87,4 +87,5 @@ int pki_store_keep(const char *path, const struct certificate *c, struct err *er
 void pki_store_mend(const char *path);
 /* Restores a damaged pair from its backup, or sets it aside. Only an I/O error is an error. */
 int pki_store_check(const char *path, struct err *err);
-void pki_store_forget(const char *path); /* the link, its target, and all older pairs */
+/* Removes the link, its target, and all older pairs. */
+int pki_store_forget(const char *path, struct err *err);
