@@ -413,24 +413,25 @@ static char **join_agent_argv(const struct join *j, char *const *flags)
 }
 
 /* The service's flags override the configuration file. */
-static struct network_settings join_earlier_network(const struct join *j)
+static int join_earlier_network(struct join *j, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
     AUTO(free) char *joined = NULL;
 
-    if (join_node_name(j->config, &joined, NULL) < 0 || !joined || path_presence(j->kubeconfig, NULL) == PATH_ABSENT)
-        return (struct network_settings){ .mode = NULL };
-    (void)file_read(AT_FDCWD, FLAGS_FILE, &text, NULL);
+    if (join_node_name(j->config, &joined, err) < 0)
+        return err->code;
+    if (!joined || path_presence(j->kubeconfig, NULL) == PATH_ABSENT)
+        return 0;
+    if (file_read_optional(AT_FDCWD, FLAGS_FILE, &text, err) < 0)
+        return err->code;
     AUTO(free) char *line = service_flags_value(buf_str(&text));
     AUTO(strv_free) char **flags = strv_split(line && strstr(line, j->config) ? line : "", ' ');
     AUTO(strv_free) char **argv = join_agent_argv(j, flags);
-    return join_network_settings(argv);
+    return join_network_settings(argv, &j->network.earlier, err);
 }
 
 static void join_collect_evidence(struct join *j, const struct node_facts *facts)
 {
-    j->network.requested = join_network_settings(j->line.settings);
-    j->network.earlier = join_earlier_network(j);
     for (char **ip = facts->ips; *ip; ip++)
         j->network.has_ipv4 = j->network.has_ipv4 || !strchr(*ip, ':');
 }
@@ -547,6 +548,9 @@ static int join_run(struct join *j)
         (void)printf("--cri-socket: not honoured: containers are run by oarsman itself\n");
     check_arguments(j, &found);
     if (config_parse(&config, (int)strv_len(j->line.settings), j->line.settings, NULL, &err) < 0)
+        complaints_add(&found, "%s", err.msg);
+    if (!found.texts &&
+        (join_network_settings(j->line.settings, &j->network.requested, &err) < 0 || join_earlier_network(j, &err) < 0))
         complaints_add(&found, "%s", err.msg);
     if (!found.texts)
         join_check(j, &config, &facts, &found);

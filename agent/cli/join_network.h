@@ -44,8 +44,9 @@ void join_describe_taints(const struct k8s_node *node, struct buf *out);
 
 /* ---- join_probe.c. Blocking ---- */
 
-/* Returns the network settings that flags and the files named by them set explicitly. The strings are static. */
-struct network_settings join_network_settings(char *const *argv);
+/* Returns the network settings that flags and the files named by them set explicitly. The strings are static.
+ * Invalid settings are ignored, so only a transient error is a failure. */
+int join_network_settings(char *const *argv, struct network_settings *ret, struct err *err);
 /*
  * Registers the node, unless is_registering is false, and waits a few seconds for the pods of network DaemonSets.
  * Neither a bootstrap token nor a node may list DaemonSets, and only the scheduler knows which of them fit this node.

@@ -9,6 +9,7 @@
 #include "base/presence.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "config/config.h"
 #include "decide/network_pods.h"
 #include "join_network.h"
@@ -29,16 +30,19 @@ static const char *one_of_two(const char *value, const char *a, const char *b)
 }
 
 /* Without their defaults, the settings stay empty unless something sets them. Errors are reported elsewhere. */
-struct network_settings join_network_settings(char *const *argv)
+int join_network_settings(char *const *argv, struct network_settings *ret, struct err *err)
 {
     AUTO(config_done) struct config c;
-    struct err ignored = ERR_INIT;
+    struct err cause = ERR_INIT;
 
     config_init(&c);
     c.network_mode[0] = c.network_services[0] = '\0';
-    (void)config_parse(&c, (int)strv_len(argv), argv, NULL, &ignored);
-    return (struct network_settings){ .mode = one_of_two(c.network_mode, "cni", "bridge"),
+    (void)config_parse(&c, (int)strv_len(argv), argv, NULL, &cause);
+    if (err_if_transient(err, &cause) < 0)
+        return cause.code;
+    *ret = (struct network_settings){ .mode = one_of_two(c.network_mode, "cni", "bridge"),
                                       .services = one_of_two(c.network_services, "external", "builtin") };
+    return 0;
 }
 
 /* ---- the cluster ---- */

@@ -18,6 +18,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 
 #define CONFIG     "--config"
 #define CONFIG_DIR "--config-dir"
@@ -64,6 +65,21 @@ void config_done(struct config *c)
 
 /* ---- files ---- */
 
+static void refuse_unreadable(struct findings *findings, const char *flag, const struct err *cause)
+{
+    findings_refuse(findings, (struct place){ flag, 0 }, "%s", cause->msg);
+    if (errno_is_transient(cause->code))
+        findings->transient_error = cause->code;
+}
+
+static void refuse_unreadable_drop_in(struct findings *findings, const char *path, int errnum)
+{
+    struct err cause = ERR_INIT;
+
+    (void)err_errno(&cause, errnum, "%s", path);
+    refuse_unreadable(findings, CONFIG_DIR, &cause);
+}
+
 static void config_take_file(struct config *c, const char *flag, const char *path, struct findings *findings)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
@@ -73,7 +89,7 @@ static void config_take_file(struct config *c, const char *flag, const char *pat
     struct err err = ERR_INIT;
 
     if (file_read(AT_FDCWD, path, &text, &err) < 0)
-        findings_refuse(findings, (struct place){ flag, 0 }, "%s", err.msg);
+        refuse_unreadable(findings, flag, &err);
     else
         document_read(c, &(struct source){ path, folder, str_eq(flag, CONFIG_DIR) }, buf_str(&text), text.len,
                       findings);
@@ -86,7 +102,7 @@ static void config_take_folder(struct config *c, const char *path, struct findin
     int len = scandir(path, &entries, NULL, alphasort);
 
     if (len < 0)
-        findings_refuse(findings, (struct place){ CONFIG_DIR, 0 }, "%s: %s", path, strerror(errno));
+        refuse_unreadable_drop_in(findings, path, errno);
     for (int i = 0; i < len; i++) {
         AUTO(free) struct dirent *entry = entries[i];
         AUTO(free) char *inner = xasprintf("%s/%s", path, entry->d_name);
@@ -95,7 +111,7 @@ static void config_take_folder(struct config *c, const char *path, struct findin
             continue;
         const bool exists = lstat(inner, &st) == 0;
         if (!exists && errno != ENOENT)
-            findings_refuse(findings, (struct place){ CONFIG_DIR, 0 }, "%s: %s", inner, strerror(errno));
+            refuse_unreadable_drop_in(findings, inner, errno);
         else if (exists && S_ISDIR(st.st_mode))
             config_take_folder(c, inner, findings);
         else if (str_has_suffix(entry->d_name, ".conf"))

@@ -136,7 +136,7 @@ int findings_end(struct findings *r, const struct config_warn *warn, struct err 
 
     for (size_t i = 0; i < r->len; i++)
         if (r->items[i].refuses)
-            ret = -EINVAL;
+            ret = r->transient_error ? r->transient_error : -EINVAL;
     if (ret < 0) {
         (void)findings_join(r, false, findings_join(r, true, NULL, &text, warn), &text, warn);
         (void)err_set(err, ret, "%s", buf_str(&text));

@@ -93,6 +93,7 @@ struct findings {
     size_t len, cap;
     struct place *origins; /* of each setting's value */
     char **names;          /* owned, for places */
+    int transient_error;   /* This is set if a file could not be read, and a retry may succeed. */
 };
 
 void findings_init(struct findings *f);
@@ -105,7 +106,7 @@ void findings_refuse_value(struct findings *f, const struct config *c, const voi
 void findings_warn_value(struct findings *f, const struct config *c, const void *member, const char *fmt, ...)
     __attribute__((format(printf, 4, 5)));
 /* Reports everything and frees it. -EINVAL: something is refused; err has all refusals in one line, and warn gets those
- * that do not fit. */
+ * that do not fit. A transient error replaces -EINVAL. */
 int findings_end(struct findings *f, const struct config_warn *warn, struct err *err);
 
 /* document.c */

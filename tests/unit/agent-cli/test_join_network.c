@@ -50,18 +50,26 @@ FACT(a_host_name_alone_does_not_make_a_kind_cluster)
     assert_false(join_is_kind(NULL, NULL));
 }
 
+static struct network_settings settings_of(char *const *argv)
+{
+    struct network_settings settings = { .mode = NULL };
+
+    assert_int_equal(join_network_settings(argv, &settings, NULL), 0);
+    return settings;
+}
+
 FACT(only_explicit_settings_count_as_a_request)
 {
     const char *path = fact_file("config.yaml", "apiVersion: oarsman.dev/v1alpha1\nkind: OarsmanConfiguration\n"
                                                 "network: {mode: bridge, services: builtin}\n");
     AUTO(strv_free) char **argv = strv_split("agent --max-pods 9", ' ');
 
-    assert_null(join_network_settings(argv).mode);
-    assert_null(join_network_settings(argv).services);
+    assert_null(settings_of(argv).mode);
+    assert_null(settings_of(argv).services);
     strv_pushf(&argv, "--config=%s", path);
-    assert_string_equal(join_network_settings(argv).mode, "bridge");
+    assert_string_equal(settings_of(argv).mode, "bridge");
     strv_push(&argv, "--network_services=external");
-    assert_string_equal(join_network_settings(argv).services, "external");
+    assert_string_equal(settings_of(argv).services, "external");
 }
 
 FACT(the_example_pod_tolerates_every_taint)

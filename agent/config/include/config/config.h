@@ -174,6 +174,7 @@ struct config_warn {
  * Flags of "oarsman agent": "--name value" or "--name=value"; a bool may stand alone. The file of --config is
  * read first, then those of --config-dir, so that flags win. argv[0] is skipped.
  * err: "--port: expected an integer from 1 to 65535, got \"x\"; FILE:12: authentication.…: …; line 15: …".
+ * The code is -EINVAL, or the transient error that kept a file from being read.
  */
 int config_parse(struct config *c, int argc, char *const *argv, const struct config_warn *warn, struct err *err);
 
