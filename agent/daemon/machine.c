@@ -27,6 +27,8 @@
 #include "host/unit_memory.h"
 #include "node/oom_watcher.h"
 
+#define OPENRC_RUNLEVEL "/run/openrc/softlevel"
+
 static const char mod[] = "agent";
 
 enum {
@@ -268,10 +270,26 @@ static void extend_stop_timeout(const struct daemon *d)
         log_warn(mod, "cannot extend the unit's stop timeout", "error=" LOG_Q, LOG_QUOTE(err.msg));
 }
 
+static void end_with_unknown_state(struct daemon *d, const char *reason)
+{
+    if (path_presence("/run/systemd/system", NULL) != PATH_ABSENT ||
+        path_presence(OPENRC_RUNLEVEL, NULL) != PATH_ABSENT)
+        log_warn(mod, "cannot determine whether the machine is shutting down; the pods keep running",
+                 "program=%s error=" LOG_Q, d->system_state.name, LOG_QUOTE(reason));
+    daemon_end(d);
+}
+
 static void on_system_state(struct proc *p, const struct proc_exit *exit)
 {
     struct daemon *d = container_of(p, struct daemon, system_state);
-    (void)exit; /* Only the output matters, because the command fails in all states but one. */
+
+    /* Only the output matters, because the command fails in all states but one. systemctl prints "unknown" if its
+     * query fails. */
+    if (p->out.len == 0 || str_has_prefix(buf_str(&p->out), "unknown")) {
+        AUTO(free) char *failure = xasprintf("exit code %d without a state: %s", exit->code, buf_str(&p->error_out));
+        end_with_unknown_state(d, exit->timed_out ? "timed out" : failure);
+        return;
+    }
     if (!str_has_prefix(buf_str(&p->out), "stopping") && !str_has_prefix(buf_str(&p->out), "shutdown")) {
         daemon_end(d);
         return;
@@ -288,8 +306,9 @@ void daemon_terminate(struct daemon *d)
 {
     static const char *const systemd[] = { "systemctl", "is-system-running", NULL };
     static const char *const openrc[] = { "rc-status", "--runlevel", NULL };
-    const char *const *argv = path_presence("/run/openrc/softlevel", NULL) == PATH_PRESENT ? openrc : systemd;
+    const char *const *argv = path_presence(OPENRC_RUNLEVEL, NULL) == PATH_PRESENT ? openrc : systemd;
     const struct proc_spec spec = { .path = argv[0], .argv = argv };
+    const struct proc_opts opts = { .deadline_ms = SYSTEMCTL_MS, .capture_out = true, .capture_error = true };
     struct err err = ERR_INIT;
 
     if (d->terminating)
@@ -302,8 +321,8 @@ void daemon_terminate(struct daemon *d)
     for (size_t i = 0; i < graces.len; i++)
         d->shutdown_groups[i] = (struct pods_group){ graces.items[i].priority, graces.items[i].seconds * 1000 };
     free(graces.items);
-    if (!d->shutdown_groups_len ||
-        proc_start(&d->system_state, &spec, &(struct proc_opts){ .deadline_ms = SYSTEMCTL_MS, .capture_out = true },
-                   &err) < 0)
+    if (!d->shutdown_groups_len)
         daemon_end(d);
+    else if (proc_start(&d->system_state, &spec, &opts, &err) < 0)
+        end_with_unknown_state(d, err.msg);
 }
