@@ -75,9 +75,14 @@ static int refuse_system_directory(const char *path, struct err *err)
 
     if (stat(path, &volume) < 0)
         return err_errno(err, errno, "relabel %s", path);
-    for (size_t i = 0; i < ARRAY_LEN(directories); i++)
-        if (stat(directories[i], &directory) == 0 && file_is_same(&directory, &volume))
+    for (size_t i = 0; i < ARRAY_LEN(directories); i++) {
+        const bool exists = stat(directories[i], &directory) == 0;
+
+        if (!exists && errno != ENOENT && errno != ENOTDIR)
+            return err_errno(err, errno, "relabel %s: stat %s", path, directories[i]);
+        if (exists && file_is_same(&directory, &volume))
             return err_set(err, -EPERM, "relabel %s: it is the system directory %s", path, directories[i]);
+    }
     return 0;
 }
 

@@ -99,3 +99,26 @@ FACT(a_system_directory_is_refused)
     assert_int_equal(umount("/srv"), 0);
     assert_false(has_label("volume"));
 }
+
+static int next_srv_errno;
+
+int real_stat(const char *path, struct stat *st) __asm__("__real_stat64");
+int failing_stat(const char *path, struct stat *st) __asm__("__wrap_stat64");
+
+int failing_stat(const char *path, struct stat *st)
+{
+    if (next_srv_errno == 0 || !str_eq(path, "/srv"))
+        return real_stat(path, st);
+    errno = TAKE(next_srv_errno, 0);
+    return -1;
+}
+
+FACT(a_failed_stat_of_a_system_directory_is_an_error_unless_it_is_absent)
+{
+    create_volume();
+    next_srv_errno = EIO;
+    assert_int_equal(selinux_relabel_tree(fact_path("volume"), LABEL, NULL), -EIO);
+    assert_false(has_label("volume"));
+    next_srv_errno = ENOENT;
+    assert_int_equal(selinux_relabel_tree(fact_path("volume"), LABEL, NULL), 0);
+}
