@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "host.h"
 #include "init/selinux.h"
 #include "wasm/wasm.h"
@@ -272,6 +273,7 @@ struct choice {
     struct arena *arena;
     struct component_dir *items;
     size_t len;
+    struct err *err;
 };
 
 /* A guest finds a volume by its own name, so a volume does not count for the directories above it. */
@@ -316,7 +318,9 @@ static int add_entry(int dirfd, const char *name, void *user)
     const char *path = arena_printf(c->arena, "/%s", name);
     struct stat st;
 
-    if (fstatat(dirfd, name, &st, 0) < 0 || !S_ISDIR(st.st_mode))
+    if (fstatat(dirfd, name, &st, 0) < 0)
+        return errno_is_transient(-errno) ? err_errno(c->err, errno, "stat /%s", name) : 0;
+    if (!S_ISDIR(st.st_mode))
         return 0;
     return path ? dirs_add(c, path, path) : -E2BIG;
 }
@@ -337,6 +341,7 @@ static int add_roots(struct choice *c, struct err *err)
      * same, and the last one wins. */
     if (dirs_add(c, c->in->cwd, ".") < 0 || dirs_add(c, "/", "/") < 0 || dirs_add(c, c->in->cwd, "./") < 0)
         return -E2BIG;
+    c->err = err;
     return path_each(root, add_entry, c, err);
 }
 

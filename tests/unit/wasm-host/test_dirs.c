@@ -155,3 +155,31 @@ FACT(too_many_directories_are_refused)
     assert_int_equal(view_dirs(&in, arena, &dirs, &len, &err), -E2BIG);
     assert_non_null(strstr(err.msg, "directories"));
 }
+
+static int next_etc_errno;
+
+int real_fstatat(int dirfd, const char *name, struct stat *st, int flags) __asm__("__real_fstatat64");
+int failing_fstatat(int dirfd, const char *name, struct stat *st, int flags) __asm__("__wrap_fstatat64");
+
+int failing_fstatat(int dirfd, const char *name, struct stat *st, int flags)
+{
+    if (next_etc_errno == 0 || !str_eq(name, "etc"))
+        return real_fstatat(dirfd, name, st, flags);
+    errno = TAKE(next_etc_errno, 0);
+    return -1;
+}
+
+FACT(a_transient_error_does_not_drop_a_directory)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(1 * MIB);
+    const struct view_dirs_input in = { .root = fact_folder(), .cwd = "/work" };
+    const struct component_dir *dirs;
+    struct err err = ERR_INIT;
+    size_t len;
+
+    next_etc_errno = ELOOP; /* An image may contain broken links. */
+    assert_int_equal(view_dirs(&in, arena, &dirs, &len, &err), 0);
+    next_etc_errno = EIO;
+    assert_int_equal(view_dirs(&in, arena, &dirs, &len, &err), -EIO);
+    assert_string_equal(err.msg, "stat /etc: Input/output error");
+}
