@@ -22,6 +22,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "base/yaml.h"
 #include "client_private.h"
 
@@ -483,17 +484,23 @@ static void wipe_authorization(struct k8s_access *a)
     a->authorization = NULL;
 }
 
+static int renew_token(struct k8s_access *a, struct err *err)
+{
+    char *authorization = NULL;
+    if (identity_read_token(a->identity, &authorization, err) < 0)
+        return err_wrap(err, "tokenFile");
+    wipe_authorization(a);
+    a->authorization = authorization;
+    return 0;
+}
+
 int access_renew(struct k8s_access *a, struct err *err)
 {
-    if (identity_token_changed(a->identity)) {
-        char *authorization = NULL;
-        if (identity_read_token(a->identity, &authorization, err) < 0) /* the next request reports the certificates */
-            return err_wrap(err, "tokenFile");
-        wipe_authorization(a);
-        a->authorization = authorization;
-    }
-    if (!identity_tls_changed(a->identity))
-        return 0;
+    const int token = identity_token_changed(a->identity) ? renew_token(a, err) : 0;
+    /* A transient error can recur in every call, so the certificates must not wait for it. Any other error occurs
+     * once, and the next call reads them. */
+    if ((token < 0 && !errno_is_transient(token)) || !identity_tls_changed(a->identity))
+        return token;
     struct http_tls *tls = NULL;
     int ret = identity_read_tls(a->identity, &tls, err);
     if (ret < 0)

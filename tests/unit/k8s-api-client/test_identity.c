@@ -149,6 +149,19 @@ FACT(a_token_file_is_read_again_after_a_shortage)
     assert_string_equal(a->authorization, "Bearer two");
 }
 
+FACT(an_unreadable_token_file_does_not_block_new_certificates)
+{
+    put("unreadable", "one\n");
+    open_access(CONFIG("{" SERVER ", certificate-authority: ca}", "{tokenFile: unreadable}"));
+    assert_int_equal(unlink(fact_path("unreadable")), 0);
+    assert_int_equal(symlink("/proc/self/mem", fact_path("unreadable")), 0); /* A read at offset 0 fails with EIO. */
+    assert_int_equal(access_renew(a, &err), -EIO);
+    put("ca", two.cert);
+    assert_int_equal(access_renew(a, &err), ACCESS_RENEWED);
+    assert_int_equal(access_renew(a, &err), -EIO);
+    assert_string_equal(a->authorization, "Bearer one");
+}
+
 FACT(a_token_file_is_followed)
 {
     const char *path = fact_path("token");
