@@ -13,6 +13,7 @@
 #include "base/mem.h"
 
 #define STANDARD_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+#define SBIN_PATH     "/usr/local/sbin:/usr/sbin:/sbin"
 
 /*
  * A static glibc has the services "files" and "dns" built in. For any other one in nsswitch.conf it would load the
@@ -28,7 +29,8 @@ __attribute__((constructor)) static void use_builtin_name_services(void)
         (void)__nss_configure_lookup(databases[i], "files");
 }
 
-/* The bundled nft comes last in PATH, because the machine's nft may not be able to list the rules of a newer one. */
+/* The bundled nft comes last in PATH, because the machine's nft may not be able to list the rules of a newer one.
+ * The inherited PATH may lack the sbin directories, and main() would add them too late. */
 __attribute__((constructor)) static void append_own_directory_to_path(void)
 {
     const char *inherited = getenv("PATH");
@@ -37,8 +39,9 @@ __attribute__((constructor)) static void append_own_directory_to_path(void)
 
     if (readlink("/proc/self/exe", self, sizeof(self) - 1) < 0)
         return; /* The agent reports this error when it looks for its helper programs. */
-    if (asprintf(&path, "%s:%s", inherited && *inherited ? inherited : STANDARD_PATH, dirname(self)) < 0 ||
-        setenv("PATH", path, 1) < 0)
+    if (!inherited || !*inherited)
+        inherited = STANDARD_PATH;
+    if (asprintf(&path, "%s:" SBIN_PATH ":%s", inherited, dirname(self)) < 0 || setenv("PATH", path, 1) < 0)
         abort(); /* Both fail only when memory is exhausted. */
     free(path);
 }
