@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/program.h"
 #include "base/str.h"
 #include "service.h"
 
@@ -260,6 +261,8 @@ int main(int argc, char **argv)
     struct options o = { .file = NULL };
     struct err err = ERR_INIT;
     const char *name = argc > 1 ? argv[1] : "help";
+
+    program_reserve_standard_streams();
     for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
         if (!str_eq(commands[i].name, name))
             continue;

@@ -2,7 +2,6 @@
 /* main.c - the table of commands, and those that are about the program itself: agent, help and version. Called as
  * "kubelet" the program is the agent, with a kubelet's command line. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -192,20 +191,11 @@ const struct command command_version = {
     .run = run_version,
 };
 
-/* A later descriptor would take the number of a closed standard stream, and libuv aborts when it closes such a one.
- * Writes to the replacement still fail. */
-static void reserve_standard_streams(void)
-{
-    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
-        if (fcntl(fd, F_GETFD) < 0)
-            (void)open("/dev/null", O_RDONLY);
-}
-
 int main(int argc, char **argv)
 {
     const char *name = argc > 1 ? argv[1] : "help";
 
-    reserve_standard_streams();
+    program_reserve_standard_streams();
     program_add_sbin_to_path();
     (void)umask(022); /* Containers of every user must be able to enter the directories that are created for them. */
     if (argc > 0 && str_eq(basename(argv[0]), "kubelet"))

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* program.c - finds executable files. */
+/* program.c - finds executable files, and prepares a program at its start. */
 #include "base/program.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -83,4 +84,11 @@ int program_find(const char *name, const char *const *more_dirs, char **ret_path
         strv_push(&dirs, *more_dirs);
     const int r = program_find_in((const char *const *)dirs, name, ret_path, err);
     return r == -ENOENT ? err_set(err, r, "%s: not found in PATH (%s)", name, program_search_path()) : r;
+}
+
+void program_reserve_standard_streams(void)
+{
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+        if (fcntl(fd, F_GETFD) < 0)
+            (void)open("/dev/null", O_RDONLY);
 }

@@ -2,6 +2,7 @@
 #include "base/program.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
@@ -89,4 +90,11 @@ FACT(only_the_absolute_entries_of_path_come_before_the_other_directories)
     assert_int_equal(setenv("PATH", entries, 1), 0);
     assert_int_equal(program_find("tool", more, &path, NULL), 0);
     assert_string_equal(path, expected);
+}
+
+FACT(a_closed_standard_stream_is_reserved)
+{
+    (void)close(STDIN_FILENO);
+    program_reserve_standard_streams();
+    assert_int_equal(fcntl(STDIN_FILENO, F_GETFL) & O_ACCMODE, O_RDONLY);
 }
