@@ -96,7 +96,7 @@ elseif(NOT OARSMAN_SYSROOT) # A static release depends on nothing.
 endif()
 set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_RECOMMENDS "ca-certificates, conmon, crun | runc, containernetworking-plugins, e2fsprogs, iptables")
 set(scripts ${PROJECT_SOURCE_DIR}/manifests/node/package)
-set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_CONTROL_EXTRA "${scripts}/postinst;${scripts}/prerm;${scripts}/postrm")
+set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_CONTROL_EXTRA "${scripts}/preinst;${scripts}/postinst;${scripts}/prerm;${scripts}/postrm")
 
 set(CPACK_DEBIAN_KUBELET_PACKAGE_NAME oarsman-kubelet)
 set(CPACK_COMPONENT_KUBELET_DESCRIPTION "oarsman as a replacement for the kubelet, for kubeadm")

@@ -35,7 +35,8 @@ cp -a "%{stage}/oarsman/." "%{stage}/kubelet/." "%{buildroot}"
 # The scriptlets call the scripts of the Debian packages. They are in Lua, so that the package needs no shell.
 # arg[2] is the number of versions of the package that are installed after the step.
 %post -p <lua>
-if posix.access("/bin/sh", "x") then assert(os.execute("/usr/share/oarsman/rpm/oarsman/postinst configure")) end
+local previous = tonumber(arg[2]) > 1 and " previous" or ""
+if posix.access("/bin/sh", "x") then assert(os.execute("/usr/share/oarsman/rpm/oarsman/postinst configure" .. previous)) end
 
 %preun -p <lua>
 if tonumber(arg[2]) == 0 and posix.access("/bin/sh", "x") then os.execute("/usr/share/oarsman/rpm/oarsman/prerm remove") end
