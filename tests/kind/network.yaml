@@ -40,7 +40,8 @@ spec:
         - -euc
         - |
           list='{range .items[*]}{.metadata.name} {.spec.podCIDR} {.status.addresses[?(@.type=="InternalIP")].address}{"\n"}{end}'
-          while nodes=$(kubectl get nodes -o "jsonpath=$list"); do
+          while :; do
+            until nodes=$(kubectl get nodes -o "jsonpath=$list"); do sleep 1; done
             echo "$nodes" | while read -r name range address; do
               if [ "$name" != "$NODE" ]; then
                 [ -z "$address" ] || ip route replace "$range" via "$address"
