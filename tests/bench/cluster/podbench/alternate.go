@@ -66,7 +66,30 @@ func (s sampler) collect(benches []*bench, pods int) ([][]float64, error) {
 	return samples, nil
 }
 
-// alternate compares running nodes and the floor pod by pod, so that a change in the machine's speed affects all alike.
+// recordStatus returns the status that the node reports for a bare pod, without the scheduler's condition.
+func (b *bench) recordStatus() (object, error) {
+	defer b.cleanUp()
+	name := b.nextName()
+	if _, err := b.create(name, b.pod(false)); err != nil {
+		return nil, err
+	}
+	if _, err := b.watch.wait(name, ready, b.timeout); err != nil {
+		return nil, err
+	}
+	var p struct{ Status object }
+	if err := b.api.do("GET", podsPath+"/"+name, nil, &p); err != nil {
+		return nil, err
+	}
+	conditions, _ := p.Status["conditions"].([]any)
+	p.Status["conditions"] = slices.DeleteFunc(conditions, func(item any) bool {
+		condition, _ := item.(map[string]any)
+		return condition["type"] == "PodScheduled"
+	})
+	return p.Status, nil
+}
+
+// alternate compares running nodes and two stand-ins pod by pod, so that a change in the machine's speed affects all
+// alike. The stand-in "replay" sends a real node's complete status, which costs the API server more than the floor's.
 func alternate(o *options, nodes []string) error {
 	steps := strings.Split(o.steps, ",")
 	for _, step := range steps {
@@ -74,13 +97,8 @@ func alternate(o *options, nodes []string) error {
 			return fmt.Errorf("the step %q cannot alternate; expected bare, ordinary, wasm or burst50", step)
 		}
 	}
-	f, err := connectFloor(o, "floor")
-	if err != nil {
-		return err
-	}
-	defer f.stop()
 	var benches []*bench
-	for _, node := range slices.Concat(nodes, []string{"floor"}) {
+	for _, node := range slices.Concat(nodes, []string{"floor", "replay"}) {
 		own := *o
 		own.node = node
 		b, err := newBench(&own)
@@ -89,6 +107,17 @@ func alternate(o *options, nodes []string) error {
 		}
 		defer b.cleanUp()
 		benches = append(benches, b)
+	}
+	recorded, err := benches[0].recordStatus()
+	if err != nil {
+		return fmt.Errorf("record a status of node %s: %w", benches[0].node, err)
+	}
+	for node, status := range map[string]func(*pod) object{"floor": finalStatus, "replay": func(*pod) object { return recorded }} {
+		f, err := connectFloor(o, node, status)
+		if err != nil {
+			return err
+		}
+		defer f.stop()
 	}
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer table.Flush()

@@ -12,16 +12,17 @@ import (
 // floor is a stand-in node that runs nothing. It reports a pod Ready as soon as it sees the binding, and finishes a
 // deletion as soon as it sees it. Its figures are the cost of the control plane, which no real node can undercut.
 type floor struct {
-	api   *api // with the identity of the node, so that requests are authorized and admitted as a real node's are
-	name  string
-	watch *watcher
-	sent  map[string]string // the last request that was sent for each pod, by UID
+	api    *api // with the identity of the node, so that requests are authorized and admitted as a real node's are
+	name   string
+	watch  *watcher
+	sent   map[string]string // the last request that was sent for each pod, by UID
+	status func(*pod) object
 }
 
 const leasesPath = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 
-func startFloor(a *api, name string) (*floor, error) {
-	f := &floor{api: a, name: name, sent: map[string]string{}}
+func startFloor(a *api, name string, status func(*pod) object) (*floor, error) {
+	f := &floor{api: a, name: name, sent: map[string]string{}, status: status}
 	if err := f.register(); err != nil {
 		return nil, err
 	}
@@ -77,7 +78,7 @@ func (f *floor) handle(e event, _ time.Time) {
 		}
 	case f.sent[uid] == "":
 		f.sent[uid] = "PATCH"
-		go f.send("PATCH", path+"/status", object{"status": finalStatus(&p)})
+		go f.send("PATCH", path+"/status", object{"status": f.status(&p)})
 	}
 }
 

@@ -120,12 +120,12 @@ func main() {
 	}
 }
 
-func connectFloor(o *options, node string) (*floor, error) {
+func connectFloor(o *options, node string, status func(*pod) object) (*floor, error) {
 	a, err := newAPI(o.server, o.pki, "node-"+node)
 	if err != nil {
 		return nil, err
 	}
-	f, err := startFloor(a, node)
+	f, err := startFloor(a, node, status)
 	if err != nil {
 		return nil, fmt.Errorf("the stand-in node: %w", err)
 	}
@@ -138,7 +138,7 @@ func measureAll(o *options) error {
 		return err
 	}
 	if o.floor {
-		f, err := connectFloor(o, o.node)
+		f, err := connectFloor(o, o.node, finalStatus)
 		if err != nil {
 			return err
 		}

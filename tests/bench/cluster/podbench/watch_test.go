@@ -188,7 +188,7 @@ func TestFloorReportsReadyAndFinishesDeletions(t *testing.T) {
 	deleted := `{"metadata": {"name": "b", "uid": "b", "resourceVersion": "12", "deletionTimestamp": "2026-01-01T00:00:00Z"}}`
 	a, writes := scriptedServer(t, list(10),
 		exchange{"watch 10", 0, eventJSON("ADDED", podJSON("a", 11, false)) + eventJSON("MODIFIED", deleted)})
-	f, err := startFloor(a, "floor")
+	f, err := startFloor(a, "floor", finalStatus)
 	if err != nil {
 		t.Fatal(err)
 	}
