@@ -40,8 +40,9 @@
 #include "pki/pki.h"
 #include "service_flags.h"
 #define MARK           "# Written by \"oarsman join\" for node %s and %s\n" /* the configuration begins with it */
-#define FLAGS_FILE     "/etc/default/oarsman"                               /* read by the service */
-#define PENDING_SUFFIX ".joining" /* of the kubeconfig until the network mode is chosen */
+#define KEYS_MARK      "# Certificate directory: " /* This line follows MARK, except in files of 0.1.0. */
+#define FLAGS_FILE     "/etc/default/oarsman"      /* read by the service */
+#define PENDING_SUFFIX ".joining"                  /* of the kubeconfig until the network mode is chosen */
 
 struct join {
     const char *address, *token, *kubeconfig, *config, *node_name;
@@ -50,7 +51,7 @@ struct join {
     bool any_authority;
     struct command_line line; /* its settings are the agent's */
     char *authority;          /* of the cluster, PEM */
-    char *authority_path;
+    char *authority_path, *cert_dir;
     char *advertised_server; /* the URL in cluster-info; NULL: there is none */
     struct network_evidence network;
     struct buf settings; /* the cluster's, as far as oarsman honours them */
@@ -215,11 +216,12 @@ static int write_settings(const struct join *j, const char *node_name, const str
     char *own = network ? xasprintf("network: {mode: %s, services: %s}\n", network->mode, network->services) : NULL;
     AUTO(free)
     char *text = xasprintf(
-        MARK "apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
-             "authentication: {anonymous: {enabled: false}, webhook: {enabled: true}, x509: {clientCAFile: \"%s\"}}\n"
-             "authorization: {mode: Webhook}\nrotateCertificates: true\n%s"
-             "---\napiVersion: oarsman.dev/v1alpha1\nkind: OarsmanConfiguration\n%s",
-        node_name, j->kubeconfig, j->authority_path, buf_str(&j->settings), str_or(own, ""));
+        MARK KEYS_MARK
+        "%s\napiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
+        "authentication: {anonymous: {enabled: false}, webhook: {enabled: true}, x509: {clientCAFile: \"%s\"}}\n"
+        "authorization: {mode: Webhook}\nrotateCertificates: true\n%s"
+        "---\napiVersion: oarsman.dev/v1alpha1\nkind: OarsmanConfiguration\n%s",
+        node_name, j->kubeconfig, j->cert_dir, j->authority_path, buf_str(&j->settings), str_or(own, ""));
 
     return write_private(j->config, text, err);
 }
@@ -261,7 +263,7 @@ static int start_service(const struct join *j, struct err *err)
 /* ---- undoing it ---- */
 
 struct membership {
-    char node[256], kubeconfig[PATH_MAX];
+    char node[256], kubeconfig[PATH_MAX], cert_dir[PATH_MAX];
 };
 
 /* Returns 1 if "oarsman join" has written config, 0 if not, or a transient error. */
@@ -272,8 +274,9 @@ static int membership_read(const char *config, struct membership *ret, struct er
 
     if (file_read(AT_FDCWD, config, &text, &cause) < 0)
         return err_if_transient(err, &cause);
-    return sscanf(buf_str(&text), "# Written by \"oarsman join\" for node %255s and %4095[^\n]", ret->node,
-                  ret->kubeconfig) == 2;
+    return sscanf(buf_str(&text),
+                  "# Written by \"oarsman join\" for node %255s and %4095[^\n]\n" KEYS_MARK "%4095[^\n]", ret->node,
+                  ret->kubeconfig, ret->cert_dir) >= 2;
 }
 
 int join_node_name(const char *config, char **ret, struct err *err)
@@ -285,16 +288,10 @@ int join_node_name(const char *config, char **ret, struct err *err)
     return r < 0 ? r : 0;
 }
 
-/* The credentials are not loaded, because an earlier attempt may have removed some of them. */
-static int remove_keys(const char *kubeconfig, struct err *err)
+static int remove_keys_in(const char *dir, struct err *err)
 {
     static const char *const certificates[] = { "kubelet-client-current.pem", "kubelet-server-current.pem" };
-    AUTO(free) char *identity = NULL;
-    struct err cause = ERR_INIT;
 
-    if (k8s_kubeconfig_identity_file(kubeconfig, &identity, &cause) < 0 || !identity)
-        return err_if_transient(err, &cause);
-    const char *dir = dirname(identity);
     for (size_t i = 0; i < ARRAY_LEN(certificates); i++) {
         AUTO(free) char *path = xasprintf("%s/%s", dir, certificates[i]);
         AUTO(free) char *next = xasprintf("%s.next", path);
@@ -305,6 +302,20 @@ static int remove_keys(const char *kubeconfig, struct err *err)
     return 0;
 }
 
+/* An unfinished join leaves keys without a kubeconfig. The kubeconfig's credentials are not loaded, because an earlier
+ * reset may have removed some of them. */
+static int remove_keys(const struct membership *m, struct err *err)
+{
+    AUTO(free) char *identity = NULL;
+    struct err cause = ERR_INIT;
+
+    if (m->cert_dir[0] == '/' && remove_keys_in(m->cert_dir, err) < 0)
+        return err->code;
+    if (k8s_kubeconfig_identity_file(m->kubeconfig, &identity, &cause) < 0 || !identity)
+        return err_if_transient(err, &cause);
+    return remove_keys_in(dirname(identity), err);
+}
+
 int join_undo(const char *config, struct err *err)
 {
     struct membership m = { .node = "" };
@@ -312,7 +323,7 @@ int join_undo(const char *config, struct err *err)
 
     if (joined <= 0)
         return joined;
-    if (remove_keys(m.kubeconfig, err) < 0) /* Only the kubeconfig names the keys, so it must stay. */
+    if (remove_keys(&m, err) < 0) /* The files that name the keys must stay for the next attempt. */
         return err->code;
     if (path_presence(FLAGS_FILE, NULL) != PATH_ABSENT && agent_service_is_installed() &&
         agent_service_disable(NULL) == 0 && write_service_flags(NULL, err) < 0)
@@ -497,8 +508,9 @@ static int join_finish(struct join *j, const struct node_facts *facts, const cha
 
 static int join_cluster(struct join *j, const struct config *c, const struct node_facts *facts, struct err *err)
 {
-    AUTO(free) char *folder = xstrdup(j->kubeconfig), *certificates = config_cert_dir(c);
-    AUTO(free) char *pem = xasprintf("%s/kubelet-client-current.pem", certificates);
+    j->cert_dir = config_cert_dir(c);
+    AUTO(free) char *folder = xstrdup(j->kubeconfig);
+    AUTO(free) char *pem = xasprintf("%s/kubelet-client-current.pem", j->cert_dir);
     AUTO(free) char *pending = xasprintf("%s" PENDING_SUFFIX, j->kubeconfig);
     struct network_choice choice;
 
@@ -585,6 +597,7 @@ static int run_join(int argc, char **argv)
     strv_free(j.hashes);
     free(j.authority);
     free(j.authority_path);
+    free(j.cert_dir);
     free(j.advertised_server);
     command_line_done(&j.line);
     return j.line.code;
