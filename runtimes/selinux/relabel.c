@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "base/tree_walk.h"
 
 #define LABEL_ATTRIBUTE "security.selinux"
@@ -68,9 +69,10 @@ int selinux_relabel_file(const char *path, const char *label, struct err *err)
 /* A container's label on one of these would break the machine. The volume is a bind mount, so inodes are compared. */
 static int refuse_system_directory(const char *path, struct err *err)
 {
-    static const char *const directories[] = { "/",    "/bin",   "/boot", "/dev",  "/etc",     "/home",
-                                               "/lib", "/lib64", "/opt",  "/root", "/run",     "/sbin",
-                                               "/srv", "/tmp",   "/usr",  "/var",  "/var/lib", "/var/log" };
+    static const char *const directories[] = { "/",     "/bin",     "/boot",        "/dev",   "/etc",   "/etc/pki",
+                                               "/home", "/lib",     "/lib/modules", "/lib64", "/media", "/opt",
+                                               "/root", "/run",     "/sbin",        "/srv",   "/tmp",   "/usr",
+                                               "/var",  "/var/lib", "/var/log" };
     struct stat volume, directory;
 
     if (stat(path, &volume) < 0)
@@ -78,7 +80,7 @@ static int refuse_system_directory(const char *path, struct err *err)
     for (size_t i = 0; i < ARRAY_LEN(directories); i++) {
         const bool exists = stat(directories[i], &directory) == 0;
 
-        if (!exists && errno != ENOENT && errno != ENOTDIR)
+        if (!exists && errno_is_shortage(-errno)) /* A broken mount, such as a stale /home, is not the volume. */
             return err_errno(err, errno, "relabel %s: stat %s", path, directories[i]);
         if (exists && file_is_same(&directory, &volume))
             return err_set(err, -EPERM, "relabel %s: it is the system directory %s", path, directories[i]);

@@ -113,12 +113,12 @@ int failing_stat(const char *path, struct stat *st)
     return -1;
 }
 
-FACT(a_failed_stat_of_a_system_directory_is_an_error_unless_it_is_absent)
+FACT(a_failed_stat_of_a_system_directory_is_an_error_only_in_a_shortage)
 {
     create_volume();
-    next_srv_errno = EIO;
-    assert_int_equal(selinux_relabel_tree(fact_path("volume"), LABEL, NULL), -EIO);
+    next_srv_errno = ENOMEM;
+    assert_int_equal(selinux_relabel_tree(fact_path("volume"), LABEL, NULL), -ENOMEM);
     assert_false(has_label("volume"));
-    next_srv_errno = ENOENT;
+    next_srv_errno = ESTALE;
     assert_int_equal(selinux_relabel_tree(fact_path("volume"), LABEL, NULL), 0);
 }
