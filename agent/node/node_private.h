@@ -254,6 +254,7 @@ struct node_version {
     char text[24];    /* the version to report */
     int server_minor; /* -1: not known */
     int64_t requested_ms;
+    int refusals;   /* This counts responses such as 403 since the last success. */
     bool attempted; /* A request has ended, with or without success. */
     bool stale;     /* The last request has failed, or the server may have been upgraded since. */
 };

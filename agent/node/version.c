@@ -14,6 +14,7 @@
 #include "k8s/version.h"
 
 enum { RETRY_MS = 10000, REFRESH_MS = 3600000 };
+enum { REFUSALS_MAX = 12 }; /* A starting API server responds with 403 until it has loaded the RBAC rules. */
 enum { SKEW_MAX = 3 }; /* Kubernetes supports a kubelet that is up to three minor versions older than the server. */
 
 static void version_set(struct node_version *v, int server_minor)
@@ -61,8 +62,11 @@ static void version_on_response(struct k8s_call *call, const struct k8s_result *
     else
         version_fail(n, version ? "/version names no version of Kubernetes 1" : r->err.msg);
     n->version.attempted = true;
-    n->version.stale = r->outcome == K8S_UNREACHABLE || r->outcome == K8S_SERVER_ERROR ||
-                       r->outcome == K8S_TOO_MANY_REQUESTS || r->outcome == K8S_UNAUTHORIZED;
+    if (minor >= 0)
+        n->version.refusals = 0;
+    else if (r->outcome == K8S_UNREACHABLE || r->outcome == K8S_SERVER_ERROR || r->outcome == K8S_TOO_MANY_REQUESTS ||
+             r->outcome == K8S_UNAUTHORIZED || ++n->version.refusals < REFUSALS_MAX)
+        n->version.stale = true;
     loop_defer_start(&n->reconcile_soon);
 }
 
@@ -82,6 +86,7 @@ bool node_version_refresh(struct node *n)
     if (k8s_call_running(&v->call) || (v->attempted && now_ms - v->requested_ms < (v->stale ? RETRY_MS : REFRESH_MS)))
         return v->attempted;
     v->requested_ms = now_ms;
+    v->stale = false; /* If the watch breaks from now on, the response may be from the old server. */
     if (k8s_call_for_version(&v->call, n->opts.client, &err) < 0) {
         version_fail(n, err.msg);
         v->attempted = v->stale = true;
