@@ -417,5 +417,5 @@ FACT(without_access_to_the_version_the_node_keeps_the_one_that_it_had)
     sim_run_for(api.loop, 10LL * MINUTE_MS);
     assert_true(node_status_ready(stored_status()));
     assert_true(reports_version("v1.34.0"));
-    assert_int_equal(api.version_requests, 1);
+    assert_int_equal(api.version_requests, 12); /* The retries end after two minutes. */
 }
