@@ -14,7 +14,7 @@
 #include "k8s/version.h"
 
 enum { RETRY_MS = 10000, REFRESH_MS = 3600000 };
-enum { REFUSALS_MAX = 12 }; /* A starting API server responds with 403 until it has loaded the RBAC rules. */
+enum { REFUSALS_PER_DOUBLING = 6 };
 enum { SKEW_MAX = 3 }; /* Kubernetes supports a kubelet that is up to three minor versions older than the server. */
 
 static void version_set(struct node_version *v, int server_minor)
@@ -65,8 +65,10 @@ static void version_on_response(struct k8s_call *call, const struct k8s_result *
     if (minor >= 0)
         n->version.refusals = 0;
     else if (r->outcome == K8S_UNREACHABLE || r->outcome == K8S_SERVER_ERROR || r->outcome == K8S_TOO_MANY_REQUESTS ||
-             r->outcome == K8S_UNAUTHORIZED || ++n->version.refusals < REFUSALS_MAX)
+             r->outcome == K8S_UNAUTHORIZED)
         n->version.stale = true;
+    else
+        n->version.refusals++;
     loop_defer_start(&n->reconcile_soon);
 }
 
@@ -77,13 +79,24 @@ void node_version_init(struct node_version *v)
     k8s_call_init(&v->call, version_on_response);
 }
 
+/* A starting API server responds with 403 until it has loaded the RBAC rules. Some clusters always do. */
+static int64_t version_interval_ms(const struct node_version *v)
+{
+    if (v->stale)
+        return RETRY_MS;
+    int64_t interval_ms = v->refusals > 0 ? RETRY_MS : REFRESH_MS;
+    for (int i = 0; i < v->refusals / REFUSALS_PER_DOUBLING && interval_ms < REFRESH_MS; i++)
+        interval_ms *= 2;
+    return interval_ms < REFRESH_MS ? interval_ms : REFRESH_MS;
+}
+
 bool node_version_refresh(struct node *n)
 {
     struct node_version *v = &n->version;
     const int64_t now_ms = clock_boot_ms();
     struct err err = ERR_INIT;
 
-    if (k8s_call_running(&v->call) || (v->attempted && now_ms - v->requested_ms < (v->stale ? RETRY_MS : REFRESH_MS)))
+    if (k8s_call_running(&v->call) || (v->attempted && now_ms - v->requested_ms < version_interval_ms(v)))
         return v->attempted;
     v->requested_ms = now_ms;
     v->stale = false; /* If the watch breaks from now on, the response may be from the old server. */

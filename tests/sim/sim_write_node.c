@@ -417,5 +417,18 @@ FACT(without_access_to_the_version_the_node_keeps_the_one_that_it_had)
     sim_run_for(api.loop, 10LL * MINUTE_MS);
     assert_true(node_status_ready(stored_status()));
     assert_true(reports_version("v1.34.0"));
-    assert_int_equal(api.version_requests, 12); /* The retries end after two minutes. */
+    assert_int_equal(api.version_requests, 20);
+    sim_run_for(api.loop, 540LL * MINUTE_MS);
+    api.version_requests = 0;
+    sim_run_for(api.loop, 180LL * MINUTE_MS);
+    assert_int_equal(api.version_requests, 3); /* The interval has reached one hour. */
+}
+
+FACT(the_node_follows_a_server_that_has_refused_its_version_for_minutes)
+{
+    api.version = NULL;
+    sim_run_for(api.loop, 5LL * MINUTE_MS);
+    api.version = "{'major':'1','minor':'33'}";
+    sim_run_for(api.loop, MINUTE_MS);
+    assert_true(reports_version("v1.33.0"));
 }
