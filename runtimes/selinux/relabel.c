@@ -4,12 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <sys/xattr.h>
 
 #include "base/cleanup.h"
 #include "base/effect.h"
 #include "base/err.h"
-#include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
@@ -66,6 +66,17 @@ int selinux_relabel_file(const char *path, const char *label, struct err *err)
     return r < 0 ? r : 0;
 }
 
+/* Cached attributes are enough, and they do not block on a network file system whose server is down. */
+static int stat_inode(const char *path, struct statx *ret)
+{
+    return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_INO, ret);
+}
+
+static bool is_same_inode(const struct statx *a, const struct statx *b)
+{
+    return a->stx_ino == b->stx_ino && a->stx_dev_major == b->stx_dev_major && a->stx_dev_minor == b->stx_dev_minor;
+}
+
 /* A container's label on one of these would break the machine. The volume is a bind mount, so inodes are compared. */
 static int refuse_system_directory(const char *path, struct err *err)
 {
@@ -73,16 +84,16 @@ static int refuse_system_directory(const char *path, struct err *err)
                                                "/home", "/lib",     "/lib/modules", "/lib64", "/media", "/opt",
                                                "/root", "/run",     "/sbin",        "/srv",   "/tmp",   "/usr",
                                                "/var",  "/var/lib", "/var/log" };
-    struct stat volume, directory;
+    struct statx volume, directory;
 
-    if (stat(path, &volume) < 0)
+    if (stat_inode(path, &volume) < 0)
         return err_errno(err, errno, "relabel %s", path);
     for (size_t i = 0; i < ARRAY_LEN(directories); i++) {
-        const bool exists = stat(directories[i], &directory) == 0;
+        const bool exists = stat_inode(directories[i], &directory) == 0;
 
         if (!exists && errno_is_shortage(-errno)) /* A broken mount, such as a stale /home, is not the volume. */
             return err_errno(err, errno, "relabel %s: stat %s", path, directories[i]);
-        if (exists && file_is_same(&directory, &volume))
+        if (exists && is_same_inode(&directory, &volume))
             return err_set(err, -EPERM, "relabel %s: it is the system directory %s", path, directories[i]);
     }
     return 0;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Root can store labels on a machine without SELinux, too. */
+#include <fcntl.h>
 #include <sched.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -102,13 +103,14 @@ FACT(a_system_directory_is_refused)
 
 static int next_srv_errno;
 
-int real_stat(const char *path, struct stat *st) __asm__("__real_stat64");
-int failing_stat(const char *path, struct stat *st) __asm__("__wrap_stat64");
+int real_statx(int dirfd, const char *path, int flags, unsigned mask, struct statx *st) __asm__("__real_statx");
+int failing_statx(int dirfd, const char *path, int flags, unsigned mask, struct statx *st) __asm__("__wrap_statx");
 
-int failing_stat(const char *path, struct stat *st)
+int failing_statx(int dirfd, const char *path, int flags, unsigned mask, struct statx *st)
 {
     if (next_srv_errno == 0 || !str_eq(path, "/srv"))
-        return real_stat(path, st);
+        return real_statx(dirfd, path, flags, mask, st);
+    assert_true(flags & AT_STATX_DONT_SYNC); /* Without this flag, a hung mount would block the call. */
     errno = TAKE(next_srv_errno, 0);
     return -1;
 }
