@@ -260,6 +260,18 @@ static int start_service(const struct join *j, struct err *err)
     return 0;
 }
 
+/* A failure to disable is only a warning, because OpenRC also fails if the service is disabled already. */
+static int disable_service(struct err *err)
+{
+    struct err cause = ERR_INIT;
+
+    if (path_presence(FLAGS_FILE, NULL) == PATH_ABSENT || !agent_service_is_installed())
+        return 0;
+    if (agent_service_disable(&cause) < 0)
+        (void)fprintf(stderr, "oarsman reset: the service may still start at boot: %s\n", cause.msg);
+    return write_service_flags(NULL, err);
+}
+
 /* ---- undoing it ---- */
 
 struct membership {
@@ -325,8 +337,7 @@ int join_undo(const char *config, struct err *err)
         return joined;
     if (remove_keys(&m, err) < 0) /* The files that name the keys must stay for the next attempt. */
         return err->code;
-    if (path_presence(FLAGS_FILE, NULL) != PATH_ABSENT && agent_service_is_installed() &&
-        agent_service_disable(NULL) == 0 && write_service_flags(NULL, err) < 0)
+    if (disable_service(err) < 0)
         return err->code;
     AUTO(free) char *dir = xstrdup(m.kubeconfig);
     AUTO(free) char *authority = xasprintf("%s/pki/ca.crt", dirname(dir));
@@ -506,15 +517,31 @@ static int join_finish(struct join *j, const struct node_facts *facts, const cha
     return 0;
 }
 
-static int join_cluster(struct join *j, const struct config *c, const struct node_facts *facts, struct err *err)
+/* The service and "oarsman reset" have other working directories, so a relative path becomes an absolute one. */
+static int join_resolve_cert_dir(struct join *j, const struct config *c, struct err *err)
 {
     j->cert_dir = config_cert_dir(c);
-    AUTO(free) char *folder = xstrdup(j->kubeconfig);
+    if (j->cert_dir[0] == '/')
+        return 0;
+    AUTO(free) char *cwd = getcwd(NULL, 0);
+    if (!cwd)
+        return err_errno(err, errno, "--cert-dir %s: get the working directory", j->cert_dir);
+    AUTO(free) char *relative = j->cert_dir;
+    j->cert_dir = xasprintf("%s/%s", cwd, relative);
+    strv_pushf(&j->line.settings, "--cert-dir=%s", j->cert_dir);
+    return 0;
+}
+
+static int join_cluster(struct join *j, const struct config *c, const struct node_facts *facts, struct err *err)
+{
+    if (join_resolve_cert_dir(j, c, err) < 0)
+        return err->code;
+    AUTO(free) char *dir = xstrdup(j->kubeconfig);
     AUTO(free) char *pem = xasprintf("%s/kubelet-client-current.pem", j->cert_dir);
     AUTO(free) char *pending = xasprintf("%s" PENDING_SUFFIX, j->kubeconfig);
     struct network_choice choice;
 
-    j->authority_path = xasprintf("%s/pki/ca.crt", dirname(folder));
+    j->authority_path = xasprintf("%s/pki/ca.crt", dirname(dir));
     join_collect_evidence(j, facts);
     j->network.has_cri_endpoint = !str_empty(c->cri_endpoint);
     if (take_settings(j, err) < 0 || write_private(j->authority_path, j->authority, err) < 0)

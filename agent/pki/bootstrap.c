@@ -175,6 +175,7 @@ int pki_bootstrapper_new(struct loop *loop, const struct pki_bootstrap_opts *opt
     b->pki = pki_new(&(struct pki_opts){ .client = b->client,
                                          .subject = { .use = PKI_CLIENT, .node_name = opts->node_name },
                                          .path = opts->pem_path,
+                                         .ignore_stored = opts->ignore_stored,
                                          .usable = bootstrap_on_usable,
                                          .user = b });
     *ret = b;
@@ -213,6 +214,7 @@ int pki_bootstrap(struct k8s_access *credentials, const char *kubeconfig, const 
                                              .kubeconfig = kubeconfig,
                                              .pem_path = pem_path,
                                              .node_name = node_name,
+                                             .ignore_stored = true,
                                              .done = bootstrap_on_done,
                                              .user = &blocking };
     if (pki_bootstrapper_new(loop, &opts, &b, err) < 0)

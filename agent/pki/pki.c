@@ -299,7 +299,8 @@ struct pki *pki_new(const struct pki_opts *opts)
     p->subject = opts->subject;
     p->path = xstrdup(opts->path);
     p->next_path = xasprintf("%s.next", opts->path);
-    p->renew_at_once = opts->renew_at_once;
+    p->renew_at_once = opts->renew_at_once || opts->ignore_stored;
+    p->reported = opts->ignore_stored;
     p->usable = opts->usable;
     p->user = opts->user;
     p->backoff = (struct backoff){ .first_ms = 1000, .max_ms = 300000, .jitter_percent = 20 };

@@ -114,5 +114,8 @@ int pki_store_forget(const char *path, struct err *err)
     struct pem_removal removal = { .dir = dirname(dir), .prefix = prefix, .err = err };
     const int r = prefix ? path_each(removal.dir, store_remove_pem, &removal, err) : 0;
 
-    return r < 0 ? r : state_file_unlink(path, err);
+    if (r < 0 && r != -ENOTDIR)
+        return r;
+    err_clear(err);
+    return state_file_unlink(path, err);
 }

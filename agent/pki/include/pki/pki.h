@@ -34,6 +34,7 @@ struct pki_opts {
     struct pki_subject subject; /* its pointers are borrowed until pki_free() */
     const char *path;           /* copied */
     bool renew_at_once;         /* The certificate that is in the file now is replaced without delay. */
+    bool ignore_stored;         /* That certificate is also not reported as usable. */
     /* On the loop: the file holds a usable certificate, the first or a new one. May call pki_free(). */
     void (*usable)(void *user, const struct certificate *c);
     void *user;
@@ -52,6 +53,7 @@ struct pki_bootstrap_opts {
     struct k8s_access *credentials; /* taken, also on failure */
     const char *kubeconfig, *pem_path;
     const char *node_name; /* borrowed until pki_bootstrapper_free() */
+    bool ignore_stored;    /* A valid certificate in pem_path is replaced, too. */
     /* It is called once, when the cluster has signed. err: the kubeconfig cannot be written. It may free the object. */
     void (*done)(void *user, const struct err *err);
     void *user;
@@ -62,7 +64,8 @@ struct pki_bootstrapper;
 int pki_bootstrapper_new(struct loop *loop, const struct pki_bootstrap_opts *opts, struct pki_bootstrapper **ret,
                          struct err *err);
 struct pki_bootstrapper *pki_bootstrapper_free(struct pki_bootstrapper *b); /* NULL */
-/* Does the same, and blocks until the cluster has signed. */
+/* Does the same, and blocks until the cluster has signed. It ignores a stored certificate, which may be from
+ * another cluster. */
 int pki_bootstrap(struct k8s_access *credentials, const char *kubeconfig, const char *pem_path, const char *node_name,
                   struct err *err);
 /* Returns 1 if kubeconfig exists and the certificate that it names, if any, is valid for this node today, and otherwise
