@@ -39,14 +39,14 @@ local previous = tonumber(arg[2]) > 1 and " previous" or ""
 if posix.access("/bin/sh", "x") then assert(os.execute("/usr/share/oarsman/rpm/oarsman/postinst configure" .. previous)) end
 
 %preun -p <lua>
-if tonumber(arg[2]) == 0 and posix.access("/bin/sh", "x") then os.execute("/usr/share/oarsman/rpm/oarsman/prerm remove") end
+if tonumber(arg[2]) == 0 and posix.access("/bin/sh", "x") then os.execute("/usr/share/oarsman/rpm/oarsman/prerm remove --keep-going") end
 
 %post kubelet -p <lua>
 local previous = tonumber(arg[2]) > 1 and " previous" or ""
 if posix.access("/bin/sh", "x") then assert(os.execute("/usr/share/oarsman/rpm/kubelet/postinst configure" .. previous)) end
 
 %preun kubelet -p <lua>
-if tonumber(arg[2]) == 0 and posix.access("/bin/sh", "x") then os.execute("/usr/share/oarsman/rpm/kubelet/prerm remove") end
+if tonumber(arg[2]) == 0 and posix.access("/bin/sh", "x") then os.execute("/usr/share/oarsman/rpm/kubelet/prerm remove --keep-going") end
 
 %files -f %{stage}/oarsman.files
 
