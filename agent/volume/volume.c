@@ -446,8 +446,9 @@ const char *volumes_unsupported(const struct k8s_pod *pod)
 
 /*
  * A row is a program with its arguments, where "$source" stands for the task's own. Its result decides which program
- * comes next. A disk is formatted only if it can be read (blkid finds nothing on one that cannot), blkid finds nothing
- * on it, and it is not in use, which the mkfs programs check.
+ * comes next. A disk is formatted only if blkid finds nothing on it, and it is not in use, which the mkfs programs
+ * check. After any read error, blkid silently reports an empty disk. The first MiB must therefore be readable, and is
+ * also probed alone.
  */
 
 enum { PROGRAM_NONE = PROGRAM_NR }; /* the task is done */
@@ -482,6 +483,17 @@ static int mount_failed(const struct volume_task *t, const struct volume_answer 
                    t->argv[0], buf_str(&arguments), a->output);
 }
 
+static bool blkid_found_nothing(const struct volume_answer *a)
+{
+    return a->code == 2 && str_empty(a->output);
+}
+
+static int blkid_failed(const struct volume_task *t, const struct volume_answer *a, struct err *err)
+{
+    return err_set(err, -EIO, "failed to get disk format of disk %s: %s: %s", t->source,
+                   a->code ? a->why : "it holds data, but not all of it can be read", a->output);
+}
+
 /* Which program follows, by the result of the last one; or an error. Pure. */
 static int program_after(const struct volume_task *t, const struct volume_answer *a, struct err *err)
 {
@@ -493,12 +505,11 @@ static int program_after(const struct volume_task *t, const struct volume_answer
                                  t->source, a->why, a->output)
                        : PROGRAM_LOOK;
     case PROGRAM_LOOK:
-        if (a->code == 2 &&
-            str_empty(a->output)) /* blkid has found nothing. After any other output the disk has data */
-            return program_that_formats(t, err);
         if (a->code)
-            return err_set(err, -EIO, "failed to get disk format of disk %s: %s: %s", t->source, a->why, a->output);
+            return blkid_found_nothing(a) ? PROGRAM_PROBE_START : blkid_failed(t, a, err);
         return is_read_only(t) ? PROGRAM_MOUNT : PROGRAM_CHECK;
+    case PROGRAM_PROBE_START:
+        return blkid_found_nothing(a) ? program_that_formats(t, err) : blkid_failed(t, a, err);
     case PROGRAM_FORMAT_EXT:
     case PROGRAM_FORMAT_XFS:
     case PROGRAM_FORMAT:
@@ -535,6 +546,7 @@ static const struct {
     [PROGRAM_MAKE] = { "mkdir -p -m 0750 $place", false },
     [PROGRAM_READ] = { "dd if=$source of=/dev/null bs=1M count=1 status=none", false },
     [PROGRAM_LOOK] = { "blkid -p -s TYPE -s PTTYPE -o export $source", false },
+    [PROGRAM_PROBE_START] = { "blkid -p -S 1048576 -s TYPE -s PTTYPE -o value $source", false },
     [PROGRAM_FORMAT_EXT] = { "mkfs.$type -F -m0 $source", true },
     [PROGRAM_FORMAT_XFS] = { "mkfs.$type -f $source", true },
     [PROGRAM_FORMAT] = { "mkfs.$type $source", true },

@@ -32,7 +32,7 @@ static char *after(const char *type, const char *options, const char *const *ans
     return xstrdup(r > 0 ? buf_str(&text) : r == 0 ? "done" : err.msg);
 }
 
-#define EMPTY "0", "0", "2"
+#define EMPTY "0", "0", "2", "2"
 #define EXT4  "0", "0", "0 TYPE=ext4\n"
 
 FACT(a_disk_is_formatted_only_if_nothing_whatever_was_found_on_it)
@@ -57,6 +57,14 @@ FACT(a_disk_is_formatted_only_if_nothing_whatever_was_found_on_it)
         { "ext4", "defaults", { EXT4, "127" }, "mount -t ext4 -o defaults /dev/x /p l" },
         { "ext4", "defaults", { EXT4, "0", "0" }, "done" },
         /* and not otherwise */
+        { "ext4",
+          "defaults",
+          { "0", "0", "2", "0 xfs" },
+          "failed: failed to get disk format of disk /dev/x: it holds data, but not all of it can be read: xfs" },
+        { "ext4",
+          "defaults",
+          { "0", "0", "2", "137" },
+          "failed: failed to get disk format of disk /dev/x: exit status 137: " },
         { "ext4",
           "defaults",
           { "0", "1 Input/output error" },
