@@ -100,8 +100,9 @@ machine_start() {
 	ip -n "${NETNS##*/}" link set box0 master node0 up
 	cp --sparse=always --reflink=auto "$image/disk" "$S/disk"
 	# A kernel patches its own code when it boots, loads a module or enables its first CPU quota. QEMU before 8.1 can then go on
-	# running the old translation on another thread, and the guest panics or hangs. One thread therefore emulates all CPUs.
-	process_start "$S" box nsenter --net="$NETNS" -- "${emulator[@]}" -accel tcg,thread=single,tb-size=512 \
+	# running the old translation on another thread, and the guest panics or hangs. One thread therefore emulates all CPUs,
+	# unless TCG_THREADS is "multi".
+	process_start "$S" box nsenter --net="$NETNS" -- "${emulator[@]}" -accel "tcg,thread=${TCG_THREADS:-single},tb-size=512" \
 		"${machine_layout[@]}" -m "${MEMORY:-2048}" -nodefaults -no-user-config -display none -kernel "$image/kernel" -initrd "$image/initrd" \
 		-append "console=$console root=/dev/vda quiet net.ifnames=0 ${KERNEL_ARGUMENTS-}" -serial "file:$S/console" -device virtio-rng-pci -rtc base=utc \
 		-drive "file=$S/disk,format=raw,if=virtio,cache=unsafe" -drive "file=$S/files.tar,format=raw,if=virtio,readonly=on" \
