@@ -13,7 +13,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -27,11 +26,11 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
-#include "base/transient.h"
 #include "base/yaml.h"
 #include "command.h"
 #include "config/config.h"
 #include "join.h"
+#include "join_files.h"
 #include "join_network.h"
 #include "k8s/config_map.h"
 #include "k8s/rest.h"
@@ -39,10 +38,6 @@
 #include "node/registration.h"
 #include "pki/pki.h"
 #include "service_flags.h"
-#define MARK           "# Written by \"oarsman join\" for node %s and %s\n" /* the configuration begins with it */
-#define KEYS_MARK      "# Certificate directory: " /* This line follows MARK, except in files of 0.1.0. */
-#define FLAGS_FILE     "/etc/default/oarsman"      /* read by the service */
-#define PENDING_SUFFIX ".joining"                  /* of the kubeconfig until the network mode is chosen */
 
 struct join {
     const char *address, *token, *kubeconfig, *config, *node_name;
@@ -199,154 +194,63 @@ static int take_settings(struct join *j, struct err *err)
     return 0;
 }
 
-static int write_private(const char *path, const char *text, struct err *err)
-{
-    AUTO(free) char *copy = xstrdup(path);
-
-    if (path_mkdirs(dirname(copy), 0755, err) < 0)
-        return err->code;
-    return file_write_atomic(AT_FDCWD, path, text, strlen(text), 0600, FILE_SYNC, err);
-}
-
 /* network is NULL while the mode has not been chosen. */
 static int write_settings(const struct join *j, const char *node_name, const struct network_settings *network,
                           struct err *err)
 {
     AUTO(free)
     char *own = network ? xasprintf("network: {mode: %s, services: %s}\n", network->mode, network->services) : NULL;
+    AUTO(free) char *header = join_config_header(node_name, j->kubeconfig, j->cert_dir);
     AUTO(free)
     char *text = xasprintf(
-        MARK KEYS_MARK
-        "%s\napiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
+        "%sapiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
         "authentication: {anonymous: {enabled: false}, webhook: {enabled: true}, x509: {clientCAFile: \"%s\"}}\n"
         "authorization: {mode: Webhook}\nrotateCertificates: true\n%s"
         "---\napiVersion: oarsman.dev/v1alpha1\nkind: OarsmanConfiguration\n%s",
-        node_name, j->kubeconfig, j->cert_dir, j->authority_path, buf_str(&j->settings), str_or(own, ""));
+        header, j->authority_path, buf_str(&j->settings), str_or(own, ""));
 
-    return write_private(j->config, text, err);
+    return join_write_file(j->config, text, err);
 }
 
 /* ---- the service ---- */
 
-/* If flags is NULL, the assignment is removed, and so is a file that holds nothing else. */
-static int write_service_flags(const char *flags, struct err *err)
+static char **join_service_flags(const struct join *j)
 {
-    AUTO(buf_done) struct buf before = BUF_INIT(LIMIT_CONFIG_BYTES);
+    char **flags = strv_new();
 
-    if (file_read_optional(AT_FDCWD, FLAGS_FILE, &before, err) < 0)
-        return err->code;
-    AUTO(free) char *text = service_flags_replace(buf_str(&before), flags);
-    if (*text)
-        return write_private(FLAGS_FILE, text, err);
-    return unlink(FLAGS_FILE) == 0 || errno == ENOENT ? 0 : err_errno(err, errno, "remove %s", FLAGS_FILE);
+    strv_pushf(&flags, "--kubeconfig=%s", j->kubeconfig);
+    strv_pushf(&flags, "--config=%s", j->config);
+    for (char **f = j->line.settings + 1; *f; f++)
+        strv_push(&flags, *f);
+    return flags;
+}
+
+/* Both service managers split OARSMAN_FLAGS at whitespace, and they have no quoting in common. */
+static void check_service_flags(const struct join *j, struct complaints *out)
+{
+    AUTO(strv_free) char **flags = join_service_flags(j);
+
+    for (char **f = flags; *f; f++)
+        if (strpbrk(*f, " \t\n") && agent_service_is_installed())
+            complaints_add(out, "\"%s\": a flag in " JOIN_FLAGS_FILE " cannot contain whitespace", *f);
 }
 
 static int start_service(const struct join *j, struct err *err)
 {
+    AUTO(strv_free) char **words = join_service_flags(j);
     AUTO(buf_done) struct buf flags = BUF_TEXT;
 
-    buf_printf(&flags, "--kubeconfig=%s --config=%s", j->kubeconfig, j->config);
-    for (char **f = j->line.settings + 1; *f; f++)
-        buf_printf(&flags, " %s", *f);
+    for (char **word = words; *word; word++)
+        buf_printf(&flags, "%s%s", word == words ? "" : " ", *word);
     if (!agent_service_is_installed()) {
         (void)printf("start it: oarsman agent %s\n", buf_str(&flags));
         return 0;
     }
-    if (write_service_flags(buf_str(&flags), err) < 0)
+    if (join_write_service_flags(buf_str(&flags), err) < 0)
         return err->code;
     if (agent_service_enable(err) < 0)
         return err_wrap(err, "cannot start the service (see %s)", agent_service_log_command());
     (void)puts("the service oarsman is running");
-    return 0;
-}
-
-/* A failure to disable is only a warning, because OpenRC also fails if the service is disabled already. */
-static int disable_service(struct err *err)
-{
-    struct err cause = ERR_INIT;
-
-    if (path_presence(FLAGS_FILE, NULL) == PATH_ABSENT || !agent_service_is_installed())
-        return 0;
-    if (agent_service_disable(&cause) < 0)
-        (void)fprintf(stderr, "oarsman reset: the service may still start at boot: %s\n", cause.msg);
-    return write_service_flags(NULL, err);
-}
-
-/* ---- undoing it ---- */
-
-struct membership {
-    char node[256], kubeconfig[PATH_MAX], cert_dir[PATH_MAX];
-};
-
-/* Returns 1 if "oarsman join" has written config, 0 if not, or a transient error. */
-static int membership_read(const char *config, struct membership *ret, struct err *err)
-{
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
-    struct err cause = ERR_INIT;
-
-    if (file_read(AT_FDCWD, config, &text, &cause) < 0)
-        return err_if_transient(err, &cause);
-    return sscanf(buf_str(&text),
-                  "# Written by \"oarsman join\" for node %255s and %4095[^\n]\n" KEYS_MARK "%4095[^\n]", ret->node,
-                  ret->kubeconfig, ret->cert_dir) >= 2;
-}
-
-int join_node_name(const char *config, char **ret, struct err *err)
-{
-    struct membership m = { .node = "" };
-    const int r = membership_read(config, &m, err);
-
-    *ret = r > 0 ? xstrdup(m.node) : NULL;
-    return r < 0 ? r : 0;
-}
-
-static int remove_keys_in(const char *dir, struct err *err)
-{
-    static const char *const certificates[] = { "kubelet-client-current.pem", "kubelet-server-current.pem" };
-
-    for (size_t i = 0; i < ARRAY_LEN(certificates); i++) {
-        AUTO(free) char *path = xasprintf("%s/%s", dir, certificates[i]);
-        AUTO(free) char *next = xasprintf("%s.next", path);
-        if (pki_store_forget(path, err) < 0 || path_unlink(next, err) < 0)
-            return err->code;
-    }
-    (void)rmdir(dir);
-    return 0;
-}
-
-/* An unfinished join leaves keys without a kubeconfig. The kubeconfig's credentials are not loaded, because an earlier
- * reset may have removed some of them. */
-static int remove_keys(const struct membership *m, struct err *err)
-{
-    AUTO(free) char *identity = NULL;
-    struct err cause = ERR_INIT;
-
-    if (m->cert_dir[0] == '/' && remove_keys_in(m->cert_dir, err) < 0)
-        return err->code;
-    if (k8s_kubeconfig_identity_file(m->kubeconfig, &identity, &cause) < 0 || !identity)
-        return err_if_transient(err, &cause);
-    return remove_keys_in(dirname(identity), err);
-}
-
-int join_undo(const char *config, struct err *err)
-{
-    struct membership m = { .node = "" };
-    const int joined = membership_read(config, &m, err);
-
-    if (joined <= 0)
-        return joined;
-    if (remove_keys(&m, err) < 0) /* The files that name the keys must stay for the next attempt. */
-        return err->code;
-    if (disable_service(err) < 0)
-        return err->code;
-    AUTO(free) char *dir = xstrdup(m.kubeconfig);
-    AUTO(free) char *authority = xasprintf("%s/pki/ca.crt", dirname(dir));
-    AUTO(free) char *pending = xasprintf("%s" PENDING_SUFFIX, m.kubeconfig);
-    /* config names the others, so it goes last. */
-    const char *const files[] = { authority, pending, m.kubeconfig, config };
-    for (size_t i = 0; i < ARRAY_LEN(files); i++)
-        if (unlink(files[i]) < 0 && errno != ENOENT)
-            return err_errno(err, errno, "%s", files[i]);
     return 0;
 }
 
@@ -444,7 +348,7 @@ static int join_earlier_network(struct join *j, struct err *err)
         return err->code;
     if (!joined || path_presence(j->kubeconfig, NULL) == PATH_ABSENT)
         return 0;
-    if (file_read_optional(AT_FDCWD, FLAGS_FILE, &text, err) < 0)
+    if (file_read_optional(AT_FDCWD, JOIN_FLAGS_FILE, &text, err) < 0)
         return err->code;
     AUTO(free) char *line = service_flags_value(buf_str(&text));
     AUTO(strv_free) char **flags = strv_split(line && strstr(line, j->config) ? line : "", ' ');
@@ -506,7 +410,7 @@ static int join_finish(struct join *j, const struct node_facts *facts, const cha
     if (!choice && join_choose_by_probe(j, pending, &c, &node, arena, &probed, err) < 0)
         return err->code;
     if (file_read(AT_FDCWD, pending, &kubeconfig, err) < 0 ||
-        write_private(j->kubeconfig, buf_str(&kubeconfig), err) < 0)
+        join_write_file(j->kubeconfig, buf_str(&kubeconfig), err) < 0)
         return err->code;
     (void)printf("joined %s as node %s: %s, %s\n", j->address, facts->name, j->kubeconfig, j->config);
     join_print_network(j, choice ? choice : &probed);
@@ -517,34 +421,17 @@ static int join_finish(struct join *j, const struct node_facts *facts, const cha
     return 0;
 }
 
-/* The service and "oarsman reset" have other working directories, so a relative path becomes an absolute one. */
-static int join_resolve_cert_dir(struct join *j, const struct config *c, struct err *err)
-{
-    j->cert_dir = config_cert_dir(c);
-    if (j->cert_dir[0] == '/')
-        return 0;
-    AUTO(free) char *cwd = getcwd(NULL, 0);
-    if (!cwd)
-        return err_errno(err, errno, "--cert-dir %s: get the working directory", j->cert_dir);
-    AUTO(free) char *relative = j->cert_dir;
-    j->cert_dir = xasprintf("%s/%s", cwd, relative);
-    strv_pushf(&j->line.settings, "--cert-dir=%s", j->cert_dir);
-    return 0;
-}
-
 static int join_cluster(struct join *j, const struct config *c, const struct node_facts *facts, struct err *err)
 {
-    if (join_resolve_cert_dir(j, c, err) < 0)
-        return err->code;
-    AUTO(free) char *dir = xstrdup(j->kubeconfig);
+    j->cert_dir = config_cert_dir(c);
     AUTO(free) char *pem = xasprintf("%s/kubelet-client-current.pem", j->cert_dir);
-    AUTO(free) char *pending = xasprintf("%s" PENDING_SUFFIX, j->kubeconfig);
+    AUTO(free) char *pending = xasprintf("%s" JOIN_PENDING_SUFFIX, j->kubeconfig);
     struct network_choice choice;
 
-    j->authority_path = xasprintf("%s/pki/ca.crt", dirname(dir));
+    j->authority_path = join_authority_path(j->kubeconfig);
     join_collect_evidence(j, facts);
     j->network.has_cri_endpoint = !str_empty(c->cri_endpoint);
-    if (take_settings(j, err) < 0 || write_private(j->authority_path, j->authority, err) < 0)
+    if (take_settings(j, err) < 0 || join_write_file(j->authority_path, j->authority, err) < 0)
         return err->code;
     const bool is_chosen = join_network_choose(&j->network, &choice);
     if (write_settings(j, facts->name, is_chosen ? &choice.settings : NULL, err) < 0)
@@ -586,6 +473,7 @@ static int join_run(struct join *j)
     if (j->cri_socket)
         (void)printf("--cri-socket: not honoured: containers are run by oarsman itself\n");
     check_arguments(j, &found);
+    check_service_flags(j, &found);
     if (config_parse(&config, (int)strv_len(j->line.settings), j->line.settings, NULL, &err) < 0)
         complaints_add(&found, "%s", err.msg);
     if (!found.texts &&
@@ -618,6 +506,12 @@ static int run_join(int argc, char **argv)
         j.address = j.line.names[0];
         if (j.node_name)
             strv_pushf(&j.line.settings, "--hostname-override=%s", j.node_name);
+        /* The service and "oarsman reset" have other working directories. */
+        AUTO(free) char *kubeconfig = path_absolute(j.kubeconfig), *config = path_absolute(j.config);
+        AUTO(strv_free) char **typed = j.line.settings;
+        j.line.settings = config_flags_normalize(typed);
+        j.kubeconfig = kubeconfig;
+        j.config = config;
         j.line.code = join_run(&j);
     }
     buf_done(&j.settings);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* join.h - the checks before a machine becomes a node, and the way back. */
+/* join.h - the checks before a machine becomes a node. */
 #pragma once
 
 #include <stdbool.h>
@@ -8,16 +8,6 @@
 #include "config/config.h"
 #include "k8s/node.h"
 #include "node/facts.h"
-
-struct err;
-
-#define JOIN_CONFIG "/etc/oarsman/config.yaml"
-
-/* *ret is the name of the node that this machine became when "oarsman join" wrote config; NULL: there is none.
- * The caller frees it. */
-int join_node_name(const char *config, char **ret, struct err *err);
-/* Removes identity, kubeconfig and configuration, and disables the service. Absent files are fine. */
-int join_undo(const char *config, struct err *err);
 
 /* ---- preflight.c: all problems are reported together, before anything is written ---- */
 

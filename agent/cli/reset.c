@@ -28,7 +28,7 @@
 #include "host/host.h"
 #include "host/place.h"
 #include "io/runner.h"
-#include "join.h"
+#include "join_files.h"
 #include "leftovers/leftovers.h"
 #include "logs/deleted_logs.h"
 #include "network/collect.h"

@@ -83,8 +83,7 @@ static void refuse_unreadable_drop_in(struct findings *findings, const char *pat
 static void config_take_file(struct config *c, const char *flag, const char *path, struct findings *findings)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
-    AUTO(free) char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);
-    AUTO(free) char *absolute = xasprintf("%s%s%s", str_or(here, ""), here ? "/" : "", path);
+    AUTO(free) char *absolute = path_absolute(path);
     const char *folder = dirname(absolute);
     struct err err = ERR_INIT;
 
@@ -240,6 +239,41 @@ bool config_has_flag(const char *name, bool *ret_takes_value)
 
     *ret_takes_value = found && !f.alone;
     return found;
+}
+
+static char *flag_absolute_value(const struct flag *f)
+{
+    if (!f->setting || !f->setting->has_paths)
+        return xstrdup(f->value);
+    if (f->setting->kind == SETTING_STRING)
+        return path_absolute(f->value);
+
+    AUTO(strv_free) char **paths = strv_split(f->value, ',');
+    AUTO(buf_done) struct buf list = BUF_TEXT;
+    for (char **path = paths; *path; path++) {
+        AUTO(free) char *absolute = path_absolute(*path + strspn(*path, " "));
+        buf_printf(&list, "%s%s", path == paths ? "" : ",", absolute);
+    }
+    return buf_take(&list);
+}
+
+char **config_flags_normalize(char *const *argv)
+{
+    const int argc = (int)strv_len(argv);
+    char **ret = strv_new();
+
+    for (int at = 0; at < argc; at++) {
+        const char *arg = argv[at];
+        struct flag f;
+
+        if (str_has_prefix(arg, "--") && flag_read(argc, argv, &at, &f) && f.value) {
+            AUTO(free) char *value = flag_absolute_value(&f);
+            strv_pushf(&ret, "--%.*s=%s", (int)f.len, arg + 2, value);
+        } else {
+            strv_push(&ret, arg);
+        }
+    }
+    return ret;
 }
 
 char *config_cert_dir(const struct config *c)

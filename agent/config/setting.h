@@ -42,6 +42,7 @@ struct setting {
                              write it for the default */
     bool negative_is_max; /* of sizes: "-1" is no limit */
     bool is_path;         /* in a file: relative to the file's folder */
+    bool has_paths;       /* The flag takes a path, or a list of paths, relative to the working directory. */
     bool of_lists;        /* a map whose values are lists, kept as "a, b"; its flag takes k:v,k:v */
     bool value_optional;  /* a map whose flag takes "k" for "k=" */
     bool last_counts;     /* a list of which only the last flag counts, as with a kubelet */

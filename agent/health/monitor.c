@@ -269,13 +269,6 @@ static int monitor_start_thread(struct loop_monitor *m)
     return r;
 }
 
-static char *absolute_path_of(const char *path)
-{
-    AUTO(free) char *cwd = path && path[0] != '/' ? getcwd(NULL, 0) : NULL;
-
-    return cwd ? xasprintf("%s/%s", cwd, path) : xstrdup(path);
-}
-
 int loop_monitor_new(const struct health_opts *opts, struct loop_monitor **ret, struct err *err)
 {
     struct loop *loop = NULL;
@@ -284,8 +277,8 @@ int loop_monitor_new(const struct health_opts *opts, struct loop_monitor **ret, 
         return err->code;
     struct loop_monitor *m = NEW(struct loop_monitor);
     *m = (struct loop_monitor){ .opts = *opts, .watched_thread = gettid(), .loop = loop };
-    m->kubeconfig = absolute_path_of(opts->kubeconfig);
-    m->identity_file = absolute_path_of(opts->identity_file);
+    m->kubeconfig = path_absolute(opts->kubeconfig);
+    m->identity_file = path_absolute(opts->identity_file);
     loop_timer_init(&m->sample, loop, "monitor", monitor_on_sample);
     loop_timer_init(&m->report, loop, "monitor report", monitor_on_report);
     loop_fd_init(&m->stop, loop, "monitor stop", monitor_on_stop);

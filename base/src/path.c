@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/presence.h"
+#include "base/str.h"
 
 #define RACE_RETRIES 64
 
@@ -221,6 +222,13 @@ char *path_clean(const char *path)
         ret[len++] = '/';
     ret[len] = '\0';
     return ret;
+}
+
+char *path_absolute(const char *path)
+{
+    AUTO(free) char *cwd = str_empty(path) || path[0] == '/' ? NULL : getcwd(NULL, 0);
+
+    return cwd ? xasprintf("%s/%s", cwd[1] ? cwd : "", path) : xstrdup(path);
 }
 
 /* The rest of path behind folder, "" or from a slash on; NULL: path lies elsewhere. */

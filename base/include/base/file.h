@@ -79,6 +79,9 @@ bool path_is_name(const char *name);
 /* The path from "/" without "//", "." and "..": "a/../b/" is "/b". Symbolic links are not considered. Caller frees.
  * Pure. */
 char *path_clean(const char *path);
+/* Returns the path with the working directory before it, if it is relative and that directory still exists. NULL and ""
+ * stay as they are. The caller frees the result. */
+char *path_absolute(const char *path);
 /* path lies within folder, and is not folder itself. Compares names only; ignores trailing slashes of folder. Pure. */
 bool path_is_below(const char *path, const char *folder);
 bool path_is_within(const char *path, const char *folder); /* the same, or folder itself */

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "join_files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "agent_service.h"
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/presence.h"
+#include "base/str.h"
+#include "base/transient.h"
+#include "k8s/rest.h"
+#include "pki/pki.h"
+#include "service_flags.h"
+
+#define MARK      "# Written by \"oarsman join\" for node "
+#define KEYS_MARK "# Certificate directory: " /* This line follows MARK, except in files of 0.1.0. */
+
+char *join_config_header(const char *node, const char *kubeconfig, const char *cert_dir)
+{
+    return xasprintf(MARK "%s and %s\n" KEYS_MARK "%s\n", node, kubeconfig, cert_dir);
+}
+
+char *join_authority_path(const char *kubeconfig)
+{
+    AUTO(free) char *copy = xstrdup(kubeconfig);
+
+    return xasprintf("%s/pki/ca.crt", dirname(copy));
+}
+
+int join_write_file(const char *path, const char *text, struct err *err)
+{
+    AUTO(free) char *copy = xstrdup(path);
+
+    if (path_mkdirs(dirname(copy), 0755, err) < 0)
+        return err->code;
+    return file_write_atomic(AT_FDCWD, path, text, strlen(text), 0600, FILE_SYNC, err);
+}
+
+int join_write_service_flags(const char *flags, struct err *err)
+{
+    AUTO(buf_done) struct buf before = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+    if (file_read_optional(AT_FDCWD, JOIN_FLAGS_FILE, &before, err) < 0)
+        return err->code;
+    AUTO(free) char *text = service_flags_replace(buf_str(&before), flags);
+    if (*text)
+        return join_write_file(JOIN_FLAGS_FILE, text, err);
+    return unlink(JOIN_FLAGS_FILE) == 0 || errno == ENOENT ? 0 : err_errno(err, errno, "remove %s", JOIN_FLAGS_FILE);
+}
+
+/* A failure to disable is only a warning, because OpenRC also fails if the service is disabled already. */
+static int disable_service(struct err *err)
+{
+    struct err cause = ERR_INIT;
+
+    if (path_presence(JOIN_FLAGS_FILE, NULL) == PATH_ABSENT || !agent_service_is_installed())
+        return 0;
+    if (agent_service_disable(&cause) < 0)
+        (void)fprintf(stderr, "oarsman reset: the service may still start at boot: %s\n", cause.msg);
+    return join_write_service_flags(NULL, err);
+}
+
+struct membership {
+    char node[256], kubeconfig[PATH_MAX], cert_dir[PATH_MAX];
+};
+
+/* Returns 1 if "oarsman join" has written config, 0 if not, or a transient error. */
+static int membership_read(const char *config, struct membership *ret, struct err *err)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
+    struct err cause = ERR_INIT;
+
+    if (file_read(AT_FDCWD, config, &text, &cause) < 0)
+        return err_if_transient(err, &cause);
+    return sscanf(buf_str(&text), MARK "%255s and %4095[^\n]\n" KEYS_MARK "%4095[^\n]", ret->node, ret->kubeconfig,
+                  ret->cert_dir) >= 2;
+}
+
+int join_node_name(const char *config, char **ret, struct err *err)
+{
+    struct membership m = { .node = "" };
+    const int r = membership_read(config, &m, err);
+
+    *ret = r > 0 ? xstrdup(m.node) : NULL;
+    return r < 0 ? r : 0;
+}
+
+static int remove_keys_in(const char *dir, struct err *err)
+{
+    static const char *const certificates[] = { "kubelet-client-current.pem", "kubelet-server-current.pem" };
+
+    for (size_t i = 0; i < ARRAY_LEN(certificates); i++) {
+        AUTO(free) char *path = xasprintf("%s/%s", dir, certificates[i]);
+        AUTO(free) char *next = xasprintf("%s.next", path);
+        if (pki_store_forget(path, err) < 0 || path_unlink(next, err) < 0)
+            return err->code;
+    }
+    (void)rmdir(dir);
+    return 0;
+}
+
+/* An unfinished join leaves keys without a kubeconfig. The kubeconfig's credentials are not loaded, because an earlier
+ * reset may have removed some of them. */
+static int remove_keys(const struct membership *m, struct err *err)
+{
+    AUTO(free) char *identity = NULL;
+    struct err cause = ERR_INIT;
+
+    if (m->cert_dir[0] == '/' && remove_keys_in(m->cert_dir, err) < 0)
+        return err->code;
+    if (k8s_kubeconfig_identity_file(m->kubeconfig, &identity, &cause) < 0 || !identity)
+        return err_if_transient(err, &cause);
+    return remove_keys_in(dirname(identity), err);
+}
+
+int join_undo(const char *config, struct err *err)
+{
+    struct membership m = { .node = "" };
+    const int joined = membership_read(config, &m, err);
+
+    if (joined <= 0)
+        return joined;
+    if (remove_keys(&m, err) < 0) /* The files that name the keys must stay for the next attempt. */
+        return err->code;
+    if (disable_service(err) < 0)
+        return err->code;
+    AUTO(free) char *authority = join_authority_path(m.kubeconfig);
+    AUTO(free) char *pending = xasprintf("%s" JOIN_PENDING_SUFFIX, m.kubeconfig);
+    /* The configuration names the other files, so it is removed last. */
+    const char *const files[] = { authority, pending, m.kubeconfig, config };
+    for (size_t i = 0; i < ARRAY_LEN(files); i++)
+        if (unlink(files[i]) < 0 && errno != ENOENT)
+            return err_errno(err, errno, "%s", files[i]);
+    return 0;
+}

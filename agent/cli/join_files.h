@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* These functions handle the files that "oarsman join" writes and "oarsman reset" removes. The caller frees every
+ * returned string. */
+#pragma once
+
+struct err;
+
+#define JOIN_CONFIG         "/etc/oarsman/config.yaml"
+#define JOIN_FLAGS_FILE     "/etc/default/oarsman"
+#define JOIN_PENDING_SUFFIX ".joining" /* The kubeconfig has this suffix until the network mode is chosen. */
+
+/* Returns the comments that start the configuration. They tell join_undo() where the other files are. */
+char *join_config_header(const char *node, const char *kubeconfig, const char *cert_dir);
+char *join_authority_path(const char *kubeconfig);
+
+/* Creates the parent directories, and atomically writes a file that only its owner can read. */
+int join_write_file(const char *path, const char *text, struct err *err);
+/* If flags is NULL, the assignment is removed, and so is a file that holds nothing else. */
+int join_write_service_flags(const char *flags, struct err *err);
+
+/* Sets *ret to the name of the node, or to NULL if "oarsman join" has not written config. */
+int join_node_name(const char *config, char **ret, struct err *err);
+/* Removes the keys, the kubeconfig and the configuration, and disables the service. Missing files are ignored. */
+int join_undo(const char *config, struct err *err);
