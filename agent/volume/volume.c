@@ -447,8 +447,8 @@ const char *volumes_unsupported(const struct k8s_pod *pod)
 /*
  * A row is a program with its arguments, where "$source" stands for the task's own. Its result decides which program
  * comes next. A disk is formatted only if blkid finds nothing on it, and it is not in use, which the mkfs programs
- * check. After any read error, blkid silently reports an empty disk. The first MiB must therefore be readable, and is
- * also probed alone.
+ * check. After any read error, blkid silently reports an empty disk. So the regions that hold signatures, the first
+ * 5 MiB and the last 2 MiB, are then read, and the probe is repeated in case the error was transient.
  */
 
 enum { PROGRAM_NONE = PROGRAM_NR }; /* the task is done */
@@ -483,17 +483,6 @@ static int mount_failed(const struct volume_task *t, const struct volume_answer 
                    t->argv[0], buf_str(&arguments), a->output);
 }
 
-static bool blkid_found_nothing(const struct volume_answer *a)
-{
-    return a->code == 2 && str_empty(a->output);
-}
-
-static int blkid_failed(const struct volume_task *t, const struct volume_answer *a, struct err *err)
-{
-    return err_set(err, -EIO, "failed to get disk format of disk %s: %s: %s", t->source,
-                   a->code ? a->why : "it holds data, but not all of it can be read", a->output);
-}
-
 /* Which program follows, by the result of the last one; or an error. Pure. */
 static int program_after(const struct volume_task *t, const struct volume_answer *a, struct err *err)
 {
@@ -501,15 +490,19 @@ static int program_after(const struct volume_task *t, const struct volume_answer
     case PROGRAM_MAKE:
         return a->code ? err_set(err, -EIO, "create %s: %s", t->place, a->output) : PROGRAM_READ;
     case PROGRAM_READ:
+    case PROGRAM_GET_SIZE:
+    case PROGRAM_READ_END:
+    case PROGRAM_READ_START:
         return a->code ? err_set(err, -EIO, "failed to get disk format of disk %s: it cannot be read: %s: %s",
                                  t->source, a->why, a->output)
-                       : PROGRAM_LOOK;
+                       : t->program + 1;
     case PROGRAM_LOOK:
+    case PROGRAM_PROBE_AGAIN:
+        if (a->code == 2 && str_empty(a->output)) /* blkid has found nothing. */
+            return t->program == PROGRAM_LOOK ? PROGRAM_GET_SIZE : program_that_formats(t, err);
         if (a->code)
-            return blkid_found_nothing(a) ? PROGRAM_PROBE_START : blkid_failed(t, a, err);
+            return err_set(err, -EIO, "failed to get disk format of disk %s: %s: %s", t->source, a->why, a->output);
         return is_read_only(t) ? PROGRAM_MOUNT : PROGRAM_CHECK;
-    case PROGRAM_PROBE_START:
-        return blkid_found_nothing(a) ? program_that_formats(t, err) : blkid_failed(t, a, err);
     case PROGRAM_FORMAT_EXT:
     case PROGRAM_FORMAT_XFS:
     case PROGRAM_FORMAT:
@@ -546,7 +539,10 @@ static const struct {
     [PROGRAM_MAKE] = { "mkdir -p -m 0750 $place", false },
     [PROGRAM_READ] = { "dd if=$source of=/dev/null bs=1M count=1 status=none", false },
     [PROGRAM_LOOK] = { "blkid -p -s TYPE -s PTTYPE -o export $source", false },
-    [PROGRAM_PROBE_START] = { "blkid -p -S 1048576 -s TYPE -s PTTYPE -o value $source", false },
+    [PROGRAM_GET_SIZE] = { "blockdev --getsize64 $source", false },
+    [PROGRAM_READ_END] = { "dd if=$source of=/dev/null bs=1M skip=$end status=none", false },
+    [PROGRAM_READ_START] = { "dd if=$source of=/dev/null bs=1M count=5 status=none", false },
+    [PROGRAM_PROBE_AGAIN] = { "blkid -p -s TYPE -s PTTYPE -o export $source", false },
     [PROGRAM_FORMAT_EXT] = { "mkfs.$type -F -m0 $source", true },
     [PROGRAM_FORMAT_XFS] = { "mkfs.$type -f $source", true },
     [PROGRAM_FORMAT] = { "mkfs.$type $source", true },
@@ -556,11 +552,26 @@ static const struct {
     [PROGRAM_REMOVE] = { "rmdir $place", false },
 };
 
-static char **words_of(const struct volume_task *t)
+/* Returns the offset in MiB from which the end of a disk is read. Without a valid size, the whole disk is read. */
+static char *disk_end_offset(const char *blockdev_output)
 {
+    AUTO(free) char *line = xstrndup(blockdev_output, strcspn(blockdev_output, "\n"));
+    int64_t size = 0;
+
+    return str_to_i64(line, 2 * MIB, INT64_MAX, &size) < 0 ? xstrdup("0")
+                                                           : xasprintf("%lld", (long long)(size / MIB - 2));
+}
+
+static char **words_of(const struct volume_task *t, const struct volume_answer *previous)
+{
+    AUTO(free) char *end = disk_end_offset(previous && t->program == PROGRAM_READ_END ? previous->output : "");
     const struct {
         const char *name, *value;
-    } own[] = { { "$source", t->source }, { "$place", t->place }, { "$type", t->type }, { "$options", t->options } };
+    } own[] = { { "$source", t->source },
+                { "$place", t->place },
+                { "$type", t->type },
+                { "$options", t->options },
+                { "$end", end } };
     AUTO(strv_free) char **words = strv_split(programs[t->program].words, ' ');
     char **argv = strv_new();
 
@@ -587,7 +598,7 @@ int volume_task_next(struct volume_task *t, const struct volume_answer *answer, 
     strv_free(t->argv);
     t->program = next;
     t->lasting = programs[next].lasting;
-    t->argv = words_of(t);
+    t->argv = words_of(t, answer);
     return 1;
 }
 

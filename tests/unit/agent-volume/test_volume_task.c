@@ -32,17 +32,20 @@ static char *after(const char *type, const char *options, const char *const *ans
     return xstrdup(r > 0 ? buf_str(&text) : r == 0 ? "done" : err.msg);
 }
 
-#define EMPTY "0", "0", "2", "2"
+#define SIZED "0", "0", "2", "0 10995116277760\n"
+#define EMPTY SIZED, "0", "0", "2"
 #define EXT4  "0", "0", "0 TYPE=ext4\n"
 
 FACT(a_disk_is_formatted_only_if_nothing_whatever_was_found_on_it)
 {
     static const struct {
-        const char *type, *options, *answers[6], *want;
+        const char *type, *options, *answers[9], *want;
     } cases[] = {
         { "ext4", "defaults", { NULL }, "mkdir -p -m 0750 /p l" },
         { "ext4", "defaults", { "0" }, "dd if=/dev/x of=/dev/null bs=1M count=1 status=none" },
         { "ext4", "defaults", { "0", "0" }, "blkid -p -s TYPE -s PTTYPE -o export /dev/x" },
+        { "ext4", "defaults", { SIZED }, "dd if=/dev/x of=/dev/null bs=1M skip=10485758 status=none" },
+        { "ext4", "defaults", { "0", "0", "2", "0 524288\n" }, "dd if=/dev/x of=/dev/null bs=1M skip=0 status=none" },
         { "ext4", "defaults", { EMPTY }, "mkfs.ext4 -F -m0 /dev/x" },
         { "ext3", "defaults", { EMPTY }, "mkfs.ext3 -F -m0 /dev/x" },
         { "xfs", "defaults", { EMPTY }, "mkfs.xfs -f /dev/x" },
@@ -59,11 +62,16 @@ FACT(a_disk_is_formatted_only_if_nothing_whatever_was_found_on_it)
         /* and not otherwise */
         { "ext4",
           "defaults",
-          { "0", "0", "2", "0 xfs" },
-          "failed: failed to get disk format of disk /dev/x: it holds data, but not all of it can be read: xfs" },
+          { SIZED, "1 bad end" },
+          "failed: failed to get disk format of disk /dev/x: it cannot be read: exit status 1: bad end" },
         { "ext4",
           "defaults",
-          { "0", "0", "2", "137" },
+          { SIZED, "0", "1 bad start" },
+          "failed: failed to get disk format of disk /dev/x: it cannot be read: exit status 1: bad start" },
+        { "ext4", "defaults", { SIZED, "0", "0", "0 TYPE=ext4\n" }, "fsck -a /dev/x" },
+        { "ext4",
+          "defaults",
+          { SIZED, "0", "0", "137" },
           "failed: failed to get disk format of disk /dev/x: exit status 137: " },
         { "ext4",
           "defaults",
