@@ -19,6 +19,7 @@ enum { SERVICE_COMMAND_MS = 120000 };
 
 struct service_commands {
     const char *exists, *enable, *start, *disable, *log;
+    const char *flag_syntax;
 };
 
 static const struct service_commands systemd_commands = {
@@ -27,6 +28,7 @@ static const struct service_commands systemd_commands = {
     .start = "systemctl start oarsman.service",
     .disable = "systemctl disable oarsman.service",
     .log = "journalctl -u oarsman",
+    .flag_syntax = " \t\r\n\"'\\",
 };
 
 static const struct service_commands openrc_commands = {
@@ -35,6 +37,7 @@ static const struct service_commands openrc_commands = {
     .start = "rc-service oarsman start",
     .disable = "rc-update del oarsman default",
     .log = "tail /var/log/oarsman.log",
+    .flag_syntax = " \t\n",
 };
 
 static const struct service_commands *service_commands_find(void)
@@ -89,6 +92,11 @@ int agent_service_disable(struct err *err)
 const char *agent_service_log_command(void)
 {
     return service_commands_or_default()->log;
+}
+
+const char *agent_service_flag_syntax(void)
+{
+    return service_commands_or_default()->flag_syntax;
 }
 
 static bool is_supervised_by_openrc(int64_t pid)

@@ -17,3 +17,6 @@ int agent_service_disable(struct err *err);
 const char *agent_service_log_command(void);
 /* Returns the command that stops a process so that no service manager restarts it. The caller owns it. */
 char *agent_service_stop_command(int64_t pid);
+
+/* Returns the characters that the service manager interprets when it splits OARSMAN_FLAGS into words. */
+const char *agent_service_flag_syntax(void);

@@ -225,14 +225,16 @@ static char **join_service_flags(const struct join *j)
     return flags;
 }
 
-/* Both service managers split OARSMAN_FLAGS at whitespace, and they have no quoting in common. */
 static void check_service_flags(const struct join *j, struct complaints *out)
 {
     AUTO(strv_free) char **flags = join_service_flags(j);
 
-    for (char **f = flags; *f; f++)
-        if (strpbrk(*f, " \t\n") && agent_service_is_installed())
-            complaints_add(out, "\"%s\": a flag in " JOIN_FLAGS_FILE " cannot contain whitespace", *f);
+    for (char **f = flags; *f; f++) {
+        const char *bad = strpbrk(*f, agent_service_flag_syntax());
+        if (bad && agent_service_is_installed())
+            complaints_add(out, "%s: a flag in " JOIN_FLAGS_FILE " cannot contain %s", *f,
+                           *bad <= ' ' ? "whitespace" : "quotes or backslashes");
+    }
 }
 
 static int start_service(const struct join *j, struct err *err)

@@ -10,6 +10,7 @@
 
 #define HEADING    "# Written by \"oarsman join\"\n"
 #define ASSIGNMENT "OARSMAN_FLAGS="
+#define ESCAPED    "\"\\$`" /* Inside double quotes, systemd and the shell remove a backslash before these. */
 
 /* Returns the length of the line with its newline. Our assignment continues inside quotes and after a backslash. */
 static size_t environment_entry_length(const char *line)
@@ -46,8 +47,12 @@ char *service_flags_replace(const char *text, const char *flags)
         if (text[len - 1] != '\n')
             buf_putc(&out, '\n');
     }
-    if (flags)
-        buf_printf(&out, HEADING ASSIGNMENT "\"%s\"\n", flags);
+    if (flags) {
+        buf_printf(&out, HEADING ASSIGNMENT "\"");
+        for (; *flags; flags++)
+            buf_printf(&out, "%s%c", strchr(ESCAPED, *flags) ? "\\" : "", *flags);
+        buf_printf(&out, "\"\n");
+    }
     return buf_take(&out);
 }
 
@@ -58,5 +63,14 @@ char *service_flags_value(const char *text)
     for (; *text; text += environment_entry_length(text))
         if (str_has_prefix(text, ASSIGNMENT "\""))
             value = text + strlen(ASSIGNMENT "\"");
-    return value ? xstrndup(value, strcspn(value, "\"")) : NULL;
+    if (!value)
+        return NULL;
+
+    AUTO(buf_done) struct buf out = BUF_TEXT;
+    for (; *value && *value != '"'; value++) {
+        if (value[0] == '\\' && value[1] && strchr(ESCAPED, value[1]))
+            value++;
+        buf_putc(&out, *value);
+    }
+    return buf_take(&out);
 }

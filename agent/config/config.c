@@ -241,14 +241,20 @@ bool config_has_flag(const char *name, bool *ret_takes_value)
     return found;
 }
 
-static char *flag_absolute_value(const struct flag *f)
+static char *flag_normal_value(const struct flag *f)
 {
-    if (!f->setting || !f->setting->has_paths)
-        return xstrdup(f->value);
-    if (f->setting->kind == SETTING_STRING)
-        return path_absolute(f->value);
+    const char *start = f->value + strspn(f->value, " \t\n");
+    size_t len = strlen(start);
 
-    AUTO(strv_free) char **paths = strv_split(f->value, ',');
+    while (len > 0 && strchr(" \t\n", start[len - 1]))
+        len--;
+    AUTO(free) char *value = xstrndup(start, len);
+    if (!f->setting || !f->setting->has_paths)
+        return xstrdup(value);
+    if (f->setting->kind == SETTING_STRING)
+        return path_absolute(value);
+
+    AUTO(strv_free) char **paths = strv_split(value, ',');
     AUTO(buf_done) struct buf list = BUF_TEXT;
     for (char **path = paths; *path; path++) {
         AUTO(free) char *absolute = path_absolute(*path + strspn(*path, " "));
@@ -267,7 +273,7 @@ char **config_flags_normalize(char *const *argv)
         struct flag f;
 
         if (str_has_prefix(arg, "--") && flag_read(argc, argv, &at, &f) && f.value) {
-            AUTO(free) char *value = flag_absolute_value(&f);
+            AUTO(free) char *value = flag_normal_value(&f);
             strv_pushf(&ret, "--%.*s=%s", (int)f.len, arg + 2, value);
         } else {
             strv_push(&ret, arg);

@@ -34,3 +34,13 @@ FACT(join_and_reset_keep_the_other_variables)
         assert_null(service_flags_value(reset));
     }
 }
+
+FACT(characters_that_a_shell_would_expand_are_escaped)
+{
+    static const char flags[] = "-a=$b -c=`d` -e=\"\\";
+    AUTO(free) char *text = service_flags_replace("", flags);
+    AUTO(free) char *value = service_flags_value(text);
+
+    assert_true(str_has_suffix(text, "=\"-a=\\$b -c=\\`d\\` -e=\\\"\\\\\"\n"));
+    assert_string_equal(value, flags);
+}

@@ -202,8 +202,8 @@ void config_check_machine(const struct config *c, const struct config_machine *m
 const char *config_flag_name(size_t i);
 /* name: without dashes and value. ret_takes_value: "--name" must be followed by one. Pure. */
 bool config_has_flag(const char *name, bool *ret_takes_value);
-/* Returns the arguments in a form that a service can store: each flag is one word, "--NAME=VALUE", and paths are
- * absolute. The caller owns the result. */
+/* Returns the arguments in a form that a service can store: each flag is one word, "--NAME=VALUE", without
+ * whitespace around the value, and paths are absolute. The caller owns the result. */
 char **config_flags_normalize(char *const *argv);
 
 /* One file's text; name is for messages. Several YAML documents; JSON is YAML. */
