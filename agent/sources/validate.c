@@ -139,7 +139,10 @@ void metadata_validate(const struct k8s_object_meta *meta, const char *at, struc
     }
     for (size_t i = 0; i < meta->annotations.len; i++) {
         AUTO(free) char *path = xasprintf(".annotations[%s]", meta->annotations.items[i].key);
-        if (!is_metadata_key(meta->annotations.items[i].key))
+        AUTO(free) char *lower = xstrdup(meta->annotations.items[i].key); /* Only labels need a lower-case prefix. */
+        for (char *c = lower; *c; c++)
+            *c = (char)tolower((unsigned char)*c);
+        if (!is_metadata_key(lower))
             value_invalid(f, at, path, meta->annotations.items[i].key, key_rule);
     }
 }

@@ -158,6 +158,7 @@ static const struct {
     { NAME, "'tolerations':[{'key':'a','operator':'Exists','value':'b'}]," C(""),
       "spec.tolerations[0].operator: Invalid value: \"b\": value must be empty when `operator` is 'Exists'" },
     { NAME ",'labels':{'app':'my app'}", C(""), NULL },
+    { NAME ",'labels':{'Example.com/app':'a'}", C(""), NULL },
     { NAME, "'hostNetwork':true," C(",'ports':[{'containerPort':1,'hostPort':2}]"),
       "spec.containers[0].ports[0].hostPort: Invalid value: 2: must match `containerPort` when `hostNetwork` is true" },
 };
@@ -179,6 +180,7 @@ FACT(valid_pods)
         const char *metadata, *spec;
     } cases[] = {
         { NAME, C("") },
+        { NAME ",'annotations':{'io.kubernetes.cri-o.ContainerType/app':'x'}", C("") },
         { "'name':'a-1.b-2.c','namespace':'kube-system'", C("") },
         { NAME, C(",'resources':{'limits':{'cpu':'1'},'requests':{'cpu':'1000m','memory':'1'}}") },
         { NAME, C(",'env':[{'name':'odd name!','value':'','valueFrom':{'fieldRef':{'fieldPath':'metadata.name'}}}]") },
