@@ -9,9 +9,10 @@
  * a disk. It forbids to mount the same upper layer again after a crash of the machine, and that never happens: a
  * container does not outlive its machine's boot. Kernels before 5.10 do not know it.
  *
- * "xino=on": each EROFS layer is a file system of its own. Without this option, the files of a container would report
- * several devices, and "du -x" would skip them, and the inode numbers of directories would not be stable. The
- * price is inode numbers above 2^32, which a 32-bit program needs large file support for.
+ * "xino=off": with layers on several file systems, as EROFS layers are, xino puts the number of the layer into the top
+ * bits of each inode number. JavaScript rounds such numbers and then mistakes different files for hard links, and a
+ * 32-bit stat() fails. Without xino, a file reports the device of its layer, and directories that of the overlay. The
+ * option is always given, because a kernel may default to "auto".
  *
  * EROFS layers and idmapped layers are not mounted on the node. An overlay of such layers is built in a stage
  * (layer_ns.h), and then moved to its target.
@@ -20,6 +21,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -40,7 +42,8 @@
 #include "selinux_labels/policy.h"
 
 #define OPTIONS_MAX_BYTES 4095
-#define LINKS_MAX         40 /* as the kernel */
+#define LINKS_MAX         40                  /* as the kernel */
+#define EXACT_INODE_MAX   (UINT64_C(1) << 53) /* A double holds no larger number exactly. */
 
 struct layers {
     int fds[LIMIT_IMAGE_LAYERS];
@@ -145,7 +148,7 @@ static int put_options(struct buf *out, const struct overlay *o, bool short_path
         buf_puts(out, "context=\"");
         buf_printf(out, "%s\",", o->label);
     }
-    buf_printf(out, "%s%slowerdir=", is_volatile ? "volatile," : "", o->layers->has_erofs ? "xino=on," : "");
+    buf_printf(out, "%sxino=off,lowerdir=", is_volatile ? "volatile," : "");
     for (size_t i = 0; i < lowerdirs->len; i++) {
         if (i > 0)
             buf_putc(out, ':');
@@ -203,8 +206,8 @@ static int mount_one_by_one(const struct overlay *o, const char *mount_point)
         r = fsconfig(context_fd, FSCONFIG_SET_STRING, "workdir", o->work, 0);
     if (r == 0 && o->upper)
         r = fsconfig(context_fd, FSCONFIG_SET_FLAG, "volatile", NULL, 0);
-    if (r == 0 && o->layers->has_erofs)
-        r = fsconfig(context_fd, FSCONFIG_SET_STRING, "xino", "on", 0);
+    if (r == 0)
+        r = fsconfig(context_fd, FSCONFIG_SET_STRING, "xino", "off", 0);
     if (r == 0 && o->label)
         r = fsconfig(context_fd, FSCONFIG_SET_STRING, "context", o->label, 0);
     if (r == 0)
@@ -315,8 +318,9 @@ int rootfs_mount(const char *target, const struct rt_strings *lowerdirs, const c
     return r < 0 ? r : mount_overlay(&o, err);
 }
 
-int rootfs_mount_readonly(const char *target, const struct rt_strings *lowerdirs, const struct rt_ids *users,
-                          struct err *err)
+/* A mount with xino, which an earlier release has left, is replaced. Running containers keep their binds of it. */
+static int mount_readonly_once(const char *target, const struct rt_strings *lowerdirs, const struct rt_ids *users,
+                               struct err *err)
 {
     AUTO(layers_done) struct layers layers = { .len = 0 };
     AUTO(free) char *parent = xasprintf("%s/..", target);
@@ -325,17 +329,34 @@ int rootfs_mount_readonly(const char *target, const struct rt_strings *lowerdirs
 
     if (stat(target, &here) < 0 || stat(parent, &above) < 0)
         return err_errno(err, errno, "%s", target);
-    if (here.st_dev != above.st_dev)
+    const bool is_mounted = here.st_dev != above.st_dev;
+    if (is_mounted && here.st_ino <= EXACT_INODE_MAX)
         return 0;
     if (open_layers(lowerdirs, &layers, err) < 0 ||
         (users->len && proc_user_ns(users->first, users->len, &users_fd, err) < 0))
         return err->code;
+    if (is_mounted) {
+        effect("unmount image volume");
+        if (umount2(target, MNT_DETACH | UMOUNT_NOFOLLOW) < 0)
+            return err_errno(err, errno, "unmount %s", target);
+    }
     const struct overlay o = { .target = target,
                                .lowerdirs = { lowerdirs->items, layers.len },
                                .layers = &layers,
                                .users_fd = users_fd,
                                .label = selinux_readonly_label() };
     return mount_overlay(&o, err);
+}
+
+int rootfs_mount_readonly(const char *target, const struct rt_strings *lowerdirs, const struct rt_ids *users,
+                          struct err *err)
+{
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* The containers of a pod share their volumes. */
+
+    (void)pthread_mutex_lock(&lock);
+    const int r = mount_readonly_once(target, lowerdirs, users, err);
+    (void)pthread_mutex_unlock(&lock);
+    return r;
 }
 
 int rootfs_try_layer(const char *layer, const char *empty_dir, struct err *err)

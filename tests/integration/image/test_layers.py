@@ -177,7 +177,26 @@ class Formats(Case):
                 self.assertEqual(
                     (root.joinpath("dir").stat().st_mode & 0o777, root.joinpath("dir").stat().st_uid), (0o750, 7)
                 )
-                self.assertEqual(len({path.lstat().st_dev for path in [root, *root.rglob("*")]}), 1)
+                self.assertEqual(len({os.stat(path).st_dev for path, _, _ in os.walk(root)}), 1)
+
+    def test_inode_numbers_are_small_and_tell_files_apart(self):
+        layers = [Layer().file(f"{n}/a").file(f"{n}/b").hardlink(f"{n}/c", f"{n}/a") for n in range(3)]
+        registry = self.faulty(Image(layers))
+
+        def check(name):
+            fresh, mapped = self.target(), self.target()
+            # An earlier release has mounted this volume.
+            lower = ":".join(self.mount("-t", "tmpfs", "none") for _ in range(2))
+            earlier = self.mount("-t", "overlay", "-o", f"ro,xino=on,lowerdir={lower}", "overlay")
+            self.good("--format", name, "pull", registry.image)
+            for root, *users in ((fresh,), (mapped, "100000"), (earlier,)):
+                self.good("mount", registry.image, root, *users)
+                infos = [path.lstat() for path in [pathlib.Path(root), *pathlib.Path(root).rglob("*")]]
+                self.assertLess(max(info.st_ino for info in infos), 1 << 32)
+                self.assertEqual((len(infos), len({(info.st_dev, info.st_ino) for info in infos})), (13, 10))
+                self.assertTrue(os.path.samefile(f"{root}/1/a", f"{root}/1/c"))
+
+        self.each_format(check)
 
     def test_set_id_programs_and_idmapped_layers_work(self):
         layer = Layer().program("/usr/bin/id", "id").file("owned", uid=5, gid=6)
