@@ -28,16 +28,8 @@ enum { PAYLOAD_MAX_MIB = 64, PAYLOAD_MAX_FILES = 200000 };
 static int contents_add(const struct payload_args *a, const char *path, const void *data, size_t len,
                         struct opt_i32 mode, struct opt_i64 user, struct err *err)
 {
-    struct opt_i64 owner = user.has ? user : a->user;
-
-    if (payload_add(a->payload, path, data, len, mode.has ? (mode_t)mode.value : a->mode, err) < 0)
-        return err->code;
-    if (owner.has) {
-        struct payload_file *f = (struct payload_file *)payload_find(a->payload, path);
-        f->has_uid = true;
-        f->uid = (uid_t)owner.value;
-    }
-    return 0;
+    return payload_add(a->payload, path, data, len, mode.has ? (mode_t)mode.value : a->mode, user.has ? user : a->user,
+                       err);
 }
 
 static int contents_add_text(const struct payload_args *a, const char *path, const char *text, struct opt_i32 mode,
@@ -366,7 +358,8 @@ static char *clean_path(const char *path)
     return clean.len && !buf_too_large(&clean) ? buf_take(&clean) : NULL;
 }
 
-int payload_add(struct payload *p, const char *path, const void *data, size_t len, mode_t mode, struct err *err)
+int payload_add(struct payload *p, const char *path, const void *data, size_t len, mode_t mode, struct opt_i64 owner,
+                struct err *err)
 {
     AUTO(free) char *clean = clean_path(path);
     struct payload_file *f = clean ? (struct payload_file *)payload_find(p, clean) : NULL;
@@ -392,7 +385,8 @@ int payload_add(struct payload *p, const char *path, const void *data, size_t le
         memcpy(f->data, data, len);
     f->len = len;
     f->mode = mode & 0777;
-    f->has_uid = false;
+    f->has_uid = owner.has;
+    f->uid = (uid_t)owner.value;
     return 0;
 }
 

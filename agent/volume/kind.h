@@ -46,8 +46,10 @@ DEFINE_CLEANUP_DONE(struct payload, payload_done)
 /* Copies. A path that is there already is replaced (later sources win).
  * -EINVAL: the path is empty, absolute, has "..", or a first component that begins with "..".
  * -E2BIG: the payload would exceed its limits. */
-int payload_add(struct payload *p, const char *path, const void *data, size_t len, mode_t mode, struct err *err);
-const struct payload_file *payload_find(const struct payload *p, const char *path); /* NULL: none. Pure */
+int payload_add(struct payload *p, const char *path, const void *data, size_t len, mode_t mode, struct opt_i64 owner,
+                struct err *err);
+/* path must be clean. NULL: none. Pure */
+const struct payload_file *payload_find(const struct payload *p, const char *path);
 
 int payload_presence(const char *dir, struct err *err); /* of an earlier write; returns as path_presence() */
 /* Makes dir (which exists) show exactly the payload; nothing is touched when it does already. Blocking, for workers.

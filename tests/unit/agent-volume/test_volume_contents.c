@@ -186,6 +186,23 @@ FACT(a_token_belongs_to_the_one_user_of_all_containers)
     }
 }
 
+FACT(a_file_with_an_unclean_path_gets_its_owner)
+{
+    static const char *const sources[] = {
+        "{'serviceAccountToken':{'path':'./d/t'}}",
+        "{'serviceAccountToken':{'path':'d//t/'}}",
+        "{'downwardAPI':{'items':[{'path':'d/./t','user':7,'fieldRef':{'fieldPath':'metadata.name'}}]}}",
+    };
+    for (size_t i = 0; i < ARRAY_LEN(sources); i++) {
+        AUTO(payload_done) struct payload p = { 0 };
+        AUTO(free) char *e = project("'securityContext':{'runAsUser':7},'containers':[{'name':'a'}],", sources[i], &p);
+        assert_string_equal(e, "");
+        assert_string_equal(p.files[0].path, "d/t");
+        assert_true(p.files[0].has_uid);
+        assert_int_equal(p.files[0].uid, 7);
+    }
+}
+
 FACT(tokens_differ_by_audience_and_lifetime)
 {
     AUTO(payload_done) struct payload p = { 0 };

@@ -9,10 +9,12 @@
 #include "base/file.h"
 #include "fact.h"
 
+static const struct opt_i64 no_owner;
+
 static void add(struct payload *p, const char *path, const char *text, mode_t mode)
 {
     struct err err = ERR_INIT;
-    if (payload_add(p, path, text, strlen(text), mode, &err) < 0)
+    if (payload_add(p, path, text, strlen(text), mode, no_owner, &err) < 0)
         fail_msg("%s", err.msg);
 }
 
@@ -223,12 +225,12 @@ FACT(paths_that_lead_away_are_refused)
     for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
         struct err err = ERR_INIT;
         AUTO(free) char *want = xasprintf("invalid path \"%s\": must be relative, without \"..\"", bad[i]);
-        assert_int_equal(payload_add(&p, bad[i], "x", 1, 0644, &err), -EINVAL);
+        assert_int_equal(payload_add(&p, bad[i], "x", 1, 0644, no_owner, &err), -EINVAL);
         assert_string_equal(err.msg, want);
     }
-    assert_int_equal(payload_add(&p, huge, "x", 1, 0644, NULL), -EINVAL);
-    assert_int_equal(payload_add(&p, long_name, "x", 1, 0644, NULL), -EINVAL);
-    assert_int_equal(payload_add(&p, NULL, "x", 1, 0644, NULL), -EINVAL);
+    assert_int_equal(payload_add(&p, huge, "x", 1, 0644, no_owner, NULL), -EINVAL);
+    assert_int_equal(payload_add(&p, long_name, "x", 1, 0644, no_owner, NULL), -EINVAL);
+    assert_int_equal(payload_add(&p, NULL, "x", 1, 0644, no_owner, NULL), -EINVAL);
     assert_int_equal(p.len, 0);
     add(&p, "x.y/..z", "x", 0644); /* dots elsewhere are fine */
     add(&p, ".hidden", "x", 0644);
@@ -255,8 +257,8 @@ FACT(bytes_are_bytes)
     struct err err = ERR_INIT;
     AUTO(free) char *path = in_dir("bin");
     struct stat st;
-    assert_int_equal(payload_add(&p, "bin", "\0\xff\0x", 4, 0644, &err), 0);
-    assert_int_equal(payload_add(&p, "empty", NULL, 0, 0644, &err), 0);
+    assert_int_equal(payload_add(&p, "bin", "\0\xff\0x", 4, 0644, no_owner, &err), 0);
+    assert_int_equal(payload_add(&p, "empty", NULL, 0, 0644, no_owner, &err), 0);
     write_it(&p);
     write_it(&p);
     assert_int_equal(stat(path, &st), 0);
@@ -271,10 +273,10 @@ FACT(the_bytes_and_files_of_a_payload_are_limited_also_if_they_replace_each_othe
     struct err err = ERR_INIT;
 
     for (int i = 0; i < 64; i++)
-        assert_int_equal(payload_add(&large, "a", data, mebibyte, 0644, NULL), 0);
-    assert_int_equal(payload_add(&large, "b", data, 1, 0644, &err), -E2BIG);
+        assert_int_equal(payload_add(&large, "a", data, mebibyte, 0644, no_owner, NULL), 0);
+    assert_int_equal(payload_add(&large, "b", data, 1, 0644, no_owner, &err), -E2BIG);
     assert_string_equal(err.msg, "with the file \"b\", the volume's sources exceed 64 MiB or 200000 files");
     many.added_files = 200000 - 1;
     add(&many, "a", "", 0644);
-    assert_int_equal(payload_add(&many, "a", "", 0, 0644, NULL), -E2BIG);
+    assert_int_equal(payload_add(&many, "a", "", 0, 0644, no_owner, NULL), -E2BIG);
 }
