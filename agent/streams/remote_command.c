@@ -283,7 +283,7 @@ size_t terminal_size_read(const char *data, size_t len, uint16_t *ret_rows, uint
     if (!end)
         return len > SIZE_BYTES ? len : 0;
     size_t used = (size_t)(end - data) + 1;
-    if (used > SIZE_BYTES || json_decode(&size_message_type, data, used, NULL, arena, &size, NULL) < 0 ||
+    if (used > SIZE_BYTES || json_decode(&size_message_type, data, used, JSON_LIKE_GO, arena, &size, NULL) < 0 ||
         size.width < 1 || size.width > UINT16_MAX || size.height < 1 || size.height > UINT16_MAX)
         return used;
     *ret_rows = (uint16_t)size.height;

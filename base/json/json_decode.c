@@ -8,6 +8,7 @@
  *
  * For unknown and ignored values the decoder only counts brackets. Values that are kept as text go through a writer.
  */
+#include <ctype.h>
 #include <errno.h>
 #include <string.h>
 
@@ -51,6 +52,7 @@ static int push_record(struct json_decoder *d, const struct json_type *type, cha
     if (!f)
         return d->status;
     f->fields = type->fields(&f->n_fields);
+    f->like_go = d->opts.like_go;
     return 0;
 }
 
@@ -75,6 +77,36 @@ static char *add_node(struct json_decoder *d, struct frame *f, size_t bytes)
         f->first = n;
     f->last = n;
     return n->data;
+}
+
+/* Go decodes the elements of a repeated list into those of the earlier one. */
+static int target_element(struct json_decoder *d, struct frame *f, struct target *t)
+{
+    const struct header *earlier = (const struct header *)(const void *)f->base;
+    const size_t index = f->count, bytes = f->type->size;
+
+    *t = (struct target){ .type = f->type, .dest = add_node(d, f, bytes) };
+    if (!t->dest)
+        return d->status;
+    if (d->opts.like_go && index < earlier->len)
+        memcpy(t->dest, (const char *)earlier->items + index * bytes, bytes);
+    return 0;
+}
+
+/* Go adds the entries of a repeated map to those of the earlier one. */
+static int push_map(struct json_decoder *d, const struct json_type *type, char *base)
+{
+    const struct header *earlier = (const struct header *)(const void *)base;
+    struct frame *f = push(d, FRAME_MAP, type, base);
+
+    for (size_t i = 0; f && d->opts.like_go && i < earlier->len; i++) {
+        char *entry = add_node(d, f, type->elem_size);
+
+        if (!entry)
+            break;
+        memcpy(entry, (const char *)earlier->items + i * type->elem_size, type->elem_size);
+    }
+    return d->status;
 }
 
 /* Element of an each list: in an arena of its own. */
@@ -121,8 +153,7 @@ static int target_get(struct json_decoder *d, struct target *t)
                                   .dest = f->field_base + field->offset };
         return 0;
     case FRAME_LIST:
-        *t = (struct target){ .type = f->type, .dest = add_node(d, f, f->type->size) };
-        return t->dest ? 0 : d->status;
+        return target_element(d, f, t);
     case FRAME_MAP:
         *t = (struct target){ .type = f->type->elem, .dest = f->last->data + f->type->value_offset };
         return 0;
@@ -192,6 +223,17 @@ int decoder_scalar(struct json_decoder *d, const struct json_token *token)
     return decoder_store(d, t.type, token, t.dest) < 0 ? d->status : value_complete(d);
 }
 
+/* Whether the Go type that corresponds to the shape is a pointer, a slice or a map. */
+static bool is_nullable_in_go(enum json_shape shape)
+{
+    static const bool nullable[] = {
+        [JSON_MAPPING] = true, [JSON_SEQUENCE] = true, [JSON_OPT_BOOL] = true, [JSON_OPT_I32] = true,
+        [JSON_OPT_I64] = true, [JSON_BYTES] = true,    [JSON_RAW] = true,
+    };
+
+    return nullable[shape];
+}
+
 int decoder_null(struct json_decoder *d)
 {
     struct target t = { 0 };
@@ -212,11 +254,12 @@ int decoder_null(struct json_decoder *d)
         return d->status;
     if (t.storage == JSON_IGNORED || t.storage == JSON_EACH)
         return 0;
-    if (t.storage == JSON_IN_PLACE)
-        memset(t.dest, 0, t.type->size);
-    else
+    if (t.storage != JSON_IN_PLACE)
         memset(t.dest, 0, t.storage == JSON_LIST ? sizeof(struct header) : sizeof(void *));
-    if (t.storage == JSON_IN_PLACE && t.type->shape == JSON_STRING && top(d)->kind != FRAME_RECORD)
+    else if (!d->opts.like_go || is_nullable_in_go(t.type->shape))
+        memset(t.dest, 0, t.type->size);
+    if (t.storage == JSON_IN_PLACE && t.type->shape == JSON_STRING && top(d)->kind != FRAME_RECORD &&
+        !*(const char **)(void *)t.dest)
         *(const char **)(void *)t.dest = "";
     return 0;
 }
@@ -266,7 +309,8 @@ static int raw_end(struct json_decoder *d)
 /* The record that a pointer member will point to. */
 static int allocate(struct json_decoder *d, struct target *t)
 {
-    void *record = arena_alloc(d->arena, t->type->size);
+    void *earlier = d->opts.like_go ? *(void **)(void *)t->dest : NULL;
+    void *record = earlier ? earlier : arena_alloc(d->arena, t->type->size);
 
     if (!record)
         return decoder_full(d);
@@ -311,10 +355,11 @@ int decoder_begin_object(struct json_decoder *d)
     if (t.storage == JSON_IN_PLACE && t.type->shape == JSON_RAW)
         return raw_first(d, t.dest, true);
     if (t.storage == JSON_IN_PLACE && t.type->shape == JSON_MAPPING)
-        return push(d, FRAME_MAP, t.type, t.dest) ? 0 : d->status;
+        return push_map(d, t.type, t.dest);
     if (t.storage != JSON_IN_PLACE || t.type->shape != JSON_RECORD)
         return decoder_expected(d, t.type, t.storage, "object");
-    memset(t.dest, 0, t.type->size); /* a repeated key begins anew */
+    if (!d->opts.like_go)
+        memset(t.dest, 0, t.type->size); /* a repeated key begins anew */
     return push_record(d, t.type, t.dest);
 }
 
@@ -355,8 +400,29 @@ int decoder_begin_list(struct json_decoder *d)
  * searched in passing.
  */
 
-static bool field_has_key(const struct json_field *f, const char *key, size_t len)
+/* Go's simple case folding. Only two characters outside ASCII fold to a letter of it: the Kelvin sign and the long s. */
+static bool key_folds_to(const char *key, size_t len, const char *name)
 {
+    const char *end = key + len;
+
+    for (; *name && key < end; name++) {
+        const int letter = tolower((unsigned char)*name);
+        const char *other = letter == 'k' ? "\xE2\x84\xAA" : letter == 's' ? "\xC5\xBF" : NULL;
+
+        if (tolower((unsigned char)*key) == letter)
+            key++;
+        else if (other && (size_t)(end - key) >= strlen(other) && memcmp(key, other, strlen(other)) == 0)
+            key += strlen(other);
+        else
+            return false;
+    }
+    return !*name && key == end;
+}
+
+static bool field_has_key(const struct frame *frame, const struct json_field *f, const char *key, size_t len)
+{
+    if (frame->like_go)
+        return key_folds_to(key, len, f->key);
     return f->key_len == len && f->key[0] == key[0] && memcmp(f->key, key, len) == 0; /* f->key ends in a NUL */
 }
 
@@ -390,7 +456,7 @@ static const struct json_field *decoder_find_in(struct frame *f, const struct js
             found = base ? find_inline(f, &fields[i], base, key, len) : NULL; /* none inside a rare one */
             if (found)
                 return found;
-        } else if (field_has_key(&fields[i], key, len)) {
+        } else if (field_has_key(f, &fields[i], key, len)) {
             f->field_base = base;
             return &fields[i];
         }
@@ -413,7 +479,7 @@ static const struct json_field *decoder_find(struct frame *f, const char *key, s
             field = find_inline(f, field, f->base, key, len);
             if (field)
                 return field;
-        } else if (field_has_key(field, key, len)) {
+        } else if (field_has_key(f, field, key, len)) {
             f->next = i + 1;
             f->seen |= i < 64 ? UINT64_C(1) << i : 0;
             return field;
@@ -519,7 +585,8 @@ static int check_required(struct json_decoder *d, struct frame *f)
 {
     f->field = NULL;
     for (size_t i = 0; i < f->n_fields && i < 64; i++)
-        if ((f->fields[i].flags & JSON_REQUIRED) && !(f->seen & UINT64_C(1) << i))
+        if ((f->fields[i].flags & JSON_REQUIRED) && !(f->seen & UINT64_C(1) << i) &&
+            json_field_is_blank(&f->fields[i], f->base + f->fields[i].offset)) /* An earlier value may have set it. */
             return decoder_fail(d, -EINVAL, "%s is missing", f->fields[i].key);
     return 0;
 }

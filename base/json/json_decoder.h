@@ -73,6 +73,7 @@ struct frame {
     const struct json_field *fields;
     size_t n_fields;
     size_t next;                    /* where the search for a key starts: keys come in the order of the table */
+    bool like_go;                   /* keys match in any case */
     uint64_t seen;                  /* bit i: fields[i] had a value */
     const struct json_field *field; /* of the current key; NULL: unknown or none */
     char *field_base;               /* the struct that holds field: differs from base for inline ones */

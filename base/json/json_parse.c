@@ -89,6 +89,7 @@ struct json_decoder *json_decoder_new(const struct json_type *type, const struct
     d->parser = yajl_alloc(&callbacks, NULL, d);
     if (!d->parser)
         abort(); /* out of memory */
+    (void)yajl_config((yajl_handle)d->parser, yajl_dont_validate_strings, d->opts.like_go);
     return d;
 }
 

@@ -41,14 +41,21 @@ static const char *token_word(const struct json_token *t)
 static const char *copy_text(struct json_decoder *d, const char *text, size_t len, bool keeps_nul)
 {
     AUTO(buf_done) struct buf clean = BUF_INIT(LIMIT_JSON_BYTES);
+    const unsigned char *bytes = (const unsigned char *)text;
+    const bool has_nul = memchr(text, '\0', len);
     const char *copy;
 
-    if (!memchr(text, '\0', len)) {
+    if (!has_nul && (!d->opts.like_go || utf8_is_valid(bytes, len))) {
         copy = arena_strndup(d->arena, text, len);
     } else {
-        for (size_t i = 0; i < len; i++)
-            (void)(text[i] ? buf_putc(&clean, text[i]) : buf_puts(&clean, keeps_nul ? JSON_NUL : UTF8_REPLACEMENT));
-        if (!keeps_nul && decoder_note_unknown(d, NULL, 0) < 0)
+        for (size_t i = 0, n = 0; i < len; i += n ? n : 1) {
+            n = !text[i] ? 0 : d->opts.like_go ? utf8_length(bytes + i, len - i) : 1;
+            if (n)
+                buf_add(&clean, text + i, n);
+            else
+                buf_puts(&clean, keeps_nul && !text[i] ? JSON_NUL : UTF8_REPLACEMENT);
+        }
+        if (has_nul && !keeps_nul && decoder_note_unknown(d, NULL, 0) < 0)
             return NULL;
         copy = buf_too_large(&clean) ? NULL : arena_strndup(d->arena, clean.data, clean.len);
     }

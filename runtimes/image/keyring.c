@@ -176,7 +176,7 @@ static int keyring_by_key(const void *a, const void *b)
 int rt_keyring_add(struct rt_keyring *k, enum rt_keyring_form form, const char *text, size_t len, struct err *err)
 {
     AUTO(arena_unref) struct arena *scratch = arena_new(LIMIT_IMAGE_AUTH_BYTES);
-    struct json_decode_opts opts = { .max_bytes = LIMIT_IMAGE_AUTH_BYTES };
+    struct json_decode_opts opts = { .max_bytes = LIMIT_IMAGE_AUTH_BYTES, .like_go = true };
     struct keyring_file file = { .auths = { NULL, 0 } };
     struct keyring_dict dict = { NULL, 0 };
     size_t before = k->len;

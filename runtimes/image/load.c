@@ -210,8 +210,8 @@ static void load_on_saved(struct doc *d, const struct err *failed)
                       "(manifest.json)");
     else if (failed)
         err_copy(&err, failed);
-    else if (json_decode(&saved_images_type, d->data.data ? d->data.data : "", d->data.len, NULL, l->arena, &l->saved,
-                         &err) < 0)
+    else if (json_decode(&saved_images_type, d->data.data ? d->data.data : "", d->data.len, JSON_LIKE_GO, l->arena,
+                         &l->saved, &err) < 0)
         (void)err_wrap(&err, "manifest.json");
     if (err.code)
         load_end(l, &err);

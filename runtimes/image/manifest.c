@@ -113,7 +113,7 @@ static int check_manifest(const struct image_document *d, struct err *err)
 
 int manifest_decode(const void *data, size_t len, struct arena *arena, struct image_document *ret, struct err *err)
 {
-    struct json_decode_opts opts = { .max_bytes = LIMIT_IMAGE_MANIFEST_BYTES };
+    struct json_decode_opts opts = { .max_bytes = LIMIT_IMAGE_MANIFEST_BYTES, .like_go = true };
     struct image_document d;
     int rc = json_decode(&image_document_type, data, len, &opts, arena, &d, err);
     if (rc == 0 && !manifest_is_index(&d))
@@ -132,7 +132,7 @@ int manifest_decode(const void *data, size_t len, struct arena *arena, struct im
 
 int manifest_decode_spec(const void *data, size_t len, struct arena *arena, struct image_spec *ret, struct err *err)
 {
-    struct json_decode_opts opts = { .max_bytes = LIMIT_IMAGE_CONFIG_BYTES };
+    struct json_decode_opts opts = { .max_bytes = LIMIT_IMAGE_CONFIG_BYTES, .like_go = true };
     int rc = json_decode(&image_spec_type, data, len, &opts, arena, ret, err);
     if (rc < 0)
         (void)err_wrap(err, "image configuration");

@@ -50,7 +50,8 @@ void registry_message(const struct buf *body, char *ret, size_t ret_bytes)
     AUTO(arena_unref) struct arena *arena = arena_new(256 * KIB);
     struct registry_errors doc;
     ret[0] = '\0';
-    if (!body || !body->len || json_decode(&registry_errors_type, body->data, body->len, NULL, arena, &doc, NULL) < 0)
+    if (!body || !body->len ||
+        json_decode(&registry_errors_type, body->data, body->len, JSON_LIKE_GO, arena, &doc, NULL) < 0)
         return;
     if (doc.errors.len)
         (void)snprintf(ret, ret_bytes, "%s%s%s", str_or(doc.errors.items[0].code, ""),

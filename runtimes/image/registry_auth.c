@@ -127,7 +127,7 @@ static void registry_auth_on_token(struct http_call *c, const struct err *transp
     }
     const struct buf *body = http_call_body(c);
     if (status >= 200 && status < 300) {
-        int rc = json_decode(&registry_token_type, buf_str(body), body->len, NULL, arena, &answer, &err);
+        int rc = json_decode(&registry_token_type, buf_str(body), body->len, JSON_LIKE_GO, arena, &answer, &err);
         const char *token = str_empty(answer.token) ? answer.access_token : answer.token;
         if (rc == 0 && !str_empty(token) && !strpbrk(token, "\r\n")) {
             accept_authorization(l, xasprintf("Bearer %s", token));

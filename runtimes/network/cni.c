@@ -78,7 +78,7 @@ static void cni_chain_ended(struct cni_chain *c, struct err *err, bool rejected)
 static void cni_chain_on_exit(struct proc *p, const struct proc_exit *exit)
 {
     struct cni_chain *c = container_of(p, struct cni_chain, proc);
-    struct json_decode_opts opts = { .max_bytes = LIMIT_CNI_RESULT_BYTES };
+    struct json_decode_opts opts = { .max_bytes = LIMIT_CNI_RESULT_BYTES, .like_go = true };
     struct err err = ERR_INIT;
     if (exit->timed_out)
         (void)err_set(&err, -ETIMEDOUT, "the plugin did not exit within %lld s and was killed",

@@ -48,7 +48,7 @@ int cni_version_compare(const char *a, const char *b)
 static int parse_plugin(const struct json_raw *raw, struct arena *arena, struct cni_plugin *ret, struct err *err)
 {
     struct cni_plugin_json p;
-    int r = json_decode(&cni_plugin_json_type, raw->text, raw->len, NULL, arena, &p, err);
+    int r = json_decode(&cni_plugin_json_type, raw->text, raw->len, JSON_LIKE_GO, arena, &p, err);
     if (r < 0)
         return r;
     if (!path_is_name(p.type))
@@ -66,8 +66,12 @@ int cni_config_parse(const char *text, size_t len, struct arena *arena, struct c
     struct cni_list_json list = { .version = NULL };
     struct cni_config c = { .name = NULL };
     int r = json_decode(&json_raw_type, text, len, &opts, arena, &whole, err);
-    if (r == 0)
-        r = json_decode(&cni_list_json_type, whole.text, whole.len, &opts, arena, &list, err);
+    if (r < 0)
+        return r;
+    /* libcni reads a list as a map, whose keys are exact, and a single plugin as a struct, whose keys are not. */
+    r = json_decode(&cni_list_json_type, whole.text, whole.len, &opts, arena, &list, err);
+    if (r < 0 || list.plugins.len == 0)
+        r = json_decode(&cni_list_json_type, whole.text, whole.len, JSON_LIKE_GO, arena, &list, err);
     if (r < 0)
         return r;
     int best = str_empty(list.version) && list.versions.len == 0 ? 0 : rank(list.version);
@@ -162,7 +166,7 @@ static void write_prev_result(struct json_writer *w, const struct cni_request *q
     struct cni_versioned versioned;
     struct cni_object members;
     json_write_key(w, "prevResult");
-    if (json_decode(&cni_versioned_type, result->text, result->len, NULL, arena, &versioned, NULL) < 0 ||
+    if (json_decode(&cni_versioned_type, result->text, result->len, JSON_LIKE_GO, arena, &versioned, NULL) < 0 ||
         str_eq(versioned.version, q->config->version) ||
         json_decode(&json_raw_dict_type, result->text, result->len, NULL, arena, &members, NULL) < 0) {
         json_write_raw(w, result->text, result->len);
@@ -389,7 +393,7 @@ static bool cni_is_pod_address(const struct cni_result *result, const struct cni
 
 int cni_result_addresses(const char *text, size_t len, struct arena *arena, struct rt_strings *ret, struct err *err)
 {
-    struct json_decode_opts opts = { .max_bytes = LIMIT_CNI_RESULT_BYTES };
+    struct json_decode_opts opts = { .max_bytes = LIMIT_CNI_RESULT_BYTES, .like_go = true };
     struct cni_result result;
     int r = json_decode(&cni_result_type, text, len, &opts, arena, &result, err);
     if (r < 0)
@@ -445,7 +449,7 @@ void cni_result_error(const char *out, size_t out_len, const char *error_out, in
     struct arena *arena = arena_new(4 * LIMIT_CNI_RESULT_BYTES);
     size_t line = strcspn(str_or(error_out, ""), "\n");
     struct cni_error e;
-    if (json_decode(&cni_error_type, out, out_len, NULL, arena, &e, NULL) == 0 && !str_empty(e.msg))
+    if (json_decode(&cni_error_type, out, out_len, JSON_LIKE_GO, arena, &e, NULL) == 0 && !str_empty(e.msg))
         set_plugin_error(e.msg, str_or(e.details, ""), arena, ret);
     else if (!str_empty(error_out))
         (void)err_set(ret, -EIO, "exit code %d: %s", exit_code, shorten_message(error_out, line, MESSAGE_BYTES, arena));

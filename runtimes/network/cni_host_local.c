@@ -62,7 +62,8 @@ void host_local_each(const struct cni_config *config, host_local_fn fn, void *us
 
     for (size_t i = 0; i < config->plugins_len && !data_dir; i++) {
         const struct json_raw *text = &config->plugins[i].config;
-        if (json_decode(&host_local_plugin_type, text->text, text->len, NULL, arena, &plugin, NULL) == 0 && plugin.ipam)
+        if (json_decode(&host_local_plugin_type, text->text, text->len, JSON_LIKE_GO, arena, &plugin, NULL) == 0 &&
+            plugin.ipam)
             data_dir = plugin.ipam->data_dir;
     }
     AUTO(free) char *dir = xasprintf("%s/%s", str_or(data_dir, DEFAULT_DATA_DIR), config->name);

@@ -97,7 +97,7 @@ static int cdi_read_file(struct cdi_search *f, const char *path, struct err *err
     struct cdi_file file;
 
     if (file_read(AT_FDCWD, path, &text, err) < 0 || yaml_to_json(path, text.data, text.len, &json, err) != 0 ||
-        json_decode(&cdi_file_type, json.data, json.len, NULL, scratch, &file, err) < 0)
+        json_decode(&cdi_file_type, json.data, json.len, JSON_LIKE_GO, scratch, &file, err) < 0)
         return err->code ? err_wrap(err, "%s", path) : err_set(err, -EINVAL, "%s: the file is empty", path);
     for (size_t i = 0; i < file.devices.len; i++) {
         AUTO(free) char *name = xasprintf("%s=%s", file.kind, file.devices.items[i].name);

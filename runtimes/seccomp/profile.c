@@ -204,7 +204,7 @@ static const char *rule_key_at(const void *user, size_t i)
     return rule_keys[i];
 }
 
-/* Go matches keys in any case, and this decoder does not. Unknown keys that resemble no real one are comments. */
+/* A misspelt key would drop a rule. Unknown keys that resemble no real one are comments. */
 static int check_unknown_keys(const struct json_paths *unknown, struct err *err)
 {
     if (unknown->more > 0)
@@ -291,7 +291,7 @@ static int normalize_entries(struct profile *p, bool has_unknown_keys, struct ar
 static int profile_parse(const char *text, size_t len, struct arena *arena, struct profile *ret, struct err *err)
 {
     struct json_paths unknown = { .len = 0 };
-    const struct json_decode_opts opts = { .unknown_below = "", .ret_unknown = &unknown };
+    const struct json_decode_opts opts = { .unknown_below = "", .ret_unknown = &unknown, .like_go = true };
 
     if (json_decode(&profile_type, text, len, &opts, arena, ret, err) < 0 || check_unknown_keys(&unknown, err) < 0)
         return err->code;

@@ -211,6 +211,11 @@ struct json_paths {
 struct json_decode_opts {
     size_t max_bytes; /* 0: LIMIT_JSON_BYTES */
 
+    /* Decode as Go's encoding/json does, so that a document means the same here as to containerd or a scanner. Field
+     * names match in any case. A repeated object or list is merged into the earlier one, and null leaves an earlier
+     * string, number or embedded record unchanged. Invalid UTF-8 becomes U+FFFD. Not for Kubernetes API objects. */
+    bool like_go;
+
     /* Unknown fields at or below this path are collected. NULL: none are, "": all. */
     const char *unknown_below;
     struct json_paths *ret_unknown;
@@ -239,6 +244,9 @@ struct json_decode_opts {
  */
 int json_decode(const struct json_type *type, const char *data, size_t len, const struct json_decode_opts *opts,
                 struct arena *arena, void *ret_struct, struct err *err);
+
+/* The options of a document that needs no other than like_go. */
+#define JSON_LIKE_GO (&(const struct json_decode_opts){ .like_go = true })
 
 /* The same by pieces, as they come from a socket. arena and opts are borrowed until finish or free.
  * After a failure feed and finish return the same failure. */

@@ -66,6 +66,42 @@ FACT(every_kind_of_member_is_read)
     assert_int_equal(shop.legacy->container_port, 9);
 }
 
+/* Each expectation is what Go's encoding/json gives for the same types. */
+FACT(like_go_folds_keys_and_merges_repeated_values)
+{
+    static const struct {
+        const char *text, *same_as;
+    } cases[] = {
+        { "{'NAME':'n','maybebool':true,'WINTER':'w'}", "{'name':'n','maybeBool':true,'winter':'w'}" },
+        { "{'name':'a','Name':'b'}", "{'name':'b'}" },
+        { "{'Name':'b','name':'a'}", "{'name':'a'}" },
+        { "{'\\u017fmall':1,'nam':'x','names':'x','n\\u00e4me':'x'}", "{'small':1}" },
+        { "{'labels':{'A':'1','a':'2'}}", "{'labels':{'A':'1','a':'2'}}" },
+        { "{'name':'a','Name':null,'small':1,'Small':null}", "{'name':'a','small':1}" },
+        { "{'window':{'protocol':'p'},'Window':null}", "{'window':{'protocol':'p'}}" },
+        { "{'door':{},'Door':null,'words':['a'],'Words':null,'maybeBool':true,'MaybeBool':null}", "{}" },
+        { "{'window':{'protocol':'p'},'Window':{'containerPort':1}}", "{'window':{'protocol':'p','containerPort':1}}" },
+        { "{'door':{'protocol':'p'},'Door':{'containerPort':1}}", "{'door':{'protocol':'p','containerPort':1}}" },
+        { "{'labels':{'b':'1','c':'1'},'Labels':{'a':'2','c':'2'}}", "{'labels':{'a':'2','b':'1','c':'2'}}" },
+        { "{'byName':{'x':{'protocol':'p'}},'ByName':{'x':{}}}", "{'byName':{'x':{}}}" },
+        { "{'words':['a','b','c'],'Words':[null,'x']}", "{'words':['a','x']}" },
+        { "{'shelves':[{'label':'l'}],'Shelves':[{'ports':[{}]}]}", "{'shelves':[{'label':'l','ports':[{}]}]}" },
+        { "{'name':'caf\xE9 \xC3\xA9','unknown':'\xFF'}", "{'name':'caf\\ufffd \\u00e9'}" },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct err err = ERR_INIT;
+        struct shop lenient;
+        if (json_decode(&shop_type, fact_json(cases[i].text), strlen(cases[i].text), JSON_LIKE_GO, arena, &lenient,
+                        &err) < 0)
+            fail_msg("%s: %s", cases[i].text, err.msg);
+        decode(fact_json(cases[i].same_as));
+        if (!json_equal(&shop_type, &lenient, &shop))
+            fail_msg("%s differs from %s", cases[i].text, cases[i].same_as);
+    }
+    decode("{\"Name\":\"n\"}");
+    assert_null(shop.name);
+}
+
 FACT(null_is_absent)
 {
     decode("{\"name\":null,\"open\":null,\"maybeBool\":null,\"labels\":null,\"door\":null,"

@@ -100,6 +100,7 @@ FACT(all_forms_of_a_secret_are_read)
         const char *entry, *username, *password, *identity, *registry;
     } cases[] = {
         { "{'username':'u','password':'p'}", "u", "p", NULL, NULL },
+        { "{'Username':'u','Password':'p','IdentityToken':'id'}", "u", "p", "id", NULL },
         { "{'auth':'dXNlcjpwYXNz'}", "user", "pass", NULL, NULL },
         { "{'auth':'dXNlcjpwYTpzcw=='}", "user", "pa:ss", NULL, NULL },
         { "{'auth':'dXNlcjpwYTpzcw'}", "user", "pa:ss", NULL, NULL },               /* without padding */

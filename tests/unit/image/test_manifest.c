@@ -268,6 +268,23 @@ FACT(a_configuration_is_read)
     assert_int_equal(spec.rootfs.diff_ids.len, 2);
 }
 
+FACT(keys_match_in_any_case)
+{
+    static const char config[] = "{'config':{'user':'1000','User':null},'Config':{'cmd':['x'],'volumes':{'/v':{}}},"
+                                 "'rootFS':{'Diff_IDs':[" A "]}}";
+    static const char manifest[] = "{'SchemaVersion':2,'Config':{'Digest':" A "},'Layers':[{'DIGEST':" B "}]}";
+    AUTO(arena_unref) struct arena *arena = arena_new(MIB);
+    struct image_document document;
+    struct image_spec spec;
+    assert_int_equal(manifest_decode_spec(fact_json(config), strlen(config), arena, &spec, NULL), 0);
+    assert_string_equal(spec.config.user, "1000");
+    assert_string_equal(spec.config.cmd.items[0], "x");
+    assert_string_equal(spec.config.volumes.items[0], "/v");
+    assert_int_equal(spec.rootfs.diff_ids.len, 1);
+    assert_int_equal(manifest_decode(fact_json(manifest), strlen(manifest), arena, &document, NULL), 0);
+    assert_int_equal(document.layers.len, 1);
+}
+
 FACT(diff_ids_must_go_with_the_layers)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(MIB);

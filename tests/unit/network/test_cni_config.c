@@ -15,6 +15,8 @@ static const struct {
     { "the highest of several versions",
       "{'cniVersion':'0.3.1','cniVersions':['0.4.0','1.1.0','2.0.0','1.0.0'],'name':'n','type':'a'}", 0, "n/1.1.0/a" },
     { "an old version", "{'cniVersion':'0.2.0','name':'n','type':'a'}", 0, "n/0.2.0/a" },
+    { "a single plugin with keys in another case", "{'CNIVersion':'0.3.1','Name':'n','Type':'a'}", 0, "n/0.3.1/a" },
+    { "a list, whose own keys are exact", "{'name':'n','Name':'x','plugins':[{'Type':'a'}]}", 0, "n/0.1.0/a" },
     { "no version", "{'name':'n','type':'a'}", 0, "n/0.1.0/a" },
     { "a newer version", "{'cniVersion':'2.0.0','name':'n','type':'a'}", -ENOTSUP,
       "cniVersion \"2.0.0\" is not supported (0.1.0 to 1.1.0 are)" },

@@ -10,6 +10,7 @@ static const struct {
     { "0.3.1", "{'cniVersion':'0.3.1','ips':[{'version':'4','address':'10.1.2.3/24','gateway':'10.1.2.1'}]}", 0,
       "10.1.2.3 " },
     { "0.2.0", "{'cniVersion':'0.2.0','ip4':{'ip':'10.1.2.3/24'},'ip6':{'ip':'fd00::3/64'}}", 0, "10.1.2.3 fd00::3 " },
+    { "keys in another case", "{'IPs':[{'Address':'10.1.2.3/24'}]}", 0, "10.1.2.3 " },
     { "0.2.0 with IPv6 only", "{'cniVersion':'0.2.0','ip6':{'ip':'fd00::3/64'}}", 0, "fd00::3 " },
     { "0.2.0 without an address", "{'cniVersion':'0.2.0','ip4':{}}", -EINVAL, NULL },
     { "two families, and the bridge's own address",
@@ -61,6 +62,7 @@ static const struct {
 } errors[] = {
     { "{'cniVersion':'1.0.0','code':7,'msg':'failed','details':'why'}", "", 1, "failed; why" },
     { "{'code':100,'msg':'failed'}", "noise", 1, "failed" },
+    { "{'Code':100,'Msg':'failed'}", "", 1, "failed" },
     { "panic", "panic: runtime error\ngoroutine 1", 2, "exit code 2: panic: runtime error" },
     { "", "", 137, "exit code 137 without a message" },
     { "{}", "", 1, "exit code 1 without a message" },

@@ -263,10 +263,8 @@ FACT(a_profile_that_would_lose_a_rule_is_refused_for_every_runtime)
     static const struct {
         const char *text, *message;
     } cases[] = {
-        { "{\"defaultAction\":\"SCMP_ACT_ALLOW\",\"Syscalls\":[]}",
-          "unknown key Syscalls: did you mean \"syscalls\"?" },
         { "{\"defaultAction\":\"SCMP_ACT_ALLOW\",\"syscall\":[]}", "unknown key syscall: did you mean \"syscalls\"?" },
-        { ALLOW_BUT(CHROOT("LOG", ",\"ARGS\":[]")), "ARGS: did you mean \"args\"?" },
+        { ALLOW_BUT(CHROOT("LOG", ",\"arg\":[]")), "arg: did you mean \"args\"?" },
         { ALLOW_BUT(CHROOT("LOG", IF_ZERO) "," CHROOT("ERRNO", IF_ZERO)),
           "syscalls[1]: the rule for chroot conflicts" },
         { ALLOW_BUT(CHROOT("LOG", "") "," CHROOT("ERRNO", "")), "syscalls[1]: the rule for chroot conflicts" },
@@ -286,6 +284,17 @@ FACT(a_profile_that_would_lose_a_rule_is_refused_for_every_runtime)
             fail_msg("case %zu: %s", i, compiled.msg);
         assert_string_equal(normalized.msg, compiled.msg);
     }
+}
+
+FACT(keys_match_in_any_case_for_every_runtime)
+{
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+    struct err err = ERR_INIT;
+
+    buf_puts(&text, "{\"DefaultAction\":\"SCMP_ACT_ALLOW\",\"Syscalls\":[{\"Names\":[\"chroot\"],"
+                    "\"ACTION\":\"SCMP_ACT_ERRNO\"}]}");
+    assert_int_equal(rt_seccomp_normalize(&text, &err), 0);
+    assert_string_equal(buf_str(&text), ALLOW_BUT(CHROOT("ERRNO", "")));
 }
 
 FACT(a_profile_may_have_a_name)
