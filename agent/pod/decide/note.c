@@ -68,6 +68,16 @@ static bool is_changed(const struct noted *n)
     return n->r->stop == STOP_NONE && n->ref.spec && container_is_changed(&n->ref, n->c);
 }
 
+/* Whether the stop interrupts a healthy run of a pod that goes on, as for a new sandbox. A program that exits with 0 on
+ * SIGTERM has then not finished its work. */
+static bool interrupts_run(const struct noted *n, const struct pod_action *a)
+{
+    const struct rt_container *run = n->c->current;
+    return run->state == RT_CONTAINER_RUNNING && str_eq(a->id, run->id) && !run->unsupervised &&
+           n->ref.kind != CONTAINER_EPHEMERAL && container_failed_probe(n->c) == PROBE_KIND_NR &&
+           !n->r->restarting_all && !pod_ends(n->pod, n->r);
+}
+
 /* Whether nothing of the pod's main work goes on or begins again: then it is the pod that ends. */
 static bool pod_ends_with(const struct noted *n)
 {
@@ -129,7 +139,7 @@ void note_begin(struct pod_record *r, const struct k8s_pod *pod, const struct po
     case ACT_CONTAINER_STOP:
         n.c->live.left = n.c->live.left || a->act == ACT_CONTAINER_LEAVE;
         n.c->live.in_flight_stop_ms = a->grace_ms;
-        n.c->replaced = n.c->replaced || n.c->outgrown || is_changed(&n);
+        n.c->replaced = n.c->replaced || n.c->outgrown || is_changed(&n) || interrupts_run(&n, a);
         if (!n.c->live.reported_killing)
             say_killing(&n);
         n.c->live.reported_killing = true;

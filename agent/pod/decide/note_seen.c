@@ -255,15 +255,15 @@ static void see_reasons_to_stop(struct pod_record *r, const struct k8s_pod *pod,
 
 /*
  * All containers begin anew because one has ended with a code that asks for it (restartPolicyRules,
- * RestartAllContainers).
+ * RestartAllContainers). A run that the agent has stopped, to replace it or because the pod is complete, does not count.
  *
  * Whatever runs is stopped, without its grace and without hooks; when nothing does, what has run counts as the past:
  * init containers run again, and everybody's next run follows at once. The sandbox and the volumes stay.
  */
-static bool asks_for_it(const struct container_ref *c, const struct container_record *rec)
+static bool asks_for_it(const struct k8s_pod *pod, const struct container_ref *c, const struct container_record *rec)
 {
     const struct k8s_container_restart_rule *rule = container_restart_rule(c, rec->current->exit_code);
-    return rec->current->state == RT_CONTAINER_EXITED && !rec->past && rule &&
+    return rec->current->state == RT_CONTAINER_EXITED && !container_is_replaced(pod, c, rec) && rule &&
            str_eq(rule->action, "RestartAllContainers");
 }
 
@@ -299,7 +299,7 @@ static void restart_all_see(struct pod_record *r, const struct k8s_pod *pod)
     for (size_t i = 0; i < containers_len(pod) && !r->restarting_all; i++) {
         struct container_ref c = containers_at(pod, i);
         const struct container_record *rec = record_of(r, i, c.spec->name);
-        r->restarting_all = rec && asks_for_it(&c, rec);
+        r->restarting_all = rec && asks_for_it(pod, &c, rec) && !pod_ends(pod, r);
     }
     for (size_t i = 0; i < r->containers_len; i++)
         settled = settled && is_settled(&r->containers[i]);

@@ -29,15 +29,18 @@ bool container_is_changed(const struct container_ref *c, const struct container_
     return rec && !str_empty(rec->current->image) && !str_eq(rec->current->image, c->spec->image);
 }
 
+bool container_is_replaced(const struct k8s_pod *pod, const struct container_ref *c, const struct container_record *rec)
+{
+    return rec->replaced || (container_failed_probe(rec) != PROBE_KIND_NR && container_restarts_unhealthy(pod, c));
+}
+
 bool container_is_done(const struct k8s_pod *pod, const struct container_ref *c, const struct container_record *rec)
 {
     if (!rec || rec->current->state != RT_CONTAINER_EXITED)
         return false;
-    if (rec->live.end_is_final || rec->replaced)
-        return rec->live.end_is_final;
-    if (container_failed_probe(rec) != PROBE_KIND_NR)
-        return !container_restarts_unhealthy(pod, c);
-    return !container_restarts(pod, c, rec->current->exit_code);
+    if (rec->live.end_is_final)
+        return true;
+    return !container_is_replaced(pod, c, rec) && !container_restarts(pod, c, rec->current->exit_code);
 }
 
 /* Every container that counts has ended and is not started again. */
@@ -142,7 +145,7 @@ bool container_is_started(const struct container_ref *c, const struct container_
 bool container_is_ready(const struct container_ref *c, const struct container_record *rec)
 {
     if (c->kind == CONTAINER_INIT)
-        return rec && rec->current->state == RT_CONTAINER_EXITED && rec->current->exit_code == 0;
+        return rec && rec->current->state == RT_CONTAINER_EXITED && rec->current->exit_code == 0 && !rec->replaced;
     return container_is_started(c, rec) && has_passed(c, rec, PROBE_READINESS);
 }
 

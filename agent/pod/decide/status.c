@@ -39,7 +39,7 @@ static void tally_init(struct tally *t, const struct k8s_pod *pod, const struct 
         t->init_pending++;
     else if (i->exit_code != 0 && container_is_done(pod, c, rec))
         t->init_failed++;
-    else if (i->exit_code != 0)
+    else if (!container_is_ready(c, rec))
         t->init_pending++;
 }
 
@@ -413,8 +413,8 @@ static struct ending phase_of(const struct k8s_pod *pod, const struct pod_record
     if (!alive && ending_of(r, arena, &e))
         return e;
     struct ending derived = { .phase = pod_phase_derive(pod, r, stopping && !alive) };
-    /* No exit code explains this end. A kubelet leaves such a pod Pending for ever, so the reason is our own. */
-    if (r->stop == STOP_SANDBOX_LOST && !alive && !phase_is_terminal(derived.phase))
+    /* No exit code explains this end: a container never ran, or was interrupted and exited with 0. A kubelet leaves such a pod Pending for ever or reports success, so the reason is our own. */
+    if (r->stop == STOP_SANDBOX_LOST && !alive && derived.phase != PHASE_FAILED)
         return (struct ending){ PHASE_FAILED, word_reason(WORD_SANDBOX_LOST), word_text(WORD_SANDBOX_LOST)->format };
     if (stopping && !alive && !phase_is_terminal(derived.phase))
         derived.phase = PHASE_FAILED; /* it never came to run */

@@ -122,7 +122,7 @@ static const struct word_text texts[WORD_NR] = {
 
     NORMAL(WORD_DEADLINE, "DeadlineExceeded", "Pod was active on the node longer than the specified deadline"),
     WARNING(WORD_SANDBOX_LOST, "SandboxLost",
-            "Pod sandbox was lost, for example in a node reboot, before all containers had started. "
+            "Pod sandbox was lost, for example in a node reboot, before all containers had finished. "
             "It is not re-created, because restartPolicy is Never."),
     WARNING(WORD_NODE_CONDITION, "Evicted", "The node had condition: [%s]. "),
     WARNING(WORD_EVICTED, "Evicted", "%s"),

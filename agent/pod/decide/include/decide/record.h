@@ -93,10 +93,10 @@ struct container_record {
     int64_t backoff_wall_ns;             /* when it last grew */
     char *backoff_image;                 /* and of which image; NULL: that of the current run */
     uint32_t backoff_attempt;            /* for which run */
-    bool replaced;                       /* the current run was stopped for a new image or size: another one follows */
-    bool past;                           /* the current run was before all containers began anew: likewise */
-    bool outgrown;                       /* the current run is to be replaced by one with other resources */
-    struct run_health health;            /* of the current run */
+    bool replaced;            /* the current run was stopped for a new image, size or sandbox: another follows */
+    bool past;                /* the current run was before all containers began anew: likewise */
+    bool outgrown;            /* the current run is to be replaced by one with other resources */
+    struct run_health health; /* of the current run */
     struct container_live live;
 };
 

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the exit of a run means if the agent itself has stopped it. */
+#include "fixture.h"
+
+EACH_FACT(scene_setup, scene_done);
+
+#define CONTAINER(name, more) "{'name':'" name "','image':'i'" more "}"
+#define RULE(policy, action)                                                 \
+    ",'restartPolicy':'" policy "','restartPolicyRules':[{'action':'" action \
+    "','exitCodes':{'operator':'NotIn','values':[0]}}]"
+#define POD_SPEC(policy, init, main) \
+    "{'spec':{'restartPolicy':'" policy "','initContainers':[" init "],'containers':[" main "]}}"
+
+/* The agent sees the first state and stops the container, and then it sees the second state. */
+static void stop_between(const char *before, const char *container, const char *after)
+{
+    scene_see(before, 500);
+    assert_non_null(strstr(scene_plan(500), "container.stop"));
+    scene_begin(500);
+    scene_end((struct pod_result){ .act = ACT_CONTAINER_STOP, .container = container }, 1000);
+    scene_see(after, 1000);
+}
+
+static void fail_liveness_probe(const char *state, const char *container)
+{
+    scene_see(state, 400);
+    assert_true(note_probe(scene.record, container, 0, PROBE_LIVENESS, PROBE_FAILED));
+}
+
+FACT(a_worker_that_is_stopped_for_a_new_sandbox_runs_again)
+{
+    static const char *const pods[] = {
+        POD_SPEC("OnFailure", "", CONTAINER("a", "")),
+        POD_SPEC("Always", "", CONTAINER("a", ",'restartPolicy':'OnFailure'")),
+        POD_SPEC("OnFailure", "", CONTAINER("a", ",'restartPolicy':'Never'")),
+    };
+    for (size_t i = 0; i < ARRAY_LEN(pods); i++) {
+        scene_use("%s", pods[i]);
+        scene_see("s0 a=run", 400);
+        stop_between("s0! a=run", "a", "s0! a=exit");
+        scene_tells(1000, "'phase':'Running' & 'state':{'waiting'");
+        scene_see("s1 +images", 1100);
+        assert_string_equal(scene_plan(1100), "container.create a");
+    }
+}
+
+FACT(a_worker_that_had_finished_before_does_not)
+{
+    scene_use(POD_SPEC("OnFailure", "", CONTAINER("a", "") "," CONTAINER("b", "")));
+    scene_see("s0 a=run b=exit", 400);
+    stop_between("s0! a=run b=exit", "a", "s1 +images");
+    assert_string_equal(scene_plan(1100), "container.create a");
+}
+
+FACT(a_pod_that_must_not_run_again_fails_if_it_is_interrupted)
+{
+    scene_use(POD_SPEC("Never", "", CONTAINER("a", "")));
+    scene_see("s0 a=run", 400);
+    stop_between("s0! a=run", "a", "s0! a=exit");
+    scene_tells(1000, "'phase':'Failed' & 'reason':'SandboxLost'");
+}
+
+FACT(an_init_container_that_is_replaced_has_not_initialized_the_pod)
+{
+    scene_use(POD_SPEC("Always", CONTAINER("i", ""), CONTAINER("a", "")));
+    scene_see("s0 i=run", 400);
+    scene.record->containers[0].outgrown = true;
+    stop_between("s0 i=run", "i", "s0 i=exit +images");
+    assert_string_equal(scene_plan(1000), "container.create i");
+}
+
+FACT(the_sidecar_of_a_complete_pod_restarts_nothing)
+{
+    static const struct {
+        const char *pod, *before, *after, *phase;
+    } cases[] = {
+        { POD_SPEC("Never", CONTAINER("s", RULE("Always", "RestartAllContainers")), CONTAINER("a", "")),
+          "s0 a=exit s=run", "s0 a=exit s=exit:143", "'phase':'Succeeded'" },
+        { POD_SPEC("Never", CONTAINER("s", RULE("Always", "RestartAllContainers")), CONTAINER("a", "")),
+          "s0 a=exit:1 s=run", "s0 a=exit:1 s=exit:143", "'phase':'Failed'" },
+        { POD_SPEC("Never", CONTAINER("s", RULE("Always", "RestartAllContainers")) "," CONTAINER("i", ""),
+                   CONTAINER("a", "")),
+          "s0 i=exit:1 s=run", "s0 i=exit:1 s=exit:143", "'phase':'Failed'" },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        scene_use("%s", cases[i].pod);
+        stop_between(cases[i].before, "s", cases[i].after);
+        scene_tells(1000, cases[i].phase);
+    }
+}
+
+FACT(a_container_that_is_replaced_does_not_restart_its_neighbours)
+{
+    for (int by_probe = 0; by_probe < 2; by_probe++) {
+        scene_use(
+            POD_SPEC("Always", "", CONTAINER("a", RULE("Always", "RestartAllContainers")) "," CONTAINER("b", "")));
+        scene_see("s0 a=run b=run", 400);
+        if (by_probe)
+            fail_liveness_probe("s0 a=run b=run", "a");
+        else
+            scene.record->containers[0].outgrown = true;
+        stop_between("s0 a=run b=run", "a", "s0 a=exit:143 b=run +images");
+        assert_string_equal(scene_plan(1000), "container.create a");
+    }
+}
+
+FACT(the_rules_of_a_container_that_a_probe_has_ended_for_good_apply)
+{
+    scene_use(POD_SPEC("Never", "", CONTAINER("a", RULE("Never", "Restart"))));
+    fail_liveness_probe("s0 a=run", "a");
+    stop_between("s0 a=run", "a", "s0 a=exit:137 +images");
+    assert_string_equal(scene_plan(1000), "container.create a");
+
+    scene_use(POD_SPEC("Never", "", CONTAINER("a", RULE("Never", "RestartAllContainers")) "," CONTAINER("b", "")));
+    fail_liveness_probe("s0 a=run b=run", "a");
+    stop_between("s0 a=run b=run", "a", "s0 a=exit:137 b=run");
+    assert_string_equal(scene_plan(1000), "container.stop b");
+}
