@@ -120,6 +120,18 @@ static int64_t count_reserved_cpus(const struct config *config, struct err *shor
     return cpuset_parse(text, &online) < 0 ? 0 : cpuset_count_common(&reserved, &online);
 }
 
+void node_hugepages_measure(const char *sys, struct rt_hugepages *ret, struct err *shortage)
+{
+    for (enum rt_hugepage_size size = 0; size < RT_HUGEPAGE_NR; size++) {
+        const int64_t page_bytes = rt_hugepage_bytes(size);
+        AUTO(free)
+        char *path = xasprintf("%s/kernel/mm/hugepages/hugepages-%" PRId64 "kB/nr_hugepages", sys, page_bytes / 1024);
+        const int64_t pages = read_number(path, shortage);
+
+        ret->bytes[size] = pages < 0 ? 0 : pages == 0 ? RT_HUGEPAGES_NONE : pages * page_bytes;
+    }
+}
+
 int node_facts_measure(const struct config *config, const char *server, struct node_facts *ret, struct err *err)
 {
     AUTO(node_facts_done) struct node_facts f = { .cpus = 0 };
@@ -146,10 +158,7 @@ int node_facts_measure(const struct config *config, const char *server, struct n
     f.swap_bytes = meminfo_bytes(buf_str(&meminfo), "SwapTotal");
     f.hugepages_bytes = meminfo_bytes(buf_str(&meminfo), "Hugetlb");
     struct err shortage = ERR_INIT;
-    int64_t small = read_number("/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages", &shortage);
-    int64_t large = read_number("/sys/kernel/mm/hugepages/hugepages-1048576kB/nr_hugepages", &shortage);
-    f.hugepages_2mi_bytes = small < 0 ? -1 : small * 2 * (int64_t)MIB;
-    f.hugepages_1gi_bytes = large < 0 ? -1 : large * (int64_t)GIB;
+    node_hugepages_measure("/sys", &f.hugepages, &shortage);
     measure_identity(&u, &f, &shortage);
     struct statvfs fs;
     if (statvfs(config->root_dir, &fs) < 0)
@@ -175,8 +184,6 @@ bool node_facts_follow(struct node_facts *f, struct node_facts *now)
     } sizes[] = { { &f->memory_bytes, now->memory_bytes },
                   { &f->swap_bytes, now->swap_bytes },
                   { &f->hugepages_bytes, now->hugepages_bytes },
-                  { &f->hugepages_2mi_bytes, now->hugepages_2mi_bytes },
-                  { &f->hugepages_1gi_bytes, now->hugepages_1gi_bytes },
                   { &f->nodefs_bytes, now->nodefs_bytes },
                   { &f->pids, now->pids } };
     struct {
@@ -187,6 +194,8 @@ bool node_facts_follow(struct node_facts *f, struct node_facts *now)
                   { &f->os_image, &now->os_image } };
     bool changed = f->cpus != now->cpus || f->reserved_cpus != now->reserved_cpus;
     size_t ip = 0;
+    for (size_t i = 0; i < RT_HUGEPAGE_NR; i++)
+        changed |= TAKE(f->hugepages.bytes[i], now->hugepages.bytes[i]) != now->hugepages.bytes[i];
     while (f->ips[ip] && str_eq(f->ips[ip], now->ips[ip]))
         ip++;
     if (now->ips[0] && (f->ips[ip] || now->ips[ip])) {

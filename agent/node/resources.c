@@ -17,27 +17,27 @@ struct own {
     const char *name;
     const char *eviction_signal; /* NULL: none is held back */
 };
-static const struct own own[] = {
-    { "cpu", NULL },
-    { "ephemeral-storage", "nodefs.available" },
-    { "hugepages-1Gi", NULL },
-    { "hugepages-2Mi", NULL },
-    { "memory", "memory.available" },
-    { "pods", NULL },
-};
+#define OWN_HUGEPAGES(quantity, kernel) { "hugepages-" #quantity, NULL },
+static const struct own own[] = { { "cpu", NULL },
+                                  { "ephemeral-storage", "nodefs.available" },
+                                  { "memory", "memory.available" },
+                                  { "pods", NULL },
+                                  RT_HUGEPAGE_SIZES(OWN_HUGEPAGES) };
 
+/* The result is negative for a page size that the machine lacks. */
 static struct k8s_quantity node_resources_capacity_of(size_t i, const struct node_facts *f, const struct config *c)
 {
     const int64_t by_cpus = c->pods_per_core * f->cpus;
-    const struct k8s_quantity all[ARRAY_LEN(own)] = {
+    const struct k8s_quantity all[ARRAY_LEN(own) - RT_HUGEPAGE_NR] = {
         k8s_quantity_from_value(f->cpus, K8S_DECIMAL_SI),
         k8s_quantity_from_value(f->nodefs_bytes, K8S_BINARY_SI),
-        k8s_quantity_from_value(f->hugepages_1gi_bytes, K8S_BINARY_SI),
-        k8s_quantity_from_value(f->hugepages_2mi_bytes, K8S_BINARY_SI),
         k8s_quantity_from_value(f->memory_bytes, K8S_BINARY_SI),
         k8s_quantity_from_value(by_cpus > 0 && by_cpus < c->max_pods ? by_cpus : c->max_pods, K8S_DECIMAL_SI),
     };
-    return all[i];
+    if (i < ARRAY_LEN(all))
+        return all[i];
+    const int64_t bytes = f->hugepages.bytes[i - ARRAY_LEN(all)];
+    return k8s_quantity_from_value(bytes == 0 ? -1 : bytes == RT_HUGEPAGES_NONE ? 0 : bytes, K8S_BINARY_SI);
 }
 
 static void add_reserved(struct k8s_quantity *sum, const struct config_map *map, const char *name)
@@ -177,19 +177,12 @@ static int64_t left_for_pods(const char *name, int64_t capacity, const struct no
     return left > 0 ? left : 0;
 }
 
-/* No pages are a limit, too; a size that the machine does not know has none. */
-static int64_t pages_limit(int64_t bytes)
-{
-    return bytes < 0 ? 0 : bytes == 0 ? -1 : bytes;
-}
-
 struct rt_resources node_pods_limits(const struct node_facts *facts, const struct config *config)
 {
     return (struct rt_resources){ .cpu_shares = rt_cpu_shares(left_for_pods("cpu", facts->cpus, facts, config)),
                                   .memory_bytes = left_for_pods("memory", facts->memory_bytes, facts, config),
                                   .pids = facts->pids < 0 ? 0 : left_for_pods("pid", facts->pids, facts, config),
-                                  .hugepages_2mi_bytes = pages_limit(facts->hugepages_2mi_bytes),
-                                  .hugepages_1gi_bytes = pages_limit(facts->hugepages_1gi_bytes) };
+                                  .hugepages = facts->hugepages };
 }
 
 struct rt_resources node_reserved_limits(const struct config_map *reserved, bool cpu_alone)

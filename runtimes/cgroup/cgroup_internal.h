@@ -84,7 +84,7 @@ struct cgroup_setting {
     const char *file; /* static */
     char value[48];
 };
-enum { CGROUP_SETTINGS_MAX = 9 };
+enum { CGROUP_SETTINGS_MAX = 7 + 2 * RT_HUGEPAGE_NR };
 /* What must be written for these limits, in this order. Pure. */
 size_t cgroup_limits_v1(const struct rt_resources *limits, enum rt_cgroup_weights weights,
                         struct cgroup_setting ret[CGROUP_SETTINGS_MAX]);

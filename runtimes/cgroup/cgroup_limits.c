@@ -42,6 +42,25 @@ static void cgroup_limits_set(struct cgroup_setting *ret, size_t *len, unsigned 
         (void)snprintf(s->value, sizeof(s->value), "%" PRId64, value);
 }
 
+/* The limit on faults alone would let mmap() succeed, and then kill the process with SIGBUS at its first access. */
+struct hugetlb_files {
+    const char *faults, *reservations;
+};
+#define HUGETLB_V1(quantity, kernel) \
+    { "hugetlb." #kernel ".limit_in_bytes", "hugetlb." #kernel ".rsvd.limit_in_bytes" },
+#define HUGETLB_V2(quantity, kernel) { "hugetlb." #kernel ".max", "hugetlb." #kernel ".rsvd.max" },
+static const struct hugetlb_files hugetlb_files_v1[] = { RT_HUGEPAGE_SIZES(HUGETLB_V1) };
+static const struct hugetlb_files hugetlb_files_v2[] = { RT_HUGEPAGE_SIZES(HUGETLB_V2) };
+
+static void cgroup_limits_set_hugepages(struct cgroup_setting *ret, size_t *len, const struct hugetlb_files *files,
+                                        const struct rt_hugepages *limits)
+{
+    for (size_t i = 0; i < RT_HUGEPAGE_NR; i++) {
+        cgroup_limits_set(ret, len, CGROUP_HUGETLB, files[i].faults, "0", limits->bytes[i]);
+        cgroup_limits_set(ret, len, CGROUP_HUGETLB, files[i].reservations, "0", limits->bytes[i]);
+    }
+}
+
 size_t cgroup_limits_v1(const struct rt_resources *l, enum rt_cgroup_weights weights,
                         struct cgroup_setting ret[CGROUP_SETTINGS_MAX])
 {
@@ -51,9 +70,8 @@ size_t cgroup_limits_v1(const struct rt_resources *l, enum rt_cgroup_weights wei
     cgroup_limits_set(ret, &len, CGROUP_CPU, "cpu.cfs_period_us", "", (int64_t)l->cpu_period_us);
     cgroup_limits_set(ret, &len, CGROUP_CPU, "cpu.cfs_quota_us", "-1", l->cpu_quota_us);
     cgroup_limits_set(ret, &len, CGROUP_MEMORY, "memory.limit_in_bytes", "-1", l->memory_bytes);
-    cgroup_limits_set(ret, &len, CGROUP_HUGETLB, "hugetlb.2MB.limit_in_bytes", "0", l->hugepages_2mi_bytes);
-    cgroup_limits_set(ret, &len, CGROUP_HUGETLB, "hugetlb.1GB.limit_in_bytes", "0", l->hugepages_1gi_bytes);
     cgroup_limits_set(ret, &len, CGROUP_PIDS, "pids.max", "max", l->pids);
+    cgroup_limits_set_hugepages(ret, &len, hugetlb_files_v1, &l->hugepages);
     return len;
 }
 
@@ -75,9 +93,8 @@ size_t cgroup_limits_v2(const struct rt_resources *l, enum rt_cgroup_weights wei
     cgroup_limits_set(ret, &len, CGROUP_MEMORY, "memory.high", "max", l->memory_high_bytes);
     cgroup_limits_set(ret, &len, CGROUP_MEMORY, "memory.min", "0", l->memory_min_bytes);
     cgroup_limits_set(ret, &len, CGROUP_MEMORY, "memory.low", "0", l->memory_low_bytes);
-    cgroup_limits_set(ret, &len, CGROUP_HUGETLB, "hugetlb.2MB.max", "0", l->hugepages_2mi_bytes);
-    cgroup_limits_set(ret, &len, CGROUP_HUGETLB, "hugetlb.1GB.max", "0", l->hugepages_1gi_bytes);
     cgroup_limits_set(ret, &len, CGROUP_PIDS, "pids.max", "max", l->pids);
+    cgroup_limits_set_hugepages(ret, &len, hugetlb_files_v2, &l->hugepages);
     return len;
 }
 
@@ -119,6 +136,8 @@ static int write_setting(const struct rt_cgroups *c, const char *path, const str
         return 0;
     effect("cgroup limit");
     int r = h->access->write(h, group, s->file, s->value);
+    if (r == -ENOENT && s->controller == CGROUP_HUGETLB)
+        return 0; /* Version 2 may lack the controller, and a kernel before 5.7 lacks the limit on reservations. */
     return r < 0 ? err_errno(err, -r, "set %s of cgroup %s to %s", s->file, path, s->value) : 0;
 }
 
@@ -228,6 +247,16 @@ int cgroup_limits_write_container(const struct rt_cgroups *c, const char *path, 
 {
     const int r = cgroup_limits_write(c, path, limits, weights, err);
     return r < 0 ? r : limit_swap(c, path, limits->memory_bytes, limits->swap_bytes, err);
+}
+
+int rt_cgroup_prepare_hugepages(const struct rt_cgroups *c, const char *path, const struct rt_hugepages *limits,
+                                struct err *err)
+{
+    static const struct rt_hugepages unset;
+
+    if (!cgroup_hierarchy_of(c, CGROUP_HUGETLB) || memcmp(limits, &unset, sizeof(unset)) == 0)
+        return 0;
+    return rt_cgroup_make_recorded(c, path, &(struct rt_resources){ .hugepages = *limits }, err);
 }
 
 enum rt_cgroup_weights cgroup_weights_shown(uint64_t weight, uint64_t shares, enum rt_cgroup_weights usual)

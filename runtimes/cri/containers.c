@@ -52,8 +52,6 @@ static struct cri_target target_in_sandbox(const struct cri_entry *sandbox)
     AUTO(free) char *file = xasprintf("/sys/fs/cgroup%s/memory.swap.max", str_or(sandbox->view.sandbox.cgroup, ""));
 
     target.counts_swap = target.cgroup_v2 && path_presence(file, NULL) != PATH_ABSENT;
-    if (sandbox->view.record.is_slice)
-        target.slice_limits = *cri_entry_resources(sandbox);
     return target;
 }
 

@@ -29,7 +29,6 @@ struct cri_target { /* This describes the node, the runtime and the pod's handle
     const char *owner;
     const char *pod_cgroup; /* the full path, as the runtime needs it */
     bool uses_slices, cgroup_v2, counts_swap, oom_group;
-    struct rt_resources slice_limits; /* These are the limits of the pod if its cgroup is a slice. */
     struct cri_runtime_features features;
     struct rt_handler handler;
     char *const *masked_paths; /* from rt_masked_paths_find() */

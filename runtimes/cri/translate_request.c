@@ -87,27 +87,20 @@ struct cri_linux_container_resources cri_translate_cpu_and_memory(const struct r
     };
 }
 
-/* systemd cannot limit the huge pages of a slice, so its containers inherit the limit. Returns false without one. */
-static bool request_hugepages(const char *size, int64_t own_bytes, int64_t slice_bytes, struct cri_hugepage_limit *ret)
-{
-    const int64_t bytes = own_bytes ? own_bytes : slice_bytes;
-
-    *ret = (struct cri_hugepage_limit){ size, bytes > 0 ? (uint64_t)bytes : 0 };
-    return bytes != 0;
-}
-
 int cri_translate_resources(const struct rt_resources *resources, const struct cri_target *target, struct arena *arena,
                             struct cri_linux_container_resources *ret, struct err *err)
 {
-    struct cri_hugepage_limit *pages = arena_alloc(arena, 2 * sizeof(*pages));
+    struct cri_hugepage_limit *pages = arena_alloc(arena, RT_HUGEPAGE_NR * sizeof(*pages));
     size_t len = 0;
 
     if (resources->pids > 0 && !target->cgroup_v2)
         return runtime_lacks("a PID limit for a container with cgroup v1", err);
-    len +=
-        request_hugepages("2MB", resources->hugepages_2mi_bytes, target->slice_limits.hugepages_2mi_bytes, &pages[len]);
-    len +=
-        request_hugepages("1GB", resources->hugepages_1gi_bytes, target->slice_limits.hugepages_1gi_bytes, &pages[len]);
+    for (size_t i = 0; i < RT_HUGEPAGE_NR; i++) {
+        const int64_t bytes = resources->hugepages.bytes[i];
+
+        if (bytes)
+            pages[len++] = (struct cri_hugepage_limit){ rt_hugepage_names[i].kernel, bytes > 0 ? (uint64_t)bytes : 0 };
+    }
     *ret = cri_translate_cpu_and_memory(resources);
     ret->oom_score_adj = resources->oom_score_adj;
     ret->cpuset_cpus = resources->cpuset_cpus;

@@ -557,6 +557,15 @@ static int create_cgroup(struct rt_bundle *b, struct request *q, struct err *err
     return bundle_cgroup_create(&group, b->arena, &q->spec.cgroup_procs, err);
 }
 
+static int prepare_runtime_cgroup(const struct rt_bundle *b, const struct request *q, struct err *err)
+{
+    if (!q->oci->cgroups || str_empty(q->place.cgroup_parent))
+        return 0;
+    AUTO(free) char *path = xasprintf("%s/%s", q->place.cgroup_parent, b->id);
+
+    return rt_cgroup_prepare_hugepages(q->oci->cgroups, path, &q->config->resources.hugepages, err);
+}
+
 /* Runtimes look HOME up in the container. crun leaves it unset for a user without an entry, so it gets the "/" of the
  * others here, unless a volume can provide the entry. */
 static const char *fallback_home(const struct request *q)
@@ -608,8 +617,8 @@ static int complete_bundle(struct rt_bundle *b, struct request *q, int root_fd, 
             r = create_cwd_in_image(root_fd, q, err);
     }
     q->spec.config = &q->with_volumes;
-    if (r == 0 && b->method->cgroup == RT_CGROUP_BY_AGENT)
-        r = create_cgroup(b, q, err);
+    if (r == 0)
+        r = b->method->cgroup == RT_CGROUP_BY_AGENT ? create_cgroup(b, q, err) : prepare_runtime_cgroup(b, q, err);
     if (r == 0)
         r = oci_bundle_write_config(b, q, err);
     b->user = r == 0 ? &q->rt_user : NULL;

@@ -109,6 +109,14 @@ const struct json_type rt_names_type = {
 };
 JSON_TYPE(rt_image_run, RT_IMAGE_RUN_FIELDS);
 
+#define HUGEPAGE_NAMES(quantity, kernel) { "hugepages-" #quantity, #kernel },
+const struct rt_hugepage_names rt_hugepage_names[RT_HUGEPAGE_NR] = { RT_HUGEPAGE_SIZES(HUGEPAGE_NAMES) };
+
+#define HUGEPAGE_FIELD(quantity, kernel) \
+    JSON_FIELD_value(int64_t, bytes[RT_HUGEPAGE_##kernel], "hugepages" #quantity "Bytes", 0)
+#define HUGEPAGES_FIELDS(F) RT_HUGEPAGE_SIZES(HUGEPAGE_FIELD)
+JSON_TYPE(rt_hugepages, HUGEPAGES_FIELDS);
+
 JSON_TYPE(rt_user, RT_USER_FIELDS);
 JSON_TYPE(rt_resources, RT_RESOURCES_FIELDS);
 JSON_TYPE(rt_ids, RT_IDS_FIELDS);
@@ -124,8 +132,8 @@ void rt_resources_change(struct rt_resources *r, const struct rt_resources *by)
     r->memory_min_bytes = by->memory_min_bytes ? by->memory_min_bytes : r->memory_min_bytes;
     r->memory_low_bytes = by->memory_low_bytes ? by->memory_low_bytes : r->memory_low_bytes;
     r->swap_bytes = by->swap_bytes ? by->swap_bytes : r->swap_bytes;
-    r->hugepages_2mi_bytes = by->hugepages_2mi_bytes ? by->hugepages_2mi_bytes : r->hugepages_2mi_bytes;
-    r->hugepages_1gi_bytes = by->hugepages_1gi_bytes ? by->hugepages_1gi_bytes : r->hugepages_1gi_bytes;
+    for (size_t i = 0; i < RT_HUGEPAGE_NR; i++)
+        r->hugepages.bytes[i] = by->hugepages.bytes[i] ? by->hugepages.bytes[i] : r->hugepages.bytes[i];
     r->pids = by->pids ? by->pids : r->pids;
     r->cpuset_cpus = by->cpuset_cpus ? by->cpuset_cpus : r->cpuset_cpus;
     r->cpuset_mems = by->cpuset_mems ? by->cpuset_mems : r->cpuset_mems;

@@ -21,6 +21,6 @@ foreach(manager systemd openrc)
   set_tests_properties(machine_tarball_${manager} PROPERTIES LABELS machine TIMEOUT 1800 SKIP_RETURN_CODE 77)
 endforeach()
 
-# The test "containers" compiles its own static copy. This target is for the compiler's warnings and the linters.
-add_library(machine_socketcall OBJECT socketcall.c)
-target_link_libraries(machine_socketcall PRIVATE oarsman_flags)
+# The tests compile their own static copies. This target is for the compiler's warnings and the linters.
+add_library(machine_programs OBJECT huge_mmap.c socketcall.c)
+target_link_libraries(machine_programs PRIVATE oarsman_flags)

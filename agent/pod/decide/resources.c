@@ -335,11 +335,37 @@ static int64_t pod_limits_sum(const struct k8s_pod *pod, const char *resource)
     return sum(together > inits ? together : inits, amount(&pod->spec.overhead, resource));
 }
 
-/* Who asks for none gets none. */
-static int64_t hugepages_of(const struct k8s_pod *pod, const char *resource, bool node_has_some)
+static int64_t hugepages_limit(int64_t bytes)
 {
-    int64_t asked = node_has_some ? pod_request(pod, resource) : 0;
-    return node_has_some && !asked ? -1 : asked;
+    return bytes > 0 ? bytes : RT_HUGEPAGES_NONE;
+}
+
+/* Unlike for memory, a container's limit of zero overrides the limit of its pod. */
+struct rt_hugepages container_hugepages(const struct k8s_pod *pod, const struct k8s_container *c,
+                                        const struct rt_hugepages *node)
+{
+    struct rt_hugepages limits = { { 0 } };
+
+    for (size_t i = 0; i < RT_HUGEPAGE_NR; i++) {
+        const char *name = rt_hugepage_names[i].resource;
+
+        if (!node->bytes[i])
+            continue;
+        const bool inherits = pod->spec.resources && !k8s_resource_list_get(&c->resources.limits, name);
+        limits.bytes[i] = hugepages_limit(amount(inherits ? &pod->spec.resources->limits : &c->resources.limits, name));
+    }
+    return limits;
+}
+
+/* While the node has no pages of a size, the limits of the containers and of all pods together are enough. */
+struct rt_hugepages pod_hugepages(const struct k8s_pod *pod, const struct rt_hugepages *node)
+{
+    struct rt_hugepages limits = { { 0 } };
+
+    for (size_t i = 0; i < RT_HUGEPAGE_NR; i++)
+        if (node->bytes[i] > 0)
+            limits.bytes[i] = hugepages_limit(pod_request(pod, rt_hugepage_names[i].resource));
+    return limits;
 }
 
 int64_t pod_limit(const struct k8s_pod *pod, const char *resource)
@@ -366,8 +392,6 @@ struct compute pod_compute(const struct k8s_pod *pod, const struct compute_facts
         .cpu_period_us = (uint64_t)period_us(facts),
         .memory_bytes = memory > 0 ? memory : -1,
         .memory = memory_controls_of_pod(pod, facts),
-        .hugepages_2mi_bytes = hugepages_of(pod, "hugepages-2Mi", facts->has_hugepages_2mi),
-        .hugepages_1gi_bytes = hugepages_of(pod, "hugepages-1Gi", facts->has_hugepages_1gi),
     };
 }
 

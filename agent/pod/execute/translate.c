@@ -78,7 +78,7 @@ static enum rt_protocol protocol_of(const char *name)
     return str_eq(name, "UDP") ? RT_UDP : str_eq(name, "SCTP") ? RT_SCTP : RT_TCP;
 }
 
-static struct rt_resources to_rt(struct compute c, int64_t pids)
+static struct rt_resources to_rt(struct compute c, struct rt_hugepages hugepages, int64_t pids)
 {
     return (struct rt_resources){
         .cpu_shares = c.cpu_shares,
@@ -89,8 +89,7 @@ static struct rt_resources to_rt(struct compute c, int64_t pids)
         .memory_min_bytes = c.memory.min_bytes,
         .memory_low_bytes = c.memory.low_bytes,
         .swap_bytes = c.memory.swap_bytes,
-        .hugepages_2mi_bytes = c.hugepages_2mi_bytes,
-        .hugepages_1gi_bytes = c.hugepages_1gi_bytes,
+        .hugepages = hugepages,
         .pids = pids,
         .oom_score_adj = c.oom_score_adj,
     };
@@ -201,7 +200,8 @@ int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod 
         .labels = pod_labels(pod, NULL, arena),
         .annotations = pod_annotations(pod, arena),
         .cgroup_parent = group ? arena_printf(arena, "%s/pod%s", group, pod->metadata.uid) : NULL,
-        .resources = to_rt(pod_compute(pod, &settings->compute), settings->pids_limit),
+        .resources = to_rt(pod_compute(pod, &settings->compute), pod_hugepages(pod, &settings->all_pods.hugepages),
+                           settings->pids_limit),
         .network = pod->spec.host_network ? RT_NS_NODE : RT_NS_POD,
         .pid = translate_pid_mode(&pod->spec),
         .ipc = pod->spec.host_ipc ? RT_NS_NODE : RT_NS_POD,
@@ -549,6 +549,12 @@ static int translate_sleep(const struct translate_container_in *in, uint32_t *re
     return 0;
 }
 
+static struct rt_resources container_resources(const struct translate_container_in *in)
+{
+    return to_rt(container_compute(in->pod, &in->ref, &in->settings->compute),
+                 container_hugepages(in->pod, in->ref.spec, &in->settings->all_pods.hugepages), 0);
+}
+
 int translate_container(const struct translate_container_in *in, struct arena *arena,
                         struct translate_container_out *ret, struct err *err)
 {
@@ -570,8 +576,7 @@ int translate_container(const struct translate_container_in *in, struct arena *a
                                                  .stdin_open = c->stdin,
                                                  .stdin_once = c->stdin_once,
                                                  .tty = c->tty,
-                                                 .resources = to_rt(
-                                                     container_compute(in->pod, &in->ref, &in->settings->compute), 0),
+                                                 .resources = container_resources(in),
                                                  .stop_signal = c->lifecycle ? c->lifecycle->stop_signal : NULL,
                                              } };
     int r = translate_security(in, arena, &ret->config.security, &ours);

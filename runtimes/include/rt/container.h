@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "base/json.h"
+#include "rt/hugepages.h"
 
 enum rt_container_state {
     RT_CONTAINER_NONE, /* its creation was cut short by our death: create with the same sandbox, name and attempt makes
@@ -29,23 +30,22 @@ JSON_WORDS(rt_container_state);
     F(values, int64_t, groups, "groups", 0) /* includes gid */
 JSON_STRUCT(rt_user, RT_USER_FIELDS);
 
-/* 0 means: not set. -1: unlimited, of cpu_quota_us and memory_bytes; none at all, of huge pages, which a group alone
- * has. Only cgroup v2 has memory.high, memory.min, memory.low and a swap limit of its own; -1 removes them. Swap is
- * for containers, which get none unless it is set. So is the cpuset, whose fields are lists like "0-3,8", or NULL. */
-#define RT_RESOURCES_FIELDS(F)                                     \
-    F(value, uint64_t, cpu_shares, "cpuShares", 0)                 \
-    F(value, int64_t, cpu_quota_us, "cpuQuotaUs", 0)               \
-    F(value, uint64_t, cpu_period_us, "cpuPeriodUs", 0)            \
-    F(value, int64_t, memory_bytes, "memoryBytes", 0)              \
-    F(value, int64_t, memory_high_bytes, "memoryHighBytes", 0)     \
-    F(value, int64_t, memory_min_bytes, "memoryMinBytes", 0)       \
-    F(value, int64_t, memory_low_bytes, "memoryLowBytes", 0)       \
-    F(value, int64_t, swap_bytes, "swapBytes", 0)                  \
-    F(value, int64_t, hugepages_2mi_bytes, "hugepages2MiBytes", 0) \
-    F(value, int64_t, hugepages_1gi_bytes, "hugepages1GiBytes", 0) \
-    F(value, int64_t, pids, "pids", 0)                             \
-    F(value, const char *, cpuset_cpus, "cpusetCpus", 0)           \
-    F(value, const char *, cpuset_mems, "cpusetMems", 0)           \
+/* 0 means: not set. -1: unlimited, of cpu_quota_us and memory_bytes. Only cgroup v2 has memory.high, memory.min,
+ * memory.low and a swap limit of its own; -1 removes them. Swap is for containers, which get none unless it is set. So
+ * is the cpuset, whose fields are lists like "0-3,8", or NULL. */
+#define RT_RESOURCES_FIELDS(F)                                 \
+    F(value, uint64_t, cpu_shares, "cpuShares", 0)             \
+    F(value, int64_t, cpu_quota_us, "cpuQuotaUs", 0)           \
+    F(value, uint64_t, cpu_period_us, "cpuPeriodUs", 0)        \
+    F(value, int64_t, memory_bytes, "memoryBytes", 0)          \
+    F(value, int64_t, memory_high_bytes, "memoryHighBytes", 0) \
+    F(value, int64_t, memory_min_bytes, "memoryMinBytes", 0)   \
+    F(value, int64_t, memory_low_bytes, "memoryLowBytes", 0)   \
+    F(value, int64_t, swap_bytes, "swapBytes", 0)              \
+    F(inline, rt_hugepages, hugepages, "", 0)                  \
+    F(value, int64_t, pids, "pids", 0)                         \
+    F(value, const char *, cpuset_cpus, "cpusetCpus", 0)       \
+    F(value, const char *, cpuset_mems, "cpusetMems", 0)       \
     F(value, int32_t, oom_score_adj, "oomScoreAdj", 0)
 JSON_STRUCT(rt_resources, RT_RESOURCES_FIELDS);
 /* Takes over the fields that are set in by. The strings are borrowed. */

@@ -7,13 +7,9 @@
 
 static struct node_facts facts_of(const char *ip, int64_t cpus, int64_t memory, const char *os)
 {
-    struct node_facts f = { .name = xstrdup("n1"),
-                            .ips = strv_new(),
-                            .cpus = cpus,
-                            .memory_bytes = memory,
-                            .hugepages_2mi_bytes = -1,
-                            .hugepages_1gi_bytes = -1,
-                            .os_image = xstrdup(os) };
+    struct node_facts f = {
+        .name = xstrdup("n1"), .ips = strv_new(), .cpus = cpus, .memory_bytes = memory, .os_image = xstrdup(os)
+    };
     strv_push(&f.ips, ip);
     return f;
 }
@@ -61,4 +57,20 @@ FACT(the_last_address_is_retained_when_none_is_found)
     assert_string_equal(f.ips[0], "192.0.2.1");
     assert_true(node_facts_follow(&none, &now)); /* The node gets its first address. */
     assert_string_equal(none.ips[0], "192.0.2.2");
+}
+
+FACT(every_huge_page_size_is_measured_and_followed)
+{
+    const struct rt_hugepages expected = { { [RT_HUGEPAGE_64KB] = 3 << 16,
+                                             [RT_HUGEPAGE_512MB] = RT_HUGEPAGES_NONE,
+                                             [RT_HUGEPAGE_16GB] = INT64_C(16) << 30 } };
+    AUTO(node_facts_done) struct node_facts f = facts_of("192.0.2.1", 2, 10000, "A");
+    AUTO(node_facts_done) struct node_facts now = facts_of("192.0.2.1", 2, 10000, "A");
+
+    (void)fact_file("kernel/mm/hugepages/hugepages-64kB/nr_hugepages", "3\n");
+    (void)fact_file("kernel/mm/hugepages/hugepages-524288kB/nr_hugepages", "0\n");
+    (void)fact_file("kernel/mm/hugepages/hugepages-16777216kB/nr_hugepages", "1\n");
+    node_hugepages_measure(fact_folder(), &now.hugepages, NULL);
+    assert_true(node_facts_follow(&f, &now));
+    assert_memory_equal(&f.hugepages, &expected, sizeof(expected));
 }

@@ -23,19 +23,22 @@ FACT(reserved_resources_are_not_allocatable)
     const struct config config = {
         .max_pods = 110, .kube_reserved = { kube, 2 }, .system_reserved = { sys, 1 }, .eviction_hard = { hard, 2 }
     };
-    const struct node_facts facts = { .cpus = 2,
-                                      .memory_bytes = 24684084ll * 1024,
-                                      .hugepages_bytes = 4 << 20,
-                                      .hugepages_2mi_bytes = 4 << 20,
-                                      .hugepages_1gi_bytes = -1,
-                                      .nodefs_bytes = 1000 * 1024 };
+    const struct node_facts facts = {
+        .cpus = 2,
+        .memory_bytes = 24684084ll * 1024,
+        .hugepages_bytes = 4 << 20,
+        .hugepages.bytes = { [RT_HUGEPAGE_2MB] = 4 << 20, [RT_HUGEPAGE_512MB] = RT_HUGEPAGES_NONE },
+        .nodefs_bytes = 1000 * 1024
+    };
     struct k8s_resource_list capacity, allocatable;
     AUTO(arena_unref) struct arena *arena = arena_new(100000);
     node_resources(&facts, &config, NULL, NULL, arena, &capacity, &allocatable);
     AUTO(free) char *a = text(&capacity);
     AUTO(free) char *b = text(&allocatable);
-    assert_string_equal(a, "cpu=2 ephemeral-storage=1000Ki hugepages-2Mi=4Mi memory=24684084Ki pods=110 ");
-    assert_string_equal(b, "cpu=1750m ephemeral-storage=900Ki hugepages-2Mi=4Mi memory=22480436Ki pods=110 ");
+    assert_string_equal(
+        a, "cpu=2 ephemeral-storage=1000Ki hugepages-2Mi=4Mi hugepages-512Mi=0 memory=24684084Ki pods=110 ");
+    assert_string_equal(
+        b, "cpu=1750m ephemeral-storage=900Ki hugepages-2Mi=4Mi hugepages-512Mi=0 memory=22480436Ki pods=110 ");
 }
 
 FACT(all_pods_together_get_what_is_not_reserved)
@@ -51,14 +54,14 @@ FACT(all_pods_together_get_what_is_not_reserved)
                              .eviction_hard = { hard, 1 },
                              .enforce_node_allocatable = pods };
     const struct node_facts facts = {
-        .cpus = 2, .memory_bytes = 8ll << 30, .hugepages_2mi_bytes = 0, .hugepages_1gi_bytes = -1, .pids = 1000
+        .cpus = 2, .memory_bytes = 8ll << 30, .hugepages.bytes[RT_HUGEPAGE_2MB] = RT_HUGEPAGES_NONE, .pids = 1000
     };
     struct rt_resources limits = node_pods_limits(&facts, &config);
     assert_int_equal(limits.cpu_shares, 1536);
     assert_int_equal(limits.memory_bytes, 6ll << 30); /* the thresholds of eviction are within */
     assert_int_equal(limits.pids, 900);
-    assert_int_equal(limits.hugepages_2mi_bytes, -1);
-    assert_int_equal(limits.hugepages_1gi_bytes, 0);
+    assert_int_equal(limits.hugepages.bytes[RT_HUGEPAGE_2MB], RT_HUGEPAGES_NONE);
+    assert_int_equal(limits.hugepages.bytes[RT_HUGEPAGE_1GB], 0);
     config.enforce_node_allocatable = NULL;
     limits = node_pods_limits(&facts, &config);
     assert_int_equal(limits.cpu_shares, 2048);
@@ -84,9 +87,7 @@ FACT(more_reserved_than_there_is_ends_the_start)
     struct config config = {
         .max_pods = 110, .kube_reserved = { kube, 2 }, .system_reserved = { sys, 1 }, .eviction_hard = { hard, 2 }
     };
-    const struct node_facts facts = {
-        .cpus = 2, .memory_bytes = 8ll << 30, .hugepages_2mi_bytes = -1, .hugepages_1gi_bytes = -1, .nodefs_bytes = 1000
-    };
+    const struct node_facts facts = { .cpus = 2, .memory_bytes = 8ll << 30, .nodefs_bytes = 1000 };
     struct err err = ERR_INIT;
     assert_int_equal(node_resources_check(&facts, &config, &err), -EINVAL);
     assert_string_equal(
@@ -114,12 +115,8 @@ FACT(resources_of_others_stay_and_none_is_negative)
     node_resources(&facts, &config, &before, &before, arena, &capacity, &allocatable);
     AUTO(free) char *a = text(&capacity);
     AUTO(free) char *b = text(&allocatable);
-    assert_string_equal(
-        a,
-        "cpu=1 ephemeral-storage=1Gi example.com/thing=3 hugepages-1Gi=0 hugepages-2Mi=0 memory=1Gi pods=5 zzz.com/x=1 ");
-    assert_string_equal(
-        b,
-        "cpu=1 ephemeral-storage=1Gi example.com/thing=3 hugepages-1Gi=0 hugepages-2Mi=0 memory=0 pods=5 zzz.com/x=1 ");
+    assert_string_equal(a, "cpu=1 ephemeral-storage=1Gi example.com/thing=3 memory=1Gi pods=5 zzz.com/x=1 ");
+    assert_string_equal(b, "cpu=1 ephemeral-storage=1Gi example.com/thing=3 memory=0 pods=5 zzz.com/x=1 ");
 }
 
 FACT(pods_are_limited_by_node_and_by_cpu)

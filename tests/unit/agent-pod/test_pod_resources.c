@@ -270,3 +270,33 @@ FACT(a_pod_tells_the_sum_of_its_requests_and_the_limits_of_its_group)
             fail_msg("%s: %s", cases[i].what, buf_str(&reported));
     }
 }
+
+static void assert_hugepages(struct rt_hugepages limits, const char *expected)
+{
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+
+    assert_int_equal(json_encode(&rt_resources_type, &(struct rt_resources){ .hugepages = limits }, &text), 0);
+    assert_string_equal(buf_str(&text), fact_json(expected));
+}
+
+FACT(each_container_is_limited_to_its_own_huge_pages)
+{
+    const struct rt_hugepages node = { { [RT_HUGEPAGE_2MB] = 1 << 30, [RT_HUGEPAGE_1GB] = RT_HUGEPAGES_NONE } };
+    static const struct {
+        const char *pod_limits, *limits, *expected;
+    } cases[] = {
+        { "", "", "{'hugepages2MiBytes':-1,'hugepages1GiBytes':-1}" },
+        { "", "'hugepages-2Mi':'2Mi'", "{'hugepages2MiBytes':2097152,'hugepages1GiBytes':-1}" },
+        { "'hugepages-2Mi':'4Mi'", "", "{'hugepages2MiBytes':4194304,'hugepages1GiBytes':-1}" },
+        { "'hugepages-2Mi':'4Mi'", "'hugepages-2Mi':'0'", "{'hugepages2MiBytes':-1,'hugepages1GiBytes':-1}" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        scene_use("{'spec':{'resources':{'limits':{%s}},'containers':[{'name':'a','resources':{'limits':{%s}}},"
+                  "{'name':'b','resources':{'limits':{'hugepages-2Mi':'4Mi'}}}]}}",
+                  cases[i].pod_limits, cases[i].limits);
+        assert_hugepages(container_hugepages(scene.pod, &scene.pod->spec.containers.items[0], &node),
+                         cases[i].expected);
+    }
+    assert_hugepages(pod_hugepages(scene.pod, &node), "{'hugepages2MiBytes':4194304}");
+}

@@ -266,3 +266,18 @@ FACT(a_member_writes_itself_into_one_file)
     assert_true(str_has_suffix(files[0], "/fs/p/cgroup.procs"));
     assert_int_equal(strv_len(none), 0);
 }
+
+FACT(huge_pages_are_limited_as_far_as_the_kernel_has_the_files)
+{
+    const struct rt_hugepages limits = {
+        { [RT_HUGEPAGE_2MB] = 4 << 20, [RT_HUGEPAGE_32MB] = RT_HUGEPAGES_NONE, [RT_HUGEPAGE_1GB] = RT_HUGEPAGES_NONE }
+    };
+
+    put("fs/pod1/c/hugetlb.2MB.max", "");
+    put("fs/pod1/c/hugetlb.2MB.rsvd.max", "");
+    put("fs/pod1/c/hugetlb.1GB.max", "");
+    assert_int_equal(rt_cgroup_prepare_hugepages(t->c, "/pod1/c", &limits, NULL), 0);
+    assert_file("fs/pod1/c/hugetlb.2MB.max", "4194304");
+    assert_file("fs/pod1/c/hugetlb.2MB.rsvd.max", "4194304");
+    assert_file("fs/pod1/c/hugetlb.1GB.max", "0");
+}

@@ -32,6 +32,7 @@ FACT(containers_of_newer_runtimes_weigh_by_a_curve)
         assert_int_equal(rt_cgroup_weight(cases[i].shares, RT_CGROUP_WEIGHTS_CURVED), cases[i].weight);
 }
 
+#define ONE(quantity, kernel) 1,
 static const struct {
     const char *name;
     struct rt_resources limits;
@@ -46,16 +47,17 @@ static const struct {
       "cpu.weight=39 cpu.max=100000 100000 memory.max=134217728 pids.max=100 " },
     { "limits taken back", GROUP(.cpu_quota_us = -1, .memory_bytes = -1, .pids = -1),
       "cpu.cfs_quota_us=-1 memory.limit_in_bytes=-1 pids.max=max ", "cpu.max=max 100000 memory.max=max pids.max=max " },
-    { "huge pages, of one size alone", GROUP(.hugepages_2mi_bytes = 4 << 20, .hugepages_1gi_bytes = -1),
-      "hugetlb.2MB.limit_in_bytes=4194304 hugetlb.1GB.limit_in_bytes=0 ",
-      "hugetlb.2MB.max=4194304 hugetlb.1GB.max=0 " },
+    { "huge pages", GROUP(.hugepages.bytes = { [RT_HUGEPAGE_64KB] = 65536, [RT_HUGEPAGE_1GB] = RT_HUGEPAGES_NONE }),
+      "hugetlb.64KB.limit_in_bytes=65536 hugetlb.64KB.rsvd.limit_in_bytes=65536 "
+      "hugetlb.1GB.limit_in_bytes=0 hugetlb.1GB.rsvd.limit_in_bytes=0 ",
+      "hugetlb.64KB.max=65536 hugetlb.64KB.rsvd.max=65536 hugetlb.1GB.max=0 hugetlb.1GB.rsvd.max=0 " },
     { "memory QoS", GROUP(.memory_high_bytes = 3, .memory_min_bytes = 2, .memory_low_bytes = 1), "",
       "memory.high=3 memory.min=2 memory.low=1 " },
     { "memory QoS removed", GROUP(.memory_high_bytes = -1, .memory_min_bytes = -1, .memory_low_bytes = -1), "",
       "memory.high=max memory.min=0 memory.low=0 " },
     { "every value",
       GROUP(.cpu_shares = 2, .cpu_quota_us = -1, .memory_bytes = 1, .memory_high_bytes = 1, .memory_min_bytes = 1,
-            .memory_low_bytes = 1, .hugepages_2mi_bytes = 1, .hugepages_1gi_bytes = 1, .pids = 1),
+            .memory_low_bytes = 1, .hugepages.bytes = { RT_HUGEPAGE_SIZES(ONE) }, .pids = 1),
       NULL, NULL },
     { "best effort", GROUP(.cpu_shares = 2), "cpu.shares=2 ", "cpu.weight=1 " },
     { "a period alone is no limit", GROUP(.cpu_period_us = 50000), "cpu.cfs_period_us=50000 ", "" },

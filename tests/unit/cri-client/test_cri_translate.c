@@ -210,14 +210,11 @@ FACT(only_cgroup_v2_gets_unified_resources)
 {
     const struct cri_linux_container_resources *r = &container.config.linux_.resources;
 
-    app.resources = (struct rt_resources){
-        .memory_high_bytes = -1, .memory_min_bytes = 5, .cpuset_mems = "1", .hugepages_2mi_bytes = 2 * MIB
-    };
+    app.resources = (struct rt_resources){ .memory_high_bytes = -1, .memory_min_bytes = 5, .cpuset_mems = "1" };
     target.counts_swap = target.oom_group = true;
     assert_int_equal(translate(), 0);
     assert_int_equal(r->unified.len, 0);
     assert_string_equal(r->cpuset_mems, "1");
-    assert_string_equal(r->hugepage_limits.items[0].page_size, "2MB");
     target.cgroup_v2 = true;
     assert_int_equal(translate(), 0);
     assert_string_equal(json_map_get(&r->unified, "memory.high"), "max");
@@ -226,17 +223,18 @@ FACT(only_cgroup_v2_gets_unified_resources)
     assert_string_equal(json_map_get(&r->unified, "memory.oom.group"), "1");
 }
 
-FACT(a_container_in_a_slice_inherits_the_huge_page_limits)
+FACT(huge_page_limits_have_the_kernels_names)
 {
     const struct cri_linux_container_resources *r = &container.config.linux_.resources;
 
     assert_int_equal(translate(), 0);
     assert_int_equal(r->hugepage_limits.len, 0);
-    target.slice_limits = (struct rt_resources){ .hugepages_2mi_bytes = 4 * MIB, .hugepages_1gi_bytes = -1 };
+    app.resources.hugepages.bytes[RT_HUGEPAGE_2MB] = 4 * MIB;
+    app.resources.hugepages.bytes[RT_HUGEPAGE_512MB] = RT_HUGEPAGES_NONE;
     assert_int_equal(translate(), 0);
     assert_int_equal(r->hugepage_limits.len, 2);
     assert_int_equal(r->hugepage_limits.items[0].limit, 4 * MIB);
-    assert_string_equal(r->hugepage_limits.items[1].page_size, "1GB");
+    assert_string_equal(r->hugepage_limits.items[1].page_size, "512MB");
     assert_int_equal(r->hugepage_limits.items[1].limit, 0);
 }
 

@@ -23,7 +23,8 @@ struct node_facts {
     int64_t cpus;
     int64_t reserved_cpus; /* So many of reservedSystemCPUs are online. */
     int64_t memory_bytes, hugepages_bytes, swap_bytes;
-    int64_t hugepages_2mi_bytes, hugepages_1gi_bytes; /* of these sizes; -1: this machine has none such */
+    struct rt_hugepages hugepages;
+    int64_t hugepages_2mi_bytes, hugepages_1gi_bytes; /* unused */
     int64_t nodefs_bytes;                             /* of the file system that holds root_dir */
     int64_t pids;                                     /* the most processes and threads; -1: not known */
     char *machine_id, *system_uuid, *kernel_version, *os_image;
@@ -35,6 +36,8 @@ struct node_facts {
 /* Blocking (small files). server: the API server's URL, for the address that it sees; NULL: not known. A
  * wrong --node-ip or name is named in the error. */
 int node_facts_measure(const struct config *config, const char *server, struct node_facts *ret, struct err *err);
+/* Reads the pool of each page size. sys is "/sys". A lack of memory or descriptors is stored in *shortage. */
+void node_hugepages_measure(const char *sys, struct rt_hugepages *ret, struct err *shortage);
 /* Updates f, except for the name, which identifies this node, and for an address that has gone. Sizes that differ by
  * less than a hundredth count as equal: some file systems and memory balloons never rest. False: nothing has
  * changed. */

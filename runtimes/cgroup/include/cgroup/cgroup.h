@@ -72,6 +72,10 @@ int rt_cgroup_make_container(const struct rt_cgroups *c, const char *path, const
  * does not show by its own how it was reckoned. */
 int rt_cgroup_update_container(const struct rt_cgroups *c, const char *path, const struct rt_resources *before,
                                const struct rt_resources *limits, enum rt_cgroup_weights weights, struct err *err);
+/* Creates the cgroup that an OCI runtime will use and remove, if there are huge pages to limit. Older runtimes do not
+ * limit reservations, and fail without the controller. */
+int rt_cgroup_prepare_hugepages(const struct rt_cgroups *c, const char *path, const struct rt_hugepages *limits,
+                                struct err *err);
 struct rt_device_rule { /* the last that fits counts */
     bool allow;
     char type;            /* 'b', 'c'; 'a': both, whatever the rest says */

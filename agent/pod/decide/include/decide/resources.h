@@ -22,8 +22,7 @@ struct compute {
     uint64_t cpu_shares;
     int64_t cpu_quota_us; /* -1: unlimited */
     uint64_t cpu_period_us;
-    int64_t memory_bytes;                             /* -1: unlimited */
-    int64_t hugepages_2mi_bytes, hugepages_1gi_bytes; /* of a pod; -1: none; 0: the node has none to give */
+    int64_t memory_bytes; /* -1: unlimited */
     struct memory_controls memory;
     int oom_score_adj;
 };
@@ -39,6 +38,10 @@ struct compute container_compute(const struct k8s_pod *pod, const struct contain
                                  const struct compute_facts *facts);
 /* A limit holds for the pod only if every container has one. */
 struct compute pod_compute(const struct k8s_pod *pod, const struct compute_facts *facts);
+/* The limits for each page size of the node. A size that is not requested is limited to none. */
+struct rt_hugepages container_hugepages(const struct k8s_pod *pod, const struct k8s_container *c,
+                                        const struct rt_hugepages *node);
+struct rt_hugepages pod_hugepages(const struct k8s_pod *pod, const struct rt_hugepages *node);
 
 /* What the pod takes of a resource: the larger of what its init containers need one after the other, beside the
  * sidecars before them, and what sidecars and main containers need together; plus the overhead. CPU in
