@@ -10,6 +10,7 @@
 #include "base/str.h"
 #include "image/access.h"
 #include "image/ref.h"
+#include "pod_cgroup.h"
 
 #define GRANTS_LANE "image grants" /* This lane serializes the writers of the grants file. */
 
@@ -21,6 +22,7 @@ struct image_task {
     /* Only a pull uses the following members. */
     char reference[RT_IMAGE_REF_TEXT_MAX], repository[RT_IMAGE_REF_TEXT_MAX];
     const char *handler;
+    const struct cri_pod_sandbox_config *sandbox;
     struct rt_auth *auths;
     size_t auths_len, auth_index;
     bool for_pod, is_private, has_intent;
@@ -265,7 +267,7 @@ static void pull_image_send(struct cri_task *t)
 {
     struct image_task *p = IMAGE_TASK(t);
     const struct rt_auth *credential = current_credential(p);
-    struct cri_pull_image_request request = { .image = { t->id, t->id, p->handler } };
+    struct cri_pull_image_request request = { .image = { t->id, t->id, p->handler }, .sandbox_config = p->sandbox };
     struct cri_auth_config auth;
 
     if (credential) {
@@ -347,6 +349,22 @@ static void pull_image_cleanup(struct cri_task *t)
         write_grants_later(t->client);
 }
 
+/* Without the configuration, containerd ignores the handler, and CRI-O skips the signature policy of the namespace. */
+static int pull_image_set_sandbox(struct image_task *p, const struct rt_sandbox_config *config)
+{
+    struct cri_task *t = &p->t;
+    struct cri_target target = cri_client_target(t->client, p->handler);
+    const struct cri_cgroup cgroup = { config->cgroup_parent, target.uses_slices };
+    AUTO(free) char *full_path = cri_cgroup_full_path(t->client->config.cgroups, &cgroup);
+    struct cri_run_pod_sandbox_request request;
+
+    target.pod_cgroup = full_path;
+    if (cri_translate_sandbox(config, &target, t->arena, &request, &t->err) < 0)
+        return t->err.code;
+    p->sandbox = cri_task_copy(t, &cri_pod_sandbox_config_message, &request.config);
+    return t->err.code;
+}
+
 static struct rt_op *cri_op_pull(struct rt_images *s, const struct rt_pull_request *request, const struct rt_call *call)
 {
     static const struct cri_task_kind kind = IMAGE_KIND(.reason = "ErrImagePull", .is_idempotent = true,
@@ -360,6 +378,8 @@ static struct rt_op *cri_op_pull(struct rt_images *s, const struct rt_pull_reque
     rt_image_ref_name(&ref, p->repository);
     p->handler = arena_strdup(p->t.arena, request->runtime_handler);
     p->for_pod = request->for_pod;
+    if (request->sandbox && pull_image_set_sandbox(p, request->sandbox) < 0)
+        return cri_task_start(&p->t, NULL);
     p->auths_len = request->auths.len;
     p->auths = arena_alloc(p->t.arena, p->auths_len * sizeof(*p->auths));
     for (size_t i = 0; i < p->auths_len; i++) {

@@ -310,8 +310,8 @@ static void resize_sandbox_notify(struct cri_task *t)
         cri_task_finish(t);
         return;
     }
-    const struct cri_update_pod_sandbox_resources_request request = { t->id, cri_translate_cpu_and_memory(
-                                                                                 cri_entry_resources(entry)) };
+    const struct cri_update_pod_sandbox_resources_request request =
+        cri_translate_sandbox_resize(t->id, cri_entry_resources(entry), &entry->view.sandbox_config.linux_.overhead);
     cri_task_call(t,
                   RUNTIME_RPC("UpdatePodSandboxResources", cri_update_pod_sandbox_resources_request, protobuf_nothing,
                               CRI_QUERY_MS),

@@ -42,7 +42,10 @@ int cri_translate_container(const struct rt_container_config *config, const stru
                             struct cri_create_container_request *ret, struct err *err);
 int cri_translate_resources(const struct rt_resources *resources, const struct cri_target *target, struct arena *arena,
                             struct cri_linux_container_resources *ret, struct err *err);
-struct cri_linux_container_resources cri_translate_cpu_and_memory(const struct rt_resources *r);
+/* limits are those of the pod's cgroup, which include the overhead. */
+struct cri_update_pod_sandbox_resources_request
+cri_translate_sandbox_resize(const char *id, const struct rt_resources *limits,
+                             const struct cri_linux_container_resources *overhead);
 /* Gives a container without a user that of its image, which runtimes leave to their client. Enforces not_root. */
 int cri_resolve_user(struct cri_container_security *security, const struct cri_image *image, bool not_root,
                      struct err *err);

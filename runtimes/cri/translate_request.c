@@ -77,7 +77,7 @@ static struct json_map request_unified(const struct rt_resources *r, const struc
     return unified;
 }
 
-struct cri_linux_container_resources cri_translate_cpu_and_memory(const struct rt_resources *r)
+static struct cri_linux_container_resources request_cpu_and_memory(const struct rt_resources *r)
 {
     return (struct cri_linux_container_resources){
         .cpu_period = (int64_t)r->cpu_period_us,
@@ -101,7 +101,7 @@ int cri_translate_resources(const struct rt_resources *resources, const struct c
         if (bytes)
             pages[len++] = (struct cri_hugepage_limit){ rt_hugepage_names[i].kernel, bytes > 0 ? (uint64_t)bytes : 0 };
     }
-    *ret = cri_translate_cpu_and_memory(resources);
+    *ret = request_cpu_and_memory(resources);
     ret->oom_score_adj = resources->oom_score_adj;
     ret->cpuset_cpus = resources->cpuset_cpus;
     ret->cpuset_mems = resources->cpuset_mems;
@@ -157,6 +157,16 @@ static const char *dotted_sysctl(const char *name, struct arena *arena)
     return dotted;
 }
 
+static struct cri_linux_container_resources request_sandbox_size(const struct rt_sandbox_size *size)
+{
+    return (struct cri_linux_container_resources){
+        .cpu_period = (int64_t)size->cpu_period_us,
+        .cpu_quota = size->cpu_quota_us,
+        .cpu_shares = (int64_t)size->cpu_shares,
+        .memory_limit_in_bytes = size->memory_bytes,
+    };
+}
+
 static void annotate_bandwidth(struct json_map *annotations, const char *key, uint64_t bits, struct arena *arena)
 {
     if (bits)
@@ -181,7 +191,8 @@ int cri_translate_sandbox(const struct rt_sandbox_config *config, const struct c
         .log_directory = config->log_directory,
         .linux_.cgroup_parent = target->pod_cgroup,
         .linux_.security_context = security,
-        .linux_.resources = cri_translate_cpu_and_memory(&config->resources),
+        .linux_.overhead = request_sandbox_size(&config->overhead),
+        .linux_.resources = request_sandbox_size(&config->size),
     };
 
     if (config->shm_bytes)
@@ -209,6 +220,24 @@ int cri_translate_sandbox(const struct rt_sandbox_config *config, const struct c
     annotate_record(&to.annotations, &record, arena);
     *ret = (struct cri_run_pod_sandbox_request){ to, config->runtime_handler };
     return 0;
+}
+
+/* An unlimited amount stays as it is. */
+static int64_t without_overhead(int64_t amount, int64_t overhead)
+{
+    return amount > overhead ? amount - overhead : amount;
+}
+
+struct cri_update_pod_sandbox_resources_request
+cri_translate_sandbox_resize(const char *id, const struct rt_resources *limits,
+                             const struct cri_linux_container_resources *overhead)
+{
+    struct cri_linux_container_resources to = request_cpu_and_memory(limits);
+
+    to.cpu_shares = without_overhead(to.cpu_shares, overhead->cpu_shares > RT_SHARES_MIN ? overhead->cpu_shares : 0);
+    to.cpu_quota = without_overhead(to.cpu_quota, overhead->cpu_quota);
+    to.memory_limit_in_bytes = without_overhead(to.memory_limit_in_bytes, overhead->memory_limit_in_bytes);
+    return (struct cri_update_pod_sandbox_resources_request){ id, *overhead, to };
 }
 
 /* ---- Containers ---- */

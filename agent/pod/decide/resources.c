@@ -315,24 +315,50 @@ struct compute container_compute(const struct k8s_pod *pod, const struct contain
     };
 }
 
+/* Returns the sum of the limits that are set, without the overhead. */
+static int64_t declared_limits(const struct k8s_pod *pod, const char *resource)
+{
+    const struct k8s_resource_requirements *whole = pod->spec.resources;
+    return whole && is_set(&whole->limits, resource) ? amount(&whole->limits, resource)
+                                                     : containers_peak(pod, container_limit, resource);
+}
+
 /* As pod_request(), of the limits that are set. */
 static int64_t pod_limits_sum(const struct k8s_pod *pod, const char *resource)
 {
-    const struct k8s_resource_requirements *whole = pod->spec.resources;
-    if (whole && is_set(&whole->limits, resource))
-        return sum(amount(&whole->limits, resource), amount(&pod->spec.overhead, resource));
-    int64_t together = 0, inits = 0;
-    for (size_t i = 0; i < containers_len(pod); i++) {
-        struct container_ref c = containers_at(pod, i);
-        int64_t own = container_limit(c.spec, resource);
-        if (c.kind == CONTAINER_EPHEMERAL)
-            continue;
-        if (c.kind == CONTAINER_INIT)
-            inits = sum(together, own) > inits ? sum(together, own) : inits;
-        else
-            together = sum(together, own);
-    }
-    return sum(together > inits ? together : inits, amount(&pod->spec.overhead, resource));
+    return sum(declared_limits(pod, resource), amount(&pod->spec.overhead, resource));
+}
+
+static struct rt_sandbox_size size_from_amounts(int64_t request_milli, int64_t limit_milli, int64_t memory_bytes,
+                                                const struct compute_facts *facts)
+{
+    const bool has_quota = !facts->no_cpu_quota;
+    return (struct rt_sandbox_size){
+        .cpu_shares = rt_cpu_shares(request_milli),
+        .cpu_period_us = has_quota ? (uint64_t)period_us(facts) : 0,
+        .cpu_quota_us = has_quota && limit_milli ? cpu_quota_from_milli(limit_milli, period_us(facts)) : 0,
+        .memory_bytes = memory_bytes,
+    };
+}
+
+struct rt_sandbox_size sandbox_size(const struct k8s_pod *pod, const struct compute_facts *facts)
+{
+    const int64_t request = pod_request(pod, "cpu") - amount(&pod->spec.overhead, "cpu");
+    struct rt_sandbox_size size =
+        size_from_amounts(request, declared_limits(pod, "cpu"), declared_limits(pod, "memory"), facts);
+
+    if (facts->exclusive_cpus && !facts->no_cpu_quota)
+        size.cpu_quota_us = -1;
+    return size;
+}
+
+struct rt_sandbox_size sandbox_overhead(const struct k8s_pod *pod, const struct compute_facts *facts)
+{
+    const struct k8s_resource_list *overhead = &pod->spec.overhead;
+
+    if (!overhead->len)
+        return (struct rt_sandbox_size){ .cpu_shares = 0 };
+    return size_from_amounts(amount(overhead, "cpu"), amount(overhead, "cpu"), amount(overhead, "memory"), facts);
 }
 
 static int64_t hugepages_limit(int64_t bytes)

@@ -202,6 +202,8 @@ int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod 
         .cgroup_parent = group ? arena_printf(arena, "%s/pod%s", group, pod->metadata.uid) : NULL,
         .resources = to_rt(pod_compute(pod, &settings->compute), pod_hugepages(pod, &settings->all_pods.hugepages),
                            settings->pids_limit),
+        .size = sandbox_size(pod, &settings->compute),
+        .overhead = sandbox_overhead(pod, &settings->compute),
         .network = pod->spec.host_network ? RT_NS_NODE : RT_NS_POD,
         .pid = translate_pid_mode(&pod->spec),
         .ipc = pod->spec.host_ipc ? RT_NS_NODE : RT_NS_POD,

@@ -54,6 +54,12 @@ struct rt_resources rt_resources_copy(struct arena *a, const struct rt_resources
 enum { RT_SHARES_PER_CPU = 1024, RT_SHARES_MIN = 2, RT_SHARES_MAX = 262144 };
 uint64_t rt_cpu_shares(int64_t milli); /* for thousandths of a processor */
 
+/* A runtime sizes a virtual machine by this. Unlike the pod's cgroup, it has a limit if any container has one. */
+struct rt_sandbox_size {
+    uint64_t cpu_shares, cpu_period_us;
+    int64_t cpu_quota_us, memory_bytes; /* 0: no limit is set. A quota of -1 means exclusive CPUs. */
+};
+
 #define RT_IDS_FIELDS(F) /* of the node, that are 0, 1, … in a user namespace, for users and groups alike */ \
     F(value, uint32_t, first, "first", 0)                                                                      \
     F(value, uint32_t, len, "length", 0) /* 0: there is no such namespace */

@@ -121,6 +121,8 @@ struct rt_pull_request {
     void (*progress)(void *user, const struct rt_pull_progress *p); /* NULL: not wanted; same user as done */
 
     const char *runtime_handler; /* The pod's handler can select a snapshotter. It may be NULL. */
+    /* The pod's configuration, by which a CRI runtime selects a snapshotter or a signature policy. It may be NULL. */
+    const struct rt_sandbox_config *sandbox;
 };
 
 struct rt_images {
@@ -175,10 +177,11 @@ struct rt_sandbox_config {
     struct json_map labels, annotations; /* opaque to the backend */
     const char *cgroup_parent;           /* pod cgroup, as a path below each hierarchy: "/kubepods/burstable/podUID" */
     struct rt_resources resources;       /* of that group; all 0: it is made without limits */
-    enum rt_namespace_mode network;      /* POD or NODE */
-    enum rt_namespace_mode pid;          /* CONTAINER, POD (shared by the pod's containers) or NODE */
-    enum rt_namespace_mode ipc;          /* POD or NODE */
-    struct rt_ids users;                 /* of a user namespace of its own, which then owns the others */
+    struct rt_sandbox_size size, overhead; /* of the containers, and of the runtime class */
+    enum rt_namespace_mode network;        /* POD or NODE */
+    enum rt_namespace_mode pid;            /* CONTAINER, POD (shared by the pod's containers) or NODE */
+    enum rt_namespace_mode ipc;            /* POD or NODE */
+    struct rt_ids users;                   /* of a user namespace of its own, which then owns the others */
     const struct rt_sysctl *sysctls;
     size_t sysctls_len;
     struct rt_selinux_options selinux;

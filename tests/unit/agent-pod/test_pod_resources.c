@@ -300,3 +300,30 @@ FACT(each_container_is_limited_to_its_own_huge_pages)
     }
     assert_hugepages(pod_hugepages(scene.pod, &node), "{'hugepages2MiBytes':4194304}");
 }
+
+FACT(a_sandbox_has_the_sum_of_the_limits_that_are_set)
+{
+    static const struct {
+        const char *spec;
+        struct compute_facts facts;
+        struct rt_sandbox_size size, overhead;
+    } cases[] = {
+        { "'overhead':{'cpu':'250m','memory':'7'},'initContainers':[{'name':'i'}]", GROUP(.cpu_period_us = 0),
+          GROUP(512, 100000, 100000, 80), GROUP(256, 100000, 25000, 7) },
+        { "'initContainers':[{'name':'s','restartPolicy':'Always','resources':{'limits':{'memory':'5'}}},"
+          "{'name':'i','resources':{'limits':{'memory':'90'}}}]",
+          GROUP(.exclusive_cpus = true), GROUP(512, 100000, -1, 95), GROUP(0, 0, 0, 0) },
+        { "'resources':{'limits':{'memory':'200'}}", GROUP(.no_cpu_quota = true), GROUP(512, 0, 0, 200),
+          GROUP(0, 0, 0, 0) },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        scene_use("{'spec':{%s,'containers':[{'name':'a'},{'name':'b','resources':{'requests':{'cpu':'500m'},"
+                  "'limits':{'cpu':'1','memory':'80'}}}]}}",
+                  cases[i].spec);
+        const struct rt_sandbox_size size = sandbox_size(scene.pod, &cases[i].facts);
+        const struct rt_sandbox_size overhead = sandbox_overhead(scene.pod, &cases[i].facts);
+        assert_memory_equal(&size, &cases[i].size, sizeof(size));
+        assert_memory_equal(&overhead, &cases[i].overhead, sizeof(overhead));
+    }
+}

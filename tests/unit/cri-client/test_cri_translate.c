@@ -223,6 +223,23 @@ FACT(only_cgroup_v2_gets_unified_resources)
     assert_string_equal(json_map_get(&r->unified, "memory.oom.group"), "1");
 }
 
+FACT(a_sandbox_gets_its_size_and_not_the_limits_of_its_cgroup)
+{
+    pod.resources.memory_bytes = -1;
+    pod.size.memory_bytes = 80;
+    pod.overhead.cpu_quota_us = 25000;
+    assert_int_equal(translate(), 0);
+    assert_int_equal(sandbox.config.linux_.resources.memory_limit_in_bytes, 80);
+    assert_int_equal(sandbox.config.linux_.overhead.cpu_quota, 25000);
+
+    pod.resources.cpu_quota_us = 225000;
+    const struct cri_update_pod_sandbox_resources_request resize =
+        cri_translate_sandbox_resize("S", &pod.resources, &sandbox.config.linux_.overhead);
+    assert_int_equal(resize.overhead.cpu_quota, 25000);
+    assert_int_equal(resize.resources.cpu_quota, 200000);
+    assert_int_equal(resize.resources.memory_limit_in_bytes, -1);
+}
+
 FACT(huge_page_limits_have_the_kernels_names)
 {
     const struct cri_linux_container_resources *r = &container.config.linux_.resources;

@@ -38,6 +38,9 @@ struct compute container_compute(const struct k8s_pod *pod, const struct contain
                                  const struct compute_facts *facts);
 /* A limit holds for the pod only if every container has one. */
 struct compute pod_compute(const struct k8s_pod *pod, const struct compute_facts *facts);
+/* These are what the kubelet sends to a CRI runtime as the resources and the overhead of a sandbox. */
+struct rt_sandbox_size sandbox_size(const struct k8s_pod *pod, const struct compute_facts *facts);
+struct rt_sandbox_size sandbox_overhead(const struct k8s_pod *pod, const struct compute_facts *facts);
 /* The limits for each page size of the node. A size that is not requested is limited to none. */
 struct rt_hugepages container_hugepages(const struct k8s_pod *pod, const struct k8s_container *c,
                                         const struct rt_hugepages *node);

@@ -51,10 +51,11 @@ PROTOBUF_DECLARE(cri_security_profile, CRI_SECURITY_PROFILE_FIELDS);
     F(9, object, cri_security_profile, seccomp)
 PROTOBUF_DECLARE(cri_sandbox_security, CRI_SANDBOX_SECURITY_FIELDS);
 
-#define CRI_LINUX_POD_SANDBOX_CONFIG_FIELDS(F)          \
-    F(1, value, const char *, cgroup_parent)            \
-    F(2, embed, cri_sandbox_security, security_context) \
-    F(3, value, struct json_map, sysctls)               \
+#define CRI_LINUX_POD_SANDBOX_CONFIG_FIELDS(F)           \
+    F(1, value, const char *, cgroup_parent)             \
+    F(2, embed, cri_sandbox_security, security_context)  \
+    F(3, value, struct json_map, sysctls)                \
+    F(4, embed, cri_linux_container_resources, overhead) \
     F(5, embed, cri_linux_container_resources, resources)
 PROTOBUF_DECLARE(cri_linux_pod_sandbox_config, CRI_LINUX_POD_SANDBOX_CONFIG_FIELDS);
 
@@ -150,6 +151,7 @@ PROTOBUF_DECLARE(cri_update_container_resources_request, CRI_UPDATE_CONTAINER_RE
 
 #define CRI_UPDATE_POD_SANDBOX_RESOURCES_REQUEST_FIELDS(F) \
     F(1, value, const char *, pod_sandbox_id)              \
+    F(2, embed, cri_linux_container_resources, overhead)   \
     F(3, embed, cri_linux_container_resources, resources)
 PROTOBUF_DECLARE(cri_update_pod_sandbox_resources_request, CRI_UPDATE_POD_SANDBOX_RESOURCES_REQUEST_FIELDS);
 

@@ -460,9 +460,11 @@ PROTOBUF_DECLARE(cri_image_status_response, CRI_IMAGE_STATUS_RESPONSE_FIELDS);
     F(6, value, const char *, registry_token)
 PROTOBUF_DECLARE(cri_auth_config, CRI_AUTH_CONFIG_FIELDS);
 
+extern const struct protobuf_type cri_pod_sandbox_config_message; /* See lifecycle.h. */
 #define CRI_PULL_IMAGE_REQUEST_FIELDS(F) \
     F(1, embed, cri_image_spec, image)   \
-    F(2, object, cri_auth_config, auth)
+    F(2, object, cri_auth_config, auth)  \
+    F(3, object, cri_pod_sandbox_config, sandbox_config)
 PROTOBUF_DECLARE(cri_pull_image_request, CRI_PULL_IMAGE_REQUEST_FIELDS);
 
 #define CRI_PULL_IMAGE_RESPONSE_FIELDS(F) F(1, value, const char *, image_ref)
