@@ -125,9 +125,11 @@ static int sticky_s(const struct k8s_service_spec *s)
     return c && c->timeout_seconds.has && c->timeout_seconds.value > 0 ? c->timeout_seconds.value : STICKY_DEFAULT_S;
 }
 
+enum exposure { CLUSTER_IP, EXTERNAL, EXTERNAL_LOCAL };
+
 /* address NULL: the node port. */
 static void serve_at(struct plan *p, const struct k8s_service *s, const struct k8s_service_port *port,
-                     const char *address, int number, struct targets targets, bool keep_source)
+                     const char *address, int number, struct targets targets, enum exposure exposure)
 {
     if (p->len == p->cap || (address && strchr(address, ':')))
         return;
@@ -137,7 +139,8 @@ static void serve_at(struct plan *p, const struct k8s_service *s, const struct k
                                                                                            : RT_TCP,
                                               .port = number,
                                               .sticky_s = sticky_s(&s->spec),
-                                              .keep_source = keep_source,
+                                              .keep_source = exposure == EXTERNAL_LOCAL,
+                                              .external = exposure != CLUSTER_IP,
                                               .targets = targets.items,
                                               .targets_len = targets.len };
 }
@@ -147,15 +150,16 @@ static void serve_outside(struct plan *p, const struct k8s_service *s, const str
 {
     const struct k8s_load_balancer_status *b = &s->status.load_balancer;
     bool local = str_eq(s->spec.external_traffic_policy, "Local");
+    enum exposure exposure = local ? EXTERNAL_LOCAL : EXTERNAL;
     struct targets targets = find_targets(p, s, port, local);
 
     if (port->node_port)
-        serve_at(p, s, port, NULL, port->node_port, targets, local);
+        serve_at(p, s, port, NULL, port->node_port, targets, exposure);
     for (size_t i = 0; i < s->spec.external_ips.len; i++)
-        serve_at(p, s, port, s->spec.external_ips.items[i], port->port, targets, local);
+        serve_at(p, s, port, s->spec.external_ips.items[i], port->port, targets, exposure);
     for (size_t i = 0; i < b->ingress.len && !s->spec.load_balancer_source_ranges.len; i++)
         if (!str_empty(b->ingress.items[i].ip) && !str_eq(b->ingress.items[i].ip_mode, "Proxy"))
-            serve_at(p, s, port, b->ingress.items[i].ip, port->port, targets, local);
+            serve_at(p, s, port, b->ingress.items[i].ip, port->port, targets, exposure);
 }
 
 static bool is_ours(const struct k8s_service *s)
@@ -192,7 +196,7 @@ const struct rt_service *proxy_services(const struct k8s_service *const *service
             const char *address = address_v4(&s->spec);
             if (address)
                 serve_at(&p, s, port, address, port->port,
-                         find_targets(&p, s, port, str_eq(s->spec.internal_traffic_policy, "Local")), false);
+                         find_targets(&p, s, port, str_eq(s->spec.internal_traffic_policy, "Local")), CLUSTER_IP);
             serve_outside(&p, s, port);
         }
     *ret_len = p.len;

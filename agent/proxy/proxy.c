@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * proxy.c - three watches; a moment after a change, all rules are computed again. Until the first lists are complete,
- * the rules of an earlier agent stay in the kernel and work on.
+ * the rules of an earlier agent stay in the kernel and work on, except those that could block the API server.
  */
 #include "proxy/proxy.h"
 
@@ -201,10 +201,21 @@ static void proxy_on_listed(struct k8s_watch *w, bool first)
     update_soon(container_of(w, struct watched_kind, watch)->proxy);
 }
 
+static void unblock_api_server(struct proxy *p)
+{
+    struct err err = ERR_INIT;
+
+    if (rt_services_unblock(p->services, &err) < 0 && log_is_news(clock_boot_ms(), "unblock %d", err.code))
+        log_warn(mod, "cannot remove the reject rules of the previous agent", "error=" LOG_Q, LOG_QUOTE(err.msg));
+}
+
 /* Nodes may read these only with a binding for their group: the message has the command. */
 static void proxy_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err, int64_t retry_ms)
 {
-    container_of(w, struct watched_kind, watch)->forbidden = outcome == K8S_FORBIDDEN;
+    struct watched_kind *kind = container_of(w, struct watched_kind, watch);
+
+    kind->forbidden = outcome == K8S_FORBIDDEN;
+    unblock_api_server(kind->proxy); /* The first attempt may have failed. */
     if (!log_is_news(clock_boot_ms(), "watch services %d %d", outcome, err->code))
         return;
     log_warn(mod,
@@ -236,6 +247,7 @@ struct proxy *proxy_new(const struct proxy_opts *opts)
     p->routing->proxy = p;
     p->services =
         rt_services_new(p->loop, &(struct rt_services_config){ .table = opts->table, .bridge = opts->bridge });
+    unblock_api_server(p);
     loop_timer_init(&p->update, p->loop, "proxy", proxy_on_update);
     loop_timer_init(&p->resync_routes, p->loop, "routes", proxy_on_resync_routes);
     for (size_t i = 0; i < WATCHED_NR; i++) {

@@ -240,6 +240,19 @@ int nft_change_elements(const char *table, const char *map, const struct nft_ele
     return nft_transaction_commit(&t);
 }
 
+int nft_flush_set(const char *table, const char *set)
+{
+    struct nft_transaction t = { .len = 0 };
+
+    put_batch_marker(&t, NFNL_MSG_BATCH_BEGIN);
+    struct nlmsghdr *h = put_message(&t, TYPE_NFT | NFT_MSG_DELSETELEM, NLM_F_ACK, NFPROTO_INET, 0);
+    mnl_attr_put_strz(h, NFTA_SET_ELEM_LIST_TABLE, table);
+    mnl_attr_put_strz(h, NFTA_SET_ELEM_LIST_SET, set);
+    effect("nft flush set");
+    int r = nft_transaction_commit(&t);
+    return r == -ENOENT ? 0 : r;
+}
+
 int nft_delete_table(uint8_t family, const char *table)
 {
     struct nft_transaction t = { .len = 0 };

@@ -57,6 +57,8 @@ struct nft_element { /* It maps an address to an address, both in host byte orde
 
 /* Applies at most NFT_ELEMENTS_MAX changes to a map in an inet table, atomically and in order. */
 int nft_change_elements(const char *table, const char *map, const struct nft_element *items, size_t len);
+/* Empties a set in an inet table. A missing table or set is not an error. */
+int nft_flush_set(const char *table, const char *set);
 /* Deletes a table with its chains and sets. A missing table is not an error. family is an NFPROTO_ constant. */
 int nft_delete_table(uint8_t family, const char *table);
 

@@ -71,6 +71,8 @@ int service_rules_make(const struct rt_services_config *config, const struct rt_
 void service_rules_change(const struct rt_services_config *config, const struct service_rules *before,
                           const struct service_rules *desired, struct buf *ret);
 
+/* The set of the ports of external addresses that have no target. */
+#define SERVICE_UNSERVED_PORTS "unserved_ports"
 /* The map of services with one target and any port: pods' names. They come and go with each pod. */
 #define SERVICE_NAMES "names"
 /* The difference as elements of that map. False: it has others, too, or is too large. */

@@ -3,7 +3,8 @@
  * How a packet finds a service's target:
  *
  *   find          (from others: prerouting, from this node: output) address and port → the service's chain → dnat
- *   unserved      a packet that still goes to a service's address has no target: refused
+ *   unserved      a new connection that still goes to a cluster IP, or to a service's port of an external address,
+ *                 has no target: refused
  *   postrouting   where the answer would bypass us (caller and target share the bridge, or the target is elsewhere),
  *                 the source becomes the node's address. So the target does not see the caller's. For a pod that calls
  *                 a target elsewhere, the bridge's table decides that, as for all of the pod's traffic.
@@ -48,13 +49,18 @@ static bool service_port_is_one(int port)
     return port >= 0 && port <= UINT16_MAX;
 }
 
+static bool is_for_outside_clients(const struct rt_service *s)
+{
+    return !s->address || s->external;
+}
+
 static int check_service(const struct rt_service *s, struct err *err)
 {
     const char *where = str_or(s->address, "of this node");
     uint32_t address;
 
-    if ((s->address ? address_parse(s->address, &address) < 0 : s->port == 0) || !service_port_is_one(s->port) ||
-        s->protocol < 0 || (size_t)s->protocol >= ARRAY_LEN(protocols))
+    if ((s->address && address_parse(s->address, &address) < 0) || (is_for_outside_clients(s) && s->port == 0) ||
+        !service_port_is_one(s->port) || s->protocol < 0 || (size_t)s->protocol >= ARRAY_LEN(protocols))
         return err_set(err, -EINVAL, "service %s, port %d: not an IPv4 address and a port", where, s->port);
     for (size_t i = 0; i < s->targets_len; i++)
         if (address_parse(s->targets[i].address, &address) < 0 || !service_port_is_one(s->targets[i].port) ||
@@ -107,7 +113,7 @@ static char *service_chain(const struct rt_services_config *c, const struct rt_s
 {
     struct buf text = BUF_TEXT;
 
-    if (!s->address && !s->keep_source)
+    if (is_for_outside_clients(s) && !s->keep_source)
         buf_puts(&text, "meta mark set meta mark | " MARK "\n");
     else
         buf_printf(&text, "iifname \"%s\" meta mark set meta mark | " MARK "\n", c->bridge);
@@ -118,6 +124,19 @@ static char *service_chain(const struct rt_services_config *c, const struct rt_s
     return buf_take(&text);
 }
 
+/* Other traffic to an external address must pass, because it can be the address of a node or of the API server. */
+static void add_rejection(const struct rt_service *s, struct service_rules *r)
+{
+    AUTO(free) char *name = NULL;
+
+    if (!is_for_outside_clients(s))
+        name = xasprintf("cluster_ips { %s", s->address);
+    else if (s->address && !s->targets_len)
+        name = xasprintf(SERVICE_UNSERVED_PORTS " { %s . %s . %d", s->address, protocols[s->protocol], s->port);
+    if (name)
+        service_rule_add(r, ELEMENT, name, xstrdup(""));
+}
+
 static void service_rules_add(const struct rt_services_config *c, const struct rt_service *s, struct service_rules *r)
 {
     const char *protocol = s->port ? protocols[s->protocol] : "any";
@@ -126,10 +145,8 @@ static void service_rules_add(const struct rt_services_config *c, const struct r
     char *key = s->address && s->port ? xasprintf("ports { %s . %s . %d", s->address, protocol, s->port)
                 : s->address          ? xasprintf("whole { %s", s->address)
                                       : xasprintf("node_ports { %s . %d", protocol, s->port);
-    AUTO(free) char *address = s->address ? xasprintf("addresses { %s", s->address) : NULL;
 
-    if (address)
-        service_rule_add(r, ELEMENT, address, xstrdup(""));
+    add_rejection(s, r);
     if (!s->targets_len)
         return;
     if (s->address && !s->port && s->targets_len == 1) {
@@ -176,7 +193,8 @@ static void put_table(const struct rt_services_config *c, struct buf *ret)
     buf_printf(
         ret,
         "table inet %s\ndelete table inet %s\ntable inet %s {\n"
-        "\tset addresses { type ipv4_addr; }\n"
+        "\tset cluster_ips { type ipv4_addr; }\n"
+        "\tset " SERVICE_UNSERVED_PORTS " { type ipv4_addr . inet_proto . inet_service; }\n"
         "\tmap ports { type ipv4_addr . inet_proto . inet_service : verdict; }\n"
         "\tmap whole { type ipv4_addr : verdict; }\n"
         "\tmap " SERVICE_NAMES " { type ipv4_addr : ipv4_addr; }\n"
@@ -185,14 +203,19 @@ static void put_table(const struct rt_services_config *c, struct buf *ret)
         "\t\tip daddr . meta l4proto . th dport vmap @ports\n"
         "\t\tip daddr vmap @whole\n"
         "\t\t%sfib daddr type local meta l4proto . th dport vmap @node_ports\n"
-        "\t\tiifname \"%s\" ip daddr @addresses meta mark set meta mark | " MARK "\n"
+        "\t\tiifname \"%s\" ip daddr @cluster_ips meta mark set meta mark | " MARK "\n"
         "\t\tdnat ip to ip daddr map @" SERVICE_NAMES "\n"
         "\t}\n"
         "\tchain prerouting { type nat hook prerouting priority -101; policy accept; jump find; }\n"
         "\tchain output { type nat hook output priority -101; policy accept; jump find; }\n"
         "\tchain refuse { meta l4proto tcp reject with tcp reset; reject; }\n" /* callers heed ICMP a second late */
-        "\tchain unserved { type filter hook forward priority -1; policy accept; ip daddr @addresses goto refuse; }\n"
-        "\tchain unserved_here { type filter hook output priority 1; policy accept; ip daddr @addresses goto refuse; }\n"
+        "\tchain unserved {\n"
+        "\t\tip daddr @cluster_ips goto refuse\n"
+        "\t\tip daddr . meta l4proto . th dport @" SERVICE_UNSERVED_PORTS " goto refuse\n"
+        "\t}\n"
+        "\tchain filter_input { type filter hook input priority -1; policy accept; ct state new jump unserved; }\n"
+        "\tchain filter_forward { type filter hook forward priority -1; policy accept; ct state new jump unserved; }\n"
+        "\tchain filter_output { type filter hook output priority 1; policy accept; ct state new jump unserved; }\n"
         "\tchain postrouting {\n"
         "\t\ttype nat hook postrouting priority 99; policy accept;\n"
         "\t\tiifname \"%s\" oifname != \"%s\" accept\n"

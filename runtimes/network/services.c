@@ -27,6 +27,7 @@ struct rt_services {
     struct nft_watch watch;
     struct service_rules rules; /* wanted; all of them are there or on their way, if ready */
     bool ready;
+    bool may_block;      /* The table may still have the reject rules of an earlier process. */
     struct list changes; /* on their way */
 };
 
@@ -48,9 +49,25 @@ struct rt_services *rt_services_new(struct loop *loop, const struct rt_services_
     s->bridge = xstrdup(c->bridge);
     s->nft = xstrdup(str_or(c->nft, "nft"));
     s->loopback = c->loopback;
+    s->may_block = true;
     list_init(&s->changes);
     nft_runner_init(&s->runner, loop, s->nft);
     return s;
+}
+
+int rt_services_unblock(struct rt_services *s, struct err *err)
+{
+    /* Release 0.2.0 rejects all traffic to the set "addresses", which includes external addresses. */
+    static const char *const sets[] = { "addresses", SERVICE_UNSERVED_PORTS };
+
+    for (size_t i = 0; s->may_block && i < ARRAY_LEN(sets); i++) {
+        const int r = nft_flush_set(s->table, sets[i]);
+
+        if (r < 0)
+            return err_errno(err, -r, "flush the set %s of the nftables table %s", sets[i], s->table);
+    }
+    s->may_block = false;
+    return 0;
 }
 
 static void services_on_change(struct nft_batch *b, const struct err *err);
@@ -74,6 +91,7 @@ static void services_submit(struct service_change *c, struct service_rules rules
     struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
     struct err err = ERR_INIT;
 
+    s->may_block = false;
     c->batch.whole = !s->ready;
     if (!services_rename(s, &rules))
         service_rules_change(&config, s->ready ? &s->rules : NULL, &rules, &text);

@@ -131,11 +131,17 @@ FACT(pods_and_node_reach_services)
     (void)node_shell("ip route add default via " NODE_OUTSIDE ""); /* as a default route would */
     int at_b = node_listen("/tmp/ns/b", SOCK_STREAM, 8080);
     const struct rt_service_target b = { r[1].ip, 8080 };
-    const struct rt_service services[] = { { "10.96.0.1", RT_TCP, 80, 0, false, &b, 1 },
-                                           { "10.96.0.2", RT_TCP, 80, 60, false, &b, 1 },
-                                           { NULL, RT_TCP, 30080, 0, false, &b, 1 },
-                                           { NULL, RT_TCP, 30081, 0, true, &b, 1 },
-                                           { "10.96.0.3", RT_TCP, 80, 0, false, NULL, 0 } };
+    const struct rt_service services[] = {
+        { "10.96.0.1", RT_TCP, 80, 0, false, &b, 1, false },
+        { "10.96.0.2", RT_TCP, 80, 60, false, &b, 1, false },
+        { NULL, RT_TCP, 30080, 0, false, &b, 1, false },
+        { NULL, RT_TCP, 30081, 0, true, &b, 1, false },
+        { "10.96.0.3", RT_TCP, 80, 0, false, NULL, 0, false },
+        { "198.51.100.1", RT_TCP, 80, .targets = &b, .targets_len = 1, .external = true },
+        { NODE_ADDRESS, RT_TCP, 80, .targets = &b, .targets_len = 1, .external = true },
+        { NODE_ADDRESS, RT_TCP, 81, .keep_source = true, .targets = &b, .targets_len = 1, .external = true }
+    };
+    assert_int_equal(node_shell("nsenter --net=/tmp/ns/outside ip route replace 198.51.100.1 via " NODE_ADDRESS), 0);
     set_services(s, services, ARRAY_LEN(services));
     static const struct {
         const char *from, *address;
@@ -148,6 +154,9 @@ FACT(pods_and_node_reach_services)
         { NULL, "10.96.0.1", 80, NODE_ADDRESS },       /* the node */
         { "/tmp/ns/outside", NODE_ADDRESS, 30080, "10.85.0.1" },
         { "/tmp/ns/outside", NODE_ADDRESS, 30081, NODE_OUTSIDE }, /* externalTrafficPolicy Local */
+        { "/tmp/ns/outside", "198.51.100.1", 80, "10.85.0.1" },
+        { "/tmp/ns/outside", NODE_ADDRESS, 80, "10.85.0.1" },
+        { "/tmp/ns/outside", NODE_ADDRESS, 81, NODE_OUTSIDE },
     };
     for (int round = 0; round < 2; round++) {
         for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -167,6 +176,42 @@ FACT(pods_and_node_reach_services)
     rt_services_free(s, false);
     (void)node_sweep(loop, network, NULL);
     rt_network_free(network);
+}
+
+static void assert_refused(const char *from, const char *address, uint16_t port)
+{
+    assert_int_equal(node_connect(from, SOCK_STREAM, address, port), -1);
+    assert_int_equal(errno, ECONNREFUSED);
+}
+
+FACT(a_machine_with_an_external_address_loses_only_the_ports_of_the_service)
+{
+    static const struct rt_service services[] = { { NODE_OUTSIDE, RT_TCP, 80, .external = true },
+                                                  { NODE_OUTSIDE, RT_UDP, 81, .external = true },
+                                                  { NODE_ADDRESS, RT_TCP, 80, .external = true } };
+    struct rt_services *s = services_of("external");
+
+    if (node_shell("ip link show up0 >/dev/null 2>&1") != 0)
+        node_add_outside();
+    AUTO(close)
+    int there_80 = node_listen("/tmp/ns/outside", SOCK_STREAM, 80),
+        here_80 = node_listen(NULL, SOCK_STREAM, 80);
+    AUTO(close)
+    int there_81 = node_listen("/tmp/ns/outside", SOCK_STREAM, 81),
+        here_81 = node_listen(NULL, SOCK_STREAM, 81);
+    set_services(s, services, ARRAY_LEN(services));
+    assert_int_equal(rt_services_unblock(s, NULL), 0); /* The rules are its own by now. */
+    assert_refused(NULL, NODE_OUTSIDE, 80);
+    assert_refused("/tmp/ns/outside", NODE_ADDRESS, 80);
+    assert_non_null(node_reach(NULL, SOCK_STREAM, NODE_OUTSIDE, 81, there_81));
+    assert_non_null(node_reach("/tmp/ns/outside", SOCK_STREAM, NODE_ADDRESS, 81, here_81));
+
+    rt_services_free(s, true);
+    s = services_of("external");
+    assert_int_equal(rt_services_unblock(s, NULL), 0);
+    assert_non_null(node_reach(NULL, SOCK_STREAM, NODE_OUTSIDE, 80, there_80));
+    assert_non_null(node_reach("/tmp/ns/outside", SOCK_STREAM, NODE_ADDRESS, 80, here_80));
+    rt_services_free(s, false);
 }
 
 #define PEER_POD "10.86.0.2"
@@ -194,9 +239,9 @@ FACT(only_destinations_with_a_route_back_see_the_address_of_a_pod)
     static const struct rt_service_target targets[] = { { PEER_POD, 8080 },
                                                         { "10.87.0.2", 8080 },
                                                         { NODE_OUTSIDE, 8080 } };
-    static const struct rt_service services[] = { { "10.96.0.1", RT_TCP, 80, 0, false, &targets[0], 1 },
-                                                  { "10.96.0.2", RT_TCP, 80, 0, false, &targets[1], 1 },
-                                                  { "10.96.0.3", RT_TCP, 80, 0, false, &targets[2], 1 } };
+    static const struct rt_service services[] = { { "10.96.0.1", RT_TCP, 80, 0, false, &targets[0], 1, false },
+                                                  { "10.96.0.2", RT_TCP, 80, 0, false, &targets[1], 1, false },
+                                                  { "10.96.0.3", RT_TCP, 80, 0, false, &targets[2], 1, false } };
     struct rt_services *s = services_of("services");
     struct rt_network *network = NULL;
 
@@ -248,8 +293,8 @@ FACT(a_udp_flow_follows_its_service)
     int caller = node_connect(NULL, SOCK_DGRAM, "10.96.0.9", 53);
     for (int i = 0; i < 4; i++) {
         const struct rt_service_target targets[] = { { addresses[i % 2], i < 2 ? 90 : 91 }, { addresses[i % 2], 92 } };
-        const struct rt_service both[] = { { "10.96.0.9", RT_UDP, 53, 0, false, &targets[0], 1 },
-                                           { "10.96.0.8", RT_UDP, 53, 0, false, &targets[1], 1 } };
+        const struct rt_service both[] = { { "10.96.0.9", RT_UDP, 53, 0, false, &targets[0], 1, false },
+                                           { "10.96.0.8", RT_UDP, 53, 0, false, &targets[1], 1, false } };
         set_services(s, both, 2);
         worker_drain(loop);
         if (i == 1)

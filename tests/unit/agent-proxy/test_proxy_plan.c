@@ -19,12 +19,13 @@ static struct k8s_object *object(const struct json_type *type, const char *yaml)
     return o;
 }
 
-/* "ADDRESS:PORT target,target" a line; "*" before what keeps the caller's address, "~" before what is sticky. */
+/* "ADDRESS:PORT target,target" a line; "*" before what keeps the caller's address, "~" before what is sticky,
+ * "+" before an external address. */
 static void say(const struct rt_service *s, size_t len, struct buf *out)
 {
     for (size_t i = 0; i < len; i++) {
-        buf_printf(out, "%s%s%s:%d", s[i].keep_source ? "*" : "", s[i].sticky_s ? "~" : "",
-                   str_or(s[i].address, "node"), s[i].port);
+        buf_printf(out, "%s%s%s%s:%d", s[i].address && s[i].external ? "+" : "", s[i].keep_source ? "*" : "",
+                   s[i].sticky_s ? "~" : "", str_or(s[i].address, "node"), s[i].port);
         for (size_t k = 0; k < s[i].targets_len; k++)
             buf_printf(out, " %s:%d", s[i].targets[k].address, s[i].targets[k].port);
         buf_putc(out, '\n');
@@ -50,7 +51,9 @@ FACT(each_address_of_a_service_leads_to_its_endpoints)
         { "{clusterIP: 10.96.0.9, externalTrafficPolicy: Local, ports: [{port: 80, name: http, nodePort: 30000}]}",
           ENDPOINTS, "10.96.0.9:80 10.1.0.2:8080 10.1.0.3:8080\n*node:30000 10.1.0.2:8080\n" },
         { "{clusterIP: 10.96.0.9, sessionAffinity: ClientIP, externalIPs: [192.0.2.5], ports: [{port: 80, name: http}]}",
-          ENDPOINTS, "~10.96.0.9:80 10.1.0.2:8080 10.1.0.3:8080\n~192.0.2.5:80 10.1.0.2:8080 10.1.0.3:8080\n" },
+          ENDPOINTS, "~10.96.0.9:80 10.1.0.2:8080 10.1.0.3:8080\n+~192.0.2.5:80 10.1.0.2:8080 10.1.0.3:8080\n" },
+        { "{clusterIP: 10.96.0.9, ports: [{port: 80, name: http}]}\nstatus: {loadBalancer: {ingress: [{ip: 192.0.2.6}]}}",
+          "[]", "10.96.0.9:80\n+192.0.2.6:80\n" },
         /* without a ready endpoint, terminating ones that still serve are used */
         { "{clusterIP: 10.96.0.9, ports: [{port: 80, name: http}]}",
           "[{addresses: [10.1.0.4], conditions: {ready: false, serving: true, terminating: true}}, "

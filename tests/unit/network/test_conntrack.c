@@ -7,10 +7,10 @@
 FACT(flows_to_a_service_need_a_current_target)
 {
     static const struct rt_service_target pod = { "10.85.0.2", 5353 };
-    static const struct rt_service services[] = { { "10.96.0.10", RT_UDP, 53, 0, false, &pod, 1 },
-                                                  { "10.96.0.11", RT_UDP, 53, 0, false, NULL, 0 },
-                                                  { "10.96.0.12", RT_TCP, 53, 0, false, &pod, 1 },
-                                                  { NULL, RT_UDP, 30053, 0, false, &pod, 1 } };
+    static const struct rt_service services[] = { { "10.96.0.10", RT_UDP, 53, 0, false, &pod, 1, false },
+                                                  { "10.96.0.11", RT_UDP, 53, 0, false, NULL, 0, false },
+                                                  { "10.96.0.12", RT_TCP, 53, 0, false, &pod, 1, false },
+                                                  { NULL, RT_UDP, 30053, 0, false, &pod, 1, false } };
     static const struct {
         struct conntrack_flow one;
         bool here, fits;

@@ -26,20 +26,21 @@ FACT(each_service_has_the_rules_that_it_needs)
         struct rt_service service;
         const char *rule;
     } cases[] = {
-        { { "10.96.0.1", RT_TCP, 80, 0, false, one, 1 },
+        { { "10.96.0.1", RT_TCP, 80, 0, false, one, 1, false },
           "add rule inet t to_10.96.0.1_80_tcp iifname \"br0\" meta mark set meta mark | 0x2000\n"
           "add rule inet t to_10.96.0.1_80_tcp meta l4proto tcp dnat ip addr . port to numgen random mod 1 map { 0 : 10.86.0.2 . 8080 }\n"
-          "add element inet t addresses { 10.96.0.1 }\n"
+          "add element inet t cluster_ips { 10.96.0.1 }\n"
           "add element inet t ports { 10.96.0.1 . tcp . 80 : goto to_10.96.0.1_80_tcp }\n" },
-        { { "10.96.0.1", RT_UDP, 53, 0, false, two, 2 },
+        { { "10.96.0.1", RT_UDP, 53, 0, false, two, 2, false },
           "numgen random mod 2 map { 0 : 10.86.0.2 . 53, 1 : 10.86.0.3 . 5353 }\n" },
-        { { "10.96.0.1", RT_TCP, 53, 60, false, two, 2 },
+        { { "10.96.0.1", RT_TCP, 53, 60, false, two, 2, false },
           "ip saddr @at_10.96.0.1_53_tcp_10.86.0.3_5353_60 goto at_10.96.0.1_53_tcp_10.86.0.3_5353_60\n" },
-        { { "10.96.0.1", RT_TCP, 0, 0, false, whole, 1 }, "names { 10.96.0.1 : 10.86.0.4 }\n" },
-        { { "10.96.0.1", RT_TCP, 0, 0, false, wholes, 2 }, "whole { 10.96.0.1 : goto to_10.96.0.1_0_any }\n" },
-        { { NULL, RT_TCP, 30080, 0, false, one, 1 }, "node_ports { tcp . 30080 : goto to_node_30080_tcp }\n" },
-        { { NULL, RT_TCP, 30080, 0, true, one, 1 }, "to_node_30080_tcp iifname \"br0\" meta mark set" },
-        { { "10.96.0.1", RT_TCP, 80, 0, false, NULL, 0 }, "}\n}\nadd element inet t addresses { 10.96.0.1 }\n" },
+        { { "10.96.0.1", RT_TCP, 0, 0, false, whole, 1, false }, "names { 10.96.0.1 : 10.86.0.4 }\n" },
+        { { "10.96.0.1", RT_TCP, 0, 0, false, wholes, 2, false }, "whole { 10.96.0.1 : goto to_10.96.0.1_0_any }\n" },
+        { { NULL, RT_TCP, 30080, 0, false, one, 1, false }, "node_ports { tcp . 30080 : goto to_node_30080_tcp }\n" },
+        { { NULL, RT_TCP, 30080, 0, true, one, 1, false }, "to_node_30080_tcp iifname \"br0\" meta mark set" },
+        { { "10.96.0.1", RT_TCP, 80, 0, false, NULL, 0, false },
+          "}\n}\nadd element inet t cluster_ips { 10.96.0.1 }\n" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         AUTO(buf_done) struct buf text = BUF_INIT(10000);
@@ -51,9 +52,9 @@ FACT(each_service_has_the_rules_that_it_needs)
 
 FACT(only_differences_are_sent)
 {
-    static const struct rt_service a = { "10.96.0.1", RT_TCP, 80, 0, false, one, 1 },
-                                   b = { "10.96.0.2", RT_TCP, 53, 60, false, two, 2 },
-                                   b_less = { "10.96.0.2", RT_TCP, 53, 60, false, two, 1 };
+    static const struct rt_service a = { "10.96.0.1", RT_TCP, 80, 0, false, one, 1, false },
+                                   b = { "10.96.0.2", RT_TCP, 53, 60, false, two, 2, false },
+                                   b_less = { "10.96.0.2", RT_TCP, 53, 60, false, two, 1, false };
     const struct rt_service before[] = { a, b }, other_order[] = { b, a }, wanted[] = { a, b_less };
     AUTO(buf_done) struct buf nothing = BUF_INIT(10000), less = BUF_INIT(10000);
     change(before, 2, other_order, 2, &nothing);
@@ -70,7 +71,7 @@ FACT(changed_names_need_no_nft_program)
     static const struct rt_service none = { .address = "198.18.0.1" },
                                    a = { .address = "198.18.0.1", .targets = whole, .targets_len = 1 },
                                    b = { .address = "198.18.0.1", .targets = wholes + 1, .targets_len = 1 },
-                                   port = { "198.18.0.1", RT_TCP, 80, 0, false, one, 1 };
+                                   port = { "198.18.0.1", RT_TCP, 80, 0, false, one, 1, false };
     static const struct {
         const struct rt_service *before, *wanted;
         bool alone;
@@ -97,12 +98,12 @@ FACT(an_invalid_address_is_refused)
 {
     static const struct rt_service_target bad[] = { { "10.86.0.2 accept", 1 } }, half[] = { { "10.86.0.2", 0 } };
     static const struct rt_service services[] = {
-        { "x; flush ruleset", RT_TCP, 80, 0, false, NULL, 0 },
-        { "198.18.0.1", RT_TCP, 70000, 0, false, NULL, 0 },
-        { "198.18.0.1", RT_TCP, 80, 0, false, bad, 1 },
-        { "198.18.0.1", RT_TCP, 80, 0, false, half, 1 },
-        { "198.18.0.1", 9, 80, 0, false, NULL, 0 },
-        { NULL, RT_TCP, 0, 0, false, whole, 1 },
+        { "x; flush ruleset", RT_TCP, 80, 0, false, NULL, 0, false },
+        { "198.18.0.1", RT_TCP, 70000, 0, false, NULL, 0, false },
+        { "198.18.0.1", RT_TCP, 80, 0, false, bad, 1, false },
+        { "198.18.0.1", RT_TCP, 80, 0, false, half, 1, false },
+        { "198.18.0.1", 9, 80, 0, false, NULL, 0, false },
+        { NULL, RT_TCP, 0, 0, false, whole, 1, false },
     };
     for (size_t i = 0; i < ARRAY_LEN(services); i++) {
         AUTO(service_rules_done) struct service_rules rules = { 0 };

@@ -3,8 +3,9 @@
  * services.h - Service addresses, in one table of nftables beside that of the host ports; and routes to other nodes'
  * pods.
  *
- * A service's address belongs to no machine. Packets of pods and this node to it go to one of its targets; without a
- * target the connection is refused at once. Changes are made by difference, in one transaction each.
+ * Packets to a service's address and port go to one of its targets; without a target the connection is refused at once.
+ * A cluster IP belongs to no machine, so its other ports are refused too. An external address may be a machine's, so
+ * its other ports are left alone. Changes are made by difference, in one transaction each.
  */
 #pragma once
 
@@ -27,9 +28,10 @@ struct rt_service {      /* one port of a service */
     enum rt_protocol protocol;
     int port;         /* 0: every port of every protocol */
     int sticky_s;     /* a caller keeps its target until it has been quiet for so long; 0: it does not */
-    bool keep_source; /* of a node port: the target sees the caller's address. Only if it is on this node */
+    bool keep_source; /* A node port or external address does not masquerade. Its targets are on this node. */
     const struct rt_service_target *targets;
     size_t targets_len;
+    bool external; /* The address is an external IP or a load balancer's, not a cluster IP. */
 };
 
 #define RT_SERVICES_TABLE "-services"
@@ -41,6 +43,9 @@ struct rt_services_config {
 };
 
 struct rt_services *rt_services_new(struct loop *loop, const struct rt_services_config *config);
+/* Removes the reject rules of an earlier process that could block a machine, such as the API server. Its other rules
+ * stay. Does nothing after rt_services_set(). It blocks briefly. */
+int rt_services_unblock(struct rt_services *s, struct err *err);
 /* Replaces all services; any order. Copies. done: the rules are in force, or err; may be NULL. */
 void rt_services_set(struct rt_services *s, const struct rt_service *services, size_t len,
                      void (*done)(void *user, const struct err *err), void *user);
