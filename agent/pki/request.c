@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/certificate_subject.h"
 #include "base/err.h"
 #include "base/ip.h"
 #include "base/mem.h"
@@ -106,6 +107,18 @@ int pki_request_new(const char *key_pem, const struct pki_subject *subject, char
     return 0;
 }
 
+static bool is_issued_to(gnutls_x509_crt_t crt, const char *user)
+{
+    AUTO(certificate_subject_done) struct certificate_subject subject = { .common_name = NULL };
+    gnutls_datum_t name = { .data = NULL };
+
+    if (gnutls_x509_crt_get_raw_dn(crt, &name) < 0)
+        return false;
+    const bool valid = certificate_subject_parse(name.data, name.size, &subject);
+    gnutls_free(name.data);
+    return valid && str_eq(subject.common_name, user);
+}
+
 int certificate_facts(const struct certificate *c, const struct pki_subject *subject, struct certificate_facts *ret,
                       struct err *err)
 {
@@ -113,17 +126,14 @@ int certificate_facts(const struct certificate *c, const struct pki_subject *sub
     const gnutls_datum_t pem = pem_datum(c->cert);
     bool serving = subject->use == PKI_SERVING;
     gnutls_x509_crt_t crt;
-    char name[512];
-    size_t len = sizeof(name);
 
     int r = gnutls_x509_crt_init(&crt);
     if (r < 0)
         return err_set(err, -ENOMEM, "%s", gnutls_strerror(r));
     r = gnutls_x509_crt_import(crt, &pem, GNUTLS_X509_FMT_PEM);
     if (r >= 0) {
-        bool fits = certificate_is_pair(c) &&
-                    gnutls_x509_crt_get_dn_by_oid(crt, GNUTLS_OID_X520_COMMON_NAME, 0, 0, name, &len) >= 0 &&
-                    str_eq(name, user) && (!serving || gnutls_x509_crt_check_hostname(crt, subject->node_name));
+        bool fits = certificate_is_pair(c) && is_issued_to(crt, user) &&
+                    (!serving || gnutls_x509_crt_check_hostname(crt, subject->node_name));
         for (const char *const *a = serving ? subject->addresses : NULL; fits && a && *a; a++)
             fits = gnutls_x509_crt_check_hostname(crt, *a);
         *ret = (struct certificate_facts){

@@ -10,6 +10,8 @@
 
 #include "server_private.h"
 
+#include "base/arena.h"
+#include "base/certificate_subject.h"
 #include "base/httpd.h"
 #include "base/limits.h"
 #include "base/mem.h"
@@ -101,29 +103,49 @@ static bool chain_is_trusted(gnutls_x509_trust_list_t trusted, struct chain *c)
            verdict == 0;
 }
 
-static char *name_part(gnutls_x509_crt_t crt, const char *oid, unsigned index)
+static bool read_subject(gnutls_x509_crt_t crt, struct certificate_subject *ret)
 {
-    char text[LIMIT_CERT_NAME_BYTES];
-    size_t len = sizeof(text);
+    gnutls_datum_t name = { .data = NULL };
+    const bool valid = gnutls_x509_crt_get_raw_dn(crt, &name) >= 0 &&
+                       certificate_subject_parse(name.data, name.size, ret);
 
-    if (gnutls_x509_crt_get_dn_by_oid(crt, oid, index, 0, text, &len) < 0 || strlen(text) != len)
-        return NULL; /* also a name that would look shorter than it is */
-    return xstrndup(text, len);
+    gnutls_free(name.data);
+    return valid;
+}
+
+/* An authorization webhook can revoke one certificate by this attribute. */
+static bool add_credential_id(gnutls_x509_crt_t crt, struct auth_identity *i)
+{
+    unsigned char digest[32];
+    char hex[2 * sizeof(digest) + 1];
+    size_t len = sizeof(digest);
+
+    if (gnutls_x509_crt_get_fingerprint(crt, GNUTLS_DIG_SHA256, digest, &len) < 0)
+        return false;
+    str_hex(digest, len, hex);
+    i->arena = arena_new(LIMIT_AUTH_EXTRA_BYTES);
+    const char *id = arena_printf(i->arena, "X509SHA256=%s", hex);
+    const struct json_strings_pair pair = { "authentication.kubernetes.io/credential-id",
+                                            { arena_copy(i->arena, &id, sizeof(id)), 1 } };
+    i->extra = (struct json_multimap){ arena_copy(i->arena, &pair, sizeof(pair)), 1 };
+    return !arena_failed(i->arena);
 }
 
 static bool identity_of(gnutls_x509_crt_t crt, struct auth_identity *ret)
 {
-    char *group;
+    AUTO(certificate_subject_done) struct certificate_subject subject = { .common_name = NULL };
 
     identity_done(ret);
-    ret->user = name_part(crt, GNUTLS_OID_X520_COMMON_NAME, 0);
-    ret->groups = strv_new();
-    for (unsigned i = 0; (group = name_part(crt, GNUTLS_OID_X520_ORGANIZATION_NAME, i)) != NULL; i++) {
-        strv_push(&ret->groups, group);
-        free(group);
-    }
-    strv_push(&ret->groups, "system:authenticated");
-    return !str_empty(ret->user);
+    if (!read_subject(crt, &subject) || str_empty(subject.common_name) || strv_len(subject.uids) > 1 ||
+        str_eq(subject.uids[0], ""))
+        return false;
+    ret->user = TAKE_PTR(subject.common_name);
+    ret->uid = xstrdup(subject.uids[0]);
+    ret->groups = TAKE_PTR(subject.organizations);
+    if (!str_eq(ret->user, "system:anonymous") && !strv_has(ret->groups, "system:authenticated") &&
+        !strv_has(ret->groups, "system:unauthenticated"))
+        strv_push(&ret->groups, "system:authenticated");
+    return add_credential_id(crt, ret);
 }
 
 bool client_certificate_identity(gnutls_x509_trust_list_t trusted, const struct httpd_request *r,

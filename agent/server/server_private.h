@@ -64,8 +64,8 @@ void auth_call_done(struct auth_call *c); /* a review under way is cancelled */
 enum auth_outcome auth_who(struct auth_call *c);
 enum auth_outcome auth_may(struct auth_call *c, const char *verb, const char *subresources);
 
-/* client_certificate.c. false: the client has shown no certificate that counts. The common name is the user, the
- * organisations are the groups. */
+/* client_certificate.c. false: the client has shown no certificate that counts. As in Kubernetes, the last common
+ * name is the user, and the organizations are the groups. These texts can contain JSON_NUL. */
 bool client_certificate_identity(gnutls_x509_trust_list_t trusted, const struct httpd_request *r,
                                  struct auth_identity *ret);
 

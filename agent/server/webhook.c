@@ -7,6 +7,8 @@
 #include "base/backoff.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/json_nul.h"
+#include "base/json_write.h"
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/mem.h"
@@ -138,9 +140,9 @@ static struct question *question_new(struct webhook *w, k8s_done_fn done, void *
     return q;
 }
 
-static void webhook_ask(struct question *q, enum k8s_purpose purpose, enum k8s_kind_id kind, const void *object)
+/* Sends q->body. k8s_call_start() checks its size. */
+static void webhook_ask(struct question *q, enum k8s_purpose purpose, enum k8s_kind_id kind)
 {
-    (void)json_encode(k8s_kinds[kind].type, object, &q->body); /* k8s_call_start() checks the size. */
     q->request = (struct k8s_request){
         .purpose = purpose, .verb = K8S_CREATE, .kind = kind, .body = q->body.data, .body_len = q->body.len
     };
@@ -158,10 +160,45 @@ static void review_token(void *user, const char *token,
                                              .spec = { .token = token } };
 
     q->on_token = done;
+    (void)json_encode(&k8s_token_review_type, &review, &q->body);
     if (w->tokens)
-        webhook_ask(q, K8S_FOR_TOKEN_REVIEWS, K8S_KIND_TOKEN_REVIEW, &review);
+        webhook_ask(q, K8S_FOR_TOKEN_REVIEWS, K8S_KIND_TOKEN_REVIEW);
     else
         loop_defer_start(&q->soon);
+}
+
+/* A name from a certificate can contain NUL. Without it, the name would be another user's. */
+static void write_name(struct json_writer *w, const char *name)
+{
+    AUTO(buf_done) struct buf bytes = BUF_INIT(SIZE_MAX);
+
+    json_text_to_bytes(name, &bytes);
+    json_write_string_n(w, buf_str(&bytes), bytes.len);
+}
+
+static void write_access_review(const struct k8s_resource_attributes *attributes,
+                                const struct server_identity *identity, struct buf *out)
+{
+    struct json_writer w = JSON_WRITER(out);
+
+    json_write_object(&w);
+    json_write_key_string(&w, "kind", "SubjectAccessReview");
+    json_write_key_string(&w, "apiVersion", "authorization.k8s.io/v1");
+    json_write_key_object(&w, "spec");
+    json_write_key(&w, "resourceAttributes");
+    json_encode_value(&k8s_resource_attributes_type, attributes, &w);
+    json_write_key(&w, "user");
+    write_name(&w, identity->user);
+    json_write_key_array(&w, "groups");
+    for (size_t i = 0; i < identity->groups_len; i++)
+        write_name(&w, identity->groups[i]);
+    json_write_end(&w);
+    json_write_key(&w, "extra");
+    json_encode_value(&json_multimap_type, &identity->extra, &w);
+    json_write_key(&w, "uid");
+    write_name(&w, str_or(identity->uid, ""));
+    json_write_end(&w);
+    json_write_end(&w);
 }
 
 static void review_access(void *user, const struct server_identity *identity, const char *verb, const char *subresource,
@@ -172,18 +209,10 @@ static void review_access(void *user, const struct server_identity *identity, co
     const struct k8s_resource_attributes attributes = {
         .verb = verb, .version = "v1", .resource = "nodes", .subresource = subresource, .name = w->node_name
     };
-    const struct k8s_subject_access_review review = {
-        .api_version = "authorization.k8s.io/v1",
-        .kind = "SubjectAccessReview",
-        .spec = { .resource_attributes = &attributes,
-                  .user = identity->user,
-                  .uid = identity->uid,
-                  .groups = { .items = identity->groups, .len = identity->groups_len },
-                  .extra = identity->extra },
-    };
 
     q->on_access = done;
-    webhook_ask(q, K8S_FOR_ACCESS_REVIEWS, K8S_KIND_SUBJECT_ACCESS_REVIEW, &review);
+    write_access_review(&attributes, identity, &q->body);
+    webhook_ask(q, K8S_FOR_ACCESS_REVIEWS, K8S_KIND_SUBJECT_ACCESS_REVIEW);
 }
 
 static void cancel_review(void *user, void *arg)

@@ -3,6 +3,6 @@
 pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
 pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 foreach(stem auth container_logs listeners request streaming tls usage webhook)
-  oarsman_unit_test(test_server_${stem} SOURCES fixture.c peer.c pki.c LINK agent_server agent_config PkgConfig::GNUTLS PkgConfig::ZLIB Threads::Threads)
+  oarsman_unit_test(test_server_${stem} SOURCES fixture.c peer.c pki.c LINK agent_server agent_config base_certificate PkgConfig::GNUTLS PkgConfig::ZLIB Threads::Threads)
 endforeach()
 target_link_libraries(test_server_usage PRIVATE agent_volume rt_oci)

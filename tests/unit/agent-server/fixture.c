@@ -66,6 +66,7 @@ static void review_access(void *user, const struct server_identity *who, const c
     size_t len = strlen(r->asked);
     r->access_questions++;
     (void)snprintf(r->last_user, sizeof(r->last_user), "%s", who->user);
+    (void)snprintf(r->last_uid, sizeof(r->last_uid), "%s", str_or(who->uid, ""));
     (void)snprintf(r->last_extra, sizeof(r->last_extra), "%s",
                    who->extra.len && who->extra.items[0].value.len ? who->extra.items[0].value.items[0] : "");
     r->last_groups[0] = '\0';

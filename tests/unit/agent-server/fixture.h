@@ -18,8 +18,8 @@ struct reviewer {
     const char *allowed;        /* the one subresource that is allowed; NULL: none; "*": all */
     struct json_multimap extra; /* of ada */
     unsigned token_questions, access_questions, cancelled;
-    char last_extra[64];                              /* the first value of the first */
-    char last_user[64], last_groups[256], asked[256]; /* asked: "verb subresource;…" */
+    char last_extra[64];                                            /* the first value of the first */
+    char last_user[64], last_uid[64], last_groups[256], asked[256]; /* asked: "verb subresource;…" */
     struct list pending;
 };
 

@@ -44,6 +44,15 @@ static void constrain(gnutls_x509_crt_t crt, const char *uris)
     gnutls_x509_name_constraints_deinit(constraints);
 }
 
+static void add_attribute(gnutls_x509_crt_t crt, const struct pki_attribute *a)
+{
+    const size_t len = a->len ? a->len : strlen(a->value);
+    unsigned char der[128] = { a->tag, (unsigned char)len };
+
+    memcpy(der + 2, a->value, len);
+    assert_true(gnutls_x509_crt_set_dn_by_oid(crt, a->oid, 1, der, (unsigned)len + 2) >= 0);
+}
+
 struct pki_pair pki_make(const struct pki_wish *o)
 {
     static unsigned char serial;
@@ -59,8 +68,11 @@ struct pki_pair pki_make(const struct pki_wish *o)
     assert_true(gnutls_x509_crt_set_activation_time(crt, now_s + o->from_s - 60) >= 0);
     assert_true(gnutls_x509_crt_set_expiration_time(crt, now_s + (o->until_s ? o->until_s : 3600)) >= 0);
     assert_true(gnutls_x509_crt_set_basic_constraints(crt, o->is_ca, -1) >= 0);
-    assert_true(
-        gnutls_x509_crt_set_dn_by_oid(crt, GNUTLS_OID_X520_COMMON_NAME, 0, o->name, (unsigned)strlen(o->name)) >= 0);
+    if (o->name)
+        assert_true(gnutls_x509_crt_set_dn_by_oid(crt, GNUTLS_OID_X520_COMMON_NAME, 0, o->name,
+                                                  (unsigned)strlen(o->name)) >= 0);
+    for (const struct pki_attribute *a = o->subject; a && a->oid; a++)
+        add_attribute(crt, a);
     for (size_t i = 0; i < ARRAY_LEN(o->groups) && o->groups[i]; i++)
         assert_true(gnutls_x509_crt_set_dn_by_oid(crt, GNUTLS_OID_X520_ORGANIZATION_NAME, 0, o->groups[i],
                                                   (unsigned)strlen(o->groups[i])) >= 0);

@@ -4,6 +4,9 @@
 
 #include <gnutls/x509.h>
 
+#include "base/certificate_subject.h"
+#include "base/json_nul.h"
+
 ALL_FACTS(fixture_setup, fixture_teardown);
 EACH_FACT(fixture_start_plain, fixture_stop);
 
@@ -33,6 +36,70 @@ FACT(clients_are_authenticated_by_certificate_or_token)
     }
     fixture_expect(NULL, NULL, "GET /no/such/path", 401, "Unauthorized\n");
     fixture_expect(NULL, NULL, "GET /healthz", 401, "Unauthorized\n");
+}
+
+enum { UTF8 = 0x0c, NUMERIC = 0x12, PRINTABLE = 0x13, T61 = 0x14, IA5 = 0x16, UNIVERSAL = 0x1c, BMP = 0x1e };
+#define ATTRIBUTE(oid, tag, value)         \
+    {                                      \
+        oid, tag, value, sizeof(value) - 1 \
+    }
+#define CN(tag, value) ATTRIBUTE("2.5.4.3", tag, value)
+#define O(tag, value)  ATTRIBUTE("2.5.4.10", tag, value)
+#define UID(value)     ATTRIBUTE("1.3.6.1.4.1.57683.2", UTF8, value)
+
+FACT(a_certificate_names_the_same_user_as_in_kubernetes)
+{
+    static const struct {
+        struct pki_attribute subject[5];
+        const char *identity; /* "USER/UID/GROUP,…"; NULL: not authenticated */
+    } cases[] = {
+        { { CN(UTF8, "reader"), CN(UTF8, "guest") }, "guest//system:authenticated," },
+        { { O(PRINTABLE, "Example, Inc."), CN(UTF8, "#a+b\\c\" ") },
+          "#a+b\\c\" //Example, Inc.,system:authenticated," },
+        { { CN(T61, "j\xfcrg"), O(BMP, "\x20\xac\0a\0\0"), O(IA5, "a@b"), O(NUMERIC, "1 2") },
+          "jürg//€a,a@b,1 2,system:authenticated," },
+        { { CN(UTF8, "admin\0x"), O(IA5, "a\0"), O(UTF8, "b") },
+          "admin" JSON_NUL "x//a" JSON_NUL ",b,system:authenticated," },
+        { { CN(UTF8, "ada"), UID("7") }, "ada/7/system:authenticated," },
+        { { CN(UTF8, "ada"), O(UTF8, "system:unauthenticated") }, "ada//system:unauthenticated," },
+        { { CN(UTF8, "system:anonymous") }, "system:anonymous//" },
+        { { CN(UTF8, "ada"), CN(UTF8, "") }, NULL },
+        { { CN(UTF8, "ada"), UID("7"), UID("8") }, NULL },
+        { { CN(UTF8, "ada"), UID("") }, NULL },
+        { { CN(PRINTABLE, "a@b") }, NULL },
+        { { CN(UTF8, "ada"), O(UTF8, "\xc0\x80") }, NULL },
+        { { CN(BMP, "\xd8\x3d\xde\x00") }, NULL },
+        { { CN(UNIVERSAL, "\0\0\0a") }, NULL },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct pki_pair client = pki_make(&(struct pki_wish){ .subject = cases[i].subject, .issuer = &f.ca });
+
+        fixture_expect(&client, NULL, "GET /pods", cases[i].identity ? 200 : 401, NULL);
+        pki_done(&client);
+        if (!cases[i].identity)
+            continue;
+        AUTO(free) char *got = xasprintf("%s/%s/%s", f.reviewer.last_user, f.reviewer.last_uid, f.reviewer.last_groups);
+        assert_string_equal(got, cases[i].identity);
+        assert_true(str_has_prefix(f.reviewer.last_extra, "X509SHA256="));
+    }
+}
+
+FACT(all_values_of_a_relative_name_count_in_their_order)
+{
+    static const char der[] = "\x30\x2a\x31\x28"
+                              "\x30\x08\x06\x03\x55\x04\x03\x0c\x01z"
+                              "\x30\x08\x06\x03\x55\x04\x0a\x0c\x01y"
+                              "\x30\x08\x06\x03\x55\x04\x03\x0c\x01x"
+                              "\x30\x08\x06\x03\x55\x04\x0a\x0c\x01w";
+    AUTO(certificate_subject_done) struct certificate_subject subject = { .common_name = NULL };
+
+    for (size_t len = 0; len < sizeof(der) - 1; len++)
+        assert_false(certificate_subject_parse(der, len, &subject));
+    assert_true(certificate_subject_parse(der, sizeof(der) - 1, &subject));
+    assert_string_equal(subject.common_name, "x");
+    assert_string_equal(subject.organizations[0], "y");
+    assert_string_equal(subject.organizations[1], "w");
 }
 
 FACT(a_token_is_asked_about_once)

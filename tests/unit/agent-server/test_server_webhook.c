@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 
 #include "base/clock.h"
+#include "base/json_nul.h"
 #include "fact.h"
 #include "k8s/client.h"
 
@@ -173,11 +174,11 @@ static void ask_token(const char *token)
 
 static void ask_access(void)
 {
-    static const char *const groups[] = { "ops", "system:authenticated" };
+    static const char *const groups[] = { "ops", "a" JSON_NUL "b", "system:authenticated" };
     static const char *const scopes[] = { "r", "w" };
     static const struct json_strings_pair extra = { "scopes", { scopes, 2 } };
     const struct server_identity ada = {
-        .user = "ada", .uid = "7", .groups = groups, .groups_len = 2, .extra = { &extra, 1 }
+        .user = "ada", .uid = "7", .groups = groups, .groups_len = 3, .extra = { &extra, 1 }
     };
     memset(&got, 0, sizeof(got));
     webhook_auth_ops.review_access(webhook, &ada, "get", "proxy", on_access, NULL);
@@ -262,7 +263,7 @@ FACT(access_is_asked_for_with_all_that_is_known)
     assert_asked("\"verb\":\"get\"");
     assert_asked("\"user\":\"ada\"");
     assert_asked("\"uid\":\"7\"");
-    assert_asked("\"groups\":[\"ops\",\"system:authenticated\"]");
+    assert_asked("\"groups\":[\"ops\",\"a\\u0000b\",\"system:authenticated\"]");
     assert_asked("\"extra\":{\"scopes\":[\"r\",\"w\"]}");
 }
 

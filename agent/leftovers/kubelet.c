@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * kubelet.c - detects a running kubelet in the agent's directories. A kubelet holds no lock, so there are three signs:
+ *
+ *   a socket in the root directory accepts connections      works across all namespaces
+ *   a visible process is a kubelet with these directories   kubelet_process.c
+ *   an invisible process lists one of the directories       a kubelet does that periodically
+ *
+ * Files, stale sockets and running containers are no sign, because a stopped kubelet leaves them behind.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/fanotify.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/presence.h"
+#include "base/str.h"
+#include "base/transient.h"
+#include "leftovers_private.h"
+
+#define INITIAL_PID_NS_INODE 0xeffffffcU
+
+/* A kubelet lists its pod directories every 2 s, and measures the logs of its running pods every 10 s. */
+enum { WATCH_PODS_MS = 5000, WATCH_LOGS_MS = 15000 };
+
+/* ---- sockets ---- */
+
+/* Returns 1, 0 or an error. ret->pid is 0 if the listener is in another PID namespace or accepts no more clients. */
+static int socket_has_listener(const char *dir, struct ucred *ret, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("%s/kubelet.sock", dir);
+    AUTO(close) int path_fd = open(path, O_PATH | O_CLOEXEC); /* The path may be too long for an address. */
+    struct sockaddr_un address = { .sun_family = AF_UNIX };
+    socklen_t len = sizeof(*ret);
+
+    *ret = (struct ucred){ .pid = 0 };
+    if (path_fd < 0)
+        return errno_is_transient(-errno) ? err_errno(err, errno, "%s", path) : 0;
+    (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d", path_fd);
+    AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd >= 0 && connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
+        return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, ret, &len) < 0 ? err_errno(err, errno, "%s", path) : 1;
+    if (errno == EAGAIN || errno == ECONNREFUSED)
+        return errno == EAGAIN;
+    return err_errno(err, errno, "connect to %s", path);
+}
+
+/* An agent holds a shared lock on the directory while it serves the socket. Release 0.2.0 does not. */
+static int kubelet_serves(const char *dir, struct kubelet_use *ret, struct err *err)
+{
+    AUTO(close) int lock_fd = -1;
+    struct ucred peer;
+    int r = socket_has_listener(dir, &peer, err);
+
+    if (r <= 0)
+        return r;
+    r = file_hold(dir, true, &lock_fd);
+    if (r == -EBUSY)
+        return 0;
+    if (errno_is_transient(r))
+        return err_errno(err, -r, "lock %s", dir);
+    *ret = (struct kubelet_use){ .dir = KUBELET_USES_ROOT, .pid = peer.pid };
+    if (peer.pid == 0) /* An agent may have exited since the first connection. */
+        return socket_has_listener(dir, &peer, err);
+    AUTO(free) char *pid = xasprintf("%d", (int)peer.pid);
+    return process_is_foreign(pid, err);
+}
+
+static int kubelet_find_socket(const struct config *config, struct kubelet_use *ret, struct err *err)
+{
+    static const char *const names[] = { "pod-resources", "device-plugins" };
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < ARRAY_LEN(names); i++) {
+        AUTO(free) char *dir = xasprintf("%s/%s", config->root_dir, names[i]);
+
+        r = kubelet_serves(dir, ret, err);
+    }
+    return r;
+}
+
+/* ---- a kubelet outside of our PID namespace, whose sockets are not in the root directory ---- */
+
+/* Returns 1 as soon as an invisible process opens dir or one of its entries, 0 after the time, or an error. */
+static int watch_for_invisible_reader(const char *dir, int64_t for_ms, struct err *err)
+{
+    const int64_t until_ms = clock_boot_ms() + for_ms;
+    AUTO(close) int fd = fanotify_init(FAN_CLASS_NOTIF | FAN_CLOEXEC | FAN_NONBLOCK, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    struct fanotify_event_metadata event;
+
+    if (fd < 0 || fanotify_mark(fd, FAN_MARK_ADD, FAN_OPEN | FAN_ONDIR | FAN_EVENT_ON_CHILD, AT_FDCWD, dir) < 0)
+        return err_errno(err, errno, "%s has the pods of another node agent: check whether it still runs", dir);
+    for (int64_t left_ms; (left_ms = until_ms - clock_boot_ms()) > 0;) {
+        (void)poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, (int)left_ms);
+        if (read(fd, &event, sizeof(event)) < 0) {
+            if (errno != EAGAIN && errno != EINTR)
+                return err_errno(err, errno, "watch %s", dir);
+        } else if (event.fd >= 0) {
+            (void)close(event.fd);
+            if (event.pid == 0)
+                return 1;
+        }
+    }
+    return 0;
+}
+
+struct foreign_search {
+    const char *pods_dir, *logs_dir;
+    struct neighbours neighbours;
+    struct err *err;
+};
+
+static int find_pod_of_kubelet(int dir_fd, const char *name, void *user)
+{
+    const struct foreign_search *search = user;
+
+    (void)dir_fd;
+    return is_pod_uid(name) && pod_dir_is_of_kubelet(search->pods_dir, name);
+}
+
+/* The kernel refuses a read lease on a file that is open for writing. A lease ends with its descriptor. */
+static int find_open_log(int dir_fd, const char *name, void *user)
+{
+    AUTO(close) int fd = str_has_suffix(name, ".log") ? openat(dir_fd, name, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC) : -1;
+
+    (void)user;
+    return fd >= 0 && fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) < 0 && errno == EAGAIN;
+}
+
+static int search_subdirectory(int dir_fd, const char *name, path_each_fn fn, struct foreign_search *search)
+{
+    AUTO(free) char *path = xasprintf("/proc/self/fd/%d/%s", dir_fd, name);
+    const int r = path_each(path, fn, search, NULL);
+
+    if (errno_is_transient(r))
+        return err_errno(search->err, -r, "list the logs in %s", search->logs_dir);
+    return r > 0;
+}
+
+static int find_running_container(int dir_fd, const char *name, void *user)
+{
+    return search_subdirectory(dir_fd, name, find_open_log, user);
+}
+
+static int find_foreign_running_pod(int dir_fd, const char *name, void *user)
+{
+    struct foreign_search *search = user;
+    const char *separator = strrchr(name, '_');
+
+    if (!separator || !is_pod_uid(separator + 1) || leftovers_may_exist(search->pods_dir, separator + 1) ||
+        is_pod_of_neighbour(&search->neighbours, separator + 1))
+        return 0;
+    return search_subdirectory(dir_fd, name, find_running_container, search);
+}
+
+/* Watching delays the start, so it needs a reason: pods whose agent would be invisible to the other checks. */
+static int kubelet_find_invisible(const struct config *config, struct kubelet_use *ret, struct err *err)
+{
+    AUTO(free) char *pods_dir = xasprintf("%s/pods", config->root_dir);
+    struct foreign_search search = { .pods_dir = pods_dir, .logs_dir = config->pod_logs_dir, .err = err };
+    struct stat namespace_;
+    int r = 0;
+
+    if (stat("/proc/self/ns/pid", &namespace_) == 0 && namespace_.st_ino == INITIAL_PID_NS_INODE)
+        return 0;
+    *ret = (struct kubelet_use){ .dir = KUBELET_USES_ROOT };
+    if (!leftovers_may_exist(config->root_dir, "pod-resources/kubelet.sock"))
+        r = path_each(pods_dir, find_pod_of_kubelet, &search, err);
+    if (r > 0)
+        r = watch_for_invisible_reader(pods_dir, WATCH_PODS_MS, err);
+    if (r != 0)
+        return r;
+    ret->dir = KUBELET_USES_LOGS;
+    r = neighbours_find(config, &search.neighbours, err);
+    if (r == 0)
+        r = path_each(search.logs_dir, find_foreign_running_pod, &search, err);
+    neighbours_done(&search.neighbours);
+    return r > 0 ? watch_for_invisible_reader(search.logs_dir, WATCH_LOGS_MS, err) : r;
+}
+
+int leftovers_refuse_running_kubelet(const struct config *config, struct err *err)
+{
+    struct kubelet_use use = { .pid = 0 };
+    int r = kubelet_find_socket(config, &use, err);
+
+    if (r == 0)
+        r = kubelet_find_process(config, &use, err);
+    if (r == 0)
+        r = kubelet_find_invisible(config, &use, err);
+    if (r <= 0)
+        return r;
+    const bool root = use.dir == KUBELET_USES_ROOT;
+    AUTO(free) char *process = use.pid ? xasprintf("pid %lld", (long long)use.pid) : xstrdup("in another PID namespace");
+    return err_set(err, -EBUSY,
+                   "%s %s: a running kubelet (%s) uses this directory, and oarsman would delete the %s of its pods: "
+                   "stop the kubelet, or choose another directory",
+                   root ? "--root-dir" : "--pod-logs-dir", root ? config->root_dir : config->pod_logs_dir, process,
+                   root ? "volumes" : "logs");
+}
