@@ -329,6 +329,7 @@ static const struct {
     { "metadata.namespace", get_namespace },
     { "metadata.uid", get_uid },
     { "spec.nodeName", get_node_name },
+    { "spec.host", get_node_name }, /* the former name, which the API server still accepts */
     { "spec.serviceAccountName", get_service_account },
     { "status.hostIP", get_host_ip },
     { "status.hostIPs", get_host_ips },
