@@ -24,7 +24,7 @@ struct yaml_reader {
     const char *text;
     size_t len, at;
     size_t line; /* lines before at */
-    bool last_counts;
+    bool last_counts, like_kubectl;
     struct arena *arena;
     struct yaml_tree tree;
 };
@@ -175,6 +175,7 @@ static void start_tree(struct yaml_reader *r)
     r->arena = arena_new(LIMIT_YAML_TREE_BYTES);
     yaml_tree_init(&r->tree, r->name, r->arena);
     r->tree.last_counts = r->last_counts;
+    r->tree.like_kubectl = r->like_kubectl;
 }
 
 /* JSON values may follow one another without a marker. Text that looks like JSON but is not may still be YAML. */
@@ -253,6 +254,11 @@ struct yaml_reader *yaml_reader_free(struct yaml_reader *r)
 void yaml_reader_last_counts(struct yaml_reader *r)
 {
     r->last_counts = true;
+}
+
+void yaml_reader_like_kubectl(struct yaml_reader *r)
+{
+    r->last_counts = r->like_kubectl = true;
 }
 
 /* ---- as JSON ---- */

@@ -3,6 +3,7 @@
  * yaml_events.c - one YAML document to a tree: the only file that knows libyaml.
  */
 #include <errno.h>
+#include <float.h>
 #include <stdlib.h>
 #include <string.h>
 #include <yaml.h>
@@ -52,15 +53,67 @@ static int yaml_core_kind(const struct yaml_events *y, const yaml_event_t *e, en
     return yaml_fail(y->tree->name, line_of(y, &e->start_mark), y->err, "tag %.64s is not supported", tag);
 }
 
+static bool is_typed_tag(const char *tag)
+{
+    return str_eq(tag, YAML_NULL_TAG) || str_eq(tag, YAML_BOOL_TAG) || str_eq(tag, YAML_INT_TAG) ||
+           str_eq(tag, YAML_FLOAT_TAG);
+}
+
+static int read_binary(struct yaml_events *y, const yaml_event_t *e, struct yaml_node *ret)
+{
+    AUTO(buf_done) struct buf joined = BUF_TEXT;
+    AUTO(free) unsigned char *data = NULL;
+    size_t len = 0;
+
+    for (const char *s = (const char *)e->data.scalar.value; *s; s++)
+        if (*s != '\n' && *s != '\r')
+            buf_putc(&joined, *s);
+    if (str_base64_decode(buf_str(&joined), joined.len, &data, &len) < 0)
+        return yaml_fail(y->tree->name, line_of(y, &e->start_mark), y->err, "the !!binary value is not base64");
+    const char *text = arena_strndup(y->tree->arena, len ? (const char *)data : "", len);
+    *ret = (struct yaml_node){ .kind = YAML_STRING, .values = 1, .text = text, .written = text, .len = len };
+    return text ? 0 : yaml_fail_full(y->tree->name, y->err);
+}
+
+static bool exceeds_double(const char *json)
+{
+    const char *digits = json + (*json == '-'), *e = strpbrk(digits, "eE");
+    int64_t exponent = 0;
+
+    if (!e || e[1] == '-' || strspn(digits, "0.") == (size_t)(e - digits))
+        return false;
+    return str_to_i64(e + 1 + (e[1] == '+'), 0, INT32_MAX, &exponent) < 0 ||
+           exponent + (int64_t)strcspn(digits, ".eE") > DBL_MAX_10_EXP + 1;
+}
+
+/* As yaml_scalar(), but a float may contain '_', and one that a double cannot hold (the commit 12e4567) is a string. */
+static enum yaml_kind kubectl_scalar(const char *text, size_t len, struct buf *ret_json)
+{
+    AUTO(buf_done) struct buf digits = BUF_TEXT;
+    enum yaml_kind kind = yaml_scalar(text, len, ret_json);
+
+    if (kind == YAML_STRING && strchr("+-0123456789", *text)) {
+        for (size_t i = 0; i < len; i++)
+            if (text[i] != '_')
+                buf_putc(&digits, text[i]);
+        kind = yaml_scalar(buf_str(&digits), digits.len, ret_json);
+    }
+    return kind == YAML_FLOAT && exceeds_double(buf_str(ret_json)) ? YAML_STRING : kind;
+}
+
 /* The scalar's type and value, with its text in the arena. */
 static int read_scalar(struct yaml_events *y, const yaml_event_t *e, struct yaml_node *ret)
 {
     const char *text = (const char *)e->data.scalar.value, *tag = (const char *)e->data.scalar.tag;
     size_t len = e->data.scalar.length;
-    bool is_text = tag ? str_eq(tag, YAML_STR_TAG) || str_eq(tag, "!")
+    const bool like_kubectl = y->tree->like_kubectl;
+
+    if (like_kubectl && str_eq(tag, "tag:yaml.org,2002:binary"))
+        return read_binary(y, e, ret);
+    bool is_text = tag ? str_eq(tag, YAML_STR_TAG) || str_eq(tag, "!") || (like_kubectl && !is_typed_tag(tag))
                        : e->data.scalar.style != YAML_PLAIN_SCALAR_STYLE;
     AUTO(buf_done) struct buf json = BUF_TEXT;
-    enum yaml_kind kind = is_text ? YAML_STRING : yaml_scalar(text, len, &json);
+    enum yaml_kind kind = is_text ? YAML_STRING : (like_kubectl ? kubectl_scalar : yaml_scalar)(text, len, &json);
 
     if (tag && !is_text && yaml_core_kind(y, e, kind) < 0)
         return -EINVAL;
@@ -119,7 +172,7 @@ static int put_value(struct yaml_events *y, size_t line, const struct yaml_node 
         return yaml_tree_add(y->tree, line, node, y->err);
     if (!node->text)
         return yaml_fail(y->tree->name, line, y->err, "a key must be a scalar");
-    if (node->len == 0)
+    if (y->tree->like_kubectl ? node->kind == YAML_NULL : node->len == 0)
         return yaml_fail(y->tree->name, line, y->err, "a key is missing");
     return yaml_tree_key(y->tree, line, node->text, node->len, y->err);
 }
@@ -159,7 +212,7 @@ static int on_yaml_begin(struct yaml_events *y, const yaml_event_t *e)
     const char *anchor = (const char *)(map ? e->data.mapping_start.anchor : e->data.sequence_start.anchor);
     size_t line = line_of(y, &e->start_mark);
 
-    if (tag && !str_eq(tag, map ? YAML_MAP_TAG : YAML_SEQ_TAG) && !str_eq(tag, "!"))
+    if (tag && !y->tree->like_kubectl && !str_eq(tag, map ? YAML_MAP_TAG : YAML_SEQ_TAG) && !str_eq(tag, "!"))
         return yaml_fail(y->tree->name, line, y->err, "tag %.64s is not supported", tag);
     if (yaml_tree_wants_key(y->tree))
         return yaml_fail(y->tree->name, line, y->err, "a key must be a scalar%s",

@@ -98,6 +98,11 @@ static struct yaml_node *yaml_link(struct yaml_tree *t, struct yaml_node *node, 
         t->root = node;
         return node;
     }
+    if (l->merging && t->like_kubectl) { /* The last merge key wins. */
+        node->next = l->merges;
+        l->merges = node;
+        return node;
+    }
     if (l->merging) {
         if (l->merges_last)
             l->merges_last->next = node;
@@ -121,6 +126,19 @@ static struct yaml_node *yaml_link(struct yaml_tree *t, struct yaml_node *node, 
     return node;
 }
 
+/* merged: the value of a merge key. Marks the keys above it that it has, too. */
+static void yaml_override(struct yaml_tree *t, const struct yaml_node *merged)
+{
+    const bool several = merged->kind == YAML_LIST;
+
+    for (const struct yaml_node *map = several ? merged->first : merged; map; map = several ? map->next : NULL)
+        for (const struct yaml_node *e = map->first; e && e->key && t->merged++ < LIMIT_YAML_VALUES; e = e->next) {
+            struct yaml_node *own = map_get(&yaml_top(t)->keys, e->key);
+            if (own)
+                own->overridden = true;
+        }
+}
+
 /* The node is complete: adds its size to its parent's. */
 static int yaml_count(struct yaml_tree *t, const struct yaml_node *node, struct err *err)
 {
@@ -132,6 +150,8 @@ static int yaml_count(struct yaml_tree *t, const struct yaml_node *node, struct 
         return 0;
     if (l->merging) {
         l->merging = false;
+        if (t->like_kubectl)
+            yaml_override(t, node);
         return 0;
     }
     l->node->values += node->values;
@@ -169,7 +189,7 @@ int yaml_tree_begin(struct yaml_tree *t, size_t line, enum yaml_kind kind, struc
 
 /* ---- merge keys ---- */
 
-/* The map's own keys win; among merged maps the first one does. */
+/* The map's own keys win unless they are overridden; among merged maps the first one does. */
 static int yaml_merge_map(struct yaml_tree *t, const struct yaml_node *from, struct err *err)
 {
     struct yaml_level *l = yaml_top(t);
@@ -180,7 +200,8 @@ static int yaml_merge_map(struct yaml_tree *t, const struct yaml_node *from, str
         if (++t->merged > LIMIT_YAML_VALUES)
             return yaml_fail(t->name, from->line, err, "merge keys (<<) name more than %d values",
                              (int)LIMIT_YAML_VALUES);
-        if (map_get(&l->keys, e->key))
+        const struct yaml_node *own = map_get(&l->keys, e->key);
+        if (own && !own->overridden)
             continue;
         if (yaml_tree_key(t, e->line, e->key, strlen(e->key), err) < 0 || yaml_tree_add(t, e->line, e, err) < 0)
             return err ? err->code : -EINVAL;

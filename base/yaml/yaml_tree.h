@@ -31,6 +31,7 @@ struct yaml_tree {
     struct arena *arena;
     struct yaml_node *root; /* NULL: nothing has come yet */
     bool last_counts;       /* of a key that is there twice; else it is an error */
+    bool like_kubectl;      /* see yaml_reader_like_kubectl() */
     size_t merged;          /* entries looked at for merge keys */
     size_t depth;
     struct yaml_level levels[LIMIT_JSON_DEPTH];

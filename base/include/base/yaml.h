@@ -46,6 +46,7 @@ struct yaml_node {
     const struct yaml_node *first, *next; /* of its children; its next sibling */
     size_t values;                        /* in it, itself counted */
     size_t replaced;                      /* line of an earlier value of the same key; 0: there was none */
+    bool overridden;                      /* private: a merge key further down in its map has the same key */
 };
 
 /* name: for messages ("FILE"), copied. data: borrowed until yaml_reader_free(). */
@@ -54,6 +55,11 @@ struct yaml_reader *yaml_reader_free(struct yaml_reader *r); /* NULL */
 DEFINE_CLEANUP(struct yaml_reader *, yaml_reader_free)
 /* From now on a key may repeat, as for programs that decode leniently: the tree has its last value. */
 void yaml_reader_last_counts(struct yaml_reader *r);
+/*
+ * From now on the text is read as kubectl reads a manifest. Keys may repeat or be empty, but not be null. A merge key
+ * overrides the keys above it. !!binary is decoded, and unknown tags are ignored. A float that is out of range is a string.
+ */
+void yaml_reader_like_kubectl(struct yaml_reader *r);
 /*
  * The next document that is not empty; ret_root is borrowed until the next call. YAML_END: there is none left. An error
  * ("FILE:12: cause") is one of this document: the next call goes on behind it.
