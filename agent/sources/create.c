@@ -13,30 +13,19 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/limits.h"
-#include "base/mem.h"
 #include "base/str.h"
-#include "base/yaml.h"
-#include "k8s/config_map.h"
 #include "k8s/object.h"
 #include "k8s/pod.h"
-#include "k8s/runtime_class.h"
-#include "k8s/secret.h"
 #include "k8s/service.h"
 #include "k8s/workload.h"
-#include "sources/manifest.h"
 #include "sources/workload.h"
+#include "validate.h"
 
-enum { GENERATED_LETTERS = 5 };
+enum { GENERATED_LETTERS = 5, GENERATED_PREFIX_MAX = 63 - GENERATED_LETTERS };
 
-struct creation {
-    const struct json_type *type;
-    void *value; /* of that type; in the arena */
-    struct k8s_object_meta *metadata;
-    struct arena *arena;
-    struct faults *faults;
-};
+/* The functions below stop where the arena is full; object_create() checks that once, at the end. */
 
-/* ---- metadata ---- */
+/* ---- before validation ---- */
 
 static struct k8s_object_meta *metadata_in(const struct json_type *type, void *value)
 {
@@ -60,251 +49,122 @@ static const char *generated_name(const char *prefix, struct arena *arena)
         abort();
     for (size_t i = 0; i < sizeof(random); i++)
         end[i] = letters[random[i] % (sizeof(letters) - 1)];
-    return arena_printf(arena, "%s%s", prefix, end);
+    return arena_printf(arena, "%.*s%s", GENERATED_PREFIX_MAX, prefix, end);
 }
 
-static void create_metadata(struct creation *c, bool has_namespace)
+/* The controller sets the host name, and each claim template adds a volume or replaces the one of its name. */
+static void prepare_stateful_set(struct k8s_stateful_set_spec *set, struct arena *arena)
 {
-    const struct k8s_object_meta typed = *c->metadata;
-    bool generate = str_empty(typed.name) && !str_empty(typed.generate_name);
+    struct k8s_pod_spec *spec = &set->template.spec;
+    size_t claims = set->volume_claim_templates.len;
+    struct k8s_volume *volumes = arena_alloc(arena, (spec->volumes.len + claims + 1) * sizeof(*volumes));
+    static const struct k8s_persistent_volume_claim_volume_source placeholder = { .claim_name = "claim" };
 
-    *c->metadata = (struct k8s_object_meta){
-        .name = generate ? generated_name(typed.generate_name, c->arena) : typed.name,
-        .generate_name = typed.generate_name,
-        .namespace = has_namespace ? str_or(typed.namespace, "default") : NULL,
-        .uid = typed.uid, /* a static pod keeps it; other pods get a new one later */
-        .labels = typed.labels,
-        .annotations = typed.annotations,
-        .owner_references = typed.owner_references,
-    };
-    if (str_empty(c->metadata->name))
-        faults_add(c->faults, "metadata.name", "", "Required value: name or generateName is required");
-    else if (!value_is_dns_name(c->metadata->name, 253, true))
-        value_invalid(c->faults, "metadata", ".name", c->metadata->name, subdomain_rule);
-    if (has_namespace)
-        value_check_label(c->faults, "metadata", ".namespace", c->metadata->namespace);
-    metadata_validate(c->metadata, "metadata", c->faults);
-}
-
-/* ---- kinds ---- */
-
-static void refuse_too_large(struct creation *c)
-{
-    faults_add(c->faults, "", "", "the object is too large");
-}
-
-/* Validates the pod and adds its defaults. at: the path of its spec. */
-static void create_pod(struct creation *c, struct k8s_pod *pod, const char *at)
-{
-    pod_spec_validate(&pod->spec, at, c->faults);
-    const struct k8s_pod *stored = pod_with_defaults(pod, c->arena);
-    if (stored)
-        *pod = *stored;
-    else
-        refuse_too_large(c);
-}
-
-/* A StatefulSet's claims are volumes of its pods, which the template mounts without declaring them. */
-static bool add_claimed_volumes(struct k8s_pod_spec *spec, const struct k8s_stateful_set_spec *set, struct arena *arena)
-{
-    size_t own = spec->volumes.len, claims = set->volume_claim_templates.len;
-    struct k8s_volume *volumes = arena_alloc(arena, (own + claims + 1) * sizeof(*volumes));
-
+    spec->hostname = spec->subdomain = NULL;
     if (!volumes)
-        return false;
-    if (own)
-        memcpy(volumes, spec->volumes.items, own * sizeof(*volumes));
+        return;
+    if (spec->volumes.len)
+        memcpy(volumes, spec->volumes.items, spec->volumes.len * sizeof(*volumes));
     for (size_t i = 0; i < claims; i++) {
         const char *name = set->volume_claim_templates.items[i].metadata.name;
         size_t k = 0;
-        while (k < own && !str_eq(volumes[k].name, name))
+        while (k < spec->volumes.len && !str_eq(volumes[k].name, name))
             k++;
-        if (k == own)
-            volumes[spec->volumes.len++].name = name;
+        spec->volumes.len += k == spec->volumes.len;
+        volumes[k] = (struct k8s_volume){ .name = name, .persistent_volume_claim = &placeholder };
     }
     spec->volumes.items = volumes;
-    return true;
 }
 
-static void create_workload(struct creation *c, const struct workload *w)
+static void prepare(const struct creation *c, void *value, struct arena *arena)
 {
-    struct k8s_pod_template *template = (struct k8s_pod_template *)w->template; /* ours: it lies in c->value */
-    struct k8s_pod pod = { .metadata = template->metadata, .spec = template->spec };
-    const char *policy = template->spec.restart_policy;
-    AUTO(free) char *spec = xasprintf("%s.spec", w->at);
-    AUTO(free) char *metadata = xasprintf("%s.metadata", w->at);
+    struct k8s_object_meta *meta = metadata_in(c->type, value);
 
-    metadata_validate(&template->metadata, metadata, c->faults);
-    if (w->job && (str_empty(policy) || str_eq(policy, "Always"))) /* only the pods of a Job may end */
-        faults_add(c->faults, spec, ".restartPolicy", "%s: supported values: \"OnFailure\", \"Never\"",
-                   str_empty(policy) ? "Required value" : "Unsupported value: \"Always\"");
-    if (!w->job && !str_empty(policy) && !str_eq(policy, "Always"))
-        faults_add(c->faults, spec, ".restartPolicy", "Unsupported value: \"%s\": supported values: \"Always\"",
-                   policy);
-    for (size_t i = 0; w->selector && i < w->selector->match_labels.len; i++) {
-        const struct json_pair *l = &w->selector->match_labels.items[i];
-        if (!str_eq(json_map_get(&template->metadata.labels, l->key), l->value))
-            faults_add(c->faults, metadata, ".labels", "Invalid value: `selector` does not match template `labels`");
-    }
-    if (w->set && !add_claimed_volumes(&pod.spec, w->set, c->arena))
-        refuse_too_large(c);
-    create_pod(c, &pod, spec);
-    template->spec = pod.spec;
+    if (str_empty(meta->name) && !str_empty(meta->generate_name))
+        meta->name = generated_name(meta->generate_name, arena);
+    meta->namespace = c->has_namespace ? str_or(meta->namespace, "default") : NULL;
+    if (c->type == &k8s_stateful_set_type)
+        prepare_stateful_set(&((struct k8s_stateful_set *)value)->spec, arena);
+    if (c->is_static)
+        ((struct k8s_pod *)value)->spec.node_name = NULL;
 }
 
-static void check_data_key(struct creation *c, const char *field, const char *key)
-{
-    static const char allowed[] = "-._0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
-    AUTO(free) char *at = xasprintf("%s[%s]", field, key);
+/* ---- after validation ---- */
 
-    if (!*key || strlen(key) > 253 || key[strspn(key, allowed)] || str_eq(key, ".") || str_has_prefix(key, ".."))
-        faults_add(c->faults, at, "",
-                   "Invalid value: \"%s\": a valid config key must consist of alphanumeric characters, '-', '_' or '.'",
-                   key);
+static void default_pod(struct k8s_pod *pod, struct arena *arena)
+{
+    const struct k8s_pod *stored = pod_with_defaults(pod, arena);
+
+    if (stored)
+        *pod = *stored;
 }
 
-static void check_data_size(struct creation *c, const struct json_map *texts, const struct json_bytes_map *bytes)
+static void default_service(struct k8s_service_spec *spec, struct arena *arena)
 {
-    size_t size = 0;
+    struct k8s_service_port *ports = arena_copy(arena, spec->ports.items, spec->ports.len * sizeof(*ports));
 
-    for (size_t i = 0; i < texts->len; i++)
-        size += strlen(str_or(texts->items[i].value, ""));
-    for (size_t i = 0; i < bytes->len; i++)
-        size += bytes->items[i].value.len;
-    if (size > MIB)
-        faults_add(c->faults, "data", "", "Too long: may not be more than %llu bytes", MIB);
-}
-
-static void create_config_map(struct creation *c, const struct k8s_config_map *map)
-{
-    check_data_size(c, &map->data, &map->binary_data);
-    for (size_t i = 0; i < map->data.len; i++)
-        check_data_key(c, "data", map->data.items[i].key);
-    for (size_t i = 0; i < map->binary_data.len; i++)
-        check_data_key(c, "binaryData", map->binary_data.items[i].key);
-    for (size_t i = 0; i < map->binary_data.len; i++) {
-        const char *key = map->binary_data.items[i].key;
-        AUTO(free) char *at = xasprintf("data[%s]", key);
-        if (json_map_get(&map->data, key))
-            faults_add(c->faults, at, "", "Invalid value: \"%s\": duplicate of key present in binaryData", key);
-    }
-}
-
-static void create_secret(struct creation *c, const struct k8s_secret *secret)
-{
-    static const struct {
-        const char *type, *key;
-    } required[] = {
-        { "kubernetes.io/tls", "tls.crt" },
-        { "kubernetes.io/tls", "tls.key" },
-        { "kubernetes.io/ssh-auth", "ssh-privatekey" },
-        { "kubernetes.io/dockercfg", ".dockercfg" },
-        { "kubernetes.io/dockerconfigjson", ".dockerconfigjson" },
-    };
-
-    for (size_t i = 0; i < ARRAY_LEN(required); i++) {
-        AUTO(free) char *field = xasprintf("[%s]", required[i].key);
-        if (str_eq(secret->type, required[i].type) && !json_bytes_map_get(&secret->data, required[i].key) &&
-            !json_map_get(&secret->string_data, required[i].key))
-            value_required(c->faults, "data", field);
-    }
-    check_data_size(c, &secret->string_data, &secret->data);
-    for (size_t i = 0; i < secret->data.len; i++)
-        check_data_key(c, "data", secret->data.items[i].key);
-    for (size_t i = 0; i < secret->string_data.len; i++)
-        check_data_key(c, "stringData", secret->string_data.items[i].key);
-}
-
-static void create_service(struct creation *c, struct k8s_service *service)
-{
-    struct k8s_service_port *ports =
-        arena_copy(c->arena, service->spec.ports.items, service->spec.ports.len * sizeof(*ports));
-    bool external = str_eq(service->spec.type, "ExternalName");
-
-    value_check_choice(c->faults, "spec", ".type", service->spec.type, "ClusterIP|NodePort|LoadBalancer|ExternalName");
-    if (!service->spec.ports.len && !external && !str_eq(service->spec.cluster_ip, "None"))
-        value_required(c->faults, "spec", ".ports");
-    if (external && str_empty(service->spec.external_name))
-        value_required(c->faults, "spec", ".externalName");
-    for (size_t i = 0; ports && i < service->spec.ports.len; i++) {
-        AUTO(free) char *at = xasprintf("spec.ports[%zu]", i);
-        value_check_range(c->faults, at, ".port", ports[i].port, 1, 65535);
-        value_check_choice(c->faults, at, ".protocol", ports[i].protocol, "TCP|UDP|SCTP");
-        if (service->spec.ports.len > 1 && str_empty(ports[i].name))
-            value_required(c->faults, at, ".name");
+    for (size_t i = 0; ports && i < spec->ports.len; i++) {
         ports[i].protocol = str_or(ports[i].protocol, "TCP");
-        if (!ports[i].target_port.has || (!ports[i].target_port.is_int && !*ports[i].target_port.s))
+        if (!ports[i].target_port.i && str_empty(ports[i].target_port.s))
             ports[i].target_port = (struct k8s_int_or_string){ .has = true, .is_int = true, .i = ports[i].port };
     }
-    service->spec.type = str_or(service->spec.type, "ClusterIP");
-    service->spec.ports.items = ports;
-    service->status = (struct k8s_service_status){ .conditions = { .len = 0 } };
+    spec->type = str_or(spec->type, "ClusterIP");
+    spec->ports.items = ports;
 }
 
-static void create_kind(struct creation *c)
+static void complete_object(const struct json_type *type, void *value, struct arena *arena)
 {
+    struct k8s_object_meta *meta = metadata_in(type, value);
     struct workload workload;
 
-    if (workload_of(c->type, c->value, &workload)) {
-        create_workload(c, &workload);
-    } else if (c->type == &k8s_pod_type) {
-        struct k8s_pod *pod = c->value;
-        pod->status = (struct k8s_pod_status){ .phase = NULL };
-        create_pod(c, pod, "spec");
-    } else if (c->type == &k8s_config_map_type) {
-        create_config_map(c, c->value);
-    } else if (c->type == &k8s_secret_type) {
-        create_secret(c, c->value);
-    } else if (c->type == &k8s_service_type) {
-        create_service(c, c->value);
-    } else if (c->type == &k8s_runtime_class_type && str_empty(((struct k8s_runtime_class *)c->value)->handler)) {
-        value_required(c->faults, "handler", "");
+    *meta = (struct k8s_object_meta){
+        .name = meta->name,
+        .generate_name = meta->generate_name,
+        .namespace = meta->namespace,
+        .uid = meta->uid, /* a static pod keeps it; other pods get a new one later */
+        .labels = meta->labels,
+        .annotations = meta->annotations,
+        .owner_references = meta->owner_references,
+    };
+    if (workload_of(type, value, &workload)) {
+        struct k8s_pod_template *template = (struct k8s_pod_template *)workload.template; /* It lies in value. */
+        struct k8s_pod pod = { .spec = template->spec };
+        default_pod(&pod, arena);
+        template->spec = pod.spec;
+    } else if (type == &k8s_pod_type) {
+        default_pod(value, arena);
+    } else if (type == &k8s_service_type) {
+        default_service(&((struct k8s_service *)value)->spec, arena);
     }
 }
 
-/* ---- reading ---- */
-
-struct unread {
-    const struct faults *faults;
-    const struct yaml_node *status; /* a server's, whatever is in it */
-};
-
-static bool is_unread(void *user, const struct yaml_node *node)
+static struct k8s_object *refuse_too_large(const struct creation *c)
 {
-    const struct unread *u = user;
-
-    for (size_t i = 0; i < u->faults->len; i++)
-        if (u->faults->items[i].node == node)
-            return true;
-    return node == u->status;
+    faults_add(c->faults, "", "the object is too large");
+    return NULL;
 }
 
-struct k8s_object *object_create(const struct yaml_node *typed, const struct json_type *type, bool has_namespace,
-                                 struct faults *faults, struct faults *unknown)
+struct k8s_object *object_create(const struct yaml_node *root, const struct creation *c)
 {
     AUTO(buf_done) struct buf json = BUF_INIT(LIMIT_K8S_OBJECT_BYTES);
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
-    struct creation c = { .type = type, .arena = arena, .faults = faults };
-    struct unread unread = { .faults = faults, .status = yaml_get(typed, "status") };
-    struct json_paths ignored = { .len = 0 };
-    const struct json_decode_opts opts = { .unknown_below = "spec", .ret_unknown = &ignored };
+    void *value = arena_alloc(arena, c->type->size);
+    struct json_paths unknown = { .len = 0 };
+    const struct json_decode_opts opts = { .unknown_below = "spec", .ret_unknown = &unknown };
     struct k8s_object *object = NULL;
     struct err err = ERR_INIT;
 
-    strict_check(typed, type, faults, unknown);
-    c.value = arena_alloc(arena, type->size);
-    if (!c.value || yaml_write_json(typed, is_unread, &unread, &json) < 0) {
-        refuse_too_large(&c);
+    strict_convert(root, c, &json);
+    if (!value || buf_too_large(&json))
+        return refuse_too_large(c);
+    if (json_decode(c->type, buf_str(&json), json.len, &opts, arena, value, &err) < 0) {
+        faults_add(c->faults, "", "%s", err.msg);
         return NULL;
     }
-    if (json_decode(type, buf_str(&json), json.len, &opts, arena, c.value, &err) < 0) {
-        faults_add(faults, "", "", "%s", err.msg);
-        return NULL;
-    }
-    c.metadata = metadata_in(type, c.value);
-    create_metadata(&c, has_namespace);
-    create_kind(&c);
-    if (k8s_object_new(type, c.value, unknown->len ? &ignored : NULL, &object, &err) < 0)
-        refuse_too_large(&c);
+    prepare(c, value, arena);
+    validate(&(struct validation){ .creation = c, .type = c->type, .value = value, .path = "" });
+    complete_object(c->type, value, arena);
+    if (arena_failed(arena) || k8s_object_new(c->type, value, &unknown, &object, &err) < 0)
+        return refuse_too_large(c);
     return object;
 }

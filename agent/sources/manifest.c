@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 
 #include "base/buf.h"
@@ -146,6 +147,7 @@ struct document { /* or an item of a list */
     const char *file;
     const struct yaml_node *root;
     const char *api_version, *kind;
+    char ***faults;
 };
 
 static const char *text_of(const struct yaml_node *map, const char *key)
@@ -153,6 +155,17 @@ static const char *text_of(const struct yaml_node *map, const char *key)
     const struct yaml_node *node = yaml_get(map, key);
 
     return node && node->kind == YAML_STRING ? node->text : "";
+}
+
+/* A kubelet finds "kind" and "apiVersion" in any case. */
+static const char *type_field(const struct document *d, const char *key)
+{
+    const bool any_case = d->manifest->for_static_pods && d->root->kind == YAML_MAP && !yaml_get(d->root, key);
+
+    for (const struct yaml_node *n = any_case ? d->root->first : NULL; n; n = n->next)
+        if (strcasecmp(n->key, key) == 0)
+            return text_of(d->root, n->key);
+    return text_of(d->root, key);
 }
 
 static void add_faults(const struct document *d, const char *name, const struct faults *faults, char ***lines)
@@ -166,36 +179,65 @@ static void add_faults(const struct document *d, const char *name, const struct 
         strv_pushf(lines, "%s:%zu: %s: and %zu more", d->file, d->root->line, d->kind, faults->more);
 }
 
+/* The index of the object with the same kind and name; m->len: none. */
+static size_t find_object(const struct manifest *m, const struct k8s_object *object)
+{
+    const struct k8s_object_meta *meta = k8s_object_metadata(object);
+
+    for (size_t i = 0; i < m->len; i++) {
+        const struct k8s_object_meta *other = k8s_object_metadata(m->objects[i]);
+        if (k8s_object_type(m->objects[i]) == k8s_object_type(object) && str_eq(other->name, meta->name) &&
+            str_eq(other->namespace, meta->namespace))
+            return i;
+    }
+    return m->len;
+}
+
+static void store_object(const struct document *d, struct k8s_object *object, struct faults *warnings)
+{
+    AUTO(buf_done) struct buf written = BUF_INIT(LIMIT_K8S_OBJECT_BYTES);
+    struct manifest *m = d->manifest;
+    size_t i = find_object(m, object);
+
+    if (i < m->len) {
+        faults_add(warnings, "metadata.name", "an earlier object has this name; the %s one is used",
+                   m->for_static_pods ? "earlier" : "later");
+        if (m->for_static_pods)
+            return;
+        k8s_object_unref(m->objects[i]);
+    } else {
+        m->len++;
+        m->objects = xrealloc(m->objects, m->len * sizeof(*m->objects));
+        m->hashes = xrealloc(m->hashes, m->len * sizeof(*m->hashes));
+    }
+    (void)yaml_write_json(d->root, NULL, NULL, &written); /* Only ignored fields can make it too large. */
+    m->hashes[i] = str_hash(buf_str(&written), written.len);
+    m->objects[i] = k8s_object_ref(object);
+}
+
 static void add_object(const struct document *d, const struct manifest_kind *kind)
 {
     AUTO(faults_done) struct faults faults = { .items = NULL };
-    AUTO(faults_done) struct faults ignored = { .items = NULL };
+    AUTO(faults_done) struct faults warnings = { .items = NULL };
     struct manifest *m = d->manifest;
-    struct k8s_object *object =
-        object_create(d->root, kind->type, kind->has_namespace, &faults, m->ignore_unknown_fields ? &ignored : &faults);
+    const struct creation creation = {
+        .type = kind->type,
+        .has_namespace = kind->has_namespace,
+        .is_old_version = kind->is_past,
+        .is_static = m->for_static_pods,
+        .faults = &faults,
+        .warnings = &warnings,
+    };
+    AUTO(k8s_object_unref) struct k8s_object *object = object_create(d->root, &creation);
     const char *name = text_of(yaml_get(d->root, "metadata"), "name");
 
-    for (size_t i = 0; object && i < m->len && !faults.len; i++) {
-        const struct k8s_object_meta *meta = k8s_object_metadata(object), *other = k8s_object_metadata(m->objects[i]);
-        if (k8s_object_type(m->objects[i]) == k8s_object_type(object) && str_eq(other->name, meta->name) &&
-            str_eq(other->namespace, meta->namespace))
-            faults_add(&faults, "metadata.name", "", "already exists: another object of this kind has this name");
-    }
+    if (object && !faults.len)
+        store_object(d, object, &warnings);
     if (kind->is_past)
         strv_pushf(&m->notes, "%s:%zu: %s of %s is read as the current API version", d->file, d->root->line, d->kind,
                    d->api_version);
-    add_faults(d, name, &faults, &m->faults);
-    add_faults(d, name, &ignored, &m->notes);
-    if (!object || faults.len) {
-        k8s_object_unref(object);
-        return;
-    }
-    AUTO(buf_done) struct buf written = BUF_INIT(LIMIT_K8S_OBJECT_BYTES);
-    (void)yaml_write_json(d->root, NULL, NULL, &written); /* it fitted before */
-    m->objects = xrealloc(m->objects, (m->len + 1) * sizeof(*m->objects));
-    m->hashes = xrealloc(m->hashes, (m->len + 1) * sizeof(*m->hashes));
-    m->hashes[m->len] = str_hash(buf_str(&written), written.len);
-    m->objects[m->len++] = object;
+    add_faults(d, name, &faults, d->faults);
+    add_faults(d, name, &warnings, &m->notes);
 }
 
 /* ---- documents ---- */
@@ -227,12 +269,24 @@ static void refuse_document(const struct document *d)
     const char *advice = d->root->kind == YAML_MAP ? other_file(d->root, d->kind) : NULL;
 
     if (d->root->kind != YAML_MAP)
-        strv_pushf(&d->manifest->faults, "%s:%zu: this is not a Kubernetes object", d->file, d->root->line);
+        strv_pushf(d->faults, "%s:%zu: this is not a Kubernetes object", d->file, d->root->line);
     else if (advice)
-        strv_pushf(&d->manifest->faults, "%s:%zu: %s", d->file, d->root->line, advice);
+        strv_pushf(d->faults, "%s:%zu: %s", d->file, d->root->line, advice);
     else
-        strv_pushf(&d->manifest->faults, "%s:%zu: %s%s%s: Required value", d->file, d->root->line, d->kind,
-                   *d->kind ? ": " : "", missing);
+        strv_pushf(d->faults, "%s:%zu: %s%s%s: Required value", d->file, d->root->line, d->kind, *d->kind ? ": " : "",
+                   missing);
+}
+
+static bool is_list_document(const struct document *d)
+{
+    return str_has_suffix(d->kind, "List") && (yaml_get(d->root, "items") || str_eq(d->kind, "PodList"));
+}
+
+static bool is_empty_pod_list(const struct document *d)
+{
+    const struct yaml_node *items = yaml_get(d->root, "items");
+
+    return is_list_document(d) && (str_eq(d->kind, "PodList") || str_eq(d->kind, "List")) && !(items && items->first);
 }
 
 static void add_document(const struct document *d);
@@ -243,6 +297,8 @@ static void add_items(const struct document *list)
     const struct yaml_node *items = yaml_get(list->root, "items");
     AUTO(free) char *kind = xstrndup(list->kind, strlen(list->kind) - strlen("List"));
 
+    if (items && items->kind != YAML_LIST && items->kind != YAML_NULL)
+        strv_pushf(list->faults, "%s:%zu: %s: items: expected list", list->file, items->line, list->kind);
     for (const struct yaml_node *item = items && items->kind == YAML_LIST ? items->first : NULL; item;
          item = item->next) {
         struct document d = *list;
@@ -261,13 +317,16 @@ static void add_document(const struct document *d)
         refuse_document(d);
         return;
     }
-    if (str_has_suffix(d->kind, "List") && yaml_get(d->root, "items")) {
+    if (is_list_document(d)) {
         add_items(d);
         return;
     }
     AUTO(free) char *why_not = find_kind(d->api_version, d->kind, &kind);
     if (why_not)
-        strv_pushf(&d->manifest->faults, "%s:%zu: %s", d->file, d->root->line, why_not);
+        strv_pushf(d->faults, "%s:%zu: %s", d->file, d->root->line, why_not);
+    else if (d->manifest->for_static_pods && kind.type != &k8s_pod_type)
+        strv_pushf(&d->manifest->notes, "%s:%zu: %s is ignored: only pods are read here", d->file, d->root->line,
+                   d->kind);
     else if (kind.type)
         add_object(d, &kind);
     else
@@ -278,25 +337,36 @@ static void add_document(const struct document *d)
 int manifest_parse(struct manifest *m, const char *name, const char *text, size_t len, struct err *err)
 {
     AUTO(yaml_reader_free) struct yaml_reader *reader = yaml_reader_new(name, text, len);
+    AUTO(strv_free) char **skipped = NULL;
     size_t faults = strv_len(m->faults), objects = m->len;
     struct err why = ERR_INIT;
+    bool empty_list = false;
     int r = 0;
 
+    yaml_reader_like_kubectl(reader);
     for (size_t documents = 0; r != YAML_END && documents <= LIMIT_MANIFEST_DOCUMENTS; documents++) {
-        struct document d = { .manifest = m, .file = name };
+        const bool optional = m->for_static_pods && m->len > objects; /* A kubelet reads only the first document. */
+        struct document d = { .manifest = m, .file = name, .faults = optional ? &skipped : &m->faults };
         r = documents < LIMIT_MANIFEST_DOCUMENTS ? yaml_next_tree(reader, &d.root, &why)
                                                  : err_set(&why, -E2BIG, "%s: too many documents", name);
         if (r < 0)
-            strv_push(&m->faults, why.msg);
-        if (r != 0)
+            strv_push(d.faults, why.msg);
+        if (r != 0 || d.root->kind == YAML_NULL)
             continue;
-        d.kind = text_of(d.root, "kind");
-        d.api_version = text_of(d.root, "apiVersion");
+        d.kind = type_field(&d, "kind");
+        d.api_version = type_field(&d, "apiVersion");
+        empty_list = empty_list || is_empty_pod_list(&d);
         add_document(&d);
+    }
+    for (char **line = skipped; line && *line; line++) {
+        strv_push(&m->notes, *line);
+        m->is_partial = true;
     }
     if (strv_len(m->faults) > faults)
         return err_set(err, -EINVAL, "%s", m->faults[faults]);
-    return m->len > objects ? 0 : err_set(err, -EINVAL, "%s: the manifest contains no objects", name);
+    if (m->len == objects && !empty_list)
+        return err_set(err, -EINVAL, "%s: the manifest contains no %s", name, m->for_static_pods ? "pods" : "objects");
+    return 0;
 }
 
 /* ---- files ---- */

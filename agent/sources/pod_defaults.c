@@ -5,11 +5,43 @@
  */
 #include "sources/manifest.h"
 
+#include <stddef.h>
+#include <string.h>
+
 #include "base/arena.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "create.h"
 #include "k8s/pod.h"
+
+unsigned volume_sources(const struct k8s_volume *v)
+{
+    const void *members[sizeof(*v) / sizeof(const void *)];
+    unsigned n = 0;
+
+    _Static_assert(sizeof(*v) % sizeof(const void *) == 0 && offsetof(struct k8s_volume, name) == 0,
+                   "a volume is its name and a pointer for each source");
+    memcpy(members, v, sizeof(members));
+    for (size_t i = 1; i < ARRAY_LEN(members); i++)
+        n += members[i] != NULL;
+    return n;
+}
+
+int64_t pod_grace_period(const struct k8s_pod_spec *spec)
+{
+    const struct opt_i64 seconds = spec->termination_grace_period_seconds;
+
+    return !seconds.has ? 30 : seconds.value < 0 ? 1 : seconds.value;
+}
+
+struct k8s_quantity resource_rounded(const struct k8s_quantity *q)
+{
+    enum { MILLI = 1000 * 1000 };
+    const int32_t excess = q->nano % MILLI;
+    const struct k8s_quantity missing = { .nano = (excess < 0 ? -MILLI : MILLI) - excess, .has = true };
+
+    return excess ? k8s_quantity_add(q, &missing) : *q;
+}
 
 static void default_string(const char **s, const char *value)
 {
@@ -39,6 +71,15 @@ static const char *pull_policy_of(const char *image)
 }
 
 /* The functions below stop where the arena is full; pod_with_defaults() checks that once, at the end. */
+
+static void round_resources(struct k8s_resource_list *list, struct arena *arena)
+{
+    struct k8s_resource *items = arena_copy(arena, list->items, list->len * sizeof(*items));
+
+    for (size_t i = 0; items && i < list->len; i++)
+        items[i].quantity = resource_rounded(&items[i].quantity);
+    list->items = items ? items : list->items;
+}
 
 /* A limit without a request is also the request. */
 static void default_requests(struct k8s_resource_requirements *r, struct arena *arena)
@@ -133,6 +174,8 @@ static void default_containers(const struct k8s_container **items, size_t len, b
         default_string(&c->termination_message_path, "/dev/termination-log");
         default_string(&c->termination_message_policy, "File");
         default_string(&c->image_pull_policy, pull_policy_of(c->image));
+        round_resources(&c->resources.limits, arena);
+        round_resources(&c->resources.requests, arena);
         default_requests(&c->resources, arena);
         default_ports(c, host_network, arena);
         default_env(c, arena);
@@ -200,7 +243,6 @@ static void default_volume(struct k8s_volume *v, struct arena *arena)
 
 struct k8s_pod *pod_with_defaults(const struct k8s_pod *pod, struct arena *arena)
 {
-    static const struct opt_i64 grace_30_s = { .has = true, .value = 30 };
     static const struct opt_bool yes = { .has = true, .value = true };
     static const struct k8s_pod_security_context no_security_context;
     struct k8s_pod *copy = arena_copy(arena, pod, sizeof(*pod));
@@ -215,8 +257,9 @@ struct k8s_pod *pod_with_defaults(const struct k8s_pod *pod, struct arena *arena
     default_string(&spec->restart_policy, "Always");
     default_string(&spec->dns_policy, "ClusterFirst");
     default_string(&spec->scheduler_name, "default-scheduler");
-    if (!spec->termination_grace_period_seconds.has)
-        spec->termination_grace_period_seconds = grace_30_s;
+    if (!str_empty(spec->service_account))
+        default_string(&spec->service_account_name, spec->service_account);
+    spec->termination_grace_period_seconds = (struct opt_i64){ .has = true, .value = pod_grace_period(spec) };
     if (!spec->enable_service_links.has)
         spec->enable_service_links = yes;
     if (!spec->security_context)

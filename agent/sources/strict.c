@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "create.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/arena.h"
@@ -13,12 +14,16 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/yaml.h"
+#include "k8s/persistent_volume.h"
+#include "k8s/quantity.h"
 
 enum { FIELDS_MAX = 256 };
 
 struct strict {
     const struct json_type *root;
-    struct faults *faults, *unknown;
+    struct faults *faults, *warnings;
+    struct faults *unknown; /* one of the two */
+    struct json_writer json;
 };
 
 /* The path of a value; printed only for a fault. */
@@ -125,7 +130,7 @@ static void unknown_field(struct strict *s, const struct place *at, const struct
                     xasprintf("unknown field \"%s\": there are no-break spaces before or in it, as in text "
                               "copied from a web page: use ordinary spaces",
                               path),
-                    NULL);
+                    false);
         return;
     }
     if (!near)
@@ -134,7 +139,7 @@ static void unknown_field(struct strict *s, const struct place *at, const struct
                  : e.path ? xasprintf("unknown field \"%s\": there is a %s; is the indent right?", path, e.path)
                           : xasprintf("unknown field \"%s\"", path);
     free(e.path);
-    faults_take(s->unknown, path, text, NULL);
+    faults_take(s->unknown, path, text, false);
 }
 
 /* ---- values ---- */
@@ -148,7 +153,7 @@ static enum expected expected_of(const struct json_type *type, enum json_storage
         [JSON_SCALAR] = EXPECT_ANY,    [JSON_STRING] = EXPECT_TEXT,    [JSON_BOOL] = EXPECT_BOOL,
         [JSON_I32] = EXPECT_NUMBER,    [JSON_I64] = EXPECT_NUMBER,     [JSON_U64] = EXPECT_NUMBER,
         [JSON_OPT_BOOL] = EXPECT_BOOL, [JSON_OPT_I32] = EXPECT_NUMBER, [JSON_OPT_I64] = EXPECT_NUMBER,
-        [JSON_BYTES] = EXPECT_TEXT,    [JSON_RAW] = EXPECT_ANY,        [JSON_U32] = EXPECT_NUMBER,
+        [JSON_BYTES] = EXPECT_TEXT,    [JSON_RAW] = EXPECT_MAP,        [JSON_U32] = EXPECT_NUMBER,
         [JSON_WORD] = EXPECT_TEXT,
     };
 
@@ -210,7 +215,43 @@ static void wrong_kind(struct strict *s, const struct place *at, const struct js
     faults_take(s->faults, path,
                 xasprintf("%s%sexpected %s, got %s%s%s", path, *path ? ": " : "", expected_words[expected],
                           kinds[n->kind], why ? ": " : "", why ? why : ""),
-                n);
+                true);
+    json_write_null(&s->json);
+}
+
+static void warn_at(struct strict *s, const struct place *at, const char *text)
+{
+    AUTO(free) char *path = place_path(at);
+
+    faults_add(s->warnings, path, "%s", text);
+}
+
+/* Whether text is a quantity only for Go, which reads "Mi" as 0. A template with an unset value produces that. */
+static bool lacks_digits(const char *text)
+{
+    const char *suffix = text + (*text == '-' || *text == '+');
+    AUTO(free) char *zero = xasprintf("0%s", suffix);
+    struct k8s_quantity q;
+
+    return *text && k8s_quantity_parse(text, strlen(text), &q) < 0 && k8s_quantity_parse(zero, strlen(zero), &q) == 0;
+}
+
+/* The JSON text of a scalar for a field that is no string. */
+static void write_scalar_json(struct strict *s, const struct place *at, const struct json_type *type,
+                              const struct yaml_node *n, struct buf *out)
+{
+    struct k8s_quantity number;
+
+    if (type == &k8s_quantity_type && n->kind == YAML_STRING && lacks_digits(n->text)) {
+        warn_at(s, at, "the quantity has no number, and is read as 0");
+        buf_puts(out, "0");
+    } else if (type != &k8s_quantity_type && n->kind == YAML_FLOAT &&
+               k8s_quantity_parse(n->text, n->len, &number) == 0 && !number.nano && number.whole > -INT64_MAX &&
+               number.whole < INT64_MAX) {
+        buf_printf(out, "%lld", (long long)number.whole); /* kubectl sends 1.0 and 10e-1 as 1. */
+    } else {
+        (void)yaml_write_json(n, NULL, NULL, out);
+    }
 }
 
 /* Decodes a scalar value as the API server will. */
@@ -222,21 +263,57 @@ static void check_leaf(struct strict *s, const struct place *at, const struct js
     struct err err = ERR_INIT;
     void *value = arena_alloc(arena, type->size);
 
-    if (!value || yaml_write_json(n, NULL, NULL, &json) < 0 ||
-        json_decode(type, buf_str(&json), json.len, NULL, arena, value, &err) == 0)
-        return; /* an object that is too large is refused as a whole */
+    write_scalar_json(s, at, type, n, &json);
+    if (value && json_decode(type, buf_str(&json), json.len, NULL, arena, value, &err) == 0) {
+        json_write_raw(&s->json, buf_str(&json), json.len);
+        return;
+    }
     AUTO(free) char *path = place_path(at);
     const char *why = type->shape == JSON_BYTES ? "not base64: plain text is written under stringData" : err.msg;
-    faults_take(s->faults, path, xasprintf("%s: %s", path, why), n);
+    faults_take(s->faults, path, xasprintf("%s: %s", path, buf_too_large(&json) ? "the value is too large" : why),
+                true);
+    json_write_null(&s->json);
 }
 
-/* The decoder would replace a NUL, and a container would get another value than the manifest has. */
-static void refuse_nul(struct strict *s, const struct place *at, const struct yaml_node *n)
+/* Go also reads bytes from a list of numbers. false: n is no such list. */
+static bool write_byte_list(struct strict *s, const struct yaml_node *n)
 {
-    AUTO(free) char *path = place_path(at);
+    AUTO(buf_done) struct buf bytes = BUF_TEXT;
+    uint64_t byte;
 
-    if (!strstr(path, "metadata."))
-        faults_take(s->faults, path, xasprintf("%s: the string contains a NUL byte", path), n);
+    for (const struct yaml_node *child = n->first; child; child = child->next) {
+        if (child->kind == YAML_STRING || !child->text ||
+            str_to_u64(child->kind == YAML_NULL ? "0" : child->text, UINT8_MAX, &byte) < 0)
+            return false;
+        buf_putc(&bytes, (char)byte);
+    }
+    json_write_base64(&s->json, buf_str(&bytes), bytes.len);
+    return true;
+}
+
+static void write_string(struct strict *s, const struct place *at, const struct yaml_node *n)
+{
+    if (strlen(n->text) != n->len && !(at->in && at->in->keeps_nul))
+        warn_at(s, at, "the string contains a NUL character");
+    json_write_string_n(&s->json, n->text, n->len);
+}
+
+static void write_unchanged(struct strict *s, const struct yaml_node *n)
+{
+    AUTO(buf_done) struct buf json = BUF_INIT(LIMIT_MANIFEST_BYTES); /* If it is full, so is the object's. */
+
+    (void)yaml_write_json(n, NULL, NULL, &json);
+    json_write_raw(&s->json, buf_str(&json), json.len);
+}
+
+static void write_node_key(struct strict *s, const struct place *at, const struct yaml_node *n)
+{
+    AUTO(free)
+    char *text = n->replaced ? xasprintf("duplicate key; the value in line %zu is ignored", n->replaced) : NULL;
+
+    if (text)
+        warn_at(s, at, text);
+    json_write_key(&s->json, n->key);
 }
 
 static void check_value(struct strict *s, const struct place *at, const struct json_type *type,
@@ -248,19 +325,27 @@ static void check_record(struct strict *s, const struct place *at, const struct 
     const struct json_field *fields[FIELDS_MAX];
     size_t len = list_fields(type, fields, FIELDS_MAX);
 
+    json_write_object(&s->json);
     for (const struct yaml_node *child = n->first; child; child = child->next) {
         struct place below = { .in = at, .field = child->key };
         size_t i = 0;
-        if (!at->in && str_eq(child->key, "status"))
-            continue; /* only a server sets it; it is dropped */
         while (i < len && !str_eq(fields[i]->key, child->key))
             i++;
-        below.keeps_nul = i < len && fields[i]->flags & JSON_KEEP_NUL;
-        if (i == len)
+        /* Only a server sets the status. */
+        if (i < len ? fields[i]->storage == JSON_IGNORED || (!at->in && str_eq(child->key, "status"))
+                    : type == &k8s_persistent_volume_type && str_eq(child->key, "status"))
+            continue;
+        write_node_key(s, &below, child);
+        if (i == len) {
             unknown_field(s, &below, fields, len);
-        else if (fields[i]->storage != JSON_IGNORED)
-            check_value(s, &below, fields[i]->type, fields[i]->storage, child);
+            json_write_bool(&s->json, true); /* The decoder notes its path. */
+            continue;
+        }
+        below.keeps_nul = fields[i]->flags & JSON_KEEP_NUL;
+        const struct json_type *policy = job_policy_type(child->key);
+        check_value(s, &below, policy ? policy : fields[i]->type, fields[i]->storage, child);
     }
+    json_write_end(&s->json);
 }
 
 static void check_elements(struct strict *s, const struct place *at, const struct json_type *type,
@@ -268,46 +353,60 @@ static void check_elements(struct strict *s, const struct place *at, const struc
 {
     struct place below = { .in = at };
 
+    (n->kind == YAML_MAP ? json_write_object : json_write_array)(&s->json);
     for (const struct yaml_node *child = n->first; child; child = child->next, below.index++) {
         below.key = child->key;
+        if (child->key)
+            write_node_key(s, &below, child);
         check_value(s, &below, type, JSON_IN_PLACE, child);
     }
+    json_write_end(&s->json);
 }
 
 /* null counts as absent, as for an API server. */
 static void check_value(struct strict *s, const struct place *at, const struct json_type *type,
                         enum json_storage storage, const struct yaml_node *n)
 {
-    static const enum yaml_kind kinds[] = { [EXPECT_LIST] = YAML_LIST, [EXPECT_MAP] = YAML_MAP };
-    enum expected expected = expected_of(type, storage);
+    const enum expected expected = expected_of(type, storage);
+    const bool right[] = {
+        [EXPECT_TEXT] = n->kind == YAML_STRING,
+        [EXPECT_BOOL] = n->kind == YAML_BOOL,
+        [EXPECT_NUMBER] = n->kind == YAML_INT || n->kind == YAML_FLOAT,
+        [EXPECT_LIST] = n->kind == YAML_LIST,
+        [EXPECT_MAP] = n->kind == YAML_MAP,
+        [EXPECT_ANY] = true,
+    };
 
-    if (n->kind == YAML_NULL)
+    if (type->shape == JSON_BYTES && n->kind == YAML_LIST && write_byte_list(s, n))
         return;
-    if (expected == EXPECT_LIST || expected == EXPECT_MAP) {
-        if (n->kind != kinds[expected])
-            wrong_kind(s, at, type, expected, n);
-        else if (storage != JSON_LIST && type->shape == JSON_RECORD)
-            check_record(s, at, type, n);
-        else
-            check_elements(s, at, storage == JSON_LIST ? type : type->elem, n);
-        return;
-    }
-    bool number = n->kind == YAML_INT || n->kind == YAML_FLOAT;
-    bool right = expected == EXPECT_ANY || (expected == EXPECT_TEXT && n->kind == YAML_STRING) ||
-                 (expected == EXPECT_BOOL && n->kind == YAML_BOOL) || (expected == EXPECT_NUMBER && number);
-    if (!right)
+    if (n->kind == YAML_NULL || buf_too_large(s->json.out))
+        json_write_null(&s->json);
+    else if (!right[expected])
         wrong_kind(s, at, type, expected, n);
-    else if (type->shape != JSON_STRING && type->shape != JSON_RAW)
+    else if (storage == JSON_LIST)
+        check_elements(s, at, type, n);
+    else if (type->shape == JSON_RECORD)
+        check_record(s, at, type, n);
+    else if (type->shape == JSON_MAPPING || type->shape == JSON_SEQUENCE)
+        check_elements(s, at, type->elem, n);
+    else if (type->shape == JSON_STRING)
+        write_string(s, at, n);
+    else if (type->shape == JSON_RAW)
+        write_unchanged(s, n);
+    else
         check_leaf(s, at, type, n);
-    else if (n->kind == YAML_STRING && strlen(n->text) != n->len && !(at->in && at->in->keeps_nul))
-        refuse_nul(s, at, n);
 }
 
-void strict_check(const struct yaml_node *root, const struct json_type *type, struct faults *faults,
-                  struct faults *unknown)
+void strict_convert(const struct yaml_node *root, const struct creation *c, struct buf *ret_json)
 {
-    struct strict s = { .root = type, .faults = faults, .unknown = unknown };
+    struct strict s = {
+        .root = c->type,
+        .faults = c->faults,
+        .warnings = c->warnings,
+        .unknown = c->is_static ? c->warnings : c->faults,
+        .json = JSON_WRITER(ret_json),
+    };
     const struct place at = { .in = NULL };
 
-    check_value(&s, &at, type, JSON_IN_PLACE, root);
+    check_value(&s, &at, c->type, JSON_IN_PLACE, root);
 }

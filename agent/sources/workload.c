@@ -22,26 +22,24 @@ enum { NONE = 0 }; /* no such field: kind stands at offset 0 */
 static const struct {
     const struct json_type *type;
     const char *kind, *at;
-    size_t metadata, template, replicas, selector, job, set, schedule;
+    size_t metadata, template, replicas, job, set, schedule;
 } rows[] = {
     { &k8s_deployment_type, "Deployment", "spec.template", offsetof(struct k8s_deployment, metadata),
-      SPEC(k8s_deployment, template), SPEC(k8s_deployment, replicas), SPEC(k8s_deployment, selector), NONE, NONE,
-      NONE },
+      SPEC(k8s_deployment, template), SPEC(k8s_deployment, replicas), NONE, NONE, NONE },
     { &k8s_replica_set_type, "ReplicaSet", "spec.template", offsetof(struct k8s_replica_set, metadata),
-      SPEC(k8s_replica_set, template), SPEC(k8s_replica_set, replicas), SPEC(k8s_replica_set, selector), NONE, NONE,
-      NONE },
+      SPEC(k8s_replica_set, template), SPEC(k8s_replica_set, replicas), NONE, NONE, NONE },
     { &k8s_replication_controller_type, "ReplicationController", "spec.template",
       offsetof(struct k8s_replication_controller, metadata), SPEC(k8s_replication_controller, template),
-      SPEC(k8s_replication_controller, replicas), NONE, NONE, NONE, NONE },
+      SPEC(k8s_replication_controller, replicas), NONE, NONE, NONE },
     { &k8s_stateful_set_type, "StatefulSet", "spec.template", offsetof(struct k8s_stateful_set, metadata),
-      SPEC(k8s_stateful_set, template), SPEC(k8s_stateful_set, replicas), SPEC(k8s_stateful_set, selector), NONE,
-      offsetof(struct k8s_stateful_set, spec), NONE },
+      SPEC(k8s_stateful_set, template), SPEC(k8s_stateful_set, replicas), NONE, offsetof(struct k8s_stateful_set, spec),
+      NONE },
     { &k8s_daemon_set_type, "DaemonSet", "spec.template", offsetof(struct k8s_daemon_set, metadata),
-      SPEC(k8s_daemon_set, template), NONE, SPEC(k8s_daemon_set, selector), NONE, NONE, NONE },
-    { &k8s_job_type, "Job", "spec.template", offsetof(struct k8s_job, metadata), SPEC(k8s_job, template), NONE, NONE,
+      SPEC(k8s_daemon_set, template), NONE, NONE, NONE, NONE },
+    { &k8s_job_type, "Job", "spec.template", offsetof(struct k8s_job, metadata), SPEC(k8s_job, template), NONE,
       offsetof(struct k8s_job, spec), NONE, NONE },
     { &k8s_cron_job_type, "CronJob", "spec.jobTemplate.spec.template", offsetof(struct k8s_cron_job, metadata),
-      SPEC(k8s_cron_job, job_template.spec.template), NONE, NONE, SPEC(k8s_cron_job, job_template.spec), NONE,
+      SPEC(k8s_cron_job, job_template.spec.template), NONE, SPEC(k8s_cron_job, job_template.spec), NONE,
       SPEC(k8s_cron_job, schedule) },
 };
 
@@ -62,9 +60,6 @@ bool workload_of(const struct json_type *type, const void *value, struct workloa
         .name = str_or(meta->name, ""),
         .namespace_ = str_or(meta->namespace, "default"),
         .template = (const void *)(base + rows[i].template),
-        .selector = rows[i].selector
-                        ? *(const struct k8s_label_selector *const *)(const void *)(base + rows[i].selector)
-                        : NULL,
         .replicas = replicas && replicas->has ? replicas->value : 1,
         .job = rows[i].job ? (const void *)(base + rows[i].job) : NULL,
         .set = rows[i].set ? (const void *)(base + rows[i].set) : NULL,
@@ -75,24 +70,15 @@ bool workload_of(const struct json_type *type, const void *value, struct workloa
 
 bool workload_of_object(const struct k8s_object *object, struct workload *ret)
 {
-    return workload_of(k8s_object_type(object), k8s_object_get(object), ret);
+    if (!workload_of(k8s_object_type(object), k8s_object_get(object), ret))
+        return false;
+    ret->noted = k8s_object_unknown(object);
+    return true;
 }
 
 /* ---- pods ---- */
 
 #define INDEX_KEY "batch.kubernetes.io/job-completion-index"
-
-static void add_metadata(struct json_map *map, const char *key, const char *value, struct arena *arena)
-{
-    struct json_pair *items = arena_alloc(arena, (map->len + 1) * sizeof(*items));
-
-    if (!items)
-        return;
-    if (map->len)
-        memcpy(items, map->items, map->len * sizeof(*items));
-    items[map->len] = (struct json_pair){ key, value };
-    *map = (struct json_map){ .items = items, .len = map->len + 1 };
-}
 
 /* Each template becomes a claim of the pod, and replaces a volume of its name. */
 static void add_claims(struct k8s_pod_spec *spec, const struct k8s_stateful_set_spec *set, const char *pod,
@@ -120,26 +106,53 @@ static void add_claims(struct k8s_pod_spec *spec, const struct k8s_stateful_set_
     spec->volumes.len = len;
 }
 
-/* Each container of an indexed Job gets the index of its completion. */
-static void add_index(struct k8s_pod *pod, struct arena *arena, const char *index)
+static bool has_variable(const struct k8s_container *c, const char *name)
 {
-    struct k8s_container *containers =
-        arena_copy(arena, pod->spec.containers.items, pod->spec.containers.len * sizeof(*containers));
+    for (size_t i = 0; i < c->env.len; i++)
+        if (str_eq(c->env.items[i].name, name))
+            return true;
+    return false;
+}
 
-    for (size_t i = 0; containers && i < pod->spec.containers.len; i++) {
+/* Each container that does not define the variable itself gets the index of its completion. */
+static void add_index_variable(const struct k8s_container **items, size_t len, const char *index, struct arena *arena)
+{
+    static const char name[] = "JOB_COMPLETION_INDEX";
+    struct k8s_container *containers = arena_copy(arena, *items, len * sizeof(*containers));
+
+    for (size_t i = 0; containers && i < len; i++) {
         struct k8s_container *c = &containers[i];
         struct k8s_env_var *env = arena_alloc(arena, (c->env.len + 1) * sizeof(*env));
-        if (!env)
-            return;
+        if (!env || has_variable(c, name))
+            continue;
         if (c->env.len)
             memcpy(env, c->env.items, c->env.len * sizeof(*env));
-        env[c->env.len] = (struct k8s_env_var){ .name = "JOB_COMPLETION_INDEX", .value = index };
+        env[c->env.len++] = (struct k8s_env_var){ .name = name, .value = index };
         c->env.items = env;
-        c->env.len++;
     }
-    pod->spec.containers.items = containers;
-    add_metadata(&pod->metadata.labels, INDEX_KEY, index, arena);
-    add_metadata(&pod->metadata.annotations, INDEX_KEY, index, arena);
+    *items = containers;
+}
+
+static void add_index(struct k8s_pod *pod, const char *job, const char *index, struct arena *arena)
+{
+    add_index_variable(&pod->spec.init_containers.items, pod->spec.init_containers.len, index, arena);
+    add_index_variable(&pod->spec.containers.items, pod->spec.containers.len, index, arena);
+    json_map_set(&pod->metadata.labels, INDEX_KEY, index, arena);
+    json_map_set(&pod->metadata.annotations, INDEX_KEY, index, arena);
+    pod->spec.hostname = arena_printf(arena, "%s-%s", job, str_or(index, ""));
+}
+
+/* What the decoder noted in the template, such as a NUL in a string, by its path in the pod. */
+static struct json_paths template_paths(const struct workload *w, struct arena *arena)
+{
+    AUTO(free) char *prefix = xasprintf("%s.spec.", w->at);
+    const char **items = w->noted ? (const char **)arena_alloc(arena, (w->noted->len + 1) * sizeof(*items)) : NULL;
+    size_t len = 0;
+
+    for (size_t i = 0; items && i < w->noted->len; i++)
+        if (str_has_prefix(w->noted->items[i], prefix))
+            items[len++] = w->noted->items[i] + strlen(w->at) + 1;
+    return (struct json_paths){ .items = items, .len = len };
 }
 
 int workload_pod(const struct workload *w, const char *name, int32_t index, struct k8s_object **ret, struct err *err)
@@ -155,25 +168,26 @@ int workload_pod(const struct workload *w, const char *name, int32_t index, stru
         .spec = w->template->spec,
     };
     const char *number = arena_printf(arena, "%d", index);
+    const struct json_paths noted = template_paths(w, arena);
     struct json_map *labels = &pod.metadata.labels;
 
     if (w->job) {
         if (w->job->active_deadline_seconds.has)
             pod.spec.active_deadline_seconds = w->job->active_deadline_seconds;
-        add_metadata(labels, "batch.kubernetes.io/job-name", w->name, arena);
-        add_metadata(labels, "job-name", w->name, arena);
+        json_map_set(labels, "batch.kubernetes.io/job-name", w->name, arena);
+        json_map_set(labels, "job-name", w->name, arena);
         if (str_eq(w->job->completion_mode, "Indexed"))
-            add_index(&pod, arena, number);
+            add_index(&pod, w->name, number, arena);
     } else if (w->set) {
         pod.spec.hostname = name;
         pod.spec.subdomain = str_empty(w->set->service_name) ? NULL : w->set->service_name;
-        add_metadata(labels, "statefulset.kubernetes.io/pod-name", name, arena);
-        add_metadata(labels, "apps.kubernetes.io/pod-index", number, arena);
+        json_map_set(labels, "statefulset.kubernetes.io/pod-name", name, arena);
+        json_map_set(labels, "apps.kubernetes.io/pod-index", number, arena);
         add_claims(&pod.spec, w->set, name, arena);
     }
     if (!w->job)
         pod.spec.restart_policy = "OnFailure";
-    if (arena_failed(arena) || k8s_object_new(&k8s_pod_type, &pod, NULL, ret, err) < 0)
+    if (arena_failed(arena) || k8s_object_new(&k8s_pod_type, &pod, &noted, ret, err) < 0)
         return err_set(err, -E2BIG, "%s \"%s\": its pod is too large", w->kind, w->name);
     return 0;
 }

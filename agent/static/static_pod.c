@@ -145,6 +145,20 @@ int static_pod_make(const struct k8s_object *read, const struct static_origin *o
     return 0;
 }
 
+bool static_pod_is_equivalent(const struct k8s_pod *running, const struct k8s_pod *pod, const struct static_origin *o)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
+    struct k8s_object_meta meta = pod->metadata;
+    const struct json_pair marks[] = { { HASH, running->metadata.uid },
+                                       { SEEN, json_map_get(&running->metadata.annotations, SEEN) } };
+
+    meta.uid = running->metadata.uid;
+    return str_eq(running->metadata.name, meta.name) && static_pod_is_of(running, o) && static_pod_is_of(pod, o) &&
+           annotate(&meta.annotations, marks, ARRAY_LEN(marks), arena) &&
+           json_equal(&k8s_object_meta_type, &running->metadata, &meta) &&
+           json_equal(&k8s_pod_spec_type, &running->spec, &pod->spec);
+}
+
 struct k8s_object *static_pod_deny(struct k8s_object *read)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);

@@ -136,6 +136,7 @@ struct place {        /* a file, or the URL */
     uint64_t text_hash;
     struct desired *pods;
     size_t pods_len;
+    bool adopts; /* Its first text had an invalid document, whose pod may be running. */
     bool found;  /* in the folder that was just read */
     char *error; /* the reported reason why it is unusable; NULL: it is usable */
 };
@@ -211,20 +212,51 @@ static bool has_to_go(const struct static_pods *s, const struct pod_view *existi
     return existing->is_remnant || !str_eq(k8s_object_metadata(w->pod)->uid, existing->uid);
 }
 
-/* The manifest is unusable, and this process has never read a usable one: keeps the pod that was made from it. */
+static struct static_origin place_origin(const struct static_pods *s, const struct place *p)
+{
+    return (struct static_origin){ .source = p == s->url ? "http" : "file",
+                                   .place = p->name,
+                                   .node_name = s->opts.node_name };
+}
+
+/* Adds a reference to pod, unless p has a pod of that name. */
+static void place_keep(struct place *p, struct k8s_object *pod)
+{
+    const struct k8s_object_meta *meta = k8s_object_metadata(pod);
+
+    for (size_t i = 0; i < p->pods_len; i++)
+        if (is_called(k8s_object_metadata(p->pods[i].pod), meta->namespace, meta->name))
+            return;
+    p->pods = xrealloc(p->pods, (p->pods_len + 1) * sizeof(*p->pods));
+    p->pods[p->pods_len++] = (struct desired){ .pod = k8s_object_ref(pod) };
+}
+
+/* The manifest or a part of it is unusable, and this process has never read a usable one: keeps the pods that were made
+ * from it. */
 static void place_adopt(const struct static_pods *s, struct place *p)
 {
-    const struct static_origin origin = { .source = p == s->url ? "http" : "file",
-                                          .place = p->name,
-                                          .node_name = s->opts.node_name };
+    const struct static_origin origin = place_origin(s, p);
     struct pod_view existing;
 
-    for (size_t i = 0; s->opts.existing(s->opts.user, &i, &existing);) {
-        if (!existing.object || existing.is_remnant || !static_pod_is_of(existing.pod, &origin))
-            continue;
-        p->pods = xrealloc(p->pods, (p->pods_len + 1) * sizeof(*p->pods));
-        p->pods[p->pods_len++] = (struct desired){ .pod = k8s_object_ref(existing.object) };
-    }
+    for (size_t i = 0; s->opts.existing(s->opts.user, &i, &existing);)
+        if (existing.object && !existing.is_remnant && static_pod_is_of(existing.pod, &origin))
+            place_keep(p, existing.object);
+    p->adopts = false;
+}
+
+/* A running pod keeps its UID if only the spelling of its manifest has changed. */
+static void prefer_running(const struct static_pods *s, const struct place *p, struct desired *w)
+{
+    const struct static_origin origin = place_origin(s, p);
+    struct pod_view existing;
+
+    for (size_t i = 0; s->opts.existing(s->opts.user, &i, &existing);)
+        if (existing.object && !existing.is_remnant && !str_eq(existing.uid, k8s_object_metadata(w->pod)->uid) &&
+            static_pod_is_equivalent(existing.pod, K8S_OBJECT_AS(w->pod, k8s_pod), &origin)) {
+            k8s_object_unref(w->pod);
+            w->pod = k8s_object_ref(existing.object);
+            return;
+        }
 }
 
 /* Only one pod of a name runs at a time: the next one starts when the last has gone. */
@@ -252,9 +284,13 @@ static void reconcile(struct static_pods *s)
 
     if (!s->existing_known)
         return;
-    list_each(p, &s->places, struct place, node)
-        if (p->error && !p->pods_len)
+    list_each(p, &s->places, struct place, node) {
+        if (p->adopts || (p->error && !p->pods_len))
             place_adopt(s, p);
+        for (size_t i = 0; i < p->pods_len; i++)
+            if (!p->pods[i].set)
+                prefer_running(s, p, &p->pods[i]);
+    }
     for (size_t i = 0; s->opts.existing(s->opts.user, &i, &existing);)
         if (has_to_go(s, &existing))
             s->opts.remove(s->opts.user, existing.uid);
@@ -331,29 +367,35 @@ static struct place *place_get(struct static_pods *s, const char *name)
     return p;
 }
 
-static int place_read(const struct static_pods *s, struct place *p, const char *source, const struct buf *text,
-                      struct err *err)
+static int place_read(const struct static_pods *s, struct place *p, const struct buf *text, struct err *err)
 {
-    AUTO(manifest_done) struct manifest m = { .ignore_unknown_fields = true }; /* as a kubelet does */
+    AUTO(manifest_done) struct manifest m = { .for_static_pods = true };
     struct place next = { .pods = NULL };
-    struct static_origin origin = {
-        .source = source, .place = p->name, .node_name = s->opts.node_name, .seen_wall_ns = clock_wall_ns()
-    };
+    struct static_origin origin = place_origin(s, p);
     int r = manifest_parse(&m, p->name, buf_str(text), text->len, err);
 
     for (size_t i = 0; i < strv_len(m.notes) && i < NOTES_MAX; i++)
         log_warn(mod, "a part of a manifest is ignored", "warning=" LOG_Q, LOG_QUOTE(m.notes[i]));
-    next.pods = xcalloc(m.len + 1, sizeof(*next.pods));
+    origin.seen_wall_ns = clock_wall_ns();
     for (size_t i = 0; r == 0 && i < m.len; i++) {
+        AUTO(k8s_object_unref) struct k8s_object *pod = NULL;
+        struct err why = ERR_INIT;
         origin.text_hash = m.hashes[i];
-        if (k8s_object_type(m.objects[i]) != &k8s_pod_type)
-            r = err_set(err, -EINVAL, "%s: only pods are expected here", p->name);
-        else if (static_pod_make(m.objects[i], &origin, &next.pods[next.pods_len].pod, err) == 0)
-            next.pods_len++;
-        else
-            r = err_wrap(err, "%s", p->name);
+        if (static_pod_make(m.objects[i], &origin, &pod, &why) == 0) {
+            place_keep(&next, pod);
+        } else if (i == 0) {
+            r = err_set(err, why.code, "%s: %s", p->name, why.msg);
+        } else {
+            log_warn(mod, "a pod of a manifest is left unchanged", "path=" LOG_Q " error=" LOG_Q, LOG_QUOTE(p->name),
+                     LOG_QUOTE(why.msg));
+            m.is_partial = true;
+        }
     }
     if (r == 0) {
+        /* The first pod is valid. The others may be those of the invalid documents, and keep running. */
+        for (size_t i = 1; m.is_partial && i < p->pods_len; i++)
+            place_keep(&next, p->pods[i].pod);
+        p->adopts = m.is_partial && (p->adopts || !p->pods_len);
         place_forget(p);
         p->pods = next.pods;
         p->pods_len = next.pods_len;
@@ -364,8 +406,7 @@ static int place_read(const struct static_pods *s, struct place *p, const char *
 }
 
 /* An unusable manifest changes nothing. error NULL: it was read. */
-static void place_take(struct static_pods *s, struct place *p, const char *source, const struct buf *text,
-                       const char *error)
+static void place_take(struct static_pods *s, struct place *p, const struct buf *text, const char *error)
 {
     uint64_t hash = error ? 0 : str_hash(text->data ? text->data : "", text->len);
     struct err err = ERR_INIT;
@@ -373,7 +414,7 @@ static void place_take(struct static_pods *s, struct place *p, const char *sourc
     if (!error && p->text_hash == hash)
         return;
     p->text_hash = hash;
-    if (!error && place_read(s, p, source, text, &err) < 0)
+    if (!error && place_read(s, p, text, &err) < 0)
         error = err.msg;
     report_once(&p->error, "cannot use a manifest; its pod is left unchanged", error);
 }
@@ -409,7 +450,7 @@ static void static_pods_on_read(struct worker_job *job)
         const struct manifest_file *f = &s->files.items[i];
         p = place_get(s, f->path);
         p->found = true;
-        place_take(s, p, "file", &f->data, f->err.code ? f->err.msg : NULL);
+        place_take(s, p, &f->data, f->err.code ? f->err.msg : NULL);
     }
     list_each(p, &s->places, struct place, node) {
         if (!s->folder_err.code && !p->found && p != s->url)
@@ -430,7 +471,8 @@ static void files_read(struct static_pods *s)
         return;
     /* Before reading, so that no change is missed; and each time, because the folder may be a new one. */
     (void)inotify_add_watch(s->inotify_fd, s->opts.path,
-                            IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_DELETE_SELF | IN_MOVE_SELF);
+                            IN_CREATE | IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_DELETE_SELF |
+                                IN_MOVE_SELF);
     s->reading = true;
     worker_submit(s->loop, WORKER_DISK, &s->job, static_pods_on_worker, static_pods_on_read);
 }
@@ -440,14 +482,30 @@ static void static_pods_on_file_timer(struct loop_timer *t)
     files_read(container_of(t, struct static_pods, file_timer));
 }
 
+/* A new regular file is still being written, and its IN_CLOSE_WRITE follows. A new link is complete. */
+static bool is_unfinished(const struct static_pods *s, const struct inotify_event *e)
+{
+    AUTO(free) char *path = e->mask & IN_CREATE ? xasprintf("%s/%s", s->opts.path, e->name) : NULL;
+    struct stat st;
+
+    return path && lstat(path, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink == 1;
+}
+
 static void static_pods_on_change(struct loop_fd *f, int events)
 {
     struct static_pods *s = container_of(f, struct static_pods, changes);
-    _Alignas(struct inotify_event) char what[4096];
+    _Alignas(struct inotify_event) char buffer[4096];
+    bool changed = false;
 
     (void)events;
-    while (read(s->inotify_fd, what, sizeof(what)) > 0)
-        ; /* the events do not matter: the folder is read */
+    for (ssize_t len; (len = read(s->inotify_fd, buffer, sizeof(buffer))) > 0;)
+        for (size_t at = 0; at < (size_t)len && !changed;) {
+            const struct inotify_event *e = (const void *)(buffer + at);
+            changed = !is_unfinished(s, e);
+            at += sizeof(*e) + e->len;
+        }
+    if (!changed)
+        return;
     s->again = s->reading;
     loop_timer_start(&s->file_timer, SETTLE_MS);
 }
@@ -469,7 +527,7 @@ static void static_pods_on_http(struct http_call *call, const struct err *err)
     }
     report_once(&s->url_error, url_unreadable, NULL);
     if (body->len) {
-        place_take(s, s->url, "http", body, NULL);
+        place_take(s, s->url, body, NULL);
     } else { /* an empty answer removes the pods; an invalid one would not */
         place_forget(s->url);
         s->url->text_hash = 0;

@@ -19,16 +19,16 @@ JSON_STRUCT(k8s_local_volume_source, K8S_LOCAL_VOLUME_SOURCE_FIELDS);
     F(value, const char *, namespace, "namespace", 0)
 JSON_STRUCT(k8s_secret_reference, K8S_SECRET_REFERENCE_FIELDS);
 
-#define K8S_CSI_PERSISTENT_VOLUME_SOURCE_FIELDS(F)                                       \
-    F(value, const char *, driver, "driver", JSON_ALWAYS)                                \
-    F(value, const char *, volume_handle, "volumeHandle", JSON_ALWAYS)                   \
-    F(value, bool, read_only, "readOnly", 0)                                             \
-    F(value, const char *, fs_type, "fsType", 0)                                         \
-    F(value, struct json_map, volume_attributes, "volumeAttributes", 0)                  \
-    F(ignored, json_any, controller_publish_secret_ref, "controllerPublishSecretRef", 0) \
-    F(object, k8s_secret_reference, node_stage_secret_ref, "nodeStageSecretRef", 0)      \
-    F(object, k8s_secret_reference, node_publish_secret_ref, "nodePublishSecretRef", 0)  \
-    F(ignored, json_any, controller_expand_secret_ref, "controllerExpandSecretRef", 0)   \
+#define K8S_CSI_PERSISTENT_VOLUME_SOURCE_FIELDS(F)                                                  \
+    F(value, const char *, driver, "driver", JSON_ALWAYS)                                           \
+    F(value, const char *, volume_handle, "volumeHandle", JSON_ALWAYS)                              \
+    F(value, bool, read_only, "readOnly", 0)                                                        \
+    F(value, const char *, fs_type, "fsType", 0)                                                    \
+    F(value, struct json_map, volume_attributes, "volumeAttributes", 0)                             \
+    F(object, k8s_secret_reference, controller_publish_secret_ref, "controllerPublishSecretRef", 0) \
+    F(object, k8s_secret_reference, node_stage_secret_ref, "nodeStageSecretRef", 0)                 \
+    F(object, k8s_secret_reference, node_publish_secret_ref, "nodePublishSecretRef", 0)             \
+    F(object, k8s_secret_reference, controller_expand_secret_ref, "controllerExpandSecretRef", 0)   \
     F(object, k8s_secret_reference, node_expand_secret_ref, "nodeExpandSecretRef", 0)
 JSON_STRUCT(k8s_csi_persistent_volume_source, K8S_CSI_PERSISTENT_VOLUME_SOURCE_FIELDS);
 
@@ -56,6 +56,21 @@ JSON_STRUCT(k8s_in_tree_volume_source, K8S_IN_TREE_VOLUME_SOURCE_FIELDS);
 #define K8S_VOLUME_NODE_AFFINITY_FIELDS(F) F(object, k8s_node_selector, required, "required", 0)
 JSON_STRUCT(k8s_volume_node_affinity, K8S_VOLUME_NODE_AFFINITY_FIELDS);
 
+/* Sources that this node cannot mount. Their contents are not decoded. */
+#define K8S_PERSISTENT_VOLUME_LEGACY_FIELDS(F)                                   \
+    F(value, struct json_raw, cephfs, "cephfs", 0)                               \
+    F(value, struct json_raw, rbd, "rbd", 0)                                     \
+    F(value, struct json_raw, glusterfs, "glusterfs", 0)                         \
+    F(value, struct json_raw, iscsi, "iscsi", 0)                                 \
+    F(value, struct json_raw, fc, "fc", 0)                                       \
+    F(value, struct json_raw, flex_volume, "flexVolume", 0)                      \
+    F(value, struct json_raw, flocker, "flocker", 0)                             \
+    F(value, struct json_raw, quobyte, "quobyte", 0)                             \
+    F(value, struct json_raw, photon_persistent_disk, "photonPersistentDisk", 0) \
+    F(value, struct json_raw, scale_io, "scaleIO", 0)                            \
+    F(value, struct json_raw, storageos, "storageos", 0)
+JSON_STRUCT(k8s_persistent_volume_legacy, K8S_PERSISTENT_VOLUME_LEGACY_FIELDS);
+
 #define K8S_PERSISTENT_VOLUME_SPEC_FIELDS(F)                                                 \
     F(embed, k8s_resource_list, capacity, "capacity", 0)                                     \
     F(values, const char *, access_modes, "accessModes", 0)                                  \
@@ -68,22 +83,17 @@ JSON_STRUCT(k8s_volume_node_affinity, K8S_VOLUME_NODE_AFFINITY_FIELDS);
     F(object, k8s_nfs_volume_source, nfs, "nfs", 0)                                          \
     F(object, k8s_csi_persistent_volume_source, csi, "csi", 0)                               \
     F(object, k8s_volume_node_affinity, node_affinity, "nodeAffinity", 0)                    \
-    F(ignored, json_any, reclaim_policy, "persistentVolumeReclaimPolicy", 0)                 \
-    F(ignored, json_any, volume_attributes_class_name, "volumeAttributesClassName", 0)       \
+    F(value, const char *, reclaim_policy, "persistentVolumeReclaimPolicy", 0)               \
+    F(value, const char *, volume_attributes_class_name, "volumeAttributesClassName", 0)     \
     /* of drivers: not read here            */                                               \
     F(object, k8s_in_tree_volume_source, gce_persistent_disk, "gcePersistentDisk", 0)        \
     F(object, k8s_in_tree_volume_source, aws_elastic_block_store, "awsElasticBlockStore", 0) \
     F(object, k8s_in_tree_volume_source, azure_disk, "azureDisk", 0)                         \
     F(object, k8s_in_tree_volume_source, azure_file, "azureFile", 0)                         \
     F(object, k8s_in_tree_volume_source, vsphere_volume, "vsphereVolume", 0)                 \
-    F(ignored, json_any, cephfs, "cephfs", 0)                                                \
-    F(ignored, json_any, rbd, "rbd", 0)                                                      \
-    F(ignored, json_any, glusterfs, "glusterfs", 0)                                          \
     F(object, k8s_in_tree_volume_source, cinder, "cinder", 0)                                \
-    F(ignored, json_any, iscsi, "iscsi", 0)                                                  \
-    F(ignored, json_any, fc, "fc", 0)                                                        \
-    F(ignored, json_any, flex_volume, "flexVolume", 0)                                       \
-    F(object, k8s_in_tree_volume_source, portworx_volume, "portworxVolume", 0)
+    F(object, k8s_in_tree_volume_source, portworx_volume, "portworxVolume", 0)               \
+    F(rare, k8s_persistent_volume_legacy, legacy, "", 0)
 JSON_STRUCT(k8s_persistent_volume_spec, K8S_PERSISTENT_VOLUME_SPEC_FIELDS);
 
 #define K8S_PERSISTENT_VOLUME_FIELDS(F)                  \

@@ -14,7 +14,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     AUTO(manifest_done) struct manifest m = { 0 };
-    AUTO(faults_done) struct faults faults = { .items = NULL };
 
     (void)manifest_parse(&m, "FILE", (const char *)data, size, NULL);
     for (char **fault = m.faults; fault && *fault; fault++)
@@ -24,8 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         const struct k8s_pod *pod = K8S_OBJECT_AS(m.objects[i], k8s_pod);
         if (!pod)
             continue;
-        pod_spec_validate(&pod->spec, "spec", &faults);
-        if (faults.len || !pod->spec.restart_policy || !pod->metadata.namespace)
+        if (!pod->spec.containers.len || !pod->spec.restart_policy || !pod->metadata.namespace)
             abort();
     }
     return 0;

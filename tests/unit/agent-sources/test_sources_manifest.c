@@ -76,9 +76,66 @@ FACT(several_files_add_up)
     assert_int_equal(m.len, 2);
     parse(&m, POD("one"));
     assert_int_equal(m.len, 2);
-    assert_string_equal(m.faults[0],
-                        "FILE:3: Pod \"one\": metadata.name: already exists: another object of this kind has "
-                        "this name");
+    assert_null(m.faults);
+    assert_string_equal(m.notes[0],
+                        "FILE:3: Pod \"one\": metadata.name: an earlier object has this name; the later one is used");
+}
+
+/* A text, the stored object or a part of it, and a part of the warning. */
+FACT(unusual_manifests_mean_what_they_mean_to_kubernetes)
+{
+#define MAP(rest) "{apiVersion: v1, kind: ConfigMap, metadata: {name: m}, " rest "}\n"
+#define CONTAINER(rest) \
+    "{apiVersion: v1, kind: Pod, metadata: {name: p}, spec: {containers: [{name: a, image: i, " rest "}]}}"
+    static const struct {
+        const char *text, *stored, *warning;
+    } cases[] = {
+        { MAP("data: {a: b,\na: c}"), "{\"a\":\"c\"}",
+          ":2: ConfigMap \"m\": data[a]: duplicate key; the value in line 1" },
+        { MAP("data: {a: b}") "---\n" MAP("data: {c: d}"), "{\"c\":\"d\"}", "the later one is used" },
+        { MAP("data: {a: b, <<: {a: c, d: e}, d: f}"), "{\"a\":\"c\",\"d\":\"f\"}", "duplicate key" },
+        { "null\n---\n" MAP("data: {a: !!binary aGk=, b: !own 1, c: 12e4567}"),
+          "{\"a\":\"hi\",\"b\":\"1\",\"c\":\"12e4567\"}", NULL },
+        { MAP("binaryData: {a: [104, 105]}"), "{\"a\":\"aGk=\"}", NULL },
+        { POD("p") "  terminationGracePeriodSeconds: -5", "\"terminationGracePeriodSeconds\":1,", NULL },
+        { POD("p") "  serviceAccount: old", "\"serviceAccountName\":\"old\"", NULL },
+        { CONTAINER("ports: [{containerPort: 8_00e-1}]"), "\"containerPort\":80,", NULL },
+        { CONTAINER("resources: {limits: {cpu: 0.0011}, requests: {cpu: 2m}}"), "\"limits\":{\"cpu\":\"2m\"}", NULL },
+        { CONTAINER("resources: {limits: {memory: 1.2Gi}}"), "1288490188800m", NULL },
+        { CONTAINER("resources: {limits: {memory: 64m}}"), "64m", "did you mean 64Mi?" },
+        { CONTAINER("resources: {limits: {memory: Mi}}"), "\"memory\":\"0\"", "has no number" },
+        { CONTAINER("args: [\"a\\0\"]"), "args", "args[0]: the string contains a NUL character" },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(manifest_done) struct manifest m = { 0 };
+        AUTO(buf_done) struct buf json = BUF_TEXT;
+        parse_well(&m, cases[i].text);
+        assert_int_equal(m.len, 1);
+        assert_int_equal(json_encode(k8s_object_type(m.objects[0]), k8s_object_get(m.objects[0]), &json), 0);
+        if (!strstr(buf_str(&json), cases[i].stored))
+            fail_msg("%s\n gave %s", cases[i].text, buf_str(&json));
+        if (cases[i].warning ? !m.notes || !strstr(m.notes[0], cases[i].warning) : m.notes != NULL)
+            fail_msg("%s\n warned: %s", cases[i].text, m.notes ? m.notes[0] : "nothing");
+    }
+}
+
+FACT(the_pod_of_an_indexed_job_has_its_index)
+{
+    AUTO(manifest_done) struct manifest m = { 0 };
+    AUTO(k8s_object_unref) struct k8s_object *object = NULL;
+    struct workload workload;
+    parse_well(&m, "{apiVersion: batch/v1, kind: Job, metadata: {name: work}, spec: {completionMode: Indexed,"
+                   " completions: 3, template: {spec: {restartPolicy: Never, initContainers: [{name: a, image: i}],"
+                   " containers: [{name: b, image: i, env: [{name: JOB_COMPLETION_INDEX, value: \"own\\0\"}]}]}}}}");
+    assert_true(workload_of_object(m.objects[0], &workload));
+    assert_int_equal(workload_pod(&workload, "work-x", 2, &object, NULL), 0);
+    const struct k8s_pod *pod = K8S_OBJECT_AS(object, k8s_pod);
+    assert_string_equal(pod->spec.hostname, "work-2");
+    assert_string_equal(pod->spec.init_containers.items[0].env.items[0].value, "2");
+    assert_int_equal(pod->spec.containers.items[0].env.len, 1);
+    assert_string_equal(json_map_get(&pod->metadata.labels, "batch.kubernetes.io/job-completion-index"), "2");
+    assert_int_equal(k8s_object_unknown(object)->len, 1); /* The NUL keeps the pod from starting. */
+    assert_true(str_has_prefix(k8s_object_unknown(object)->items[0], "spec.containers[0].env[0].value"));
 }
 
 /* What `kubectl get -o yaml` has and `kubectl create` drops. */
@@ -265,7 +322,7 @@ FACT(faults_of_a_template_have_its_path)
           "FILE:7: DaemonSet \"d\": spec.template.spec.restartPolicy: Unsupported value: \"Never\": supported values: "
           "\"Always\"" },
         { "apiVersion: batch/v1\nkind: CronJob\nmetadata: {name: d}\nspec:\n  schedule: '* * * * *'\n  jobTemplate:\n"
-          "    spec:\n      template:\n        spec:\n          containers: [{name: a}]\n",
+          "    spec:\n      template:\n        spec:\n          containers: [{name: a, image: i}]\n",
           "FILE:9: CronJob \"d\": spec.jobTemplate.spec.template.spec.restartPolicy: Required value: supported values: "
           "\"OnFailure\", \"Never\"" },
         { "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: d}\nspec:\n  containers: [{name: a, image: i}]\n",
@@ -285,7 +342,9 @@ FACT(a_set_brings_a_claim_for_each_pod)
 {
     static const char text[] =
         "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db}\nspec:\n  serviceName: db\n"
-        "  volumeClaimTemplates: [{metadata: {name: data}, spec: {accessModes: [ReadWriteOnce]}}]\n  template:\n    spec:\n"
+        "  volumeClaimTemplates: [{metadata: {name: data}, spec: {accessModes: [ReadWriteOnce],\n"
+        "    resources: {requests: {storage: 1Gi}}}}]\n  selector: {matchLabels: {a: b}}\n"
+        "  template:\n    metadata: {labels: {a: b}}\n    spec:\n"
         "      containers: [{name: a, image: i, volumeMounts: [{name: data, mountPath: /d}]}]\n";
     AUTO(manifest_done) struct manifest m = { 0 };
     AUTO(k8s_object_unref) struct k8s_object *object = NULL;

@@ -7,7 +7,7 @@
 
 static int make(const char *place, const char *spec, struct k8s_object **ret, struct err *err)
 {
-    AUTO(manifest_done) struct manifest m = { .ignore_unknown_fields = true };
+    AUTO(manifest_done) struct manifest m = { .for_static_pods = true };
     char text[1024];
     (void)snprintf(text, sizeof(text),
                    "kind: Pod\napiVersion: v1\nmetadata: {name: api, annotations: {a: b}}\nspec: {%s}\n", spec);
@@ -63,6 +63,15 @@ FACT(another_text_or_place_is_another_pod)
     }
 }
 
+/* An upgrade must not replace a static pod. */
+FACT(the_uid_is_that_of_earlier_releases)
+{
+    AUTO(k8s_object_unref) struct k8s_object *object = NULL;
+
+    assert_int_equal(make("/m/a.yaml", PLAIN, &object, NULL), 0);
+    assert_string_equal(k8s_object_metadata(object)->uid, "06fb0c783b7e46ef28034bda5c724900");
+}
+
 FACT(unknown_fields_are_kept_for_the_warning_event)
 {
     AUTO(k8s_object_unref) struct k8s_object *object = NULL;
@@ -78,7 +87,7 @@ FACT(only_unknown_fields_become_warnings)
 {
     static const char text[] = "kind: Pod\napiVersion: v1\nmetadata: {name: a, newMeta: 1}\n"
                                "spec: {hostNetwork: 1, containers: [{name: a, image: i}]}\n";
-    AUTO(manifest_done) struct manifest m = { .ignore_unknown_fields = true };
+    AUTO(manifest_done) struct manifest m = { .for_static_pods = true };
 
     assert_int_equal(manifest_parse(&m, "m", text, strlen(text), NULL), -EINVAL);
     assert_int_equal(strv_len(m.faults), 1);

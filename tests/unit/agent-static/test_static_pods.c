@@ -186,6 +186,56 @@ FACT(pods_follow_their_manifests)
     expect("");
 }
 
+static void write_text(const char *file, const char *text)
+{
+    assert_int_equal(file_write_atomic(AT_FDCWD, fact_path("%s", file), text, strlen(text), 0644, 0, NULL), 0);
+}
+
+#define POD(name, image) \
+    "---\n{kind: Pod, apiVersion: v1, metadata: {name: " name "}, spec: {containers: [{name: a, image: " image "}]}}\n"
+
+FACT(another_spelling_is_the_same_pod)
+{
+    write_pod("a.yaml", "a", "i");
+    begin();
+    static_pods_reconcile(pods);
+    expect("+a-n:i ready ");
+    write_text("a.yaml", "{apiVersion: v1, kind: Pod, metadata: {name: a},"
+                         " spec: {containers: [{image: i, name: a}], restartPolicy: Always}}");
+    expect("+a-n:i ");
+    begin_again();
+    expect("+a-n:i ready ");
+    assert_null(here[1].object);
+}
+
+FACT(later_documents_cannot_stop_the_first_pod)
+{
+    write_text("a.yaml", POD("a", "i") POD("b", "i") "---\n{kind: Service, apiVersion: v1}\n");
+    begin();
+    static_pods_reconcile(pods);
+    expect("+a-n:i +b-n:i ready ");
+    write_text("a.yaml", POD("c", "i") POD("b", "[")); /* b is left unchanged */
+    expect("-a-n:i +c-n:i +b-n:i ");
+    leave();
+    begin_again();
+    expect("+c-n:i +b-n:i ready ");
+    write_text("a.yaml", "{kind: PodList, apiVersion: v1, items: []}");
+    expect("-b-n:i -c-n:i ");
+}
+
+FACT(new_links_are_noticed)
+{
+    write_pod(".a", "a", "i");
+    write_pod(".b", "b", "i");
+    begin();
+    static_pods_reconcile(pods);
+    expect("ready ");
+    assert_int_equal(symlink(".a", fact_path("a.yaml")), 0);
+    expect("+a-n:i ");
+    assert_int_equal(link(fact_path(".b"), fact_path("b.yaml")), 0);
+    expect("+b-n:i ");
+}
+
 FACT(nothing_starts_before_existing_pods_are_known)
 {
     write_pod("a.yaml", "a", "i");

@@ -17,11 +17,12 @@ struct arena;
 struct err;
 struct k8s_object;
 struct k8s_pod;
-struct k8s_pod_spec;
-struct yaml_node;
 
 struct manifest {
-    bool ignore_unknown_fields; /* Set by the caller: they are listed in notes instead of faults. */
+    /* Set by the caller. As for a kubelet, unknown fields and the faults after the first pod's document are only notes.
+     * So are objects other than pods. */
+    bool for_static_pods;
+    bool is_partial; /* A document with faults was skipped. */
     /* Pod, ConfigMap, Secret, Service, PersistentVolume and its claims, RuntimeClass, and what makes pods (workload.h),
      * in the order of the text; owned */
     struct k8s_object **objects;
@@ -35,7 +36,8 @@ void manifest_done(struct manifest *m);
 DEFINE_CLEANUP_DONE(struct manifest, manifest_done)
 
 /* Adds the objects of one text: YAML or JSON, several documents, lists unfolded. name: for messages. -EINVAL: it has a
- * fault (err has the first), or no object. */
+ * fault (err has the first), or neither an object nor an empty list. Of two objects with one name, the last is kept,
+ * but of two static pods the first. */
 int manifest_parse(struct manifest *m, const char *name, const char *text, size_t len, struct err *err);
 /* Of a file, of the files in a folder (*.yaml, *.yml, *.json), or of standard input ("-"). err: it cannot be read;
  * faults of the text are only in m. */
@@ -44,19 +46,3 @@ int manifest_load(struct manifest *m, const char *path, struct err *err);
 /* The pod as the API server stores it: a shallow copy of pod with defaults. What is new lies in the arena. NULL:
  * the arena is full. Pure. */
 struct k8s_pod *pod_with_defaults(const struct k8s_pod *pod, struct arena *arena);
-enum { FAULTS_MAX = 100 }; /* of one object: further ones are counted */
-
-struct fault {
-    char *path;                   /* "spec.containers[0].name"; "": the object */
-    char *text;                   /* the whole sentence, with the path where it belongs */
-    const struct yaml_node *node; /* a value that cannot be read at all; borrowed. NULL: it can */
-};
-struct faults {
-    struct fault *items;
-    size_t len, cap, more;
-};
-void faults_done(struct faults *f);
-DEFINE_CLEANUP_DONE(struct faults, faults_done)
-
-/* Adds what the API server would refuse, as far as a node cares. at: the path of the spec ("spec"). Pure. */
-void pod_spec_validate(const struct k8s_pod_spec *spec, const char *at, struct faults *faults);

@@ -10,9 +10,9 @@
 #include <stdint.h>
 
 struct err;
+struct json_paths;
 struct json_type;
 struct k8s_job_spec;
-struct k8s_label_selector;
 struct k8s_object;
 struct k8s_pod_template;
 struct k8s_stateful_set_spec;
@@ -22,11 +22,11 @@ struct workload {     /* borrowed from the object */
     const char *kind; /* "Deployment" */
     const char *name, *namespace_;
     const struct k8s_pod_template *template;
-    const struct k8s_label_selector *selector; /* NULL: none, or of another form */
-    int32_t replicas;                          /* wanted; 1 where there is no such field */
-    const struct k8s_job_spec *job;            /* NULL: its pods are to run for ever */
-    const struct k8s_stateful_set_spec *set;   /* NULL: its pods are all alike */
-    const char *schedule;                      /* of a CronJob; NULL: none */
+    int32_t replicas;                        /* wanted; 1 where there is no such field */
+    const struct k8s_job_spec *job;          /* NULL: its pods are to run for ever */
+    const struct k8s_stateful_set_spec *set; /* NULL: its pods are all alike */
+    const char *schedule;                    /* of a CronJob; NULL: none */
+    const struct json_paths *noted;          /* k8s_object_unknown(); NULL: none */
 };
 
 /* value: of that type. false: it makes no pods. */

@@ -48,8 +48,8 @@ void static_pods_pod_gone(struct static_pods *s, const char *namespace_, const c
 
 /* ---- static_pod.c: one of them. Pure ----
  *
- * Its name ends with the node's, and its UID is a hash of the manifest and its place: another text is another pod. The
- * API server has a copy, its mirror, with a UID of its own and the hash in an annotation. */
+ * Its name ends with the node's, and its UID is a hash of the manifest and its place: another text is another pod,
+ * unless an equivalent one is running. The API server has a copy, its mirror, with a UID of its own and the hash in an annotation. */
 
 struct static_origin {
     const char *source; /* "file" or "http" */
@@ -65,6 +65,9 @@ int static_pod_make(const struct k8s_object *read, const struct static_origin *o
                     struct err *err);
 /* Was it made from a manifest at that place, whatever its text? false if the manifest sets the UID. */
 bool static_pod_is_of(const struct k8s_pod *pod, const struct static_origin *origin);
+/* Are both made from that place, and equal except for the spelling of their manifests, such as the order of keys? */
+bool static_pod_is_equivalent(const struct k8s_pod *running, const struct k8s_pod *pod,
+                              const struct static_origin *origin);
 /* A pod from the API server is never static, even if its annotations claim it: returns the object, or a copy with the
  * right annotation. Caller unrefs; NULL: it is too large. */
 struct k8s_object *static_pod_deny(struct k8s_object *read);
