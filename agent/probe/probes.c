@@ -50,6 +50,7 @@ struct probe {
     int64_t due_ms;      /* boot time */
     struct check *check; /* under way; NULL: none */
     int tries;
+    bool has_result; /* a success or a failure, also one that did not count */
     uint64_t results[RESULT_NR];
     bool wanted; /* while set() goes through them */
 };
@@ -81,6 +82,11 @@ enum probe_verdict probe_count(struct probe_tally *t, const struct k8s_probe *pr
         return PROBE_UNDECIDED;
     t->in_a_row = needed; /* it need not grow for ever */
     return good ? PROBE_PASSED : PROBE_FAILED;
+}
+
+bool probe_failure_counts(enum probe_kind kind, bool first)
+{
+    return kind == PROBE_READINESS || !first;
 }
 
 bool probe_verdicts_differ(enum probe_kind kind, enum probe_verdict a, enum probe_verdict b)
@@ -178,6 +184,19 @@ static void probe_judge(struct probe *p, bool good)
                       p->target.attempt, p->target.kind, verdict);
 }
 
+static void probe_record(struct probe *p, enum check_answer answer, const char *text)
+{
+    p->results[answer >= CHECK_BROKEN ? RESULT_UNKNOWN : answer == CHECK_BAD ? RESULT_FAILED : RESULT_SUCCESSFUL]++;
+    if (answer == CHECK_WARNING)
+        probe_event(p, WORD_PROBE_WARNING, NULL, text);
+    else if (answer == CHECK_BAD)
+        probe_event(p, WORD_PROBE_FAILED, NULL, text);
+    else if (answer >= CHECK_BROKEN)
+        probe_event(p, WORD_PROBE_ERRORED, answer == CHECK_BROKEN ? "failure" : "unknown", text);
+    if (answer < CHECK_BROKEN)
+        probe_judge(p, answer != CHECK_BAD);
+}
+
 static void probe_ask(struct probe *p);
 
 static void probe_answered(void *user, enum check_answer answer, const char *text)
@@ -190,15 +209,9 @@ static void probe_answered(void *user, enum check_answer answer, const char *tex
         return;
     }
     p->tries = 0;
-    p->results[answer >= CHECK_BROKEN ? RESULT_UNKNOWN : answer == CHECK_BAD ? RESULT_FAILED : RESULT_SUCCESSFUL]++;
-    if (answer == CHECK_WARNING)
-        probe_event(p, WORD_PROBE_WARNING, NULL, text);
-    else if (answer == CHECK_BAD)
-        probe_event(p, WORD_PROBE_FAILED, NULL, text);
-    else if (answer >= CHECK_BROKEN)
-        probe_event(p, WORD_PROBE_ERRORED, answer == CHECK_BROKEN ? "failure" : "unknown", text);
-    if (answer < CHECK_BROKEN)
-        probe_judge(p, answer != CHECK_BAD);
+    if (answer != CHECK_BAD || probe_failure_counts(p->target.kind, !p->has_result))
+        probe_record(p, answer, text);
+    p->has_result |= answer < CHECK_BROKEN;
     if (!probe_goes_on(p->target.kind, p->target.verdict))
         return;
     p->due_ms = probe_next_ms(p->target.probe, p->due_ms, clock_boot_ms(),

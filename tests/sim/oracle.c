@@ -220,6 +220,7 @@ static void run_forget(const struct life *l, struct oracle_run *r)
     r->pre_stopped = false;
     for (int kind = 0; kind < PROBE_KIND_NR; kind++) {
         r->probes[kind].in_a_row = 0;
+        r->probes[kind].probed = false;
         r->probes[kind].verdict = PROBE_UNDECIDED;
     }
 }

@@ -33,6 +33,7 @@ struct oracle_health { /* what a probe has said of a run */
     enum probe_verdict verdict; /* as the agent that lives has heard it */
     int64_t since_ms;
     bool passed, failed; /* ever */
+    bool probed;         /* The current agent has had a result. */
 };
 
 struct oracle_run {

@@ -70,6 +70,8 @@ void oracle_answers(struct oracle *o, const char *id, enum probe_kind kind, bool
     log_debug("answer", good ? "well" : "not well", "pod=%s container=%s#%u probe=%d in_a_row=%d",
               pod_heard(a.life)->metadata.name, a.spec->name, a.run->attempt, kind,
               h->good == good ? h->in_a_row + 1 : 1);
+    if (!TAKE(h->probed, true) && !good && kind != PROBE_READINESS)
+        return; /* A kubelet may not have probed yet. */
     int threshold = good ? probe->success_threshold : probe->failure_threshold;
     h->in_a_row = h->good == good ? h->in_a_row + 1 : 1;
     h->good = good;

@@ -173,6 +173,20 @@ FACT(liveness_fails_once_and_is_not_asked_again)
     expect("120000 ask; ");
 }
 
+FACT(a_program_has_a_whole_period_for_each_permitted_failure)
+{
+    make_pod("'initialDelaySeconds':5,'periodSeconds':10,'failureThreshold':2");
+    w.answers = "-";
+    set(PROBE_LIVENESS, 0, 0, PROBE_UNDECIDED);
+    sim_run_for(w.loop, 60000);
+    expect("5000 ask; 15000 ask; containers/a Unhealthy: Liveness probe failed: so; "
+           "25000 ask; containers/a Unhealthy: Liveness probe failed: so; 25000 liveness failed a#0; ");
+    set(PROBE_STARTUP, 1, 60000, PROBE_UNDECIDED);
+    sim_run_for(w.loop, 60000);
+    expect("65000 ask; 75000 ask; containers/a Unhealthy: Startup probe failed: so; "
+           "85000 ask; containers/a Unhealthy: Startup probe failed: so; 85000 startup failed a#1; ");
+}
+
 FACT(checks_that_could_not_run_do_not_count)
 {
     make_pod("'periodSeconds':10,'failureThreshold':1");

@@ -40,6 +40,9 @@ struct probe_tally { /* all zero: no result yet */
 
 /* Counts one more result. Returns the verdict that follows; PROBE_UNDECIDED: none, the old one holds. */
 enum probe_verdict probe_count(struct probe_tally *t, const struct k8s_probe *probe, bool good);
+/* Whether a failure is counted and reported. first: the probe has neither succeeded nor failed before. A kubelet's
+ * first probe comes up to one period later than ours, so a first failure must not bring a restart any nearer. */
+bool probe_failure_counts(enum probe_kind kind, bool first);
 /* Whether a change from a to b changes the container's state: without a verdict it counts as alive, and as neither
  * started nor ready. */
 bool probe_verdicts_differ(enum probe_kind kind, enum probe_verdict a, enum probe_verdict b);
