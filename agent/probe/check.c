@@ -2,7 +2,6 @@
 /* check.c - selects the kind of check, and makes the simple ones: a command, a TCP connection. */
 #include "check_private.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 
 #include "base/arena.h"
@@ -13,6 +12,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "dial.h"
 #include "environment/environment.h"
 #include "rt/runtime.h"
 
@@ -89,26 +89,6 @@ int check_port(const struct check_question *q, const struct k8s_int_or_string *p
         return err_set(err, -EINVAL, "invalid port number: %d", number);
     *ret = number;
     return 0;
-}
-
-char *check_dial_error(const char *authority, const struct err *err)
-{
-    AUTO(free) char *host = xstrndup(authority, strcspn(authority, ":"));
-    struct in_addr address;
-
-    switch (err->code) {
-    case -ECONNREFUSED:
-        return xasprintf("dial tcp %s: connect: connection refused", authority);
-    case -EHOSTUNREACH:
-        return authority[0] != '[' && inet_pton(AF_INET, host, &address) != 1
-                   ? xasprintf("dial tcp: lookup %s: no such host", host)
-                   : xasprintf("dial tcp %s: connect: no route to host", authority);
-    case -EPROTO: /* only the TLS library has a message for it */
-        return strstr(err->msg, "unexpected TLS packet") ? xstrdup("http: server gave HTTP response to HTTPS client")
-                                                         : NULL;
-    default:
-        return NULL;
-    }
 }
 
 /* ---- a command in the container ---- */
@@ -210,8 +190,8 @@ static struct check *check_exec_start(struct checks *all, const struct check_que
 
 struct tcp_check {
     struct check check; /* first */
-    struct plain_call plain;
-    struct http_call call; /* for a name, which is looked up */
+    struct dial dial;
+    struct loop_timer deadline;
     char *authority;
 };
 
@@ -219,33 +199,27 @@ static void tcp_check_free(struct check *c)
 {
     struct tcp_check *t = container_of(c, struct tcp_check, check);
 
-    plain_stop(&t->plain);
-    http_call_cancel(&t->call);
+    dial_stop(&t->dial);
+    loop_timer_stop(&t->deadline);
     free(t->authority);
     free(t);
 }
 
-static void tcp_check_end(struct tcp_check *t, const struct err *err)
+static void tcp_check_on_connected(struct dial *d, int fd, const struct err *err)
 {
-    AUTO(free) char *text = check_dial_error(t->authority, err);
+    struct tcp_check *t = container_of(d, struct tcp_check, dial);
 
-    if (!text && err->code)
-        text = xasprintf("dial tcp %s: %s", t->authority, err->code == -ETIMEDOUT ? "i/o timeout" : err->msg);
-    check_end(&t->check, err->code ? check_failure(err->code) : CHECK_GOOD, str_or(text, ""));
+    if (!err)
+        (void)close(fd);
+    check_end(&t->check, err ? check_failure(err->code) : CHECK_GOOD, err ? err->msg : "");
 }
 
-static void tcp_check_on_plain(struct plain_call *call, int code)
+static void tcp_check_on_deadline(struct loop_timer *timer)
 {
-    struct err err = ERR_INIT;
+    struct tcp_check *t = container_of(timer, struct tcp_check, deadline);
+    AUTO(free) char *text = xasprintf("dial tcp %s: i/o timeout", t->authority);
 
-    if (code)
-        (void)err_set(&err, code, "connect: %s", strerror(-code));
-    tcp_check_end(container_of(call, struct tcp_check, plain), &err);
-}
-
-static void tcp_check_on_done(struct http_call *call, const struct err *err)
-{
-    tcp_check_end(container_of(call, struct tcp_check, call), err);
+    check_end(&t->check, CHECK_BAD, text);
 }
 
 static struct check *check_tcp_start(struct checks *all, const struct check_question *q)
@@ -255,25 +229,15 @@ static struct check *check_tcp_start(struct checks *all, const struct check_ques
     int port = 0;
 
     check_init(&t->check, all, tcp_check_free);
-    http_call_init(&t->call, NULL, NULL, tcp_check_on_done);
+    loop_timer_init(&t->deadline, all->loop, "probe", tcp_check_on_deadline);
     if (check_port(q, &q->tcp_socket->port, &port, &err) < 0) {
         check_end_later(&t->check, CHECK_UNKNOWN, xstrdup(err.msg));
         return &t->check;
     }
     t->authority = check_authority(q, q->tcp_socket->host, port);
-    if (plain_start(&t->plain, all->loop, str_or(q->tcp_socket->host, q->address), port, q->timeout_ms,
-                    tcp_check_on_plain))
-        return &t->check;
-    AUTO(free) char *url = xasprintf("http://%s", t->authority);
-    const struct http_request request = {
-        .method = "GET",
-        .url = url,
-        .connect_only = true,
-        .connect_timeout_ms = q->timeout_ms,
-        .total_timeout_ms = q->timeout_ms,
-    };
-    if (http_call_start(&t->call, all->http, &request, &err) < 0)
-        check_end_later(&t->check, check_failure(err.code), xasprintf("dial tcp %s: %s", t->authority, err.msg));
+    if (q->timeout_ms)
+        loop_timer_start(&t->deadline, q->timeout_ms);
+    dial_start(&t->dial, all->loop, str_or(q->tcp_socket->host, str_or(q->address, "")), port, tcp_check_on_connected);
     return &t->check;
 }
 
@@ -294,14 +258,11 @@ struct check *check_start(struct checks *all, const struct check_question *q, ch
 
 struct checks *checks_new(struct loop *loop, struct rt_containers *containers)
 {
-    const struct http_pool_opts http = { .name = "probes", .proxy = "", .single_use = true };
     struct checks *all = NEW(struct checks);
 
     all->loop = loop;
     all->containers = containers;
-    all->http = http_pool_new(loop, &http);
     all->grpc = grpc_pool_new(loop, "grpc probes");
-    (void)http_tls_new(&(struct http_tls_opts){ .insecure = true }, &all->tls, NULL); /* there is no PEM to be wrong */
     return all;
 }
 
@@ -309,9 +270,7 @@ struct checks *checks_free(struct checks *c)
 {
     if (!c)
         return NULL;
-    http_pool_free(c->http);
     http_pool_free(c->grpc);
-    http_tls_unref(c->tls);
     free(c);
     return NULL;
 }

@@ -16,7 +16,11 @@
 #include "base/str.h"
 #include "probe/probes.h"
 
-enum { SHORTAGE_RETRY_MS = 1000 };
+enum {
+    SHORTAGE_RETRY_MS = 1000,
+    /* A postStart hook often calls its own container, which a kubelet reaches later after its start than we do. */
+    POST_START_LISTEN_MS = 2000,
+};
 
 struct hooks {
     struct loop *loop;
@@ -104,6 +108,7 @@ static void hook_start_check(struct hook *h)
         .id = h->id,
         .address = h->address,
         .hook = true,
+        .listen_wait_ms = h->handler == h->spec->lifecycle->post_start ? POST_START_LISTEN_MS : 0,
     };
 
     h->check = check_start(h->all->checks, &question, hook_answered, h);

@@ -20,6 +20,7 @@ asked = {}
 
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
+    default_request_version = "HTTP/1.0"  # The response to a TLS handshake has a status line.
 
     def log_message(self, *_):
         pass

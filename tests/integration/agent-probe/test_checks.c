@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_checks.c - what the kubelet's questions get for an answer, from real servers, in the kubelet's words. */
 
+#include <netinet/in.h>
+#include <sys/socket.h>
+
 #include "base/json.h"
 #include "base/loop.h"
 #include "fact.h"
@@ -191,6 +194,9 @@ FACT(no_answer_is_a_bad_one)
           "Get \"http://127.0.0.1:$0/slow\": context deadline exceeded (Client.Timeout exceeded while awaiting headers)" },
         { "{\"httpGet\":{\"port\":$3,\"path\":\"/\"}}", CHECK_BAD,
           "Get \"http://127.0.0.1:$3/\": dial tcp 127.0.0.1:$3: connect: connection refused" },
+        { GET("\"scheme\":\"HTTPS\""), CHECK_BAD,
+          "Get \"https://127.0.0.1:$0\": http: server gave HTTP response to HTTPS client" },
+        { GET("\"path\":\"/silent/probe\""), CHECK_BAD, "Get \"http://127.0.0.1:$0/silent/probe\": EOF" },
         { "{\"tcpSocket\":{\"port\":$3}}", CHECK_BAD, "dial tcp 127.0.0.1:$3: connect: connection refused" },
         { "{\"tcpSocket\":{\"port\":$0,\"host\":\"nobody.invalid\"}}", CHECK_BAD,
           "dial tcp: lookup nobody.invalid: no such host" },
@@ -249,7 +255,7 @@ FACT(a_hook_wants_an_answer_whatever_it_is)
     static const struct expected cases[] = {
         { GET("\"path\":\"/status/500\""), CHECK_GOOD, "body" },
         { GET("\"path\":\"/x\""), CHECK_GOOD,
-          "/x\nAccept: */*\nConnection: close\nHost: 127.0.0.1:$0\nUser-Agent: kube-lifecycle/1.37" },
+          "/x\nAccept-Encoding: gzip\nAccept: */*\nHost: 127.0.0.1:$0\nUser-Agent: kube-lifecycle/1.37" },
         { GET("\"path\":\"/status/200\",\"scheme\":\"HTTPS\""), CHECK_WARNING,
           "request to HTTPS lifecycle hook 127.0.0.1:$0 got HTTP response, retry with HTTP succeeded" },
         { "{\"httpGet\":{\"port\":$3}}", CHECK_BAD, NULL },
@@ -258,4 +264,35 @@ FACT(a_hook_wants_an_answer_whatever_it_is)
     };
 
     expect(cases, ARRAY_LEN(cases), true);
+}
+
+FACT(a_refused_connection_is_retried_while_the_server_may_be_starting)
+{
+    AUTO(close) int server = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    AUTO(close) int peer = -1;
+    struct sockaddr_in at = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    struct told patient = { .calls = 0 }, impatient = { .calls = 0 };
+    const char response[] = "HTTP/1.1 204 No Content\r\n\r\n";
+
+    assert_int_equal(bind(server, (struct sockaddr *)&at, sizeof(at)), 0);
+    assert_int_equal(getsockname(server, (struct sockaddr *)&at, &(socklen_t){ sizeof(at) }), 0);
+    const struct k8s_http_get_action get = { .port = { .is_int = true, .i = ntohs(at.sin_port) } };
+    struct check_question question = { .http_get = &get, .address = "127.0.0.1", .hook = true };
+    question.container = &(struct k8s_container){ .name = "a" };
+    question.listen_wait_ms = 100000;
+    (void)check_start(checks, &question, on_answer, &patient);
+    question.listen_wait_ms = 50;
+    (void)check_start(checks, &question, on_answer, &impatient);
+    while (!impatient.calls)
+        (void)loop_once(loop, 1000);
+    assert_int_equal(impatient.answer, CHECK_BAD);
+    assert_int_equal(patient.calls, 0);
+
+    assert_int_equal(listen(server, 1), 0);
+    while ((peer = accept4(server, NULL, NULL, SOCK_CLOEXEC)) < 0)
+        (void)loop_once(loop, 10);
+    assert_int_equal(write(peer, response, strlen(response)), strlen(response));
+    while (!patient.calls)
+        (void)loop_once(loop, 1000);
+    assert_int_equal(patient.answer, CHECK_GOOD);
 }

@@ -1,28 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_dial.c - messages of failed connections, which people search for. */
+/* test_dial.c - connections that fail because of the node. */
 #include <errno.h>
+#include <sys/resource.h>
 
 #include "check_private.h"
+#include "dial.h"
 #include "fact.h"
 
-FACT(failed_connections_have_the_kubelets_messages)
+static int dial_error;
+
+static void on_dialed(struct dial *d, int fd, const struct err *err)
 {
-    static const struct {
-        const char *authority;
-        struct err err;
-        const char *words; /* NULL: those of the error */
-    } cases[] = {
-        { "10.0.0.1:80", { .code = -ECONNREFUSED }, "dial tcp 10.0.0.1:80: connect: connection refused" },
-        { "10.0.0.1:80", { .code = -EHOSTUNREACH }, "dial tcp 10.0.0.1:80: connect: no route to host" },
-        { "a.b:80", { .code = -EHOSTUNREACH }, "dial tcp: lookup a.b: no such host" },
-        { "10.0.0.1:80",
-          { .code = -EPROTO, .msg = "gnutls_handshake() failed: An unexpected TLS packet was received." },
-          "http: server gave HTTP response to HTTPS client" },
-        { "10.0.0.1:80", { .code = -EPROTO, .msg = "no cipher in common" }, NULL },
-    };
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        AUTO(free) char *words = check_dial_error(cases[i].authority, &cases[i].err);
-        assert_true(str_eq(words, cases[i].words));
+    (void)d;
+    assert_int_equal(fd, -1);
+    dial_error = err->code;
+}
+
+FACT(a_lack_of_descriptors_is_reported_for_addresses_and_names)
+{
+    static const char *const hosts[] = { "127.0.0.1", "localhost" };
+    AUTO(loop_free) struct loop *loop = NULL;
+    struct rlimit old;
+    struct dial dial;
+
+    assert_int_equal(loop_new(&loop, NULL), 0);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &old), 0);
+    for (size_t i = 0; i < ARRAY_LEN(hosts); i++) {
+        assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, old.rlim_max }), 0);
+        dial_start(&dial, loop, hosts[i], 0, on_dialed);
+        assert_int_equal(setrlimit(RLIMIT_NOFILE, &old), 0);
+        for (dial_error = 0; !dial_error;)
+            (void)loop_once(loop, 1000);
+        assert_int_equal(dial_error, -EMFILE);
     }
 }
 

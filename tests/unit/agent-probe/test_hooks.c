@@ -19,7 +19,7 @@ static struct world {
     struct hooks *hooks;
     struct k8s_object *pod;
     enum check_answer answer;
-    int64_t answer_ms;
+    int64_t answer_ms, listen_wait_ms;
     size_t under_way;
     char event[256];
     int calls, code;
@@ -41,6 +41,7 @@ struct check *check_start(struct checks *checks, const struct check_question *qu
     (void)checks;
     assert_true(question->hook);
     assert_int_equal(question->timeout_ms, 0);
+    w.listen_wait_ms = question->listen_wait_ms;
     *c = (struct check){ .done = done, .user = user };
     w.under_way++;
     loop_timer_init(&c->timer, w.loop, "answer", on_answer);
@@ -113,6 +114,15 @@ FACT(a_sleep_takes_its_time)
     assert_int_equal(w.calls, 1);
     assert_int_equal(w.code, 0);
     assert_int_equal(w.done_ms, 7000);
+}
+
+FACT(only_a_post_start_hook_waits_for_its_server_to_listen)
+{
+    run("'httpGet':{'port':80}},'postStart':{'httpGet':{'port':80}");
+    assert_int_equal(w.listen_wait_ms, 0);
+    const struct k8s_container *spec = &K8S_OBJECT_AS(w.pod, k8s_pod)->spec.containers.items[0];
+    hooks_run(w.hooks, w.pod, &(struct pod_hook){ .spec = spec, .handler = spec->lifecycle->post_start }, on_done, &w);
+    assert_true(w.listen_wait_ms > 0);
 }
 
 FACT(a_failure_has_the_kubelets_message)
