@@ -18,8 +18,12 @@
 
 #define LOAD_DEADLINE_MS 30000
 
-#define PEER_RULES(peer) \
-    "  signal (send,receive) peer=" peer ",\n  ptrace (trace,tracedby,read,readby) peer=" peer ",\n"
+/* Without an ABI, a parser that has no pinned feature set does not mediate sockets on a mainline kernel. */
+#define ABI_RULE "abi <abi/3.0>,\n"
+
+/* A kernel may stack the runtime's label on the profile, as in "NAME//&unconfined" or "crun//&NAME". */
+#define PEER(name)       "peer=\"{,*//&}" name "{,//&**}\",\n"
+#define PEER_RULES(name) "  signal (send,receive) " PEER(name) "  ptrace (trace,tracedby,read,readby) " PEER(name)
 
 /* An allow rule cannot override a deny rule. A writable path is therefore expressed by denying all names that differ
  * from it. In /proc, only processes and sys/kernel/shm* are writable. In /sys, only fs/cgroup is. */
@@ -52,7 +56,7 @@
 /* clang-format on */
 
 /* The default seccomp profile denies these socket families, but it cannot see the arguments of i386's socketcall(). */
-const char app_armor_text[] = PROFILE(APP_ARMOR_DEFAULT, "")
+const char app_armor_text[] = ABI_RULE PROFILE(APP_ARMOR_DEFAULT, "")
     PROFILE(APP_ARMOR_SECCOMP, "  deny network alg,\n  deny network vsock,\n");
 
 int app_armor_choose(const struct rt_security *security, bool loaded, const char **ret, struct err *err)
@@ -81,16 +85,35 @@ static bool app_armor_is_loaded(const char *path)
            strstr(buf_str(&profiles), APP_ARMOR_DEFAULT " (") && strstr(buf_str(&profiles), APP_ARMOR_SECCOMP " (");
 }
 
+/* Returns -EINVAL if the parser has failed. It reads the text from memory, because the run directory may be full. */
+static int app_armor_parse(const char *parser, const char *text, struct err *err)
+{
+    const char *argv[] = { "apparmor_parser", "--replace", "--skip-cache", "/proc/self/fd/3", NULL };
+    AUTO(buf_done) struct buf output = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
+    AUTO(close) int text_fd = memfd_create("apparmor", MFD_CLOEXEC);
+    struct proc_exit exit;
+
+    if (text_fd < 0)
+        return err_errno(err, errno, "memfd_create");
+    const int r = file_write_all(text_fd, text, strlen(text), err);
+    if (r < 0)
+        return r;
+    const struct proc_spec spec = {
+        .path = parser, .argv = argv, .fds = &(struct proc_fd){ text_fd, 3 }, .fds_len = 1
+    };
+    effect("load profile");
+    if (proc_run(&spec, LOAD_DEADLINE_MS, NULL, &output, &exit, err) < 0)
+        return err_wrap(err, "%s", parser);
+    return exit.code ? err_set(err, exit.timed_out ? -ETIMEDOUT : -EINVAL, "%s: %s", parser, buf_str(&output)) : 0;
+}
+
 int app_armor_load(const char *parameter, const char *parser, const char *run_dir, bool *ret_loaded, struct err *err)
 {
     AUTO(free) char *done = xasprintf("%s/apparmor", run_dir);
-    AUTO(buf_done) struct buf output = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
-    const char *argv[] = { "apparmor_parser", "--replace", "--skip-cache", "/proc/self/fd/3", NULL };
     AUTO(buf_done) struct buf enabled = BUF_INIT(16);
-    struct proc_exit exit;
 
     *ret_loaded = false;
-    const int r = file_read(AT_FDCWD, parameter, &enabled, NULL);
+    int r = file_read(AT_FDCWD, parameter, &enabled, NULL);
     if (r < 0 && r != -ENOENT)
         return err_errno(err, -r, "read %s", parameter);
     if (buf_str(&enabled)[0] != 'Y')
@@ -100,20 +123,13 @@ int app_armor_load(const char *parameter, const char *parser, const char *run_di
     *ret_loaded = app_armor_is_loaded(done);
     if (*ret_loaded)
         return 0;
-    /* The parser reads the text from memory, because the run directory may be full. */
-    AUTO(close) int text_fd = memfd_create("apparmor", MFD_CLOEXEC);
-    if (text_fd < 0)
-        return err_errno(err, errno, "memfd_create");
-    if (file_write_all(text_fd, app_armor_text, strlen(app_armor_text), err) < 0)
-        return err->code;
-    const struct proc_spec spec = {
-        .path = parser, .argv = argv, .fds = &(struct proc_fd){ text_fd, 3 }, .fds_len = 1
-    };
-    effect("load profile");
-    if (proc_run(&spec, LOAD_DEADLINE_MS, NULL, &output, &exit, err) < 0)
-        return err_wrap(err, "%s", parser);
-    if (exit.code != 0)
-        return err_set(err, -EIO, "%s: %s", parser, buf_str(&output));
+    r = app_armor_parse(parser, app_armor_text, err);
+    if (r == -EINVAL) { /* AppArmor before 3.0 has no ABI files. */
+        err_clear(err);
+        r = app_armor_parse(parser, app_armor_text + strlen(ABI_RULE), err);
+    }
+    if (r < 0)
+        return r;
     *ret_loaded = true;
     /* Without this file, the next start runs the parser again. */
     (void)file_write_atomic(AT_FDCWD, done, app_armor_text, strlen(app_armor_text), 0600, 0, NULL);

@@ -44,3 +44,15 @@ FACT(the_profile_is_loaded_where_the_kernel_has_it_on)
     assert_int_equal(file_read(AT_FDCWD, got, &text, NULL), 0);
     assert_string_equal(buf_str(&text), app_armor_text);
 }
+
+FACT(a_parser_without_the_abi_file_gets_the_profiles_without_that_rule)
+{
+    const char *kernel = fact_file("enabled", "Y\n"), *parser = fact_path("parser"), *got = fact_path("got");
+    AUTO(free) char *script = xasprintf("#!/bin/sh\n! grep -q '^abi <abi/3.0>,$' \"$3\" && cat \"$3\" >%s\n", got);
+    bool loaded = false;
+
+    assert_int_equal(file_write_atomic(AT_FDCWD, parser, script, strlen(script), 0755, 0, NULL), 0);
+    assert_int_equal(app_armor_load(kernel, parser, fact_folder(), &loaded, NULL), 0);
+    assert_true(loaded);
+    fact_file_says("got", strchr(app_armor_text, '\n') + 1);
+}
