@@ -12,6 +12,7 @@
 #include "base/str.h"
 #include "command.h"
 #include "config/config.h"
+#include "firewall.h"
 #include "host/place.h"
 #include "k8s/object.h"
 #include "pods.h"
@@ -121,10 +122,42 @@ static size_t diagnose_backends(const char *socket, struct buf *text)
     return found;
 }
 
+static int diagnose_get_node(const char *socket, struct k8s_object **ret, struct err *err)
+{
+    AUTO(buf_done) struct buf json = BUF_INIT(LIMIT_K8S_OBJECT_BYTES);
+    const int r = agent_socket_get(socket, "/node", &json, err);
+
+    return r < 0 ? r : k8s_decode(&k8s_node_type, buf_str(&json), json.len, ret, err);
+}
+
+/* Returns NULL also for a node without a kubelet API. */
+static char *node_port_warning(const struct k8s_node *node)
+{
+    const int32_t port = node->status.daemon_endpoints.kubelet_endpoint.port;
+
+    return port > 0 ? firewall_port_warning(port) : NULL;
+}
+
+/* Without an agent, the default port is checked. */
+static int diagnose_port(const char *run_dir)
+{
+    AUTO(config_done) struct config config;
+    AUTO(k8s_object_unref) struct k8s_object *o = NULL;
+
+    config_init(&config);
+    AUTO(free) char *socket = xasprintf("%s/oarsman.sock", str_or(run_dir, config.run_dir));
+    AUTO(free)
+    char *warning = diagnose_get_node(socket, &o, NULL) < 0 ? firewall_port_warning(config.port)
+                                                            : node_port_warning(K8S_OBJECT_AS(o, k8s_node));
+    if (warning)
+        (void)puts(warning);
+    return warning != NULL;
+}
+
 static int diagnose_node(const char *run_dir)
 {
     AUTO(config_done) struct config config;
-    AUTO(buf_done) struct buf json = BUF_INIT(LIMIT_K8S_OBJECT_BYTES), text = BUF_INIT(LIMIT_CONFIG_BYTES);
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
     AUTO(buf_done) struct buf trouble = BUF_INIT(LIMIT_CONFIG_BYTES);
     size_t found = 0;
     AUTO(k8s_object_unref) struct k8s_object *o = NULL;
@@ -134,8 +167,7 @@ static int diagnose_node(const char *run_dir)
     AUTO(free) char *socket = xasprintf("%s/oarsman.sock", str_or(run_dir, config.run_dir));
     if (agent_socket_get(socket, "/trouble", &trouble, NULL) == 0)
         found = check_cluster(buf_str(&trouble), &text);
-    if (agent_socket_get(socket, "/node", &json, &err) < 0 ||
-        k8s_decode(&k8s_node_type, buf_str(&json), json.len, &o, &err) < 0) {
+    if (diagnose_get_node(socket, &o, &err) < 0) {
         if (!found)
             return command_fail("diagnose", "%s\n    → is the agent running? See %s", err.msg,
                                 agent_service_log_command());
@@ -145,6 +177,11 @@ static int diagnose_node(const char *run_dir)
     const struct k8s_node *node = K8S_OBJECT_AS(o, k8s_node);
     found += diagnose_backends(socket, &text);
     found += check_node(node, &text) + diagnose_firewall(str_or(run_dir, config.run_dir), &text);
+    AUTO(free) char *warning = node_port_warning(node);
+    if (warning) {
+        buf_printf(&text, "network: %s\n", warning);
+        found++;
+    }
     if (found == 0) {
         (void)printf("node %s: no problem found\n", node->metadata.name);
         return 0;
@@ -159,18 +196,25 @@ static int run_diagnose(int argc, char **argv)
 
     if (!pod_arguments_parse(&a, &command_diagnose, argc, argv))
         return a.line.code;
-    if (a.line.names[0] && a.line.names[1])
+    if (a.line.names[0] && (a.line.names[1] || a.firewall))
         return command_fail("diagnose", "expected %s", command_diagnose.arguments);
+    if (a.firewall)
+        return diagnose_port(a.run_dir);
     return str_eq(a.line.names[0], "node") ? diagnose_node(a.run_dir) : diagnose_pods(&a);
 }
 
-static const struct command_option diagnose_options[] = { POD_OPTION_NAMESPACE, POD_OPTION_RUN_DIR, { .word = NULL } };
+static const struct command_option diagnose_options[] = {
+    POD_OPTION_NAMESPACE,
+    POD_OPTION_RUN_DIR,
+    POD_OPTION(0, "firewall", NULL, firewall, "check only whether firewalld or ufw blocks the node's port"),
+    { .word = NULL },
+};
 static const char *const diagnose_examples[] = { "oarsman diagnose", "oarsman diagnose -n shop web-0",
                                                  "oarsman diagnose node", NULL };
 
 const struct command command_diagnose = {
     .name = "diagnose",
-    .arguments = "[-n NAMESPACE] [POD | node]",
+    .arguments = "[-n NAMESPACE] [POD | node | --firewall]",
     .summary = "explain why a pod does not run, or the node is not ready",
     .about =
         "Queries the local agent and play processes, so it needs no API server. Exits with 1 if it finds a problem.",

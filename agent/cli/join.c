@@ -29,6 +29,7 @@
 #include "base/yaml.h"
 #include "command.h"
 #include "config/config.h"
+#include "firewall.h"
 #include "join.h"
 #include "join_files.h"
 #include "join_network.h"
@@ -315,6 +316,9 @@ static void join_check(struct join *j, const struct config *c, struct node_facts
                                  .joins_again = joined,
                                  .has_identity = is_node };
     preflight_machine(&p, out);
+    AUTO(free) char *firewall = c->enable_server ? firewall_port_warning(c->port) : NULL;
+    if (firewall)
+        (void)fprintf(stderr, "warning: %s\n", firewall);
     if (join_discover(j, &err) < 0)
         complaints_add(out, "%s: %s", j->address, err.msg);
     else

@@ -16,7 +16,7 @@ struct err;
 struct pod_arguments {
     const char *namespace_, *container, *run_dir; /* NULL: not given */
     const char *tail, *since, *limit, *previous, *deleted;
-    bool in, tty, follow, timestamps, list_deleted;
+    bool in, tty, follow, timestamps, list_deleted, firewall;
     struct command_line line; /* line.names has the pod's name and the arguments after it. */
 };
 

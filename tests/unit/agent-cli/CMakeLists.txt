@@ -6,3 +6,4 @@ oarsman_unit_test(test_preflight SOURCES ${cli}/preflight.c INCLUDE ${cli} LINK 
 oarsman_unit_test(test_join_network SOURCES ${cli}/join_network.c ${cli}/join_probe.c INCLUDE ${cli}
   LINK agent_config agent_decide k8s_client base_io)
 oarsman_unit_test(test_service_flags SOURCES ${cli}/service_flags.c INCLUDE ${cli} LINK base)
+oarsman_unit_test(test_firewall SOURCES ${cli}/firewall.c INCLUDE ${cli} LINK base_io)
