@@ -19,6 +19,7 @@ struct device_socket {
     struct devices *d;
     char *dir;
     struct grpc_server *server; /* NULL: it is not open */
+    int lock_fd;                /* The shared lock on dir distinguishes this server from a kubelet's. */
 };
 enum { SOCKET_OWN, SOCKET_STANDARD, SOCKET_POD_RESOURCES, SOCKETS };
 

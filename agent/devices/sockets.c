@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
+#include <unistd.h>
 
 #include "base/file.h"
 #include "base/transient.h"
@@ -39,7 +40,10 @@ static int device_socket_open(struct device_socket *s, const struct grpc_server_
         return 0;
     if (path_mkdirs(s->dir, 0750, err) < 0)
         return err->code;
-    const int r = service ? 0 : path_each(s->dir, remove_plugin_socket, NULL, NULL);
+    int r = s->lock_fd < 0 ? file_hold(s->dir, false, &s->lock_fd) : 0;
+    if (errno_is_transient(r))
+        return err_errno(err, -r, "lock %s", s->dir);
+    r = service ? 0 : path_each(s->dir, remove_plugin_socket, NULL, NULL);
     if (r < 0)
         return err_errno(err, -r, "remove the sockets in %s", s->dir);
     return grpc_server_new(s->d->loop, service ? service : &registration, -1, path, &s->server, err);
@@ -78,10 +82,11 @@ static int device_sockets_try(struct write_retry *retry, struct err *err)
 
 int device_sockets_open(struct devices *d, struct err *err)
 {
-    d->sockets[SOCKET_OWN] = (struct device_socket){ d, .dir = xasprintf("%s/device-plugins", d->opts.root_dir) };
-    d->sockets[SOCKET_STANDARD] = (struct device_socket){ d, .dir = xstrdup(d->opts.plugin_dir) };
+    d->sockets[SOCKET_OWN] =
+        (struct device_socket){ d, .dir = xasprintf("%s/device-plugins", d->opts.root_dir), .lock_fd = -1 };
+    d->sockets[SOCKET_STANDARD] = (struct device_socket){ d, .dir = xstrdup(d->opts.plugin_dir), .lock_fd = -1 };
     d->sockets[SOCKET_POD_RESOURCES] =
-        (struct device_socket){ d, .dir = xasprintf("%s/pod-resources", d->opts.root_dir) };
+        (struct device_socket){ d, .dir = xasprintf("%s/pod-resources", d->opts.root_dir), .lock_fd = -1 };
     return write_retry_start(&d->sockets_retry, d->loop, "device plugin sockets", device_sockets_try, err);
 }
 
@@ -90,6 +95,8 @@ void device_sockets_close(struct devices *d)
     write_retry_stop(&d->sockets_retry);
     for (size_t i = 0; i < SOCKETS; i++) {
         grpc_server_free(d->sockets[i].server);
+        if (d->sockets[i].dir && d->sockets[i].lock_fd >= 0)
+            (void)close(d->sockets[i].lock_fd);
         free(d->sockets[i].dir);
     }
 }

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 oarsman_component(agent_leftovers
-  SOURCES layers.c leftovers.c pod_dirs.c
+  SOURCES kubelet.c kubelet_process.c layers.c leftovers.c pod_dirs.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base_io agent_config
-  LINK_PRIVATE agent_host agent_pod rt_network)
+  LINK_PRIVATE agent_host agent_pod base_yaml rt_network)

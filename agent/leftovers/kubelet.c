@@ -128,7 +128,8 @@ static int find_pod_of_kubelet(int dir_fd, const char *name, void *user)
 /* The kernel refuses a read lease on a file that is open for writing. A lease ends with its descriptor. */
 static int find_open_log(int dir_fd, const char *name, void *user)
 {
-    AUTO(close) int fd = str_has_suffix(name, ".log") ? openat(dir_fd, name, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC) : -1;
+    AUTO(close)
+    int fd = str_has_suffix(name, ".log") ? openat(dir_fd, name, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC) : -1;
 
     (void)user;
     return fd >= 0 && fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) < 0 && errno == EAGAIN;
@@ -197,7 +198,8 @@ int leftovers_refuse_running_kubelet(const struct config *config, struct err *er
     if (r <= 0)
         return r;
     const bool root = use.dir == KUBELET_USES_ROOT;
-    AUTO(free) char *process = use.pid ? xasprintf("pid %lld", (long long)use.pid) : xstrdup("in another PID namespace");
+    AUTO(free)
+    char *process = use.pid ? xasprintf("pid %lld", (long long)use.pid) : xstrdup("in another PID namespace");
     return err_set(err, -EBUSY,
                    "%s %s: a running kubelet (%s) uses this directory, and oarsman would delete the %s of its pods: "
                    "stop the kubelet, or choose another directory",

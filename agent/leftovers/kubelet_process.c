@@ -62,7 +62,9 @@ static int read_if_readable(const char *path, struct buf *ret, struct err *err)
 
 static int read_argv(struct kubelet_process *k, struct err *err)
 {
-    AUTO(free) char *comm_path = xasprintf("/proc/%s/comm", k->pid), *cmdline_path = xasprintf("/proc/%s/cmdline", k->pid);
+    AUTO(free)
+    char *comm_path = xasprintf("/proc/%s/comm", k->pid),
+         *cmdline_path = xasprintf("/proc/%s/cmdline", k->pid);
     AUTO(buf_done) struct buf comm = BUF_INIT(LIMIT_PATH_BYTES), cmdline = BUF_INIT(LIMIT_CONFIG_BYTES);
 
     k->argv = strv_new();

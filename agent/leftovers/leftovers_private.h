@@ -28,10 +28,13 @@ struct neighbours {
 int neighbours_find(const struct config *config, struct neighbours *ret, struct err *err);
 /* Returns false only if SUBDIR/ID is known not to exist in any of their run directories. */
 bool neighbours_may_have(const struct neighbours *n, const char *subdir, const char *id);
+bool is_pod_of_neighbour(const struct neighbours *others, const char *uid);
 void neighbours_done(struct neighbours *n);
 DEFINE_CLEANUP_DONE(struct neighbours, neighbours_done)
 
 bool is_container_id(const char *text, size_t len);
+bool is_pod_uid(const char *text);
+bool pod_dir_is_of_kubelet(const char *pods_dir, const char *uid);
 /* Returns false only if DIR/NAME is known not to exist. */
 bool leftovers_may_exist(const char *dir, const char *name);
 /* Returns 0 if the file system does not record the time of creation. */
@@ -42,6 +45,16 @@ void leftovers_start_work(struct leftovers *l, struct work *work, work_run_fn ru
 void leftovers_remove(struct leftovers *l, const char *dir, const char *name, bool *failed);
 /* Sets *failed, so that its search is repeated later. err is reported once; it may be NULL. */
 void leftovers_fail(struct leftovers *l, bool *failed, const struct err *err);
+
+/* ---- kubelet_process.c: both return 1, 0 or an error ---- */
+
+struct kubelet_use {
+    enum { KUBELET_USES_ROOT, KUBELET_USES_LOGS } dir;
+    int64_t pid; /* 0: it is in another PID namespace */
+};
+int kubelet_find_process(const struct config *config, struct kubelet_use *ret, struct err *err);
+/* Whether the process runs, and its program is not oarsman. The name "kubelet" can be a link to oarsman. */
+int process_is_foreign(const char *pid, struct err *err);
 
 void layers_collect(struct leftovers *l);   /* layers.c */
 void pod_dirs_collect(struct leftovers *l); /* pod_dirs.c */

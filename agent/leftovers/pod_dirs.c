@@ -34,7 +34,7 @@ struct pod_search {
 /* ---- on a worker ---- */
 
 /* The API server assigns UUIDs, and a static pod's UID is a hash. Other entries, such as lost+found, are not ours. */
-static bool is_pod_uid(const char *text)
+bool is_pod_uid(const char *text)
 {
     return strlen(text) >= POD_UID_MIN_CHARS && text[strspn(text, "0123456789abcdef-")] == '\0';
 }
@@ -63,14 +63,20 @@ static struct pod_file_entry *entry_add_by_log_dir(struct pod_search *search, st
 }
 
 /* A kubelet creates the subdirectory "plugins" for each pod, and we never do. */
+bool pod_dir_is_of_kubelet(const char *pods_dir, const char *uid)
+{
+    AUTO(free) char *plugins = xasprintf("%s/plugins", uid);
+
+    return leftovers_may_exist(pods_dir, plugins);
+}
+
 static int list_pod_dir(int dir_fd, const char *name, void *user)
 {
     struct pod_search *search = user;
-    AUTO(free) char *plugins = xasprintf("%s/plugins", name);
 
     (void)dir_fd;
     if (is_pod_uid(name))
-        entry_add(search, &search->pod_dirs, name)->is_of_kubelet = leftovers_may_exist(search->pods_dir, plugins);
+        entry_add(search, &search->pod_dirs, name)->is_of_kubelet = pod_dir_is_of_kubelet(search->pods_dir, name);
     return 0;
 }
 
@@ -117,7 +123,7 @@ static int pod_search_run(void *request, struct err *err)
 
 /* ---- on the loop ---- */
 
-static bool is_pod_of_neighbour(const struct neighbours *others, const char *uid)
+bool is_pod_of_neighbour(const struct neighbours *others, const char *uid)
 {
     for (char *const *dir = others->record_dirs; *dir; dir++)
         if (leftovers_may_exist(*dir, uid))

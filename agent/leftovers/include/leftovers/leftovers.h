@@ -15,6 +15,7 @@
 
 #include "config/config.h"
 
+struct err;
 struct host;
 struct leftovers;
 struct loop;
@@ -28,6 +29,10 @@ struct leftovers_opts { /* All of it is borrowed until leftovers_free(). */
     bool spares_kubelet;   /* A kubelet may own the node by now, so only provably our pods' directories are removed. */
     struct config_warn warn; /* It is called once for each failure, until the host is closed. */
 };
+
+/* Returns -EBUSY if a running kubelet uses the root directory or the pod log directory, where its pods would count as
+ * leftovers. Call it before anything is changed. It blocks; in a PID namespace, for up to 20 s. */
+int leftovers_refuse_running_kubelet(const struct config *config, struct err *err);
 
 /* Call this before the loop runs, while the records of pods still describe the earlier boot. */
 struct leftovers *leftovers_new(struct loop *loop, const struct leftovers_opts *opts);

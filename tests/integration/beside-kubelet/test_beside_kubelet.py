@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: Apache-2.0
+"""oarsman refuses the directories of a running kubelet. Usage: test_beside_kubelet.py OARSMAN [CLASS[.test]]"""
+
+import fcntl
+import os
+import socket
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+OARSMAN = str(Path(sys.argv.pop(1)).resolve())
+UID = "0a1b2c3d-0000-4000-8000-000000000001"
+ISOLATED = ["--pid", "--fork", "--kill-child", "--mount-proc"]
+KUBELET = """
+import os, select, sys
+print(flush=True)
+while not select.select([0], [], [], 0.1)[0]:
+    os.listdir("root/pods"), os.listdir("logs")
+"""
+
+
+class BesideKubelet(unittest.TestCase):
+    def setUp(self):
+        self.dir = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in "root/pods", "root/pod-resources", "logs", "own/root/pods", "own/logs":
+            (self.dir / name).mkdir(parents=True)
+
+    def start_kubelet(self, *flags):
+        (self.dir / "kubelet").symlink_to(Path(sys.executable).resolve())
+        kubelet = self.enterContext(subprocess.Popen([self.dir / "kubelet", "-c", KUBELET, *flags], cwd=self.dir,
+                                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        kubelet.stdout.readline()
+        return kubelet
+
+    def listen(self):
+        listener = self.enterContext(socket.socket(socket.AF_UNIX))
+        listener.bind(str(self.dir / "root/pod-resources/kubelet.sock"))
+        listener.listen()
+        return listener
+
+    def run_oarsman(self, shared, namespaces, *command):
+        """The kubelet's directory `shared` is bind-mounted over oarsman's own. Nothing may change in either."""
+        before = sorted(self.dir.rglob("*"))
+        own = self.dir / "own"
+        result = subprocess.run(
+            ["unshare", "--mount", "--net", *namespaces, "sh", "-ec", 'mount --bind "$0" "own/$0"; exec "$@"', shared,
+             OARSMAN, *command, f"--root-dir={own}/root", f"--pod-logs-dir={own}/logs", f"--state-dir={own}/state",
+             f"--run-dir={own}/run"], cwd=self.dir, capture_output=True, text=True, timeout=60, check=False)
+        self.assertNotEqual(result.returncode, 0)
+        self.assertEqual(sorted(self.dir.rglob("*")), before)
+        return result.stderr
+
+    def assert_refuses(self, shared, namespaces=()):
+        flag = "--pod-logs-dir" if shared == "logs" else "--root-dir"
+        self.assertRegex(self.run_oarsman(shared, namespaces, "agent", "--node-ip=192.0.2.1"), f"{flag} .*a running kubelet")
+
+    def assert_accepts(self, shared, namespaces=()):
+        """The agent then ends at its next check."""
+        self.assertIn("--kubeconfig", self.run_oarsman(shared, namespaces, "agent", "--node-ip=192.0.2.1"))
+
+    def test_a_socket_counts_while_it_has_a_listener(self):
+        listener = self.listen()
+        self.assert_refuses("root")
+        self.assert_refuses("root", ISOLATED)
+        listener.close()
+        (self.dir / f"root/pods/{UID}/plugins").mkdir(parents=True)
+        self.assert_accepts("root")
+        self.assert_accepts("root", ISOLATED)
+
+    def test_the_socket_of_another_agent_does_not_count(self):
+        self.listen()
+        lock = os.open(self.dir / "root/pod-resources", os.O_RDONLY)
+        self.addCleanup(os.close, lock)
+        fcntl.flock(lock, fcntl.LOCK_SH)
+        self.assert_accepts("root", ISOLATED)
+
+    def test_a_visible_kubelet_names_its_directories(self):
+        (self.dir / "config").write_text(f"podLogsDir: {self.dir}/elsewhere\n")
+        (self.dir / "conf.d").mkdir()
+        (self.dir / "conf.d/10.conf").write_text(f"podLogsDir: {self.dir}/logs\n")
+        kubelet = self.start_kubelet("--root-dir", f"{self.dir}/root", "--config=config", "--config-dir", "conf.d")
+        for shared in "root", "root/pods", "logs":
+            self.assert_refuses(shared)
+        kubelet.communicate()
+        self.assert_accepts("logs")
+
+    def test_an_invisible_kubelet_lists_its_directories(self):
+        (self.dir / "config").write_text(f"podLogsDir: {self.dir}/logs\n")
+        self.start_kubelet("--root-dir=root", "--config=config")
+        (self.dir / f"root/pods/{UID}/plugins").mkdir(parents=True)
+        (self.dir / f"logs/default_web_{UID}/c").mkdir(parents=True)
+        with (self.dir / f"logs/default_web_{UID}/c/0.log").open("w"):
+            self.assert_refuses("logs", ISOLATED)
+        self.assert_refuses("root/pods", ISOLATED)
+
+
+if __name__ == "__main__":
+    if os.geteuid() != 0:
+        print("skipped: it needs root")
+        sys.exit(77)
+    unittest.main()
