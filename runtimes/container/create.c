@@ -30,6 +30,7 @@ static const struct rt_mount *copy_mounts(struct arena *a, const struct rt_mount
     for (size_t i = 0; items && i < len; i++) {
         items[i].container_path = arena_strdup(a, items[i].container_path);
         items[i].host_path = arena_strdup(a, items[i].host_path);
+        items[i].volume_name = arena_strdup(a, items[i].volume_name);
     }
     return items;
 }
@@ -190,6 +191,7 @@ static void write_bundle_done(struct rt_operation *op)
 
     if (o->bundle.user && json_copy(&rt_user_type, o->bundle.user, 0, c->object.arena, &user) == 0)
         c->record.user = user; /* Only the status needs the user, so a failed copy is not an error. */
+    c->record.warning = arena_strdup(c->object.arena, o->bundle.warning);
     o->bundler->free(o->bundler->user, &o->bundle);
     /* The call was cancelled or has timed out, so the container is not launched. */
     if (o->op.err.code == 0 && o->op.task.reported)

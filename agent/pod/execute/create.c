@@ -116,6 +116,29 @@ static bool create_has_failed(struct pod_call *call, const struct err *err)
     return true;
 }
 
+/* The runs in the pod's record keep their warnings, so a restart repeats none. */
+static bool is_new_warning(const struct pod_record *r, const struct rt_container *created)
+{
+    for (size_t i = 0; i < r->containers_len; i++) {
+        const struct rt_container *runs[] = { r->containers[i].current, r->containers[i].previous };
+
+        for (size_t k = 0; k < ARRAY_LEN(runs); k++)
+            if (!str_eq(runs[k]->id, created->id) && str_eq(runs[k]->warning, created->warning))
+                return false;
+    }
+    return true;
+}
+
+static void on_container_created(void *user, const struct err *err, const void *result)
+{
+    const struct rt_container *created = err ? NULL : result;
+    struct pod_call *call = user;
+
+    if (call->worker && created && created->warning && is_new_warning(call->worker->record, created))
+        report_warning(call->worker, WORD_VOLUME_ACCESS, created->warning);
+    act_on_answer(call, err, result);
+}
+
 static void on_parts(void *user, const struct err *err)
 {
     struct pod_call *call = user;
@@ -125,7 +148,7 @@ static void on_parts(void *user, const struct err *err)
     call->asked_boot_ns = clock_boot_ns();
     effect("container create");
     call->op = containers->ops->create(containers, &call->made->config,
-                                       &(struct rt_call){ .done = act_on_answer, .user = call });
+                                       &(struct rt_call){ .done = on_container_created, .user = call });
 }
 
 /* One after the other, each on the folder that its volume has: it was not known before that they are here. */

@@ -407,6 +407,7 @@ static int translate_mount(const struct translate_container_in *in, const struct
     *ret =
         (struct rt_mount){ .container_path = m->mount_path,
                            .host_path = path,
+                           .volume_name = m->name,
                            .readonly = m->read_only || is_readonly(volume),
                            .recursive_readonly = deep,
                            .denied = volume->image ? denied | RT_MOUNT_NODEV | RT_MOUNT_NOSUID : denied,
@@ -485,6 +486,7 @@ static const char *const passed_on[] = {
     WASM_POD_ALLOWED_HOSTS,
     WASM_POD_MAX_OUTBOUND,
     WASM_POD_MAX_REQUESTS,
+    WASM_POD_VOLUMES,
     WASM_POD_KRUSTLET_ALLOWED_DOMAINS,
     WASM_POD_KRUSTLET_MAX_REQUESTS,
 };

@@ -80,6 +80,7 @@ JSON_STRUCT(rt_ids, RT_IDS_FIELDS);
     F(value, bool, oom_killed, "oomKilled", 0)                                                                        \
     F(value, const char *, reason, "reason", 0) /* of the end: "Completed", "Error", "OOMKilled", "StartError" … */ \
     F(value, const char *, message, "message", 0) /* text for people */                                               \
+    F(value, const char *, warning, "warning", 0) /* about volumes that its program does not get */                   \
     F(value, const char *, image, "image", 0)     /* the reference it was made from */                                \
     F(value, const char *, image_id, "imageID", 0)                                                                    \
     F(value, const char *, log_path, "logPath", 0)       /* absolute */                                               \

@@ -250,6 +250,7 @@ struct rt_mount {
     unsigned allowed; /* RT_MOUNT_NOEXEC | …: flags of the node's mount that the container's does not inherit */
     /* These replace host_path for an image volume if the backend has no mount(). image_sub_path may be NULL. */
     const char *image_id, *image_sub_path;
+    const char *volume_name; /* in the pod's spec; NULL: the node has added this mount */
 };
 struct rt_device {
     const char *container_path, *host_path;

@@ -98,17 +98,33 @@ const struct wasm_layer *application_layer(const struct wasm_image *image, const
 struct placement {
     size_t part, volume; /* These index the application's parts and the container's mounts. */
     char *path;          /* The component sees the volume here. */
+    bool granted;        /* The pod's annotation has requested it, not the component's "files". */
 };
 struct placements {
     struct placement items[LIMIT_SPIN_PLACEMENTS];
     size_t len;
+    char **unmatched; /* the entries of the annotation that grant nothing, each with its reason; NULL: none */
 };
 void placements_done(struct placements *all);
 DEFINE_CLEANUP_DONE(struct placements, placements_done)
 
+enum volume_shape {
+    VOLUME_TREE, /* It may be a directory with subdirectories. */
+    VOLUME_FLAT, /* a directory that has only files */
+    VOLUME_FILE,
+};
+struct placement_input {
+    const struct spin_application *app;
+    const char *grants;              /* the value of WASM_POD_VOLUMES, or NULL */
+    struct rt_strings volumes;       /* clean mount paths */
+    const struct rt_mount *mounts;   /* for each volume */
+    const enum volume_shape *shapes; /* likewise */
+};
 /* Appends to *ret, even if it fails. */
-int placements_plan(const struct spin_application *app, const struct rt_strings *volumes, struct placements *ret,
-                    struct err *err);
+int placements_plan(const struct placement_input *in, struct placements *ret, struct err *err);
+/* Describes the volumes that no component receives, and the unmatched grants. Returns NULL if there are none. The
+ * caller frees the text. */
+char *placements_warning(const struct placement_input *in, const struct placements *all);
 /* Returns the innermost volume at or above the path, or NULL. */
 const char *volume_containing(const struct rt_strings *volumes, const char *path);
 

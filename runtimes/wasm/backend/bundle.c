@@ -325,9 +325,6 @@ static void on_application(void *user, const struct err *err, const struct appli
     q->spec.application = &app->app;
     q->spec.kind = app->kind;
     q->spec.port = q->spec.port ? q->spec.port : SPIN_PORT_DEFAULT;
-    for (size_t i = 0; i < app->app.parts.len; i++)
-        if (app->parts[i].has_files)
-            q->spec.files = q->files_dir;
     if (app->kind == WASM_COMMAND)
         set_arguments(q, app->parts[0].id);
     if (app->app.parts.len > 0)
@@ -417,20 +414,70 @@ static int add_placed_mounts(struct wasm_request *q, const struct placements *pl
 {
     struct arena *a = q->bundle->arena;
     struct rt_container_config *c = &q->with_volumes;
-    struct rt_mount *mounts = array_join(a, c->mounts, c->mounts_len, NULL, placements->len, sizeof(*mounts));
 
+    *c = *q->spec.config;
+    q->spec.config = c;
+    struct rt_mount *mounts = array_join(a, c->mounts, c->mounts_len, NULL, placements->len, sizeof(*mounts));
     for (size_t i = 0; mounts && i < placements->len; i++) {
         const struct placement *p = &placements->items[i];
         struct rt_mount *m = &mounts[c->mounts_len++];
 
         *m = q->bundle->config->mounts[p->volume];
-        m->container_path = arena_printf(a, WASM_FILES "/%s%s", q->app.spin.parts[p->part].id, p->path);
+        m->container_path =
+            arena_printf(a, "%s/%s%s", p->granted ? WASM_GRANTS : WASM_FILES, q->app.spin.parts[p->part].id, p->path);
+        if (p->granted)
+            continue;
         m->readonly = m->recursive_readonly = true;
         m->propagation = RT_PROPAGATION_PRIVATE;
     }
     c->mounts = mounts;
+    q->spec.files = q->files_dir;
     q->spec.files_have_volumes = true;
     return arena_failed(a) ? err_set(err, -E2BIG, "the container's configuration is too large") : 0;
+}
+
+/* Entries that begin with ".." hold the current version of a managed volume's files. */
+static int is_subdirectory(int dir_fd, const char *name, void *user)
+{
+    struct stat st;
+
+    (void)user;
+    return !str_has_prefix(name, "..") && (fstatat(dir_fd, name, &st, 0) < 0 || S_ISDIR(st.st_mode));
+}
+
+/* An external volume can hang, and a pod can add subdirectories to any volume that the agent does not manage. */
+static int volume_read_shape(const struct rt_mount *m, enum volume_shape *ret, struct err *err)
+{
+    struct stat st;
+
+    *ret = VOLUME_TREE;
+    if (m->external)
+        return 0;
+    if (stat(m->host_path, &st) < 0)
+        return err_errno(err, errno, "the volume at %s", m->container_path);
+    const int nested = m->managed && S_ISDIR(st.st_mode) ? path_each(m->host_path, is_subdirectory, NULL, err) : 1;
+    *ret = !S_ISDIR(st.st_mode) ? VOLUME_FILE : nested ? VOLUME_TREE : VOLUME_FLAT;
+    return nested < 0 ? nested : 0;
+}
+
+static int place_volumes(struct wasm_request *q, struct placements *ret, struct err *err)
+{
+    const struct rt_container_config *c = q->bundle->config;
+    AUTO(free) enum volume_shape *shapes = xcalloc(c->mounts_len + 1, sizeof(*shapes));
+    const struct placement_input in = { .app = &q->app.spin,
+                                        .grants = json_map_get(&c->annotations, WASM_POD_VOLUMES),
+                                        .volumes = q->volumes,
+                                        .mounts = c->mounts,
+                                        .shapes = shapes };
+
+    for (size_t i = 0; i < c->mounts_len; i++)
+        if (volume_read_shape(&c->mounts[i], &shapes[i], err) < 0)
+            return err->code;
+    if (placements_plan(&in, ret, err) < 0)
+        return err->code;
+    AUTO(free) char *warning = placements_warning(&in, ret);
+    q->bundle->warning = arena_strdup(q->bundle->arena, warning);
+    return ret->len > 0 ? add_placed_mounts(q, ret, err) : 0;
 }
 
 static int create_files(struct wasm_request *q, struct err *err)
@@ -447,10 +494,12 @@ static int create_files(struct wasm_request *q, struct err *err)
 
     if (q->spec.rootfs && root_fd < 0)
         return err_errno(err, errno, "%s", q->spec.rootfs);
-    if (placements_plan(&q->app.spin, &q->volumes, &placements, err) < 0 ||
-        (placements.len > 0 && add_placed_mounts(q, &placements, err) < 0))
+    if (place_volumes(q, &placements, err) < 0)
         return err->code;
-    return application_files_create(&q->app.spin, &in, q->spec.files, err);
+    for (size_t i = 0; i < q->app.spin.app.parts.len; i++)
+        if (q->app.spin.parts[i].has_files)
+            q->spec.files = q->files_dir;
+    return q->spec.files ? application_files_create(&q->app.spin, &in, q->spec.files, err) : 0;
 }
 
 /* A guest maps its compiled code, which pods share, again for each instance. It has its own label by then. */
@@ -509,8 +558,11 @@ static int wasm_bundle_make(struct rt_bundle *b, struct err *err)
         r = wasm_bundle_make_group(q, err);
     if (r == 0)
         r = make_root(q, err);
-    if (r == 0 && q->spec.files)
+    if (r == 0 && q->spec.application)
         r = create_files(q, err);
+    else if (json_map_get(&b->config->annotations, WASM_POD_VOLUMES))
+        b->warning = "The annotation " WASM_POD_VOLUMES
+                     " applies only to Spin applications. Other modules see all their volumes.";
     if (r == 0 && q->spec.selinux.file)
         r = relabel_guest_files(&q->spec, err);
     if (r == 0)

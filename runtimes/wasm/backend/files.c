@@ -107,7 +107,7 @@ static int check_not_hidden(const struct copier *c, const char *path, struct err
     for (size_t i = 0; i < c->in->placements->len; i++) {
         const struct placement *p = &c->in->placements->items[i];
 
-        if (p->part == c->part && path_is_within(path, p->path))
+        if (!p->granted && p->part == c->part && path_is_within(path, p->path))
             return err_set(err, -EOPNOTSUPP, "the volume at %s would hide %s: give them separate destinations",
                            c->in->volumes.items[p->volume], path);
     }
@@ -170,6 +170,8 @@ int application_files_create(const struct spin_application *app, const struct fi
     AUTO(free) char *unpacked = xasprintf("%s.archives", dir);
     AUTO(strv_free) char **archives = strv_new();
 
+    if (path_mkdirs(dir, 0755, err) < 0)
+        return err->code;
     for (size_t i = 0; i < image->layers_len; i++) {
         const struct wasm_layer *layer = &image->layers[i];
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * placement.c - decides where volumes appear among the "files" of a Spin component.
+ * placement.c - decides which volumes a Spin component sees: those that its "files" select, and those that the pod
+ * grants to it. A component may be a file server, which publishes all that it can open.
  *
  * It compares only paths, because a volume can hang and its symlinks are untrusted.
  */
@@ -10,6 +11,8 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
+
+enum { WARNING_ITEMS_MAX = 8 }; /* An event's message has a limited length. */
 
 /* These volumes are not the application's files, so it gets one only by naming it. */
 static bool is_infrastructure(const char *volume)
@@ -24,6 +27,22 @@ static bool is_infrastructure(const char *volume)
         if (path_is_within(volume, paths[i]))
             return true;
     return false;
+}
+
+/* The pod's author has mounted it for the application. Admission controllers inject the tokens listed here. */
+static bool is_for_application(const struct rt_mount *mount, const char *volume)
+{
+    static const char *const tokens[] = {
+        "/var/run/secrets/kubernetes.io",
+        "/var/run/secrets/azure",
+        "/var/run/secrets/eks.amazonaws.com",
+        "/var/run/secrets/pods.eks.amazonaws.com",
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(tokens); i++)
+        if (path_is_within(volume, tokens[i]))
+            return false;
+    return mount->volume_name && (!is_infrastructure(volume) || path_is_within(volume, "/var/run/secrets"));
 }
 
 /* As in a search, only "**" matches more than one segment. */
@@ -73,28 +92,6 @@ static int check_excludes(const struct rt_strings *excludes, const char *volume,
     return 0;
 }
 
-/* Sets *ret to the volume's path for the component, unless the entry does not select the volume. */
-static int translate_volume(const struct spin_mount *entry, const struct rt_strings *excludes, const char *volume,
-                            char **ret, struct err *err)
-{
-    AUTO(free) char *source = path_clean(entry->source);
-    AUTO(free) char *destination = path_clean(entry->destination ? entry->destination : source);
-    AUTO(free) char *joined = NULL;
-
-    if (!str_eq(source, volume) && (is_infrastructure(volume) || is_excluded(excludes, volume)))
-        return 0;
-    if (!path_is_within(volume, source)) {
-        if (!entry->destination && glob_selects(source, volume))
-            *ret = xstrdup(volume);
-        return 0;
-    }
-    if (!str_eq(source, destination) && check_excludes(excludes, volume, err) < 0)
-        return err->code;
-    joined = xasprintf("%s/%s", destination, volume + strlen(source));
-    *ret = path_clean(joined);
-    return 0;
-}
-
 const char *volume_containing(const struct rt_strings *volumes, const char *path)
 {
     const char *found = NULL;
@@ -105,55 +102,163 @@ const char *volume_containing(const struct rt_strings *volumes, const char *path
     return found;
 }
 
-/* A part of a volume that keeps its path needs no mount, because components see the whole volume there. */
-static int check_whole_volume(const struct spin_mount *entry, const struct rt_strings *volumes, struct err *err)
+/* A glob selects files, so it selects a directory only if it matches everything in it. */
+static bool glob_selects_volume(const char *glob, const char *volume, enum volume_shape shape)
 {
-    AUTO(free) char *source = path_clean(entry->source);
-    AUTO(free) char *destination = path_clean(entry->destination ? entry->destination : source);
-    const char *volume = volume_containing(volumes, source);
+    AUTO(free) char *inside = xasprintf("%s/*", volume);
 
-    if (volume && !str_eq(volume, source) && !str_eq(source, destination))
-        return err_set(err, -EOPNOTSUPP, "it is only a part of the volume at %s: mount that part at %s with subPath",
-                       volume, source);
-    return 0;
+    if (shape == VOLUME_FILE)
+        return glob_selects(glob, volume);
+    return str_has_suffix(glob, shape == VOLUME_FLAT ? "/*" : "/**/*") && glob_selects(glob, inside);
+}
+
+static bool is_granted(const struct placements *all, size_t part, size_t volume)
+{
+    for (size_t i = 0; i < all->len; i++)
+        if (all->items[i].granted && all->items[i].part == part && all->items[i].volume == volume)
+            return true;
+    return false;
 }
 
 static int placements_add(struct placements *all, const struct placement *p, struct err *err)
 {
-    for (size_t i = 0; i < all->len; i++)
-        if (all->items[i].part == p->part && str_eq(all->items[i].path, p->path))
-            return all->items[i].volume == p->volume ? 0 : err_set(err, -EINVAL, "two volumes would be at %s", p->path);
+    for (const struct placement *other = all->items; other < all->items + all->len; other++) {
+        if (other->part != p->part || !str_eq(other->path, p->path))
+            continue;
+        if (other->volume != p->volume)
+            return err_set(err, -EINVAL, "two volumes would be at %s", p->path);
+        if (other->granted == p->granted)
+            return 0;
+    }
     if (all->len == LIMIT_SPIN_PLACEMENTS)
-        return err_set(err, -E2BIG, "the application's files need more than %d volume mounts", LIMIT_SPIN_PLACEMENTS);
-    all->items[all->len++] = (struct placement){ p->part, p->volume, xstrdup(p->path) };
+        return err_set(err, -E2BIG, "the application's components need more than %d volume mounts",
+                       LIMIT_SPIN_PLACEMENTS);
+    all->items[all->len++] = (struct placement){ p->part, p->volume, xstrdup(p->path), p->granted };
     return 0;
 }
 
-int placements_plan(const struct spin_application *app, const struct rt_strings *volumes, struct placements *ret,
-                    struct err *err)
+/* Places the volume if the entry selects all of it. A part of a volume cannot be mounted, so an entry that names or
+ * excludes a part is an error, unless the component has been granted the whole volume at the same path. */
+static int place_selected(const struct placement_input *in, const struct spin_mount *entry, struct placement p,
+                          struct placements *all, struct err *err)
 {
-    for (size_t part = 0; part < app->app.parts.len; part++) {
-        const struct spin_assets *assets = &app->assets[part];
+    const struct rt_strings *excludes = &in->app->assets[p.part].excludes;
+    const char *volume = in->volumes.items[p.volume];
+    AUTO(free) char *source = path_clean(entry->source);
+    AUTO(free) char *destination = path_clean(entry->destination ? entry->destination : source);
+    const bool visible = str_eq(source, destination) && is_granted(all, p.part, p.volume);
+    const bool contained = path_is_within(volume, source);
 
-        for (size_t i = 0; i < assets->mounts_len; i++) {
-            int r = check_whole_volume(&assets->mounts[i], volumes, err);
+    if (!contained && (entry->destination || !glob_selects_volume(source, volume, in->shapes[p.volume]))) {
+        if (visible || volume_containing(&in->volumes, source) != volume)
+            return 0;
+        return err_set(
+            err, -EOPNOTSUPP,
+            "it is only a part of the volume at %s: mount %s%s with subPath, or give the component the whole "
+            "volume with the annotation " WASM_POD_VOLUMES,
+            volume, spin_is_glob(source) ? "each file" : "that part at ", spin_is_glob(source) ? "" : source);
+    }
+    if (!str_eq(source, volume) && (is_infrastructure(volume) || is_excluded(excludes, volume)))
+        return 0;
+    if (!visible && in->shapes[p.volume] != VOLUME_FILE && check_excludes(excludes, volume, err) < 0)
+        return err->code;
+    AUTO(free) char *joined = contained ? xasprintf("%s/%s", destination, volume + strlen(source)) : xstrdup(volume);
+    AUTO(free) char *path = path_clean(joined);
+    p.path = path;
+    return placements_add(all, &p, err);
+}
 
-            for (size_t volume = 0; r == 0 && volume < volumes->len; volume++) {
-                AUTO(free) char *path = NULL;
+static void add_unmatched(struct placements *all, const char *entry, const char *reason)
+{
+    if (!all->unmatched)
+        all->unmatched = strv_new();
+    strv_pushf(&all->unmatched, "\"%s\" (%s)", entry, reason);
+}
 
-                r = translate_volume(&assets->mounts[i], &assets->excludes, volumes->items[volume], &path, err);
-                if (path)
-                    r = placements_add(ret, &(struct placement){ part, volume, path }, err);
-            }
-            if (r < 0)
-                return err_wrap(err, "component %s: files \"%s\"", app->parts[part].id, assets->mounts[i].source);
-        }
+/* The entry is COMPONENT=VOLUME, with the name of a volume or with one of its mount paths. */
+static int place_granted(const struct placement_input *in, const char *entry, struct placements *all, struct err *err)
+{
+    const char *separator = strchr(entry, '=');
+    AUTO(free) char *id = xstrndup(entry, strcspn(entry, "="));
+    bool found = false;
+    size_t part = 0;
+
+    while (part < in->app->app.parts.len && !str_eq(in->app->parts[part].id, id))
+        part++;
+    if (!separator || part == in->app->app.parts.len) {
+        add_unmatched(all, entry, separator ? "no such component runs" : "expected COMPONENT=VOLUME");
+        return 0;
+    }
+    const char *name = separator + 1;
+    AUTO(free) char *path = name[0] == '/' ? path_clean(name) : NULL;
+    for (size_t i = 0; i < in->volumes.len; i++) {
+        const struct placement p = { part, i, (char *)(uintptr_t)in->volumes.items[i], true };
+
+        if (!str_eq(in->mounts[i].volume_name, name) && !str_eq(p.path, path))
+            continue;
+        found = true;
+        if (placements_add(all, &p, err) < 0)
+            return err->code;
+    }
+    if (!found)
+        add_unmatched(all, entry, "no such volume is mounted");
+    return 0;
+}
+
+int placements_plan(const struct placement_input *in, struct placements *ret, struct err *err)
+{
+    static const char separators[] = ", \t\r\n";
+
+    for (const char *at = str_or(in->grants, ""); *(at += strspn(at, separators)); at += strcspn(at, separators)) {
+        AUTO(free) char *entry = xstrndup(at, strcspn(at, separators));
+
+        if (place_granted(in, entry, ret, err) < 0)
+            return err_wrap(err, "annotation " WASM_POD_VOLUMES);
+    }
+    for (size_t part = 0; part < in->app->app.parts.len; part++) {
+        const struct spin_assets *assets = &in->app->assets[part];
+
+        for (const struct spin_mount *entry = assets->mounts; entry && entry < assets->mounts + assets->mounts_len;
+             entry++)
+            for (size_t volume = 0; volume < in->volumes.len; volume++)
+                if (place_selected(in, entry, (struct placement){ .part = part, .volume = volume }, ret, err) < 0)
+                    return err_wrap(err, "component %s: files \"%s\"", in->app->parts[part].id, entry->source);
     }
     return 0;
+}
+
+static bool is_placed(const struct placements *all, size_t volume)
+{
+    for (size_t i = 0; i < all->len; i++)
+        if (all->items[i].volume == volume)
+            return true;
+    return false;
+}
+
+char *placements_warning(const struct placement_input *in, const struct placements *all)
+{
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+
+    for (size_t i = 0; i < strv_len(all->unmatched) && i < WARNING_ITEMS_MAX; i++)
+        buf_printf(&text, "%s%s",
+                   i ? ", " : "The annotation " WASM_POD_VOLUMES " has entries without effect: ", all->unmatched[i]);
+    if (text.len > 0)
+        buf_puts(&text, ". ");
+    size_t hidden = 0;
+    for (size_t i = 0; i < in->volumes.len && hidden < WARNING_ITEMS_MAX; i++)
+        if (is_for_application(&in->mounts[i], in->volumes.items[i]) && !is_placed(all, i))
+            buf_printf(&text, "%s%s at %s",
+                       hidden++ ? ", " : "No Spin component can read these volumes: ", in->mounts[i].volume_name,
+                       in->volumes.items[i]);
+    if (hidden > 0)
+        buf_puts(&text,
+                 ". To give one to a component, set the pod annotation " WASM_POD_VOLUMES " to COMPONENT=VOLUME. ");
+    return text.len > 0 ? xstrndup(text.data, text.len - 1) : NULL;
 }
 
 void placements_done(struct placements *all)
 {
     while (all->len > 0)
         free(all->items[--all->len].path);
+    all->unmatched = strv_free(all->unmatched);
 }

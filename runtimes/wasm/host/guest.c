@@ -260,41 +260,16 @@ static int guest_load(struct guest *g, struct err *err)
 
 /* ---- with the guest's own files ---- */
 
-/* A component of an application sees its own files as "/", and the volumes. */
-static int guest_give_dirs(struct guest *g, size_t i, const struct component_dir *all, size_t all_len, struct err *err)
-{
-    const struct wasm_application *app = g->plan->bundle->application;
-    struct arena *arena = g->plan->bundle->arena;
-    struct component_config *c = &g->configs[i];
-    struct component_dir *dirs;
-
-    c->dirs = all;
-    c->dirs_len = all_len;
-    if (!app)
-        return 0;
-    dirs = arena_alloc(arena, (all_len + 1) * sizeof(*dirs));
-    c->dirs = dirs;
-    c->dirs_len = 0;
-    if (dirs && app->parts.items[i].has_files)
-        dirs[c->dirs_len++] =
-            (struct component_dir){ .host_path = arena_printf(arena, WASM_FILES "/%s", app->parts.items[i].id),
-                                    .guest_path = "/" };
-    for (size_t k = 0; dirs && k < all_len; k++)
-        if (!str_eq(all[k].guest_path, "/") && !path_is_within(all[k].guest_path, WASM_STORES))
-            dirs[c->dirs_len++] = all[k];
-    return arena_failed(arena) ? err_set(err, -E2BIG, "the application has too many directories") : 0;
-}
-
 static int guest_enter(struct guest *g, struct err *err)
 {
     const struct oci_config *c = &g->plan->bundle->config;
+    const struct wasm_application *app = g->plan->bundle->application;
+    struct arena *arena = g->plan->bundle->arena;
     const struct view_dirs_input dirs = { .root = "",
-                                          .cwd = g->plan->bundle->application ? "/" : c->process.cwd,
+                                          .cwd = c->process.cwd,
                                           .readonly = c->root.readonly,
                                           .mounts = g->view.mounts,
                                           .mounts_len = g->view.mounts_len };
-    const struct component_dir *all = NULL;
-    size_t all_len = 0;
     AUTO(close) int label_fd = -1;
     int r = init_set_oom_score_adj(&c->process, err);
 
@@ -312,10 +287,12 @@ static int guest_enter(struct guest *g, struct err *err)
         r = confine_user(&c->process.user, err);
     if (r == 0)
         r = init_selinux_write(label_fd, c->process.selinux_label, err);
-    if (r == 0)
-        r = view_dirs(&dirs, g->plan->bundle->arena, &all, &all_len, err);
-    for (size_t i = 0; r == 0 && i < g->engine.len; i++)
-        r = guest_give_dirs(g, i, all, all_len, err);
+    for (size_t i = 0; r == 0 && i < g->engine.len; i++) {
+        struct component_config *to = &g->configs[i];
+
+        r = app ? view_component_dirs(&dirs, &app->parts.items[i], arena, &to->dirs, &to->dirs_len, err)
+                : view_dirs(&dirs, arena, &to->dirs, &to->dirs_len, err);
+    }
     return r;
 }
 

@@ -90,6 +90,9 @@ struct view_dirs_input {
 };
 int view_dirs(const struct view_dirs_input *in, struct arena *arena, const struct component_dir **ret, size_t *ret_len,
               struct err *err);
+/* A component of a Spin application gets its own files as "/", if it has any, and the volumes granted to it. */
+int view_component_dirs(const struct view_dirs_input *in, const struct wasm_part *part, struct arena *arena,
+                        const struct component_dir **ret, size_t *ret_len, struct err *err);
 
 /* ---- confine.c: the steps that drop privileges before a guest runs, in this order ---- */
 

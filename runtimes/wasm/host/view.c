@@ -161,6 +161,27 @@ static int new_empty_root(const char *label, int *ret_fd, struct err *err)
     return 0;
 }
 
+/* Only directories can be preopened. A granted file outside of them therefore joins its component's own files. */
+static int move_granted_files(struct view *v, struct arena *arena, struct err *err)
+{
+    const struct view_mount *end = v->mounts + v->mounts_len;
+
+    for (struct view_mount *m = v->mounts; m < end; m++) {
+        const struct view_mount *dir = v->mounts;
+
+        if (!m->file || !path_is_below(m->destination, WASM_GRANTS))
+            continue;
+        while (dir < end &&
+               !(path_is_below(dir->destination, WASM_GRANTS) && path_is_below(m->destination, dir->destination)))
+            dir++;
+        if (dir == end)
+            m->destination = arena_printf(arena, WASM_FILES "%s", m->destination + strlen(WASM_GRANTS));
+        if (!m->destination)
+            return err_set(err, -E2BIG, "the application has too many volumes");
+    }
+    return 0;
+}
+
 int view_prepare(const struct bundle *b, bool has_stores, struct view *ret, struct err *err)
 {
     static const struct mount_options whole = { .recursive = true, .propagation = MS_PRIVATE };
@@ -177,7 +198,7 @@ int view_prepare(const struct bundle *b, bool has_stores, struct view *ret, stru
         r = prepare_stores(&b->config, ret, err);
     for (size_t i = 0; r == 0 && i < b->config.mounts.len; i++)
         r = prepare_mount(&b->config.mounts.items[i], label, ret, err);
-    return r;
+    return r < 0 ? r : move_granted_files(ret, b->arena, err);
 }
 
 int view_open_mounted(const struct view *v, const char *destination, const struct oci_user *u)
@@ -364,5 +385,31 @@ int view_dirs(const struct view_dirs_input *in, struct arena *arena, const struc
     }
     *ret = c.items;
     *ret_len = c.len;
+    return 0;
+}
+
+int view_component_dirs(const struct view_dirs_input *in, const struct wasm_part *part, struct arena *arena,
+                        const struct component_dir **ret, size_t *ret_len, struct err *err)
+{
+    AUTO(free) char *files = xasprintf(WASM_FILES "/%s", part->id), *grants = xasprintf(WASM_GRANTS "/%s", part->id);
+    struct component_dir *dirs = arena_alloc(arena, (in->mounts_len + 1) * sizeof(*dirs));
+    const struct view_mount *end = in->mounts + in->mounts_len;
+    bool has_files = part->has_files;
+    size_t len = 0;
+
+    for (const struct view_mount *m = in->mounts; m < end; m++)
+        has_files |= path_is_below(m->destination, files);
+    if (dirs && has_files)
+        dirs[len++] =
+            (struct component_dir){ .host_path = arena_printf(arena, "%s%s", in->root, files), .guest_path = "/" };
+    for (const struct view_mount *m = in->mounts; dirs && m < end; m++)
+        if (is_volume(m) && path_is_below(m->destination, grants))
+            dirs[len++] = (struct component_dir){ .host_path = arena_printf(arena, "%s%s", in->root, m->destination),
+                                                  .guest_path = m->destination + strlen(grants),
+                                                  .writable = is_writable(in, m->destination) };
+    if (arena_failed(arena))
+        return err_set(err, -E2BIG, "the application has too many directories");
+    *ret = dirs;
+    *ret_len = len;
     return 0;
 }

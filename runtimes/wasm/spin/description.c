@@ -30,7 +30,7 @@ const struct spin_component *spin_find_component(const struct spin_description *
 
 int spin_add_component(struct spin_description *d, const struct spin_component *c, struct err *err)
 {
-    if (!path_is_name(c->id))
+    if (!path_is_name(c->id) || str_eq(c->id, WASM_GRANTS_NAME))
         return err_set(err, -EINVAL, "its id is not a valid name");
     if (spin_find_component(d, c->id))
         return err_set(err, -EINVAL, "another component has the same id");

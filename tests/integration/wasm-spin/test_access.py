@@ -78,6 +78,15 @@ class Access(TestCase):
             self.assertEqual(pod.text(f"/?get={peer.url}/"), result)
             self.assertEqual(pod.text(f"/?get=https://{PEER}:{peer.port}/"), "ErrorCode::TlsProtocolError")
 
-    def test_a_component_sees_the_volumes_and_no_other_directory(self):
+    def test_a_component_has_no_directory_of_the_container(self):
         pod = self.serve(application(), workingDir="/work", mounts={"/etc/keys": scratch(), "/.spin": scratch()})
-        self.assertEqual(pod.text("/?directories").split(), ["/etc/keys"])
+        self.assertEqual(pod.text("/?directories").split(), [])
+
+    def test_a_volume_is_granted_to_one_component(self):
+        manifest = 'spin_manifest_version = 2\napplication.name = "steps"\n' + "".join(
+            f'[[trigger.http]]\nroute = "/{name}"\ncomponent = "{name}"\n[component.{name}]\nsource = "steps.wasm"\n'
+            for name in ("api", "api-site"))
+        pod = self.serve(spin_image(manifest), mounts={"/data": scratch(), "/www": scratch()},
+                         annotations={"wasm.oarsman.dev/component-volumes": "api=host0, api-site=host1"})
+        self.assertEqual(pod.text("/api?directories").split(), ["/data"])
+        self.assertEqual(pod.text("/api-site?directories").split(), ["/www"])

@@ -62,7 +62,8 @@ class OldAbi(TestCase):
 class Commands(TestCase):
     def test_a_command_owns_all_memory_that_it_can_see(self):
         volume = scratch()
-        pod = self.start(application("preview1", COMMAND), command=["-a", "-bc"], mounts={"/data": volume})
+        pod = self.start(application("preview1", COMMAND), command=["-a", "-bc"], mounts={"/data": volume},
+                         annotations={"wasm.oarsman.dev/component-volumes": "app=/data"})
         self.assertEqual(pod.wait_exit(), 0, pod.output())
         self.assertCountEqual(pod.logs(), ["argument a", "argument bc", "entry .", "entry ..", "entry moved",
                                            "entry soft", "finished"])

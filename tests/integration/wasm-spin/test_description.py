@@ -137,10 +137,79 @@ class Commands(TestCase):
                                  args=file_checks({"/index": "volume", "/key": "nested"}, ["/two"]))
 
 
+class Volumes(TestCase):
+    GRANTS = "wasm.oarsman.dev/component-volumes"
+    TOKEN = "/var/run/secrets/kubernetes.io/serviceaccount"
+
+    def events_of(self, image, present, absent, *more, grants=None, **options):
+        pod = self.start(image, args=[*file_checks(present, absent), *more],
+                         annotations={self.GRANTS: grants} if grants else None, **options)
+        self.assertEqual(pod.wait_exit(), 0, pod.output())
+        return [line for line in pod.events().splitlines() if self.GRANTS in line]
+
+    @staticmethod
+    def directories(*paths):
+        mounts = {path: scratch() for path in paths}
+        for path, directory in mounts.items():
+            (directory / "key").write_text(path)
+        return mounts
+
+    def test_volumes_are_hidden_and_one_event_names_those_of_the_application(self):
+        pushed = spin_image(job("obey-component", MOUNTS), FILES)
+        everything = job_with_files('files = [{ source = ".", destination = "/" }]')
+        for image in pushed, everything:
+            self.assertEqual(self.events_of(image, {"/one.txt": "1"}, [f"{self.TOKEN}/key"],
+                                            mounts=self.directories(self.TOKEN), secrets={"/runtime-config.toml": ""}), [])
+        paths = ["/db", "/www", "/www/a", "/site/directory"]
+        for image in pushed, job_with_files('files = ["site/*", { source = "site/two", destination = "/www/two" }]'):
+            events = self.events_of(image, {"/www/two": "22"}, [f"{path}/key" for path in paths],
+                                    mounts=self.directories(*paths))
+            self.assertEqual(len(events), 1, events)
+            self.assertIn("host0 at /db, host1 at /www", events[0])
+
+    def test_a_granted_volume_comes_without_the_volumes_in_it(self):
+        mounts = self.directories("/data", "/data/private", "/data/shared")
+        present = {"/data/key": "/data", "/data/shared/key": "/data/shared", "/data/file": "a", "/file": "b"}
+        for image in spin_image(job("obey-component")), job_with_files('files = ["data/key"]'):
+            events = self.events_of(image, present, ["/data/private/key"], "write(lit:new)to(file:/data/new)",
+                                    grants="job=host0, job=/data/shared/,job=secrets", mounts=mounts,
+                                    secrets={"/data/file": "a", "/file": "b"})
+            self.assertIn("volumes: host1 at /data/private.", events[0])
+        self.assertEqual((mounts["/data"] / "new").read_text(), "new")
+
+    def test_a_granted_volume_stays_read_only(self):
+        volume = self.directories("/data")["/data"]
+        pod = self.start(spin_image(job("obey-component")), annotations={self.GRANTS: "job=v"},
+                         args=["write(file:/data/key)to(stm:stdout)", "write(lit:new)to(file:/data/key)"],
+                         spec={"volumes": [{"name": "v", "hostPath": {"path": str(volume)}}]},
+                         volumeMounts=[{"name": "v", "mountPath": "/data", "readOnly": True}])
+        self.assertNotEqual(pod.wait_exit(), 0)
+        self.assertIn("/data", pod.logs()[0])
+        self.assertEqual((volume / "key").read_text(), "/data")
+
+    def test_a_glob_selects_a_directory_if_it_matches_all_of_it(self):
+        config = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "flat"}, "data": {"key": "flat"}}
+        events = self.events_of(job_with_files('files = ["conf/*", "site/**/*"]'),
+                                {"/conf/key": "flat", "/site/a/key": "/site/a"}, [], mounts=self.directories("/site/a"),
+                                objects=[config], spec={"volumes": [{"name": "v", "configMap": {"name": "flat"}}]},
+                                volumeMounts=[{"name": "v", "mountPath": "/conf"}])
+        self.assertEqual(events, [])
+
+    def test_an_event_names_the_grants_that_match_nothing(self):
+        events = self.events_of(job_with_files('files = [{ source = "site", destination = "/" }]'),
+                                {"/key": "/site", "/data/key": "/data"}, [], grants="job=host1 jab=host0 job=dta host0",
+                                mounts=self.directories("/site", "/data"))
+        for text in '"jab=host0" (no such component', '"job=dta" (no such volume', '"host0" (expected':
+            self.assertIn(text, events[0])
+
+
 class Errors(TestCase):
     def test_an_event_says_why_a_volume_cannot_be_among_the_files(self):
         moved = '{ source = "d", destination = "/" }'
         cases = {'files = [{ source = "d/part", destination = "/" }]': "mount that part at /d/part with subPath",
+                 'files = ["d/part"]': "mount that part at /d/part with subPath",
+                 'files = ["d/*"]': "mount each file with subPath",
+                 'files = ["d"]\nexclude_files = ["d/key"]': "cannot be applied to the volume at /d",
                  f'files = [{moved}, "one.txt"]': "the volume at /d would hide /one.txt",
                  f'files = [{moved}, {{ source = "e", destination = "/" }}]': "two volumes would be at /",
                  f'files = [{moved}]\nexclude_files = ["**/*.map"]': "cannot be applied to the volume at /d"}

@@ -183,3 +183,39 @@ FACT(a_transient_error_does_not_drop_a_directory)
     assert_int_equal(view_dirs(&in, arena, &dirs, &len, &err), -EIO);
     assert_string_equal(err.msg, "stat /etc: Input/output error");
 }
+
+FACT(a_spin_component_gets_only_its_files_and_its_grants)
+{
+    static const struct view_mount mounts[] = {
+        { .destination = "/data" },
+        { .destination = "/var/run/secrets/kubernetes.io/serviceaccount", .readonly = true },
+        { .destination = WASM_FILES },
+        { .destination = WASM_FILES "/keyed/key", .file = true },
+        { .destination = WASM_GRANTS "/api/data" },
+        { .destination = WASM_GRANTS "/api/data/key", .file = true },
+        { .destination = WASM_GRANTS "/api-2/data", .readonly = true },
+    };
+    static const struct {
+        struct wasm_part part;
+        const char *dirs;
+    } cases[] = {
+        { { .id = "none" }, "" },
+        { { .id = "site", .has_files = true }, "/=/.spin/files/site:ro " },
+        { { .id = "keyed" }, "/=/.spin/files/keyed:ro " },
+        { { .id = "api" }, "/data=/.spin/files/.volumes/api/data:rw " },
+        { { .id = "api-2" }, "/data=/.spin/files/.volumes/api-2/data:ro " },
+    };
+    const struct view_dirs_input in = { .root = "", .mounts = mounts, .mounts_len = ARRAY_LEN(mounts) };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(arena_unref) struct arena *arena = arena_new(MIB);
+        AUTO(buf_done) struct buf text = BUF_TEXT;
+        const struct component_dir *dirs = NULL;
+        size_t len = 0;
+
+        assert_int_equal(view_component_dirs(&in, &cases[i].part, arena, &dirs, &len, NULL), 0);
+        for (size_t k = 0; k < len; k++)
+            buf_printf(&text, "%s=%s:%s ", dirs[k].guest_path, dirs[k].host_path, dirs[k].writable ? "rw" : "ro");
+        assert_string_equal(buf_str(&text), cases[i].dirs);
+    }
+}

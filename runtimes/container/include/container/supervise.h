@@ -41,6 +41,7 @@ struct rt_bundle {
     const char *program;           /* prepare() may set it: the executable, for error messages that omit it; in arena */
     enum rt_namespace_mode pid;    /* the sandbox's mode, or RT_NS_TARGET */
     const struct rt_user *user;    /* make() sets it: the user of the process; valid until free() */
+    const char *warning;           /* make() may set it: see struct rt_container; valid until free() */
     int64_t target_pid;            /* first process of config->security.target_container_id; 0: none */
     struct selinux_labels selinux; /* in arena */
     bool launcher_is_default;      /* for rt_method_choose() */

@@ -12,6 +12,9 @@
 #include "base/json.h"
 
 #define WASM_FILES "/.spin/files" /* In the guest, each component with files has a subdirectory named by its id. */
+/* The volumes that the pod grants to a component are mounted at WASM_GRANTS/ID/PATH. No component has this id. */
+#define WASM_GRANTS_NAME ".volumes"
+#define WASM_GRANTS      WASM_FILES "/" WASM_GRANTS_NAME
 
 #define WASM_WELL_KNOWN "/.well-known/spin/" /* Client requests below this path never reach a component. */
 

@@ -24,7 +24,8 @@ int wasm_kind_parse(const char *name, enum wasm_kind *ret); /* 0, -EINVAL. Pure 
     "wasm.oarsman.dev/allowed-hosts" /* JSON array or commas: "api.example.com", "*.x.org:8443" */
 #define WASM_POD_MAX_OUTBOUND "wasm.oarsman.dev/max-outbound-requests"
 #define WASM_POD_MAX_REQUESTS "wasm.oarsman.dev/max-concurrent-requests" /* 1 to WASM_MAX_REQUESTS_MAX */
-#define WASM_POD_SLEEP_AFTER  "wasm.oarsman.dev/sleep-after"             /* a duration: "60s"; of a RuntimeClass, too */
+#define WASM_POD_VOLUMES      "wasm.oarsman.dev/component-volumes" /* of a Spin application: "api=data, api=/etc/db" */
+#define WASM_POD_SLEEP_AFTER  "wasm.oarsman.dev/sleep-after"       /* a duration: "60s"; of a RuntimeClass, too */
 #define WASM_POD_SCALEDOWN    "zeropod.ctrox.dev/scaledown-duration" /* zeropod's, with the same meaning; ours wins */
 /* Krustlet's, with the same meaning; ours win. */
 #define WASM_POD_KRUSTLET_ALLOWED_DOMAINS "alpha.wasi.krustlet.dev/allowed-domains"

@@ -131,6 +131,7 @@ enum word {
     WORD_GROUPS_POLICY,
     WORD_APP_ARMOR,
     WORD_SE_LINUX,
+    WORD_VOLUME_ACCESS,  /* the runtime's warning */
     WORD_UNKNOWN_FIELDS, /* their names */
     WORD_FEATURE,        /* missing features */
     WORD_SYSCTL,         /* sysctl */
