@@ -100,7 +100,7 @@ static bool string_type_allows(unsigned tag, unsigned c)
     }
 }
 
-static void put_character(struct buf *out, unsigned c)
+static void subject_put_character(struct buf *out, unsigned c)
 {
     if (c == 0)
         buf_puts(out, JSON_NUL);
@@ -143,7 +143,7 @@ static bool string_decode(struct der s, struct buf *out)
         if (s.tag == DER_UTF8_STRING && c != 0)
             buf_putc(out, (char)c);
         else
-            put_character(out, c);
+            subject_put_character(out, c);
     }
     return !buf_too_large(out);
 }
