@@ -36,6 +36,10 @@ container_status() { # container_status POD JQ-FILTER [CONTAINER]
 	k get pod "$1" -o json | jq -cr --arg name "${3-c}" ".status.containerStatuses[]? | select(.name == \$name) | $2"
 }
 
+# This script is followed by paths. It prints the first whose inode number is too large for JavaScript, or else "small".
+# shellcheck disable=SC2016,SC2034 # for a container's shell
+check_inodes='check() { for path; do n=$(stat -c %i $path) && [ ${#n} -le 15 ] || { echo $path $n; return; }; done; echo small; }; check'
+
 run_dir() { "$node_oarsman" run-dir "$S" n1; }
 
 # Prints the directories, mounts and cgroups that pods have on the node.
