@@ -140,10 +140,45 @@ static const char *system_cas_file(CURL *easy)
     return default_file && access(default_file, R_OK) == 0 ? default_file : NULL;
 }
 
+/*
+ * Go ignores the key usage of a server's certificate, and many private certificates lack digitalSignature. GnuTLS ignores
+ * it only in its compatibility mode. That mode also turns off the extended master secret of TLS 1.2, so it must not start
+ * before the ServerHello. These two callbacks run between that message and the server's signature: the first in TLS 1.2,
+ * the second in TLS 1.3. libcurl verifies the certificate afterwards.
+ */
+static int tls_on_certificate(gnutls_session_t session)
+{
+    gnutls_session_enable_compatibility_mode(session);
+    return 0;
+}
+
+static int tls_on_secret(gnutls_session_t session, const char *label, const gnutls_datum_t *secret)
+{
+    (void)secret;
+    return str_eq(label, "SERVER_HANDSHAKE_TRAFFIC_SECRET") ? tls_on_certificate(session) : 0;
+}
+
+/* With GnuTLS, the trace is the only callback of libcurl between the creation of a session and its handshake. */
+static int tls_on_trace(CURL *easy, curl_infotype type, char *data, size_t len, void *user)
+{
+    const struct curl_tlssessioninfo *info = NULL;
+    (void)data;
+    (void)len;
+    (void)user;
+    if (type != CURLINFO_TEXT || curl_easy_getinfo(easy, CURLINFO_TLS_SSL_PTR, &info) != CURLE_OK ||
+        info->backend != CURLSSLBACKEND_GNUTLS || !info->internals)
+        return 0;
+    gnutls_session_set_verify_function(info->internals, tls_on_certificate);
+    gnutls_session_set_keylog_function(info->internals, tls_on_secret);
+    return 0;
+}
+
 int tls_apply(const struct http_tls *tls, CURL *easy)
 {
     CURLcode r = curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
     const char *system_bundle = system_cas_file(easy);
+    r = r ? r : curl_easy_setopt(easy, CURLOPT_DEBUGFUNCTION, tls_on_trace);
+    r = r ? r : curl_easy_setopt(easy, CURLOPT_VERBOSE, 1L);
     r = r ? r : curl_easy_setopt(easy, CURLOPT_CAINFO, system_bundle);
     r = r ? r : curl_easy_setopt(easy, CURLOPT_PROXY_CAINFO, system_bundle);
     if (tls && tls->ca_path) {
