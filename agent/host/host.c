@@ -135,6 +135,14 @@ int host_open_images(struct loop *loop, const struct config *config, bool read_o
         .containerd_content_dir = str_empty(config->containerd_content_dir) ? NULL : config->containerd_content_dir,
         .verifier_dir = str_empty(config->image_verifier_dir) ? NULL : config->image_verifier_dir,
         .pull_memory_bytes = (uint64_t)config->image_pull_memory_bytes,
+        .limits = {
+            .layer_bytes = (uint64_t)config->image_max_layer_bytes,
+            .layer_entries = (uint64_t)config->image_max_layer_entries,
+            .layers = (uint64_t)config->image_max_layers,
+            .config_bytes = (uint64_t)config->image_max_config_bytes,
+            .min_free_bytes = (uint64_t)config->image_min_free_bytes,
+            .progress_timeout_ms = (uint64_t)config->image_progress_timeout_ms,
+        },
         .layer_format = str_eq(config->image_layer_format, "erofs")        ? RT_LAYERS_EROFS
                         : str_eq(config->image_layer_format, "erofs-loop") ? RT_LAYERS_EROFS_LOOP
                         : str_eq(config->image_layer_format, "directory")  ? RT_LAYERS_DIRECTORY

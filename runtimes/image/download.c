@@ -199,6 +199,8 @@ static bool download_part_may_retry(const struct download_part *p, const struct 
     for (size_t i = 0; i < ARRAY_LEN(permanent); i++)
         if (err->code == -permanent[i])
             return false;
+    if (err->code == -ETIMEDOUT && p->offset == p->first && o->registry->hosts[o->host].given_up)
+        return false;
     return p->offset > p->first || (p->end == OPEN_END && !registry_has_host(o->registry, o->path, o->host + 1));
 }
 

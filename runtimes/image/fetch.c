@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "digest.h"
@@ -12,11 +13,15 @@
 #include "fetch_file.h"
 #include "fetch_ingest.h"
 
+#define OUTAGE_MIN_BYTES (1 * MIB) /* Less is cheap to download again, so an early error is more useful. */
+#define OUTAGE_PAUSE_MS  1000
+
 static void fetch_try_source(struct fetch *f);
 
 static void fetch_stop_source(struct fetch *f)
 {
     registry_wait_cancel(&f->hosts_ready);
+    loop_timer_stop(&f->next_round);
     f->file = file_source_free(f->file);
     f->download = download_free(f->download);
 }
@@ -84,6 +89,7 @@ static void fetch_on_source_done(void *user, const struct err *err)
     } else {
         if (f->source > 0 || err->code != -ENOENT)
             fetch_record_failure(f, f->source, err);
+        f->saw_outage |= f->source > 0 && registry_is_outage(f->registry, f->source - 1, err);
         f->source++;
         fetch_try_source(f);
     }
@@ -114,6 +120,35 @@ static bool fetch_start_content_store(struct fetch *f)
     return fetch_start_file(f, AT_FDCWD, path, NULL) == 0;
 }
 
+/* All hosts have failed. Returns true if another round follows. */
+static bool fetch_wait_out_outage(struct fetch *f, struct err *err)
+{
+    const struct registry *r = f->registry;
+    if (!TAKE(f->saw_outage, false) || r->unfinished_bytes < OUTAGE_MIN_BYTES)
+        return false;
+    if (!f->outage_since_ms || f->outage_bytes != ingest_bytes(f->ingest)) {
+        AUTO(free)
+        char *message = xasprintf("the download of %s is interrupted and will resume: %s", r->text, err->msg);
+        f->outage_since_ms = clock_boot_ms();
+        f->outage_bytes = ingest_bytes(f->ingest);
+        if (r->warn)
+            r->warn(message);
+    }
+    if (clock_boot_ms() - f->outage_since_ms >= r->progress_timeout_ms) {
+        (void)err_wrap(err, "no progress within images.progressTimeout");
+        return false;
+    }
+    loop_timer_start(&f->next_round, OUTAGE_PAUSE_MS);
+    return true;
+}
+
+static void fetch_on_next_round(struct loop_timer *t)
+{
+    struct fetch *f = container_of(t, struct fetch, next_round);
+    f->source = f->first_source > 0 ? f->first_source : 1;
+    fetch_try_source(f);
+}
+
 static void fetch_try_source(struct fetch *f)
 {
     struct err err = ERR_INIT;
@@ -130,7 +165,8 @@ static void fetch_try_source(struct fetch *f)
         .user = f,
     };
     if (registry_next_host(f->registry, f->path, &opts.host, &err) < 0) {
-        fetch_end(f, &err);
+        if (!fetch_wait_out_outage(f, &err))
+            fetch_end(f, &err);
         return;
     }
     f->source = opts.host + 1;
@@ -169,7 +205,9 @@ int fetch_start(struct fetch *f, const struct fetch_opts *opts, fetch_progress_f
         .to_pipe = !opts->path,
         .source = opts->first_source,
         .first_sender = opts->first_source,
+        .first_source = opts->first_source,
     };
+    loop_timer_init(&f->next_round, f->loop, "image outage", fetch_on_next_round);
     int rc = ingest_new(&ingest, &f->ingest, err);
     if (rc == 0 && f->registry)
         registry_wait(f->registry, &f->hosts_ready, fetch_on_hosts_ready);

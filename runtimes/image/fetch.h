@@ -7,6 +7,9 @@
  * hosts in order, and the next host continues where a failed one stopped. A blob for a pipe is first looked up in
  * containerd's content store. Other content is not, because a pod could then read the manifests of private images by
  * naming their digests.
+ *
+ * If all hosts fail during an outage, and the pull would lose what it has downloaded, the fetch keeps trying them until
+ * the progress timeout.
  */
 #pragma once
 
@@ -50,6 +53,11 @@ struct fetch {
     struct ingest *ingest;
     size_t source;       /* 0 is the local file, and the registry's hosts follow. */
     size_t first_sender; /* This source has supplied the first bytes, if there are any. */
+    size_t first_source;
+    bool saw_outage;       /* in this round through the hosts */
+    uint64_t outage_bytes; /* The outage began at this offset and time. */
+    int64_t outage_since_ms;
+    struct loop_timer next_round;
     struct registry_waiter hosts_ready;
     struct file_source *file;
     struct download *download;

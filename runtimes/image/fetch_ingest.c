@@ -252,8 +252,8 @@ int ingest_put(struct ingest *in, uint64_t offset, const void *data, size_t len,
     const uint64_t max = in->opts.size_bytes >= 0 ? (uint64_t)in->opts.size_bytes : in->opts.max_bytes;
     const uint64_t end = offset + len, before = in->bytes;
     if (end > max)
-        return err_set(err, -EBADMSG, "%s: more than %llu bytes received", str_or(in->digest, "content"),
-                       (unsigned long long)max);
+        return err_set(err, -EBADMSG, "%s: more than %llu bytes received%s", str_or(in->digest, "content"),
+                       (unsigned long long)max, in->opts.size_bytes < 0 ? " (images.maxLayerSize)" : "");
     if (ingest_chunks_up_to(in, end) > in->account.chunks)
         return INGEST_FULL;
     for (const char *from = data; offset < end;) {

@@ -476,6 +476,18 @@ static void images_free(struct images *m)
     free(m);
 }
 
+static struct rt_image_limits limits_with_defaults(const struct rt_image_limits *l)
+{
+    return (struct rt_image_limits){
+        .layer_bytes = l->layer_bytes ? l->layer_bytes : LIMIT_IMAGE_LAYER_BYTES,
+        .layer_entries = l->layer_entries ? l->layer_entries : LIMIT_IMAGE_LAYER_ENTRIES,
+        .layers = l->layers ? l->layers : LIMIT_IMAGE_BLOBS,
+        .config_bytes = l->config_bytes ? l->config_bytes : LIMIT_IMAGE_DEFAULT_CONFIG_BYTES,
+        .min_free_bytes = l->min_free_bytes,
+        .progress_timeout_ms = l->progress_timeout_ms ? l->progress_timeout_ms : LIMIT_IMAGE_PROGRESS_TIMEOUT_MS,
+    };
+}
+
 int rt_images_open(struct loop *loop, const struct rt_images_opts *opts, struct rt_images **ret, struct err *err)
 {
     if (opts->root[0] != '/')
@@ -495,6 +507,7 @@ int rt_images_open(struct loop *loop, const struct rt_images_opts *opts, struct 
     m->verifier_dir = xstrdup(opts->verifier_dir);
     m->pull_memory_bytes = opts->pull_memory_bytes ? opts->pull_memory_bytes : 64 * MIB;
     m->budget = download_budget_new(m->pull_memory_bytes);
+    m->limits = limits_with_defaults(&opts->limits);
     m->warn = opts->warn;
     rt_lane_init(&m->pull_lane, opts->pulls_max > 0 ? opts->pulls_max : UINT_MAX, NULL);
     rate_limit_init(&m->pull_rate, opts->pulls_per_second, opts->pulls_burst, clock_boot_ms());

@@ -24,6 +24,7 @@ struct images {
     char **hosts_dirs;
     char *containerd_content_dir, *verifier_dir; /* Each may be NULL. */
     uint64_t pull_memory_bytes;
+    struct rt_image_limits limits;  /* with the defaults applied */
     struct download_budget *budget; /* All pulls share it. */
     void (*warn)(const char *message);
     struct platform_order platforms, wasm_first;

@@ -18,20 +18,21 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "store.h"
+#include "unpack/budget.h"
 #include "unpack/protocol.h"
 
 /* A helper waits for the download and for the lower layers, so the shorter deadline starts when both are complete. */
 #define HELPER_DEADLINE_MS ((int64_t)24 * 3600 * 1000)
 #define FINISH_DEADLINE_MS ((int64_t)3600 * 1000)
-#define ENTRIES_FILE       "entries"
 
-#define LAYER_RESULT_FIELDS(F)                               \
-    F(value, const char *, diff_id, "diffID", JSON_REQUIRED) \
-    F(value, uint64_t, bytes, "bytes", 0)                    \
-    F(value, uint64_t, entries, "entries", 0)                \
-    F(value, uint64_t, devices_skipped, "devicesSkipped", 0) \
-    F(value, uint64_t, xattrs_skipped, "xattrsSkipped", 0)   \
-    F(value, bool, used_isal, "usedISAL", 0)                 \
+#define LAYER_RESULT_FIELDS(F)                                 \
+    F(value, const char *, diff_id, "diffID", JSON_REQUIRED)   \
+    F(value, uint64_t, bytes, "bytes", 0)                      \
+    F(value, uint64_t, entries, "entries", 0)                  \
+    F(value, uint64_t, devices_skipped, "devicesSkipped", 0)   \
+    F(value, uint64_t, xattrs_skipped, "xattrsSkipped", 0)     \
+    F(value, uint64_t, entries_checksum, "entriesChecksum", 0) \
+    F(value, bool, used_isal, "usedISAL", 0)                   \
     F(values, const char *, opaque, "opaque", 0)
 JSON_STRUCT(layer_result, LAYER_RESULT_FIELDS);
 JSON_TYPE(layer_result, LAYER_RESULT_FIELDS);
@@ -135,17 +136,20 @@ static int mark_all_opaque(const struct layer_work *w, struct err *err)
     return rc;
 }
 
-static int remove_entries_file(const struct layer_work *w, struct err *err)
+/* Without its attribute, the list is only not used. */
+static void mark_entries(const struct layer_work *w)
 {
-    AUTO(free) char *path = xasprintf("%s/" ENTRIES_FILE, w->opts.temp_dir);
-    effect("layer.unlink");
-    return unlink(path) < 0 ? err_errno(err, errno, "unlink %s", path) : 0;
+    AUTO(free) char *path = xasprintf("%s/" UNPACK_ENTRIES_FILE, w->opts.temp_dir);
+    const uint32_t checksum = (uint32_t)w->result.entries_checksum;
+    if (checksum)
+        (void)setxattr(path, UNPACK_ENTRIES_XATTR, &checksum, sizeof(checksum), 0);
 }
 
 static void run_publish(struct worker_job *job)
 {
     struct layer_work *w = container_of(job, struct layer_work, job);
-    int rc = w->opts.format == LAYER_FORMAT_EROFS ? remove_entries_file(w, &w->err) : mark_all_opaque(w, &w->err);
+    mark_entries(w);
+    int rc = w->opts.format == LAYER_FORMAT_EROFS ? 0 : mark_all_opaque(w, &w->err);
     if (rc == 0 && w->opts.final_dir)
         (void)layer_publish(w->opts.temp_dir, w->opts.final_dir, w->opts.chain, w->result.bytes, &w->held_fd, &w->err);
 }
@@ -174,6 +178,34 @@ static void layer_advance(struct loop_defer *d)
 
 /* ---- the helpers ---- */
 
+/* Each byte in the path of an opaque directory can take three in the result. */
+static size_t result_max_bytes(const struct layer_opts *opts)
+{
+    return 4 * memory_limit(MEMORY_OPAQUE, opts->limits.layer_entries);
+}
+
+/* The caller frees the result. */
+static char **helper_arguments(const char *program, const struct rt_image_limits *limits)
+{
+    const struct {
+        const char *name;
+        uint64_t value;
+    } options[] = {
+        { "--max-bytes", limits->layer_bytes },
+        { "--max-entries", limits->layer_entries },
+        { "--min-free", limits->min_free_bytes },
+    };
+    char **argv = strv_new();
+    strv_push(&argv, program);
+    for (size_t i = 0; i < ARRAY_LEN(options); i++) {
+        if (!options[i].value)
+            continue;
+        strv_push(&argv, options[i].name);
+        strv_pushf(&argv, "%llu", (unsigned long long)options[i].value);
+    }
+    return argv;
+}
+
 static int start_helper(struct layer_work *w, const char *path, char **argv, const struct proc_fd *fds, size_t fds_len,
                         struct err *err)
 {
@@ -189,7 +221,7 @@ static int start_helper(struct layer_work *w, const char *path, char **argv, con
         .deadline_ms = HELPER_DEADLINE_MS,
         .capture_out = true,
         .capture_error = true,
-        .capture_max_bytes = LIMIT_IMAGE_UNPACK_RESULT_BYTES,
+        .capture_max_bytes = result_max_bytes(&w->opts),
     };
     return proc_start(&w->proc, &spec, &opts, err);
 }
@@ -204,24 +236,27 @@ static int open_in_temp_dir(const struct layer_work *w, const char *name, int fl
 static int start_unpacker(struct layer_work *w, int in_fd, struct err *err)
 {
     bool erofs = w->opts.format == LAYER_FORMAT_EROFS;
-    AUTO(strv_free) char **argv = strv_split("oarsman-unpack --digest", ' ');
+    AUTO(strv_free) char **argv = helper_arguments("oarsman-unpack", &w->opts.limits);
     AUTO(close) int image_fd = -1, entries_fd = -1;
+    strv_push(&argv, "--digest");
     strv_push(&argv, w->opts.diff_id && str_has_prefix(w->opts.diff_id, "sha512:") ? "sha512" : "sha256");
     strv_push(&argv, "--inflate");
     strv_push(&argv, w->opts.use_zlib ? "zlib" : "isal");
     strv_push(&argv, erofs ? "--format" : "--below");
     strv_push(&argv, erofs ? "erofs" : "socket");
-    effect("layer.unpack");
-    if (!erofs) {
-        AUTO(close) int below_fd = TAKE_FD(w->helper_below_fd);
-        const struct proc_fd fds[] = { { in_fd, STDIN_FILENO }, { below_fd, UNPACK_BELOW_FD } };
-        return start_helper(w, w->opts.unpack_path, argv, fds, ARRAY_LEN(fds), err);
+    strv_push(&argv, "--entries");
+    strv_push(&argv, "keep");
+    if (w->opts.copy_of) {
+        strv_push(&argv, "--copy");
+        strv_push(&argv, w->opts.copy_of);
     }
-    int rc = open_in_temp_dir(w, LAYER_EROFS_FILE, O_WRONLY | O_CREAT | O_EXCL, &image_fd, err);
-    if (rc == 0)
-        rc = open_in_temp_dir(w, ENTRIES_FILE, O_WRONLY | O_CREAT | O_EXCL, &entries_fd, err);
+    effect("layer.unpack");
+    AUTO(close) int below_fd = erofs ? -1 : TAKE_FD(w->helper_below_fd);
+    int rc = open_in_temp_dir(w, UNPACK_ENTRIES_FILE, O_WRONLY | O_CREAT | O_EXCL, &entries_fd, err);
+    if (rc == 0 && erofs)
+        rc = open_in_temp_dir(w, LAYER_EROFS_FILE, O_WRONLY | O_CREAT | O_EXCL, &image_fd, err);
     const struct proc_fd fds[] = { { in_fd, STDIN_FILENO },
-                                   { image_fd, UNPACK_IMAGE_FD },
+                                   { erofs ? image_fd : below_fd, erofs ? UNPACK_IMAGE_FD : UNPACK_BELOW_FD },
                                    { entries_fd, UNPACK_ENTRIES_FD } };
     return rc < 0 ? rc : start_helper(w, w->opts.unpack_path, argv, fds, ARRAY_LEN(fds), err);
 }
@@ -232,12 +267,12 @@ static int start_metadata(struct layer_work *w, struct err *err)
     const char *slash = strrchr(w->opts.unpack_path, '/');
     int dir_len = slash ? (int)(slash + 1 - w->opts.unpack_path) : 0;
     AUTO(free) char *program = xasprintf("%.*soarsman-erofs", dir_len, w->opts.unpack_path);
-    AUTO(strv_free) char **argv = strv_split("oarsman-erofs", ' ');
+    AUTO(strv_free) char **argv = helper_arguments("oarsman-erofs", &w->opts.limits);
     AUTO(close) int image_fd = -1, entries_fd = -1, below_fd = TAKE_FD(w->helper_below_fd);
     effect("layer.metadata");
     int rc = open_in_temp_dir(w, LAYER_EROFS_FILE, O_WRONLY, &image_fd, err);
     if (rc == 0)
-        rc = open_in_temp_dir(w, ENTRIES_FILE, O_RDONLY, &entries_fd, err);
+        rc = open_in_temp_dir(w, UNPACK_ENTRIES_FILE, O_RDONLY, &entries_fd, err);
     const struct proc_fd fds[] = { { below_fd, UNPACK_BELOW_FD },
                                    { image_fd, UNPACK_IMAGE_FD },
                                    { entries_fd, UNPACK_ENTRIES_FD } };
@@ -266,11 +301,11 @@ static int check_exit(struct layer_work *w, const struct proc_exit *ended, struc
 
 static int read_result(struct layer_work *w, struct err *err)
 {
-    struct json_decode_opts opts = { .max_bytes = LIMIT_IMAGE_UNPACK_RESULT_BYTES };
+    struct json_decode_opts opts = { .max_bytes = result_max_bytes(&w->opts) };
     int rc = json_decode(&layer_result_type, buf_str(&w->proc.out), w->proc.out.len, &opts, w->arena, &w->result, err);
     if (rc < 0)
         return err_wrap(err, "the unpacker's result");
-    if (!w->opts.diff_id || str_eq(w->opts.diff_id, w->result.diff_id))
+    if (w->opts.copy_of || !w->opts.diff_id || str_eq(w->opts.diff_id, w->result.diff_id))
         return 0;
     w->retry_with_zlib = w->result.used_isal && !w->opts.use_zlib;
     return err_set(err, -EBADMSG, "wrong diff id: the layer's content is %s, the image configuration says %s",
@@ -307,11 +342,13 @@ int layer_start(struct layer *l, const struct layer_opts *opts, layer_done_fn on
 {
     struct layer_work *w = NEW(struct layer_work);
     int sockets[2] = { -1, -1 };
-    *w = (struct layer_work){ .layer = l, .arena = arena_new(LIMIT_JSON_ARENA_BYTES), .opts = *opts, .held_fd = -1 };
+    *w =
+        (struct layer_work){ .layer = l, .arena = arena_new(2 * result_max_bytes(opts)), .opts = *opts, .held_fd = -1 };
     w->opts.unpack_path = arena_strdup(w->arena, opts->unpack_path);
     w->opts.temp_dir = arena_strdup(w->arena, opts->temp_dir);
     w->opts.final_dir = arena_strdup(w->arena, opts->final_dir);
     w->opts.diff_id = arena_strdup(w->arena, opts->diff_id);
+    w->opts.copy_of = arena_strdup(w->arena, opts->copy_of);
     w->opts.chain = arena_strdup(w->arena, opts->chain);
     w->fs_dir = arena_printf(w->arena, "%s/fs", opts->temp_dir);
     proc_init(&w->proc, opts->loop, "oarsman-unpack", layer_on_exit);

@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "base/proc.h"
 #include "base/worker.h"
+#include "image/image.h"
 #include "layer_dir.h"
 
 #define LAYER_EROFS_FILE "layer.erofs"
@@ -32,6 +33,8 @@ struct layer_opts { /* layer_start() copies all members. */
     struct loop *loop;
     const char *unpack_path; /* The path of oarsman-unpack. oarsman-erofs is in the same directory. */
     int in_fd;               /* A file or the read end of a pipe. The caller closes it after layer_start(). */
+    const char *copy_of;     /* Unless it is NULL, this directory in layers/ is read instead of in_fd. */
+    struct rt_image_limits limits;
     enum layer_format format;
     bool use_zlib;        /* Inflate with zlib instead of ISA-L; see layer.retry_with_zlib. */
     const char *temp_dir; /* layer_start() creates it. It is removed after a failure. */

@@ -15,6 +15,7 @@
 #include "bundle/layers.h"
 #include "digest.h"
 #include "layer.h"
+#include "unpack/protocol.h"
 
 #define LAYER_XATTR  "trusted.oarsman.layer" /* "CHAIN BYTES" */
 #define RENAME_TRIES 1000                    /* Each try waits 1 ms for another process to remove an old layer. */
@@ -39,6 +40,12 @@ bool layer_is_erofs(const char *fs)
 {
     struct stat st;
     return stat(fs, &st) == 0 && S_ISREG(st.st_mode);
+}
+
+bool layer_has_entries(const char *dir)
+{
+    AUTO(free) char *path = xasprintf("%s/" UNPACK_ENTRIES_FILE, dir);
+    return getxattr(path, UNPACK_ENTRIES_XATTR, NULL, 0) > 0;
 }
 
 int layer_hold(const char *dir, const char *chain, int *ret_fd, struct err *err)

@@ -144,6 +144,7 @@ static void next_image(struct load *l)
     struct pull_opts opts = {
         .store = &m->store,
         .unpack_path = m->unpack_path,
+        .limits = &m->limits,
         .platforms = m->platforms,
         .dir_fd = l->dir_fd,
         .for_files = true, /* its purpose is not known yet */
@@ -282,6 +283,7 @@ static void load_begin(struct rt_task *t)
     struct layer_opts opts = {
         .loop = l->images->loop,
         .unpack_path = l->images->unpack_path,
+        .limits = l->images->limits,
         .in_fd = fd,
         .use_zlib = true, /* No diff ID would reveal wrong output from ISA-L. */
         .temp_dir = l->temp_dir,

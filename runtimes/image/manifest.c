@@ -2,6 +2,7 @@
 #include "manifest.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -78,15 +79,14 @@ int manifest_check_usable(const struct image_document *d, bool is_image, bool fo
                    str_or(d->artifact_type, str_or(d->config->media_type, "unknown")));
 }
 
-static int check_descriptor(const struct image_descriptor *d, int64_t max_bytes, const char *what, size_t i,
-                            struct err *err)
+static int check_descriptor(const struct image_descriptor *d, const char *what, size_t i, struct err *err)
 {
     int rc = digest_check(d->digest, err);
     if (rc < 0) {
         (void)err_wrap(err, "%s[%zu]", what, i);
         return rc;
     }
-    if (d->size < 0 || d->size > max_bytes)
+    if (d->size < 0)
         return err_set(err, -E2BIG, "%s[%zu]: a size of %lld bytes is not accepted", what, i, (long long)d->size);
     return 0;
 }
@@ -97,17 +97,9 @@ static int check_manifest(const struct image_document *d, struct err *err)
         return err_set(err, -EOPNOTSUPP, "it is a Docker manifest of schema 1, which is not supported any more");
     if (!d->config)
         return err_set(err, -EINVAL, "it is neither a manifest (no config) nor an index (no manifests)");
-    if (d->layers.len > LIMIT_IMAGE_LAYERS)
-        return err_set(err, -E2BIG, "%zu layers: more than %d are not accepted", d->layers.len, LIMIT_IMAGE_LAYERS);
-    size_t bytes = 0;
-    for (size_t i = 0; i < d->annotations.len; i++)
-        bytes += strlen(d->annotations.items[i].key) + strlen(str_or(d->annotations.items[i].value, ""));
-    if (bytes > LIMIT_IMAGE_ANNOTATIONS_BYTES)
-        return err_set(err, -E2BIG, "annotations of %zu bytes: more than %llu are not accepted", bytes,
-                       LIMIT_IMAGE_ANNOTATIONS_BYTES);
-    int rc = check_descriptor(d->config, LIMIT_IMAGE_CONFIG_BYTES, "config", 0, err);
+    int rc = check_descriptor(d->config, "config", 0, err);
     for (size_t i = 0; rc == 0 && i < d->layers.len; i++)
-        rc = check_descriptor(&d->layers.items[i], (int64_t)LIMIT_IMAGE_LAYER_BYTES, "layers", i, err);
+        rc = check_descriptor(&d->layers.items[i], "layers", i, err);
     return rc;
 }
 
@@ -121,12 +113,30 @@ int manifest_decode(const void *data, size_t len, struct arena *arena, struct im
     else if (rc == 0 && (d.config || d.layers.len))
         rc = err_set(err, -EINVAL, "it claims to be both an index and a manifest");
     for (size_t i = 0; rc == 0 && i < d.manifests.len; i++)
-        rc = check_descriptor(&d.manifests.items[i], INT64_MAX, "manifests", i, err);
+        rc = check_descriptor(&d.manifests.items[i], "manifests", i, err);
     if (rc < 0) {
         (void)err_wrap(err, "manifest");
         return rc;
     }
     *ret = d;
+    return 0;
+}
+
+int manifest_check_limits(const struct image_document *d, const struct rt_image_limits *limits, struct err *err)
+{
+    if (d->layers.len > limits->layers)
+        return err_set(err, -E2BIG, "the manifest has %zu layers, but images.maxLayers is %" PRIu64, d->layers.len,
+                       limits->layers);
+    if ((uint64_t)d->config->size > limits->config_bytes)
+        return err_set(err, -E2BIG,
+                       "the image configuration has %" PRId64 " bytes, but images.maxConfigSize is %" PRIu64,
+                       d->config->size, limits->config_bytes);
+    for (size_t i = 0; i < d->layers.len; i++) {
+        const struct image_descriptor *l = &d->layers.items[i];
+        if ((uint64_t)l->size > limits->layer_bytes)
+            return err_set(err, -E2BIG, "layer %s has %" PRId64 " bytes, but images.maxLayerSize is %" PRIu64,
+                           l->digest, l->size, limits->layer_bytes);
+    }
     return 0;
 }
 
@@ -246,6 +256,27 @@ static int no_platform(const struct image_document *index, const struct rt_platf
     return rc;
 }
 
+/* The 32-bit platforms that a 64-bit machine also runs, in containerd's order of preference. */
+static const struct {
+    const char *machine, *architecture, *variant;
+} compatible[] = {
+    { "amd64", "386", "" },   { "arm64", "arm", "v8" }, { "arm64", "arm", "v7" },
+    { "arm64", "arm", "v6" }, { "arm64", "arm", "v5" },
+};
+
+static const struct image_descriptor *choose_compatible(const struct image_document *index,
+                                                        const struct rt_platform *wanted)
+{
+    const struct rt_platform machine = platform_normal(wanted->os, wanted->architecture, wanted->variant);
+    for (size_t c = 0; c < ARRAY_LEN(compatible); c++) {
+        const struct rt_platform platform = { machine.os, compatible[c].architecture, compatible[c].variant };
+        for (size_t i = 0; str_eq(machine.architecture, compatible[c].machine) && i < index->manifests.len; i++)
+            if (fit(&platform, &index->manifests.items[i]) == FIT_EXACT)
+                return &index->manifests.items[i];
+    }
+    return NULL;
+}
+
 int manifest_choose(const struct image_document *index, const struct rt_platform *wanted, size_t wanted_len,
                     const struct image_descriptor **ret, struct err *err)
 {
@@ -268,9 +299,12 @@ int manifest_choose(const struct image_document *index, const struct rt_platform
             return 0;
         }
     }
-    if (!unnamed)
+    const struct image_descriptor *fallback = NULL;
+    for (size_t w = 0; !fallback && w < wanted_len; w++)
+        fallback = choose_compatible(index, &wanted[w]);
+    if (!fallback && !unnamed)
         return no_platform(index, wanted, wanted_len, err);
-    *ret = unnamed;
+    *ret = fallback ? fallback : unnamed;
     return 0;
 }
 
@@ -316,7 +350,8 @@ struct rt_platform platform_normal(const char *os, const char *architecture, con
     static const struct {
         const char *architecture, *variant;
     } usual[] = { { "amd64", "v1" }, { "arm", "v7" }, { "arm64", "v8" } };
-    static const char *const numbers[][2] = { { "5", "v5" }, { "6", "v6" }, { "7", "v7" }, { "8", "v8" } };
+    static const char *const numbers[][2] = { { "5", "v5" }, { "6", "v6" },   { "7", "v7" },
+                                              { "8", "v8" }, { "8.0", "v8" }, { "v8.0", "v8" } };
     struct rt_platform p = { str_or(os, ""), str_or(architecture, ""), str_or(variant, "") };
     if (strcasecmp(p.os, "macos") == 0)
         p.os = "darwin";

@@ -72,10 +72,12 @@ bool manifest_is_tar_layer(const struct image_descriptor *layer);
  * -EOPNOTSUPP. Pure. */
 int manifest_check_usable(const struct image_document *d, bool is_image, bool for_files, struct err *err);
 
-/* Decodes and checks: every digest is one, sizes and numbers are within limits. -EINVAL, -E2BIG.
+/* Decodes and checks: every digest is one, and no size is negative. -EINVAL, -E2BIG.
  * Pure but for the arena. */
 int manifest_decode(const void *data, size_t len, struct arena *arena, struct image_document *ret, struct err *err);
 int manifest_decode_spec(const void *data, size_t len, struct arena *arena, struct image_spec *ret, struct err *err);
+/* Checks a manifest against the settings. They apply to new images only, so that a lower limit hides no stored one. */
+int manifest_check_limits(const struct image_document *d, const struct rt_image_limits *limits, struct err *err);
 /* As many diff ids as layers, or as layers that are tar archives (builders of images with a Wasm
  * module in a layer of its own do it either way), all digests. Pure. */
 int manifest_check_layers(const struct image_document *d, const struct image_spec *spec, struct err *err);
@@ -95,8 +97,8 @@ void manifest_of_module(const char *digest, int64_t size_bytes, struct buf *ret)
  * manifest_choose() - the entry of an index for the first platform of the list that it has.
  *
  * A platform's variant: the same, else for arm the next lower one (v7 runs v6), else one without a
- * variant. An entry that names no platform is taken when nothing else fits. -ENOENT: none; the
- * message names what there is. Pure.
+ * variant. If no platform of the list fits, a 32-bit one that the machine also runs is taken, and else an entry that
+ * names no platform. -ENOENT: none; the message names what there is. Pure.
  */
 int manifest_choose(const struct image_document *index, const struct rt_platform *wanted, size_t wanted_len,
                     const struct image_descriptor **ret, struct err *err);

@@ -42,6 +42,7 @@ void pull_cancel(struct pull *p)
 {
     struct err err = ERR_INIT;
     (void)err_set(&err, -ECANCELED, "cancelled");
+    p->cancelled = true;
     pull_fail(p, &err);
 }
 
@@ -70,7 +71,7 @@ static void stop_reading(struct pull *p)
     free(TAKE_PTR(p->copy));
 }
 
-static void pull_free(struct pull *p)
+static void pull_free_attempt(struct pull *p)
 {
     /* What has come for a pull that failed is worth something to the next attempt, unless the disk is full. */
     bool keep = p->err.code && p->err.code != -ENOSPC && p->err.code != -EDQUOT;
@@ -86,14 +87,19 @@ static void pull_free(struct pull *p)
         free(p->blobs[i].path);
     }
     free(p->blobs);
-    (void)registry_free(p->opts.registry);
-    (void)arena_unref(p->arena);
     (void)snapshot_unref(p->same);
     (void)snapshot_unref(p->result);
     for (size_t i = 0; i < p->indexes_len; i++)
         buf_done(&p->indexes[i].data);
     buf_done(&p->manifest_data);
     buf_done(&p->config_data);
+}
+
+static void pull_free(struct pull *p)
+{
+    pull_free_attempt(p);
+    (void)registry_free(p->opts.registry);
+    (void)arena_unref(p->arena);
     (void)strv_free(p->tags);
     free(p);
 }
@@ -256,6 +262,8 @@ static void pull_end(struct pull *p)
     struct err err = p->err;
     struct store *s = p->opts.store;
     struct snapshot *image = NULL;
+    if (p->first_err.code && err.code && !p->cancelled && !str_eq(err.msg, p->first_err.msg))
+        (void)err_wrap(&err, "%.400s; then", p->first_err.msg);
     if (err.code) {
         err_reason_default(&err, "ErrImagePull");
     } else { /* with all its names, those of earlier pulls too */
@@ -269,6 +277,36 @@ static void pull_end(struct pull *p)
     (void)snapshot_unref(image);
 }
 
+static void pull_reconcile(struct loop_defer *d);
+
+/* As with the kubelet, the next credential gets a whole new attempt, whatever has failed. Finished layers are reused. */
+static bool pull_retry(struct pull *p)
+{
+    const bool local = p->cancelled || p->err.code == -ENOSPC || p->err.code == -EDQUOT;
+    if (local || !p->opts.registry || !registry_may_retry(p->opts.registry))
+        return false;
+    pull_free_attempt(p);
+    registry_prepare_retry(p->opts.registry);
+    *p = (struct pull){
+        .opts = p->opts,
+        .tags = p->tags,
+        .on_progress = p->on_progress,
+        .on_done = p->on_done,
+        .user = p->user,
+        .first_auth = p->first_auth,
+        .arena = p->arena,
+        .held = strv_new(),
+        .first_err = p->first_err.code ? p->first_err : p->err,
+        .cancelled = p->cancelled,
+    };
+    loop_defer_init(&p->defer, p->opts.store->loop, "image pull", pull_reconcile);
+    if (p->cancelled) /* pull_free_attempt() can run the loop. */
+        pull_cancel(p);
+    else
+        pull_start(p);
+    return true;
+}
+
 static void pull_reconcile(struct loop_defer *d)
 {
     struct pull *p = container_of(d, struct pull, defer);
@@ -276,7 +314,7 @@ static void pull_reconcile(struct loop_defer *d)
         return; /* comes again, or is of no use any more */
     if (p->err.code) {
         stop_reading(p);
-        if (pull_layers_stop(p))
+        if (pull_layers_stop(p) && !pull_retry(p))
             pull_end(p);
     } else if (p->ended) {
         pull_end(p);
@@ -333,7 +371,9 @@ static void use_config(struct pull *p, struct buf *data, const char *digest)
 static void on_config(struct doc *d, const struct err *failed)
 {
     struct pull *p = container_of(d, struct pull, doc);
-    if (failed)
+    if (failed && failed->code == -E2BIG)
+        pull_fail_in(p, failed, "the image configuration exceeds images.maxConfigSize");
+    else if (failed)
         pull_fail_in(p, failed, "failed to copy: image configuration");
     else
         use_config(p, &d->data, d->digest);
@@ -398,13 +438,16 @@ static void use_manifest(struct pull *p, const struct image_document *manifest, 
             return;
         }
     }
-    if (p->opts.file) {
+    struct err err = ERR_INIT;
+    if (manifest_check_limits(manifest, p->opts.limits, &err) < 0) {
+        pull_fail(p, &err);
+    } else if (p->opts.file) {
         struct buf empty = BUF_TEXT;
         buf_puts(&empty, MANIFEST_EMPTY_CONFIG);
         use_config(p, &empty, config);
     } else {
         AUTO(free) char *source = pull_blob_source(p, config);
-        pull_want(p, source, config, LIMIT_IMAGE_CONFIG_BYTES, on_config);
+        pull_want(p, source, config, p->opts.limits->config_bytes, on_config);
     }
 }
 
@@ -572,7 +615,7 @@ struct pull *pull_new(const struct pull_opts *opts, pull_progress_fn on_progress
     p->user = user;
     p->tags = strv_copy((const char *const *)opts->tags);
     p->held = strv_new();
-    p->arena = arena_new(LIMIT_JSON_ARENA_BYTES);
+    p->arena = arena_new(LIMIT_IMAGE_ARENA_BYTES);
     p->opts.document = arena_strdup(p->arena, opts->document);
     p->opts.name = arena_strdup(p->arena, opts->name);
     p->opts.file = arena_strdup(p->arena, opts->file);
@@ -613,7 +656,7 @@ void pull_start(struct pull *p)
     }
     store_format_probe(s); /* The trial runs while the manifest is fetched. */
     if (p->opts.parts) {
-        pull_want(p, p->parts.config, NULL, LIMIT_IMAGE_CONFIG_BYTES, on_config);
+        pull_want(p, p->parts.config, NULL, p->opts.limits->config_bytes, on_config);
         return;
     }
     /* Registries count requests for manifests, but not for their digests: a digest is enough for what is here already.

@@ -28,20 +28,21 @@ struct pull_parts {
 
 struct pull_opts {
     struct store *store;
-    const char *unpack_path;          /* lives as long as the pull */
-    struct platform_order platforms;  /* lives as long as the pull */
-    struct registry *registry;        /* taken; or, when NULL: */
-    int dir_fd;                       /* borrowed until the end */
-    const char *document;             /* tag or digest; copied */
-    const struct pull_parts *parts;   /* instead of document; copied */
-    const char *file;                 /* absolute path: a module of this node, instead of all these;
+    const char *unpack_path;              /* lives as long as the pull */
+    const struct rt_image_limits *limits; /* lives as long as the pull */
+    struct platform_order platforms;      /* lives as long as the pull */
+    struct registry *registry;            /* taken; or, when NULL: */
+    int dir_fd;                           /* borrowed until the end */
+    const char *document;                 /* tag or digest; copied */
+    const struct pull_parts *parts;       /* instead of document; copied */
+    const char *file;                     /* absolute path: a module of this node, instead of all these;
                                        copied */
-    char *const *tags;                /* full names it gets; copied */
-    bool for_files;                   /* as in rt_pull_request */
-    const char *name;                 /* without tag, for its repo digest; NULL: gets none; copied */
-    bool for_pod;                     /* As in rt_pull_request. */
-    const struct rt_auth *first_auth; /* The request's first credential, or NULL. It is copied. */
-    const char *verifier_dir;         /* It lives as long as the pull. NULL means that there are no verifiers. */
+    char *const *tags;                    /* full names it gets; copied */
+    bool for_files;                       /* as in rt_pull_request */
+    const char *name;                     /* without tag, for its repo digest; NULL: gets none; copied */
+    bool for_pod;                         /* As in rt_pull_request. */
+    const struct rt_auth *first_auth;     /* The request's first credential, or NULL. It is copied. */
+    const char *verifier_dir;             /* It lives as long as the pull. NULL means that there are no verifiers. */
 };
 
 struct pull;
@@ -105,8 +106,9 @@ struct pull {
     bool committing;
     struct snapshot *same; /* an image with this manifest is here: it gets the names. NULL: there is none */
     struct snapshot *result;
-    struct err err; /* set: it ends */
-    bool ended, aborted;
+    struct err err;       /* set: it ends */
+    struct err first_err; /* of the first attempt, if this is a later one; see registry_prepare_retry() */
+    bool ended, cancelled, aborted;
 };
 
 void pull_hold_given(struct pull *p, const char *path, int fd); /* until its end */

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/work.h"
@@ -76,9 +75,17 @@ static void stop_fetching(struct pull_layer *l)
         store_of(l)->slots.reading--;
 }
 
+static void set_received(struct pull_layer *l, uint64_t bytes)
+{
+    if (l->pull->opts.registry)
+        l->pull->opts.registry->unfinished_bytes += bytes - l->bytes;
+    l->bytes = bytes;
+}
+
 static void release_layer(struct pull_layer *l, enum pull_layer_state state)
 {
     struct store *s = store_of(l);
+    set_received(l, 0);
     l->state = state;
     s->slots.running--;
     if (l->chain)
@@ -87,6 +94,10 @@ static void release_layer(struct pull_layer *l, enum pull_layer_state state)
 
 static void handle_failure(struct pull_layer *l)
 {
+    if (l->copying) { /* If the copy is not at fault, the fetch reports the same error. */
+        l->must_fetch = true;
+        return;
+    }
     l->failure.fetch_code = l->fetch_err.code;
     l->failure.unpack_code = l->unpack_err.code;
     switch (pull_plan_outcome(&l->failure)) {
@@ -122,7 +133,7 @@ static void settle(struct pull_layer *l)
 static void on_fetch_progress(struct fetch *f, uint64_t bytes)
 {
     struct pull_layer *l = container_of(f, struct pull_layer, fetch);
-    l->bytes = bytes;
+    set_received(l, bytes);
     pull_report(l->pull, false);
 }
 
@@ -179,7 +190,7 @@ static void on_unpacked(struct layer *unpack, const struct err *err)
 
 /* ---- the start of an attempt ---- */
 
-static int start_unpacker_on_pipe(struct pull_layer *l, int *ret_sink_fd, struct err *err)
+static int start_unpacker_on_pipe(struct pull_layer *l, const char *copy_of, int *ret_sink_fd, struct err *err)
 {
     struct store *s = store_of(l);
     AUTO(free) char *temp = store_temp_path(s, err);
@@ -195,7 +206,9 @@ static int start_unpacker_on_pipe(struct pull_layer *l, int *ret_sink_fd, struct
     const struct layer_opts opts = {
         .loop = s->loop,
         .unpack_path = l->pull->opts.unpack_path,
+        .limits = *l->pull->opts.limits,
         .in_fd = in_fd,
+        .copy_of = copy_of,
         .format = s->format.chosen,
         .use_zlib = l->use_zlib,
         .temp_dir = temp,
@@ -231,7 +244,7 @@ static int start_fetch(struct pull_layer *l, int sink_fd, struct err *err)
         .first_source = l->first_source,
         .digest = l->record.digest,
         .size_bytes = l->record.size > 0 ? l->record.size : -1,
-        .max_bytes = LIMIT_IMAGE_LAYER_BYTES,
+        .max_bytes = p->opts.limits->layer_bytes,
     };
     const int rc = fetch_start(&l->fetch, &opts, on_fetch_progress, on_fetched, err);
     if (rc < 0)
@@ -241,8 +254,22 @@ static int start_fetch(struct pull_layer *l, int sink_fd, struct err *err)
     return 0;
 }
 
+/* Returns the directory of the same layer on another base, which the pull then holds, or NULL. The caller frees it. */
+static char *find_twin(struct pull_layer *l)
+{
+    struct store *s = store_of(l);
+    AUTO(free)
+    char *chain = l->chain && l->pull->opts.registry && !l->must_fetch ? store_hold_twin(s, &l->record) : NULL;
+    if (!chain)
+        return NULL;
+    AUTO(free) char *fs = layer_fs_path(s->root, chain);
+    strv_push(&l->pull->held, fs);
+    return layer_dir_path(s->root, chain);
+}
+
 void pull_layer_start(struct pull_layer *l)
 {
+    AUTO(free) char *twin = find_twin(l);
     struct store *s = store_of(l);
     int sink_fd = -1;
     fetch_cancel(&l->fetch); /* This frees an earlier attempt. */
@@ -250,14 +277,17 @@ void pull_layer_start(struct pull_layer *l)
     err_clear(&l->unpack_err);
     l->failure = (struct plan_failure){ .fetch_code = 0 };
     l->has_below = false;
-    l->bytes = 0;
+    l->copying = twin != NULL;
     l->state = LAYER_RUNNING;
     s->slots.running++;
     if (l->chain)
         store_layer_making(s, l->chain);
-    if (l->chain && start_unpacker_on_pipe(l, &sink_fd, &l->unpack_err) < 0) {
+    if (l->chain && start_unpacker_on_pipe(l, twin, &sink_fd, &l->unpack_err) < 0) {
         (void)err_wrap(&l->unpack_err, "failed to extract layer");
         settle(l);
+    } else if (twin) {
+        cleanup_close(&sink_fd);
+        layer_verified(&l->unpack);
     } else if (start_fetch(l, sink_fd, &l->fetch_err) < 0) {
         if (l->unpacking)
             layer_cancel(&l->unpack);

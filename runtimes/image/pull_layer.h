@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * pull_layer.h - one layer of a pull. A tar layer streams from its source through a pipe into the unpacker. Any other
- * layer is written to a file. Every change of state makes the pull advance.
+ * pull_layer.h - one layer of a pull. A tar layer streams from its source through a pipe into the unpacker. If the
+ * store has it on another base, the unpacker copies it from there instead. Any other layer is written to a file.
+ * Every change of state makes the pull advance.
  */
 #pragma once
 
@@ -25,6 +26,7 @@ struct pull_layer {
     /* These describe the current attempt. It is running until both its fetch and its unpacker have ended. */
     size_t first_source;
     bool use_zlib;
+    bool copying, must_fetch; /* A failed copy is followed by a fetch. */
     bool fetching, unpacking, has_below;
     struct fetch fetch;
     struct layer unpack;

@@ -65,8 +65,12 @@ int pull_layers_init(struct pull *p, struct err *err)
 {
     const char *below = NULL;
     size_t n = p->opts.parts ? p->opts.parts->layers_len : p->manifest.layers.len;
-    if (n > LIMIT_IMAGE_LAYERS)
-        return err_set(err, -E2BIG, "%zu layers: more than %d are not accepted", n, LIMIT_IMAGE_LAYERS);
+    size_t stacked = p->opts.parts ? n : 0;
+    for (size_t i = 0; p->is_image && !p->opts.parts && i < n; i++)
+        stacked += manifest_is_tar_layer(&p->manifest.layers.items[i]);
+    if (stacked > LIMIT_IMAGE_LAYERS)
+        return err_set(err, -E2BIG, "the image has %zu layers, but the kernel's overlayfs stacks at most %d", stacked,
+                       LIMIT_IMAGE_LAYERS);
     p->layers_len = n;
     p->layers = xcalloc(n ? n : 1, sizeof(*p->layers));
     for (size_t i = 0; i < n; i++)

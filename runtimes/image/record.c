@@ -101,7 +101,7 @@ struct snapshot *snapshot_new(const char *root, const struct image_record *recor
     const struct image_record *r = &s->record;
     struct rt_image_detail *d = &s->detail;
     s->refs = 1;
-    s->arena = arena_new(LIMIT_JSON_ARENA_BYTES);
+    s->arena = arena_new(LIMIT_IMAGE_ARENA_BYTES);
     copy_by_table(s->arena, &image_record_type, record, &s->record);
     if (manifest) {
         AUTO(free) char *config_path = r->config_digest ? blob_file_path(root, r->config_digest) : NULL;
@@ -158,7 +158,7 @@ struct snapshot *snapshot_renamed(const struct snapshot *s, char *const *tags, c
 {
     struct snapshot *n = NEW(struct snapshot);
     n->refs = 1;
-    n->arena = arena_new(LIMIT_JSON_ARENA_BYTES);
+    n->arena = arena_new(LIMIT_IMAGE_ARENA_BYTES);
     n->base = snapshot_ref(s->base ? s->base : (struct snapshot *)(uintptr_t)s);
     n->record = s->record;
     n->detail = s->detail;

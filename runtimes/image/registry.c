@@ -5,20 +5,19 @@
 #include <stdio.h>
 
 #include "base/backoff.h"
+#include "base/clock.h"
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "digest.h"
 
-#define DOCUMENT_TIMEOUT_MS 60000
-#define IDLE_TIMEOUT_MS     30000 /* a blob's stream without a byte: it is asked for again */
-#define REDIRECTS_MAX       5
+#define REDIRECTS_MAX       10
 #define TRIES_MAX           16
 #define REFUSAL_BYTES       (16 * KIB)
 #define PAUSE_FIRST_MS      200         /* doubles each time */
 #define PAUSE_MAX_MS        (60 * 1000) /* a longer Retry-After is an error */
-#define MIRROR_PAUSE_MAX_MS 5000        /* After a longer Retry-After, the next host is tried. */
+#define MIRROR_PAUSE_MAX_MS 5000        /* After a longer Retry-After, the next host or credential is tried. */
 #define RECEIVE_BYTES       (256 * KIB)
 #define FAILURES_MAX        5
 
@@ -149,6 +148,7 @@ static int registry_aim(struct registry_get *g, const char *target, struct err *
     g->target = copy;
     g->target_is_cached = false;
     g->redirects = target ? g->redirects + 1 : 0;
+    g->downgraded = target && (g->downgraded || (str_has_prefix(target, "http://") && !g->host->own.route.plain_http));
     g->login = l;
     g->route = l->route;
     free(TAKE_PTR(g->untrusted));
@@ -167,10 +167,15 @@ static bool ask_again(struct registry_get *g, const struct err *err)
 {
     const struct http_call *c = &g->call;
     const bool transient = err->code == -EAGAIN || (err->code == -ECONNRESET && !g->on_data);
-    const bool throttled = http_call_status(c) == 429 &&
-                           registry_retry_after_ms(http_call_header(c, "Retry-After"), http_call_date_s(c)) <=
-                               MIRROR_PAUSE_MAX_MS;
-    return !g->no_retry && transient && (g->is_last_host || throttled) && registry_pause(c, &g->failures, &g->pause);
+    const int64_t retry_after_ms = registry_retry_after_ms(http_call_header(c, "Retry-After"), http_call_date_s(c));
+    const bool throttled = http_call_status(c) == 429, briefly = throttled && retry_after_ms <= MIRROR_PAUSE_MAX_MS;
+    const bool try_other_account = throttled && registry_has_next_credential(&g->host->own);
+    if (g->no_retry || !transient)
+        return false;
+    if ((briefly || (g->is_last_host && !try_other_account)) && registry_pause(c, &g->failures, &g->pause))
+        return true;
+    g->host->given_up |= try_other_account || retry_after_ms > PAUSE_MAX_MS;
+    return false;
 }
 
 static void on_pause(struct loop_timer *t)
@@ -189,6 +194,24 @@ void registry_fail(struct registry_get *g, const struct err *err)
         registry_send_to_host(g);
     else
         g->on_done(g, err);
+}
+
+/* Registries scan or fetch content before they respond. A mirror gets the full timeout only after the hosts behind it
+ * have failed, in the pull's next attempt. */
+static void registry_on_silence(struct registry_get *g, const struct err *transport)
+{
+    struct registry_host *h = g->host;
+    struct err err = *transport;
+    const bool had_full_timeout = g->patient;
+    h->slow = true;
+    if (!had_full_timeout && g->is_last_host) {
+        h->patient = true;
+        registry_send_to_host(g);
+        return;
+    }
+    h->given_up |= had_full_timeout;
+    (void)err_wrap(&err, had_full_timeout ? "no response within images.progressTimeout" : "failed to do request");
+    g->on_done(g, &err);
 }
 
 static void registry_on_transport_error(struct registry_get *g, const struct err *transport)
@@ -230,8 +253,10 @@ static int registry_redirect(struct registry_get *g, struct err *err)
         return err_set(err, -ELOOP, "%.*s: stopped after %d redirects", from_len, from, REDIRECTS_MAX);
     if (!to || (!str_has_prefix(to, "https://") && !str_has_prefix(to, "http://")))
         return err_set(err, -EINVAL, "%.*s redirects to an invalid URL", from_len, from);
-    if (!str_has_prefix(to, "https://") && !str_has_prefix(from, "http://"))
-        return err_set(err, -EINVAL, "%.*s redirects from HTTPS to plain HTTP", from_len, from);
+    const bool has_digest = strchr(g->path, ':');
+    if (!has_digest && !str_has_prefix(to, "https://") && !str_has_prefix(from, "http://"))
+        return err_set(err, -EINVAL, "%.*s redirects from HTTPS to plain HTTP, and no digest protects the response",
+                       from_len, from);
     g->tries--; /* Redirects have their own limit. */
     return registry_aim(g, to, err);
 }
@@ -241,7 +266,7 @@ static void registry_on_refusal(struct registry_get *g, int status)
     struct err err = ERR_INIT;
     registry_describe(g, status, &err);
     const bool try_get = g->head && status != 429; /* many do not know HEAD, or answer it at random */
-    if (status == 401 || status == 403)
+    if ((status == 401 || status == 403) && !g->downgraded)
         registry_authorize(g, &err);
     else if (try_get || (!(status == 404 && registry_knock(g, &err)) && !ask_again(g, &err)))
         registry_fail(g, &err);
@@ -253,7 +278,9 @@ static void registry_on_done(struct http_call *c, const struct err *transport)
     struct err err = ERR_INIT;
     const int status = http_call_status(c);
     const bool success = status >= 200 && status < 300;
-    if (g->target_is_cached && !success) {
+    if (transport->code == -ETIMEDOUT && clock_boot_ms() >= g->silent_at_ms) {
+        registry_on_silence(g, transport);
+    } else if (g->target_is_cached && !success) {
         registry_send_to_host(g);
     } else if (transport->code) {
         registry_on_transport_error(g, transport);
@@ -289,6 +316,7 @@ static enum http_data registry_on_data(struct http_call *c, const void *data, si
 {
     struct registry_get *g = container_of(c, struct registry_get, call);
     int status = http_call_status(c);
+    g->silent_at_ms = INT64_MAX;
     if (status >= 200 && status < 300)
         return g->on_data(g, data, len);
     buf_fill(&g->refusal, data, len);
@@ -328,18 +356,21 @@ static int send_request(struct registry_get *g, struct err *err)
                                                             { "Accept-Encoding", "identity" },
                                                             { "Range", g->range } };
     AUTO(free) char *url = registry_request_url(g);
+    const int64_t timeout_ms = registry_timeout_ms(g->host);
     struct http_request request = {
         .method = g->head ? "HEAD" : "GET",
         .url = url,
         .headers_len = g->range ? 3 : 2,
         .authorization = g->login->authorization,
-        .total_timeout_ms = g->on_data ? 0 : DOCUMENT_TIMEOUT_MS,
-        .idle_timeout_ms = IDLE_TIMEOUT_MS,
+        .total_timeout_ms = g->on_data ? 0 : 2 * timeout_ms,
+        .idle_timeout_ms = timeout_ms,
         .body_max_bytes = g->on_data ? SIZE_MAX : g->body_max_bytes,
         .receive_bytes = g->on_data ? RECEIVE_BYTES : 0,
     };
     registry_route_apply(g->login, &g->route, &request, headers);
     g->serial = g->login->serial;
+    g->patient = g->host->patient;
+    g->silent_at_ms = clock_boot_ms() + timeout_ms;
     if (g->login == &g->host->own)
         g->auth = g->login->auth;
     buf_clear(&g->refusal);

@@ -47,6 +47,7 @@ struct registry_opts { /* all copied but loop and pool, which must live longer; 
     const char *certs_dir;
     const char *content_dir;           /* This is containerd's content store, or NULL. */
     struct download_budget *budget;    /* It must outlive the registry. Without it, no download uses ranges. */
+    int64_t progress_timeout_ms;       /* See struct rt_image_limits. 0 selects the default. */
     void (*warn)(const char *message); /* It may be NULL. */
 };
 struct registry *registry_new(const struct registry_opts *opts);
@@ -56,6 +57,12 @@ DEFINE_CLEANUP(struct registry *, registry_free)
 /* Returns the first credential with which a manifest request succeeded, or NULL if all were anonymous. It lives as long
  * as the registry. */
 const struct rt_auth *registry_accepted_auth(const struct registry *r);
+
+/* Returns whether a failed pull can succeed in another attempt: a host has a credential left after the one in use, or
+ * it was silent and has not had the full timeout. */
+bool registry_may_retry(const struct registry *r);
+/* Moves on to those credentials and timeouts. No request may be in flight. */
+void registry_prepare_retry(struct registry *r);
 
 /* Does this host ([host]:port) mean this machine? Then plain HTTP is tried when TLS fails. Pure. */
 bool registry_is_loopback(const char *host);
@@ -85,6 +92,8 @@ int registry_next_host(const struct registry *r, const char *path, size_t *host,
 /* Returns whether a host before this one serves content by digest but may not resolve tags. */
 bool registry_has_pull_only_host(const struct registry *r, size_t before);
 const char *registry_host_name(const struct registry *r, size_t host);
+/* Returns whether this failure looks like an outage of a host that has worked. */
+bool registry_is_outage(const struct registry *r, size_t host, const struct err *err);
 /* The source is a host's name or a directory. A later failure of the same source and path replaces this one. */
 void registry_record_failure(struct registry *r, const char *path, const char *source, const struct err *err);
 
@@ -117,7 +126,10 @@ struct registry_get {
     struct registry_login *login; /* of the host that is asked */
     char *target;                 /* where the registry has sent us, NULL: it is asked itself */
     bool target_is_cached;        /* The target comes from an earlier request, and may have expired. */
+    bool downgraded; /* A redirect has led from HTTPS to plain HTTP, so anybody may have written the response. */
     bool is_last_host;
+    bool patient;         /* It was sent with the full timeout. */
+    int64_t silent_at_ms; /* A timeout from then on means that the host is slow. INT64_MAX after the first data. */
     struct registry_route route;
     struct loop_timer pause;
     unsigned failures, redirects;
@@ -186,6 +198,8 @@ struct registry_login {
     bool authorizing;           /* its call is in flight */
     bool knocked;               /* it was asked at /v2/ whether it wants anything */
     struct challenge challenge;
+    bool plain_realm;     /* The token server lacks the host's TLS, so it gets no credential and no header. */
+    int64_t silent_at_ms; /* as in struct registry_get, for the token request */
     struct registry_login *token_server; /* It is used only for its route, which token_route tries to find. */
     struct registry_route token_route;
     struct http_call call;
@@ -199,6 +213,9 @@ struct registry_host {
     const struct hosts_entry *entry;
     const char *name;   /* Messages use this URL. */
     bool may_fall_back; /* from TLS to plain HTTP */
+    bool slow;          /* A request has timed out without a response. */
+    bool patient;       /* Requests get the full timeout; see registry_timeout_ms(). */
+    bool given_up;      /* It has outlasted the full timeout, or demands a long pause. */
     /* The first index is registry_route.system_cas. The second is the client certificate; the last column has none.
      * NULL means the system's CAs without a client certificate. */
     struct http_tls *tls[2][LIMIT_HOSTS_CLIENTS + 1];
@@ -216,6 +233,8 @@ struct registry {
     bool plain_http;
     struct rt_auths auths;
     const struct rt_auth *accepted_auth;
+    int64_t progress_timeout_ms;
+    uint64_t unfinished_bytes; /* received for unfinished layers, and lost if the pull fails; the pull counts them */
 
     struct hosts_query query;
     struct list loading; /* struct work */
@@ -244,6 +263,12 @@ void registry_append_headers(const struct hosts_entry *e, struct http_request *r
 bool registry_route_next(const struct registry_login *l, struct registry_route *route, int code);
 /* Appends the text in percent-encoding. */
 void registry_url_encode(struct buf *b, const char *s);
+
+/* A host first gets a tenth of the progress timeout, so that a stalled connection or mirror is soon replaced. */
+int64_t registry_timeout_ms(const struct registry_host *h);
+bool registry_has_next_credential(const struct registry_login *l);
+/* Drops the authorization, and the credentials up to the one that it was made from. */
+void registry_skip_credential(struct registry_login *l);
 
 void registry_send(struct registry_get *g);                        /* ends in on_done, also when it cannot be sent */
 void registry_fail(struct registry_get *g, const struct err *err); /* it was answered so, at last */

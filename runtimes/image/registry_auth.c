@@ -12,13 +12,12 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "base/clock.h"
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "registry.h"
-
-#define TOKEN_TIMEOUT_MS 30000
 
 #define REGISTRY_TOKEN_FIELDS(F)              \
     F(value, const char *, token, "token", 0) \
@@ -27,7 +26,19 @@ JSON_STRUCT(registry_token, REGISTRY_TOKEN_FIELDS);
 JSON_TYPE(registry_token, REGISTRY_TOKEN_FIELDS);
 
 static void next_credential(struct registry_login *l);
-static int ask_for_token(struct registry_login *l, const struct rt_auth *a, struct err *err);
+static int ask_for_token(struct registry_login *l, struct err *err);
+
+static const struct rt_auth anonymous;
+
+static bool is_anonymous(const struct rt_auth *a)
+{
+    return str_empty(a->username) && str_empty(a->identity_token) && str_empty(a->registry_token);
+}
+
+static const struct rt_auth *current_credential(const struct registry_login *l)
+{
+    return l->plain_realm ? &anonymous : &l->auths[l->next_auth - 1];
+}
 
 static void wake(struct registry_login *l, const struct err *err)
 {
@@ -49,9 +60,8 @@ static void wake(struct registry_login *l, const struct err *err)
 static void accept_authorization(struct registry_login *l, char *authorization)
 {
     free(l->authorization);
-    const struct rt_auth *a = &l->auths[l->next_auth - 1];
     l->authorization = authorization;
-    l->auth = str_empty(a->username) && str_empty(a->identity_token) && str_empty(a->registry_token) ? NULL : a;
+    l->auth = is_anonymous(current_credential(l)) ? NULL : current_credential(l);
     l->serial++;
     l->accepted = false;
     l->failures = 0;
@@ -112,13 +122,13 @@ static void registry_auth_on_token(struct http_call *c, const struct err *transp
     if (status) {
         l->token_server->route = l->token_route;
         l->token_server->responded = true;
-    } else if (registry_route_next(l->token_server, &l->token_route, transport->code) &&
-               ask_for_token(l, &l->auths[l->next_auth - 1], NULL) == 0) {
+    } else if (registry_route_next(l->token_server, &l->token_route, transport->code) && ask_for_token(l, NULL) == 0) {
         return;
     }
     if (transport->code) {
         err_copy(&err, transport);
         (void)err_wrap(&err, "failed to authorize: failed to fetch a token");
+        l->owner->slow |= transport->code == -ETIMEDOUT && clock_boot_ms() >= l->silent_at_ms;
         if (try_token_later(l, &err))
             return;
         l->next_auth--; /* The server has not judged the credential, so a later request uses it again. */
@@ -146,7 +156,7 @@ static void registry_auth_on_token(struct http_call *c, const struct err *transp
     next_credential(l);
 }
 
-/* Chooses the route to the token server, or fails if that server may not see a credential. */
+/* Chooses the route to the token server, and decides whether that server may see a credential. */
 static int choose_token_server(struct registry_login *l, struct err *err)
 {
     const char *realm = l->challenge.realm;
@@ -154,10 +164,9 @@ static int choose_token_server(struct registry_login *l, struct err *err)
     struct registry_login *server = tls || plain ? registry_login_for(l->owner, realm, err) : NULL;
     if ((tls || plain) && !server)
         return -E2BIG;
-    if (!server || !server->host[0] || strchr(server->host, '@') ||
-        (plain && !l->owner->own.route.plain_http && !registry_is_loopback(server->host)))
-        return err_set(err, -EACCES, "failed to authorize: refusing to contact the token server '%s' without TLS",
-                       realm);
+    if (!server || !server->host[0] || strchr(server->host, '@'))
+        return err_set(err, -EACCES, "failed to authorize: '%s' is not a valid URL for a token server", realm);
+    l->plain_realm = plain && !l->owner->own.route.plain_http && !registry_is_loopback(server->host);
     l->token_server = server;
     l->token_route = server->route;
     /* A CA from certs_dir is trusted only for its own registry. */
@@ -166,8 +175,9 @@ static int choose_token_server(struct registry_login *l, struct err *err)
     return 0;
 }
 
-static int ask_for_token(struct registry_login *l, const struct rt_auth *a, struct err *err)
+static int ask_for_token(struct registry_login *l, struct err *err)
 {
+    const struct rt_auth *a = current_credential(l);
     AUTO(buf_done) struct buf query = BUF_TEXT;
     AUTO(free) char *usual = xasprintf("repository:%s:pull", l->registry->path);
     const char *scopes = str_or(l->challenge.scope, usual), *realm = l->challenge.realm;
@@ -195,18 +205,19 @@ static int ask_for_token(struct registry_login *l, const struct rt_auth *a, stru
         .authorization = authorization,
         .body = refresh ? buf_str(&query) : NULL,
         .body_len = refresh ? query.len : 0,
-        .total_timeout_ms = TOKEN_TIMEOUT_MS,
+        .total_timeout_ms = registry_timeout_ms(l->owner),
         .body_max_bytes = 256 * KIB,
     };
     registry_route_apply(l->token_server, &l->token_route, &request, headers);
     const struct hosts_entry *entry = l->owner->entry;
-    const bool is_own_server = l->token_server == &l->owner->own, for_own_host = l == &l->owner->own;
+    const bool is_own_server = l->token_server == &l->owner->own, for_own_host = l == &l->owner->own && !l->plain_realm;
     if (for_own_host && !is_own_server) /* As in containerd, an Authorization header can be the node's login. */
         registry_append_headers(entry, &request, headers);
     /* The HTTP library would pass configured headers and client certificates on to the target of a redirect. */
     const bool has_secrets = ((for_own_host || is_own_server) && entry->headers_len) ||
                              (is_own_server && entry->clients_len);
     request.redirects_max = refresh || has_secrets ? 0 : 3;
+    l->silent_at_ms = clock_boot_ms() + request.total_timeout_ms - 1; /* libcurl rounds its times. */
     http_call_init(&l->call, NULL, NULL, registry_auth_on_token);
     int rc = http_call_start(&l->call, l->registry->pool, &request, err);
     l->authorizing = rc == 0;
@@ -215,11 +226,36 @@ static int ask_for_token(struct registry_login *l, const struct rt_auth *a, stru
 
 /* ---- which credential ---- */
 
+static void drop_authorization(struct registry_login *l)
+{
+    l->next_auth = 0; /* a later request starts again */
+    l->serial++;
+    free(TAKE_PTR(l->authorization));
+    l->auth = NULL;
+}
+
+bool registry_has_next_credential(const struct registry_login *l)
+{
+    return l->auth && l->auth + 1 < l->auths + l->auths_len;
+}
+
+void registry_skip_credential(struct registry_login *l)
+{
+    http_call_cancel(&l->call);
+    loop_timer_stop(&l->pause);
+    l->auths_len -= (size_t)(l->auth + 1 - l->auths);
+    l->auths = l->auth + 1;
+    l->authorizing = l->accepted = false;
+    err_clear(&l->refusal);
+    drop_authorization(l);
+}
+
 static void next_credential(struct registry_login *l)
 {
     while (l->next_auth < l->auths_len) {
         const struct rt_auth *a = &l->auths[l->next_auth++];
         struct err err = ERR_INIT;
+        l->plain_realm = false;
         if (l->challenge.kind == CHALLENGE_BASIC && !str_empty(a->username)) {
             accept_authorization(l, basic(a));
             return;
@@ -230,15 +266,14 @@ static void next_credential(struct registry_login *l)
             accept_authorization(l, xasprintf("Bearer %s", a->registry_token));
             return;
         }
-        if (choose_token_server(l, &err) == 0 && ask_for_token(l, a, &err) == 0)
+        if (choose_token_server(l, &err) == 0 && ask_for_token(l, &err) == 0)
             return;
         err_copy(&l->refusal, &err);
     }
-    l->next_auth = 0; /* a later request starts again */
-    l->serial++;
-    free(TAKE_PTR(l->authorization));
-    l->auth = NULL;
+    drop_authorization(l);
     struct err err = l->refusal;
+    if (l->plain_realm)
+        (void)err_wrap(&err, "no credential is sent to the token server '%.200s' without TLS", l->challenge.realm);
     wake(l, &err);
 }
 
@@ -255,7 +290,6 @@ static void take_challenge(struct registry_login *l, const struct http_call *c)
 
 void registry_login_init(struct registry_login *l, struct registry *r, struct registry_host *owner, const char *host)
 {
-    static const struct rt_auth anonymous;
     *l = (struct registry_login){
         .registry = r, .owner = owner, .host = xstrdup(host), .auths = &anonymous, .auths_len = 1
     };
@@ -322,7 +356,7 @@ bool registry_knock(struct registry_get *g, const struct err *refusal)
     AUTO(free) char *api = registry_api_url(g->host, &g->route);
     AUTO(free) char *url = xasprintf("%s/", api);
     struct http_header headers[LIMIT_HOSTS_HEADERS];
-    struct http_request request = { .method = "GET", .url = url, .total_timeout_ms = TOKEN_TIMEOUT_MS };
+    struct http_request request = { .method = "GET", .url = url, .total_timeout_ms = registry_timeout_ms(g->host) };
     registry_route_apply(l, &g->route, &request, headers);
     err_copy(&l->refusal, refusal);
     http_call_init(&l->call, NULL, NULL, on_knocked);

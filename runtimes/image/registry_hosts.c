@@ -60,6 +60,7 @@ struct registry *registry_new(const struct registry_opts *opts)
     r->pool = opts->pool;
     r->budget = opts->budget;
     r->warn = opts->warn;
+    r->progress_timeout_ms = opts->progress_timeout_ms ? opts->progress_timeout_ms : LIMIT_IMAGE_PROGRESS_TIMEOUT_MS;
     r->plain_http = opts->plain_http;
     r->query = registry_copy_query(arena, &query);
     r->domain = r->query.domain;
@@ -103,6 +104,43 @@ struct registry *registry_free(struct registry *r)
     (void)arena_unref(r->arena);
     free(r);
     return NULL;
+}
+
+/* ---- waiting and retrying ---- */
+
+int64_t registry_timeout_ms(const struct registry_host *h)
+{
+    return h->own.registry->progress_timeout_ms / (h->patient ? 1 : 10);
+}
+
+bool registry_is_outage(const struct registry *r, size_t host, const struct err *err)
+{
+    static const int transient[] = { EAGAIN, ECONNREFUSED, ECONNRESET, EHOSTUNREACH, ETIMEDOUT };
+    for (size_t i = 0; i < ARRAY_LEN(transient); i++)
+        if (err->code == -transient[i])
+            return r->hosts[host].own.responded && !r->hosts[host].given_up;
+    return false;
+}
+
+bool registry_may_retry(const struct registry *r)
+{
+    for (size_t i = 0; i < r->hosts_len; i++)
+        if (registry_has_next_credential(&r->hosts[i].own) || (r->hosts[i].slow && !r->hosts[i].patient))
+            return true;
+    return false;
+}
+
+void registry_prepare_retry(struct registry *r)
+{
+    for (size_t i = 0; i < r->hosts_len; i++) {
+        struct registry_host *h = &r->hosts[i];
+        h->patient = h->slow;
+        h->given_up = false;
+        if (registry_has_next_credential(&h->own))
+            registry_skip_credential(&h->own);
+    }
+    r->accepted_auth = NULL;
+    list_destroy(&r->failures, struct registry_failure, node, registry_failure_free);
 }
 
 /* ---- loading the hosts ---- */

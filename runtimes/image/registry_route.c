@@ -77,7 +77,8 @@ int registry_routes_init(struct registry *r, struct registry_host *h, bool plain
 struct registry_login *registry_login_for(struct registry_host *h, const char *url, struct err *err)
 {
     AUTO(free) char *authority = registry_url_authority(url);
-    if (strcasecmp(h->own.host, authority) == 0)
+    const bool loses_tls = !h->own.route.plain_http && strncasecmp(url, "https:", strlen("https:")) != 0;
+    if (strcasecmp(h->own.host, authority) == 0 && !loses_tls)
         return &h->own;
     struct registry_login *l = h->own.next;
     while (l && strcasecmp(l->host, authority) != 0)

@@ -155,6 +155,7 @@ static struct shared_pull *shared_pull_start(struct images *m, const char *key, 
     loop_timer_init(&s->start, m->loop, "image pull start", shared_pull_on_start);
     all.store = &m->store;
     all.unpack_path = m->unpack_path;
+    all.limits = &m->limits;
     all.platforms = wasm_first ? m->wasm_first : m->platforms;
     all.dir_fd = -1;
     s->pull = pull_new(&all, shared_pull_on_progress, shared_pull_on_pulled, s);
@@ -199,6 +200,7 @@ static void pull_from_registry(struct image_op *o, const struct rt_pull_request 
             .certs_dir = m->certs_dir,
             .content_dir = m->containerd_content_dir,
             .budget = m->budget,
+            .progress_timeout_ms = (int64_t)m->limits.progress_timeout_ms,
             .warn = m->warn,
         };
         for (char **host = m->plain_http; host && *host; host++)

@@ -227,6 +227,28 @@ enum store_layer store_hold_layer(struct store *s, const char *chain, int64_t *r
     return STORE_LAYER_REFUSED;
 }
 
+/* An unpacker that writes an EROFS file cannot open files, so it cannot copy a directory. */
+static bool hold_if_twin(struct store *s, const struct image_layer_record *wanted, const struct image_layer_record *l)
+{
+    int64_t bytes = 0;
+    if (!l->chain || !str_eq(l->digest, wanted->digest) || !str_eq(l->diff_id, wanted->diff_id))
+        return false;
+    AUTO(free) char *dir = layer_dir_path(s->root, l->chain);
+    return (l->is_erofs || s->format.chosen == LAYER_FORMAT_DIRECTORY) && layer_has_entries(dir) &&
+           store_hold_layer(s, l->chain, &bytes, NULL) == STORE_LAYER_HELD;
+}
+
+char *store_hold_twin(struct store *s, const struct image_layer_record *layer)
+{
+    for (size_t i = 0; layer->digest && i < s->images.len; i++) {
+        const struct image_record *r = &s->images.items[i]->record;
+        for (size_t k = 0; k < r->layers.len; k++)
+            if (hold_if_twin(s, layer, &r->layers.items[k]))
+                return xstrdup(r->layers.items[k].chain);
+    }
+    return NULL;
+}
+
 enum store_layer store_hold_blob(struct store *s, const char *digest, struct err *err)
 {
     AUTO(free) char *path = blob_file_path(s->root, digest);

@@ -103,8 +103,11 @@ void store_release_indexed(struct store *s);
 enum store_layer { STORE_LAYER_ABSENT, STORE_LAYER_HELD, STORE_LAYER_MAKING, STORE_LAYER_REFUSED };
 /* HELD: release its lower directory; ret_bytes: of the files in it. REFUSED sets err. */
 enum store_layer store_hold_layer(struct store *s, const char *chain, int64_t *ret_bytes, struct err *err);
-/* The same for a layer that is stored as a blob. A digest is no secret, so a blob that is only a manifest or a
- * configuration counts as absent. */
+/* Finds the same layer on another base, from which this one can be copied. It returns that layer's chain ID, which the
+ * caller frees, and holds its lower directory. It returns NULL if there is none. */
+char *store_hold_twin(struct store *s, const struct image_layer_record *layer);
+/* The same as store_hold_layer() for a layer that is stored as a blob.
+ * A digest is no secret, so a blob that is only a manifest or a configuration counts as absent. */
 enum store_layer store_hold_blob(struct store *s, const char *digest, struct err *err);
 void store_layer_making(struct store *s, const char *chain); /* ABSENT before; the others wait for its end */
 void store_layer_ended(struct store *s, const char *chain);  /* made, or not */

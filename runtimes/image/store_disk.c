@@ -234,7 +234,7 @@ static int check_layer(const char *root, const struct image_layer_record *l, uns
 static int read_image(const char *root, const struct image_record *r, unsigned flags, struct snapshot **ret,
                       struct err *err)
 {
-    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
+    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_IMAGE_ARENA_BYTES);
     AUTO(buf_done) struct buf config = BUF_INIT(LIMIT_IMAGE_CONFIG_BYTES);
     AUTO(buf_done) struct buf document = BUF_INIT(LIMIT_IMAGE_MANIFEST_BYTES);
     struct image_document manifest = { .config = NULL };
@@ -378,6 +378,8 @@ static void mark_index_referenced(struct collection *c, const char *digest, unsi
     AUTO(buf_done) struct buf data = BUF_INIT(LIMIT_IMAGE_MANIFEST_BYTES);
     AUTO(free) char *path = blob_file_path(c->root, digest);
     struct image_document index;
+    if (map_get(&c->referenced, path))
+        return;
     const int rc = depth > LIMIT_IMAGE_INDEX_DEPTH ? -ELOOP
                                                    : track_transient_error(c, file_read(AT_FDCWD, path, &data, NULL));
     if (errno_is_transient(rc))

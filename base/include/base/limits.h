@@ -43,29 +43,30 @@
 #define LIMIT_K8S_LIST_BYTES   (256 * MIB) /* one list answer, decoded item by item */
 #define LIMIT_KUBECONFIG_BYTES (1 * MIB)
 
-/* images */
-#define LIMIT_IMAGE_MANIFEST_BYTES         (4 * MIB)
-#define LIMIT_IMAGE_CONFIG_BYTES           (8 * MIB)
-#define LIMIT_IMAGE_LAYERS                 500           /* as many as overlayfs stacks */
-#define LIMIT_IMAGE_ANNOTATIONS_BYTES      (256 * KIB)   /* keys and values of a manifest: it is refused */
-#define LIMIT_IMAGE_INDEX_DEPTH            3             /* indexes that lead to indexes */
-#define LIMIT_IMAGE_LAYER_BYTES            (64ull * GIB) /* unpacked */
-#define LIMIT_IMAGE_LAYER_ENTRIES          2000000
-#define LIMIT_IMAGE_LAYER_RATIO            200 /* unpacked to packed, beyond the next line */
-#define LIMIT_IMAGE_LAYER_RATIO_FROM_BYTES (1 * GIB)
-#define LIMIT_IMAGE_PATH_DEPTH             256        /* components of a path in a layer */
-#define LIMIT_IMAGE_TAR_HEADER_BYTES       (1 * MIB)  /* names and attributes of one entry of a layer */
-#define LIMIT_IMAGE_XATTR_BYTES            (64 * KIB) /* one extended attribute of a file in a layer */
-#define LIMIT_IMAGE_OPAQUE_BYTES           (1 * MIB)  /* paths of a layer's opaque directories */
-#define LIMIT_IMAGE_UNPACK_RESULT_BYTES    (4 * MIB)  /* what the unpacker says about a layer */
-#define LIMIT_IMAGE_MOUNTS_BYTES           (64 * MIB) /* /proc/self/mountinfo */
-#define LIMIT_IMAGE_CA_BYTES               (1 * MIB)  /* certificates to trust for one registry */
-#define LIMIT_IMAGE_GRANTS                 512        /* of one image; the oldest is dropped */
-#define LIMIT_IMAGE_PRELOAD_ARCHIVES       1000
-#define LIMIT_IMAGE_VERIFIERS              10
-#define LIMIT_IMAGE_VERIFIER_OUTPUT_BYTES  (32 * KIB)
-#define LIMIT_IMAGE_REF_BYTES              512
-#define LIMIT_IMAGE_AUTH_BYTES             (4 * MIB) /* credentials of one pull; JSON with credentials */
+/* images: the defaults of the settings in struct rt_image_limits */
+#define LIMIT_IMAGE_LAYER_BYTES          (1024 * GIB) /* compressed or not */
+#define LIMIT_IMAGE_LAYER_ENTRIES        5000000
+#define LIMIT_IMAGE_BLOBS                4096 /* layers of any kind */
+#define LIMIT_IMAGE_DEFAULT_CONFIG_BYTES (32 * MIB)
+#define LIMIT_IMAGE_PROGRESS_TIMEOUT_MS  300000
+
+/* images: fixed */
+#define LIMIT_IMAGE_MANIFEST_BYTES        (5 * MIB)              /* containerd and registries accept less */
+#define LIMIT_IMAGE_CONFIG_BYTES          (64 * MIB)             /* the maximum of its setting */
+#define LIMIT_IMAGE_ARENA_BYTES           (128 * MIB)            /* the decoded documents of one image */
+#define LIMIT_IMAGE_LAYERS                500                    /* unpacked ones: as many as overlayfs stacks */
+#define LIMIT_IMAGE_INDEX_DEPTH           8                      /* indexes that lead to indexes */
+#define LIMIT_IMAGE_PATH_DEPTH            (LIMIT_PATH_BYTES / 2) /* components of a path in a layer */
+#define LIMIT_IMAGE_TAR_HEADER_BYTES      (1 * MIB)              /* names and attributes of one entry, as in Go */
+#define LIMIT_IMAGE_XATTR_BYTES           (64 * KIB)             /* one extended attribute, as in the kernel */
+#define LIMIT_IMAGE_MOUNTS_BYTES          (64 * MIB)             /* /proc/self/mountinfo */
+#define LIMIT_IMAGE_CA_BYTES              (1 * MIB)              /* certificates to trust for one registry */
+#define LIMIT_IMAGE_GRANTS                512                    /* of one image; the oldest is dropped */
+#define LIMIT_IMAGE_PRELOAD_ARCHIVES      1000
+#define LIMIT_IMAGE_VERIFIERS             10
+#define LIMIT_IMAGE_VERIFIER_OUTPUT_BYTES (32 * KIB)
+#define LIMIT_IMAGE_REF_BYTES             512
+#define LIMIT_IMAGE_AUTH_BYTES            (4 * MIB) /* credentials of one pull; JSON with credentials */
 
 /* Mirrors, and their hosts.toml files */
 #define LIMIT_HOSTS_FILE_BYTES (256 * KIB)

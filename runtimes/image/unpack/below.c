@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <linux/openat2.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -12,6 +13,19 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "protocol.h"
+
+int below_open(const char *path, int *ret_fd, struct err *err)
+{
+    AUTO(close) int fd = open_tree(AT_FDCWD, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    if (fd < 0)
+        return err_errno(err, errno, "open_tree %s", path);
+    struct mount_attr attr = { .attr_set = MOUNT_ATTR_RDONLY | MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV |
+                                           MOUNT_ATTR_NOEXEC };
+    if (mount_setattr(fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0 && errno != ENOSYS) /* Linux 5.12 */
+        return err_errno(err, errno, "mount_setattr %s", path);
+    *ret_fd = TAKE_FD(fd);
+    return 0;
+}
 
 int below_lookup(const struct below *b, const char *path, int *ret_fd, struct err *err)
 {

@@ -18,6 +18,9 @@ struct below {
     size_t len;
 };
 
+/* Opens a layer's directory as a read-only detached mount, which ".." cannot leave. It needs CAP_SYS_ADMIN. */
+int below_open(const char *path, int *ret_fd, struct err *err);
+
 enum below_kind { BELOW_NOTHING, BELOW_DIRECTORY, BELOW_SYMLINK, BELOW_OTHER };
 /* Returns the kind of file that the lower layers show at a path without symlinks, or an error. Unless the
  * result is BELOW_NOTHING, the caller closes the O_PATH descriptor *ret_fd. */

@@ -22,10 +22,9 @@
 #include "base/str.h"
 #include "seccomp/self.h"
 
-#define MEMORY_BYTES  (2 * GIB) /* The list of entries, the tree and the decompressor have lower limits of their own. */
-#define CPU_SECONDS   3600
-#define FILE_BYTES    (4 * LIMIT_IMAGE_LAYER_BYTES) /* An EROFS file also contains padding and metadata. */
-#define CAPABILITY(c) (UINT64_C(1) << (c))
+#define DECOMPRESSOR_BYTES (1 * GIB)
+#define CPU_SECONDS        (24 * 3600)
+#define CAPABILITY(c)      (UINT64_C(1) << (c))
 
 /* ---- system calls ---- */
 
@@ -33,12 +32,12 @@
 #define CALLS_BASIC                                                                                                   \
     "read write writev pwrite64 close fstat fstat64 ftruncate ftruncate64 mmap mmap2 munmap mremap mprotect madvise " \
     "brk getrandom futex futex_time64 clock_gettime clock_gettime64 getpid gettid rt_sigaction rt_sigprocmask "       \
-    "rt_sigreturn sigreturn sched_yield sysinfo exit exit_group restart_syscall "
-#define CALLS_STREAM "poll ppoll ppoll_time64 eventfd2 set_robust_list rseq "
+    "rt_sigreturn sigreturn sched_yield sysinfo exit exit_group restart_syscall fstatfs fstatfs64 "
+#define CALLS_STREAM "poll ppoll ppoll_time64 eventfd2 set_robust_list rseq lseek _llseek pread64 "
 #define CALLS_BELOW  "recvmsg openat openat2 newfstatat fstatat64 statx readlinkat fgetxattr flistxattr "
-#define CALLS_DIRECTORY                                                                                                \
-    "fcntl fcntl64 getdents64 mkdirat mknodat linkat symlinkat unlinkat renameat renameat2 fchown fchown32 fchownat "  \
-    "fchmod fchmodat fchmodat2 utimensat utimensat_time64 fsetxattr fremovexattr fstatfs fstatfs64 geteuid geteuid32 " \
+#define CALLS_DIRECTORY                                                                                               \
+    "fcntl fcntl64 getdents64 mkdirat mknodat linkat symlinkat unlinkat renameat renameat2 fchown fchown32 fchownat " \
+    "fchmod fchmodat fchmodat2 utimensat utimensat_time64 fsetxattr fremovexattr geteuid geteuid32 "                  \
     "getegid getegid32 "
 
 static const struct profile {
@@ -111,17 +110,18 @@ static int drop_capabilities(uint64_t keep, struct err *err)
     return 0;
 }
 
-int confine(enum confinement kind, struct err *err)
+int confine(enum confinement kind, const struct unpack_limits *layer, struct err *err)
 {
-    static const struct {
+    const uint64_t memory_bytes = memory_limit(MEMORY_ALL, layer->entries);
+    const struct {
         int resource;
         rlim_t max;
     } limits[] = {
         { RLIMIT_CORE, 0 },
-        { RLIMIT_NOFILE, 1024 },
-        { RLIMIT_FSIZE, FILE_BYTES },
+        { RLIMIT_NOFILE, LIMIT_IMAGE_PATH_DEPTH + 1024 },
+        { RLIMIT_FSIZE, layer->bytes + 8 * memory_bytes }, /* An EROFS file also contains padding and metadata. */
         { RLIMIT_CPU, CPU_SECONDS },
-        { RLIMIT_AS, SANITIZED ? RLIM_INFINITY : MEMORY_BYTES },
+        { RLIMIT_AS, SANITIZED ? RLIM_INFINITY : memory_bytes + DECOMPRESSOR_BYTES },
     };
     (void)umask(0);
     for (size_t i = 0; i < ARRAY_LEN(limits); i++) /* If this fails, a lower hard limit applies already. */

@@ -8,6 +8,8 @@
  */
 #pragma once
 
+#include "budget.h"
+
 struct err;
 
 enum confinement {
@@ -20,4 +22,4 @@ enum confinement {
     CONFINE_EROFS_METADATA,
 };
 
-int confine(enum confinement kind, struct err *err);
+int confine(enum confinement kind, const struct unpack_limits *layer, struct err *err);

@@ -53,10 +53,11 @@ static int open_staging(struct directory *d, struct err *err)
     return d->staging_fd < 0 ? err_errno(err, errno, "create a staging directory") : 0;
 }
 
-int directory_init(struct directory *d, int root_fd, struct err *err)
+int directory_init(struct directory *d, int root_fd, uint64_t min_free_bytes, struct err *err)
 {
     struct stat st;
     *d = (struct directory){ .uid = geteuid(), .gid = getegid(), .fds = { root_fd }, .staging_fd = -1, .moved_fd = -1 };
+    d->disk = (struct disk_budget){ .fd = root_fd, .min_free_bytes = min_free_bytes };
     /* New files must not inherit a group or an ACL from the store, because their attributes are set only if needed. */
     (void)fremovexattr(root_fd, XATTR_DEFAULT_ACL);
     (void)fremovexattr(root_fd, XATTR_ACCESS_ACL);
@@ -92,6 +93,7 @@ static int open_parent(struct directory *d, const char *path)
         name[name_len] = '/';
         d->path_len += name_len + 1;
         d->fds[++d->depth] = fd;
+        d->disk.unchecked_bytes += DISK_INODE_BYTES;
     }
     return d->fds[d->depth];
 }
@@ -108,15 +110,18 @@ int directory_add_directory(struct directory *d, const struct entry *e, struct e
     int dir_fd = open_parent(d, e->path);
     if ((dir_fd < 0 || mkdirat(dir_fd, entry_base_name(e->path), DIRECTORY_MODE) < 0) && !is_name_conflict(errno))
         return err_errno(err, errno, "mkdir");
-    return 0;
+    return disk_budget_take(&d->disk, DISK_INODE_BYTES, err);
 }
 
 int directory_create_file(struct directory *d, struct entry *e, int *ret_fd, struct err *err)
 {
+    int rc = disk_budget_take(&d->disk, DISK_INODE_BYTES, err);
+    if (rc < 0)
+        return rc;
     int dir_fd = open_parent(d, e->path);
     int fd = dir_fd < 0 ? -1 : openat(dir_fd, str_or(entry_base_name(e->path), "."), CREATE_FILE, e->mode & 0777);
     if (fd < 0 && is_name_conflict(errno)) {
-        int rc = open_staging(d, err);
+        rc = open_staging(d, err);
         if (rc < 0)
             return rc;
         e->content = ++d->staged;
@@ -316,6 +321,9 @@ static int write_children(struct directory *d, const struct inode *dir, int dir_
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < dir->sorted_len; i++) {
         const struct dentry *entry = dir->sorted[i];
+        rc = disk_budget_take(&d->disk, DISK_INODE_BYTES, err);
+        if (rc < 0)
+            break;
         if (S_ISDIR(entry->inode->mode))
             rc = write_subdirectory(d, entry, dir_fd, err);
         else if (write_leaf(d, entry, dir_fd, err) < 0)

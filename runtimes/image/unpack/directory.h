@@ -13,6 +13,7 @@
 
 #include <stdint.h>
 
+#include "budget.h"
 #include "entry.h"
 #include "tree.h"
 
@@ -20,6 +21,7 @@ struct directory {
     uint32_t uid, gid; /* New files have this owner. */
     struct timespec now;
     uint64_t xattrs_skipped; /* The file system does not support them. */
+    struct disk_budget disk;
     /* private */
     int fds[LIMIT_IMAGE_PATH_DEPTH + 1]; /* They are the root, which is borrowed, and the components of path. */
     unsigned depth;
@@ -31,7 +33,7 @@ struct directory {
 };
 
 /* root_fd is an empty directory that is open for reading. The umask must be 0. directory_done() must follow. */
-int directory_init(struct directory *d, int root_fd, struct err *err);
+int directory_init(struct directory *d, int root_fd, uint64_t min_free_bytes, struct err *err);
 void directory_done(struct directory *d);
 
 int directory_add_directory(struct directory *d, const struct entry *e, struct err *err);

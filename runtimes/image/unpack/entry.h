@@ -3,7 +3,8 @@
  * entry.h - the flat list of a layer's entries, which connects the two steps of unpacking. Pure.
  *
  * The first step parses the archive, stores the content of the files and writes this list. The second step does not
- * trust the first one, so entry_list_next() checks every field. The list never leaves the machine and is not kept.
+ * trust the first one, so entry_list_next() checks every field. The list never leaves the machine. It is stored
+ * with the layer, so a change of its format needs a new UNPACK_ENTRIES_XATTR.
  */
 #pragma once
 
@@ -16,8 +17,7 @@
 #include "base/limits.h"
 #include "xattr.h"
 
-#define ENTRY_LIST_MAX_BYTES (512 * MIB)
-#define WHITEOUT_PREFIX      ".wh."
+#define WHITEOUT_PREFIX ".wh."
 
 enum entry_kind {
     ENTRY_FILE,

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "budget.h"
 #include "file_writer.h"
 #include "tree.h"
 
@@ -93,6 +94,7 @@ struct image {
     uint32_t inodes_block, data_block, end_block; /* The three areas: content, inodes, and directories with symlinks. */
     struct tree tree;
     struct slot *slots; /* inode.index is the index. */
+    struct disk_budget disk;
     struct file_writer inodes, data;
     uint8_t *scratch; /* It can hold a block or an attribute's value. */
 };
@@ -226,14 +228,16 @@ static int plan_layout(struct image *m, struct err *err)
 {
     const struct inodes *inodes = &m->tree.inodes;
     uint64_t inodes_bytes = (uint64_t)ROOT_NID * NID_BYTES, data_blocks = 0;
+    /* Inherited ACLs can make the metadata much larger than the list. */
+    const uint64_t max_bytes = memory_limit(MEMORY_ALL, m->request->list.entries_left);
     free(m->slots);
     m->slots = xcalloc(inodes->all_len, sizeof(*m->slots));
     for (size_t i = 0; i < inodes->all_len; i++) {
         struct inode *inode = inodes->all[i];
         if (plan_inode(m, inode, &inodes_bytes, &data_blocks, err) < 0)
             return err_wrap(err, "'%.200s'", S_ISREG(inode->mode) ? inode->text : name_of(inodes, inode));
-        if (inodes_bytes + data_blocks * m->block_bytes > EROFS_METADATA_MAX_BYTES)
-            return err_set(err, -E2BIG, "the layer's metadata is larger than %llu MiB", EROFS_METADATA_MAX_BYTES / MIB);
+        if (inodes_bytes + data_blocks * m->block_bytes > max_bytes)
+            return memory_exceeded("its metadata", max_bytes, err);
     }
     inodes_bytes += NID_BYTES; /* fsck.erofs 1.5 reads an attribute header behind every inode. */
     m->data_block = m->inodes_block + (uint32_t)(round_up(inodes_bytes, m->block_bytes) / m->block_bytes);
@@ -351,8 +355,9 @@ static int write_metadata(struct image *m, const struct tree_opts *opts, struct 
         rc = plan_layout(m, err);
     if (rc == 0) /* Gaps must read as zeros, even after an earlier attempt. */
         rc = truncate_to(m, m->inodes_block, err);
-    m->inodes = (struct file_writer){ .fd = fd, .offset = (uint64_t)m->inodes_block * m->block_bytes };
-    m->data = (struct file_writer){ .fd = fd, .offset = (uint64_t)m->data_block * m->block_bytes };
+    m->inodes =
+        (struct file_writer){ .fd = fd, .disk = &m->disk, .offset = (uint64_t)m->inodes_block * m->block_bytes };
+    m->data = (struct file_writer){ .fd = fd, .disk = &m->disk, .offset = (uint64_t)m->data_block * m->block_bytes };
     for (size_t i = 0; rc == 0 && i < m->tree.inodes.all_len; i++)
         rc = write_inode(m, m->tree.inodes.all[i], err);
     if (rc == 0)
@@ -412,6 +417,7 @@ int erofs_complete(const struct erofs_request *request, struct err *err)
     if (st.st_size < m.block_bytes || st.st_size % m.block_bytes || st.st_size / m.block_bytes > INT32_MAX)
         return err_set(err, -EINVAL, "the content area has an invalid size of %lld bytes", (long long)st.st_size);
     m.inodes_block = (uint32_t)(st.st_size / m.block_bytes);
+    m.disk = (struct disk_budget){ .fd = request->image_fd, .min_free_bytes = request->min_free_bytes };
     m.scratch = xmalloc(64 * KIB);
     int rc = complete(&m, st.st_mtim, err);
     tree_done(&m.tree);

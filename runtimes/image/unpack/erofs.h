@@ -13,13 +13,12 @@
 #include "below.h"
 #include "entry.h"
 
-#define EROFS_METADATA_MAX_BYTES (2 * GIB) /* Inherited ACLs can make the metadata much larger than the list. */
-
 struct erofs_request {
     int image_fd; /* No other process may still be able to write to this file. */
     struct entry_list list;
-    uint32_t block_bytes; /* Linux 6.1 mounts only images whose block size is the page size. */
-    uint8_t uuid[16];     /* overlayfs needs it to tell the layers apart in file handles. */
+    uint64_t min_free_bytes; /* See struct disk_budget. */
+    uint32_t block_bytes;    /* Linux 6.1 mounts only images whose block size is the page size. */
+    uint8_t uuid[16];        /* overlayfs needs it to tell the layers apart in file handles. */
     /* It is called at most once, after all work that does not depend on the lower layers. */
     int (*get_below)(void *user, struct below *ret, struct err *err);
     void *user;

@@ -3,8 +3,8 @@
  * oarsman-erofs - completes the EROFS file that `oarsman-unpack --format erofs` has begun.
  *
  * The kernel parses what this program writes, so it contains no decompressor and no archive parser. It starts after the
- * unpacker has exited, takes no arguments, and should run in an empty directory. protocol.h has its descriptors and
- * exit codes. It prints one line on standard error after a failure.
+ * unpacker has exited, takes the same limits as arguments, and should run in an empty directory.
+ * protocol.h has its descriptors and exit codes. It prints one line on standard error after a failure.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -23,40 +23,49 @@ static int receive_below(void *user, struct below *ret, struct err *err)
     return below_receive(UNPACK_BELOW_FD, ret, err);
 }
 
-static int map_list(struct entry_list *ret, struct err *err)
+static int map_list(const struct unpack_limits *limits, struct entry_list *ret, struct err *err)
 {
     struct stat st;
     if (fstat(UNPACK_ENTRIES_FD, &st) < 0)
         return err_errno(err, errno, "open the list of entries");
-    if ((uint64_t)st.st_size > ENTRY_LIST_MAX_BYTES)
-        return err_set(err, -E2BIG, "the list of entries is larger than %llu MiB", ENTRY_LIST_MAX_BYTES / MIB);
+    const uint64_t max_bytes = memory_limit(MEMORY_LIST, limits->entries);
+    if ((uint64_t)st.st_size > max_bytes)
+        return memory_exceeded("names and attributes", max_bytes, err);
     size_t len = (size_t)st.st_size;
     const char *data = len ? mmap(NULL, len, PROT_READ, MAP_PRIVATE | MAP_POPULATE, UNPACK_ENTRIES_FD, 0) : "";
     if (data == MAP_FAILED)
         return err_errno(err, errno, "map the list of entries");
-    *ret = (struct entry_list){ data, len, LIMIT_IMAGE_LAYER_ENTRIES, LIMIT_IMAGE_LAYER_BYTES };
+    *ret = (struct entry_list){ data, len, limits->entries, limits->bytes };
     return 0;
 }
 
-static int erofs_run(struct err *err)
+static int erofs_run(char **argv, struct err *err)
 {
+    struct unpack_limits limits = unpack_limits_default;
+    for (char **arg = argv + 1; *arg; arg += 2) {
+        const int known = arg[1] ? unpack_limits_set(&limits, arg[0], arg[1], err) : 0;
+        if (known <= 0)
+            return known < 0 ? known : err_set(err, -EINVAL, "unexpected argument: %s", *arg);
+    }
     struct erofs_request request = {
         .image_fd = UNPACK_IMAGE_FD,
         .block_bytes = (uint32_t)sysconf(_SC_PAGESIZE),
+        .min_free_bytes = limits.min_free_bytes,
         .get_below = receive_below,
     };
     if (getrandom(request.uuid, sizeof(request.uuid), 0) != sizeof(request.uuid))
         return err_errno(err, errno, "getrandom");
-    int rc = confine(CONFINE_EROFS_METADATA, err);
+    int rc = confine(CONFINE_EROFS_METADATA, &limits, err);
     if (rc == 0)
-        rc = map_list(&request.list, err);
+        rc = map_list(&limits, &request.list, err);
     return rc < 0 ? rc : erofs_complete(&request, err);
 }
 
 int main(int argc, char **argv)
 {
     struct err err = ERR_INIT;
-    int rc = argc > 1 ? err_set(&err, -EINVAL, "unexpected argument: %s", argv[1]) : erofs_run(&err);
+    (void)argc;
+    int rc = erofs_run(argv, &err);
     if (rc < 0)
         (void)fprintf(stderr, "%s\n", err.msg);
     return unpack_exit_code(rc);

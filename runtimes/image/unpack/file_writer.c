@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "budget.h"
 
 #define BUFFER_BYTES      ((size_t)(256 * KIB))
 #define HOLE_MIN_BYTES    (64 * KIB) /* Padding to the largest block size is shorter than this. */
@@ -39,9 +40,12 @@ static void preallocate(struct file_writer *w)
 
 int file_writer_flush(struct file_writer *w, struct err *err)
 {
-    if (w->preallocate && w->len == BUFFER_BYTES)
+    int rc = disk_budget_take(w->disk, w->len, err);
+    if (rc < 0)
+        return rc;
+    if (w->preallocate && w->len == BUFFER_BYTES && !w->disk->is_tight)
         preallocate(w);
-    int rc = file_pwrite_all(w->fd, w->buffer, w->len, w->offset, err);
+    rc = file_pwrite_all(w->fd, w->buffer, w->len, w->offset, err);
     w->offset += w->len;
     w->dense_bytes += w->len;
     w->len = 0;

@@ -10,10 +10,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct disk_budget;
 struct err;
 
-struct file_writer { /* Only fd, offset and preallocate are initialized by the caller. */
+struct file_writer { /* The caller initializes only the public members. */
     int fd;
+    struct disk_budget *disk;
     uint64_t offset;  /* The buffer starts at this position in the file. */
     bool preallocate; /* The file may become too long, so the caller must truncate it. */
     /* private */

@@ -10,17 +10,18 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "budget.h"
 
-static int too_large(struct err *err)
+static int too_large(const struct inodes *t, struct err *err)
 {
-    (void)err_set(err, -E2BIG, "the layer's tree needs more than %llu MiB of memory", INODES_MAX_BYTES / MIB);
+    (void)memory_exceeded("its tree", t->max_bytes, err);
     return -E2BIG;
 }
 
-void inodes_init(struct inodes *t)
+void inodes_init(struct inodes *t, uint64_t max_bytes)
 {
     const void *random = (const void *)getauxval(AT_RANDOM);
-    *t = (struct inodes){ .arena = arena_new(INODES_MAX_BYTES), .buckets_len = 256 };
+    *t = (struct inodes){ .arena = arena_new(max_bytes), .max_bytes = max_bytes, .buckets_len = 256 };
     if (random) /* An archive must not be able to choose colliding names. */
         memcpy(&t->seed, random, sizeof(t->seed));
     t->buckets = xcalloc(t->buckets_len, sizeof(*t->buckets));
@@ -42,7 +43,7 @@ int inodes_copy(struct inodes *t, const void *data, size_t len, const void **ret
 {
     char *copy = arena_alloc(t->arena, len + 1);
     if (!copy)
-        return too_large(err);
+        return too_large(t, err);
     *ret = memcpy(copy, data, len);
     return 0;
 }
@@ -93,7 +94,7 @@ static int set_name(struct inodes *t, struct inode *dir, const char *name, struc
     if (!d) {
         d = ARENA_NEW(t->arena, struct dentry);
         if (!d)
-            return too_large(err);
+            return too_large(t, err);
         *d = (struct dentry){
             .name = name, .name_len = (uint8_t)strlen(name), .dir = dir, .hash = hash, .next_in_dir = dir->first
         };
@@ -150,7 +151,7 @@ int inodes_set_xattr(struct inodes *t, struct inode *inode, const struct xattr *
     if (!*at)
         *at = ARENA_NEW(t->arena, struct inode_xattr);
     if (!*at)
-        return too_large(err);
+        return too_large(t, err);
     (*at)->xattr = *x;
     return 0;
 }
@@ -169,7 +170,7 @@ int inodes_create(struct inodes *t, struct inode *dir, const char *name, uint32_
 {
     struct inode *inode = ARENA_NEW(t->arena, struct inode);
     if (!inode)
-        return too_large(err);
+        return too_large(t, err);
     inode->mode = type;
     if (S_ISDIR(type))
         inode->parent = dir;
@@ -204,7 +205,7 @@ static int sort_directory(struct inodes *t, struct inode *dir, struct err *err)
         return 0;
     dir->sorted = arena_alloc(t->arena, len * sizeof(*dir->sorted));
     if (!dir->sorted)
-        return too_large(err);
+        return too_large(t, err);
     dir->sorted_len = len;
     bool in_order = true; /* Most archives are sorted. */
     for (struct dentry *d = dir->first; d; d = d->next_in_dir) {

@@ -9,7 +9,6 @@
 
 #include "xattr.h"
 
-#define INODES_MAX_BYTES (768 * MIB) /* An inode and its name take about 200 bytes. */
 #define INODE_XATTRS_MAX 1024
 
 struct inode_xattr {
@@ -55,13 +54,14 @@ struct inodes {
     size_t all_len;
     /* private */
     struct arena *arena;
+    uint64_t max_bytes;
     struct dentry **buckets;
     size_t buckets_len, dentries_len, all_cap;
     uint64_t seed;
 };
 
-/* Functions that take err fail with -E2BIG at the limits above. Names and attributes are borrowed. */
-void inodes_init(struct inodes *t);
+/* Functions that take err fail with -E2BIG at max_bytes and INODE_XATTRS_MAX. Names and attributes are borrowed. */
+void inodes_init(struct inodes *t, uint64_t max_bytes);
 void inodes_done(struct inodes *t);
 int inodes_copy(struct inodes *t, const void *data, size_t len, const void **ret, struct err *err);
 

@@ -2,12 +2,15 @@
 /*
  * oarsman-unpack - reads a layer in a sandbox, so that the agent parses no archive.
  *
- *   oarsman-unpack [--max-bytes N] [--max-entries N] [--digest sha256|sha512] [--inflate isal|zlib]
- *                  [--format directory|erofs] [--below arguments|socket] [BELOW…] <layer >result
+ *   oarsman-unpack [--max-bytes N] [--max-entries N] [--min-free N] [--digest sha256|sha512] [--inflate isal|zlib]
+ *                  [--format directory|erofs] [--below arguments|socket] [--entries discard|keep] [--copy LAYER]
+ *                  [BELOW…] <layer >result
  *
  * By default it fills the current directory. BELOW are the directories of the lower layers, nearest first; with
  * `--below socket` they arrive later. With `--format erofs` it writes only the content area and the list of entries,
  * and the current directory should be empty. protocol.h has the descriptors and the exit codes.
+ *
+ * With --copy it reads a stored layer instead of its standard input, and computes no diff ID.
  *
  * It prints one JSON object after a success, and one line on standard error after a failure. The paths in "opaque" have
  * "%" and every byte outside printable ASCII as %XX, because file names need not be valid UTF-8.
@@ -17,7 +20,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mount.h>
 
 #include "base/err.h"
 #include "base/limits.h"
@@ -26,6 +28,7 @@
 #include "base/transient.h"
 #include "confine.h"
 #include "protocol.h"
+#include "stored_layer.h"
 #include "unpack.h"
 
 static void print_path(const char *path)
@@ -40,8 +43,8 @@ static void print_path(const char *path)
 static int print_result(const struct unpack_result *r)
 {
     (void)printf("{\"diffID\":\"%s\",\"bytes\":%" PRIu64 ",\"entries\":%" PRIu64 ",\"devicesSkipped\":%" PRIu64
-                 ",\"xattrsSkipped\":%" PRIu64 ",\"usedISAL\":%s,\"opaque\":[",
-                 r->diff_id, r->bytes, r->entries, r->devices_skipped, r->xattrs_skipped,
+                 ",\"xattrsSkipped\":%" PRIu64 ",\"entriesChecksum\":%" PRIu32 ",\"usedISAL\":%s,\"opaque\":[",
+                 r->diff_id, r->bytes, r->entries, r->devices_skipped, r->xattrs_skipped, r->entries_checksum,
                  r->used_isal ? "true" : "false");
     for (size_t at = 0; at < r->opaque.len; at += strlen(r->opaque.data + at) + 1) {
         (void)printf("%s\"", at ? "," : "");
@@ -54,30 +57,28 @@ static int print_result(const struct unpack_result *r)
 
 struct arguments {
     struct unpack_request request;
-    bool sha512, erofs, below_on_socket;
+    bool sha512, erofs, below_on_socket, keep_entries;
+    const char *copy;
     struct below below;
 };
 
 static int unpack_set_option(struct arguments *a, const char *name, const char *value, struct err *err)
 {
     const struct {
-        const char *name;
-        uint64_t *number;
-    } numbers[] = { { "--max-bytes", &a->request.limits.bytes }, { "--max-entries", &a->request.limits.entries } };
-    const struct {
         const char *name, *off, *on;
         bool *flag;
     } choices[] = {
-        { "--digest", "sha256", "sha512", &a->sha512 },
-        { "--inflate", "isal", "zlib", &a->request.use_zlib },
-        { "--format", "directory", "erofs", &a->erofs },
-        { "--below", "arguments", "socket", &a->below_on_socket },
+        { "--digest", "sha256", "sha512", &a->sha512 },       { "--inflate", "isal", "zlib", &a->request.use_zlib },
+        { "--format", "directory", "erofs", &a->erofs },      { "--below", "arguments", "socket", &a->below_on_socket },
+        { "--entries", "discard", "keep", &a->keep_entries },
     };
-    for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
-        if (str_eq(name, numbers[i].name))
-            return str_to_u64(value, UINT64_MAX, numbers[i].number) < 0
-                       ? err_set(err, -EINVAL, "%s: '%s' is not a number", name, value)
-                       : 0;
+    if (str_eq(name, "--copy")) {
+        a->copy = value;
+        return 0;
+    }
+    const int is_limit = unpack_limits_set(&a->request.limits, name, value, err);
+    if (is_limit)
+        return is_limit < 0 ? is_limit : 0;
     for (size_t i = 0; i < ARRAY_LEN(choices); i++) {
         if (!str_eq(name, choices[i].name))
             continue;
@@ -87,20 +88,6 @@ static int unpack_set_option(struct arguments *a, const char *name, const char *
         return 0;
     }
     return err_set(err, -EINVAL, "no such option: %s", name);
-}
-
-/* Opens a lower layer as a read-only detached mount, which ".." cannot leave. */
-static int open_below(const char *path, int *ret_fd, struct err *err)
-{
-    AUTO(close) int fd = open_tree(AT_FDCWD, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
-    if (fd < 0)
-        return err_errno(err, errno, "open_tree %s", path);
-    struct mount_attr attr = { .attr_set = MOUNT_ATTR_RDONLY | MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV |
-                                           MOUNT_ATTR_NOEXEC };
-    if (mount_setattr(fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0 && errno != ENOSYS) /* Linux 5.12 */
-        return err_errno(err, errno, "mount_setattr %s", path);
-    *ret_fd = TAKE_FD(fd);
-    return 0;
 }
 
 static int parse_arguments(struct arguments *a, char **argv, struct err *err)
@@ -122,7 +109,7 @@ static int parse_arguments(struct arguments *a, char **argv, struct err *err)
     if (strv_len(arg) > LIMIT_IMAGE_LAYERS)
         return err_set(err, -E2BIG, "too many lower layers");
     for (; rc == 0 && *arg; arg++)
-        rc = open_below(*arg, &a->below.fds[a->below.len++], err);
+        rc = below_open(*arg, &a->below.fds[a->below.len++], err);
     return rc;
 }
 
@@ -137,9 +124,14 @@ static int unpack_run(char **argv, struct unpack_result *result, struct err *err
 {
     struct arguments a = { .request = { .in_fd = STDIN_FILENO, .limits = unpack_limits_default } };
     const struct unpack_erofs erofs = { UNPACK_IMAGE_FD, UNPACK_ENTRIES_FD, (uint32_t)sysconf(_SC_PAGESIZE) };
+    struct stored_layer stored;
     int rc = parse_arguments(&a, argv, err);
+    if (rc == 0 && a.copy) {
+        rc = stored_layer_open(&stored, a.copy, &a.request.limits, err);
+        a.request.stored = &stored;
+    }
     if (rc == 0)
-        rc = confine(a.erofs ? CONFINE_EROFS_CONTENT : CONFINE_DIRECTORY, err);
+        rc = confine(a.erofs ? CONFINE_EROFS_CONTENT : CONFINE_DIRECTORY, &a.request.limits, err);
     if (rc < 0)
         return rc;
     if (a.erofs)
@@ -147,7 +139,8 @@ static int unpack_run(char **argv, struct unpack_result *result, struct err *err
     AUTO(close) int root_fd = open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (root_fd < 0)
         return err_errno(err, errno, "open /");
-    return unpack_to_directory(&a.request, &(struct unpack_directory){ root_fd, unpack_get_below, &a }, result, err);
+    const struct unpack_directory to = { root_fd, unpack_get_below, &a, a.keep_entries ? UNPACK_ENTRIES_FD : 0 };
+    return unpack_to_directory(&a.request, &to, result, err);
 }
 
 int main(int argc, char **argv)
@@ -162,5 +155,6 @@ int main(int argc, char **argv)
     if (rc < 0)
         (void)fprintf(stderr, "%s\n", err.msg);
     /* Wrong output from ISA-L can look like any defect of the archive. */
-    return rc < 0 && result.used_isal && !errno_is_transient(rc) ? UNPACK_EXIT_TRY_ZLIB : unpack_exit_code(rc);
+    return rc < 0 && rc != -E2BIG && result.used_isal && !errno_is_transient(rc) ? UNPACK_EXIT_TRY_ZLIB
+                                                                                 : unpack_exit_code(rc);
 }

@@ -12,6 +12,11 @@ enum {
     UNPACK_ENTRIES_FD = 5, /* The unpacker writes the list of entries to this file, and oarsman-erofs reads it. */
 };
 
+/* The list of entries stays in layers/HEX, for stored_layer.h. Its attribute holds its CRC-32. The attribute's name must
+ * change with the list's format. */
+#define UNPACK_ENTRIES_FILE  "entries"
+#define UNPACK_ENTRIES_XATTR "trusted.oarsman.entries.1"
+
 /* A message consists of one of these bytes, and carries up to UNPACK_BELOW_BATCH directories, nearest first. */
 enum { UNPACK_BELOW_MORE = 'm', UNPACK_BELOW_LAST = 'l' };
 enum { UNPACK_BELOW_BATCH = 64 };

@@ -23,7 +23,6 @@ static int descriptor_read(struct source *s, uint8_t *out, size_t capacity, size
     if (n < 0)
         return errno == EINTR || errno == EAGAIN ? 0 : err_errno(err, errno, "read the layer");
     s->ended = n == 0;
-    s->bytes_read += (uint64_t)n;
     *ret_len = (size_t)n;
     return 0;
 }
@@ -105,13 +104,6 @@ int source_drain(struct source *s, struct err *err)
         rc = source_fill(s, 1, err);
     }
     return rc;
-}
-
-const struct source *source_descriptor(const struct source *s)
-{
-    while (s->input)
-        s = s->input;
-    return s;
 }
 
 bool source_uses(const struct source *s, const struct source_format *format)

@@ -32,7 +32,6 @@ struct source {
     uint8_t *buffer;
     /* The following members are for the descriptor. */
     int fd, stop_fd;
-    uint64_t bytes_read;
 };
 
 /* Reading fails with -ECANCELED once stop_fd is readable. Both descriptors are borrowed. */
@@ -41,7 +40,6 @@ struct source *source_free(struct source *s); /* It also frees the inputs of s. 
 /* Replaces *s by a decompressor that reads it, until the data is not compressed. */
 int source_decompress(struct source **s, bool use_zlib, struct err *err);
 bool source_uses(const struct source *s, const struct source_format *format);
-const struct source *source_descriptor(const struct source *s);
 
 /* Fills out completely, unless the data ends. *ret_len is also valid after an error. */
 int source_read(struct source *s, uint8_t *out, size_t capacity, size_t *ret_len, struct err *err);

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "source.h"
 
-#define ZSTD_WINDOW_LOG_MAX 27          /* This is 128 MiB, which `zstd --long` and `zstd --ultra -22` use. */
+#define ZSTD_WINDOW_LOG_MAX 29          /* 512 MiB, as in containerd */
 #define XZ_MEMORY_BYTES     (272 * MIB) /* `xz -9` needs 65 MiB. */
 
 /* The input ends unless another stream of the same format follows. */
@@ -47,7 +47,7 @@ static int zstd_read(struct source *s, uint8_t *out, size_t capacity, size_t *re
     ZSTD_outBuffer to = { out, capacity, 0 };
     size_t status = ZSTD_decompressStream(z->context, &to, &from);
     if (ZSTD_getErrorCode(status) == ZSTD_error_frameParameter_windowTooLarge)
-        return source_invalid(s, "the window is larger than 128 MiB", err);
+        return source_invalid(s, "the window is larger than 512 MiB", err);
     if (ZSTD_isError(status))
         return source_invalid(s, ZSTD_getErrorName(status), err);
     source_consume(s->input, from.pos);

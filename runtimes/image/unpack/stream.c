@@ -36,15 +36,6 @@ struct stream_queue {
 
 /* ---- the decompressor's thread ---- */
 
-static int check_size(const struct unpack_limits *limits, uint64_t bytes, uint64_t compressed_bytes, struct err *err)
-{
-    if (bytes > limits->bytes)
-        return err_set(err, -E2BIG, "the layer is larger than is allowed");
-    if (bytes > limits->ratio_from_bytes && bytes / limits->ratio > compressed_bytes)
-        return err_set(err, -E2BIG, "the layer expands far beyond its compressed size");
-    return 0;
-}
-
 static bool wait_for_free_chunk(struct stream_queue *q)
 {
     (void)pthread_mutex_lock(&q->lock);
@@ -71,8 +62,9 @@ static int produce_chunks(struct stream_queue *q, struct source *source, struct 
         size_t *len = &q->chunk_len[slot];
         int rc = source_read(source, q->chunks + slot * CHUNK_BYTES, CHUNK_BYTES, len, err);
         bytes += *len;
-        if (check_size(&q->request.limits, bytes, source_descriptor(source)->bytes_read, err) < 0)
-            return -E2BIG;
+        if (bytes > q->request.limits.bytes)
+            return err_set(err, -E2BIG, "the unpacked layer is larger than %llu bytes (images.maxLayerSize)",
+                           (unsigned long long)q->request.limits.bytes);
         bool last = *len < CHUNK_BYTES;
         announce(q, *len > 0, false);
         if (rc < 0 || last)

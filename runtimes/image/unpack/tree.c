@@ -12,6 +12,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "budget.h"
 
 #define WHITEOUT_META   ".wh..wh."
 #define WHITEOUT_OPAQUE ".wh..wh..opq"
@@ -77,7 +78,7 @@ static int record_opaque(struct builder *b, const struct location *at, const cha
         return 0;
     join_path(at, name, path);
     buf_add(&b->opaque, path, strlen(path) + 1);
-    return buf_too_large(&b->opaque) ? err_set(err, -E2BIG, "too many opaque directories") : 0;
+    return buf_too_large(&b->opaque) ? memory_exceeded("opaque directories", b->opaque.max_bytes, err) : 0;
 }
 
 static int copy_xattr(struct inodes *inodes, struct inode *dir, const struct xattr *x, struct err *err)
@@ -440,12 +441,13 @@ int tree_build(struct tree *t, const struct tree_opts *opts, struct err *err)
     AUTO(free) struct builder *b = NEW(struct builder);
     struct entry_list list = opts->list;
     struct entry e;
-    *t = (struct tree){ .opaque = BUF_INIT(LIMIT_IMAGE_OPAQUE_BYTES), .is_literal = true };
-    inodes_init(&t->inodes);
+    const size_t opaque_bytes = memory_limit(MEMORY_OPAQUE, list.entries_left);
+    *t = (struct tree){ .opaque = BUF_INIT(opaque_bytes), .is_literal = true };
+    inodes_init(&t->inodes, memory_limit(MEMORY_TREE, list.entries_left));
     b->tree = t;
     b->inodes = &t->inodes;
     b->opts = opts;
-    buf_init(&b->opaque, LIMIT_IMAGE_OPAQUE_BYTES);
+    buf_init(&b->opaque, opaque_bytes);
     struct inode *root = t->inodes.root;
     root->mode = S_IFDIR | 0755;
     root->uid = opts->uid;

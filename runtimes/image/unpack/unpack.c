@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <zlib.h>
 
 #include "base/cleanup.h"
 #include "base/err.h"
@@ -12,18 +13,12 @@
 #include "directory.h"
 #include "entry.h"
 #include "file_writer.h"
+#include "stored_layer.h"
 #include "stream.h"
 #include "tar.h"
 
 #define XATTR_RECORD     "SCHILY.xattr."
 #define LIST_FLUSH_BYTES (256 * KIB)
-
-const struct unpack_limits unpack_limits_default = {
-    .bytes = LIMIT_IMAGE_LAYER_BYTES,
-    .entries = LIMIT_IMAGE_LAYER_ENTRIES,
-    .ratio = LIMIT_IMAGE_LAYER_RATIO,
-    .ratio_from_bytes = LIMIT_IMAGE_LAYER_RATIO_FROM_BYTES,
-};
 
 struct unpacker {
     const struct unpack_request *request;
@@ -94,10 +89,6 @@ static int convert_entry(struct unpacker *u, struct entry *e, struct err *err)
         return convert_attributes(u, e, err);
     case ENTRY_FILE:
         e->size_bytes = from->size_bytes;
-        if (e->size_bytes > u->request->limits.bytes - u->result->bytes)
-            return err_set(err, -E2BIG, "the layer's files are larger than %llu bytes",
-                           (unsigned long long)u->request->limits.bytes);
-        u->result->bytes += e->size_bytes;
         return convert_attributes(u, e, err);
     case ENTRY_DIRECTORY:
     case ENTRY_FIFO:
@@ -107,28 +98,35 @@ static int convert_entry(struct unpacker *u, struct entry *e, struct err *err)
     }
 }
 
+static int add_entry(struct unpacker *u, struct entry *e, struct err *err)
+{
+    if (++u->result->entries > u->request->limits.entries)
+        return err_set(err, -E2BIG, "the layer has more than %llu entries (images.maxLayerEntries)",
+                       (unsigned long long)u->request->limits.entries);
+    if (e->size_bytes > u->request->limits.bytes - u->result->bytes)
+        return err_set(err, -E2BIG, "'%.200s': the layer's files are larger than %llu bytes (images.maxLayerSize)",
+                       e->path, (unsigned long long)u->request->limits.bytes);
+    u->result->bytes += e->size_bytes;
+    if (u->store(u, e, err) < 0)
+        return err_wrap(err, "'%.200s'", e->path);
+    entry_list_add(&u->list, e);
+    const uint64_t max_bytes = memory_limit(MEMORY_LIST, u->request->limits.entries);
+    return u->list_written_bytes + u->list.len > max_bytes ? memory_exceeded("names and attributes", max_bytes, err)
+                                                           : 0;
+}
+
 static int unpack_entry(struct unpacker *u, struct err *err)
 {
     struct entry e = { .path = u->path, .link = "" };
-    if (++u->result->entries > u->request->limits.entries)
-        return err_set(err, -E2BIG, "more than %llu entries", (unsigned long long)u->request->limits.entries);
-    int rc = entry_clean_path(u->tar.entry.path, u->path, err);
+    const int rc = entry_clean_path(u->tar.entry.path, u->path, err);
     if (rc < 0)
         return rc;
-    if (convert_entry(u, &e, err) < 0 || u->store(u, &e, err) < 0)
-        return err_wrap(err, "'%.200s'", u->path);
-    entry_list_add(&u->list, &e);
-    if (u->list_written_bytes + u->list.len > ENTRY_LIST_MAX_BYTES)
-        return err_set(err, -E2BIG, "the layer's names and attributes are larger than %llu MiB",
-                       ENTRY_LIST_MAX_BYTES / MIB);
-    return 0;
+    return convert_entry(u, &e, err) < 0 ? err_wrap(err, "'%.200s'", u->path) : add_entry(u, &e, err);
 }
 
-/* The caller frees u->list. */
 static int read_archive(struct unpacker *u, struct err *err)
 {
     buf_init(&u->xattrs, SIZE_MAX);
-    buf_init(&u->list, SIZE_MAX);
     int rc = stream_open(&u->stream, u->request, err);
     tar_init(&u->tar, &u->stream);
     while (rc == 0 && (rc = tar_next(&u->tar, err)) > 0)
@@ -142,6 +140,41 @@ static int read_archive(struct unpacker *u, struct err *err)
     return rc;
 }
 
+/* The caller frees u->list. */
+static int read_input(struct unpacker *u, struct err *err)
+{
+    struct entry e;
+    int rc = 0;
+    buf_init(&u->list, SIZE_MAX);
+    if (!u->request->stored)
+        return read_archive(u, err);
+    while (rc == 0 && (rc = stored_layer_next(u->request->stored, &e, err)) > 0)
+        rc = add_entry(u, &e, err);
+    return rc;
+}
+
+static int read_content(struct unpacker *u, const char **ret_data, size_t *ret_len, uint64_t *ret_offset,
+                        struct err *err)
+{
+    return u->request->stored ? stored_layer_read(u->request->stored, ret_data, ret_len, ret_offset, err)
+                              : tar_read(&u->tar, ret_data, ret_len, ret_offset, err);
+}
+
+/* Appends u->list to the file. */
+static int write_list(struct unpacker *u, int fd, struct disk_budget *disk, struct err *err)
+{
+    if (!u->list.len)
+        return 0;
+    int rc = disk_budget_take(disk, u->list.len, err);
+    if (rc == 0)
+        rc = file_pwrite_all(fd, u->list.data, u->list.len, u->list_written_bytes, err);
+    u->result->entries_checksum =
+        (uint32_t)crc32_z(u->result->entries_checksum, (const Bytef *)u->list.data, u->list.len);
+    u->list_written_bytes += u->list.len;
+    buf_clear(&u->list);
+    return rc;
+}
+
 /* ---- into a directory ---- */
 
 struct directory_unpacker {
@@ -149,17 +182,19 @@ struct directory_unpacker {
     struct directory directory;
 };
 
-static int copy_content(struct tar *tar, int fd, struct err *err)
+static int copy_content(struct unpacker *u, const struct entry *e, int fd, struct disk_budget *disk, struct err *err)
 {
     const char *data;
     size_t len;
     uint64_t offset, end = 0;
     int rc = 0;
-    while (rc == 0 && (rc = tar_read(tar, &data, &len, &offset, err)) > 0) {
-        rc = file_pwrite_all(fd, data, len, offset, err);
+    while (rc == 0 && (rc = read_content(u, &data, &len, &offset, err)) > 0) {
+        rc = disk_budget_take(disk, len < DISK_INODE_BYTES ? DISK_INODE_BYTES : len, err);
+        if (rc == 0)
+            rc = file_pwrite_all(fd, data, len, offset, err);
         end = offset + len;
     }
-    if (rc == 0 && end < tar->entry.size_bytes && ftruncate(fd, (off_t)tar->entry.size_bytes) < 0)
+    if (rc == 0 && end < e->size_bytes && ftruncate(fd, (off_t)e->size_bytes) < 0)
         return err_errno(err, errno, "set the file size");
     return rc;
 }
@@ -172,7 +207,7 @@ static int store_in_directory(struct unpacker *u, struct entry *e, struct err *e
         return e->kind == ENTRY_DIRECTORY ? directory_add_directory(d, e, err) : 0;
     int rc = directory_create_file(d, e, &fd, err);
     if (rc == 0)
-        rc = copy_content(&u->tar, fd, err);
+        rc = copy_content(u, e, fd, &d->disk, err);
     return rc < 0 ? rc : directory_finish_file(d, e, fd, err);
 }
 
@@ -193,8 +228,11 @@ static int complete_directory(struct directory_unpacker *u, const struct unpack_
     if (rc < 0)
         return rc;
     rc = tree_build(&tree, &opts, err);
+    const bool files_stay = tree.is_literal && !u->directory.staged;
     if (rc == 0)
         rc = directory_complete(&u->directory, &tree, err);
+    if (rc == 0 && files_stay && to->entries_fd)
+        rc = write_list(&u->base, to->entries_fd, &u->directory.disk, err);
     if (rc == 0) {
         result->devices_skipped = tree.devices_skipped;
         result->xattrs_skipped += u->directory.xattrs_skipped;
@@ -211,9 +249,9 @@ int unpack_to_directory(const struct unpack_request *request, const struct unpac
     AUTO(free) struct directory_unpacker *u = NEW(struct directory_unpacker);
     *ret_result = (struct unpack_result){ .entries = 0 };
     u->base = (struct unpacker){ .request = request, .result = ret_result, .store = store_in_directory };
-    int rc = directory_init(&u->directory, to->root_fd, err);
+    int rc = directory_init(&u->directory, to->root_fd, request->limits.min_free_bytes, err);
     if (rc == 0)
-        rc = read_archive(&u->base, err);
+        rc = read_input(&u->base, err);
     if (rc == 0)
         rc = complete_directory(u, to, err);
     directory_done(&u->directory);
@@ -226,18 +264,10 @@ int unpack_to_directory(const struct unpack_request *request, const struct unpac
 struct erofs_unpacker {
     struct unpacker base;
     const struct unpack_erofs *to;
+    struct disk_budget disk;
     struct file_writer content;
     uint64_t blocks; /* The content area has this size so far, including block 0. */
 };
-
-static int flush_list(struct erofs_unpacker *u, struct err *err)
-{
-    struct buf *list = &u->base.list;
-    int rc = file_pwrite_all(u->to->entries_fd, list->data, list->len, u->base.list_written_bytes, err);
-    u->base.list_written_bytes += list->len;
-    buf_clear(list);
-    return rc;
-}
 
 static int store_in_erofs(struct unpacker *base, struct entry *e, struct err *err)
 {
@@ -245,7 +275,7 @@ static int store_in_erofs(struct unpacker *base, struct entry *e, struct err *er
     const char *data;
     size_t len;
     uint64_t offset;
-    int rc = base->list.len >= LIST_FLUSH_BYTES ? flush_list(u, err) : 0;
+    int rc = base->list.len >= LIST_FLUSH_BYTES ? write_list(&u->base, u->to->entries_fd, &u->disk, err) : 0;
     if (!e->size_bytes)
         return rc;
     e->content = u->blocks;
@@ -253,9 +283,10 @@ static int store_in_erofs(struct unpacker *base, struct entry *e, struct err *er
     /* With large pages, padding could use far more disk space than the same layer as a directory. */
     uint64_t padded_bytes = (u->blocks - 1) * u->to->block_bytes, usual_padding = base->result->entries * 4 * KIB;
     if (padded_bytes > usual_padding && padded_bytes - usual_padding > base->request->limits.bytes)
-        return err_set(err, -E2BIG, "in blocks of %u bytes, the layer's files are larger than %llu bytes",
+        return err_set(err, -E2BIG,
+                       "in blocks of %u bytes, the layer's files are larger than %llu bytes (images.maxLayerSize)",
                        u->to->block_bytes, (unsigned long long)base->request->limits.bytes);
-    while (rc == 0 && (rc = tar_read(&base->tar, &data, &len, &offset, err)) > 0)
+    while (rc == 0 && (rc = read_content(base, &data, &len, &offset, err)) > 0)
         rc = file_writer_put(&u->content, e->content * u->to->block_bytes + offset, data, len, err);
     return rc;
 }
@@ -268,16 +299,17 @@ int unpack_to_erofs(const struct unpack_request *request, const struct unpack_er
     *u = (struct erofs_unpacker){
         .base = { .request = request, .result = ret_result, .store = store_in_erofs },
         .to = to,
-        .content = { .fd = to->image_fd, .preallocate = true },
+        .disk = { .fd = to->image_fd, .min_free_bytes = request->limits.min_free_bytes },
+        .content = { .fd = to->image_fd, .disk = &u->disk, .preallocate = true },
         .blocks = 1,
     };
-    int rc = read_archive(&u->base, err);
+    int rc = read_input(&u->base, err);
     if (rc == 0)
         rc = file_writer_flush(&u->content, err);
     if (rc == 0 && ftruncate(to->image_fd, (off_t)(u->blocks * to->block_bytes)) < 0)
         rc = err_errno(err, errno, "set the size of the EROFS file");
     if (rc == 0)
-        rc = flush_list(u, err);
+        rc = write_list(&u->base, u->to->entries_fd, &u->disk, err);
     file_writer_done(&u->content);
     buf_done(&u->base.list);
     return rc;

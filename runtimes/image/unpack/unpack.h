@@ -13,22 +13,17 @@
 
 #include "base/buf.h"
 #include "below.h"
+#include "budget.h"
 
 struct err;
-
-struct unpack_limits {
-    uint64_t bytes;   /* of the uncompressed stream, and of all files as they claim to be */
-    uint64_t entries; /* of the archive */
-    uint64_t ratio;   /* uncompressed to compressed, once ratio_from_bytes are passed */
-    uint64_t ratio_from_bytes;
-};
-extern const struct unpack_limits unpack_limits_default;
+struct stored_layer;
 
 struct unpack_request {
     int in_fd;               /* This is a tar archive, which may be compressed. It is read to its end. */
     bool use_zlib;           /* Otherwise ISA-L inflates gzip. */
     const char *digest_like; /* a digest of the algorithm to use; NULL: sha256 */
     struct unpack_limits limits;
+    struct stored_layer *stored; /* Unless it is NULL, it is read instead of in_fd. */
 };
 
 struct unpack_directory {
@@ -36,6 +31,7 @@ struct unpack_directory {
     /* It is called after the input has ended. NULL means that there are no lower layers. */
     int (*get_below)(void *user, struct below *ret, struct err *err);
     void *user;
+    int entries_fd; /* Unless it is 0, this empty file gets the list of entries if stored_layer.h can use it. */
 };
 
 struct unpack_erofs {
@@ -48,7 +44,8 @@ struct unpack_result {
     uint64_t bytes;    /* content of all regular files */
     uint64_t entries;
     uint64_t xattrs_skipped;
-    bool used_isal; /* It is also valid after an error. */
+    uint32_t entries_checksum; /* the CRC-32 of the list in entries_fd; 0 if none was written */
+    bool used_isal;            /* It is also valid after an error. */
     /* The following members are only for a directory. */
     uint64_t devices_skipped;
     struct buf opaque; /* paths of opaque directories, each ended by a NUL; caller frees with buf_done() */

@@ -47,7 +47,6 @@ static void document(const char *text, size_t len, struct arena *arena)
         return;
     }
     check_descriptor(d.config);
-    must(d.layers.len <= LIMIT_IMAGE_LAYERS);
     for (size_t i = 0; i < d.layers.len; i++) {
         check_descriptor(&d.layers.items[i]);
         (void)manifest_is_tar_layer(&d.layers.items[i]);

@@ -143,9 +143,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct unpack_request request = {
         .in_fd = in_fd,
         .use_zlib = size % 2,
-        .limits = { .bytes = 4 * MIB, .entries = 2000, .ratio = 50, .ratio_from_bytes = MIB },
+        .limits = { .bytes = 4 * MIB, .entries = 2000 },
     };
-    int rc = unpack_to_directory(&request, &(struct unpack_directory){ root_fd, get_below, NULL }, &result, &err);
+    int rc = unpack_to_directory(&request, &(struct unpack_directory){ root_fd, get_below, NULL, 0 }, &result, &err);
     must(rc == 0 || (err.msg[0] && err.code == rc));
     if (rc == 0)
         buf_done(&result.opaque);

@@ -137,7 +137,7 @@ static void check_choice(const struct wasm_image *image, const struct wasm_ask *
 static void check_manifest(const struct image_document *d, const uint8_t how[2], const char *entry, struct arena *arena)
 {
     static const char chain[] = "sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
-    struct image_layer_record layers[LIMIT_IMAGE_LAYERS];
+    AUTO(free) struct image_layer_record *layers = xcalloc(d->layers.len + 1, sizeof(*layers));
     struct image_spec spec = { .os = how[0] & 1 ? "wasi" : "linux", .architecture = how[0] & 1 ? "wasm" : "amd64" };
     struct image_record record = { .id = chain, .config_digest = chain, .layers = { layers, d->layers.len } };
     bool is_image = manifest_config_kind(d->config) != MANIFEST_ARTIFACT;

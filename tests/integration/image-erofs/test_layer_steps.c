@@ -80,7 +80,7 @@ static int finish(void)
     worker_drain(w.loop);
     assert_int_equal(w.calls, 1);
     assert_false(path_exists(fact_path("temp")));
-    assert_false(path_exists(fact_path("final/entries")));
+    assert_int_equal(path_exists(fact_path("final/entries")), w.err.code == 0);
     assert_int_equal(path_exists(fact_path("final")), w.err.code == 0);
     return w.err.code;
 }

@@ -28,6 +28,7 @@ from mkimage import Image, Layer
 from remote_case import MIB, Case
 
 DOWN = "127.0.0.1:9"  # Nothing listens here in the test's namespace.
+EC_KEY = ("ec", "-pkeyopt", "ec_paramgen_curve:P-256")
 
 
 def basic(user):
@@ -127,6 +128,27 @@ class Mirrors(Case):
         )
         self.mirrors(DOWN, mirror)
         self.manifest(f"{DOWN}/x:1")
+
+    def test_a_slow_host_gets_the_full_timeout(self):
+        def slowly(request, content):
+            time.sleep(0.8)  # This is longer than the first timeout, which is a tenth of the full one.
+            request.serve(content)
+
+        slow = self.host()
+        slow.faults[self.layer] = slowly
+        self.mirrors(DOWN, slow)
+        for image in (slow.image, f"{DOWN}/x:1"):
+            self.pull(image, "--timeout", "6000")
+            self.good("rm", image)
+        slow.faults[self.layer] = slow.hang_after(0)
+        self.assertIn("images.progressTimeout", self.bad("--timeout", "1000", "pull", slow.image))
+
+    def test_a_silent_mirror_is_passed_over_after_one_request(self):
+        silent, origin = self.host(), self.host()
+        silent.faults[self.layer] = silent.hang_after(0)
+        self.mirrors(origin.address, silent)
+        self.pull(origin.image, "--timeout", "6000")
+        self.assertEqual(len(silent.asked_for(self.layer)), 1)
 
     def test_a_mirror_without_resolve_serves_everything_but_the_tag(self):
         mirror, origin = self.host(), self.host()
@@ -271,6 +293,34 @@ class Secrets(Case):
         self.write("_default/hosts.toml", f'server = "http://{mirror.address}"\nheader.Authorization = "Basic eDp5"')
         self.manifest("r.example/x:1")
 
+    def test_the_next_credential_is_tried_after_any_failure(self):
+        def guard(name, refusal):
+            def fault(request, content):
+                user = request.headers.get("Authorization")
+                if not user:
+                    request.send(401, b"", {"WWW-Authenticate": 'Basic realm="r"'})
+                elif user != basic("good:secret") and request.path.endswith(name):
+                    request.send(*refusal)
+                else:
+                    request.serve(content)
+
+            return dict.fromkeys(("1", *self.blobs.content), fault)
+
+        origin = self.host()
+        users = ("-u", "first:secret", "-u", "second:secret")
+        for name, *refusal in (
+            ("/1", 404, b""),
+            ("/1", 429, b"", {"Retry-After": "60"}),
+            ("/1", 200, b"<html>"),
+            (self.layer, 402, b""),
+            (self.layer, 307, b"", {"Location": f"http://{self.host().address}/a/b"}),
+        ):
+            with self.subTest(name=name, refusal=refusal):
+                origin.faults = guard(name, refusal)
+                self.good("pull", origin.image, *users, "-u", "good:secret")
+                self.good("rm", origin.image)
+        self.assertIn("not found", self.bad("pull", origin.image, *users))
+
     def test_credentials_that_were_not_needed_are_not_reported(self):
         origin = self.host()
         self.assertEqual(
@@ -280,7 +330,7 @@ class Secrets(Case):
     def test_redirects_are_limited_and_errors_show_no_signature(self):
         origin = self.host()
         origin.faults["1"] = origin.answer(302, b"", {"Location": "1?signature=secret"})
-        self.assertIn("manifests/1: stopped after 5 redirects", self.manifest(origin.image, status=1).text)
+        self.assertIn("manifests/1: stopped after 10 redirects", self.manifest(origin.image, status=1).text)
         origin.faults["1"] = origin.answer(302, b"", {"Location": "2?signature=top secret"})
         origin.faults["2"] = origin.answer(410, b"")
         self.assertIn("manifests/2: 410", self.manifest(origin.image, status=1).text)
@@ -323,7 +373,7 @@ class Tokens(Case):
 
 
 class Tls(Case):
-    def certificate(self, name, address="127.0.0.1"):
+    def certificate(self, name, address="127.0.0.1", key_usage=None):
         """Creates a self-signed NAME.cert and NAME.key."""
         cert, key = (os.path.join(self.dir, f"{name}.{suffix}") for suffix in ("cert", "key"))
         subprocess.run(
@@ -332,9 +382,8 @@ class Tls(Case):
                 "req",
                 "-x509",
                 "-newkey",
-                "ec",
-                "-pkeyopt",
-                "ec_paramgen_curve:P-256",
+                # OpenSSL's server does not use an EC key against its key usage.
+                *(("rsa:2048", "-addext", f"keyUsage={key_usage}") if key_usage else EC_KEY),
                 "-nodes",
                 "-subj",
                 f"/CN={name}",
@@ -352,8 +401,9 @@ class Tls(Case):
         )
         return cert, key
 
-    def tls_host(self, pair, client_ca=None, client_mode=ssl.CERT_REQUIRED):
+    def tls_host(self, pair, client_ca=None, client_mode=ssl.CERT_REQUIRED, version=ssl.TLSVersion.TLSv1_3):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.maximum_version = version
         context.load_cert_chain(*pair)
         if client_ca:
             context.verify_mode = client_mode
@@ -446,6 +496,56 @@ class Tls(Case):
         mirror.faults["1"] = mirror.answer(307, b"", {"Location": f"http://{self.host().address}/v2/x/manifests/1"})
         self.assertIn("redirects from HTTPS to plain HTTP", self.manifest("r.example/x:1", status=1).text)
 
+    def test_the_key_usage_of_a_server_is_ignored_as_in_go(self):
+        pair = self.certificate("server", key_usage="keyEncipherment,keyCertSign")
+        for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+            with self.subTest(version=version):
+                head = f'server = "{self.tls_host(pair, version=version).address}"\n'
+                for trust in (f'ca = "{pair[0]}"', "skip_verify = true"):
+                    self.write("_default/hosts.toml", head + trust)
+                    self.manifest("r.example/x:1")
+                self.write("_default/hosts.toml", head)
+                self.assertIn("unknown authority", self.manifest("r.example/x:1", status=1).text)
+
+    def guarded_tls_host(self, challenge):
+        """Starts the server of r.example, with a header that must stay secret. It accepts any authorization."""
+        pair = self.certificate("server")
+        origin = self.tls_host(pair)
+        origin.faults["1"] = lambda request, content: (
+            request.serve(content)
+            if "Authorization" in request.headers
+            else request.send(401, b"", {"WWW-Authenticate": challenge})
+        )
+        self.write("_default/hosts.toml", f'server = "{origin.address}"\nca = "{pair[0]}"\nheader.x-key = "k"')
+        return origin
+
+    def assert_no_secrets(self, host):
+        self.assertEqual({(one.get("Authorization"), one.get("x-key")) for one in host.asked_for("")}, {(None, None)})
+
+    def test_a_blob_may_come_from_a_store_without_tls(self):
+        origin, storage = self.guarded_tls_host('Basic realm="r"'), self.host()
+        origin.faults[self.layer] = origin.redirect_to(storage)
+        pull = ("--hosts-dir", self.hosts_dir, "pull", "r.example/x:1", "-u", "user:secret")
+        self.good(*pull)
+        self.good("rm", "r.example/x:1")
+        origin.faults[self.layer] = origin.answer(307, b"", {"Location": f"http://{storage.address}/a/b"})
+        challenge = {"WWW-Authenticate": f'Bearer realm="https://{origin.address}/t/token"'}
+        storage.faults["b"] = storage.answer(401, b"", challenge)
+        self.bad(*pull)
+        self.assertEqual(origin.asked_for("/token"), [])
+        self.assert_no_secrets(storage)
+
+    def test_a_token_server_without_tls_is_used_anonymously(self):
+        subprocess.run(["ip", "address", "replace", "192.0.2.1/32", "dev", "lo"], check=True)
+        tokens = self.host("192.0.2.1")
+        self.guarded_tls_host(f'Bearer realm="http://{tokens.address}/t/token"')
+        tokens.faults["token"] = tokens.answer(200, b'{"token":"t"}')
+        for options in ((), credentials({"r.example": "user"})):
+            self.assertEqual(self.manifest("r.example/x:1", *options).values("accepted"), ["anonymous"])
+        tokens.faults["token"] = tokens.answer(403, b"")
+        self.assertIn("no credential is sent to the token server", self.manifest("r.example/x:1", status=1).text)
+        self.assert_no_secrets(tokens)
+
 
 def ranges(registry):
     return [request.get("Range") for request in registry.asked_for("sha256:")]
@@ -464,6 +564,26 @@ class Downloads(Case):
         super().setUp()
         self.large = self.blob(30 * MIB + 12345)
         self.origin = self.host()
+
+    def test_a_download_outlasts_an_outage_of_a_mirror(self):
+        image = Image([Layer("none").file("a", os.urandom(3 * MIB))])
+        self.origin.tags["1"] = image.build(self.blobs)["digest"]
+        layer = json.loads(self.blobs.content[self.origin.tags["1"]])["layers"][0]["digest"]
+        upstream = self.host()
+        upstream.faults[layer] = upstream.answer(404, b"")
+        self.mirrors(upstream.address, self.origin)
+        faults = []
+        self.origin.faults[layer] = lambda request, content: (
+            faults.pop(0)(request, content) if faults else request.serve(content)
+        )
+        cut, unavailable = self.origin.cut_after(2 * MIB, times=2), self.origin.answer(503, b"")
+        faults[:] = [cut, unavailable, unavailable]
+        self.pull(upstream.image)
+        self.assertEqual(self.origin.asked_for(layer)[-1]["Range"], f"bytes={2 * MIB}-")
+        self.good("rm", upstream.image)
+        faults[:] = [cut, *[unavailable] * 100]
+        failed = self.bad("--hosts-dir", self.hosts_dir, "--timeout", "2000", "pull", upstream.image)
+        self.assertIn("no progress within images.progressTimeout", failed)
 
     def serve_slowly(self, request, content):
         """Makes the network the bottleneck on any machine: until the client has requested a piece, the response stays

@@ -9,6 +9,7 @@
  * process; -w HOST in plain HTTP; -d DIR with certificates
  * also before the command: --hosts-dir DIR (repeatable), --content-dir DIR, --verifier-dir DIR, --memory BYTES, and
  * --format auto|erofs|erofs-loop|directory, whose default is $OARSMAN_TEST_LAYER_FORMAT
+ * the limits: --max-bytes, --max-entries, --max-layers, --max-config, --min-free, and --timeout MS
  * -o 1 only for its files, of which nothing need be run
  *   mount IMAGE DIRECTORY [FIRST-UID]
  *   load PATH [NAME] | ls | show IMAGE | status IMAGE | rm IMAGE | wait
@@ -352,6 +353,18 @@ static int parse_option(char **argv, struct rt_images_opts *opts)
     }
     if (!value)
         return 0;
+    const struct {
+        const char *name;
+        uint64_t *value;
+    } numbers[] = {
+        { "--memory", &opts->pull_memory_bytes },           { "--max-bytes", &opts->limits.layer_bytes },
+        { "--max-entries", &opts->limits.layer_entries },   { "--max-layers", &opts->limits.layers },
+        { "--max-config", &opts->limits.config_bytes },     { "--min-free", &opts->limits.min_free_bytes },
+        { "--timeout", &opts->limits.progress_timeout_ms },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
+        if (str_eq(name, numbers[i].name))
+            return str_to_u64(value, UINT64_MAX, numbers[i].value) == 0 ? 2 : 0;
     if (str_eq(name, "-w")) {
         plain = (struct rt_strings){ (const char *const *)&argv[1], 1 };
         opts->plain_http = &plain;
@@ -364,8 +377,6 @@ static int parse_option(char **argv, struct rt_images_opts *opts)
         opts->containerd_content_dir = value;
     } else if (str_eq(name, "--verifier-dir")) {
         opts->verifier_dir = value;
-    } else if (str_eq(name, "--memory")) {
-        return str_to_u64(value, UINT64_MAX, &opts->pull_memory_bytes) == 0 ? 2 : 0;
     } else {
         return str_eq(name, "--format") && set_layer_format(opts, value) ? 2 : 0;
     }

@@ -122,6 +122,64 @@ class Case(test_images.Case):
 
 
 class Formats(Case):
+    def rebased(self, registry, *layers):
+        """Moves the tag to another image, and returns the digest of its top layer."""
+        registry.tags["1"] = Image(list(layers)).build(registry.blobs)["digest"]
+        registry.requests.clear()
+        return json.loads(registry.blobs.content[registry.tags["1"]])["layers"][-1]["digest"]
+
+    def test_a_layer_on_a_new_base_is_copied_and_looks_as_if_it_was_downloaded(self):
+        top = Layer().file("lib/large", os.urandom(MIB + 1), uid=7, mode=0o4700)
+        top.file("tmp/empty").file("tmp/small", "s")
+        top.hardlink("tmp/link", "tmp/small").symlink("symlink", "tmp").whiteout("gone").opaque("etc")
+        top.file("attributes", "a", xattrs={"user.a": b"b"})
+        old = Layer().dir("lib")
+        new = Layer().dir("usr").symlink("lib", "usr").dir("tmp", mode=0o1777).file("gone")
+        new.dir("etc").file("etc/hidden")
+        registry = self.faulty(Image([old, top]))
+
+        def tree_after_pull(name, store):
+            self.good("--format", name, "pull", registry.image, store=store)
+            return test_images.mkimage.describe_tree(self.mounted(registry.image, store))
+
+        def check(name):
+            self.rebased(registry, old, top)
+            self.good("--format", name, "pull", registry.image)
+            digest = self.rebased(registry, new, top)
+            copied = tree_after_pull(name, self.store)
+            self.assertEqual(registry.asked_for(digest), [])
+            self.assertEqual(copied, tree_after_pull(name, tempfile.mkdtemp(dir=self.dir)))
+            for entries in pathlib.Path(self.store).glob("layers/*/entries"):
+                entries.write_bytes(entries.read_bytes().replace(b"small", b"wrong"))
+            self.rebased(registry, Layer().file("third"), top)
+            self.assertFalse([path for path in tree_after_pull(name, self.store) if "wrong" in path])
+            self.assertEqual(len(registry.asked_for(digest)), 1)
+
+        self.each_format(check, ("erofs-loop", "directory"))
+
+    def test_a_bomb_stops_before_the_disk_is_full(self):
+        zeros = self.faulty(Image([Layer().file("zeros", bytes(40 * MIB))]))
+        directories = self.faulty(Image([Layer().file("d/" * 1000 + "f").file("e/" * 1000 + "f").file("last")]))
+
+        def check(name):
+            self.good("--format", name, "pull", directories.image)
+            self.good("rm", directories.image)
+            self.store = self.mount("-t", "tmpfs", "-o", "size=32m", "tmpfs")
+            failed = self.bad("--format", name, "pull", zeros.image)
+            self.assertRegex(failed, "code=-28 .*images.minFreeSpace keeps 1677721 ")
+            self.assert_clean()
+            self.store = self.mount("-t", "tmpfs", "-o", "size=64m", "tmpfs")
+            for option, value, setting in (
+                ("--min-free", 32 * MIB, "images.minFreeSpace"),
+                ("--max-bytes", 32 * MIB, "images.maxLayerSize"),
+            ):
+                self.assertIn(setting, self.bad("--format", name, option, str(value), "pull", zeros.image))
+            failed = self.bad("--format", name, "--max-entries", "2", "pull", directories.image)
+            self.assertIn("images.maxLayerEntries", failed)
+            self.good("--format", name, "pull", zeros.image)
+
+        self.each_format(check, ("erofs-loop", "directory"))
+
     def test_each_format_shows_the_same_files_and_leaves_no_mount(self):
         thing = images.built("layers")
         registry = self.faulty(thing)

@@ -134,14 +134,14 @@ FACT(zstd_frames_may_be_skippable)
     check_all_pieces();
 }
 
-FACT(a_zstd_window_over_128_mib_is_rejected)
+FACT(a_zstd_window_over_512_mib_is_rejected)
 {
-    buf_add(&packed, "\x28\xb5\x2f\xfd\0\x88\x09\0\0x", 10); /* The sixth byte is the window. */
+    buf_add(&packed, "\x28\xb5\x2f\xfd\0\x98\x09\0\0x", 10); /* The sixth byte is the window. */
     buf_putc(&plain, 'x');
     assert_int_equal(decompress(packed.len, 100, false), 0);
-    packed.data[5] = (char)0x90;
+    packed.data[5] = (char)0xa0;
     assert_int_equal(decompress(packed.len, 100, false), -EINVAL);
-    assert_non_null(strstr(err.msg, "larger than 128 MiB"));
+    assert_non_null(strstr(err.msg, "larger than 512 MiB"));
 }
 
 FACT(xz_and_bzip2_streams_may_be_concatenated_but_not_truncated)

@@ -119,8 +119,6 @@ FACT(documents_that_are_none_are_refused_with_the_place)
         { "{'config':{'digest':'../../etc/passwd'}}", "config[0]" },
         { "{'config':{'size':3}}", "digest" },
         { "{'config':" CONFIG ",'layers':[" LAYER ",{'digest':" B ",'size':-1}]}", "layers[1]: a size of -1 bytes" },
-        { "{'config':" CONFIG ",'layers':[{'digest':" B ",'size':9223372036854775807}]}", "layers[0]: a size of" },
-        { "{'config':{'digest':" A ",'size':8388609}}", "config[0]: a size of 8388609 bytes" },
         { "{'config':" CONFIG ",'layers':[{'digest':" B ",'size':1.5}]}", "layers[0].size" },
         { "{'manifests':[{'digest':'md5:00'}]}", "manifests[0]" },
     };
@@ -135,35 +133,39 @@ FACT(documents_that_are_none_are_refused_with_the_place)
     }
 }
 
-FACT(too_many_layers_are_refused)
+FACT(each_limit_names_its_setting)
 {
+    static const struct {
+        struct rt_image_limits limits;
+        const char *setting;
+    } cases[] = {
+        { { .layers = 2, .config_bytes = 9 * MIB, .layer_bytes = 70 * GIB }, NULL },
+        { { .layers = 1, .config_bytes = 9 * MIB, .layer_bytes = 70 * GIB }, "images.maxLayers" },
+        { { .layers = 2, .config_bytes = 8 * MIB, .layer_bytes = 70 * GIB }, "images.maxConfigSize" },
+        { { .layers = 2, .config_bytes = 9 * MIB, .layer_bytes = 64 * GIB }, "images.maxLayerSize" },
+    };
     AUTO(arena_unref) struct arena *arena = arena_new(MIB);
-    struct buf text = BUF_INIT(MIB);
     struct image_document d;
-    buf_puts(&text, "{'config':" CONFIG ",'layers':[" LAYER);
-    for (int i = 0; i < LIMIT_IMAGE_LAYERS; i++)
-        buf_puts(&text, "," LAYER);
-    buf_puts(&text, "]}");
-    assert_int_equal(decode(buf_str(&text), arena, &d, NULL), -E2BIG);
-    buf_done(&text);
+    assert_int_equal(decode("{'config':{'digest':" A ",'size':9437184},'layers':[" LAYER ",{'digest':" B
+                            ",'size':75161927680}]}",
+                            arena, &d, NULL),
+                     0);
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct err err = ERR_INIT;
+        assert_int_equal(manifest_check_limits(&d, &cases[i].limits, &err), cases[i].setting ? -E2BIG : 0);
+        assert_non_null(strstr(err.msg, str_or(cases[i].setting, "")));
+    }
 }
 
-FACT(annotations_are_read_and_bounded)
+FACT(annotations_are_read)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(4 * MIB);
-    struct buf text = BUF_INIT(MIB);
+    AUTO(free) char *large = xasprintf("{'config':" CONFIG ",'annotations':{'a':'%0300000d'}}", 0);
     struct image_document d;
-    struct err err = ERR_INIT;
     assert_int_equal(decode("{'config':" CONFIG ",'annotations':{'b':'2','a':null}}", arena, &d, NULL), 0);
     assert_int_equal(d.annotations.len, 2);
     assert_string_equal(json_map_get(&d.annotations, "b"), "2");
-    buf_puts(&text, "{'config':" CONFIG ",'annotations':{'a':'b'");
-    for (int i = 0; i < 1024; i++)
-        buf_printf(&text, ",'%0256d':''", i);
-    buf_puts(&text, "}}");
-    assert_int_equal(decode(buf_str(&text), arena, &d, &err), -E2BIG);
-    assert_non_null(strstr(err.msg, "annotations of 262146 bytes: more than 262144"));
-    buf_done(&text);
+    assert_int_equal(decode(large, arena, &d, NULL), 0);
 }
 
 /* which: the first character of the digest of the entry that is taken; 0: none */
@@ -189,6 +191,7 @@ FACT(the_entry_of_the_platform_is_chosen)
 #define V3   ENTRY("linux", "amd64", "v3", C)
 #define ATT  ENTRY("unknown", "unknown", "", C)
 #define WIN  ENTRY("windows", "amd64", "", C)
+#define I386 ENTRY("linux", "386", "", B)
 #define BARE "{'digest':" C "}"
     static const struct {
         const char *manifests;
@@ -209,6 +212,14 @@ FACT(the_entry_of_the_platform_is_chosen)
         { ARM6 "," ARM7, { { "linux", "arm", NULL } }, 'b' },
         { AMD "," V8, { { "linux", "arm64", NULL } }, 'b' },
         { AMD, { { "linux", "s390x", NULL } }, 0 },
+        { I386 "," AMD, { { "linux", "amd64", NULL } }, 'a' },
+        { BARE "," V3 "," I386, { { "linux", "amd64", NULL } }, 'b' },
+        { I386 "," ENTRY("wasip1", "wasm", "", A), { { "linux", "amd64", NULL }, { "wasip1", "wasm", NULL } }, 'a' },
+        { I386, { { "linux", "arm64", NULL } }, 0 },
+        { ARM6 "," ARM7, { { "linux", "arm64", NULL } }, 'b' },
+        { ARM6 "," ENTRY("linux", "arm", "", A), { { "linux", "arm64", NULL } }, 'a' },
+        { ARM7 "," ENTRY("linux", "arm", "v8", A), { { "linux", "arm64", NULL } }, 'a' },
+        { ARM6 "," V8, { { "linux", "arm64", NULL } }, 'b' },
         { BARE, { { "linux", "amd64", NULL } }, 'c' },
         { BARE "," AMD, { { "linux", "amd64", NULL } }, 'a' },
         { AMD "," ENTRY("wasip1", "wasm", "", B), { { "wasip1", "wasm", NULL }, { "linux", "amd64", NULL } }, 'b' },

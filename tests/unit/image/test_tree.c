@@ -44,7 +44,7 @@ FACT(long_and_deep_paths_are_refused)
     char clean[LIMIT_PATH_BYTES];
     for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
         AUTO(buf_done) struct buf b = BUF_INIT(MIB);
-        for (int n = 0; n < 300; n++)
+        for (int n = 0; n < LIMIT_IMAGE_PATH_DEPTH + 1; n++)
             buf_puts(&b, parts[i]);
         assert_int_equal(entry_clean_path(buf_str(&b), clean, NULL), -ENAMETOOLONG);
     }

@@ -48,7 +48,7 @@ static int unpack_fd(int fd, const char *into)
     AUTO(close) int in = fd, root = openat(w->dir_fd, into, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     AUTO(close) int below = openat(w->dir_fd, "1", O_PATH | O_DIRECTORY | O_CLOEXEC);
     const struct unpack_request request = { .in_fd = in, .limits = w->limits };
-    const struct unpack_directory to = { root, str_eq(into, "2") ? get_below : NULL, &below };
+    const struct unpack_directory to = { root, str_eq(into, "2") ? get_below : NULL, &below, 0 };
     buf_done(&w->result.opaque);
     err_clear(&w->err);
     return unpack_to_directory(&request, &to, &w->result, &w->err);
@@ -213,15 +213,11 @@ FACT(bombs_are_stopped)
     w->limits.entries = 2;
     assert_int_equal(unpack("f a 1\nf b 2", "1"), 0);
     assert_int_equal(unpack("f a 1\nf b 2\nf c 3", "1"), -E2BIG);
+    assert_non_null(strstr(w->err.msg, "images.maxLayerEntries"));
     w->limits = unpack_limits_default;
     w->limits.bytes = 1024;
     assert_int_equal(unpack("f a 1\nf b 2", "1"), -E2BIG);
-    assert_non_null(strstr(w->err.msg, "larger than is allowed"));
-    w->limits = unpack_limits_default;
-    w->limits.ratio = 2;
-    w->limits.ratio_from_bytes = 1024;
-    assert_int_equal(unpack("f a 1\nf b 2\nf c 3\nf d 4\nf e 5", "1"), -E2BIG);
-    assert_non_null(strstr(w->err.msg, "expands far beyond its compressed size"));
+    assert_non_null(strstr(w->err.msg, "images.maxLayerSize"));
 }
 
 FACT(padding_to_large_blocks_counts_towards_the_size_limit)

@@ -155,7 +155,8 @@ struct config {
     char *registry_certs_dir;
     char **registry_hosts_dirs;
     char *image_layer_format, *containerd_content_dir, *image_verifier_dir, *image_preload_dir;
-    int64_t image_pull_memory_bytes;
+    int64_t image_pull_memory_bytes, image_progress_timeout_ms, image_min_free_bytes;
+    int64_t image_max_layer_bytes, image_max_layer_entries, image_max_layers, image_max_config_bytes;
     bool register_taint;
 };
 

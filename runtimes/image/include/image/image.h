@@ -46,6 +46,16 @@ enum rt_layer_format {
     RT_LAYERS_DIRECTORY,
 };
 
+/* Each member is a setting, which its errors name. 0 selects the default. */
+struct rt_image_limits {
+    uint64_t layer_bytes;         /* images.maxLayerSize */
+    uint64_t layer_entries;       /* images.maxLayerEntries */
+    uint64_t layers;              /* images.maxLayers */
+    uint64_t config_bytes;        /* images.maxConfigSize */
+    uint64_t min_free_bytes;      /* images.minFreeSpace; its default depends on the file system */
+    uint64_t progress_timeout_ms; /* images.progressTimeout */
+};
+
 struct rt_images_opts {
     const char *root;                    /* "/var/lib/oarsman/images": made if missing, ours alone */
     const char *unpack_path;             /* the program oarsman-unpack */
@@ -65,6 +75,7 @@ struct rt_images_opts {
     const char *containerd_content_dir;    /* Blobs in its blobs/ALGORITHM/HEX are used first. It may be NULL. */
     const char *verifier_dir;              /* The programs that must accept each image, or NULL. */
     uint64_t pull_memory_bytes;            /* The budget for the buffers of all pulls; 0 means 64 MiB. */
+    struct rt_image_limits limits;
     enum rt_layer_format layer_format;
     void (*warn)(const char *message); /* It gets ignored settings and corrupt sources, at each pull. It may be NULL. */
 };
