@@ -146,7 +146,7 @@ static const char *system_cas_file(CURL *easy)
  * before the ServerHello. These two callbacks run between that message and the server's signature: the first in TLS 1.2,
  * the second in TLS 1.3. libcurl verifies the certificate afterwards.
  */
-static int tls_on_certificate(gnutls_session_t session)
+static int tls_ignore_key_usage(gnutls_session_t session)
 {
     gnutls_session_enable_compatibility_mode(session);
     return 0;
@@ -155,7 +155,7 @@ static int tls_on_certificate(gnutls_session_t session)
 static int tls_on_secret(gnutls_session_t session, const char *label, const gnutls_datum_t *secret)
 {
     (void)secret;
-    return str_eq(label, "SERVER_HANDSHAKE_TRAFFIC_SECRET") ? tls_on_certificate(session) : 0;
+    return str_eq(label, "SERVER_HANDSHAKE_TRAFFIC_SECRET") ? tls_ignore_key_usage(session) : 0;
 }
 
 /* With GnuTLS, the trace is the only callback of libcurl between the creation of a session and its handshake. */
@@ -168,7 +168,7 @@ static int tls_on_trace(CURL *easy, curl_infotype type, char *data, size_t len, 
     if (type != CURLINFO_TEXT || curl_easy_getinfo(easy, CURLINFO_TLS_SSL_PTR, &info) != CURLE_OK ||
         info->backend != CURLSSLBACKEND_GNUTLS || !info->internals)
         return 0;
-    gnutls_session_set_verify_function(info->internals, tls_on_certificate);
+    gnutls_session_set_verify_function(info->internals, tls_ignore_key_usage);
     gnutls_session_set_keylog_function(info->internals, tls_on_secret);
     return 0;
 }

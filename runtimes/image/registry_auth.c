@@ -35,7 +35,7 @@ static bool is_anonymous(const struct rt_auth *a)
     return str_empty(a->username) && str_empty(a->identity_token) && str_empty(a->registry_token);
 }
 
-static const struct rt_auth *current_credential(const struct registry_login *l)
+static const struct rt_auth *login_credential(const struct registry_login *l)
 {
     return l->plain_realm ? &anonymous : &l->auths[l->next_auth - 1];
 }
@@ -61,7 +61,7 @@ static void accept_authorization(struct registry_login *l, char *authorization)
 {
     free(l->authorization);
     l->authorization = authorization;
-    l->auth = is_anonymous(current_credential(l)) ? NULL : current_credential(l);
+    l->auth = is_anonymous(login_credential(l)) ? NULL : login_credential(l);
     l->serial++;
     l->accepted = false;
     l->failures = 0;
@@ -177,7 +177,7 @@ static int choose_token_server(struct registry_login *l, struct err *err)
 
 static int ask_for_token(struct registry_login *l, struct err *err)
 {
-    const struct rt_auth *a = current_credential(l);
+    const struct rt_auth *a = login_credential(l);
     AUTO(buf_done) struct buf query = BUF_TEXT;
     AUTO(free) char *usual = xasprintf("repository:%s:pull", l->registry->path);
     const char *scopes = str_or(l->challenge.scope, usual), *realm = l->challenge.realm;

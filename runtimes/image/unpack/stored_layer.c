@@ -19,7 +19,7 @@
 
 #define BUFFER_BYTES (256 * KIB)
 
-static int map_list(const char *dir, const struct unpack_limits *limits, struct entry_list *ret, struct err *err)
+static int map_stored_list(const char *dir, const struct unpack_limits *limits, struct entry_list *ret, struct err *err)
 {
     AUTO(free) char *path = xasprintf("%s/" UNPACK_ENTRIES_FILE, dir);
     AUTO(close) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -44,7 +44,7 @@ int stored_layer_open(struct stored_layer *s, const char *dir, const struct unpa
     if (stat(fs, &st) < 0)
         return err_errno(err, errno, "%s", fs);
     *s = (struct stored_layer){ .is_erofs = S_ISREG(st.st_mode), .file_fd = -1, .buffer = buffer };
-    const int rc = map_list(dir, limits, &s->list, err);
+    const int rc = map_stored_list(dir, limits, &s->list, err);
     if (rc < 0 || !s->is_erofs)
         return rc < 0 ? rc : below_open(fs, &s->fd, err);
     s->fd = open(fs, O_RDONLY | O_CLOEXEC);
@@ -52,7 +52,7 @@ int stored_layer_open(struct stored_layer *s, const char *dir, const struct unpa
 }
 
 /* The list of a directory is kept only if each file lies at the path of its entry. */
-static int open_file(struct stored_layer *s, const struct entry *e, struct err *err)
+static int open_stored_file(struct stored_layer *s, const struct entry *e, struct err *err)
 {
     struct open_how how = { .flags = O_RDONLY | O_NONBLOCK | O_CLOEXEC,
                             .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS };
@@ -77,7 +77,7 @@ int stored_layer_next(struct stored_layer *s, struct entry *ret, struct err *err
     if (s->is_erofs || !ret->size_bytes)
         return 1;
     s->data_end = 0;
-    return open_file(s, ret, err);
+    return open_stored_file(s, ret, err);
 }
 
 int stored_layer_read(struct stored_layer *s, const char **ret_data, size_t *ret_len, uint64_t *ret_offset,

@@ -98,7 +98,7 @@ static int convert_entry(struct unpacker *u, struct entry *e, struct err *err)
     }
 }
 
-static int add_entry(struct unpacker *u, struct entry *e, struct err *err)
+static int unpacker_add_entry(struct unpacker *u, struct entry *e, struct err *err)
 {
     if (++u->result->entries > u->request->limits.entries)
         return err_set(err, -E2BIG, "the layer has more than %llu entries (images.maxLayerEntries)",
@@ -121,7 +121,7 @@ static int unpack_entry(struct unpacker *u, struct err *err)
     const int rc = entry_clean_path(u->tar.entry.path, u->path, err);
     if (rc < 0)
         return rc;
-    return convert_entry(u, &e, err) < 0 ? err_wrap(err, "'%.200s'", u->path) : add_entry(u, &e, err);
+    return convert_entry(u, &e, err) < 0 ? err_wrap(err, "'%.200s'", u->path) : unpacker_add_entry(u, &e, err);
 }
 
 static int read_archive(struct unpacker *u, struct err *err)
@@ -149,7 +149,7 @@ static int read_input(struct unpacker *u, struct err *err)
     if (!u->request->stored)
         return read_archive(u, err);
     while (rc == 0 && (rc = stored_layer_next(u->request->stored, &e, err)) > 0)
-        rc = add_entry(u, &e, err);
+        rc = unpacker_add_entry(u, &e, err);
     return rc;
 }
 
