@@ -63,16 +63,22 @@ static void prepare_stateful_set(struct k8s_stateful_set_spec *set, struct arena
     spec->hostname = spec->subdomain = NULL;
     if (!volumes)
         return;
-    if (spec->volumes.len)
-        memcpy(volumes, spec->volumes.items, spec->volumes.len * sizeof(*volumes));
-    for (size_t i = 0; i < claims; i++) {
-        const char *name = set->volume_claim_templates.items[i].metadata.name;
-        size_t k = 0;
-        while (k < spec->volumes.len && !str_eq(volumes[k].name, name))
-            k++;
-        spec->volumes.len += k == spec->volumes.len;
-        volumes[k] = (struct k8s_volume){ .name = name, .persistent_volume_claim = &placeholder };
+    size_t len = 0;
+    for (size_t i = 0; i < spec->volumes.len + claims; i++) {
+        const bool own = i < spec->volumes.len;
+        const char *name = own ? spec->volumes.items[i].name
+                               : set->volume_claim_templates.items[i - spec->volumes.len].metadata.name;
+        bool claimed = false, present = false;
+        for (size_t k = 0; k < claims; k++)
+            claimed = claimed || str_eq(set->volume_claim_templates.items[k].metadata.name, name);
+        for (size_t k = 0; k < len && claimed; k++)
+            present = present || str_eq(volumes[k].name, name);
+        if (own && !claimed)
+            volumes[len++] = spec->volumes.items[i];
+        else if (!present)
+            volumes[len++] = (struct k8s_volume){ .name = name, .persistent_volume_claim = &placeholder };
     }
+    spec->volumes.len = len;
     spec->volumes.items = volumes;
 }
 

@@ -47,7 +47,7 @@ static void check_object_name(const struct validation *v, const struct k8s_objec
 
 static void check_owners(const struct validation *v, const struct k8s_object_meta *meta)
 {
-    size_t controllers = 0;
+    const struct k8s_owner_reference *controller = NULL;
 
     for (size_t i = 0; i < meta->owner_references.len; i++) {
         const struct k8s_owner_reference *owner = &meta->owner_references.items[i];
@@ -59,9 +59,13 @@ static void check_owners(const struct validation *v, const struct k8s_object_met
                    "kind, name and uid must not be empty");
         invalid_if(str_eq(owner->api_version, "v1") && str_eq(owner->kind, "Event"), v, field,
                    "an Event cannot be an owner");
-        controllers += is_true(owner->controller);
+        if (!is_true(owner->controller))
+            continue;
+        /* The API server drops exact duplicates. */
+        invalid_if(controller && !json_equal(&k8s_owner_reference_type, controller, owner), v, field,
+                   "only one reference can have controller set to true");
+        controller = owner;
     }
-    invalid_if(controllers > 1, v, "ownerReferences", "only one reference can have controller set to true");
 }
 
 static void check_finalizers(const struct validation *v, const struct k8s_object_meta *meta)

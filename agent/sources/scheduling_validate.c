@@ -43,10 +43,11 @@ static void check_node_requirement(const struct validation *v)
 }
 
 /* In a pod, the API server adds an expression for each of the matchLabelKeys that the pod has a label for. */
-static void check_match_key(const struct validation *v, const struct k8s_label_selector *selector, const char *key)
+static void check_match_key(const struct validation *v, const struct k8s_label_selector *selector, const char *key,
+                            size_t repeats)
 {
     const struct k8s_pod *pod = ENCLOSING(v, k8s_pod);
-    size_t uses = (pod && !v->creation->is_static && json_map_get(&pod->metadata.labels, key)) +
+    size_t uses = (pod && !v->creation->is_static && json_map_get(&pod->metadata.labels, key) ? repeats : 0) +
                   (json_map_get(&selector->match_labels, key) != NULL);
 
     for (size_t i = 0; i < selector->match_expressions.len; i++)
@@ -61,7 +62,7 @@ static void check_match_keys(const struct validation *v, const struct k8s_label_
     if (!selector)
         forbid_fields(v, "matchLabelKeys|mismatchLabelKeys", "must not be specified when labelSelector is not set");
     for (size_t i = 0; selector && i < len; i++)
-        check_match_key(v, selector, keys[i]);
+        check_match_key(v, selector, keys[i], 1 + strings_have(keys, i, keys[i]));
 }
 
 static void check_affinity_term(const struct validation *v)

@@ -23,6 +23,7 @@ struct strict {
     const struct json_type *root;
     struct faults *faults, *warnings;
     struct faults *unknown; /* one of the two */
+    bool prunes_nulls;      /* kubectl apply drops the null values of maps, but a kubelet does not. */
     struct json_writer json;
 };
 
@@ -335,6 +336,10 @@ static void check_record(struct strict *s, const struct place *at, const struct 
         if (i < len ? fields[i]->storage == JSON_IGNORED || (!at->in && str_eq(child->key, "status"))
                     : type == &k8s_persistent_volume_type && str_eq(child->key, "status"))
             continue;
+        if (i == len && child->kind == YAML_NULL && s->prunes_nulls) {
+            warn_at(s, &below, "unknown field");
+            continue;
+        }
         write_node_key(s, &below, child);
         if (i == len) {
             unknown_field(s, &below, fields, len);
@@ -356,6 +361,10 @@ static void check_elements(struct strict *s, const struct place *at, const struc
     (n->kind == YAML_MAP ? json_write_object : json_write_array)(&s->json);
     for (const struct yaml_node *child = n->first; child; child = child->next, below.index++) {
         below.key = child->key;
+        if (child->key && child->kind == YAML_NULL && s->prunes_nulls && !str_eq(at->field, "annotations")) {
+            warn_at(s, &below, "the key has no value, and is ignored");
+            continue;
+        }
         if (child->key)
             write_node_key(s, &below, child);
         check_value(s, &below, type, JSON_IN_PLACE, child);
@@ -404,6 +413,7 @@ void strict_convert(const struct yaml_node *root, const struct creation *c, stru
         .faults = c->faults,
         .warnings = c->warnings,
         .unknown = c->is_static ? c->warnings : c->faults,
+        .prunes_nulls = !c->is_static,
         .json = JSON_WRITER(ret_json),
     };
     const struct place at = { .in = NULL };

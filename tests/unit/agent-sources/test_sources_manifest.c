@@ -96,6 +96,7 @@ FACT(unusual_manifests_mean_what_they_mean_to_kubernetes)
         { MAP("data: {a: b, <<: {a: c, d: e}, d: f}"), "{\"a\":\"c\",\"d\":\"f\"}", "duplicate key" },
         { "null\n---\n" MAP("data: {a: !!binary aGk=, b: !own 1, c: 12e4567}"),
           "{\"a\":\"hi\",\"b\":\"1\",\"c\":\"12e4567\"}", NULL },
+        { MAP("data: {a: , b: c}"), "{\"b\":\"c\"}", "data[a]: the key has no value" },
         { MAP("binaryData: {a: [104, 105]}"), "{\"a\":\"aGk=\"}", NULL },
         { POD("p") "  terminationGracePeriodSeconds: -5", "\"terminationGracePeriodSeconds\":1,", NULL },
         { POD("p") "  serviceAccount: old", "\"serviceAccountName\":\"old\"", NULL },
