@@ -24,7 +24,8 @@
 #include "host/end_sandbox.h"
 #include "host/host.h"
 #include "host/place.h"
-#include "io/runner.h"
+#include "io/store.h"
+#include "runner/runner.h"
 
 struct cri_arguments {
     const char *socket; /* NULL selects RUN-DIR/cri.sock. */
@@ -148,7 +149,7 @@ static int cri_end_in_instance(void *user, const struct host_place *instance)
      * running, and the next agent may belong to another cluster. */
     if (host && host_has_sandboxes(&instance->config, NULL) == 0) {
         AUTO(free) char *records = host_records_dir(&instance->config);
-        (void)runner_forget_objects(records, e->err.code ? NULL : &e->err);
+        (void)pod_store_forget_objects(records, e->err.code ? NULL : &e->err);
         host = host_remove(host);
     }
     host_close(host);

@@ -19,6 +19,7 @@
 #include "base/str.h"
 #include "base/transient.h"
 #include "daemon_private.h"
+#include "io/store.h"
 #include "k8s/identity_file.h"
 #include "pki/rotation.h"
 
@@ -233,7 +234,7 @@ static int daemon_bootstrap(struct daemon *d, struct err *err)
         return has_identity < 0 ? has_identity : 0;
     if (k8s_kubeconfig_load(c->bootstrap_kubeconfig, NULL, &access, err) < 0)
         return no_bootstrap(c, err);
-    if (runner_forget_objects(records, err) < 0) /* the pods that are known may be another cluster's */
+    if (pod_store_forget_objects(records, err) < 0) /* the pods that are known may be another cluster's */
         return err->code;
     (void)unlink(range);
     const struct pki_bootstrap_opts opts = { .credentials = TAKE_PTR(access),

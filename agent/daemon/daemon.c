@@ -460,7 +460,7 @@ static void open_node(struct daemon *d)
     daemon_apply_facts(d);
     d->node = node_new(&opts);
     eviction_watch_node(d->runner->eviction, d->node, &d->facts, d->events);
-    pods_on_doubt(d->runner->pods, on_node_doubted, d);
+    pods_on_stale_node(d->runner->pods, on_node_doubted, d);
     rt_network_on_change(host_network(d->host), on_network_changed, d);
     host_on_image(d->host, daemon_on_image, d);
     host_on_backend_change(d->host, daemon_on_backend_change, d);

@@ -16,7 +16,6 @@
 #include "host/host.h"
 #include "host/place.h"
 #include "io/cluster.h"
-#include "io/runner.h"
 #include "k8s/client.h"
 #include "k8s/quantity.h"
 #include "k8s/watch.h"
@@ -26,6 +25,7 @@
 #include "proxy/proxy.h"
 #include "refs/accounts.h"
 #include "refs/refs.h"
+#include "runner/runner.h"
 #include "server/server.h"
 #include "static/mirrors.h"
 #include "static/static_pods.h"
@@ -109,7 +109,7 @@ struct daemon {
     struct oom_watcher *oom_watcher; /* NULL: the kernel's log cannot be read */
     struct unit_memory *unit_memory; /* NULL: cgroup v1, or the pods are in no systemd unit */
     struct proc system_state;        /* machine.c */
-    struct pods_group *shutdown_groups;
+    struct pods_shutdown_group *shutdown_groups;
     size_t shutdown_groups_len; /* 0: pods run on */
     struct loop_timer last_status;
     int64_t last_status_until_ms;

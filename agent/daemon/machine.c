@@ -319,7 +319,8 @@ void daemon_terminate(struct daemon *d)
     d->shutdown_groups = xcalloc(graces.len + 1, sizeof(*d->shutdown_groups));
     d->shutdown_groups_len = graces.len;
     for (size_t i = 0; i < graces.len; i++)
-        d->shutdown_groups[i] = (struct pods_group){ graces.items[i].priority, graces.items[i].seconds * 1000 };
+        d->shutdown_groups[i] =
+            (struct pods_shutdown_group){ graces.items[i].priority, graces.items[i].seconds * 1000 };
     free(graces.items);
     if (!d->shutdown_groups_len)
         daemon_end(d);

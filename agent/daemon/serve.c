@@ -13,9 +13,9 @@
 #include "daemon_private.h"
 #include "health/health.h"
 #include "host/end_sandbox.h"
-#include "io/answers.h"
 #include "k8s/time.h"
 #include "pod/pods.h"
+#include "runner/server_pods.h"
 
 #define STOP_SANDBOX "/sandboxes/stop/"
 
@@ -230,7 +230,7 @@ int daemon_serve(struct daemon *d, struct err *err)
     const struct config *c = d->config;
     AUTO(free) char *priorities = config_tls_priorities(c);
     const struct server_deps deps = {
-        .pods = answers_of_runner(d->runner),
+        .pods = runner_server_pods(d->runner),
         .user = d,
         .metrics = daemon_put_metrics,
         .usage = list_usage,

@@ -266,10 +266,10 @@ static const char *allocation_why(const struct allocation *a, struct arena *aren
                                                     : NULL;
 }
 
-enum devices_answer allocations_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
+enum devices_result allocations_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
                                         const char **why)
 {
-    enum devices_answer verdict = DEVICES_GRANTED;
+    enum devices_result verdict = DEVICES_GRANTED;
 
     *why = NULL;
     for (size_t i = 0; i < containers_len(pod); i++) {

@@ -46,13 +46,14 @@ void pod_devices_changed(struct devices *d)
         pass_schedule(&d->pass);
 }
 
-enum devices_answer pod_devices_ask(struct devices *d, const struct k8s_pod *pod, struct arena *arena, const char **why)
+enum devices_result pod_devices_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
+                                        const char **why)
 {
     if (!d) {
         *why = pod->spec.resource_claims.len ? "there is no cluster that allocates resource claims" : NULL;
         return *why ? DEVICES_AWAITED : DEVICES_GRANTED;
     }
-    enum devices_answer verdict = allocations_request(d, pod, arena, why);
+    enum devices_result verdict = allocations_request(d, pod, arena, why);
     if (verdict == DEVICES_GRANTED && !dra_claims_request(d, pod, why))
         verdict = DEVICES_UNPREPARED;
     *why = verdict == DEVICES_REFUSED ? arena_printf(arena, "Allocate failed due to %s, which is unexpected", *why)

@@ -114,7 +114,7 @@ struct allocation *allocation_add(struct devices *d, const struct allocation_rec
 /* Iterates over the allocations of a container, from *i = 0. */
 struct allocation *allocation_next(const struct devices *d, const struct k8s_pod *pod, const struct k8s_container *c,
                                    size_t *i);
-enum devices_answer allocations_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
+enum devices_result allocations_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
                                         const char **why);
 bool resource_is_claim_backed(const struct k8s_pod *pod, const char *container, const char *resource);
 void allocations_resource_changed(struct devices *d, const struct plugin_resource *resource);

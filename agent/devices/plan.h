@@ -11,7 +11,7 @@
 #include "base/str.h"
 #include "k8s/resource_claim.h"
 #include "messages.h"
-#include "pod/ports.h"
+#include "pod/devices.h"
 
 /* ---- an allocation: the devices of one resource for one container ---- */
 

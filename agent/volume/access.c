@@ -14,7 +14,7 @@
 #include "base/str.h"
 #include "base/work.h"
 #include "manager_private.h"
-#include "pod/ports.h"
+#include "pod/volumes.h"
 #include "volume/volume.h"
 
 static const char mod[] = "volumes";

@@ -17,7 +17,7 @@ import sys
 
 FILE_LINES, FUNCTION_LINES, COLUMNS = 800, 80, 120
 SOURCE = {".c", ".h", ".py", ".go", ".rs", ".sh", ".cmake"}
-IMPURE = re.compile(r'#include "(base/(loop|clock|log|file|proc|worker|http|effect)\.h|rt/(?!container\.h)|execute/)')
+IMPURE = re.compile(r'#include "(base/(loop|clock|log|file|proc|worker|http|effect)\.h|rt/(?!container\.h)|worker/|action/)')
 TABLES = re.compile(r"(settings|words|kinds|unsupported)\.c$|/types/|/include/k8s/")
 PRODUCT = {"agent", "base", "k8s-api", "runtimes", "scheduler-hooks"}
 

@@ -21,7 +21,7 @@ static void setup(void)
     doubts = 0;
     story_setup();
     world.settings.node.labels = &without;
-    pods_on_doubt(world.pods, on_doubt, NULL);
+    pods_on_stale_node(world.pods, on_doubt, NULL);
 }
 EACH_FACT(setup, story_teardown);
 
@@ -132,9 +132,9 @@ FACT(a_machine_that_goes_down_ends_its_pods_those_of_the_system_last)
                               "\"c\",\"image\":\"deaf:1\"}]}}";
     AUTO(free) char *ordinary = xasprintf(pod, 1, 0), *system = xasprintf(pod, 2, 2000000000);
     AUTO(free) char *late = xasprintf(pod, 3, 0);
-    static const struct pods_group groups[] = { { 0, 10000 },
-                                                { 1000, 60000 },
-                                                { 2000000000, 5000 } }; /* one has none */
+    static const struct pods_shutdown_group groups[] = { { 0, 10000 },
+                                                         { 1000, 60000 },
+                                                         { 2000000000, 5000 } }; /* one has none */
     int64_t began_ms, over_ms = 0;
     rt_fake_script(world.fake, "deaf:1", &(struct rt_fake_script){ .present = true, .ignores_stop = true });
     const char *first = world_create(&world, ordinary), *last = world_create(&world, system);
@@ -166,7 +166,7 @@ static void note_phase_at_exit(void *user)
 
 FACT(a_pod_that_is_killed_at_the_end_of_a_shutdown_is_reported_before_the_agent_exits)
 {
-    static const struct pods_group groups[] = { { 0, 30000 }, { 2000000000, 0 } };
+    static const struct pods_shutdown_group groups[] = { { 0, 30000 }, { 2000000000, 0 } };
     rt_fake_script(world.fake, "deaf:1", &(struct rt_fake_script){ .present = true, .ignores_stop = true });
     const char *uid = world_create(
         &world, fact_json("{'metadata':{'name':'p'},'spec':{'containers':[{'name':'c','image':'deaf:1'}]}}"));

@@ -153,8 +153,8 @@ void pod_volumes_teardown(struct pod_volumes *v, const char *uid, pod_done_fn do
 /* The simulations that link agent/devices replace these functions. */
 #define NO_DEVICES __attribute__((weak))
 
-NO_DEVICES enum devices_answer pod_devices_ask(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
-                                               const char **why)
+NO_DEVICES enum devices_result pod_devices_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
+                                                   const char **why)
 {
     (void)d, (void)pod, (void)arena, (void)why;
     return DEVICES_GRANTED;

@@ -2,7 +2,7 @@
 /*
  * play.c - "oarsman play": runs the pods of some files on this machine, without a cluster.
  *
- * It runs them as an agent does (io/runner.h), and reports to a person instead of an API server. It ends when every
+ * It runs them as an agent does (runner/runner.h), and reports to a person instead of an API server. It ends when every
  * pod has ended, with an exit code for all, or as soon as one of them can no longer succeed. It also ends the pods that
  * a killed play has left.
  */
@@ -23,12 +23,12 @@
 #include "config/config.h"
 #include "host/host.h"
 #include "host/place.h"
-#include "io/answers.h"
-#include "io/runner.h"
 #include "k8s/object.h"
 #include "k8s/pod.h"
 #include "network/network.h"
 #include "refs/refs.h"
+#include "runner/runner.h"
+#include "runner/server_pods.h"
 #include "sources/manifest.h"
 #include "terminal.h"
 
@@ -329,7 +329,7 @@ static int play_start(struct play *p, struct err *err)
     p->leftovers = leftovers_new(
         p->loop,
         &(struct leftovers_opts){ .config = &p->config, .host = p->host, .pods = p->runner->pods, .warn = warn });
-    const struct server_deps deps = { .pods = answers_of_runner(p->runner) };
+    const struct server_deps deps = { .pods = runner_server_pods(p->runner) };
     if (server_new(p->loop, &(struct server_opts){ .socket_path = socket, .deps = &deps }, &p->server, err) < 0)
         return err->code;
     loop_timer_init(&p->check, p->loop, "play", play_on_check);

@@ -4,5 +4,5 @@ oarsman_component(agent_decide
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   SOURCES admission.c app_armor.c container_status.c memory.c note.c note_seen.c plan.c record.c resize.c resources.c
           situation.c status.c storage.c unknown_fields.c words.c network_pods.c pull_progress.c
-          boost.c oom.c
-  LINK base base_json k8s_types rt_contract)
+          admit.c boost.c containers.c oom.c status_sync.c
+  LINK base base_json k8s_types k8s_writer rt_contract)

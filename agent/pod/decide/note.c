@@ -47,7 +47,7 @@ static struct image_want note_want_of(const struct noted *n)
 {
     struct image_want want = { .image = "" };
     if (n->ref.spec)
-        (void)container_image_at(n->pod, n->ref.spec, n->c->live.images_here, &want);
+        (void)container_image_at(n->pod, n->ref.spec, n->c->live.images_present, &want);
     return want;
 }
 
@@ -100,7 +100,7 @@ static void say_killing(const struct noted *n)
         SAY(n, WORD_KILLING_ALL);
     } else if (is_changed(n)) {
         SAY(n, WORD_KILLING_CHANGED, what, n->c->name, sidecar ? "" : ", will be restarted");
-    } else if (n->r->stop == STOP_NONE && n->c->outgrown) {
+    } else if (n->r->stop == STOP_NONE && n->c->restarts_to_resize) {
         SAY(n, WORD_KILLING_RESIZED, n->c->name);
     } else if (n->r->stop == STOP_NONE && n->ref.spec && failed != PROBE_KIND_NR && !pod_ends_with(n)) {
         bool again = !sidecar && container_restarts_unhealthy(n->pod, &n->ref);
@@ -118,11 +118,11 @@ void note_begin(struct pod_record *r, const struct k8s_pod *pod, const struct po
     *lane_of(r, n.c, a->act) = a->act;
     if (n.c)
         n.c->live.began_boot_ns = now->boot_ns;
-    if ((a->act == ACT_IMAGE_CHECK || a->act == ACT_IMAGE_PULL) && !n.c->live.images_here)
+    if ((a->act == ACT_IMAGE_CHECK || a->act == ACT_IMAGE_PULL) && !n.c->live.images_present)
         record_string(&n.c->live.image_name, note_image_of(&n));
     switch (a->act) {
     case ACT_IMAGE_CHECK:
-        n.c->live.turn = r->next_sandbox_attempt;
+        n.c->live.image_check_sandbox = r->next_sandbox_attempt;
         break;
     case ACT_IMAGE_PULL:
         SAY(&n, WORD_PULLING, note_image_of(&n));
@@ -132,19 +132,19 @@ void note_begin(struct pod_record *r, const struct k8s_pod *pod, const struct po
             !restart_is_counted(n.c)) {
             restart_grow(n.c, policy, now);
             record_string(&n.c->backoff_image, n.ref.spec ? n.ref.spec->image : NULL);
-            n.c->live.waits_for_nobody = false;
+            n.c->live.skips_backoff = false;
         }
         break;
-    case ACT_CONTAINER_LEAVE:
+    case ACT_CONTAINER_PRE_STOP:
     case ACT_CONTAINER_STOP:
-        n.c->live.left = n.c->live.left || a->act == ACT_CONTAINER_LEAVE;
+        n.c->live.pre_stop_has_run = n.c->live.pre_stop_has_run || a->act == ACT_CONTAINER_PRE_STOP;
         n.c->live.in_flight_stop_ms = a->grace_ms;
-        n.c->replaced = n.c->replaced || n.c->outgrown || is_changed(&n) || interrupts_run(&n, a);
+        n.c->replaced = n.c->replaced || n.c->restarts_to_resize || is_changed(&n) || interrupts_run(&n, a);
         if (!n.c->live.reported_killing)
             say_killing(&n);
         n.c->live.reported_killing = true;
         break;
-    case ACT_VOLUMES_LAY:
+    case ACT_VOLUMES_PREPARE_EARLY:
     case ACT_VOLUMES_PREPARE:
         r->live.volumes_stale = r->live.contents_stale = false;
         break;
@@ -167,7 +167,7 @@ static void image_is_here(const struct noted *n, const struct pod_result *result
 {
     struct container_live *live = &n->c->live;
     struct image_want next;
-    if (live->images_here++ == 0) {
+    if (live->images_present++ == 0) {
         record_string(&live->image_id, result->image_id);
         record_string(&live->image_ref, str_or(result->image_ref, result->image_id));
         live->volume_image_ids = strv_free(live->volume_image_ids);
@@ -175,7 +175,7 @@ static void image_is_here(const struct noted *n, const struct pod_result *result
         live->volume_image_ids = live->volume_image_ids ? live->volume_image_ids : strv_new();
         strv_push(&live->volume_image_ids, result->image_id);
     }
-    bool more = n->ref.spec && container_image_at(n->pod, n->ref.spec, live->images_here, &next);
+    bool more = n->ref.spec && container_image_at(n->pod, n->ref.spec, live->images_present, &next);
     live->image = more ? IMAGE_UNKNOWN : IMAGE_PRESENT;
     retry_clear(&n->c->live.pull);
     n->c->live.reported_pull_backoff = false;
@@ -274,8 +274,8 @@ static void note_end_start(const struct noted *n, const struct pod_result *resul
         retry_clear(&n->c->live.create);
         return;
     }
-    n->c->live.left = result->reported &&
-                      spec_grace_ms(n->pod) > 0; /* it was to be stopped: its postStart hook failed */
+    n->c->live.pre_stop_has_run = result->reported &&
+                                  spec_grace_ms(n->pod) > 0; /* it was to be stopped: its postStart hook failed */
     if (!ran)
         SAY(n, WORD_FAILED, or_unknown(result->message));
     backoff_fail(&n->c->live.create, BACKOFF_STEP, n->policy, n->now,
@@ -288,7 +288,7 @@ static void note_end_stop(const struct noted *n, const struct pod_result *result
         retry_clear(&n->c->live.stop);
         return;
     }
-    n->c->live.left = n->c->live.left || n->c->live.in_flight_stop_ms > 0;
+    n->c->live.pre_stop_has_run = n->c->live.pre_stop_has_run || n->c->live.in_flight_stop_ms > 0;
     SAY_POD(n, WORD_FAILED_KILL, or_unknown(result->message));
     backoff_fail(&n->c->live.stop, BACKOFF_STEP, n->policy, n->now, result->reason, result->message);
 }
@@ -296,7 +296,7 @@ static void note_end_stop(const struct noted *n, const struct pod_result *result
 static void end_sandbox(const struct noted *n, const struct pod_result *result)
 {
     bool making = result->act == ACT_SANDBOX_CREATE;
-    struct retry *retry = making ? &n->r->live.sandbox : &n->r->live.sandbox_gone;
+    struct retry *retry = making ? &n->r->live.sandbox : &n->r->live.sandbox_teardown;
     if (result->code == 0) {
         retry_clear(retry);
         return;
@@ -312,14 +312,14 @@ static void end_sandbox(const struct noted *n, const struct pod_result *result)
 static void end_volumes(const struct noted *n, const struct pod_result *result)
 {
     struct pod_live *live = &n->r->live;
-    bool making = result->act != ACT_VOLUMES_TEARDOWN, lays = result->act == ACT_VOLUMES_LAY;
-    struct retry *retry = making ? &live->volumes : &live->volumes_gone;
+    bool making = result->act != ACT_VOLUMES_TEARDOWN, lays = result->act == ACT_VOLUMES_PREPARE_EARLY;
+    struct retry *retry = making ? &live->volumes : &live->volumes_teardown;
     live->volumes_stale = making && (live->volumes_stale || result->code != 0);
     live->contents_stale = making && (live->contents_stale || result->code != 0);
-    live->volumes_laid = lays && result->code == 0;
+    live->volumes_partly_ready = lays && result->code == 0;
     live->volumes_ready = making && (live->volumes_ready || (!lays && result->code == 0));
     if (result->code == 0) {
-        n->r->volumes_made = making;
+        n->r->may_have_volumes = making;
         retry_clear(retry);
         return;
     }
@@ -336,12 +336,12 @@ static void end_volumes(const struct noted *n, const struct pod_result *result)
 static void end_remains(const struct noted *n, const struct pod_result *result)
 {
     if (result->code == 0) {
-        n->r->remains_made = false;
+        n->r->may_have_directory = false;
         n->r->users = (struct rt_ids){ .len = 0 };
-        retry_clear(&n->r->live.remains);
+        retry_clear(&n->r->live.directory_removal);
         return;
     }
-    backoff_fail(&n->r->live.remains, BACKOFF_STEP, n->policy, n->now, result->reason, result->message);
+    backoff_fail(&n->r->live.directory_removal, BACKOFF_STEP, n->policy, n->now, result->reason, result->message);
 }
 
 static void end_resize(const struct noted *n, const struct pod_result *result)
@@ -380,8 +380,8 @@ void note_end(struct pod_record *r, const struct k8s_pod *pod, const struct pod_
         [ACT_SANDBOX_REMOVE] = end_sandbox,
         [ACT_VOLUMES_PREPARE] = end_volumes,
         [ACT_VOLUMES_TEARDOWN] = end_volumes,
-        [ACT_VOLUMES_LAY] = end_volumes,
-        [ACT_REMAINS_REMOVE] = end_remains,
+        [ACT_VOLUMES_PREPARE_EARLY] = end_volumes,
+        [ACT_DIRECTORY_REMOVE] = end_remains,
         [ACT_API_DELETE] = end_api_delete,
         [ACT_RESIZE] = end_resize,
     };
@@ -416,20 +416,20 @@ void note_verdict(struct pod_record *r, const char *reason, const char *message)
     if (r->verdict != VERDICT_NONE)
         return;
     r->verdict = reason ? VERDICT_REJECTED : VERDICT_ADMITTED;
-    r->volumes_made = r->remains_made = !reason; /* recorded before they are made */
-    r->live.on_disk = false;                     /* a file that was written before does not say so */
+    r->may_have_volumes = r->may_have_directory = !reason; /* recorded before they are made */
+    r->live.on_disk = false;                               /* a file that was written before does not say so */
     record_string(&r->verdict_reason, reason);
     record_string(&r->verdict_message, message);
 }
 
 void note_nothing_created(struct pod_record *r)
 {
-    r->volumes_made = r->remains_made = false;
+    r->may_have_volumes = r->may_have_directory = false;
 }
 
 void note_directory_found(struct pod_record *r)
 {
-    r->volumes_made = r->remains_made = true;
+    r->may_have_volumes = r->may_have_directory = true;
 }
 
 void note_source_is_back(struct pod_record *r)
@@ -484,7 +484,7 @@ void note_replaced(struct pod_record *r, const char *message)
     r->live.replaced = true;
 }
 
-void note_stop(struct pod_record *r, enum stop_why why, int64_t grace_ms, const struct now *now)
+void note_stop(struct pod_record *r, enum stop_reason why, int64_t grace_ms, const struct now *now)
 {
     if (r->stop == STOP_NONE) {
         r->stop = why;

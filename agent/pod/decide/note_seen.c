@@ -55,10 +55,10 @@ static void next_run(struct container_record *c)
     c->current = &rt_container_none;
     record_string(&c->image_ref, c->live.image_ref);
     c->live.image = IMAGE_UNKNOWN; /* the next run asks again */
-    c->live.images_here = 0;
+    c->live.images_present = 0;
     c->live.sync = RUN_SYNC_NONE;
-    c->replaced = c->outgrown = c->past = false;
-    c->live.reported_backoff = c->live.reported_killing = c->live.left = false;
+    c->replaced = c->restarts_to_resize = c->before_restart_all = false;
+    c->live.reported_backoff = c->live.reported_killing = c->live.pre_stop_has_run = false;
     c->live.previous_ended = c->live.ended;
     c->live.exit_seen_boot_ns = 0;
     free(c->live.oom.last_kill);
@@ -277,10 +277,10 @@ static bool is_settled(const struct container_record *c)
 
 static void leave_behind(struct container_record *c)
 {
-    c->live.turn = 0;
+    c->live.image_check_sandbox = 0;
     if (c->kind == CONTAINER_EPHEMERAL || c->current->state != RT_CONTAINER_EXITED)
         return;
-    c->past = c->replaced = true;
+    c->before_restart_all = c->replaced = true;
     c->backoff_ms = 0;
     if (!c->live.reported_killing) /* it has ended by itself */
         return;
@@ -443,7 +443,7 @@ static void container_say(const struct k8s_pod *pod, const struct container_ref 
     if (shown_boot_ns && shown_boot_ns <= now->boot_ns && !c->live.reported_pull_backoff &&
         c->live.in_flight == ACT_NONE && !backoff_due(&c->live.pull, now)) {
         struct image_want image;
-        (void)container_image_at(pod, ref->spec, c->live.images_here, &image);
+        (void)container_image_at(pod, ref->spec, c->live.images_present, &image);
         pod_events_add(events, c->name, list, WORD_PULL_BACKOFF_EVENT, image.image);
         pod_events_add(events, c->name, list, WORD_FAILED, word_reason(WORD_PULL_BACKOFF));
         c->live.reported_pull_backoff = true;
@@ -480,8 +480,8 @@ static void forget_waits(struct pod_record *r, const struct k8s_pod *pod)
         struct container_ref ref = containers_at(pod, i);
         struct container_record *c = record_of(r, i, ref.spec->name);
         if (c)
-            c->live.waits_for_nobody = c->current->state != RT_CONTAINER_RUNNING && container_is_changed(&ref, c) &&
-                                       !(c->backoff_image && str_eq(c->backoff_image, ref.spec->image));
+            c->live.skips_backoff = c->current->state != RT_CONTAINER_RUNNING && container_is_changed(&ref, c) &&
+                                    !(c->backoff_image && str_eq(c->backoff_image, ref.spec->image));
     }
 }
 
@@ -498,7 +498,7 @@ static void forget_other_images(struct pod_record *r, const struct k8s_pod *pod)
         record_string(&c->live.image_name, NULL);
         retry_clear(&c->live.pull);
         c->live.image = IMAGE_UNKNOWN;
-        c->live.images_here = 0;
+        c->live.images_present = 0;
     }
 }
 

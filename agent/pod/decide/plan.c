@@ -10,7 +10,7 @@
  *   OVER                 the record is forgotten
  *
  * Nothing is made in folders before the record is on disk (live.on_disk), and nothing is removed from the runtime
- * before its result is (live.saved), unless the pod is to go and the disk takes nothing (live.saves_refused).
+ * before its result is (live.saved), unless the pod is to go and the disk takes nothing (live.save_failures).
  */
 #include "decide/plan.h"
 
@@ -37,7 +37,8 @@ enum pod_stage pod_stage(const struct k8s_pod *pod, const struct pod_record *r, 
     if (pod_ends(pod, r)) {
         if (pod_is_alive(r, seen))
             return STAGE_STOPPING;
-        if (seen->sandboxes_len || seen->containers_len || r->volumes_made || r->remains_made || lane_is_busy(r))
+        if (seen->sandboxes_len || seen->containers_len || r->may_have_volumes || r->may_have_directory ||
+            lane_is_busy(r))
             return STAGE_CLEANING;
         if (!seen->in_source && seen->sources_ready)
             return STAGE_OVER;
@@ -138,7 +139,7 @@ static void plan_stop_container(struct planner *p, const struct container_record
                                 int64_t grace_ms)
 {
     const struct container_live *live = &c->live;
-    bool stopping = live->in_flight == ACT_CONTAINER_STOP || live->in_flight == ACT_CONTAINER_LEAVE;
+    bool stopping = live->in_flight == ACT_CONTAINER_STOP || live->in_flight == ACT_CONTAINER_PRE_STOP;
     if (live->in_flight != ACT_NONE && !stopping)
         return;
     if (stopping) {
@@ -188,9 +189,9 @@ static void plan_leaving(struct planner *p, const struct container_record *c, co
     struct container_ref ref;
     bool has_hook = containers_find(p->pod, c->name, &ref) && ref.spec->lifecycle && ref.spec->lifecycle->pre_stop;
     const int64_t grace_ms = grace_left_ms(p);
-    if (has_hook && grace_ms > 0 && !c->live.left && c->live.in_flight == ACT_NONE)
+    if (has_hook && grace_ms > 0 && !c->live.pre_stop_has_run && c->live.in_flight == ACT_NONE)
         planner_add(p, (struct pod_action){
-                           .act = ACT_CONTAINER_LEAVE, .container = c->name, .id = seen->id, .grace_ms = grace_ms });
+                           .act = ACT_CONTAINER_PRE_STOP, .container = c->name, .id = seen->id, .grace_ms = grace_ms });
 }
 
 static void plan_stopping(struct planner *p)
@@ -219,7 +220,7 @@ static void plan_stopping(struct planner *p)
 static bool may_forget(const struct planner *p)
 {
     const struct pod_live *live = &p->r->live;
-    return live->saved || (live->saves_refused >= SAVES_REFUSED_FOR_GOOD && p->r->stop != STOP_NONE);
+    return live->saved || (live->save_failures >= SAVE_FAILURES_PERSISTENT && p->r->stop != STOP_NONE);
 }
 
 /* Once the record is saved. */
@@ -263,7 +264,7 @@ static void plan_discard_sandboxes(struct planner *p, const struct seen_sandbox 
             idle = idle && !(inside && p->seen->containers[k]->state == RT_CONTAINER_RUNNING);
         }
         if (s == keep || !idle || p->r->live.in_flight[LANE_SANDBOX] != ACT_NONE ||
-            !planner_may_try(p, &p->r->live.sandbox_gone))
+            !planner_may_try(p, &p->r->live.sandbox_teardown))
             continue;
         if (s->ready)
             planner_add(p, (struct pod_action){ .act = ACT_SANDBOX_STOP, .id = s->id });
@@ -281,7 +282,7 @@ static bool may_tear_down(const struct planner *p)
 {
     const struct pod_live *live = &p->r->live;
     return !p->seen->containers_len || may_forget(p) ||
-           (live->saves_refused && live->status_delivered && phase_is_terminal(p->r->phase));
+           (live->save_failures && live->status_delivered && phase_is_terminal(p->r->phase));
 }
 
 static void plan_cleaning(struct planner *p)
@@ -290,12 +291,12 @@ static void plan_cleaning(struct planner *p)
     for (size_t i = 0; i < p->seen->containers_len; i++)
         plan_remove_container(p, p->seen->containers[i]);
     plan_discard_sandboxes(p, NULL);
-    if (p->r->volumes_made && live->in_flight[LANE_VOLUMES] == ACT_NONE && may_tear_down(p) &&
-        planner_may_try(p, &live->volumes_gone))
+    if (p->r->may_have_volumes && live->in_flight[LANE_VOLUMES] == ACT_NONE && may_tear_down(p) &&
+        planner_may_try(p, &live->volumes_teardown))
         planner_add(p, (struct pod_action){ .act = ACT_VOLUMES_TEARDOWN });
-    bool last = !p->seen->sandboxes_len && !p->seen->containers_len && !p->r->volumes_made && !lane_is_busy(p->r);
-    if (last && p->r->remains_made && planner_may_try(p, &live->remains))
-        planner_add(p, (struct pod_action){ .act = ACT_REMAINS_REMOVE });
+    bool last = !p->seen->sandboxes_len && !p->seen->containers_len && !p->r->may_have_volumes && !lane_is_busy(p->r);
+    if (last && p->r->may_have_directory && planner_may_try(p, &live->directory_removal))
+        planner_add(p, (struct pod_action){ .act = ACT_DIRECTORY_REMOVE });
 }
 
 static void plan_reporting(struct planner *p)
@@ -334,7 +335,7 @@ static bool pod_is_initialized(const struct planner *p)
     for (size_t i = 0; i < containers_len(p->pod); i++) {
         struct container_ref c = containers_at(p->pod, i);
         const struct container_record *rec = record_of(p->r, i, c.spec->name);
-        if (c.kind == CONTAINER_MAIN && rec && !rec->past &&
+        if (c.kind == CONTAINER_MAIN && rec && !rec->before_restart_all &&
             (is_of_sandbox(p, rec->current) || is_of_sandbox(p, rec->previous)))
             return true;
     }
@@ -345,7 +346,7 @@ static bool pod_is_initialized(const struct planner *p)
 static bool is_of_the_past(const struct planner *p, const struct container_ref *c, const struct container_record *rec)
 {
     return c->kind == CONTAINER_INIT && rec->current->state == RT_CONTAINER_EXITED && p->sandbox && !p->initialized &&
-           (rec->past || !is_of_sandbox(p, rec->current));
+           (rec->before_restart_all || !is_of_sandbox(p, rec->current));
 }
 
 /* One pull is enough for the containers of a pod that have one image; the others look again when it
@@ -359,7 +360,8 @@ static bool is_being_pulled(const struct planner *p, const char *image)
         for (size_t k = 0; rec && !pulls && k < p->plan->len; k++)
             pulls = p->plan->actions[k].act == ACT_IMAGE_PULL && str_eq(p->plan->actions[k].container, rec->name);
         struct image_want want;
-        if (pulls && container_image_at(p->pod, other.spec, rec->live.images_here, &want) && str_eq(want.image, image))
+        if (pulls && container_image_at(p->pod, other.spec, rec->live.images_present, &want) &&
+            str_eq(want.image, image))
             return true;
     }
     return false;
@@ -370,7 +372,7 @@ static bool image_ready(struct planner *p, const struct container_ref *c, const 
     if (rec->live.image == IMAGE_PRESENT)
         return true;
     struct image_want want;
-    if (!planner_may_try(p, &rec->live.pull) || !container_image_at(p->pod, c->spec, rec->live.images_here, &want))
+    if (!planner_may_try(p, &rec->live.pull) || !container_image_at(p->pod, c->spec, rec->live.images_present, &want))
         return false;
     bool always = str_eq(want.pull_policy, "Always");
     bool absent = rec->live.image == IMAGE_ABSENT;
@@ -394,12 +396,12 @@ static void plan_make(struct planner *p, const struct container_ref *c, const st
     bool resizes = p->r->resizing &&
                    !p->r->live.resize.delay_ms; /* what is made would not fit into the pod's group yet */
     const char *what = p->seen->refs < REFS_OBJECTS ? "the ConfigMaps, Secrets and other objects that the pod refers to"
-                       : !(p->r->live.volumes_ready || p->r->live.volumes_laid) ? "the pod's volumes"
-                       : !image_ready(p, c, rec)                                ? "its image"
-                       : p->seen->awaits_devices                                ? "the pod's devices"
-                       : !p->sandbox                                            ? "the pod's sandbox and network"
-                       : resizes                                                ? "the pod's new resources"
-                       : p->before == PROGRESS_NONE                             ? "the containers before it"
+                       : !(p->r->live.volumes_ready || p->r->live.volumes_partly_ready) ? "the pod's volumes"
+                       : !image_ready(p, c, rec)                                        ? "its image"
+                       : p->seen->awaits_devices                                        ? "the pod's devices"
+                       : !p->sandbox                            ? "the pod's sandbox and network"
+                       : resizes                                ? "the pod's new resources"
+                       : p->before == PROGRESS_NONE             ? "the containers before it"
                        : !planner_may_try(p, &rec->live.create) ? "a retry, because it could not be created"
                                                                 : NULL;
     if (what) {
@@ -481,8 +483,8 @@ static enum situation situation_of(const struct planner *p, const struct contain
     case RT_CONTAINER_CREATED:
     case RT_CONTAINER_RUNNING:
         /* An object from the disk may be older than what runs: only its source can ask for something else. */
-        if (!is_of_sandbox(p, rec->current) || (p->seen->in_source && container_is_changed(c, rec)) || rec->outgrown ||
-            rec->current->unsupervised || container_failed_probe(rec) != PROBE_KIND_NR)
+        if (!is_of_sandbox(p, rec->current) || (p->seen->in_source && container_is_changed(c, rec)) ||
+            rec->restarts_to_resize || rec->current->unsupervised || container_failed_probe(rec) != PROBE_KIND_NR)
             return SITUATION_LOST;
         return rec->current->state == RT_CONTAINER_CREATED ? SITUATION_CREATED : SITUATION_RUNNING;
     case RT_CONTAINER_EXITED:
@@ -511,8 +513,8 @@ static bool lets_next_go(const struct planner *p, const struct container_ref *c,
  * whatever those before it do now, and it alone lets the next one go. */
 static bool has_had_its_turn(const struct planner *p, const struct container_record *rec)
 {
-    return !rec->past && (is_of_sandbox(p, rec->current) || is_of_sandbox(p, rec->previous) ||
-                          (p->sandbox && rec->live.turn == p->r->next_sandbox_attempt));
+    return !rec->before_restart_all && (is_of_sandbox(p, rec->current) || is_of_sandbox(p, rec->previous) ||
+                                        (p->sandbox && rec->live.image_check_sandbox == p->r->next_sandbox_attempt));
 }
 
 /* After its step. */
@@ -602,7 +604,7 @@ static void plan_resize(struct planner *p)
     for (size_t i = 0; ready && i < p->r->containers_len; i++) {
         const struct container_record *c = &p->r->containers[i];
         ready = c->current->state != RT_CONTAINER_CREATED && c->live.in_flight != ACT_CONTAINER_CREATE &&
-                !(c->outgrown && c->current->state == RT_CONTAINER_RUNNING);
+                !(c->restarts_to_resize && c->current->state == RT_CONTAINER_RUNNING);
     }
     if (ready && planner_may_try(p, &p->r->live.resize))
         planner_add(p, (struct pod_action){ .act = ACT_RESIZE });
@@ -612,7 +614,8 @@ static void plan_resize(struct planner *p)
  * first. A part of a volume is mounted as it is when its container is made, and files are given to a group once. */
 static bool volumes_can_be_laid(const struct planner *p)
 {
-    if (p->r->live.volumes_ready || p->r->live.volumes_laid || p->seen->containers_len || pod_volume_to_own(p->pod))
+    if (p->r->live.volumes_ready || p->r->live.volumes_partly_ready || p->seen->containers_len ||
+        pod_volume_to_own(p->pod))
         return false;
     for (size_t i = 0; i < p->pod->spec.volumes.len; i++)
         if (p->pod->spec.volumes.items[i].projected && pod_mounts_part_of(p->pod, p->pod->spec.volumes.items[i].name))
@@ -661,7 +664,7 @@ static void plan_volumes(struct planner *p)
     else if (refs == REFS_ALL)
         planner_add(p, (struct pod_action){ .act = ACT_VOLUMES_PREPARE });
     else if (refs == REFS_OBJECTS && volumes_can_be_laid(p))
-        planner_add(p, (struct pod_action){ .act = ACT_VOLUMES_LAY });
+        planner_add(p, (struct pod_action){ .act = ACT_VOLUMES_PREPARE_EARLY });
 }
 
 static void plan_active(struct planner *p)

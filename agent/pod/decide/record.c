@@ -80,10 +80,10 @@ static void pod_live_done(struct pod_live *l)
 {
     retry_clear(&l->volumes);
     retry_clear(&l->sandbox);
-    retry_clear(&l->volumes_gone);
-    retry_clear(&l->sandbox_gone);
+    retry_clear(&l->volumes_teardown);
+    retry_clear(&l->sandbox_teardown);
     retry_clear(&l->api);
-    retry_clear(&l->remains);
+    retry_clear(&l->directory_removal);
     retry_clear(&l->resize);
     free(l->resize_refusal);
     free(l->unsupported);
@@ -175,18 +175,18 @@ static const struct {
     [ACT_IMAGE_PULL] = { "image.pull", LANE_CONTAINER },
     [ACT_CONTAINER_CREATE] = { "container.create", LANE_CONTAINER },
     [ACT_CONTAINER_START] = { "container.start", LANE_CONTAINER },
-    [ACT_CONTAINER_LEAVE] = { "container.leave", LANE_CONTAINER },
+    [ACT_CONTAINER_PRE_STOP] = { "container.leave", LANE_CONTAINER },
     [ACT_CONTAINER_STOP] = { "container.stop", LANE_CONTAINER },
     [ACT_CONTAINER_REMOVE] = { "container.remove", LANE_CONTAINER },
     [ACT_SANDBOX_CREATE] = { "sandbox.create", LANE_SANDBOX },
     [ACT_SANDBOX_STOP] = { "sandbox.stop", LANE_SANDBOX },
     [ACT_SANDBOX_REMOVE] = { "sandbox.remove", LANE_SANDBOX },
     [ACT_RESIZE] = { "resize", LANE_RESIZE },
-    [ACT_VOLUMES_LAY] = { "volumes.lay", LANE_VOLUMES },
+    [ACT_VOLUMES_PREPARE_EARLY] = { "volumes.lay", LANE_VOLUMES },
     [ACT_VOLUMES_PREPARE] = { "volumes.prepare", LANE_VOLUMES },
     [ACT_VOLUMES_REFRESH] = { "volumes.refresh", LANE_CONTENTS },
     [ACT_VOLUMES_TEARDOWN] = { "volumes.teardown", LANE_VOLUMES },
-    [ACT_REMAINS_REMOVE] = { "remains.remove", LANE_REMAINS },
+    [ACT_DIRECTORY_REMOVE] = { "remains.remove", LANE_DIRECTORY },
     [ACT_API_DELETE] = { "api.delete", LANE_API },
     [ACT_FORGET] = { "forget", LANE_API },
 };

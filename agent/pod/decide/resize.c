@@ -149,8 +149,8 @@ void note_resize(struct pod_record *r, const struct k8s_pod *from, const struct 
             continue;
         if (!restart_is_counted(c)) /* a crash loop is one of these resources, too */
             c->backoff_ms = 0;
-        c->outgrown = c->outgrown ||
-                      (c->current->state == RT_CONTAINER_RUNNING && is_to_restart(from, was.spec, to, now.spec));
+        c->restarts_to_resize = c->restarts_to_resize || (c->current->state == RT_CONTAINER_RUNNING &&
+                                                          is_to_restart(from, was.spec, to, now.spec));
     }
     resize_say(r, to, events, WORD_RESIZE_STARTED, NULL);
 }

@@ -7,6 +7,7 @@
 #include "decide/backoff.h"
 #include "decide/health.h"
 #include "decide/observed.h"
+#include "decide/plan.h"
 #include "decide_private.h"
 
 struct container_record *record_of(const struct pod_record *r, size_t i, const char *name)
@@ -87,6 +88,27 @@ bool pod_is_alive(const struct pod_record *r, const struct pod_observed *seen)
             return true;
     }
     return false;
+}
+
+/* A stored pod may be out of date: it may have been deleted, or a power cut may have rolled its record back. A manifest
+ * is read in a moment, so its pod always waits. The API server may be unreachable, so its pods wait only for a while,
+ * and only if they would have to start from scratch. */
+bool pod_waits_for_source(const struct k8s_pod *pod, const struct pod_observed *seen, bool awaits_api)
+{
+    if (!pod || seen->in_source || seen->sources_ready)
+        return false;
+    if (pod_is_static(pod))
+        return str_eq(pod_source(pod), "file");
+    return awaits_api && !(seen->sandboxes_len && seen->sandboxes[0].ready);
+}
+
+/* The logs of the current and of the previous run can still be requested. */
+bool pod_keeps_log(const struct pod_record *r, const struct rt_container *run, const struct pod_policy *policy)
+{
+    const struct container_record *rec = pod_record_container(r, run->name);
+    if (r->stop == STOP_EVICTED && policy->disk_is_short)
+        return false; /* The logs count as the pod's disk usage, so its eviction must free them. */
+    return rec && (run->attempt == rec->current->attempt || run->attempt == rec->previous->attempt);
 }
 
 bool lane_is_busy(const struct pod_record *r)
@@ -231,7 +253,7 @@ void backoff_fail(struct retry *r, enum backoff_kind kind, const struct pod_poli
 static bool begins_anew(const struct container_record *c)
 {
     int64_t since_ns = c->live.ended.boot_ns - c->live.backoff.boot_ns; /* whatever the longest wait is */
-    return !c->backoff_ms || since_ns > RESTART_FORGOTTEN_MS * NS_PER_MS || c->live.waits_for_nobody;
+    return !c->backoff_ms || since_ns > RESTART_FORGOTTEN_MS * NS_PER_MS || c->live.skips_backoff;
 }
 
 /* Whoever is killed for a probe is replaced in the same breath, unless it was the end of the run before it that had to
@@ -277,5 +299,5 @@ void restart_shorten(struct container_record *c)
 
 bool restart_is_counted(const struct container_record *c)
 {
-    return c->backoff_ms && c->backoff_attempt == c->next_attempt && !c->live.waits_for_nobody;
+    return c->backoff_ms && c->backoff_attempt == c->next_attempt && !c->live.skips_backoff;
 }

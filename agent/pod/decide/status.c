@@ -707,7 +707,7 @@ int64_t pod_status_stands_until(const struct k8s_pod *pod, const struct pod_reco
     for (size_t i = 0; i < containers_len(pod); i++) {
         struct container_ref ref = containers_at(pod, i);
         const struct container_record *c = record_of(r, i, ref.spec->name);
-        if (c && c->past) /* that all begin anew has a condition of its own */
+        if (c && c->before_restart_all) /* that all begin anew has a condition of its own */
             return 0;
         int64_t own_ns = c ? makes_place_since(pod, &ref, c, policy, now) : 0;
         since_ns = own_ns > since_ns ? own_ns : since_ns;

@@ -5,7 +5,7 @@
  * Requests of one pod come one after the other (its lanes see to that), so jobs need no order among themselves.
  * Links are the exception: they are cheap, and made on the loop.
  */
-#include "io_private.h"
+#include "io/local.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -7,7 +7,7 @@
 #include "base/presence.h"
 #include "base/work.h"
 #include "config/config.h"
-#include "io_private.h"
+#include "io/local.h"
 #include "logs/deleted_logs.h"
 
 enum { PRUNE_DELAY_MS = 5000, PRUNE_RETRY_MS = 60000 }; /* The delay lets one run cover a burst of deletions. */

@@ -11,7 +11,7 @@
  * The operations on one pod's directory run in order, one at a time. Each pod has its own queue, so the cost of an
  * operation does not depend on how many others are waiting.
  */
-#include "io_private.h"
+#include "io/local.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -31,7 +31,6 @@
 #include "base/transient.h"
 #include "base/work.h"
 #include "decide/record.h"
-#include "io/runner.h"
 #include "io/store.h"
 
 #define SYNC_DELAY_MS 2000
@@ -408,7 +407,7 @@ static int forget_object(int dirfd, const char *name, void *user)
     return unlinkat(dirfd, path, 0) < 0 && errno != ENOENT ? -errno : 0;
 }
 
-int runner_forget_objects(const char *record_dir, struct err *err)
+int pod_store_forget_objects(const char *record_dir, struct err *err)
 {
     int r = path_each(record_dir, forget_object, NULL, err);
     return r < 0 ? err_errno(err, -r, "%s", record_dir) : 0;

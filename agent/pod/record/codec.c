@@ -37,8 +37,8 @@ JSON_STRUCT(record_file_run, RECORD_RUN_FIELDS);
     F(value, int64_t, backoff_attempt, "backoffAttempt", 0)  \
     F(value, const char *, backoff_image, "backoffImage", 0) \
     F(value, bool, replaced, "replaced", 0)                  \
-    F(value, bool, outgrown, "outgrown", 0)                  \
-    F(value, bool, past, "past", 0)                          \
+    F(value, bool, restarts_to_resize, "outgrown", 0)        \
+    F(value, bool, before_restart_all, "past", 0)            \
     F(value, const char *, startup, "startup", 0)            \
     F(value, const char *, readiness, "readiness", 0)        \
     F(value, const char *, liveness, "liveness", 0)
@@ -68,8 +68,8 @@ JSON_STRUCT(record_condition, RECORD_CONDITION_FIELDS);
     F(value, int64_t, next_sandbox_attempt, "nextSandboxAttempt", 0) \
     F(embed, rt_ids, users, "users", 0)                              \
     F(value, bool, had_sandbox, "hadSandbox", 0)                     \
-    F(value, bool, volumes_made, "volumesMade", 0)                   \
-    F(value, bool, remains_made, "remainsMade", 0)                   \
+    F(value, bool, may_have_volumes, "volumesMade", 0)               \
+    F(value, bool, may_have_directory, "remainsMade", 0)             \
     F(value, const char *, stop, "stop", 0)                          \
     F(value, int64_t, stop_wall_ns, "stopSince", 0)                  \
     F(value, int64_t, stop_grace_ms, "stopGraceMs", 0)               \
@@ -124,8 +124,8 @@ static struct record_container container_to_file(const struct container_record *
         .backoff_attempt = c->backoff_attempt,
         .backoff_image = c->backoff_image,
         .replaced = c->replaced,
-        .outgrown = c->outgrown,
-        .past = c->past,
+        .restarts_to_resize = c->restarts_to_resize,
+        .before_restart_all = c->before_restart_all,
         .startup = probe_words[c->health.probes[PROBE_STARTUP]],
         .readiness = probe_words[c->health.probes[PROBE_READINESS]],
         .liveness = probe_words[c->health.probes[PROBE_LIVENESS]],
@@ -169,8 +169,8 @@ static struct record_file record_to_file(const struct pod_record *r, bool runs, 
         .next_sandbox_attempt = r->next_sandbox_attempt,
         .users = r->users,
         .had_sandbox = r->had_sandbox,
-        .volumes_made = r->volumes_made,
-        .remains_made = r->remains_made,
+        .may_have_volumes = r->may_have_volumes,
+        .may_have_directory = r->may_have_directory,
         .stop = stop_words[r->stop],
         .stop_wall_ns = r->stop_wall_ns,
         .stop_grace_ms = r->stop_grace_ms,
@@ -238,8 +238,8 @@ static void containers_from_file(struct pod_record *r, const struct record_file 
         c->backoff_attempt = (uint32_t)from->backoff_attempt;
         c->backoff_image = xstrdup(from->backoff_image);
         c->replaced = from->replaced;
-        c->outgrown = from->outgrown;
-        c->past = from->past;
+        c->restarts_to_resize = from->restarts_to_resize;
+        c->before_restart_all = from->before_restart_all;
         c->health.probes[PROBE_STARTUP] = (enum probe_verdict)WORD_INDEX(probe_words, from->startup);
         c->health.probes[PROBE_READINESS] = (enum probe_verdict)WORD_INDEX(probe_words, from->readiness);
         c->health.probes[PROBE_LIVENESS] = (enum probe_verdict)WORD_INDEX(probe_words, from->liveness);
@@ -271,9 +271,9 @@ static void record_from_file(struct pod_record *r, const struct record_file *fil
     r->next_sandbox_attempt = (uint32_t)file->next_sandbox_attempt;
     r->users = file->users;
     r->had_sandbox = file->had_sandbox;
-    r->volumes_made = file->volumes_made;
-    r->remains_made = file->remains_made;
-    r->stop = (enum stop_why)WORD_INDEX(stop_words, file->stop);
+    r->may_have_volumes = file->may_have_volumes;
+    r->may_have_directory = file->may_have_directory;
+    r->stop = (enum stop_reason)WORD_INDEX(stop_words, file->stop);
     r->stop_wall_ns = file->stop_wall_ns;
     r->stop_grace_ms = file->stop_grace_ms;
     r->phase = phase_from_name(file->phase);

@@ -1,4 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
-oarsman_fuzzer(fuzz_pod_life LINK agent_translate agent_decide k8s_types base
-  INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/../../../agent/pod/execute)
+oarsman_fuzzer(fuzz_pod_life LINK agent_translate agent_decide k8s_types base)
 oarsman_fuzzer(fuzz_record LINK agent_record_codec base)

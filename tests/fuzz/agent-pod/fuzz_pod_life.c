@@ -11,7 +11,7 @@
 #include "decide/status.h"
 #include "decide/unsupported.h"
 #include "k8s/object.h"
-#include "translate.h"
+#include "translate/translate.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

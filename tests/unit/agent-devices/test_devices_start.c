@@ -59,7 +59,7 @@ static void end(void)
 EACH_FACT(begin, end);
 
 /* The checkpoint has the format of the first release with devices. */
-static enum devices_answer request_after_start(const char *boot_id, const char *allocated)
+static enum devices_result request_after_start(const char *boot_id, const char *allocated)
 {
     const char *why = NULL;
 
@@ -73,10 +73,10 @@ static enum devices_answer request_after_start(const char *boot_id, const char *
                   boot_id, allocated)));
     d = open_devices("root");
     for (int pass = 0; pass < 3; pass++) {
-        (void)pod_devices_ask(d, K8S_OBJECT_AS(object, k8s_pod), arena, &why);
+        (void)pod_devices_request(d, K8S_OBJECT_AS(object, k8s_pod), arena, &why);
         (void)loop_once(loop, 0);
     }
-    return pod_devices_ask(d, K8S_OBJECT_AS(object, k8s_pod), arena, &why);
+    return pod_devices_request(d, K8S_OBJECT_AS(object, k8s_pod), arena, &why);
 }
 
 FACT(a_released_checkpoint_gives_a_container_its_mounts_and_cdi_devices_once)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "io_private.h"
+#include "io/local.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -4,11 +4,11 @@ oarsman_component(agent_pod_fixture
   SOURCES fixture.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
   LINK agent_decide fact)
-foreach(stem addresses admission backoff boost containers health interruptions memory note oom plan pull_progress qos_groups resources status status_news storage unsupported users words)
+foreach(stem addresses admission admit backoff boost containers health interruptions memory note oom plan pull_progress qos_groups resources status status_news status_sync storage unsupported users words)
   oarsman_unit_test(test_pod_${stem} LINK agent_pod_fixture)
 endforeach()
 oarsman_unit_test(test_record_codec LINK agent_pod_fixture agent_record_codec)
 pkg_check_modules(YAJL REQUIRED IMPORTED_TARGET yajl)
 oarsman_unit_test(test_released_records LINK agent_record_codec base_io PkgConfig::YAJL)
-oarsman_unit_test(test_pod_translate LINK agent_pod_fixture agent_translate INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/../../../agent/pod/execute)
+oarsman_unit_test(test_pod_translate LINK agent_pod_fixture agent_translate)
 oarsman_unit_test(test_rlimit_policy LINK agent_translate base_json)

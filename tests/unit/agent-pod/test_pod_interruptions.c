@@ -64,7 +64,7 @@ FACT(an_init_container_that_is_replaced_has_not_initialized_the_pod)
 {
     scene_use(POD_SPEC("Always", CONTAINER("i", ""), CONTAINER("a", "")));
     scene_see("s0 i=run", 400);
-    scene.record->containers[0].outgrown = true;
+    scene.record->containers[0].restarts_to_resize = true;
     stop_between("s0 i=run", "i", "s0 i=exit +images");
     assert_string_equal(scene_plan(1000), "container.create i");
 }
@@ -98,7 +98,7 @@ FACT(a_container_that_is_replaced_does_not_restart_its_neighbours)
         if (by_probe)
             fail_liveness_probe("s0 a=run b=run", "a");
         else
-            scene.record->containers[0].outgrown = true;
+            scene.record->containers[0].restarts_to_resize = true;
         stop_between("s0 a=run b=run", "a", "s0 a=exit:143 b=run +images");
         assert_string_equal(scene_plan(1000), "container.create a");
     }

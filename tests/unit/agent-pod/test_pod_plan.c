@@ -155,7 +155,7 @@ FACT(a_container_is_made_but_not_started_while_its_volumes_wait_for_a_token)
     struct pod_result end = { .act = ACT_VOLUMES_PREPARE, .code = -EIO, .message = "failed to fetch token" };
     scene_see("+images -volumes -tokens", 0);
     scene_begin(0);
-    scene_end((struct pod_result){ .act = ACT_VOLUMES_LAY }, 0);
+    scene_end((struct pod_result){ .act = ACT_VOLUMES_PREPARE_EARLY }, 0);
     expect("s0 +images -tokens", 0, "container.create a, container.create b");
     expect("s0 a=made", 0, "container.create b, volumes.prepare");
     scene_begin(0);
@@ -342,7 +342,7 @@ FACT(an_unhealthy_container_is_stopped_and_comes_again_whatever_its_exit_code)
 static void use_without_remains(const char *json)
 {
     scene_use("%s", json);
-    scene.record->volumes_made = scene.record->remains_made = false;
+    scene.record->may_have_volumes = scene.record->may_have_directory = false;
 }
 
 FACT(a_sidecar_leaves_at_once_and_is_stopped_in_its_turn)
@@ -352,17 +352,17 @@ FACT(a_sidecar_leaves_at_once_and_is_stopped_in_its_turn)
     expect("s0 a=run s=run", 0, "container.stop a, container.leave s");
     scene_begin(0);
     expect("s0 a=exit s=run", 1000, ""); /* its hook has its time */
-    scene_end((struct pod_result){ .act = ACT_CONTAINER_LEAVE, .container = "s" }, 3000);
+    scene_end((struct pod_result){ .act = ACT_CONTAINER_PRE_STOP, .container = "s" }, 3000);
     expect("s0 a=exit s=run", 3000, "container.stop s");
 }
 
 FACT(a_deleted_pod_is_cleaned_then_its_end_told_and_the_object_deleted)
 {
     use_without_remains(DELETED(ONE));
-    scene.record->remains_made = true;
+    scene.record->may_have_directory = true;
     expect("s0!", 1000, "sandbox.remove");
     expect("", 1000, "remains.remove");
-    scene.record->remains_made = false;
+    scene.record->may_have_directory = false;
     expect("", 1000, ""); /* its end has not been told */
     scene.record->phase = PHASE_FAILED;
     scene.record->live.status_delivered = true;
@@ -373,12 +373,12 @@ FACT(a_deleted_pod_is_cleaned_then_its_end_told_and_the_object_deleted)
 FACT(a_full_disk_keeps_no_pod_that_is_to_go)
 {
     use_without_remains(SPEC("'restartPolicy':'Never'," ONE));
-    scene.record->live.saves_refused = SAVES_REFUSED_FOR_GOOD;
+    scene.record->live.save_failures = SAVE_FAILURES_PERSISTENT;
     expect("s0! a=exit", 0, ""); /* it has ended, and nobody wants it gone */
     use_without_remains(DELETED(ONE));
-    scene.record->live.saves_refused = 1;
+    scene.record->live.save_failures = 1;
     expect("s0! a=exit", 0, ""); /* it may take it the next time */
-    scene.record->live.saves_refused = SAVES_REFUSED_FOR_GOOD;
+    scene.record->live.save_failures = SAVE_FAILURES_PERSISTENT;
     expect("s0! a=exit", 0, "container.remove a");
 }
 

@@ -105,7 +105,7 @@ FACT(what_was_told_stands_while_one_run_takes_the_place_of_another)
         enum rt_container_state before, now;
         enum probe_verdict alive;
         bool replaced, counted;
-        enum stop_why stop;
+        enum stop_reason stop;
         bool stands;
     } cases[] = {
         { "it runs", ended, RT_CONTAINER_RUNNING, PROBE_PASSED, false, false, STOP_NONE, false },

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "translate.h"
+#include "translate/translate.h"
 
 #include "fixture.h"
 #include "k8s/persistent_volume.h"

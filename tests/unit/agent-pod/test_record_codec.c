@@ -12,7 +12,7 @@ static struct pod_record *full_record(void)
     r->start_wall_ns = 123456789;
     r->next_sandbox_attempt = 2;
     r->users = (struct rt_ids){ 131072, 65536 };
-    r->had_sandbox = r->volumes_made = r->remains_made = true;
+    r->had_sandbox = r->may_have_volumes = r->may_have_directory = true;
     r->stop = STOP_DEADLINE;
     r->stop_wall_ns = 5;
     r->stop_grace_ms = 30000;

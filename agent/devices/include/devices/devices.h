@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* devices.h - device plugins, resource claims (DRA) and the PodResources API. Pods use them through pod/ports.h. */
+/* devices.h - device plugins, resource claims (DRA) and the PodResources API. Pods use them through pod/devices.h. */
 #pragma once
 
 #include "k8s/client.h"
 #include "plugins/plugins.h"
-#include "pod/ports.h"
+#include "pod/devices.h"
 
 #define DEVICE_PLUGIN_DIR "/var/lib/kubelet/device-plugins" /* Plugins expect it, whatever the root directory is. */
 

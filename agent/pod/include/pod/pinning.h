@@ -3,7 +3,7 @@
 #pragma once
 
 #include "decide/admission.h"
-#include "pod/ports.h"
+#include "pod/devices.h"
 
 enum pinning_result {
     PINNING_GRANTED, /* The pod has its assignment, or needs none. */

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * pods.h - all pods of this node: what is wanted goes in, what is there follows.
+ * pods.h - all pods of this node. Sources set the desired pods, and this component makes the node follow.
  *
  *   sources ──pods_set, pods_remove──▶ ┌─────────┐ ──actions──▶ runtime, volumes, files
  *   runtime ──events─────────────────▶ │ a pod's │ ──status, events, delete──▶ cluster
  *   timers  ─────────────────────────▶ │  pass   │ ──record──▶ store
  *                                      └─────────┘
- * Anything that changes marks a pod dirty; in the next round of the loop there is one pass over it: note_seen,
- * pod_plan, actions, pod_status (decide/). Starting is recovering: records and the runtime's list are read, and the
- * same pass does the rest.
+ * Any change marks a pod as dirty, and the next round of the event loop runs one pass over it. A start of the agent
+ * reads the records and the runtime's lists, and then runs the same pass.
  */
 #pragma once
 
@@ -18,86 +17,86 @@
 struct pods;
 
 extern struct metric pods_start_seconds; /* from a pod's arrival until it runs */
-extern struct metric pods_work_seconds;  /* "operation_type": create, as above, and sync, a pass over a pod */
-/* How long it takes to go through all containers, which is done regularly for their logs alone, and how often. */
-extern struct metric pods_look_seconds, pods_look_interval_seconds;
+extern struct metric pods_work_seconds;  /* by operation_type: "create" is the same, and "sync" is one pass */
+/* The duration and the period of the check of all logs, which is the only regular visit of all containers. */
+extern struct metric pods_log_check_seconds, pods_log_check_interval_seconds;
 
-/* settings, ports: borrowed until pods_free(). Reads the store (blocking); asks the runtime for its lists. */
+/* ---- Lifetime ---- */
+
+/* Reads the store, which blocks, and the runtime's lists. settings and ports are borrowed until pods_free(). */
 int pods_new(const struct pod_settings *settings, const struct pod_ports *ports, struct pods **ret, struct err *err);
-/* From here on nothing is begun: answers that still come lead to nothing. To be called before what pods stand on is
- * freed, which may turn the loop to wait for workers. */
+/* Starts nothing more, and drops all results. It must precede freeing the providers, which may run the event loop. */
 void pods_stop(struct pods *p);
-/* What runs, runs on. To be called when nothing that was started can answer any more (the runtime and the ports have
- * been freed or have dropped their operations). NULL */
+/* The containers keep running. The runtime and the providers must have been freed, or have dropped their operations. */
 struct pods *pods_free(struct pods *p);
 DEFINE_CLEANUP(struct pods *, pods_free)
 
-/* A pod is wanted, or its object has changed. Takes a reference. Pods are told apart by UID. */
+/* ---- Inputs ---- */
+
+/* Adds a pod or updates its object, and takes a reference. Pods are identified by their UID. */
 void pods_set(struct pods *p, struct k8s_object *pod);
-/* Its source has it no more: it is stopped and forgotten, whatever other sources have yet to list. */
+/* The pod's source no longer has it. It is stopped and forgotten, even if other sources are not ready. */
 void pods_remove(struct pods *p, const char *uid);
-/* fn: called when nothing is left of a pod: a static pod waits until another one of its name has gone. NULL: nobody. */
-typedef void (*pods_gone_fn)(void *user, const char *uid, const char *namespace_, const char *name);
-void pods_on_gone(struct pods *p, pods_gone_fn fn, void *user);
-/* The node's labels or taints speak against a pod, and were read before it came: whoever has them reads them anew, and
- * then calls pods_settings_changed() with a newer node_read_boot_ns. Called again as long as that is due. fn NULL: they
- * are believed as they are. */
-typedef void (*pods_doubt_fn)(void *user);
-void pods_on_doubt(struct pods *p, pods_doubt_fn fn, void *user);
-/* fn is called when the group of all pods has got other limits, or could not (err); that is tried again each minute. */
-typedef void (*pods_limited_fn)(void *user, const struct err *err);
-void pods_on_limited(struct pods *p, pods_limited_fn fn, void *user);
-/* fn is called when the cgroup of all pods has got memory.min and memory.low, which its parent then needs too. */
-typedef void (*pods_protected_fn)(void *user, int64_t min_bytes, int64_t low_bytes);
-void pods_on_protected(struct pods *p, pods_protected_fn fn, void *user);
-/* fn is called after each pass over a pod. It may be NULL. */
-typedef void (*pods_reconciled_fn)(void *user, const char *uid);
-void pods_on_reconciled(struct pods *p, pods_reconciled_fn fn, void *user);
-/* Every source has delivered its first complete list: what is known and in none of them is an orphan. */
+/* Every source has delivered its first complete list. A known pod that is in none of them is an orphan. */
 void pods_sources_ready(struct pods *p);
-/* settings have changed (addresses, capacity …): every pod that has not finished is reconciled. */
+/* The settings have changed, such as the node's addresses or capacity. Every unfinished pod is reconciled. */
 void pods_settings_changed(struct pods *p);
-/* More is known of what the pod refers to, or something has changed: what failed for want of it is tried at once. */
+/* An object that the pod refers to has been resolved or has changed. Steps that need it are retried at once. */
 void pods_refs_changed(struct pods *p, const char *uid);
-/* Rejected pods apart, phase Failed with this reason. annotations: of the event, which "Evicted" pods get; NULL: none.
- * -ENOENT: no such pod. */
+/* Stops the pod, which fails with this reason. Only the reason "Evicted" has an event, which gets the annotations if they
+ * are not NULL. Returns -ENOENT if there is no such pod. */
 int pods_evict(struct pods *p, const char *uid, const char *reason, const char *message,
                const struct json_map *annotations, int64_t grace_ms);
 /* The kernel has killed a process. If it was in a container, the pod gets an event. */
 struct oom_kill;
 void pods_note_oom_kill(struct pods *p, const struct oom_kill *kill);
-/* The machine goes down: no pod is taken on, and those that are here have failed, Terminated, one group after the
- * other. A group has those of its priority and above, up to the next one's; the first has those below, too. Sorted by
- * priority; borrowed until done(), which comes when all have ended and the cluster knows, or when the time is over. */
-struct pods_group {
+
+/* A group has the pods from its priority up to that of the next group. The first one also has those below. */
+struct pods_shutdown_group {
     int64_t priority, grace_ms;
 };
-void pods_shut_down(struct pods *p, const struct pods_group *groups, size_t len, void (*done)(void *user), void *user);
+/* Terminates the pods group by group for a shutdown of the machine, and admits no new ones. groups is sorted by priority,
+ * and borrowed until done(). That is called when all final statuses have been sent, or when the time is over. */
+void pods_shut_down(struct pods *p, const struct pods_shutdown_group *groups, size_t len, void (*done)(void *user),
+                    void *user);
 
-/* ---- reading ---- */
+/* ---- Callbacks. Each may be NULL. ---- */
+
+/* Called when nothing is left of a pod. A static pod waits for this if it replaces one of the same name. */
+typedef void (*pods_gone_fn)(void *user, const char *uid, const char *namespace_, const char *name);
+void pods_on_gone(struct pods *p, pods_gone_fn fn, void *user);
+/* Called, possibly many times, if the node's labels or taints would reject a pod but were read before it arrived. The
+ * callee reads the Node again, and calls pods_settings_changed() with a newer node_read_boot_ns. Without this callback,
+ * the pod is rejected at once. */
+typedef void (*pods_stale_node_fn)(void *user);
+void pods_on_stale_node(struct pods *p, pods_stale_node_fn fn, void *user);
+/* Called when the limits of the cgroup of all pods have been changed. A failure is retried each minute. */
+typedef void (*pods_limited_fn)(void *user, const struct err *err);
+void pods_on_limited(struct pods *p, pods_limited_fn fn, void *user);
+/* Called when the cgroup of all pods has got memory.min and memory.low, which its parent then needs too. */
+typedef void (*pods_protected_fn)(void *user, int64_t min_bytes, int64_t low_bytes);
+void pods_on_protected(struct pods *p, pods_protected_fn fn, void *user);
+/* Called after each pass over a pod. */
+typedef void (*pods_reconciled_fn)(void *user, const char *uid);
+void pods_on_reconciled(struct pods *p, pods_reconciled_fn fn, void *user);
+
+/* ---- Views ---- */
 
 struct pod_view { /* borrowed until the next round of the loop */
     const char *uid, *namespace_, *name;
-    struct k8s_object *object;           /* NULL: an orphan whose object is unknown */
-    const struct k8s_pod *pod;           /* likewise; the same as a pod */
+    struct k8s_object *object;           /* NULL for an orphan */
+    const struct k8s_pod *pod;           /* the same object */
     const struct k8s_pod *allocated;     /* like pod, but without a resize that is still pending */
-    const struct k8s_pod_status *status; /* as computed last; NULL: not yet */
-    const char *sandbox_id;              /* NULL: none is ready */
-    const char *waits_for;               /* a sentence for people; NULL: for nothing */
-    bool has_volumes;                    /* its volumes have been mounted */
+    const struct k8s_pod_status *status; /* the latest; NULL before the first one */
+    const char *sandbox_id;              /* NULL if no sandbox is ready */
+    const char *waits_for;               /* a sentence that says why the pod makes no progress, or NULL */
+    bool has_volumes;                    /* Its volumes have been mounted. */
     bool is_evicted;                     /* by eviction, not by preemption or a shutdown */
-    bool is_cleaned;                     /* it is over, and nothing of it is left on this machine */
-    /* What has ended it is past (its source had it no more, the machine went down): should it be wanted again, then as
-     * a new one, when nothing is left of this. */
+    bool is_cleaned;                     /* It has ended, and has no sandbox, container or volume left. */
+    /* See pod_record_is_remnant(). If a source wants the pod again, it starts as a new one once this one has gone. */
     bool is_remnant;
 };
 size_t pods_len(const struct pods *p);
-struct pods_starts { /* of containers, since the agent runs */
-    uint64_t good, failed;
-    uint64_t with_users,
-        with_users_failed; /* of sandboxes with a user namespace of their own, as a kubelet counts them */
-};
-struct pods_starts pods_starts(const struct pods *p);
 /* for (size_t i = 0; pods_next(p, &i, &view);) … */
 bool pods_next(const struct pods *p, size_t *i, struct pod_view *ret);
 /* The same without the finished pods, which have no sandbox, volume or device, and of which there may be thousands. */
@@ -105,14 +104,21 @@ bool pods_next_active(const struct pods *p, size_t *i, struct pod_view *ret);
 bool pods_find(const struct pods *p, const char *namespace_, const char *name, struct pod_view *ret);
 bool pods_find_uid(const struct pods *p, const char *uid, struct pod_view *ret);
 
-struct pod_log { /* where a container's log lies */
+struct pods_starts {                        /* since the agent's start */
+    uint64_t good, failed;                  /* containers */
+    uint64_t with_users, with_users_failed; /* sandboxes with a user namespace, as a kubelet counts them */
+};
+struct pods_starts pods_starts(const struct pods *p);
+
+struct pod_log {
     char path[4096];
-    char container_id[128]; /* of the run; "": unknown */
+    char container_id[128]; /* empty if it is unknown */
     bool running;
 };
-/* back: of so many runs before. false: there was no such run; the log of one more than one back may be gone. Pure. */
+/* Finds the log of the run that is back runs before the current one. Returns false if there was no such run. Only the
+ * files of the last two runs are sure to exist. */
 bool pods_log(const struct pods *p, const char *namespace_, const char *name, const char *container, uint32_t back,
               struct pod_log *ret);
-/* The runtime's id of a running container; NULL: none. Borrowed. */
+/* Returns the runtime's ID of a running container, borrowed, or NULL. */
 const char *pods_running_container(const struct pods *p, const char *namespace_, const char *name,
                                    const char *container);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * probes.h - probes and hooks (pod/ports.h) over struct checks.
+ * probes.h - probes and hooks (pod/probes.h) over struct checks.
  */
 #pragma once
 
@@ -11,7 +11,8 @@
 #include "base/now.h"
 #include "decide/health.h"
 #include "k8s/container.h"
-#include "pod/ports.h"
+#include "pod/cluster.h"
+#include "pod/probes.h"
 #include "probe/check.h"
 
 /* All borrowed until probes_free(). cluster: gets an event for each probe that fails. */

@@ -9,7 +9,8 @@
 #pragma once
 
 #include "base/cleanup.h"
-#include "pod/ports.h"
+#include "pod/refs.h"
+#include "pod/store.h"
 
 struct credentials;
 struct k8s_client;

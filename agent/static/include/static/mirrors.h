@@ -9,7 +9,7 @@
 
 #include "base/cleanup.h"
 #include "k8s/client.h"
-#include "pod/ports.h"
+#include "pod/cluster.h"
 
 struct mirrors;
 

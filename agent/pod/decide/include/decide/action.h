@@ -18,13 +18,13 @@
 enum pod_act {
     ACT_NONE,
     /* lane: a container */
-    ACT_IMAGE_CHECK, /* is it here? */
+    ACT_IMAGE_CHECK, /* whether it is present and may be used */
     ACT_IMAGE_PULL,
-    ACT_CONTAINER_CREATE, /* attempt */
-    ACT_CONTAINER_START,  /* id */
-    ACT_CONTAINER_LEAVE,  /* id, grace_ms: its preStop hook alone, while the stop itself waits for its turn */
-    ACT_CONTAINER_STOP,   /* id, grace_ms */
-    ACT_CONTAINER_REMOVE, /* id: of one that no longer runs; its log goes with the pod or when another is two ahead */
+    ACT_CONTAINER_CREATE,   /* attempt */
+    ACT_CONTAINER_START,    /* id */
+    ACT_CONTAINER_PRE_STOP, /* id, grace_ms: its preStop hook alone, while the stop itself waits for its turn */
+    ACT_CONTAINER_STOP,     /* id, grace_ms */
+    ACT_CONTAINER_REMOVE,   /* id: of one that no longer runs; its log goes with the pod or when another is two ahead */
     /* lane: the sandbox */
     ACT_SANDBOX_CREATE, /* attempt */
     ACT_SANDBOX_STOP,   /* id */
@@ -32,13 +32,13 @@ enum pod_act {
     /* lane: resources of what runs */
     ACT_RESIZE, /* to what the pod has been allocated (resize.h) */
     /* lane: volumes */
-    ACT_VOLUMES_LAY, /* all but their tokens: containers can be made */
+    ACT_VOLUMES_PREPARE_EARLY, /* without their tokens, so that containers can be created meanwhile */
     ACT_VOLUMES_PREPARE,
     ACT_VOLUMES_TEARDOWN,
     /* lane: the contents of volumes */
     ACT_VOLUMES_REFRESH, /* It keeps ConfigMaps, Secrets and tokens current while another volume fails or waits. */
-    /* lane: what is left on the node when nothing runs: folders */
-    ACT_REMAINS_REMOVE,
+    /* lane: the pod's directory */
+    ACT_DIRECTORY_REMOVE,
     /* lane: the API */
     ACT_API_DELETE, /* the object, with its UID as the condition and no grace */
     ACT_FORGET,     /* the record: the pod is over */
@@ -52,7 +52,7 @@ enum pod_lane {
     LANE_RESIZE,
     LANE_VOLUMES,
     LANE_CONTENTS,
-    LANE_REMAINS,
+    LANE_DIRECTORY,
     LANE_API,
     LANE_NR,
 };

@@ -59,7 +59,7 @@ void note_unsupported(struct pod_record *r, const char *message);
 void note_replaced(struct pod_record *r, const char *message);
 
 /* The pod is to end within grace_ms. The first reason wins; the time to live only ever gets shorter. */
-void note_stop(struct pod_record *r, enum stop_why why, int64_t grace_ms, const struct now *now);
+void note_stop(struct pod_record *r, enum stop_reason why, int64_t grace_ms, const struct now *now);
 /* The node wants the pod gone: phase Failed with this reason, unless it ends for another one already. grace_ms as the
  * eviction allows. */
 void note_eviction(struct pod_record *r, const char *reason, const char *message, int64_t grace_ms,

@@ -26,6 +26,11 @@ const char *stage_name(enum pod_stage stage);
 enum pod_stage pod_stage(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *seen);
 /* Returns true if ACT_VOLUMES_REFRESH rewrites this volume. */
 bool pod_refreshes_volume(const struct k8s_pod *pod, const struct pod_record *r, const struct k8s_volume *v);
+/* Returns true if nothing may be done for a stored pod before its source has listed it. awaits_api: the agent has just
+ * started, and still waits for the API server's first list. */
+bool pod_waits_for_source(const struct k8s_pod *pod, const struct pod_observed *seen, bool awaits_api);
+/* Returns true if the run's log stays when its container is removed. */
+bool pod_keeps_log(const struct pod_record *r, const struct rt_container *run, const struct pod_policy *policy);
 
 struct pod_plan {
     struct pod_action *actions; /* heap; strings borrowed from the arguments */

@@ -1,17 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * record.h - what must be remembered about one pod.
+ * record.h - the state that the agent keeps for one pod. Pure.
  *
- * The durable part goes to disk (pod/record/) and outlives the agent and the machine's boot: the verdict of
- * admission, how often each container was started and how its last two runs ended, back-off, why and since when
- * the pod is being stopped, and the last reported conditions with their transition times. It also is the memory
- * of what the runtime forgets: after a reboot no container is listed, but the pod's history is here.
+ * The durable part is saved on disk (pod/record) and outlives the agent and a reboot. It has the result of admission,
+ * each container's restart count, last two runs and back-off, the reason for a stop, and the reported conditions. After
+ * a reboot the runtime lists no container, so the record is the pod's only history.
  *
- * The live part (struct pod_live, struct container_live) belongs to this process: actions under way, their
- * results, when to try again. A new agent starts it empty and reads the truth again; so an action in flight is void
- * after a restart, and every action must be safe to ask for twice.
+ * The live part (struct pod_live and struct container_live) exists only in memory: the actions in flight, their results
+ * and their retries. A new agent starts with an empty one, so every action must be safe to repeat.
  *
- * The record is changed by the functions of note.h alone. All strings are the record's own. Pure.
+ * Apart from the retries and the flags that track I/O, only the functions of note.h change a record. It owns its strings.
  */
 #pragma once
 
@@ -25,8 +23,10 @@
 #include "decide/health.h"
 #include "rt/container.h"
 
-enum { POD_RECORD_VERSION = 1 };     /* of the file; a newer one is refused, an older one is read */
-enum { SAVES_REFUSED_FOR_GOOD = 5 }; /* it is tried every second: such a disk takes nothing any more */
+enum { POD_RECORD_VERSION = 1 }; /* of the file format; an older one is read, and a newer one is refused */
+enum {
+    SAVE_FAILURES_PERSISTENT = 5
+}; /* After this many failed saves, a second apart, the disk counts as unwritable. */
 
 enum pod_phase { PHASE_NONE, PHASE_PENDING, PHASE_RUNNING, PHASE_SUCCEEDED, PHASE_FAILED, PHASE_NR };
 const char *phase_name(enum pod_phase phase);     /* "Pending"; NULL for PHASE_NONE */
@@ -38,10 +38,10 @@ static inline bool phase_is_terminal(enum pod_phase phase)
 
 enum image_state { IMAGE_UNKNOWN, IMAGE_PRESENT, IMAGE_ABSENT, IMAGE_INVALID };
 
-struct retry { /* an action that failed and is tried again; all zero: free to go */
+struct retry { /* the back-off of a failed action; all zero if it has not failed */
     int64_t delay_ms;
     int64_t not_before_boot_ns;
-    char *reason; /* CamelCase, of the failure */
+    char *reason; /* of the failure, in CamelCase */
     char *message;
 };
 
@@ -57,58 +57,65 @@ struct run_oom {         /* See oom.h. */
 };
 
 struct container_live {
-    enum pod_act in_flight;    /* ACT_NONE: nothing */
-    int64_t in_flight_stop_ms; /* grace of the stop under way */
-    int64_t began_boot_ns;     /* when the action in flight began */
-    enum image_state image;    /* PRESENT: all that it wants; else it is about the next one */
-    size_t images_here;        /* of container_image_at(), in that order */
-    enum run_sync sync;        /* of the current run */
-    uint32_t turn;             /* next_sandbox_attempt when it was last asked for an image; 0: never */
-    char *image_id, *image_ref;
-    char **volume_image_ids; /* The images that passed the check for its volumes. A tag may move before the mount. */
-    char *image_name;        /* its own, as image and pull know it; NULL: they know nothing yet */
-    struct retry pull, create, stop; /* create: also start and the configuration */
-    int64_t exit_seen_boot_ns;       /* when the end of the current instance was first noticed; 0: it is alive */
-    struct moment started, ended;    /* the current run */
-    struct moment previous_ended;    /* the one before */
-    struct moment backoff;           /* backoff_wall_ns */
-    struct run_oom oom;              /* of the current run */
-    bool waits_for_nobody;           /* the wait before the next restart is not its: it has another image */
-    bool backoff_grew;               /* while this agent has run */
-    bool reported_backoff;           /* BackOff was said for the current instance */
-    bool reported_pull_backoff;
-    bool reported_killing; /* Killing was said for the current instance */
-    bool left;             /* its preStop hook has had its chance */
-    bool end_is_final;     /* The API server shows the end of the current run, and accepts no further run. */
+    /* Actions */
+    enum pod_act in_flight;          /* ACT_NONE if there is none */
+    int64_t in_flight_stop_ms;       /* the grace period of the last stop */
+    int64_t began_boot_ns;           /* the start of the last action */
+    struct retry pull, create, stop; /* create also covers the configuration and the start */
+
+    /* The images of the next run, in the order of container_image_at() */
+    enum image_state image; /* PRESENT: all are present; otherwise the state of the next one */
+    size_t images_present;
+    char *image_name;           /* the container's own image when these fields were set; NULL before the first check */
+    char *image_id, *image_ref; /* of that image */
+    char **volume_image_ids;    /* The images that passed the check for its volumes. A tag may move before the mount. */
+    uint32_t image_check_sandbox; /* next_sandbox_attempt at the last image check; 0 if there was none */
+
+    /* The current run */
+    enum run_sync sync;
+    struct moment started, ended;
+    struct moment previous_ended; /* the end of the run before it */
+    int64_t exit_seen_boot_ns;    /* when this agent first saw the exit; 0 before that */
+    struct run_oom oom;
+    bool pre_stop_has_run;
+    bool end_is_final; /* The API server shows its exit, and accepts no further run. */
+
+    /* The restart back-off */
+    struct moment backoff; /* backoff_wall_ns on both clocks */
+    bool skips_backoff;    /* The container has a new image, to which the back-off does not apply. */
+    bool backoff_grew;     /* It has grown while this agent has run. */
+
+    /* Events that are sent only once */
+    bool reported_backoff, reported_pull_backoff, reported_killing;
 };
 
 struct container_record {
     char *name;
     enum container_kind kind;
     const struct rt_container *current;  /* the newest run; counted, never NULL */
-    const struct rt_container *previous; /* the one before, for lastState; likewise */
+    const struct rt_container *previous; /* the run before it, for lastState; counted, never NULL */
     char *image_ref;                     /* status.imageID of the current run: a digest reference, if it has one */
-    uint32_t next_attempt;               /* of the next run; what has run once is never run under the same number */
-    int64_t backoff_ms;                  /* the wait before the next restart; 0: none yet */
+    uint32_t next_attempt;               /* the number of the next run; no number runs twice */
+    int64_t backoff_ms;                  /* the delay of the next restart; 0 before the first one */
     int64_t backoff_wall_ns;             /* when it last grew */
-    char *backoff_image;                 /* and of which image; NULL: that of the current run */
-    uint32_t backoff_attempt;            /* for which run */
-    bool replaced;            /* the current run was stopped for a new image, size or sandbox: another follows */
-    bool past;                /* the current run was before all containers began anew: likewise */
-    bool outgrown;            /* the current run is to be replaced by one with other resources */
+    char *backoff_image;                 /* the image that it applies to; NULL: that of the current run */
+    uint32_t backoff_attempt;            /* the run for which it last grew */
+    bool replaced;                       /* The agent has stopped the current run in order to start another one. */
+    bool before_restart_all;  /* The current run precedes a restart of all containers. This implies replaced. */
+    bool restarts_to_resize;  /* A resize needs a new run. */
     struct run_health health; /* of the current run */
     struct container_live live;
 };
 
 enum pod_verdict { VERDICT_NONE, VERDICT_ADMITTED, VERDICT_REJECTED, VERDICT_NR };
 
-enum stop_why {
+enum stop_reason {
     STOP_NONE,
     STOP_DELETED,      /* deletionTimestamp */
-    STOP_REMOVED,      /* gone from its source */
+    STOP_REMOVED,      /* Its source no longer has the pod. */
     STOP_DEADLINE,     /* activeDeadlineSeconds */
-    STOP_EVICTED,      /* by the node; reason and message say why */
-    STOP_SANDBOX_LOST, /* and its policy is Never: what has existed once does not come again */
+    STOP_EVICTED,      /* by the node, for verdict_reason and verdict_message */
+    STOP_SANDBOX_LOST, /* With restartPolicy Never, a sandbox that had containers is not re-created. */
     STOP_NR,
 };
 
@@ -119,48 +126,54 @@ struct condition_record {
 };
 
 struct pod_live {
-    struct moment started, stopped;  /* start_wall_ns, stop_wall_ns */
-    enum pod_act in_flight[LANE_NR]; /* the containers have their own */
+    struct moment started, stopped;  /* start_wall_ns and stop_wall_ns on both clocks */
+    enum pod_act in_flight[LANE_NR]; /* Each container has a lane of its own. */
+
+    /* A teardown has its own back-off, so that it never waits for that of a failed set-up. */
+    struct retry volumes, volumes_teardown;
+    struct retry sandbox, sandbox_teardown;
+    struct retry api, directory_removal, resize;
+
     bool volumes_ready;
-    bool volumes_laid;                       /* containers can be made, and are started once they are ready */
-    bool volumes_stale;                      /* something they show has changed since they were last prepared */
-    bool contents_stale;                     /* the same, but since they were last prepared or refreshed */
-    struct retry volumes, sandbox;           /* of making them */
-    struct retry volumes_gone, sandbox_gone; /* of taking them away, which never waits for a making that failed */
-    struct retry api, remains, resize;
-    char *unsupported;      /* what the pod asks for in vain, for people; NULL: nothing */
-    bool replaced;          /* The reason in unsupported is that the node does the pod's job itself. */
-    bool status_delivered;  /* the last status computed is what the API has */
-    bool api_deleted;       /* our DELETE was accepted */
-    bool saved;             /* the file holds the durable part as it is */
-    unsigned saves_refused; /* by the disk, one after the other */
-    bool on_disk;           /* there is a file: whatever is made for the pod will be looked for */
+    bool volumes_partly_ready; /* Only tokens are missing: containers can be created, but not started. */
+    bool volumes_stale;        /* A source of their content has changed since they were last prepared. */
+    bool contents_stale;       /* The same since they were last prepared or refreshed. */
+
+    char *unsupported; /* a message that names the pod's unsupported fields, or NULL */
+    bool replaced;     /* The reason in unsupported is that the node does the pod's job itself. */
     bool reported_unsupported, reported_network;
-    char *resize_refusal;    /* why other resources that are desired have not been allocated; NULL: none are */
+
+    bool status_delivered; /* The API server has the latest status. */
+    bool api_deleted;      /* The API server has accepted the DELETE request. */
+
+    bool saved;             /* The file is current. */
+    bool on_disk;           /* The file has the verdict and the user IDs, so the pod's resources may be created. */
+    unsigned save_failures; /* in a row */
+
+    char *resize_refusal;    /* why the desired resources have not been allocated; NULL if no resize is pending */
     bool resize_infeasible;  /* They can never be allocated on this node. */
-    int64_t reported_resize; /* generation of the object of which that was said; 0: none */
+    int64_t reported_resize; /* the object's generation in the last event about that; 0 if there was none */
 };
 
 struct pod_record {
     char *uid, *name, *namespace_;
-    enum pod_verdict verdict;
-    char *verdict_reason, *verdict_message;
-    int64_t start_wall_ns; /* when the agent took the pod on: status.startTime */
-    bool restarting_all;   /* all containers end, to begin anew */
-    int64_t resizing;      /* generation whose resources were allocated and are not in force yet; 0: all are */
-    bool exclusive_cpus;   /* The CPU quotas are computed for a pod that has its exclusive CPUs. */
+    enum pod_verdict verdict;               /* of admission */
+    char *verdict_reason, *verdict_message; /* of a rejection or an eviction */
+    int64_t start_wall_ns;                  /* status.startTime */
+    bool restarting_all;                    /* All containers are being stopped for a RestartAllContainers rule. */
+    int64_t resizing;    /* the generation whose resources are allocated but not yet applied; 0 if there is none */
+    bool exclusive_cpus; /* The CPU quotas are computed for a pod that has its exclusive CPUs. */
     uint32_t next_sandbox_attempt;
-    struct rt_ids
-        users;         /* of the pod's own user namespace, until nothing is left of the pod; none: it has none (yet) */
-    bool had_sandbox;  /* one was ready once */
-    bool volumes_made; /* there may be volumes: set by admission, cleared by teardown */
-    bool remains_made; /* there may be folders: likewise, cleared when they are gone */
-    enum stop_why stop;
-    int64_t stop_wall_ns;   /* since when */
-    int64_t stop_grace_ms;  /* from then; only ever shortened */
-    enum pod_phase phase;   /* the last reported; a terminal one is never left */
+    struct rt_ids users;     /* of the pod's user namespace, until its directory has been removed; may be empty */
+    bool had_sandbox;        /* The newest sandbox has been ready. */
+    bool may_have_volumes;   /* set by admission, cleared by the teardown */
+    bool may_have_directory; /* set by admission, cleared by its removal */
+    enum stop_reason stop;
+    int64_t stop_wall_ns;   /* the start of the stop */
+    int64_t stop_grace_ms;  /* counted from that time; it is only ever shortened */
+    enum pod_phase phase;   /* of the latest status; a terminal phase never changes */
     char *reason, *message; /* of the phase */
-    char **pod_ips;         /* NULL-terminated; NULL: none yet */
+    char **pod_ips;         /* NULL-terminated, or NULL */
     struct condition_record *conditions;
     size_t conditions_len, conditions_cap;
     struct container_record *containers; /* in the order of containers_at(), then those no longer in the spec */
@@ -169,19 +182,19 @@ struct pod_record {
 };
 
 struct pod_record *pod_record_new(const char *uid, const char *namespace_, const char *name);
-struct pod_record *pod_record_free(struct pod_record *r); /* NULL */
+struct pod_record *pod_record_free(struct pod_record *r); /* returns NULL */
 DEFINE_CLEANUP(struct pod_record *, pod_record_free)
 /*
- * Whether what ended the pod was not its own doing, and is past: its source had it no more, or (a matter of the process
- * that knew it; from_before: that was another one) the machine went down, or the node did not take it on.
+ * Returns true if the pod was ended from outside, for a reason that no longer holds: its source had removed it, or an
+ * earlier agent (from_before) had rejected it or terminated it for a shutdown.
  */
 bool pod_record_is_remnant(const struct pod_record *r, bool from_before);
-struct container_record *pod_record_container(const struct pod_record *r, const char *name); /* NULL: none */
-struct container_record *pod_record_add_container(struct pod_record *r, const char *name,
-                                                  enum container_kind kind); /* the existing one, or a new one */
-struct condition_record *pod_record_condition(const struct pod_record *r, const char *type); /* NULL: none */
+/* The lookups return NULL if there is no such entry. The add functions return the existing entry, or a new one. */
+struct container_record *pod_record_container(const struct pod_record *r, const char *name);
+struct container_record *pod_record_add_container(struct pod_record *r, const char *name, enum container_kind kind);
+struct condition_record *pod_record_condition(const struct pod_record *r, const char *type);
 struct condition_record *pod_record_add_condition(struct pod_record *r, const char *type);
 
 void record_run(const struct rt_container **dst, const struct rt_container *taken); /* replaces *dst */
-void record_string(char **dst, const char *src); /* replaces *dst by a copy; NULL and "" store NULL */
+void record_string(char **dst, const char *src); /* replaces *dst with a copy; NULL and "" store NULL */
 void retry_clear(struct retry *r);

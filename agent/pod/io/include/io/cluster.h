@@ -5,7 +5,7 @@
 #pragma once
 
 #include "base/cleanup.h"
-#include "pod/ports.h"
+#include "pod/cluster.h"
 
 struct k8s_client;
 struct events;

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * container_start.c - starts a container and runs its postStart hook.
+ *
+ * The action lasts until the hook has ended, which has no time limit. If the hook fails, the container is stopped as part
+ * of this action. A pod that ends does not wait for the hook.
+ */
+#include <errno.h>
+
+#include "action.h"
+#include "base/effect.h"
+#include "base/mem.h"
+#include "container_logs.h"
+#include "container_stop.h"
+#include "worker/events.h"
+#include "worker/observe.h"
+
+struct start_action {
+    struct action base;
+    bool has_sent_event; /* "Started" */
+    bool hook_is_running;
+    struct graceful_stop stop; /* after a failed hook */
+};
+
+static void start_end(struct action *a, const struct err *err)
+{
+    const struct start_action *s = container_of(a, struct start_action, base);
+
+    if (a->task.worker && err)
+        a->task.pods->starts.failed++;
+    else if (a->task.worker)
+        a->task.pods->starts.good++;
+    action_end_with(a, err, (struct pod_result){ .reported = s->has_sent_event });
+}
+
+/* The container's state decides, because the runtime can return an error for a container that has started. */
+static void start_finish(struct action *a, const struct err *err)
+{
+    const struct rt_container *c = a->task.worker ? worker_find_container(a->task.worker, a->planned.id) : NULL;
+
+    if (c && c->started_wall_ns)
+        err = NULL;
+    if (c && !err)
+        container_log_link(a->task.worker, a->planned.id);
+    start_end(a, err);
+}
+
+static void on_post_start_ended(void *user, const struct err *err)
+{
+    struct start_action *s = user;
+    struct action *a = &s->base;
+
+    s->hook_is_running = false;
+    if (!err || err->code == -ECANCELED || !a->task.worker) {
+        start_finish(a, NULL);
+        return;
+    }
+    action_report_hook_failure(a, WORD_POST_START_FAILED, err);
+    worker_container_event(a->task.worker, a->planned.container, WORD_KILLING_POST_START, NULL);
+    (void)err_set_reason(&a->err, err->code, word_reason(WORD_POST_START_ERROR), "%s", err->msg);
+    graceful_stop_begin(&s->stop, spec_grace_ms(action_pod(a)));
+}
+
+static void on_stopped_after_hook(struct action *a, const struct err *err)
+{
+    start_end(a, err ? err : &a->err);
+}
+
+static void start_on_started(void *user, const struct err *err, const void *result)
+{
+    struct start_action *s = user;
+    struct action *a = &s->base;
+    const struct err *failure = err && err->code != -EALREADY ? err : NULL;
+    const struct k8s_lifecycle *lifecycle = action_lifecycle(a);
+
+    (void)result;
+    a->op = NULL;
+    action_count_operation(a, failure);
+    s->has_sent_event = !err;
+    if (!err && a->task.worker)
+        worker_container_event(a->task.worker, a->planned.container, WORD_STARTED, NULL);
+    if (err || !lifecycle || !lifecycle->post_start) {
+        start_finish(a, failure);
+        return;
+    }
+    s->hook_is_running = true;
+    action_run_hook(a, lifecycle->post_start, on_post_start_ended, s);
+}
+
+static void start_start(struct action *a)
+{
+    struct start_action *s = container_of(a, struct start_action, base);
+    struct rt_containers *containers = action_ports(a)->runtime->containers;
+
+    graceful_stop_init(&s->stop, a, on_stopped_after_hook);
+    effect("container start");
+    a->op = containers->ops->start(containers, a->planned.id, &(struct rt_call){ .done = start_on_started, .user = s });
+}
+
+static void start_cancel(struct action *a)
+{
+    struct start_action *s = container_of(a, struct start_action, base);
+
+    if (s->hook_is_running)
+        hooks_cancel(action_ports(a)->hooks, s);
+    graceful_stop_cancel_hook(&s->stop);
+}
+
+static void start_release(struct action *a)
+{
+    graceful_stop_done(&container_of(a, struct start_action, base)->stop);
+}
+
+const struct action_kind action_container_start = {
+    .size = sizeof(struct start_action),
+    .operation = "start_container",
+    .start = start_start,
+    .cancel = start_cancel,
+    .release = start_release,
+};

@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * container_stop.c - stops a container: its preStop hook, the stop signal, and SIGKILL at the end of the grace period.
+ *
+ * ACT_CONTAINER_PRE_STOP runs only the hook. It is for a sidecar, whose signal has to wait for the other containers.
+ */
+#include "container_stop.h"
+
+#include <errno.h>
+
+#include "base/clock.h"
+#include "base/effect.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "worker/events.h"
+#include "worker/observe.h"
+
+enum { MIN_GRACE_MS = 2000 }; /* between the stop signal and SIGKILL, however long the hook has taken */
+
+struct stop_action {
+    struct action base;
+    struct graceful_stop stop;
+};
+
+/* ---- Hooks ---- */
+
+const struct k8s_lifecycle *action_lifecycle(const struct action *a)
+{
+    struct container_ref c;
+
+    return a->task.worker && action_pod(a) && containers_find(action_pod(a), a->planned.container, &c)
+               ? c.spec->lifecycle
+               : NULL;
+}
+
+void action_run_hook(struct action *a, const struct k8s_lifecycle_handler *handler, pod_done_fn done, void *user)
+{
+    struct container_ref c = { .spec = NULL };
+
+    (void)containers_find(action_pod(a), a->planned.container, &c);
+    const struct pod_hook hook = {
+        .spec = c.spec,
+        .handler = handler,
+        .id = a->planned.id,
+        .address = pod_address(action_pod(a), a->task.worker->record, &a->task.pods->settings->policy),
+    };
+
+    hooks_run(action_ports(a)->hooks, a->task.object, &hook, done, user);
+}
+
+/* The hook's output may contain secrets, so it is not part of the event. */
+void action_report_hook_failure(struct action *a, enum word word, const struct err *err)
+{
+    log_warn("pod", "hook failed", "container=%s error=" LOG_Q, a->planned.container, LOG_QUOTE(err->msg));
+    if (a->task.worker)
+        worker_container_event(a->task.worker, a->planned.container, word, NULL);
+}
+
+/* ---- The graceful stop ---- */
+
+/* A container that still runs counts as a failure. Otherwise, the plan would stop it again at once. */
+static void stop_on_stopped(void *user, const struct err *err, const void *result)
+{
+    struct graceful_stop *s = user;
+    struct action *a = s->action;
+    const struct rt_container *c = a->task.worker ? worker_find_container(a->task.worker, a->planned.id) : NULL;
+    struct err running = ERR_INIT;
+
+    (void)result;
+    a->op = NULL;
+    if (!err && c && c->state == RT_CONTAINER_RUNNING) {
+        (void)err_set(&running, -EBUSY, "container %s is still running after it was stopped", a->planned.container);
+        err = &running;
+    }
+    s->done(a, err);
+}
+
+static void send_stop_signal(struct graceful_stop *s, int64_t grace_ms)
+{
+    struct action *a = s->action;
+    struct rt_containers *containers = action_ports(a)->runtime->containers;
+
+    if (a->planned.act == ACT_CONTAINER_PRE_STOP) {
+        s->done(a, NULL);
+        return;
+    }
+    a->request_boot_ns = clock_boot_ns();
+    effect("container stop");
+    a->op = containers->ops->stop(containers, a->planned.id, grace_ms > MIN_GRACE_MS ? grace_ms : MIN_GRACE_MS,
+                                  &(struct rt_call){ .done = stop_on_stopped, .user = s });
+}
+
+static void on_pre_stop_ended(void *user, const struct err *err)
+{
+    struct graceful_stop *s = user;
+
+    s->hook_is_running = false;
+    loop_timer_stop(&s->hook_deadline);
+    if (err && err->code != -ECANCELED)
+        action_report_hook_failure(s->action, WORD_PRE_STOP_FAILED, err);
+    send_stop_signal(s, s->deadline_boot_ms - clock_boot_ms());
+}
+
+void graceful_stop_cancel_hook(struct graceful_stop *s)
+{
+    if (s->hook_is_running)
+        hooks_cancel(action_ports(s->action)->hooks, s);
+}
+
+static void on_hook_deadline(struct loop_timer *t)
+{
+    graceful_stop_cancel_hook(container_of(t, struct graceful_stop, hook_deadline));
+}
+
+/* A stop is repeated when its grace period is shortened. Returns true if there is an earlier one. */
+static bool shorten_earlier_stops(const struct graceful_stop *s)
+{
+    struct pod_task *task;
+    bool found = false;
+
+    list_each(task, &s->action->task.worker->tasks, struct pod_task, node) {
+        struct action *a = action_of_task(task);
+
+        if (!a || a == s->action || (a->kind != &action_container_stop && a->kind != &action_container_pre_stop) ||
+            !str_eq(a->planned.container, s->action->planned.container))
+            continue;
+        struct graceful_stop *earlier = &container_of(a, struct stop_action, base)->stop;
+
+        earlier->deadline_boot_ms = s->deadline_boot_ms;
+        graceful_stop_cancel_hook(earlier);
+        found = true;
+    }
+    return found;
+}
+
+void graceful_stop_begin(struct graceful_stop *s, int64_t grace_ms)
+{
+    struct action *a = s->action;
+    const struct k8s_lifecycle *lifecycle = action_lifecycle(a);
+    const struct container_record *rec = action_container(a);
+    const bool hook_has_run = rec && rec->live.pre_stop_has_run && a->planned.act != ACT_CONTAINER_PRE_STOP;
+
+    s->deadline_boot_ms = clock_boot_ms() + grace_ms;
+    if (shorten_earlier_stops(s) || hook_has_run || !lifecycle || !lifecycle->pre_stop || grace_ms <= 0) {
+        send_stop_signal(s, grace_ms);
+        return;
+    }
+    s->hook_is_running = true;
+    loop_timer_start(&s->hook_deadline, grace_ms);
+    action_run_hook(a, lifecycle->pre_stop, on_pre_stop_ended, s);
+}
+
+void graceful_stop_init(struct graceful_stop *s, struct action *a,
+                        void (*done)(struct action *a, const struct err *err))
+{
+    *s = (struct graceful_stop){ .action = a, .done = done };
+    loop_timer_init(&s->hook_deadline, action_ports(a)->loop, "preStop", on_hook_deadline);
+}
+
+void graceful_stop_done(struct graceful_stop *s)
+{
+    loop_timer_stop(&s->hook_deadline);
+}
+
+/* ---- The actions ---- */
+
+static void stop_start(struct action *a)
+{
+    struct graceful_stop *s = &container_of(a, struct stop_action, base)->stop;
+
+    graceful_stop_init(s, a, action_end);
+    graceful_stop_begin(s, a->planned.grace_ms);
+}
+
+static void stop_release(struct action *a)
+{
+    graceful_stop_done(&container_of(a, struct stop_action, base)->stop);
+}
+
+const struct action_kind action_container_stop = {
+    .size = sizeof(struct stop_action),
+    .operation = "stop_container",
+    .start = stop_start,
+    .release = stop_release,
+};
+
+const struct action_kind action_container_pre_stop = {
+    .size = sizeof(struct stop_action),
+    .start = stop_start,
+    .release = stop_release,
+};

@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* run.h - runs the actions of a pod's plan. */
+#pragma once
+
+#include "worker/worker.h"
+
+/* note_begin() must have recorded the action. Its result goes to note_end(), and triggers the next pass. */
+void action_start(struct pod_worker *w, const struct pod_action *planned);
+/* The pod will start no more containers. Cancels the pulls, mounts and hooks that only serve a start. */
+void actions_cancel(struct pod_worker *w);

@@ -1,0 +1,268 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* containers.c - general questions about a pod's spec: its containers, the volumes that they use, and restart policies. */
+#include "decide/containers.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/str.h"
+
+static const struct container_traits traits[CONTAINER_KIND_NR] = {
+    [CONTAINER_INIT] = { .list = "initContainers", .blocks_next = true },
+    [CONTAINER_SIDECAR] = { .list = "initContainers",
+                            .blocks_next = true,
+                            .counts_for_ready = true,
+                            .stops_last = true },
+    [CONTAINER_MAIN] = { .list = "containers",
+                         .in_turn = true,
+                         .counts_for_ready = true,
+                         .counts_for_completion = true },
+    [CONTAINER_EPHEMERAL] = { .list = "ephemeralContainers" },
+};
+
+const struct container_traits *container_traits(enum container_kind kind)
+{
+    return &traits[kind];
+}
+
+static bool is_file_name(const char *s)
+{
+    enum { NAME_MAX_BYTES = 253 };
+    return !str_empty(s) && strlen(s) <= NAME_MAX_BYTES && !strchr(s, '/') && !str_eq(s, ".") && !str_eq(s, "..");
+}
+
+static bool is_unique(const struct k8s_pod *pod, size_t i)
+{
+    for (size_t n = 0; n < i; n++)
+        if (str_eq(containers_at(pod, n).spec->name, containers_at(pod, i).spec->name))
+            return false;
+    return true;
+}
+
+bool pod_is_sound(const struct k8s_pod *pod)
+{
+    const struct k8s_object_meta *m = &pod->metadata;
+    if (!is_file_name(m->name) || !is_file_name(m->namespace) || !is_file_name(m->uid) ||
+        containers_len(pod) > LIMIT_POD_CONTAINERS)
+        return false;
+    for (size_t i = 0; i < containers_len(pod); i++)
+        if (!is_file_name(containers_at(pod, i).spec->name) || !is_unique(pod, i))
+            return false;
+    return true;
+}
+
+const char *pod_source(const struct k8s_pod *pod)
+{
+    return str_or(json_map_get(&pod->metadata.annotations, POD_SOURCE), "api");
+}
+
+bool pod_is_static(const struct k8s_pod *pod)
+{
+    return !str_eq(pod_source(pod), "api");
+}
+
+size_t containers_len(const struct k8s_pod *pod)
+{
+    return pod->spec.init_containers.len + pod->spec.containers.len + pod->spec.ephemeral_containers.len;
+}
+
+struct container_ref containers_at(const struct k8s_pod *pod, size_t i)
+{
+    const struct k8s_pod_spec *spec = &pod->spec;
+    if (i < spec->init_containers.len) {
+        const struct k8s_container *c = &spec->init_containers.items[i];
+        return (struct container_ref){
+            .kind = str_eq(c->restart_policy, "Always") ? CONTAINER_SIDECAR : CONTAINER_INIT,
+            .index = i,
+            .spec = c,
+        };
+    }
+    i -= spec->init_containers.len;
+    if (i < spec->containers.len)
+        return (struct container_ref){ .kind = CONTAINER_MAIN, .index = i, .spec = &spec->containers.items[i] };
+    i -= spec->containers.len;
+    const struct k8s_ephemeral_container *e = &spec->ephemeral_containers.items[i];
+    return (struct container_ref){
+        .kind = CONTAINER_EPHEMERAL, .index = i, .spec = &e->container, .target = e->target_container_name
+    };
+}
+
+bool containers_find(const struct k8s_pod *pod, const char *name, struct container_ref *ret)
+{
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        struct container_ref c = containers_at(pod, i);
+        if (str_eq(c.spec->name, name)) {
+            *ret = c;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool mounts_volume(const struct k8s_container *c, const char *volume)
+{
+    for (size_t i = 0; i < c->volume_mounts.len; i++)
+        if (str_eq(c->volume_mounts.items[i].name, volume))
+            return true;
+    return false;
+}
+
+bool pod_mounts_volume(const struct k8s_pod *pod, const char *volume)
+{
+    for (size_t i = 0; i < containers_len(pod); i++)
+        if (mounts_volume(containers_at(pod, i).spec, volume))
+            return true;
+    return false;
+}
+
+bool pod_mounts_part_of(const struct k8s_pod *pod, const char *volume)
+{
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct k8s_container *c = containers_at(pod, i).spec;
+        for (size_t k = 0; k < c->volume_mounts.len; k++) {
+            const struct k8s_volume_mount *m = &c->volume_mounts.items[k];
+            if (str_eq(m->name, volume) && (!str_empty(m->sub_path) || !str_empty(m->sub_path_expr)))
+                return true;
+        }
+    }
+    return false;
+}
+
+bool pod_has_device(const struct k8s_pod *pod, const char *volume)
+{
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct k8s_container *c = containers_at(pod, i).spec;
+        for (size_t k = 0; k < c->volume_devices.len; k++)
+            if (str_eq(c->volume_devices.items[k].name, volume))
+                return true;
+    }
+    return false;
+}
+
+bool volume_has_content(const struct k8s_volume *v)
+{
+    return v->config_map || v->secret || v->downward_api || v->projected;
+}
+
+bool pod_volume_is_external(const struct k8s_pod *pod, const char *volume)
+{
+    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
+        const struct k8s_volume *v = &pod->spec.volumes.items[i];
+        if (str_eq(v->name, volume) &&
+            !(v->empty_dir || v->config_map || v->secret || v->downward_api || v->projected || v->image))
+            return true;
+    }
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct k8s_container *c = containers_at(pod, i).spec;
+        for (size_t k = 0; k < c->volume_mounts.len; k++) {
+            const struct k8s_volume_mount *m = &c->volume_mounts.items[k];
+            if (str_eq(m->name, volume) && str_eq(m->mount_propagation, "Bidirectional"))
+                return true;
+        }
+    }
+    return false;
+}
+
+const char *pod_volume_to_own(const struct k8s_pod *pod)
+{
+    bool has_group = pod->spec.security_context && pod->spec.security_context->fs_group.has;
+    for (size_t i = 0; has_group && i < pod->spec.volumes.len; i++)
+        if (pod->spec.volumes.items[i].persistent_volume_claim || pod->spec.volumes.items[i].ephemeral)
+            return pod->spec.volumes.items[i].name;
+    return NULL;
+}
+
+bool container_image_at(const struct k8s_pod *pod, const struct k8s_container *c, size_t i, struct image_want *ret)
+{
+    *ret = (struct image_want){ str_or(c->image, ""), c->image_pull_policy, NULL };
+    for (size_t k = 0; i > 0 && k < pod->spec.volumes.len; k++) {
+        const struct k8s_volume *v = &pod->spec.volumes.items[k];
+        if (v->image && mounts_volume(c, v->name) && --i == 0)
+            *ret = (struct image_want){ str_or(v->image->reference, ""), v->image->pull_policy, v->name };
+    }
+    return i == 0;
+}
+
+static enum restart_policy restart_policy_from(const char *name, enum restart_policy fallback)
+{
+    static const char *const names[RESTART_POLICY_NR] = {
+        [RESTART_ALWAYS] = "Always",
+        [RESTART_ON_FAILURE] = "OnFailure",
+        [RESTART_NEVER] = "Never",
+    };
+    for (size_t i = 0; i < ARRAY_LEN(names); i++)
+        if (str_eq(names[i], name))
+            return (enum restart_policy)i;
+    return fallback;
+}
+
+int mount_recursive_readonly(const struct k8s_volume_mount *m, bool *ret, struct err *err)
+{
+    static const char failed[] = "failed to resolve recursive read-only mode";
+    const char *mode = m->recursive_read_only, *propagation = m->mount_propagation;
+    *ret = false;
+    if (str_empty(mode) || str_eq(mode, "Disabled"))
+        return 0;
+    if (!m->read_only)
+        return err_set(err, -EINVAL, "%s: volume \"%s\" requested recursive read-only mode, but it is not read-only",
+                       failed, m->name);
+    if (!str_empty(propagation) && !str_eq(propagation, "None"))
+        return err_set(err, -EINVAL,
+                       "%s: volume \"%s\" requested recursive read-only mode, but it is not compatible with "
+                       "propagation \"%s\"",
+                       failed, m->name, propagation);
+    *ret = str_eq(mode, "Enabled") || str_eq(mode, "IfPossible");
+    return *ret ? 0 : err_set(err, -EINVAL, "%s: unknown recursive read-only mode \"%s\"", failed, mode);
+}
+
+enum restart_policy pod_restart_policy(const struct k8s_pod *pod)
+{
+    return restart_policy_from(pod->spec.restart_policy, RESTART_ALWAYS);
+}
+
+static bool rule_matches(const struct k8s_container_restart_rule *rule, int exit_code)
+{
+    if (!rule->exit_codes)
+        return false;
+    bool in = false;
+    for (size_t i = 0; i < rule->exit_codes->values.len; i++)
+        in = in || rule->exit_codes->values.items[i] == exit_code;
+    return str_eq(rule->exit_codes->operator, "NotIn") ? !in : in;
+}
+
+const struct k8s_container_restart_rule *container_restart_rule(const struct container_ref *c, int exit_code)
+{
+    for (size_t i = 0; i < c->spec->restart_policy_rules.len; i++)
+        if (rule_matches(&c->spec->restart_policy_rules.items[i], exit_code))
+            return &c->spec->restart_policy_rules.items[i];
+    return NULL;
+}
+
+bool container_restarts(const struct k8s_pod *pod, const struct container_ref *c, int exit_code)
+{
+    if (c->kind == CONTAINER_EPHEMERAL)
+        return false;
+    if (container_restart_rule(c, exit_code)) /* there is no rule that says no */
+        return true;
+    enum restart_policy policy = restart_policy_from(c->spec->restart_policy, pod_restart_policy(pod));
+    if (c->kind == CONTAINER_INIT)
+        return exit_code != 0 && policy != RESTART_NEVER;
+    return policy == RESTART_ALWAYS || (policy == RESTART_ON_FAILURE && exit_code != 0);
+}
+
+bool container_restarts_unhealthy(const struct k8s_pod *pod, const struct container_ref *c)
+{
+    return restart_policy_from(c->spec->restart_policy, pod_restart_policy(pod)) != RESTART_NEVER;
+}
+
+int64_t spec_grace_ms(const struct k8s_pod *pod)
+{
+    enum { DEFAULT_GRACE_S = 30 };
+    int64_t s = DEFAULT_GRACE_S;
+    if (pod && pod->spec.termination_grace_period_seconds.has)
+        s = pod->spec.termination_grace_period_seconds.value;
+    return s > 0 ? s * 1000 : 0;
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* files.h - a pod's own files: /etc/hosts, termination logs, container logs and their links. pod/io provides them. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "pod/callback.h"
+
+struct pod_files;
+
+struct pod_file {
+    const char *path; /* Missing parent directories are created. */
+    const char *text;
+    uint32_t mode;
+    bool only_if_absent; /* An existing file stays, because a container may have written to it. */
+};
+/* Creates the directory dir with mode 0755, and then writes the files, which are copied. */
+void pod_files_write(struct pod_files *f, const struct pod_file *files, size_t len, const char *dir, pod_done_fn done,
+                     void *user);
+int pod_files_link(const char *target, const char *path, struct err *err); /* replaces an existing link */
+int pod_files_unlink(const char *path, struct err *err);                   /* A missing file is no error. */
+/* Returns false only if the path is known to be absent. It must not lie in a volume. */
+bool pod_files_may_exist(struct pod_files *f, const char *path);
+void pod_files_remove_tree(struct pod_files *f, const char *path, pod_done_fn done, void *user);
+
+/* These two read the last max_bytes of a file, and the last lines of a container's log. text is borrowed. It is NULL
+ * after a transient error. */
+void pod_files_read_tail(struct pod_files *f, const char *path, size_t max_bytes,
+                         void (*done)(void *user, const char *text), void *user);
+void pod_files_read_log(struct pod_files *f, const char *path, size_t max_lines, size_t max_bytes,
+                        void (*done)(void *user, const char *text), void *user);
+/* Reads the node's resolv.conf. err and text are borrowed. */
+void pod_files_read_resolver(struct pod_files *f, const char *path,
+                             void (*done)(void *user, const struct err *err, const char *text), void *user);
+
+/* path is the log of one run. Removes the logs of that run and of earlier ones, except for the newest max_bytes. */
+void pod_files_prune_logs(struct pod_files *f, const char *path, int64_t max_bytes);
+/* Renames a log that is larger than max_bytes, keeps max_files of it, and compresses the older ones. The result is
+ * -EAGAIN if the log is not that large. */
+void pod_files_rotate(struct pod_files *f, const char *path, int64_t max_bytes, int64_t max_files, pod_done_fn done,
+                      void *user);
+
+struct pod_log_retention { /* for the logs of deleted pods */
+    /* Moves a pod's log directory away, or removes it if it cannot be retained. */
+    void (*add)(struct pod_log_retention *r, const char *pod_dir, pod_done_fn done, void *user);
+    void (*reclaim)(struct pod_log_retention *r); /* The node has disk pressure. */
+};

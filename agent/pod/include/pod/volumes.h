@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* volumes.h - a pod's volumes. agent/volume/manager.c provides them. */
+#pragma once
+
+#include "environment/reference.h"
+#include "k8s/object.h"
+#include "k8s/pod.h"
+#include "pod/callback.h"
+
+struct arena;
+struct pod_volumes;
+
+/* Sets up or updates all volumes. It takes the objects. With tokens_follow, the objects lack the tokens, and the volumes
+ * are written without them. The reason of an error is FailedMount. A teardown or pod_volumes_cancel() ends it early with
+ * -ECANCELED. */
+void pod_volumes_prepare(struct pod_volumes *v, struct k8s_object *pod, struct fetched_set *objects, bool tokens_follow,
+                         pod_done_fn done, void *user);
+/* Rewrites only the named volumes, which have content. It does not wait for the drivers or the external volumes of a
+ * prepare. It takes objects and names. */
+void pod_volumes_refresh(struct pod_volumes *v, struct k8s_object *pod, struct fetched_set *objects, char **names,
+                         pod_done_fn done, void *user);
+void pod_volumes_cancel(struct pod_volumes *v, const char *uid);
+/* Returns for how long a prepare has been applying the pod's fsGroup, or 0 if it is not doing that. */
+int64_t pod_volumes_owning_ms(const struct pod_volumes *v, const char *uid);
+/* Removes all volumes. It needs only the UID, because the pod may be an orphan. */
+void pod_volumes_teardown(struct pod_volumes *v, const char *uid, pod_done_fn done, void *user);
+
+struct pod_volume_part { /* the source of one volume mount of one container */
+    const char *volume;  /* the volume's path on the host */
+    const char *path;    /* the subPath */
+    const char *target;  /* the mount point for the subPath, in the pod's directory; NULL if there is no subPath */
+    /* If the volume is a hostPath, it is checked first, because it may have been removed since the set-up. */
+    const char *host_path, *host_path_type;
+    const char *mount, *container; /* names for error messages */
+    bool external;                 /* see pod_volume_is_external() */
+};
+/* Mounts each subPath on its target, and creates missing directories. parts is copied. */
+void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part *parts, size_t len, pod_done_fn done,
+                             void *user);
+/* Reads a file that a container has written to the volume in dir. text is borrowed, and NULL if it cannot be read. */
+void pod_volumes_read(struct pod_volumes *v, const char *dir, bool external, const char *path,
+                      void (*done)(void *user, const char *text), void *user);
+
+/* Returns the host path of a prepared volume in the arena, or NULL if the pod has no such volume. Pure. */
+const char *pod_volume_path(const char *root_dir, const struct k8s_pod *pod, const char *volume, struct arena *arena);
+/* Returns the first volume of an unsupported type as a field path, such as "spec.volumes[2]", or NULL. Pure. */
+const char *pod_volumes_unsupported(const struct k8s_pod *pod);

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * log_rotate.c - checks the logs of running containers against containerLogMaxSize and containerLogMaxFiles.
+ *
+ * pod_files_rotate() renames a log that is too large, and the runtime then reopens it, so no line is lost.
+ */
+#include "base/clock.h"
+#include "base/mem.h"
+#include "manager.h"
+#include "worker/observe.h"
+#include "worker/task.h"
+
+/* After a rotation the logs are checked again soon, because the container may be flooding its log. The name of a
+ * rotated file has a resolution of one second. */
+enum { FLOOD_CHECK_MS = 1000 };
+
+struct rotation {
+    struct pod_task task;
+    char *container_id;
+};
+
+static void rotation_release(struct pod_task *task)
+{
+    free(container_of(task, struct rotation, task)->container_id);
+}
+
+/* A failure is ignored, because it means that the container has exited. */
+static void on_reopened(void *user, const struct err *err, const void *result)
+{
+    struct rotation *r = user;
+
+    (void)err;
+    (void)result;
+    pod_task_free(&r->task);
+}
+
+/* err is -EAGAIN if the log is not large enough yet. */
+static void on_rotated(void *user, const struct err *err)
+{
+    struct rotation *r = user;
+    struct pods *p = r->task.pods;
+    struct rt_containers *containers = p->ports->runtime->containers;
+
+    if (err || !r->task.worker || !containers->ops->reopen_log) {
+        pod_task_free(&r->task);
+        return;
+    }
+    if (p->settings->log_check_ms > FLOOD_CHECK_MS)
+        loop_timer_start(&p->log_check, FLOOD_CHECK_MS);
+    (void)containers->ops->reopen_log(containers, r->container_id, &(struct rt_call){ .done = on_reopened, .user = r });
+}
+
+static void rotate_pod(struct pod_worker *w)
+{
+    const struct pod_settings *s = w->pods->settings;
+    const struct rt_container_list list = worker_containers(w);
+
+    for (size_t i = 0; i < list.len && !w->backend.is_unreachable; i++) {
+        const struct rt_container *c = list.items[i];
+
+        if (c->state != RT_CONTAINER_RUNNING || !c->log_path)
+            continue;
+        struct rotation *r = pod_task_new(w, sizeof(*r), rotation_release);
+
+        r->container_id = xstrdup(c->id);
+        pod_files_rotate(w->pods->ports->files, c->log_path, s->log_max_bytes, s->log_max_files, on_rotated, r);
+    }
+}
+
+struct metric pods_log_check_seconds = METRIC_HISTOGRAM("", metric_seconds),
+              pods_log_check_interval_seconds = METRIC_HISTOGRAM("", metric_seconds);
+
+static void on_log_check(struct loop_timer *t)
+{
+    struct pods *p = container_of(t, struct pods, log_check);
+    int64_t now_ns = clock_boot_ns(), before_ns = TAKE(p->log_check_boot_ns, now_ns);
+    struct pod_worker *w;
+    for (size_t i = 0; (w = worker_next_active(p, &i));)
+        rotate_pod(w);
+    metric_observe(&pods_log_check_seconds, (double)(clock_boot_ns() - now_ns) / NS_PER_S, "");
+    if (before_ns)
+        metric_observe(&pods_log_check_interval_seconds, (double)(now_ns - before_ns) / NS_PER_S, "");
+    loop_timer_start(t, p->settings->log_check_ms);
+}
+
+void log_rotation_start(struct pods *p)
+{
+    loop_timer_init(&p->log_check, p->ports->loop, "log rotation", on_log_check);
+    if (p->settings->log_check_ms > 0)
+        loop_timer_start(&p->log_check, p->settings->log_check_ms);
+}

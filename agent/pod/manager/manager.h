@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* manager.h - the private functions of this directory. */
+#pragma once
+
+#include "worker/worker.h"
+
+/* ---- reconcile.c ---- */
+
+/* Runs one pass. */
+void reconcile_pod(struct pod_worker *w);
+/* Schedules a pass for each pod that has not finished. */
+void pods_wake_active(struct pods *p);
+
+/* ---- admission.c ---- */
+
+/* Admits or rejects a new pod, and checks each new spec for fields that the node does not support. */
+void worker_admit(struct pod_worker *w, const struct now *now, struct arena *arena);
+/* Allocates the resources of a pending resize, if the node has them. */
+void worker_admit_resize(struct pod_worker *w, struct arena *arena, struct pod_events *events);
+/* Returns true if the pod has its devices. An admitted pod may have to wait for them after a reboot. */
+bool worker_has_devices(struct pod_worker *w, struct arena *arena);
+/* Updates what the pod counts for in the admission of others and in the QoS cgroups, at the end of its pass. */
+void worker_account_resources(struct pod_worker *w);
+
+/* ---- recover.c ---- */
+
+/* Creates a worker for each stored pod. This blocks. */
+int pods_load(struct pods *p, struct err *err);
+/* Creates a worker for each pod that the runtime has. */
+void pods_adopt_running(struct pods *p);
+
+/* ---- log_rotate.c ---- */
+
+void log_rotation_start(struct pods *p);

@@ -1,0 +1,359 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What stands in a pod's resolv.conf and /etc/hosts. Spec: kubernetes.io, "DNS for Services and Pods", "Pod's DNS
+ * Policy", "Pod's DNS Config"; at most 3 servers, 32 search domains, 2048 characters of them.
+ */
+#include <errno.h>
+
+#include "base/arena.h"
+#include "base/buf.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "translate/translate.h"
+
+#define SERVERS_MAX      3
+#define SEARCHES_MAX     32
+#define SEARCH_CHARS_MAX 2048
+#define SEARCH_NAME_MAX  253
+
+struct lists {
+    char **servers, **searches, **options;
+};
+
+static void add_once(char ***list, const char *s)
+{
+    for (size_t i = 0; (*list)[i]; i++)
+        if (str_eq((*list)[i], s))
+            return;
+    strv_push(list, s);
+}
+
+static size_t option_name_len(const char *option)
+{
+    return strcspn(option, ":");
+}
+
+/* A later option replaces an earlier one of its name. */
+static void dns_set_option(char ***list, const char *option)
+{
+    size_t len = option_name_len(option);
+    for (size_t i = 0; (*list)[i]; i++) {
+        if (option_name_len((*list)[i]) != len || strncmp((*list)[i], option, len) != 0)
+            continue;
+        free((*list)[i]);
+        (*list)[i] = xstrdup(option);
+        return;
+    }
+    strv_push(list, option);
+}
+
+/* ---- the node's file: man 5 resolv.conf ---- */
+
+static void read_line(struct lists *l, char *line)
+{
+    char *save = NULL;
+    const char *word = strtok_r(line, " \t", &save);
+    if (!word || word[0] == '#' || word[0] == ';')
+        return;
+    bool search = str_eq(word, "search"), options = str_eq(word, "options");
+    if (str_eq(word, "nameserver")) {
+        const char *server = strtok_r(NULL, " \t", &save);
+        if (server)
+            strv_push(&l->servers, server);
+        return;
+    }
+    if (search) { /* the last line counts */
+        strv_free(l->searches);
+        l->searches = strv_new();
+    }
+    for (char *s; (search || options) && (s = strtok_r(NULL, " \t", &save));) {
+        size_t len = strlen(s);
+        if (search && s[len - 1] == '.')
+            s[len - 1] = '\0';
+        if (search && s[0])
+            add_once(&l->searches, s);
+        else if (options)
+            dns_set_option(&l->options, s);
+    }
+}
+
+/* systemd-resolved on the node's own loopback answers nobody in another network. Other servers are taken at their
+ * word. */
+static void leave_out_resolved(struct lists *l)
+{
+    AUTO(strv_free) char **all = TAKE(l->servers, strv_new());
+    for (size_t i = 0; all[i]; i++)
+        if (!str_eq(all[i], "127.0.0.53"))
+            strv_push(&l->servers, all[i]);
+}
+
+static void read_host(struct lists *l, const char *text)
+{
+    AUTO(strv_free) char **lines = strv_split(str_or(text, ""), '\n');
+    for (size_t i = 0; lines && lines[i]; i++)
+        read_line(l, lines[i]);
+}
+
+/* ---- policies ---- */
+
+static void clear(char ***list)
+{
+    strv_free(*list);
+    *list = strv_new();
+}
+
+static void use_cluster(struct lists *l, const struct pod_settings *settings, const struct k8s_pod *pod)
+{
+    clear(&l->servers);
+    clear(&l->options);
+    for (size_t i = 0; settings->cluster_dns[i]; i++)
+        strv_push(&l->servers, settings->cluster_dns[i]);
+    dns_set_option(&l->options, "ndots:5");
+    if (str_empty(settings->cluster_domain))
+        return;
+    AUTO(strv_free) char **host = TAKE(l->searches, strv_new());
+    const char *domain = settings->cluster_domain;
+    strv_pushf(&l->searches, "%s.svc.%s", pod->metadata.namespace, domain);
+    strv_pushf(&l->searches, "svc.%s", domain);
+    add_once(&l->searches, domain);
+    for (size_t i = 0; host[i]; i++)
+        add_once(&l->searches, host[i]);
+}
+
+/* --resolv-conf="": nobody is asked but who listens on the pod's own loopback. */
+static void use_nobody(struct lists *l, const struct pod_policy *node)
+{
+    for (size_t i = 0; i < node->host_ips_len; i++)
+        strv_push(&l->servers, strchr(node->host_ips[i], ':') ? "::1" : "127.0.0.1");
+    if (!l->servers[0])
+        strv_push(&l->servers, "127.0.0.1");
+    strv_push(&l->searches, ".");
+}
+
+static bool apply_policy(struct lists *l, const struct pod_settings *settings, const struct k8s_pod *pod)
+{
+    const char *policy = str_or(pod->spec.dns_policy, "ClusterFirst");
+    bool cluster = str_eq(policy, "ClusterFirstWithHostNet") ||
+                   (str_eq(policy, "ClusterFirst") && !pod->spec.host_network);
+    bool known = settings->cluster_dns && settings->cluster_dns[0];
+    if (str_eq(policy, "None")) {
+        clear(&l->servers);
+        clear(&l->searches);
+        clear(&l->options);
+    } else if (cluster && known) {
+        use_cluster(l, settings, pod);
+    } else if (!settings->resolv_conf_path) {
+        use_nobody(l, &settings->policy);
+    }
+    return known || !cluster;
+}
+
+static void apply_pod(struct lists *l, const struct k8s_pod_dns_config *config)
+{
+    if (!config)
+        return;
+    for (size_t i = 0; i < config->nameservers.len; i++)
+        add_once(&l->servers, config->nameservers.items[i]);
+    for (size_t i = 0; i < config->searches.len; i++)
+        add_once(&l->searches, config->searches.items[i]);
+    for (size_t i = 0; i < config->options.len; i++) {
+        const struct k8s_pod_dns_config_option *o = &config->options.items[i];
+        AUTO(free)
+        char *option = str_empty(o->value) ? xstrdup(str_or(o->name, ""))
+                                           : xasprintf("%s:%s", str_or(o->name, ""), o->value);
+        dns_set_option(&l->options, option);
+    }
+}
+
+/* ---- limits ---- */
+
+static const char *dns_join(char *const *list, struct arena *arena)
+{
+    const char *line = "";
+    for (size_t i = 0; list[i]; i++)
+        line = arena_printf(arena, "%s%s%s", str_or(line, ""), i ? " " : "", list[i]);
+    return str_or(line, "");
+}
+
+static bool truncate_list(char **list, size_t max)
+{
+    size_t len = strv_len(list);
+    for (size_t i = max; i < len; i++) {
+        free(list[i]);
+        list[i] = NULL;
+    }
+    return len > max;
+}
+
+static bool limit_searches(char ***list)
+{
+    AUTO(strv_free) char **all = TAKE(*list, strv_new());
+    bool cut = truncate_list(all, SEARCHES_MAX);
+    size_t chars = 0;
+    for (size_t i = 0; all[i]; i++) {
+        size_t len = strlen(all[i]);
+        if (len > SEARCH_NAME_MAX) {
+            cut = true;
+            continue;
+        }
+        if (chars + len + (chars ? 1 : 0) > SEARCH_CHARS_MAX)
+            return true;
+        chars += len + (chars ? 1 : 0);
+        strv_push(list, all[i]);
+    }
+    return cut;
+}
+
+static const char *apply_limits(struct lists *l, struct arena *arena)
+{
+    const char *servers = "", *searches = "";
+    if (truncate_list(l->servers, SERVERS_MAX))
+        servers = arena_printf(arena,
+                               "Nameserver limits were exceeded, some nameservers have been omitted, "
+                               "the applied nameserver line is: %s\n",
+                               dns_join(l->servers, arena));
+    if (limit_searches(&l->searches))
+        searches = arena_printf(arena,
+                                "Search Line limits were exceeded, some search paths have been "
+                                "omitted, the applied search line is: %s\n",
+                                dns_join(l->searches, arena));
+    return arena_printf(arena, "%s%s", str_or(servers, ""), str_or(searches, ""));
+}
+
+static int to_arena(char *const *list, struct arena *arena, struct rt_strings *ret)
+{
+    size_t len = strv_len(list);
+    const char **items = arena_alloc(arena, (len + 1) * sizeof(*items));
+    if (!items)
+        return -E2BIG;
+    for (size_t i = 0; i < len; i++)
+        if (!(items[i] = arena_strdup(arena, list[i])))
+            return -E2BIG;
+    *ret = (struct rt_strings){ items, len };
+    return 0;
+}
+
+int translate_dns(const struct pod_settings *settings, const struct k8s_pod *pod, struct arena *arena,
+                  struct dns_config *ret)
+{
+    struct lists l = { strv_new(), strv_new(), strv_new() };
+    read_host(&l, settings->resolv_conf);
+    if (!pod->spec.host_network)
+        leave_out_resolved(&l);
+    ret->no_cluster = !apply_policy(&l, settings, pod);
+    apply_pod(&l, pod->spec.dns_config);
+    ret->warnings = apply_limits(&l, arena);
+    int r = to_arena(l.servers, arena, &ret->servers);
+    if (r == 0)
+        r = to_arena(l.searches, arena, &ret->searches);
+    if (r == 0)
+        r = to_arena(l.options, arena, &ret->options);
+    strv_free(l.servers);
+    strv_free(l.searches);
+    strv_free(l.options);
+    return r;
+}
+
+/* ---- /etc/hosts ---- */
+
+/* The pod's names, too. Spec: kubernetes.io, "Adding entries to Pod /etc/hosts". */
+
+#define HOSTNAME_MAX 63
+#define FQDN_MAX     64
+
+static const char *cut(const char *hostname, struct arena *arena)
+{
+    size_t len = strlen(hostname);
+    if (len <= HOSTNAME_MAX)
+        return hostname;
+    len = HOSTNAME_MAX;
+    while (len && (hostname[len - 1] == '-' || hostname[len - 1] == '.'))
+        len--;
+    return arena_strndup(arena, hostname, len);
+}
+
+int translate_names(const struct pod_settings *settings, const struct k8s_pod *pod, struct arena *arena,
+                    struct pod_names *ret, struct err *err)
+{
+    const struct k8s_pod_spec *spec = &pod->spec;
+    *ret = (struct pod_names){ .hostname = NULL };
+    if (spec->host_network)
+        return 0;
+    if (!str_empty(spec->hostname_override)) {
+        ret->hostname = ret->short_name = cut(spec->hostname_override, arena);
+        return 0;
+    }
+    ret->hostname = ret->short_name = cut(str_or(spec->hostname, pod->metadata.name), arena);
+    if (str_empty(spec->subdomain))
+        return 0;
+    ret->domain = arena_printf(arena, "%s.%s.svc.%s", spec->subdomain, pod->metadata.namespace,
+                               str_or(settings->cluster_domain, ""));
+    if (!(spec->set_hostname_as_fqdn.has && spec->set_hostname_as_fqdn.value))
+        return 0;
+    const char *fqdn = arena_printf(arena, "%s.%s", ret->hostname, ret->domain);
+    if (fqdn && strlen(fqdn) > FQDN_MAX)
+        return err_set_reason(err, -EINVAL, word_reason(WORD_SANDBOX_FAILED),
+                              "failed to construct FQDN from pod hostname and cluster domain, FQDN %s "
+                              "is too long (%d characters is the max, %zu characters requested)",
+                              fqdn, FQDN_MAX, strlen(fqdn));
+    ret->hostname = fqdn;
+    return 0;
+}
+
+/* An alias without an address is one more name of the pod itself. No API server lets one through: `play` makes them. */
+static void add_aliases(struct buf *out, const struct k8s_pod *pod, const struct pod_facts *facts)
+{
+    const char *own = facts->pod_ips_len ? facts->pod_ips[0] : "127.0.0.1";
+
+    if (pod->spec.host_aliases.len == 0)
+        return;
+    buf_puts(out, "\n# Entries added by HostAliases.\n");
+    for (size_t i = 0; i < pod->spec.host_aliases.len; i++) {
+        const struct k8s_host_alias *alias = &pod->spec.host_aliases.items[i];
+        buf_puts(out, str_or(alias->ip, own));
+        for (size_t n = 0; n < alias->hostnames.len; n++)
+            buf_printf(out, "\t%s", alias->hostnames.items[n]);
+        buf_putc(out, '\n');
+    }
+}
+
+static void add_own(struct buf *out, const struct pod_names *names, const struct pod_facts *facts)
+{
+    buf_puts(out, "# Kubernetes-managed hosts file.\n"
+                  "127.0.0.1\tlocalhost\n"
+                  "::1\tlocalhost ip6-localhost ip6-loopback\n"
+                  "fe00::0\tip6-localnet\n"
+                  "fe00::0\tip6-mcastprefix\n"
+                  "fe00::1\tip6-allnodes\n"
+                  "fe00::2\tip6-allrouters\n");
+    for (size_t i = 0; i < facts->pod_ips_len; i++) {
+        if (names->domain)
+            buf_printf(out, "%s\t%s.%s\t%s\n", facts->pod_ips[i], names->short_name, names->domain, names->short_name);
+        else
+            buf_printf(out, "%s\t%s\n", facts->pod_ips[i], names->short_name);
+    }
+}
+
+const char *translate_hosts(const struct pod_settings *settings, const struct k8s_pod *pod,
+                            const struct pod_facts *facts, struct arena *arena)
+{
+    AUTO(buf_done) struct buf out = BUF_TEXT;
+    struct pod_names names;
+    if (translate_names(settings, pod, arena, &names, NULL) < 0)
+        return NULL;
+    if (pod->spec.host_network)
+        buf_printf(&out, "# Kubernetes-managed hosts file (host network).\n%s", str_or(settings->hosts, ""));
+    else
+        add_own(&out, &names, facts);
+    add_aliases(&out, pod, facts);
+    return arena_strndup(arena, buf_str(&out), out.len);
+}
+
+bool translate_wants_hosts(const struct container_ref *c)
+{
+    for (size_t i = 0; i < c->spec->volume_mounts.len; i++)
+        if (str_eq(c->spec->volume_mounts.items[i].mount_path, "/etc/hosts"))
+            return false;
+    return true;
+}

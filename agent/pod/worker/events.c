@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "worker/events.h"
+
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/str.h"
+
+void worker_send_events(struct pod_worker *w, const struct pod_events *events)
+{
+    struct pod_cluster *cluster = w->pods->ports->cluster;
+    const struct k8s_pod *pod = worker_pod(w);
+
+    for (size_t i = 0; pod && i < events->len; i++)
+        cluster->ops->event(cluster, pod, &events->items[i]);
+}
+
+static void send_event(struct pod_worker *w, const char *container, enum word word, const char *detail,
+                       const struct json_map *annotations)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(MIB);
+    struct pod_events events = { .arena = arena };
+    struct container_ref c;
+    const bool is_known = container && w->object && containers_find(worker_pod(w), container, &c);
+
+    pod_events_add(&events, is_known ? container : NULL, is_known ? container_traits(c.kind)->list : NULL, word,
+                   detail);
+    if (events.len)
+        events.items[0].annotations = annotations;
+    worker_send_events(w, &events);
+    pod_events_done(&events);
+}
+
+void worker_event(struct pod_worker *w, enum word word, const char *detail)
+{
+    send_event(w, NULL, word, detail, NULL);
+}
+
+void worker_event_annotated(struct pod_worker *w, enum word word, const char *detail,
+                            const struct json_map *annotations)
+{
+    send_event(w, NULL, word, detail, annotations);
+}
+
+void worker_container_event(struct pod_worker *w, const char *container, enum word word, const char *detail)
+{
+    send_event(w, container, word, detail, NULL);
+}
+
+void worker_event_lines(struct pod_worker *w, enum word word, const char *lines)
+{
+    AUTO(strv_free) char **each = strv_split(str_or(lines, ""), '\n');
+
+    for (size_t i = 0; each[i]; i++)
+        if (each[i][0])
+            worker_event(w, word, each[i]);
+}
+
+bool worker_warning_is_new(uint64_t *last, const char *message)
+{
+    const uint64_t hash = json_hash_string(message);
+
+    return message && TAKE(*last, hash) != hash;
+}

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * observe.c - reads a pod's state from the runtime with synchronous calls, and converts it for decide/.
+ *
+ * Two kinds of change are held back. The effect of an action in flight is visible only after the action has completed.
+ * A container's exit is visible only together with its termination message, so that no status has one without the other.
+ */
+#include "worker/observe.h"
+
+#include "base/str.h"
+#include "decide/plan.h"
+#include "decide/status.h"
+
+/* ---- Containers ---- */
+
+struct rt_container_list worker_containers(const struct pod_worker *w)
+{
+    struct rt_containers *containers = w->pods->ports->runtime->containers;
+
+    return containers->ops->list(containers, w->record->uid);
+}
+
+const struct rt_container *worker_find_container(const struct pod_worker *w, const char *id)
+{
+    const struct rt_container_list list = worker_containers(w);
+
+    for (size_t i = 0; i < list.len; i++)
+        if (str_eq(list.items[i]->id, id))
+            return list.items[i];
+    return NULL;
+}
+
+/* Returns the container state that the planner should see, or NULL to hide the container. */
+static const struct rt_container *observe_container(struct pod_worker *w, const struct rt_container *c, bool *all_known)
+{
+    const struct container_record *rec = pod_record_container(w->record, c->name);
+    const struct rt_container *recorded = rec && str_eq(rec->current->id, c->id) ? rec->current : NULL;
+    const enum pod_act act = rec ? rec->live.in_flight : ACT_NONE;
+
+    if (c->state == RT_CONTAINER_EXITED) {
+        const struct rt_container *exited = worker_exit_of(w, c);
+
+        *all_known = *all_known && exited;
+        return exited ? exited : recorded;
+    }
+    if ((act == ACT_CONTAINER_CREATE && c->attempt >= rec->next_attempt) ||
+        (act == ACT_CONTAINER_START && c->state == RT_CONTAINER_RUNNING))
+        return recorded;
+    return c;
+}
+
+/* Returns false if the state of some container is not known yet. */
+static bool observe_containers(struct pod_worker *w, struct pod_observed *seen, struct arena *arena)
+{
+    const struct rt_container_list list = worker_containers(w);
+    const struct rt_container **items = arena_alloc(arena, (list.len + 1) * sizeof(*items));
+    bool all_known = items;
+
+    worker_exits_prune(w, &list);
+    for (size_t i = 0; items && i < list.len; i++) {
+        const struct rt_container *c = observe_container(w, list.items[i], &all_known);
+
+        if (c)
+            items[seen->containers_len++] = c;
+    }
+    seen->containers = items;
+    return all_known;
+}
+
+/* ---- Sandboxes ---- */
+
+/* The newest comes first. */
+static struct rt_sandbox_list list_sandboxes(const struct pod_worker *w)
+{
+    struct rt_sandboxes *sandboxes = w->pods->ports->runtime->sandboxes;
+
+    return sandboxes->ops->list(sandboxes, w->record->uid);
+}
+
+const struct rt_sandbox *worker_newest_sandbox(const struct pod_worker *w)
+{
+    const struct rt_sandbox_list list = list_sandboxes(w);
+
+    return list.len ? &list.items[0] : NULL;
+}
+
+size_t worker_addresses(const struct pod_worker *w, const struct rt_sandbox *s, struct arena *arena,
+                        const char *const **ret)
+{
+    const struct pod_policy *node = &w->pods->settings->policy;
+
+    return pod_addresses(s->ips.items, s->ips.len, node->host_ips_len ? node->host_ips[0] : NULL, arena, ret);
+}
+
+/* Returns false if the arena is full. */
+static bool observe_sandboxes(const struct pod_worker *w, struct pod_observed *seen, struct arena *arena)
+{
+    const struct rt_sandbox_list list = list_sandboxes(w);
+    const bool is_creating = w->record->live.in_flight[LANE_SANDBOX] == ACT_SANDBOX_CREATE;
+    struct seen_sandbox *items = arena_alloc(arena, (list.len + 1) * sizeof(*items));
+
+    for (size_t i = 0; items && i < list.len; i++) {
+        const struct rt_sandbox *s = &list.items[i];
+
+        if (is_creating && s->attempt >= w->record->next_sandbox_attempt)
+            continue;
+        struct seen_sandbox *item = &items[seen->sandboxes_len++];
+
+        *item = (struct seen_sandbox){ .id = s->id,
+                                       .attempt = s->attempt,
+                                       .ready = s->state == RT_SANDBOX_READY,
+                                       .resources = arena_copy(arena, &s->resources, sizeof(s->resources)) };
+        item->ips_len = worker_addresses(w, s, arena, &item->ips);
+    }
+    seen->sandboxes = items;
+    return items;
+}
+
+/* ---- The whole pod ---- */
+
+/* A pod that has ended has released its devices. Its status keeps their last health, which may explain a failure. */
+static const struct seen_devices *observe_devices(const struct pod_worker *w, struct arena *arena)
+{
+    const struct k8s_pod *pod = worker_pod(w);
+
+    if (!w->has_ended && !phase_is_terminal(w->record->phase))
+        return pod_devices_seen(w->pods->ports->devices, pod, arena);
+    const struct k8s_pod_status *last = w->status.latest.status ? w->status.latest.status : &pod->status;
+    struct seen_devices *seen = arena_alloc(arena, (pod->spec.containers.len + 1) * sizeof(*seen));
+
+    for (size_t i = 0; seen && i < last->container_statuses.len; i++) {
+        const struct k8s_container_status *s = &last->container_statuses.items[i];
+        struct container_ref c;
+        void *copy; /* The next status frees the last one. */
+
+        if (!s->allocated_resources_status.len || !containers_find(pod, s->name, &c) || c.kind != CONTAINER_MAIN ||
+            json_copy(&k8s_container_status_type, s, 0, arena, &copy) < 0)
+            continue;
+        s = copy;
+        seen[c.index] = (struct seen_devices){ s->allocated_resources_status.items, s->allocated_resources_status.len };
+    }
+    return seen;
+}
+
+struct pod_observed worker_observe(struct pod_worker *w, struct arena *arena)
+{
+    const struct pods *p = w->pods;
+    const struct rt_health health = worker_update_backend(w, arena);
+    struct pod_observed seen = {
+        .devices = w->object ? observe_devices(w, arena) : NULL,
+        .sources_ready = p->sources_ready || w->is_removed,
+        .in_source = w->in_source,
+        .has_api = p->ports->cluster->ops->status,
+        .network_ready = health.network_ready,
+        .network_message = arena_strdup(arena, health.network_message),
+    };
+    const bool containers_known = observe_containers(w, &seen, arena);
+    const bool sandboxes_known = observe_sandboxes(w, &seen, arena);
+
+    seen.listed = containers_known && sandboxes_known && !health.lists_are_stale &&
+                  !pod_waits_for_source(worker_pod(w), &seen, loop_timer_running(&p->first_list));
+    return seen;
+}

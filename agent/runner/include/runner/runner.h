@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * runner.h - pods on this machine: settings from the configuration, and the ports
+ * that are the same whoever wants the pods (volumes, small files, records) around struct pods.
+ */
+#pragma once
+
+#include "base/cleanup.h"
+#include "config/config.h"
+#include "pod/pods.h"
+
+struct loop;
+struct err;
+struct csi;
+struct host;
+struct buf;
+
+struct runner {
+    struct pods *pods;
+    struct pod_settings settings; /* filled by whoever knows the node; then pods_settings_changed() */
+    struct pod_ports ports;       /* what the pods stand on */
+    struct eviction *eviction;
+    /* private */
+    struct csi *csi;
+    struct checks *checks;
+    char *seccomp_dir, *hosts, *no_users;
+};
+
+/* What pods may ask of a node that declares its features, by the cluster's names for them, sorted. */
+#define RUNNER_FEATURES                                                                   \
+    "InPlacePodLevelResourcesVerticalScaling", "InPlacePodVerticalScalingInitContainers", \
+        "RestartAllContainersOnContainerExits", "VolumeBindMountOptions"
+
+struct runner_opts {
+    const struct config *config; /* borrowed until runner_free(), as all pointers here */
+    struct host *host;
+    struct pod_cluster *cluster;
+    struct pod_cluster *mirrors; /* as in struct pod_ports */
+    struct pod_refs *refs;
+    struct csi *csi;             /* NULL: there are no storage drivers */
+    struct devices *devices;     /* NULL: none */
+    struct pod_pinning *pinning; /* likewise */
+    const char *node_name;
+    const char *const *host_ips; /* NULL-terminated, the primary one first */
+    const char *record_dir;      /* what must survive a reboot; play puts it where the boot takes it */
+    const char *links_dir;       /* NULL: no /var/log/containers */
+};
+
+/* Reads the records of a predecessor; blocks: start only. */
+int runner_new(struct loop *loop, const struct runner_opts *opts, struct runner **ret, struct err *err);
+/* The pods run on. Call host_close() first: nothing may answer any more. */
+struct runner *runner_free(struct runner *r); /* NULL */
+DEFINE_CLEANUP(struct runner *, runner_free)

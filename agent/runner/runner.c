@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "runner/runner.h"
+
+#include <fcntl.h>
+#include <linux/capability.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/sysinfo.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/presence.h"
+#include "base/str.h"
+#include "base/transient.h"
+#include "eviction/eviction.h"
+#include "host/host.h"
+#include "host/users.h"
+#include "io/local.h"
+#include "pod/recover.h"
+#include "probe/probes.h"
+#include "selinux_labels/policy.h"
+#include "volume/manager.h"
+
+/* A machine that is no node may do without. */
+static bool has_resolver(const struct config *c)
+{
+    return !str_empty(c->resolv_conf) && (!c->guest || path_presence(c->resolv_conf, NULL) != PATH_ABSENT);
+}
+
+/* Ids that will not do are an error of each pod that wants some, too. */
+static struct user_pool find_users(struct runner *r, const struct config *c, struct err *transient)
+{
+    struct user_pool pool = { .ids_a_pod = (uint32_t)c->ids_per_pod };
+    struct err err = ERR_INIT;
+
+    if (host_users(c, &pool.ids, &err) < 0) {
+        if (errno_is_transient(err.code))
+            err_copy(transient, &err);
+        log_warn("pods", "user namespaces are unavailable for pods", "error=" LOG_Q, LOG_QUOTE(err.msg));
+        pool = (struct user_pool){ .why_not = r->no_users = xstrdup(err.msg) };
+    }
+    return pool;
+}
+
+static struct memory_policy find_memory_policy(const struct config *c, const struct host *host)
+{
+    const bool has_qos = config_has_memory_qos(c);
+    struct sysinfo machine = { .mem_unit = 0 };
+
+    (void)sysinfo(&machine); /* It fails only for a bad address. */
+    return (struct memory_policy){
+        .cgroup_v2 = host_has_cgroup_v2(host),
+        .limited_swap = str_eq(c->swap_behavior, "LimitedSwap"),
+        .tiered_reservation = has_qos && str_eq(c->memory_reservation_policy, "TieredReservation"),
+        .throttling_factor = has_qos ? c->memory_throttling_factor : 0,
+        .swap_capacity_bytes = (int64_t)machine.totalswap * machine.mem_unit,
+        .allocatable_bytes = (int64_t)machine.totalram * machine.mem_unit,
+        .page_bytes = sysconf(_SC_PAGESIZE),
+    };
+}
+
+/* These facts are read only once, so a transient error sets err and fails the start. */
+static void fill_settings(struct runner *r, const struct runner_opts *o, struct err *err)
+{
+    static const char *const features[] = { RUNNER_FEATURES, NULL };
+    const struct config *c = o->config;
+    struct pod_settings *s = &r->settings;
+
+    AUTO(free) char *app_armor = files_of_node("/sys/module/apparmor/parameters/enabled", KIB, err);
+    r->seccomp_dir = xasprintf("%s/seccomp", c->root_dir);
+    r->hosts = files_of_node("/etc/hosts", LIMIT_HOSTS_BYTES, err);
+    *s = (struct pod_settings){
+        .root_dir = c->root_dir,
+        .logs_dir = c->pod_logs_dir,
+        .links_dir = o->links_dir,
+        .cgroup_root = "/kubepods",
+        .cluster_domain = str_empty(c->cluster_domain) ? NULL : c->cluster_domain,
+        .cluster_dns = (const char *const *)c->cluster_dns,
+        .resolv_conf_path = has_resolver(c) ? c->resolv_conf : NULL,
+        .hosts = r->hosts,
+        .unsafe_sysctls = (const char *const *)c->allowed_unsafe_sysctls,
+        .seccomp_dir = r->seccomp_dir,
+        .seccomp_default = c->seccomp_default,
+        .makes_network = str_eq(c->network_services, "builtin"),
+        .pids_limit = c->pod_pids_limit > 0 ? c->pod_pids_limit : 0,
+        .users = find_users(r, c, err),
+        .log_max_bytes = c->log_max_bytes,
+        .log_max_files = c->log_max_files,
+        .log_check_ms = c->log_monitor_ms,
+        .old_logs_bytes = c->old_logs_bytes,
+        .max_boost_ms = c->max_boost_ms,
+        .image_access = { .mode = rt_access_mode_from_name(config_image_verification_policy(c)),
+                          .allowlist = (const char *const *)c->image_verification_allowlist },
+        .compute = { .memory_capacity_bytes = (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE),
+                     .cpu_period_us = c->cpu_cfs_quota_period_ms * 1000,
+                     .no_cpu_quota = !c->cpu_cfs_quota,
+                     .memory = find_memory_policy(c, o->host) },
+        .policy = { .runtime_name = host_runtime(o->host)->containers->ops->name,
+                    .host_ips = o->host_ips,
+                    .host_ips_len = strv_len((char *const *)o->host_ips),
+                    .restart_backoff_max_ms = c->max_restart_backoff_ms,
+                    .pull_backoff_max_ms = 300000 },
+        .facts = { .node_name = o->node_name,
+                   .host_ips = o->host_ips,
+                   .host_ips_len = strv_len((char *const *)o->host_ips) },
+        .node = { .name = o->node_name,
+                  .unsafe_sysctls = (const char *const *)c->allowed_unsafe_sysctls,
+                  .features = features,
+                  .supplemental_groups_policy = true,
+                  .lacks_selinux_module = selinux_policy_lacks_module() && str_empty(c->cri_endpoint),
+                  .app_armor = app_armor && app_armor[0] == 'Y' },
+    };
+}
+
+static int fill_rlimit_policy(const struct config *c, struct rlimit_policy *ret, struct err *err)
+{
+    AUTO(free) char *nr_open = files_of_node("/proc/sys/fs/nr_open", KIB, err);
+    struct rlimit_facts facts = { .may_raise = prctl(PR_CAPBSET_READ, CAP_SYS_RESOURCE, 0, 0, 0) == 1 };
+    struct rlimits defaults, maximums;
+
+    if (err->code < 0)
+        return err->code;
+    for (int i = 0; i < RLIMITS_COUNT; i++) {
+        struct rlimit own;
+
+        facts.own_hard[i] = getrlimit(i, &own) == 0 ? own.rlim_max : 0;
+    }
+    if (nr_open)
+        nr_open[strcspn(nr_open, "\n")] = '\0';
+    if (!nr_open || str_to_u64(nr_open, UINT64_MAX, &facts.nr_open) < 0)
+        facts.nr_open = facts.own_hard[RLIMIT_NOFILE];
+    if (config_rlimits(&c->rlimits, &defaults, err) < 0 || config_rlimits(&c->max_rlimits, &maximums, err) < 0)
+        return err->code;
+    return rlimit_policy_init(ret, &defaults, &maximums, &facts, err);
+}
+
+int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **ret, struct err *err)
+{
+    AUTO(runner_free) struct runner *r = NEW(struct runner);
+
+    err_clear(err);
+    fill_settings(r, o, err);
+    r->csi = o->csi;
+    r->checks = checks_new(loop, host_runtime(o->host)->containers);
+    r->ports = (struct pod_ports){
+        .loop = loop,
+        .runtime = host_runtime(o->host),
+        .cluster = o->cluster,
+        .mirrors = o->mirrors,
+        .refs = o->refs,
+        .volumes = pod_volumes_new(loop, &r->settings, o->csi),
+        .files = pod_files_new(loop),
+        .log_retention = log_retention_new(loop, &r->settings, o->config),
+        .probes = probes_new(loop, r->checks, o->cluster),
+        .hooks = hooks_new(loop, r->checks, o->cluster),
+        .devices = o->devices,
+        .pinning = o->pinning,
+    };
+    if (err->code < 0 || fill_rlimit_policy(o->config, &r->settings.rlimits, err) < 0 ||
+        pod_store_new(loop, o->record_dir, &r->ports.store, err) < 0)
+        return err->code;
+    if (pods_new(&r->settings, &r->ports, &r->pods, err) < 0)
+        return err->code;
+    r->eviction = eviction_new(loop, r->pods, &r->settings, o->host, o->config);
+    *ret = TAKE_PTR(r);
+    return 0;
+}
+
+struct runner *runner_free(struct runner *r)
+{
+    if (!r)
+        return NULL;
+    eviction_free(r->eviction);
+    log_retention_free(TAKE_PTR(r->ports.log_retention));
+    pod_volumes_free(r->ports.volumes);
+    pod_files_free(r->ports.files);
+    pod_store_free(r->ports.store);
+    probes_free(r->ports.probes);
+    hooks_free(r->ports.hooks);
+    checks_free(r->checks);
+    pods_free(r->pods);
+    free(r->seccomp_dir);
+    free(r->hosts);
+    free(r->no_users);
+    free(r);
+    return NULL;
+}
