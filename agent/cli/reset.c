@@ -321,6 +321,7 @@ static int inspect_place(void *user, const struct host_place *place)
     struct reset *r = user;
     AUTO(free) char *records = host_records_dir(&place->config);
     const char *kind = place->config.guest ? "play" : "agent";
+    struct err err = ERR_INIT;
     size_t pods = 0;
 
     add_state_dir(r, place->config.state_dir);
@@ -328,6 +329,10 @@ static int inspect_place(void *user, const struct host_place *place)
         AUTO(free) char *stop = agent_service_stop_command(place->pid);
         (void)command_fail("reset", "the %s in %s is still running (pid %lld): stop it first: %s", kind,
                            place->config.run_dir, (long long)place->pid, stop);
+        return -EBUSY;
+    }
+    if (leftovers_refuse_running_kubelet(&place->config, &err) < 0) {
+        (void)command_fail("reset", "the %s in %s had %s", kind, place->config.run_dir, err.msg);
         return -EBUSY;
     }
     r->found++;

@@ -95,6 +95,20 @@ class BesideKubelet(unittest.TestCase):
             self.assert_refuses("logs", ISOLATED)
         self.assert_refuses("root/pods", ISOLATED)
 
+    def test_play_and_reset_refuse_too(self):
+        (self.dir / "config").write_text(f"podLogsDir: {self.dir}/logs\n")
+        (self.dir / "pod.yaml").write_text("{apiVersion: v1, kind: Pod, metadata: {name: p}, "
+                                           "spec: {runtimeClassName: none, containers: [{name: c, image: none}]}}")
+        self.start_kubelet("--root-dir=root", "--config=config")
+        self.assertRegex(self.run_oarsman("logs", (), "play", "pod.yaml"), "--pod-logs-dir .*a running kubelet")
+        script = """mount -t tmpfs none /var/lib; mkdir -p /var/lib/oarsman/places
+            printf 'agent 1\\n--run-dir=%s/own\\n--root-dir=%s/root\\n' "$PWD" "$PWD" >/var/lib/oarsman/places/stopped
+            exec "$0" reset --config "$PWD/none"
+            """
+        reset = subprocess.run(["unshare", "--mount", "sh", "-ec", script, OARSMAN], cwd=self.dir, text=True,
+                               stdin=subprocess.DEVNULL, capture_output=True, timeout=60, check=False)
+        self.assertRegex(reset.stderr, "--root-dir .*a running kubelet")
+
 
 if __name__ == "__main__":
     if os.geteuid() != 0:
