@@ -273,8 +273,6 @@ static int set_headers(struct transfer *t, const struct http_request *r, struct 
             return err_set(err, -EINVAL, "the credentials contain a line end or another control character");
         add_line(t, "Authorization", r->authorization);
     }
-    if (t->pool->single_use && !t->pool->http2_only)
-        add_line(t, "Connection", "close");
     suppress(t, "Expect:");
     if (!content_type)
         suppress(t, "Content-Type:");
@@ -361,7 +359,6 @@ static void set_transport(struct transfer *t, const struct http_request *r)
     (void)curl_easy_setopt(e, CURLOPT_PIPEWAIT, pool->http1_only || pool->single_use ? 0L : 1L);
     (void)curl_easy_setopt(e, CURLOPT_FRESH_CONNECT, (long)pool->single_use);
     (void)curl_easy_setopt(e, CURLOPT_FORBID_REUSE, (long)pool->single_use);
-    (void)curl_easy_setopt(e, CURLOPT_CONNECT_ONLY, (long)r->connect_only);
     (void)curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
     if (!pool->single_use) { /* a connection that lives on may fall silent */
         (void)curl_easy_setopt(e, CURLOPT_TCP_KEEPALIVE, 1L);

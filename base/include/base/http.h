@@ -75,7 +75,6 @@ struct http_request {
     const void *body;
     size_t body_len;
     struct http_tls *tls; /* NULL: the system's trust, no client certificate */
-    bool connect_only;    /* makes and closes a connection without a request. Pools with single_use */
 
     int64_t connect_timeout_ms; /* 0: 10 s */
     int64_t dial_timeout_ms;    /* It limits name resolution and the TCP handshake, but not TLS. 0 means no limit. */

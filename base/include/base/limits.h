@@ -167,7 +167,6 @@
     8 /* where one of its connection's tokens was nobody's: others of its address come first */
 #define LIMIT_AUTH_CACHE        4096 /* answers kept of each kind: beyond, all are forgotten */
 #define LIMIT_CERT_CHAIN        8
-#define LIMIT_CERT_NAME_BYTES   1024
 #define LIMIT_CERTIFICATE_BYTES (1 * MIB)
 #define LIMIT_RESOLV_CONF_BYTES (256 * KIB) /* the node's: a larger one counts as none, with a warning */
 #define LIMIT_HOSTS_BYTES       (8 * MIB)   /* likewise, /etc/hosts */
