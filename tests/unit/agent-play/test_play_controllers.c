@@ -41,6 +41,7 @@ EACH_FACT(NULL, forget);
 #define VOLUME(name, size, source)                                              \
     "---\nkind: PersistentVolume\napiVersion: v1\nmetadata: {name: " name "}\n" \
     "spec: {capacity: {storage: " size "}, accessModes: [ReadWriteOnce], " source "}\n"
+#define LOCAL(path) "local: {path: " path "}, nodeAffinity: {required: {nodeSelectorTerms: [{}]}}"
 #define CLAIM(spec)                                                                                  \
     "---\nkind: PersistentVolumeClaim\napiVersion: v1\nmetadata: {name: data}\n"                     \
     "spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 2Gi}}" spec "}\n---\n" POD \
@@ -53,9 +54,8 @@ FACT(a_claim_is_bound_to_the_fitting_volume_of_the_files)
     } rows[] = {
         { CLAIM(""), "/claims/default/data" },
         { VOLUME("a", "1Gi", "hostPath: {path: /small}") CLAIM(""), "/claims/default/data" },
-        { VOLUME("a", "9Gi", "hostPath: {path: /big}") VOLUME("b", "3Gi", "local: {path: /fits}") CLAIM(""), "/fits" },
-        { VOLUME("a", "9Gi", "hostPath: {path: /big}") VOLUME("b", "3Gi", "local: {path: /fits}")
-              CLAIM(", volumeName: a"),
+        { VOLUME("a", "9Gi", "hostPath: {path: /big}") VOLUME("b", "3Gi", LOCAL("/fits")) CLAIM(""), "/fits" },
+        { VOLUME("a", "9Gi", "hostPath: {path: /big}") VOLUME("b", "3Gi", LOCAL("/fits")) CLAIM(", volumeName: a"),
           "/big" },
         { VOLUME("a", "1Gi", "hostPath: {path: /mine}, claimRef: {name: data, namespace: default}") CLAIM(""),
           "/mine" },
