@@ -49,8 +49,6 @@ void daemon_apply_facts(struct daemon *d)
     s->all_pods = node_pods_limits(&d->facts, d->config);
     s->compute.memory_capacity_bytes = d->facts.memory_bytes;
     s->compute.memory.swap_capacity_bytes = d->facts.swap_bytes;
-    s->compute.has_hugepages_2mi = d->facts.hugepages_2mi_bytes > 0;
-    s->compute.has_hugepages_1gi = d->facts.hugepages_1gi_bytes > 0;
     rt_network_set_host(host_network(d->host), d->facts.ips[0]);
 }
 

@@ -264,8 +264,7 @@ static int64_t node_capacity(const struct admission_node *node, const char *reso
     return str_eq(resource, "cpu") ? k8s_quantity_milli(q) : k8s_quantity_value(q);
 }
 
-static const char *const summed[ADMISSION_RESOURCES_NR] = { "cpu", "memory", "ephemeral-storage", "hugepages-1Gi",
-                                                            "hugepages-2Mi" };
+static const char *const summed[ADMISSION_RESOURCES_NR] = { "cpu", "memory", "ephemeral-storage" };
 
 struct admission_requests admission_requests_of(const struct k8s_pod *pod)
 {
@@ -286,6 +285,14 @@ static bool resources(const struct admission *a, struct refusal *ret)
         for (size_t n = 0; need && n < a->others_len; n++)
             used += a->others[n].requests ? a->others[n].requests->of[i] : pod_request(a->others[n].pod, summed[i]);
         if (out_of(a, summed[i], need, used, node_capacity(a->node, summed[i]), ret))
+            return true;
+    }
+    for (size_t i = 0; i < RT_HUGEPAGE_NR; i++) { /* Few pods request huge pages, so those sums are not cached. */
+        const char *name = rt_hugepage_names[i].resource;
+        int64_t need = pod_request(a->pod, name), used = 0;
+        for (size_t n = 0; need && n < a->others_len; n++)
+            used += pod_request(a->others[n].pod, name);
+        if (out_of(a, name, need, used, node_capacity(a->node, name), ret))
             return true;
     }
     return false;

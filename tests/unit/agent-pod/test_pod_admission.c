@@ -121,6 +121,8 @@ FACT(resources_beside_others)
           "Node didn't have enough resource: memory, requested: 2147483648, used: 3221225472, capacity: 4294967296" },
         { "'spec':{'containers':[{'name':'a','resources':{'requests':{'ephemeral-storage':'1001'}}}]}",
           "OutOfephemeral-storage", NULL },
+        { "'spec':{'containers':[{'name':'a','resources':{'requests':{'hugepages-512Mi':'1Gi'}}}]}",
+          "OutOfhugepages-512Mi", NULL },
     };
     static const struct rule full[] = {
         { "'spec':{}", "OutOfpods", "Node didn't have enough resource: pods, requested: 1, used: 2, capacity: 2" },

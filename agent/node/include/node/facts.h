@@ -24,9 +24,8 @@ struct node_facts {
     int64_t reserved_cpus; /* So many of reservedSystemCPUs are online. */
     int64_t memory_bytes, hugepages_bytes, swap_bytes;
     struct rt_hugepages hugepages;
-    int64_t hugepages_2mi_bytes, hugepages_1gi_bytes; /* unused */
-    int64_t nodefs_bytes;                             /* of the file system that holds root_dir */
-    int64_t pids;                                     /* the most processes and threads; -1: not known */
+    int64_t nodefs_bytes; /* of the file system that holds root_dir */
+    int64_t pids;         /* the most processes and threads; -1: not known */
     char *machine_id, *system_uuid, *kernel_version, *os_image;
     const char *boot_id;
     const char *architecture; /* "amd64" */

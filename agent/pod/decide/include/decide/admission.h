@@ -27,7 +27,7 @@ struct admission_node {
 };
 
 /* A pod's requests for the resources that admission adds up. */
-enum { ADMISSION_RESOURCES_NR = 5 };
+enum { ADMISSION_RESOURCES_NR = 3 };
 struct admission_requests {
     int64_t of[ADMISSION_RESOURCES_NR];
 };

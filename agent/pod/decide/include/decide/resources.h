@@ -30,8 +30,7 @@ struct compute_facts {
     int64_t memory_capacity_bytes; /* of the node */
     int64_t cpu_period_us;         /* 0: 100 ms */
     bool no_cpu_quota;             /* cpuCFSQuota is off */
-    bool has_hugepages_2mi, has_hugepages_1gi;
-    bool exclusive_cpus; /* The pod has been assigned its exclusive CPUs, which need no quota. */
+    bool exclusive_cpus;           /* The pod has been assigned its exclusive CPUs, which need no quota. */
     struct memory_policy memory;
 };
 struct compute container_compute(const struct k8s_pod *pod, const struct container_ref *c,
