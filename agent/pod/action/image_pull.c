@@ -9,8 +9,10 @@
 #include "base/str.h"
 #include "decide/pull_progress.h"
 #include "image.h"
+#include "translate/translate.h"
 #include "worker/events.h"
 #include "worker/observe.h"
+#include "worker/pinning.h"
 
 enum { PROGRESS_PERIOD_MS = 10000 };
 
@@ -73,6 +75,12 @@ static void on_credentials_to_pull(void *user, const struct err *err, const stru
     }
     const struct image_want want = action_wanted_image(a);
     struct rt_images *images = a->task.worker->backend.runtime->images;
+    struct pod_settings settings = *a->task.pods->settings;
+    struct rt_sandbox_config sandbox;
+
+    settings.compute = worker_compute_facts(a->task.worker);
+    /* A configuration that cannot be translated is reported by the creation of the sandbox. */
+    const int r = translate_sandbox(&settings, action_pod(a), 0, a->arena, &sandbox, NULL);
     const struct rt_pull_request request = {
         .image = want.image,
         .auths = *auths,
@@ -81,6 +89,7 @@ static void on_credentials_to_pull(void *user, const struct err *err, const stru
         .wasm_first = p->lookup.prefers_wasm,
         .progress = on_pull_progress,
         .runtime_handler = worker_handler(a->task.worker, a->arena),
+        .sandbox = r < 0 ? NULL : &sandbox,
     };
 
     loop_timer_start(&p->progress_event, PROGRESS_PERIOD_MS);
@@ -93,7 +102,7 @@ static void pull_start(struct action *a)
 {
     struct pull_action *p = container_of(a, struct pull_action, base);
 
-    a->arena = arena_new(MIB);
+    a->arena = arena_new(3 * MIB); /* The sandbox's configuration may take two of them. */
     loop_timer_init(&p->progress_event, action_ports(a)->loop, "progress of a pull", on_progress_event);
     action_find_credentials(a, &p->lookup, on_credentials_to_pull);
 }
