@@ -178,11 +178,28 @@ enum probe_kind container_failed_probe(const struct container_record *rec)
     return rec->health.probes[PROBE_STARTUP] == PROBE_FAILED ? PROBE_STARTUP : PROBE_KIND_NR;
 }
 
+/* A kubelet begins to probe a container only after it has tried to start the main containers behind it. A program may
+ * need those to become healthy, so no probe kills it during their first pull or postStart hook. */
+static bool awaits_later_containers(const struct k8s_pod *pod, const struct pod_record *r, size_t index)
+{
+    for (size_t i = index + 1; i < containers_len(pod) && containers_at(pod, index).kind == CONTAINER_MAIN; i++) {
+        const struct container_ref c = containers_at(pod, i);
+        const struct container_record *rec = record_of(r, i, c.spec->name);
+        if (c.kind != CONTAINER_MAIN || !rec || rec->previous->state != RT_CONTAINER_NONE)
+            continue;
+        if (rec->live.in_flight == ACT_IMAGE_PULL && rec->current->state == RT_CONTAINER_NONE && !rec->live.pull.reason)
+            return true;
+        if (rec->live.in_flight == ACT_CONTAINER_START && c.spec->lifecycle && c.spec->lifecycle->post_start)
+            return true;
+    }
+    return false;
+}
+
 static bool is_asked(const struct container_ref *c, const struct container_record *rec, enum probe_kind kind,
-                     bool stopping)
+                     bool only_readiness)
 {
     if (!probe_of(c->spec, kind) || rec->current->state != RT_CONTAINER_RUNNING ||
-        (stopping && kind != PROBE_READINESS))
+        (only_readiness && kind != PROBE_READINESS))
         return false;
     return (kind == PROBE_STARTUP) != has_passed(c, rec, PROBE_STARTUP);
 }
@@ -202,8 +219,10 @@ size_t probe_targets(const struct k8s_pod *pod, const struct pod_record *r, cons
     for (size_t i = 0; i < containers_len(pod); i++) {
         struct container_ref c = containers_at(pod, i);
         const struct container_record *rec = record_of(r, i, c.spec->name);
+        const bool only_readiness = r->stop != STOP_NONE || ((c.spec->liveness_probe || c.spec->startup_probe) &&
+                                                             awaits_later_containers(pod, r, i));
         for (int kind = 0; rec && kind < PROBE_KIND_NR; kind++) {
-            if (!is_asked(&c, rec, (enum probe_kind)kind, r->stop != STOP_NONE))
+            if (!is_asked(&c, rec, (enum probe_kind)kind, only_readiness))
                 continue;
             if (!targets)
                 targets = arena_alloc(arena, containers_len(pod) * PROBE_KIND_NR * sizeof(*targets));

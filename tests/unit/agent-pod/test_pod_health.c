@@ -44,6 +44,23 @@ FACT(startup_comes_first_then_readiness_counts)
     assert_string_equal(health(), "2 3 started");
 }
 
+FACT(no_probe_kills_a_container_while_the_one_behind_it_is_pulled_or_runs_its_hook)
+{
+    scene_use("{'spec':{'containers':[{'name':'a','image':'i','readinessProbe':{'tcpSocket':{'port':2}},"
+              "'livenessProbe':{'tcpSocket':{'port':3}}},"
+              "{'name':'b','image':'i','lifecycle':{'postStart':{'sleep':{'seconds':9}}}}]}}");
+    scene_see("s0 a=run -images", 0);
+    scene_begin(0);
+    assert_string_equal(health(), "2 started");
+    scene_end((struct pod_result){ .act = ACT_IMAGE_PULL, .container = "b", .code = -1 }, 0);
+    assert_string_equal(health(), "2 3 started");
+    scene_see("s0 a=run b=made", 0);
+    scene_begin(0);
+    assert_string_equal(health(), "2 started");
+    scene_end((struct pod_result){ .act = ACT_CONTAINER_START, .container = "b" }, 0);
+    assert_string_equal(health(), "2 3 started");
+}
+
 FACT(a_verdict_changes_something_once_and_for_its_own_run_alone)
 {
     assert_true(note_probe(scene.record, "a", 0, PROBE_STARTUP, PROBE_PASSED));
