@@ -400,7 +400,8 @@ int decoder_begin_list(struct json_decoder *d)
  * searched in passing.
  */
 
-/* Go's simple case folding. Only two characters outside ASCII fold to a letter of it: the Kelvin sign and the long s. */
+/* Go's simple case folding. Only two characters outside ASCII fold to a letter of it: the Kelvin sign and the long
+ * s. */
 static bool key_folds_to(const char *key, size_t len, const char *name)
 {
     const char *end = key + len;

@@ -108,7 +108,7 @@ static void count_user_namespace_failure(const struct action *a)
         w->pods->starts.with_users_failed++;
 }
 
-static void record_result(struct action *a, const struct pod_result *result)
+static void record_action_result(struct action *a, const struct pod_result *result)
 {
     struct pod_worker *w = a->task.worker;
     const struct now now = clock_now();
@@ -137,7 +137,7 @@ void action_end_with(struct action *a, const struct err *err, struct pod_result 
     }
     action_count_operation(a, err);
     if (a->task.worker)
-        record_result(a, &result);
+        record_action_result(a, &result);
     pod_task_free(&a->task);
 }
 

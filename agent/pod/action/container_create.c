@@ -2,8 +2,8 @@
 /*
  * container_create.c - creates a container, in the steps that are listed at the end of this file.
  *
- * The plan has waited until the objects that the container refers to are known. If a step fails, the whole action fails,
- * and its retry begins with the first step.
+ * The plan has waited until the objects that the container refers to are known. If a step fails, the whole action
+ * fails, and its retry begins with the first step.
  */
 #include <errno.h>
 

@@ -2,8 +2,8 @@
 /*
  * container_start.c - starts a container and runs its postStart hook.
  *
- * The action lasts until the hook has ended, which has no time limit. If the hook fails, the container is stopped as part
- * of this action. A pod that ends does not wait for the hook.
+ * The action lasts until the hook has ended, which has no time limit. If the hook fails, the container is stopped as
+ * part of this action. A pod that ends does not wait for the hook.
  */
 #include <errno.h>
 
@@ -22,7 +22,7 @@ struct start_action {
     struct graceful_stop stop; /* after a failed hook */
 };
 
-static void start_end(struct action *a, const struct err *err)
+static void start_action_end(struct action *a, const struct err *err)
 {
     const struct start_action *s = container_of(a, struct start_action, base);
 
@@ -42,7 +42,7 @@ static void start_finish(struct action *a, const struct err *err)
         err = NULL;
     if (c && !err)
         container_log_link(a->task.worker, a->planned.id);
-    start_end(a, err);
+    start_action_end(a, err);
 }
 
 static void on_post_start_ended(void *user, const struct err *err)
@@ -63,7 +63,7 @@ static void on_post_start_ended(void *user, const struct err *err)
 
 static void on_stopped_after_hook(struct action *a, const struct err *err)
 {
-    start_end(a, err ? err : &a->err);
+    start_action_end(a, err ? err : &a->err);
 }
 
 static void start_on_started(void *user, const struct err *err, const void *result)
@@ -87,7 +87,7 @@ static void start_on_started(void *user, const struct err *err, const void *resu
     action_run_hook(a, lifecycle->post_start, on_post_start_ended, s);
 }
 
-static void start_start(struct action *a)
+static void start_action_start(struct action *a)
 {
     struct start_action *s = container_of(a, struct start_action, base);
     struct rt_containers *containers = action_ports(a)->runtime->containers;
@@ -114,7 +114,7 @@ static void start_release(struct action *a)
 const struct action_kind action_container_start = {
     .size = sizeof(struct start_action),
     .operation = "start_container",
-    .start = start_start,
+    .start = start_action_start,
     .cancel = start_cancel,
     .release = start_release,
 };

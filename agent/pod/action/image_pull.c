@@ -98,7 +98,7 @@ static void on_credentials_to_pull(void *user, const struct err *err, const stru
     a->op = images->ops->pull(images, &request, &(struct rt_call){ .done = on_image_pulled, .user = p });
 }
 
-static void pull_start(struct action *a)
+static void pull_action_start(struct action *a)
 {
     struct pull_action *p = container_of(a, struct pull_action, base);
 
@@ -115,7 +115,7 @@ static void pull_release(struct action *a)
 const struct action_kind action_image_pull = {
     .size = sizeof(struct pull_action),
     .operation = "pull_image",
-    .start = pull_start,
+    .start = pull_action_start,
     .cancel = action_cancel_operation,
     .release = pull_release,
 };

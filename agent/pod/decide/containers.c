@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* containers.c - general questions about a pod's spec: its containers, the volumes that they use, and restart policies. */
+/* containers.c - general questions about a pod's spec: its containers, their volumes and their restart policies. */
 #include "decide/containers.h"
 
 #include <errno.h>

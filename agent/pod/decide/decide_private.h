@@ -18,7 +18,7 @@ enum { EXIT_CODE_REBOOTED = 255 }; /* containerd's code for a container that was
 const struct seen_sandbox *sandbox_usable(const struct k8s_pod *pod, const struct pod_observed *seen);
 /* Returns true if no more containers of the pod will be started. pod may be NULL. */
 bool pod_ends(const struct k8s_pod *pod, const struct pod_record *r);
-/* Returns true if the agent stops the current run in order to start another one, so that its exit code means nothing. */
+/* Returns true if the agent stops the current run to start another one, so that its exit code means nothing. */
 bool container_is_replaced(const struct k8s_pod *pod, const struct container_ref *c,
                            const struct container_record *rec);
 /* Returns true if the current run has ended and the container will not be restarted while the pod is wanted. */

@@ -255,7 +255,8 @@ static void see_reasons_to_stop(struct pod_record *r, const struct k8s_pod *pod,
 
 /*
  * All containers begin anew because one has ended with a code that asks for it (restartPolicyRules,
- * RestartAllContainers). A run that the agent has stopped, to replace it or because the pod is complete, does not count.
+ * RestartAllContainers). A run that the agent has stopped, to replace it or because the pod is complete, does not
+ * count.
  *
  * Whatever runs is stopped, without its grace and without hooks; when nothing does, what has run counts as the past:
  * init containers run again, and everybody's next run follows at once. The sandbox and the volumes stay.

@@ -413,7 +413,8 @@ static struct ending phase_of(const struct k8s_pod *pod, const struct pod_record
     if (!alive && ending_of(r, arena, &e))
         return e;
     struct ending derived = { .phase = pod_phase_derive(pod, r, stopping && !alive) };
-    /* No exit code explains this end: a container never ran, or was interrupted and exited with 0. A kubelet leaves such a pod Pending for ever or reports success, so the reason is our own. */
+    /* No exit code explains this end: a container never ran, or was interrupted and exited with 0. A kubelet leaves
+     * such a pod Pending for ever or reports success, so the reason is our own. */
     if (r->stop == STOP_SANDBOX_LOST && !alive && derived.phase != PHASE_FAILED)
         return (struct ending){ PHASE_FAILED, word_reason(WORD_SANDBOX_LOST), word_text(WORD_SANDBOX_LOST)->format };
     if (stopping && !alive && !phase_is_terminal(derived.phase))

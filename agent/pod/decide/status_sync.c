@@ -38,7 +38,7 @@ static bool has_pending_status(const struct status_sync *s)
     return s->latest.status && !latest_is_accepted(s);
 }
 
-static bool is_settled(const struct status_sync *s)
+static bool nothing_is_pending(const struct status_sync *s)
 {
     return latest_is_accepted(s) && !s->in_flight;
 }
@@ -58,7 +58,7 @@ static const struct k8s_pod_status *status_of_server(const struct status_sync *s
 bool status_sync_check_final(struct status_sync *s, const struct k8s_pod *pod, struct pod_record *r,
                              const struct pod_observed *seen)
 {
-    s->is_final = (!s->latest.status || is_settled(s)) && pod_status_is_final(pod, r, seen);
+    s->is_final = (!s->latest.status || nothing_is_pending(s)) && pod_status_is_final(pod, r, seen);
     if (s->is_final) {
         clear_snapshots(s);
         r->live.status_delivered = true;
@@ -93,7 +93,7 @@ int status_sync_set(struct status_sync *s, struct pod_record *r, const struct k8
 /* An overwritten status is sent again, as a difference to the object. */
 static void check_overwritten(struct status_sync *s, const struct k8s_pod *pod, struct pod_record *r)
 {
-    if (s->was_observed && is_settled(s) && !pod_status_agrees(s->latest.status, &pod->status)) {
+    if (s->was_observed && nothing_is_pending(s) && !pod_status_agrees(s->latest.status, &pod->status)) {
         snapshot_clear(&s->accepted);
         r->live.status_delivered = s->was_observed = false;
     }
@@ -120,7 +120,7 @@ bool status_sync_is_unverified(const struct status_sync *s)
 /* Another client has overwritten a field that the patch did not touch, or the watch has missed the version. */
 bool status_sync_verify(struct status_sync *s, const struct k8s_pod *pod, struct pod_record *r)
 {
-    if (!is_settled(s))
+    if (!nothing_is_pending(s))
         return false;
     s->was_observed = s->was_resent = true;
     (void)status_sync_observe(s, pod, r);

@@ -2,9 +2,9 @@
 /*
  * shutdown.c - terminates the pods before the machine shuts down, in groups by priority, the least important first.
  *
- * The next group begins when the time of the previous one is over, or when its pods have ended, their statuses have been
- * sent and their volumes are unmounted: a pod of the next group may serve these volumes. A pod that uses all of its grace
- * period is killed only at the end, so a short wait for its status follows the last group.
+ * The next group begins when the time of the previous one is over, or when its pods have ended, their statuses have
+ * been sent and their volumes are unmounted: a pod of the next group may serve these volumes. A pod that uses all of
+ * its grace period is killed only at the end, so a short wait for its status follows the last group.
  */
 #include "base/clock.h"
 #include "worker/worker.h"

@@ -3,7 +3,8 @@
  * observe.c - reads a pod's state from the runtime with synchronous calls, and converts it for decide/.
  *
  * Two kinds of change are held back. The effect of an action in flight is visible only after the action has completed.
- * A container's exit is visible only together with its termination message, so that no status has one without the other.
+ * A container's exit is visible only together with its termination message, so that no status has one without the
+ * other.
  */
 #include "worker/observe.h"
 

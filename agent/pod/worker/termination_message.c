@@ -90,7 +90,7 @@ static void on_read_retry(struct loop_timer *t)
         pod_task_free(&m->task);
 }
 
-static void start_read(struct pod_worker *w, const struct rt_container *c)
+static void start_message_read(struct pod_worker *w, const struct rt_container *c)
 {
     struct pod_task *task;
 
@@ -120,7 +120,7 @@ const struct rt_container *worker_exit_of(struct pod_worker *w, const struct rt_
             return w->exits.items[i];
     if (exit_is_recorded(w->record, c))
         return c;
-    start_read(w, c);
+    start_message_read(w, c);
     return NULL;
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster.h - the receiver of a pod's events, status and deletion: the API server, or the terminal of `oarsman play`. */
+/* cluster.h - the receiver of a pod's events, status and deletion: the API server, or `oarsman play`. */
 #pragma once
 
 #include "decide/action.h"

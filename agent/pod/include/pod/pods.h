@@ -43,8 +43,8 @@ void pods_sources_ready(struct pods *p);
 void pods_settings_changed(struct pods *p);
 /* An object that the pod refers to has been resolved or has changed. Steps that need it are retried at once. */
 void pods_refs_changed(struct pods *p, const char *uid);
-/* Stops the pod, which fails with this reason. Only the reason "Evicted" has an event, which gets the annotations if they
- * are not NULL. Returns -ENOENT if there is no such pod. */
+/* Stops the pod, which fails with this reason. Only the reason "Evicted" has an event, which gets the annotations if
+ * they are not NULL. Returns -ENOENT if there is no such pod. */
 int pods_evict(struct pods *p, const char *uid, const char *reason, const char *message,
                const struct json_map *annotations, int64_t grace_ms);
 /* The kernel has killed a process. If it was in a container, the pod gets an event. */
@@ -55,8 +55,9 @@ void pods_note_oom_kill(struct pods *p, const struct oom_kill *kill);
 struct pods_shutdown_group {
     int64_t priority, grace_ms;
 };
-/* Terminates the pods group by group for a shutdown of the machine, and admits no new ones. groups is sorted by priority,
- * and borrowed until done(). That is called when all final statuses have been sent, or when the time is over. */
+/* Terminates the pods group by group for a shutdown of the machine, and admits no new ones. groups is sorted by
+ * priority, and borrowed until done(). That is called when all final statuses have been sent, or when the time is
+ * over. */
 void pods_shut_down(struct pods *p, const struct pods_shutdown_group *groups, size_t len, void (*done)(void *user),
                     void *user);
 

@@ -15,8 +15,8 @@ typedef void (*pod_probed_fn)(void *user, const char *uid, const char *container
 void probes_listen(struct probes *p, pod_probed_fn fn, void *user);
 /*
  * Sets the probes that run for a pod. A probe with the same container, attempt and kind as before keeps its schedule.
- * It is called after each pass over a pod with probes, so most calls change nothing. targets is borrowed during the call.
- * Its pointers, except for id and address, stay valid for as long as pod.
+ * It is called after each pass over a pod with probes, so most calls change nothing. targets is borrowed during the
+ * call. Its pointers, except for id and address, stay valid for as long as pod.
  */
 void probes_set(struct probes *p, struct k8s_object *pod, const struct probe_target *targets, size_t len);
 

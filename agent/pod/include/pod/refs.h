@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* refs.h - the objects that a pod refers to, such as ConfigMaps, Secrets, tokens and claims. agent/refs provides them. */
+/* refs.h - the objects that a pod refers to, such as ConfigMaps, tokens and claims. agent/refs provides them. */
 #pragma once
 
 #include "decide/observed.h"
@@ -23,8 +23,8 @@ struct pod_refs_ops {
                struct err *err);
     /* Reads the pod's PersistentVolumes again, because a node cannot watch them. It may be NULL. */
     void (*reread_claims)(struct pod_refs *r, const char *uid);
-    /* Finds the credentials for an image, first those of the pull secrets in set. An error names a Secret that cannot be
-     * parsed. pod must stay valid until done(). It is NULL if the provider has no credentials at all. */
+    /* Finds the credentials for an image, first those of the pull secrets in set. An error names a Secret that cannot
+     * be parsed. pod must stay valid until done(). It is NULL if the provider has no credentials at all. */
     struct rt_op *(*auths)(struct pod_refs *r, const struct k8s_pod *pod, const char *image,
                            const struct fetched_set *set,
                            void (*done)(void *user, const struct err *err, const struct rt_auths *auths), void *user);

@@ -12,8 +12,8 @@ typedef void (*pod_store_load_fn)(void *user, const char *uid, const char *pod_j
 int pod_store_load(struct pod_store *s, pod_store_load_fn fn, void *user, struct err *err);
 
 enum pod_store_file { POD_STORE_OBJECT, POD_STORE_RECORD };
-/* The text of this file could not be decoded, and err says why. Returns 0 and clears err if the file was damaged and has
- * been set aside. A record of a newer format stays, and is an error. */
+/* The text of this file could not be decoded, and err says why. Returns 0 and clears err if the file was damaged and
+ * has been set aside. A record of a newer format stays, and is an error. */
 int pod_store_set_aside(struct pod_store *s, const char *uid, enum pod_store_file file, struct err *err);
 
 /* The texts are copied. NULL leaves a file unchanged. done() is called once the files survive a crash of the agent. */

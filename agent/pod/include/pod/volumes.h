@@ -10,9 +10,9 @@
 struct arena;
 struct pod_volumes;
 
-/* Sets up or updates all volumes. It takes the objects. With tokens_follow, the objects lack the tokens, and the volumes
- * are written without them. The reason of an error is FailedMount. A teardown or pod_volumes_cancel() ends it early with
- * -ECANCELED. */
+/* Sets up or updates all volumes. It takes the objects. With tokens_follow, the objects lack the tokens, and the
+ * volumes are written without them. The reason of an error is FailedMount. A teardown or pod_volumes_cancel() ends it
+ * early with -ECANCELED. */
 void pod_volumes_prepare(struct pod_volumes *v, struct k8s_object *pod, struct fetched_set *objects, bool tokens_follow,
                          pod_done_fn done, void *user);
 /* Rewrites only the named volumes, which have content. It does not wait for the drivers or the external volumes of a

@@ -2,8 +2,8 @@
 /*
  * task.h - the base of every asynchronous operation for a pod.
  *
- * An operation embeds a task as the first member of its own struct. A task can outlive its pod: the worker then detaches
- * it, and each callback must check task->worker and drop its result.
+ * An operation embeds a task as the first member of its own struct. A task can outlive its pod: the worker then
+ * detaches it, and each callback must check task->worker and drop its result.
  */
 #pragma once
 
