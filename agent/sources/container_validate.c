@@ -106,9 +106,9 @@ static void check_mount(const struct validation *v)
     (void)find_volume(v, "name", m->name);
     if (!str_empty(m->sub_path) && !str_empty(m->sub_path_expr))
         refuse_value(v, "subPathExpr", m->sub_path_expr, "subPathExpr and subPath are mutually exclusive");
-    forbid_if(str_eq(m->mount_propagation, "Bidirectional") && !(security && is_true(security->privileged)), v,
+    forbid_if(str_eq(m->mount_propagation, "Bidirectional") && !(security && opt_is_true(security->privileged)), v,
               "mountPropagation", "Bidirectional mount propagation is available only to privileged containers");
-    if (!is_choice(m->recursive_read_only, "Enabled|IfPossible"))
+    if (!is_in_choices(m->recursive_read_only, "Enabled|IfPossible"))
         return;
     forbid_if(!m->read_only, v, "recursiveReadOnly", "may only be specified when readOnly is true");
     forbid_if(m->mount_propagation && !str_eq(m->mount_propagation, "None"), v, "recursiveReadOnly",
@@ -180,7 +180,7 @@ static void check_resize_policy(const struct validation *v)
                      "must be 'NotRequired' for an init container, and when the pod's `restartPolicy` is 'Never'");
 }
 
-static void check_container(const struct validation *v)
+static void check_container_fields(const struct validation *v)
 {
     const struct k8s_container *c = v->value;
 
@@ -204,7 +204,7 @@ const struct rule container_rules[] = {
     UNIQUE(k8s_container, "volumeMounts", "mountPath"),
     UNIQUE(k8s_container, "volumeDevices", "devicePath"),
     UNIQUE(k8s_container, "resizePolicy", "resourceName"),
-    CHECK(k8s_container, check_container),
+    CHECK(k8s_container, check_container_fields),
     CHOICE(k8s_container_restart_rule, "action", REQUIRED, "Restart|RestartAllContainers"),
     PRESENT(k8s_container_restart_rule, "exitCodes"),
     CHOICE(k8s_container_restart_rule_on_exit_codes, "operator", REQUIRED, "In|NotIn"),

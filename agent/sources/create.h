@@ -52,8 +52,8 @@ struct k8s_object *object_create(const struct yaml_node *root, const struct crea
 
 /* ---- strict.c: unknown fields and values of a wrong type ----
  *
- * An API server accepts unknown fields, which newer clients send; kubectl asks it to be strict with people. The messages
- * suggest the nearest field, the place that has one of this name, or the way round a trap of YAML.
+ * An API server accepts unknown fields, which newer clients send; kubectl asks it to be strict with people. The
+ * messages suggest the nearest field, the place that has one of this name, or the way round a trap of YAML.
  * Appends the object as the JSON that kubectl would send, with null for each value that cannot be read. */
 void strict_convert(const struct yaml_node *root, const struct creation *c, struct buf *ret_json);
 /* The type of a Job's policy, which k8s/workload.h keeps as JSON text. NULL: the key names none. */

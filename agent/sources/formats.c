@@ -91,12 +91,12 @@ static bool is_driver_name(const char *s)
 }
 DEFINE_FORMAT(driver_name, "must be a domain name of at most 63 characters");
 
-static bool is_label_value(const char *s)
+static bool is_label_text(const char *s)
 {
     return !*s || is_segmented(s, 63, ALNUM "-_.", "");
 }
-DEFINE_FORMAT(label_value, "a valid label must be an empty string or consist of at most 63 alphanumeric characters, "
-                           "'-', '_' or '.', and must start and end with an alphanumeric character");
+DEFINE_FORMAT(label_text, "a valid label must be an empty string or consist of at most 63 alphanumeric characters, "
+                          "'-', '_' or '.', and must start and end with an alphanumeric character");
 
 #define NAME_PART                                                                                                    \
     "name part must consist of at most 63 alphanumeric characters, '-', '_' or '.', and must start and end with an " \
@@ -107,7 +107,7 @@ static bool is_prefixed_name(const char *s, const char *prefix_characters)
     const char *slash = strchr(s, '/'), *name = slash ? slash + 1 : s;
     AUTO(free) char *prefix = slash ? xstrndup(s, (size_t)(slash - s)) : NULL;
 
-    return *name && is_label_value(name) && (!prefix || is_segmented(prefix, 253, prefix_characters, "."));
+    return *name && is_label_text(name) && (!prefix || is_segmented(prefix, 253, prefix_characters, "."));
 }
 
 static bool is_qualified_name(const char *s)
@@ -307,7 +307,7 @@ static bool is_duration(const char *s)
     do {
         size_t number = strspn(s, DIGITS "."), len = strcspn(s + number, DIGITS ".");
         AUTO(free) char *unit = xstrndup(s + number, len);
-        if (!number || !is_choice(unit, "ns|us|\u00b5s|ms|s|m|h"))
+        if (!number || !is_in_choices(unit, "ns|us|\u00b5s|ms|s|m|h"))
             return false;
         s += number + len;
     } while (*s);
@@ -330,7 +330,7 @@ static bool is_cron_schedule(const char *s)
     if (str_has_prefix(s, "@every "))
         return is_duration(s + strlen("@every "));
     if (*s == '@')
-        return is_choice(s, "@yearly|@annually|@monthly|@weekly|@daily|@midnight|@hourly");
+        return is_in_choices(s, "@yearly|@annually|@monthly|@weekly|@daily|@midnight|@hourly");
     for (char *list; (list = strtok_r(rest, " \t\r\n", &rest)); n++)
         for (char *range; (range = strtok_r(list, ",", &list));)
             if (n >= ARRAY_LEN(fields) || !is_cron_range(range, &fields[n]))

@@ -10,12 +10,12 @@
 #include "k8s/workload.h"
 #include "validate.h"
 
-void check_labels(const struct validation *v, const char *field, const struct json_map *labels)
+void check_label_map(const struct validation *v, const char *field, const struct json_map *labels)
 {
     for (size_t i = 0; i < labels->len; i++) {
         const char *path = FIELD("%s[%s]", field, labels->items[i].key);
         check_format(v, path, labels->items[i].key, &qualified_name_format);
-        check_format(v, path, labels->items[i].value, &label_value_format);
+        check_format(v, path, labels->items[i].value, &label_text_format);
     }
 }
 
@@ -59,7 +59,7 @@ static void check_owners(const struct validation *v, const struct k8s_object_met
                    "kind, name and uid must not be empty");
         invalid_if(str_eq(owner->api_version, "v1") && str_eq(owner->kind, "Event"), v, field,
                    "an Event cannot be an owner");
-        if (!is_true(owner->controller))
+        if (!opt_is_true(owner->controller))
             continue;
         /* The API server drops exact duplicates. */
         invalid_if(controller && !json_equal(&k8s_owner_reference_type, controller, owner), v, field,
@@ -73,7 +73,7 @@ static void check_finalizers(const struct validation *v, const struct k8s_object
     for (size_t i = 0; i < meta->finalizers.len; i++) {
         const char *name = meta->finalizers.items[i], *field = FIELD("finalizers[%zu]", i);
         check_format(v, field, name, &qualified_name_format);
-        if (!strchr(name, '/') && !is_choice(name, "kubernetes|orphan|foregroundDeletion"))
+        if (!strchr(name, '/') && !is_in_choices(name, "kubernetes|orphan|foregroundDeletion"))
             refuse_value(v, field, name, "name is neither a standard finalizer name nor is it fully qualified");
     }
     invalid_if(STRINGS_HAVE(meta->finalizers, "orphan") && STRINGS_HAVE(meta->finalizers, "foregroundDeletion"), v,
@@ -87,7 +87,7 @@ static void check_metadata(const struct validation *v)
 
     if (owner == &k8s_job_template_type || owner == &k8s_stateful_set_claim_type)
         return; /* The API server checks it only when a controller uses the template. */
-    check_labels(v, "labels", &meta->labels);
+    check_label_map(v, "labels", &meta->labels);
     check_annotations(v, "annotations", &meta->annotations);
     if (owner == &k8s_persistent_volume_claim_template_type)
         forbid_fields(v, "name|generateName|namespace|uid|resourceVersion|generation|ownerReferences|finalizers",
@@ -110,9 +110,9 @@ static void check_requirement(const struct validation *v)
 
 void check_selector_values(const struct validation *v, const char *op, size_t values)
 {
-    require_if(is_choice(op, "In|NotIn") && !values, v, "values",
+    require_if(is_in_choices(op, "In|NotIn") && !values, v, "values",
                "must be specified when `operator` is 'In' or 'NotIn'");
-    forbid_if(is_choice(op, "Exists|DoesNotExist") && values, v, "values",
+    forbid_if(is_in_choices(op, "Exists|DoesNotExist") && values, v, "values",
               "may not be specified when `operator` is 'Exists' or 'DoesNotExist'");
 }
 
@@ -125,7 +125,7 @@ bool selector_matches(const struct k8s_label_selector *selector, const struct js
         const struct k8s_label_selector_requirement *r = &selector->match_expressions.items[i];
         const char *value = json_map_get(labels, str_or(r->key, ""));
         const bool found = value && (!r->values.len || STRINGS_HAVE(r->values, value));
-        if (found != is_choice(r->operator, "In|Exists"))
+        if (found != is_in_choices(r->operator, "In|Exists"))
             return false;
     }
     return true;
@@ -136,7 +136,7 @@ const struct rule metadata_rules[] = {
     LABELS(k8s_label_selector, "matchLabels"),
     FORMAT(k8s_label_selector_requirement, "key", REQUIRED, qualified_name),
     CHOICE(k8s_label_selector_requirement, "operator", REQUIRED, "In|NotIn|Exists|DoesNotExist"),
-    FORMAT(k8s_label_selector_requirement, "values", OPTIONAL, label_value),
+    FORMAT(k8s_label_selector_requirement, "values", OPTIONAL, label_text),
     CHECK(k8s_label_selector_requirement, check_requirement),
     { .type = NULL },
 };

@@ -84,7 +84,7 @@ static void check_pod_spec(const struct validation *v)
     check_overhead(v, "overhead", &spec->overhead);
     if (!spec->hostname_override)
         return;
-    forbid_if(is_true(spec->set_hostname_as_fqdn), v, "hostnameOverride",
+    forbid_if(opt_is_true(spec->set_hostname_as_fqdn), v, "hostnameOverride",
               "may not be specified when setHostnameAsFQDN is true");
     forbid_if(spec->host_network, v, "hostnameOverride", "may not be specified when hostNetwork is true");
     if (strlen(spec->hostname_override) > HOSTNAME_MAX)
@@ -106,7 +106,7 @@ static void check_pod_annotations(const struct validation *v, const struct json_
     check_profile_annotations(v, annotations, spec);
 }
 
-static void check_pod(const struct validation *v)
+static void check_pod_object(const struct validation *v)
 {
     const struct k8s_pod *pod = v->value;
 
@@ -123,7 +123,7 @@ static void check_template(const struct validation *v)
 }
 
 const struct rule pod_rules[] = {
-    CHECK(k8s_pod, check_pod),
+    CHECK(k8s_pod, check_pod_object),
     CHECK(k8s_pod_template, check_template),
     PRESENT(k8s_pod_spec, "containers"),
     CHOICE(k8s_pod_spec, "restartPolicy", OPTIONAL, "Always|OnFailure|Never"),

@@ -42,7 +42,7 @@ static void check_resource(const struct validation *v, const char *field, const 
     if (of_pod && !pages)
         check_choice(v, field, r->name, "cpu|memory");
     if (strchr(r->name, '/') ? is_extended(r->name) && str_has_prefix(r->name, "requests.")
-                             : !pages && !is_choice(r->name, "cpu|memory|ephemeral-storage"))
+                             : !pages && !is_in_choices(r->name, "cpu|memory|ephemeral-storage"))
         refuse_value(v, field, r->name, "must be a standard resource for containers, or fully qualified");
     if (amount.whole < 0 || amount.nano < 0)
         refuse_value(v, field, text, "must be greater than or equal to 0");
@@ -50,7 +50,7 @@ static void check_resource(const struct validation *v, const char *field, const 
         refuse_value(v, field, text, "must be an integer");
     else if (pages && !is_whole_pages(r))
         refuse_value(v, field, text, "must be a multiple of the page size");
-    else if (amount.nano && amount.whole < (int64_t)KIB && is_choice(r->name, "memory|ephemeral-storage"))
+    else if (amount.nano && amount.whole < (int64_t)KIB && is_in_choices(r->name, "memory|ephemeral-storage"))
         warn_about(v, field, "\"%s\" is a fraction of bytes: did you mean %lldMi?", text,
                    (long long)k8s_quantity_milli(&amount));
 }

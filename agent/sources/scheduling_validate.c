@@ -19,8 +19,8 @@ static void check_toleration(const struct validation *v)
     if (!exists && str_empty(t->key))
         refuse_value(v, "operator", t->operator,
                      "operator must be Exists when `key` is empty, which means \"match all values and all keys\"");
-    if (!is_choice(t->operator, "Lt|Gt"))
-        check_format(v, "value", t->value, &label_value_format);
+    if (!is_in_choices(t->operator, "Lt|Gt"))
+        check_format(v, "value", t->value, &label_text_format);
     if (t->toleration_seconds.has && !str_eq(t->effect, "NoExecute"))
         refuse_value(v, "effect", t->effect, "effect must be 'NoExecute' when `tolerationSeconds` is set");
 }
@@ -35,11 +35,11 @@ static void check_node_requirement(const struct validation *v)
         check_choice(v, "operator", r->operator, "In|NotIn");
     }
     check_selector_values(v, r->operator, r->values.len);
-    require_if((of_field || is_choice(r->operator, "Gt|Lt")) && r->values.len != 1, v, "values",
+    require_if((of_field || is_in_choices(r->operator, "Gt|Lt")) && r->values.len != 1, v, "values",
                "must be a single value");
     for (size_t i = 0; i < r->values.len && (of_field || ENCLOSING(v, k8s_node_selector)); i++)
         check_format(v, FIELD("values[%zu]", i), r->values.items[i],
-                     of_field ? &dns_subdomain_format : &label_value_format);
+                     of_field ? &dns_subdomain_format : &label_text_format);
 }
 
 /* In a pod, the API server adds an expression for each of the matchLabelKeys that the pod has a label for. */

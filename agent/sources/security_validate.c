@@ -71,7 +71,7 @@ static void check_annotation_agrees(const struct validation *v, const struct jso
     const char *value = json_map_get(annotations, key);
     const bool agrees = str_eq(type, "Unconfined") ? str_eq(value, "unconfined")
                         : str_eq(type, "RuntimeDefault")
-                            ? is_choice(value, "runtime/default|docker/default")
+                            ? is_in_choices(value, "runtime/default|docker/default")
                             : value && str_has_prefix(value, LOCALHOST) && str_eq(value + strlen(LOCALHOST), profile);
 
     forbid_if(value && !agrees, v, FIELD("metadata.annotations[%s]", key),
@@ -132,7 +132,7 @@ static void check_container_context(const struct validation *v)
         refuse_value(v, "procMount", "Unmasked", "`hostUsers` must be false to use `Unmasked`");
     if (!c->allow_privilege_escalation.has || c->allow_privilege_escalation.value)
         return;
-    invalid_if(is_true(c->privileged), v, "",
+    invalid_if(opt_is_true(c->privileged), v, "",
                "cannot set `allowPrivilegeEscalation` to false and `privileged` to true");
     invalid_if(c->capabilities && STRINGS_HAVE(c->capabilities->add, "CAP_SYS_ADMIN"), v, "",
                "cannot set `allowPrivilegeEscalation` to false and `capabilities.Add` CAP_SYS_ADMIN");
@@ -151,8 +151,8 @@ static void check_sysctl(const struct validation *v)
         refuse_value(v, "name", written, "may not be specified when 'hostNetwork' is true");
     if (spec->host_ipc &&
         (str_has_prefix(name, "fs.mqueue.") ||
-         is_choice(name, "kernel.sem|kernel.shm|kernel.shmall|kernel.shmmax|kernel.shmmni|"
-                         "kernel.shm_rmid_forced|kernel.msg|kernel.msgmax|kernel.msgmnb|kernel.msgmni")))
+         is_in_choices(name, "kernel.sem|kernel.shm|kernel.shmall|kernel.shmmax|kernel.shmmni|"
+                             "kernel.shm_rmid_forced|kernel.msg|kernel.msgmax|kernel.msgmnb|kernel.msgmni")))
         refuse_value(v, "name", written, "may not be specified when 'hostIPC' is true");
 }
 
@@ -162,7 +162,7 @@ static void check_pod_namespaces(const struct validation *v)
 
     if (has_own_users(spec))
         forbid_fields(v, "hostNetwork|hostPID|hostIPC|volumeDevices", "when `hostUsers` is false");
-    if (v->value == spec && spec->host_pid && is_true(spec->share_process_namespace))
+    if (v->value == spec && spec->host_pid && opt_is_true(spec->share_process_namespace))
         refuse_value(v, "shareProcessNamespace", "true", "ShareProcessNamespace and HostPID cannot both be enabled");
 }
 

@@ -34,7 +34,7 @@ static void check_cluster_ips(const struct validation *v)
     const char *const *ips = spec->cluster_ips.items;
 
     if (str_eq(spec->cluster_ip, "None"))
-        invalid_if(is_choice(spec->type, "NodePort|LoadBalancer"), v, "clusterIP",
+        invalid_if(is_in_choices(spec->type, "NodePort|LoadBalancer"), v, "clusterIP",
                    "may not be set to 'None' for NodePort and LoadBalancer services");
     else
         check_format(v, "clusterIP", str_or(spec->cluster_ip, NULL), &ip_address_format);

@@ -88,7 +88,7 @@ void invalid_if(bool condition, const struct validation *v, const char *field, c
 
 /* ---- values ---- */
 
-bool is_choice(const char *s, const char *choices)
+bool is_in_choices(const char *s, const char *choices)
 {
     for (size_t len; s && *choices; choices += len + (choices[len] == '|')) {
         len = strcspn(choices, "|");
@@ -108,7 +108,7 @@ void check_choice(const struct validation *v, const char *field, const char *val
 {
     AUTO(buf_done) struct buf listed = BUF_TEXT;
 
-    if (!value || is_choice(value, choices))
+    if (!value || is_in_choices(value, choices))
         return;
     for (const char *c = choices; *c; c++)
         (void)(*c == '|' ? buf_puts(&listed, "\", \"") : buf_putc(&listed, *c));
@@ -222,7 +222,7 @@ void forbid_fields(const struct validation *v, const char *keys, const char *rea
 
     for (size_t i = 0; i < n; i++) {
         const struct member m = member_of(&fields[i], v->value);
-        forbid_if(is_choice(fields[i].key, keys) && member_is_set(&m), v, fields[i].key, reason);
+        forbid_if(is_in_choices(fields[i].key, keys) && member_is_set(&m), v, fields[i].key, reason);
     }
 }
 
@@ -278,7 +278,8 @@ static size_t count_set(const struct json_type *type, const void *record, const 
         const struct member m = member_of(f, record);
         if (f->storage == JSON_RARE && m.len)
             set += count_set(f->type, m.items, keys);
-        else if (keys ? is_choice(f->key, keys) : f->storage == JSON_POINTER || (f->type && f->type->shape == JSON_RAW))
+        else if (keys ? is_in_choices(f->key, keys)
+                      : f->storage == JSON_POINTER || (f->type && f->type->shape == JSON_RAW))
             set += member_is_set(&m) || (m.len && f->type->shape == JSON_STRING && member_string(&m, 0));
     }
     return set;
@@ -304,7 +305,7 @@ static void apply_to_fields(const struct validation *v, const struct rule *rule)
         for (size_t i = 0; i < m.len && (rule->kind == RULE_STRING || rule->kind == RULE_RANGE); i++)
             apply_to_value(v, rule, &m, i);
         if (rule->kind == RULE_LABELS)
-            check_labels(v, *key, member_at(&m, 0));
+            check_label_map(v, *key, member_at(&m, 0));
         if (rule->kind == RULE_UNIQUE)
             apply_unique(v, rule, &m);
         if (rule->kind == RULE_LENGTH && m.len > (size_t)rule->max)

@@ -42,7 +42,7 @@ struct format {
     const char *requirement;
 };
 extern const struct format dns_label_format, dns_subdomain_format, dns_subdomain_prefix_format, dns_search_format,
-    driver_name_format, qualified_name_format, annotation_key_format, label_value_format, port_name_format,
+    driver_name_format, qualified_name_format, annotation_key_format, label_text_format, port_name_format,
     variable_name_format, header_name_format, config_key_format, sysctl_name_format, signer_name_format,
     domain_path_format, ip_address_format, external_ip_format, cidr_format, absolute_path_format, no_backsteps_format,
     descending_path_format, volume_file_path_format, unpadded_format, cron_schedule_format, time_zone_format;
@@ -113,8 +113,8 @@ void check_range(const struct validation *v, const char *field, int64_t value, i
 enum { FIELD_BYTES = 512 };
 const char *field_path(char out[FIELD_BYTES], const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
-bool is_choice(const char *s, const char *choices); /* "A|B"; NULL is not */
-static inline bool is_true(struct opt_bool b)
+bool is_in_choices(const char *s, const char *choices); /* "A|B"; NULL is not */
+static inline bool opt_is_true(struct opt_bool b)
 {
     return b.has && b.value;
 }
@@ -134,6 +134,6 @@ void check_overhead(const struct validation *v, const char *field, const struct 
 void check_profile_annotations(const struct validation *v, const struct json_map *annotations,
                                const struct k8s_pod_spec *spec);
 void check_selector_values(const struct validation *v, const char *op, size_t values);
-void check_labels(const struct validation *v, const char *field, const struct json_map *labels);
+void check_label_map(const struct validation *v, const char *field, const struct json_map *labels);
 void check_annotations(const struct validation *v, const char *field, const struct json_map *annotations);
 bool selector_matches(const struct k8s_label_selector *selector, const struct json_map *labels);

@@ -111,7 +111,7 @@ static void check_stateful_set(const struct validation *v)
     check_replicated(v, spec->selector, &spec->template);
     if (!update)
         return;
-    forbid_if(is_choice(spec->update_strategy.type, "OnDelete|Recreate"), v, "updateStrategy.rollingUpdate",
+    forbid_if(is_in_choices(spec->update_strategy.type, "OnDelete|Recreate"), v, "updateStrategy.rollingUpdate",
               "only allowed for updateStrategy 'RollingUpdate'");
     invalid_if(check_pod_count(v, field, &update->max_unavailable, 100, false), v, field, "cannot be 0");
 }

@@ -57,7 +57,8 @@ DEFINE_CLEANUP(struct yaml_reader *, yaml_reader_free)
 void yaml_reader_last_counts(struct yaml_reader *r);
 /*
  * From now on the text is read as kubectl reads a manifest. Keys may repeat or be empty, but not be null. A merge key
- * overrides the keys above it. !!binary is decoded, and unknown tags are ignored. A float that is out of range is a string.
+ * overrides the keys above it. !!binary is decoded, and unknown tags are ignored. A float that is out of range is
+ * a string.
  */
 void yaml_reader_like_kubectl(struct yaml_reader *r);
 /*

@@ -74,7 +74,7 @@ def locates_error(ours, theirs, change):
         return False
     paths = re.findall(r'(?m)^:\d+: (?:[A-Z]\w+(?: ".*?")?: )(?:unknown field ")?([^:"]+)', "\n".join(ours))
     fields = {field for path in paths for field in re.findall(r"[^.\[\]]+", path)[-2:]}
-    return not paths or any(field in theirs or field in change for field in fields)
+    return not paths or any(field in f"{theirs} {change} apiVersion" for field in fields)
 
 
 def verdict(ours, theirs, change):

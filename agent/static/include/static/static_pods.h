@@ -49,7 +49,8 @@ void static_pods_pod_gone(struct static_pods *s, const char *namespace_, const c
 /* ---- static_pod.c: one of them. Pure ----
  *
  * Its name ends with the node's, and its UID is a hash of the manifest and its place: another text is another pod,
- * unless an equivalent one is running. The API server has a copy, its mirror, with a UID of its own and the hash in an annotation. */
+ * unless an equivalent one is running. The API server has a copy, its mirror, with a UID of its own and the hash
+ * in an annotation. */
 
 struct static_origin {
     const char *source; /* "file" or "http" */
