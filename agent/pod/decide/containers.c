@@ -245,6 +245,8 @@ bool container_restarts(const struct k8s_pod *pod, const struct container_ref *c
 {
     if (c->kind == CONTAINER_EPHEMERAL)
         return false;
+    if (c->kind == CONTAINER_INIT && exit_code == 0) /* Its success is final, whatever its rules say. */
+        return false;
     if (container_restart_rule(c, exit_code)) /* there is no rule that says no */
         return true;
     enum restart_policy policy = restart_policy_from(c->spec->restart_policy, pod_restart_policy(pod));

@@ -268,6 +268,22 @@ static bool asks_for_it(const struct k8s_pod *pod, const struct container_ref *c
            str_eq(rule->action, "RestartAllContainers");
 }
 
+/* The agent stops sidecars only after the other containers have exited, so an earlier exit is the sidecar's own. The
+ * time of an exit that is known only from the API server is too coarse to decide this. */
+static bool exited_before_completion(const struct k8s_pod *pod, const struct pod_record *r,
+                                     const struct rt_container *run)
+{
+    for (size_t i = 0; run->sandbox_id && i < containers_len(pod); i++) {
+        const struct container_ref c = containers_at(pod, i);
+        const struct container_record *rec = record_of(r, i, c.spec->name);
+
+        if ((c.kind == CONTAINER_MAIN || c.kind == CONTAINER_INIT) && container_is_done(pod, &c, rec) &&
+            rec->current->finished_wall_ns > run->finished_wall_ns)
+            return true;
+    }
+    return false;
+}
+
 static bool is_settled(const struct container_record *c)
 {
     enum pod_act act = c->live.in_flight;
@@ -300,7 +316,8 @@ static void restart_all_see(struct pod_record *r, const struct k8s_pod *pod)
     for (size_t i = 0; i < containers_len(pod) && !r->restarting_all; i++) {
         struct container_ref c = containers_at(pod, i);
         const struct container_record *rec = record_of(r, i, c.spec->name);
-        r->restarting_all = rec && asks_for_it(pod, &c, rec) && !pod_ends(pod, r);
+        r->restarting_all = rec && asks_for_it(pod, &c, rec) &&
+                            (!pod_ends(pod, r) || exited_before_completion(pod, r, rec->current));
     }
     for (size_t i = 0; i < r->containers_len; i++)
         settled = settled && is_settled(&r->containers[i]);

@@ -27,6 +27,8 @@ const struct seen_sandbox *sandbox_usable(const struct k8s_pod *pod, const struc
 
 bool container_is_changed(const struct container_ref *c, const struct container_record *rec)
 {
+    if (rec && c->kind == CONTAINER_INIT && rec->current->state == RT_CONTAINER_RUNNING)
+        return false; /* As on a kubelet, it finishes with its old image. */
     return rec && !str_empty(rec->current->image) && !str_eq(rec->current->image, c->spec->image);
 }
 
@@ -63,7 +65,7 @@ static bool containers_complete(const struct k8s_pod *pod, const struct pod_reco
 bool pod_ends(const struct k8s_pod *pod, const struct pod_record *r)
 {
     return !pod || r->stop != STOP_NONE || r->verdict == VERDICT_REJECTED || phase_is_terminal(r->phase) ||
-           containers_complete(pod, r);
+           (!r->restarting_all && containers_complete(pod, r));
 }
 
 bool restart_all_may_be(const struct k8s_pod *pod)

@@ -408,7 +408,7 @@ static struct ending phase_of(const struct k8s_pod *pod, const struct pod_record
         return kept;
     bool stopping = r->stop != STOP_NONE;
     /* The control plane deallocates the claims of a pod whose phase is terminal. */
-    bool alive = pod_is_alive(r, seen) || !seen->listed || seen->has_claims;
+    bool alive = pod_is_alive(r, seen) || !seen->listed || seen->has_claims || (r->restarting_all && !stopping);
     struct ending e;
     if (!alive && ending_of(r, arena, &e))
         return e;

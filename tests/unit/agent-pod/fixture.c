@@ -155,11 +155,10 @@ static struct rt_container run_of(const char *word)
     static const struct {
         const char *name;
         enum rt_container_state state;
-    } states[] = { { "half", RT_CONTAINER_NONE },
-                   { "made", RT_CONTAINER_CREATED },
-                   { "run", RT_CONTAINER_RUNNING },
-                   { "exit", RT_CONTAINER_EXITED },
-                   { "unborn", RT_CONTAINER_EXITED } };
+    } states[] = {
+        { "half", RT_CONTAINER_NONE },   { "made", RT_CONTAINER_CREATED }, { "run", RT_CONTAINER_RUNNING },
+        { "exit", RT_CONTAINER_EXITED }, { "early", RT_CONTAINER_EXITED }, { "unborn", RT_CONTAINER_EXITED }
+    };
     char name[16] = "", state[8] = "";
     unsigned attempt = 0;
     int code = 0;
@@ -178,7 +177,7 @@ static struct rt_container run_of(const char *word)
         run.state >= RT_CONTAINER_RUNNING && !str_eq(state, "unborn") ? START_WALL_NS + 500 * NS_PER_MS : 0;
     if (run.state == RT_CONTAINER_EXITED) {
         run.reason = code ? "Error" : "Completed";
-        run.finished_wall_ns = START_WALL_NS + 1000 * NS_PER_MS;
+        run.finished_wall_ns = START_WALL_NS + (str_eq(state, "early") ? 900 : 1000) * NS_PER_MS;
     }
     return run;
 }

@@ -51,6 +51,7 @@ void scene_use(const char *format, ...) __attribute__((format(printf, 1, 2)));
  * What is there from now on, and looks at it:
  *   "s0", "s0!", "s1"                 a sandbox; a broken one; another
  *   "a=made", "a=run", "a.2=exit:7"   a container (its third run, exit code 7),
+ *   "a=early:1"                       exited before the others,
  *   "a=unborn:137"                    killed before its start,
  * the newest run first; "a=half" made
  *   "+images", "-images"              of all containers are present, are absent

@@ -116,3 +116,41 @@ FACT(the_rules_of_a_container_that_a_probe_has_ended_for_good_apply)
     stop_between("s0 a=run b=run", "a", "s0 a=exit:137 b=run");
     assert_string_equal(scene_plan(1000), "container.stop b");
 }
+
+/* Both exits are seen in one pass, as after a restart of the agent. */
+FACT(a_sidecar_that_has_failed_before_its_worker_restarts_all)
+{
+    scene_use(POD_SPEC("Never", CONTAINER("s", RULE("Always", "RestartAllContainers")), CONTAINER("a", "")));
+    scene_see("s0 a=run s=run", 400);
+    scene_see("s0 a=exit:1 s=early:1 +images", 1000);
+    assert_string_equal(scene_plan(1000), "container.create s");
+}
+
+FACT(a_worker_that_is_stopped_to_restart_all_does_not_complete_the_pod)
+{
+    scene_use(POD_SPEC(
+        "Never", CONTAINER("s", RULE("Always", "RestartAllContainers")) "," CONTAINER("t", ",'restartPolicy':'Always'"),
+        CONTAINER("a", "")));
+    stop_between("s0 a=run t=made s=exit:1", "a", "s0 a=exit t=made s=exit:1");
+    scene_tells(1000, "'phase':'Pending'");
+    assert_int_equal(pod_stage(scene.pod, scene.record, &scene.seen), STAGE_ACTIVE);
+    scene_see("s0 a=exit s=exit:1 +images", 1100);
+    assert_string_equal(scene_plan(1100), "container.create s");
+}
+
+FACT(an_init_container_that_has_succeeded_ignores_its_restart_rule)
+{
+    scene_use(POD_SPEC("Never",
+                       CONTAINER("i", ",'restartPolicy':'Never','restartPolicyRules':[{'action':'Restart',"
+                                      "'exitCodes':{'operator':'NotIn','values':[1]}}]"),
+                       CONTAINER("a", "")));
+    scene_see("s0 i=exit +images", 1000);
+    assert_string_equal(scene_plan(1000), "container.create a");
+}
+
+FACT(an_init_container_is_not_interrupted_for_a_new_image)
+{
+    scene_use(POD_SPEC("Never", "{'name':'i','image':'new'}", CONTAINER("a", "")));
+    scene_see("s0 i=run", 400);
+    assert_string_equal(scene_plan(400), "");
+}
