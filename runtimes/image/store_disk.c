@@ -251,7 +251,9 @@ static int read_image(const char *root, const struct image_record *r, unsigned f
     err_clear(err); /* An image with a bad disk block is pulled again, but a shortage says nothing about any image. */
     if (rc != 0)
         return 0;
-    if (!r->artifact_type && manifest_decode_spec(buf_str(&config), config.len, arena, &spec, NULL) < 0)
+    /* Earlier releases read keys exactly, so they may have stored an image with an invalid value under "user". */
+    if (!r->artifact_type && manifest_decode_spec(buf_str(&config), config.len, arena, &spec, NULL) < 0 &&
+        json_decode(&image_spec_type, buf_str(&config), config.len, NULL, arena, &spec, NULL) < 0)
         return 0;
     if (r->manifest_digest &&
         (manifest_decode(buf_str(&document), document.len, arena, &manifest, NULL) < 0 || manifest_is_index(&manifest)))

@@ -9,10 +9,12 @@ OARSMAN_TEST_LAYER_FORMAT selects the format of the layers.
 """
 
 import ctypes
+import hashlib
 import importlib.machinery
 import importlib.util
 import json
 import os
+import pathlib
 import shutil
 import signal
 import socket
@@ -378,6 +380,22 @@ class Honest(Case):
         shutil.rmtree(os.path.join(self.store, "layers", self.left("layers")[0]))
         self.good("pull", f"{address}/pause:1")
         self.assert_tree(f"{address}/pause:1", images.built("pause").layers)
+
+    def test_a_stored_image_whose_keys_were_ignored_by_an_earlier_release_stays(self):
+        address = self.registry()
+        self.push(address, "pause", images.built("pause"))
+        stored = self.good("pull", f"{address}/pause:1").images()[0]["id"]
+        blobs = pathlib.Path(self.store, "blobs")
+        index = pathlib.Path(self.store, "index.json").read_text()
+        for user, expected in ("1000", ["1000"]), (1000, []):
+            config = json.loads((blobs / stored.replace(":", "/")).read_text())
+            config["config"] = {"user": user}
+            text = json.dumps(config).encode()
+            digest = hashlib.sha256(text).hexdigest()
+            (blobs / "sha256" / digest).write_bytes(text)
+            index, stored = index.replace(stored, f"sha256:{digest}"), f"sha256:{digest}"
+            self.write_index(index)
+            self.assertEqual([name for name in self.good("show", f"{address}/pause:1").values("user") if name], expected)
 
     def test_an_artifact_keeps_its_blobs(self):
         module = MODULE
