@@ -248,6 +248,7 @@ struct proxy *proxy_new(const struct proxy_opts *opts)
     p->services =
         rt_services_new(p->loop, &(struct rt_services_config){ .table = opts->table, .bridge = opts->bridge });
     unblock_api_server(p);
+    rt_services_enable_forwarding(p->network);
     loop_timer_init(&p->update, p->loop, "proxy", proxy_on_update);
     loop_timer_init(&p->resync_routes, p->loop, "routes", proxy_on_resync_routes);
     for (size_t i = 0; i < WATCHED_NR; i++) {

@@ -133,7 +133,14 @@ void bridge_follow_range(struct rt_network *n)
     n->bridge.generation++;
     n->bridge.last_free_address = 0;
     n->bridge.nft_ready = n->bridge.nft_coming = false;
-    if (TAKE(n->bridge.link_ready, false) || n->bridge.repairing)
+    if (TAKE(n->bridge.link_ready, false) || n->bridge.repairing || n->bridge.serves)
+        bridge_repair(n);
+}
+
+void rt_services_enable_forwarding(struct rt_network *n)
+{
+    n->bridge.serves = true;
+    if (n->bridge.has_range && !n->bridge.link_ready && !n->bridge.repairing)
         bridge_repair(n);
 }
 

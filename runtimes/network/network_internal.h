@@ -54,6 +54,7 @@ struct rt_network {
         unsigned host_mtu;          /* The MTU that was found for host is cached until host_mtu_until_ms. */
         int64_t host_mtu_until_ms;
         bool has_range, link_ready, nft_ready, nft_coming, nft_found;
+        bool serves; /* The node forwards for Services, so the bridge does not wait for the first pod. */
         bool guest, router, trusting; /* as in struct nft_table */
         struct nft_watch watch;
         struct loop_timer settling; /* another program's firewall */

@@ -17,6 +17,7 @@
 
 struct err;
 struct loop;
+struct rt_network;
 struct rt_services;
 
 struct rt_service_target {
@@ -41,6 +42,10 @@ struct rt_services_config {
     bool loopback;      /* node ports are reached there, too, where they are host ports of a pod as well */
     const char *nft;    /* NULL: "nft" in PATH */
 };
+
+/* Creates the bridge as soon as its range is known. That turns forwarding on, which a node without pods needs for
+ * targets on other nodes. Call it after rt_network_adopted(). */
+void rt_services_enable_forwarding(struct rt_network *n);
 
 struct rt_services *rt_services_new(struct loop *loop, const struct rt_services_config *config);
 /* Removes the reject rules of an earlier process that could block a machine, such as the API server. Its other rules
