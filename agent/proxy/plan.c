@@ -7,6 +7,7 @@
 #include "plan.h"
 
 #include <stdlib.h>
+#include <strings.h>
 
 #include "base/arena.h"
 #include "base/ip.h"
@@ -80,6 +81,28 @@ static int slice_port(const struct k8s_endpoint_slice *slice, const struct k8s_s
     return 0;
 }
 
+/* Returns the canonical text, or NULL if it is no IPv4 address. Older API servers accept the prefix "::ffff:", and
+ * leading zeros, which do not mean octal. */
+static const char *canonical_v4(struct arena *arena, const char *text)
+{
+    static const char mapped[] = "::ffff:";
+    unsigned char bytes[16];
+
+    if (ip_parse(text, bytes) == 4)
+        return text;
+    text += strncasecmp(text, mapped, strlen(mapped)) == 0 ? strlen(mapped) : 0;
+    char *trimmed = arena_alloc(arena, strlen(text) + 1);
+    size_t len = 0;
+
+    if (!trimmed)
+        return NULL;
+    for (; *text; text++)
+        if (*text != '0' || (len > 0 && trimmed[len - 1] != '.') || text[1] < '0' || text[1] > '9')
+            trimmed[len++] = *text;
+    trimmed[len] = '\0';
+    return ip_parse(trimmed, bytes) == 4 ? trimmed : NULL;
+}
+
 struct targets {
     const struct rt_service_target *items;
     size_t len;
@@ -98,9 +121,10 @@ static size_t take_targets(const struct plan *p, const struct k8s_service *s, co
             if (!e->addresses.len || !endpoint_serves(&e->conditions, ending) ||
                 (local && !str_eq(e->node_name, p->node_name)))
                 continue;
-            if (ret)
-                ret[len] = (struct rt_service_target){ e->addresses.items[0], to };
-            len++;
+            const char *address = canonical_v4(p->arena, e->addresses.items[0]);
+            if (ret && address)
+                ret[len] = (struct rt_service_target){ address, to };
+            len += address != NULL;
         }
     }
     return len;
@@ -131,7 +155,7 @@ enum exposure { CLUSTER_IP, EXTERNAL, EXTERNAL_LOCAL };
 static void serve_at(struct plan *p, const struct k8s_service *s, const struct k8s_service_port *port,
                      const char *address, int number, struct targets targets, enum exposure exposure)
 {
-    if (p->len == p->cap || (address && strchr(address, ':')))
+    if (p->len == p->cap || (address && !(address = canonical_v4(p->arena, address))))
         return;
     p->items[p->len++] = (struct rt_service){ .address = address,
                                               .protocol = str_eq(port->protocol, "UDP")    ? RT_UDP

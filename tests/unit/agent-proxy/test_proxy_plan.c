@@ -54,6 +54,9 @@ FACT(each_address_of_a_service_leads_to_its_endpoints)
           ENDPOINTS, "~10.96.0.9:80 10.1.0.2:8080 10.1.0.3:8080\n+~192.0.2.5:80 10.1.0.2:8080 10.1.0.3:8080\n" },
         { "{clusterIP: 10.96.0.9, ports: [{port: 80, name: http}]}\nstatus: {loadBalancer: {ingress: [{ip: 192.0.2.6}]}}",
           "[]", "10.96.0.9:80\n+192.0.2.6:80\n" },
+        { "{clusterIP: 10.96.0.9, externalIPs: [192.000.002.010, '::ffff:192.0.2.7', 'fd00::1'], ports: [{port: 80, name: http}]}",
+          "[{addresses: [010.1.0.100]}]",
+          "10.96.0.9:80 10.1.0.100:8080\n+192.0.2.10:80 10.1.0.100:8080\n+192.0.2.7:80 10.1.0.100:8080\n" },
         /* without a ready endpoint, terminating ones that still serve are used */
         { "{clusterIP: 10.96.0.9, ports: [{port: 80, name: http}]}",
           "[{addresses: [10.1.0.4], conditions: {ready: false, serving: true, terminating: true}}, "
