@@ -104,6 +104,7 @@ struct placements {
     struct placement items[LIMIT_SPIN_PLACEMENTS];
     size_t len;
     char **unmatched; /* the entries of the annotation that grant nothing, each with its reason; NULL: none */
+    char *omitted;    /* the first entry of "files" that needs a part of a volume, with the reason; NULL: none */
 };
 void placements_done(struct placements *all);
 DEFINE_CLEANUP_DONE(struct placements, placements_done)

@@ -138,7 +138,7 @@ static int placements_add(struct placements *all, const struct placement *p, str
 }
 
 /* Places the volume if the entry selects all of it. A part of a volume cannot be mounted, so an entry that names or
- * excludes a part is an error, unless the component has been granted the whole volume at the same path. */
+ * excludes a part returns -EOPNOTSUPP, unless the component has been granted the whole volume at the same path. */
 static int place_selected(const struct placement_input *in, const struct spin_mount *entry, struct placement p,
                           struct placements *all, struct err *err)
 {
@@ -166,6 +166,27 @@ static int place_selected(const struct placement_input *in, const struct spin_mo
     AUTO(free) char *path = path_clean(joined);
     p.path = path;
     return placements_add(all, &p, err);
+}
+
+/* Release 0.2.0 starts an application whose entry keeps the path of a part of a volume, so that is only a warning. The
+ * component does not receive the volume. */
+static int place_entry(const struct placement_input *in, const struct spin_mount *entry, struct placement p,
+                       struct placements *all, struct err *err)
+{
+    AUTO(free) char *source = path_clean(entry->source);
+    AUTO(free) char *destination = path_clean(entry->destination ? entry->destination : source);
+    struct err cause = ERR_INIT;
+
+    if (place_selected(in, entry, p, all, &cause) == 0)
+        return 0;
+    (void)err_wrap(&cause, "component %s: files \"%s\"", in->app->parts[p.part].id, entry->source);
+    if (cause.code != -EOPNOTSUPP || !str_eq(source, destination)) {
+        err_copy(err, &cause);
+        return cause.code;
+    }
+    if (!all->omitted)
+        all->omitted = xstrdup(cause.msg);
+    return 0;
 }
 
 static void add_unmatched(struct placements *all, const char *entry, const char *reason)
@@ -221,8 +242,8 @@ int placements_plan(const struct placement_input *in, struct placements *ret, st
         for (const struct spin_mount *entry = assets->mounts; entry && entry < assets->mounts + assets->mounts_len;
              entry++)
             for (size_t volume = 0; volume < in->volumes.len; volume++)
-                if (place_selected(in, entry, (struct placement){ .part = part, .volume = volume }, ret, err) < 0)
-                    return err_wrap(err, "component %s: files \"%s\"", in->app->parts[part].id, entry->source);
+                if (place_entry(in, entry, (struct placement){ .part = part, .volume = volume }, ret, err) < 0)
+                    return err->code;
     }
     return 0;
 }
@@ -244,6 +265,8 @@ char *placements_warning(const struct placement_input *in, const struct placemen
                    i ? ", " : "The annotation " WASM_POD_VOLUMES " has entries without effect: ", all->unmatched[i]);
     if (text.len > 0)
         buf_puts(&text, ". ");
+    if (all->omitted)
+        buf_printf(&text, "A volume is missing from %s. ", all->omitted);
     size_t hidden = 0;
     for (size_t i = 0; i < in->volumes.len && hidden < WARNING_ITEMS_MAX; i++)
         if (is_for_application(&in->mounts[i], in->volumes.items[i]) && !is_placed(all, i))
@@ -261,4 +284,5 @@ void placements_done(struct placements *all)
     while (all->len > 0)
         free(all->items[--all->len].path);
     all->unmatched = strv_free(all->unmatched);
+    free(TAKE_PTR(all->omitted));
 }

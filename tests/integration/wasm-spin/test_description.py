@@ -195,6 +195,14 @@ class Volumes(TestCase):
                                 volumeMounts=[{"name": "v", "mountPath": "/conf"}])
         self.assertEqual(events, [])
 
+    def test_a_part_of_a_volume_is_missing_and_an_event_says_why(self):
+        cases = {'files = ["d/key"]': "mount that part at /d/key with subPath",
+                 'files = ["d/*"]': "mount each file with subPath",
+                 'files = ["d"]\nexclude_files = ["d/key"]': "cannot be applied to the volume at /d"}
+        for settings, message in cases.items():
+            events = self.events_of(job_with_files(settings), {}, ["/d/key"], mounts=self.directories("/d"))
+            self.assertIn(message, events[0])
+
     def test_an_event_names_the_grants_that_match_nothing(self):
         events = self.events_of(job_with_files('files = [{ source = "site", destination = "/" }]'),
                                 {"/key": "/site", "/data/key": "/data"}, [], grants="job=host1 jab=host0 job=dta host0",
@@ -207,9 +215,6 @@ class Errors(TestCase):
     def test_an_event_says_why_a_volume_cannot_be_among_the_files(self):
         moved = '{ source = "d", destination = "/" }'
         cases = {'files = [{ source = "d/part", destination = "/" }]': "mount that part at /d/part with subPath",
-                 'files = ["d/part"]': "mount that part at /d/part with subPath",
-                 'files = ["d/*"]': "mount each file with subPath",
-                 'files = ["d"]\nexclude_files = ["d/key"]': "cannot be applied to the volume at /d",
                  f'files = [{moved}, "one.txt"]': "the volume at /d would hide /one.txt",
                  f'files = [{moved}, {{ source = "e", destination = "/" }}]': "two volumes would be at /",
                  f'files = [{moved}]\nexclude_files = ["**/*.map"]': "cannot be applied to the volume at /d"}
