@@ -331,8 +331,8 @@ static int inspect_place(void *user, const struct host_place *place)
                            place->config.run_dir, (long long)place->pid, stop);
         return -EBUSY;
     }
-    if (leftovers_refuse_running_kubelet(&place->config, &err) < 0) {
-        (void)command_fail("reset", "the %s in %s had %s", kind, place->config.run_dir, err.msg);
+    if (!place->config.guest && leftovers_refuse_running_kubelet(&place->config, LEFTOVERS_ROOT, &err) < 0) {
+        (void)command_fail("reset", "the agent in %s had %s", place->config.run_dir, err.msg);
         return -EBUSY;
     }
     r->found++;

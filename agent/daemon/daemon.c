@@ -492,8 +492,8 @@ static int daemon_start(struct daemon *d, struct err *err)
 
     if (geteuid() != 0)
         return err_set(err, -EPERM, "must be run as root, to create namespaces, mounts and cgroups");
-    if (leftovers_refuse_running_kubelet(d->config, err) < 0 || service_manager_open(err) < 0 ||
-        loop_new(&d->loop, err) < 0)
+    if (leftovers_refuse_running_kubelet(d->config, LEFTOVERS_ROOT_AND_LOGS, err) < 0 ||
+        service_manager_open(err) < 0 || loop_new(&d->loop, err) < 0)
         return err->code;
     loop_on_slow(d->loop, on_slow);
     daemon_memory_init(&d->memory, d->loop);

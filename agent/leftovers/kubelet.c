@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * kubelet.c - detects a running kubelet in the agent's directories. A kubelet holds no lock, so there are three signs:
+ * kubelet.c - detects a running kubelet in the agent's directories. A kubelet holds no lock, so there are four signs:
  *
  *   a socket in the root directory accepts connections      works across all namespaces
  *   a visible process is a kubelet with these directories   kubelet_process.c
+ *   the standard socket accepts, and unknown pods log here  an embedded kubelet, as in k3s
  *   an invisible process lists one of the directories       a kubelet does that periodically
  *
- * Files, stale sockets and running containers are no sign, because a stopped kubelet leaves them behind.
+ * Files, stale sockets and running containers alone are no sign, because a stopped kubelet leaves them behind.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -86,7 +87,7 @@ static int kubelet_find_socket(const struct config *config, struct kubelet_use *
     return r;
 }
 
-/* ---- a kubelet outside of our PID namespace, whose sockets are not in the root directory ---- */
+/* ---- an invisible or embedded kubelet, whose sockets are not in the root directory ---- */
 
 /* Returns 1 as soon as an invisible process opens dir or one of its entries, 0 after the time, or an error. */
 static int watch_for_invisible_reader(const char *dir, int64_t for_ms, struct err *err)
@@ -161,40 +162,63 @@ static int find_foreign_running_pod(int dir_fd, const char *name, void *user)
     return search_subdirectory(dir_fd, name, find_running_container, search);
 }
 
-/* Watching delays the start, so it needs a reason: pods whose agent would be invisible to the other checks. */
-static int kubelet_find_invisible(const struct config *config, struct kubelet_use *ret, struct err *err)
+static int logs_have_foreign_running_pod(const struct config *config, struct err *err)
 {
     AUTO(free) char *pods_dir = xasprintf("%s/pods", config->root_dir);
     struct foreign_search search = { .pods_dir = pods_dir, .logs_dir = config->pod_logs_dir, .err = err };
-    struct stat namespace_;
-    int r = 0;
+    int r = neighbours_find(config, &search.neighbours, err);
 
-    if (stat("/proc/self/ns/pid", &namespace_) == 0 && namespace_.st_ino == INITIAL_PID_NS_INODE)
-        return 0;
-    *ret = (struct kubelet_use){ .dir = KUBELET_USES_ROOT };
-    if (!leftovers_may_exist(config->root_dir, "pod-resources/kubelet.sock"))
-        r = path_each(pods_dir, find_pod_of_kubelet, &search, err);
-    if (r > 0)
-        r = watch_for_invisible_reader(pods_dir, WATCH_PODS_MS, err);
-    if (r != 0)
-        return r;
-    ret->dir = KUBELET_USES_LOGS;
-    r = neighbours_find(config, &search.neighbours, err);
     if (r == 0)
         r = path_each(search.logs_dir, find_foreign_running_pod, &search, err);
     neighbours_done(&search.neighbours);
-    return r > 0 ? watch_for_invisible_reader(search.logs_dir, WATCH_LOGS_MS, err) : r;
+    return r;
 }
 
-int leftovers_refuse_running_kubelet(const struct config *config, struct err *err)
+static bool all_processes_are_visible(void)
+{
+    struct stat namespace_;
+
+    return stat("/proc/self/ns/pid", &namespace_) == 0 && namespace_.st_ino == INITIAL_PID_NS_INODE;
+}
+
+/* Watching delays the start, so it needs a reason: pods whose agent would be invisible to the other checks. */
+static int kubelet_find_in_root(const struct config *config, struct kubelet_use *ret, struct err *err)
+{
+    AUTO(free) char *pods_dir = xasprintf("%s/pods", config->root_dir);
+    struct foreign_search search = { .pods_dir = pods_dir };
+
+    if (all_processes_are_visible() || leftovers_may_exist(config->root_dir, "pod-resources/kubelet.sock"))
+        return 0;
+    *ret = (struct kubelet_use){ .dir = KUBELET_USES_ROOT };
+    const int r = path_each(pods_dir, find_pod_of_kubelet, &search, err);
+    return r > 0 ? watch_for_invisible_reader(pods_dir, WATCH_PODS_MS, err) : r;
+}
+
+/* k3s and MicroK8s embed the kubelet in a program with another name. Like every kubelet, it serves the device plugins
+ * at a fixed path. */
+static int kubelet_find_in_logs(const struct config *config, struct kubelet_use *ret, struct err *err)
+{
+    *ret = (struct kubelet_use){ .pid = 0 };
+    const int serves = kubelet_serves(KUBELET_ROOT_DIR "/device-plugins", ret, err);
+
+    if (serves < 0 || (!serves && all_processes_are_visible()))
+        return serves;
+    *ret = (struct kubelet_use){ .dir = KUBELET_USES_LOGS, .pid = serves ? ret->pid : 0 };
+    const int r = logs_have_foreign_running_pod(config, err);
+    return r > 0 && !serves ? watch_for_invisible_reader(config->pod_logs_dir, WATCH_LOGS_MS, err) : r;
+}
+
+int leftovers_refuse_running_kubelet(const struct config *config, enum leftovers_dirs dirs, struct err *err)
 {
     struct kubelet_use use = { .pid = 0 };
     int r = kubelet_find_socket(config, &use, err);
 
     if (r == 0)
-        r = kubelet_find_process(config, &use, err);
+        r = kubelet_find_process(config, dirs, &use, err);
     if (r == 0)
-        r = kubelet_find_invisible(config, &use, err);
+        r = kubelet_find_in_root(config, &use, err);
+    if (r == 0 && dirs == LEFTOVERS_ROOT_AND_LOGS)
+        r = kubelet_find_in_logs(config, &use, err);
     if (r <= 0)
         return r;
     const bool root = use.dir == KUBELET_USES_ROOT;

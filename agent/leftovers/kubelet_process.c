@@ -12,11 +12,11 @@
 #include "base/yaml.h"
 #include "leftovers_private.h"
 
-#define KUBELET_ROOT_DIR "/var/lib/kubelet"
 #define KUBELET_LOGS_DIR "/var/log/pods"
 
 struct process_search {
     const struct config *config;
+    enum leftovers_dirs dirs;
     struct kubelet_use *found;
     struct err *err;
 };
@@ -63,8 +63,7 @@ static int read_if_readable(const char *path, struct buf *ret, struct err *err)
 static int read_argv(struct kubelet_process *k, struct err *err)
 {
     AUTO(free)
-    char *comm_path = xasprintf("/proc/%s/comm", k->pid),
-         *cmdline_path = xasprintf("/proc/%s/cmdline", k->pid);
+    char *comm_path = xasprintf("/proc/%s/comm", k->pid), *cmdline_path = xasprintf("/proc/%s/cmdline", k->pid);
     AUTO(buf_done) struct buf comm = BUF_INIT(LIMIT_PATH_BYTES), cmdline = BUF_INIT(LIMIT_CONFIG_BYTES);
 
     k->argv = strv_new();
@@ -200,7 +199,7 @@ static int inspect_process(int dir_fd, const char *name, void *user)
     AUTO(free) char *our_pods = xasprintf("%s/pods", search->config->root_dir);
     *search->found = (struct kubelet_use){ .dir = KUBELET_USES_ROOT, .pid = pid };
     r = kubelet_shares(&k, its_pods, our_pods, err);
-    if (r != 0)
+    if (r != 0 || search->dirs == LEFTOVERS_ROOT)
         return r;
     search->found->dir = KUBELET_USES_LOGS;
     if (kubelet_read_logs_dir(&k, err) < 0)
@@ -208,9 +207,10 @@ static int inspect_process(int dir_fd, const char *name, void *user)
     return kubelet_shares(&k, k.logs_dir, search->config->pod_logs_dir, err);
 }
 
-int kubelet_find_process(const struct config *config, struct kubelet_use *ret, struct err *err)
+int kubelet_find_process(const struct config *config, enum leftovers_dirs dirs, struct kubelet_use *ret,
+                         struct err *err)
 {
-    struct process_search search = { config, ret, err };
+    struct process_search search = { config, dirs, ret, err };
 
     return path_each("/proc", inspect_process, &search, err);
 }

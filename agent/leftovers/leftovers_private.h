@@ -48,11 +48,14 @@ void leftovers_fail(struct leftovers *l, bool *failed, const struct err *err);
 
 /* ---- kubelet_process.c: both return 1, 0 or an error ---- */
 
+#define KUBELET_ROOT_DIR "/var/lib/kubelet"
+
 struct kubelet_use {
     enum { KUBELET_USES_ROOT, KUBELET_USES_LOGS } dir;
     int64_t pid; /* 0: it is in another PID namespace */
 };
-int kubelet_find_process(const struct config *config, struct kubelet_use *ret, struct err *err);
+int kubelet_find_process(const struct config *config, enum leftovers_dirs dirs, struct kubelet_use *ret,
+                         struct err *err);
 /* Whether the process runs, and its program is not oarsman. The name "kubelet" can be a link to oarsman. */
 int process_is_foreign(const char *pid, struct err *err);
 

@@ -305,8 +305,8 @@ static int play_start(struct play *p, struct err *err)
     AUTO(free) char *socket = xasprintf("%s/oarsman.sock", p->config.run_dir);
     const struct config_warn warn = { .fn = terminal_on_warn };
 
-    if (leftovers_refuse_running_kubelet(&p->config, err) < 0 || claims_create(&p->pods.claims, err) < 0 ||
-        loop_new(&p->loop, err) < 0 || host_open(p->loop, &p->config, &warn, &p->host, err) < 0)
+    if (claims_create(&p->pods.claims, err) < 0 || loop_new(&p->loop, err) < 0 ||
+        host_open(p->loop, &p->config, &warn, &p->host, err) < 0)
         return err->code;
     host_on_pull(p->host, terminal_on_pull, NULL);
     host_address(p->host_ips);

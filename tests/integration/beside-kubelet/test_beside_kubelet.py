@@ -95,19 +95,35 @@ class BesideKubelet(unittest.TestCase):
             self.assert_refuses("logs", ISOLATED)
         self.assert_refuses("root/pods", ISOLATED)
 
-    def test_play_and_reset_refuse_too(self):
+    def run_in_private_var(self, script):
+        script = f"mount -t tmpfs none /var/lib; mkdir -p /var/lib/oarsman/places /var/lib/kubelet/device-plugins; {script}"
+        return subprocess.run(["unshare", "--mount", "--net", "sh", "-ec", script, OARSMAN], cwd=self.dir, text=True,
+                              stdin=subprocess.DEVNULL, capture_output=True, timeout=60, check=False).stderr
+
+    def test_an_embedded_kubelet_counts_if_its_pods_log_here(self):
+        self.listen()
+        agent = """mount --bind root/pod-resources /var/lib/kubelet/device-plugins
+            exec "$0" agent --node-ip=192.0.2.1 --root-dir="$PWD/own/root" --pod-logs-dir="$PWD/logs" --run-dir="$PWD/run"
+            """
+        (self.dir / f"logs/default_web_{UID}/c").mkdir(parents=True)
+        with (self.dir / f"logs/default_web_{UID}/c/0.log").open("w"):
+            self.assertRegex(self.run_in_private_var(agent), f"--pod-logs-dir .*a running kubelet .pid {os.getpid()}")
+        self.assertIn("--kubeconfig", self.run_in_private_var(agent))
+
+    def test_play_and_reset_may_share_the_log_directory(self):
         (self.dir / "config").write_text(f"podLogsDir: {self.dir}/logs\n")
         (self.dir / "pod.yaml").write_text("{apiVersion: v1, kind: Pod, metadata: {name: p}, "
-                                           "spec: {runtimeClassName: none, containers: [{name: c, image: none}]}}")
+                                           "spec: {containers: [{name: c, image: none, imagePullPolicy: Never}]}}")
         self.start_kubelet("--root-dir=root", "--config=config")
-        self.assertRegex(self.run_oarsman("logs", (), "play", "pod.yaml"), "--pod-logs-dir .*a running kubelet")
-        script = """mount -t tmpfs none /var/lib; mkdir -p /var/lib/oarsman/places
-            printf 'agent 1\\n--run-dir=%s/own\\n--root-dir=%s/root\\n' "$PWD" "$PWD" >/var/lib/oarsman/places/stopped
-            exec "$0" reset --config "$PWD/none"
-            """
-        reset = subprocess.run(["unshare", "--mount", "sh", "-ec", script, OARSMAN], cwd=self.dir, text=True,
-                               stdin=subprocess.DEVNULL, capture_output=True, timeout=60, check=False)
-        self.assertRegex(reset.stderr, "--root-dir .*a running kubelet")
+        # The run directory cannot be created, which ends play at its next step.
+        play = 'exec "$0" play --pod-logs-dir="$PWD/logs" --run-dir="$PWD/config/run" pod.yaml'
+        self.assertIn("config/run", self.run_in_private_var(play))
+        for root, message in ("root", "--root-dir .*a running kubelet"), ("own/root", "use --yes"):
+            self.assertRegex(self.run_in_private_var(f"""
+                printf '%s\\n' 'agent 1' --run-dir="$PWD/own" --root-dir="$PWD/{root}" --pod-logs-dir="$PWD/logs" \\
+                    >/var/lib/oarsman/places/stopped
+                exec "$0" reset --config "$PWD/none"
+                """.lstrip()), message)
 
 
 if __name__ == "__main__":

@@ -30,9 +30,11 @@ struct leftovers_opts { /* All of it is borrowed until leftovers_free(). */
     struct config_warn warn; /* It is called once for each failure, until the host is closed. */
 };
 
-/* Returns -EBUSY if a running kubelet uses the root directory or the pod log directory, where its pods would count as
- * leftovers. Call it before anything is changed. It blocks; in a PID namespace, for up to 20 s. */
-int leftovers_refuse_running_kubelet(const struct config *config, struct err *err);
+enum leftovers_dirs { LEFTOVERS_ROOT, LEFTOVERS_ROOT_AND_LOGS };
+
+/* Returns -EBUSY if a running kubelet uses one of the directories that the caller will clean. Call it before anything
+ * is changed. It blocks; in a PID namespace, for up to 20 s. */
+int leftovers_refuse_running_kubelet(const struct config *config, enum leftovers_dirs dirs, struct err *err);
 
 /* Call this before the loop runs, while the records of pods still describe the earlier boot. */
 struct leftovers *leftovers_new(struct loop *loop, const struct leftovers_opts *opts);
