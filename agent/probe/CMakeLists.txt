@@ -11,4 +11,4 @@ oarsman_component(agent_check
   SOURCES check.c check_grpc.c check_http.c dial.c http1.c http2.c request.c transport.c url.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base_io base_grpc base_http agent_environment k8s_types rt_contract
-  LINK_PRIVATE PkgConfig::GNUTLS PkgConfig::NGHTTP2)
+  LINK_PRIVATE base_certificate PkgConfig::GNUTLS PkgConfig::NGHTTP2)

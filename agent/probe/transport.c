@@ -9,6 +9,7 @@
 #include "base/ip.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/tls_client.h"
 #include "dial.h"
 
 #define READ_BYTES    (20 * KIB) /* more than any TLS record, so that GnuTLS keeps nothing that poll cannot see */
@@ -51,14 +52,14 @@ static ssize_t tls_pull(gnutls_transport_ptr_t user, void *data, size_t size)
     return len;
 }
 
-/* Go ignores the key usage of the certificate, and GnuTLS does so only in its compatibility mode. Enabled before the
- * hello messages, that mode would also drop the extended master secret, which some servers require. */
-static int tls_on_certificate(gnutls_session_t session, unsigned type, unsigned when, unsigned incoming,
+static int tls_before_message(gnutls_session_t session, unsigned type, unsigned when, unsigned incoming,
                               const gnutls_datum_t *message)
 {
-    (void)type, (void)when, (void)incoming, (void)message;
-    gnutls_session_enable_compatibility_mode(session);
-    return 0;
+    /* Go ignores the key usage of the certificate, and GnuTLS does so only in its compatibility mode. Enabled before
+     * the hello messages, that mode would also drop the extended master secret, which some servers require. */
+    if (type == GNUTLS_HANDSHAKE_CERTIFICATE_PKT)
+        gnutls_session_enable_compatibility_mode(session);
+    return tls_client_limit_key(session, type, when, incoming, message);
 }
 
 static int tls_error(const struct transport *t, int code, struct err *err)
@@ -66,6 +67,8 @@ static int tls_error(const struct transport *t, int code, struct err *err)
     if (code == GNUTLS_E_FATAL_ALERT_RECEIVED)
         return err_set(err, -EPROTO, "remote error: tls: %s",
                        str_or(gnutls_alert_get_name(gnutls_alert_get(t->tls)), "unknown alert"));
+    if (code == GNUTLS_E_UNSUPPORTED_CERTIFICATE_TYPE)
+        return err_set(err, -EPROTO, "tls: the key of the server's certificate is too large or of an unsupported type");
     if (code == GNUTLS_E_PULL_ERROR && t->tls_errno)
         return err_errno(err, t->tls_errno, "read");
     if (code == GNUTLS_E_PREMATURE_TERMINATION)
@@ -97,7 +100,7 @@ static int tls_start(struct transport *t, struct err *err)
         r = gnutls_server_name_set(t->tls, GNUTLS_NAME_DNS, host, strlen(host) - str_has_suffix(host, "."));
     if (r < 0)
         return tls_error(t, r, err);
-    gnutls_handshake_set_hook_function(t->tls, GNUTLS_HANDSHAKE_CERTIFICATE_PKT, GNUTLS_HOOK_PRE, tls_on_certificate);
+    gnutls_handshake_set_hook_function(t->tls, GNUTLS_HANDSHAKE_ANY, GNUTLS_HOOK_PRE, tls_before_message);
     gnutls_handshake_set_timeout(t->tls, 0);
     gnutls_transport_set_ptr2(t->tls, t, (gnutls_transport_ptr_t)(intptr_t)t->fd);
     gnutls_transport_set_pull_function(t->tls, tls_pull);
