@@ -7,8 +7,9 @@
 #include "http_syntax.h"
 #include "response.h"
 
-#define CHUNK_LINE_BYTES     (4 * KIB)  /* also the limit of all trailers together */
-#define CHUNK_OVERHEAD_BYTES (16 * KIB) /* by which the framing may outgrow the data */
+#define CHUNK_LINE_BYTES     (4 * KIB)   /* also the limit of all trailers together */
+#define CHUNK_OVERHEAD_BYTES (16 * KIB)  /* by which the framing may outgrow the data */
+#define KEPT_BYTES           (128 * KIB) /* of a line or field; more than any Location that is followed */
 
 enum http1_state { IN_STATUS, IN_HEADERS, IN_BODY, IN_CHUNK_SIZE, IN_CHUNK, IN_CHUNK_END, IN_TRAILERS };
 
@@ -31,6 +32,19 @@ static void http1_enter(struct http1 *h, enum http1_state state, size_t budget)
 {
     h->state = state;
     h->budget = budget;
+}
+
+/* Drops the middle of a long line or field. What remains has the same line ending, and is just as valid. */
+static void http1_shorten(struct buf *text)
+{
+    const size_t end = strlen("\r\n");
+
+    if (text->len <= KEPT_BYTES + end)
+        return;
+    if (!http_is_field_value(text->data + KEPT_BYTES, text->len - end - KEPT_BYTES))
+        text->data[KEPT_BYTES - 1] = '\0';
+    memmove(text->data + KEPT_BYTES, text->data + text->len - end, end + 1);
+    text->len = KEPT_BYTES + end;
 }
 
 /* ---- status line and headers ---- */
@@ -141,6 +155,7 @@ static int http1_field_line(struct http1 *h, const char *line, size_t len, bool 
         buf_putc(&h->field, ' ');
     line = http_trim(line, &len);
     buf_add(&h->field, line, len);
+    http1_shorten(&h->field);
     return 0;
 }
 
@@ -219,6 +234,7 @@ static int http1_parse(struct http1 *h, const char *data, size_t len, struct err
             return err_set(err, -EPROTO, "server response headers exceeded %d bytes; aborted", (int)PROBE_HEAD_BYTES);
         h->budget -= n;
         buf_add(&h->line, data, n);
+        http1_shorten(&h->line);
         if (end && http1_end_line(h, err) < 0)
             return -EPROTO;
     }
