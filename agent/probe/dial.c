@@ -10,6 +10,7 @@
 
 #include "base/ip.h"
 #include "base/mem.h"
+#include "base/str.h"
 #include "base/transient.h"
 
 enum {
@@ -65,10 +66,13 @@ static void dial_fail(struct dial *d, int error)
     struct err err = ERR_INIT;
     char reason[128];
 
+    if (!d->first_error || errno_is_shortage(-error))
+        d->first_error = error;
     if (d->next < d->len && !errno_is_shortage(-error)) {
         dial_connect(d);
         return;
     }
+    error = d->first_error;
     (void)snprintf(reason, sizeof(reason), "%s", strerror(error));
     reason[0] = (char)tolower((unsigned char)reason[0]);
     if (!d->len)
@@ -191,19 +195,32 @@ static void dial_on_ready(struct loop_fd *f, int events)
         dial_finish(d, NULL);
 }
 
-void dial_start(struct dial *d, struct loop *loop, const char *host, int port, dial_fn fn)
+/* Adds nothing if text is not an IP address. */
+static void dial_add_address(struct dial *d, const char *text)
 {
     unsigned char bytes[16];
-    const size_t len = ip_parse(host, bytes);
-    union dial_address *a = d->addresses;
+    const size_t len = ip_parse(text, bytes);
+    union dial_address *a = &d->addresses[d->len];
 
+    if (!len)
+        return;
+    a->any.sa_family = len == 4 ? AF_INET : AF_INET6;
+    memcpy(len == 4 ? (void *)&a->v4.sin_addr : (void *)&a->v6.sin6_addr, bytes, len);
+    d->resolved = ++d->len;
+}
+
+void dial_start(struct dial *d, struct loop *loop, const char *host, int port, dial_fn fn)
+{
     *d = (struct dial){ .fn = fn, .host = xstrdup(host), .port = port, .fd = -1 };
     loop_fd_init(&d->source, loop, "probe", dial_on_ready);
     loop_timer_init(&d->timer, loop, "probe", dial_on_timer);
-    if (len) {
-        a->any.sa_family = len == 4 ? AF_INET : AF_INET6;
-        memcpy(len == 4 ? (void *)&a->v4.sin_addr : (void *)&a->v6.sin6_addr, bytes, len);
-        d->resolved = d->len = 1;
+    dial_add_address(d, host);
+    /* Pods on the host network often use this name. It must not depend on lookups, which other pods can exhaust. */
+    if (str_eq(host, "localhost")) {
+        dial_add_address(d, "127.0.0.1");
+        dial_add_address(d, "::1");
+    }
+    if (d->len) {
         dial_connect(d);
         return;
     }

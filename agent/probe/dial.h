@@ -23,7 +23,8 @@ struct dial {   /* The owner embeds it, zeroed. */
     dial_fn fn; /* NULL: not running */
     char *host;
     int port, fd;
-    int error; /* the errno of an attempt that failed at once */
+    int error;       /* the errno of an attempt that failed at once */
+    int first_error; /* It is reported if all addresses fail. */
     struct loop_fd source;
     struct loop_timer timer;
     union dial_address addresses[2 * DIAL_ADDRESSES]; /* A slow address is queued a second time. */
