@@ -37,10 +37,12 @@ static void check_object_name(const struct validation *v, const struct k8s_objec
     const struct json_type *kind = v->parent->type;
     const bool is_label = kind == &k8s_service_type || kind == &k8s_stateful_set_type;
     /* The name of a static pod continues with that of the node. */
-    const struct format *format = v->creation->is_static ? &dns_subdomain_prefix_format : &dns_subdomain_format;
+    const bool valid_as_prefix = v->creation->is_static && meta->name &&
+                                 dns_subdomain_format.matches(FIELD("%s-a", meta->name));
 
     require_if(str_empty(meta->name), v, "name", "name or generateName is required");
-    check_format(v, "name", meta->name, is_label ? &dns_label_format : format);
+    if (!valid_as_prefix)
+        check_format(v, "name", meta->name, is_label ? &dns_label_format : &dns_subdomain_format);
     check_format(v, "generateName", str_or(meta->generate_name, NULL), &dns_subdomain_prefix_format);
     check_format(v, "namespace", meta->namespace, &dns_label_format);
 }

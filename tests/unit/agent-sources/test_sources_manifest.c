@@ -377,3 +377,26 @@ FACT(files_and_their_absence)
     assert_string_equal(err.msg, "/proc/self/task: there is no *.yaml, *.yml or *.json in this directory");
     assert_true(manifest_load(&m, "/dev/zero", &err) == -E2BIG);
 }
+
+FACT(the_name_of_a_static_pod_may_end_with_a_dash)
+{
+    static const struct {
+        const char *text;
+        size_t pods;
+    } cases[] = { { POD("a-"), 1 }, { POD("a--"), 1 }, { POD("a/-"), 0 }, { POD("a.-"), 0 }, { POD("A-"), 0 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(manifest_done) struct manifest m = { .for_static_pods = true };
+        parse(&m, cases[i].text);
+        assert_int_equal(m.len, cases[i].pods);
+    }
+}
+
+FACT(the_maps_of_a_static_pod_may_have_null_values)
+{
+    AUTO(manifest_done) struct manifest m = { .for_static_pods = true };
+
+    parse_well(&m, "apiVersion: v1\nkind: Pod\nmetadata: {name: p, labels: {a: ~}, annotations: {a: ~}}\n"
+                   "spec: {nodeSelector: {a: ~}, containers: [{name: a, image: i, resources: {limits: {cpu: ~}}}]}\n");
+    assert_string_equal(json_map_get(&k8s_object_metadata(m.objects[0])->labels, "a"), "");
+}
