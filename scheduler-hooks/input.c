@@ -168,7 +168,7 @@ static int object_decode(struct loading *l, const struct yaml_node *root, const 
                          struct err *err)
 {
     AUTO(buf_done) struct buf json = BUF_INIT(LIMIT_K8S_OBJECT_BYTES);
-    if (yaml_write_json(root, NULL, NULL, &json) < 0)
+    if (yaml_write_json(root, &json) < 0)
         return err_set(err, -E2BIG, "the object is too large");
     *ret = arena_alloc(l->arena, type->size);
     return json_decode(type, json.data, json.len, NULL, l->arena, *ret, err);

@@ -370,7 +370,7 @@ int config_translate(const char *name, const char *text, size_t len, const char 
         if (n->kind == YAML_NULL || *skipped || str_eq(n->key, "apiVersion") || str_eq(n->key, "kind"))
             continue;
         buf_printf(&line, "%s: ", n->key);
-        (void)yaml_write_json(n, NULL, NULL, &line); /* too much of it is refused below */
+        (void)yaml_write_json(n, &line); /* too much of it is refused below */
         buf_putc(&line, '\n');
         strv_push(&lines, buf_str(&line));
     }

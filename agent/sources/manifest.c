@@ -210,7 +210,7 @@ static void store_object(const struct document *d, struct k8s_object *object, st
         m->objects = xrealloc(m->objects, m->len * sizeof(*m->objects));
         m->hashes = xrealloc(m->hashes, m->len * sizeof(*m->hashes));
     }
-    (void)yaml_write_json(d->root, NULL, NULL, &written); /* Only ignored fields can make it too large. */
+    (void)yaml_write_json(d->root, &written); /* Only ignored fields can make it too large. */
     m->hashes[i] = str_hash(buf_str(&written), written.len);
     m->objects[i] = k8s_object_ref(object);
 }

@@ -251,7 +251,7 @@ static void write_scalar_json(struct strict *s, const struct place *at, const st
                number.whole < INT64_MAX) {
         buf_printf(out, "%lld", (long long)number.whole); /* kubectl sends 1.0 and 10e-1 as 1. */
     } else {
-        (void)yaml_write_json(n, NULL, NULL, out);
+        (void)yaml_write_json(n, out);
     }
 }
 
@@ -303,7 +303,7 @@ static void write_unchanged(struct strict *s, const struct yaml_node *n)
 {
     AUTO(buf_done) struct buf json = BUF_INIT(LIMIT_MANIFEST_BYTES); /* If it is full, so is the object's. */
 
-    (void)yaml_write_json(n, NULL, NULL, &json);
+    (void)yaml_write_json(n, &json);
     json_write_raw(&s->json, buf_str(&json), json.len);
 }
 

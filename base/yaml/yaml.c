@@ -263,41 +263,31 @@ void yaml_reader_like_kubectl(struct yaml_reader *r)
 
 /* ---- as JSON ---- */
 
-struct yaml_writer {
-    struct json_writer json;
-    yaml_is_null_fn is_null;
-    void *user;
-};
-
-static void put_json(const struct yaml_node *node, struct yaml_writer *w)
+static void put_json(const struct yaml_node *node, struct json_writer *w)
 {
-    if (w->is_null && w->is_null(w->user, node)) {
-        json_write_null(&w->json);
-        return;
-    }
     if (node->kind == YAML_STRING) {
-        json_write_string_n(&w->json, node->text, node->len);
+        json_write_string_n(w, node->text, node->len);
         return;
     }
     if (node->text) {
-        json_write_raw(&w->json, node->text, node->len);
+        json_write_raw(w, node->text, node->len);
         return;
     }
     if (node->kind == YAML_MAP)
-        json_write_object(&w->json);
+        json_write_object(w);
     else
-        json_write_array(&w->json);
-    for (const struct yaml_node *child = node->first; child && !buf_too_large(w->json.out); child = child->next) {
+        json_write_array(w);
+    for (const struct yaml_node *child = node->first; child && !buf_too_large(w->out); child = child->next) {
         if (node->kind == YAML_MAP)
-            json_write_key(&w->json, child->key);
+            json_write_key(w, child->key);
         put_json(child, w);
     }
-    json_write_end(&w->json);
+    json_write_end(w);
 }
 
-int yaml_write_json(const struct yaml_node *node, yaml_is_null_fn is_null, void *user, struct buf *out)
+int yaml_write_json(const struct yaml_node *node, struct buf *out)
 {
-    struct yaml_writer w = { .json = JSON_WRITER(out), .is_null = is_null, .user = user };
+    struct json_writer w = JSON_WRITER(out);
 
     put_json(node, &w);
     return buf_too_large(out) ? -E2BIG : 0;
@@ -312,7 +302,7 @@ int yaml_next(struct yaml_reader *r, struct buf *ret_json, size_t *ret_line, str
         return ret;
     if (ret_line)
         *ret_line = root->line;
-    if (yaml_write_json(root, NULL, NULL, ret_json) < 0)
+    if (yaml_write_json(root, ret_json) < 0)
         return err_set(err, -E2BIG, "%s: larger than %zu bytes as JSON", r->name, ret_json->max_bytes);
     return 0;
 }

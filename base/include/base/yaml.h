@@ -72,9 +72,8 @@ int yaml_next(struct yaml_reader *r, struct buf *ret_json, size_t *ret_line, str
 int yaml_only(struct yaml_reader *r, struct buf *ret_json, struct err *err);
 int yaml_to_json(const char *name, const void *data, size_t len, struct buf *ret_json, struct err *err);
 
-/* Appends a value as compact JSON. is_null, if not NULL, says which values are written as null. -E2BIG: out is full. */
-typedef bool (*yaml_is_null_fn)(void *user, const struct yaml_node *node);
-int yaml_write_json(const struct yaml_node *node, yaml_is_null_fn is_null, void *user, struct buf *out);
+/* Appends a value as compact JSON. -E2BIG: out is full. */
+int yaml_write_json(const struct yaml_node *node, struct buf *out);
 const struct yaml_node *yaml_get(const struct yaml_node *map, const char *key); /* NULL: no map, or not in it */
 /* The value at a path as errors have it ("spec.containers[0].name", "data[a.b]"); if there is none, the one nearest
  * above. */

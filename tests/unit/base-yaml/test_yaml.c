@@ -108,7 +108,7 @@ FACT(the_last_value_of_a_key_counts_where_that_is_wanted)
         yaml_reader_last_counts(r);
         if (yaml_next_tree(r, &root, &err) != 0)
             fail_msg("%s: %s", cases[i].yaml, err.msg);
-        assert_int_equal(yaml_write_json(root, NULL, NULL, &out), 0);
+        assert_int_equal(yaml_write_json(root, &out), 0);
         assert_string_equal(buf_str(&out), cases[i].json);
         assert_int_equal(yaml_get(root, "a")->replaced, cases[i].replaced);
     }
