@@ -79,8 +79,8 @@ static void on_credentials_to_pull(void *user, const struct err *err, const stru
     struct rt_sandbox_config sandbox;
 
     settings.compute = worker_compute_facts(a->task.worker);
-    /* A configuration that cannot be translated is reported by the creation of the sandbox. */
-    const int r = translate_sandbox(&settings, action_pod(a), 0, a->arena, &sandbox, NULL);
+    /* The creation of the sandbox reports a failure. The signature policy of the pod's namespace applies anyway. */
+    (void)translate_sandbox(&settings, action_pod(a), 0, a->arena, &sandbox, NULL);
     const struct rt_pull_request request = {
         .image = want.image,
         .auths = *auths,
@@ -89,7 +89,7 @@ static void on_credentials_to_pull(void *user, const struct err *err, const stru
         .wasm_first = p->lookup.prefers_wasm,
         .progress = on_pull_progress,
         .runtime_handler = worker_handler(a->task.worker, a->arena),
-        .sandbox = r < 0 ? NULL : &sandbox,
+        .sandbox = &sandbox,
     };
 
     loop_timer_start(&p->progress_event, PROGRESS_PERIOD_MS);

@@ -180,23 +180,14 @@ int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod 
     const char *reason = word_reason(WORD_SANDBOX_FAILED);
     struct pod_names names;
     struct dns_config dns;
-    int r = translate_names(settings, pod, arena, &names, err);
-    if (r < 0)
-        return r;
-    if (translate_dns(settings, pod, arena, &dns) < 0)
-        return translate_too_large(err, reason);
     const char *group = translate_qos_cgroup(settings, pod_qos(pod), arena);
     *config = (struct rt_sandbox_config){
         .uid = pod->metadata.uid,
         .name = pod->metadata.name,
         .namespace_ = pod->metadata.namespace,
         .attempt = attempt,
-        .hostname = names.hostname,
         .log_directory = arena_printf(arena, "%s/%s_%s_%s", settings->logs_dir, pod->metadata.namespace,
                                       pod->metadata.name, pod->metadata.uid),
-        .dns_servers = dns.servers,
-        .dns_searches = dns.searches,
-        .dns_options = dns.options,
         .labels = pod_labels(pod, NULL, arena),
         .annotations = pod_annotations(pod, arena),
         .cgroup_parent = group ? arena_printf(arena, "%s/pod%s", group, pod->metadata.uid) : NULL,
@@ -211,6 +202,15 @@ int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod 
         .runtime_handler = "",
         .privileged = has_privileged_container(pod),
     };
+    const int r = translate_names(settings, pod, arena, &names, err);
+    if (r < 0)
+        return r;
+    if (translate_dns(settings, pod, arena, &dns) < 0)
+        return translate_too_large(err, reason);
+    config->hostname = names.hostname;
+    config->dns_servers = dns.servers;
+    config->dns_searches = dns.searches;
+    config->dns_options = dns.options;
     if (rate_of(pod, "kubernetes.io/ingress-bandwidth", &config->ingress_bits, err) < 0 ||
         rate_of(pod, "kubernetes.io/egress-bandwidth", &config->egress_bits, err) < 0)
         return -EINVAL;

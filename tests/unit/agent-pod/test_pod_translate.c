@@ -397,6 +397,26 @@ FACT(a_pods_bandwidth)
     }
 }
 
+FACT(a_refused_sandbox_still_has_the_metadata_for_a_pull)
+{
+    static const char *const specs[] = {
+        "'hostname':'a'",
+        "'setHostnameAsFQDN':true,'hostname':'a','subdomain':'a-subdomain-that-makes-the-name-longer-than-a-kernel-allows'",
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(specs); i++) {
+        struct rt_sandbox_config c = { .uid = NULL };
+        const struct k8s_pod *pod = use(arena_printf(arena,
+                                                     "{'metadata':{'namespace':'signed','annotations':"
+                                                     "{'kubernetes.io/egress-bandwidth':'x'}},'spec':{%s}}",
+                                                     specs[i]));
+
+        assert_true(translate_sandbox(&settings, pod, 0, arena, &c, NULL) < 0);
+        assert_true(str_eq(c.namespace_, "signed"));
+        assert_non_null(json_map_get(&c.annotations, "kubernetes.io/egress-bandwidth"));
+    }
+}
+
 static int container(const struct translate_container_in *in, struct rt_container_config *ret, const char **skipped,
                      struct err *err)
 {

@@ -8,7 +8,8 @@
 #include "pod/settings.h"
 #include "pod/volumes.h"
 
-/* config's strings lie in the arena, in the pod or in settings. err->reason FailedCreatePodSandBox. */
+/* config's strings lie in the arena, in the pod or in settings. err->reason FailedCreatePodSandBox. After a failure,
+ * config still has the pod's metadata and annotations, which a pull needs. */
 int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod *pod, uint32_t attempt,
                       struct arena *arena, struct rt_sandbox_config *config, struct err *err);
 
