@@ -271,12 +271,19 @@ FACT(a_pod_tells_the_sum_of_its_requests_and_the_limits_of_its_group)
     }
 }
 
+/* Stored records have these keys, so they must be read back. */
 static void assert_hugepages(struct rt_hugepages limits, const char *expected)
 {
     AUTO(buf_done) struct buf text = BUF_TEXT;
 
     assert_int_equal(json_encode(&rt_resources_type, &(struct rt_resources){ .hugepages = limits }, &text), 0);
     assert_string_equal(buf_str(&text), fact_json(expected));
+
+    AUTO(arena_unref) struct arena *arena = arena_new(4096);
+    struct rt_resources stored = { .pids = 0 };
+
+    assert_int_equal(json_decode(&rt_resources_type, text.data, text.len, NULL, arena, &stored, NULL), 0);
+    assert_memory_equal(&stored.hugepages, &limits, sizeof(limits));
 }
 
 FACT(each_container_is_limited_to_its_own_huge_pages)
