@@ -401,7 +401,8 @@ FACT(a_refused_sandbox_still_has_the_metadata_for_a_pull)
 {
     static const char *const specs[] = {
         "'hostname':'a'",
-        "'setHostnameAsFQDN':true,'hostname':'a','subdomain':'a-subdomain-that-makes-the-name-longer-than-a-kernel-allows'",
+        "'setHostnameAsFQDN':true,'hostname':'a',"
+        "'subdomain':'a-subdomain-that-makes-the-name-longer-than-a-kernel-allows'",
     };
 
     for (size_t i = 0; i < ARRAY_LEN(specs); i++) {
