@@ -73,8 +73,11 @@ def locates_error(ours, theirs, change):
     if not all(re.match(r":\d+: ", message) for message in ours):
         return False
     paths = re.findall(r'(?m)^:\d+: (?:[A-Z]\w+(?: ".*?")?: )(?:unknown field ")?([^:"]+)', "\n".join(ours))
-    fields = {field for path in paths for field in re.findall(r"[^.\[\]]+", path)[-2:]}
-    return not paths or any(field in f"{theirs} {change} apiVersion" for field in fields)
+    # The field or its parent counts. An index would match nearly any message, and so would "spec".
+    fields = {field for path in paths for field in (re.findall(r"[A-Za-z]\w*", path) or [path])[-2:]}
+    fields -= {"spec"} if fields != {"spec"} else set()
+    named = set(re.findall(r"\w+", f"{theirs} {change}"))
+    return not paths or paths == ["apiVersion"] or bool(fields & named)
 
 
 def verdict(ours, theirs, change):
