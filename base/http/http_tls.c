@@ -140,22 +140,38 @@ static const char *system_cas_file(CURL *easy)
     return default_file && access(default_file, R_OK) == 0 ? default_file : NULL;
 }
 
+static bool tls_peer_may_sign(gnutls_session_t session)
+{
+    unsigned chain_len = 0, usage = 0;
+    const gnutls_datum_t *chain = gnutls_certificate_get_peers(session, &chain_len);
+    gnutls_x509_crt_t leaf = NULL;
+    if (!chain || !chain_len || gnutls_x509_crt_init(&leaf) < 0)
+        return true;
+    const bool has_usage = gnutls_x509_crt_import(leaf, chain, GNUTLS_X509_FMT_DER) >= 0 &&
+                           gnutls_x509_crt_get_key_usage(leaf, &usage, NULL) >= 0;
+    gnutls_x509_crt_deinit(leaf);
+    return !has_usage || usage & GNUTLS_KEY_DIGITAL_SIGNATURE;
+}
+
 /*
  * Go ignores the key usage of a server's certificate, and many private certificates lack digitalSignature. GnuTLS ignores
  * it only in its compatibility mode. That mode also turns off the extended master secret of TLS 1.2, so it must not start
- * before the ServerHello. These two callbacks run between that message and the server's signature: the first in TLS 1.2,
- * the second in TLS 1.3. libcurl verifies the certificate afterwards.
+ * before the ServerHello, and it breaks a later renegotiation. These two callbacks run between that message and the
+ * server's signature: the first in TLS 1.2, the second in TLS 1.3. libcurl verifies the certificate afterwards.
  */
 static int tls_ignore_key_usage(gnutls_session_t session)
 {
-    gnutls_session_enable_compatibility_mode(session);
+    if (!tls_peer_may_sign(session))
+        gnutls_session_enable_compatibility_mode(session);
     return 0;
 }
 
 static int tls_on_secret(gnutls_session_t session, const char *label, const gnutls_datum_t *secret)
 {
     (void)secret;
-    return str_eq(label, "SERVER_HANDSHAKE_TRAFFIC_SECRET") ? tls_ignore_key_usage(session) : 0;
+    if (str_eq(label, "SERVER_HANDSHAKE_TRAFFIC_SECRET"))
+        gnutls_session_enable_compatibility_mode(session);
+    return 0;
 }
 
 /* With GnuTLS, the trace is the only callback of libcurl between the creation of a session and its handshake. */
