@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 
+#define BLOCK_BYTES       (4 * KIB) /* One byte in a sparse file takes a whole block. */
 #define CHECK_EVERY_BYTES (256 * KIB)
 #define TIGHT_BYTES       (1 * GIB) /* More than all unpackers preallocate together. */
 #define MIN_FREE_BYTES    (1 * GIB)
@@ -46,7 +47,7 @@ static uint64_t five_percent(uint64_t total, uint64_t max)
 int disk_budget_take(struct disk_budget *b, uint64_t bytes, struct err *err)
 {
     struct statfs st;
-    b->unchecked_bytes += bytes;
+    b->unchecked_bytes += bytes < BLOCK_BYTES ? BLOCK_BYTES : bytes;
     if (b->unchecked_bytes < CHECK_EVERY_BYTES)
         return 0;
     b->unchecked_bytes = 0;

@@ -189,7 +189,7 @@ static int copy_content(struct unpacker *u, const struct entry *e, int fd, struc
     uint64_t offset, end = 0;
     int rc = 0;
     while (rc == 0 && (rc = read_content(u, &data, &len, &offset, err)) > 0) {
-        rc = disk_budget_take(disk, len < DISK_INODE_BYTES ? DISK_INODE_BYTES : len, err);
+        rc = disk_budget_take(disk, len, err);
         if (rc == 0)
             rc = file_pwrite_all(fd, data, len, offset, err);
         end = offset + len;

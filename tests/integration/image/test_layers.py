@@ -159,15 +159,20 @@ class Formats(Case):
 
     def test_a_bomb_stops_before_the_disk_is_full(self):
         zeros = self.faulty(Image([Layer().file("zeros", bytes(40 * MIB))]))
+        scattered = Layer().file("sparse", "x" * 10000)  # Each byte takes a block.
+        extents = ",".join(f"{number << 17},1" for number in range(10000))
+        scattered.entries[-1][0].pax_headers = {"GNU.sparse.size": str(10000 << 17), "GNU.sparse.map": extents}
+        sparse = self.faulty(Image([scattered]))
         directories = self.faulty(Image([Layer().file("d/" * 1000 + "f").file("e/" * 1000 + "f").file("last")]))
 
         def check(name):
             self.good("--format", name, "pull", directories.image)
             self.good("rm", directories.image)
             self.store = self.mount("-t", "tmpfs", "-o", "size=32m", "tmpfs")
-            failed = self.bad("--format", name, "pull", zeros.image)
-            self.assertRegex(failed, "code=-28 .*images.minFreeSpace keeps 1677721 ")
-            self.assert_clean()
+            for bomb in (zeros, sparse):
+                failed = self.bad("--format", name, "pull", bomb.image)
+                self.assertRegex(failed, "code=-28 .*images.minFreeSpace keeps 1677721 ")
+                self.assert_clean()
             self.store = self.mount("-t", "tmpfs", "-o", "size=64m", "tmpfs")
             for option, value, setting in (
                 ("--min-free", 32 * MIB, "images.minFreeSpace"),
