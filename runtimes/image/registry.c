@@ -210,7 +210,8 @@ static void registry_on_silence(struct registry_get *g, const struct err *transp
         return;
     }
     h->given_up |= had_full_timeout;
-    (void)err_wrap(&err, had_full_timeout ? "no response within images.progressTimeout" : "failed to do request");
+    (void)err_wrap(&err, had_full_timeout ? "no response in the time that images.progressTimeout allows"
+                                          : "failed to do request");
     g->on_done(g, &err);
 }
 
@@ -349,8 +350,15 @@ static char *registry_request_url(const struct registry_get *g)
     return buf_take(&url);
 }
 
+static bool registry_seems_dead(const struct registry_host *h)
+{
+    return h->slow && !h->own.responded && (!h->patient || h->given_up);
+}
+
 static int send_request(struct registry_get *g, struct err *err)
 {
+    if (!g->is_last_host && registry_seems_dead(g->host))
+        return err_set(err, -ETIMEDOUT, "skipped, because an earlier request got no response");
     /* Digests are those of the bytes as they lie there: no proxy may compress them. */
     struct http_header headers[3 + LIMIT_HOSTS_HEADERS] = { { "Accept", g->accept },
                                                             { "Accept-Encoding", "identity" },

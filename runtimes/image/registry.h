@@ -264,7 +264,8 @@ bool registry_route_next(const struct registry_login *l, struct registry_route *
 /* Appends the text in percent-encoding. */
 void registry_url_encode(struct buf *b, const char *s);
 
-/* A host first gets a tenth of the progress timeout, so that a stalled connection or mirror is soon replaced. */
+/* A host first gets a tenth of the progress timeout, so that a stalled connection or mirror is soon replaced. A host
+ * that has never responded is probably dead, and gets at most a fifth. */
 int64_t registry_timeout_ms(const struct registry_host *h);
 bool registry_has_next_credential(const struct registry_login *l);
 /* Drops the authorization, and the credentials up to the one that it was made from. */

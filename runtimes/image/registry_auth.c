@@ -245,7 +245,7 @@ void registry_skip_credential(struct registry_login *l)
     loop_timer_stop(&l->pause);
     l->auths_len -= (size_t)(l->auth + 1 - l->auths);
     l->auths = l->auth + 1;
-    l->authorizing = l->accepted = false;
+    l->authorizing = l->accepted = l->knocked = false;
     err_clear(&l->refusal);
     drop_authorization(l);
 }

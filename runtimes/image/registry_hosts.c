@@ -110,7 +110,15 @@ struct registry *registry_free(struct registry *r)
 
 int64_t registry_timeout_ms(const struct registry_host *h)
 {
-    return h->own.registry->progress_timeout_ms / (h->patient ? 1 : 10);
+    const int64_t full_ms = h->own.registry->progress_timeout_ms;
+    if (!h->patient || h->given_up)
+        return full_ms / 10;
+    return h->own.responded ? full_ms : full_ms / 5;
+}
+
+static bool registry_needs_more_time(const struct registry_host *h)
+{
+    return h->slow && !h->patient;
 }
 
 bool registry_is_outage(const struct registry *r, size_t host, const struct err *err)
@@ -125,20 +133,25 @@ bool registry_is_outage(const struct registry *r, size_t host, const struct err 
 bool registry_may_retry(const struct registry *r)
 {
     for (size_t i = 0; i < r->hosts_len; i++)
-        if (registry_has_next_credential(&r->hosts[i].own) || (r->hosts[i].slow && !r->hosts[i].patient))
+        if (registry_has_next_credential(&r->hosts[i].own) || registry_needs_more_time(&r->hosts[i]))
             return true;
     return false;
 }
 
+/* Credentials are quick to try, so they go before the long timeouts. A host that needs more time has not judged its
+ * credential, and keeps it. */
 void registry_prepare_retry(struct registry *r)
 {
-    for (size_t i = 0; i < r->hosts_len; i++) {
-        struct registry_host *h = &r->hosts[i];
-        h->patient = h->slow;
+    bool has_new_credential = false;
+    for (struct registry_host *h = r->hosts; h < r->hosts + r->hosts_len; h++) {
         h->given_up = false;
-        if (registry_has_next_credential(&h->own))
+        if (registry_has_next_credential(&h->own) && !registry_needs_more_time(h)) {
             registry_skip_credential(&h->own);
+            has_new_credential = true;
+        }
     }
+    for (size_t i = 0; !has_new_credential && i < r->hosts_len; i++)
+        r->hosts[i].patient = r->hosts[i].slow;
     r->accepted_auth = NULL;
     list_destroy(&r->failures, struct registry_failure, node, registry_failure_free);
 }

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The base class of the tests in test_remote.py, which also sets the module search path."""
 
+import contextlib
 import json
 import os
+import pathlib
 import random
 import subprocess
 
@@ -33,7 +35,7 @@ class Reader:
 
 
 class Case(test_images.Case):
-    fetch_tool = None
+    fetch_tool = fetching = None
 
     def setUp(self):
         super().setUp()
@@ -99,12 +101,20 @@ class Case(test_images.Case):
             stderr=subprocess.STDOUT,
             pass_fds=[fd for _, fd in pipes],
         )
+        self.fetching = process
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         for read_fd, write_fd in pipes:
             self.addCleanup(os.close, read_fd)
             os.close(write_fd)
         return process, list(self.readers.values())
+
+    def fetch_is_busy(self):
+        """Returns whether a thread of the last fetch is running or waiting for a processor."""
+        with contextlib.suppress(OSError):
+            threads = pathlib.Path(f"/proc/{self.fetching.pid}/task").glob("*/stat") if self.fetching else ()
+            return any(") R " in stat.read_text() for stat in threads)
+        return False
 
     def finish_fetch(self, process, status=0):
         output = process.communicate(timeout=60)[0]

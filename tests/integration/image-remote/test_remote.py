@@ -9,6 +9,7 @@ faulty registries, in a network namespace that has only the loopback device.
 import base64
 import json
 import os
+import re
 import shutil
 import socket
 import ssl
@@ -149,6 +150,11 @@ class Mirrors(Case):
         self.mirrors(origin.address, silent)
         self.pull(origin.image, "--timeout", "6000")
         self.assertEqual(len(silent.asked_for(self.layer)), 1)
+        self.good("rm", origin.image)
+        silent.requests.clear()
+        silent.faults = dict.fromkeys(("1", *self.blobs.content), lambda request, content: silent.released.wait())
+        self.pull(origin.image, "--timeout", "6000")
+        self.assertEqual(len(silent.requests), 1)
 
     def test_a_mirror_without_resolve_serves_everything_but_the_tag(self):
         mirror, origin = self.host(), self.host()
@@ -320,6 +326,31 @@ class Secrets(Case):
                 self.good("pull", origin.image, *users, "-u", "good:secret")
                 self.good("rm", origin.image)
         self.assertIn("not found", self.bad("pull", origin.image, *users))
+
+    def test_the_next_credential_is_tried_if_only_the_root_has_a_challenge(self):
+        origin = self.host()
+        origin.faults[""] = origin.answer(401, b"", {"WWW-Authenticate": 'Basic realm="r"'})
+        origin.faults["1"] = lambda request, content: (
+            request.serve(content)
+            if request.headers.get("Authorization") == basic("good:secret")
+            else request.send(404, b"")
+        )
+        self.good("pull", origin.image, "-u", "first:secret", "-u", "good:secret")
+
+    def test_a_slow_mirror_keeps_its_credential_for_the_full_timeout(self):
+        def guarded(request, content):
+            if "Authorization" not in request.headers:
+                request.send(401, b"", {"WWW-Authenticate": 'Basic realm="r"'})
+                return
+            if self.layer in request.path and len(mirror.asked_for(self.layer)) == 1:
+                mirror.released.wait()
+            request.serve(content)
+
+        mirror, origin = self.host(), self.host()
+        mirror.faults = dict.fromkeys(("1", *self.blobs.content), guarded)
+        origin.faults[self.layer] = origin.answer(404, b"")
+        self.mirrors(origin.address, mirror)
+        self.good("--hosts-dir", self.hosts_dir, "--timeout", "6000", "pull", origin.image, "-u", "user:secret")
 
     def test_credentials_that_were_not_needed_are_not_reported(self):
         origin = self.host()
@@ -507,6 +538,26 @@ class Tls(Case):
                 self.write("_default/hosts.toml", head)
                 self.assertIn("unknown authority", self.manifest("r.example/x:1", status=1).text)
 
+    def test_a_server_may_renegotiate(self):
+        cert, key = self.certificate("server")
+        command = ["openssl", "s_server", "-accept", "127.0.0.1:4433", "-tls1_2", "-msg", "-cert", cert, "-key", key]
+        server = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+        self.addCleanup(server.wait)
+        self.addCleanup(server.kill)
+
+        def converse():
+            for awaited, reply in (
+                (rb"GET ", b"r\n"),
+                (rb">>> .* Finished", b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"),
+            ):
+                if any(re.match(awaited, line) for line in server.stdout):
+                    server.stdin.write(reply)
+
+        self.assertIn(b"ACCEPT\n", server.stdout)
+        threading.Thread(target=converse, daemon=True).start()
+        self.write("_default/hosts.toml", f'server = "https://127.0.0.1:4433"\nca = "{cert}"')
+        self.manifest("r.example/x:1")
+
     def guarded_tls_host(self, challenge):
         """Starts the server of r.example, with a header that must stay secret. It accepts any authorization."""
         pair = self.certificate("server")
@@ -587,7 +638,7 @@ class Downloads(Case):
 
     def serve_slowly(self, request, content):
         """Makes the network the bottleneck on any machine: until the client has requested a piece, the response stays
-        below 60 MB/s and close to the consumer."""
+        below 60 MB/s and close to the consumer and to the thread that hashes."""
         status, body, headers = request.requested_part(content)
         received = self.readers[self.large].received
         request.send(status, b"", headers, claimed=len(body))
@@ -595,7 +646,7 @@ class Downloads(Case):
             request.wfile.write(body[offset : offset + MIB // 4])
             while not has_pieces(request.server.registry):
                 time.sleep(0.004)
-                if len(received) >= offset - MIB // 4 or self.origin.released.is_set():
+                if (len(received) >= offset - MIB // 4 and not self.fetch_is_busy()) or self.origin.released.is_set():
                     break
 
     def with_pieces(self, serve_piece):
