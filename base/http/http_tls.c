@@ -154,10 +154,10 @@ static bool tls_peer_may_sign(gnutls_session_t session)
 }
 
 /*
- * Go ignores the key usage of a server's certificate, and many private certificates lack digitalSignature. GnuTLS ignores
- * it only in its compatibility mode. That mode also turns off the extended master secret of TLS 1.2, so it must not start
- * before the ServerHello, and it breaks a later renegotiation. These two callbacks run between that message and the
- * server's signature: the first in TLS 1.2, the second in TLS 1.3. libcurl verifies the certificate afterwards.
+ * Go ignores the key usage of a server's certificate, and many private certificates lack digitalSignature. GnuTLS
+ * ignores it only in its compatibility mode. That mode also turns off the extended master secret of TLS 1.2, so it must
+ * not start before the ServerHello, and it breaks a later renegotiation. These two callbacks run between that message
+ * and the server's signature: the first in TLS 1.2, the second in TLS 1.3. libcurl verifies the certificate afterwards.
  */
 static int tls_ignore_key_usage(gnutls_session_t session)
 {

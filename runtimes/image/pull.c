@@ -279,7 +279,7 @@ static void pull_end(struct pull *p)
 
 static void pull_reconcile(struct loop_defer *d);
 
-/* As with the kubelet, the next credential gets a whole new attempt, whatever has failed. Finished layers are reused. */
+/* As with the kubelet, the next credential gets a new attempt, whatever has failed. Finished layers are reused. */
 static bool pull_retry(struct pull *p)
 {
     const bool local = p->cancelled || p->err.code == -ENOSPC || p->err.code == -EDQUOT;

@@ -19,7 +19,7 @@ extern const struct unpack_limits unpack_limits_default;
 /* Returns 1 if the name is that of a limit's command-line option, 0 if it is not, or an error. */
 int unpack_limits_set(struct unpack_limits *limits, const char *name, const char *value, struct err *err);
 
-/* All limits on memory grow with the limit on entries, so that one setting lifts them. The values are bytes per entry. */
+/* All memory limits grow with the limit on entries, so one setting lifts them. The values are bytes per entry. */
 enum memory_use {
     MEMORY_OPAQUE = 8, /* the paths of opaque directories */
     MEMORY_LIST = 256, /* the list of entries */

@@ -12,8 +12,8 @@ enum {
     UNPACK_ENTRIES_FD = 5, /* The unpacker writes the list of entries to this file, and oarsman-erofs reads it. */
 };
 
-/* The list of entries stays in layers/HEX, for stored_layer.h. Its attribute holds its CRC-32. The attribute's name must
- * change with the list's format. */
+/* The list of entries stays in layers/HEX, for stored_layer.h. Its attribute holds its CRC-32. The attribute's name
+ * must change with the list's format. */
 #define UNPACK_ENTRIES_FILE  "entries"
 #define UNPACK_ENTRIES_XATTR "trusted.oarsman.entries.1"
 
