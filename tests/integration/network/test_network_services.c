@@ -194,11 +194,9 @@ FACT(a_machine_with_an_external_address_loses_only_the_ports_of_the_service)
     if (node_shell("ip link show up0 >/dev/null 2>&1") != 0)
         node_add_outside();
     AUTO(close)
-    int there_80 = node_listen("/tmp/ns/outside", SOCK_STREAM, 80),
-        here_80 = node_listen(NULL, SOCK_STREAM, 80);
+    int there_80 = node_listen("/tmp/ns/outside", SOCK_STREAM, 80), here_80 = node_listen(NULL, SOCK_STREAM, 80);
     AUTO(close)
-    int there_81 = node_listen("/tmp/ns/outside", SOCK_STREAM, 81),
-        here_81 = node_listen(NULL, SOCK_STREAM, 81);
+    int there_81 = node_listen("/tmp/ns/outside", SOCK_STREAM, 81), here_81 = node_listen(NULL, SOCK_STREAM, 81);
     set_services(s, services, ARRAY_LEN(services));
     assert_int_equal(rt_services_unblock(s, NULL), 0); /* The rules are its own by now. */
     assert_refused(NULL, NODE_OUTSIDE, 80);
