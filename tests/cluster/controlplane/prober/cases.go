@@ -79,6 +79,10 @@ var responses = map[string]string{
 	"NUL in a header":             status200 + "A: b\x00c\r\n\r\nok",
 	"Latin-1 in a header":         status200 + "A: \xe9\r\n\r\nok",
 	"header of 2 MB":              status200 + "A: " + strings.Repeat("b", 2<<20) + "\r\n\r\nok",
+	"NUL late in a long header":   status200 + "A: " + strings.Repeat("b", 200<<10) + "\x00bbb\r\n\r\nok",
+	"long folded header":          status200 + "A: b" + strings.Repeat("\r\n "+strings.Repeat("b", 999), 200) + "\r\n\r\nok",
+	"TLS alert":                   "\x15\x03\x01\x00\x02\x02\x0a",
+	"endless 103":                 "<flush>HTTP/1.1 103 Hints\r\nLink: " + strings.Repeat("b", 999) + "\r\n\r\n<repeat>",
 	"endless header":              status200 + "A: <flush>b<repeat>",
 	"length twice":                status200 + "Content-Length: 2\r\ncontent-length:2 \r\n\r\nok",
 	"two lengths":                 status200 + "Content-Length: 2\r\nContent-Length: 3\r\n\r\nok!",
@@ -90,7 +94,7 @@ var responses = map[string]string{
 	"body beyond its length":      okResponse + " and more<stall>",
 	"short body":                  status200 + "Content-Length: 3\r\n\r\nok",
 	"short body of an error":      "HTTP/1.1 500 Error\r\nContent-Length: 3\r\n\r\nno",
-	"short body beyond the limit": status200 + "Content-Length: 99999\r\n\r\n" + strings.Repeat("x", 10240),
+	"short body beyond the limit": status200 + "Content-Length: 99999\r\n\r\n" + strings.Repeat("x", 10240) + "<stall>",
 	"short body below the limit":  status200 + "Content-Length: 99999\r\n\r\n" + strings.Repeat("x", 10239),
 	"slow body":                   status200 + "\r\no<pause>k",
 	"endless body":                status200 + "\r\n<flush>x<repeat>",
@@ -169,6 +173,8 @@ func redirect(status int, location string) string {
 
 func tlsCases() []testCase {
 	key := must(rsa.GenerateKey(rand.Reader, 1024))
+	huge := []tls.Certificate{{PrivateKey: hugeKey{}, SupportedSignatureAlgorithms: []tls.SignatureScheme{tls.PKCS1WithSHA256},
+		Certificate: [][]byte{must(x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, hugeKey{}.Public(), key))}}}
 	tls12 := func(suite uint16) *tls.Config {
 		return &tls.Config{MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{suite}, Certificates: certificate(key, 0)}
 	}
@@ -180,6 +186,7 @@ func tlsCases() []testCase {
 		{name: "TLS 1.2, no notification", tls: &tls.Config{MaxVersion: tls.VersionTLS12}, scripts: []string{status200 + "\r\nok<drop>"}},
 		{name: "P-521 only", tls: &tls.Config{CurvePreferences: []tls.CurveID{tls.CurveP521}}},
 		{name: "Ed25519", tls: &tls.Config{Certificates: certificate(ed25519.NewKeyFromSeed(make([]byte, 32)), 0)}},
+		{name: "TLS 1.2, huge key", tls: &tls.Config{MaxVersion: tls.VersionTLS12, Certificates: huge}},
 		{name: "certificate of a CA", tls: &tls.Config{Certificates: certificate(key, x509.KeyUsageCertSign)}},
 		{name: "TLS 1.2, key not for signing", tls: &tls.Config{MaxVersion: tls.VersionTLS12, Certificates: certificate(key, x509.KeyUsageKeyEncipherment)}},
 		{name: "optional client certificate", tls: &tls.Config{ClientAuth: tls.RequestClientCert}},
@@ -205,6 +212,7 @@ func allCases() []testCase {
 		{name: "wrong scheme", wrongScheme: true, headers: custom},
 		{name: "wrong scheme, no response", wrongScheme: true, plainOnly: true, scripts: []string{""}},
 		{name: "host name", host: "localhost"},
+		{name: "host name that needs a lookup", host: "Localhost"},
 		{name: "host with a port", host: "localhost:8080", plainOnly: true},
 		{name: "host that is a URL", host: "http://localhost", plainOnly: true},
 		{name: "host with a path", host: "localhost/a", plainOnly: true},

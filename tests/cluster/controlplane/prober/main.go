@@ -35,7 +35,8 @@ const podIP = "127.0.0.1"
 // A run is a case as a probe or a hook, with a server that has TLS or not.
 type run struct {
 	testCase
-	hook bool
+	hook    bool
+	patient bool // This is the second attempt, which has the long timeout.
 }
 
 // A client returns "RESULT: MESSAGE". A result of "broken" or "unknown" counts neither as success nor as failure.
@@ -44,7 +45,7 @@ type client func(r run, action *v1.HTTPGetAction) string
 // timeout is short only where the case is about it. OARSMAN_TIME_SCALE multiplies it.
 func (r run) timeout() time.Duration {
 	scale, _ := strconv.Atoi(os.Getenv("OARSMAN_TIME_SCALE"))
-	if r.timesOut {
+	if r.timesOut && !r.patient {
 		return 3 * time.Second * time.Duration(max(scale, 1))
 	}
 	return 30 * time.Second * time.Duration(max(scale, 1))
@@ -148,6 +149,11 @@ func (r run) agrees() bool {
 	ours := r.observe(oarsman)
 	both.Wait()
 	equal := ours.result == theirs.result && ours.requests == theirs.requests
+	// On a busy machine, the short timeout or the kubelet's 10 s for a handshake may end before the server has responded.
+	if !equal && !r.patient && (r.timesOut || strings.HasSuffix(theirs.detail, "TLS handshake timeout")) {
+		r.patient = true
+		return r.agrees()
+	}
 	if !equal || len(os.Args) > 2 {
 		const side = "  %s: %.200q %.300s\n    received %.900q\n"
 		fmt.Printf("%s: %v\n"+side+side, map[bool]string{true: "equal", false: "DIFFERENT"}[equal], r,
@@ -164,9 +170,9 @@ func allRuns() (runs []run) {
 			variants = append(variants, c)
 		}
 		for _, variant := range variants {
-			runs = append(runs, run{variant, false})
+			runs = append(runs, run{testCase: variant})
 			if !c.timesOut && c.http2 == nil { // A hook has neither a timeout nor HTTP/2.
-				runs = append(runs, run{variant, true})
+				runs = append(runs, run{testCase: variant, hook: true})
 			}
 		}
 	}

@@ -9,10 +9,12 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"io"
+	"math/big"
 	"net"
 	"os"
 	"regexp"
@@ -47,6 +49,20 @@ func certificate(key crypto.Signer, usage x509.KeyUsage) []tls.Certificate {
 	template := &x509.Certificate{KeyUsage: usage, NotBefore: time.Unix(0, 0), NotAfter: time.Unix(1, 0)}
 	der := must(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))
 	return []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}
+}
+
+// hugeKey is an RSA key beyond Go's limit. Its exponent is 1, so that a signature is only the padded SHA-256 digest.
+type hugeKey struct{}
+
+const hugeKeyBytes = 1032
+
+func (hugeKey) Public() crypto.PublicKey {
+	return &rsa.PublicKey{N: new(big.Int).SetBytes(bytes.Repeat([]byte{0xff}, hugeKeyBytes)), E: 1}
+}
+
+func (hugeKey) Sign(_ io.Reader, digest []byte, _ crypto.SignerOpts) ([]byte, error) {
+	end := append([]byte("\x00\x30\x31\x30\x0d\x06\x09\x60\x86\x48\x01\x65\x03\x04\x02\x01\x05\x00\x04\x20"), digest...)
+	return slices.Concat([]byte{0, 1}, bytes.Repeat([]byte{0xff}, hugeKeyBytes-2-len(end)), end), nil
 }
 
 var defaultCertificate = certificate(must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)), 0)
