@@ -404,7 +404,7 @@ class Tokens(Case):
 
 
 class Tls(Case):
-    def certificate(self, name, address="127.0.0.1", key_usage=None):
+    def certificate(self, name, address="127.0.0.1", key_usage=None, new_key=EC_KEY):
         """Creates a self-signed NAME.cert and NAME.key."""
         cert, key = (os.path.join(self.dir, f"{name}.{suffix}") for suffix in ("cert", "key"))
         subprocess.run(
@@ -414,7 +414,7 @@ class Tls(Case):
                 "-x509",
                 "-newkey",
                 # OpenSSL's server does not use an EC key against its key usage.
-                *(("rsa:2048", "-addext", f"keyUsage={key_usage}") if key_usage else EC_KEY),
+                *(("rsa:2048", "-addext", f"keyUsage={key_usage}") if key_usage else new_key),
                 "-nodes",
                 "-subj",
                 f"/CN={name}",
@@ -503,6 +503,14 @@ class Tls(Case):
         self.assertIn(f"{client[0]}: client certificate and key", self.manifest("r.example/x:1", status=1).text)
         self.write("_default/hosts.toml", head + f'client = "{client[0]}"')
         self.assertIn(f"{client[0]} contains no private key", self.manifest("r.example/x:1", status=1).text)
+
+    def test_an_oversized_key_is_refused_as_in_go(self):
+        pair = self.certificate("server", new_key=("rsa:2048", "-pkeyopt", f"rsa_keygen_pubexp:{2**40 + 1}"))
+        for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+            with self.subTest(version=version):
+                origin = self.tls_host(pair, version=version)
+                self.write("_default/hosts.toml", f'server = "{origin.address}"\nskip_verify = true')
+                self.assertIn("certificate type", self.manifest("r.example/x:1", status=1).text)
 
     def test_dockers_certificate_files(self):
         server, client = self.certificate("server"), self.certificate("client")
