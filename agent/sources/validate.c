@@ -152,7 +152,7 @@ static struct member member_of(const struct json_field *f, const void *record)
         m.items = list.items;
         m.len = list.len;
     } else if (f->storage == JSON_POINTER || f->storage == JSON_RARE) {
-        memcpy((void *)&m.items, m.items, sizeof(m.items));
+        memcpy((void *)&m.items, (const void *)m.items, sizeof(m.items));
         m.len = m.items != NULL;
     } else if (f->storage == JSON_IGNORED) {
         m.len = 0;

@@ -3,6 +3,7 @@
 #include "base/file.h"
 #include "devices_private.h"
 #include "fact.h"
+#include "k8s/object.h"
 
 static struct loop *loop;
 static struct arena *arena;
