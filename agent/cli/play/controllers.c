@@ -167,7 +167,7 @@ static int bind_pod(struct play_pods *p, size_t i, struct err *err)
     services_add_hosts(&p->services, &pod, str_or(p->opts.cluster_domain, "cluster.local"), arena);
     adapt_volumes(p, &pod, arena);
     services_add_ports(&p->services, p->manifest, p->items, i, &pod, arena);
-    if (arena_failed(arena) || k8s_object_new(&k8s_pod_type, &pod, NULL, &bound, err) < 0)
+    if (arena_failed(arena) || k8s_object_new(&k8s_pod_type, &pod, k8s_object_unknown(p->items[i]), &bound, err) < 0)
         return err_set(err, -E2BIG, "Pod \"%s\" is too large", pod.metadata.name);
     k8s_object_unref(p->items[i]);
     p->items[i] = bound;

@@ -21,10 +21,11 @@ class NulBytes(PlayCase):
 
     def test_from_a_config_map(self):
         variables = container("true", envFrom=[{"configMapRef": {"name": "s"}}])
-        self.check_refused("NUL", source("ConfigMap", "a\0b"), pod("p", variables))
+        self.check_refused("its value contains a NUL byte", source("ConfigMap", "a\0b"), pod("p", variables))
 
     def test_in_the_pod(self):
-        self.check_refused("NUL", pod("p", container("true", env=[{"name": "V", "value": "a\0b"}])))
+        variable = container("true", env=[{"name": "V", "value": "a\0b"}])
+        self.check_refused("env[0].value contains a NUL character", pod("p", variable))
 
 
 if __name__ == "__main__":
