@@ -387,7 +387,7 @@ class Honest(Case):
         stored = self.good("pull", f"{address}/pause:1").images()[0]["id"]
         blobs = pathlib.Path(self.store, "blobs")
         index = pathlib.Path(self.store, "index.json").read_text()
-        for user, expected in ("1000", ["1000"]), (1000, []):
+        for user, expected in ("1000", ["1000"]), (1000, ["-"]):
             config = json.loads((blobs / stored.replace(":", "/")).read_text())
             config["config"] = {"user": user}
             text = json.dumps(config).encode()
@@ -395,7 +395,7 @@ class Honest(Case):
             (blobs / "sha256" / digest).write_bytes(text)
             index, stored = index.replace(stored, f"sha256:{digest}"), f"sha256:{digest}"
             self.write_index(index)
-            self.assertEqual([name for name in self.good("show", f"{address}/pause:1").values("user") if name], expected)
+            self.assertEqual(self.good("show", f"{address}/pause:1").values("user"), expected)
 
     def test_an_artifact_keeps_its_blobs(self):
         module = MODULE
