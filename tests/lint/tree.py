@@ -13,8 +13,8 @@ WORDS_SINCE = "a8190a4ebfe272c2603a34fb78ff0a36f6d61072"
 DATA = re.compile(r"^tests/(.*/)?(data|corpus|golden)/(?!generate/)")
 # These files predate both commits. They had changed too much before they moved for git to recognize them.
 MOVED_OLD_FILES = {
-    "agent/runner/server_pods.c", "agent/pod/io/files.c", "agent/runner/include/runner/runner.h", "agent/runner/runner.c",
-    "agent/pod/io/store.c", "agent/refs/refs_api.c", "agent/refs/refs_static.c", "agent/refs/token.c",
+    "agent/pod/io/files.c", "agent/pod/io/store.c", "agent/refs/refs_api.c", "agent/refs/refs_static.c",
+    "agent/refs/token.c", "agent/runner/include/runner/runner.h", "agent/runner/runner.c", "agent/runner/server_pods.c",
     "agent/volume/manager.c",
 }
 

@@ -203,7 +203,7 @@ static int mount_image_volumes(struct create_action *c)
         return STEP_DONE;
     c->image_volumes_mounted++;
     effect("image mount");
-    c->base.op = images->ops->mount(images, i < strv_len(ids) ? ids[i] : "", volume_path(c, want.volume),
+    c->base.op = images->ops->mount(images, ids && i < strv_len(ids) ? ids[i] : "", volume_path(c, want.volume),
                                     &w->record->users, &(struct rt_call){ .done = create_on_image_mounted, .user = c });
     return STEP_PENDING_REPEAT;
 }

@@ -54,7 +54,8 @@ class BesideKubelet(unittest.TestCase):
 
     def assert_refuses(self, shared, namespaces=()):
         flag = "--pod-logs-dir" if shared == "logs" else "--root-dir"
-        self.assertRegex(self.run_oarsman(shared, namespaces, "agent", "--node-ip=192.0.2.1"), f"{flag} .*a running kubelet")
+        output = self.run_oarsman(shared, namespaces, "agent", "--node-ip=192.0.2.1")
+        self.assertRegex(output, f"{flag} .*a running kubelet")
 
     def assert_accepts(self, shared, namespaces=()):
         """The agent then ends at its next check."""
@@ -96,14 +97,16 @@ class BesideKubelet(unittest.TestCase):
         self.assert_refuses("root/pods", ISOLATED)
 
     def run_in_private_var(self, script):
-        script = f"mount -t tmpfs none /var/lib; mkdir -p /var/lib/oarsman/places /var/lib/kubelet/device-plugins; {script}"
+        dirs = "/var/lib/oarsman/places /var/lib/kubelet/device-plugins"
+        script = f"mount -t tmpfs none /var/lib; mkdir -p {dirs}; {script}"
         return subprocess.run(["unshare", "--mount", "--net", "sh", "-ec", script, OARSMAN], cwd=self.dir, text=True,
                               stdin=subprocess.DEVNULL, capture_output=True, timeout=60, check=False).stderr
 
     def test_an_embedded_kubelet_counts_if_its_pods_log_here(self):
         self.listen()
         agent = """mount --bind root/pod-resources /var/lib/kubelet/device-plugins
-            exec "$0" agent --node-ip=192.0.2.1 --root-dir="$PWD/own/root" --pod-logs-dir="$PWD/logs" --run-dir="$PWD/run"
+            exec "$0" agent --node-ip=192.0.2.1 --root-dir="$PWD/own/root" \
+                --pod-logs-dir="$PWD/logs" --run-dir="$PWD/run"
             """
         (self.dir / f"logs/default_web_{UID}/c").mkdir(parents=True)
         with (self.dir / f"logs/default_web_{UID}/c/0.log").open("w"):

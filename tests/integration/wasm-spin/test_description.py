@@ -159,7 +159,8 @@ class Volumes(TestCase):
         everything = job_with_files('files = [{ source = ".", destination = "/" }]')
         for image in pushed, everything:
             self.assertEqual(self.events_of(image, {"/one.txt": "1"}, [f"{self.TOKEN}/key"],
-                                            mounts=self.directories(self.TOKEN), secrets={"/runtime-config.toml": ""}), [])
+                                            mounts=self.directories(self.TOKEN),
+                                            secrets={"/runtime-config.toml": ""}), [])
         paths = ["/db", "/www", "/www/a", "/site/directory"]
         for image in pushed, job_with_files('files = ["site/*", { source = "site/two", destination = "/www/two" }]'):
             events = self.events_of(image, {"/www/two": "22"}, [f"{path}/key" for path in paths],
