@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# A folder that has a CMakeLists.txt of its own takes part: the contract, the backends and what they share.
-file(GLOB parts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
-foreach(part ${parts})
-  get_filename_component(folder ${part} DIRECTORY)
-  add_subdirectory(${folder})
+foreach(directory
+    lib/operation lib/cgroup lib/seccomp lib/selinux lib/network lib/sandbox lib/init lib/bundle lib/image lib/container lib/wasm
+    backends/oci backends/wasm backends/cri router
+    programs/oarsman-run programs/oarsman-pause programs/oarsman-unpack programs/oarsman-wasm programs/oarsman-wasm-compile)
+  add_subdirectory(${directory})
 endforeach()

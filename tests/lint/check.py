@@ -7,6 +7,7 @@
 - No include reaches around the layers with "../".
 - agent/pod/decide is pure: it includes no loop, clock, log, file, process, worker or HTTP header,
   and of the runtime's contract the plain data of a container alone.
+- The image store and the registry client include neither each other nor the pull.
 - No two product files define a function of the same name: a backtrace, perf and grep must tell them apart.
 - The product does not call path_exists(), which takes an error for a missing file.
 """
@@ -87,6 +88,8 @@ def check_includes(path, lines):
             breach(path, number, 'an include may not use "../"')
         if str(path).startswith("agent/pod/decide/") and IMPURE.search(line):
             breach(path, number, "decide/ is pure: it may not include " + line.split('"')[1])
+        if re.search(r"/image/(registry|store)/", str(path)) and re.match(r'#include "(pull/|registry/|store/|images\.h)', line):
+            breach(path, number, "only the pull and images.c may include " + line.split('"')[1])
 
 
 def main():

@@ -17,6 +17,15 @@ MOVED_OLD_FILES = {
     "agent/refs/token.c", "agent/runner/include/runner/runner.h", "agent/runner/runner.c", "agent/runner/server_pods.c",
     "agent/volume/manager.c",
 }
+# A file in one of these directories is as old as the file of that name in the directory that it came from.
+MOVED_DIRECTORIES = [
+    (r"^runtimes/lib/image/(pull|registry|store)/", "runtimes/image/"),
+    (r"^runtimes/(lib|backends|programs)/(?!wasm/[^/]*$|oarsman-(wasm|unpack|pause))", "runtimes/"),
+    (r"^runtimes/backends/wasm/", "runtimes/wasm/backend/"),
+    (r"^runtimes/programs/oarsman-unpack/", "runtimes/image/unpack/"),
+    (r"^runtimes/programs/oarsman-wasm/", "runtimes/wasm/host/"),
+    (r"^runtimes/programs/oarsman-wasm-compile/", "runtimes/wasm/compile/"),
+]
 
 
 def git_paths(*arguments: str) -> list[str]:
@@ -32,7 +41,9 @@ def added_since(commit: str) -> list[str]:
         raise LintError(f"the commit {commit[:8]} defines which files are new, but it is not in this repository; "
                         f'in a shallow clone, run "git fetch --unshallow" ({error})') from error
     added = git_paths("diff", "-z", "--name-only", "--diff-filter=A", "--find-renames=50%", "-l0", commit, "--")
-    return [path for path in added if path not in MOVED_OLD_FILES]
+    old = set(run_command(["git", "ls-tree", "-z", "-r", "--name-only", commit]).split("\0"))
+    return [path for path in added if path not in MOVED_OLD_FILES
+            and not any(re.sub(now, before, path) in old for now, before in MOVED_DIRECTORIES)]
 
 
 @functools.cache

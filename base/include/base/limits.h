@@ -183,7 +183,7 @@
 #define LIMIT_ATTACH_CLIENTS       16         /* of one container: further ones get an error */
 #define LIMIT_ATTACH_STALL_S       600        /* a container waits so long for a client that reads nothing */
 
-/* containers (runtimes/oci, runtimes/sandbox) */
+/* containers (runtimes/backends/oci, runtimes/lib/sandbox) */
 #define LIMIT_CONTAINER_SPEC_BYTES      (8 * MIB)  /* config.json: creation fails */
 #define LIMIT_CONTAINER_GROUPS          65536      /* of a user, as in the kernel: creation fails */
 #define LIMIT_CONTAINER_USER_FILE_BYTES (1 * MIB)  /* an image's /etc/passwd and /etc/group: creation fails */

@@ -15,9 +15,9 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "image/keyring.h"
-#include "manifest.h"
-#include "record.h"
-#include "registry.h"
+#include "registry/registry.h"
+#include "store/manifest.h"
+#include "store/record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,3 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
 oarsman_fuzzer(fuzz_user LINK rt_bundle base)
-oarsman_fuzzer(fuzz_cdi LINK rt_oci base_json rt_seccomp INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/oci)
+oarsman_fuzzer(fuzz_cdi LINK rt_oci base_json rt_seccomp INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/backends/oci)

@@ -21,8 +21,8 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "manifest.h"
-#include "record.h"
+#include "store/manifest.h"
+#include "store/record.h"
 #include "wasm/artifact.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -6,7 +6,7 @@
 #include "base/file.h"
 #include "digest.h"
 #include "fact.h"
-#include "layer.h"
+#include "store/layer.h"
 
 static const enum layer_format formats[] = { LAYER_FORMAT_DIRECTORY, LAYER_FORMAT_EROFS };
 static const char empty_tar[1024];

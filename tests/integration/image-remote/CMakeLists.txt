@@ -3,7 +3,7 @@
 oarsman_program(fetch_tool
   SOURCES fetch_tool.c
   LINK rt_image base_io base_http)
-target_include_directories(fetch_tool PRIVATE ${PROJECT_SOURCE_DIR}/runtimes/image)
+target_include_directories(fetch_tool PRIVATE ${PROJECT_SOURCE_DIR}/runtimes/lib/image)
 set_target_properties(fetch_tool PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 find_package(Python3 COMPONENTS Interpreter REQUIRED)

@@ -14,9 +14,9 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/worker.h"
-#include "download_budget.h"
-#include "fetch.h"
 #include "image/keyring.h"
+#include "registry/download_budget.h"
+#include "registry/fetch.h"
 
 static struct registry_opts options;
 static struct registry *registry;

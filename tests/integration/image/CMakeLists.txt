@@ -5,7 +5,7 @@ oarsman_program(image_tool
   LINK rt_image base_io)
 
 # The component once more, with its effects reaching the test.
-set(image_dir ${PROJECT_SOURCE_DIR}/runtimes/image)
+set(image_dir ${PROJECT_SOURCE_DIR}/runtimes/lib/image)
 get_target_property(image_sources rt_image SOURCES)
 list(TRANSFORM image_sources PREPEND ${image_dir}/)
 oarsman_program(image_tool_crash

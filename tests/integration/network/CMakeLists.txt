@@ -7,10 +7,10 @@ endforeach()
 
 # The component once more, with its effects reaching the test.
 get_target_property(network_sources rt_network SOURCES)
-list(TRANSFORM network_sources PREPEND ${PROJECT_SOURCE_DIR}/runtimes/network/)
+list(TRANSFORM network_sources PREPEND ${PROJECT_SOURCE_DIR}/runtimes/lib/network/)
 pkg_check_modules(MNL REQUIRED IMPORTED_TARGET libmnl)
 oarsman_unit_test(test_network_crash SOURCES node.c ${network_sources}
-  INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/network ${PROJECT_SOURCE_DIR}/runtimes/network/include
+  INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/lib/network ${PROJECT_SOURCE_DIR}/runtimes/lib/network/include
   LINK rt_operation base_json base_io base_state_file PkgConfig::MNL)
 target_compile_definitions(test_network_crash PRIVATE OARSMAN_CRASH_POINTS)
 set_tests_properties(test_network_crash PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the isolation guarantees of oarsman-run, with one fact for each rule in runtimes/oarsman-run/README.md. */
+/* Tests the isolation guarantees of oarsman-run, with one fact for each rule in runtimes/programs/oarsman-run/README.md. */
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/socket.h>

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-set(private ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/container)
+set(private ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/lib/container)
 oarsman_unit_test(test_signal_name LINK rt_container rt_operation INCLUDE ${private})
 oarsman_unit_test(test_runtime_command LINK rt_container rt_operation INCLUDE ${private})
 oarsman_unit_test(test_record LINK rt_container rt_operation INCLUDE ${private})

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* These tests cover the pure parts of a download. tests/integration/image-remote covers the rest. */
-#include "download.h"
 #include "fact.h"
+#include "registry/download.h"
 
 FACT(a_content_range_must_match_the_request_and_the_blob)
 {

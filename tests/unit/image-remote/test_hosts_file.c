@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fact.h"
-#include "hosts.h"
+#include "registry/hosts.h"
 
 static void describe(const struct hosts_entry *e, struct buf *out)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fact.h"
-#include "toml.h"
+#include "registry/toml.h"
 
 static void describe(const struct toml_value *v, struct buf *out)
 {

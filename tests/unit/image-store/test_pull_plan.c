@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "fact.h"
-#include "pull_plan.h"
+#include "pull/pull_plan.h"
 
 enum { LAYERS_MAX = 40, PULLS = 4, NONE = -1 };
 

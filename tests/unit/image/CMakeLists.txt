@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach(stem files ref keyring challenge layout manifest mounted platform shared_pull record registry ingest store)
   oarsman_unit_test(test_${stem} LINK rt_image rt_operation rt_digest base_io base_http base_json
-    INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/image)
+    INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/lib/image)
 endforeach()
 oarsman_unit_test(test_digest LINK rt_digest)
 oarsman_unit_test(test_tar LINK rt_unpack)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fact.h"
-#include "registry.h"
+#include "registry/registry.h"
 
 static const struct {
     const char *header;

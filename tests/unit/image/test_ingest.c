@@ -6,8 +6,8 @@
 #include "base/worker.h"
 #include "digest.h"
 #include "fact.h"
-#include "fetch.h"
-#include "fetch_ingest.h"
+#include "registry/fetch.h"
+#include "registry/fetch_ingest.h"
 
 #define CHUNK      DOWNLOAD_CHUNK_BYTES
 #define BLOB_BYTES (40 * CHUNK + 17)

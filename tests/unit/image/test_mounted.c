@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fact.h"
-#include "store.h"
+#include "store/store.h"
 
 FACT(layers_are_found_in_the_list_of_mounts)
 {

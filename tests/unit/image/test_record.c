@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fact.h"
-#include "record.h"
+#include "store/record.h"
 
 #define X16(c) c c c c c c c c c c c c c c c c
 #define HEX(c) X16(c c c c)

@@ -3,7 +3,7 @@
  * tests/integration/image. */
 
 #include "fact.h"
-#include "registry.h"
+#include "registry/registry.h"
 
 FACT(loopback_is_known_by_its_looks)
 {

@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "fact.h"
-#include "store.h"
+#include "store/store.h"
 
 #define DIGEST(digits) "sha256:" digits digits digits digits digits digits digits digits
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-set(private ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/wasm/backend)
+set(private ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/backends/wasm)
 foreach(stem argv spec spin_placement)
   oarsman_unit_test(test_${stem} LINK rt_wasm rt_bundle base_json wasm_host_parts INCLUDE ${private})
 endforeach()

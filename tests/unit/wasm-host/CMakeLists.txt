@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-set(private ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/wasm/host)
+set(private ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/programs/oarsman-wasm)
 foreach(stem bundle dirs outbound permissions)
   oarsman_unit_test(test_${stem} LINK wasm_host_parts base_io base_json base INCLUDE ${private})
 endforeach()

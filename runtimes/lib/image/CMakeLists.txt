@@ -1,0 +1,30 @@
+# SPDX-License-Identifier: Apache-2.0
+pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
+pkg_check_modules(NETTLE REQUIRED IMPORTED_TARGET nettle)
+
+# Names of content, shared with the unpacker, which must not see the rest.
+oarsman_component(rt_digest
+  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/digest
+  SOURCES digest/digest.c
+  LINK base
+  LINK_PRIVATE PkgConfig::NETTLE)
+
+# References and access rules are pure, so that the pod logic and the configuration can link them.
+oarsman_component(rt_image_names
+  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
+  SOURCES names/access.c names/ref.c
+  LINK base rt_contract
+  LINK_PRIVATE rt_digest)
+
+oarsman_component(rt_image
+  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
+  SOURCES images.c load.c preload.c shared_pull.c
+    pull/local.c pull/pull.c pull/pull_layer.c pull/pull_layers.c pull/pull_plan.c pull/verify.c
+    registry/download.c registry/download_budget.c registry/fetch.c registry/fetch_doc.c registry/fetch_file.c
+    registry/fetch_ingest.c registry/hosts_dir.c registry/hosts_file.c registry/keyring.c registry/registry.c
+    registry/registry_auth.c registry/registry_hosts.c registry/registry_route.c registry/toml.c
+    store/layer.c store/layer_dir.c store/manifest.c store/record.c store/store.c store/store_disk.c
+    store/store_format.c
+  LINK base rt_contract rt_image_names
+  LINK_PRIVATE rt_operation rt_bundle rt_digest rt_selinux base_io base_json base_http base_state_file)
+add_subdirectory(unpack)

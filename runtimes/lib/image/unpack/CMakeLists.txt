@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+# The libraries behind oarsman-unpack and oarsman-erofs.
+pkg_check_modules(DECOMPRESSORS REQUIRED IMPORTED_TARGET libisal zlib libzstd liblzma)
+find_library(BZIP2_LIBRARY bz2 REQUIRED)
+
+# This library contains no decompressor and no archive parser.
+oarsman_component(rt_layer_tree
+  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
+  SOURCES below.c budget.c entry.c erofs.c file_writer.c inode.c tree.c xattr.c
+  LINK base)
+
+oarsman_component(rt_unpack
+  SOURCES directory.c source.c source_formats.c source_gzip.c stored_layer.c stream.c tar.c unpack.c
+  LINK rt_layer_tree rt_digest
+  LINK_PRIVATE PkgConfig::DECOMPRESSORS ${BZIP2_LIBRARY} Threads::Threads)

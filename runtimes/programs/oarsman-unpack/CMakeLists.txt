@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+# Both programs start once per layer, so they link only small libraries.
+oarsman_component(rt_unpack_confine
+  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
+  SOURCES confine.c
+  LINK rt_seccomp_self)
+
+oarsman_program(oarsman-erofs
+  SOURCES erofs_main.c
+  LINK rt_layer_tree rt_unpack_confine)
+
+oarsman_program(oarsman-unpack
+  SOURCES main.c
+  LINK rt_unpack rt_unpack_confine)
+add_dependencies(oarsman-unpack oarsman-erofs)
