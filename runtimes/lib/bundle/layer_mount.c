@@ -1,4 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * layer_mount.c - mounts each EROFS layer at its first use, and drops the mounts that are no longer used.
+ *
+ * The mounts are ro,nodev,nosuid. Set-ID programs still work, because the flags of the overlay count. After the sync
+ * that follows a pull, the file's pages are dropped and the mount switches to direct I/O, so that content is cached
+ * once. A kernel without EROFS's option "directio" caches it twice.
+ */
 #include "layer_mount.h"
 
 #include <errno.h>

@@ -5,6 +5,9 @@
  * A group is made from the top down. Each level that is not there yet is recorded before it is made, so that what we
  * find after a crash is either recorded or somebody else's. With version 1 the levels above come with the last one.
  * With version 2 each must pass the controllers on, which is a write to its cgroup.subtree_control.
+ *
+ * A cgroup without a record is never removed. libcgroup is used only on version 1, to find the hierarchies, create
+ * cgroups and read values. It does not write values or remove cgroups, because it reads the mount table for each write.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Limits as files and values: two pure tables, one writer. */
+/*
+ * Limits as files and values: two pure tables, one writer.
+ *
+ * On version 2, the cpu.weight of pods and QoS classes follows the kubelet's linear conversion from shares. So does
+ * that of a container, unless the node's default is an OCI runtime with the newer conversion. A resize keeps the
+ * conversion that produced the current weight, so that the weight stays comparable with those of its siblings.
+ */
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>

@@ -8,6 +8,9 @@
  *
  * Teardown has two steps that can be requested separately. Stop detaches the network and releases the namespaces.
  * Remove does the same if necessary, and then deletes the rest. Both work from any state.
+ *
+ * A user namespace owns the other namespaces, so the pod's root can configure its network. An oarsman-pause that was
+ * started but not recorded is found by its arguments.
  */
 #include <errno.h>
 #include <fcntl.h>

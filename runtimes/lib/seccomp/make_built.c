@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A program of the build: writes built.c. */
+/*
+ * A program of the build: writes built.c.
+ *
+ * Compiling the default profile takes 25 ms. The programs for the default capabilities and for no capabilities are
+ * therefore compiled here, and any other one when its container is created.
+ */
 #include <linux/capability.h>
 #include <stdio.h>
 

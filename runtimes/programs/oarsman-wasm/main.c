@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * main.c - oarsman-wasm runs WebAssembly and speaks the OCI runtime command line, so a supervisor of crun's or runc's
- * containers can supervise these the same way. README.md shows it by hand.
+ * containers can supervise these the same way. README.md has examples.
  */
 #include <sys/prctl.h>
 

@@ -1,4 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * local.c - copies a WebAssembly module from a file of the node into an artifact.
+ *
+ * A pod chooses the path, and root reads it and follows symlinks. Therefore only regular files are opened, and only
+ * content with a WebAssembly header or a ".wat" name is kept. A file on a hung mount blocks one disk worker until the
+ * mount responds.
+ */
 #include "local.h"
 
 #include <errno.h>

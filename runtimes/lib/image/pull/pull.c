@@ -1,4 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * pull.c - fetches the documents of one image, waits for its layers, and records it.
+ *
+ * rootfs.diff_ids may include or omit a layer that is not a tar archive, because image builders differ in this. An
+ * artifact that is pulled for an image volume becomes a directory with one read-only file for each layer.
+ */
 #include "pull.h"
 
 #include <errno.h>

@@ -1,4 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * pull_layer.c - runs one layer of a pull.
+ *
+ * If the unpacker fails, the download still finishes, so that a wrong digest is reported as such. If ISA-L finds a gzip
+ * layer invalid or the unpacker crashes, the layer is fetched once more and inflated with zlib. If the copy of a stored
+ * layer fails, the layer is downloaded.
+ */
 #include "pull_layer.h"
 
 #include <errno.h>

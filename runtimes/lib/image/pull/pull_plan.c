@@ -1,4 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * pull_plan.c - schedules the layers of a pull. Pure.
+ *
+ * Each pull may exceed the limits of the process by one layer, so that a stalled registry stops no other pull.
+ */
 #include "pull_plan.h"
 
 #include <errno.h>

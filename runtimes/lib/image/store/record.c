@@ -1,4 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * record.c - builds the snapshots of images.
+ *
+ * Grants and pins are part of an image's record, so they are written atomically with it. The configuration's media
+ * type, artifactType and annotations are read from the manifest instead, so the index of an earlier release needs no
+ * migration.
+ */
 #include "record.h"
 
 #include "base/limits.h"

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Spec: Linux, fs/erofs/erofs_fs.h and Documentation/filesystems/erofs.rst */
+/*
+ * Spec: Linux, fs/erofs/erofs_fs.h and Documentation/filesystems/erofs.rst
+ *
+ * The block size is the page size, which Linux 6.1 requires. The content of a replaced entry stays in the file.
+ */
 #include "erofs.h"
 
 #include <endian.h>

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * compilation.c - runs the compiler in a cgroup of its own. It gets descriptors, not paths, and its description of the
+ * module is untrusted input.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>

@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* entry.c - compiled modules on disk: their records, reading, writing, copies from volumes, and the sweep. */
+/*
+ * entry.c - compiled modules on disk: their records, reading, writing, copies from volumes, and the sweep.
+ *
+ * A module in a volume is copied first. Otherwise a writer could replace it between hashing and compiling, and poison
+ * the cache. Nothing is synced, because a file that a power failure has left incomplete fails the digest check. A
+ * writer locks its temporary files, and the sweep removes only unlocked ones.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>

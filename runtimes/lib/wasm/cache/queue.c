@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* queue.c - limits the concurrent compilations. Namespaces take turns, so one tenant cannot block the others. */
 #include <stdlib.h>
 
 #include "base/str.h"

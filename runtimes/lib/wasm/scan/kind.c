@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* kind.c - what a scanned module is run as, which export is called, and which imports it lacks. */
+/*
+ * kind.c - what a scanned module is run as, which export is called, and which imports it lacks.
+ *
+ * Among several versions of the entry point, the newest is called, because toolchains for WASI 0.3 leave only a stub
+ * behind the 0.2 export. An unknown interface that contains only types needs no implementation. The scanner does not
+ * resolve types, so it reports such an interface as missing, and the compiler then asks the engine.
+ */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
