@@ -100,15 +100,15 @@ static int cri_view_open(struct cri *c, struct err *err)
     if (rt_cgroups_open(&cgroups, &v->cgroups, err) < 0 ||
         rt_sandboxes_new(c->loop, &sandboxes, &v->sandboxes, err) < 0)
         return err->code;
-    const struct rt_supervise_config supervise = { .name = "oarsman",
-                                                   .run_dir = config->run_dir,
-                                                   .cgroups = v->cgroups,
-                                                   .sandboxes = v->sandboxes,
-                                                   .observes = true };
-    if (rt_supervisor_new(c->loop, &supervise, &v->supervisor, err) < 0)
+    const struct rt_container_manager_config manager = { .name = "oarsman",
+                                                         .run_dir = config->run_dir,
+                                                         .cgroups = v->cgroups,
+                                                         .sandboxes = v->sandboxes,
+                                                         .observes = true };
+    if (rt_container_manager_new(c->loop, &manager, &v->manager, err) < 0)
         return err->code;
     c->sandboxes = v->sandboxes;
-    c->containers = rt_supervisor_containers(v->supervisor);
+    c->containers = rt_container_manager_containers(v->manager);
     return 0;
 }
 
@@ -116,7 +116,7 @@ static void cri_views_free(struct cri_view *v)
 {
     while (v) {
         struct cri_view *previous = v->previous;
-        rt_supervisor_free(v->supervisor);
+        rt_container_manager_free(v->manager);
         rt_sandboxes_free(v->sandboxes);
         rt_cgroups_free(v->cgroups);
         free(v->cgroup_root);
@@ -131,9 +131,10 @@ int cri_refresh(struct cri *c, struct err *err)
 
     if (cri_adopt_settings(c, err) < 0)
         return err->code;
-    if (!c->view || !c->view->supervisor || !str_eq(c->view->cgroup_root, config->cgroup_root))
+    if (!c->view || !c->view->manager || !str_eq(c->view->cgroup_root, config->cgroup_root))
         return cri_view_open(c, err);
-    return rt_sandboxes_look(c->view->sandboxes, err) < 0 ? err->code : rt_supervisor_reload(c->view->supervisor, err);
+    return rt_sandboxes_look(c->view->sandboxes, err) < 0 ? err->code
+                                                          : rt_container_manager_reload(c->view->manager, err);
 }
 
 /* Any process can read the CNI configuration, but only the agent knows the health of the built-in bridge. */

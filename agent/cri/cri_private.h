@@ -10,7 +10,7 @@
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/str.h"
-#include "container/supervise.h"
+#include "container/manager.h"
 #include "cri/cri.h"
 #include "cri_api/messages.h"
 #include "rt/runtime.h"
@@ -26,7 +26,7 @@ struct cri_view {
     char *cgroup_root;
     struct rt_cgroups *cgroups;
     struct rt_sandboxes *sandboxes;
-    struct rt_supervisor *supervisor;
+    struct rt_container_manager *manager;
 };
 
 struct cri {

@@ -54,7 +54,7 @@ static struct rt_strings handlers_of_endpoint(const struct config *config, const
     for (size_t i = 0; !endpoint && i < wasm_len; i++)
         items[len++] = config->wasm_handlers[i];
     if (!endpoint)
-        items[len++] = RT_OCI_LAUNCHER;
+        items[len++] = RT_OCI_OWN_HANDLER;
     return (struct rt_strings){ items, len };
 }
 

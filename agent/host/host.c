@@ -368,10 +368,10 @@ static int open_wasm(struct host *h, struct loop *loop, const struct config *con
 }
 
 /* Who names a program that does its work wants that. */
-static bool wants_launcher(const struct config *c)
+static bool wants_oarsman_run(const struct config *c)
 {
     return str_empty(c->runtime_handler) ? str_empty(c->runtime_path) && str_empty(c->conmon_path)
-                                         : str_eq(c->runtime_handler, RT_OCI_LAUNCHER);
+                                         : str_eq(c->runtime_handler, RT_OCI_OWN_HANDLER);
 }
 
 static int open_runtime(struct host *h, struct loop *loop, const struct config *config, struct err *err)
@@ -384,7 +384,7 @@ static int open_runtime(struct host *h, struct loop *loop, const struct config *
         if (!str_has_prefix(config->runtime_handlers.items[i].value, CONFIG_CRI_SCHEME))
             handlers[handlers_len++] = (struct rt_oci_handler){ .name = config->runtime_handlers.items[i].key,
                                                                 .program = config->runtime_handlers.items[i].value };
-    AUTO(free) char *launcher = host_program("oarsman-run");
+    AUTO(free) char *oarsman_run = host_program("oarsman-run");
     const struct rt_oci_config c = {
         .cdi_dirs = (const char *const *)config->cdi_dirs,
         .handlers = handlers,
@@ -395,8 +395,8 @@ static int open_runtime(struct host *h, struct loop *loop, const struct config *
         .state_dir = config->state_dir,
         .conmon = str_empty(config->conmon_path) ? NULL : config->conmon_path,
         .runtime = str_empty(config->runtime_path) ? NULL : config->runtime_path,
-        .launcher = launcher,
-        .launches_by_default = wants_launcher(config),
+        .oarsman_run = oarsman_run,
+        .oarsman_run_is_default = wants_oarsman_run(config),
         .cgroup_prefix = h->cgroup_prefix,
         .conmon_cgroup = "/oarsman-conmon",
         .cgroups = h->cgroups,

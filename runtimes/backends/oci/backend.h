@@ -11,7 +11,7 @@
 #include "base/err.h"
 #include "bundle/capability.h"
 #include "cgroup/cgroup.h"
-#include "container/supervise.h"
+#include "container/manager.h"
 #include "oci/oci.h"
 #include "spec.h"
 
@@ -87,8 +87,8 @@ struct oci {
     struct loop *loop;
     char *run_dir, *state_dir;
     char **cdi_dirs;
-    char *launcher; /* the read-only mount of oarsman-run; NULL: the node cannot run it */
-    bool launcher_is_default;
+    char *oarsman_run; /* the read-only mount of oarsman-run; NULL: the node cannot run it */
+    bool oarsman_run_is_default;
     int empty_ns_fd;                             /* for oarsman-run; -1: there is none */
     char *empty_ns;                              /* path by which it finds that */
     struct oci_runtime *runtimes, *node_runtime; /* node_runtime is the last of runtimes */
@@ -102,14 +102,14 @@ struct oci {
     char *app_armor_parser;  /* NULL: it is not installed */
     char *app_armor_failure; /* why the parser could not load it; NULL: it did, or the node has no AppArmor */
     char **masked_paths;     /* those that depend on the machine */
-    struct rt_supervisor *supervisor;
+    struct rt_container_manager *manager;
     struct rt_sandboxes *sandboxes;
     struct rt_network *network;
     struct rt_oci_image_source source;
     void (*warn)(void *user, const char *text);
     void *warn_user;
     unsigned warned; /* enum own_cut bits */
-    bool warned_of_launcher;
+    bool warned_of_oarsman_run;
     struct rt_handler *handlers;
     struct oci_target *targets; /* one for each handler */
     size_t handlers_len;

@@ -43,7 +43,7 @@ struct request {
     char **args;
     struct spec_input spec;
     struct user_ids user;
-    struct rt_user rt_user; /* the same, for the supervisor */
+    struct rt_user rt_user; /* the same, for the container manager */
     struct buf seccomp;     /* the program, or the text of a localhost profile */
 };
 
@@ -112,8 +112,8 @@ static bool has_localhost_seccomp(const struct rt_container_config *config)
 static void choose_method(const struct request *q, struct rt_bundle *b)
 {
     b->method = rt_method_choose(&q->choice);
-    if (b->method->runtime == RT_RUNTIME_LAUNCHER)
-        b->runtime = q->oci->launcher;
+    if (b->method->runtime == RT_RUNTIME_OARSMAN_RUN)
+        b->runtime = q->oci->oarsman_run;
 }
 
 int bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
@@ -130,7 +130,8 @@ int bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
     b->data = q;
     q->oci = oci;
     q->runtime = target->runtime;
-    q->choice = (struct rt_method_input){ .launcher_is_default = b->launcher_is_default, .handler = target->kind };
+    q->choice =
+        (struct rt_method_input){ .oarsman_run_is_default = b->oarsman_run_is_default, .handler = target->kind };
     q->config = b->config;
     buf_init(&q->seccomp, LIMIT_SECCOMP_PROFILE_BYTES);
     q->spec.cgroup_version = oci->cgroups ? rt_cgroups_version(oci->cgroups) : 1;
@@ -148,7 +149,7 @@ int bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
 /* Returns the feature for which an OCI runtime replaces oarsman-run, or NULL. */
 static const char *fallback_reason(const struct request *q)
 {
-    if (!rt_method_prefers_launcher(&q->choice) || q->choice.needs == 0)
+    if (!rt_method_prefers_oarsman_run(&q->choice) || q->choice.needs == 0)
         return NULL;
     return q->choice.needs & RT_FEATURE_HOOKS ? "CDI hooks" : "SCMP_ACT_NOTIFY in their seccomp profile";
 }
@@ -160,10 +161,10 @@ void bundle_free(void *user, struct rt_bundle *b)
 
     if (!q)
         return;
-    if (b->runtime && fallback_reason(q) && !oci->warned_of_launcher) {
+    if (b->runtime && fallback_reason(q) && !oci->warned_of_oarsman_run) {
         oci_warn(oci, "containers with %s are run by conmon and %s, not by oarsman-run", fallback_reason(q),
                  q->runtime->found.name);
-        oci->warned_of_launcher = true;
+        oci->warned_of_oarsman_run = true;
     }
     b->data = NULL;
     strv_free(q->args);
@@ -350,7 +351,7 @@ static int find_needs(struct request *q, struct arena *arena, struct err *err)
         return err->code;
     if (q->spec.hooks_len > 0)
         q->choice.needs |= RT_FEATURE_HOOKS;
-    else if (has_localhost_seccomp(q->config) && rt_method_prefers_launcher(&q->choice))
+    else if (has_localhost_seccomp(q->config) && rt_method_prefers_oarsman_run(&q->choice))
         return compile_profile(q, err);
     return 0;
 }
@@ -378,18 +379,18 @@ int bundle_inspect(struct rt_bundle *b, struct err *err)
 
 static void adapt_spec_to_runtime(const struct rt_bundle *b, struct request *q)
 {
-    static const struct discovered launcher = { .seccomp_program = true, .id_mappings = true };
+    static const struct discovered oarsman_run = { .seccomp_program = true, .id_mappings = true };
     const struct rt_security *security = &q->config->security;
 
-    q->spec.launcher = b->method->runtime == RT_RUNTIME_LAUNCHER;
-    const struct discovered *found = q->spec.launcher ? &launcher : &q->runtime->found;
-    q->spec.mount_ns = q->spec.launcher ? q->oci->empty_ns : NULL;
+    q->spec.oarsman_run = b->method->runtime == RT_RUNTIME_OARSMAN_RUN;
+    const struct discovered *found = q->spec.oarsman_run ? &oarsman_run : &q->runtime->found;
+    q->spec.mount_ns = q->spec.oarsman_run ? q->oci->empty_ns : NULL;
     q->spec.guards_null = found->gives_null_away;
     q->spec.id_mappings = found->id_mappings;
     if (security->privileged || security->seccomp == RT_SECCOMP_UNCONFINED)
         q->spec.seccomp.kind = SPEC_SECCOMP_NONE;
     else if (security->seccomp == RT_SECCOMP_LOCALHOST)
-        q->spec.seccomp.kind = q->spec.launcher ? SPEC_SECCOMP_PROGRAM : SPEC_SECCOMP_TEXT;
+        q->spec.seccomp.kind = q->spec.oarsman_run ? SPEC_SECCOMP_PROGRAM : SPEC_SECCOMP_TEXT;
     else
         q->spec.seccomp.kind = found->seccomp_program ? SPEC_SECCOMP_PROGRAM : SPEC_SECCOMP_DEFAULT;
 }
@@ -533,7 +534,7 @@ static int prepare_mounts(const struct rt_bundle *b, struct request *q, int root
                                            .dir = b->dir,
                                            .users = &q->place.users,
                                            .shm_dir = q->place.shm_dir,
-                                           .launcher = q->spec.launcher };
+                                           .oarsman_run = q->spec.oarsman_run };
 
     if (make_mount_sources(q->config, err) < 0)
         return err->code;
@@ -573,7 +574,7 @@ static const char *fallback_home(const struct request *q)
     for (size_t i = 0; i < q->with_volumes.mounts_len; i++)
         if (path_is_within("/etc/passwd", q->with_volumes.mounts[i].container_path))
             return NULL;
-    return !q->spec.launcher && str_eq(q->runtime->found.name, "crun") && str_eq(q->user.home, "/") ? "/" : NULL;
+    return !q->spec.oarsman_run && str_eq(q->runtime->found.name, "crun") && str_eq(q->user.home, "/") ? "/" : NULL;
 }
 
 static int oci_bundle_write_config(const struct rt_bundle *b, struct request *q, struct err *err)
@@ -611,7 +612,7 @@ static int complete_bundle(struct rt_bundle *b, struct request *q, int root_fd, 
 {
     int r = 0;
 
-    if (!q->spec.launcher) { /* oarsman-run creates directories itself, in the container's final view */
+    if (!q->spec.oarsman_run) { /* oarsman-run creates directories itself, in the container's final view */
         r = make_mount_parents(root_fd, &q->with_volumes, &q->place.users, err);
         if (r == 0)
             r = create_cwd_in_image(root_fd, q, err);

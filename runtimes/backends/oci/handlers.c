@@ -169,14 +169,14 @@ static int add_runtimes(struct oci *oci, const struct rt_oci_config *config, str
         if (probe_at_start(oci, add_runtime(oci, config->handlers[i].name, config->handlers[i].program), err) < 0)
             return err->code;
     oci->node_runtime = add_runtime(oci, NULL, config->runtime);
-    if (config->runtime || !oci->launcher_is_default || presence == PATH_PRESENT)
+    if (config->runtime || !oci->oarsman_run_is_default || presence == PATH_PRESENT)
         return probe_at_start(oci, oci->node_runtime, err);
     return 0;
 }
 
 /* ---- oarsman-run ---- */
 
-static int check_launcher(const char *program, struct err *err)
+static int check_oarsman_run(const char *program, struct err *err)
 {
     if (access(program, X_OK) < 0)
         return err_errno(err, errno, "%s", program);
@@ -185,24 +185,24 @@ static int check_launcher(const char *program, struct err *err)
     return 0;
 }
 
-static int add_launcher(struct oci *oci, const struct rt_oci_config *config, struct err *err)
+static int add_oarsman_run(struct oci *oci, const struct rt_oci_config *config, struct err *err)
 {
     struct err unusable = ERR_INIT;
 
-    if (!config->launcher)
+    if (!config->oarsman_run)
         return 0;
-    if (check_launcher(config->launcher, &unusable) < 0) {
+    if (check_oarsman_run(config->oarsman_run, &unusable) < 0) {
         if (err_if_transient(err, &unusable) < 0)
             return unusable.code;
-        if (config->launches_by_default)
+        if (config->oarsman_run_is_default)
             oci_warn(oci, "conmon and an OCI runtime run containers, not oarsman-run: %s", unusable.msg);
         return 0;
     }
-    if (rt_run_dir_pin_program(config->run_dir, NULL, config->launcher, &oci->launcher, err) < 0 ||
+    if (rt_run_dir_pin_program(config->run_dir, NULL, config->oarsman_run, &oci->oarsman_run, err) < 0 ||
         bundle_empty_mount_ns_new(&oci->empty_ns_fd, err) < 0)
         return err->code;
     oci->empty_ns = xasprintf("/proc/%d/fd/%d", (int)getpid(), oci->empty_ns_fd);
-    oci->launcher_is_default = config->launches_by_default;
+    oci->oarsman_run_is_default = config->oarsman_run_is_default;
     return 0;
 }
 
@@ -241,7 +241,7 @@ static void add_handlers(struct oci *oci, const char *node_name, const char *con
     const struct rt_handler all = { .recursive_readonly_mounts = true, .user_namespaces = user_namespaces };
     const struct rt_handler wasm = { .recursive_readonly_mounts = true, .wasm = true }, none = { .wasm = false };
     const struct oci_target by_default = { RT_HANDLER_DEFAULT, oci->node_runtime };
-    const struct oci_target launcher = { RT_HANDLER_LAUNCHER, oci->node_runtime };
+    const struct oci_target oarsman_run = { RT_HANDLER_OARSMAN_RUN, oci->node_runtime };
     struct oci_target named_like_node = { RT_HANDLER_OCI, oci->node_runtime };
     const size_t capacity = 3 + oci->runtimes_len + strv_len((char *const *)(uintptr_t)wasm_handlers);
 
@@ -251,11 +251,11 @@ static void add_handlers(struct oci *oci, const char *node_name, const char *con
         if (str_eq(runtime->handler, node_name))
             named_like_node.runtime = runtime;
     add_handler(oci, "", all, by_default);
-    if (oci->launcher_is_default)
-        add_handler(oci, RT_OCI_LAUNCHER, all, launcher);
+    if (oci->oarsman_run_is_default)
+        add_handler(oci, RT_OCI_OWN_HANDLER, all, oarsman_run);
     add_handler(oci, node_name, all, named_like_node);
-    if (oci->launcher)
-        add_handler(oci, RT_OCI_LAUNCHER, all, launcher);
+    if (oci->oarsman_run)
+        add_handler(oci, RT_OCI_OWN_HANDLER, all, oarsman_run);
     for (struct oci_runtime *runtime = oci->runtimes; runtime != oci->node_runtime; runtime++) {
         const char *name = runtime_name(runtime, runtime->program);
         const bool known = str_eq(name, "crun") || str_eq(name, "runc");
@@ -280,7 +280,7 @@ int handlers_init(struct oci *oci, const struct rt_oci_config *config, struct er
 {
     oci->empty_ns_fd = oci->hybrid.mount_ns_fd = oci->hybrid.tmpfs_fd = -1;
     (void)pthread_mutex_init(&oci->probe_lock, NULL);
-    if (add_launcher(oci, config, err) < 0 || add_runtimes(oci, config, err) < 0)
+    if (add_oarsman_run(oci, config, err) < 0 || add_runtimes(oci, config, err) < 0)
         return err->code;
     const int idmapped = try_idmapped_tmpfs();
     if (errno_is_transient(idmapped))
@@ -307,7 +307,7 @@ void handlers_done(struct oci *oci)
     free(oci->runtimes);
     free(oci->handlers);
     free(oci->targets);
-    free(oci->launcher);
+    free(oci->oarsman_run);
     free(oci->empty_ns);
     cleanup_close(&oci->empty_ns_fd);
     cleanup_close(&oci->hybrid.mount_ns_fd);

@@ -53,7 +53,7 @@ static struct rt_health oci_health(struct rt_runtime *rt)
 
 static void oci_set_events(struct rt_runtime *rt, rt_event_fn fn, void *user)
 {
-    rt_supervisor_set_events(of(rt)->supervisor, fn, user);
+    rt_container_manager_set_events(of(rt)->manager, fn, user);
     rt_sandboxes_set_events(of(rt)->sandboxes, fn, user);
 }
 
@@ -63,7 +63,7 @@ static void oci_free(struct rt_runtime *rt)
 
     if (!oci)
         return;
-    rt_supervisor_free(oci->supervisor);
+    rt_container_manager_free(oci->manager);
     handlers_done(oci);
     strv_free(oci->cdi_dirs);
     free(oci->run_dir);
@@ -76,7 +76,7 @@ static void oci_free(struct rt_runtime *rt)
 
 /* ---- start ---- */
 
-static int start_supervisor(struct oci *oci, const struct rt_oci_config *config, struct err *err)
+static int start_container_manager(struct oci *oci, const struct rt_oci_config *config, struct err *err)
 {
     struct rt_bundler bundlers[2];
     size_t len = 0;
@@ -91,22 +91,22 @@ static int start_supervisor(struct oci *oci, const struct rt_oci_config *config,
                                            .finish = bundle_finish,
                                            .free = bundle_free,
                                            .unmake = bundle_unmake };
-    const struct rt_supervise_config supervise = {
+    const struct rt_container_manager_config manager = {
         .name = BACKEND_NAME,
         .run_dir = config->run_dir,
         .conmon = config->conmon,
-        .launcher = oci->launcher,
-        .launcher_is_default = oci->launcher_is_default,
+        .oarsman_run = oci->oarsman_run,
+        .oarsman_run_is_default = oci->oarsman_run_is_default,
         .cgroup_prefix = config->cgroup_prefix,
         .conmon_cgroup = config->conmon_cgroup,
         .cgroups = config->cgroups,
-        .weights = oci->launcher_is_default ? RT_CGROUP_WEIGHTS_LINEAR : oci->node_runtime->found.weights,
+        .weights = oci->oarsman_run_is_default ? RT_CGROUP_WEIGHTS_LINEAR : oci->node_runtime->found.weights,
         .sandboxes = config->sandboxes,
         .bundlers = bundlers,
         .bundlers_len = len,
     };
 
-    return rt_supervisor_new(oci->loop, &supervise, &oci->supervisor, err);
+    return rt_container_manager_new(oci->loop, &manager, &oci->manager, err);
 }
 
 /* As with containerd, a node without the parser or without securityfs, or one that is itself a container, has no
@@ -148,7 +148,7 @@ static int oci_start(struct oci *oci, const struct rt_oci_config *config, struct
     if (r == 0)
         r = state_file_try_mkdirs(layers, 0700, err);
     if (r == 0)
-        r = start_supervisor(oci, config, err);
+        r = start_container_manager(oci, config, err);
     if (r == 0)
         r = rt_masked_paths_find(&oci->masked_paths, err);
     if (r == 0)
@@ -182,7 +182,7 @@ int rt_oci_new(struct loop *loop, const struct rt_oci_config *config, struct rt_
         .version = OARSMAN_VERSION,
         .images = config->images,
         .sandboxes = config->sandboxes,
-        .containers = rt_supervisor_containers(oci->supervisor),
+        .containers = rt_container_manager_containers(oci->manager),
         .handlers = oci->handlers,
         .handlers_len = oci->handlers_len,
         .health = oci_health,

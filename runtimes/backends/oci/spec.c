@@ -87,10 +87,10 @@ static int spec_write_mounts(const struct spec_input *in, struct json_writer *w,
                                                             : "rbind,rprivate,rw";
     /* A new cgroup2 mount in the node's cgroup namespace would reset the options of the node's own mount. oarsman-run
      * avoids that by itself. */
-    const bool bind_cgroups = privileged && in->cgroup_version == 2 && !in->launcher;
+    const bool bind_cgroups = privileged && in->cgroup_version == 2 && !in->oarsman_run;
     /* Programs map shared memory as executable, which containerd allows. Another runtime cannot clear the flag from
      * inside a user namespace. */
-    const char *shm = p->user_ns && !in->launcher ? "rbind," KERNEL_FS_FLAGS ",rw" : "rbind,nosuid,exec,nodev,rw";
+    const char *shm = p->user_ns && !in->oarsman_run ? "rbind," KERNEL_FS_FLAGS ",rw" : "rbind,nosuid,exec,nodev,rw";
     const struct mount_line common[] = {
         { "/proc", "proc", "proc", KERNEL_FS_FLAGS },
         { "/dev", "tmpfs", "tmpfs", "nosuid,strictatime,mode=755,size=65536k" },
@@ -292,7 +292,7 @@ static void spec_write_devices(const struct spec_input *in, struct json_writer *
         const char type[2] = { d->type, '\0' };
         /* The root of a user namespace must not own the node's disks. Other runtimes bind-mount the node's files.
          * oarsman-run creates new ones, and leaves those with an unmapped owner to the node's root. */
-        const bool unmapped = d->of_node && in->place->user_ns && in->launcher;
+        const bool unmapped = d->of_node && in->place->user_ns && in->oarsman_run;
 
         json_write_object(w);
         json_write_key_string(w, "path", d->path);

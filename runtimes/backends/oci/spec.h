@@ -75,7 +75,7 @@ struct spec_input {
     int64_t target_pid; /* whose pid namespace; 0: none */
     int cgroup_version;
     const char *const *masked_paths;     /* NULL-terminated, beside the usual ones; may be NULL */
-    bool launcher;                       /* the runtime is oarsman-run */
+    bool oarsman_run;                    /* the runtime is oarsman-run */
     bool guards_null;                    /* /dev/null, which the runtime would give to the container's user */
     bool swap_limit;                     /* the kernel counts swap, so it can be limited */
     bool oom_group;                      /* version 2: out of memory ends the container, not one process of it */

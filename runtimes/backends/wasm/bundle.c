@@ -75,7 +75,7 @@ struct wasm_request { /* one bundle in the making */
     struct wasm_spec_input spec;
     struct rt_container_config with_volumes; /* the bundle's, and the image's volumes */
     struct user_ids user;
-    struct rt_user rt_user;         /* the same, for the supervisor */
+    struct rt_user rt_user;         /* the same, for the container manager */
     struct rt_strings env, volumes; /* as in struct application_input */
     struct application_job *loading;
     struct application app; /* of an image that is one */
@@ -232,7 +232,7 @@ static int wasm_bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
     if (r == 0)
         r = wasm_request_fill(q, err);
     if (r == 0) {
-        const struct rt_method_input choice = { .wasm = true, .launcher_is_default = b->launcher_is_default };
+        const struct rt_method_input choice = { .wasm = true, .oarsman_run_is_default = b->oarsman_run_is_default };
 
         b->method = rt_method_choose(&choice);
         b->runtime = backend->program;

@@ -599,7 +599,7 @@ int mount_prepare(const struct mount_context *context, const struct rt_container
                   struct rt_container_config *ret, struct err *err)
 {
     AUTO(mount_plan_done) struct mount_plan plan = { .len = 0 };
-    const bool follows_links = !context->launcher;
+    const bool follows_links = !context->oarsman_run;
 
     *ret = *config;
     if (config->mounts_len == 0)

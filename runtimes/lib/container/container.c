@@ -16,8 +16,8 @@
 #include "base/presence.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "container_private.h"
 #include "init/state.h"
-#include "supervisor.h"
 
 #define EXIT_START_ERROR 128
 #define EXIT_UNKNOWN     137
@@ -195,14 +195,14 @@ static void move_process(struct worker_job *job)
         b->result = file_write_value(AT_FDCWD, b->files[i], pid, NULL);
 }
 
-void container_move_monitor(struct container *c)
+void container_move_supervisor(struct container *c)
 {
     struct background *b;
 
-    if (strv_len(c->s->monitor_v2_files) == 0 || c->record.conmon_pid <= 0 || c->exited || c->supervisor_lost)
+    if (strv_len(c->s->supervisor_v2_files) == 0 || c->record.conmon_pid <= 0 || c->exited || c->supervisor_lost)
         return;
-    b = background_new(c, &c->retries.move_monitor);
-    b->files = strv_copy((const char *const *)c->s->monitor_v2_files);
+    b = background_new(c, &c->retries.move_supervisor);
+    b->files = strv_copy((const char *const *)c->s->supervisor_v2_files);
     b->pid = (pid_t)c->record.conmon_pid;
     worker_submit(c->s->loop, WORKER_RUNTIME, &b->job, move_process, background_done);
 }
@@ -261,8 +261,8 @@ static void container_on_retry_timer(struct loop_timer *t)
         container_save(c);
     if (due.kill_cgroup)
         container_kill_cgroup(c);
-    if (due.move_monitor)
-        container_move_monitor(c);
+    if (due.move_supervisor)
+        container_move_supervisor(c);
     if (due.report_log_error)
         exits_report_log_error(c);
     if (due.write_exit_file)
@@ -300,7 +300,7 @@ static void container_init(void *object)
 {
     struct container *c = object;
 
-    c->s = container_of(c->object.all, struct rt_supervisor, objects);
+    c->s = container_of(c->object.all, struct rt_container_manager, objects);
     c->watch_fd = c->init_fd = -1;
     list_init(&c->for_exit);
     list_init(&c->jobs);
@@ -542,7 +542,7 @@ static void start_run(struct rt_operation *o)
 
 struct rt_op *container_start_call(struct rt_containers *cs, const char *id, const struct rt_call *call)
 {
-    return rt_operation_start(&supervisor_of(cs)->objects, id, call, start_run);
+    return rt_operation_start(&manager_of(cs)->objects, id, call, start_run);
 }
 
 /* ---- stop ---- */
@@ -591,7 +591,7 @@ struct rt_op *container_stop_call(struct rt_containers *cs, const char *id, int6
     struct container_operation *o;
 
     grace_ms = grace_ms < 0 ? 0 : grace_ms;
-    o = rt_operation_new(&supervisor_of(cs)->objects, id, call, grace_ms + RT_OPERATION_BOUND_MS, stop_run);
+    o = rt_operation_new(&manager_of(cs)->objects, id, call, grace_ms + RT_OPERATION_BOUND_MS, stop_run);
     o->grace_ms = grace_ms;
     return &o->op.task.op;
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Creates a container in these steps: the backend prepares it and chooses the method, the monitor is looked up, the
- * record is written, a worker writes the bundle, the monitor creates the process, and the pids are recorded. A failure
- * before the monitor runs is a CreateContainerError and leaves nothing. A refusal by the runtime is stored, and start
- * reports it (container.c).
+ * Creates a container in these steps: the backend prepares it and chooses the method, the supervisor is looked up, the
+ * record is written, a worker writes the bundle, the supervisor creates the process, and the pids are recorded. A
+ * failure before the supervisor runs is a CreateContainerError and leaves nothing. A refusal by the runtime is stored,
+ * and start reports it (container.c).
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -17,9 +17,9 @@
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "container_private.h"
 #include "init/init.h"
 #include "selinux_labels/policy.h"
-#include "supervisor.h"
 
 /* ---- the configuration ---- */
 
@@ -103,7 +103,7 @@ void container_describe(struct rt_objects *all, const void *config, struct arena
     r->created_wall_ns = clock_wall_ns();
 }
 
-/* ---- the monitor ---- */
+/* ---- the supervisor ---- */
 
 /* A process that has already exited has no start time, which the exit watch detects. After any other error, the watch
  * would take a running process for one that has exited. */
@@ -114,8 +114,8 @@ static int read_start_time(int64_t pid, uint64_t *ret_ticks, struct err *err)
     return r < 0 && r != -ESRCH ? err_errno(err, -r, "read the start time of process %lld", (long long)pid) : 0;
 }
 
-static int record_monitor_result(struct container *c, const char *program, const struct monitor_result *result,
-                                 struct err *err)
+static int record_supervisor_result(struct container *c, const char *program, const struct supervisor_result *result,
+                                    struct err *err)
 {
     struct container_record *r = &c->record;
 
@@ -134,7 +134,8 @@ static int record_monitor_result(struct container *c, const char *program, const
     return code < 0 ? code : read_start_time(r->conmon_pid, &r->conmon_start_ticks, err);
 }
 
-static void create_on_monitor(struct monitor_launch *l, const struct monitor_result *result, const struct err *err)
+static void create_on_supervisor(struct supervisor_launch *l, const struct supervisor_result *result,
+                                 const struct err *err)
 {
     struct container_operation *o = container_of(l, struct container_operation, launch);
     struct container *c = o->op.object;
@@ -144,7 +145,7 @@ static void create_on_monitor(struct monitor_launch *l, const struct monitor_res
         rt_create_fail(&o->op);
         return;
     }
-    if (record_monitor_result(c, o->bundle.program, result, &o->op.err) < 0 || rt_object_save(c, &o->op.err) < 0) {
+    if (record_supervisor_result(c, o->bundle.program, result, &o->op.err) < 0 || rt_object_save(c, &o->op.err) < 0) {
         c->record.made = false;
         rt_create_fail(&o->op);
         return;
@@ -152,7 +153,7 @@ static void create_on_monitor(struct monitor_launch *l, const struct monitor_res
     if (!c->record.refused) {
         exits_watch_container(c, false);
         if (!result->in_cgroup)
-            container_move_monitor(c);
+            container_move_supervisor(c);
     }
     container_kind.view(&o->op);
 }
@@ -161,8 +162,8 @@ static void create_launch(struct container_operation *o)
 {
     const struct container *c = o->op.object;
 
-    if ((!o->launch.pid_path && monitor_spawn(&o->launch, c, &o->bundle, o->monitor, &o->op.err) < 0) ||
-        monitor_proceed(&o->launch, create_on_monitor, &o->op.err) < 0)
+    if ((!o->launch.pid_path && supervisor_spawn(&o->launch, c, &o->bundle, o->supervisor, &o->op.err) < 0) ||
+        supervisor_proceed(&o->launch, create_on_supervisor, &o->op.err) < 0)
         rt_create_fail(&o->op);
 }
 
@@ -197,7 +198,7 @@ static void write_bundle_done(struct rt_operation *op)
     if (o->op.err.code == 0 && o->op.task.reported)
         (void)err_set(&o->op.err, -ECANCELED, "cancelled");
     if (o->op.err.code < 0) {
-        monitor_launch_done(&o->launch);
+        supervisor_launch_done(&o->launch);
         rt_create_fail(&o->op);
     } else {
         create_launch(o);
@@ -216,17 +217,17 @@ static void create_abandon(struct container_operation *o)
 }
 
 /* If the runtime is missing as well, the error names both programs. */
-static void find_monitor(struct container_operation *o, const struct rt_supervisor *s)
+static void find_supervisor(struct container_operation *o, const struct rt_container_manager *s)
 {
-    if (o->bundle.method->monitor == RT_MONITOR_LAUNCHER) {
-        o->monitor = s->launcher;
+    if (o->bundle.method->supervisor == RT_SUPERVISOR_OARSMAN_RUN) {
+        o->supervisor = s->oarsman_run;
         return;
     }
     AUTO(free) char *path = NULL;
     if (rt_find_program(s->conmon, &path, &o->op.err) < 0)
         return;
     if (path) {
-        o->monitor = arena_strdup(o->op.arena, path);
+        o->supervisor = arena_strdup(o->op.arena, path);
         return;
     }
     AUTO(free) char *earlier = o->op.err.code ? xasprintf("%s; ", o->op.err.msg) : xstrdup("");
@@ -237,12 +238,12 @@ static void find_monitor(struct container_operation *o, const struct rt_supervis
 static int record_method(struct container_operation *o, struct container *c)
 {
     if (o->bundle.method)
-        find_monitor(o, c->s);
+        find_supervisor(o, c->s);
     if (o->op.err.code < 0)
         return o->op.err.code;
     if (o->op.task.reported)
         return err_set(&o->op.err, -ECANCELED, "cancelled");
-    if (!o->bundle.method || !o->monitor || !(c->record.runtime = arena_strdup(c->object.arena, o->bundle.runtime)))
+    if (!o->bundle.method || !o->supervisor || !(c->record.runtime = arena_strdup(c->object.arena, o->bundle.runtime)))
         return err_set(&o->op.err, -E2BIG, "the container's configuration is too large");
     c->record.method = o->bundle.method->name;
     return rt_object_begin(&o->op);
@@ -258,8 +259,9 @@ static void write_bundle(struct rt_operation *op)
         return;
     }
     rt_operation_worker(op, WORKER_RUNTIME, write_bundle_run, write_bundle_attach);
-    if (o->bundle.method->monitor == RT_MONITOR_LAUNCHER) /* create_launch() retries a failed spawn and reports it. */
-        (void)monitor_spawn(&o->launch, op->object, &o->bundle, o->monitor, &ignored);
+    if (o->bundle.method->supervisor ==
+        RT_SUPERVISOR_OARSMAN_RUN) /* create_launch() retries a failed spawn and reports it. */
+        (void)supervisor_spawn(&o->launch, op->object, &o->bundle, o->supervisor, &ignored);
 }
 
 static void relabel_and_write_bundle(struct rt_operation *op)
@@ -303,7 +305,7 @@ static int create_prepare(struct container_operation *o)
         .dir = c->object.dir,
         .cgroup_path = arena_printf(a, "%s%s", c->s->cgroup_prefix, str_or(r->cgroup_path, "")),
         .weights = c->s->weights,
-        .launcher_is_default = c->s->launcher_is_default,
+        .oarsman_run_is_default = c->s->oarsman_run_is_default,
         .layers_mounted = o->bundle.layers_mounted,
         .config = config,
         .place = place,

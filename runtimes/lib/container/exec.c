@@ -2,7 +2,7 @@
 /*
  * exec.c - runs a command in a running container.
  *
- * The agent calls the runtime's exec directly, without a monitor. The runtime logs its own errors, such as a missing
+ * The agent calls the runtime's exec directly, without a supervisor. The runtime logs its own errors, such as a missing
  * program or directory. That log distinguishes a command that could not be run from one that failed.
  */
 #include <errno.h>
@@ -25,8 +25,8 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "container_private.h"
 #include "init/init.h"
-#include "supervisor.h"
 
 /* ---- terminals: the runtime creates one in the container, and sends its master over a socket ---- */
 
@@ -146,7 +146,7 @@ JSON_DEFINE(exec_process, EXEC_PROCESS_FIELDS);
 JSON_DEFINE(exec_bundle, EXEC_BUNDLE_FIELDS);
 
 struct exec_command {
-    struct rt_supervisor *s;
+    struct rt_container_manager *s;
     char *id;
     char **command;
     int log_fd, process_fd;
@@ -158,7 +158,7 @@ struct exec_command {
 
 static void exec_command_on_kill_retry(struct loop_timer *t);
 
-static void exec_command_init(struct exec_command *x, struct rt_supervisor *s, const char *id,
+static void exec_command_init(struct exec_command *x, struct rt_container_manager *s, const char *id,
                               const struct rt_strings *command, proc_exit_fn fn)
 {
     *x = (struct exec_command){ .s = s, .id = xstrdup(id), .command = strv_new(), .log_fd = -1, .process_fd = -1 };
@@ -239,7 +239,7 @@ static int open_null(void)
 
 /* Descriptors 0 to 2 default to /dev/null if neither fds nor opts sets them. If the kernel is too old for open_null(),
  * they get the node's own /dev/null. */
-static size_t add_null(struct rt_supervisor *s, const struct proc_opts *opts, struct proc_fd *fds, size_t len)
+static size_t add_null(struct rt_container_manager *s, const struct proc_opts *opts, struct proc_fd *fds, size_t len)
 {
     bool given[3] = { false, opts->capture_out, opts->capture_error };
 
@@ -255,11 +255,11 @@ static size_t add_null(struct rt_supervisor *s, const struct proc_opts *opts, st
 }
 
 /* Other runtimes are called through oarsman-run, which gives them a new session keyring. The function owns argv. */
-static char **through_launcher(const struct rt_supervisor *s, char **argv)
+static char **through_oarsman_run(const struct rt_container_manager *s, char **argv)
 {
-    if (!s->launcher || str_eq(argv[0], s->launcher))
+    if (!s->oarsman_run || str_eq(argv[0], s->oarsman_run))
         return argv;
-    char **all = strv_copy((const char *const[]){ s->launcher, "join", "", NULL });
+    char **all = strv_copy((const char *const[]){ s->oarsman_run, "join", "", NULL });
 
     for (char **arg = argv; *arg; arg++)
         strv_push(&all, *arg);
@@ -276,7 +276,8 @@ static int exec_launch(struct exec_command *x, const struct container *c, const 
     const char *const args[] = { "--log-format=json",   "exec", "--process=/proc/self/fd/4", str_or(socket, x->id),
                                  socket ? x->id : NULL, NULL };
     AUTO(strv_free)
-    char **argv = through_launcher(x->s, runtime_command_line(x->s, c->record.runtime, "--log=/proc/self/fd/3", args));
+    char **argv =
+        through_oarsman_run(x->s, runtime_command_line(x->s, c->record.runtime, "--log=/proc/self/fd/3", args));
     /* Older releases ran crun without a cgroup manager, so its exec has to start in the container's cgroups. */
     AUTO(strv_free) char **cgroups = c->record.joins ? strv_split(c->record.joins, ':') : NULL;
     struct proc_spec spec = { .path = argv[0],
@@ -428,7 +429,7 @@ struct rt_op *exec_sync_call(struct rt_containers *cs, const char *id, const str
                              const struct rt_call *call)
 {
     struct exec_sync *e = NEW(struct exec_sync);
-    struct rt_supervisor *s = supervisor_of(cs);
+    struct rt_container_manager *s = manager_of(cs);
 
     exec_command_init(&e->x, s, id, command, exec_sync_on_exit);
     (void)rt_task_init(&e->task, s->loop, call, 0, exec_sync_free);
@@ -447,7 +448,7 @@ struct rt_op *exec_sync_call(struct rt_containers *cs, const char *id, const str
 
 struct exec {
     struct rt_task task; /* The task covers only the start. */
-    struct list node;    /* The exec is in the supervisor's list while it runs. */
+    struct list node;    /* The exec is in the manager's list while it runs. */
     struct exec_command x;
     bool wants[3], tty;
     struct console console; /* The start completes when the terminal has been received. */
@@ -532,7 +533,7 @@ static void exec_on_deadline(struct loop_timer *t)
     exec_command_kill(&e->x);
 }
 
-void exec_end_all(struct rt_supervisor *s)
+void exec_end_all(struct rt_container_manager *s)
 {
     struct err err = ERR_INIT;
     struct exec *e;
@@ -633,7 +634,7 @@ static void exec_run(struct rt_task *t)
 struct rt_op *exec_call(struct rt_containers *cs, const struct rt_exec_request *req, const struct rt_call *call)
 {
     struct exec *e = NEW(struct exec);
-    struct rt_supervisor *s = supervisor_of(cs);
+    struct rt_container_manager *s = manager_of(cs);
 
     exec_command_init(&e->x, s, req->container_id, &req->command, exec_on_exit);
     e->wants[0] = req->stdin_open;

@@ -13,7 +13,7 @@
 #include "base/isolate.h"
 #include "base/mem.h"
 #include "bundle/mounts.h"
-#include "supervisor.h"
+#include "container_private.h"
 
 static void external_step_start(struct container_operation *o, isolated_run_fn run, isolated_done_fn done,
                                 rt_operation_fn next)

@@ -4,38 +4,39 @@
 #include "base/mem.h"
 #include "base/str.h"
 
-enum { METHOD_LAUNCHER, METHOD_OCI, METHOD_WASM, METHOD_WASM_CONMON };
+enum { METHOD_OARSMAN_RUN, METHOD_OCI, METHOD_WASM, METHOD_WASM_CONMON };
 
 static const struct rt_method methods[] = {
-    [METHOD_LAUNCHER] = { "launcher", RT_MONITOR_LAUNCHER, RT_RUNTIME_LAUNCHER, RT_CGROUP_BY_AGENT, RT_START_FIFO,
-                          RT_FEATURE_EXEC },
-    [METHOD_OCI] = { "oci", RT_MONITOR_CONMON, RT_RUNTIME_OCI, RT_CGROUP_BY_RUNTIME, RT_START_COMMAND,
+    [METHOD_OARSMAN_RUN] = { "launcher", RT_SUPERVISOR_OARSMAN_RUN, RT_RUNTIME_OARSMAN_RUN, RT_CGROUP_BY_AGENT,
+                             RT_START_FIFO, RT_FEATURE_EXEC },
+    [METHOD_OCI] = { "oci", RT_SUPERVISOR_CONMON, RT_RUNTIME_OCI, RT_CGROUP_BY_RUNTIME, RT_START_COMMAND,
                      RT_FEATURE_EXEC | RT_FEATURE_HOOKS | RT_FEATURE_SECCOMP_NOTIFY },
-    [METHOD_WASM] = { "wasm", RT_MONITOR_LAUNCHER, RT_RUNTIME_WASM, RT_CGROUP_BY_AGENT, RT_START_FIFO, 0 },
-    [METHOD_WASM_CONMON] = { "wasm-conmon", RT_MONITOR_CONMON, RT_RUNTIME_WASM, RT_CGROUP_BY_AGENT, RT_START_FIFO, 0 },
+    [METHOD_WASM] = { "wasm", RT_SUPERVISOR_OARSMAN_RUN, RT_RUNTIME_WASM, RT_CGROUP_BY_AGENT, RT_START_FIFO, 0 },
+    [METHOD_WASM_CONMON] = { "wasm-conmon", RT_SUPERVISOR_CONMON, RT_RUNTIME_WASM, RT_CGROUP_BY_AGENT, RT_START_FIFO,
+                             0 },
 };
 
-bool rt_method_prefers_launcher(const struct rt_method_input *in)
+bool rt_method_prefers_oarsman_run(const struct rt_method_input *in)
 {
-    return in->handler == RT_HANDLER_LAUNCHER || (in->handler == RT_HANDLER_DEFAULT && in->launcher_is_default);
+    return in->handler == RT_HANDLER_OARSMAN_RUN || (in->handler == RT_HANDLER_DEFAULT && in->oarsman_run_is_default);
 }
 
 const struct rt_method *rt_method_choose(const struct rt_method_input *in)
 {
     if (in->wasm)
-        return &methods[in->launcher_is_default ? METHOD_WASM : METHOD_WASM_CONMON];
-    if (rt_method_prefers_launcher(in) && (in->needs & ~methods[METHOD_LAUNCHER].features) == 0)
-        return &methods[METHOD_LAUNCHER];
+        return &methods[in->oarsman_run_is_default ? METHOD_WASM : METHOD_WASM_CONMON];
+    if (rt_method_prefers_oarsman_run(in) && (in->needs & ~methods[METHOD_OARSMAN_RUN].features) == 0)
+        return &methods[METHOD_OARSMAN_RUN];
     return &methods[METHOD_OCI];
 }
 
-/* An older record does not name the monitor. That matters only while a container is created. */
+/* An older record does not name the supervisor. That matters only while a container is created. */
 const struct rt_method *rt_method_of_record(const char *name, const char *runtime)
 {
     for (size_t i = 0; i < ARRAY_LEN(methods); i++)
         if (str_eq(methods[i].name, name))
             return &methods[i];
     if (str_has_suffix(str_or(runtime, ""), "/oarsman-run"))
-        return &methods[METHOD_LAUNCHER];
+        return &methods[METHOD_OARSMAN_RUN];
     return &methods[str_has_suffix(str_or(runtime, ""), "/oarsman-wasm") ? METHOD_WASM : METHOD_OCI];
 }

@@ -3,7 +3,7 @@
 #include "base/err.h"
 #include "base/program.h"
 #include "base/transient.h"
-#include "container/supervise.h"
+#include "container/manager.h"
 
 /* These directories are searched after PATH, which can be short in a service. */
 static const char *const directories[] = {

@@ -10,8 +10,8 @@
 
 #include "base/isolate.h"
 #include "base/mem.h"
+#include "container_private.h"
 #include "selinux_labels/policy.h"
-#include "supervisor.h"
 
 static int relabel_sandbox_files(const struct container *c, const char *label, struct err *err)
 {

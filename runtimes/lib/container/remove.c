@@ -2,7 +2,7 @@
 /*
  * remove.c - removes all resources of a container, from any state in which its creation or removal was interrupted.
  *
- * The first step kills a monitor that a crashed agent had just spawned. It is found by its command line, which names
+ * The first step kills a supervisor that a crashed agent had just spawned. It is found by its command line, which names
  * the bundle. Then the runtime's delete removes the runtime's state, while a worker removes what the bundler created.
  * The last step removes the record, the exit file and the rest of the bundle.
  */
@@ -16,11 +16,11 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/presence.h"
+#include "container_private.h"
 #include "rt/log_error.h"
-#include "supervisor.h"
 
-static int destroy_bundle(const struct rt_supervisor *s, const char *id, const char *dir, const char *cgroup_path,
-                          struct err *err)
+static int destroy_bundle(const struct rt_container_manager *s, const char *id, const char *dir,
+                          const char *cgroup_path, struct err *err)
 {
     AUTO(free) char *full_path = cgroup_path ? xasprintf("%s%s", s->cgroup_prefix, cgroup_path) : NULL;
     const struct rt_bundle b = { .id = id, .dir = dir, .cgroup_path = full_path };
@@ -42,7 +42,7 @@ static int remove_file(const char *dir, const char *name, const char *suffix, st
 
 /* The record is removed before the exit file. A restarted agent that found only the record would report the exit code
  * as lost. */
-static int remove_files(const struct rt_supervisor *s, const char *id, const char *dir, struct err *err)
+static int remove_files(const struct rt_container_manager *s, const char *id, const char *dir, struct err *err)
 {
     char path[LIMIT_PATH_BYTES];
     int r;
@@ -69,7 +69,7 @@ static int remove_files(const struct rt_supervisor *s, const char *id, const cha
 /* Removes a bundle that has no record, because its creation had just begun or its removal had nearly finished. */
 int container_clean(struct rt_objects *all, const char *id, struct err *err)
 {
-    const struct rt_supervisor *s = container_of(all, struct rt_supervisor, objects);
+    const struct rt_container_manager *s = container_of(all, struct rt_container_manager, objects);
     AUTO(free) char *dir = xasprintf("%s/%s", all->dir, id);
     int r = destroy_bundle(s, id, dir, NULL, err);
 

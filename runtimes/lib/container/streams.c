@@ -15,12 +15,12 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/proc.h"
-#include "supervisor.h"
+#include "container_private.h"
 
 /*
  * ---- attach ----
  *
- * The monitor serves the process's streams on a socket in the bundle. The first byte of each packet names the output
+ * The supervisor serves the process's streams on a socket in the bundle. The first byte of each packet names the output
  * stream, and received packets go to stdin. The terminal is resized through the FIFO "ctl".
  */
 
@@ -97,14 +97,14 @@ static void attach_run_without_input(struct rt_operation *o)
 
 struct rt_op *attach_call(struct rt_containers *cs, const char *id, bool with_input, const struct rt_call *call)
 {
-    return rt_operation_start_concurrent(&supervisor_of(cs)->objects, id, call,
+    return rt_operation_start_concurrent(&manager_of(cs)->objects, id, call,
                                          with_input ? attach_run_with_input : attach_run_without_input);
 }
 
 /* A supervisor reaps the container's process before it closes its attach sockets. */
 bool container_is_running(struct rt_containers *cs, const char *id)
 {
-    const struct container *c = map_get(&supervisor_of(cs)->objects.by_id, id);
+    const struct container *c = map_get(&manager_of(cs)->objects.by_id, id);
 
     return c && container_is_alive(c) && container_signal(c, 0) != -ESRCH;
 }
@@ -120,7 +120,7 @@ enum { CONNECT_TIMEOUT_MS = 30 * 1000 };
 
 struct dial {
     struct rt_task task; /* first */
-    struct rt_supervisor *s;
+    struct rt_container_manager *s;
     char *sandbox_id;
     uint16_t port;
     int netns_fd;   /* -1: the node's network namespace */
@@ -238,7 +238,7 @@ struct rt_op *port_forward_call(struct rt_containers *cs, const char *sandbox_id
                                 const struct rt_call *call)
 {
     struct dial *d = NEW(struct dial);
-    struct rt_supervisor *s = supervisor_of(cs);
+    struct rt_container_manager *s = manager_of(cs);
     struct rt_op *op = rt_task_init(&d->task, s->loop, call, CONNECT_TIMEOUT_MS, dial_free);
 
     d->s = s;

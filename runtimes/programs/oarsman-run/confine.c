@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* confine.c - the steps from the launcher's privileges to those of the container, for the init process and exec. */
+/* confine.c - the steps from oarsman-run's privileges to those of the container, for the init process and exec. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* create.c - the OCI command "create". The process has the caller's streams and no monitor, and waits for "start". */
+/* create.c - the OCI command "create". The process has the caller's streams and no supervisor, and waits for
+ * "start". */
 #include <errno.h>
 
 #include "base/cleanup.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* delegate.c - another OCI runtime creates the container, and its init process becomes the monitor's child. */
+/* delegate.c - another OCI runtime creates the container, and its init process becomes the supervisor's child. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -44,7 +44,7 @@ static int accept_terminal(int listen_fd, int *ret_fd, struct err *err)
     return 0;
 }
 
-static int call_create(const struct run_monitor *s, const int streams[3], struct err *err)
+static int call_create(const struct run_supervisor *s, const int streams[3], struct err *err)
 {
     const char *const args[] = { "create", "--bundle", ".", "--pid-file", s->options.pid_file };
     AUTO(strv_free) char **argv = strv_new();
@@ -95,7 +95,7 @@ static char **memory_cgroup_files(pid_t pid)
     return files;
 }
 
-int run_call_runtime(const struct run_monitor *s, const int streams[3], struct init_process *ret, struct err *err)
+int run_call_runtime(const struct run_supervisor *s, const int streams[3], struct init_process *ret, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(32);
     AUTO(close) int console_fd = -1;

@@ -107,11 +107,11 @@ static int enter_and_execute(struct command *c, struct err *err)
         return err_errno(err, errno, "move a descriptor");
     c->sync_fd = SYNC_FD;
     if (close_range(SYNC_FD + 1, UINT_MAX, 0) < 0)
-        return err_errno(err, errno, "close the launcher's descriptors");
+        return err_errno(err, errno, "close oarsman-run's descriptors");
     return run_confine(p, &c->privileges, RUN_EXEC, &program, err) < 0 ? err->code : run_execute(&program, err);
 }
 
-/* The launcher opens everything with O_CLOEXEC, so a descriptor without that flag comes from the caller. */
+/* oarsman-run opens everything with O_CLOEXEC, so a descriptor without that flag comes from the caller. */
 static int close_if_inherited(int dir_fd, const char *name, void *user)
 {
     int64_t fd;

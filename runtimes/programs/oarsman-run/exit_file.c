@@ -2,8 +2,8 @@
 /*
  * exit_file.c - records the result of a container, even if the file system is full by then.
  *
- * The inodes, the block and the descriptor are reserved before the container is created. At its exit, the monitor only
- * overwrites and renames these files. They are in the bundle, which is the working directory.
+ * The inodes, the block and the descriptor are reserved before the container is created. At its exit, the supervisor
+ * only overwrites and renames these files. They are in the bundle, which is the working directory.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -42,7 +42,7 @@ static int close_other_fds(struct init_process *init, struct err *err)
         return err_errno(err, errno, "move a descriptor");
     init->sync_fd = PARENT_FD;
     init->start_fd = START_FD;
-    return close_range(START_FD + 1, UINT_MAX, 0) < 0 ? err_errno(err, errno, "close the launcher's descriptors") : 0;
+    return close_range(START_FD + 1, UINT_MAX, 0) < 0 ? err_errno(err, errno, "close oarsman-run's descriptors") : 0;
 }
 
 static int unshare_cgroup_namespace(const struct oci_config *c, struct err *err)

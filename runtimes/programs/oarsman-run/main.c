@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * main.c - oarsman-run creates a container from an OCI bundle and monitors it, in one process.
+ * main.c - oarsman-run creates a container from an OCI bundle and supervisors it, in one process.
  *
  * It has two command lines. With conmon's, it creates a container or lets another runtime do so, and stays as the
  * parent of the init process. With that of an OCI runtime, it creates, starts, kills or deletes a container, or runs a
@@ -49,7 +49,7 @@ static const struct option conmon_options[] = {
     { NULL, 0, NULL, 0 },
 };
 
-static int parse_conmon_options(int argc, char **argv, struct run_monitor *s)
+static int parse_conmon_options(int argc, char **argv, struct run_supervisor *s)
 {
     static const char root[] = "--root=", log[] = "k8s-file:";
     int option;
@@ -77,7 +77,7 @@ static int parse_conmon_options(int argc, char **argv, struct run_monitor *s)
             s->options.pid_file = optarg;
             break;
         case 'P':
-            s->monitor_pid_file = optarg;
+            s->supervisor_pid_file = optarg;
             break;
         case 'l':
             s->log_path = str_has_prefix(optarg, log) ? optarg + strlen(log) : optarg;
@@ -122,22 +122,22 @@ static bool await_bundle(int fd)
     return n == 1;
 }
 
-/* Creates the monitor inside the v2 cgroup that the caller names, if that is possible. Otherwise the caller moves it
+/* Creates the supervisor inside the v2 cgroup that the caller names, if that is possible. Otherwise the caller moves it
  * there later, which blocks all other cgroup operations of the node for an RCU grace period. */
-static pid_t fork_monitor(struct run_monitor *s)
+static pid_t fork_supervisor(struct run_supervisor *s)
 {
-    const char *procs_file = getenv(INIT_MONITOR_CGROUP_VARIABLE);
+    const char *procs_file = getenv(INIT_SUPERVISOR_CGROUP_VARIABLE);
     const pid_t pid = procs_file ? init_cgroup_fork_into(procs_file) : -1;
 
     s->in_cgroup = pid >= 0;
     return s->in_cgroup ? pid : fork();
 }
 
-static int monitor_main(int argc, char **argv)
+static int supervisor_main(int argc, char **argv)
 {
-    struct run_monitor s = { .options = { .root = DEFAULT_ROOT },
-                             .runtime_args = strv_new(),
-                             .sync_fd = fd_from_environment("_OCI_SYNCPIPE") };
+    struct run_supervisor s = { .options = { .root = DEFAULT_ROOT },
+                                .runtime_args = strv_new(),
+                                .sync_fd = fd_from_environment("_OCI_SYNCPIPE") };
     const int start_fd = fd_from_environment("_OCI_STARTPIPE");
 
     /* A separate start pipe is read now, because the next call closes it. */
@@ -152,17 +152,17 @@ static int monitor_main(int argc, char **argv)
         perror(s.options.bundle);
         return 1;
     }
-    pid_t pid = s.monitor_pid_file ? fork_monitor(&s) : 0;
+    pid_t pid = s.supervisor_pid_file ? fork_supervisor(&s) : 0;
     if (pid != 0) {
         char text[16];
         int len = snprintf(text, sizeof(text), "%d", (int)pid);
 
-        return pid < 0 || file_write_atomic(AT_FDCWD, s.monitor_pid_file, text, (size_t)len, 0644, 0, NULL) < 0;
+        return pid < 0 || file_write_atomic(AT_FDCWD, s.supervisor_pid_file, text, (size_t)len, 0644, 0, NULL) < 0;
     }
     (void)setsid();
     (void)close_range(STDIN_FILENO, STDERR_FILENO, 0); /* These are the caller's streams. */
     init_reset_fds(s.sync_fd);
-    return start_fd < 0 || start_fd != s.sync_fd || await_bundle(start_fd) ? run_monitor(&s) : 1;
+    return start_fd < 0 || start_fd != s.sync_fd || await_bundle(start_fd) ? run_supervisor(&s) : 1;
 }
 
 /* "join FILE:FILE PROGRAM…" executes another OCI runtime in these cgroups (there may be none) and with a new session
@@ -195,7 +195,7 @@ int main(int argc, char **argv)
         return 1;
     }
     if (argc > 1 && str_eq(argv[1], "--api-version"))
-        return monitor_main(argc, argv);
+        return supervisor_main(argc, argv);
     if (argc > 3 && str_eq(argv[1], "join"))
         return join_main(argv + 2);
     return init_run_command_line(&program, argc, argv);

@@ -96,7 +96,7 @@ int run_fill_dev(const struct oci_config *c, int dev_fd, struct err *err);
 /* Creates the bundle's other devices, such as a block volume at /data/disk, after the mounts are attached. */
 int run_create_other_devices(const struct oci_config *c, int root_fd, struct err *err);
 
-/* ---- confine.c: the steps from the launcher's privileges to those of the container, in this order ---- */
+/* ---- confine.c: the steps from oarsman-run's privileges to those of the container, in this order ---- */
 
 /* Does what needs the node's root and the node's /proc: selects the AppArmor profile for the next execve, raises the
  * hard rlimits, and gives the pipes among the streams (-1: none) to the user, so that it can open /dev/stdout. */
@@ -152,24 +152,24 @@ void run_log_write(struct run_log *log, enum run_log_stream stream, const char *
 void run_log_flush(struct run_log *log, enum run_log_stream stream);
 
 /*
- * ---- monitor_loop.c ----
+ * ---- supervisor_loop.c ----
  *
- * The monitor does conmon's job as the parent of the container's init process. It writes the log and the exit code, and
- * serves attach and ctl in the bundle.
+ * The supervisor does conmon's job as the parent of the container's init process. It writes the log and the exit code,
+ * and serves attach and ctl in the bundle.
  */
-struct run_monitor {
+struct run_supervisor {
     struct init_options options;
-    const char *exit_dir, *monitor_pid_file, *log_path;
+    const char *exit_dir, *supervisor_pid_file, *log_path;
     const char *runtime; /* the program that creates the container; NULL: this one */
     char **runtime_args; /* the arguments of that program */
     bool stdin_open, leave_stdin_open, terminal;
-    bool in_cgroup; /* The monitor was created in the cgroup of INIT_MONITOR_CGROUP_VARIABLE. */
+    bool in_cgroup; /* The supervisor was created in the cgroup of INIT_SUPERVISOR_CGROUP_VARIABLE. */
     int sync_fd;    /* receives one line of JSON with the pid or an error; -1: none */
 };
-int run_monitor(struct run_monitor *s); /* returns the exit code */
+int run_supervisor(struct run_supervisor *s); /* returns the exit code */
 
 /* ---- delegate.c: replaces init_spawn() if s->runtime creates the container ---- */
 
 /* streams are as in struct run_init_args. It sets the process, its terminal and the files of its memory cgroup in
  * *ret. */
-int run_call_runtime(const struct run_monitor *s, const int streams[3], struct init_process *ret, struct err *err);
+int run_call_runtime(const struct run_supervisor *s, const int streams[3], struct init_process *ret, struct err *err);

@@ -208,7 +208,7 @@ static void running(struct world *w, size_t samples)
 
 int main(int argc, char **argv)
 {
-    static const char *const usual[] = { RT_OCI_LAUNCHER, "crun", "runc", NULL };
+    static const char *const usual[] = { RT_OCI_OWN_HANDLER, "crun", "runc", NULL };
     int64_t samples = 100;
 
     world_need();

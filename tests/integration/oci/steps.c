@@ -47,9 +47,9 @@ void steps_end(void)
     arena = arena_unref(arena);
 }
 
-bool uses_launcher(void)
+bool uses_oarsman_run(void)
 {
-    return str_eq(str_or(getenv("OARSMAN_TEST_RUNTIME"), RT_OCI_LAUNCHER), RT_OCI_LAUNCHER);
+    return str_eq(str_or(getenv("OARSMAN_TEST_RUNTIME"), RT_OCI_OWN_HANDLER), RT_OCI_OWN_HANDLER);
 }
 
 /* ---- files of the node ---- */

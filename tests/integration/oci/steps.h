@@ -18,7 +18,7 @@ extern const char *userns_pod; /* the id of a pod with a user namespace; w.pod_i
 
 void steps_begin(void); /* for ALL_FACTS */
 void steps_end(void);
-bool uses_launcher(void);
+bool uses_oarsman_run(void);
 
 /* A path below the directory of the volumes, which is a shared mount. node_dir() and node_file() create the parents. */
 const char *node_path(const char *name);

@@ -60,7 +60,7 @@ static int64_t conmon_of(const char *id)
 }
 
 /* conmon is moved by a worker, whereas oarsman-run starts in the cgroup. */
-FACT(a_monitor_leaves_the_agents_cgroups)
+FACT(a_supervisor_leaves_the_agents_cgroups)
 {
     const struct answer a = make_shell("placed", "true", false);
     AUTO(strv_free) char **files = rt_cgroup_join_files(w.cgroups, "/conmon", RT_CGROUP_JOIN_ALL);
@@ -78,7 +78,7 @@ FACT(a_monitor_leaves_the_agents_cgroups)
     assert_int_equal(world_remove(&w, a.id).code, 0);
 }
 
-FACT(a_container_starts_after_the_monitor_cgroup_was_killed)
+FACT(a_container_starts_after_the_supervisor_cgroup_was_killed)
 {
     AUTO(strv_free) char **files = rt_cgroup_join_files(w.cgroups, "/conmon", RT_CGROUP_JOIN_ALL);
     const struct rt_container_config c = world_shell(&w, "after-kill", "echo runs");

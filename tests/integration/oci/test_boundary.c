@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the isolation guarantees of oarsman-run, with one fact for each rule in runtimes/programs/oarsman-run/README.md. */
+/* Tests the isolation guarantees of oarsman-run, with one fact for each rule in
+ * runtimes/programs/oarsman-run/README.md. */
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/socket.h>
@@ -15,7 +16,7 @@ static struct world w;
 
 static void setup(void)
 {
-    (void)setenv("OARSMAN_TEST_RUNTIME", RT_OCI_LAUNCHER, 1);
+    (void)setenv("OARSMAN_TEST_RUNTIME", RT_OCI_OWN_HANDLER, 1);
     world_begin(&w, "boundary");
 }
 

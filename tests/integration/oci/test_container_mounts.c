@@ -58,7 +58,7 @@ FACT(a_file_at_dev_null_is_neither_the_input_nor_the_mask)
 
     add_volume(&c, "/dev/null", node_file("secret", "only for root\n", 0600));
     run_as(&c, 1000);
-    if (uses_launcher())
+    if (uses_oarsman_run())
         assert_string_equal(result_of(&c), "end\n");
     else
         assert_contains(result_of(&c), "failed: mountPath /dev/null");
@@ -181,7 +181,7 @@ FACT(a_container_can_have_more_mounts_than_the_soft_limit_of_descriptors)
     c.mounts = mounts;
     c.mounts_len = MOUNTS;
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
-    if (uses_launcher())
+    if (uses_oarsman_run())
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 1024, before.rlim_max }), 0);
     const char *result = result_of(&c);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);

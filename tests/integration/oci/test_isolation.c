@@ -39,7 +39,7 @@ FACT(a_container_and_its_execs_have_a_session_keyring_of_their_own)
         assert_contains(exec, "end\n");
         assert_null(strstr(first, "key-of-the-agent"));
         assert_null(strstr(exec, "key-of-the-agent"));
-        if (uses_launcher()) { /* the exec of crun does not join the container's keyring */
+        if (uses_oarsman_run()) { /* the exec of crun does not join the container's keyring */
             assert_contains(first, a.id);
             assert_string_equal(exec, first);
         }
@@ -58,7 +58,7 @@ FACT(a_created_container_has_its_final_privileges)
 {
     struct rt_container_config c = script_in(w.pod_id, "true");
 
-    if (!uses_launcher())
+    if (!uses_oarsman_run())
         skip();
     c.security.drop_capabilities = (struct rt_strings){ COMMAND("ALL") };
     c.security.no_new_privs = true;
@@ -69,12 +69,12 @@ FACT(a_created_container_has_its_final_privileges)
     assert_contains(status, "Seccomp:\t2\n");
 }
 
-/* The filter is loaded before the launcher waits for the start. Profiles for runc rarely allow these calls. */
-FACT(a_seccomp_profile_may_forbid_what_the_launcher_has_finished_with)
+/* The filter is loaded before oarsman-run waits for the start. Profiles for runc rarely allow these calls. */
+FACT(a_seccomp_profile_may_forbid_what_oarsman_run_has_finished_with)
 {
     struct rt_container_config c = script_in(w.pod_id, "echo it runs");
 
-    if (!uses_launcher())
+    if (!uses_oarsman_run())
         skip();
     c.security.no_new_privs = true;
     c.security.seccomp = RT_SECCOMP_LOCALHOST;
@@ -168,7 +168,7 @@ FACT(the_terminal_of_an_exec_is_not_what_the_container_has_mounted_there)
 {
     struct rt_container_config c = script_in(w.pod_id, "exec sleep 1000");
 
-    if (!uses_launcher())
+    if (!uses_oarsman_run())
         skip();
     add_capability(&c, "SYS_ADMIN");
     const struct answer a = started(&c);
@@ -245,7 +245,7 @@ FACT(no_container_runs_without_a_profile_that_the_kernel_refuses)
     struct rt_container_config c = script_in(w.pod_id, "echo it runs");
 
     begin_fake_app_armor("true");
-    if (!uses_launcher()) /* crun makes its own test for AppArmor, which the fake does not pass. */
+    if (!uses_oarsman_run()) /* crun makes its own test for AppArmor, which the fake does not pass. */
         skip();
     c.security.app_armor = RT_APP_ARMOR_LOCALHOST;
     c.security.app_armor_profile = "not-loaded";

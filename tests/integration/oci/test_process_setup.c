@@ -199,7 +199,7 @@ FACT(a_memory_limit_that_is_too_low_to_start_is_named)
 {
     struct rt_container_config c = script_in(w.pod_id, "echo it runs");
 
-    if (!uses_launcher())
+    if (!uses_oarsman_run())
         skip();
     c.resources.memory_bytes = 16 * KIB;
     assert_contains(result_of(&c), "memory");
@@ -238,7 +238,7 @@ FACT(an_exec_can_follow_the_first_process_into_a_child_cgroup)
     AUTO(free) char *dir = xasprintf("%s%s/pods/ordinary/%s", mount, w.groups_prefix, a.id);
     AUTO(free) char *procs = xasprintf("%s/cgroup.procs", dir), *child = xasprintf("%s/init.scope", dir);
     AUTO(free) char *child_procs = xasprintf("%s/cgroup.procs", child), *pid = xasprintf("%lld", (long long)a.pid);
-    if (!uses_launcher() || !path_exists(procs))
+    if (!uses_oarsman_run() || !path_exists(procs))
         skip();
     assert_int_equal(mkdir(child, 0755), 0);
     assert_int_equal(file_write_value(AT_FDCWD, child_procs, pid, NULL), 0);
@@ -266,5 +266,5 @@ FACT(the_handler_runc_means_the_default_runtime)
     struct rt_container_config c = script_in(pod.id, "true");
     AUTO(free) char *path = xasprintf("%s/containers/%s/record.json", w.run_dir, created(&c).id);
     AUTO(free) char *record = world_read(path);
-    assert_int_equal(strstr(record, "/oarsman-run\"") != NULL, uses_launcher());
+    assert_int_equal(strstr(record, "/oarsman-run\"") != NULL, uses_oarsman_run());
 }

@@ -56,7 +56,7 @@ static struct answer start_waiting(const char *script)
     return world_status(&w, a.id);
 }
 
-static int open_monitor(const char *id)
+static int open_supervisor(const char *id)
 {
     AUTO(free) char *path = xasprintf("%s/containers/%s/conmon.pid", w.run_dir, id);
     AUTO(free) char *text = world_read(path);
@@ -67,12 +67,12 @@ static int open_monitor(const char *id)
 }
 
 /* The loop does not run meanwhile. */
-static void end_container_and_monitor(const struct answer *a)
+static void end_container_and_supervisor(const struct answer *a)
 {
-    AUTO(close) int monitor = open_monitor(a->id);
+    AUTO(close) int supervisor = open_supervisor(a->id);
 
     assert_int_equal(kill((pid_t)a->pid, SIGTERM), 0);
-    assert_int_equal(poll(&(struct pollfd){ .fd = monitor, .events = POLLIN }, 1, WAIT_MS), 1);
+    assert_int_equal(poll(&(struct pollfd){ .fd = supervisor, .events = POLLIN }, 1, WAIT_MS), 1);
 }
 
 static void take_descriptors(void)
@@ -97,7 +97,7 @@ FACT(an_exit_file_that_cannot_be_opened_is_read_later)
 {
     const struct answer a = start_waiting("exit 7");
 
-    end_container_and_monitor(&a);
+    end_container_and_supervisor(&a);
     take_descriptors();
     run_loop_for(SHORTAGE_MS);
     return_descriptors();
@@ -191,7 +191,7 @@ static void exit_while_full(bool inodes)
     use_own_run_dir();
     const struct answer a = start_waiting("exit 7");
     fill(w.run_dir, inodes);
-    end_container_and_monitor(&a);
+    end_container_and_supervisor(&a);
     const struct answer end = world_wait_exit(&w, a.id);
     resize_tmpfs(w.run_dir, "size=16m,nr_inodes=1000");
     drop_own_run_dir();
@@ -218,7 +218,7 @@ FACT(lost_output_is_reported_once)
     assert_int_equal(mount("test", w.log_dir, "tmpfs", 0, "size=64k"), 0);
     const struct answer a = start_waiting("i=0; while [ $i -lt 2000 ]; do echo line $((i += 1)); done; exit 7");
     fill(w.log_dir, false);
-    end_container_and_monitor(&a);
+    end_container_and_supervisor(&a);
     const struct answer end = world_wait_exit(&w, a.id);
     run_loop_for(SHORTAGE_MS);
     assert_int_equal(umount2(w.log_dir, MNT_DETACH), 0);

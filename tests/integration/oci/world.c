@@ -220,7 +220,7 @@ static void open_sandboxes(struct world *w, const char *pause)
 void world_open(struct world *w)
 {
     const char *runtime = w->runtime ? w->runtime : getenv("OARSMAN_TEST_RUNTIME");
-    bool launched = !runtime || str_eq(runtime, RT_OCI_LAUNCHER);
+    bool launched = !runtime || str_eq(runtime, RT_OCI_OWN_HANDLER);
     AUTO(free) char *cdi_dir = xasprintf("%s/cdi", w->state_dir);
     const char *const cdi_dirs[] = { cdi_dir, NULL };
     struct rt_oci_config config = {
@@ -228,8 +228,8 @@ void world_open(struct world *w)
         .run_dir = w->run_dir,
         .state_dir = w->state_dir,
         .runtime = launched ? NULL : runtime,
-        .launcher = OARSMAN_RUN_PATH,
-        .launches_by_default = launched,
+        .oarsman_run = OARSMAN_RUN_PATH,
+        .oarsman_run_is_default = launched,
         .cgroup_prefix = w->groups_prefix,
         .conmon_cgroup = "/conmon",
         .source = { w, find_image },

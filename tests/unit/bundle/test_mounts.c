@@ -125,13 +125,13 @@ FACT(what_another_runtime_opens_as_root_is_never_the_pods)
     assert_int_equal(symlinkat("/dev", root, "link-to-dev"), 0);
     for (size_t i = 0; i < 2 * ARRAY_LEN(refused); i++) {
         const struct mount_context context = {
-            .root_fd = root, .dir = fact_folder(), .users = &nobody, .launcher = i % 2
+            .root_fd = root, .dir = fact_folder(), .users = &nobody, .oarsman_run = i % 2
         };
         const struct rt_mount mount = { .container_path = refused[i / 2], .host_path = fact_folder() };
         const struct rt_container_config config = { .mounts = &mount, .mounts_len = 1 };
         struct rt_container_config prepared;
         struct err err = ERR_INIT;
 
-        assert_int_equal(mount_prepare(&context, &config, arena, &prepared, &err), context.launcher ? 0 : -EINVAL);
+        assert_int_equal(mount_prepare(&context, &config, arena, &prepared, &err), context.oarsman_run ? 0 : -EINVAL);
     }
 }

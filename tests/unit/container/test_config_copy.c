@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "container_private.h"
 #include "fact.h"
-#include "supervisor.h"
 
 FACT(everything_is_copied)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The state of a container is derived: the table of supervisor.h, row by row. */
+/* The state of a container is derived: the table of container_private.h, row by row. */
 
+#include "container_private.h"
 #include "fact.h"
-#include "supervisor.h"
 
 FACT(states_and_ends_are_derived)
 {

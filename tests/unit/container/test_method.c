@@ -8,18 +8,18 @@ FACT(the_node_the_handler_and_the_container_choose_the_method)
         struct rt_method_input in;
         const char *name;
     } cases[] = {
-        { { .launcher_is_default = true }, "launcher" },
-        { { .launcher_is_default = true, .handler = RT_HANDLER_LAUNCHER }, "launcher" },
-        { { .launcher_is_default = true, .handler = RT_HANDLER_OCI }, "oci" },
-        { { .launcher_is_default = true, .needs = RT_FEATURE_EXEC }, "launcher" },
-        { { .launcher_is_default = true, .needs = RT_FEATURE_HOOKS }, "oci" },
-        { { .launcher_is_default = true, .needs = RT_FEATURE_SECCOMP_NOTIFY }, "oci" },
+        { { .oarsman_run_is_default = true }, "launcher" },
+        { { .oarsman_run_is_default = true, .handler = RT_HANDLER_OARSMAN_RUN }, "launcher" },
+        { { .oarsman_run_is_default = true, .handler = RT_HANDLER_OCI }, "oci" },
+        { { .oarsman_run_is_default = true, .needs = RT_FEATURE_EXEC }, "launcher" },
+        { { .oarsman_run_is_default = true, .needs = RT_FEATURE_HOOKS }, "oci" },
+        { { .oarsman_run_is_default = true, .needs = RT_FEATURE_SECCOMP_NOTIFY }, "oci" },
         { { .handler = RT_HANDLER_DEFAULT }, "oci" },
         { { .handler = RT_HANDLER_OCI }, "oci" },
-        { { .handler = RT_HANDLER_LAUNCHER }, "launcher" },
-        { { .handler = RT_HANDLER_LAUNCHER, .needs = RT_FEATURE_HOOKS | RT_FEATURE_SECCOMP_NOTIFY }, "oci" },
-        { { .wasm = true, .launcher_is_default = true }, "wasm" },
-        { { .wasm = true, .launcher_is_default = true, .handler = RT_HANDLER_OCI }, "wasm" },
+        { { .handler = RT_HANDLER_OARSMAN_RUN }, "launcher" },
+        { { .handler = RT_HANDLER_OARSMAN_RUN, .needs = RT_FEATURE_HOOKS | RT_FEATURE_SECCOMP_NOTIFY }, "oci" },
+        { { .wasm = true, .oarsman_run_is_default = true }, "wasm" },
+        { { .wasm = true, .oarsman_run_is_default = true, .handler = RT_HANDLER_OCI }, "wasm" },
         { { .wasm = true }, "wasm-conmon" },
     };
 

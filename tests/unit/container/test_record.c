@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/file.h"
 #include "base/state_file.h"
+#include "container_private.h"
 #include "fact.h"
-#include "supervisor.h"
 
 FACT(a_record_is_read_as_it_was_written)
 {

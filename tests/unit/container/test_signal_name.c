@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <signal.h>
 
+#include "container_private.h"
 #include "fact.h"
-#include "supervisor.h"
 
 FACT(names_and_numbers_are_understood)
 {

@@ -10,7 +10,7 @@
 #include "base/arena.h"
 #include "base/err.h"
 #include "cgroup/cgroup.h"
-#include "container/supervise.h"
+#include "container/manager.h"
 #include "network/network.h"
 #include "rt/runtime.h"
 #include "sandbox/sandbox.h"
@@ -34,7 +34,7 @@ struct rt_oci_handler { /* another OCI runtime program, for the pods of a Runtim
 
 #define RT_OCI_LAYER \
     "containers/%s" /* below state_dir: the writable layer of a container, by its id; what it has written is in upper/ and volumes/ */
-#define RT_OCI_LAUNCHER "oarsman"
+#define RT_OCI_OWN_HANDLER "oarsman"
 struct rt_oci_config {
     const char *run_dir;                   /* tmpfs; prepared by rt_run_dir_prepare() */
     const char *state_dir;                 /* on a disk: the containers' writable layers, state_dir/containers/ID */
@@ -44,10 +44,10 @@ struct rt_oci_config {
     const struct rt_oci_handler *handlers; /* copied */
     size_t handlers_len;
     /* oarsman-run, which takes the place of both; NULL: nothing does. It runs pods of the RuntimeClass handler
-     * RT_OCI_LAUNCHER, and those without one if launches_by_default. Where it cannot run, they do, and a warning
+     * RT_OCI_OWN_HANDLER, and those without one if oarsman_run_is_default. Where it cannot run, they do, and a warning
      * says so. */
-    const char *launcher;
-    bool launches_by_default;
+    const char *oarsman_run;
+    bool oarsman_run_is_default;
     const char *cgroup_prefix;  /* as in struct rt_cgroups_config; NULL: nothing */
     const char *conmon_cgroup;  /* group of the supervisors ("/oarsman-conmon"); NULL: the caller's own */
     struct rt_cgroups *cgroups; /* borrowed, all until free */

@@ -2,7 +2,7 @@
 /*
  * backend.h - containers that are WebAssembly modules: bundles for oarsman-wasm.
  *
- * A bundler among others (container/supervise.h), so a pod may hold containers of both kinds: it takes those whose
+ * A bundler among others (container/manager.h), so a pod may hold containers of both kinds: it takes those whose
  * image or entry point is a module, has the module compiled, and writes the bundle for oarsman-wasm. From there on
  * the container is supervised as any other.
  */
@@ -10,7 +10,7 @@
 
 #include "base/err.h"
 #include "cgroup/cgroup.h"
-#include "container/supervise.h"
+#include "container/manager.h"
 #include "image/image.h"
 #include "wasm/cache.h"
 

@@ -45,7 +45,7 @@ struct mount_context {
     const char *dir;            /* the bundle; mount_release() unmounts what is mounted in it */
     const struct rt_ids *users; /* of the pod's user namespace: each volume gets an idmapped mount in dir */
     const char *shm_dir;        /* the pod's /dev/shm on the node */
-    bool launcher;              /* the runtime is oarsman-run */
+    bool oarsman_run;           /* the runtime is oarsman-run */
 };
 /*
  * mount_prepare() - config as the runtime can be given it, in the arena.

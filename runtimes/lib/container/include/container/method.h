@@ -9,15 +9,15 @@
 
 #include <stdbool.h>
 
-/* The monitor is the parent of the container's init process. It writes the log and the exit code. */
-enum rt_monitor {
-    RT_MONITOR_LAUNCHER, /* oarsman-run, which is spawned while the bundle is still being written */
-    RT_MONITOR_CONMON,
+/* The supervisor is the parent of the container's init process. It writes the log and the exit code. */
+enum rt_supervisor {
+    RT_SUPERVISOR_OARSMAN_RUN, /* oarsman-run, which is spawned while the bundle is still being written */
+    RT_SUPERVISOR_CONMON,
 };
 enum rt_runtime_kind {
-    RT_RUNTIME_LAUNCHER, /* oarsman-run, in the monitor's own process */
-    RT_RUNTIME_OCI,      /* crun, runc or the program of a RuntimeClass handler */
-    RT_RUNTIME_WASM,     /* oarsman-wasm */
+    RT_RUNTIME_OARSMAN_RUN, /* oarsman-run, in the supervisor's own process */
+    RT_RUNTIME_OCI,         /* crun, runc or the program of a RuntimeClass handler */
+    RT_RUNTIME_WASM,        /* oarsman-wasm */
 };
 enum rt_cgroup_owner {
     RT_CGROUP_BY_AGENT,   /* The agent creates and removes the cgroup, so the runtime's "delete" is not needed. */
@@ -35,7 +35,7 @@ enum rt_feature {
 
 struct rt_method {
     const char *name; /* It is stored in container records. */
-    enum rt_monitor monitor;
+    enum rt_supervisor supervisor;
     enum rt_runtime_kind runtime;
     enum rt_cgroup_owner cgroup;
     enum rt_start start;
@@ -43,10 +43,10 @@ struct rt_method {
 };
 
 /* What a pod's RuntimeClass handler selects for its Linux containers. */
-enum rt_handler_kind { RT_HANDLER_DEFAULT, RT_HANDLER_LAUNCHER, RT_HANDLER_OCI };
+enum rt_handler_kind { RT_HANDLER_DEFAULT, RT_HANDLER_OARSMAN_RUN, RT_HANDLER_OCI };
 
 struct rt_method_input {
-    bool launcher_is_default; /* The node can run oarsman-run, and its configuration selects nothing else. */
+    bool oarsman_run_is_default; /* The node can run oarsman-run, and its configuration selects nothing else. */
     bool wasm;
     enum rt_handler_kind handler;
     unsigned needs; /* enum rt_feature */
@@ -54,6 +54,6 @@ struct rt_method_input {
 
 const struct rt_method *rt_method_choose(const struct rt_method_input *in);
 /* Returns false if the node or the handler rules oarsman-run out. The choice does not depend on in->needs then. */
-bool rt_method_prefers_launcher(const struct rt_method_input *in);
+bool rt_method_prefers_oarsman_run(const struct rt_method_input *in);
 /* Returns the method of a recorded container. Records of older releases have no name, only the runtime's path. */
 const struct rt_method *rt_method_of_record(const char *name, const char *runtime);

@@ -64,8 +64,8 @@ int init_cgroup_open(const struct oci_config *c, const char *given, const char *
 pid_t init_cgroup_fork(struct init_cgroup *g, uint64_t flags, int *ret_pidfd);
 /* Works like fork(2), but fails unless the child can be created in the v2 cgroup that has this cgroup.procs file. */
 pid_t init_cgroup_fork_into(const char *procs_file);
-/* This environment variable gives oarsman-run such a file for its monitor. */
-#define INIT_MONITOR_CGROUP_VARIABLE "_OARSMAN_MONITOR_CGROUP"
+/* This environment variable gives oarsman-run such a file for its supervisor. */
+#define INIT_SUPERVISOR_CGROUP_VARIABLE "_OARSMAN_SUPERVISOR_CGROUP"
 /* Joins the remaining cgroups. The child calls this while it has only one thread. */
 int init_cgroup_join(const struct init_cgroup *g, struct err *err);
 /* The agent may be confined to some processors (CPUAffinity= of systemd), and a container would inherit that. This

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * supervise.h - the lifecycle of containers, for every method of running them (method.h).
+ * manager.h - the lifecycle of containers, for every method of running them (method.h).
  *
- * A container's monitor, oarsman-run or conmon, is the parent of its init process and outlives the agent. It writes the
- * CRI log, stores the exit code and serves attach. This component creates, starts, stops, removes, lists and adopts
+ * A container's supervisor, oarsman-run or conmon, is the parent of its init process and outlives the agent. It writes
+ * the CRI log, stores the exit code and serves attach. This component creates, starts, stops, removes, lists and adopts
  * containers. A backend writes the bundle (root file system, config.json), behind struct rt_bundler.
  *
  * Below run_dir, a tmpfs:
@@ -44,7 +44,7 @@ struct rt_bundle {
     const char *warning;           /* make() may set it: see struct rt_container; valid until free() */
     int64_t target_pid;            /* first process of config->security.target_container_id; 0: none */
     struct selinux_labels selinux; /* in arena */
-    bool launcher_is_default;      /* for rt_method_choose() */
+    bool oarsman_run_is_default;   /* for rt_method_choose() */
     bool layers_mounted;           /* mount_layers() has run, so prepare() must not request it again. */
     const struct rt_method *method; /* prepare() or inspect() chooses it */
     const char *runtime;            /* prepare() or inspect() sets the absolute path of the method's runtime */
@@ -87,14 +87,14 @@ struct rt_bundler {
     int (*unmake)(void *user, const struct rt_bundle *b, struct err *err);
 };
 
-struct rt_supervise_config {
+struct rt_container_manager_config {
     const char *name;                  /* the scheme of the container ids */
     const char *run_dir;               /* absolute, on a tmpfs; created if it is missing */
     const char *conmon;                /* name or path, looked up when a container needs it; NULL: "conmon" */
-    const char *launcher;              /* absolute path of oarsman-run; NULL: the node cannot run it */
-    bool launcher_is_default;          /* see struct rt_method_input */
+    const char *oarsman_run;           /* absolute path of oarsman-run; NULL: the node cannot run it */
+    bool oarsman_run_is_default;       /* see struct rt_method_input */
     const char *cgroup_prefix;         /* the prefix of all cgroup paths; NULL: none */
-    const char *conmon_cgroup;         /* the monitors' cgroup; NULL: they stay in the caller's */
+    const char *conmon_cgroup;         /* the supervisors' cgroup; NULL: they stay in the caller's */
     struct rt_cgroups *cgroups;        /* borrowed until free */
     enum rt_cgroup_weights weights;    /* how the runtime converts CPU shares to weights */
     struct rt_sandboxes *sandboxes;    /* borrowed until free */
@@ -109,15 +109,15 @@ struct rt_supervise_config {
  * the program is not installed. An error means that this is unknown. */
 int rt_find_program(const char *name, char **ret_path, struct err *err) __attribute__((warn_unused_result));
 
-struct rt_supervisor; /* owns a struct rt_containers */
+struct rt_container_manager; /* owns a struct rt_containers */
 
 /* Creates the directories, and adopts and watches the existing containers. It blocks for a few hundred microseconds
  * per container. Strings are copied. An I/O error or a record of a newer format is an error that names its file. */
-int rt_supervisor_new(struct loop *loop, const struct rt_supervise_config *config, struct rt_supervisor **ret,
-                      struct err *err);
-/* Rereads the containers of an observing supervisor. It blocks like rt_supervisor_new(). */
-int rt_supervisor_reload(struct rt_supervisor *s, struct err *err);
+int rt_container_manager_new(struct loop *loop, const struct rt_container_manager_config *config,
+                             struct rt_container_manager **ret, struct err *err);
+/* Rereads the containers of an observing manager. It blocks like rt_container_manager_new(). */
+int rt_container_manager_reload(struct rt_container_manager *s, struct err *err);
 /* The containers keep running. No operation may be in progress. Returns NULL. */
-struct rt_supervisor *rt_supervisor_free(struct rt_supervisor *s);
-struct rt_containers *rt_supervisor_containers(struct rt_supervisor *s); /* borrowed */
-void rt_supervisor_set_events(struct rt_supervisor *s, rt_event_fn fn, void *user);
+struct rt_container_manager *rt_container_manager_free(struct rt_container_manager *s);
+struct rt_containers *rt_container_manager_containers(struct rt_container_manager *s); /* borrowed */
+void rt_container_manager_set_events(struct rt_container_manager *s, rt_event_fn fn, void *user);

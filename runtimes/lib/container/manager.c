@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* supervise.c - sets up and frees the supervisor, lists, resizes and measures containers, and detects their exits. */
+/* manager.c - sets up and frees the manager, lists, resizes and measures containers, and detects their exits. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -20,20 +20,20 @@
 #include "base/proc.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "container_private.h"
 #include "rt/annotations.h"
 #include "rt/log_error.h"
-#include "supervisor.h"
 
-struct rt_supervisor *supervisor_of(struct rt_containers *cs)
+struct rt_container_manager *manager_of(struct rt_containers *cs)
 {
-    return container_of(cs, struct rt_supervisor, containers);
+    return container_of(cs, struct rt_container_manager, containers);
 }
 
 /* ---- listing ---- */
 
 static void containers_put(void *user, void *item)
 {
-    struct rt_supervisor *s = user;
+    struct rt_container_manager *s = user;
     struct container *c = item;
     struct rt_container now = container_show(c);
     const struct json_pair boost = { RT_ANNOTATION_BOOST, json_map_get(&now.annotations, RT_ANNOTATION_BOOST) };
@@ -48,7 +48,7 @@ static void containers_put(void *user, void *item)
 
 static struct rt_container_list containers_list(struct rt_containers *cs, const char *pod_uid)
 {
-    struct rt_supervisor *s = supervisor_of(cs);
+    struct rt_container_manager *s = manager_of(cs);
 
     s->listed_len = 0;
     rt_by_pod_each(&s->objects.by_pod, pod_uid, containers_put, s);
@@ -60,7 +60,7 @@ static const char *containers_next_pod(struct rt_containers *cs, size_t *i)
     const char *uid;
     void *value;
 
-    return map_next(&supervisor_of(cs)->objects.by_pod.pods, i, &uid, &value) ? uid : NULL;
+    return map_next(&manager_of(cs)->objects.by_pod.pods, i, &uid, &value) ? uid : NULL;
 }
 
 /* ---- calls that are serialized, so that the container is not removed while a worker uses it ---- */
@@ -108,7 +108,7 @@ static struct rt_op *container_update_call(struct rt_containers *cs, const char 
                                            const struct rt_call *call)
 {
     struct container_operation *o =
-        rt_operation_new(&supervisor_of(cs)->objects, id, call, RT_OPERATION_BOUND_MS, container_update);
+        rt_operation_new(&manager_of(cs)->objects, id, call, RT_OPERATION_BOUND_MS, container_update);
 
     o->op.arena = arena_new(SIZE_MAX);
     o->resources = rt_resources_copy(o->op.arena, r);
@@ -147,7 +147,7 @@ static void container_stats(struct rt_operation *o)
 
 static struct rt_op *container_stats_call(struct rt_containers *cs, const char *id, const struct rt_call *call)
 {
-    return rt_operation_start(&supervisor_of(cs)->objects, id, call, container_stats);
+    return rt_operation_start(&manager_of(cs)->objects, id, call, container_stats);
 }
 
 static void container_reopen_log(struct rt_operation *o)
@@ -155,13 +155,13 @@ static void container_reopen_log(struct rt_operation *o)
     if (refuse_unless_alive(o))
         return;
     effect("reopen log");
-    (void)monitor_reopen_log(((const struct container *)o->object)->object.dir, &o->err);
+    (void)supervisor_reopen_log(((const struct container *)o->object)->object.dir, &o->err);
     rt_operation_end(o);
 }
 
 static struct rt_op *container_reopen_log_call(struct rt_containers *cs, const char *id, const struct rt_call *call)
 {
-    return rt_operation_start(&supervisor_of(cs)->objects, id, call, container_reopen_log);
+    return rt_operation_start(&manager_of(cs)->objects, id, call, container_reopen_log);
 }
 
 /* ---- creation, removal and setup ---- */
@@ -169,12 +169,12 @@ static struct rt_op *container_reopen_log_call(struct rt_containers *cs, const c
 static struct rt_op *container_create_call(struct rt_containers *cs, const struct rt_container_config *config,
                                            const struct rt_call *call)
 {
-    return rt_object_create(&supervisor_of(cs)->objects, config, call);
+    return rt_object_create(&manager_of(cs)->objects, config, call);
 }
 
 static struct rt_op *container_remove_call(struct rt_containers *cs, const char *id, const struct rt_call *call)
 {
-    return rt_object_remove(&supervisor_of(cs)->objects, id, call);
+    return rt_object_remove(&manager_of(cs)->objects, id, call);
 }
 
 static const struct rt_containers_ops ops = {
@@ -194,25 +194,25 @@ static const struct rt_containers_ops ops = {
     .port_forward = port_forward_call,
 };
 
-static int create_monitor_cgroup(struct rt_supervisor *s, const char *path, struct err *err)
+static int create_supervisor_cgroup(struct rt_container_manager *s, const char *path, struct err *err)
 {
     int r;
 
     if (!path || !s->cgroups)
         return 0;
-    s->monitor_cgroup = arena_strdup(s->arena, path);
+    s->supervisor_cgroup = arena_strdup(s->arena, path);
     effect("conmon group");
     r = rt_cgroup_make(s->cgroups, path, NULL, err);
     if (r == 0)
-        s->monitor_v1_files = rt_cgroup_join_files(s->cgroups, path, RT_CGROUP_JOIN_V1);
+        s->supervisor_v1_files = rt_cgroup_join_files(s->cgroups, path, RT_CGROUP_JOIN_V1);
     if (r == 0)
-        s->monitor_v2_files = rt_cgroup_join_files(s->cgroups, path, RT_CGROUP_JOIN_V2);
+        s->supervisor_v2_files = rt_cgroup_join_files(s->cgroups, path, RT_CGROUP_JOIN_V2);
     return r;
 }
 
-static struct rt_supervisor *copy_config(struct loop *loop, const struct rt_supervise_config *config)
+static struct rt_container_manager *copy_config(struct loop *loop, const struct rt_container_manager_config *config)
 {
-    struct rt_supervisor *s = NEW(struct rt_supervisor);
+    struct rt_container_manager *s = NEW(struct rt_container_manager);
 
     s->loop = loop;
     s->ops = ops;
@@ -223,8 +223,8 @@ static struct rt_supervisor *copy_config(struct loop *loop, const struct rt_supe
     s->exits_dir = arena_printf(s->arena, "%s/exits", config->run_dir);
     s->state_dir = arena_printf(s->arena, "%s/state", config->run_dir);
     s->conmon = arena_strdup(s->arena, str_or(config->conmon, "conmon"));
-    s->launcher = arena_strdup(s->arena, config->launcher);
-    s->launcher_is_default = config->launcher_is_default;
+    s->oarsman_run = arena_strdup(s->arena, config->oarsman_run);
+    s->oarsman_run_is_default = config->oarsman_run_is_default;
     s->cgroup_prefix = arena_strdup(s->arena, str_or(config->cgroup_prefix, ""));
     s->cgroups = config->cgroups;
     s->weights = config->weights;
@@ -237,10 +237,10 @@ static struct rt_supervisor *copy_config(struct loop *loop, const struct rt_supe
     return s;
 }
 
-int rt_supervisor_new(struct loop *loop, const struct rt_supervise_config *config, struct rt_supervisor **ret,
-                      struct err *err)
+int rt_container_manager_new(struct loop *loop, const struct rt_container_manager_config *config,
+                             struct rt_container_manager **ret, struct err *err)
 {
-    struct rt_supervisor *s = copy_config(loop, config);
+    struct rt_container_manager *s = copy_config(loop, config);
     int r = rt_objects_init(&s->objects, &container_kind, loop, xasprintf("%s/containers", s->run_dir), err);
 
     if (r == 0 && chmod(s->objects.dir, 0711) < 0 && errno != EROFS) /* Each bundle is protected by its own mode. */
@@ -250,26 +250,26 @@ int rt_supervisor_new(struct loop *loop, const struct rt_supervise_config *confi
     if (r == 0)
         r = path_mkdirs(s->state_dir, 0700, err);
     if (r == 0)
-        r = create_monitor_cgroup(s, config->conmon_cgroup, err);
+        r = create_supervisor_cgroup(s, config->conmon_cgroup, err);
     if (r == 0)
         r = exits_watch(s, err); /* The watch starts before the adoption, so that no exit is missed. */
     s->objects.observed = config->observes;
     if (r == 0)
         r = rt_objects_adopt(&s->objects, err);
     if (r < 0) {
-        rt_supervisor_free(s);
+        rt_container_manager_free(s);
         return r;
     }
     *ret = s;
     return 0;
 }
 
-int rt_supervisor_reload(struct rt_supervisor *s, struct err *err)
+int rt_container_manager_reload(struct rt_container_manager *s, struct err *err)
 {
     return rt_objects_reload(&s->objects, err);
 }
 
-struct rt_supervisor *rt_supervisor_free(struct rt_supervisor *s)
+struct rt_container_manager *rt_container_manager_free(struct rt_container_manager *s)
 {
     if (!s)
         return NULL;
@@ -280,18 +280,18 @@ struct rt_supervisor *rt_supervisor_free(struct rt_supervisor *s)
     if (s->null_fd >= 0)
         (void)close(s->null_fd);
     arena_unref(s->arena);
-    strv_free(s->monitor_v1_files);
-    strv_free(s->monitor_v2_files);
+    strv_free(s->supervisor_v1_files);
+    strv_free(s->supervisor_v2_files);
     free(s);
     return NULL;
 }
 
-struct rt_containers *rt_supervisor_containers(struct rt_supervisor *s)
+struct rt_containers *rt_container_manager_containers(struct rt_container_manager *s)
 {
     return &s->containers;
 }
 
-void rt_supervisor_set_events(struct rt_supervisor *s, rt_event_fn fn, void *user)
+void rt_container_manager_set_events(struct rt_container_manager *s, rt_event_fn fn, void *user)
 {
     s->event_fn = fn;
     s->event_user = user;
@@ -300,14 +300,14 @@ void rt_supervisor_set_events(struct rt_supervisor *s, rt_event_fn fn, void *use
 /* ---- exits ---- */
 
 /*
- * When a container exits, its monitor renames a file to exits/ID (inotify) and then exits itself (pidfd). If the pidfd
- * fires and there is no exit file, the monitor was killed, or conmon could not write the file. If the container's init
- * process is still alive, it is watched from then on, so that at least its exit is detected.
+ * When a container exits, its supervisor renames a file to exits/ID (inotify) and then exits itself (pidfd). If the
+ * pidfd fires and there is no exit file, the supervisor was killed, or conmon could not write the file. If the
+ * container's init process is still alive, it is watched from then on, so that at least its exit is detected.
  *
- *   exits/ID appears ────────────────▶ exited, with a code
- *   monitor gone ─┬─ exits/ID exists ▶ exited, with a code
- *                 ├─ process alive ──▶ SUPERVISOR_LOST, watch the process ─▶ exited, code unknown
- *                 └─ process gone ───▶ exited, code unknown unless exits_recover() finds it
+ *   exits/ID appears ───────────────────▶ exited, with a code
+ *   supervisor gone ─┬─ exits/ID exists ▶ exited, with a code
+ *                    ├─ process alive ──▶ SUPERVISOR_LOST, watch the process ─▶ exited, code unknown
+ *                    └─ process gone ───▶ exited, code unknown unless exits_recover() finds it
  *
  * Only ENOENT proves that the file is absent, and only ESRCH that a process is gone. After any other error the state
  * stays as it is, and the whole check is retried.
@@ -482,10 +482,10 @@ static int watch_process(struct container *c, int64_t pid, uint64_t start_ticks)
     return loop_fd_start(&c->watch, c->watch_fd, LOOP_READ);
 }
 
-/* Returns -ESRCH if the monitor is gone. */
-static int watch_monitor(struct container *c)
+/* Returns -ESRCH if the supervisor is gone. */
+static int watch_supervisor(struct container *c)
 {
-    if (container_method(c)->monitor == RT_MONITOR_CONMON && c->init_fd < 0) {
+    if (container_method(c)->supervisor == RT_SUPERVISOR_CONMON && c->init_fd < 0) {
         const int r = proc_open((pid_t)c->record.pid, c->record.pid_start_ticks, &c->init_fd);
 
         if (r < 0 && r != -ESRCH)
@@ -494,7 +494,7 @@ static int watch_monitor(struct container *c)
     return watch_process(c, c->record.conmon_pid, c->record.conmon_start_ticks);
 }
 
-/* Handles a container that has neither a monitor nor an exit file. */
+/* Handles a container that has neither a supervisor nor an exit file. */
 static int watch_unsupervised(struct container *c, bool quiet)
 {
     int r = watch_process(c, c->record.pid, c->record.pid_start_ticks);
@@ -514,10 +514,10 @@ static int watch_unsupervised(struct container *c, bool quiet)
     return r < 0 ? r : 0;
 }
 
-/* The monitor is checked before the exit file, because it writes that file just before it exits. */
-static int exits_check(struct container *c, bool monitor_gone, bool quiet)
+/* The supervisor is checked before the exit file, because it writes that file just before it exits. */
+static int exits_check(struct container *c, bool supervisor_gone, bool quiet)
 {
-    const int monitor = monitor_gone ? -ESRCH : watch_monitor(c);
+    const int supervisor = supervisor_gone ? -ESRCH : watch_supervisor(c);
     const int exit_file = exits_collect(c);
 
     if (exit_file == PATH_PRESENT) {
@@ -526,17 +526,17 @@ static int exits_check(struct container *c, bool monitor_gone, bool quiet)
     }
     if (exit_file < 0)
         return exit_file;
-    if (monitor != -ESRCH)
-        return monitor;
+    if (supervisor != -ESRCH)
+        return supervisor;
     return c->record.refused ? 0 : watch_unsupervised(c, quiet);
 }
 
-static void exits_observe(struct container *c, bool monitor_gone, bool quiet)
+static void exits_observe(struct container *c, bool supervisor_gone, bool quiet)
 {
     if (c->exited || !c->record.made)
         return;
     exits_unwatch_container(c);
-    c->retries.watch = exits_check(c, monitor_gone || c->supervisor_lost, quiet) < 0;
+    c->retries.watch = exits_check(c, supervisor_gone || c->supervisor_lost, quiet) < 0;
     if (!c->retries.watch)
         return;
     exits_unwatch_container(c);
@@ -569,8 +569,8 @@ void exits_unwatch_container(struct container *c)
     c->watch_fd = -1;
 }
 
-/* After an error, the monitor's pidfd triggers the next attempt. */
-static void on_exit_file(struct rt_supervisor *s, const char *name)
+/* After an error, the supervisor's pidfd triggers the next attempt. */
+static void on_exit_file(struct rt_container_manager *s, const char *name)
 {
     const bool log_error = str_has_suffix(name, RT_LOG_ERROR_SUFFIX);
     AUTO(free) char *id = xstrndup(name, strlen(name) - (log_error ? strlen(RT_LOG_ERROR_SUFFIX) : 0));
@@ -584,7 +584,7 @@ static void on_exit_file(struct rt_supervisor *s, const char *name)
 
 static void exits_on_inotify(struct loop_fd *f, int events)
 {
-    struct rt_supervisor *s = container_of(f, struct rt_supervisor, exits_watch);
+    struct rt_container_manager *s = container_of(f, struct rt_container_manager, exits_watch);
     _Alignas(struct inotify_event) char buf[4096];
     ssize_t n = read(s->exits_fd, buf, sizeof(buf));
 
@@ -596,10 +596,11 @@ static void exits_on_inotify(struct loop_fd *f, int events)
             on_exit_file(s, e->name);
         at += (ssize_t)(sizeof(*e) + e->len);
     }
-    /* A queue overflow (IN_Q_OVERFLOW) loses file names but no exits, because the pidfd of each monitor also fires. */
+    /* A queue overflow (IN_Q_OVERFLOW) loses file names but no exits, because the pidfd of each supervisor also
+     * fires. */
 }
 
-int exits_watch(struct rt_supervisor *s, struct err *err)
+int exits_watch(struct rt_container_manager *s, struct err *err)
 {
     int r;
 
@@ -613,7 +614,7 @@ int exits_watch(struct rt_supervisor *s, struct err *err)
     return r < 0 ? err_errno(err, -r, "watch %s", s->exits_dir) : 0;
 }
 
-void exits_unwatch(struct rt_supervisor *s)
+void exits_unwatch(struct rt_container_manager *s)
 {
     if (s->exits_fd < 0)
         return;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * supervisor.h - a container, its record, and the supervisor that holds them all.
+ * container_private.h - a container, its record, and the manager that holds them all.
  *
  * Operations that change a container run one at a time. A stop sends its signal, and then waits for the exit without
  * blocking later operations. container_state() derives a container's state:
@@ -9,7 +9,7 @@
  *   no            -        -        -         NONE     (remains of an unfinished creation)
  *   yes           yes      -        -         CREATED until start is called, then EXITED 128 StartError
  *   yes           no       no       no        CREATED
- *   yes           no       yes      no        RUNNING, unsupervised if the monitor has died
+ *   yes           no       yes      no        RUNNING, unsupervised if the supervisor has died
  *   yes           no       -        yes       EXITED
  */
 #pragma once
@@ -21,7 +21,7 @@
 #include "base/isolate.h"
 #include "base/loop.h"
 #include "base/proc.h"
-#include "container/supervise.h"
+#include "container/manager.h"
 #include "operation/object.h"
 
 /* The record is rewritten before each step that creates something (the bundle, the start), and after each step whose
@@ -39,22 +39,22 @@
     F(value, uint64_t, pid_start_ticks, "pidStartTicks", 0)                                             \
     F(value, int64_t, conmon_pid, "conmonPID", 0)                                                       \
     F(value, uint64_t, conmon_start_ticks, "conmonStartTicks", 0)                                       \
-    F(value, int64_t, lost_wall_ns, "lostWallNs", 0) /* It exited while its monitor was dead. */
+    F(value, int64_t, lost_wall_ns, "lostWallNs", 0) /* It exited while its supervisor was dead. */
 JSON_STRUCT(container_record, CONTAINER_RECORD_FIELDS);
 RT_RECORD_CHECK(container_record);
 
-struct rt_supervisor {
+struct rt_container_manager {
     struct loop *loop;
     struct rt_containers containers;
     struct rt_containers_ops ops;
     struct rt_objects objects;
     struct arena *arena; /* The arena owns the strings that follow. */
     const char *run_dir, *exits_dir, *state_dir;
-    const char *conmon, *launcher, *cgroup_prefix, *monitor_cgroup; /* monitor_cgroup may be NULL */
+    const char *conmon, *oarsman_run, *cgroup_prefix, *supervisor_cgroup; /* supervisor_cgroup may be NULL */
     enum rt_cgroup_weights weights;
-    bool launcher_is_default;
-    char **monitor_v1_files; /* the v1 cgroup files that a monitor joins before execve; may be NULL */
-    char **monitor_v2_files; /* A monitor starts in these v2 cgroups, or is moved once its container exists. */
+    bool oarsman_run_is_default;
+    char **supervisor_v1_files; /* the v1 cgroup files that a supervisor joins before execve; may be NULL */
+    char **supervisor_v2_files; /* A supervisor starts in these v2 cgroups, or is moved once its container exists. */
     struct rt_cgroups *cgroups;
     struct rt_sandboxes *sandboxes;
     struct rt_bundler *bundlers;
@@ -72,13 +72,13 @@ struct rt_supervisor {
 /* The steps that have failed and are retried, because no caller would repeat them. */
 struct container_retries {
     int signal; /* 0: none */
-    bool save, kill_cgroup, move_monitor, watch, write_exit_file, report_log_error;
+    bool save, kill_cgroup, move_supervisor, watch, write_exit_file, report_log_error;
 };
 
 struct container {
     struct rt_object object; /* first */
     struct container_record record;
-    struct rt_supervisor *s;
+    struct rt_container_manager *s;
     const struct rt_container *seen; /* the last view that list() returned; reference-counted */
     struct arena *resources_arena;   /* It holds the strings of record.resources after an update. */
     bool exited;
@@ -88,7 +88,7 @@ struct container {
     bool supervisor_lost;
     bool exit_unknown;    /* The container has exited, but its exit code is lost. */
     bool start_requested; /* Start was called, so a refused container is EXITED. */
-    int watch_fd;         /* pidfd of the monitor, or of the container if the monitor has died; -1: none */
+    int watch_fd;         /* pidfd of the supervisor, or of the container if the supervisor has died; -1: none */
     struct loop_fd watch;
     int init_fd;          /* pidfd of the container under conmon, which may lose the exit code; -1: none */
     struct list for_exit; /* the operations that wait for the exit */
@@ -99,7 +99,7 @@ struct container {
     struct list jobs; /* container.c: the background jobs that are in progress */
 };
 
-/* ---- monitor.c: one command of the OCI runtime, called without a monitor ---- */
+/* ---- supervisor.c: one command of the OCI runtime, called without a supervisor ---- */
 struct runtime_command;
 /* err is set if the command could not be run, timed out or failed. It holds the runtime's own message. */
 typedef void (*runtime_command_fn)(struct runtime_command *c, const struct err *err);
@@ -110,14 +110,14 @@ struct runtime_command {
 };
 /* Builds the command line from the runtime, its options, the verb and args, which may be NULL. The caller owns it.
  * Pure. */
-char **runtime_command_line(const struct rt_supervisor *s, const char *runtime, const char *verb,
+char **runtime_command_line(const struct rt_container_manager *s, const char *runtime, const char *verb,
                             const char *const *args);
 /* args is NULL-terminated and follows the verb. fn is not called if this returns an error. */
-int runtime_command_start(struct runtime_command *c, const struct rt_supervisor *s, const char *runtime,
+int runtime_command_start(struct runtime_command *c, const struct rt_container_manager *s, const char *runtime,
                           const char *verb, const char *const *args, runtime_command_fn fn, struct err *err);
 /* Returns 1 if the runtime reports the container as started or exited, 0 if it does not, and an error if it could not
  * be queried. Blocking. */
-int runtime_command_has_started(const struct rt_supervisor *s, const char *runtime, const char *id);
+int runtime_command_has_started(const struct rt_container_manager *s, const char *runtime, const char *id);
 /* Extracts the message from the last line of a runtime's log, without fields such as "time=" and "level=". It changes
  * text, and the result points into it. Pure. */
 const char *runtime_command_message(char *text);
@@ -131,25 +131,26 @@ int signal_name_parse(const char *name, int *ret_signal);
 /* Prints a signal in the API's spelling, such as "SIGRTMIN+3". Returns -EINVAL if it is unknown. Pure. */
 int signal_name_print(int signum, char ret[SIGNAL_NAME_BYTES]);
 
-/* ---- monitor.c ---- */
+/* ---- supervisor.c ---- */
 /*
- * A monitor forks. The spawned process writes its child's pid to DIR/conmon.pid and exits. The child creates the
+ * A supervisor forks. The spawned process writes its child's pid to DIR/conmon.pid and exits. The child creates the
  * container, and writes one line of JSON to the descriptor in _OCI_SYNCPIPE: the pid of the init process, or -1 and the
  * runtime's error.
  *
  * oarsman-run first waits for one byte on _OCI_STARTPIPE, and exits if none comes. It can therefore be spawned while
  * the bundle is still being written.
  */
-struct monitor_launch;
-struct monitor_result {
+struct supervisor_launch;
+struct supervisor_result {
     int64_t pid;         /* the container's pid; -1: the runtime refused it */
     const char *message; /* the runtime's error if pid is -1 */
-    pid_t conmon_pid;    /* 0: the monitor has already exited */
-    bool in_cgroup;      /* The monitor is in its v2 cgroup already. */
+    pid_t conmon_pid;    /* 0: the supervisor has already exited */
+    bool in_cgroup;      /* The supervisor is in its v2 cgroup already. */
 };
 /* Exactly one of result and err is set. Both are borrowed. */
-typedef void (*monitor_fn)(struct monitor_launch *l, const struct monitor_result *result, const struct err *err);
-struct monitor_launch {
+typedef void (*supervisor_fn)(struct supervisor_launch *l, const struct supervisor_result *result,
+                              const struct err *err);
+struct supervisor_launch {
     struct proc proc;
     struct loop_fd sync;
     struct loop_timer deadline;
@@ -158,28 +159,28 @@ struct monitor_launch {
     bool waits, exited, responded;
     struct proc_exit exit;
     char *pid_path; /* NULL: nothing is spawned */
-    monitor_fn fn;
+    supervisor_fn fn;
 };
-/* program: the absolute path of the monitor of the bundle's method. */
-int monitor_spawn(struct monitor_launch *l, const struct container *c, const struct rt_bundle *b, const char *program,
-                  struct err *err);
+/* program: the absolute path of the supervisor of the bundle's method. */
+int supervisor_spawn(struct supervisor_launch *l, const struct container *c, const struct rt_bundle *b,
+                     const char *program, struct err *err);
 /* Call this when the bundle is complete. After an error, l has been released and fn is not called. */
-int monitor_proceed(struct monitor_launch *l, monitor_fn fn, struct err *err);
-/* Releases l instead of proceeding. It does nothing if no monitor was spawned. */
-void monitor_launch_done(struct monitor_launch *l);
-/* Writes the request to DIR/ctl without blocking. Returns -ENXIO if no monitor is reading. */
-int monitor_reopen_log(const char *dir, struct err *err);
+int supervisor_proceed(struct supervisor_launch *l, supervisor_fn fn, struct err *err);
+/* Releases l instead of proceeding. It does nothing if no supervisor was spawned. */
+void supervisor_launch_done(struct supervisor_launch *l);
+/* Writes the request to DIR/ctl without blocking. Returns -ENXIO if no supervisor is reading. */
+int supervisor_reopen_log(const char *dir, struct err *err);
 
 /* ---- operations ---- */
 
 struct container_operation {
     struct rt_operation op; /* first */
     struct runtime_command command;
-    struct monitor_launch launch;
+    struct supervisor_launch launch;
     /* create */
     struct rt_bundle bundle;
     const struct rt_bundler *bundler; /* the backend that has accepted the container */
-    const char *monitor;              /* absolute path */
+    const char *supervisor;           /* absolute path */
     const char *attached;             /* the output of the bundler's attach() */
     /* create, remove */
     struct isolated child; /* for external mounts, and for relabelling */
@@ -222,19 +223,19 @@ void container_save(struct container *c); /* Writes the record, and retries that
 void container_chown_pipes(const struct container *c, pid_t pid);
 /* Kills all remaining processes of the container's cgroup, on a worker. */
 void container_kill_cgroup(struct container *c);
-void container_move_monitor(struct container *c); /* Moves the monitor into its v2 cgroup, on a worker. */
+void container_move_supervisor(struct container *c); /* Moves the supervisor into its v2 cgroup, on a worker. */
 
-/* ---- supervise.c: detects the exit of a container or of its monitor ---- */
-int exits_watch(struct rt_supervisor *s, struct err *err);
-void exits_unwatch(struct rt_supervisor *s);
-/* Watches the monitor of a created container, and handles an exit that has already happened. quiet suppresses
+/* ---- manager.c: detects the exit of a container or of its supervisor ---- */
+int exits_watch(struct rt_container_manager *s, struct err *err);
+void exits_unwatch(struct rt_container_manager *s);
+/* Watches the supervisor of a created container, and handles an exit that has already happened. quiet suppresses
  * events. */
 void exits_watch_container(struct container *c, bool quiet);
 void exits_unwatch_container(struct container *c);
 /* Reads exits/ID into c. Returns PATH_PRESENT, PATH_ABSENT or an error. */
 int exits_collect(struct container *c);
-void exits_write_file(struct container *c);       /* Stores an exit code that the monitor has failed to store. */
-void exits_report_log_error(struct container *c); /* Reports the monitor's log error, if there is one. */
+void exits_write_file(struct container *c);       /* Stores an exit code that the supervisor has failed to store. */
+void exits_report_log_error(struct container *c); /* Reports the supervisor's log error, if there is one. */
 
 /* ---- create.c, remove.c: the callbacks that struct rt_kind documents ---- */
 const void *container_copy_config(struct arena *a, const void *config);
@@ -243,8 +244,8 @@ void container_build(struct rt_operation *o);
 void container_destroy(struct rt_operation *o);
 int container_clean(struct rt_objects *all, const char *id, struct err *err);
 
-/* ---- supervise.c ---- */
-struct rt_supervisor *supervisor_of(struct rt_containers *cs);
+/* ---- manager.c ---- */
+struct rt_container_manager *manager_of(struct rt_containers *cs);
 
 /* ---- the entries of struct rt_containers_ops, which rt/runtime.h documents ---- */
 struct rt_op *container_start_call(struct rt_containers *cs, const char *id, const struct rt_call *call);
@@ -257,7 +258,7 @@ struct rt_op *attach_call(struct rt_containers *cs, const char *id, bool with_in
 bool container_is_running(struct rt_containers *cs, const char *id);
 struct rt_op *port_forward_call(struct rt_containers *cs, const char *sandbox_id, uint16_t port,
                                 const struct rt_call *call);
-void exec_end_all(struct rt_supervisor *s); /* Kills all streaming execs, and reports their end. */
+void exec_end_all(struct rt_container_manager *s); /* Kills all streaming execs, and reports their end. */
 
 /* ---- relabel.c ---- */
 

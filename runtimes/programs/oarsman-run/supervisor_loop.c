@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * monitor_loop.c - the parent of a container's init process. It writes the log, serves attach and records the exit
+ * supervisor_loop.c - the parent of a container's init process. It writes the log, serves attach and records the exit
  * code.
  *
  * Output is read only while every attached client can take it, so a slow client loses nothing and slows the container
@@ -52,8 +52,8 @@ struct client {
     bool full;         /* Its socket takes no output now. */
 };
 
-struct monitor {
-    const struct run_monitor *s;
+struct supervisor {
+    const struct run_supervisor *s;
     struct init_process *init;
     struct run_log log;
     int ends[STREAMS]; /* our ends of the container's pipes, or the terminal for stdin and stdout; -1: closed */
@@ -72,7 +72,7 @@ struct monitor {
 
 /* ---- clients ---- */
 
-static void remove_client(struct monitor *v, size_t i)
+static void remove_client(struct supervisor *v, size_t i)
 {
     (void)close(v->clients[i].fd);
     v->clients[i] = v->clients[--v->clients_len];
@@ -87,14 +87,14 @@ static void send_error(int fd, const char *message)
     (void)send(fd, packet, (size_t)len, MSG_NOSIGNAL);
 }
 
-static void disconnect_client(struct monitor *v, size_t i, const char *reason)
+static void disconnect_client(struct supervisor *v, size_t i, const char *reason)
 {
     send_error(v->clients[i].fd, reason);
     remove_client(v, i);
 }
 
 /* A client that has closed its socket stays while its last input is queued, unless another client needs the slot. */
-static void accept_client(struct monitor *v)
+static void accept_client(struct supervisor *v)
 {
     struct sockaddr_un peer;
     socklen_t peer_len = sizeof(peer);
@@ -117,7 +117,7 @@ static void accept_client(struct monitor *v)
 /* ---- the container's output ---- */
 
 /* Notifies the agent of the first output that was lost. A notification that fails is retried with the next output. */
-static void write_log_error_file(struct monitor *v)
+static void write_log_error_file(struct supervisor *v)
 {
     if (!v->log.error || v->log_error_reported)
         return;
@@ -127,7 +127,7 @@ static void write_log_error_file(struct monitor *v)
     v->log_error_reported = file_write_atomic(AT_FDCWD, path, text, strlen(text), 0600, 0, NULL) == 0;
 }
 
-static void send_to_clients(struct monitor *v, const char *packet, size_t len)
+static void send_to_clients(struct supervisor *v, const char *packet, size_t len)
 {
     for (size_t i = v->clients_len; i-- > 0;) {
         struct client *c = &v->clients[i];
@@ -142,7 +142,7 @@ static void send_to_clients(struct monitor *v, const char *packet, size_t len)
 }
 
 /* Returns the number of bytes, or 0 if there is nothing to read now or the stream has ended. */
-static size_t read_stream(struct monitor *v, int stream)
+static size_t read_stream(struct supervisor *v, int stream)
 {
     const enum run_log_stream log_stream = stream == STREAM_OUT ? RUN_LOG_STDOUT : RUN_LOG_STDERR;
     char packet[1 + CHUNK_BYTES];
@@ -167,7 +167,7 @@ static size_t read_stream(struct monitor *v, int stream)
 }
 
 /* Marks the clients that cannot take another packet, and returns whether there is one. */
-static bool find_full_clients(struct monitor *v)
+static bool find_full_clients(struct supervisor *v)
 {
     bool found = false;
 
@@ -178,7 +178,7 @@ static bool find_full_clients(struct monitor *v)
     return found;
 }
 
-static void handle_output(struct monitor *v, const struct pollfd *p)
+static void handle_output(struct supervisor *v, const struct pollfd *p)
 {
     if (!p[AT_OUT].revents && !p[AT_ERR].revents && !v->stall_deadline_ms)
         return;
@@ -201,7 +201,7 @@ static void handle_output(struct monitor *v, const struct pollfd *p)
 
 /* ---- the container's input ---- */
 
-static void write_stdin(struct monitor *v)
+static void write_stdin(struct supervisor *v)
 {
     ssize_t n = write(v->ends[STREAM_IN], v->input + v->input_at, v->input_len);
 
@@ -212,7 +212,7 @@ static void write_stdin(struct monitor *v)
 }
 
 /* The input buffer must be empty. */
-static void read_client(struct monitor *v, struct client *c)
+static void read_client(struct supervisor *v, struct client *c)
 {
     ssize_t n = recv(c->fd, v->input, CHUNK_BYTES, 0);
 
@@ -230,7 +230,7 @@ static void read_client(struct monitor *v, struct client *c)
     }
 }
 
-static void handle_client(struct monitor *v, size_t i, short events)
+static void handle_client(struct supervisor *v, size_t i, short events)
 {
     struct client *c = &v->clients[i];
 
@@ -245,7 +245,7 @@ static void handle_client(struct monitor *v, size_t i, short events)
 /* ---- control messages ---- */
 
 /* "1 ROWS COLUMNS" resizes the terminal, and "2 0 0" reopens the log. */
-static void handle_ctl(struct monitor *v)
+static void handle_ctl(struct supervisor *v)
 {
     char text[256];
     ssize_t n = read(v->control_fd, text, sizeof(text) - 1);
@@ -268,7 +268,7 @@ static void handle_ctl(struct monitor *v)
 }
 
 /* The init process has executed its program, or has reported why it could not. */
-static void handle_start_result(struct monitor *v)
+static void handle_start_result(struct supervisor *v)
 {
     char text[ERR_MSG_MAX];
     ssize_t n = read(v->init->sync_fd, text, sizeof(text));
@@ -282,7 +282,7 @@ static void handle_start_result(struct monitor *v)
 
 /* ---- the loop ---- */
 
-static int poll_timeout_ms(const struct monitor *v)
+static int poll_timeout_ms(const struct supervisor *v)
 {
     if (v->stall_deadline_ms) {
         int64_t left_ms = v->stall_deadline_ms - clock_boot_ms();
@@ -292,7 +292,7 @@ static int poll_timeout_ms(const struct monitor *v)
     return v->tty_hung_up ? HANGUP_MS : -1;
 }
 
-static int poll_events(struct monitor *v, struct pollfd *p)
+static int poll_events(struct supervisor *v, struct pollfd *p)
 {
     const bool input_pending = v->input_len > 0, stalled = v->stall_deadline_ms != 0;
 
@@ -314,7 +314,7 @@ static int poll_events(struct monitor *v, struct pollfd *p)
     return poll(p, AT_CLIENTS + v->clients_len, poll_timeout_ms(v));
 }
 
-static void monitor_until_exit(struct monitor *v)
+static void supervisor_until_exit(struct supervisor *v)
 {
     struct pollfd p[AT_CLIENTS + CLIENTS_MAX];
 
@@ -344,7 +344,7 @@ static void monitor_until_exit(struct monitor *v)
 
 /* The exit code must not wait for a slow client, so the rest of the output is queued in its socket, where it outlives
  * this process. The rest is bounded, because processes in a shared PID namespace may go on writing. */
-static void drain_output(struct monitor *v)
+static void drain_output(struct supervisor *v)
 {
     const int buffer_bytes = 4 * LIMIT_PROC_DRAIN_BYTES;
 
@@ -360,7 +360,7 @@ static void drain_output(struct monitor *v)
 }
 
 /* After a transient error, the paths of the cgroups are kept for another attempt. Otherwise they are freed. */
-static int open_oom_counter(struct monitor *v)
+static int open_oom_counter(struct supervisor *v)
 {
     static const char *const files[] = { "memory.oom_control", "memory.events" };
 
@@ -376,7 +376,7 @@ static int open_oom_counter(struct monitor *v)
 }
 
 /* Returns 1 if the counter is not zero, 0 if it is zero or does not exist, or an error. */
-static int read_oom_counter(struct monitor *v)
+static int read_oom_counter(struct supervisor *v)
 {
     char text[1024];
     const int r = open_oom_counter(v);
@@ -392,7 +392,7 @@ static int read_oom_counter(struct monitor *v)
 }
 
 /* The retries are bounded, because the exit code waits for them. */
-static bool was_oom_killed(struct monitor *v)
+static bool was_oom_killed(struct supervisor *v)
 {
     enum { TRIES = 50, RETRY_MS = 200 };
     int r = read_oom_counter(v);
@@ -406,7 +406,7 @@ static bool was_oom_killed(struct monitor *v)
 
 static volatile sig_atomic_t signal_target; /* our child until it is reaped, so that the pid is not reused; then 0 */
 
-static void report_exit(struct monitor *v)
+static void report_exit(struct supervisor *v)
 {
     AUTO(free) char *path = xasprintf("%s/%s", v->s->exit_dir, v->s->options.id);
     siginfo_t end = { .si_pid = 0 };
@@ -426,7 +426,7 @@ static void forward_signal(int signum)
         (void)kill(signal_target, signum);
 }
 
-/* A signal that would terminate the monitor goes to the container, whose exit then ends the monitor. */
+/* A signal that would terminate the supervisor goes to the container, whose exit then ends the supervisor. */
 static void forward_signals(pid_t pid)
 {
     static const int forwarded[] = { SIGTERM, SIGINT, SIGQUIT, SIGHUP };
@@ -438,7 +438,7 @@ static void forward_signals(pid_t pid)
 }
 
 /* Creates ctl and attach in the bundle, which is the working directory. */
-static int open_sockets(struct monitor *v, struct err *err)
+static int open_sockets(struct supervisor *v, struct err *err)
 {
     const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = "attach" };
 
@@ -453,7 +453,7 @@ static int open_sockets(struct monitor *v, struct err *err)
     return 0;
 }
 
-static int open_pipes(struct monitor *v, struct run_init_args *plan, struct err *err)
+static int open_pipes(struct supervisor *v, struct run_init_args *plan, struct err *err)
 {
     for (int i = 0; i < STREAMS; i++) {
         int ends[2];
@@ -470,7 +470,7 @@ static int open_pipes(struct monitor *v, struct run_init_args *plan, struct err 
     return 0;
 }
 
-static int create_container_process(struct monitor *v, struct err *err)
+static int create_container_process(struct supervisor *v, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(4 * LIMIT_CONTAINER_SPEC_BYTES);
     struct run_bundle bundle;
@@ -499,7 +499,7 @@ static int create_container_process(struct monitor *v, struct err *err)
 }
 
 /* err is NULL on success. "retry" marks an error that is caused by the machine and not by the container. */
-static void report_to_caller(const struct run_monitor *s, int64_t pid, const struct err *err)
+static void report_to_caller(const struct run_supervisor *s, int64_t pid, const struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_TEXT;
     struct json_writer w = JSON_WRITER(&text);
@@ -520,7 +520,7 @@ static void report_to_caller(const struct run_monitor *s, int64_t pid, const str
     (void)close(s->sync_fd);
 }
 
-/* Every container has a monitor, so the heap and stack that the creation used are returned to the kernel. This
+/* Every container has a supervisor, so the heap and stack that the creation used are returned to the kernel. This
  * function's frame must be the lowest one in use, so it is never inlined. */
 static void release_startup_memory(struct init_process *init) __attribute__((noinline));
 static void release_startup_memory(struct init_process *init)
@@ -534,11 +534,11 @@ static void release_startup_memory(struct init_process *init)
     (void)madvise((void *)(unused - STACK_BYTES), STACK_BYTES, MADV_DONTNEED);
 }
 
-int run_monitor(struct run_monitor *s)
+int run_supervisor(struct run_supervisor *s)
 {
     static char input[CHUNK_BYTES]; /* It takes no memory until a client sends input. */
     struct init_process init = { .pid = 0 };
-    struct monitor v = { .s = s, .init = &init, .log = { .path = s->log_path, .fd = -1 }, .input = input };
+    struct supervisor v = { .s = s, .init = &init, .log = { .path = s->log_path, .fd = -1 }, .input = input };
     struct err err = ERR_INIT;
 
     if (create_container_process(&v, &err) < 0) {
@@ -552,7 +552,7 @@ int run_monitor(struct run_monitor *s)
     v.oom_fd = -1;
     (void)open_oom_counter(&v);
     release_startup_memory(&init);
-    monitor_until_exit(&v);
+    supervisor_until_exit(&v);
     drain_output(&v);
     report_exit(&v);
     return 0;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * monitor.c - spawns a container's monitor, and calls the commands of the OCI runtime.
+ * supervisor.c - spawns a container's supervisor, and calls the commands of the OCI runtime.
  *
  * The option --full-attach puts the attach socket into the bundle. --no-sync-log skips an fsync of the log between the
  * container's exit and its exit file, because logs are not worth those 10 ms. conmon creates the file "oom" in its
@@ -28,24 +28,24 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "container_private.h"
 #include "init/init.h"
-#include "supervisor.h"
 
 #define SYNC_CHILD_FD      3
 #define SYNC_MAX_BYTES     (64 * KIB)
 #define LAUNCH_DEADLINE_MS (60 * 1000)
 
-#define MONITOR_LINE_FIELDS(F)                     \
+#define SUPERVISOR_LINE_FIELDS(F)                  \
     F(value, int64_t, data, "data", JSON_REQUIRED) \
     F(value, const char *, message, "message", 0)  \
     F(value, bool, in_cgroup, "inCgroup", 0)       \
     F(value, bool, retry, "retry", 0)
-JSON_DEFINE(monitor_line, MONITOR_LINE_FIELDS);
+JSON_DEFINE(supervisor_line, SUPERVISOR_LINE_FIELDS);
 
-static char **monitor_command_line(const char *program, const struct container *c,
-                                   const struct rt_container_config *config)
+static char **supervisor_command_line(const char *program, const struct container *c,
+                                      const struct rt_container_config *config)
 {
-    const struct rt_supervisor *s = c->s;
+    const struct rt_container_manager *s = c->s;
     char **argv = strv_new();
     const char *const pairs[][2] = {
         { "-c", c->record.id },         { "-n", c->record.id },
@@ -81,7 +81,7 @@ static char **monitor_command_line(const char *program, const struct container *
     return argv;
 }
 
-void monitor_launch_done(struct monitor_launch *l)
+void supervisor_launch_done(struct supervisor_launch *l)
 {
     if (!l->pid_path)
         return;
@@ -96,7 +96,7 @@ void monitor_launch_done(struct monitor_launch *l)
     l->pid_path = NULL;
 }
 
-/* Leaves *ret unchanged if the monitor has written no pid. */
+/* Leaves *ret unchanged if the supervisor has written no pid. */
 static int read_pid(const char *path, pid_t *ret, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(32);
@@ -112,43 +112,44 @@ static int read_pid(const char *path, pid_t *ret, struct err *err)
     return 0;
 }
 
-static int monitor_parse_line(struct monitor_launch *l, struct arena *a, struct monitor_line *ret, struct err *err)
+static int supervisor_parse_line(struct supervisor_launch *l, struct arena *a, struct supervisor_line *ret,
+                                 struct err *err)
 {
     if (l->exit.code != 0)
         return err_set(err, -EIO, "the container's supervisor failed with exit code %d: %s", l->exit.code,
                        l->proc.error_out.len > 0 ? runtime_command_message(l->proc.error_out.data) : "no message");
     if (l->line.len == 0)
         return err_set(err, -EIO, "the container's supervisor exited without a message");
-    if (json_decode(&monitor_line_type, l->line.data, l->line.len, NULL, a, ret, err) < 0)
+    if (json_decode(&supervisor_line_type, l->line.data, l->line.len, NULL, a, ret, err) < 0)
         return err_wrap(err, "parse the response of the container's supervisor");
     /* A shortage on the machine fails only this attempt, whereas a refusal is the container's result. */
     return ret->retry ? err_set(err, -EAGAIN, "%s", str_or(ret->message, "the runtime gave no reason")) : 0;
 }
 
-static void monitor_finish(struct monitor_launch *l)
+static void supervisor_finish(struct supervisor_launch *l)
 {
     AUTO(arena_unref) struct arena *a = arena_new(2 * SYNC_MAX_BYTES);
-    struct monitor_line line = { .data = -1 };
-    struct monitor_result result = { .pid = -1 };
+    struct supervisor_line line = { .data = -1 };
+    struct supervisor_result result = { .pid = -1 };
     struct err err = ERR_INIT;
-    monitor_fn fn = l->fn;
+    supervisor_fn fn = l->fn;
 
     if (!fn || !l->exited || !l->responded)
         return;
-    if (monitor_parse_line(l, a, &line, &err) == 0 && read_pid(l->pid_path, &result.conmon_pid, &err) == 0) {
+    if (supervisor_parse_line(l, a, &line, &err) == 0 && read_pid(l->pid_path, &result.conmon_pid, &err) == 0) {
         result.pid = line.data > 0 ? line.data : -1;
         result.in_cgroup = line.in_cgroup;
         if (result.pid < 0)
             result.message = str_empty(line.message) ? "the runtime gave no reason"
                                                      : runtime_command_message((char *)(uintptr_t)line.message);
     }
-    monitor_launch_done(l);
+    supervisor_launch_done(l);
     fn(l, err.code ? NULL : &result, err.code ? &err : NULL);
 }
 
-static void monitor_on_sync(struct loop_fd *f, int events)
+static void supervisor_on_sync(struct loop_fd *f, int events)
 {
-    struct monitor_launch *l = container_of(f, struct monitor_launch, sync);
+    struct supervisor_launch *l = container_of(f, struct supervisor_launch, sync);
     char *space = buf_reserve(&l->line, 4096);
     ssize_t n = space ? read(l->sync_fd, space, 4096) : 0;
 
@@ -161,39 +162,39 @@ static void monitor_on_sync(struct loop_fd *f, int events)
         return;
     loop_fd_stop(&l->sync);
     l->responded = true;
-    monitor_finish(l);
+    supervisor_finish(l);
 }
 
-static void monitor_on_child_exit(struct proc *p, const struct proc_exit *exit)
+static void supervisor_on_child_exit(struct proc *p, const struct proc_exit *exit)
 {
-    struct monitor_launch *l = container_of(p, struct monitor_launch, proc);
+    struct supervisor_launch *l = container_of(p, struct supervisor_launch, proc);
 
     l->exited = true;
     l->exit = *exit;
     if (exit->code != 0)
-        l->responded = true; /* A monitor that has failed sends no response. */
-    monitor_finish(l);
+        l->responded = true; /* A supervisor that has failed sends no response. */
+    supervisor_finish(l);
 }
 
-static void monitor_on_deadline(struct loop_timer *t)
+static void supervisor_on_deadline(struct loop_timer *t)
 {
-    struct monitor_launch *l = container_of(t, struct monitor_launch, deadline);
+    struct supervisor_launch *l = container_of(t, struct supervisor_launch, deadline);
     struct err err = ERR_INIT;
-    monitor_fn fn = l->fn;
+    supervisor_fn fn = l->fn;
 
     (void)err_set(&err, -ETIMEDOUT, "the runtime's create took longer than %d s", LAUNCH_DEADLINE_MS / 1000);
-    monitor_launch_done(l);
+    supervisor_launch_done(l);
     fn(l, NULL, &err);
 }
 
-static int monitor_start_process(struct monitor_launch *l, const struct container *c, const struct rt_bundle *b,
-                                 const char *program, int sync_write_fd, struct err *err)
+static int supervisor_start_process(struct supervisor_launch *l, const struct container *c, const struct rt_bundle *b,
+                                    const char *program, int sync_write_fd, struct err *err)
 {
-    const struct rt_supervisor *s = c->s;
-    AUTO(strv_free) char **argv = monitor_command_line(program, c, b->config);
+    const struct rt_container_manager *s = c->s;
+    AUTO(strv_free) char **argv = supervisor_command_line(program, c, b->config);
     AUTO(free)
-    char *cgroup = strv_len(s->monitor_v2_files) == 1
-                       ? xasprintf(INIT_MONITOR_CGROUP_VARIABLE "=%s", s->monitor_v2_files[0])
+    char *cgroup = strv_len(s->supervisor_v2_files) == 1
+                       ? xasprintf(INIT_SUPERVISOR_CGROUP_VARIABLE "=%s", s->supervisor_v2_files[0])
                        : NULL;
     /* The last three variables are for oarsman-run. malloc's thread cache would never release freed pages. */
     const char *const env[] = { "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
@@ -212,59 +213,59 @@ static int monitor_start_process(struct monitor_launch *l, const struct containe
         .fds_len = 1,
         .death_signal = SIGKILL,
         .mount_ns_fd = b->mount_ns_fd,
-        .cgroup_procs = (const char *const *)s->monitor_v1_files,
+        .cgroup_procs = (const char *const *)s->supervisor_v1_files,
     };
     struct proc_opts opts = { .capture_error = true };
 
     effect("conmon");
     int r = proc_start(&l->proc, &spec, &opts, err);
-    if (r != -ENOENT || !s->monitor_cgroup || rt_cgroup_make(s->cgroups, s->monitor_cgroup, NULL, NULL) < 0)
+    if (r != -ENOENT || !s->supervisor_cgroup || rt_cgroup_make(s->cgroups, s->supervisor_cgroup, NULL, NULL) < 0)
         return r;
     err_clear(err); /* The empty cgroup had been removed, and has now been recreated. */
     return proc_start(&l->proc, &spec, &opts, err);
 }
 
-int monitor_spawn(struct monitor_launch *l, const struct container *c, const struct rt_bundle *b, const char *program,
-                  struct err *err)
+int supervisor_spawn(struct supervisor_launch *l, const struct container *c, const struct rt_bundle *b,
+                     const char *program, struct err *err)
 {
     int fds[2];
     int r;
 
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
         return err_errno(err, errno, "socketpair");
-    *l = (struct monitor_launch){ .sync_fd = fds[0], .waits = b->method->monitor == RT_MONITOR_LAUNCHER };
+    *l = (struct supervisor_launch){ .sync_fd = fds[0], .waits = b->method->supervisor == RT_SUPERVISOR_OARSMAN_RUN };
     buf_init(&l->line, SYNC_MAX_BYTES);
     l->pid_path = xasprintf("%s/conmon.pid", c->object.dir);
-    proc_init(&l->proc, c->s->loop, "conmon", monitor_on_child_exit);
-    loop_fd_init(&l->sync, c->s->loop, "conmon answer", monitor_on_sync);
-    loop_timer_init(&l->deadline, c->s->loop, "conmon deadline", monitor_on_deadline);
+    proc_init(&l->proc, c->s->loop, "conmon", supervisor_on_child_exit);
+    loop_fd_init(&l->sync, c->s->loop, "conmon answer", supervisor_on_sync);
+    loop_timer_init(&l->deadline, c->s->loop, "conmon deadline", supervisor_on_deadline);
     (void)fcntl(l->sync_fd, F_SETFL, O_NONBLOCK);
-    r = monitor_start_process(l, c, b, program, fds[1], err);
+    r = supervisor_start_process(l, c, b, program, fds[1], err);
     (void)close(fds[1]);
     if (r < 0)
-        monitor_launch_done(l);
+        supervisor_launch_done(l);
     return r;
 }
 
-int monitor_proceed(struct monitor_launch *l, monitor_fn fn, struct err *err)
+int supervisor_proceed(struct supervisor_launch *l, supervisor_fn fn, struct err *err)
 {
     int r = loop_fd_start(&l->sync, l->sync_fd, LOOP_READ);
 
     if (r < 0) {
-        monitor_launch_done(l);
+        supervisor_launch_done(l);
         return err_errno(err, -r, "watch conmon");
     }
     l->fn = fn;
     loop_timer_start(&l->deadline, LAUNCH_DEADLINE_MS);
     if (l->waits) {
         effect("supervisor goes on");
-        /* If the monitor has exited, the end of file on its socket shows that. */
+        /* If the supervisor has exited, the end of file on its socket shows that. */
         (void)send(l->sync_fd, "s", 1, MSG_NOSIGNAL);
     }
     return 0;
 }
 
-int monitor_reopen_log(const char *dir, struct err *err)
+int supervisor_reopen_log(const char *dir, struct err *err)
 {
     AUTO(free) char *path = xasprintf("%s/ctl", dir);
     AUTO(close) int fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
@@ -325,7 +326,7 @@ static int runtime_command_error(const char *verb, const struct proc_exit *exit,
     return err_set(err, -EIO, "%s", runtime_command_message(text->data));
 }
 
-char **runtime_command_line(const struct rt_supervisor *s, const char *runtime, const char *verb,
+char **runtime_command_line(const struct rt_container_manager *s, const char *runtime, const char *verb,
                             const char *const *args)
 {
     char **argv = strv_new();
@@ -348,7 +349,7 @@ static void runtime_command_on_child_exit(struct proc *p, const struct proc_exit
     c->fn(c, err.code ? &err : NULL);
 }
 
-int runtime_command_start(struct runtime_command *c, const struct rt_supervisor *s, const char *runtime,
+int runtime_command_start(struct runtime_command *c, const struct rt_container_manager *s, const char *runtime,
                           const char *verb, const char *const *args, runtime_command_fn fn, struct err *err)
 {
     AUTO(strv_free) char **argv = runtime_command_line(s, runtime, verb, args);
@@ -374,7 +375,7 @@ int runtime_command_start(struct runtime_command *c, const struct rt_supervisor 
 #define RUNTIME_STATE_FIELDS(F) F(value, const char *, status, "status", JSON_REQUIRED)
 JSON_DEFINE(runtime_state, RUNTIME_STATE_FIELDS);
 
-int runtime_command_has_started(const struct rt_supervisor *s, const char *runtime, const char *id)
+int runtime_command_has_started(const struct rt_container_manager *s, const char *runtime, const char *id)
 {
     AUTO(arena_unref) struct arena *a = arena_new(LIMIT_POD_MANIFEST_BYTES);
     AUTO(buf_done) struct buf out = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
