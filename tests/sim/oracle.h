@@ -48,11 +48,12 @@ struct oracle_run {
     struct oracle_health probes[PROBE_KIND_NR];
     int64_t pre_stop_ms; /* when that hook began; -1: it did not */
     int64_t hook_took_ms;
-    bool pre_stopped;  /* by the agent that lives */
-    bool start_failed; /* its postStart hook has */
-    bool end_reported; /* The API server has shown its end. */
-    bool end_lost;     /* A power cut has left the agent without its exit code. */
-    bool unconfirmed;  /* It was created from a record that a power cut had rolled back. */
+    bool pre_stopped;      /* by the agent that lives */
+    bool start_failed;     /* its postStart hook has */
+    bool end_reported;     /* The API server has shown its end. */
+    bool restart_reported; /* The API server has shown that another run follows, so an agent can learn it there. */
+    bool end_lost;         /* A power cut has left the agent without its exit code. */
+    bool unconfirmed;      /* It was created from a record that a power cut had rolled back. */
 };
 
 struct oracle;

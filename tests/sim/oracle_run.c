@@ -102,8 +102,8 @@ static bool may_run_again(const struct life *l, const struct known *c, const str
     /* Without its exit code, a run counts as killed by the reboot. */
     if ((before->end_lost || runs_from_old_record(l)) && oracle_restarts(pod_heard(l), c->name, 255))
         return true;
-    return begins_anew(l, c, before) || before->again || (before->stop_ms >= 0 && changed) ||
-           oracle_restarts(pod_heard(l), c->name, before->exit_code);
+    return begins_anew(l, c, before) || before->again || before->restart_reported ||
+           (before->stop_ms >= 0 && changed) || oracle_restarts(pod_heard(l), c->name, before->exit_code);
 }
 
 /* How long after its end a run is followed by the next. */

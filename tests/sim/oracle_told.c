@@ -48,6 +48,8 @@ static void check_state(const struct life *l, const struct k8s_container_status 
         breach(l, told->name, "a run is told that never was");
     else if (state->running)
         health_check_told(l, told, r);
+    if (state->waiting && r && r->again && r->ended_ms >= 0)
+        c->runs[r - c->runs].restart_reported = true;
     if (!state->terminated)
         return;
     if (r)
