@@ -48,6 +48,7 @@ class Kind:
     labels: list[str]
     tier: str
     needs: list[str]
+    slow_needs: list[str] = dataclasses.field(default_factory=list)
     build: str = ""
     suffix: str = ""
     per_core: int = 0
@@ -99,7 +100,7 @@ class Plan:
         for user in users:
             if user.tier and user.tier not in TIERS:
                 raise PlanError(f'the test plan names the unknown tier "{user.tier}"')
-            for need in set(user.needs) - {step.name for step in self.steps}:
+            for need in {*user.needs, *getattr(user, "slow_needs", [])} - {step.name for step in self.steps}:
                 raise PlanError(f'the test plan names the unknown step "{need}"')
 
     def builds(self) -> list[str]:
@@ -134,11 +135,13 @@ class Plan:
         flaky = next((rule.flaky for rule in rules if rule.flaky), "")
         if flaky and not kind.retry:
             raise PlanError(f"the test {name} is listed as flaky, but {kind.name} tests are never retried")
+        tier = next((rule.tier for rule in rules if rule.tier), kind.tier)
+        slow_needs = [] if tier == "quick" else kind.slow_needs
         return Test(
             name=name,
             kind=kind,
-            tier=next((rule.tier for rule in rules if rule.tier), kind.tier),
-            needs=[*kind.needs, *(need for rule in rules for need in rule.needs)],
+            tier=tier,
+            needs=[*kind.needs, *slow_needs, *(need for rule in rules for need in rule.needs)],
             flaky=flaky,
             crashes=[crash for rule in rules for crash in rule.crashes],
             command=entry.get("command", []),
