@@ -1,4 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * log_text.c - parses log records and joins them into lines. Pure.
+ *
+ * oarsman-run splits a line that is longer than 16 KiB. conmon writes one record for each 8 KiB and for each write
+ * without a newline. A line can therefore span several records, with stdout and stderr interleaved. Lines are returned
+ * in the order in which they end, with the time at which they started.
+ */
 #include "log_reader.h"
 
 #include <errno.h>

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* refs_static.c - objects that stand in the same files as the pods. */
+/*
+ * refs_static.c - objects that stand in the same files as the pods.
+ *
+ * An undefined RuntimeClass means the handler with that name.
+ */
 #include <stdlib.h>
 
 #include "base/mem.h"
