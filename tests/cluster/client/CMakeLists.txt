@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The Kubernetes client against a real control plane. Root, and what tests/cluster/README.md names.
+# The Kubernetes client against a real control plane. It needs root and Go.
 add_executable(test_client test_client.c scene.c)
 target_link_libraries(test_client PRIVATE k8s_client fact oarsman_flags)
 set_target_properties(test_client PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
