@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* images.c - the operations on the runtime's images. */
+/*
+ * images.c - the operations on the runtime's images.
+ *
+ * The sandbox configuration of a pull always has attempt 0, and lacks the node's DNS settings and the pod's user IDs.
+ */
 #include <errno.h>
 
 #include "backend.h"

@@ -1,4 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * view.c - the guest's mounts and preopened directories.
+ *
+ * If the working directory is "/", the guest gets "/" and each volume. Otherwise it also gets the working directory as
+ * ".", and each top-level directory. The files and grants of a Spin component are separate bind mounts, so they do not
+ * include the volumes that the container has mounted inside them.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
