@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * test_config_help.c - help and the documentation's table of settings come from the one table.
- * After a change of the table: UPDATE_DOCS=1 test_config_help, or paste the output of "oarsman help settings".
+ * test_config_help.c - the help and the tables in docs/settings.md come from the one table of settings.
+ * After a change of the table, copy the rows that this test names into the page, below the heading that fits.
  */
 #include "setting.h"
 
@@ -13,12 +13,27 @@
 #include "fact.h"
 
 static const char page[] = "../docs/settings.md";
-static const char begin[] = "<!-- settings: begin (oarsman help settings) -->\n";
+static const char begin[] = "<!-- settings: begin (oarsman help settings) -->";
 static const char end[] = "<!-- settings: end -->";
 
-FACT(the_documentation_shows_the_table)
+/* Prints each table row of `rows` that `other` lacks, and returns their number. Both texts start with a newline. */
+static unsigned print_missing_rows(const char *rows, const char *other, const char *problem)
 {
-    AUTO(buf_done) struct buf text = BUF_INIT(1 << 20), table = BUF_INIT(1 << 20), updated = BUF_INIT(1 << 20);
+    AUTO(strv_free) char **lines = strv_split(rows, '\n');
+    unsigned missing = 0;
+    for (char **line = lines; *line; line++) {
+        AUTO(free) char *row = xasprintf("\n%s\n", *line);
+        if (**line == '|' && !strstr(other, row)) {
+            print_error("docs/settings.md %s:%s", problem, row);
+            missing++;
+        }
+    }
+    return missing;
+}
+
+FACT(the_documentation_has_exactly_the_rows_of_the_table)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(1 << 20), table = BUF_INIT(1 << 20);
     struct err err = ERR_INIT;
     if (file_read(AT_FDCWD, page, &text, &err) < 0)
         fail_msg("%s", err.msg);
@@ -26,18 +41,13 @@ FACT(the_documentation_shows_the_table)
     assert_non_null(from);
     assert_non_null(to);
     from += strlen(begin);
+    *to = '\0';
+    buf_putc(&table, '\n');
     config_print_markdown(&table);
     assert_false(buf_too_large(&table));
-    if (getenv("UPDATE_DOCS")) {
-        buf_add(&updated, text.data, (size_t)(from - text.data));
-        buf_add(&updated, table.data, table.len);
-        buf_puts(&updated, to);
-        assert_int_equal(file_write_atomic(AT_FDCWD, page, updated.data, updated.len, 0644, 0, &err), 0);
-        return;
-    }
-    if ((size_t)(to - from) != table.len || memcmp(from, table.data, table.len) != 0)
-        fail_msg(
-            "docs/settings.md does not show the table of settings as it is: run UPDATE_DOCS=1 test_config_help in tests/");
+    unsigned missing = print_missing_rows(buf_str(&table), from, "lacks this row");
+    unsigned outdated = print_missing_rows(from, buf_str(&table), "has an outdated row");
+    assert_int_equal(missing + outdated, 0);
 }
 
 FACT(every_flag_is_in_the_help)
