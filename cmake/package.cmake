@@ -103,7 +103,7 @@ set(CPACK_COMPONENT_KUBELET_DESCRIPTION "oarsman as a replacement for the kubele
 set(CPACK_DEBIAN_KUBELET_PACKAGE_ARCHITECTURE all)
 set(CPACK_DEBIAN_KUBELET_PACKAGE_DEPENDS "oarsman, containernetworking-plugins | kubernetes-cni")
 # kubeadm's package asks for a kubelet of some version.
-file(STRINGS agent/node/include/node/facts.h kubelet REGEX "define KUBERNETES_VERSION")
+file(STRINGS k8s-api/include/k8s/version.h kubelet REGEX "define KUBERNETES_VERSION")
 string(REGEX MATCH "[0-9.]+" kubelet "${kubelet}")
 set(CPACK_DEBIAN_KUBELET_PACKAGE_PROVIDES "kubelet (= ${kubelet})")
 set(CPACK_DEBIAN_KUBELET_PACKAGE_CONFLICTS kubelet)

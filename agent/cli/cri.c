@@ -21,11 +21,13 @@
 #include "base/str.h"
 #include "command.h"
 #include "cri/cri.h"
-#include "host/end_sandbox.h"
-#include "host/host.h"
-#include "host/place.h"
+#include "instance/layout.h"
+#include "instance/registry.h"
 #include "io/store.h"
 #include "runner/runner.h"
+#include "runtime/end_sandbox.h"
+#include "runtime/programs.h"
+#include "runtime/stack.h"
 
 struct cri_arguments {
     const char *socket; /* NULL selects RUN-DIR/cri.sock. */
@@ -62,10 +64,10 @@ static void stop_serving(void *user)
 
 static int cri_serve(struct config *config, const char *socket, struct err *err)
 {
-    if (host_find_programs(err) < 0)
+    if (runtime_find_programs(err) < 0)
         return err->code;
     AUTO(loop_free) struct loop *loop = NULL;
-    AUTO(free) char *program = host_program("oarsman"), *run_dir = xasprintf("--run-dir=%s", config->run_dir);
+    AUTO(free) char *program = runtime_program("oarsman"), *run_dir = xasprintf("--run-dir=%s", config->run_dir);
     AUTO(free) char *default_socket = xasprintf("%s/cri.sock", config->run_dir);
     const char *const end_command[] = { program, "cri", run_dir, NULL };
     struct loop_signal term = { .loop = NULL }, interrupt = { .loop = NULL };
@@ -131,28 +133,30 @@ static void cri_on_warn(void *user, const char *text)
     (void)text;
 }
 
-static int cri_end_in_instance(void *user, const struct host_place *instance)
+static int cri_end_in_instance(void *user, const struct instance_info *instance)
 {
     const struct config_warn warn = { .fn = cri_on_warn };
     struct cri_end *e = user;
-    struct host *host = NULL;
+    struct runtime_stack *stack = NULL;
 
     if (!str_eq(instance->config.run_dir, e->run_dir))
         return 0;
     if (instance->alive)
         return cri_end_by_agent(e) < 0 ? e->err.code : 1;
-    if (loop_new(&e->loop, &e->err) == 0 && host_open(e->loop, &instance->config, &warn, &host, &e->err) == 0) {
-        host_end_sandbox(host_runtime(host), e->id, e->remove, &(struct rt_call){ .done = cri_end_on_done, .user = e });
+    if (loop_new(&e->loop, &e->err) == 0 &&
+        runtime_stack_open(e->loop, &instance->config, &warn, &stack, &e->err) == 0) {
+        runtime_end_sandbox(runtime_stack_runtime(stack), e->id, e->remove,
+                            &(struct rt_call){ .done = cri_end_on_done, .user = e });
         loop_run(e->loop);
     }
     /* After the last sandbox is removed, as in "kubeadm reset", clean up the host state. Nothing of the agent keeps
      * running, and the next agent may belong to another cluster. */
-    if (host && host_has_sandboxes(&instance->config, NULL) == 0) {
-        AUTO(free) char *records = host_records_dir(&instance->config);
+    if (stack && instance_has_sandboxes(&instance->config, NULL) == 0) {
+        AUTO(free) char *records = instance_records_dir(&instance->config);
         (void)pod_store_forget_objects(records, e->err.code ? NULL : &e->err);
-        host = host_remove(host);
+        stack = runtime_stack_remove(stack);
     }
-    host_close(host);
+    runtime_stack_close(stack);
     loop_free(e->loop);
     return e->err.code ? e->err.code : 1;
 }
@@ -160,7 +164,7 @@ static int cri_end_in_instance(void *user, const struct host_place *instance)
 static int cri_end(const struct config *config, char **names, struct err *err)
 {
     struct cri_end e = { .run_dir = config->run_dir, .id = names[1], .remove = str_eq(names[0], "remove") };
-    int r = host_places_each(HOST_PLACES_DIR, cri_end_in_instance, &e, err);
+    int r = instances_each(INSTANCE_REGISTRY, cri_end_in_instance, &e, err);
 
     if (r == 0)
         return err_set(err, -ENOENT, "no agent has run in %s", config->run_dir);

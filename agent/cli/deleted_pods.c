@@ -7,7 +7,7 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/str.h"
-#include "host/place.h"
+#include "instance/registry.h"
 #include "k8s/time.h"
 #include "logs/deleted_logs.h"
 #include "pods.h"
@@ -17,7 +17,7 @@ struct logs_dir_search {
     char **dirs;
 };
 
-static int collect_logs_dir(void *user, const struct host_place *instance)
+static int collect_logs_dir(void *user, const struct instance_info *instance)
 {
     struct logs_dir_search *search = user;
     AUTO(free) char *wanted = path_clean(str_or(search->run_dir, instance->config.run_dir));
@@ -31,7 +31,7 @@ static int collect_logs_dir(void *user, const struct host_place *instance)
 static int find_deleted_pods(const char *run_dir, struct deleted_pods *pods, struct err *err)
 {
     struct logs_dir_search search = { .run_dir = run_dir, .dirs = strv_new() };
-    int r = geteuid() == 0 ? host_places_each(HOST_PLACES_DIR, collect_logs_dir, &search, err)
+    int r = geteuid() == 0 ? instances_each(INSTANCE_REGISTRY, collect_logs_dir, &search, err)
                            : err_set(err, -EPERM, "must be run as root");
 
     for (size_t i = 0; r == 0 && search.dirs[i]; i++)

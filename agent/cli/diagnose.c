@@ -13,7 +13,7 @@
 #include "command.h"
 #include "config/config.h"
 #include "firewall.h"
-#include "host/place.h"
+#include "instance/registry.h"
 #include "k8s/object.h"
 #include "pods.h"
 
@@ -82,7 +82,7 @@ struct bridge_search {
     char *bridge; /* its name; NULL: there is none */
 };
 
-static int take_bridge_name(void *user, const struct host_place *place)
+static int take_bridge_name(void *user, const struct instance_info *place)
 {
     struct bridge_search *s = user;
     if (!str_eq(place->config.run_dir, s->run_dir))
@@ -98,7 +98,7 @@ static size_t diagnose_firewall(const char *run_dir, struct buf *text)
     struct bridge_search search = { .run_dir = run_dir };
     struct proc_exit exit = { .code = 0 };
 
-    (void)host_places_each(HOST_PLACES_DIR, take_bridge_name, &search, NULL);
+    (void)instances_each(INSTANCE_REGISTRY, take_bridge_name, &search, NULL);
     AUTO(free) char *bridge = search.bridge;
     if (!bridge ||
         proc_run(&(struct proc_spec){ .path = argv[0], .argv = argv }, NFT_MS, &rules, NULL, &exit, NULL) < 0)

@@ -14,9 +14,9 @@
 #include "command.h"
 #include "config/config.h"
 #include "credentials/credentials.h"
-#include "host/host.h"
-#include "host/place.h"
 #include "image/image.h"
+#include "instance/registry.h"
+#include "runtime/images.h"
 #include "terminal.h"
 
 struct image_arguments {
@@ -211,7 +211,7 @@ static int run_action(const struct image_action *action, const struct config *co
     int r = loop_new(&c.loop, err);
 
     if (r == 0)
-        r = host_open_images(c.loop, config, reads, &c.images, err);
+        r = runtime_open_images(c.loop, config, reads, &c.images, err);
     if (r == 0)
         r = credentials_new(&(struct credentials_opts){ .loop = c.loop,
                                                         .root_dir = config->root_dir,
@@ -254,7 +254,7 @@ static int image_act(char **names, const struct image_arguments *a, const struct
     return r < 0 ? err_wrap(err, "%s", *names) : 0;
 }
 
-static int warn_of_other_store(void *user, const struct host_place *instance)
+static int warn_of_other_store(void *user, const struct instance_info *instance)
 {
     const struct config *own = user;
     AUTO(free) char *state_dir = path_clean(instance->config.state_dir);
@@ -281,7 +281,7 @@ static int run_image(int argc, char **argv)
     if (config_parse(&config, (int)strv_len(line.settings), line.settings, NULL, &err) < 0)
         return command_fail("image", "%s", err.msg);
     if (str_eq(config.state_dir, default_state_dir))
-        (void)host_places_each(HOST_PLACES_DIR, warn_of_other_store, &config, NULL);
+        (void)instances_each(INSTANCE_REGISTRY, warn_of_other_store, &config, NULL);
     if (image_act(line.names, &a, &config, &err) < 0)
         return command_fail("image", "%s", err.msg);
     return 0;

@@ -35,7 +35,7 @@
 #include "join_network.h"
 #include "k8s/config_map.h"
 #include "k8s/rest.h"
-#include "node/facts.h"
+#include "machine/facts.h"
 #include "node/registration.h"
 #include "pki/pki.h"
 #include "service_flags.h"
@@ -278,7 +278,7 @@ static void check_cluster_knows(struct join *j, const struct preflight *p, struc
 }
 
 /* Collects all problems, so that one attempt reports everything. */
-static void join_check(struct join *j, const struct config *c, struct node_facts *facts, struct complaints *out)
+static void join_check(struct join *j, const struct config *c, struct machine_facts *facts, struct complaints *out)
 {
     AUTO(free) char *joined = NULL;
     struct err err = ERR_INIT;
@@ -294,7 +294,7 @@ static void join_check(struct join *j, const struct config *c, struct node_facts
     while (path_presence(folder, NULL) == PATH_ABSENT && folder[1])
         (void)dirname(folder);
     existing.root_dir = folder;
-    if (node_facts_measure(&existing, server, facts, &err) < 0 || facts->no_ip) {
+    if (machine_facts_measure(&existing, server, facts, &err) < 0 || facts->no_ip) {
         complaints_add(out, "%s", err.code ? err.msg : facts->no_ip);
         return;
     }
@@ -362,7 +362,7 @@ static int join_earlier_network(struct join *j, struct err *err)
     return join_network_settings(argv, &j->network.earlier, err);
 }
 
-static void join_collect_evidence(struct join *j, const struct node_facts *facts)
+static void join_collect_evidence(struct join *j, const struct machine_facts *facts)
 {
     for (char **ip = facts->ips; *ip; ip++)
         j->network.has_ipv4 = j->network.has_ipv4 || !strchr(*ip, ':');
@@ -398,7 +398,7 @@ static void join_print_network(const struct join *j, const struct network_choice
 /* ---- the command ---- */
 
 /* pending is the node's new kubeconfig. choice is NULL if the cluster must be probed first. */
-static int join_finish(struct join *j, const struct node_facts *facts, const char *pending,
+static int join_finish(struct join *j, const struct machine_facts *facts, const char *pending,
                        const struct network_choice *choice, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
@@ -427,7 +427,7 @@ static int join_finish(struct join *j, const struct node_facts *facts, const cha
     return 0;
 }
 
-static int join_cluster(struct join *j, const struct config *c, const struct node_facts *facts, struct err *err)
+static int join_cluster(struct join *j, const struct config *c, const struct machine_facts *facts, struct err *err)
 {
     j->cert_dir = config_cert_dir(c);
     AUTO(free) char *pem = xasprintf("%s/kubelet-client-current.pem", j->cert_dir);
@@ -472,7 +472,7 @@ static int join_run(struct join *j)
 {
     AUTO(config_done) struct config config;
     AUTO(complaints_done) struct complaints found = { .texts = NULL };
-    AUTO(node_facts_done) struct node_facts facts = { 0 };
+    AUTO(machine_facts_done) struct machine_facts facts = { 0 };
     struct err err = ERR_INIT;
 
     config_init(&config);

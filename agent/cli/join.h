@@ -7,7 +7,7 @@
 #include "base/cleanup.h"
 #include "config/config.h"
 #include "k8s/node.h"
-#include "node/facts.h"
+#include "machine/facts.h"
 
 /* ---- preflight.c: all problems are reported together, before anything is written ---- */
 
@@ -20,7 +20,7 @@ DEFINE_CLEANUP_DONE(struct complaints, complaints_done)
 
 struct preflight {
     const struct config *config;
-    const struct node_facts *facts;
+    const struct machine_facts *facts;
     const char *kubeconfig;
     const char *ignored; /* "all", or names of kubeadm's checks, with commas; NULL: none */
     bool joins_again;    /* this machine has joined before; its agent may run */

@@ -20,9 +20,9 @@
 #include "command.h"
 #include "config/config.h"
 #include "daemon/daemon.h"
+#include "k8s/version.h"
 #include "kubelet_version.h"
 #include "manual.h"
-#include "node/facts.h"
 
 const struct command *const commands[] = {
     &command_agent,    &command_join,         &command_play,    &command_ps,   &command_exec, &command_attach,

@@ -13,7 +13,8 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "command.h"
-#include "host/place.h"
+#include "instance/layout.h"
+#include "instance/registry.h"
 #include "k8s/duration.h"
 #include "k8s/pod.h"
 #include "k8s/time.h"
@@ -44,7 +45,7 @@ struct machine_search {
 };
 
 /* A process that is starting or exiting does not listen on its socket, which is not an error. */
-static int list_instance_pods(void *user, const struct host_place *instance)
+static int list_instance_pods(void *user, const struct instance_info *instance)
 {
     struct machine_search *s = user;
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_SERVER_PODS_BYTES);
@@ -55,7 +56,7 @@ static int list_instance_pods(void *user, const struct host_place *instance)
     if (!str_eq(wanted, run_dir))
         return 0;
     if (!instance->alive) {
-        if (!s->orphan_dir && host_has_pods(&instance->config))
+        if (!s->orphan_dir && instance_has_pods(&instance->config))
             s->orphan_dir = xstrdup(instance->config.run_dir);
         return 0;
     }
@@ -81,7 +82,7 @@ static int list_instance_pods(void *user, const struct host_place *instance)
 int machine_pods_each(const char *run_dir, machine_pod_fn each, void *user, struct err *err)
 {
     struct machine_search search = { .run_dir = run_dir, .each = each, .user = user, .err = err };
-    int r = geteuid() == 0 ? host_places_each(HOST_PLACES_DIR, list_instance_pods, &search, err)
+    int r = geteuid() == 0 ? instances_each(INSTANCE_REGISTRY, list_instance_pods, &search, err)
                            : err_set(err, -EPERM, "must be run as root");
 
     AUTO(free) char *orphan_dir = search.orphan_dir;

@@ -2,7 +2,7 @@
 /*
  * reset.c - "oarsman reset": removes all that agents, plays and "oarsman join" have left on this machine.
  *
- * Each agent and play has recorded its place (host/place.h). Images and the folders of claims belong to the user: they
+ * Each agent and play is registered (instance/registry.h). Images and the folders of claims belong to the user: they
  * go only on request.
  */
 #include <errno.h>
@@ -25,8 +25,8 @@
 #include "base/str.h"
 #include "command.h"
 #include "csi/csi.h"
-#include "host/host.h"
-#include "host/place.h"
+#include "instance/layout.h"
+#include "instance/registry.h"
 #include "join_files.h"
 #include "leftovers/leftovers.h"
 #include "logs/deleted_logs.h"
@@ -34,6 +34,7 @@
 #include "pinning/pinning.h"
 #include "refs/refs.h"
 #include "runner/runner.h"
+#include "runtime/stack.h"
 
 #define DEFAULT_STATE_DIR "/var/lib/oarsman"
 #define LINKS_DIR         "/var/log/containers"
@@ -58,7 +59,7 @@ struct clear {
     struct pod_cluster port;
     struct loop *loop;
     struct loop_timer check, patience;
-    struct host *host;
+    struct runtime_stack *stack;
     struct refs_static *refs;
     struct csi *csi;
     struct runner *runner;
@@ -110,7 +111,7 @@ static bool clear_awaits_backend(struct clear *c)
 {
     struct rt_runtime *backend;
 
-    for (size_t i = 0; (backend = rt_backend_at(host_runtime(c->host), i)); i++)
+    for (size_t i = 0; (backend = rt_backend_at(runtime_stack_runtime(c->stack), i)); i++)
         if (backend->health(backend).lists_are_stale)
             return c->checks++ < CONNECT_CHECKS;
     return false;
@@ -146,7 +147,7 @@ static void clear_on_patience(struct loop_timer *t)
         AUTO(free)
         char *text = xasprintf("pod %s (%s) does not terminate", str_or(view.name, "without a name"), view.uid);
         clear_failed(c, text);
-        struct rt_runtime *backend = rt_backend_of(host_runtime(c->host), view.uid, NULL);
+        struct rt_runtime *backend = rt_backend_of(runtime_stack_runtime(c->stack), view.uid, NULL);
         if (backend && backend->health(backend).lists_are_stale)
             clear_failed(c, backend->health(backend).runtime_message);
     }
@@ -163,22 +164,23 @@ static void clear_warn_of_attachment(void *user, const char *message)
 static int clear_begin(struct clear *c, const struct config *config, struct err *err)
 {
     static const char *const no_ips[] = { NULL };
-    AUTO(free) char *records = host_records_dir(config);
+    AUTO(free) char *records = instance_records_dir(config);
     const struct config_warn warn = { clear_failed, c };
 
-    if (loop_new(&c->loop, err) < 0 || host_open(c->loop, config, &warn, &c->host, err) < 0)
+    if (loop_new(&c->loop, err) < 0 || runtime_stack_open(c->loop, config, &warn, &c->stack, err) < 0)
         return err->code;
-    /* The warnings of a host that has opened are about features that new pods would lack, so they are not failures. */
+    /* The warnings of a stack that has opened are about features that new pods would lack, so they are not failures. */
     strv_free(c->failures);
     c->failures = strv_new();
-    rt_network_release_all(host_network(c->host), clear_warn_of_attachment, NULL);
+    rt_network_release_all(runtime_stack_network(c->stack), clear_warn_of_attachment, NULL);
     c->refs = refs_static_new(c->loop, NULL, 0, NULL);
     /* The drivers end with the other pods, so their volumes are unmounted without them, as by "kubeadm reset". */
     c->csi = csi_new(&(struct csi_opts){ .loop = c->loop, .root_dir = config->root_dir, .node_name = "" });
     csi_pods_known(c->csi);
     const struct runner_opts opts = {
         .config = config,
-        .host = c->host,
+        .runtime = runtime_stack_runtime(c->stack),
+        .cgroups = runtime_stack_cgroups(c->stack),
         .cluster = &c->port,
         .refs = refs_static_port(c->refs),
         .csi = c->csi,
@@ -189,9 +191,12 @@ static int clear_begin(struct clear *c, const struct config *config, struct err 
     };
     if (runner_new(c->loop, &opts, &c->runner, err) < 0)
         return err->code;
-    const struct leftovers_opts leftovers = {
-        .config = config, .host = c->host, .pods = c->runner->pods, .spares_kubelet = true, .warn = warn
-    };
+    const struct leftovers_opts leftovers = { .config = config,
+                                              .runtime = runtime_stack_runtime(c->stack),
+                                              .network = runtime_stack_network(c->stack),
+                                              .pods = c->runner->pods,
+                                              .spares_kubelet = true,
+                                              .warn = warn };
     c->leftovers = leftovers_new(c->loop, &leftovers);
     leftovers_sources_ready(c->leftovers);
     loop_timer_init(&c->check, c->loop, "clear", clear_on_check);
@@ -263,7 +268,7 @@ static void clear_node(const struct config *config)
     (void)rmdir(LINKS_DIR);
 }
 
-static int clear_place(void *user, const struct host_place *place)
+static int clear_place(void *user, const struct instance_info *place)
 {
     const struct config *config = &place->config;
     struct reset *r = user;
@@ -271,7 +276,7 @@ static int clear_place(void *user, const struct host_place *place)
     struct err err = ERR_INIT;
 
     if (clear_begin(&c, config, &err) < 0) {
-        if (c.host || path_presence(config->run_dir, NULL) != PATH_ABSENT) /* else there was no pod either */
+        if (c.stack || path_presence(config->run_dir, NULL) != PATH_ABSENT) /* else there was no pod either */
             clear_failed(&c, err.msg);
     } else {
         loop_run(c.loop);
@@ -282,9 +287,9 @@ static int clear_place(void *user, const struct host_place *place)
         pods_stop(c.runner->pods);
     }
     if (c.runner && pods_len(c.runner->pods) == 0)
-        host_remove(c.host);
+        runtime_stack_remove(c.stack);
     else
-        host_close(c.host);
+        runtime_stack_close(c.stack);
     if (!*c.failures)
         clear_node(config);
     runner_free(c.runner);
@@ -316,10 +321,10 @@ static void add_state_dir(struct reset *r, const char *dir)
     strv_push(&r->state_dirs, dir);
 }
 
-static int inspect_place(void *user, const struct host_place *place)
+static int inspect_place(void *user, const struct instance_info *place)
 {
     struct reset *r = user;
-    AUTO(free) char *records = host_records_dir(&place->config);
+    AUTO(free) char *records = instance_records_dir(&place->config);
     const char *kind = place->config.guest ? "play" : "agent";
     struct err err = ERR_INIT;
     size_t pods = 0;
@@ -393,7 +398,7 @@ static int reset_all(struct reset *r)
 
     if (join_node_name(r->config, &node, &err) < 0)
         return command_fail("reset", "%s", err.msg);
-    int found = host_places_each(HOST_PLACES_DIR, inspect_place, r, &err);
+    int found = instances_each(INSTANCE_REGISTRY, inspect_place, r, &err);
     if (found < 0)
         return found == -EBUSY ? 1 : command_fail("reset", "%s", err.msg);
     for (char **line = r->seen; *line; line++)
@@ -403,9 +408,9 @@ static int reset_all(struct reset *r)
     r->found += node != NULL;
     if ((r->found || r->images || r->volumes) && !is_confirmed(r))
         return 1;
-    if (host_places_each(HOST_PLACES_DIR, clear_place, r, &err) < 0)
+    if (instances_each(INSTANCE_REGISTRY, clear_place, r, &err) < 0)
         r->failed = command_fail("reset", "%s", err.msg);
-    (void)rmdir(HOST_PLACES_DIR);
+    (void)rmdir(INSTANCE_REGISTRY);
     for (char **dir = r->state_dirs; *dir && !r->failed; dir++)
         remove_state_dir(r, *dir);
     if (node && !r->failed && join_undo(r->config, &err) < 0)

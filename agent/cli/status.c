@@ -9,7 +9,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "host/place.h"
+#include "instance/registry.h"
 #include "pods.h"
 
 enum { STATUS_READY = 0, STATUS_STOPPED = 3, STATUS_NOT_READY = 4 };
@@ -20,7 +20,7 @@ struct status_query {
     int exit_code;
 };
 
-static int status_print_agent(void *user, const struct host_place *agent)
+static int status_print_agent(void *user, const struct instance_info *agent)
 {
     struct status_query *query = user;
     AUTO(free) char *run_dir = path_clean(agent->config.run_dir);
@@ -55,7 +55,7 @@ static int run_status(int argc, char **argv)
     if (geteuid() != 0)
         return command_fail("status", "must be run as root");
     struct status_query query = { .run_dir = arguments.run_dir, .exit_code = STATUS_READY };
-    if (host_places_each(HOST_PLACES_DIR, status_print_agent, &query, &err) < 0)
+    if (instances_each(INSTANCE_REGISTRY, status_print_agent, &query, &err) < 0)
         return command_fail("status", "%s", err.msg);
     if (query.agents > 0)
         return query.exit_code;

@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "command.h"
-#include "host/host.h"
+#include "runtime/programs.h"
 #include "wasm/cache.h"
 #include "wasm/wasm.h"
 
@@ -42,9 +42,9 @@ static int run_wasm(int argc, char **argv)
         return line.code;
     if (!str_eq(line.names[0], "compile") || !line.names[1] || line.names[2])
         return command_fail("wasm", "expected %s", command_wasm.arguments);
-    if (host_find_programs(&err) < 0)
+    if (runtime_find_programs(&err) < 0)
         return command_fail("wasm", "%s", err.msg);
-    AUTO(free) char *program = host_program("oarsman-wasm-compile");
+    AUTO(free) char *program = runtime_program("oarsman-wasm-compile");
     AUTO(free) char *path = xstrndup(line.names[1], strcspn(line.names[1], "#"));
     const char *hash = strchr(line.names[1], '#');
     const struct wasm_cache_config config = { .dir = a.cache, .compile = program };

@@ -4,4 +4,4 @@ oarsman_component(agent_cri
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   SOURCES cri.c cri_containers.c cri_exec.c cri_images.c cri_sandboxes.c cri_stats.c
   LINK agent_config base_grpc
-  LINK_PRIVATE rt_cri_api agent_credentials agent_host agent_server rt_cgroup rt_image rt_network rt_oci rt_sandbox rt_container PkgConfig::GNUTLS)
+  LINK_PRIVATE rt_cri_api agent_credentials agent_cgroups agent_instance agent_runtime agent_server rt_cgroup rt_image rt_network rt_oci rt_sandbox rt_container PkgConfig::GNUTLS)

@@ -7,12 +7,13 @@
 #include "base/json_write.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "cgroups/cgroups.h"
 #include "credentials/credentials.h"
 #include "cri_private.h"
-#include "host/host.h"
-#include "host/place.h"
 #include "image/image.h"
+#include "instance/registry.h"
 #include "network/network.h"
+#include "runtime/images.h"
 
 enum { IDLE_MS = 30000 };
 
@@ -46,7 +47,7 @@ bool cri_id_matches(const char *id, const char *wanted)
 /* ---- reading the agent's state ---- */
 
 /* Adopts the settings of the agent instance that uses the same run directory. */
-static int adopt_instance_settings(void *user, const struct host_place *instance)
+static int adopt_instance_settings(void *user, const struct instance_info *instance)
 {
     static const size_t adopted[] = {
         offsetof(struct config, state_dir),    offsetof(struct config, root_dir),
@@ -77,9 +78,9 @@ static int cri_adopt_settings(struct cri *c, struct err *err)
     struct config *config = c->opts.config;
 
     c->agent_runs = false;
-    int r = host_places_each(HOST_PLACES_DIR, adopt_instance_settings, c, err);
+    int r = instances_each(INSTANCE_REGISTRY, adopt_instance_settings, c, err);
     char *root = NULL;
-    const int code = host_cgroup_root(config, &root, err);
+    const int code = node_cgroups_find_root(config, &root, err);
     if (code < 0)
         return code;
     free(config->cgroup_root);
@@ -358,7 +359,7 @@ int cri_new(struct loop *loop, const struct cri_opts *opts, struct cri **ret, st
                                                   .root_dir = opts->config->root_dir,
                                                   .providers = opts->config->image_credential_providers,
                                                   .providers_dir = opts->config->image_credential_providers_dir };
-    if (host_open_images(loop, opts->config, false, &c->images, err) < 0 ||
+    if (runtime_open_images(loop, opts->config, false, &c->images, err) < 0 ||
         credentials_new(&credentials, &c->credentials, err) < 0 ||
         grpc_server_new(loop, &grpc, opts->fd, opts->socket, &c->grpc, err) < 0)
         return err->code;

@@ -220,7 +220,7 @@ static void on_bootstrapped(void *user, const struct err *failure)
 static int daemon_bootstrap(struct daemon *d, struct err *err)
 {
     const struct config *c = d->config;
-    AUTO(free) char *path = client_certificate_path(c), *records = host_records_dir(c);
+    AUTO(free) char *path = client_certificate_path(c), *records = instance_records_dir(c);
     AUTO(free) char *range = daemon_range_path(d);
     AUTO(k8s_access_free) struct k8s_access *access = NULL;
 

@@ -27,14 +27,16 @@
 #include "base/transient.h"
 #include "base/version.h"
 #include "base/worker.h"
+#include "cgroups/unit_memory.h"
 #include "daemon_private.h"
 #include "health/service_manager.h"
-#include "host/unit_memory.h"
+#include "image_gc/image_gc.h"
 #include "k8s/node_network.h"
 #include "leftovers/leftovers.h"
+#include "machine/oom_watcher.h"
 #include "network/services.h"
 #include "network/util_chains.h"
-#include "node/oom_watcher.h"
+#include "node/resources.h"
 #include "pinning/pinning.h"
 #include "selinux_labels/policy.h"
 #include "selinux_labels/relabel.h"
@@ -121,7 +123,7 @@ static void use_range(struct daemon *d, const char *cidr)
     if (str_empty(cidr) || str_eq(cidr, d->range) || !str_eq(d->config->network_mode, "bridge") ||
         !str_empty(d->config->bridge_cidr))
         return;
-    if (host_set_bridge_cidr(d->host, cidr, &err) < 0) {
+    if (runtime_stack_set_bridge_cidr(d->stack, cidr, &err) < 0) {
         log_error(mod, "spec.podCIDR cannot be used", "error=" LOG_Q, LOG_QUOTE(err.msg));
         return;
     }
@@ -137,7 +139,7 @@ static int parse_range(void *user, const char *text, size_t len, struct err *err
 
     if (strlen(text) != len)
         return err_set(err, -EINVAL, "the file contains a NUL byte");
-    if (host_set_bridge_cidr(d->host, text, err) < 0)
+    if (runtime_stack_set_bridge_cidr(d->stack, text, err) < 0)
         return err->code;
     d->range = xstrdup(text);
     return 0;
@@ -155,7 +157,7 @@ static int recall_range(struct daemon *d, struct err *err)
 /* The built-in bridge assigns the addresses of that range by itself, so a runtime must not use it too. */
 static void pass_pod_cidrs(struct daemon *d, const struct k8s_node *node)
 {
-    struct rt_runtime *runtime = host_runtime(d->host);
+    struct rt_runtime *runtime = runtime_stack_runtime(d->stack);
     AUTO(buf_done) struct buf cidrs = BUF_TEXT;
 
     if (!runtime->set_pod_cidrs || str_eq(d->config->network_mode, "bridge"))
@@ -203,7 +205,7 @@ static void on_node_doubted(void *user)
 
 static void report_skipped_cni_config(struct daemon *d)
 {
-    const char *error = rt_network_skipped_config(host_network(d->host));
+    const char *error = rt_network_skipped_config(runtime_stack_network(d->stack));
     const uint64_t hash = *error ? str_hash(error, strlen(error)) : 0;
 
     if (TAKE(d->skipped_cni_config_hash, hash) != hash && hash)
@@ -216,7 +218,7 @@ static void on_network_changed(void *user)
     struct daemon *d = user;
 
     report_skipped_cni_config(d);
-    if (rt_network_is_trusting(host_network(d->host)) && !TAKE(d->reported_trusting, true))
+    if (rt_network_is_trusting(runtime_stack_network(d->stack)) && !TAKE(d->reported_trusting, true))
         log_warn(mod, "pods can use each other's addresses: this kernel has no NF_TABLES_BRIDGE", "bridge=%s",
                  d->config->bridge_name);
     node_status_soon(d->node);
@@ -371,7 +373,7 @@ static void each_living_pod(void *user, void (*fn)(void *to, const struct k8s_po
 
 static int open_runner(struct daemon *d, struct err *err)
 {
-    AUTO(free) char *records = host_records_dir(d->config);
+    AUTO(free) char *records = instance_records_dir(d->config);
     AUTO(free) char *devices = xasprintf("%s/devices.json", d->config->state_dir);
     const struct devices_opts devices_opts = { .client = d->client,
                                                .root_dir = d->config->root_dir,
@@ -389,7 +391,8 @@ static int open_runner(struct daemon *d, struct err *err)
     open_plugins(d);
     const struct runner_opts opts = {
         .config = d->config,
-        .host = d->host,
+        .runtime = runtime_stack_runtime(d->stack),
+        .cgroups = runtime_stack_cgroups(d->stack),
         .cluster = cluster_api_port(d->cluster),
         .mirrors = mirrors_port(d->mirrors),
         .refs = refs_api_port(d->refs),
@@ -420,13 +423,34 @@ static void count_starts(void *user, uint64_t *ret_good, uint64_t *ret_failed)
 static bool daemon_has_compiled(void *user, const char *image)
 {
     struct daemon *d = user;
-    return host_has_compiled(d->host, image);
+    return runtime_stack_has_compiled(d->stack, image);
 }
 
 static uint64_t daemon_compiled_version(void *user)
 {
     struct daemon *d = user;
-    return host_compilations(d->host).version;
+    return runtime_stack_compilations(d->stack).version;
+}
+
+static void daemon_on_images_listed(void *user, const struct rt_image_list *images)
+{
+    struct daemon *d = user;
+
+    image_gc_observe(d->image_gc, images);
+}
+
+static void open_image_gc(struct daemon *d)
+{
+    const struct image_gc_opts opts = {
+        .config = d->config,
+        .runtime = runtime_stack_runtime(d->stack),
+        .events = d->events,
+        .node_name = d->facts.name,
+        .removed = daemon_on_image,
+        .user = d,
+    };
+
+    d->image_gc = image_gc_new(d->loop, &opts);
 }
 
 static void open_node(struct daemon *d)
@@ -439,7 +463,7 @@ static void open_node(struct daemon *d)
         .config = d->config,
         .facts = &d->facts,
         .refresh = daemon_measure_machine,
-        .runtime = host_runtime(d->host),
+        .runtime = runtime_stack_runtime(d->stack),
         .devices = d->devices,
         .supplemental_groups_policy = true,
         .declared_features = d->config->enable_server ? features : &features[1],
@@ -448,6 +472,7 @@ static void open_node(struct daemon *d)
         .in_use_settled = on_in_use_settled,
         .has_csi_node = daemon_has_csi_node,
         .seen = on_node_seen,
+        .images_listed = daemon_on_images_listed,
         .pressures = eviction_conditions(d->runner->eviction),
         .starts = count_starts,
         .compiled = daemon_has_compiled,
@@ -459,11 +484,12 @@ static void open_node(struct daemon *d)
     settings->node.supplemental_groups_policy = true;
     daemon_apply_facts(d);
     d->node = node_new(&opts);
-    eviction_watch_node(d->runner->eviction, d->node, &d->facts, d->events);
+    open_image_gc(d);
+    eviction_watch_node(d->runner->eviction, d->node, d->image_gc, &d->facts, d->events);
     pods_on_stale_node(d->runner->pods, on_node_doubted, d);
-    rt_network_on_change(host_network(d->host), on_network_changed, d);
-    host_on_image(d->host, daemon_on_image, d);
-    host_on_backend_change(d->host, daemon_on_backend_change, d);
+    rt_network_on_change(runtime_stack_network(d->stack), on_network_changed, d);
+    runtime_stack_on_image(d->stack, daemon_on_image, d);
+    runtime_stack_on_backend_change(d->stack, daemon_on_backend_change, d);
     on_node_changed(d); /* allocatable is known before the node is registered */
 }
 
@@ -501,13 +527,13 @@ static int daemon_start(struct daemon *d, struct err *err)
         return err_wrap(err, "--root-dir");
     if (read_server_url(d->config, &d->server_url, err) < 0)
         return err->code;
-    if (node_facts_measure(d->config, d->server_url, &d->facts, err) < 0 || open_cluster(d, err) < 0 ||
+    if (machine_facts_measure(d->config, d->server_url, &d->facts, err) < 0 || open_cluster(d, err) < 0 ||
         node_resources_check(&d->facts, d->config, err) < 0 || daemon_read_certificates(d, err) < 0 ||
-        host_open(d->loop, d->config, &warn, &d->host, err) < 0 || daemon_open_pinning(d, err) < 0 ||
+        runtime_stack_open(d->loop, d->config, &warn, &d->stack, err) < 0 || daemon_open_pinning(d, err) < 0 ||
         open_runner(d, err) < 0 || daemon_protect_machine(d, err) < 0)
         return err->code;
-    host_preload_images(d->host, d->config);
-    const struct config_machine machine = { .cgroup_v2 = host_has_cgroup_v2(d->host),
+    runtime_stack_preload_images(d->stack, d->config);
+    const struct config_machine machine = { .cgroup_v2 = node_cgroups_are_v2(runtime_stack_cgroups(d->stack)),
                                             .has_swap = d->facts.swap_bytes > 0,
                                             .can_notify_systemd = service_manager_listens() };
     config_check_machine(d->config, &machine, &warn);
@@ -525,7 +551,7 @@ static int daemon_start(struct daemon *d, struct err *err)
     if (str_eq(d->config->network_services, "builtin")) {
         AUTO(free) char *table = xasprintf("%s" RT_SERVICES_TABLE, d->config->bridge_name);
         d->proxy = proxy_new(&(struct proxy_opts){ .client = d->client,
-                                                   .network = host_network(d->host),
+                                                   .network = runtime_stack_network(d->stack),
                                                    .node_name = d->facts.name,
                                                    .bridge = d->config->bridge_name,
                                                    .table = table });
@@ -562,14 +588,15 @@ static void daemon_stop(struct daemon *d)
     daemon_stop_serving(d);
     if (d->runner)
         eviction_unwatch_node(d->runner->eviction);
-    if (d->host) {
-        host_on_image(d->host, NULL, NULL);
-        host_on_backend_change(d->host, NULL, NULL);
-        rt_network_on_change(host_network(d->host), NULL, NULL);
+    if (d->stack) {
+        runtime_stack_on_image(d->stack, NULL, NULL);
+        runtime_stack_on_backend_change(d->stack, NULL, NULL);
+        rt_network_on_change(runtime_stack_network(d->stack), NULL, NULL);
     }
+    image_gc_free(d->image_gc);
     node_free(TAKE_PTR(d->node));
     plugins_free(d->plugins);
-    host_close(d->host);
+    runtime_stack_close(d->stack);
     cluster_api_free(d->cluster);
     mirrors_free(d->mirrors);
     runner_free(TAKE_PTR(d->runner)); /* its pods release their references */
@@ -583,7 +610,7 @@ static void daemon_stop(struct daemon *d)
     k8s_client_free(d->client);
     loop_free(d->loop);
     free(d->shutdown_groups);
-    node_facts_done(&d->facts);
+    machine_facts_done(&d->facts);
     free(d->server_url);
     free(d->range);
     arena_unref(d->labels);

@@ -8,13 +8,13 @@
 #include "base/loop.h"
 #include "base/proc.h"
 #include "base/state_file.h"
+#include "cgroups/cgroups.h"
 #include "config/config.h"
 #include "credentials/credentials.h"
 #include "csi/csi.h"
 #include "events/events.h"
 #include "eviction/eviction.h"
-#include "host/host.h"
-#include "host/place.h"
+#include "instance/layout.h"
 #include "io/cluster.h"
 #include "k8s/client.h"
 #include "k8s/quantity.h"
@@ -26,6 +26,7 @@
 #include "refs/accounts.h"
 #include "refs/refs.h"
 #include "runner/runner.h"
+#include "runtime/stack.h"
 #include "server/server.h"
 #include "static/mirrors.h"
 #include "static/static_pods.h"
@@ -66,7 +67,7 @@ void daemon_check_leaks(void);
 
 struct daemon {
     const struct config *config;
-    struct node_facts facts;
+    struct machine_facts facts;
     char *server_url;  /* the node's address is the one that reaches it; NULL: not known */
     bool unmeasurable; /* it was reported that the machine cannot be measured */
     struct loop_fd addresses;
@@ -83,7 +84,7 @@ struct daemon {
     struct accounts *accounts;
     struct credentials *credentials;
     struct refs_api *refs;
-    struct host *host;
+    struct runtime_stack *stack;
     char *range;                      /* the last spec.podCIDR that the network was given; NULL: none */
     uint64_t skipped_cni_config_hash; /* of the last error that was logged; 0: there is none */
     bool reported_trusting;           /* that pods can use each other's addresses */
@@ -93,6 +94,7 @@ struct daemon {
     struct runner *runner;
     struct leftovers *leftovers;
     struct node *node;
+    struct image_gc *image_gc;
     struct csi *csi;
     struct plugin_handler plugin_handlers[3];
     struct plugins *plugins;

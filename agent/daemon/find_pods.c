@@ -30,7 +30,8 @@ static void on_leftover_failed(void *user, const char *text)
 void daemon_collect_leftovers(struct daemon *d)
 {
     const struct leftovers_opts opts = { .config = d->config,
-                                         .host = d->host,
+                                         .runtime = runtime_stack_runtime(d->stack),
+                                         .network = runtime_stack_network(d->stack),
                                          .pods = d->runner->pods,
                                          .links_dir = d->runner->settings.links_dir,
                                          .warn = { .fn = on_leftover_failed } };

@@ -21,11 +21,12 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "cgroups/unit_memory.h"
 #include "daemon_private.h"
 #include "decide/oom.h"
 #include "health/service_manager.h"
-#include "host/unit_memory.h"
-#include "node/oom_watcher.h"
+#include "machine/oom_watcher.h"
+#include "node/resources.h"
 
 #define OPENRC_RUNLEVEL "/run/openrc/softlevel"
 
@@ -49,16 +50,16 @@ void daemon_apply_facts(struct daemon *d)
     s->all_pods = node_pods_limits(&d->facts, d->config);
     s->compute.memory_capacity_bytes = d->facts.memory_bytes;
     s->compute.memory.swap_capacity_bytes = d->facts.swap_bytes;
-    rt_network_set_host(host_network(d->host), d->facts.ips[0]);
+    rt_network_set_host(runtime_stack_network(d->stack), d->facts.ips[0]);
 }
 
 static bool machine_has_changed(struct daemon *d)
 {
-    AUTO(node_facts_done) struct node_facts now = { .cpus = 0 };
+    AUTO(machine_facts_done) struct machine_facts now = { .cpus = 0 };
     struct err err = ERR_INIT;
     AUTO(free) char *address = xstrdup(d->facts.ips[0]);
 
-    int r = node_facts_measure(d->config, d->server_url, &now, &err);
+    int r = machine_facts_measure(d->config, d->server_url, &now, &err);
     const char *reason = r < 0 ? err.msg : now.no_ip;
     if (!reason)
         d->unmeasurable = false;
@@ -67,7 +68,7 @@ static bool machine_has_changed(struct daemon *d)
                  LOG_QUOTE(reason));
     if (r < 0)
         return false;
-    if (!node_facts_follow(&d->facts, &now))
+    if (!machine_facts_follow(&d->facts, &now))
         return false;
     daemon_apply_facts(d);
     if (!str_eq(address, d->facts.ips[0]))
@@ -129,7 +130,7 @@ static int limit_reserved(struct daemon *d, const char *option, const char *desc
     struct rt_resources limits = node_reserved_limits(reserved, cpu_only);
     if (config_has_memory_qos(d->config))
         limits.memory_min_bytes = limits.memory_bytes;
-    if (host_limit_group(cgroup, &limits, err) < 0)
+    if (node_cgroups_limit_reserved(cgroup, &limits, err) < 0)
         return err_wrap(err, "enforceNodeAllocatable: %s", option);
     record_enforcement(d, NULL, done, NULL);
     return 0;
@@ -138,14 +139,15 @@ static int limit_reserved(struct daemon *d, const char *option, const char *desc
 int daemon_protect_machine(struct daemon *d, struct err *err)
 {
     const struct config *c = d->config;
+    const struct node_cgroups *cgroups = runtime_stack_cgroups(d->stack);
     AUTO(free) char *score = xasprintf("%lld", (long long)c->oom_score_adj);
     struct err write_err = ERR_INIT;
 
     if (file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", score, &write_err) < 0)
         log_warn(mod, "cannot set oomScoreAdj", "error=" LOG_Q, LOG_QUOTE(write_err.msg));
     pods_on_limited(d->runner->pods, on_pods_limited, d);
-    if (host_has_cgroup_v2(d->host))
-        d->unit_memory = unit_memory_new(d->loop, host_cgroup_prefix(d->host));
+    if (node_cgroups_are_v2(cgroups))
+        d->unit_memory = unit_memory_new(d->loop, node_cgroups_root(cgroups));
     pods_on_protected(d->runner->pods, on_pods_protected, d);
     if (limit_reserved(d, "system-reserved", "system reserved", c->system_reserved_cgroup, &c->system_reserved, err) <
         0)

@@ -75,7 +75,7 @@ static void expect_rows(void)
 static void put_running_containers(const struct daemon *d, struct buf *out)
 {
     static const char *const states[RT_CONTAINER_STATE_NR] = { "unknown", "created", "running", "exited" };
-    struct rt_containers *containers = host_runtime(d->host)->containers;
+    struct rt_containers *containers = runtime_stack_runtime(d->stack)->containers;
     const struct rt_container_list list = containers->ops->list(containers, NULL);
     size_t of[RT_CONTAINER_STATE_NR] = { 0 };
 
@@ -180,7 +180,7 @@ void daemon_put_metrics(void *user, struct buf *out)
 {
     struct daemon *d = user;
     const struct pods_starts starts = pods_starts(d->runner->pods);
-    const struct host_compilations wasm = host_compilations(d->host);
+    const struct runtime_stack_compilations wasm = runtime_stack_compilations(d->stack);
     AUTO(fclose) FILE *statm = fopen("/proc/self/statm", "re");
     double client_s, serving_s;
     unsigned long size = 0, resident = 0;

@@ -22,9 +22,9 @@ uint64_t daemon_numa_affinity(void *user, const char *pod_uid, const char *conta
 
 int daemon_open_pinning(struct daemon *d, struct err *err)
 {
-    AUTO(free) char *cpuset_dir = host_cpuset_dir(d->host);
+    AUTO(free) char *cpuset_dir = node_cgroups_cpuset_dir(runtime_stack_cgroups(d->stack));
     const struct pinning_opts opts = { .config = d->config,
-                                       .containers = host_runtime(d->host)->containers,
+                                       .containers = runtime_stack_runtime(d->stack)->containers,
                                        .system_dir = "/sys/devices/system",
                                        .cpuset_dir = cpuset_dir,
                                        .devices = daemon_describe_devices,

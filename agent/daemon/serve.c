@@ -12,10 +12,12 @@
 #include "base/version.h"
 #include "daemon_private.h"
 #include "health/health.h"
-#include "host/end_sandbox.h"
 #include "k8s/time.h"
+#include "k8s/version.h"
+#include "machine/usage.h"
 #include "pod/pods.h"
 #include "runner/server_pods.h"
+#include "runtime/end_sandbox.h"
 
 #define STOP_SANDBOX "/sandboxes/stop/"
 
@@ -24,7 +26,7 @@ static void list_usage(void *user, struct arena *arena, struct server_usage *ret
     const struct daemon *d = user;
 
     *ret = (struct server_usage){
-        .pods = host_usage(d->host, arena),
+        .pods = node_cgroups_list_usage(runtime_stack_cgroups(d->stack), runtime_stack_runtime(d->stack), arena),
         .node_name = arena_strdup(arena, d->facts.name),
         .config = d->config,
         .cpus = d->facts.cpus,
@@ -90,7 +92,7 @@ static void serve_status(struct server *s, struct httpd_request *r)
 static void serve_backends(struct server *s, struct httpd_request *r)
 {
     const struct daemon *d = server_deps(s)->user;
-    struct rt_runtime *runtime = host_runtime(d->host), *backend;
+    struct rt_runtime *runtime = runtime_stack_runtime(d->stack), *backend;
     AUTO(buf_done) struct buf out = BUF_INIT(LIMIT_CONFIG_BYTES);
 
     for (size_t i = 1; (backend = rt_backend_at(runtime, i)); i++) {
@@ -171,8 +173,8 @@ static void serve_stop_sandbox(struct server *s, struct httpd_request *request)
 
     *r = request;
     httpd_request_on_end(request, serve_on_answer_unwanted, r);
-    host_end_sandbox(host_runtime(d->host), id, false,
-                     &(struct rt_call){ .done = serve_on_sandbox_stopped, .user = r });
+    runtime_end_sandbox(runtime_stack_runtime(d->stack), id, false,
+                        &(struct rt_call){ .done = serve_on_sandbox_stopped, .user = r });
 }
 
 static const struct server_route own_routes[] = {

@@ -9,4 +9,5 @@ oarsman_component(agent_eviction
   SOURCES eviction.c measure.c scan.c victims.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base_io
-  LINK_PRIVATE agent_events agent_eviction_decide agent_host agent_node agent_pod agent_volume rt_sandbox)
+  LINK_PRIVATE agent_cgroups agent_events agent_eviction_decide agent_image_gc agent_machine agent_node agent_pod
+               agent_volume rt_sandbox)

@@ -27,6 +27,7 @@
 #include "decide/record.h"
 #include "decide/storage.h"
 #include "events/events.h"
+#include "image_gc/image_gc.h"
 #include "node/node.h"
 #include "pod/pods.h"
 #include "scan.h"
@@ -66,7 +67,8 @@ struct eviction {
     uint64_t by_signal[SIGNAL_NR], by_limit[STORAGE_LIMIT_NR]; /* count the evicted pods */
 
     struct node *node; /* NULL if no thresholds are enforced */
-    const struct node_facts *facts;
+    struct image_gc *image_gc;
+    const struct machine_facts *facts;
     struct events *events;
     struct thresholds thresholds;
     struct observations observed;
@@ -309,7 +311,7 @@ static void eviction_reclaim_disk(struct eviction *e, const struct shortage *s)
     e->disk.step = ATTEMPT_REMOVING_IMAGES;
     e->disk.pending = true;
     loop_timer_start(&e->disk.deadline, IMAGES_DEADLINE_MS);
-    node_remove_unused_images(e->node, eviction_on_images_removed, e);
+    image_gc_remove_unused(e->image_gc, eviction_on_images_removed, e);
 }
 
 /* ---- checks ---- */
@@ -375,13 +377,13 @@ static void eviction_on_pod_changed(void *user, const char *uid)
 
 /* ---- the interface ---- */
 
-struct eviction *eviction_new(struct loop *loop, struct pods *pods, struct pod_settings *settings, struct host *host,
-                              const struct config *config)
+struct eviction *eviction_new(struct loop *loop, struct pods *pods, struct pod_settings *settings,
+                              struct rt_runtime *runtime, struct node_cgroups *cgroups, const struct config *config)
 {
     struct eviction *e = NEW(struct eviction);
 
     *e = (struct eviction){ .pods = pods, .settings = settings, .config = config, .victims.pods = pods };
-    e->measurer = measurer_new(loop, host, config, settings);
+    e->measurer = measurer_new(loop, runtime, cgroups, config, settings);
     e->scan = (struct scan){
         .pods = pods, .measurer = e->measurer, .measured = eviction_on_pod_scanned, .done = eviction_on_scanned
     };
@@ -418,9 +420,11 @@ static void eviction_warn_of_ignored(const struct config_map *thresholds)
                      thresholds->items[i].key);
 }
 
-void eviction_watch_node(struct eviction *e, struct node *node, const struct node_facts *facts, struct events *events)
+void eviction_watch_node(struct eviction *e, struct node *node, struct image_gc *image_gc,
+                         const struct machine_facts *facts, struct events *events)
 {
     e->node = node;
+    e->image_gc = image_gc;
     e->facts = facts;
     e->events = e->victims.events = events;
     eviction_warn_of_ignored(&e->config->eviction_hard);
@@ -432,6 +436,7 @@ void eviction_watch_node(struct eviction *e, struct node *node, const struct nod
 void eviction_unwatch_node(struct eviction *e)
 {
     e->node = NULL;
+    e->image_gc = NULL;
     e->events = e->victims.events = NULL;
     loop_timer_stop(&e->check_timer);
     attempt_end(e, &e->cgroups, 0);

@@ -17,8 +17,9 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/work.h"
+#include "cgroups/cgroups.h"
 #include "decide/storage.h"
-#include "host/host.h"
+#include "machine/usage.h"
 #include "pod/settings.h"
 #include "sandbox/usage.h"
 #include "volume/volume.h"
@@ -39,7 +40,8 @@ struct notifier {
 
 struct measurer {
     struct loop *loop;
-    struct host *host;
+    struct rt_runtime *runtime;
+    struct node_cgroups *cgroups;
     const struct config *config;
     const struct pod_settings *settings;
     struct list works, children;
@@ -54,10 +56,10 @@ struct measurer {
 void measure_signals(struct measurer *m, struct observations *ret)
 {
     const int64_t limit = m->settings->all_pods.memory_bytes;
-    const int64_t used = host_pods_memory(m->host, m->settings->cgroup_root);
-    struct node_usage u;
+    const int64_t used = node_cgroups_working_set(m->cgroups, m->runtime, m->settings->cgroup_root);
+    struct machine_usage u;
 
-    node_usage_measure(m->config, rt_backend_of(host_runtime(m->host), NULL, "")->images_dir, &u);
+    machine_usage_measure(m->config, rt_backend_of(m->runtime, NULL, "")->images_dir, &u);
     *ret = (struct observations){
         .of = { [SIGNAL_MEMORY] = { u.memory_available_bytes, u.memory_bytes },
                 [SIGNAL_PODS_MEMORY] = { -1, -1 },
@@ -139,7 +141,7 @@ void measure_pod_cgroups(struct measurer *m, measure_done_fn done, void *user)
 {
     struct measurement *job = work_new(sizeof(*job));
 
-    job->cgroups = host_usage(m->host, job->work.arena);
+    job->cgroups = node_cgroups_list_usage(m->cgroups, m->runtime, job->work.arena);
     job->done = done;
     job->user = user;
     measurement_start(m, job, WORKER_RUNTIME, measurement_read_cgroups);
@@ -174,7 +176,7 @@ static int measurement_read_files(void *request, struct err *err)
     }
     if (job->background)
         (void)syscall(SYS_ioprio_set, IOPRIO_WHO_THREAD, 0, 0);
-    pod->dedicated_imagefs = node_has_dedicated_imagefs(job->config, job->images_dir, err->code ? NULL : err) > 0;
+    pod->dedicated_imagefs = machine_has_dedicated_imagefs(job->config, job->images_dir, err->code ? NULL : err) > 0;
     isolated_write(&pod->dedicated_imagefs, sizeof(pod->dedicated_imagefs));
     pod->complete = err->code == 0;
     return err->code;
@@ -279,7 +281,7 @@ void measure_pod_files(struct measurer *m, const struct k8s_pod *pod, bool backg
     struct measurement *job = work_new(sizeof(*job));
     struct arena *arena = job->work.arena;
     struct pod_usage *usage = ARENA_NEW(arena, struct pod_usage);
-    const struct rt_runtime *backend = rt_backend_of(host_runtime(m->host), pod->metadata.uid, "");
+    const struct rt_runtime *backend = rt_backend_of(m->runtime, pod->metadata.uid, "");
 
     usage->arena = arena;
     usage->uid = arena_strdup(arena, pod->metadata.uid);
@@ -351,15 +353,17 @@ static void measurer_on_alarm_set(void *user, int fd)
 
 void measure_set_memory_alarm(struct measurer *m, int64_t bytes)
 {
-    host_alarm_pods_memory(m->host, m->settings->cgroup_root, bytes, measurer_on_alarm_set, m);
+    node_cgroups_set_memory_alarm(m->cgroups, m->settings->cgroup_root, bytes, measurer_on_alarm_set, m);
 }
 
-struct measurer *measurer_new(struct loop *loop, struct host *host, const struct config *config,
-                              const struct pod_settings *settings)
+struct measurer *measurer_new(struct loop *loop, struct rt_runtime *runtime, struct node_cgroups *cgroups,
+                              const struct config *config, const struct pod_settings *settings)
 {
     struct measurer *m = NEW(struct measurer);
 
-    *m = (struct measurer){ .loop = loop, .host = host, .config = config, .settings = settings };
+    *m = (struct measurer){
+        .loop = loop, .runtime = runtime, .cgroups = cgroups, .config = config, .settings = settings
+    };
     list_init(&m->works);
     list_init(&m->children);
     notifier_init(&m->stalls, m);

@@ -5,14 +5,15 @@
 #include "policy.h"
 #include "thresholds.h"
 
-struct host;
+struct node_cgroups;
+struct rt_runtime;
 struct loop;
 struct measurer;
 struct pod_settings;
 
 /* The arguments are borrowed until measurer_free(). */
-struct measurer *measurer_new(struct loop *loop, struct host *host, const struct config *config,
-                              const struct pod_settings *settings);
+struct measurer *measurer_new(struct loop *loop, struct rt_runtime *runtime, struct node_cgroups *cgroups,
+                              const struct config *config, const struct pod_settings *settings);
 /* No callback runs afterwards. m may be NULL. */
 struct measurer *measurer_free(struct measurer *m);
 

@@ -4,7 +4,7 @@
 
 #include "config/config.h"
 #include "k8s/quantity.h"
-#include "node/facts.h"
+#include "node/pressure.h"
 
 enum eviction_signal {
     SIGNAL_MEMORY,

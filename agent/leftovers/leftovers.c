@@ -9,8 +9,8 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
-#include "host/host.h"
-#include "host/place.h"
+#include "instance/layout.h"
+#include "instance/registry.h"
 #include "leftovers_private.h"
 #include "network/collect.h"
 #include "pod/recover.h"
@@ -46,12 +46,12 @@ struct neighbour_search {
     struct neighbours *found;
 };
 
-static int neighbours_add(void *user, const struct host_place *instance)
+static int neighbours_add(void *user, const struct instance_info *instance)
 {
     const struct neighbour_search *search = user;
     const struct config *other = &instance->config;
     struct neighbours *found = search->found;
-    AUTO(free) char *records = host_records_dir(other);
+    AUTO(free) char *records = instance_records_dir(other);
 
     if (str_eq(other->run_dir, search->config->run_dir))
         return 0;
@@ -67,9 +67,9 @@ int neighbours_find(const struct config *config, struct neighbours *ret, struct 
     struct neighbour_search search = { config, ret };
 
     *ret = (struct neighbours){ .run_dirs = strv_new(), .record_dirs = strv_new() };
-    const int unknown = host_places_have_unknown(HOST_PLACES_DIR, config->run_dir, err);
+    const int unknown = instances_have_unknown(INSTANCE_REGISTRY, config->run_dir, err);
     ret->is_hidden = ret->uses_cni = unknown > 0;
-    return unknown < 0 ? unknown : host_places_each(HOST_PLACES_DIR, neighbours_add, &search, err);
+    return unknown < 0 ? unknown : instances_each(INSTANCE_REGISTRY, neighbours_add, &search, err);
 }
 
 bool neighbours_may_have(const struct neighbours *n, const char *subdir, const char *id)
@@ -216,7 +216,7 @@ static void attachments_collect(const struct leftovers *l)
         opts.lost_len = lost.len;
         opts.owner_since_wall_ns = is_alone && !l->opts.spares_kubelet ? owner_since_wall_ns(config) : 0;
     }
-    rt_network_collect(host_network(l->opts.host), &opts);
+    rt_network_collect(l->opts.network, &opts);
     free(lost.items);
 }
 
@@ -255,5 +255,5 @@ void leftovers_sources_ready(struct leftovers *l)
 
 bool leftovers_busy(const struct leftovers *l)
 {
-    return !list_empty(&l->works) || rt_network_is_collecting(host_network(l->opts.host));
+    return !list_empty(&l->works) || rt_network_is_collecting(l->opts.network);
 }

@@ -11,7 +11,6 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "host/host.h"
 #include "leftovers_private.h"
 #include "pod/recover.h"
 
@@ -154,7 +153,7 @@ static void remember_container(void *user, const struct pod_run *run)
 static void remove_links(const struct pod_search *search, const struct neighbours *others)
 {
     struct leftovers *l = search->leftovers;
-    struct rt_containers *containers = host_runtime(l->opts.host)->containers;
+    struct rt_containers *containers = l->opts.runtime->containers;
     const struct rt_container_list existing = containers->ops->list(containers, NULL);
     AUTO(map_done) struct map known = MAP_INIT;
 

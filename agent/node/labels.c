@@ -25,7 +25,7 @@ int node_by_name(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-void node_labels(const struct node_facts *facts, const struct config *config, const struct rt_handler *handlers,
+void node_labels(const struct machine_facts *facts, const struct config *config, const struct rt_handler *handlers,
                  size_t handlers_len, const struct json_map *before, struct arena *arena, struct json_map *ret)
 {
     const char *arch = config->wasm_krustlet ? NODE_KRUSTLET_ARCH : facts->architecture;

@@ -236,24 +236,6 @@ static void node_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const
 
 /* ---- the header's functions ------------------------------------------------------------------------------ */
 
-static void on_image_gone(void *user)
-{
-    node_images_changed(user);
-}
-
-static void node_start_collectors(struct node *n, struct loop *loop)
-{
-    struct image_collector_opts opts = {
-        .loop = loop, .config = n->config, .record = node_record, .removed = on_image_gone, .user = n
-    };
-
-    while ((opts.runtime = rt_backend_at(n->opts.runtime, n->collectors_len))) {
-        opts.is_secondary = opts.runtime != rt_backend_of(n->opts.runtime, NULL, "");
-        n->collectors = xrealloc(n->collectors, (n->collectors_len + 1) * sizeof(struct image_collector *));
-        n->collectors[n->collectors_len++] = image_collector_new(&opts);
-    }
-}
-
 static void node_note_runtime_health(struct node *n)
 {
     if (!n->opts.runtime->health(n->opts.runtime).lists_are_stale)
@@ -292,7 +274,6 @@ struct node *node_new(const struct node_opts *opts)
     k8s_watch_start(&n->watch, opts->client,
                     &(struct k8s_watch_opts){ .kind = K8S_KIND_NODE, .field_selector = selector });
     loop_defer_start(&n->reconcile_soon);
-    node_start_collectors(n, loop);
     return n;
 }
 
@@ -308,9 +289,6 @@ struct node *node_free(struct node *n)
     loop_timer_stop(&n->timer);
     loop_defer_stop(&n->reconcile_soon);
     node_lease_done(&n->lease);
-    for (size_t i = 0; i < n->collectors_len; i++)
-        image_collector_free(n->collectors[i]);
-    free(n->collectors);
     k8s_object_unref(n->object);
     k8s_object_unref(n->notified);
     k8s_object_unref(n->status_of);
@@ -367,23 +345,6 @@ const struct k8s_node *node_object(const struct node *n)
 const struct k8s_resource_list *node_allocatable(const struct node *n)
 {
     return &n->allocatable;
-}
-
-static void node_on_collector_emptied(void *user)
-{
-    struct node *n = user;
-
-    if (--n->collectors_emptying == 0)
-        n->emptied(n->emptied_user);
-}
-
-void node_remove_unused_images(struct node *n, void (*done)(void *user), void *user)
-{
-    n->emptied = done;
-    n->emptied_user = user;
-    n->collectors_emptying = n->collectors_len;
-    for (size_t i = 0; i < n->collectors_len; i++)
-        image_collector_empty(n->collectors[i], node_on_collector_emptied, n);
 }
 
 bool node_ready(const struct node *n)

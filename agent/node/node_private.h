@@ -11,57 +11,14 @@
 #include "k8s/scheduling.h"
 #include "k8s/watch.h"
 #include "k8s/writer.h"
+#include "machine/energy.h"
 #include "node/node.h"
+#include "node/pressure.h"
+#include "node/resources.h"
 
 #define NODE_ARENA_BYTES (4 * MIB)
 
 int node_by_name(const void *a, const void *b); /* for qsort(): of structs whose first member is a name */
-
-/* ---- addresses.c ---- */
-
-/*
- * given: --node-ip, NULL-terminated. NULL or empty: the address under which this machine speaks to server (a URL;
- * NULL: not known), else that of the default route's interface; so is "0.0.0.0" alone, and "::", which prefers one of
- * IPv6. *ret: strv, caller owns.
- */
-int node_addresses(char *const *given, const char *server, char ***ret, struct err *err);
-/* The interface of the IPv4 default route with the smallest metric in /proc/net/route. Caller owns; NULL: none.
- * Pure. */
-char *default_route_v4(const char *route);
-char *default_route_v6(const char *ipv6_route); /* the same from /proc/net/ipv6_route */
-/* Writes the first global address of the interface, or else of lo, to ret, which holds INET6_ADDRSTRLEN bytes. Returns
- * false if there is none. Pure. */
-struct local_addresses;
-bool node_address_of_interface(const struct local_addresses *all, unsigned index, char *ret);
-
-/* ---- facts.c: texts of the kernel and of /etc, parsed. Pure. ---- */
-
-const char *facts_next_line(const char *s); /* "": there is none */
-int64_t facts_number(const char *s);        /* the decimal number that s begins with; -1: none */
-/* "MemTotal:  1234 kB" of /proc/meminfo, in bytes; -1: not there. */
-int64_t meminfo_bytes(const char *meminfo, const char *key);
-char *os_release_name(const char *os_release); /* PRETTY_NAME without its quotes; NULL: not there. Caller owns. */
-int64_t loadavg_tasks(const char *loadavg); /* processes and threads in /proc/loadavg ("… 2/345 …"); -1: not there */
-int64_t vmstat_number(const char *vmstat, const char *key); /* in /proc/vmstat; -1: not there */
-int64_t stat_busy_ticks(const char *stat); /* of all processors together, in /proc/stat; 0: not there */
-int64_t stat_user_ticks(const char *stat); /* those of them outside of the kernel */
-/* Percentage of the last minute in which tasks waited ("some avg60=12.34" of /proc/pressure/…); -1: not there. */
-int64_t pressure_percent(const char *pressure);
-/* "x86_64" → "amd64": Go's names, as the API has them. The machine's own name if it is not in the table. */
-const char *architecture_of(const char *machine);
-
-/* The energy that a second of a busy processor costs: the processors count joules (RAPL, by Intel and AMD), the kernel
- * busy time. Virtual machines have no such counters. */
-#define ENERGY_PACKAGES_MAX 16
-struct node_energy {
-    int64_t last_uj[ENERGY_PACKAGES_MAX]; /* the last reading */
-    int64_t last_busy_ms;
-    int64_t used_uj, busy_ms; /* since the first reading */
-    bool begun;
-};
-/* Call it more often than the counters overflow (some 20 minutes under full load). sys, proc: "/sys", "/proc". */
-void node_energy_measure(struct node_energy *e, const char *sys, const char *proc);
-uint64_t node_energy_joules(const struct node_energy *e); /* 0: not known, or not yet */
 
 /* ---- resources.c. Pure. ---- */
 
@@ -70,7 +27,7 @@ uint64_t node_energy_joules(const struct node_energy *e); /* 0: not known, or no
  * thresholds of memory and nodefs, less huge pages; never below zero. before_*: what the API has: resources
  * that are not ours (device plugins, administrators) are carried over. Lists are sorted by name and lie in the arena.
  */
-void node_resources(const struct node_facts *facts, const struct config *config,
+void node_resources(const struct machine_facts *facts, const struct config *config,
                     const struct k8s_resource_list *before_capacity, const struct k8s_resource_list *before_allocatable,
                     struct arena *arena, struct k8s_resource_list *ret_capacity,
                     struct k8s_resource_list *ret_allocatable);
@@ -99,7 +56,7 @@ struct k8s_resource_list node_with_devices(const struct k8s_resource_list *list,
  * too. Ours are added or corrected, handlers that are gone lose their label, everything else stays. Sorted; strings are
  * borrowed from all arguments, or in the arena.
  */
-void node_labels(const struct node_facts *facts, const struct config *config, const struct rt_handler *handlers,
+void node_labels(const struct machine_facts *facts, const struct config *config, const struct rt_handler *handlers,
                  size_t handlers_len, const struct json_map *before, struct arena *arena, struct json_map *ret);
 /* The taints with which a node registers: ours, unless the configuration disables it, or Krustlet's in its place,
  * and the administrator's, which win over those of the same key and effect. Returns how many; ret's strings are
@@ -131,7 +88,7 @@ uint64_t node_number_step(uint64_t number); /* likewise: 1, 2, 3, 4, 6, 8, 12, 1
  * them. ---- */
 
 struct node_status_in { /* borrowed */
-    const struct node_facts *facts;
+    const struct machine_facts *facts;
     const struct config *config;
     const char *kubernetes_version; /* NULL: KUBERNETES_VERSION */
     const char *runtime_name, *runtime_version;
@@ -170,57 +127,6 @@ void node_status_events(const struct k8s_node_status *before, const struct k8s_n
  * copied into the arena. Images without a name are left out. */
 void node_images_pick(const struct rt_image_list *list, int64_t max, struct arena *arena,
                       const struct k8s_container_image **ret_items, size_t *ret_len);
-
-/* ---- image_collector.c: the kubelet's choice of images to remove. Pure but for memory. ---- */
-
-struct image_use {
-    char *id;
-    int64_t seen_ms, used_ms; /* boot time: first seen; last seen in use, 0: never */
-    uint64_t bytes;
-    bool in_use;
-    bool here; /* while they are compared with the list */
-    bool kept; /* it could not be removed: not tried again in this round */
-};
-struct image_uses {
-    struct image_use *items;
-    size_t len, cap;
-};
-void image_uses_done(struct image_uses *u);
-/* Notes when each was seen first: its age counts from then. */
-void image_uses_see(struct image_uses *u, const struct rt_image_list *images, int64_t now_ms);
-/* images: those on this machine; used: ids of the images of containers, NULL-terminated. */
-void image_uses_update(struct image_uses *u, const struct rt_image_list *images, char *const *used, int64_t now_ms);
-void image_uses_forget(struct image_uses *u, const char *id);
-void image_uses_keep(struct image_uses *u, const char *id); /* not to be chosen again until the next update */
-/*
- * By the configuration: images go when the disk is in use by the high percentage, until it is down to the low one.
- * Images younger than the minimum age stay. Those unused for longer than the maximum age go in any case; 0: never.
- */
-
-/* The next to go, the one used longest ago first; NULL: none. began_ms: since when uses have been noted; before
- * max_age_ms have passed since, the age of a use is not known. */
-struct image_use *image_next_old(const struct image_uses *u, const struct config *c, int64_t now_ms, int64_t began_ms);
-struct image_use *image_next_for_space(const struct image_uses *u, const struct config *c, int64_t now_ms);
-int image_disk_percent(int64_t bytes, int64_t available_bytes); /* in use, as the kubelet rounds it */
-/* Bytes to free to come down to the low mark; 0: the high one is not reached. */
-int64_t image_bytes_to_free(const struct config *c, int64_t bytes, int64_t available_bytes);
-
-/* Removes images that no container uses: every five minutes those unused for too long, and when the disk is fuller than
- * the high mark as many as bring it down to the low one. */
-struct image_collector_opts {
-    struct loop *loop;
-    const struct config *config; /* borrowed until the end */
-    struct rt_runtime *runtime;
-    bool is_secondary; /* Another backend is the default one, so it is no failure if this one frees too little. */
-    void (*record)(void *user, const char *type, const char *reason, const char *message); /* an event of the node */
-    void (*removed)(void *user);                                                           /* an image. NULL: nobody */
-    void *user;
-};
-struct image_collector *image_collector_new(const struct image_collector_opts *opts);
-struct image_collector *image_collector_free(struct image_collector *c); /* NULL. What is under way ends silently */
-void image_collector_see(struct image_collector *c, const struct rt_image_list *images); /* they are here now */
-/* Removes all that are not used, and old enough; then fn is called, once. */
-void image_collector_empty(struct image_collector *c, void (*fn)(void *user), void *user);
 
 /*
  * ---- lease.c: the heartbeat, a Lease in kube-node-lease, renewed every quarter of its duration ----
@@ -268,7 +174,7 @@ enum node_doing { NODE_CREATES, NODE_PATCHES_LABELS, NODE_PATCHES_STATUS, NODE_D
 
 struct node {
     struct node_opts opts;
-    const struct node_facts *facts;
+    const struct machine_facts *facts;
     const struct config *config;
     struct k8s_watch watch;
     struct k8s_object *object;   /* newest known; NULL: there is none, or not known */
@@ -290,13 +196,9 @@ struct node {
     char *labelled_uid; /* of the object whose labels are as they should be */
     struct node_annotations annotations, annotations_sent;
     int64_t annotations_due_ms; /* Changes that are not urgent wait until this time. */
-    struct node_energy energy;
+    struct machine_energy energy;
     bool was_ready; /* it was Ready once, and the API server knows */
     int64_t started_ms, reported_ms;
-    struct image_collector **collectors; /* Each backend has one. */
-    size_t collectors_len, collectors_emptying;
-    void (*emptied)(void *user);
-    void *emptied_user;
     int64_t runtime_lost_ms; /* It is 0 while the default backend can be reached. */
     struct node_lease lease;
     struct arena *status_arena;

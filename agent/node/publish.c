@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/str.h"
 #include "k8s/patch.h"
+#include "machine/usage.h"
 
 #define COMPILED_BYTES (16 * KIB)
 
@@ -30,8 +31,8 @@ static void on_images(void *user, const struct err *err, const void *result)
         log_debug("node", "cannot list the images", "error=" LOG_Q, LOG_QUOTE(err->msg));
         return;
     }
-    for (size_t i = 0; i < n->collectors_len; i++)
-        image_collector_see(n->collectors[i], result);
+    if (n->opts.images_listed)
+        n->opts.images_listed(n->opts.user, result);
     arena_unref(n->images_arena);
     n->images_arena = arena_new(NODE_ARENA_BYTES);
     free(TAKE_PTR(n->compiled));
@@ -147,15 +148,15 @@ void node_build_status(struct node *n, bool beat)
 
 static void measure_annotations(struct node *n, struct node_annotations *a)
 {
-    struct node_usage usage;
-    node_usage_measure(n->config, NULL, &usage);
+    struct machine_usage usage;
+    machine_usage_measure(n->config, NULL, &usage);
     a->waiting_percent = node_percent_step(a->waiting_percent, usage.waiting_percent);
     if (n->opts.starts)
         n->opts.starts(n->opts.user, &a->good, &a->failed);
     a->good = node_number_step(a->good);
     a->failed = node_number_step(a->failed);
-    node_energy_measure(&n->energy, "/sys", "/proc");
-    a->joules = node_number_step(node_energy_joules(&n->energy));
+    machine_energy_measure(&n->energy, "/sys", "/proc");
+    a->joules = node_number_step(machine_energy_joules(&n->energy));
     uint64_t version = n->opts.compiled_version ? n->opts.compiled_version(n->opts.user) : 0;
     if (!n->compiled || version != n->compiled_version) {
         AUTO(buf_done) struct buf names = BUF_TEXT; /* of images, one each: as many as an annotation may well hold */

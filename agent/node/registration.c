@@ -4,7 +4,7 @@
 #include "base/str.h"
 #include "node_private.h"
 
-void node_registration(const struct node_facts *facts, const struct config *config, struct arena *arena,
+void node_registration(const struct machine_facts *facts, const struct config *config, struct arena *arena,
                        struct k8s_node *ret)
 {
     static const struct json_map no_annotations;

@@ -25,7 +25,7 @@ static const struct own own[] = { { "cpu", NULL },
                                   RT_HUGEPAGE_SIZES(OWN_HUGEPAGES) };
 
 /* The result is negative for a page size that the machine lacks. */
-static struct k8s_quantity node_resources_capacity_of(size_t i, const struct node_facts *f, const struct config *c)
+static struct k8s_quantity node_resources_capacity_of(size_t i, const struct machine_facts *f, const struct config *c)
 {
     const int64_t by_cpus = c->pods_per_core * f->cpus;
     const struct k8s_quantity all[ARRAY_LEN(own) - RT_HUGEPAGE_NR] = {
@@ -51,7 +51,7 @@ static void add_reserved(struct k8s_quantity *sum, const struct config_map *map,
 }
 
 /* reservedSystemCPUs replaces the cpu of both reservations. */
-static struct k8s_quantity reserved_for_daemons(const char *name, const struct node_facts *f, const struct config *c)
+static struct k8s_quantity reserved_for_daemons(const char *name, const struct machine_facts *f, const struct config *c)
 {
     struct k8s_quantity both = k8s_quantity_from_value(0, K8S_DECIMAL_SI);
     if (f->reserved_cpus > 0 && str_eq(name, "cpu"))
@@ -62,7 +62,7 @@ static struct k8s_quantity reserved_for_daemons(const char *name, const struct n
 }
 
 /* What is held back from pods. */
-static struct k8s_quantity reserved_of(size_t i, const struct k8s_quantity *capacity, const struct node_facts *f,
+static struct k8s_quantity reserved_of(size_t i, const struct k8s_quantity *capacity, const struct machine_facts *f,
                                        const struct config *c)
 {
     struct k8s_quantity sum = reserved_for_daemons(own[i].name, f, c);
@@ -74,7 +74,7 @@ static struct k8s_quantity reserved_of(size_t i, const struct k8s_quantity *capa
     return sum;
 }
 
-int node_resources_check(const struct node_facts *facts, const struct config *config, struct err *err)
+int node_resources_check(const struct machine_facts *facts, const struct config *config, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(ERR_MSG_MAX);
     for (size_t i = 0; i < ARRAY_LEN(own); i++) {
@@ -117,7 +117,7 @@ static struct k8s_resource_list merged(const struct k8s_quantity *values, const 
     return (struct k8s_resource_list){ .items = items, .len = n };
 }
 
-void node_resources(const struct node_facts *facts, const struct config *config,
+void node_resources(const struct machine_facts *facts, const struct config *config,
                     const struct k8s_resource_list *before_capacity, const struct k8s_resource_list *before_allocatable,
                     struct arena *arena, struct k8s_resource_list *ret_capacity,
                     struct k8s_resource_list *ret_allocatable)
@@ -166,7 +166,7 @@ struct k8s_resource_list node_with_devices(const struct k8s_resource_list *list,
 /* ---- limits for the kernel -------------------------------------------------------------------------------- */
 
 /* Thousandths of a cpu, else whole units. */
-static int64_t left_for_pods(const char *name, int64_t capacity, const struct node_facts *f, const struct config *c)
+static int64_t left_for_pods(const char *name, int64_t capacity, const struct machine_facts *f, const struct config *c)
 {
     struct k8s_quantity all = k8s_quantity_from_value(capacity, K8S_DECIMAL_SI),
                         reserved = k8s_quantity_from_value(0, K8S_DECIMAL_SI);
@@ -177,7 +177,7 @@ static int64_t left_for_pods(const char *name, int64_t capacity, const struct no
     return left > 0 ? left : 0;
 }
 
-struct rt_resources node_pods_limits(const struct node_facts *facts, const struct config *config)
+struct rt_resources node_pods_limits(const struct machine_facts *facts, const struct config *config)
 {
     return (struct rt_resources){ .cpu_shares = rt_cpu_shares(left_for_pods("cpu", facts->cpus, facts, config)),
                                   .memory_bytes = left_for_pods("memory", facts->memory_bytes, facts, config),

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/version.h"
+#include "k8s/version.h"
 
 enum { OURS_READY = NODE_PRESSURE_NR, OURS_NR };
 
@@ -132,7 +133,7 @@ static void set_conditions(const struct node_status_in *in, const struct k8s_nod
 
 static void set_node_info(const struct node_status_in *in, struct arena *arena, struct k8s_node_status *ret)
 {
-    const struct node_facts *f = in->facts;
+    const struct machine_facts *f = in->facts;
     ret->node_info = (struct k8s_node_system_info){
         .machine_id = arena_strdup(arena, f->machine_id),
         .system_uuid = arena_strdup(arena, f->system_uuid),

@@ -17,9 +17,9 @@
 #include "base/presence.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "cgroups/cgroups.h"
 #include "eviction/eviction.h"
-#include "host/host.h"
-#include "host/users.h"
+#include "instance/users.h"
 #include "io/local.h"
 #include "pod/recover.h"
 #include "probe/probes.h"
@@ -38,7 +38,7 @@ static struct user_pool find_users(struct runner *r, const struct config *c, str
     struct user_pool pool = { .ids_a_pod = (uint32_t)c->ids_per_pod };
     struct err err = ERR_INIT;
 
-    if (host_users(c, &pool.ids, &err) < 0) {
+    if (instance_users(c, &pool.ids, &err) < 0) {
         if (errno_is_transient(err.code))
             err_copy(transient, &err);
         log_warn("pods", "user namespaces are unavailable for pods", "error=" LOG_Q, LOG_QUOTE(err.msg));
@@ -47,14 +47,14 @@ static struct user_pool find_users(struct runner *r, const struct config *c, str
     return pool;
 }
 
-static struct memory_policy find_memory_policy(const struct config *c, const struct host *host)
+static struct memory_policy find_memory_policy(const struct config *c, const struct node_cgroups *cgroups)
 {
     const bool has_qos = config_has_memory_qos(c);
     struct sysinfo machine = { .mem_unit = 0 };
 
     (void)sysinfo(&machine); /* It fails only for a bad address. */
     return (struct memory_policy){
-        .cgroup_v2 = host_has_cgroup_v2(host),
+        .cgroup_v2 = node_cgroups_are_v2(cgroups),
         .limited_swap = str_eq(c->swap_behavior, "LimitedSwap"),
         .tiered_reservation = has_qos && str_eq(c->memory_reservation_policy, "TieredReservation"),
         .throttling_factor = has_qos ? c->memory_throttling_factor : 0,
@@ -99,8 +99,8 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
         .compute = { .memory_capacity_bytes = (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE),
                      .cpu_period_us = c->cpu_cfs_quota_period_ms * 1000,
                      .no_cpu_quota = !c->cpu_cfs_quota,
-                     .memory = find_memory_policy(c, o->host) },
-        .policy = { .runtime_name = host_runtime(o->host)->containers->ops->name,
+                     .memory = find_memory_policy(c, o->cgroups) },
+        .policy = { .runtime_name = o->runtime->containers->ops->name,
                     .host_ips = o->host_ips,
                     .host_ips_len = strv_len((char *const *)o->host_ips),
                     .restart_backoff_max_ms = c->max_restart_backoff_ms,
@@ -146,10 +146,10 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
     err_clear(err);
     fill_settings(r, o, err);
     r->csi = o->csi;
-    r->checks = checks_new(loop, host_runtime(o->host)->containers);
+    r->checks = checks_new(loop, o->runtime->containers);
     r->ports = (struct pod_ports){
         .loop = loop,
-        .runtime = host_runtime(o->host),
+        .runtime = o->runtime,
         .cluster = o->cluster,
         .mirrors = o->mirrors,
         .refs = o->refs,
@@ -166,7 +166,7 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         return err->code;
     if (pods_new(&r->settings, &r->ports, &r->pods, err) < 0)
         return err->code;
-    r->eviction = eviction_new(loop, r->pods, &r->settings, o->host, o->config);
+    r->eviction = eviction_new(loop, r->pods, &r->settings, o->runtime, o->cgroups, o->config);
     *ret = TAKE_PTR(r);
     return 0;
 }

@@ -5,4 +5,4 @@ oarsman_component(agent_server
   SOURCES server.c routes.c healthz.c container_logs.c streaming.c auth.c client_certificate.c usage.c pages.c summary.c system_logs.c webhook.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base_httpd agent_logs agent_streams k8s_client rt_contract rt_sandbox
-  LINK_PRIVATE agent_config agent_node agent_volume base_certificate k8s_types rt_oci PkgConfig::GNUTLS PkgConfig::ISAL)
+  LINK_PRIVATE agent_config agent_machine agent_volume base_certificate k8s_types rt_oci PkgConfig::GNUTLS PkgConfig::ISAL)

@@ -27,7 +27,7 @@
 #include "base/transient.h"
 #include "config/config.h"
 #include "k8s/time.h"
-#include "node/facts.h"
+#include "machine/usage.h"
 #include "sandbox/usage.h"
 #include "volume/volume.h"
 
@@ -401,7 +401,7 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
     struct rt_usage_group machine = usage_machine(p, &available_bytes);
     const int64_t booted_wall_ns = clock_wall_ns() - clock_boot_ns();
     const struct rt_usage_interface *interfaces;
-    struct node_usage usage;
+    struct machine_usage usage;
 
     json_write_key_object(w, "node");
     json_write_key_string(w, "nodeName", p->usage.node_name);
@@ -416,7 +416,7 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
         write_network(w, interfaces, len);
         write_fs(w, "fs", nodefs, NULL);
         write_runtime_disks(w, p->usage.pods, left_ms);
-        node_usage_measure(c, NULL, &usage);
+        machine_usage_measure(c, NULL, &usage);
         json_write_key_object(w, "rlimit");
         write_time(w, "time", clock_wall_ns());
         json_write_key_int(w, "maxpid", usage.pids);

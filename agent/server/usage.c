@@ -25,7 +25,8 @@
 #include "base/metric_labels.h"
 #include "base/metrics.h"
 #include "base/str.h"
-#include "node/facts.h"
+#include "config/config.h"
+#include "machine/usage.h"
 #include "sandbox/usage.h"
 #include "volume/volume.h"
 
@@ -385,10 +386,10 @@ static uint64_t known_number(int64_t value)
 /* The root cgroup lacks some counters, so these come from /proc, except for memory. */
 struct rt_usage_group usage_machine(const struct page *p, int64_t *ret_available_bytes)
 {
-    struct node_used used;
+    struct machine_used used;
     struct rt_usage_group g = { .path = "/", .known = true, .wall_ns = clock_wall_ns() };
 
-    node_used_measure(&used);
+    machine_used_measure(&used);
     if (ret_available_bytes)
         *ret_available_bytes = used.memory.available_bytes;
     g.used = (struct rt_cgroup_usage){

@@ -13,6 +13,9 @@ WORDS_SINCE = "a8190a4ebfe272c2603a34fb78ff0a36f6d61072"
 DATA = re.compile(r"^tests/(.*/)?(data|corpus|golden)/(?!generate/)")
 # These files predate both commits. They had changed too much before they moved for git to recognize them.
 MOVED_OLD_FILES = {
+    "agent/image_gc/image_collector.c", "agent/image_gc/image_collector.h", "agent/machine/addresses.c",
+    "agent/machine/energy.c", "agent/machine/facts.c", "agent/machine/usage.c",
+    "agent/machine/include/machine/facts.h", "agent/machine/include/machine/usage.h", "agent/machine/machine_private.h",
     "agent/pod/io/files.c", "agent/pod/io/store.c", "agent/refs/refs_api.c", "agent/refs/refs_static.c",
     "agent/refs/token.c", "agent/runner/include/runner/runner.h", "agent/runner/runner.c", "agent/runner/server_pods.c",
     "agent/volume/manager.c",

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "events/events.h"
+#include "image_gc/image_gc.h"
 #include "measure.h"
 #include "node/node.h"
 #include "story.h"
@@ -142,11 +143,12 @@ void measure_pod_files(struct measurer *m, const struct k8s_pod *pod, bool backg
     reply_later((struct reply){ .arena = arena, .pods = usage, .len = 1, .done = done, .user = user }, load->scan);
 }
 
-struct measurer *measurer_new(struct loop *loop, struct host *host, const struct config *config,
-                              const struct pod_settings *settings)
+struct measurer *measurer_new(struct loop *loop, struct rt_runtime *runtime, struct node_cgroups *cgroups,
+                              const struct config *config, const struct pod_settings *settings)
 {
     (void)loop;
-    (void)host;
+    (void)runtime;
+    (void)cgroups;
     (void)config;
     (void)settings;
     list_init(&machine.replies);
@@ -181,9 +183,9 @@ void node_status_soon(struct node *n)
     machine.status_updates++;
 }
 
-void node_remove_unused_images(struct node *n, void (*done)(void *user), void *user)
+void image_gc_remove_unused(struct image_gc *gc, void (*done)(void *user), void *user)
 {
-    (void)n;
+    (void)gc;
     if (machine.image_removal_hangs)
         return;
     machine.images = 0;
@@ -215,11 +217,11 @@ int __wrap_pods_evict(struct pods *p, const char *uid, const char *reason, const
 static void start_eviction(void)
 {
     static char name[] = "node-1";
-    static const struct node_facts facts = { .name = name, .cpus = 1 };
+    static const struct machine_facts facts = { .name = name, .cpus = 1 };
     void *opaque = &machine;
 
-    machine.eviction = eviction_new(world.loop, world.pods, &world.settings, NULL, &machine.config);
-    eviction_watch_node(machine.eviction, opaque, &facts, opaque);
+    machine.eviction = eviction_new(world.loop, world.pods, &world.settings, NULL, NULL, &machine.config);
+    eviction_watch_node(machine.eviction, opaque, opaque, &facts, opaque);
 }
 
 static void restart_agent(void)

@@ -6,6 +6,8 @@
 #include "fake/fake.h"
 #include "k8s/event.h"
 #include "k8s/lease.h"
+#include "k8s/version.h"
+#include "machine/usage.h"
 #include "node_private.h"
 
 enum { SECOND_MS = 1000, MINUTE_MS = 60000 };
@@ -16,19 +18,19 @@ enum { SECOND_MS = 1000, MINUTE_MS = 60000 };
 
 /* ---- The machine never changes. ---- */
 
-void node_usage_measure(const struct config *config, const char *images_dir, struct node_usage *ret)
+void machine_usage_measure(const struct config *config, const char *images_dir, struct machine_usage *ret)
 {
     (void)images_dir;
     (void)config;
-    *ret = (struct node_usage){ .waiting_percent = 0 };
+    *ret = (struct machine_usage){ .waiting_percent = 0 };
 }
 
-void node_energy_measure(struct node_energy *e, const char *sys, const char *proc)
+void machine_energy_measure(struct machine_energy *e, const char *sys, const char *proc)
 {
     (void)e, (void)sys, (void)proc;
 }
 
-uint64_t node_energy_joules(const struct node_energy *e)
+uint64_t machine_energy_joules(const struct machine_energy *e)
 {
     (void)e;
     return 0;
@@ -44,28 +46,6 @@ bool config_enforces(const struct config *c, const char *what)
 {
     (void)c, (void)what;
     return false;
-}
-
-struct image_collector *image_collector_new(const struct image_collector_opts *opts)
-{
-    (void)opts;
-    return NULL;
-}
-
-struct image_collector *image_collector_free(struct image_collector *c)
-{
-    return c;
-}
-
-void image_collector_see(struct image_collector *c, const struct rt_image_list *images)
-{
-    (void)c, (void)images;
-}
-
-void image_collector_empty(struct image_collector *c, void (*fn)(void *user), void *user)
-{
-    (void)c;
-    fn(user);
 }
 
 /* ---- the agent ---- */
@@ -95,7 +75,7 @@ static void start_node(void)
     static char name[] = "n1", ip[] = "10.0.0.1";
     static char *ips[] = { ip, NULL };
     static const char *const features[] = { "NewFeature", NULL };
-    static const struct node_facts facts = {
+    static const struct machine_facts facts = {
         .name = name, .ips = ips, .cpus = 2, .memory_bytes = GIB, .boot_id = "b1", .architecture = "amd64"
     };
     static const struct config config = { .register_node = true,

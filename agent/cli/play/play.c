@@ -21,14 +21,16 @@
 #include "base/str.h"
 #include "command.h"
 #include "config/config.h"
-#include "host/host.h"
-#include "host/place.h"
+#include "instance/layout.h"
+#include "instance/registry.h"
 #include "k8s/object.h"
 #include "k8s/pod.h"
+#include "machine/addresses.h"
 #include "network/network.h"
 #include "refs/refs.h"
 #include "runner/runner.h"
 #include "runner/server_pods.h"
+#include "runtime/stack.h"
 #include "sources/manifest.h"
 #include "terminal.h"
 
@@ -55,7 +57,7 @@ struct play {
     struct machine machine;
     /* while it runs */
     struct loop *loop;
-    struct host *host;
+    struct runtime_stack *stack;
     struct refs_static *refs;
     struct runner *runner;
     struct leftovers *leftovers;
@@ -100,7 +102,7 @@ static void play_on_event(struct pod_cluster *port, const struct k8s_pod *pod, c
         stop_all(p, EXIT_REFUSED);
     for (size_t i = 0; i < pod->spec.containers.len && e->word == WORD_PULL_FAILED; i++) {
         const struct k8s_container *c = &pod->spec.containers.items[i];
-        if (str_eq(c->name, e->container) && host_has_image(p->host, c->image))
+        if (str_eq(c->name, e->container) && runtime_stack_has_image(p->stack, c->image))
             terminal_note(
                 "%s/%s: the image is present: `imagePullPolicy: IfNotPresent` uses it. Always is the default for the "
                 "tag latest, and without a tag",
@@ -232,7 +234,7 @@ static void on_signal(struct loop_signal *s, int signum)
 static int read_settings(struct play *p, struct err *err)
 {
     const struct config_warn warn = { .fn = terminal_on_warn };
-    AUTO(free) char *run_dir = host_place_for_guest(HOST_PLACES_DIR);
+    AUTO(free) char *run_dir = instance_choose_guest_run_dir(INSTANCE_REGISTRY);
     AUTO(strv_free) char **flags = strv_new();
 
     strv_push(&flags, "oarsman");
@@ -301,22 +303,23 @@ static void start_pods(struct play *p)
 
 static int play_start(struct play *p, struct err *err)
 {
-    AUTO(free) char *records = host_records_dir(&p->config);
+    AUTO(free) char *records = instance_records_dir(&p->config);
     AUTO(free) char *socket = xasprintf("%s/oarsman.sock", p->config.run_dir);
     const struct config_warn warn = { .fn = terminal_on_warn };
 
     if (claims_create(&p->pods.claims, err) < 0 || loop_new(&p->loop, err) < 0 ||
-        host_open(p->loop, &p->config, &warn, &p->host, err) < 0)
+        runtime_stack_open(p->loop, &p->config, &warn, &p->stack, err) < 0)
         return err->code;
-    host_on_pull(p->host, terminal_on_pull, NULL);
-    host_address(p->host_ips);
-    rt_network_set_host(host_network(p->host), p->host_ips[0]);
+    runtime_stack_on_pull(p->stack, terminal_on_pull, NULL);
+    p->host_ips[0] = machine_default_address();
+    rt_network_set_host(runtime_stack_network(p->stack), p->host_ips[0]);
     p->refs = refs_static_new(p->loop, p->manifest.objects, p->manifest.len, p->config.root_dir);
     for (size_t i = 0; i < p->pods.claims.len; i++)
         refs_static_add(p->refs, p->pods.claims.volumes[i]);
     const struct runner_opts opts = {
         .config = &p->config,
-        .host = p->host,
+        .runtime = runtime_stack_runtime(p->stack),
+        .cgroups = runtime_stack_cgroups(p->stack),
         .cluster = &p->port,
         .refs = refs_static_port(p->refs),
         .node_name = p->host_name,
@@ -326,9 +329,11 @@ static int play_start(struct play *p, struct err *err)
     if (runner_new(p->loop, &opts, &p->runner, err) < 0)
         return err->code;
     p->runner->settings.seccomp_dir = p->seccomp_dir;
-    p->leftovers = leftovers_new(
-        p->loop,
-        &(struct leftovers_opts){ .config = &p->config, .host = p->host, .pods = p->runner->pods, .warn = warn });
+    p->leftovers = leftovers_new(p->loop, &(struct leftovers_opts){ .config = &p->config,
+                                                                    .runtime = runtime_stack_runtime(p->stack),
+                                                                    .network = runtime_stack_network(p->stack),
+                                                                    .pods = p->runner->pods,
+                                                                    .warn = warn });
     const struct server_deps deps = { .pods = runner_server_pods(p->runner) };
     if (server_new(p->loop, &(struct server_opts){ .socket_path = socket, .deps = &deps }, &p->server, err) < 0)
         return err->code;
@@ -342,7 +347,7 @@ static int play_start(struct play *p, struct err *err)
     }
     followers_init(&p->followers, p->loop, p->runner->pods, check_soon, p);
     services_start(&p->pods.services, p->loop, p->config.bridge_name, p->runner->pods);
-    machine_describe(&p->machine, host_runtime(p->host), p->config.max_pods, &p->runner->settings);
+    machine_describe(&p->machine, runtime_stack_runtime(p->stack), p->config.max_pods, &p->runner->settings);
     start_pods(p);
     return 0;
 }
@@ -367,9 +372,9 @@ static void play_finish(struct play *p)
     if (p->runner)
         pods_stop(p->runner->pods);
     if (clean)
-        host_remove(p->host);
+        runtime_stack_remove(p->stack);
     else
-        host_close(p->host);
+        runtime_stack_close(p->stack);
     runner_free(p->runner); /* its pods release their references */
     refs_static_free(p->refs);
     loop_free(p->loop);
@@ -398,7 +403,7 @@ static int play_run(struct play *p, struct err *err)
     p->seccomp_dir = xasprintf("%s/seccomp", p->config.root_dir);
     if (!str_empty(p->config.cri_endpoint))
         terminal_note("runtime.criEndpoint: not honoured: play always uses the built-in backend");
-    host_guest_configure(&p->config);
+    instance_configure_guest(&p->config);
     p->claims_dir = xasprintf("%s/claims", p->config.state_dir);
     p->pods.services.take_port = machine_promise_port;
     p->pods.services.take_port_user = &p->machine;

@@ -6,6 +6,7 @@
 
 /* Minor versions of Kubernetes 1. The types have the fields of the newest one. */
 enum { K8S_MINOR_OLDEST = 32, K8S_MINOR_NEWEST = 37 };
+#define KUBERNETES_VERSION "v1.37.0" /* K8S_MINOR_NEWEST as the agent and its packages report it */
 
 #define K8S_VERSION_FIELDS(F)                 \
     F(value, const char *, major, "major", 0) \

@@ -12,7 +12,7 @@
 
 static struct scene S;
 static struct config config;
-static struct node_facts facts;
+static struct machine_facts facts;
 static struct rt_fake *fake;
 static struct events *events;
 static struct node *node;
@@ -76,7 +76,7 @@ static void setup(void)
     free(config.state_dir);
     config.state_dir = xstrdup("/tmp");
     strv_push(&config.node_ips, getenv("NODEIP"));
-    if (node_facts_measure(&config, NULL, &facts, &err) < 0 || rt_fake_new(S.loop, &fake, &err) < 0)
+    if (machine_facts_measure(&config, NULL, &facts, &err) < 0 || rt_fake_new(S.loop, &fake, &err) < 0)
         fail_msg("%s", err.msg);
     rt_fake_script(fake, "registry/app:1", &(struct rt_fake_script){ .present = true, .size_bytes = 12345678 });
     (void)scene_call(&S, S.admin, &(struct k8s_request){ .verb = K8S_DELETE, .kind = K8S_KIND_NODE, .name = "n1" });
@@ -86,7 +86,7 @@ static void teardown(void)
 {
     end();
     rt_fake_free(fake);
-    node_facts_done(&facts);
+    machine_facts_done(&facts);
     config_done(&config);
     scene_close(&S);
 }

@@ -47,7 +47,7 @@ FACT(the_name_of_another_ready_node_is_refused)
         { "{conditions: [{type: Ready, status: 'True'}], addresses: [{type: InternalIP, address: 127.0.0.1}]}", NULL },
         { "{}", NULL },
     };
-    struct node_facts facts = { .name = (char[]){ "n1" }, .ips = ips };
+    struct machine_facts facts = { .name = (char[]){ "n1" }, .ips = ips };
     const struct preflight p = { .config = &config, .facts = &facts, .kubeconfig = fact_path("none") };
     preflight_name(&p, NULL, &found);
     expect(NULL);
@@ -67,7 +67,7 @@ FACT(name_port_and_other_kubelets_are_checked)
     struct sockaddr_in any = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } };
     socklen_t len = sizeof(any);
     char name[] = "a-name-of-sixty-four-letters-is-one-more-than-a-label-can-take-x";
-    struct node_facts facts = { .name = name, .ips = ips };
+    struct machine_facts facts = { .name = name, .ips = ips };
     struct preflight p = { .config = &config, .facts = &facts, .kubeconfig = fact_path("none") };
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_true(fd >= 0 && bind(fd, (struct sockaddr *)&any, len) == 0 && listen(fd, 1) == 0);

@@ -83,13 +83,13 @@ FACT(only_rising_pressure_failures_and_new_facts_are_urgent)
 /* The data has the kernel's format: two packages, and a platform zone that includes both. One counter wraps around. */
 FACT(energy_counts_the_busy_time_of_processors)
 {
-    struct node_energy e = { .begun = false };
-    node_energy_measure(&e, "data/energy/nowhere", "data/energy/before");
+    struct machine_energy e = { .begun = false };
+    machine_energy_measure(&e, "data/energy/nowhere", "data/energy/before");
     assert_false(e.begun);
-    node_energy_measure(&e, "data/energy/before", "data/energy/before");
-    assert_int_equal(node_energy_joules(&e), 0);
-    node_energy_measure(&e, "data/energy/after", "data/energy/after");
-    assert_int_equal(node_energy_joules(&e), 15); /* 600 + 900 joules in 100 seconds of work */
+    machine_energy_measure(&e, "data/energy/before", "data/energy/before");
+    assert_int_equal(machine_energy_joules(&e), 0);
+    machine_energy_measure(&e, "data/energy/after", "data/energy/after");
+    assert_int_equal(machine_energy_joules(&e), 15); /* 600 + 900 joules in 100 seconds of work */
 }
 
 FACT(a_node_announces_and_withdraws_its_pod_routes)

@@ -15,7 +15,7 @@ static char *text(const struct json_map *m)
 
 FACT(a_new_node_gets_ours_and_the_administrators)
 {
-    struct node_facts facts = { .name = (char[]){ "n1" }, .architecture = "amd64" };
+    struct machine_facts facts = { .name = (char[]){ "n1" }, .architecture = "amd64" };
     struct config_pair extra[] = { { (char[]){ "zone" }, (char[]){ "z" } },
                                    { (char[]){ "kubernetes.io/os" }, (char[]){ "plan9" } } };
     struct config config = { .node_labels = { extra, 2 } };
@@ -30,7 +30,7 @@ FACT(a_new_node_gets_ours_and_the_administrators)
 
 FACT(an_existing_node_keeps_foreign_labels)
 {
-    struct node_facts facts = { .name = (char[]){ "n1" }, .architecture = "arm64" };
+    struct machine_facts facts = { .name = (char[]){ "n1" }, .architecture = "arm64" };
     struct config_pair extra[] = { { (char[]){ "zone" }, (char[]){ "new" } } };
     struct config config = { .node_labels = { extra, 1 } };
     const struct json_pair before[] = { { "kubernetes.io/arch", "amd64" },
@@ -49,7 +49,7 @@ FACT(an_existing_node_keeps_foreign_labels)
 
 FACT(a_node_for_krustlets_manifests_has_their_architecture_and_stays_linux)
 {
-    struct node_facts facts = { .name = (char[]){ "n1" }, .architecture = "amd64" };
+    struct machine_facts facts = { .name = (char[]){ "n1" }, .architecture = "amd64" };
     struct config config = { .wasm_krustlet = true };
     const struct json_pair before[] = { { "beta.kubernetes.io/arch", "amd64" }, { "kubernetes.io/arch", "amd64" } };
     struct json_map was = { before, 2 }, labels;

@@ -23,7 +23,7 @@ FACT(reserved_resources_are_not_allocatable)
     const struct config config = {
         .max_pods = 110, .kube_reserved = { kube, 2 }, .system_reserved = { sys, 1 }, .eviction_hard = { hard, 2 }
     };
-    const struct node_facts facts = {
+    const struct machine_facts facts = {
         .cpus = 2,
         .memory_bytes = 24684084ll * 1024,
         .hugepages_bytes = 4 << 20,
@@ -53,7 +53,7 @@ FACT(all_pods_together_get_what_is_not_reserved)
                              .system_reserved = { sys, 2 },
                              .eviction_hard = { hard, 1 },
                              .enforce_node_allocatable = pods };
-    const struct node_facts facts = {
+    const struct machine_facts facts = {
         .cpus = 2, .memory_bytes = 8ll << 30, .hugepages.bytes[RT_HUGEPAGE_2MB] = RT_HUGEPAGES_NONE, .pids = 1000
     };
     struct rt_resources limits = node_pods_limits(&facts, &config);
@@ -87,7 +87,7 @@ FACT(more_reserved_than_there_is_ends_the_start)
     struct config config = {
         .max_pods = 110, .kube_reserved = { kube, 2 }, .system_reserved = { sys, 1 }, .eviction_hard = { hard, 2 }
     };
-    const struct node_facts facts = { .cpus = 2, .memory_bytes = 8ll << 30, .nodefs_bytes = 1000 };
+    const struct machine_facts facts = { .cpus = 2, .memory_bytes = 8ll << 30, .nodefs_bytes = 1000 };
     struct err err = ERR_INIT;
     assert_int_equal(node_resources_check(&facts, &config, &err), -EINVAL);
     assert_string_equal(
@@ -105,7 +105,7 @@ FACT(resources_of_others_stay_and_none_is_negative)
     struct config_pair kube[] = { { (char[]){ "memory" }, (char[]){ "99Gi" } },
                                   { (char[]){ "cpu" }, (char[]){ "x" } } };
     const struct config config = { .max_pods = 5, .kube_reserved = { kube, 2 } };
-    const struct node_facts facts = { .cpus = 1, .memory_bytes = 1 << 30, .nodefs_bytes = 1 << 30 };
+    const struct machine_facts facts = { .cpus = 1, .memory_bytes = 1 << 30, .nodefs_bytes = 1 << 30 };
     const struct k8s_resource foreign[] = { { "cpu", k8s_quantity_from_value(999, K8S_DECIMAL_SI) },
                                             { "example.com/thing", k8s_quantity_from_value(3, K8S_DECIMAL_SI) },
                                             { "zzz.com/x", k8s_quantity_from_value(1, K8S_DECIMAL_SI) } };
@@ -128,7 +128,7 @@ FACT(pods_are_limited_by_node_and_by_cpu)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         const struct config config = { .max_pods = cases[i].max_pods, .pods_per_core = cases[i].per_core };
-        const struct node_facts facts = { .cpus = 4, .memory_bytes = 1 << 30, .nodefs_bytes = 1 << 30 };
+        const struct machine_facts facts = { .cpus = 4, .memory_bytes = 1 << 30, .nodefs_bytes = 1 << 30 };
         AUTO(arena_unref) struct arena *arena = arena_new(100000);
         struct k8s_resource_list capacity, allocatable;
         node_resources(&facts, &config, NULL, NULL, arena, &capacity, &allocatable);

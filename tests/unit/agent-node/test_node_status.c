@@ -6,14 +6,14 @@
 
 static char name[] = "n1", ip[] = "10.0.0.1", ip6[] = "fd00::1";
 static char *ips[] = { ip, ip6, NULL };
-static const struct node_facts facts = { .name = name,
-                                         .ips = ips,
-                                         .cpus = 2,
-                                         .memory_bytes = 1 << 30,
-                                         .nodefs_bytes = 1 << 30,
-                                         .boot_id = "b1",
-                                         .architecture = "amd64",
-                                         .swap_bytes = 4096 };
+static const struct machine_facts facts = { .name = name,
+                                            .ips = ips,
+                                            .cpus = 2,
+                                            .memory_bytes = 1 << 30,
+                                            .nodefs_bytes = 1 << 30,
+                                            .boot_id = "b1",
+                                            .architecture = "amd64",
+                                            .swap_bytes = 4096 };
 static const struct config config = { .port = 10250, .enable_server = true, .max_pods = 110 };
 static const struct rt_handler handlers[] = { { .name = "runc" }, { .name = "", .recursive_readonly_mounts = true } };
 static const bool no_pressure[NODE_PRESSURE_NR];

@@ -2,7 +2,6 @@
 #include "k8s/version.h"
 
 #include "fact.h"
-#include "node/facts.h"
 
 FACT(the_minor_version_of_a_server)
 {

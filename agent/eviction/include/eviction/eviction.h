@@ -13,21 +13,24 @@ struct buf;
 struct config;
 struct events;
 struct eviction;
-struct host;
+struct image_gc;
 struct loop;
+struct machine_facts;
 struct node;
-struct node_facts;
+struct node_cgroups;
 struct pod_settings;
 struct pods;
+struct rt_runtime;
 
 /* Starts to enforce the local storage limits. The arguments are borrowed until eviction_free(). */
-struct eviction *eviction_new(struct loop *loop, struct pods *pods, struct pod_settings *settings, struct host *host,
-                              const struct config *config);
-/* The host must have been closed, because it may still be setting an alarm. e may be NULL. */
+struct eviction *eviction_new(struct loop *loop, struct pods *pods, struct pod_settings *settings,
+                              struct rt_runtime *runtime, struct node_cgroups *cgroups, const struct config *config);
+/* Call node_cgroups_cancel_alarms() first, because an alarm may still be outstanding. e may be NULL. */
 struct eviction *eviction_free(struct eviction *e);
 
 /* Starts to enforce the eviction thresholds too. The arguments are borrowed until eviction_unwatch_node(). */
-void eviction_watch_node(struct eviction *e, struct node *node, const struct node_facts *facts, struct events *events);
+void eviction_watch_node(struct eviction *e, struct node *node, struct image_gc *image_gc,
+                         const struct machine_facts *facts, struct events *events);
 void eviction_unwatch_node(struct eviction *e);
 /* Must be called when the cgroup of all pods has received a new memory limit. */
 void eviction_pods_limit_changed(struct eviction *e);

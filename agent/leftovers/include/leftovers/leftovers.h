@@ -16,18 +16,20 @@
 #include "config/config.h"
 
 struct err;
-struct host;
 struct leftovers;
 struct loop;
 struct pods;
+struct rt_network;
+struct rt_runtime;
 
 struct leftovers_opts { /* All of it is borrowed until leftovers_free(). */
     const struct config *config;
-    struct host *host;
+    struct rt_runtime *runtime;
+    struct rt_network *network;
     struct pods *pods;
     const char *links_dir; /* If this is NULL, links are not collected. */
     bool spares_kubelet;   /* A kubelet may own the node by now, so only provably our pods' directories are removed. */
-    struct config_warn warn; /* It is called once for each failure, until the host is closed. */
+    struct config_warn warn; /* It is called once for each failure, until the runtime is closed. */
 };
 
 enum leftovers_dirs { LEFTOVERS_ROOT, LEFTOVERS_ROOT_AND_LOGS };

@@ -16,7 +16,7 @@
 #include "devices/devices.h"
 #include "k8s/client.h"
 #include "k8s/node.h"
-#include "node/facts.h"
+#include "machine/facts.h"
 #include "rt/runtime.h"
 
 struct events;
@@ -26,7 +26,7 @@ struct node_opts { /* all borrowed until node_free() */
     struct k8s_client *client;
     struct events *events;
     const struct config *config;
-    const struct node_facts *facts;
+    const struct machine_facts *facts;
     void (*refresh)(void *user); /* before each status: brings the facts up to date. NULL: they stay */
     struct rt_runtime *runtime;
     struct devices *devices;              /* NULL: none */
@@ -44,6 +44,8 @@ struct node_opts { /* all borrowed until node_free() */
     bool (*has_csi_node)(void *user);   /* NULL: it needs none */
     /* Each newer version of the object. Borrowed. NULL: not wanted. */
     void (*seen)(void *user, const struct k8s_node *node);
+    /* Receives each list of images that is read for the status. It may be NULL. */
+    void (*images_listed)(void *user, const struct rt_image_list *images);
     const bool *pressures; /* The conditions of agent/eviction, indexed by enum node_pressure. It may be NULL. */
     /* Labels, allocatable, podCIDR or "unschedulable" are known now, or have changed. NULL: not wanted. */
     void (*changed)(void *user);
@@ -69,9 +71,6 @@ void node_images_changed(struct node *n);  /* the list is read again with the ne
  * one is under way this does nothing. */
 void node_read(struct node *n);
 int64_t node_read_boot_ns(const struct node *n); /* when the last one that succeeded was begun; 0: none */
-
-/* Removes all unused images that are old enough, and calls done later. One call may be outstanding at a time. */
-void node_remove_unused_images(struct node *n, void (*done)(void *user), void *user);
 
 /* The object as the API server has it; NULL: not known yet. Borrowed until the next round of the loop. */
 const struct k8s_node *node_object(const struct node *n);

@@ -12,7 +12,7 @@
 struct loop;
 struct err;
 struct csi;
-struct host;
+struct node_cgroups;
 struct buf;
 
 struct runner {
@@ -33,7 +33,8 @@ struct runner {
 
 struct runner_opts {
     const struct config *config; /* borrowed until runner_free(), as all pointers here */
-    struct host *host;
+    struct rt_runtime *runtime;
+    struct node_cgroups *cgroups;
     struct pod_cluster *cluster;
     struct pod_cluster *mirrors; /* as in struct pod_ports */
     struct pod_refs *refs;
@@ -48,6 +49,6 @@ struct runner_opts {
 
 /* Reads the records of a predecessor; blocks: start only. */
 int runner_new(struct loop *loop, const struct runner_opts *opts, struct runner **ret, struct err *err);
-/* The pods run on. Call host_close() first: nothing may answer any more. */
+/* The pods run on. Call runtime_stack_close() first: nothing may answer any more. */
 struct runner *runner_free(struct runner *r); /* NULL */
 DEFINE_CLEANUP(struct runner *, runner_free)

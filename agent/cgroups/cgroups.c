@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cgroups/cgroups.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "base/work.h"
+#include "cgroup/cgroup.h"
+#include "cgroup_root.h"
+#include "delegation.h"
+#include "instance/layout.h"
+#include "sandbox/usage.h"
+
+struct node_cgroups {
+    struct loop *loop;
+    const struct config *config;
+    char *root;     /* NULL for the root of the hierarchy */
+    bool delegated; /* The root is a systemd unit. */
+    char *records_dir;
+    struct rt_cgroups *tree; /* NULL until node_cgroups_open() */
+    struct list alarms;      /* those that a worker is still setting */
+};
+
+int node_cgroups_new(struct loop *loop, const struct config *config, const struct config_warn *warn,
+                     struct node_cgroups **ret, struct err *err)
+{
+    AUTO(free) char *root = NULL;
+
+    if (cgroup_root_choose(config, warn, &root, err) < 0)
+        return err->code;
+    struct node_cgroups *c = NEW(struct node_cgroups);
+    c->loop = loop;
+    c->config = config;
+    c->delegated = str_has_suffix(root, "/" DELEGATION_UNIT);
+    c->root = str_eq(root, "/") ? NULL : TAKE_PTR(root);
+    c->records_dir = xasprintf("%s/" INSTANCE_CGROUPS_DIR, config->run_dir);
+    list_init(&c->alarms);
+    *ret = c;
+    return 0;
+}
+
+int node_cgroups_record_root(const struct node_cgroups *c, struct err *err)
+{
+    return cgroup_root_save(c->config->run_dir, str_or(c->root, "/"), err);
+}
+
+int node_cgroups_open(struct node_cgroups *c, struct err *err)
+{
+    const struct rt_cgroups_config tree = { .prefix = c->root, .record_dir = c->records_dir };
+
+    if (path_mkdirs(c->records_dir, 0700, err) < 0 || rt_cgroups_open(&tree, &c->tree, err) < 0)
+        return err->code;
+    if (rt_cgroups_version(c->tree) == 1 && str_eq(c->config->single_process_oom_kill, "false"))
+        return err_set(err, -EINVAL,
+                       "invalid configuration: singleProcessOOMKill must not be explicitly set to false when using "
+                       "cgroup v1");
+    return 0;
+}
+
+struct node_cgroups *node_cgroups_free(struct node_cgroups *c)
+{
+    if (!c)
+        return NULL;
+    node_cgroups_cancel_alarms(c);
+    rt_cgroups_free(c->tree);
+    free(c->root);
+    free(c->records_dir);
+    free(c);
+    return NULL;
+}
+
+struct rt_cgroups *node_cgroups_tree(const struct node_cgroups *c)
+{
+    return c->tree;
+}
+
+const char *node_cgroups_root(const struct node_cgroups *c)
+{
+    return c->root;
+}
+
+bool node_cgroups_are_v2(const struct node_cgroups *c)
+{
+    return rt_cgroups_version(c->tree) == 2;
+}
+
+char *node_cgroups_cpuset_dir(const struct node_cgroups *c)
+{
+    return rt_cgroup_cpuset_dir(c->tree, "/kubepods");
+}
+
+int node_cgroups_limit_reserved(const char *cgroup, const struct rt_resources *limits, struct err *err)
+{
+    AUTO(rt_cgroups_free) struct rt_cgroups *all = NULL;
+    AUTO(free) char *path = xasprintf("%s%s", cgroup[0] == '/' ? "" : "/", cgroup);
+
+    return rt_cgroups_open(&(struct rt_cgroups_config){ .prefix = NULL }, &all, err) < 0
+               ? err->code
+               : rt_cgroup_update(all, path, limits, err);
+}
+
+/* ---- usage ---- */
+
+struct rt_usage *node_cgroups_list_usage(const struct node_cgroups *c, struct rt_runtime *runtime, struct arena *arena)
+{
+    return rt_usage_list(arena, c->tree, runtime);
+}
+
+int64_t node_cgroups_working_set(const struct node_cgroups *c, struct rt_runtime *runtime, const char *cgroup)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    const struct rt_usage_group all = rt_usage_parent(c->tree, rt_usage_has_slices(runtime), cgroup, arena, false);
+
+    return all.known ? (int64_t)all.used.memory_working_set_bytes : -1;
+}
+
+struct memory_alarm {
+    struct work work;
+    const struct rt_cgroups *cgroups;
+    const char *cgroup;
+    int64_t bytes;
+    int fd;
+    void (*fn)(void *user, int fd);
+    void *user;
+};
+
+static int set_memory_alarm(void *request, struct err *err)
+{
+    struct memory_alarm *a = request;
+
+    a->fd = rt_cgroup_memory_alarm(a->cgroups, a->cgroup, a->bytes, err);
+    return a->fd < 0 ? a->fd : 0;
+}
+
+static void on_memory_alarm_set(void *user, const struct err *err)
+{
+    struct memory_alarm *a = user;
+
+    if (err)
+        log_info("agent", "the kernel does not report when pods run out of memory; polling instead", "error=" LOG_Q,
+                 LOG_QUOTE(err->msg));
+    else
+        a->fn(a->user, a->fd);
+}
+
+void node_cgroups_set_memory_alarm(struct node_cgroups *c, const char *cgroup, int64_t bytes,
+                                   void (*fn)(void *user, int fd), void *user)
+{
+    struct memory_alarm *a = work_new(sizeof(*a));
+
+    a->cgroups = c->tree;
+    a->cgroup = arena_strdup(a->work.arena, cgroup);
+    a->bytes = bytes;
+    a->fn = fn;
+    a->user = user;
+    list_push_back(&c->alarms, &a->work.node);
+    work_start(&a->work, c->loop, WORKER_RUNTIME, set_memory_alarm, on_memory_alarm_set, a);
+}
+
+void node_cgroups_cancel_alarms(struct node_cgroups *c)
+{
+    if (c)
+        works_forget(&c->alarms);
+}
+
+/* ---- removal ---- */
+
+enum { CGROUP_REMOVE_MS = 300 };
+
+static int remember_path(const char *path, void *user)
+{
+    strv_push(user, path);
+    return 0;
+}
+
+static int longest_first(const void *a, const void *b)
+{
+    size_t la = strlen(*(char *const *)a), lb = strlen(*(char *const *)b);
+    return la < lb ? 1 : la > lb ? -1 : 0;
+}
+
+/* Children are removed before their parents. Another instance may share these cgroups. This one has no pod left, so a
+ * cgroup that is still in use belongs to the other. */
+static int remove_recorded_cgroups(const struct node_cgroups *c, struct err *err)
+{
+    AUTO(strv_free) char **paths = strv_new();
+
+    if (rt_cgroup_each_recorded(c->tree, remember_path, &paths, err) < 0)
+        return err->code;
+    qsort(paths, strv_len(paths), sizeof(*paths), longest_first);
+    for (char **path = paths; *path; path++)
+        if (rt_cgroup_remove_unused(c->tree, *path, CGROUP_REMOVE_MS, err) < 0)
+            return err->code;
+    return 0;
+}
+
+/* The root has no record, but it is empty now, and so may be its parent. */
+static int remove_root_cgroup(const struct node_cgroups *c, struct err *err)
+{
+    AUTO(rt_cgroups_free) struct rt_cgroups *all = NULL;
+    const struct rt_cgroups_config config = { .prefix = NULL };
+
+    if (!c->root)
+        return 0;
+    if (c->delegated)
+        return delegation_release(err);
+    if (rt_cgroups_open(&config, &all, err) < 0)
+        return err->code;
+    AUTO(free) char *parent = xstrndup(c->root, (size_t)(strrchr(c->root, '/') - c->root));
+    if (rt_cgroup_remove_unused(all, c->root, CGROUP_REMOVE_MS, err) < 0)
+        return err->code;
+    return str_empty(parent) ? 0 : rt_cgroup_remove_unused(all, parent, 0, err);
+}
+
+int node_cgroups_remove(const struct node_cgroups *c, struct err *err)
+{
+    if (!c || !c->tree)
+        return 0;
+    if (remove_recorded_cgroups(c, err) < 0 || path_remove_tree(c->records_dir, err) < 0)
+        return err->code;
+    return remove_root_cgroup(c, err);
+}
