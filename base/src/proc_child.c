@@ -13,7 +13,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/capability.h>
 #include <linux/close_range.h>
 #include <sched.h>
 #include <signal.h>
@@ -31,6 +30,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/capabilities.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/kernel.h"
@@ -181,7 +181,6 @@ struct proc_plan {
     int null_fd;           /* -1: not needed */
     struct proc_plan_limit limits[3];
     size_t limits_len;
-    int last_cap;
     pid_t parent;               /* getpid() of the parent, to notice its death before the death signal was set */
     enum proc_step failed_step; /* written by the child */
     int failed_errno;           /* 0: exec succeeded */
@@ -286,17 +285,6 @@ static void plan_limits(struct proc_plan *plan, const struct proc_spec *spec)
     }
 }
 
-static int read_last_cap(void)
-{
-    AUTO(buf_done) struct buf text = BUF_INIT(32);
-    uint64_t last = 0;
-
-    if (file_read(AT_FDCWD, "/proc/sys/kernel/cap_last_cap", &text, NULL) < 0)
-        return 63;
-    text.data[strcspn(text.data, "\n")] = '\0';
-    return str_to_u64(text.data, 63, &last) < 0 ? 63 : (int)last;
-}
-
 /* std: descriptors for 0..2 in the parent, -1: by spec->fds, else /dev/null. */
 static int proc_plan_init(struct proc_plan *plan, const struct proc_spec *spec, const int std[3], struct err *err)
 {
@@ -319,8 +307,6 @@ static int proc_plan_init(struct proc_plan *plan, const struct proc_spec *spec, 
         plan->minimal_env[0] = plan->path_variable;
         plan->env = plan->minimal_env;
     }
-    if (spec->drop_all_caps)
-        plan->last_cap = read_last_cap();
     return 0;
 }
 
@@ -447,12 +433,7 @@ static int step_bounding_set(struct proc_plan *plan)
 {
     if (!plan->spec->drop_all_caps)
         return 0;
-    for (int cap = 0; cap <= plan->last_cap; cap++) {
-        if (prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) < 0 && errno != EPERM && errno != EINVAL)
-            return -1;
-    }
-    (void)prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
-    return 0;
+    return capabilities_limit_bounding_set(0) < 0 && errno != EPERM ? -1 : 0;
 }
 
 static int step_ids(struct proc_plan *plan)
@@ -469,16 +450,9 @@ static int step_ids(struct proc_plan *plan)
 
 static int step_caps(struct proc_plan *plan)
 {
-    struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
-    struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3];
-
     if (!plan->spec->drop_all_caps)
         return 0;
-    for (size_t i = 0; i < ARRAY_LEN(none); i++)
-        none[i] = (struct __user_cap_data_struct){ .effective = 0 };
-    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
-        return -1;
-    return (int)syscall(SYS_capset, &header, none);
+    return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ? -1 : capabilities_set(0, 0);
 }
 
 /* After the ids, whose change clears it. A parent that died before is seen by its pid. */

@@ -25,6 +25,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/capabilities.h"
+
 #undef fork /* the child becomes the first process of a new namespace, and executes nothing */
 
 #define NOBODY 65535
@@ -63,14 +65,17 @@ static void leave_files(const char *dir)
         die("enter the empty root");
 }
 
-static void leave_power(void)
+static void pause_drop_privileges(void)
 {
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
         die("no_new_privs");
-    for (int cap = 0; prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) == 0; cap++)
-        continue;
+    if (capabilities_limit_bounding_set(0) < 0)
+        die("drop the bounding set");
     if (setgroups(0, NULL) < 0 || setresgid(NOBODY, NOBODY, NOBODY) < 0 || setresuid(NOBODY, NOBODY, NOBODY) < 0)
-        die("switch to the user nobody");       /* which also drops the capabilities */
+        die("switch to the user nobody");
+    /* In a pod's user namespace the previous user was not root, so the change has kept the capabilities. */
+    if (capabilities_set(0, 0) < 0)
+        die("drop capabilities");
     if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0) /* A change of user sets this flag to fs.suid_dumpable. */
         die("clear the dumpable flag");
 }
@@ -83,7 +88,7 @@ static void confine_pause(const char *dir, const char *label)
     if (label && label_fd < 0)
         die("open /proc/thread-self/attr/current");
     leave_files(dir);
-    leave_power();
+    pause_drop_privileges();
     if (label && write(label_fd, label, strlen(label)) < 0)
         die("set the SELinux label");
 }

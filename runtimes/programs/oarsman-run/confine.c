@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/capability.h>
 #include <linux/keyctl.h>
 #include <linux/seccomp.h>
 #include <signal.h>
@@ -13,6 +12,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/capabilities.h"
 #include "base/cleanup.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -87,45 +87,18 @@ static int enter_cwd(int root_fd, const char *cwd, bool create, struct err *err)
 
 /* ---- capabilities and user ---- */
 
-static int get_permitted_capabilities(uint64_t *ret, struct err *err)
-{
-    struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
-    struct __user_cap_data_struct data[2];
-
-    if (syscall(SYS_capget, &header, data) < 0)
-        return err_errno(err, errno, "read the capabilities");
-    *ret = data[0].permitted | (uint64_t)data[1].permitted << 32;
-    return 0;
-}
-
-/* The inheritable set becomes empty, and with it the ambient set. */
 static int set_capabilities(uint64_t effective, uint64_t permitted, struct err *err)
 {
-    struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
-    const struct __user_cap_data_struct data[2] = {
-        { .effective = (uint32_t)effective, .permitted = (uint32_t)permitted },
-        { .effective = (uint32_t)(effective >> 32), .permitted = (uint32_t)(permitted >> 32) },
-    };
-
-    return syscall(SYS_capset, &header, data) < 0 ? err_errno(err, errno, "set the capabilities") : 0;
-}
-
-static int set_bounding_set(uint64_t keep, struct err *err)
-{
-    for (unsigned cap = 0; cap < 64; cap++) {
-        if (keep >> cap & 1 || prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) == 0)
-            continue;
-        /* EINVAL marks the end of the kernel's list, which has had CAP_CHECKPOINT_RESTORE since Linux 5.9. */
-        return errno == EINVAL && cap > CAP_CHECKPOINT_RESTORE ? 0 : err_errno(err, errno, "drop capability %u", cap);
-    }
-    return 0;
+    return capabilities_set(effective, permitted) < 0 ? err_errno(err, errno, "set the capabilities") : 0;
 }
 
 /* The permitted capabilities survive this step. execve clears the keep-capabilities flag. */
 static int switch_user(const struct oci_process *p, const struct run_privileges *r, struct err *err)
 {
-    if (init_set_rlimits(p, err) < 0 || set_bounding_set(r->bounding, err) < 0)
+    if (init_set_rlimits(p, err) < 0)
         return err->code;
+    if (capabilities_limit_bounding_set(r->bounding) < 0)
+        return err_errno(err, errno, "drop the bounding set");
     if (prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) < 0)
         return err_errno(err, errno, "keep the capabilities over the change of user");
     return init_set_credentials(&p->user, err) < 0 ? err_wrap(err, "process.user") : 0;
@@ -274,8 +247,11 @@ int run_confine(const struct oci_process *p, const struct run_privileges *r, enu
     if (as_root < 0 && as_root != -EACCES && as_root != -EPERM && as_root != -ENOENT)
         return as_root;
     err_clear(err);
-    if (switch_user(p, r, err) < 0 || get_permitted_capabilities(&permitted, err) < 0 ||
-        set_capabilities(r->effective & permitted, permitted, err) < 0)
+    if (switch_user(p, r, err) < 0)
+        return err->code;
+    if (capabilities_get_permitted(&permitted) < 0)
+        return err_errno(err, errno, "read the capabilities");
+    if (set_capabilities(r->effective & permitted, permitted, err) < 0)
         return err->code;
     if ((as_root < 0 && enter_cwd(root_fd, p->cwd, role == RUN_INIT, err) < 0) ||
         resolve_as_user(root_fd, p, ret, err) < 0)

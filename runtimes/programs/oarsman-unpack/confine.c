@@ -14,6 +14,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/capabilities.h"
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "base/limits.h"
@@ -96,14 +97,7 @@ static int enter_mount_namespace(struct err *err)
 
 static int drop_capabilities(uint64_t keep, struct err *err)
 {
-    struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
-    struct __user_cap_data_struct data[2] = { { .effective = 0 } };
-    for (unsigned cap = 0; prctl(PR_CAPBSET_READ, cap, 0, 0, 0) >= 0; cap++)
-        if (!(keep & UINT64_C(1) << cap) && prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) < 0)
-            return err_errno(err, errno, "dropping capability %u", cap);
-    for (unsigned word = 0; word < 2; word++)
-        data[word].effective = data[word].permitted = (uint32_t)(keep >> (32 * word));
-    if (syscall(SYS_capset, &header, data) < 0)
+    if (capabilities_limit_bounding_set(keep) < 0 || capabilities_set(keep, keep) < 0)
         return err_errno(err, errno, "reducing capabilities");
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
         return err_errno(err, errno, "no_new_privs");

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
-#include <linux/capability.h>
 #include <linux/close_range.h>
 #include <linux/prctl.h>
 #include <sched.h>
@@ -16,6 +15,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/capabilities.h"
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
@@ -119,8 +119,6 @@ int compile_confine(uint64_t memory_max_bytes, int keep_fd, struct err *err)
         { "tgkill", SYSCALL_FIRST_IS, (uint64_t)getpid() },
         { "prctl", SYSCALL_FIRST_IS, PR_SET_NAME },
     };
-    struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
-    struct __user_cap_data_struct none[2] = { { .effective = 0 } };
     bool root = geteuid() == 0;
     int rc = 0;
 
@@ -138,13 +136,12 @@ int compile_confine(uint64_t memory_max_bytes, int keep_fd, struct err *err)
     }
     if (root)
         rc = enter_empty_root(err);
-    for (unsigned cap = 0; rc == 0 && root && prctl(PR_CAPBSET_READ, cap, 0, 0, 0) >= 0; cap++)
-        if (prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) < 0)
-            rc = err_errno(err, errno, "drop capability %u", cap);
+    if (rc == 0 && root && capabilities_limit_bounding_set(0) < 0)
+        rc = err_errno(err, errno, "drop the bounding set");
     if (rc == 0 && root &&
         (setgroups(0, NULL) < 0 || setresgid(NOBODY, NOBODY, NOBODY) < 0 || setresuid(NOBODY, NOBODY, NOBODY) < 0))
         rc = err_errno(err, errno, "switch to the user nobody");
-    if (rc == 0 && syscall(SYS_capset, &header, none) < 0)
+    if (rc == 0 && capabilities_set(0, 0) < 0)
         rc = err_errno(err, errno, "drop capabilities");
     if (rc == 0 && (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0))
         rc = err_errno(err, errno, "no_new_privs");

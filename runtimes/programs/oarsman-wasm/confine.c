@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/capability.h>
 #include <linux/filter.h>
 #include <linux/keyctl.h>
 #include <linux/seccomp.h>
@@ -15,6 +14,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "base/capabilities.h"
 #include "base/cleanup.h"
 #include "base/str.h"
 #include "filters.h"
@@ -91,16 +91,11 @@ int confine_limits(const struct oci_process *p, struct err *err)
 
 int confine_user(const struct oci_user *u, struct err *err)
 {
-    struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
-    struct __user_cap_data_struct none[2] = { { .effective = 0 } };
-
-    /* No program can ever regain these. Dropping them takes a capability itself, so it comes before the user. */
-    for (unsigned cap = 0; prctl(PR_CAPBSET_READ, cap, 0, 0, 0) >= 0; cap++)
-        if (prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) < 0)
-            return err_errno(err, errno, "drop capability %u", cap);
+    if (capabilities_limit_bounding_set(0) < 0)
+        return err_errno(err, errno, "drop the bounding set");
     if (init_set_credentials(u, err) < 0)
         return err->code;
-    if (syscall(SYS_capset, &header, none) < 0)
+    if (capabilities_set(0, 0) < 0)
         return err_errno(err, errno, "drop capabilities");
     if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0) /* A change of user sets this flag to fs.suid_dumpable. */
         return err_errno(err, errno, "clear the dumpable flag");
