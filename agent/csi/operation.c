@@ -15,7 +15,7 @@
 #include "csi_private.h"
 #include "k8s/secret.h"
 #include "k8s/token_request.h"
-#include "volume/mount_table.h"
+#include "volume/mount_point.h"
 
 #define POD_INFO "csi.storage.k8s.io/"
 

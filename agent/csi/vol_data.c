@@ -12,12 +12,12 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/mount_table.h"
 #include "base/presence.h"
 #include "base/state_file.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "digest.h"
-#include "volume/mount_table.h"
 
 #define DATA_FILE   "vol_data.json"
 #define PLUGIN_DIR  "/plugins/kubernetes.io/csi"

@@ -5,12 +5,10 @@
  * A container's bundle in the run directory is created before its layer, and removed after it. The layers are therefore
  * listed first, and the bundles are looked up afterwards.
  */
-#include <fcntl.h>
-
 #include "base/clock.h"
 #include "base/file.h"
-#include "base/limits.h"
 #include "base/mem.h"
+#include "base/mount_table.h"
 #include "base/str.h"
 #include "leftovers_private.h"
 
@@ -42,21 +40,29 @@ static int list_layer(int dir_fd, const char *name, void *user)
     return 0;
 }
 
+/* Any mention of the ID keeps a layer. */
+static void forget_mounted_layers(const struct mount_entry *m, void *user)
+{
+    struct layer_search *search = user;
+
+    for (struct layer_id **link = &search->found; *link;) {
+        const char *id = (*link)->id;
+
+        if (strstr(m->options, id) || strstr(m->root, id) || strstr(m->point, id) || strstr(m->source, id))
+            *link = (*link)->next;
+        else
+            link = &(*link)->next;
+    }
+}
+
 /* The mount table also shows the containers of a process whose registration is damaged. */
 static int layer_search_run(void *request, struct err *err)
 {
     struct layer_search *search = request;
-    AUTO(buf_done) struct buf mounts = BUF_INIT(LIMIT_IMAGE_MOUNTS_BYTES);
 
-    if (path_each(search->dir, list_layer, search, err) < 0 ||
-        (search->found && file_read(AT_FDCWD, "/proc/self/mountinfo", &mounts, err) < 0))
+    if (path_each(search->dir, list_layer, search, err) < 0)
         return err->code;
-    for (struct layer_id **link = &search->found; *link;)
-        if (strstr(buf_str(&mounts), (*link)->id))
-            *link = (*link)->next;
-        else
-            link = &(*link)->next;
-    return 0;
+    return search->found ? mount_table_each(NULL, forget_mounted_layers, search, err) : 0;
 }
 
 static void layer_search_done(void *user, const struct err *err)

@@ -19,13 +19,14 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/mount_table.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "decide/containers.h"
 #include "k8s/object.h"
 #include "k8s/persistent_volume.h"
 #include "kind.h"
-#include "volume/mount_table.h"
+#include "volume/mount_point.h"
 
 const struct k8s_persistent_volume *volume_claimed(const struct volume_request *req, const struct k8s_volume *v)
 {

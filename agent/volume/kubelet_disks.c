@@ -21,7 +21,7 @@
 #include "base/presence.h"
 #include "base/str.h"
 #include "kind.h"
-#include "volume/mount_table.h"
+#include "volume/mount_point.h"
 
 #define LOCAL_MAPS "plugins/kubernetes.io~local-volume/volumeDevices"
 #define CSI_MAPS   "plugins/kubernetes.io/csi/volumeDevices"

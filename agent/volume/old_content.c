@@ -10,8 +10,8 @@
 #include "base/file.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/mount_table.h"
 #include "base/str.h"
-#include "volume/mount_table.h"
 #include "volume/volume.h"
 
 struct old_content {

@@ -24,7 +24,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "kind.h"
-#include "volume/mount_table.h"
+#include "volume/mount_point.h"
 
 enum { LINKS_MAX = 40 }; /* as the kernel's */
 

@@ -30,9 +30,10 @@
 #include "base/file.h"
 #include "base/isolate.h"
 #include "base/mem.h"
+#include "base/mount_table.h"
 #include "base/str.h"
 #include "kind.h"
-#include "volume/mount_table.h"
+#include "volume/mount_point.h"
 
 struct mount_set {
     const char *top; /* the path on or below which the mounts are, without symbolic links */

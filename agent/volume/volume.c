@@ -17,12 +17,12 @@
 #include "base/isolate.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/mount_table.h"
 #include "base/presence.h"
 #include "base/str.h"
 #include "decide/containers.h"
 #include "k8s/persistent_volume.h"
 #include "kind.h"
-#include "volume/mount_table.h"
 
 /* By the member of struct k8s_volume that is set. */
 #define SOURCE(member) offsetof(struct k8s_volume, member)

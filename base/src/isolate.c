@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -21,6 +22,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/mount_table.h"
 #include "base/str.h"
 #include "loop_impl.h"
 
@@ -80,23 +82,27 @@ static int not_responding(const char *path, struct err *err)
     return err_set(err, -ETIMEDOUT, "the file system of %s does not respond", str_or(path, "a mount"));
 }
 
-/* The hash changes when a hung mount is detached or replaced. Reading the mount table accesses no file system. */
+struct mounts_above {
+    const char *path;
+    uint64_t hash;
+};
+
+static void hash_mount_if_above(const struct mount_entry *m, void *user)
+{
+    struct mounts_above *above = user;
+
+    if (!path_is_within(above->path, m->point))
+        return;
+    AUTO(free) char *text = xasprintf("%" PRIu64 " %s %s %s", m->id, m->device, m->root, m->point);
+    above->hash += str_hash(text, strlen(text));
+}
+
+/* The hash changes when a hung mount is detached or replaced. It is 0 if the mount table cannot be read. */
 static uint64_t hash_mounts_above(const char *path)
 {
-    AUTO(fclose) FILE *f = fopen("/proc/self/mountinfo", "re");
-    AUTO(free) char *line = NULL;
-    uint64_t hash = 0;
-    size_t cap = 0;
+    struct mounts_above above = { .path = path };
 
-    while (f && getline(&line, &cap, f) > 0) {
-        int start = 0, end = 0;
-
-        (void)sscanf(line, "%*s %*s %*s %*s %n%*s%n", &start, &end);
-        line[end] = '\0';
-        if (end > 0 && path_is_within(path, line + start))
-            hash += str_hash(line, (size_t)end);
-    }
-    return hash;
+    return mount_table_each(NULL, hash_mount_if_above, &above, NULL) < 0 ? 0 : above.hash;
 }
 
 static bool is_stuck(const struct isolated_child *c, int64_t now_ms)

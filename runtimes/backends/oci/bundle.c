@@ -19,6 +19,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/mount_table.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "bundle/capability.h"
@@ -222,14 +223,18 @@ static int devices_add_named(struct search *s, const struct rt_device *d)
 /* Only these types are searched for devices, because any other file system that is mounted below /dev may hang. */
 static int is_device_file_system(dev_t fs, struct err *err)
 {
-    AUTO(buf_done) struct buf table = BUF_INIT(LIMIT_IMAGE_MOUNTS_BYTES);
-    AUTO(free) char *number = xasprintf(" %u:%u /", major(fs), minor(fs));
+    AUTO(mount_table_done) struct mount_table table = { .len = 0 };
+    AUTO(free) char *device = xasprintf("%u:%u", major(fs), minor(fs));
 
-    if (file_read(AT_FDCWD, "/proc/self/mountinfo", &table, err) < 0)
+    if (mount_table_read(&table, err) < 0)
         return err->code;
-    const char *line = strstr(buf_str(&table), number), *type = line ? strstr(line, " - ") : NULL;
-    return str_has_prefix(type, " - tmpfs ") || str_has_prefix(type, " - devtmpfs ") ||
-           str_has_prefix(type, " - binder ");
+    for (size_t i = 0; i < table.len; i++) {
+        const struct mount_entry *m = &table.entries[i];
+
+        if (str_eq(m->device, device))
+            return str_eq(m->type, "tmpfs") || str_eq(m->type, "devtmpfs") || str_eq(m->type, "binder");
+    }
+    return 0;
 }
 
 static int list_folder(struct search *s, char *folder_taken);

@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/mount_table.h"
 #include "base/presence.h"
 #include "base/proc.h"
 #include "base/str.h"
@@ -553,23 +554,17 @@ static int create_managed_mount_points(const struct rt_container_config *config,
 /* Mounts in a volume reach the node only if its source is on a shared mount. */
 static int check_shared(const struct rt_mount *m, struct err *err)
 {
-    AUTO(buf_done) struct buf mountinfo = BUF_INIT(LIMIT_IMAGE_MOUNTS_BYTES);
+    AUTO(mount_table_done) struct mount_table table = { .len = 0 };
     struct statx st;
 
     if (statx(AT_FDCWD, m->host_path, AT_STATX_DONT_SYNC, STATX_MNT_ID, &st) < 0)
         return err_errno(err, errno, "mountPath %s: %s", m->container_path, m->host_path);
-    if (file_read(AT_FDCWD, "/proc/self/mountinfo", &mountinfo, err) < 0)
+    if (mount_table_read(&table, err) < 0)
         return err->code;
-    AUTO(free) char *id = xasprintf("%llu ", (unsigned long long)st.stx_mnt_id);
-    AUTO(strv_free) char **lines = strv_split(buf_str(&mountinfo), '\n');
-    for (char **line = lines; *line; line++) {
-        AUTO(strv_free) char **fields = str_has_prefix(*line, id) ? strv_split(*line, ' ') : NULL;
-        enum { MOUNT_POINT = 4, FIRST_OPTIONAL = 6 }; /* "shared:N" is the first of the optional fields */
-
-        if (strv_len(fields) > FIRST_OPTIONAL && !str_has_prefix(fields[FIRST_OPTIONAL], "shared:"))
-            return err_set(err, -EINVAL, "path \"%s\" is mounted on \"%s\" but it is not a shared mount", m->host_path,
-                           fields[MOUNT_POINT]);
-    }
+    const struct mount_entry *source = mount_table_find(&table, st.stx_mnt_id);
+    if (source && !source->shared)
+        return err_set(err, -EINVAL, "path \"%s\" is mounted on \"%s\" but it is not a shared mount", m->host_path,
+                       source->point);
     return 0;
 }
 

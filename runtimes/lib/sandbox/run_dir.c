@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/mount_table.h"
 #include "base/str.h"
 #include "sandbox_internal.h"
 
@@ -79,50 +80,25 @@ int rt_run_dir_cover_if_full(const char *path, struct err *err)
     return run_dir_prepare(path, true, err);
 }
 
-/* A mount's line; caller owns. NULL: there is none of this id. */
-static char *line_of_mount(const char *mountinfo, uint64_t mount_id)
+bool run_dir_is_ours(const struct mount_entry *m)
 {
-    AUTO(strv_free) char **lines = strv_split(mountinfo, '\n');
-    uint64_t id;
-
-    for (char **line = lines; *line; line++) {
-        AUTO(free) char *id_text = xstrndup(*line, strcspn(*line, " "));
-        if (str_to_u64(id_text, UINT64_MAX, &id) == 0 && id == mount_id)
-            return xstrdup(*line);
-    }
-    return NULL;
-}
-
-bool run_dir_is_shared(const char *mountinfo, uint64_t mount_id)
-{
-    AUTO(free) char *line = line_of_mount(mountinfo, mount_id);
-    const char *options = line ? strstr(line, " - ") : NULL;
-    const char *shared = line ? strstr(line, " shared:") : NULL;
-
-    return shared && options && shared < options;
-}
-
-bool run_dir_is_ours(const char *mountinfo, uint64_t mount_id)
-{
-    AUTO(free) char *line = line_of_mount(mountinfo, mount_id);
-    AUTO(strv_free) char **fields = strv_split(str_or(line, ""), ' '); /* id, parent, device, root, … */
-
-    return strv_len(fields) > 3 && (!str_eq(fields[3], "/") || strstr(line, " - tmpfs oarsman "));
+    return m && (!str_eq(m->root, "/") || (str_eq(m->type, "tmpfs") && str_eq(m->source, "oarsman")));
 }
 
 int rt_run_dir_check_shared(const char *path, struct err *err)
 {
-    AUTO(buf_done) struct buf mountinfo = BUF_INIT(16 * MIB);
+    AUTO(mount_table_done) struct mount_table table = { .len = 0 };
     struct statx st;
     int r = path_mkdirs(path, 0755, err);
 
     if (r == 0)
-        r = file_read(AT_FDCWD, "/proc/self/mountinfo", &mountinfo, err);
+        r = mount_table_read(&table, err);
     if (r < 0)
         return r;
     if (statx(AT_FDCWD, path, AT_NO_AUTOMOUNT, STATX_MNT_ID, &st) < 0)
         return err_errno(err, errno, "%s", path);
-    return run_dir_is_shared(buf_str(&mountinfo), st.stx_mnt_id);
+    const struct mount_entry *m = mount_table_find(&table, st.stx_mnt_id);
+    return m && m->shared;
 }
 
 int rt_run_dir_share(const char *path, bool *ret_made, struct err *err)
@@ -142,16 +118,16 @@ void rt_run_dir_unshare(const char *path)
 
 int rt_run_dir_remove(const char *path, struct err *err)
 {
-    AUTO(buf_done) struct buf mountinfo = BUF_INIT(16 * MIB);
+    AUTO(mount_table_done) struct mount_table table = { .len = 0 };
     struct statx st;
 
     if (statx(AT_FDCWD, path, AT_NO_AUTOMOUNT | AT_SYMLINK_NOFOLLOW, STATX_MNT_ID, &st) < 0)
         return errno == ENOENT ? 0 : err_errno(err, errno, "%s", path);
     if (!(st.stx_attributes & STATX_ATTR_MOUNT_ROOT))
         return 0;
-    if (file_read(AT_FDCWD, "/proc/self/mountinfo", &mountinfo, err) < 0)
+    if (mount_table_read(&table, err) < 0)
         return err->code;
-    if (run_dir_is_ours(buf_str(&mountinfo), st.stx_mnt_id) && umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) < 0)
+    if (run_dir_is_ours(mount_table_find(&table, st.stx_mnt_id)) && umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) < 0)
         return err_errno(err, errno, "unmount %s", path);
     return 0;
 }

@@ -143,8 +143,7 @@ int namespaces_sysctl_path(const char *name, char *ret, size_t ret_bytes);
 int sandbox_assign_level(struct sandbox *b, const struct rt_selinux_options *options, struct err *err);
 
 /* ---- run_dir.c ---- */
-/* Whether the mount of this id has peers, by the text of /proc/PID/mountinfo. Pure. */
-bool run_dir_is_shared(const char *mountinfo, uint64_t mount_id);
-/* Whether it is such a mount as we make: a tmpfs of our name, or a folder on itself. A whole file system of another
- * name, like /run, was there before. Pure. */
-bool run_dir_is_ours(const char *mountinfo, uint64_t mount_id);
+struct mount_entry;
+/* Returns whether oarsman creates such a mount: a tmpfs with its name, or a bind mount of a directory. Any other whole
+ * file system, such as /run, was there before. m may be NULL. Pure. */
+bool run_dir_is_ours(const struct mount_entry *m);

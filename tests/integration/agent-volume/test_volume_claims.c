@@ -15,10 +15,10 @@
 #include <sys/statvfs.h>
 
 #include "base/file.h"
+#include "base/mount_table.h"
 #include "fact_object.h"
 #include "k8s/persistent_volume.h"
 #include "kind.h"
-#include "volume/mount_table.h"
 
 #define LOCAL_DIR "root/pods/a/volumes/kubernetes.io~local-volume"
 #define CLAIM     "{'name':'v','persistentVolumeClaim':{'claimName':'c'}}"

@@ -172,6 +172,18 @@ FACT(a_path_is_tried_again_when_its_hung_mount_has_been_detached)
     assert_int_equal(isolated_stuck_len(loop), 1);
 }
 
+FACT(a_path_with_a_space_is_tried_again_when_its_hung_mount_has_been_replaced)
+{
+    AUTO(free) char *point = xstrdup(fact_path("my share"));
+
+    bind_mount(remote, point);
+    accessed = point;
+    get_stuck();
+    assert_int_equal(umount2(point, MNT_DETACH), 0);
+    bind_mount(fact_path("local"), point);
+    assert_int_equal(access_in_child(ISOLATED_DEADLINE_MS), 0);
+}
+
 FACT(a_child_is_stuck_on_the_target_of_a_link)
 {
     AUTO(free) char *link = xstrdup(fact_path("link"));

@@ -6,9 +6,10 @@
 
 #include "base/file.h"
 #include "base/isolate.h"
+#include "base/mount_table.h"
 #include "base/presence.h"
 #include "base/str.h"
-#include "volume/mount_table.h"
+#include "volume/mount_point.h"
 #include "world.h"
 
 enum { FILES_MAX = 256, DATA_BYTES = 400 };

@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/mount_table.h"
 #include "base/presence.h"
 #include "base/state_file.h"
 #include "base/str.h"
@@ -365,8 +366,8 @@ static int write_index(struct store *s, struct store_change *c, struct err *err)
     if (c->stale)
         return 0;
     if (c->unmounted) {
-        AUTO(free) char *mounts = mounted_read();
-        if (!mounts || mounted_top_in(mounts, c->unmounted))
+        AUTO(mount_table_done) struct mount_table mounts = { .len = 0 };
+        if (mount_table_read(&mounts, NULL) < 0 || mounted_top_in(&mounts, c->unmounted))
             return err_set(err, -EBUSY, "it is in use by a container");
     }
     effect("image.index");
@@ -529,16 +530,14 @@ void close_on_worker(struct loop *loop, int fd)
 
 static bool layer_in_use(void *user, const char *layer)
 {
-    char **mounts = user;
-    if (!*mounts)
-        *mounts = mounted_read();
-    return !*mounts || mounted_layer_in(*mounts, layer);
+    struct mount_table *mounts = user;
+    return (!mounts->text && mount_table_read(mounts, NULL) < 0) || mounted_layer_in(mounts, layer);
 }
 
 static void store_run_collect(struct worker_job *job)
 {
     struct store *s = container_of(job, struct store, collect_job);
-    AUTO(free) char *mounts = NULL;
+    AUTO(mount_table_done) struct mount_table mounts = { .len = 0 };
     s->collected = store_collect_run(s->root, s->root_fd, s->collect_scratch, false);
     layers_prune(MOUNT_IDLE_MS, layer_in_use, &mounts);
 }

@@ -149,10 +149,10 @@ struct collect_result store_collect_run(const char *root, int root_fd, const cha
  * Is a layer under a mounted root file system? The kernel knows, also about containers of other processes, and
  * of those that have ended.
  */
-char *mounted_read(void); /* the kernel's list, /proc/self/mountinfo; caller frees; NULL: it cannot be read. Blocking */
+struct mount_table;
 
 /* layer: its lower directory, absolute, or NULL. Equal layers have equal names in every store: the whole path counts,
  * unless it holds what the list writes in another way; then the name alone does, which may say yes too often. Pure. */
-bool mounted_layer_in(const char *text, const char *layer); /* at any depth: it must stay */
-bool mounted_top_in(const char *text,
-                    const char *layer); /* as the topmost one: a container is made of the image that ends with it */
+bool mounted_layer_in(const struct mount_table *mounts, const char *layer); /* at any depth: it must stay */
+/* The same for the topmost layer only: a container is made of the image that ends with it. */
+bool mounted_top_in(const struct mount_table *mounts, const char *layer);

@@ -17,6 +17,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/mount_table.h"
 #include "base/state_file.h"
 #include "base/str.h"
 #include "base/transient.h"
@@ -308,57 +309,56 @@ static const char *text_to_find(const char *layer)
     return at;
 }
 
-/* Matches "… - overlay overlay ro,lowerdir=/…/layers/0123/fs:/…/layers/4567/fs,…", or one option per layer. */
-bool mounted_layer_in(const char *text, const char *layer)
+/* Matches a whole path, or one in "ro,lowerdir=/…/layers/0123/fs:/…/layers/4567/fs,…" or in one option per layer. */
+static bool field_names_layer(const char *field, const char *layer)
 {
-    const char *find = layer ? text_to_find(layer) : NULL;
-    for (const char *s = text; find && (s = strstr(s, find)); s++)
-        if (s > text && strchr("/=:+ ", s[-1]) && strchr(":, \n", s[strlen(find)]))
+    const char *find = text_to_find(layer);
+    for (const char *s = field; (s = strstr(s, find)); s++)
+        if ((s == field || strchr("/=:+", s[-1])) && (!s[strlen(find)] || strchr(":,", s[strlen(find)])))
             return true;
     return false;
 }
 
-/* The top layer is the first path after "lowerdir=" or "lowerdir+=". If the layers were passed as descriptors, it is
- * the mount source. */
-bool mounted_top_in(const char *text, const char *layer)
+bool mounted_layer_in(const struct mount_table *mounts, const char *layer)
 {
-    static const char kind[] = " - overlay ";
-    for (const char *line = text; layer && line && (line = strstr(line, kind)); line = strchr(line, '\n')) {
-        const char *end = strchr(line, '\n'), *source = line + strlen(kind);
-        const char *first = strstr(line, "lowerdir");
-        if (!first || (end && first > end))
-            continue;
-        first += strcspn(first, "=");
-        AUTO(free)
-        char *paths = xasprintf(" %.*s %.*s", (int)strcspn(source, " "), source, (int)strcspn(first, ":,\n"), first);
-        if (mounted_layer_in(paths, layer))
+    for (size_t i = 0; layer && i < mounts->len; i++) {
+        const struct mount_entry *m = &mounts->entries[i];
+        if (field_names_layer(m->options, layer) || field_names_layer(m->source, layer) ||
+            field_names_layer(m->root, layer) || field_names_layer(m->point, layer))
             return true;
     }
     return false;
 }
 
-char *mounted_read(void)
+/* The top layer is the first path after "lowerdir=" or "lowerdir+=". If the layers were passed as descriptors, it is
+ * the mount source. */
+bool mounted_top_in(const struct mount_table *mounts, const char *layer)
 {
-    struct buf text = BUF_INIT(LIMIT_IMAGE_MOUNTS_BYTES);
-    if (file_read(AT_FDCWD, "/proc/self/mountinfo", &text, NULL) == 0)
-        return buf_take(&text);
-    buf_done(&text);
-    return NULL;
+    for (size_t i = 0; layer && i < mounts->len; i++) {
+        const struct mount_entry *m = &mounts->entries[i];
+        const char *lower = str_eq(m->type, "overlay") ? strstr(m->options, "lowerdir") : NULL;
+        if (!lower)
+            continue;
+        AUTO(free) char *first = xstrndup(lower, strcspn(lower, ":,"));
+        if (field_names_layer(first, layer) || field_names_layer(m->source, layer))
+            return true;
+    }
+    return false;
 }
 
 /* ---- collection ---- */
 
 struct collection {
     const char *root, *scratch;
-    bool quick;            /* Nothing is deleted but single files. */
-    bool found;            /* There is something to collect. */
-    bool incomplete;       /* A step has failed with a transient error. */
-    bool left;             /* Some garbage may remain. */
-    unsigned serial;       /* It numbers the scratch/gone-N entries. */
-    struct map referenced; /* The index refers to these paths. */
-    char *mounts;          /* It caches mountinfo, and is NULL until that is read. */
-    char *dir;             /* This directory is being scanned. */
-    bool layers;           /* The entries of dir are layer directories. */
+    bool quick;                /* Nothing is deleted but single files. */
+    bool found;                /* There is something to collect. */
+    bool incomplete;           /* A step has failed with a transient error. */
+    bool left;                 /* Some garbage may remain. */
+    unsigned serial;           /* It numbers the scratch/gone-N entries. */
+    struct map referenced;     /* The index refers to these paths. */
+    struct mount_table mounts; /* It is read when it is first needed. */
+    char *dir;                 /* This directory is being scanned. */
+    bool layers;               /* The entries of dir are layer directories. */
 };
 
 static int track_transient_error(struct collection *c, int rc)
@@ -452,11 +452,9 @@ static int collect_one(int dirfd, const char *name, void *user)
     c->left = c->left || (rc < 0 && rc != -ENOENT && rc != -ENOTDIR && rc != -EBUSY);
     if (rc < 0 && !(c->layers && rc == -ENOENT)) /* An incomplete layer can be removed. */
         return 0;
-    if (c->layers && !c->mounts)
-        c->mounts = mounted_read();
-    if (c->layers && !c->mounts)
+    if (c->layers && !c->mounts.text && mount_table_read(&c->mounts, NULL) < 0)
         c->incomplete = c->left = true;
-    if (c->layers && (!c->mounts || mounted_layer_in(c->mounts, fs)))
+    if (c->layers && (!c->mounts.text || mounted_layer_in(&c->mounts, fs)))
         return 0;
     /* The rename hides the entry from other processes atomically, so it can be deleted later without the lock. */
     AUTO(free) char *target = c->scratch ? xasprintf("%s/gone-%u", c->scratch, ++c->serial) : NULL;
@@ -502,6 +500,6 @@ struct collect_result store_collect_run(const char *root, int root_fd, const cha
     if (discards)
         (void)track_transient_error(&c, path_each(scratch, discard_gone, &c, NULL));
     map_done(&c.referenced);
-    free(c.mounts);
+    mount_table_done(&c.mounts);
     return (struct collect_result){ .needs_another = c.incomplete || (quick && c.found), .swept = rc == 0 && !c.left };
 }
