@@ -14,11 +14,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <sys/inotify.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/backoff.h"
+#include "base/dir_watch.h"
 #include "base/file.h"
 #include "base/grpc.h"
 #include "base/http.h"
@@ -57,11 +57,8 @@ struct plugins {
     const struct plugin_handler *handlers;
     size_t handlers_len;
     struct http_pool *pool;
-    int inotify_fd;
-    struct loop_fd changes;
-    struct loop_timer settle;
+    struct dir_watch changes;
     struct scan *scan; /* NULL: no scan is running */
-    bool rescan;       /* The directory has changed since the scan began. */
     struct list sockets;
 };
 
@@ -218,7 +215,6 @@ struct scan {
     struct found_socket *sockets;
     size_t len, cap;
     unsigned depth;
-    bool unwatched; /* A directory has no inotify watch, so the scan is repeated. */
 };
 
 static int scan_plugin_dir(struct scan *s, const char *dir, struct err *err);
@@ -254,10 +250,7 @@ static int scan_plugin_dir(struct scan *s, const char *dir, struct err *err)
 
     s->dir = dir;
     s->depth++;
-    /* The watch is added before the directory is read, so that no change is missed. */
-    if (inotify_add_watch(s->all->inotify_fd, dir, IN_CREATE | IN_DELETE | IN_MOVED_TO | IN_MOVED_FROM | IN_ONLYDIR) <
-        0)
-        s->unwatched = s->unwatched || errno != ENOENT;
+    (void)dir_watch_add(&s->all->changes, dir);
     int r = path_each(dir, scan_entry, s, err);
     s->depth--;
     s->dir = outer;
@@ -324,52 +317,35 @@ static void plugins_on_scan(void *user, const struct err *err)
     if (!err || err->code == -E2BIG) /* After any other error, the set of sockets is unknown. */
         plugins_apply_scan(all, s);
     free(s->sockets);
-    if (TAKE(all->rescan, false))
-        loop_timer_start(&all->settle, SETTLE_MS);
-    else if (s->unwatched || (err && errno_is_transient(err->code)))
-        loop_timer_start(&all->settle, SCAN_RETRY_MS);
+    dir_watch_wait(&all->changes, err && errno_is_transient(err->code) ? SCAN_RETRY_MS : DIR_WATCH_UNTIL_CHANGE);
 }
 
-static void plugins_on_settled(struct loop_timer *t)
+static void plugins_start_scan(struct dir_watch *w)
 {
-    struct plugins *all = container_of(t, struct plugins, settle);
-
-    all->rescan = all->scan;
-    if (all->scan)
-        return;
+    struct plugins *all = container_of(w, struct plugins, changes);
     struct scan *s = all->scan = work_new(sizeof(*s));
+
     s->all = all;
     work_start(&s->work, all->loop, WORKER_READ, scan_run, plugins_on_scan, s);
 }
 
-static void plugins_on_change(struct loop_fd *f, int events)
-{
-    struct plugins *all = container_of(f, struct plugins, changes);
-    _Alignas(struct inotify_event) char discarded[4096];
-
-    (void)events;
-    while (read(all->inotify_fd, discarded, sizeof(discarded)) > 0)
-        ; /* The events are discarded, because the whole directory is rescanned. */
-    if (!loop_timer_running(&all->settle))
-        loop_timer_start(&all->settle, SETTLE_MS);
-}
+static const struct dir_watch_kind plugin_directory = {
+    .name = mod,
+    .events = IN_CREATE | IN_DELETE | IN_MOVE | IN_ONLYDIR,
+    .settle_ms = SETTLE_MS,
+    .scan = plugins_start_scan,
+};
 
 struct plugins *plugins_new(struct loop *loop, const char *dir, const struct plugin_handler *handlers, size_t len)
 {
     struct plugins *all = NEW(struct plugins);
 
-    *all = (struct plugins){ .loop = loop,
-                             .dir = xstrdup(dir),
-                             .handlers = handlers,
-                             .handlers_len = len,
-                             .pool = grpc_pool_new(loop, mod),
-                             .inotify_fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK) };
+    *all = (struct plugins){
+        .loop = loop, .dir = xstrdup(dir), .handlers = handlers, .handlers_len = len, .pool = grpc_pool_new(loop, mod)
+    };
     list_init(&all->sockets);
-    loop_fd_init(&all->changes, loop, mod, plugins_on_change);
-    loop_timer_init(&all->settle, loop, mod, plugins_on_settled);
-    if (all->inotify_fd < 0 || loop_fd_start(&all->changes, all->inotify_fd, LOOP_READ) < 0)
-        log_error(mod, "cannot watch the plugin directory with inotify", "dir=%s", dir);
-    loop_timer_start(&all->settle, 0);
+    dir_watch_init(&all->changes, loop, &plugin_directory, all->dir);
+    dir_watch_wait(&all->changes, 0);
     return all;
 }
 
@@ -381,14 +357,12 @@ struct plugins *plugins_free(struct plugins *all)
         return NULL;
     if (all->scan)
         worker_drain(all->loop);
-    loop_fd_stop(&all->changes);
-    loop_timer_stop(&all->settle);
+    dir_watch_done(&all->changes);
     list_each(r, &all->sockets, struct registration, node) {
         r->handler = NULL;
         registration_free(r);
     }
     http_pool_free(all->pool);
-    cleanup_close(&all->inotify_fd);
     free(all->dir);
     free(all);
     return NULL;

@@ -12,11 +12,11 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/inotify.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/dir_watch.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/http.h"
@@ -147,15 +147,13 @@ struct static_pods {
     struct list places;
     bool existing_known, files_ready, url_ready, ready, stopped;
     /* files */
-    int inotify_fd;
-    struct loop_fd changes;
-    struct loop_timer file_timer;
+    struct dir_watch changes;
     struct worker_job job;
     struct manifest_files files; /* as the worker has read them */
     struct err folder_err;
     char *folder_error; /* as it was reported; NULL: none */
     size_t left_out;    /* of too many, as it was reported */
-    bool reading, again;
+    bool reading;
     /* the URL */
     struct http_pool *pool;
     struct http_call call;
@@ -426,10 +424,9 @@ static void static_pods_on_worker(struct worker_job *job)
     struct static_pods *s = container_of(job, struct static_pods, job);
 
     err_clear(&s->folder_err);
+    (void)dir_watch_add(&s->changes, s->opts.path);
     (void)manifest_files_read(s->opts.path, &s->files, &s->folder_err);
 }
-
-static void files_read(struct static_pods *s);
 
 static void static_pods_on_read(struct worker_job *job)
 {
@@ -461,54 +458,34 @@ static void static_pods_on_read(struct worker_job *job)
     s->files_ready = s->files_ready || (!s->folder_err.code && manifest_files_are_complete(&s->files));
     manifest_files_done(&s->files);
     reconcile(s);
-    loop_timer_start(&s->file_timer, s->again ? SETTLE_MS : s->opts.file_check_ms);
+    dir_watch_wait(&s->changes, s->opts.file_check_ms);
 }
 
-static void files_read(struct static_pods *s)
+static void files_read(struct dir_watch *w)
 {
-    s->again = s->reading;
-    if (s->reading)
-        return;
-    /* Before reading, so that no change is missed; and each time, because the folder may be a new one. */
-    (void)inotify_add_watch(s->inotify_fd, s->opts.path,
-                            IN_CREATE | IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_DELETE_SELF |
-                                IN_MOVE_SELF);
+    struct static_pods *s = container_of(w, struct static_pods, changes);
+
     s->reading = true;
     worker_submit(s->loop, WORKER_DISK, &s->job, static_pods_on_worker, static_pods_on_read);
 }
 
-static void static_pods_on_file_timer(struct loop_timer *t)
-{
-    files_read(container_of(t, struct static_pods, file_timer));
-}
-
 /* A new regular file is still being written, and its IN_CLOSE_WRITE follows. A new link is complete. */
-static bool is_unfinished(const struct static_pods *s, const struct inotify_event *e)
+static bool is_unfinished(struct dir_watch *w, const struct inotify_event *e)
 {
+    const struct static_pods *s = container_of(w, struct static_pods, changes);
     AUTO(free) char *path = e->mask & IN_CREATE ? xasprintf("%s/%s", s->opts.path, e->name) : NULL;
     struct stat st;
 
     return path && lstat(path, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink == 1;
 }
 
-static void static_pods_on_change(struct loop_fd *f, int events)
-{
-    struct static_pods *s = container_of(f, struct static_pods, changes);
-    _Alignas(struct inotify_event) char buffer[4096];
-    bool changed = false;
-
-    (void)events;
-    for (ssize_t len; (len = read(s->inotify_fd, buffer, sizeof(buffer))) > 0;)
-        for (size_t at = 0; at < (size_t)len && !changed;) {
-            const struct inotify_event *e = (const void *)(buffer + at);
-            changed = !is_unfinished(s, e);
-            at += sizeof(*e) + e->len;
-        }
-    if (!changed)
-        return;
-    s->again = s->reading;
-    loop_timer_start(&s->file_timer, SETTLE_MS);
-}
+static const struct dir_watch_kind manifest_directory = {
+    .name = mod,
+    .events = IN_CREATE | IN_CLOSE_WRITE | IN_MOVE | IN_DELETE | IN_DELETE_SELF | IN_MOVE_SELF,
+    .settle_ms = SETTLE_MS,
+    .scan = files_read,
+    .ignores = is_unfinished,
+};
 
 /* ---- the URL ---- */
 
@@ -565,20 +542,14 @@ struct static_pods *static_pods_new(struct loop *loop, const struct static_pods_
 
     s->opts = *opts;
     s->loop = loop;
-    s->inotify_fd = -1;
     list_init(&s->places);
-    loop_fd_init(&s->changes, loop, "static pods", static_pods_on_change);
-    loop_timer_init(&s->file_timer, loop, "static pods", static_pods_on_file_timer);
     loop_timer_init(&s->http_timer, loop, "static pods", static_pods_on_http_timer);
     http_call_init(&s->call, NULL, NULL, static_pods_on_http);
     s->files_ready = str_empty(opts->path);
     s->url_ready = str_empty(opts->url);
     if (!s->files_ready) {
-        s->inotify_fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-        if (s->inotify_fd < 0 || loop_fd_start(&s->changes, s->inotify_fd, LOOP_READ) < 0)
-            log_warn(mod, "cannot watch the manifests, polling instead", "error=inotify check_ms=%lld",
-                     (long long)opts->file_check_ms);
-        files_read(s);
+        dir_watch_init(&s->changes, loop, &manifest_directory, opts->path);
+        files_read(&s->changes);
     }
     if (!s->url_ready) {
         s->pool = http_pool_new(loop, &http);
@@ -597,12 +568,10 @@ struct static_pods *static_pods_free(struct static_pods *s)
     s->stopped = true;
     if (s->reading)
         worker_drain(s->loop);
-    loop_fd_stop(&s->changes);
-    loop_timer_stop(&s->file_timer);
+    dir_watch_done(&s->changes);
     loop_timer_stop(&s->http_timer);
     http_call_cancel(&s->call);
     http_pool_free(s->pool);
-    cleanup_close(&s->inotify_fd);
     manifest_files_done(&s->files);
     list_each(p, &s->places, struct place, node)
         place_free(p);

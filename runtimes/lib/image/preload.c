@@ -8,11 +8,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <sys/inotify.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/dir_watch.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -23,7 +23,7 @@
 
 enum {
     SETTLE_MS = 200,
-    UNWATCHED_PERIOD_MS = 10 * 1000, /* The directory is absent, or an inotify limit is reached. */
+    UNWATCHED_PERIOD_MS = 10 * 1000, /* The directory is absent. */
     WATCHED_PERIOD_MS = 60 * 1000,   /* New links and directories cause no event. */
     RETRY_FAILED_MS = 10 * 60 * 1000,
     STARTING_MAX_MS = 10 * 60 * 1000, /* A hung mount must not keep pods from starting for ever. */
@@ -32,10 +32,9 @@ enum {
 struct preload {
     struct images *images;
     char *dir;
-    int inotify_fd;
-    struct loop_fd changes;
-    struct loop_timer next_pass, starting;
-    bool busy, changed, watched, unreadable, stopped;
+    struct dir_watch changes;
+    struct loop_timer starting;
+    bool watched, unreadable, stopped;
     char **stamps; /* The archives that the current pass has found. */
     size_t next;
     unsigned writes; /* The number of index changes that the pass waits for. */
@@ -45,7 +44,7 @@ struct preload {
 
 struct archive_listing {
     struct work work;
-    struct preload *preload; /* The worker reads only its directory and descriptor. */
+    struct preload *preload; /* The worker uses only its directory and watch. */
     char **stamps;
     bool has_pins, watched;
 };
@@ -131,10 +130,7 @@ static void end_starting(struct preload *p)
 
 static void end_pass(struct preload *p)
 {
-    const int64_t period_ms = p->watched ? WATCHED_PERIOD_MS : UNWATCHED_PERIOD_MS;
-
-    p->busy = false;
-    loop_timer_start(&p->next_pass, p->changed ? SETTLE_MS : period_ms);
+    dir_watch_wait(&p->changes, p->watched ? WATCHED_PERIOD_MS : UNWATCHED_PERIOD_MS);
     end_starting(p);
 }
 
@@ -287,15 +283,13 @@ static int compare_archive_names(const void *a, const void *b)
     return strcmp(archive_name(*(char *const *)a), archive_name(*(char *const *)b));
 }
 
-/* The watch is added first, so that no change is missed, and in each pass, because the directory may be a new one. */
 static int list_archives(void *request, struct err *err)
 {
     struct archive_listing *l = request;
-    const struct preload *p = l->preload;
+    struct preload *p = l->preload;
     struct stat st;
 
-    l->watched = inotify_add_watch(p->inotify_fd, p->dir,
-                                   IN_CLOSE_WRITE | IN_MOVE | IN_DELETE | IN_DELETE_SELF | IN_MOVE_SELF) >= 0;
+    l->watched = dir_watch_add(&p->changes, p->dir);
     const int rc = path_each(p->dir, add_archive, l, err);
     if (rc == -E2BIG)
         return err_set(err, rc, "it has more than %d archives", LIMIT_IMAGE_PRELOAD_ARCHIVES);
@@ -327,14 +321,14 @@ static void on_archives_listed(void *user, const struct err *err)
         preload_advance(p);
 }
 
-static void on_next_pass(struct loop_timer *t)
+static void start_pass(struct dir_watch *w)
 {
-    struct preload *p = container_of(t, struct preload, next_pass);
+    struct preload *p = container_of(w, struct preload, changes);
 
     if (p->stopped)
         return;
     if (!store_is_current(&p->images->store)) {
-        loop_timer_start(t, SETTLE_MS);
+        dir_watch_wait(w, SETTLE_MS);
         return;
     }
     if (p->failed[0] && clock_boot_ms() - p->failed_boot_ms >= RETRY_FAILED_MS) {
@@ -346,22 +340,15 @@ static void on_next_pass(struct loop_timer *t)
     l->stamps = strv_new();
     for (size_t i = 0; i < p->images->store.images.len; i++)
         l->has_pins = l->has_pins || p->images->store.images.items[i]->detail.image.pinned;
-    p->busy = true;
-    p->changed = false;
     work_start(&l->work, p->images->loop, WORKER_DISK, list_archives, on_archives_listed, l);
 }
 
-static void on_directory_change(struct loop_fd *f, int events)
-{
-    struct preload *p = container_of(f, struct preload, changes);
-    _Alignas(struct inotify_event) char buffer[4096];
-
-    (void)events;
-    while (read(p->inotify_fd, buffer, sizeof(buffer)) > 0)
-        p->changed = true;
-    if (!p->busy)
-        loop_timer_start(&p->next_pass, SETTLE_MS);
-}
+static const struct dir_watch_kind preload_directory = {
+    .name = "image",
+    .events = IN_CLOSE_WRITE | IN_MOVE | IN_DELETE | IN_DELETE_SELF | IN_MOVE_SELF,
+    .settle_ms = SETTLE_MS,
+    .scan = start_pass,
+};
 
 /* ---- Start and end ---- */
 
@@ -390,14 +377,10 @@ void rt_images_preload(struct rt_images *images, const char *dir)
     p->images = m;
     p->dir = xstrdup(dir);
     p->failed = strv_new();
-    loop_fd_init(&p->changes, m->loop, "preload directory", on_directory_change);
-    loop_timer_init(&p->next_pass, m->loop, "preload pass", on_next_pass);
     loop_timer_init(&p->starting, m->loop, "first preload pass", on_starting_too_long);
-    p->inotify_fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-    if (p->inotify_fd >= 0 && loop_fd_start(&p->changes, p->inotify_fd, LOOP_READ) < 0)
-        cleanup_close(&p->inotify_fd); /* The timer alone then starts the passes. */
     loop_timer_start(&p->starting, STARTING_MAX_MS);
-    loop_timer_start(&p->next_pass, 0);
+    dir_watch_init(&p->changes, m->loop, &preload_directory, p->dir);
+    dir_watch_wait(&p->changes, 0);
 }
 
 void preload_stop(struct preload *p)
@@ -410,10 +393,8 @@ struct preload *preload_free(struct preload *p)
 {
     if (!p)
         return NULL;
-    loop_fd_stop(&p->changes);
-    loop_timer_stop(&p->next_pass);
+    dir_watch_done(&p->changes);
     loop_timer_stop(&p->starting);
-    cleanup_close(&p->inotify_fd);
     (void)strv_free(p->stamps);
     (void)strv_free(p->failed);
     free(p->dir);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/arena.h"
+#include "base/dir_watch.h"
 #include "base/json.h"
 #include "base/loop.h"
 #include "base/proc.h"
@@ -142,13 +143,11 @@ struct cni_watch {
     char *dir;
     cni_watch_fn fn;
     struct cni_found found;
-    int inotify_fd;
-    struct loop_fd fd;
-    struct loop_timer settle;
+    struct dir_watch changes;
     struct worker_job job;
     struct cni_found next; /* The worker fills it. */
-    bool reading, again, stopped;
+    bool reading, stopped;
 };
 
-int cni_watch_start(struct cni_watch *w, struct loop *loop, const char *dir, cni_watch_fn fn, struct err *err);
+void cni_watch_start(struct cni_watch *w, struct loop *loop, const char *dir, cni_watch_fn fn);
 void cni_watch_stop(struct cni_watch *w); /* Waits for a read in progress. */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/inotify.h>
 
 #include "base/buf.h"
 #include "base/file.h"
@@ -110,13 +110,39 @@ void cni_find(const char *dir, struct cni_found *ret)
 
 /* ---- watching ---- */
 
+/* A subdirectory can hold plugin files. The call fails for all other entries. */
+static int watch_subdir(int dirfd, const char *name, void *user)
+{
+    struct cni_watch *w = user;
+    AUTO(free) char *path = xasprintf("%s/%s", w->dir, name);
+    (void)dirfd;
+    (void)dir_watch_add(&w->changes, path);
+    return 0;
+}
+
+/* Watches dir, or its deepest existing parent. The second attempt finds a directory that was created meanwhile. */
+static void watch_dir_or_parent(struct cni_watch *w, const char *dir)
+{
+    AUTO(free) char *copy = xstrdup(dir);
+    const char *parent = dirname(copy);
+    if (dir_watch_add(&w->changes, dir) || str_eq(parent, dir))
+        return;
+    watch_dir_or_parent(w, parent);
+    (void)dir_watch_add(&w->changes, dir);
+}
+
+static void cni_watch_read(struct cni_watch *w, struct cni_found *ret)
+{
+    watch_dir_or_parent(w, w->dir);
+    (void)path_each(w->dir, watch_subdir, w, NULL);
+    cni_find(w->dir, ret);
+}
+
 static void cni_watch_on_worker(struct worker_job *job)
 {
     struct cni_watch *w = container_of(job, struct cni_watch, job);
-    cni_find(w->dir, &w->next);
+    cni_watch_read(w, &w->next);
 }
-
-static void read_again(struct cni_watch *w);
 
 static void cni_watch_on_read(struct worker_job *job)
 {
@@ -126,92 +152,36 @@ static void cni_watch_on_read(struct worker_job *job)
     bool changed = (both ? !str_eq(old.config->text.text, w->next.config->text.text) : one) ||
                    !str_eq(old.message, w->next.message);
     w->reading = false;
-    if (w->next.incomplete) { /* The previous configuration stays in use. */
-        if (!w->stopped)
-            loop_timer_start(&w->settle, RETRY_MS);
+    if (!w->stopped)
+        dir_watch_wait(&w->changes, w->next.incomplete ? RETRY_MS : DIR_WATCH_UNTIL_CHANGE);
+    if (w->next.incomplete) /* The previous configuration stays in use. */
         return;
-    }
     w->found = w->next;
     arena_unref(old.arena);
-    if (w->again && !w->stopped)
-        read_again(w);
     if (changed && !w->stopped)
         w->fn(w);
 }
 
-static void read_again(struct cni_watch *w)
+static void cni_watch_scan(struct dir_watch *changes)
 {
-    w->again = w->reading;
-    if (w->reading)
-        return;
+    struct cni_watch *w = container_of(changes, struct cni_watch, changes);
     w->reading = true;
     worker_submit(w->loop, WORKER_DISK, &w->job, cni_watch_on_worker, cni_watch_on_read);
 }
 
-static const uint32_t watch_mask = IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_DELETE | IN_CREATE |
-                                   IN_DELETE_SELF | IN_MOVE_SELF | IN_ONLYDIR;
+static const struct dir_watch_kind cni_directory = {
+    .name = "network",
+    .events = IN_CLOSE_WRITE | IN_MOVE | IN_DELETE | IN_CREATE | IN_DELETE_SELF | IN_MOVE_SELF | IN_ONLYDIR,
+    .settle_ms = SETTLE_MS,
+    .scan = cni_watch_scan,
+};
 
-/* A subdirectory can hold plugin files. The call fails for all other entries. */
-static int watch_subdir(int dirfd, const char *name, void *user)
+void cni_watch_start(struct cni_watch *w, struct loop *loop, const char *dir, cni_watch_fn fn)
 {
-    const struct cni_watch *w = user;
-    AUTO(free) char *path = xasprintf("%s/%s", w->dir, name);
-    (void)dirfd;
-    (void)inotify_add_watch(w->inotify_fd, path, watch_mask);
-    return 0;
-}
-
-/* The folder, or its deepest existing parent. */
-static int add_watch(struct cni_watch *w, struct err *err)
-{
-    AUTO(free) char *dir = xstrdup(w->dir);
-    (void)path_each(w->dir, watch_subdir, w, NULL);
-    for (;;) {
-        if (inotify_add_watch(w->inotify_fd, dir, watch_mask) >= 0)
-            return 0;
-        char *slash = strrchr(dir, '/');
-        if ((errno != ENOENT && errno != ENOTDIR) || !slash || str_eq(dir, "/"))
-            return err_errno(err, errno, "watch %s", w->dir);
-        slash[slash == dir] = '\0';
-    }
-}
-
-static void on_settled(struct loop_timer *t)
-{
-    struct cni_watch *w = container_of(t, struct cni_watch, settle);
-    (void)add_watch(w, NULL); /* a deeper folder may be there by now */
-    read_again(w);
-}
-
-static void cni_watch_on_event(struct loop_fd *f, int events)
-{
-    struct cni_watch *w = container_of(f, struct cni_watch, fd);
-    char text[4096] __attribute__((aligned(8)));
-    (void)events;
-    while (read(w->inotify_fd, text, sizeof(text)) > 0)
-        ; /* the folder is read again, whatever has happened */
-    (void)add_watch(w, NULL);
-    loop_timer_start(&w->settle, SETTLE_MS);
-}
-
-int cni_watch_start(struct cni_watch *w, struct loop *loop, const char *dir, cni_watch_fn fn, struct err *err)
-{
-    *w = (struct cni_watch){ .loop = loop, .fn = fn, .inotify_fd = -1 };
-    w->dir = xstrdup(dir);
-    loop_fd_init(&w->fd, loop, "cni configuration", cni_watch_on_event);
-    loop_timer_init(&w->settle, loop, "cni configuration", on_settled);
-    w->inotify_fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-    if (w->inotify_fd < 0)
-        return err_errno(err, errno, "inotify");
-    int r = add_watch(w, err);
-    if (r == 0)
-        r = loop_fd_start(&w->fd, w->inotify_fd, LOOP_READ);
-    if (r < 0)
-        return r;
-    cni_find(dir, &w->found); /* after watching: no gap */
-    if (w->found.incomplete)
-        loop_timer_start(&w->settle, RETRY_MS);
-    return 0;
+    *w = (struct cni_watch){ .loop = loop, .dir = xstrdup(dir), .fn = fn };
+    dir_watch_init(&w->changes, loop, &cni_directory, w->dir);
+    cni_watch_read(w, &w->found);
+    dir_watch_wait(&w->changes, w->found.incomplete ? RETRY_MS : DIR_WATCH_UNTIL_CHANGE);
 }
 
 void cni_watch_stop(struct cni_watch *w)
@@ -219,12 +189,9 @@ void cni_watch_stop(struct cni_watch *w)
     if (!w->loop)
         return;
     w->stopped = true;
-    loop_fd_stop(&w->fd);
-    loop_timer_stop(&w->settle);
     if (w->reading)
         worker_drain(w->loop);
-    if (w->inotify_fd >= 0)
-        (void)close(w->inotify_fd);
+    dir_watch_done(&w->changes);
     arena_unref(w->found.arena);
     free(w->dir);
     w->loop = NULL;

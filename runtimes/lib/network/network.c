@@ -94,8 +94,8 @@ static int set_cni(struct rt_network *n, const struct rt_network_config *c, stru
     n->cni.netns_dir = xstrdup(c->netns_dir);
     if (n->mode != &network_cni)
         return 0;
-    int r = cni_watch_start(&n->cni.watch, n->loop, str_or(c->cni_conf_dir, DEFAULT_CONF_DIR), network_on_watch, err);
-    return r < 0 ? r : cni_status_start(n, err);
+    cni_watch_start(&n->cni.watch, n->loop, str_or(c->cni_conf_dir, DEFAULT_CONF_DIR), network_on_watch);
+    return cni_status_start(n, err);
 }
 
 static void network_free_now(struct loop_defer *d);

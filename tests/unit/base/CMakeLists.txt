@@ -15,6 +15,8 @@ target_compile_definitions(test_effect PRIVATE OARSMAN_CRASH_POINTS)
 
 oarsman_unit_test(test_http_proxy LINK base_http INCLUDE ${PROJECT_SOURCE_DIR}/base/http)
 oarsman_unit_test(test_http_system_cas LINK base_http INCLUDE ${PROJECT_SOURCE_DIR}/base/http)
+oarsman_unit_test(test_dir_watch LINK base_io)
+target_link_options(test_dir_watch PRIVATE -Wl,--wrap=inotify_init1,--wrap=inotify_add_watch)
 oarsman_unit_test(test_path_measure LINK base_io)
 target_link_options(test_path_measure PRIVATE -Wl,--wrap=statx)
 oarsman_unit_test(test_program LINK base_io)

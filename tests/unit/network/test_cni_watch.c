@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <fcntl.h>
+#include <sys/resource.h>
 
 #include "base/file.h"
 #include "cni.h"
@@ -40,6 +41,40 @@ FACT(without_a_good_file_the_first_error_is_reported)
     cni_find(fact_folder(), &found);
     assert_null(found.arena);
     assert_non_null(strstr(found.message, "10-a.conf: "));
+}
+
+static void stop_loop_if_found(struct cni_watch *w)
+{
+    if (w->found.arena)
+        loop_stop(w->loop);
+}
+
+static void assert_later_configuration_is_found(rlim_t descriptors_at_start)
+{
+    AUTO(loop_free) struct loop *loop = NULL;
+    struct cni_watch watch;
+    struct rlimit limit;
+
+    assert_int_equal(loop_new(&loop, NULL), 0);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ descriptors_at_start, limit.rlim_max }), 0);
+    cni_watch_start(&watch, loop, fact_path("cni/net.d"), stop_loop_if_found);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
+    (void)fact_file("cni/net.d/10-a.conf", fact_json("{'cniVersion':'1.0.0','name':'a','type':'x'}"));
+    loop_run(loop);
+    assert_non_null(watch.found.arena);
+    cni_watch_stop(&watch);
+}
+
+FACT(a_directory_is_watched_before_it_exists)
+{
+    assert_later_configuration_is_found(256);
+}
+
+FACT(the_watch_starts_without_inotify)
+{
+    (void)fact_folder();
+    assert_later_configuration_is_found(0);
 }
 
 FACT(a_file_that_is_too_big_is_refused)
