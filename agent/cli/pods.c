@@ -7,6 +7,7 @@
 
 #include "agent_socket.h"
 #include "base/clock.h"
+#include "base/duration.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -15,7 +16,6 @@
 #include "command.h"
 #include "instance/layout.h"
 #include "instance/registry.h"
-#include "k8s/duration.h"
 #include "k8s/pod.h"
 #include "k8s/time.h"
 
@@ -275,7 +275,7 @@ static int run_logs(int argc, char **argv)
         return command_fail("logs", "--previous: expected a number of runs, got \"%s\"", a.previous);
     if (a.limit && (str_to_u64(a.limit, INT64_MAX, &number) < 0 || !number))
         return command_fail("logs", "--limit-bytes: expected a number of bytes, got \"%s\"", a.limit);
-    if (a.since && (k8s_duration_parse(a.since, &ns) < 0 || ns < 0))
+    if (a.since && (duration_parse(a.since, &ns) < 0 || ns < 0))
         return command_fail("logs", "--since: expected a duration such as 5m, got \"%s\"", a.since);
     if (a.since)
         (void)k8s_time_print(clock_wall_ns() - ns, 9, since);

@@ -7,10 +7,10 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "base/duration.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "k8s/duration.h"
 #include "k8s/quantity.h"
 
 const char *const setting_kind_names[SETTING_KIND_NR] = {
@@ -30,7 +30,7 @@ const char *const setting_kind_names[SETTING_KIND_NR] = {
 int duration_parse_ms(const char *text, int64_t *ret)
 {
     int64_t ns;
-    int r = k8s_duration_parse(text, &ns);
+    int r = duration_parse(text, &ns);
 
     if (r == 0)
         *ret = ns / NS_PER_MS;

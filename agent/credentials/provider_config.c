@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "base/duration.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/yaml.h"
-#include "k8s/duration.h"
 
 JSON_TYPE(provider_variable, PROVIDER_VARIABLE_FIELDS);
 JSON_TYPE(provider_token, PROVIDER_TOKEN_FIELDS);
@@ -70,7 +70,7 @@ static int check_spec(const struct provider_spec *s, struct err *err)
         return err_set(err, -EINVAL, "matchImages: Required value: at least 1 item in matchImages is required");
     if (str_empty(s->default_cache_duration))
         return err_set(err, -EINVAL, "defaultCacheDuration: Required value");
-    if (k8s_duration_parse(s->default_cache_duration, &ns) < 0 || ns < 0)
+    if (duration_parse(s->default_cache_duration, &ns) < 0 || ns < 0)
         return err_set(err, -EINVAL, "defaultCacheDuration: expected a duration such as 12h, got \"%s\"",
                        s->default_cache_duration);
     return check_token(s, err);

@@ -4,10 +4,10 @@
 
 #include <errno.h>
 
+#include "base/duration.h"
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/str.h"
-#include "k8s/duration.h"
 
 #define PROVIDER_AUTH_FIELDS(F)                     \
     F(value, const char *, username, "username", 0) \
@@ -32,7 +32,7 @@ static int read_caching(const struct provider_spec *spec, const struct provider_
     };
     const char *duration = str_or(response->cache_duration, spec->default_cache_duration);
 
-    if (k8s_duration_parse(duration, &ret->duration_ns) < 0)
+    if (duration_parse(duration, &ret->duration_ns) < 0)
         return err_set(err, -EINVAL, "cacheDuration: expected a duration such as 12h, got \"%s\"", duration);
     for (ret->key = 0; ret->key < PROVIDER_CACHE_NR; ret->key++)
         if (str_eq(response->cache_key_type, keys[ret->key]))

@@ -3,12 +3,12 @@
 
 #include <math.h>
 
+#include "base/duration.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/now.h"
 #include "base/str.h"
 #include "config/thresholds.h"
-#include "k8s/duration.h"
 
 enum {
     CHECK_MIN_MS = 250,
@@ -62,7 +62,7 @@ static void thresholds_add(struct thresholds *t, const struct config *config, en
     };
     int64_t grace_ns;
 
-    if (!threshold.value || !grace || k8s_duration_parse(grace, &grace_ns) < 0)
+    if (!threshold.value || !grace || duration_parse(grace, &grace_ns) < 0)
         return;
     threshold.grace_ms = grace_ns / NS_PER_MS;
     t->items[t->len++] = threshold;

@@ -196,61 +196,6 @@ const struct json_type k8s_micro_time_type = {
 
 /* ---- spans ---- */
 
-static const struct {
-    const char *suffix;
-    int64_t ns;
-} units[] = {
-    /* of two that begin alike, the longer one first */
-    { "ns", 1 },       { "us", 1000 },      { "µs", 1000 },       { "μs", 1000 },
-    { "ms", 1000000 }, { "s", 1000000000 }, { "m", 60000000000 }, { "h", 3600000000000 },
-};
-
-/* One "1.5h", added to *total_ns. */
-static int add_part(const char **text, int64_t *total_ns)
-{
-    int64_t whole = 0, fraction = 0, scale = 1, part;
-    const char *at = *text;
-    size_t i = 0;
-
-    for (; *at >= '0' && *at <= '9'; at++)
-        if (__builtin_mul_overflow(whole, 10, &whole) || __builtin_add_overflow(whole, *at - '0', &whole))
-            return -ERANGE;
-    bool digits = at > *text;
-    if (*at == '.')
-        for (at++; *at >= '0' && *at <= '9'; at++, digits = true)
-            if (scale < 1000000000) {
-                fraction = fraction * 10 + (*at - '0');
-                scale *= 10;
-            }
-    while (i < ARRAY_LEN(units) && strncmp(at, units[i].suffix, strlen(units[i].suffix)) != 0)
-        i++;
-    if (!digits || i == ARRAY_LEN(units))
-        return -EINVAL;
-    *text = at + strlen(units[i].suffix);
-    if (__builtin_mul_overflow(whole, units[i].ns, &part) || __builtin_add_overflow(*total_ns, part, total_ns) ||
-        __builtin_add_overflow(*total_ns, (int64_t)((double)fraction / (double)scale * (double)units[i].ns), total_ns))
-        return -ERANGE;
-    return 0;
-}
-
-int k8s_duration_parse(const char *text, int64_t *ret_ns)
-{
-    const bool negative = text[0] == '-';
-    int64_t total_ns = 0;
-    int r = 0;
-
-    text += negative || text[0] == '+';
-    if (strcmp(text, "0") == 0)
-        text = "0s";
-    if (!*text)
-        return -EINVAL;
-    while (r == 0 && *text)
-        r = add_part(&text, &total_ns);
-    if (r == 0)
-        *ret_ns = negative ? -total_ns : total_ns;
-    return r;
-}
-
 char *k8s_duration_print(int64_t ns, char out[32])
 {
     int64_t ms = ns / 1000000;

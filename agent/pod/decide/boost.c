@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/duration.h"
 #include "base/str.h"
-#include "k8s/duration.h"
 
 int64_t boost_duration_ms(const struct k8s_pod *pod, const struct container_ref *c, int64_t max_ms, struct err *err)
 {
@@ -18,7 +18,7 @@ int64_t boost_duration_ms(const struct k8s_pod *pod, const struct container_ref 
 
     if (!value || str_eq(value, "false") || c->kind == CONTAINER_EPHEMERAL)
         return 0;
-    if (!str_eq(value, "true") && (k8s_duration_parse(value, &ns) < 0 || ns < NS_PER_S))
+    if (!str_eq(value, "true") && (duration_parse(value, &ns) < 0 || ns < NS_PER_S))
         return err_set(err, -EINVAL,
                        "annotation %s: expected \"true\", \"false\" or a duration of at least 1s, got \"%.64s\"", key,
                        value);

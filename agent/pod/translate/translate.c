@@ -5,11 +5,11 @@
 #include <stdio.h>
 
 #include "base/arena.h"
+#include "base/duration.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "decide/app_armor.h"
 #include "environment/environment.h"
-#include "k8s/duration.h"
 #include "k8s/persistent_volume.h"
 #include "k8s/quantity.h"
 #include "k8s/runtime_class.h"
@@ -546,7 +546,7 @@ static int translate_sleep(const struct translate_container_in *in, uint32_t *re
     *ret_idle_ms = 0;
     if (!value)
         return 0;
-    if (k8s_duration_parse(value, &ns) < 0 || ns < 0 || ns / 1000000 > UINT32_MAX)
+    if (duration_parse(value, &ns) < 0 || ns < 0 || ns / 1000000 > UINT32_MAX)
         return err_set(err, -EINVAL, "annotation " WASM_POD_SLEEP_AFTER ": \"%s\" is not a duration such as \"60s\"",
                        value);
     *ret_idle_ms = (uint32_t)(ns / 1000000);

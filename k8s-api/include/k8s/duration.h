@@ -6,7 +6,5 @@
 
 #include <stdint.h>
 
-/* Returns 0, -EINVAL if text is not a duration, or -ERANGE if it overflows int64 nanoseconds. */
-int k8s_duration_parse(const char *text, int64_t *ret_ns);
 /* Formats a duration as Go does ("10s", "2m40s", "1.5s"), truncated to milliseconds. Returns out. */
 char *k8s_duration_print(int64_t ns, char out[32]);

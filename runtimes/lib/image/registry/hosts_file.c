@@ -10,14 +10,15 @@
 #include <strings.h>
 
 #include "base/buf.h"
+#include "base/duration.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "hosts.h"
 #include "toml.h"
 
-#define DOCKER_HUB      "docker.io"
-#define DOCKER_HUB_API  "registry-1.docker.io"
-#define DURATION_MAX_MS (24.0 * 3600 * 1000)
+#define DOCKER_HUB          "docker.io"
+#define DOCKER_HUB_API      "registry-1.docker.io"
+#define DIAL_TIMEOUT_MAX_NS (INT64_C(24) * 3600 * 1000000000)
 
 struct hosts_parser {
     const char *directory, *file_name, *domain;
@@ -190,45 +191,13 @@ static int hosts_read_headers(struct hosts_parser *p, const struct toml_value *v
     return 0;
 }
 
-/* Converts a Go duration such as "1m30.5s" and rounds it up. Returns -1 if it is invalid, negative or too long. */
-static int64_t hosts_duration_ms(const char *s)
-{
-    static const struct {
-        const char *name;
-        double ms;
-    } units[] = { { "ns", 1e-6 }, { "us", 1e-3 }, { "\xC2\xB5s", 1e-3 }, { "\xCE\xBCs", 1e-3 },
-                  { "ms", 1 },    { "s", 1e3 },   { "m", 6e4 },          { "h", 3.6e6 } };
-    double total_ms = 0;
-    s += *s == '+';
-    if (str_eq(s, "0"))
-        return 0;
-    do {
-        double number = 0, divisor = 1;
-        size_t digits = 0, unit = 0;
-        for (bool fraction = false; isdigit((unsigned char)*s) || (*s == '.' && !fraction); s++) {
-            if (*s == '.') {
-                fraction = true;
-                continue;
-            }
-            number = number * 10 + (*s - '0');
-            divisor *= fraction ? 10 : 1;
-            digits++;
-        }
-        while (unit < ARRAY_LEN(units) && !str_has_prefix(s, units[unit].name))
-            unit++;
-        if (digits == 0 || digits > 30 || unit == ARRAY_LEN(units))
-            return -1;
-        s += strlen(units[unit].name);
-        total_ms += number * units[unit].ms / divisor;
-    } while (*s);
-    return total_ms > DURATION_MAX_MS ? -1 : (int64_t)(total_ms + 0.9999999);
-}
-
 static int hosts_read_dial_timeout(struct hosts_parser *p, const struct toml_value *v)
 {
-    p->entry->dial_timeout_ms = v->type == TOML_STRING ? hosts_duration_ms(str_or(v->string, "0")) : -1;
-    if (p->entry->dial_timeout_ms < 0)
+    int64_t ns;
+
+    if (v->type != TOML_STRING || duration_parse(str_or(v->string, "0"), &ns) < 0 || ns < 0 || ns > DIAL_TIMEOUT_MAX_NS)
         return hosts_fail(p, v, "\"dial_timeout\" must be a duration of at most 24h in quotes, such as \"200ms\"");
+    p->entry->dial_timeout_ms = (ns + 999999) / 1000000;
     return 0;
 }
 
