@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
+#include "base/cidr.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/ip.h"
@@ -65,15 +66,11 @@ static void check_addresses(const struct check *k)
 static char *find_no_cidr(const char *text)
 {
     AUTO(strv_free) char **parts = strv_split(str_or(text, ""), ',');
+    struct cidr range;
 
-    for (char **p = parts; *p; p++) {
-        const char *slash = strchr(*p, '/');
-        AUTO(free) char *address = xstrndup(*p, slash ? (size_t)(slash - *p) : 0);
-        size_t bytes = address_bytes(address);
-        int64_t bits;
-        if (!bytes || str_to_i64(slash + 1, 0, (int64_t)bytes * 8, &bits) < 0)
+    for (char **p = parts; *p; p++)
+        if (cidr_parse(*p, &range) < 0)
             return xstrdup(*p);
-    }
     return NULL;
 }
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cidr.h"
 #include "base/ip.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -44,23 +45,6 @@ static void to_lower(char *s)
         *s = (char)tolower((unsigned char)*s);
 }
 
-/* Matches a CIDR range such as "10.0.0.0/8". Returns -1 if the rule is not a range. */
-static int matches_range(const struct target *t, const char *rule)
-{
-    const char *slash = strchr(rule, '/');
-    AUTO(free) char *text = xstrndup(rule, slash ? (size_t)(slash - rule) : 0);
-    unsigned char address[16];
-    size_t len = ip_parse(text, address);
-    int64_t bits;
-
-    if (len == 0 || str_to_i64(slash + 1, 0, (int64_t)len * 8, &bits) < 0)
-        return -1;
-    size_t whole = (size_t)bits / 8;
-    unsigned rest = (unsigned)bits % 8, mask = 0xffu << (8 - rest) & 0xffu;
-    return len == t->address_len && memcmp(address, t->address, whole) == 0 &&
-           (rest == 0 || (address[whole] & mask) == (t->address[whole] & mask));
-}
-
 /* Reduces "host:port" or "[address]:port" to the host. Returns the port, or NULL if the rule has none. */
 static const char *proxy_take_port(char *rule)
 {
@@ -79,10 +63,12 @@ static const char *proxy_take_port(char *rule)
  * ".example.org" for the subdomains only. */
 static bool matches_rule(const struct target *t, char *rule)
 {
-    int in_range = matches_range(t, rule);
+    struct cidr range;
 
-    if (in_range >= 0 || str_eq(rule, "*"))
-        return in_range != 0;
+    if (str_eq(rule, "*"))
+        return true;
+    if (cidr_parse(rule, &range) == 0)
+        return cidr_contains(&range, t->address, t->address_len);
     const char *port = proxy_take_port(rule);
     unsigned char address[16];
     size_t address_len = proxy_ip(rule, address);

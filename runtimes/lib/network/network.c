@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "address.h"
+#include "base/cidr.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
@@ -472,13 +473,14 @@ void address_text(uint32_t address, char out[ADDRESS_TEXT_BYTES])
 
 static int address_split_cidr(const char *cidr, uint32_t *ret_address, int64_t *ret_prefix_len)
 {
-    char text[ADDRESS_TEXT_BYTES];
-    const char *slash = strchr(cidr, '/');
-    if (!slash || (size_t)(slash - cidr) >= sizeof(text))
+    struct cidr range;
+    uint32_t address;
+    if (cidr_parse(cidr, &range) < 0 || range.address_len != sizeof(address))
         return -EINVAL;
-    memcpy(text, cidr, (size_t)(slash - cidr));
-    text[slash - cidr] = '\0';
-    return address_parse(text, ret_address) < 0 || str_to_i64(slash + 1, 0, 32, ret_prefix_len) < 0 ? -EINVAL : 0;
+    memcpy(&address, range.address, sizeof(address));
+    *ret_address = ntohl(address);
+    *ret_prefix_len = range.prefix_len;
+    return 0;
 }
 
 int address_cidr_parse(const char *text, struct address_cidr *ret)

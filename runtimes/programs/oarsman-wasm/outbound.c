@@ -5,6 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/cidr.h"
+#include "base/ip.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "bundle.h"
@@ -103,17 +105,13 @@ static int outbound_split(const char *text, struct pattern *ret)
 static bool is_in_network(const char *network, size_t network_len, const char *host)
 {
     AUTO(free) char *text = xstrndup(network, network_len);
-    char *slash = strchr(text, '/');
-    unsigned char net[16], address[16];
-    int family = strchr(text, ':') ? AF_INET6 : AF_INET;
-    uint64_t bits = family == AF_INET ? 32 : 128;
+    unsigned char address[16];
+    const size_t len = ip_parse(host, address);
+    struct cidr range;
 
-    if (slash)
-        *slash = '\0';
-    if ((slash && str_to_u64(slash + 1, bits, &bits) < 0) || inet_pton(family, text, net) != 1 ||
-        inet_pton(family, host, address) != 1 || memcmp(net, address, bits / 8) != 0)
-        return false;
-    return bits % 8 == 0 || (net[bits / 8] ^ address[bits / 8]) >> (8 - bits % 8) == 0;
+    if (cidr_parse(text, &range) == 0)
+        return cidr_contains(&range, address, len);
+    return len > 0 && ip_parse(text, range.address) == len && memcmp(range.address, address, len) == 0;
 }
 
 static bool parse_host_pattern(const char *pattern, struct pattern *p)

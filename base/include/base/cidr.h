@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* cidr.h - IPv4 and IPv6 ranges such as "10.0.0.0/8". Pure. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct cidr {
+    unsigned char address[16]; /* in network order, as written: bits beyond the prefix may be set */
+    size_t address_len;        /* 4 or 16 */
+    unsigned prefix_len;
+};
+
+/* Returns 0 or -EINVAL. The prefix length is required. */
+int cidr_parse(const char *text, struct cidr *ret);
+/* address is a result of ip_parse(). No range contains an address of the other family. */
+bool cidr_contains(const struct cidr *range, const unsigned char *address, size_t address_len);

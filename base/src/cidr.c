@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "base/cidr.h"
+
+#include <errno.h>
+
+#include "base/ip.h"
+#include "base/mem.h"
+#include "base/str.h"
+
+int cidr_parse(const char *text, struct cidr *ret)
+{
+    const char *slash = strchr(text, '/');
+    struct cidr range = { .address_len = 0 };
+    uint64_t prefix_len;
+
+    if (!slash)
+        return -EINVAL;
+    AUTO(free) char *address = xstrndup(text, (size_t)(slash - text));
+    range.address_len = ip_parse(address, range.address);
+    if (!range.address_len || str_to_u64(slash + 1, 8 * range.address_len, &prefix_len) < 0)
+        return -EINVAL;
+    range.prefix_len = (unsigned)prefix_len;
+    *ret = range;
+    return 0;
+}
+
+bool cidr_contains(const struct cidr *range, const unsigned char *address, size_t address_len)
+{
+    const unsigned bytes = range->prefix_len / 8, bits = range->prefix_len % 8;
+
+    return address_len == range->address_len && memcmp(address, range->address, bytes) == 0 &&
+           (bits == 0 || (address[bytes] ^ range->address[bytes]) >> (8 - bits) == 0);
+}
