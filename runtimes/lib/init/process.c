@@ -13,36 +13,16 @@
 #include "base/cleanup.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/rlimits.h"
 #include "base/str.h"
 #include "init/init.h"
 
-static const struct {
-    const char *name;
-    int resource;
-} rlimit_names[] = {
-    { "RLIMIT_AS", RLIMIT_AS },
-    { "RLIMIT_CORE", RLIMIT_CORE },
-    { "RLIMIT_CPU", RLIMIT_CPU },
-    { "RLIMIT_DATA", RLIMIT_DATA },
-    { "RLIMIT_FSIZE", RLIMIT_FSIZE },
-    { "RLIMIT_LOCKS", RLIMIT_LOCKS },
-    { "RLIMIT_MEMLOCK", RLIMIT_MEMLOCK },
-    { "RLIMIT_MSGQUEUE", RLIMIT_MSGQUEUE },
-    { "RLIMIT_NICE", RLIMIT_NICE },
-    { "RLIMIT_NOFILE", RLIMIT_NOFILE },
-    { "RLIMIT_NPROC", RLIMIT_NPROC },
-    { "RLIMIT_RSS", RLIMIT_RSS },
-    { "RLIMIT_RTPRIO", RLIMIT_RTPRIO },
-    { "RLIMIT_RTTIME", RLIMIT_RTTIME },
-    { "RLIMIT_SIGPENDING", RLIMIT_SIGPENDING },
-    { "RLIMIT_STACK", RLIMIT_STACK },
-};
-
+/* The OCI specification allows only the exact name. */
 static int rlimit_resource(const struct oci_rlimit *l, struct err *err)
 {
-    for (size_t i = 0; i < ARRAY_LEN(rlimit_names); i++)
-        if (str_eq(l->type, rlimit_names[i].name))
-            return rlimit_names[i].resource;
+    for (int resource = 0; resource < RLIMITS_COUNT; resource++)
+        if (str_eq(l->type, rlimits_name(resource)))
+            return resource;
     return err_set(err, -EINVAL, "process.rlimits: unknown type \"%s\"", l->type);
 }
 
