@@ -6,19 +6,11 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "bundle/capability.h"
+#include "bundle/config_json.h"
 #include "bundle/mounts.h"
-#include "bundle/rlimits.h"
 #include "rt/masked_paths.h"
 #include "seccomp/seccomp.h"
 #include "spec.h"
-
-static void spec_write_strings(const char *key, const char *const *items, size_t len, struct json_writer *w)
-{
-    json_write_key_array(w, key);
-    for (size_t i = 0; i < len; i++)
-        json_write_string(w, items[i]);
-    json_write_end(w);
-}
 
 /* ---- process ---- */
 
@@ -52,8 +44,8 @@ static void spec_write_process(const struct spec_input *in, struct json_writer *
         json_write_end(w);
     }
     json_write_end(w);
-    spec_write_strings("args", (const char *const *)in->args, strv_len(in->args), w);
-    spec_write_strings("env", (const char *const *)in->env, strv_len(in->env), w);
+    bundle_write_strings(w, "args", (const char *const *)in->args, strv_len(in->args));
+    bundle_write_strings(w, "env", (const char *const *)in->env, strv_len(in->env));
     json_write_key_string(w, "cwd", in->cwd);
     write_capabilities(in->capabilities, w);
     bundle_write_rlimits(w, &in->config->rlimits, in->nofile_soft, in->nofile_hard);
@@ -116,34 +108,20 @@ static int spec_write_mounts(const struct spec_input *in, struct json_writer *w,
 
 /* ---- linux ---- */
 
-static void spec_write_namespace(const char *type, const char *path, struct json_writer *w)
-{
-    json_write_object(w);
-    json_write_key_string(w, "type", type);
-    if (path)
-        json_write_key_string(w, "path", path);
-    json_write_end(w);
-}
-
 static void spec_write_namespaces(const struct spec_input *in, struct json_writer *w)
 {
     const struct rt_sandbox_place *p = in->place;
     AUTO(free) char *target = xasprintf("/proc/%lld/ns/pid", (long long)in->target_pid);
 
     json_write_key_array(w, "namespaces");
-    spec_write_namespace("mount", NULL, w);
+    bundle_write_namespace(w, "mount", NULL);
     if (in->pid != RT_NS_NODE)
-        spec_write_namespace("pid", in->pid == RT_NS_POD ? p->pid_ns : in->pid == RT_NS_TARGET ? target : NULL, w);
-    if (p->net_ns)
-        spec_write_namespace("network", p->net_ns, w);
-    if (p->ipc_ns)
-        spec_write_namespace("ipc", p->ipc_ns, w);
-    if (p->uts_ns)
-        spec_write_namespace("uts", p->uts_ns, w);
+        bundle_write_namespace(w, "pid", in->pid == RT_NS_POD ? p->pid_ns : in->pid == RT_NS_TARGET ? target : NULL);
+    bundle_write_pod_namespaces(w, p->net_ns, p->ipc_ns, p->uts_ns);
     if (p->user_ns)
-        spec_write_namespace("user", p->user_ns, w);
+        bundle_write_namespace(w, "user", p->user_ns);
     if (in->cgroup_version == 2 && !in->config->security.privileged)
-        spec_write_namespace("cgroup", NULL, w);
+        bundle_write_namespace(w, "cgroup", NULL);
     json_write_end(w);
 }
 
@@ -333,7 +311,7 @@ static void spec_write_linux(const struct spec_input *in, struct json_writer *w)
     }
     if (!unmasked) {
         write_masked_paths(in, w);
-        spec_write_strings("readonlyPaths", rt_readonly_paths, ARRAY_LEN(rt_readonly_paths), w);
+        bundle_write_strings(w, "readonlyPaths", rt_readonly_paths, ARRAY_LEN(rt_readonly_paths));
     }
     if (in->selinux.file)
         json_write_key_string(w, "mountLabel", in->selinux.file);
@@ -372,9 +350,9 @@ static void spec_write_hooks(const struct spec_input *in, struct json_writer *w)
             json_write_object(w);
             json_write_key_string(w, "path", h->path);
             if (h->args.len)
-                spec_write_strings("args", h->args.items, h->args.len, w);
+                bundle_write_strings(w, "args", h->args.items, h->args.len);
             if (h->env.len)
-                spec_write_strings("env", h->env.items, h->env.len, w);
+                bundle_write_strings(w, "env", h->env.items, h->env.len);
             if (h->timeout)
                 json_write_key_int(w, "timeout", h->timeout);
             json_write_end(w);
@@ -414,10 +392,7 @@ int spec_write(const struct spec_input *in, struct buf *out, struct err *err)
     json_write_object(&w);
     json_write_key_string(&w, "ociVersion", "1.0.2");
     spec_write_process(in, &w);
-    json_write_key_object(&w, "root");
-    json_write_key_string(&w, "path", in->rootfs);
-    json_write_key_bool(&w, "readonly", in->config->security.readonly_rootfs);
-    json_write_end(&w);
+    bundle_write_root(&w, in->rootfs, in->config->security.readonly_rootfs);
     r = spec_write_mounts(in, &w, err);
     spec_write_linux(in, &w);
     if (in->hooks_len)

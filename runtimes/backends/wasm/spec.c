@@ -10,9 +10,9 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "bundle/config_json.h"
 #include "bundle/mounts.h"
 #include "bundle/process.h"
-#include "bundle/rlimits.h"
 #include "wasm/wasm.h"
 
 #define TERMINATION_PATH "io.kubernetes.container.terminationMessagePath"
@@ -44,14 +44,6 @@ char **wasm_argv(const struct wasm_argv_input *in)
 
 /* ---- config.json ---- */
 
-static void wasm_write_strings(const char *key, char *const *items, struct json_writer *w)
-{
-    json_write_key_array(w, key);
-    for (; *items; items++)
-        json_write_string(w, *items);
-    json_write_end(w);
-}
-
 static void wasm_write_process(const struct wasm_spec_input *in, struct json_writer *w)
 {
     json_write_key_object(w, "process");
@@ -64,8 +56,8 @@ static void wasm_write_process(const struct wasm_spec_input *in, struct json_wri
         json_write_int(w, in->user->groups[i]);
     json_write_end(w);
     json_write_end(w);
-    wasm_write_strings("args", in->args, w);
-    wasm_write_strings("env", in->env, w);
+    bundle_write_strings(w, "args", (const char *const *)in->args, strv_len(in->args));
+    bundle_write_strings(w, "env", (const char *const *)in->env, strv_len(in->env));
     json_write_key_string(w, "cwd", in->cwd);
     bundle_write_rlimits(w, &in->config->rlimits, in->nofile, in->nofile);
     if (in->selinux.process)
@@ -94,30 +86,18 @@ static int write_mounts(const struct wasm_spec_input *in, struct json_writer *w,
     return 0;
 }
 
-static void wasm_write_namespace(const char *type, const char *path, struct json_writer *w)
-{
-    if (!path)
-        return;
-    json_write_object(w);
-    json_write_key_string(w, "type", type);
-    json_write_key_string(w, "path", path);
-    json_write_end(w);
-}
-
 static void wasm_write_linux(const struct wasm_spec_input *in, struct json_writer *w)
 {
     AUTO(free) char *target = xasprintf("/proc/%lld/ns/pid", (long long)in->target_pid);
 
     json_write_key_object(w, "linux");
     json_write_key_array(w, "namespaces");
-    wasm_write_namespace("network", in->place->net_ns, w);
-    wasm_write_namespace("ipc", in->place->ipc_ns, w);
-    wasm_write_namespace("uts", in->place->uts_ns, w);
+    bundle_write_pod_namespaces(w, in->place->net_ns, in->place->ipc_ns, in->place->uts_ns);
     /* A guest sees no processes, so only a pid namespace that others look into matters. */
-    if (in->pid == RT_NS_POD)
-        wasm_write_namespace("pid", in->place->pid_ns, w);
+    if (in->pid == RT_NS_POD && in->place->pid_ns)
+        bundle_write_namespace(w, "pid", in->place->pid_ns);
     if (in->pid == RT_NS_TARGET)
-        wasm_write_namespace("pid", target, w);
+        bundle_write_namespace(w, "pid", target);
     json_write_end(w);
     if (in->selinux.file)
         json_write_key_string(w, "mountLabel", in->selinux.file);
@@ -189,11 +169,7 @@ int wasm_spec_write(const struct wasm_spec_input *in, struct buf *out, struct er
     json_write_object(&w);
     json_write_key_string(&w, "ociVersion", "1.0.2");
     wasm_write_process(in, &w);
-    json_write_key_object(&w, "root");
-    if (in->rootfs)
-        json_write_key_string(&w, "path", in->rootfs);
-    json_write_key_bool(&w, "readonly", in->config->security.readonly_rootfs);
-    json_write_end(&w);
+    bundle_write_root(&w, in->rootfs, in->config->security.readonly_rootfs);
     r = write_mounts(in, &w, err);
     wasm_write_linux(in, &w);
     write_annotations(in, &w);
