@@ -18,11 +18,6 @@
 #define PROJECTS        2 /* PRJQUOTA, which some headers lack */
 #define OWN_PROJECT_BIT 0x80000000U
 
-static int open_counted(const char *path)
-{
-    return open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-}
-
 static bool is_empty(int fd)
 {
     int dir_fd = openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -45,7 +40,7 @@ static int project_use(int fd, uint32_t project, struct dqblk *ret)
 
 void path_count(const char *path)
 {
-    AUTO(close) int fd = open_counted(path);
+    AUTO(close) int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     struct fsxattr x;
     struct dqblk use;
     struct stat st;
@@ -69,11 +64,4 @@ bool directory_counted(int fd, int64_t *ret_bytes, int64_t *ret_files)
     *ret_bytes = (int64_t)use.dqb_curspace;
     *ret_files = (int64_t)use.dqb_curinodes;
     return true;
-}
-
-bool path_counted(const char *path, int64_t *ret_bytes, int64_t *ret_files)
-{
-    AUTO(close) int fd = open_counted(path);
-
-    return fd >= 0 && directory_counted(fd, ret_bytes, ret_files);
 }

@@ -14,6 +14,5 @@
 /* Starts tracking a directory, if it is empty and its file system supports project quotas. Renaming or linking files
  * into it from elsewhere then fails with EXDEV. */
 void path_count(const char *path);
-/* Gets the usage of the tracked directory that is, or contains, path. Returns false if there is none. */
-bool path_counted(const char *path, int64_t *ret_bytes, int64_t *ret_files);
-bool directory_counted(int fd, int64_t *ret_bytes, int64_t *ret_files); /* does the same for an open directory */
+/* Gets the usage of the tracked directory that is, or contains, the open directory. Returns false if there is none. */
+bool directory_counted(int fd, int64_t *ret_bytes, int64_t *ret_files);

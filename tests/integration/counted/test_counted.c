@@ -82,20 +82,27 @@ static void assert_disk_usage(const char *name, int64_t from_bytes, int64_t file
     assert_int_equal(have, files);
 }
 
+static bool is_counted(const char *name)
+{
+    AUTO(close) int fd = open(fact_path("%s", name), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int64_t bytes, files;
+
+    assert_true(fd >= 0);
+    return directory_counted(fd, &bytes, &files);
+}
+
 FACT(a_directory_without_a_project_quota_is_walked)
 {
-    int64_t bytes, files;
     assert_true(mount_disk(false));
     assert_int_equal(path_mkdirs(fact_path("disk/a"), 0700, NULL), 0);
     path_count(fact_path("disk/a"));
-    assert_false(path_counted(fact_path("disk/a"), &bytes, &files));
+    assert_false(is_counted("disk/a"));
     write_file("disk/a/x", BIG_BYTES);
     assert_disk_usage("disk/a", BIG_BYTES, 2);
 }
 
 FACT(project_quotas_are_used_where_available)
 {
-    int64_t bytes, files;
     if (!mount_disk(true)) {
         assert_true(kernel_lacks_quotas());
         print_message("    this kernel has no project quotas\n");
@@ -103,13 +110,13 @@ FACT(project_quotas_are_used_where_available)
     }
     assert_int_equal(path_mkdirs(fact_path("disk/a/upper"), 0700, NULL), 0);
     path_count(fact_path("disk/a")); /* The directory is not empty. */
-    assert_false(path_counted(fact_path("disk/a"), &bytes, &files));
+    assert_false(is_counted("disk/a"));
     assert_int_equal(path_mkdirs(fact_path("disk/b"), 0700, NULL), 0);
     path_count(fact_path("disk/b"));
     assert_int_equal(path_mkdirs(fact_path("disk/b/upper"), 0700, NULL), 0);
     write_file("disk/b/upper/x", BIG_BYTES);
     write_file("disk/a/y", BIG_BYTES);
-    assert_true(path_counted(fact_path("disk/b/upper"), &bytes, &files));
+    assert_true(is_counted("disk/b/upper"));
     assert_disk_usage("disk/b", BIG_BYTES, 3);
     assert_disk_usage("disk/b/upper", BIG_BYTES, 3);
     assert_int_equal(unlink(fact_path("disk/b/upper/x")), 0);
