@@ -292,11 +292,6 @@ void events_record_annotated(struct events *e, const struct k8s_object_reference
     events_enqueue(e, about, annotations, type, reason, message, NULL);
 }
 
-size_t events_pending(const struct events *e)
-{
-    return e->queue_len + (e->current ? 1 : 0);
-}
-
 uint64_t events_dropped(const struct events *e)
 {
     return e->dropped;

@@ -220,18 +220,21 @@ FACT(it_says_why_it_is_not_ready)
 
 FACT(the_same_event_counts_up)
 {
+    static const char expected[] = "3 for the nth time kubelet";
+    char line[256] = "";
     const struct k8s_object_reference about = { .kind = "Node", .name = "n1", .uid = "n1" };
     for (int i = 0; i < 3; i++)
         events_record(events, &about, EVENT_WARNING, "Counted", "for the %s time", "nth");
-    for (int i = 0; i < 100 && events_pending(events) > 0; i++)
-        scene_pass(&S, 20);
-    FILE *f = popen("kubectl get events -n default --field-selector reason=Counted "
-                    "-o jsonpath='{.items[-1:].count} {.items[-1:].message} {.items[-1:].reportingComponent}'",
-                    "r");
-    char line[256] = "";
-    assert_non_null(fgets(line, sizeof line, f));
-    (void)pclose(f);
-    assert_string_equal(line, "3 for the nth time kubelet");
+    for (int i = 0; i < 100 && !str_eq(line, expected); i++) {
+        scene_pass(&S, 100);
+        FILE *f = popen("kubectl get events -n default --field-selector reason=Counted "
+                        "-o jsonpath='{.items[-1:].count} {.items[-1:].message} {.items[-1:].reportingComponent}'",
+                        "r");
+        if (!fgets(line, sizeof line, f))
+            line[0] = '\0';
+        (void)pclose(f);
+    }
+    assert_string_equal(line, expected);
     assert_int_equal(events_dropped(events), 0);
 }
 

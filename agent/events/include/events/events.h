@@ -41,5 +41,4 @@ void events_record_annotated(struct events *e, const struct k8s_object_reference
 /* Changes the message of an event that was recorded with the earlier one: it stays one event, and counts as one. */
 void events_tell_more(struct events *e, const struct k8s_object_reference *about, const char *type, const char *reason,
                       const char *earlier, const char *message);
-size_t events_pending(const struct events *e);   /* queued or being sent */
 uint64_t events_dropped(const struct events *e); /* by the queue's bound or the flood filter, or refused */
