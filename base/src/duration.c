@@ -16,10 +16,11 @@ static const struct {
     { "ms", 1000000 }, { "s", 1000000000 }, { "m", 60000000000 }, { "h", 3600000000000 },
 };
 
-/* One "1.5h", added to *total_ns. */
-static int add_part(const char **text, int64_t *total_ns)
+/* Adds one part, such as "1.5h", to *total_ns. The floating-point operations are those of Go, so they round alike. */
+static int add_part(const char **text, uint64_t *total_ns)
 {
-    int64_t whole = 0, fraction = 0, scale = 1, part;
+    uint64_t whole = 0, fraction = 0, part;
+    double scale = 1;
     const char *at = *text;
     size_t i = 0;
 
@@ -29,8 +30,8 @@ static int add_part(const char **text, int64_t *total_ns)
     bool digits = at > *text;
     if (*at == '.')
         for (at++; *at >= '0' && *at <= '9'; at++, digits = true)
-            if (scale < 1000000000) {
-                fraction = fraction * 10 + (*at - '0');
+            if (fraction <= INT64_MAX / 10) {
+                fraction = fraction * 10 + (uint64_t)(*at - '0');
                 scale *= 10;
             }
     while (i < ARRAY_LEN(units) && strncmp(at, units[i].suffix, strlen(units[i].suffix)) != 0)
@@ -39,7 +40,7 @@ static int add_part(const char **text, int64_t *total_ns)
         return -EINVAL;
     *text = at + strlen(units[i].suffix);
     if (__builtin_mul_overflow(whole, units[i].ns, &part) || __builtin_add_overflow(*total_ns, part, total_ns) ||
-        __builtin_add_overflow(*total_ns, (int64_t)((double)fraction / (double)scale * (double)units[i].ns), total_ns))
+        __builtin_add_overflow(*total_ns, (uint64_t)((double)fraction * ((double)units[i].ns / scale)), total_ns))
         return -ERANGE;
     return 0;
 }
@@ -47,7 +48,7 @@ static int add_part(const char **text, int64_t *total_ns)
 int duration_parse(const char *text, int64_t *ret_ns)
 {
     const bool negative = text[0] == '-';
-    int64_t total_ns = 0;
+    uint64_t total_ns = 0;
     int r = 0;
 
     text += negative || text[0] == '+';
@@ -57,7 +58,10 @@ int duration_parse(const char *text, int64_t *ret_ns)
         return -EINVAL;
     while (r == 0 && *text)
         r = add_part(&text, &total_ns);
-    if (r == 0)
-        *ret_ns = negative ? -total_ns : total_ns;
-    return r;
+    if (r < 0)
+        return r;
+    if (total_ns > (uint64_t)INT64_MAX + negative)
+        return -ERANGE;
+    *ret_ns = (int64_t)(negative ? 0 - total_ns : total_ns);
+    return 0;
 }
