@@ -18,16 +18,32 @@ struct target {
     size_t address_len; /* It is 0 if the host is a DNS name. */
 };
 
-/* Parses an IP address. An IPv4-mapped IPv6 address becomes plain IPv4. */
+static const unsigned char ipv4_mapped_prefix[12] = { [10] = 0xff, [11] = 0xff };
+
+/* Turns an IPv4-mapped IPv6 address into plain IPv4. Returns the new length. */
+static size_t proxy_unmap(unsigned char address[16], size_t len)
+{
+    if (len != 16 || memcmp(address, ipv4_mapped_prefix, sizeof(ipv4_mapped_prefix)) != 0)
+        return len;
+    memmove(address, address + sizeof(ipv4_mapped_prefix), 4);
+    return 4;
+}
+
 static size_t proxy_ip(const char *text, unsigned char ret[16])
 {
-    static const unsigned char mapped[12] = { [10] = 0xff, [11] = 0xff };
-    size_t len = ip_parse(text, ret);
+    return proxy_unmap(ret, ip_parse(text, ret));
+}
 
-    if (len != 16 || memcmp(ret, mapped, sizeof(mapped)) != 0)
-        return len;
-    memmove(ret, ret + sizeof(mapped), 4);
-    return 4;
+/* A range of IPv4-mapped addresses is an IPv4 range. */
+static bool proxy_range_contains(struct cidr range, const struct target *t)
+{
+    const unsigned mapped_bits = 8 * sizeof(ipv4_mapped_prefix);
+
+    if (range.prefix_len >= mapped_bits && proxy_unmap(range.address, range.address_len) == 4) {
+        range.address_len = 4;
+        range.prefix_len -= mapped_bits;
+    }
+    return cidr_contains(&range, t->address, t->address_len);
 }
 
 static bool is_loopback(const struct target *t)
@@ -68,7 +84,7 @@ static bool matches_rule(const struct target *t, char *rule)
     if (str_eq(rule, "*"))
         return true;
     if (cidr_parse(rule, &range) == 0)
-        return cidr_contains(&range, t->address, t->address_len);
+        return proxy_range_contains(range, t);
     const char *port = proxy_take_port(rule);
     unsigned char address[16];
     size_t address_len = proxy_ip(rule, address);
