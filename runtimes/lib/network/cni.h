@@ -145,7 +145,8 @@ struct cni_watch {
     struct cni_found found;
     struct dir_watch changes;
     struct worker_job job;
-    struct cni_found next; /* The worker fills it. */
+    struct cni_found next;     /* The worker fills it. */
+    bool behind_dangling_link; /* The worker sets it. No event announces the target of such a link. */
     bool reading, stopped;
 };
 

@@ -4,6 +4,7 @@
 #include <libgen.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/buf.h"
 #include "base/file.h"
@@ -125,17 +126,25 @@ static void watch_dir_or_parent(struct cni_watch *w, const char *dir)
 {
     AUTO(free) char *copy = xstrdup(dir);
     const char *parent = dirname(copy);
+    struct stat st;
     if (dir_watch_add(&w->changes, dir) || str_eq(parent, dir))
         return;
     watch_dir_or_parent(w, parent);
-    (void)dir_watch_add(&w->changes, dir);
+    if (!dir_watch_add(&w->changes, dir) && lstat(dir, &st) == 0 && S_ISLNK(st.st_mode))
+        w->behind_dangling_link = true;
 }
 
 static void cni_watch_read(struct cni_watch *w, struct cni_found *ret)
 {
+    w->behind_dangling_link = false;
     watch_dir_or_parent(w, w->dir);
     (void)path_each(w->dir, watch_subdir, w, NULL);
     cni_find(w->dir, ret);
+}
+
+static void cni_watch_wait(struct cni_watch *w, const struct cni_found *found)
+{
+    dir_watch_wait(&w->changes, found->incomplete || w->behind_dangling_link ? RETRY_MS : DIR_WATCH_UNTIL_CHANGE);
 }
 
 static void cni_watch_on_worker(struct worker_job *job)
@@ -153,7 +162,7 @@ static void cni_watch_on_read(struct worker_job *job)
                    !str_eq(old.message, w->next.message);
     w->reading = false;
     if (!w->stopped)
-        dir_watch_wait(&w->changes, w->next.incomplete ? RETRY_MS : DIR_WATCH_UNTIL_CHANGE);
+        cni_watch_wait(w, &w->next);
     if (w->next.incomplete) /* The previous configuration stays in use. */
         return;
     w->found = w->next;
@@ -181,7 +190,7 @@ void cni_watch_start(struct cni_watch *w, struct loop *loop, const char *dir, cn
     *w = (struct cni_watch){ .loop = loop, .dir = xstrdup(dir), .fn = fn };
     dir_watch_init(&w->changes, loop, &cni_directory, w->dir);
     cni_watch_read(w, &w->found);
-    dir_watch_wait(&w->changes, w->found.incomplete ? RETRY_MS : DIR_WATCH_UNTIL_CHANGE);
+    cni_watch_wait(w, &w->found);
 }
 
 void cni_watch_stop(struct cni_watch *w)

@@ -49,7 +49,7 @@ static void stop_loop_if_found(struct cni_watch *w)
         loop_stop(w->loop);
 }
 
-static void assert_later_configuration_is_found(rlim_t descriptors_at_start)
+static void assert_later_configuration_is_found(rlim_t descriptors_at_start, const char *file)
 {
     AUTO(loop_free) struct loop *loop = NULL;
     struct cni_watch watch;
@@ -60,7 +60,7 @@ static void assert_later_configuration_is_found(rlim_t descriptors_at_start)
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ descriptors_at_start, limit.rlim_max }), 0);
     cni_watch_start(&watch, loop, fact_path("cni/net.d"), stop_loop_if_found);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
-    (void)fact_file("cni/net.d/10-a.conf", fact_json("{'cniVersion':'1.0.0','name':'a','type':'x'}"));
+    (void)fact_file(file, fact_json("{'cniVersion':'1.0.0','name':'a','type':'x'}"));
     loop_run(loop);
     assert_non_null(watch.found.arena);
     cni_watch_stop(&watch);
@@ -68,13 +68,20 @@ static void assert_later_configuration_is_found(rlim_t descriptors_at_start)
 
 FACT(a_directory_is_watched_before_it_exists)
 {
-    assert_later_configuration_is_found(256);
+    assert_later_configuration_is_found(256, "cni/net.d/10-a.conf");
+}
+
+FACT(a_directory_behind_a_dangling_link_is_found_when_it_appears)
+{
+    assert_int_equal(path_mkdirs(fact_path("volume"), 0700, NULL), 0);
+    assert_int_equal(symlink("volume/cni", fact_path("cni")), 0);
+    assert_later_configuration_is_found(256, "volume/cni/net.d/10-a.conf");
 }
 
 FACT(the_watch_starts_without_inotify)
 {
     (void)fact_folder();
-    assert_later_configuration_is_found(0);
+    assert_later_configuration_is_found(0, "cni/net.d/10-a.conf");
 }
 
 FACT(a_file_that_is_too_big_is_refused)
