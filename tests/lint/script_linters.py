@@ -42,7 +42,8 @@ def run_python_linter(name: str, arguments: list[str], directory: str) -> None:
             run_command([str(environment / "bin/pip"), "install", "--quiet", "--no-compile", *PYTHON_LINTERS])
             stamp.write_text(wanted)
         run_command([str(environment / "bin" / name), *arguments],
-                    environment={"MYPY_CACHE_DIR": str(environment / "mypy-cache"), "MYPYPATH": directory})
+                    environment={"MYPY_CACHE_DIR": str(environment / "mypy-cache"),
+                                 "MYPYPATH": f"{directory}:tests/support"})
 
 
 def is_test(path: str) -> bool:

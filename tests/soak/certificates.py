@@ -8,7 +8,7 @@ import socket
 import ssl
 import time
 
-from api import NETWORK_ERRORS
+from testkit.api import NETWORK_ERRORS
 
 REQUESTS = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
 SYS_PIDFD_GETFD = 438

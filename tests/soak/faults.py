@@ -1,10 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The faults. Those of the control plane affect all nodes; the others affect the node that is not long-lived."""
 
-import contextlib
 import errno
-import http.client
-import json
 import os
 import resource
 import time
@@ -12,6 +9,8 @@ import time
 import certificates
 import resident
 from journal import Outage
+from testkit.api import etcd
+from testkit.system import HarnessError
 
 
 def agent_kill(node, generator):
@@ -88,24 +87,19 @@ def no_descriptors(node, generator):
 
 def compaction(testbed):
     """Discards etcd's history, so that no watch can resume from an older revision."""
-    def post(path, body):
-        etcd.request("POST", path, json.dumps(body))
-        response = etcd.getresponse()
-        result = json.load(response)
-        if response.status != 200 and "has been compacted" not in result.get("message", ""):
-            raise OSError(f"etcd: {path}: {result}")
-        return result
-
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", 2379, timeout=60)) as etcd:
-        post("/v3/kv/compaction", {"revision": post("/v3/maintenance/status", {})["header"]["revision"]})
+    try:
+        etcd("kv/compaction", {"revision": etcd("maintenance/status", {})["header"]["revision"]})
+    except HarnessError as error:
+        if "has been compacted" not in str(error):
+            raise
 
 
 def apiserver_restart(testbed):
     testbed.api.ready.clear()
     try:
-        testbed.cluster("kill", "apiserver")
+        testbed.cluster.tool("kill", "apiserver")
         compaction(testbed)
-        testbed.cluster("start", "apiserver")
+        testbed.cluster.tool("start", "apiserver")
     finally:
         testbed.api.ready.set()
 

@@ -2,13 +2,11 @@
 """Lists everything on a node that could leak, by names that stay the same from one pod or boot to the next."""
 
 import collections
-import contextlib
 import os
 import re
 
-from api import NETWORK_ERRORS
-from node import all_pids, read, stat_fields
-from testbed import run
+from testkit.inventory import descriptors
+from testkit.system import all_pids, entries, read, run, stat_fields
 
 VARIABLE = re.compile(r"(?<=kube-api-access-)\w+|(?<=/ingest/)[^/]+|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
                       r"|[0-9a-f]{12,}|\d+")
@@ -22,13 +20,6 @@ def normalized(name):
     return VARIABLE.sub("#", name)
 
 
-def entries(directory):
-    try:
-        return os.listdir(directory)
-    except (FileNotFoundError, ProcessLookupError):
-        return []
-
-
 def files(top):
     """Skips the contents of images, and rotated logs, whose number varies."""
     for directory, directories, others in os.walk(top):
@@ -37,16 +28,6 @@ def files(top):
         names = [name for name in directories + others if not ROTATED_LOG.match(name)]
         yield from (os.path.join(directory, name).removeprefix(f"{top}/") for name in names)
         directories[:] = [name for name in directories if not OPAQUE.search(f"{directory}/{name}")]
-
-
-def descriptors(pid):
-    """Yields the target of each descriptor, or the protocol of a socket."""
-    for number in entries(f"/proc/{pid}/fd"):
-        path = f"/proc/{pid}/fd/{number}"
-        with contextlib.suppress(OSError):  # The descriptor was closed meanwhile.
-            target = os.readlink(path).removesuffix(" (deleted)")  # Another process may have replaced the file.
-            is_socket = target.startswith("socket:")
-            yield os.getxattr(path, "system.sockprotoname").decode().rstrip("\0") if is_socket else target
 
 
 def inotify_watches(pid):
@@ -103,20 +84,11 @@ def connections(node):
     return sum(target in CONNECTIONS for target in descriptors(node.agent_pid()))
 
 
-def page(node, path):
-    """Returns a page of the kubelet API, or None if the agent does not serve it."""
-    try:
-        status, body = node.kubelet_api.request("GET", path)
-    except NETWORK_ERRORS:
-        return None
-    return body.decode() if status == 200 else None
-
-
 def usage(node):
     """Returns the agent's memory and CPU time, or None if it does not respond."""
-    if not (metrics := page(node, "/metrics")):
+    if not (metrics := node.kubelet_api.try_page("/metrics")):
         return None
-    values = dict(re.findall(r"^(\w+) (\S+)$", metrics, re.MULTILINE))
+    values = dict(re.findall(r"^(\w+) (\S+)$", metrics.decode(), re.MULTILINE))
     return {"heap_bytes": int(float(values["oarsman_heap_allocated_bytes"])),
             "resident_bytes": int(float(values["process_resident_memory_bytes"])),
             "cpu_seconds": round(float(values["process_cpu_seconds_total"]), 1)}

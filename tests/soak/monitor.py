@@ -52,7 +52,7 @@ class Monitor:
         for reference in node.small_images():
             node.remove_image(reference)
         # The agent caches measurements of the pods in its last summary.
-        self.journal.poll(f"the summary of {node.name}", lambda: inventory.page(node, "/stats/summary"))
+        self.journal.poll(f"the summary of {node.name}", lambda: node.kubelet_api.try_page("/stats/summary"))
         node.kubelet_api.close_idle()
         self.journal.pause(began + schedule.REST_S - RECONNECT_S - SAMPLES_AT_REST - time.monotonic())
 

@@ -4,9 +4,10 @@
 import json
 
 import pods
-from api import CORE, PODS
 from story import ANY_FAULT, REBOOT, SHORTAGE, http_get, kind, numbered_lines
-from testbed import BUSYBOX, CSI_DRIVER, REGISTRY
+from testbed import CSI_DRIVER
+from testkit.api import CORE, PODS
+from testkit.cluster import BUSYBOX, REGISTRY
 from traits import UNTIL_TERM, add_volume, varied, write_file
 
 COUNT_RUN = "echo run >>$LEDGER; runs=$(grep -c run $LEDGER)"

@@ -4,7 +4,7 @@
 import threading
 
 import verdict
-from api import PODS
+from testkit.api import PODS
 
 
 class PodCache:

@@ -7,11 +7,11 @@ import time
 
 import pods
 import verdict
-from api import NETWORK_ERRORS
 from journal import Violation
 from pod_stories import PATIENT_PROBE
 from story import Story, http_get
-from testbed import BUSYBOX
+from testkit.api import NETWORK_ERRORS
+from testkit.cluster import BUSYBOX
 from traits import add_volume
 from websocket import Session
 

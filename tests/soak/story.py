@@ -9,10 +9,10 @@ import time
 from collections.abc import Callable
 
 import pods
-from api import CORE, NETWORK_ERRORS, PODS
 from journal import PATIENCE_S, Stuck, Violation
-from node import read
-from testbed import BUSYBOX, ToolError
+from testkit.api import CORE, NETWORK_ERRORS, PODS
+from testkit.cluster import BUSYBOX
+from testkit.system import HarnessError, read
 
 # These are the faults that can excuse a story, by their names in faults.py.
 REBOOT = frozenset({"reboot"})
@@ -69,7 +69,7 @@ class Story:
                 completed = self._run()
                 self.remove_objects()
                 return completed
-            except (Violation, Stuck, ToolError, *NETWORK_ERRORS) as error:
+            except (Violation, Stuck, HarnessError, *NETWORK_ERRORS) as error:
                 self.journal.pause(0)  # The end of the run breaks the remaining stories.
                 self._report(error)
                 self.remove_objects(force=True)
@@ -79,7 +79,7 @@ class Story:
         try:
             KINDS[self.kind_name].function(self)
             return True
-        except (Violation, ToolError, *NETWORK_ERRORS):
+        except (Violation, HarnessError, *NETWORK_ERRORS):
             if not self.overlapped(KINDS[self.kind_name].excused_by):
                 raise
         except Excused:

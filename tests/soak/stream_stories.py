@@ -8,9 +8,9 @@ import select
 import subprocess
 
 import resident
-from api import PODS
 from journal import PATIENCE_S, Violation
 from story import ANY_FAULT, kind, numbered_lines
+from testkit.api import PODS
 from websocket import HALF_CLOSE, STDIN, STDOUT, Session
 
 PORT_HEADER = (8080).to_bytes(2, "little")  # Each channel of a port-forward starts with its port.
@@ -119,11 +119,11 @@ def follow_abandoned(story):
 @kind(weight=1, excused_by=ANY_FAULT)
 def kubectl_spdy(story):
     """kubectl speaks the older protocol, and is killed in half of the sessions."""
-    variables, abandon = story.testbed.variables, story.random.random() < 0.5
+    variables, abandon = story.testbed.cluster.variables, story.random.random() < 0.5
     command = [f"{variables['PATH']}/kubectl", "exec", "-i", resident.pod_name(story.node), "-c", "main", "--",
                "sh", "-c", "echo started; cat; exit 4"]
     environment = os.environ | {"KUBECONFIG": variables["KUBECONFIG"], "KUBECTL_REMOTE_COMMAND_WEBSOCKETS": "false",
-                                "KUBECACHEDIR": str(story.testbed.directory / "kubectl-cache"), "GOGC": "off"}
+                                "KUBECACHEDIR": str(story.node.cluster.directory / "kubectl-cache"), "GOGC": "off"}
     with subprocess.Popen(command, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT) as kubectl:
         try:

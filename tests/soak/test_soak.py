@@ -5,9 +5,12 @@ import collections
 import csv
 import dataclasses
 import itertools
+import pathlib
+import sys
 import unittest
 import xml.etree.ElementTree
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 import faults
 import inventory
 import plot

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Optional features of a pod. Each changes the pod's spec, and may return a shell condition that proves its effect."""
 
-from api import CORE
-from testbed import BUSYBOX
+from testkit.api import CORE
+from testkit.cluster import BUSYBOX
 
 UNTIL_TERM = "trap 'exit 0' TERM; sleep 86400 & wait"
 TRAIT_FAILED = 99

@@ -8,8 +8,8 @@ import os
 import socket
 import urllib.parse
 
-from api import PODS
 from journal import PATIENCE_S
+from testkit.api import PODS
 
 STDIN, STDOUT, STATUS, HALF_CLOSE = 0, 1, 3, 255
 CONTINUATION, BINARY, CLOSE, FINAL, MASKED = 0x0, 0x2, 0x8, 0x80, 0x80

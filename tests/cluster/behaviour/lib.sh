@@ -155,7 +155,7 @@ remove_pod_cgroups() { # remove_pod_cgroups CGROUP-OF-THE-NODE
 	done
 }
 
-compare_node() { inside "$tests/cluster/crash/compare-node" "$1" "$S/oarsman-n1" "$(agent run-dir)"; }
+compare_node() { inside "$tests/cluster/crash/compare-node" "$1" "$S" n1; }
 matches_baseline() { compare_node compare; } # The mounts, files, cgroups, processes and networks of n1 are as they were saved.
 save_baseline() {                            # It waits until the last pod's record is gone, which is its last step.
 	eventually 30 prints_nothing on_node find "$S/oarsman-n1/state/pods" -mindepth 1

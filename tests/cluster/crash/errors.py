@@ -13,9 +13,10 @@ import struct
 import time
 
 import node
-import world
+from testkit.api import PODS
+from testkit.cluster import BUSYBOX
+from testkit.system import run
 
-PODS = "/api/v1/namespaces/default/pods"
 SLOTS, SITE, ARMED_OFFSET = 1 << 15, struct.Struct("QII5I28s"), 8
 ERRORS = (errno.ENOSPC, errno.EMFILE, errno.ENOMEM, errno.EIO)  # in the order of the CAN_* bits
 INJECTED = re.compile(r"^injected (\d+) (\d+)$", re.MULTILINE)
@@ -52,7 +53,7 @@ class Sites:
         """Sets names[site] to the call and its callers."""
         frames = {site: [f for f in self.slot(site)[2] if f] for site in sites if site not in self.names}
         offsets = sorted({f for each in frames.values() for f in each})
-        lines = node.run("addr2line", "-fs", "-e", self.program, *(hex(f - 1) for f in offsets)).splitlines()
+        lines = run("addr2line", "-fs", "-e", self.program, *(hex(f - 1) for f in offsets)).splitlines()
         where = {f: f"{name} ({line.split()[0]})" for f, name, line in zip(offsets, lines[::2], lines[1::2])}
         self.names |= {site: " < ".join([self.slot(site)[3], *map(where.get, each)]) for site, each in frames.items()}
 
@@ -78,11 +79,11 @@ class Sites:
 class Sweep:
     def __init__(self, n1, library, variants, new_life):
         self.node, self.api, self.variants, self.new_life = n1, n1.cluster.api, variants, new_life
-        table = n1.cluster.dir / "sites"
+        table = n1.cluster.directory / "sites"
         self.sites = Sites(table, n1.program)
-        n1.wrap = f"env LD_PRELOAD={library} INJECT_TABLE={table}"
-        n1.calls_fail = True
-        self.log = n1.dir / "agent.log"
+        n1.wrap = {"OARSMAN_WRAP": f"env LD_PRELOAD={library} INJECT_TABLE={table}"}
+        n1.inventory.allows_temporary_files = True
+        self.log = n1.directory / "agent.log"
         self.log.touch()
         self.before, self.pods, self.broken, self.injected = None, 0, [], []
         self.start_offset = self.clean_exits = 0
@@ -94,7 +95,7 @@ class Sweep:
 
     def start_agent(self):
         self.start_offset, self.clean_exits = self.log.stat().st_size, self.sites.clean_exits()
-        self.node.start()
+        self.node.start_agent()
 
     def keep_agent_running(self):
         """The agent may exit with an error while it starts, because its service manager starts it again."""
@@ -103,7 +104,7 @@ class Sweep:
         log, crashed = self.log_since(self.start_offset), self.sites.clean_exits() == self.clean_exits
         self.start_agent()
         if frames := [hex(int(offset) - 1) for offset in CRASHED.findall(log)]:
-            raise node.Broken("the agent has crashed:\n" + node.run("addr2line", "-fspe", self.node.program, *frames))
+            raise node.Broken("the agent has crashed:\n" + run("addr2line", "-fspe", self.node.program, *frames))
         if crashed or STARTED.search(log) or not INJECTED.search(log):
             raise node.Broken(f"the agent has {'crashed' if crashed else 'exited'}: {log.splitlines()[-3:]}")
 
@@ -126,7 +127,7 @@ class Sweep:
         return bool(STARTED.search(self.log_since(self.start_offset))) or "the agent does not start"
 
     def list_pods(self):
-        return {pod["metadata"]["name"]: pod for pod in self.api.must("GET", PODS)["items"]}
+        return {pod["metadata"]["name"]: pod for pod in self.api.call("GET", PODS)["items"]}
 
     def pull(self):
         """A pod that takes long is replaced, because the back-off of a failed pull would take minutes."""
@@ -134,21 +135,21 @@ class Sweep:
 
         def pulled():
             nonlocal name, created
-            status = self.api.must("GET", f"{PODS}/{name}")["status"] if name else {}
+            status = self.api.call("GET", f"{PODS}/{name}")["status"] if name else {}
             if status.get("phase") == "Failed":
                 raise node.Broken(f"pod {name} has failed: {status}")
             if name and (status["phase"] == "Succeeded" or time.monotonic() > created + PULL_S):
-                self.api.must("DELETE", f"{PODS}/{name}")
+                self.api.call("DELETE", f"{PODS}/{name}")
                 name = None
             if status.get("phase") == "Succeeded":
                 return True
             if not name:
                 self.pods += 1
                 name, created = f"pull-{self.pods}", time.monotonic()
-                self.api.must("POST", PODS, {"metadata": {"name": name}, "spec": {
+                self.api.call("POST", PODS, {"metadata": {"name": name}, "spec": {
                     "nodeName": "n1", "restartPolicy": "Never", "hostNetwork": True,
                     "automountServiceAccountToken": False, "tolerations": [{"operator": "Exists"}],
-                    "containers": [{"name": "c", "image": node.BUSYBOX, "command": ["true"]}]}})
+                    "containers": [{"name": "c", "image": BUSYBOX, "command": ["true"]}]}})
             return f"pod {name} does not finish: {status}"
 
         self.until(STEP_S, pulled)
@@ -163,7 +164,7 @@ class Sweep:
 
     def has_no_records(self):
         """A pod's record is the last thing of it that the agent removes."""
-        left = [path.name for path in (self.node.dir / "state/pods").iterdir()]
+        left = [path.name for path in (self.node.directory / "state/pods").iterdir()]
         return f"the records of these pods stay: {left}" if left else True
 
     def run_pods(self):
@@ -173,7 +174,7 @@ class Sweep:
             lives.append(self.new_life(self.node, self.pods, self.before, variant))
             for port in lives[-1].pod["spec"]["containers"][1].get("ports", []):
                 port["hostPort"] += len(lives)
-            self.api.must("POST", PODS, lives[-1].pod)
+            self.api.call("POST", PODS, lives[-1].pod)
         self.until(STEP_S, lambda: self.are_running(lives))
         self.keep_agent_running()
         self.node.kill()
@@ -181,7 +182,7 @@ class Sweep:
         self.until(STEP_S, self.agent_has_started)
         time.sleep(ADOPTION_S)
         self.until(STEP_S, lambda: self.are_running(lives))
-        self.api.must("DELETE", PODS)
+        self.api.call("DELETE", PODS)
         self.until(STEP_S, self.are_gone)
         if self.before:
             self.until(SETTLE_S, lives[0].settled)
@@ -198,10 +199,10 @@ class Sweep:
                  if re.search("INJECTED|action failed|level=(warn|error)|^oarsman", line)]
         self.broken.append(f"BROKEN: {reason}")
         print(self.broken[-1], *lines[-LOG_LINES:], sep="\n  ", flush=True)
-        if self.node.cluster.keep or len(self.broken) == BROKEN_MAX or not self.before:
+        if self.node.keep or len(self.broken) == BROKEN_MAX or not self.before:
             raise SystemExit(1)
-        self.api.must("DELETE", PODS + "?gracePeriodSeconds=0")
-        (self.node.cluster.claimed / "log").unlink(missing_ok=True)
+        self.api.call("DELETE", PODS + "?gracePeriodSeconds=0")
+        (self.node.claimed / "log").unlink(missing_ok=True)
         self.before = None  # What is left must not count against the next rounds.
 
     def round(self):
@@ -222,7 +223,7 @@ class Sweep:
         if reason:
             self.report(reason, log)
         elif not self.before:
-            self.before = world.World(self.node).baseline()
+            self.before = self.node.inventory.baseline()
         self.node.kill()
         self.node.forget_image()
 

@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import unittest
 
-from play_case import HAS_WASM, SLEEPING_MODULE, TIMEOUT_S, PlayCase, container, main, pod
+from play_case import HAS_WASM, SLEEPING_MODULE, PlayCase, container, main, pod
 
 SEARCH_PATH = f"{os.environ['PATH']}:/usr/local/sbin:/usr/sbin:/usr/libexec/podman:/usr/lib/cri-o-runc/sbin"
 
@@ -39,7 +39,7 @@ class MissingPrograms(PlayCase):
 
     def test_the_missing_programs_are_named(self):
         play = self.play(runtime_class("crun"), pod("p", container("true"), runtimeClassName="crun"))
-        self.assertEqual(play.wait(TIMEOUT_S), 125)
+        self.assertEqual(play.wait_exit(), 125)
         self.assertIn("install the package crun (or runc); conmon is not installed", self.output())
 
 

@@ -7,7 +7,7 @@ import re
 import subprocess
 import unittest
 
-from play_case import HAS_WASM, SLEEPING_MODULE, TIMEOUT_S, PlayCase, container, main, pod
+from play_case import HAS_WASM, SLEEPING_MODULE, PlayCase, container, main, pod
 
 KEY = "ulimits.noderesource.dev/container.c"
 ANNOTATION = {KEY: "- {type: RLIMIT_NOFILE, soft: 3000, hard: 4000}\n- {type: fsize, soft: 9999999, hard: unlimited}"}
@@ -61,12 +61,12 @@ class Rlimits(PlayCase):
     def test_too_few_open_files_to_find_home_are_an_error(self):
         annotations = {KEY: "- {type: nofile, soft: 5, hard: 5}"}
         play = self.play(pod("p", container("", command=["env"]), annotations=annotations))
-        self.assertNotEqual(play.wait(TIMEOUT_S), 0)
+        self.assertNotEqual(play.wait_exit(), 0)
         self.assertIn("look up HOME in /etc/passwd: Too many open files", self.output())
 
     def test_a_bad_setting_is_refused(self):
         play = self.play(pod("p", container("true")), flags=("--rlimits=nofile=9:8",))
-        self.assertNotEqual(play.wait(TIMEOUT_S), 0)
+        self.assertNotEqual(play.wait_exit(), 0)
         self.assertIn("--rlimits: RLIMIT_NOFILE: the soft limit 9 is above the hard limit 8", self.output())
 
 

@@ -5,7 +5,7 @@
 import json
 import subprocess
 
-from play_case import TIMEOUT_S, PlayCase, container, main, pod
+from play_case import PlayCase, container, main, pod
 
 SECURITY = {"allowPrivilegeEscalation": False, "seccompProfile": {"type": "Localhost", "localhostProfile": "p.json"}}
 
@@ -25,14 +25,14 @@ class Localhost(PlayCase):
         self.assertEqual([path.name for path in (self.dir / "root").iterdir()], ["seccomp"])
 
     def test_a_profile_that_kills_at_execve_ends_the_container(self):
-        self.assertEqual(self.play_with("SCMP_ACT_KILL", ["execve"], "true").wait(TIMEOUT_S), 159)
+        self.assertEqual(self.play_with("SCMP_ACT_KILL", ["execve"], "true").wait_exit(), 159)
 
     def test_a_profile_that_forbids_the_launchers_last_calls_is_named_as_the_cause(self):
         for action, name in (("ERRNO", "read"), ("ERRNO", "write"), ("KILL", "read")):
             with self.subTest(action=action, name=name):
                 play = self.play_with(f"SCMP_ACT_{action}", [name], "true")
                 self.wait_for(lambda: "Failed" in self.output(), "the event")
-                self.stop(play)
+                play.stop()
                 self.assertIn("seccomp profile", self.output())
 
 

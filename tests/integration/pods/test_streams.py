@@ -13,7 +13,8 @@ import subprocess
 import termios
 import time
 
-from play_case import TIMEOUT_S, PlayCase, container, main, pod
+from play_case import PlayCase, container, main, pod
+from testkit.play import TIMEOUT_S
 
 KEEPER = container("sleep 600", "keeper")
 OLD_STALL_LIMIT_S = 10  # Older supervisors dropped a client after this time.

@@ -3,24 +3,24 @@
 
 import contextlib
 import dataclasses
+import functools
 import importlib
 import os
 import subprocess
 import sys
 import tempfile
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
-from typing import TypeVar
 
-TESTS = Path(__file__).resolve().parents[3]
-sys.path += [str(TESTS / "support"), str(TESTS / "integration/wasm-host")]
+from testkit import system
+from testkit.system import TESTS
+
+sys.path.append(str(TESTS / "integration/wasm-host"))
 host = importlib.import_module("host")
 
 PEER = "192.0.2.1"  # Pods reach the servers of a test at this address of the namespace's loopback interface.
 REGISTRY = "127.0.0.1:5000"
 TIMEOUT_S = float(os.environ.get("WASM_TEST_TIMEOUT", "120"))
-T = TypeVar("T")
 
 
 @dataclasses.dataclass
@@ -32,16 +32,7 @@ class Paths:
 
 
 paths = Paths()
-
-
-def wait_for(condition: Callable[[], T | None], what: str, seconds: float = TIMEOUT_S) -> T:
-    """Returns the first true value of the condition."""
-    deadline = time.monotonic() + seconds
-    while not (value := condition()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f"timed out after {seconds} s waiting for {what}")
-        time.sleep(0.05)
-    return value
+wait_for = functools.partial(system.wait_for, seconds=TIMEOUT_S)
 
 
 def scratch() -> Path:

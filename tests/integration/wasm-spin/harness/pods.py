@@ -8,20 +8,19 @@ import http.client
 import json
 import os
 import re
-import signal
 import socket
-import subprocess
 import unittest
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
+
+from testkit.api import Object
+from testkit.play import Play, write_manifests
 
 from .images import Files, as_bytes
-from .namespace import PEER, TIMEOUT_S, host, paths, scratch, wait_for
+from .namespace import PEER, TIMEOUT_S, host, paths, scratch
 from .peer import Peer, Responder
 
-Object = dict[str, Any]
-T = TypeVar("T")
 CONFIG = {"apiVersion": "oarsman.dev/v1alpha1", "kind": "OarsmanConfiguration",
           "wasm": {"textFormat": True, "compileTimeout": f"{TIMEOUT_S:.0f}s"}}
 FAILURE = re.compile(r": (Failed|\w+Error|ErrImage\w+): |: exited with [1-9]")
@@ -61,26 +60,19 @@ def manifests(name: str, image: str, port: int, *, env: dict[str, str] | None = 
              "spec": pod}]
 
 
-class Pod:
+class Pod(Play):
     """One run of `oarsman play`. Runs share the state directory for its compiled code, so only one can be active."""
 
     def __init__(self, image: str, *, port: int = 80, replicas: int = 1, objects: Iterable[Object] = (),
                  node: Object | None = None, **options: Any) -> None:
-        self.port, self.replicas, self.directory = port, replicas, scratch()
+        self.port, self.replicas, directory = port, replicas, scratch()
         documents = list(objects)
         for i in range(replicas):
             documents += manifests(f"app{i}", image, port, **options)
-        (self.directory / "pods.yaml").write_text("\n---\n".join(map(json.dumps, documents)))
-        (self.directory / "config.yaml").write_text(json.dumps(CONFIG | (node or {})))
-        with open(self.directory / "log", "wb") as log:
-            self.process = subprocess.Popen(
-                [paths.programs / "oarsman", "play", f"--state-dir={paths.state}", f"--run-dir={paths.work}/run",
-                 f"--cgroup-root=/{host.GROUP}", f"--config={self.directory}/config.yaml",
-                 self.directory / "pods.yaml"],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-    def output(self) -> str:
-        return (self.directory / "log").read_text(errors="replace")
+        (directory / "config.yaml").write_text(json.dumps(CONFIG | (node or {})))
+        super().__init__(paths.programs / "oarsman", paths.work, f"--cgroup-root=/{host.GROUP}",
+                         f"--config={directory}/config.yaml", write_manifests(directory / "pods.yaml", *documents),
+                         state=paths.state, log=directory / "log", timeout_s=TIMEOUT_S)
 
     def logs(self) -> list[str]:
         return re.findall(r"^\S+/\S+ \| (.*)", self.output(), re.MULTILINE)
@@ -89,29 +81,11 @@ class Pod:
         """Returns the events, container states and termination messages."""
         return re.sub(r"^\S+/\S+ \| .*\n?", "", self.output(), flags=re.MULTILINE)
 
-    def ended(self) -> bool:
-        return self.process.poll() is not None
-
-    def wait_for(self, condition: Callable[[], T | None], what: str) -> T:
-        """Fails with the pod's output after the timeout, or as soon as the pod has ended."""
-        def check() -> T | None:
-            ended, value = self.ended(), condition()
-            assert value or not ended, f"the pod ended while the test waited for {what}"
-            return value
-        try:
-            return wait_for(check, what)
-        except AssertionError as error:
-            raise AssertionError(f"{error}\n{self.output()}") from None
-
     def wait_log(self, text: str) -> str:
         return self.wait_for(lambda: next((line for line in self.logs() if text in line), None), f'the line "{text}"')
 
-    def wait_exit(self) -> int:
-        self.wait_for(self.ended, "the pod to end")
-        return self.process.returncode
-
     def wait_failure(self) -> str:
-        self.wait_for(lambda: FAILURE.search(self.events()) or self.process.poll(), "a failure")
+        self.wait_for(lambda: FAILURE.search(self.events()) or self.poll(), "a failure")
         return self.events()
 
     def wait_listening(self) -> "Pod":
@@ -160,16 +134,8 @@ class Pod:
                     found.append(int(link.name))
         return sorted(found)
 
-    def terminate(self) -> None:
-        """Starts a graceful deletion, in which the container receives SIGTERM."""
-        self.process.send_signal(signal.SIGINT)
-
-    def stop(self) -> None:
-        self.terminate()
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            self.process.wait(1)
-        self.terminate()  # The second signal ends the grace period.
-        self.wait_exit()
+    def stop(self, grace_s: float | None = 1) -> None:
+        super().stop(grace_s)
 
 
 class TestCase(unittest.TestCase):
