@@ -24,7 +24,7 @@
 #include "pod/recover.h"
 #include "probe/probes.h"
 #include "selinux_labels/policy.h"
-#include "volume/manager.h"
+#include "volume_manager/manager.h"
 
 /* A machine that is no node may do without. */
 static bool has_resolver(const struct config *c)

@@ -5,9 +5,3 @@ oarsman_component(agent_volume
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base_io k8s_types agent_environment agent_pod_headers agent_decide
   LINK_PRIVATE Threads::Threads)
-
-# The manager is a target of its own because it uses agent_csi, which uses agent_volume.
-oarsman_component(agent_volume_manager
-  SOURCES access.c expiry.c manager.c programs.c
-  LINK agent_volume
-  LINK_PRIVATE agent_csi agent_translate rt_selinux)

@@ -93,7 +93,8 @@ class Results(InScratchDirectory):
 
     def test_a_wasm_file_is_left_out_only_without_rust_and_outside_ci(self):
         write("compile_commands.json", "[]")
-        job = jobs.Job("job", "key", lambda: c_linters.Database(pathlib.Path()).flags("runtimes/programs/oarsman-wasm/main.c"))
+        source = "runtimes/programs/oarsman-wasm/main.c"
+        job = jobs.Job("job", "key", lambda: c_linters.Database(pathlib.Path()).flags(source))
         for has_rust, ci, passes in [(False, "", True), (False, "true", False), (True, "", False)]:
             with (mock.patch.object(c_linters, "has_rust", return_value=has_rust), mock.patch.dict(os.environ, CI=ci),
                   contextlib.redirect_stdout(io.StringIO())):

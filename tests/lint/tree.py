@@ -18,10 +18,11 @@ MOVED_OLD_FILES = {
     "agent/machine/include/machine/facts.h", "agent/machine/include/machine/usage.h", "agent/machine/machine_private.h",
     "agent/pod/io/files.c", "agent/pod/io/store.c", "agent/refs/refs_api.c", "agent/refs/refs_static.c",
     "agent/refs/token.c", "agent/runner/include/runner/runner.h", "agent/runner/runner.c", "agent/runner/server_pods.c",
-    "agent/volume/manager.c",
+    "agent/volume_manager/manager.c",
 }
 # A file in one of these directories is as old as the file of that name in the directory that it came from.
 MOVED_DIRECTORIES = [
+    (r"^agent/volume_manager/", "agent/volume/"),
     (r"^runtimes/lib/image/(pull|registry|store)/", "runtimes/image/"),
     (r"^runtimes/(lib|backends|programs)/(?!wasm/[^/]*$|oarsman-(wasm|unpack|pause))", "runtimes/"),
     (r"^runtimes/backends/wasm/", "runtimes/wasm/backend/"),

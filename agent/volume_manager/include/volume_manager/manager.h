@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* manager.h - implements pod_volumes with the built-in volume types and CSI. Link agent_volume_manager. */
+/* manager.h - implements pod_volumes with the built-in volume types and CSI. */
 #pragma once
 
 struct csi;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * programs.h - the programs that volumes need, in children, one after the other. Private to volume/.
+ * programs.h - the programs that volumes need, in children, one after the other.
  *
  * They hang for as long as another machine is away, or take the time that a disk takes. Each is ended when its time is
  * up, unless it is at work on a disk; meanwhile nobody waits but its pod.

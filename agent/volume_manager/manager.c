@@ -39,8 +39,8 @@
 #include "pod/volumes.h"
 #include "programs.h"
 #include "selinux_labels/policy.h"
-#include "volume/manager.h"
 #include "volume/volume.h"
+#include "volume_manager/manager.h"
 
 static const char mod[] = "volumes";
 
