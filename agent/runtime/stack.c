@@ -254,10 +254,8 @@ int runtime_stack_open(struct loop *loop, const struct config *config, const str
     return 0;
 }
 
-struct runtime_stack *runtime_stack_close(struct runtime_stack *s)
+static void runtime_stack_close_layers(struct runtime_stack *s)
 {
-    if (!s)
-        return NULL;
     node_cgroups_cancel_alarms(s->cgroups);
     write_retry_stop(&s->run_files);
     runtime_backends_close(&s->backends);
@@ -267,10 +265,22 @@ struct runtime_stack *runtime_stack_close(struct runtime_stack *s)
     rt_sandboxes_free(s->sandboxes);
     rt_network_free(s->network);
     runtime_backends_done(&s->backends);
+}
+
+static void runtime_stack_free(struct runtime_stack *s)
+{
     node_cgroups_free(s->cgroups);
     instance_close(s->instance);
     free(s->layers_dir);
     free(s);
+}
+
+struct runtime_stack *runtime_stack_close(struct runtime_stack *s)
+{
+    if (!s)
+        return NULL;
+    runtime_stack_close_layers(s);
+    runtime_stack_free(s);
     return NULL;
 }
 
@@ -284,9 +294,10 @@ struct runtime_stack *runtime_stack_remove(struct runtime_stack *s)
     struct instance *instance = TAKE_PTR(s->instance);
     if (s->network && rt_network_uninstall(s->network, &err) < 0)
         warn.fn(warn.user, err.msg);
+    runtime_stack_close_layers(s); /* This waits for the workers, one of which may still be creating a QoS cgroup. */
     if (node_cgroups_remove(s->cgroups, &err) < 0)
         warn.fn(warn.user, err.msg);
-    runtime_stack_close(s);
+    runtime_stack_free(s);
     instance_remove(instance, err.code != 0, &warn);
     return NULL;
 }
