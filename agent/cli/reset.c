@@ -2,7 +2,7 @@
 /*
  * reset.c - "oarsman reset": removes all that agents, plays and "oarsman join" have left on this machine.
  *
- * Each agent and play is registered (instance/registry.h). Images and the folders of claims belong to the user: they
+ * Each agent and play is registered (instance/registry.h). Images and claim directories belong to the user: they
  * go only on request.
  */
 #include <errno.h>

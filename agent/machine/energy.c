@@ -11,7 +11,7 @@
 
 #define BUSY_ENOUGH_MS 60000 /* before that it is the price of idling */
 
-/* A small file below the package's folder; "": not there. Caller owns it. */
+/* Reads a small file in the package's directory, or returns "". The caller owns the result. */
 static char *energy_read(const char *sys, size_t package, const char *name)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(4 * KIB);
