@@ -132,6 +132,9 @@
 #define LIMIT_HTTPD_IDLE_S      120         /* a connection that sends nothing is closed */
 #define LIMIT_HTTPD_STALL_S     14400       /* a reader of a long answer that takes nothing is cut off */
 #define LIMIT_HTTPD_HEAD_BYTES  (128 * KIB) /* line and headers of a request: 431 beyond */
+/* A connection whose first request line is very long, such as the command of an exec, gets more memory for its head. */
+#define LIMIT_HTTPD_LONG_HEAD_BYTES (2 * MIB) /* a head of 1 MiB, as in Go, and the index of its parameters */
+#define LIMIT_HTTPD_LONG_HEADS      64        /* such connections at a time: further ones get the ordinary limit */
 
 /* gRPC on unix sockets (base/grpc) */
 #define LIMIT_GRPC_CONNECTIONS    64          /* of one socket: the idlest is closed, else further ones wait */
@@ -175,7 +178,8 @@
 #define LIMIT_STREAM_HEADERS       64         /* of one stream: the connection is closed */
 #define LIMIT_STREAM_HEADERS_BYTES (64 * KIB) /* likewise, decompressed */
 #define LIMIT_STREAM_FRAME_BYTES   (16 * KIB) /* a control frame of SPDY: likewise */
-#define LIMIT_STREAM_CHANNELS      1024       /* open in one connection: further ones are refused */
+#define LIMIT_STREAM_CHANNELS      32768      /* open in one connection, two for each forwarded one: refused beyond */
+#define LIMIT_STREAM_INPUT_BYTES   (64 * MIB) /* buffered in all channels of one connection: the client waits */
 #define LIMIT_STREAM_PORTS         64         /* named by one request */
 #define LIMIT_STREAM_CREATION_S    30         /* for a client to open the streams that it has announced: closed */
 #define LIMIT_STREAM_SILENCE_S     14400      /* nothing goes either way: closed */
@@ -186,7 +190,7 @@
 /* containers (runtimes/backends/oci, runtimes/lib/sandbox) */
 #define LIMIT_CONTAINER_SPEC_BYTES      (8 * MIB)  /* config.json: creation fails */
 #define LIMIT_CONTAINER_GROUPS          65536      /* of a user, as in the kernel: creation fails */
-#define LIMIT_CONTAINER_USER_FILE_BYTES (1 * MIB)  /* an image's /etc/passwd and /etc/group: creation fails */
+#define LIMIT_CONTAINER_USER_FILE_BYTES (16 * MIB) /* an image's /etc/passwd and /etc/group: creation fails */
 #define LIMIT_CONTAINER_DEVICES         4096       /* of one container: creation fails */
 #define LIMIT_SECCOMP_PROFILE_BYTES     (1 * MIB)  /* a localhost profile: creation fails */
 #define LIMIT_POD_FILE_BYTES            (64 * KIB) /* resolv.conf: the sandbox fails */
