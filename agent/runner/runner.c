@@ -73,7 +73,6 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
 
     AUTO(free) char *app_armor = files_of_node("/sys/module/apparmor/parameters/enabled", KIB, err);
     r->seccomp_dir = xasprintf("%s/seccomp", c->root_dir);
-    r->hosts = files_of_node("/etc/hosts", LIMIT_HOSTS_BYTES, err);
     *s = (struct pod_settings){
         .root_dir = c->root_dir,
         .logs_dir = c->pod_logs_dir,
@@ -82,7 +81,6 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
         .cluster_domain = str_empty(c->cluster_domain) ? NULL : c->cluster_domain,
         .cluster_dns = (const char *const *)c->cluster_dns,
         .resolv_conf_path = has_resolver(c) ? c->resolv_conf : NULL,
-        .hosts = r->hosts,
         .unsafe_sysctls = (const char *const *)c->allowed_unsafe_sysctls,
         .seccomp_dir = r->seccomp_dir,
         .seccomp_default = c->seccomp_default,
@@ -185,7 +183,6 @@ struct runner *runner_free(struct runner *r)
     checks_free(r->checks);
     pods_free(r->pods);
     free(r->seccomp_dir);
-    free(r->hosts);
     free(r->no_users);
     free(r);
     return NULL;

@@ -295,6 +295,12 @@ void pod_files_read_resolver(struct pod_files *f, const char *path,
     a->uid = xstrdup(path);
 }
 
+void pod_files_read_hosts(struct pod_files *f, void (*done)(void *user, const struct err *err, const char *text),
+                          void *user)
+{
+    pod_files_read_resolver(f, "/etc/hosts", done, user);
+}
+
 void pod_files_read_log(struct pod_files *f, const char *path, size_t max_lines, size_t max_bytes,
                         void (*done)(void *user, const char *text), void *user)
 {

@@ -28,6 +28,7 @@ struct create_action {
     struct translate_container_out out;
     const char **env_files; /* the content of each variable's fileKeyRef, by the variable's index */
     size_t env_index;
+    const char *node_hosts; /* the content of the node's /etc/hosts, for a pod in its network */
     size_t image_volumes_mounted;
     const struct rt_container *dropped_run; /* see find_dropped_run(); counted */
 };
@@ -85,7 +86,23 @@ static int pre_start_devices(struct create_action *c)
     return r < 0 ? r : r > 0 ? STEP_PENDING : STEP_DONE;
 }
 
-/* ---- 3. The files that environment variables refer to ---- */
+/* ---- 3. The node's /etc/hosts, and the files that environment variables refer to ---- */
+
+static void create_on_node_hosts(void *user, const struct err *err, const char *text)
+{
+    struct create_action *c = user;
+
+    c->node_hosts = arena_strdup(c->base.arena, text);
+    create_resume(c, err);
+}
+
+static int read_node_hosts(struct create_action *c)
+{
+    if (!c->in.hosts_path || !c->in.pod->spec.host_network)
+        return STEP_DONE;
+    pod_files_read_hosts(action_ports(&c->base)->files, create_on_node_hosts, c);
+    return STEP_PENDING;
+}
 
 static void create_on_env_file(void *user, const char *text)
 {
@@ -168,7 +185,10 @@ static int write_container_files(struct create_action *c)
 {
     const struct translate_container_in *in = &c->in;
     struct arena *arena = c->base.arena;
-    const char *hosts = in->hosts_path ? translate_hosts(in->settings, in->pod, in->facts, arena) : "";
+    struct pod_settings settings = *in->settings;
+
+    settings.hosts = c->node_hosts;
+    const char *hosts = in->hosts_path ? translate_hosts(&settings, in->pod, in->facts, arena) : "";
     const char *logs =
         arena_printf(arena, "%s/%s", path_of_log_directory(c->base.task.worker, arena), in->ref.spec->name);
     const struct pod_file files[] = {
@@ -263,8 +283,8 @@ static int create_in_runtime(struct create_action *c)
 /* ---- The sequence ---- */
 
 static int (*const steps[])(struct create_action *c) = {
-    look_up_image_user,    pre_start_devices,   read_env_files, translate_config,
-    write_container_files, mount_image_volumes, mount_subpaths, create_in_runtime,
+    look_up_image_user,    pre_start_devices,   read_node_hosts, read_env_files,    translate_config,
+    write_container_files, mount_image_volumes, mount_subpaths,  create_in_runtime,
 };
 
 static void create_resume(void *user, const struct err *err)

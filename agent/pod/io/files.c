@@ -212,7 +212,7 @@ void pod_files_read_log(struct pod_files *f, const char *path, size_t max_lines,
     work_start(&w->work, f->loop, WORKER_RUNTIME, run_read_log, files_on_read, w);
 }
 
-/* ---- the node's resolver ---- */
+/* ---- the node's resolver and hosts ---- */
 
 char *files_of_node(const char *path, size_t max_bytes, struct err *transient)
 {
@@ -264,6 +264,25 @@ void pod_files_read_resolver(struct pod_files *f, const char *path,
     w->resolved = done;
     w->user = user;
     work_start(&w->work, f->loop, WORKER_RUNTIME, run_read_resolver, files_on_read, w);
+}
+
+static int run_read_hosts(void *request, struct err *err)
+{
+    struct file_work *w = request;
+    AUTO(free) char *text = files_of_node(w->path, LIMIT_HOSTS_BYTES, err);
+
+    w->text = arena_strdup(w->work.arena, text);
+    return err->code;
+}
+
+void pod_files_read_hosts(struct pod_files *f, void (*done)(void *user, const struct err *err, const char *text),
+                          void *user)
+{
+    struct file_work *w = file_work_new(f, "/etc/hosts");
+
+    w->resolved = done;
+    w->user = user;
+    work_start(&w->work, f->loop, WORKER_RUNTIME, run_read_hosts, files_on_read, w);
 }
 
 /* ---- rotation of logs ---- */

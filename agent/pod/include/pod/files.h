@@ -34,6 +34,9 @@ void pod_files_read_log(struct pod_files *f, const char *path, size_t max_lines,
 /* Reads the node's resolv.conf. err and text are borrowed. */
 void pod_files_read_resolver(struct pod_files *f, const char *path,
                              void (*done)(void *user, const struct err *err, const char *text), void *user);
+/* Reads the node's /etc/hosts. text is borrowed, and empty if the file is missing. Only a transient error is passed. */
+void pod_files_read_hosts(struct pod_files *f, void (*done)(void *user, const struct err *err, const char *text),
+                          void *user);
 
 /* path is the log of one run. Removes the logs of that run and of earlier ones, except for the newest max_bytes. */
 void pod_files_prune_logs(struct pod_files *f, const char *path, int64_t max_bytes);

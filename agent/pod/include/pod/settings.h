@@ -24,7 +24,7 @@ struct pod_settings {
     const char *const *cluster_dns;    /* NULL-terminated; NULL: none */
     const char *resolv_conf_path;      /* the node's: read for each sandbox; NULL: there is none */
     const char *resolv_conf;           /* its content, for the sandbox that is being made; NULL: none */
-    const char *hosts;                 /* content of the node's /etc/hosts, for pods in its network; NULL: none */
+    const char *hosts;                 /* the node's /etc/hosts, for the container that is being created; may be NULL */
     const char *const *unsafe_sysctls; /* allowed; NULL-terminated, "kernel.msg*" matches a prefix */
     const char *seccomp_dir;           /* of localhost profiles: "/var/lib/kubelet/seccomp" */
     bool seccomp_default;              /* RuntimeDefault where a pod says nothing */

@@ -23,7 +23,7 @@ struct runner {
     /* private */
     struct csi *csi;
     struct checks *checks;
-    char *seccomp_dir, *hosts, *no_users;
+    char *seccomp_dir, *no_users;
 };
 
 /* What pods may ask of a node that declares its features, by the cluster's names for them, sorted. */
