@@ -6,6 +6,7 @@
  * Its pod is adopted, so that its volumes are unpublished and unmounted first.
  */
 #include <fcntl.h>
+#include <limits.h>
 
 #include "base/file.h"
 #include "base/limits.h"
@@ -19,7 +20,7 @@ enum { POD_UID_MIN_CHARS = 32 };
 struct pod_file_entry {
     struct pod_file_entry *next;
     const char *uid, *namespace_, *name; /* A pod directory provides only the UID. */
-    const char *link, *container_id;     /* of a link */
+    const char *link, *run;              /* of a link; run is the container's ID, or else the path of its log */
     bool is_of_kubelet;                  /* of a pod directory */
 };
 
@@ -88,7 +89,7 @@ static int list_log_dir(int dir_fd, const char *name, void *user)
     return 0;
 }
 
-/* A link of ours is named "…-CONTAINER-ID.log", and leads into a log directory. */
+/* A link of ours is named "…-CONTAINER-ID.log", and leads into a log directory. A long name loses its ID. */
 static int list_log_link(int dir_fd, const char *name, void *user)
 {
     struct pod_search *search = user;
@@ -97,7 +98,8 @@ static int list_log_link(int dir_fd, const char *name, void *user)
     const ssize_t len = readlinkat(dir_fd, name, target, sizeof(target) - 1);
 
     target[len > 0 ? len : 0] = '\0';
-    if (!dash || !is_container_id(dash + 1, strcspn(dash + 1, ".")) || !path_is_below(target, search->logs_dir))
+    const bool has_id = dash && is_container_id(dash + 1, strcspn(dash + 1, "."));
+    if ((!has_id && strlen(name) != NAME_MAX) || !path_is_below(target, search->logs_dir))
         return 0;
     AUTO(free) char *clean = path_clean(target), *logs_dir = path_clean(search->logs_dir);
     const char *below = path_is_below(clean, logs_dir) ? clean + strlen(logs_dir) + 1 : "";
@@ -105,7 +107,8 @@ static int list_log_link(int dir_fd, const char *name, void *user)
     struct pod_file_entry *entry = entry_add_by_log_dir(search, &search->links, dir_name);
     if (entry) {
         entry->link = arena_strdup(search->work.arena, name);
-        entry->container_id = arena_strndup(search->work.arena, dash + 1, CONTAINER_ID_CHARS);
+        entry->run = has_id ? arena_strndup(search->work.arena, dash + 1, CONTAINER_ID_CHARS)
+                            : arena_strdup(search->work.arena, target);
     }
     return 0;
 }
@@ -143,10 +146,17 @@ static void adopt_pods(const struct pod_search *search, const struct neighbours 
             pods_adopt(opts->pods, e->uid, e->namespace_, e->name);
 }
 
+static void remember_run(struct map *known, const struct rt_container *run)
+{
+    if (run->id)
+        (void)map_put(known, run->id, known);
+    if (run->log_path)
+        (void)map_put(known, run->log_path, known);
+}
+
 static void remember_container(void *user, const struct pod_run *run)
 {
-    if (run->container->id)
-        (void)map_put(user, run->container->id, user);
+    remember_run(user, run->container);
 }
 
 /* The links of a container's current and previous run stay, as do their logs. */
@@ -159,9 +169,9 @@ static void remove_links(const struct pod_search *search, const struct neighbour
 
     pods_each_run(l->opts.pods, remember_container, &known);
     for (size_t i = 0; i < existing.len; i++)
-        (void)map_put(&known, existing.items[i]->id, &known);
+        remember_run(&known, existing.items[i]);
     for (const struct pod_file_entry *e = search->links; e; e = e->next)
-        if (!map_get(&known, e->container_id) && !is_pod_of_neighbour(others, e->uid))
+        if (!map_get(&known, e->run) && !is_pod_of_neighbour(others, e->uid))
             leftovers_remove(l, search->links_dir, e->link, &l->pod_dirs_failed);
 }
 

@@ -250,6 +250,12 @@ int pod_files_unlink(const char *path, struct err *err)
     return 0;
 }
 
+int pod_files_remove_link(const char *target, const char *path, struct err *err)
+{
+    (void)target;
+    return pod_files_unlink(path, err);
+}
+
 void pod_files_prune_logs(struct pod_files *f, const char *path, int64_t max_bytes)
 {
     (void)f, (void)path, (void)max_bytes;

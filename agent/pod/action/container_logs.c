@@ -54,11 +54,12 @@ void container_log_link(struct pod_worker *w, const char *id)
     log_link_try(l);
 }
 
-int container_log_unlink(const struct pod_worker *w, const char *container, const char *id, struct err *err)
+int container_log_unlink(const struct pod_worker *w, const char *container, const struct rt_container *run,
+                         struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
-    const char *link = id ? path_of_log_link(w, container, id, arena) : NULL;
-    const int r = link ? pod_files_unlink(link, err) : 0;
+    const char *link = run->id ? path_of_log_link(w, container, run->id, arena) : NULL;
+    const int r = link ? pod_files_remove_link(run->log_path, link, err) : 0;
 
     return errno_is_transient(r) ? r : 0;
 }

@@ -36,7 +36,7 @@ static void remove_start(struct action *a)
     struct rt_containers *containers = action_ports(a)->runtime->containers;
 
     r->run = rt_container_ref(worker_find_container(a->task.worker, a->planned.id));
-    if (drops_log(r) && container_log_unlink(a->task.worker, r->run->name, r->run->id, &a->err) < 0) {
+    if (drops_log(r) && container_log_unlink(a->task.worker, r->run->name, r->run, &a->err) < 0) {
         action_end(a, &a->err);
         return;
     }

@@ -124,6 +124,15 @@ int pod_files_unlink(const char *path, struct err *err)
     return path_unlink(path, err);
 }
 
+int pod_files_remove_link(const char *target, const char *path, struct err *err)
+{
+    char current[LIMIT_PATH_BYTES] = "";
+
+    if (target && readlink(path, current, sizeof(current) - 1) < 0)
+        return errno == ENOENT ? 0 : err_errno(err, errno, "read the link %s", path);
+    return !target || str_eq(current, target) ? pod_files_unlink(path, err) : 0;
+}
+
 /* ---- trees ---- */
 
 bool pod_files_may_exist(struct pod_files *f, const char *path)

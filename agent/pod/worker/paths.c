@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "worker/paths.h"
 
+#include <limits.h>
+#include <string.h>
+
 const char *path_of_pod_directory(const struct pod_worker *w, struct arena *arena)
 {
     return arena_printf(arena, "%s/pods/%s", w->pods->settings->root_dir, w->record->uid);
@@ -26,5 +29,8 @@ const char *path_of_log_link(const struct pod_worker *w, const char *container, 
 
     if (!dir)
         return NULL;
-    return arena_printf(arena, "%s/%s_%s_%s-%s.log", dir, w->record->name, w->record->namespace_, container, id);
+    const char *name = arena_printf(arena, "%s_%s_%s-%s", w->record->name, w->record->namespace_, container, id);
+
+    /* The kubelet cuts a long name in the same way. Several runs or containers can then share one link. */
+    return name ? arena_printf(arena, "%s/%.*s.log", dir, NAME_MAX - (int)strlen(".log"), name) : NULL;
 }

@@ -81,3 +81,17 @@ FACT(each_log_of_a_batch_gets_its_own_result)
     pod_files_free(files);
     loop_free(loop);
 }
+
+FACT(a_link_that_a_later_run_has_taken_over_stays)
+{
+    const char *link = fact_path("link");
+    struct stat st;
+
+    assert_int_equal(pod_files_link("0.log", link, NULL), 0);
+    assert_int_equal(pod_files_link("1.log", link, NULL), 0);
+    assert_int_equal(pod_files_remove_link("0.log", link, NULL), 0);
+    assert_int_equal(lstat(link, &st), 0);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(pod_files_remove_link("1.log", link, NULL), 0);
+    assert_int_equal(lstat(link, &st), -1);
+}

@@ -21,6 +21,8 @@ void pod_files_write(struct pod_files *f, const struct pod_file *files, size_t l
                      void *user);
 int pod_files_link(const char *target, const char *path, struct err *err); /* replaces an existing link */
 int pod_files_unlink(const char *path, struct err *err);                   /* A missing file is no error. */
+/* Removes a link, unless it now leads to another target. target may be NULL. A missing link is no error. */
+int pod_files_remove_link(const char *target, const char *path, struct err *err);
 /* Returns false only if the path is known to be absent. It must not lie in a volume. */
 bool pod_files_may_exist(struct pod_files *f, const char *path);
 void pod_files_remove_tree(struct pod_files *f, const char *path, pod_done_fn done, void *user);
