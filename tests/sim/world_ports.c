@@ -321,6 +321,11 @@ void pod_files_rotate(struct pod_files *f, const char *path, int64_t max_bytes, 
     (void)answer_new(world_of_files(f), CALL_FILES_WRITE, 3, done, user);
 }
 
+void pod_files_restore_log(struct pod_files *f, const char *path, pod_done_fn done, void *user)
+{
+    pod_files_rotate(f, path, 0, 0, done, user);
+}
+
 /* ---- the disk ---- */
 
 struct world_record {

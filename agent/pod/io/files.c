@@ -296,31 +296,56 @@ void pod_files_read_hosts(struct pod_files *f, void (*done)(void *user, const st
 
 /* ---- rotation of logs ---- */
 
-struct rotated {        /* names of rotated files of one log */
-    const char *prefix; /* "0.log." */
-    char **names;       /* owned */
+/* The compression of a larger file would fall behind the container, whose log would then grow without bounds. */
+#define LOG_FLOOD_BYTES ((int64_t)(256 * MIB))
+
+struct rotated_logs {
+    char *dir, *prefix; /* "0.log." */
+    char **paths;       /* oldest first */
 };
 
-static int log_files_collect(int dirfd, const char *name, void *user)
+static void rotated_logs_done(struct rotated_logs *r)
 {
-    struct rotated *r = user;
+    free(r->dir);
+    free(r->prefix);
+    strv_free(r->paths);
+}
+DEFINE_CLEANUP_DONE(struct rotated_logs, rotated_logs_done)
+
+static int rotated_logs_add(int dirfd, const char *name, void *user)
+{
+    struct rotated_logs *r = user;
 
     (void)dirfd;
-    if (str_has_suffix(name, ".tmp"))
-        (void)unlinkat(dirfd, name, 0); /* a compression that was killed */
-    else if (str_has_prefix(name, r->prefix))
-        strv_push(&r->names, name);
+    if (str_has_prefix(name, r->prefix))
+        strv_pushf(&r->paths, "%s/%s", r->dir, name);
     return 0;
 }
 
-static int copy_compressed(int in, const char *path, struct err *err)
+static int rotated_logs_list(const char *path, struct rotated_logs *ret, struct err *err)
+{
+    const char *slash = strrchr(path, '/');
+
+    ret->paths = strv_new();
+    if (!slash)
+        return err_errno(err, EINVAL, "rotate %s", path);
+    ret->dir = xstrndup(path, (size_t)(slash - path));
+    ret->prefix = xasprintf("%s.", slash + 1);
+    const int r = path_each(ret->dir, rotated_logs_add, ret, err);
+    strv_sort(ret->paths); /* The names end with the time of the rotation. */
+    return r;
+}
+
+static int copy_compressed(int in, const char *path, mode_t mode, struct err *err)
 {
     char piece[64 * 1024];
     ssize_t n;
-    gzFile out = gzopen(path, "wbe");
+    AUTO(close) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+    gzFile out = fd < 0 ? NULL : gzdopen(fd, "wb");
 
     if (!out)
-        return err_errno(err, errno ? errno : ENOMEM, "open %s", path);
+        return err_errno(err, fd < 0 ? errno : ENOMEM, "open %s", path);
+    (void)TAKE_FD(fd); /* gzclose() closes it. */
     while ((n = read(in, piece, sizeof(piece))) > 0)
         if (gzwrite(out, piece, (unsigned)n) != n) {
             n = -1;
@@ -331,86 +356,99 @@ static int copy_compressed(int in, const char *path, struct err *err)
     return 0;
 }
 
-static int compress_file(const char *path, struct err *err)
+/* After a failure the file stays as it is, and the next rotation retries. */
+static void compress_log(const char *path, int64_t max_bytes, int64_t max_files)
 {
     AUTO(free) char *gz = xasprintf("%s.gz", path);
     AUTO(free) char *tmp = xasprintf("%s.tmp", path);
     AUTO(close) int in = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    struct err err = ERR_INIT;
     struct stat st;
 
-    if (in < 0 || fstat(in, &st) < 0)
-        return err_errno(err, errno, "open %s", path);
-    if (!S_ISREG(st.st_mode)) /* pods that may write to this folder could stop us with a pipe */
-        return err_set(err, -EINVAL, "%s: not a regular file", path);
-    if (copy_compressed(in, tmp, err) < 0) {
-        (void)unlink(tmp);
-        return err->code;
-    }
-    if (rename(tmp, gz) < 0)
-        return err_errno(err, errno, "rename %s", tmp);
+    /* A pod that mounts this directory could block the worker with a pipe. */
+    if (in < 0 || fstat(in, &st) < 0 || !S_ISREG(st.st_mode))
+        return;
+    if (st.st_size > LOG_FLOOD_BYTES && st.st_size / max_files > max_bytes)
+        log_warn("pod", "a container floods its log; removing a rotated file", "path=" LOG_Q, LOG_QUOTE(path));
+    else if (copy_compressed(in, tmp, st.st_mode & 0666, &err) < 0 || rename(tmp, gz) < 0)
+        path = tmp;
     (void)unlink(path);
-    return 0;
 }
 
-/*
- * Called when the log itself is about to become the newest rotated file. The one that is the newest now has been left
- * plain, for its writer may have had a last line for it. The oldest go: beyond max_files, and when all of them are
- * larger than max_files of max_bytes, as they are in a flood that was faster than the checks.
- */
-static void tidy(const char *folder, struct rotated *r, int64_t log_bytes, int64_t max_bytes, int64_t max_files)
+/* Makes room for two files: the log that is about to be renamed, and its successor. */
+static void rotated_logs_shrink(const struct rotated_logs *r, int64_t max_bytes, int64_t max_files)
 {
-    size_t len = strv_len(r->names), keep = max_files > 2 ? (size_t)max_files - 2 : 0;
-    int64_t left = max_bytes * max_files - log_bytes;
+    int64_t files = 2;
 
-    strv_sort(r->names); /* the time in the name sorts */
-    for (size_t i = len; i-- > 0;) {
-        AUTO(free) char *path = xasprintf("%s/%s", folder, r->names[i]);
-        struct stat st;
-        left -= stat(path, &st) == 0 ? st.st_size : 0;
-        if (i + keep < len || left < 0)
+    for (size_t i = strv_len(r->paths); i-- > 0;) {
+        const char *path = r->paths[i];
+        const bool is_compressed = str_has_suffix(path, ".gz");
+        AUTO(free) char *source = xstrndup(path, strlen(path) - (is_compressed ? strlen(".gz") : 0));
+        /* An interrupted compression leaves one of these beside its source. */
+        const bool is_leftover = str_has_suffix(path, ".tmp") || (is_compressed && strv_has(r->paths, source));
+
+        if (is_leftover || ++files > max_files)
             (void)unlink(path);
-        else if (!str_has_suffix(path, ".gz"))
-            (void)compress_file(path, NULL); /* stays plain, tried again next time */
+        else if (!is_compressed)
+            compress_log(path, max_bytes, max_files);
     }
 }
 
 int log_files_rotate(const char *path, int64_t max_bytes, int64_t max_files, struct err *err)
 {
-    AUTO(free) char *folder = xstrdup(path);
-    char *slash = strrchr(folder, '/'), stamp[32];
-    time_t now_s = (time_t)(clock_wall_ns() / NS_PER_S);
+    AUTO(rotated_logs_done) struct rotated_logs earlier = { .dir = NULL };
+    const time_t now_s = (time_t)(clock_wall_ns() / NS_PER_S);
+    char stamp[32];
     struct tm tm;
     struct stat st;
 
-    if (slash && stat(path, &st) < 0 && errno == ENOENT)
-        return 0; /* renamed already, by one who was killed before its writer knew */
-    if (!slash || stat(path, &st) < 0)
-        return err_errno(err, slash ? errno : EINVAL, "rotate %s", path);
+    if (stat(path, &st) < 0)
+        return err_errno(err, errno, "rotate %s", path);
     if (st.st_size <= max_bytes)
-        return -EAGAIN;
-    *slash = '\0';
-    AUTO(free) char *prefix = xasprintf("%s.", slash + 1);
-    struct rotated r = { .prefix = prefix, .names = strv_new() };
-    int outcome = path_each(folder, log_files_collect, &r, err);
-    if (outcome == 0)
-        tidy(folder, &r, st.st_size, max_bytes, max_files);
-    strv_free(r.names);
+        return err_set(err, -EAGAIN, "the log is too small to rotate");
+    const int r = rotated_logs_list(path, &earlier, err);
+    if (r < 0)
+        return r;
     (void)gmtime_r(&now_s, &tm);
     (void)strftime(stamp, sizeof(stamp), "%Y%m%d-%H%M%S", &tm);
     AUTO(free) char *rotated = xasprintf("%s.%s", path, stamp);
+    if (strv_has(earlier.paths, rotated))
+        return err_set(err, -EAGAIN, "the log has been rotated in this second");
+    rotated_logs_shrink(&earlier, max_bytes, max_files);
     effect("rotate log");
-    if (outcome == 0 && rename(path, rotated) < 0)
-        return err_errno(err, errno, "rename %s", path);
-    return outcome;
+    return rename(path, rotated) < 0 ? err_errno(err, errno, "rename %s", path) : 0;
+}
+
+int log_files_restore(const char *path, struct err *err)
+{
+    AUTO(rotated_logs_done) struct rotated_logs rotated = { .dir = NULL };
+    int r = path_presence(path, err);
+
+    if (r != PATH_ABSENT)
+        return r < 0 ? r : 0;
+    r = rotated_logs_list(path, &rotated, err);
+    const size_t len = strv_len(rotated.paths);
+    if (r < 0 || len == 0 || str_has_suffix(rotated.paths[len - 1], ".gz"))
+        return r;
+    effect("restore log");
+    return rename(rotated.paths[len - 1], path) < 0 ? err_errno(err, errno, "rename %s", rotated.paths[len - 1]) : 0;
 }
 
 static int run_rotate(void *request, struct err *err)
 {
-    struct file_work *w = request;
+    const struct file_work *w = request;
 
-    int r = log_files_rotate(w->path, w->max_log_bytes, w->max_log_files, err);
+    return log_files_rotate(w->path, w->max_log_bytes, w->max_log_files, err);
+}
 
-    return r == -EAGAIN ? err_set(err, -EAGAIN, "the log is too small to rotate") : r;
+static int run_restore(void *request, struct err *err)
+{
+    return log_files_restore(((const struct file_work *)request)->path, err);
+}
+
+void pod_files_restore_log(struct pod_files *f, const char *path, pod_done_fn done, void *user)
+{
+    work_start(&file_work_new(f, path)->work, f->loop, WORKER_DISK, run_restore, done, user);
 }
 
 /* Nearly all logs are too small to be rotated. One job finds that out for all of them, instead of one job for each. */

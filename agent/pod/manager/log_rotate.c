@@ -2,10 +2,15 @@
 /*
  * log_rotate.c - checks the logs of running containers against containerLogMaxSize and containerLogMaxFiles.
  *
- * pod_files_rotate() renames a log that is too large, and the runtime then reopens it, so no line is lost.
+ * pod_files_rotate() renames a log that is too large, and the runtime then reopens it, so no line is lost. A log that
+ * is missing is reopened too: somebody has removed it, or the previous agent was killed between the two steps.
  */
+#include <errno.h>
+#include <string.h>
+
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/str.h"
 #include "manager.h"
 #include "worker/observe.h"
 #include "worker/task.h"
@@ -16,38 +21,72 @@ enum { FLOOD_CHECK_MS = 1000 };
 
 struct rotation {
     struct pod_task task;
-    char *container_id;
+    const struct rt_container *run; /* counted */
 };
 
 static void rotation_release(struct pod_task *task)
 {
-    free(container_of(task, struct rotation, task)->container_id);
+    rt_container_unref(container_of(task, struct rotation, task)->run);
 }
 
-/* A failure is ignored, because it means that the container has exited. */
+static void rotation_end(void *user, const struct err *err)
+{
+    (void)err;
+    pod_task_free(&((struct rotation *)user)->task);
+}
+
+/* A container that has exited meanwhile creates no new log, so its old one gets its name back. */
 static void on_reopened(void *user, const struct err *err, const void *result)
 {
     struct rotation *r = user;
+    struct pods *p = r->task.pods;
 
-    (void)err;
     (void)result;
+    if (r->task.worker && err) {
+        pod_files_restore_log(p->ports->files, r->run->log_path, rotation_end, r);
+        return;
+    }
+    if (r->task.worker && p->settings->log_check_ms > FLOOD_CHECK_MS)
+        loop_timer_start(&p->log_check, FLOOD_CHECK_MS);
     pod_task_free(&r->task);
 }
 
-/* err is -EAGAIN if the log is not large enough yet. */
+static void rotation_reopen(void *user, const struct err *err)
+{
+    struct rotation *r = user;
+    struct rt_containers *containers = r->task.pods->ports->runtime->containers;
+
+    if (err || !r->task.worker || !containers->ops->reopen_log)
+        pod_task_free(&r->task);
+    else
+        (void)containers->ops->reopen_log(containers, r->run->id, &(struct rt_call){ .done = on_reopened, .user = r });
+}
+
 static void on_rotated(void *user, const struct err *err)
 {
     struct rotation *r = user;
-    struct pods *p = r->task.pods;
-    struct rt_containers *containers = p->ports->runtime->containers;
+    const struct pod_worker *w = r->task.worker;
+    const struct rt_container *c = w && err && err->code == -ENOENT ? worker_find_container(w, r->run->id) : NULL;
+    const char *slash = strrchr(r->run->log_path, '/');
 
-    if (err || !r->task.worker || !containers->ops->reopen_log) {
-        pod_task_free(&r->task);
+    if (!c || c->state != RT_CONTAINER_RUNNING || !slash) {
+        rotation_reopen(r, err);
         return;
     }
-    if (p->settings->log_check_ms > FLOOD_CHECK_MS)
-        loop_timer_start(&p->log_check, FLOOD_CHECK_MS);
-    (void)containers->ops->reopen_log(containers, r->container_id, &(struct rt_call){ .done = on_reopened, .user = r });
+    AUTO(free) char *dir = xstrndup(r->run->log_path, (size_t)(slash - r->run->log_path));
+
+    pod_files_write(w->pods->ports->files, NULL, 0, dir, rotation_reopen, r);
+}
+
+/* A compression can take longer than the interval of the checks. */
+static bool is_being_rotated(struct pod_worker *w, const char *id)
+{
+    struct pod_task *task;
+
+    list_each(task, &w->tasks, struct pod_task, node)
+        if (task->release == rotation_release && str_eq(container_of(task, struct rotation, task)->run->id, id))
+            return true;
+    return false;
 }
 
 static void rotate_pod(struct pod_worker *w)
@@ -58,11 +97,11 @@ static void rotate_pod(struct pod_worker *w)
     for (size_t i = 0; i < list.len && !w->backend.is_unreachable; i++) {
         const struct rt_container *c = list.items[i];
 
-        if (c->state != RT_CONTAINER_RUNNING || !c->log_path)
+        if (c->state != RT_CONTAINER_RUNNING || !c->log_path || is_being_rotated(w, c->id))
             continue;
         struct rotation *r = pod_task_new(w, sizeof(*r), rotation_release);
 
-        r->container_id = xstrdup(c->id);
+        r->run = rt_container_ref(c);
         pod_files_rotate(w->pods->ports->files, c->log_path, s->log_max_bytes, s->log_max_files, on_rotated, r);
     }
 }

@@ -73,30 +73,55 @@ FACT(oldest_go_beyond_the_number)
     assert_true(there("0.log.20200104-000000.gz"));
 }
 
-FACT(flood_leaves_no_more_than_the_newest)
+FACT(bursts_are_kept_with_the_mode_of_their_log)
 {
+    struct stat st;
+
     put("0.log", MAX_BYTES * MAX_FILES * 2);
-    put("0.log.20200101-000000.gz", 10);
-    put("0.log.20200102-000000", MAX_BYTES * 2);
+    put("0.log.20200101-000000.gz", MAX_BYTES * MAX_FILES * 2);
+    put("0.log.20200102-000000", MAX_BYTES * MAX_FILES * 2);
     assert_int_equal(rotate(), 0);
-    assert_int_equal(files(), 1);
+    assert_int_equal(files(), 3);
+    assert_int_equal(stat(fact_path("0.log.20200102-000000.gz"), &st), 0);
+    assert_int_equal(st.st_mode & 0777, 0600);
 }
 
-FACT(what_is_too_large_altogether_goes_from_its_oldest_on)
+FACT(a_flood_is_removed_instead_of_compressed)
 {
-    put("0.log", MAX_BYTES * 2);
+    put("0.log", MAX_BYTES + 1);
     put("0.log.20200101-000000.gz", 10);
-    put("0.log.20200102-000000.gz", MAX_BYTES * 2);
-    put("0.log.20200103-000000.gz", MAX_BYTES * 2);
+    put("0.log.20200102-000000", 0);
+    assert_int_equal(truncate(fact_path("0.log.20200102-000000"), 300 << 20), 0);
     assert_int_equal(rotate(), 0);
-    assert_true(there("0.log.20200103-000000.gz")); /* 2 + 2 of 5: room for it, and for none before */
-    assert_false(there("0.log.20200102-000000.gz"));
-    assert_false(there("0.log.20200101-000000.gz"));
+    assert_true(there("0.log.20200101-000000.gz"));
+    assert_int_equal(files(), 2);
 }
 
-FACT(renamed_already_is_no_error)
+FACT(leftovers_of_a_compression_displace_no_log)
 {
+    put("0.log", MAX_BYTES + 1);
+    put("0.log.20200101-000000.gz", 10);
+    put("0.log.20200102-000000", 10);
+    put("0.log.20200102-000000.gz", 0);
+    put("0.log.20200103-000000", 10);
+    put("0.log.20200103-000000.tmp", 0);
     assert_int_equal(rotate(), 0);
+    assert_true(there("0.log.20200101-000000.gz") && there("0.log.20200102-000000.gz"));
+    assert_true(there("0.log.20200103-000000.gz"));
+    assert_int_equal(files(), MAX_FILES - 1);
+}
+
+FACT(a_log_that_was_not_reopened_gets_its_name_back)
+{
+    put("0.log", MAX_BYTES + 1);
+    put("0.log.20200101-000000", 10);
+    assert_int_equal(rotate(), 0);
+    assert_int_equal(rotate(), -ENOENT);
+    assert_int_equal(log_files_restore(fact_path("0.log"), NULL), 0);
+    assert_int_equal(file_stamp(fact_path("0.log")).size_bytes, MAX_BYTES + 1);
+    put("0.log.20200102-000000", 10);
+    assert_int_equal(log_files_restore(fact_path("0.log"), NULL), 0);
+    assert_int_equal(files(), 3);
 }
 
 FACT(a_pipe_among_the_rotated_holds_up_nobody)

@@ -43,9 +43,11 @@ void pod_files_read_hosts(struct pod_files *f, void (*done)(void *user, const st
 /* path is the log of one run. Removes the logs of that run and of earlier ones, except for the newest max_bytes. */
 void pod_files_prune_logs(struct pod_files *f, const char *path, int64_t max_bytes);
 /* Renames a log that is larger than max_bytes, keeps max_files of it, and compresses the older ones. The result is
- * -EAGAIN if the log is not that large. */
+ * -EAGAIN if the log is not that large, and -ENOENT if it is missing. */
 void pod_files_rotate(struct pod_files *f, const char *path, int64_t max_bytes, int64_t max_files, pod_done_fn done,
                       void *user);
+/* Undoes the last rotation, if the container has not created a new log. */
+void pod_files_restore_log(struct pod_files *f, const char *path, pod_done_fn done, void *user);
 
 struct pod_log_retention { /* for the logs of deleted pods */
     /* Moves a pod's log directory away, or removes it if it cannot be retained. */

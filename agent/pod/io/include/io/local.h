@@ -17,11 +17,12 @@ struct pod_files *pod_files_free(struct pod_files *f); /* Waits for the workers.
  * or unreadable, and logs the latter. Only a transient error sets *transient. */
 char *files_of_node(const char *path, size_t max_bytes, struct err *transient);
 
-/* Renames PATH to PATH.YYYYMMDD-HHMMSS and compresses the previously rotated file (.gz). Removes the oldest files
- * beyond max_files (including PATH) or beyond max_files times max_bytes. This call blocks. Returns 0 if PATH was
- * renamed, and its writer must then reopen it. Returns -EAGAIN if PATH is not larger than max_bytes. If the agent is
- * killed midway, the next rotation compresses and removes the leftovers. */
+/* Renames PATH to PATH.YYYYMMDD-HHMMSS, and its writer must then reopen it. That file stays uncompressed until the next
+ * rotation, because the writer may have a last line for it. Removes the oldest files beyond max_files (including PATH).
+ * Returns -EAGAIN if PATH is not larger than max_bytes, and -ENOENT if it is missing. This call blocks. */
 int log_files_rotate(const char *path, int64_t max_bytes, int64_t max_files, struct err *err);
+/* Undoes the last rotation if PATH is still missing. This call blocks. */
+int log_files_restore(const char *path, struct err *err);
 /* PATH is the log of one container run, such as "…/7.log". Removes the logs of this and earlier runs, oldest first,
  * until max_bytes remain. This call blocks. */
 void log_files_prune(const char *path, int64_t max_bytes);
