@@ -30,6 +30,7 @@
 enum {
     WALKING_WORKERS_MAX = 2, /* A walk that hangs occupies a disk worker, and the pods need the remaining ones. */
     WALK_STEP_DEADLINE_MS = 60000,
+    REPORT_DELAY_MS = 20000, /* The size that a CRI runtime reports of a writable layer can be this much older. */
 };
 
 struct notifier {
@@ -87,6 +88,7 @@ struct measurement {
     const struct config *config;
     const char *images_dir;
     bool background;
+    bool lacks_report; /* The size of a crashed container's writable layer is not known yet. */
     measure_done_fn done;
     void *user;
 };
@@ -99,6 +101,8 @@ static void measurement_on_done(void *user, const struct err *err)
         job->walks_for->walking_workers--;
     if (err && log_is_news(clock_boot_ms(), "eviction measurement %s", err->msg))
         log_warn("eviction", "cannot measure the usage of a pod", "error=" LOG_Q, LOG_QUOTE(err->msg));
+    if (job->lacks_report)
+        job->pods->complete = false;
     job->done(job->user, job->pods, job->len);
 }
 
@@ -225,35 +229,43 @@ static void measurement_start_walk(struct measurer *m, struct measurement *job)
 }
 
 /* A layer without a path is not walked, and keeps the figures that its backend has reported. */
-static struct path_usage writable_layer_usage(const struct rt_runtime *backend, const char *id, struct arena *arena)
+static void list_writable_layer(struct measurement *job, const struct rt_runtime *backend, const struct rt_container *c,
+                                struct container_usage *usage)
 {
-    if (backend->layers_dir)
-        return (struct path_usage){ .path = arena_printf(arena, "%s/%s", backend->layers_dir, id) };
-    const struct rt_container_stats reported = backend->containers->ops->usage(backend->containers, id).reported;
-    return (struct path_usage){ .bytes = (int64_t)reported.rootfs_bytes, .inodes = (int64_t)reported.rootfs_inodes };
+    if (backend->layers_dir) {
+        usage->layer.path = arena_printf(job->work.arena, "%s/%s", backend->layers_dir, c->id);
+        return;
+    }
+    const struct rt_container_usage cached = backend->containers->ops->usage(backend->containers, c->id);
+
+    usage->layer.bytes = (int64_t)cached.reported.rootfs_bytes;
+    usage->layer.inodes = (int64_t)cached.reported.rootfs_inodes;
+    if (c->state == RT_CONTAINER_EXITED && !usage->is_history &&
+        (cached.reported_wall_ns - c->finished_wall_ns) / NS_PER_MS < REPORT_DELAY_MS)
+        job->lacks_report = true;
 }
 
-static void list_container_paths(const struct measurer *m, const struct rt_runtime *backend, struct pod_usage *usage)
+static void list_container_paths(const struct measurer *m, const struct rt_runtime *backend, struct measurement *job)
 {
-    struct rt_containers *containers = backend->containers;
-    const struct rt_container_list list = containers->ops->list(containers, usage->uid);
-    struct arena *arena = usage->arena;
+    struct pod_usage *pod = job->pods;
+    const struct rt_container_list list = backend->containers->ops->list(backend->containers, pod->uid);
 
-    usage->containers = arena_alloc(arena, (list.len + 1) * sizeof(*usage->containers));
-    for (size_t i = 0; i < list.len; i++) {
-        const struct rt_container *c = list.items[i];
-        const char *log_name = c->log_path ? strrchr(c->log_path, '/') : NULL;
+    pod->containers = arena_alloc(pod->arena, (list.len + 1) * sizeof(*pod->containers));
+    for (; pod->containers_len < list.len; pod->containers_len++) {
+        const struct rt_container *c = list.items[pod->containers_len];
+        struct container_usage *usage = &pod->containers[pod->containers_len];
+        const bool is_newest = pod->containers_len == 0 || !str_eq(usage[-1].name, c->name); /* The list is sorted. */
+        const char *log_name = is_newest && c->log_path ? strrchr(c->log_path, '/') : NULL;
 
-        if (c->state != RT_CONTAINER_RUNNING)
-            continue;
-        usage->containers[usage->containers_len++] = (struct container_usage){
-            .name = arena_strdup(arena, c->name),
-            .layer = writable_layer_usage(backend, c->id, arena),
-            .termination_message.path = arena_printf(arena, "%s/pods/%s/containers/%s/%u", m->config->root_dir,
-                                                     usage->uid, c->name, c->attempt),
-            /* The directory of the log also holds the rotated files. */
-            .logs.path = log_name ? arena_strndup(arena, c->log_path, (size_t)(log_name - c->log_path)) : NULL,
+        *usage = (struct container_usage){
+            .name = arena_strdup(pod->arena, c->name),
+            .is_history = !is_newest || (c->state == RT_CONTAINER_EXITED && c->exit_code == 0),
+            .termination_message.path = arena_printf(pod->arena, "%s/pods/%s/containers/%s/%u", m->config->root_dir,
+                                                     pod->uid, c->name, c->attempt),
+            /* The directory of the log also holds the rotated files, and the logs of earlier runs. */
+            .logs.path = log_name ? arena_strndup(pod->arena, c->log_path, (size_t)(log_name - c->log_path)) : NULL,
         };
+        list_writable_layer(job, backend, c, usage);
     }
 }
 
@@ -286,10 +298,10 @@ void measure_pod_files(struct measurer *m, const struct k8s_pod *pod, bool backg
     usage->arena = arena;
     usage->uid = arena_strdup(arena, pod->metadata.uid);
     usage->hosts.path = arena_printf(arena, "%s/pods/%s/etc-hosts", m->config->root_dir, usage->uid);
-    list_container_paths(m, backend, usage);
     list_volume_paths(m, pod, usage);
     job->pods = usage;
     job->len = 1;
+    list_container_paths(m, backend, job);
     job->config = m->config;
     job->images_dir = arena_strdup(arena, backend->images_dir);
     job->background = background;

@@ -20,18 +20,22 @@ static int64_t path_amount(const struct path_usage *usage, enum eviction_resourc
     return resource == RESOURCE_INODES ? usage->inodes : usage->bytes;
 }
 
-static int64_t pod_disk_amount(const struct pod_usage *u, enum eviction_resource resource, bool nodefs, bool imagefs)
+enum { FILES_ON_NODEFS = 1, FILES_ON_IMAGEFS = 2, FILES_OF_HISTORY = 4 };
+
+static int64_t pod_disk_amount(const struct pod_usage *u, enum eviction_resource resource, unsigned files)
 {
     int64_t on_nodefs = path_amount(&u->hosts, resource), on_imagefs = 0;
 
     for (size_t i = 0; i < u->volumes_len; i++)
         on_nodefs += path_amount(&u->volumes[i].files, resource);
     for (size_t i = 0; i < u->containers_len; i++) {
+        if (u->containers[i].is_history && !(files & FILES_OF_HISTORY))
+            continue;
         on_nodefs += path_amount(&u->containers[i].logs, resource);
         on_nodefs += path_amount(&u->containers[i].termination_message, resource);
         on_imagefs += path_amount(&u->containers[i].layer, resource);
     }
-    return (nodefs ? on_nodefs : 0) + (imagefs ? on_imagefs : 0);
+    return (files & FILES_ON_NODEFS ? on_nodefs : 0) + (files & FILES_ON_IMAGEFS ? on_imagefs : 0);
 }
 
 int64_t policy_usage(const struct shortage *s, const struct pod_usage *usage)
@@ -39,7 +43,9 @@ int64_t policy_usage(const struct shortage *s, const struct pod_usage *usage)
     if (!usage || !usage->complete)
         return -1;
     if (resource_is_disk(s->resource))
-        return pod_disk_amount(usage, s->resource, s->on_nodefs, s->on_imagefs);
+        return pod_disk_amount(usage, s->resource,
+                               FILES_OF_HISTORY | (s->on_nodefs ? FILES_ON_NODEFS : 0) |
+                                   (s->on_imagefs ? FILES_ON_IMAGEFS : 0));
     return s->resource == RESOURCE_PIDS ? usage->pids : usage->working_set_bytes;
 }
 
@@ -158,7 +164,7 @@ static void explain_container_requests(struct explanation *x, const struct candi
                                                              : 0;
         struct container_ref c;
 
-        if (!containers_find(victim->pod, usage->name, &c) || c.kind == CONTAINER_EPHEMERAL)
+        if (usage->is_history || !containers_find(victim->pod, usage->name, &c) || c.kind == CONTAINER_EPHEMERAL)
             continue;
         const struct k8s_quantity *request = k8s_resource_list_get(&c.spec->resources.requests, resource_name);
         if (bytes <= (request ? k8s_quantity_value(request) : 0))
@@ -225,7 +231,8 @@ static const char *exceeded_pod_limit(const struct k8s_pod *pod, const struct po
 {
     const struct k8s_quantity limit = storage_pod_limit(pod);
 
-    if (!limit.has || pod_disk_amount(usage, RESOURCE_STORAGE, true, true) <= k8s_quantity_value(&limit))
+    if (!limit.has ||
+        pod_disk_amount(usage, RESOURCE_STORAGE, FILES_ON_NODEFS | FILES_ON_IMAGEFS) <= k8s_quantity_value(&limit))
         return NULL;
     return arena_printf(arena, "Pod ephemeral local storage usage exceeds the total limit of containers %s. ",
                         quantity_in_arena(&limit, arena));
@@ -241,7 +248,7 @@ static const char *exceeded_container_limit(const struct k8s_pod *pod, const str
         struct container_ref c;
         const struct k8s_quantity *limit = containers_find(pod, used->name, &c) ? storage_container_limit(&c) : NULL;
 
-        if (limit && bytes > k8s_quantity_value(limit))
+        if (limit && !used->is_history && bytes > k8s_quantity_value(limit))
             return arena_printf(arena, "Container %s exceeded its local ephemeral storage limit \"%s\". ", used->name,
                                 quantity_in_arena(limit, arena));
     }

@@ -14,8 +14,9 @@ struct path_usage {
     int64_t bytes, inodes;
 };
 
-struct container_usage {
+struct container_usage { /* of one run; only the newest run of a container has the logs */
     const char *name;
+    bool is_history; /* It has completed, or has a successor. An eviction frees its files, but no limit covers them. */
     int64_t working_set_bytes;
     struct path_usage layer, logs;
     struct path_usage termination_message; /* The container can write any amount to this file. */
@@ -32,7 +33,7 @@ struct pod_usage {
     const char *uid;
     bool complete; /* If a part could not be measured, the figures are lower bounds. */
     int64_t working_set_bytes, pids;
-    struct container_usage *containers; /* the running containers */
+    struct container_usage *containers; /* For cgroups the running ones, and for files all that the runtime has. */
     size_t containers_len;
     struct volume_usage *volumes; /* the volumes that count as ephemeral storage */
     size_t volumes_len;

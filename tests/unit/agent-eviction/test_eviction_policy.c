@@ -91,6 +91,7 @@ FACT(pods_are_ranked_by_request_priority_and_usage)
 static struct container_usage containers[] = {
     { .name = "a", .working_set_bytes = 2048, .layer = { NULL, 200, 1 }, .logs = { NULL, 300, 2 } },
     { .name = "b", .working_set_bytes = 1024, .layer = { NULL, 50, 4 } },
+    { .name = "a", .is_history = true, .layer = { NULL, 7000, 32 } },
 };
 static struct volume_usage volumes[] = { { "v", { NULL, 600, 8 } } };
 static const struct pod_usage measured = {
@@ -109,11 +110,11 @@ FACT(only_the_files_on_the_short_file_system_count)
         struct shortage shortage;
         int64_t used;
     } cases[] = {
-        { { .resource = RESOURCE_STORAGE, .on_nodefs = true, .on_imagefs = true }, 1200 },
+        { { .resource = RESOURCE_STORAGE, .on_nodefs = true, .on_imagefs = true }, 8200 },
         { { .resource = RESOURCE_STORAGE, .on_nodefs = true }, 950 },
-        { { .resource = RESOURCE_STORAGE, .on_imagefs = true }, 250 },
+        { { .resource = RESOURCE_STORAGE, .on_imagefs = true }, 7250 },
         { { .resource = RESOURCE_INODES, .on_nodefs = true }, 26 },
-        { { .resource = RESOURCE_INODES, .on_imagefs = true }, 5 },
+        { { .resource = RESOURCE_INODES, .on_imagefs = true }, 37 },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
