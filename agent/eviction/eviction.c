@@ -4,8 +4,8 @@
  *
  * A check measures the node and updates the conditions. If it finds a shortage, it starts an attempt:
  *
- *   memory, PIDs    measure the cgroups of all pods                        → evict one pod
- *   disk, inodes    remove unused images → measure the files of all pods   → evict one pod
+ *   memory, PIDs    measure the cgroups of all pods                                            → evict one pod
+ *   disk, inodes    remove unused images → remove dead logs → measure the files of all pods    → evict one pod
  *
  * The node is measured again after each step, and the attempt ends if the shortage has. Each step has a deadline. The
  * two kinds of attempt run independently, so that a slow disk does not delay an eviction for memory.
@@ -30,6 +30,7 @@
 #include "image_gc/image_gc.h"
 #include "node/node.h"
 #include "pod/pods.h"
+#include "pod/reclaim.h"
 #include "scan.h"
 #include "victims.h"
 
@@ -41,6 +42,7 @@ enum {
     NO_VICTIM_RETRY_MS = 10000,
     CGROUPS_DEADLINE_MS = 5000,
     IMAGES_DEADLINE_MS = 120000,
+    CLEANUP_DEADLINE_MS = 10000,
     MEASURE_RETRY_MS = 500,
     MEASURE_TRIES = 3, /* After so many incomplete measurements in a row, a victim is chosen with what is known. */
     LIMITS_MIN_MS = 10000,
@@ -49,11 +51,12 @@ enum {
 };
 
 struct attempt {
-    enum { ATTEMPT_IDLE, ATTEMPT_REMOVING_IMAGES, ATTEMPT_MEASURING } step;
+    enum { ATTEMPT_IDLE, ATTEMPT_REMOVING_IMAGES, ATTEMPT_CLEANING, ATTEMPT_MEASURING } step;
     bool pending; /* The cgroup measurement or the image removal has not ended. It may be past its deadline. */
     struct loop_timer deadline;
     int incomplete_tries;
     int64_t not_before_ms;
+    int64_t cleanup_ends_ms; /* ATTEMPT_CLEANING waits no longer than this. */
 };
 
 struct eviction {
@@ -291,21 +294,36 @@ static void eviction_on_images_removed(void *user)
         loop_timer_start(&e->disk.deadline, SETTLE_MS);
 }
 
-static void eviction_after_images(struct loop_timer *t)
+/* Pods that have ended are no candidates, so the attempt also waits for the space that their cleanup frees. */
+static void eviction_start_cleaning(struct eviction *e)
+{
+    e->disk.step = ATTEMPT_CLEANING;
+    e->disk.cleanup_ends_ms = clock_boot_ms() + CLEANUP_DEADLINE_MS;
+    loop_timer_start(&e->disk.deadline, SETTLE_MS);
+    pods_reclaim_logs(e->pods);
+}
+
+static void eviction_on_disk_timer(struct loop_timer *t)
 {
     struct eviction *e = container_of(t, struct eviction, disk.deadline);
     struct shortage s;
 
-    if (e->disk.pending)
+    if (e->disk.step == ATTEMPT_REMOVING_IMAGES && e->disk.pending)
         log_warn(mod, "removing unused images takes too long; continuing", "deadline_ms=%d", IMAGES_DEADLINE_MS);
-    if (attempt_continues(e, &e->disk, &s))
+    if (!attempt_continues(e, &e->disk, &s))
+        return;
+    if (e->disk.step == ATTEMPT_REMOVING_IMAGES)
+        eviction_start_cleaning(e);
+    else if (pods_are_freeing_disk(e->pods) && clock_boot_ms() < e->disk.cleanup_ends_ms)
+        loop_timer_start(t, SETTLE_MS);
+    else
         eviction_measure_files(e);
 }
 
 static void eviction_reclaim_disk(struct eviction *e, const struct shortage *s)
 {
     if (!s->on_imagefs || e->disk.pending) {
-        eviction_measure_files(e);
+        eviction_start_cleaning(e);
         return;
     }
     e->disk.step = ATTEMPT_REMOVING_IMAGES;
@@ -392,7 +410,7 @@ struct eviction *eviction_new(struct loop *loop, struct pods *pods, struct pod_s
     loop_timer_init(&e->limits_timer, loop, "eviction limits", eviction_on_limits_timer);
     loop_timer_init(&e->check_timer, loop, "eviction check", eviction_on_check);
     loop_timer_init(&e->cgroups.deadline, loop, "eviction cgroups", eviction_on_cgroups_deadline);
-    loop_timer_init(&e->disk.deadline, loop, "eviction images", eviction_after_images);
+    loop_timer_init(&e->disk.deadline, loop, "eviction disk", eviction_on_disk_timer);
     loop_timer_start(&e->limits_timer, LIMITS_MIN_MS);
     pods_on_reconciled(pods, eviction_on_pod_changed, e);
     return e;

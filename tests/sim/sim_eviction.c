@@ -440,6 +440,20 @@ FACT(no_pod_is_evicted_if_removing_images_is_enough)
     assert_evicted("");
 }
 
+FACT(no_pod_is_evicted_for_the_files_of_a_pod_that_is_being_cleaned_up)
+{
+    add_server("other", 0, 10);
+    struct load *deleted = add_server("deleted", 0, 0);
+    world.fails[CALL_VOLUMES_TEARDOWN] = FAULT_HANG;
+    world_delete(&world, deleted->uid, 1);
+    run_for(3);
+    deleted->disk = 950;
+    run_for(8);
+    assert_evicted("");
+    run_for(30); /* The wait has a deadline. */
+    assert_non_null(strstr(buf_str(&machine.evicted), "other "));
+}
+
 FACT(a_hung_image_removal_delays_only_the_first_eviction_for_the_disk)
 {
     struct load *greedy = add_server("greedy", 0, 0);

@@ -91,6 +91,7 @@ struct pod_worker {
     struct worker_qos_share qos_share;
     struct worker_warnings warnings;
     bool user_namespace_failed; /* The start of the current sandbox has been counted as failed. */
+    bool logs_are_reclaimed;    /* The pod has finished, and disk pressure has cost it its logs. */
     bool is_forgotten;          /* No pass runs any more. The worker is freed once its logs are gone. */
 };
 
@@ -135,6 +136,7 @@ struct pods {
     struct loop_timer first_list; /* While it runs, pods without a sandbox wait for the API server. */
     struct loop_timer log_check;
     int64_t log_check_boot_ns; /* of the last check; 0: never */
+    size_t log_removals;       /* those of manager/reclaim.c that are in flight */
     struct pods_shutdown shutdown;
     struct pods_qos_cgroups qos_cgroups;
     struct pods_starts starts;
