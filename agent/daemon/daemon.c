@@ -38,6 +38,7 @@
 #include "network/util_chains.h"
 #include "node/resources.h"
 #include "pinning/pinning.h"
+#include "pod/reclaim.h"
 #include "selinux_labels/policy.h"
 #include "selinux_labels/relabel.h"
 
@@ -439,6 +440,13 @@ static void daemon_on_images_listed(void *user, const struct rt_image_list *imag
     image_gc_observe(d->image_gc, images);
 }
 
+static void daemon_list_used_images(void *user, bool with_finished, char ***ids)
+{
+    const struct daemon *d = user;
+
+    pods_list_images(d->runner->pods, with_finished, ids);
+}
+
 static void open_image_gc(struct daemon *d)
 {
     const struct image_gc_opts opts = {
@@ -447,6 +455,7 @@ static void open_image_gc(struct daemon *d)
         .events = d->events,
         .node_name = d->facts.name,
         .removed = daemon_on_image,
+        .list_used = daemon_list_used_images,
         .user = d,
     };
 

@@ -31,7 +31,7 @@ struct image_collector {
     void (*emptied)(void *user); /* NULL: nobody wants all unused images to go */
     void *emptied_user;
     struct image_round {
-        char **used;           /* images of containers */
+        char **used;           /* images of containers and pods */
         bool all;              /* that are not used, whatever the disk */
         bool measured;         /* the disk, once nothing is too old */
         int percent;           /* of it in use */
@@ -229,6 +229,7 @@ static void collector_on_timer(struct loop_timer *t)
     for (size_t i = 0; i < list.len; i++)
         if (list.items[i]->image_id)
             strv_push(&c->round.used, list.items[i]->image_id);
+    c->opts.list_used(c->opts.user, !c->round.all, &c->round.used);
     (void)images->ops->list(images, &(struct rt_call){ .done = on_image_list, .user = c });
 }
 

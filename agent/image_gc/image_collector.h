@@ -50,6 +50,7 @@ struct image_collector_opts {
     bool is_secondary; /* Another backend is the default one, so it is no failure if this one frees too little. */
     void (*record)(void *user, const char *type, const char *reason, const char *message); /* an event of the node */
     void (*removed)(void *user);                                                           /* an image. NULL: nobody */
+    void (*list_used)(void *user, bool with_finished, char ***ids); /* as in struct image_gc_opts */
     void *user;
 };
 struct image_collector *image_collector_new(const struct image_collector_opts *opts);

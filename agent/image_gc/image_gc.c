@@ -35,6 +35,13 @@ static void image_gc_on_removed(void *user)
     gc->opts.removed(gc->opts.user);
 }
 
+static void image_gc_list_used(void *user, bool with_finished, char ***ids)
+{
+    const struct image_gc *gc = user;
+
+    gc->opts.list_used(gc->opts.user, with_finished, ids);
+}
+
 struct image_gc *image_gc_new(struct loop *loop, const struct image_gc_opts *opts)
 {
     struct image_gc *gc = NEW(struct image_gc);
@@ -42,6 +49,7 @@ struct image_gc *image_gc_new(struct loop *loop, const struct image_gc_opts *opt
                                               .config = opts->config,
                                               .record = image_gc_record_event,
                                               .removed = image_gc_on_removed,
+                                              .list_used = image_gc_list_used,
                                               .user = gc };
 
     gc->opts = *opts;

@@ -12,6 +12,7 @@ struct world {
     struct config config;
     char **events; /* "Reason" */
     size_t wanted;
+    char *of_finished_pod; /* an image ID, or NULL */
 };
 static struct world *w;
 
@@ -44,15 +45,26 @@ static void teardown(void)
     rt_fake_free(w->fake);
     loop_free(w->loop);
     strv_free(w->events);
+    free(w->of_finished_pod);
     free(w);
 }
 EACH_FACT(setup, teardown);
 
+static void list_used(void *user, bool with_finished, char ***ids)
+{
+    (void)user;
+    if (with_finished && w->of_finished_pod)
+        strv_push(ids, w->of_finished_pod);
+}
+
 static struct image_collector *start(void)
 {
-    const struct image_collector_opts opts = {
-        .loop = w->loop, .config = &w->config, .runtime = rt_fake_runtime(w->fake), .record = on_event, .user = w
-    };
+    const struct image_collector_opts opts = { .loop = w->loop,
+                                               .config = &w->config,
+                                               .runtime = rt_fake_runtime(w->fake),
+                                               .record = on_event,
+                                               .list_used = list_used,
+                                               .user = w };
     opts.runtime->images_dir = opts.config->state_dir;
     return image_collector_new(&opts);
 }
@@ -91,5 +103,28 @@ FACT(all_unused_images_go_at_once_when_somebody_needs_the_room)
     loop_run(w->loop);
     assert_int_equal(rt_fake_counts(w->fake).images, 0);
     assert_int_equal(strv_len(w->events), 0);
+    image_collector_free(c);
+}
+
+static void on_status(void *user, const struct err *err, const void *result)
+{
+    assert_null(err);
+    w->of_finished_pod = xstrdup(((const struct rt_image *)result)->id);
+    stop(user);
+}
+
+FACT(the_image_of_a_finished_pod_goes_only_under_disk_pressure)
+{
+    struct rt_images *images = rt_fake_runtime(w->fake)->images;
+
+    (void)images->ops->status(images, "one", &(struct rt_call){ .done = on_status, .user = w });
+    loop_run(w->loop);
+    w->wanted = 1;
+    struct image_collector *c = start();
+    loop_run(w->loop);
+    assert_int_equal(rt_fake_counts(w->fake).images, 1);
+    image_collector_empty(c, stop, w);
+    loop_run(w->loop);
+    assert_int_equal(rt_fake_counts(w->fake).images, 0);
     image_collector_free(c);
 }

@@ -7,6 +7,8 @@
  */
 #pragma once
 
+#include <stdbool.h>
+
 struct config;
 struct events;
 struct image_gc;
@@ -20,6 +22,8 @@ struct image_gc_opts { /* all borrowed until image_gc_free() */
     struct events *events;
     const char *node_name;       /* the object of the events */
     void (*removed)(void *user); /* called after each removal of an image */
+    /* Adds to the string vector the IDs of the images that pods use, even without a container in the runtime. */
+    void (*list_used)(void *user, bool with_finished, char ***ids);
     void *user;
 };
 
@@ -29,5 +33,6 @@ struct image_gc *image_gc_free(struct image_gc *gc);
 
 /* Reports the images that exist now. An image's age counts from the first report or collection that finds it. */
 void image_gc_observe(struct image_gc *gc, const struct rt_image_list *images);
-/* Removes all unused images that are old enough, and calls done later. One call may be outstanding at a time. */
+/* Removes all unused images that are old enough, including those of finished pods, and calls done later. One call may
+ * be outstanding at a time. */
 void image_gc_remove_unused(struct image_gc *gc, void (*done)(void *user), void *user);
