@@ -25,17 +25,61 @@ int node_by_name(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
+/* A kubelet updates these labels of an existing Node from --node-labels. An empty value removes the label. */
+static bool label_is_well_known(const char *key)
+{
+    static const char *const keys[] = {
+        "kubernetes.io/hostname",
+        "beta.kubernetes.io/os",
+        "beta.kubernetes.io/arch",
+        "topology.kubernetes.io/zone",
+        "topology.kubernetes.io/region",
+        "failure-domain.beta.kubernetes.io/zone",
+        "failure-domain.beta.kubernetes.io/region",
+        "node.kubernetes.io/instance-type",
+        "beta.kubernetes.io/instance-type",
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(keys); i++)
+        if (str_eq(keys[i], key))
+            return true;
+    return false;
+}
+
+static void labels_remove(struct json_pair *items, size_t *len, const char *key)
+{
+    for (size_t i = *len; i-- > 0;)
+        if (str_eq(items[i].key, key))
+            items[i] = items[--*len];
+}
+
+static void labels_put_configured(struct json_pair *items, size_t *len, const struct config_map *labels, bool all)
+{
+    for (size_t i = 0; i < labels->len; i++) {
+        const struct config_pair *label = &labels->items[i];
+        const bool is_well_known = label_is_well_known(label->key);
+
+        if (is_well_known && str_empty(label->value))
+            labels_remove(items, len, label->key);
+        else if (is_well_known || all)
+            labels_put(items, len, label->key, label->value);
+    }
+}
+
 void node_labels(const struct machine_facts *facts, const struct config *config, const struct rt_handler *handlers,
-                 size_t handlers_len, const struct json_map *before, struct arena *arena, struct json_map *ret)
+                 size_t handlers_len, const struct json_map *before, bool is_first, struct arena *arena,
+                 struct json_map *ret)
 {
     const char *arch = config->wasm_krustlet ? NODE_KRUSTLET_ARCH : facts->architecture;
-    const struct json_pair fixed[] = {
-        { "kubernetes.io/hostname", facts->name }, { "kubernetes.io/os", "linux" },     { NODE_ARCH_LABEL, arch },
-        { "beta.kubernetes.io/os", "linux" },      { "beta.kubernetes.io/arch", arch },
-    };
-    size_t room = ARRAY_LEN(fixed) + 2 + handlers_len + (before ? before->len : config->node_labels.len), n = 0;
+    const struct json_pair defaults[] = { { "kubernetes.io/hostname", facts->name },
+                                          { "beta.kubernetes.io/os", "linux" },
+                                          { "beta.kubernetes.io/arch", arch } };
+    const struct json_pair fixed[] = { { NODE_OS_LABEL, "linux" }, { NODE_ARCH_LABEL, arch } };
+    const size_t capacity = ARRAY_LEN(defaults) + ARRAY_LEN(fixed) + 2 + handlers_len + config->node_labels.len +
+                            (before ? before->len : 0);
     const char *engine = NULL;
-    struct json_pair *items = arena_alloc(arena, room * sizeof *items);
+    struct json_pair *items = arena_alloc(arena, capacity * sizeof *items);
+    size_t n = 0;
     *ret = (struct json_map){ .len = 0 };
     if (!items)
         return;
@@ -43,8 +87,11 @@ void node_labels(const struct machine_facts *facts, const struct config *config,
         if (!str_has_prefix(before->items[i].key, NODE_LABEL_RUNTIME))
             items[n++] = before->items[i];
     }
-    for (size_t i = 0; !before && i < config->node_labels.len; i++)
-        labels_put(items, &n, config->node_labels.items[i].key, config->node_labels.items[i].value);
+    if (is_first) {
+        for (size_t i = 0; i < ARRAY_LEN(defaults); i++)
+            labels_put(items, &n, defaults[i].key, defaults[i].value);
+        labels_put_configured(items, &n, &config->node_labels, !before);
+    }
     for (size_t i = 0; i < ARRAY_LEN(fixed); i++)
         labels_put(items, &n, fixed[i].key, fixed[i].value);
     if (config->wasm_krustlet)
@@ -101,8 +148,7 @@ size_t node_taints(const struct config *config, struct arena *arena, const struc
 
 #define ATTACH "volumes.kubernetes.io/controller-managed-attach-detach"
 
-/* For the cloud controller, which looks for this machine by it. NULL: it finds out itself. */
-static const char *provided_ips(const struct config *config, struct arena *arena)
+const char *node_provided_ips(const struct config *config, struct arena *arena)
 {
     char *const *ips = config->node_ips;
     if (str_empty(config->cloud_provider) || !ips || !*ips || str_eq(*ips, "0.0.0.0") || str_eq(*ips, "::"))
@@ -116,7 +162,7 @@ struct json_map node_annotations_missing(const struct node_annotations *w, const
     const char *was_compiled = json_map_get(before, "hooks.oarsman.dev/compiled");
     const bool adds_routes = str_eq(config->network_services, "builtin");
     const struct json_pair all[] = {
-        { NODE_PROVIDED_IPS, provided_ips(config, arena) },
+        { NODE_PROVIDED_IPS, node_provided_ips(config, arena) },
         { "hooks.oarsman.dev/compiled", *compiled || was_compiled ? compiled : NULL },
         { "hooks.oarsman.dev/energy", w->joules ? arena_printf(arena, "%llu", (unsigned long long)w->joules) : NULL },
         { "hooks.oarsman.dev/pressure",

@@ -327,7 +327,7 @@ void node_set_stall(struct node *n, const char *message)
 void node_runtime_changed(struct node *n)
 {
     node_note_runtime_health(n);
-    free(TAKE_PTR(n->labelled_uid)); /* The labels name the handlers. */
+    n->labelled_hash = 0; /* The labels name the handlers. */
     node_images_changed(n);
     node_status_soon(n);
 }

@@ -49,21 +49,26 @@ struct k8s_resource_list node_with_devices(const struct k8s_resource_list *list,
  */
 #define NODE_KRUSTLET_ARCH         "wasm32-wasi" /* label and taint */
 #define NODE_KRUSTLET_ARCHITECTURE "wasm-wasi"   /* status.nodeInfo */
+#define NODE_OS_LABEL              "kubernetes.io/os"
 #define NODE_ARCH_LABEL            "kubernetes.io/arch"
 
 /*
- * before: the object's labels as the API has them; NULL: it does not exist yet, then those of --node-labels are set,
- * too. Ours are added or corrected, handlers that are gone lose their label, everything else stays. Sorted; strings are
- * borrowed from all arguments, or in the arena.
+ * Returns the Node's labels, sorted. before has those of the stored Node, and is NULL for a new one. Strings are
+ * borrowed from all arguments, or are in the arena.
+ *
+ * The labels of the OS, the architecture and the handlers are always corrected. is_first is set once for each Node and
+ * start of the agent. It applies the defaults and then --node-labels, to an existing Node only the well-known ones.
  */
 void node_labels(const struct machine_facts *facts, const struct config *config, const struct rt_handler *handlers,
-                 size_t handlers_len, const struct json_map *before, struct arena *arena, struct json_map *ret);
+                 size_t handlers_len, const struct json_map *before, bool is_first, struct arena *arena,
+                 struct json_map *ret);
 /* The taints with which a node registers: ours, unless the configuration disables it, or Krustlet's in its place,
  * and the administrator's, which win over those of the same key and effect. Returns how many; ret's strings are
  * borrowed from config. 0 with *ret NULL: the arena is full. */
 size_t node_taints(const struct config *config, struct arena *arena, const struct k8s_taint **ret);
 
 #define NODE_PROVIDED_IPS "alpha.kubernetes.io/provided-node-ip" /* an annotation: --node-ip, for cloud controllers */
+const char *node_provided_ips(const struct config *config, struct arena *arena); /* its value, or NULL */
 
 /* Annotations for schedulers (scheduler-hooks/table.h reads them). Values move in steps, so that a node seldom
  * writes. */
@@ -193,7 +198,8 @@ struct node {
     struct backoff backoff;
     struct backoff labels_backoff; /* Failing label patches must leave room for the status. */
     int64_t labels_retry_ms;
-    char *labelled_uid; /* of the object whose labels are as they should be */
+    char *labelled_uid;     /* of the object whose labels are as they should be */
+    uint64_t labelled_hash; /* of its enforced metadata at that time; 0 if the handlers have changed since */
     struct node_annotations annotations, annotations_sent;
     int64_t annotations_due_ms; /* Changes that are not urgent wait until this time. */
     struct machine_energy energy;

@@ -250,7 +250,7 @@ void node_create(struct node *n)
     if (!c->register_node || !taints || !node_take_turn(n, NODE_CREATES, 0, 0))
         return;
     node.metadata.name = n->facts->name;
-    node_labels(n->facts, c, rt->handlers, rt->handlers_len, NULL, arena, &node.metadata.labels);
+    node_labels(n->facts, c, rt->handlers, rt->handlers_len, NULL, true, arena, &node.metadata.labels);
     node.metadata.annotations = node_annotations_missing(&n->annotations, c, "", &none, arena);
     node.spec.provider_id = str_empty(c->provider_id) ? NULL : c->provider_id;
     node.spec.taints.items = taints;
@@ -263,11 +263,25 @@ void node_create(struct node *n)
                   .verb = K8S_CREATE, .purpose = K8S_FOR_HEARTBEAT, .kind = K8S_KIND_NODE, .object = &node });
 }
 
-/* Labels are sent once for each object and annotations once for each change, whatever the server stores of them. */
+/* Like a kubelet, the agent restores these whenever another client changes them. */
+static uint64_t enforced_metadata_hash(const struct k8s_object_meta *meta)
+{
+    const char *const values[] = { json_map_get(&meta->labels, NODE_OS_LABEL),
+                                   json_map_get(&meta->labels, NODE_ARCH_LABEL),
+                                   json_map_get(&meta->annotations, NODE_PROVIDED_IPS) };
+    uint64_t hash = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(values); i++)
+        hash = json_hash_mix(hash, json_hash_string(str_or(values[i], "")));
+    return hash;
+}
+
+/* Labels and annotations are sent once for each change, whatever the server stores of them. */
 static void labels_are_sent(struct node *n, const struct k8s_node *node)
 {
     free(n->labelled_uid);
     n->labelled_uid = node ? xstrdup(node->metadata.uid) : NULL;
+    n->labelled_hash = node ? enforced_metadata_hash(&node->metadata) : 0;
     n->annotations_sent = n->annotations;
     backoff_reset(&n->labels_backoff);
 }
@@ -278,17 +292,18 @@ bool node_patch_labels(struct node *n, const struct k8s_node *now)
     AUTO(arena_unref) struct arena *arena = arena_new(NODE_ARENA_BYTES);
     AUTO(buf_done) struct buf patch = BUF_TEXT;
     struct k8s_node before = { .metadata.labels = now->metadata.labels }, after = before;
-    if (str_eq(n->labelled_uid, now->metadata.uid) &&
+    const bool is_first = !str_eq(n->labelled_uid, now->metadata.uid);
+    if (!is_first && n->labelled_hash == enforced_metadata_hash(&now->metadata) &&
         memcmp(&n->annotations, &n->annotations_sent, sizeof n->annotations) == 0)
         return false;
     if (clock_boot_ms() < n->labels_retry_ms || n->runtime_lost_ms) /* The handlers may be unknown. */
         return false;
-    node_labels(n->facts, n->config, rt->handlers, rt->handlers_len, &now->metadata.labels, arena,
+    node_labels(n->facts, n->config, rt->handlers, rt->handlers_len, &now->metadata.labels, is_first, arena,
                 &after.metadata.labels);
     after.metadata.annotations =
         node_annotations_missing(&n->annotations, n->config, n->compiled, &now->metadata.annotations, arena);
     const struct json_pair stale = { NODE_PROVIDED_IPS, json_map_get(&now->metadata.annotations, NODE_PROVIDED_IPS) };
-    if (stale.value && str_empty(n->config->cloud_provider))
+    if (stale.value && !node_provided_ips(n->config, arena))
         before.metadata.annotations = (struct json_map){ &stale, 1 }; /* the patch removes it */
     if (k8s_patch_diff(K8S_STRATEGIC_MERGE_PATCH, &k8s_node_type, &before, &after, &patch)) {
         const uint64_t desired = json_hash_mix(json_hash_string(buf_str(&patch)), json_hash_string(now->metadata.uid));

@@ -96,7 +96,7 @@ static bool node_resources_is_own(const char *name)
         if (str_eq(own[i].name, name))
             return true;
     }
-    return false;
+    return str_has_prefix(name, "hugepages-"); /* An earlier machine of this name may have had other sizes. */
 }
 
 static struct k8s_resource_list merged(const struct k8s_quantity *values, const struct k8s_resource_list *before,

@@ -285,6 +285,23 @@ FACT(what_others_put_there_stays)
     assert_true(event_seen("NodeNotSchedulable"));
 }
 
+FACT(the_os_label_is_restored_and_the_hostname_label_is_not)
+{
+    const struct answer *a = scene_call(
+        &S, S.admin,
+        &(struct k8s_request){
+            .verb = K8S_PATCH,
+            .kind = K8S_KIND_NODE,
+            .name = "n1",
+            BODY("{\"metadata\":{\"labels\":{\"kubernetes.io/os\":null,\"kubernetes.io/hostname\":\"db\"}}}") });
+
+    assert_int_equal(a->outcome, K8S_OK);
+    for (int i = 0; i < 400 && !json_map_get(&seen()->metadata.labels, "kubernetes.io/os"); i++)
+        scene_pass(&S, 50);
+    assert_non_null(json_map_get(&seen()->metadata.labels, "kubernetes.io/os"));
+    assert_string_equal(json_map_get(&seen()->metadata.labels, "kubernetes.io/hostname"), "db");
+}
+
 FACT(a_deleted_node_comes_back)
 {
     AUTO(free) char *uid = xstrdup(seen()->metadata.uid);
