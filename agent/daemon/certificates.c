@@ -337,9 +337,11 @@ static void on_serving_certificate(void *user, const struct certificate *c)
 static struct pki *renew(struct daemon *d, enum pki_use use, const char *path,
                          void (*usable)(void *user, const struct certificate *c))
 {
+    char **addresses = d->cloud_names ? d->cloud_names : d->facts.ips;
+
     return pki_new(&(struct pki_opts){
         .client = d->client,
-        .subject = { .use = use, .node_name = d->facts.name, .addresses = (const char *const *)d->facts.ips },
+        .subject = { .use = use, .node_name = d->facts.name, .addresses = (const char *const *)addresses },
         .path = path,
         .renew_at_once = use == PKI_CLIENT && d->trust.renew_identity_at_once,
         .usable = usable,
@@ -388,6 +390,8 @@ static void check_node_identity(struct loop_timer *timer)
 
 static void renew_serving(struct daemon *d)
 {
+    if (!d->config->server_tls_bootstrap || !d->config->enable_server || d->awaits_cloud_addresses)
+        return;
     AUTO(free) char *dir = config_cert_dir(d->config);
     AUTO(free) char *path = xasprintf("%s/kubelet-server-current.pem", dir);
 
@@ -400,8 +404,7 @@ static void renew_serving(struct daemon *d)
 void daemon_renew_addresses(struct daemon *d)
 {
     d->trust.own_checked_ms = 0; /* the next connection checks it */
-    if (d->trust.serving)
-        renew_serving(d);
+    renew_serving(d);
 }
 
 void daemon_renew_certificates(struct daemon *d)
@@ -411,6 +414,5 @@ void daemon_renew_certificates(struct daemon *d)
     loop_timer_init(&t->check, d->loop, "identity", check_node_identity);
     loop_timer_start(&t->check, FIRST_CHECK_MS);
     daemon_rotate_identity(d);
-    if (d->config->server_tls_bootstrap && d->config->enable_server)
-        renew_serving(d);
+    renew_serving(d);
 }

@@ -180,6 +180,7 @@ static void on_node_changed(void *user)
     if (node) {
         use_range(d, str_or(k8s_node_pod_cidr_v4(node), node->spec.pod_cidr));
         pass_pod_cidrs(d, node);
+        daemon_apply_cloud_addresses(d, node);
         daemon_maintain_util_chains(d);
         mirrors_node(d->mirrors, node->metadata.uid);
         const struct json_map *labels = keep_copy(&d->labels, &json_map_type, &node->metadata.labels);
@@ -620,6 +621,8 @@ static void daemon_stop(struct daemon *d)
     loop_free(d->loop);
     free(d->shutdown_groups);
     machine_facts_done(&d->facts);
+    strv_free(d->cloud_ips);
+    strv_free(d->cloud_names);
     free(d->server_url);
     free(d->range);
     arena_unref(d->labels);
@@ -629,7 +632,7 @@ static void daemon_stop(struct daemon *d)
 
 int daemon_run(const struct config *config, struct err *err)
 {
-    struct daemon d = { .config = config };
+    struct daemon d = { .config = config, .awaits_cloud_addresses = !str_empty(config->cloud_provider) };
     int r;
 
     log_set_level(config->verbosity >= 4 ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO);

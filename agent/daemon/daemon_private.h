@@ -68,8 +68,10 @@ void daemon_check_leaks(void);
 struct daemon {
     const struct config *config;
     struct machine_facts facts;
-    char *server_url;  /* the node's address is the one that reaches it; NULL: not known */
-    bool unmeasurable; /* it was reported that the machine cannot be measured */
+    char *server_url;                /* the node's address is the one that reaches it; NULL: not known */
+    bool unmeasurable;               /* it was reported that the machine cannot be measured */
+    char **cloud_ips, **cloud_names; /* from the Node; NULL until a cloud controller has given it an IP address */
+    bool awaits_cloud_addresses;     /* The node has a cloud provider, and has not read its Node yet. */
     struct loop_fd addresses;
     struct loop_timer addresses_settle;
     struct loop *loop;
@@ -131,6 +133,8 @@ void daemon_renew_certificates(struct daemon *d);
 void daemon_renew_addresses(struct daemon *d);
 /* Copies the facts into the settings of pods and network. */
 void daemon_apply_facts(struct daemon *d);
+/* Takes over the addresses that a cloud controller has given the Node. pods_settings_changed() must follow. */
+void daemon_apply_cloud_addresses(struct daemon *d, const struct k8s_node *node);
 /* The agent's own place when memory is short, and the limits of the groups that something is reserved for. */
 int daemon_protect_machine(struct daemon *d, struct err *err);
 /* Measures the machine again and applies changes. user: the daemon. */
@@ -154,4 +158,6 @@ void daemon_maintain_util_chains(struct daemon *d);
 void daemon_collect_leftovers(struct daemon *d);
 /* Starts to feed pods from the API server and from manifests. */
 void daemon_find_pods(struct daemon *d);
+/* Starts the watch of the API server's pods, unless their statuses would have the wrong hostIP. */
+void daemon_watch_pods(struct daemon *d);
 void daemon_stop_finding_pods(struct daemon *d);

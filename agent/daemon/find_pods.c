@@ -82,6 +82,17 @@ static void on_pods_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const
                  (long long)retry_ms, LOG_QUOTE(err->msg));
 }
 
+void daemon_watch_pods(struct daemon *d)
+{
+    if (d->awaits_cloud_addresses)
+        return;
+    AUTO(free) char *selector = xasprintf("spec.nodeName=%s", d->facts.name);
+
+    k8s_watch_init(&d->pod_watch, on_pod, on_pods_listed, on_pods_trouble);
+    k8s_watch_start(&d->pod_watch, d->client,
+                    &(struct k8s_watch_opts){ .kind = K8S_KIND_POD, .field_selector = selector });
+}
+
 /* ---- manifests ---- */
 
 static void on_static_set(void *user, struct k8s_object *pod)
@@ -128,7 +139,6 @@ static void on_pod_gone(void *user, const char *uid, const char *namespace_, con
 
 void daemon_find_pods(struct daemon *d)
 {
-    AUTO(free) char *selector = xasprintf("spec.nodeName=%s", d->facts.name);
     const struct config_map *headers = &d->config->static_pod_headers;
     d->static_headers = xcalloc(headers->len + 1, sizeof(*d->static_headers));
     for (size_t i = 0; i < headers->len; i++)
@@ -151,9 +161,7 @@ void daemon_find_pods(struct daemon *d)
     d->static_pods = static_pods_new(d->loop, &opts);
     pods_on_gone(d->runner->pods, on_pod_gone, d);
     static_pods_reconcile(d->static_pods);
-    k8s_watch_init(&d->pod_watch, on_pod, on_pods_listed, on_pods_trouble);
-    k8s_watch_start(&d->pod_watch, d->client,
-                    &(struct k8s_watch_opts){ .kind = K8S_KIND_POD, .field_selector = selector });
+    daemon_watch_pods(d);
 }
 
 void daemon_stop_finding_pods(struct daemon *d)

@@ -26,6 +26,7 @@
 #include "decide/oom.h"
 #include "health/service_manager.h"
 #include "machine/oom_watcher.h"
+#include "node/addresses.h"
 #include "node/resources.h"
 
 #define OPENRC_RUNLEVEL "/run/openrc/softlevel"
@@ -44,13 +45,43 @@ enum {
 void daemon_apply_facts(struct daemon *d)
 {
     struct pod_settings *s = &d->runner->settings;
+    char **host_ips = d->cloud_ips ? d->cloud_ips : d->facts.ips;
 
-    s->policy.host_ips = s->facts.host_ips = (const char *const *)d->facts.ips;
-    s->policy.host_ips_len = s->facts.host_ips_len = strv_len(d->facts.ips);
+    s->policy.host_ips = s->facts.host_ips = (const char *const *)host_ips;
+    s->policy.host_ips_len = s->facts.host_ips_len = strv_len(host_ips);
     s->all_pods = node_pods_limits(&d->facts, d->config);
     s->compute.memory_capacity_bytes = d->facts.memory_bytes;
     s->compute.memory.swap_capacity_bytes = d->facts.swap_bytes;
     rt_network_set_host(runtime_stack_network(d->stack), d->facts.ips[0]);
+}
+
+static bool names_are_equal(char *const *a, char *const *b)
+{
+    for (; a && b && *a && str_eq(*a, *b); a++, b++)
+        ;
+    return a && b && !*a && !*b;
+}
+
+/* A Node that has lost its IP addresses, as a recreated one has, leaves the last ones in use. */
+void daemon_apply_cloud_addresses(struct daemon *d, const struct k8s_node *node)
+{
+    if (str_empty(d->config->cloud_provider))
+        return;
+    AUTO(strv_free) char **ips = node_host_ips(&node->status);
+    AUTO(strv_free) char **names = node_serving_names(&node->status);
+    const bool is_first = TAKE(d->awaits_cloud_addresses, false);
+    const bool has_new_names = ips[0] && !names_are_equal(names, d->cloud_names);
+
+    if (ips[0]) {
+        ips = TAKE(d->cloud_ips, ips);
+        daemon_apply_facts(d);
+    }
+    if (has_new_names)
+        names = TAKE(d->cloud_names, names);
+    if (is_first || has_new_names)
+        daemon_renew_addresses(d);
+    if (is_first)
+        daemon_watch_pods(d);
 }
 
 static bool machine_has_changed(struct daemon *d)

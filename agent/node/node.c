@@ -71,6 +71,14 @@ static void keep_allocatable(struct node *n, const struct k8s_resource_list *now
         n->allocatable = *(const struct k8s_resource_list *)copy;
 }
 
+static bool addresses_are_equal(const struct k8s_node_status *a, const struct k8s_node_status *b)
+{
+    for (size_t i = 0; i < a->addresses.len && a->addresses.len == b->addresses.len; i++)
+        if (!json_equal(&k8s_node_address_type, &a->addresses.items[i], &b->addresses.items[i]))
+            return false;
+    return a->addresses.len == b->addresses.len;
+}
+
 /* anyway: also when nothing has changed. */
 static void node_notify(struct node *n, bool anyway)
 {
@@ -79,7 +87,8 @@ static void node_notify(struct node *n, bool anyway)
     bool resources = allocatable->len > 0 && !json_equal(&k8s_resource_list_type, allocatable, &n->allocatable);
     bool object = now && (anyway || !before || !str_eq(now->metadata.uid, before->metadata.uid) ||
                           !json_equal(&json_map_type, &now->metadata.labels, &before->metadata.labels) ||
-                          !json_equal(&k8s_node_spec_type, &now->spec, &before->spec));
+                          !json_equal(&k8s_node_spec_type, &now->spec, &before->spec) ||
+                          !addresses_are_equal(&now->status, &before->status));
     if (!resources && !object)
         return;
     if (object && before && str_eq(now->metadata.uid, before->metadata.uid) &&

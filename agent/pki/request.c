@@ -61,6 +61,9 @@ static int put_subject(gnutls_x509_crq_t crq, const struct pki_subject *s)
         if (len)
             r = gnutls_x509_crq_set_subject_alt_name(crq, GNUTLS_SAN_IPADDRESS, bytes, (unsigned)len,
                                                      GNUTLS_FSAN_APPEND);
+        else if (!str_eq(*a, s->node_name))
+            r = gnutls_x509_crq_set_subject_alt_name(crq, GNUTLS_SAN_DNSNAME, *a, (unsigned)strlen(*a),
+                                                     GNUTLS_FSAN_APPEND);
     }
     return r;
 }

@@ -47,7 +47,7 @@ struct node_opts { /* all borrowed until node_free() */
     /* Receives each list of images that is read for the status. It may be NULL. */
     void (*images_listed)(void *user, const struct rt_image_list *images);
     const bool *pressures; /* The conditions of agent/eviction, indexed by enum node_pressure. It may be NULL. */
-    /* Labels, allocatable, podCIDR or "unschedulable" are known now, or have changed. NULL: not wanted. */
+    /* Labels, allocatable, addresses, podCIDR or "unschedulable" are known now, or have changed. NULL: not wanted. */
     void (*changed)(void *user);
     void *user;
 };

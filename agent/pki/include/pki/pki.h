@@ -26,7 +26,7 @@ enum pki_use { PKI_CLIENT, PKI_SERVING };
 struct pki_subject {
     enum pki_use use;
     const char *node_name;
-    const char *const *addresses; /* of a serving certificate; NULL-terminated */
+    const char *const *addresses; /* further IP addresses and DNS names of a serving certificate; NULL-terminated */
 };
 
 struct pki_opts {
