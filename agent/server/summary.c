@@ -149,6 +149,25 @@ static struct tree layer_use(const struct rt_usage_container *c, int64_t *left_m
                                : (struct tree){ -1, -1 };
 }
 
+/* A container's log directory also holds its rotated files, and the logs of its earlier runs. */
+static struct tree logs_use(const char *log_path, int64_t *left_ms)
+{
+    const char *name = strrchr(log_path, '/');
+    AUTO(free) char *dir = xstrndup(log_path, name ? (size_t)(name - log_path) : 0);
+
+    return tree_use(dir, left_ms);
+}
+
+static void tree_add_inactive(struct tree *sum, const struct rt_usage_inactive *c, int64_t *left_ms)
+{
+    const struct tree reported = { (int64_t)c->reported.rootfs_bytes, (int64_t)c->reported.rootfs_inodes };
+    const struct tree layer = c->layer_dir ? tree_use(c->layer_dir, left_ms) : reported;
+    const struct tree logs = c->log_path ? logs_use(c->log_path, left_ms) : (struct tree){ 0, 0 };
+
+    tree_add(sum, &layer);
+    tree_add(sum, &logs);
+}
+
 struct layers_sum {
     const char *directory;
     struct tree sum;
@@ -437,9 +456,7 @@ static void write_container(struct json_writer *w, const struct page *p, const s
     write_cgroup_stats(w, &c->group, c->started_wall_ns, c->resources.swap_bytes > 0 ? c->resources.swap_bytes : 0,
                        p->brief);
     if (!p->brief) {
-        const char *name = strrchr(c->log_path, '/');
-        AUTO(free) char *logs = xstrndup(c->log_path, name ? (size_t)(name - c->log_path) : 0);
-        const struct tree layer_usage = layer_use(c, left_ms), logs_usage = tree_use(logs, left_ms);
+        const struct tree layer_usage = layer_use(c, left_ms), logs_usage = logs_use(c->log_path, left_ms);
         write_fs(w, "rootfs", nodefs, &layer_usage);
         write_fs(w, "logs", nodefs, &logs_usage);
         tree_add(sum, &layer_usage);
@@ -500,6 +517,8 @@ static void write_pod(struct json_writer *w, const struct page *p, const struct 
         AUTO(free) char *hosts = xasprintf("%s/pods/%s/etc-hosts", p->usage.config->root_dir, pod->uid);
         const struct tree hosts_usage = tree_use(hosts, left_ms);
         tree_add(&sum, &hosts_usage);
+        for (size_t i = 0; i < pod->inactive_len; i++)
+            tree_add_inactive(&sum, &pod->inactive[i], left_ms);
         write_fs(w, "ephemeral-storage", nodefs, &sum);
         json_write_key_object(w, "process_stats");
         summary_number(w, "process_count", pod->group.used.pids);

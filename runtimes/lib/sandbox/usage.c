@@ -25,14 +25,22 @@ static void list_containers(struct rt_usage_pod *pod, const struct rt_runtime *b
     const struct rt_container_list list = containers->ops->list(containers, pod->uid);
 
     pod->containers = arena_alloc(arena, (list.len + 1) * sizeof(*pod->containers));
-    for (size_t i = 0; pod->containers && i < list.len; i++) {
+    pod->inactive = arena_alloc(arena, (list.len + 1) * sizeof(*pod->inactive));
+    for (size_t i = 0; pod->containers && pod->inactive && i < list.len; i++) {
         const struct rt_container *c = list.items[i];
-        if (c->state != RT_CONTAINER_RUNNING || !str_eq(c->sandbox_id, pod->sandbox_id))
-            continue;
         const char *id = arena_strdup(arena, c->id);
         struct rt_container_usage usage = { .cgroup = NULL };
         if (containers->ops->usage)
             usage = containers->ops->usage(containers, id);
+        const char *layer_dir = backend->layers_dir ? arena_printf(arena, "%s/%s", backend->layers_dir, id) : NULL;
+        if (c->state != RT_CONTAINER_RUNNING || !str_eq(c->sandbox_id, pod->sandbox_id)) {
+            const bool is_newest = i == 0 || !str_eq(list.items[i - 1]->name, c->name);
+            pod->inactive[pod->inactive_len++] =
+                (struct rt_usage_inactive){ .layer_dir = layer_dir,
+                                            .log_path = is_newest ? arena_strdup(arena, c->log_path) : NULL,
+                                            .reported = usage.reported };
+            continue;
+        }
         pod->containers[pod->containers_len++] = (struct rt_usage_container){
             .id = id,
             .name = arena_strdup(arena, c->name),
@@ -44,7 +52,7 @@ static void list_containers(struct rt_usage_pod *pod, const struct rt_runtime *b
             .resources = rt_resources_copy(arena, &c->resources),
             .group.path = usage.cgroup ? arena_strdup(arena, usage.cgroup)
                                        : arena_printf(arena, "%s/%s", pod->group.path, id),
-            .layer_dir = backend->layers_dir ? arena_printf(arena, "%s/%s", backend->layers_dir, id) : NULL,
+            .layer_dir = layer_dir,
             .reported = usage.reported,
             .reported_wall_ns = usage.reported_wall_ns,
         };

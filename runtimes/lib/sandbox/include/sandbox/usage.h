@@ -40,6 +40,12 @@ struct rt_usage_container {                   /* a running container */
     int64_t reported_wall_ns; /* It is 0 if the backend has reported nothing. */
 };
 
+struct rt_usage_inactive { /* the files of a container that does not run */
+    const char *layer_dir; /* If it is NULL, only the reported size is known. */
+    const char *log_path;  /* NULL if the container has a newer run, whose log is in the same directory */
+    struct rt_container_stats reported;
+};
+
 struct rt_usage_pod { /* a pod whose sandbox is ready */
     const char *uid, *name, *namespace_, *sandbox_id;
     int64_t created_wall_ns;
@@ -50,6 +56,8 @@ struct rt_usage_pod { /* a pod whose sandbox is ready */
     size_t interfaces_len;
     struct rt_usage_container *containers;
     size_t containers_len;
+    struct rt_usage_inactive *inactive;
+    size_t inactive_len;
 };
 
 struct rt_usage {
