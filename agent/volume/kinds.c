@@ -223,7 +223,7 @@ const struct volume_kind volume_host_path = {
     .fill = host_path_fill,
 };
 
-/* ---- image: only the directory. The runtime mounts the files there when it creates a container. ---- */
+/* ---- image: only the directory. Each image is mounted beside it when a container is created. ---- */
 
 const struct volume_kind volume_image = {
     .folder = "kubernetes.io~image",

@@ -153,7 +153,8 @@ static int gather_current_state(struct create_action *c)
     facts->env_files = c->env_files;
     in->facts = facts;
     in->image_id = rec->live.image_id;
-    in->volume_image_ids = w->backend.runtime->images->ops->mount ? NULL : rec->live.volume_image_ids;
+    in->volume_image_ids = rec->live.volume_image_ids;
+    in->backend_mounts_images = !w->backend.runtime->images->ops->mount;
     in->target_id = target && target->current->state == RT_CONTAINER_RUNNING ? target->current->id : NULL;
     return pod_devices_of(action_ports(a)->devices, in->pod, in->ref.spec, a->arena, &in->plugged, &c->base.err);
 }
@@ -222,8 +223,10 @@ static int mount_image_volumes(struct create_action *c)
     if (!images->ops->mount || !container_image_at(c->in.pod, c->in.ref.spec, i + 1, &want))
         return STEP_DONE;
     c->image_volumes_mounted++;
+    const char *id = ids && i < strv_len(ids) ? ids[i] : "";
     effect("image mount");
-    c->base.op = images->ops->mount(images, ids && i < strv_len(ids) ? ids[i] : "", volume_path(c, want.volume),
+    c->base.op = images->ops->mount(images, id,
+                                    translate_image_mount_point(volume_path(c, want.volume), id, c->base.arena),
                                     &w->record->users, &(struct rt_call){ .done = create_on_image_mounted, .user = c });
     return STEP_PENDING_REPEAT;
 }

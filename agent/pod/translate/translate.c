@@ -348,7 +348,14 @@ static int sub_path(const struct env *env, const struct k8s_volume_mount *m, con
     return 0;
 }
 
-/* Returns NULL unless the volume is an image that the backend mounts by itself. */
+const char *translate_image_mount_point(const char *volume_dir, const char *image_id, struct arena *arena)
+{
+    const char *colon = strchr(image_id, ':');
+
+    return arena_printf(arena, "%s.%s", volume_dir, colon ? colon + 1 : image_id); /* A volume's name has no dot. */
+}
+
+/* Returns NULL unless the volume is an image. */
 static const char *volume_image_id(const struct translate_container_in *in, const char *volume, struct arena *arena)
 {
     struct image_want want;
@@ -376,7 +383,7 @@ static int translate_mount(const struct translate_container_in *in, const struct
         sub_path(env, m, &part, err) < 0)
         return err->code;
     const char *image_id = volume_image_id(in, m->name, arena);
-    if (image_id) {
+    if (image_id && in->backend_mounts_images) {
         *ret = (struct rt_mount){ .container_path = m->mount_path,
                                   .readonly = true,
                                   .denied = denied,
@@ -384,6 +391,8 @@ static int translate_mount(const struct translate_container_in *in, const struct
                                   .image_sub_path = part };
         return 0;
     }
+    if (image_id)
+        path = translate_image_mount_point(path, image_id, arena);
     const struct k8s_persistent_volume *pv =
         K8S_OBJECT_AS(fetched_persistent_volume(in->fetched, volume), k8s_persistent_volume);
     const struct k8s_host_path_volume_source *host = pv ? pv->spec.host_path : volume->host_path;

@@ -327,6 +327,9 @@ static int mount_readonly_once(const char *target, const struct rt_strings *lowe
     AUTO(close) int users_fd = -1;
     struct stat here, above;
 
+    effect("create image mount point");
+    if (mkdir(target, 0755) < 0 && errno != EEXIST)
+        return err_errno(err, errno, "create the directory %s", target);
     if (stat(target, &here) < 0 || stat(parent, &above) < 0)
         return err_errno(err, errno, "%s", target);
     const bool is_mounted = here.st_dev != above.st_dev;

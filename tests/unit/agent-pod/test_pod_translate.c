@@ -510,6 +510,19 @@ FACT(a_part_of_a_volume_is_mounted_from_the_pods_own_folder)
     assert_true(strstr(out.parts[1].target, "/pods/u1/volume-subpaths/v/a/2") != NULL);
 }
 
+FACT(an_image_volume_is_mounted_from_the_directory_of_the_image_that_was_pulled)
+{
+    AUTO(strv_free) char **ids = strv_split("sha256:abc", ' ');
+    struct translate_container_out out;
+    struct translate_container_in in =
+        container_in("{'spec':{'volumes':[{'name':'v','image':{'reference':'data'}}],'containers':[{'name':'a',"
+                     "'volumeMounts':[{'name':'v','mountPath':'/a'},{'name':'v','mountPath':'/b','subPath':'x'}]}]}}");
+    in.volume_image_ids = ids;
+    assert_int_equal(translate_container(&in, arena, &out, NULL), 0);
+    assert_string_equal(out.config.mounts[0].host_path, "/vol/v.abc");
+    assert_string_equal(out.parts[0].volume, "/vol/v.abc");
+}
+
 FACT(the_subpath_of_a_claim_is_named_after_its_persistent_volume)
 {
     const struct k8s_persistent_volume volume = { .metadata.name = "pv" };

@@ -32,7 +32,8 @@ struct translate_container_in {
     const char *sandbox_id;
     uint32_t attempt;
     const char *image_id;
-    char *const *volume_image_ids; /* It is set only for a backend that mounts image volumes by itself. */
+    char *const *volume_image_ids; /* of the container's image volumes, in the order of container_image_at() */
+    bool backend_mounts_images;    /* The backend gets the image's ID, not a directory. */
     bool image_has_uid;            /* who the image runs as, where translate_needs_image_user() */
     int64_t image_uid;
     const char *image_username;
@@ -41,6 +42,10 @@ struct translate_container_in {
     const char *target_id;           /* of the container that an ephemeral one is to debug; NULL: none runs */
     struct pod_device_parts plugged; /* of device plugins */
 };
+
+/* Returns the mount point of an image volume whose directory is volume_dir. Each image has its own, because a tag can
+ * move between two runs while other containers of the pod still use the earlier image. */
+const char *translate_image_mount_point(const char *volume_dir, const char *image_id, struct arena *arena);
 
 struct translate_container_out {
     struct rt_container_config config;

@@ -12,8 +12,8 @@
  * none: the node's. label: the SELinux label of all files, or NULL. */
 int rootfs_mount(const char *target, const struct rt_strings *lowerdirs, const char *layer_dir,
                  const struct rt_ids *users, const char *label, struct err *err);
-/* The same without a writable layer, read-only, on a folder. What the folder holds shows below the layers: mount
- * points, if they were made there. Mounted already: done. */
+/* The same without a writable layer, read-only. The directory target is created if it is missing, and its content shows
+ * below the layers. If something is mounted there already, it stays. */
 int rootfs_mount_readonly(const char *target, const struct rt_strings *lowerdirs, const struct rt_ids *users,
                           struct err *err);
 /* Checks that overlayfs accepts the layer (bundle/layers.h) on top of empty_dir. No mount becomes visible. */
