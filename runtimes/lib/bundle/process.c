@@ -89,6 +89,7 @@ char **process_env(const struct process_env_input *in)
  * is nobody's. A numeric user needs no line; without one its group is 0 and its home is "/". */
 
 #define FIELDS_MAX     7
+#define LINE_BLANKS    " \t\v\f\r"
 #define REFUSED_REASON "CreateContainerConfigError"
 
 struct line {
@@ -97,22 +98,26 @@ struct line {
     size_t fields;
 };
 
-/* The next line's fields; NULL at the end. */
+/* The next line's fields; NULL at the end. White space around the line, such as the CR of a CRLF, is ignored. */
 static const char *user_next_line(const char *at, struct line *ret)
 {
-    const char *end = at + strcspn(at, "\n");
+    const char *newline = at + strcspn(at, "\n"), *end = newline;
 
     if (!*at)
         return NULL;
+    at += strspn(at, LINE_BLANKS);
+    while (end > at && strchr(LINE_BLANKS, end[-1]))
+        end--;
     ret->fields = 0;
     for (const char *p = at; p <= end && ret->fields < FIELDS_MAX;) {
-        size_t len = strcspn(p, ":\n");
+        const char *colon = memchr(p, ':', (size_t)(end - p));
+        const size_t len = (size_t)((colon ? colon : end) - p);
 
         ret->text[ret->fields] = p;
         ret->len[ret->fields++] = len;
         p += len + 1;
     }
-    return *end ? end + 1 : end;
+    return *newline ? newline + 1 : newline;
 }
 
 static bool field_is(const struct line *l, size_t field, const char *s)
@@ -179,11 +184,13 @@ static int compare_gids(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
+/* As with containerd, a comment grants nothing, and neither does the user's own group, which runAsGroup replaces. */
 static bool is_member(const struct line *l, const char *name, size_t name_len)
 {
     const char *at, *end;
 
-    if (l->fields <= GROUP_MEMBERS)
+    if (l->fields <= GROUP_MEMBERS || l->text[GROUP_NAME][0] == '#' ||
+        (l->len[GROUP_NAME] == name_len && memcmp(l->text[GROUP_NAME], name, name_len) == 0))
         return false;
     at = l->text[GROUP_MEMBERS];
     end = at + l->len[GROUP_MEMBERS];

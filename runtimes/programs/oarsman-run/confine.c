@@ -25,7 +25,6 @@
 
 /* Key permissions, see keyrings(7). The kernel's public headers do not define them. */
 enum { KEY_POSSESSOR_ALL = 0x3f000000, KEY_OWNER_SEARCH = 0x00080000 };
-#define PASSWD_BYTES_MAX (16 * MIB) /* Users beyond this limit get no home directory. */
 
 /* The profile is set through the node's /proc, because the container can have anything at that path. */
 static int set_app_armor_profile(const char *profile, struct err *err)
@@ -192,7 +191,7 @@ static int find_home(int root_fd, int64_t uid, char **ret, struct err *err)
     if (r == 0 && fstat(fd, &st) < 0)
         r = -errno;
     const size_t file_size = r == 0 && S_ISREG(st.st_mode) ? (size_t)st.st_size : 0;
-    const size_t size = file_size < PASSWD_BYTES_MAX ? file_size : PASSWD_BYTES_MAX;
+    const size_t size = file_size < LIMIT_CONTAINER_USER_FILE_BYTES ? file_size : LIMIT_CONTAINER_USER_FILE_BYTES;
     AUTO(free) char *text = xcalloc(size + 1, 1);
 
     if (size > 0 && read(fd, text, size) < 0)

@@ -12,8 +12,11 @@ static const char passwd[] = "root:x:0:0:root:/root:/bin/sh\n"
                              "alice:x:1000:1001::/home/alice:/bin/sh\n"
                              "twin:x:1000:7::/home/twin:\n"
                              "bare:x:5:6\n"
+                             " dos:x:20:21::/dos\r\n"
+                             " \r\n"
                              "last:x:9:9::/last:/bin/sh";
 static const char group[] =
+    "dos:x:21:dos\r\n\tstaff:x:50:dos \r\n #old:x:51:dos\n"
     "root:x:0:\nalice:x:1001:\nwheel:x:10:bob,alice\ndocker:x:11:alice2,al\nbroken\ntwins:x:12:alice";
 
 static char *said(const struct user_ids *u)
@@ -47,6 +50,8 @@ FACT(users_are_resolved)
         { "the context's name", GROUP(.username = "bare"), "alice", "5:6 6 /" },
         { "more groups, each once", GROUP(.supplemental_groups = more, .supplemental_groups_len = 3), "alice",
           "1000:1001 10 12 77 1001 /home/alice" },
+        { "white space around lines, and a comment", GROUP(.has_uid = false), "dos", "20:21 21 50 /dos" },
+        { "the user's own group is replaced", GROUP(.has_uid = false), "dos:staff", "20:50 50 /dos" },
         { "strict",
           GROUP(.supplemental_groups = more, .supplemental_groups_len = 2, .supplemental_groups_strict = true), "alice",
           "1000:1001 10 77 1001 /home/alice" },
