@@ -446,28 +446,14 @@ int folder_give(int root_fd, const char *path, const struct rt_ids *users, struc
 
 /* ---- volumes of the image ---- */
 
-/* "data//x/" is "/data/x"; NULL: it does not fit, or leaves the root. */
-static const char *clean_place(const char *volume, struct arena *arena)
+static bool pod_mounts_at(const struct rt_container_config *config, const char *path)
 {
-    struct buf path = BUF_INIT(LIMIT_PATH_BYTES);
-    AUTO(strv_free) char **parts = strv_split(volume, '/');
-    bool inside = true;
+    for (size_t i = 0; i < config->mounts_len; i++) {
+        AUTO(free) char *mounted = path_clean(config->mounts[i].container_path);
 
-    for (char **part = parts; *part; part++) {
-        inside = inside && !str_eq(*part, "..");
-        if (!str_empty(*part) && !str_eq(*part, "."))
-            buf_printf(&path, "/%s", *part);
-    }
-    const char *ret = inside && !buf_too_large(&path) ? arena_strdup(arena, buf_str(&path)) : NULL;
-    buf_done(&path);
-    return ret;
-}
-
-static bool pod_mounts_at(const struct rt_container_config *config, const char *path, struct arena *arena)
-{
-    for (size_t i = 0; i < config->mounts_len; i++)
-        if (str_eq(clean_place(config->mounts[i].container_path, arena), path))
+        if (str_eq(mounted, path))
             return true;
+    }
     return false;
 }
 
@@ -505,12 +491,13 @@ int volumes_add(int root_fd, const struct rt_names *volumes, const struct rt_con
         memcpy(mounts, config->mounts, config->mounts_len * sizeof(*mounts));
     ret->mounts = mounts;
     for (size_t i = 0; i < volumes->len; i++) {
-        const char *path = clean_place(volumes->items[i], arena), *real = NULL;
+        AUTO(free) char *clean = path_clean(volumes->items[i]);
+        const char *path = arena_strdup(arena, clean), *real = NULL;
 
         if (!path)
-            return err_set(err, -EINVAL, "the image's volume %s contains \"..\" or is too long", volumes->items[i]);
-        if (!*path || path_is_within(path, "/dev") || path_is_within(path, "/proc") || path_is_within(path, "/sys") ||
-            pod_mounts_at(ret, path, arena))
+            return err_set(err, -E2BIG, "the container's configuration is too large");
+        if (str_eq(path, "/") || path_is_within(path, "/dev") || path_is_within(path, "/proc") ||
+            path_is_within(path, "/sys") || pod_mounts_at(ret, path))
             continue;
         if (find_place(root_fd, path, arena, &real, err) < 0)
             return err_wrap(err, "the image's volume %s", path);

@@ -66,7 +66,10 @@ FACT(a_volume_is_a_mount_of_the_roots_own_folder)
         { "/proc", "" },
         { "/device", "/device=/device" },
         { "/", "" },
-        { "../x", "the image's volume ../x contains \"..\" or is too long" },
+        { "../x", "/x=/x" },
+        { "/link/../data", "/data=/data" },
+        { "/there/../own", "" },
+        { "/there/../proc", "" },
     };
     assert_int_equal(mkdirat(root_fd, "tmp", 0755), 0);
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
