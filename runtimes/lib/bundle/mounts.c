@@ -509,15 +509,18 @@ static char *resolve_container_path(int root_fd, const struct rt_mount *mounts, 
     return TAKE_PTR(resolved);
 }
 
-/* Rewrites the mounts of *config, whose plan this is, to paths without symbolic links. */
-static int resolve_mount_paths(int root_fd, const struct mount_plan *plan, struct arena *arena,
+/*
+ * Rewrites the mounts of *config, whose plan this is, to paths without symbolic links. oarsman-run follows and checks
+ * links by itself. For it, a path changes only if it leads into /sys, /proc or /dev, which would cover the volume.
+ */
+static int resolve_mount_paths(const struct mount_context *context, const struct mount_plan *plan, struct arena *arena,
                                struct rt_container_config *config, struct err *err)
 {
     struct rt_mount *mounts = arena_alloc(arena, plan->len * sizeof(*mounts));
 
     for (size_t i = 0; mounts && i < plan->len; i++) {
         const char *path = plan->lines[i].destination;
-        AUTO(free) char *resolved = resolve_container_path(root_fd, mounts, i, path);
+        AUTO(free) char *resolved = resolve_container_path(context->root_fd, mounts, i, path);
 
         if (!resolved)
             return refuse_mount(path, "too many levels of symbolic links", err);
@@ -529,6 +532,9 @@ static int resolve_mount_paths(int root_fd, const struct mount_plan *plan, struc
         if (!mounts[i].container_path)
             mounts = NULL;
     }
+    for (size_t i = 0; mounts && context->oarsman_run && i < plan->len; i++)
+        if (mount_rank(mounts[i].container_path) <= mount_rank(plan->lines[i].destination))
+            mounts[i].container_path = mount_of_line(config, plan, i)->container_path;
     config->mounts = mounts;
     return mounts ? 0 : err_set(err, -E2BIG, "the container's configuration is too large");
 }
@@ -594,7 +600,6 @@ int mount_prepare(const struct mount_context *context, const struct rt_container
                   struct rt_container_config *ret, struct err *err)
 {
     AUTO(mount_plan_done) struct mount_plan plan = { .len = 0 };
-    const bool follows_links = !context->oarsman_run;
 
     *ret = *config;
     if (config->mounts_len == 0)
@@ -606,9 +611,9 @@ int mount_prepare(const struct mount_context *context, const struct rt_container
             return err->code;
     if (create_managed_mount_points(config, plan.paths, err) < 0)
         return err->code;
-    if (follows_links && resolve_mount_paths(context->root_fd, &plan, arena, ret, err) < 0)
+    if (resolve_mount_paths(context, &plan, arena, ret, err) < 0)
         return err->code;
-    const bool needs_guard = follows_links && !config->security.privileged;
+    const bool needs_guard = !context->oarsman_run && !config->security.privileged;
     for (size_t i = 0; needs_guard && i < ret->mounts_len; i++)
         if (check_for_other_runtime(&ret->mounts[i], err) < 0)
             return err->code;

@@ -66,6 +66,16 @@ static int create_devices(const struct oci_config *c, const struct oci_device *a
     return 0;
 }
 
+static bool has_mount_in_dev(const struct oci_config *c, const char *name)
+{
+    AUTO(free) char *path = xasprintf("/dev/%s", name);
+
+    for (size_t i = 0; i < c->mounts.len; i++)
+        if (path_is_within(c->mounts.items[i].destination, path))
+            return true;
+    return false;
+}
+
 int run_fill_dev(const struct oci_config *c, int dev_fd, struct err *err)
 {
     static const struct oci_device defaults[] = {
@@ -86,6 +96,8 @@ int run_fill_dev(const struct oci_config *c, int dev_fd, struct err *err)
         return err->code;
     for (size_t i = 0; i < ARRAY_LEN(links); i++) {
         if (str_eq(links[i][1], "core") && access(links[i][0], F_OK) < 0) /* not every kernel has that file */
+            continue;
+        if (has_mount_in_dev(c, links[i][1])) /* The mount replaces the link, as with runc. */
             continue;
         if (symlinkat(links[i][0], dev_fd, links[i][1]) < 0 ? errno != EEXIST
                                                             : run_chown_to_root(c, dev_fd, links[i][1]) < 0)

@@ -108,6 +108,38 @@ FACT(a_mount_path_can_lead_through_links_of_a_volume)
     }
 }
 
+FACT(a_mount_path_can_lead_through_links_of_the_image_into_dev_and_proc)
+{
+    const char *const pods[] = { w.pod_id, userns_pod };
+
+    node_link("into-dev/shm", "/dev/shm");
+    node_link("into-dev/memory", "/proc/meminfo");
+    for (size_t i = 0; i < ARRAY_LEN(pods); i++) {
+        struct rt_container_config c = script_in(pods[i], "cat /shm/app/key /memory");
+
+        add_volume(&c, "/memory", node_file("keys/key", "value\n", 0644));
+        add_volume(&c, "/shm/app", node_dir("keys"));
+        next_image("into-dev", NULL);
+        assert_string_equal(result_of(&c), "value\nvalue\n");
+    }
+}
+
+FACT(a_file_can_replace_a_standard_stream_in_dev)
+{
+    struct rt_container_config c =
+        script_in(w.pod_id, "echo one >>/dev/stderr; echo two >>/access.log; cat /dev/stdout");
+    const char *file = node_file("output", "", 0666);
+
+    node_link("to-stdout/access.log", "/dev/stdout");
+    add_volume(&c, "/dev/stderr", file);
+    add_volume(&c, "/access.log", file);
+    next_image("to-stdout", NULL);
+    if (uses_oarsman_run())
+        assert_string_equal(result_of(&c), "one\ntwo\n");
+    else
+        assert_contains(result_of(&c), "failed: mountPath /dev/std");
+}
+
 static int open_new_mount_namespace(void *ret_fd)
 {
     if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)

@@ -4,8 +4,8 @@
  * own. Pure.
  *
  * Outer mounts come before inner ones, whosever they are. /sys, /proc and /dev come last of all: runtimes open and
- * change files there as root when all is mounted, and a volume may hold links that lead anywhere. Whatever was mounted
- * through one lies below theirs then, and is not found.
+ * change files there as root when all is mounted, and a volume may hold links that lead anywhere. A mount through such
+ * a link would lie below theirs, so mount_prepare() resolves the paths that lead into them.
  */
 #pragma once
 
