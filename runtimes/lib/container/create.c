@@ -128,8 +128,10 @@ static int record_supervisor_result(struct container *c, const char *program, co
     r->pid = result->pid;
     r->conmon_pid = result->conmon_pid;
     container_chown_pipes(c, (pid_t)r->pid);
-    if (container_method(c)->runtime == RT_RUNTIME_OCI) /* Older releases of crun and runc do not do this. */
-        init_reset_cpu_affinity((pid_t)r->pid);
+    if (container_method(c)->runtime == RT_RUNTIME_OCI) {
+        init_reset_cpu_affinity((pid_t)r->pid); /* Older releases of crun and runc do not do this. */
+        init_reset_priority((pid_t)r->pid);
+    }
     const int code = read_start_time(r->pid, &r->pid_start_ticks, err);
     return code < 0 ? code : read_start_time(r->conmon_pid, &r->conmon_start_ticks, err);
 }

@@ -6,6 +6,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <sys/wait.h>
@@ -19,7 +20,7 @@
 #include "cgroup/cgroup.h"
 #include "init/init.h"
 
-enum { REMOVE_MS = 2000, CPUS_MAX = 8192 /* the largest CONFIG_NR_CPUS */ };
+enum { IOPRIO_OF_PROCESS = 1, REMOVE_MS = 2000, CPUS_MAX = 8192 /* the largest CONFIG_NR_CPUS */ };
 
 int init_cgroup_path(const struct oci_config *c, const char *given, struct arena *arena, const char **ret,
                      struct err *err)
@@ -169,8 +170,16 @@ void init_reset_cpu_affinity(pid_t pid)
     (void)sched_setaffinity(pid, sizeof(all), all);
 }
 
+void init_reset_priority(pid_t pid)
+{
+    (void)sched_setscheduler(pid, SCHED_OTHER, &(struct sched_param){ .sched_priority = 0 });
+    (void)setpriority(PRIO_PROCESS, (id_t)pid, 0);
+    (void)syscall(SYS_ioprio_set, IOPRIO_OF_PROCESS, pid, 0);
+}
+
 int init_cgroup_join(const struct init_cgroup *g, struct err *err)
 {
+    init_reset_priority(0); /* A cpu cgroup may refuse a real-time process. */
     for (size_t i = 0; g->files[i]; i++) {
         if (g->files[i] != g->clone_into && write(g->fds[i], "0", 1) != 1)
             return err_errno(err, errno, "join the cgroup: %s", g->files[i]);

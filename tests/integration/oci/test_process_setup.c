@@ -5,7 +5,9 @@
 #include <sched.h>
 #include <signal.h>
 #include <sys/mount.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 
 #include "base/file.h"
@@ -223,6 +225,23 @@ FACT(the_processors_of_the_agent_are_not_inherited)
     assert_true(CPU_COUNT(&seen) >= CPU_COUNT(&all));
     AUTO(free) char *count = xasprintf("%d\n", CPU_COUNT(&seen));
     assert_string_equal(exec, count);
+}
+
+FACT(the_priorities_of_the_agent_are_not_inherited)
+{
+    enum { OF_PROCESS = 1, BEST_EFFORT_7 = 2 << 13 | 7 };
+    struct rt_container_config c = script_in(w.pod_id, "exec sleep 1000");
+    const struct sched_param none = { .sched_priority = 0 };
+    const int nice_before = getpriority(PRIO_PROCESS, 0);
+
+    assert_int_equal(setpriority(PRIO_PROCESS, 0, 3) | sched_setscheduler(0, SCHED_BATCH, &none), 0);
+    assert_int_equal(syscall(SYS_ioprio_set, OF_PROCESS, 0, BEST_EFFORT_7), 0);
+    const struct answer a = started(&c);
+    const char *nice_and_policy = exec_result(a.id, "cut -d' ' -f19,41 /proc/1/stat /proc/self/stat");
+    assert_int_equal(setpriority(PRIO_PROCESS, 0, nice_before) | sched_setscheduler(0, SCHED_OTHER, &none), 0);
+    assert_int_equal(syscall(SYS_ioprio_set, OF_PROCESS, 0, 0), 0);
+    assert_string_equal(nice_and_policy, "0 0\n0 0\n");
+    assert_int_not_equal(syscall(SYS_ioprio_get, OF_PROCESS, (pid_t)a.pid), BEST_EFFORT_7);
 }
 
 /* The test cannot enable a controller, which is a setting of the machine. So it calls the step that follows then. */

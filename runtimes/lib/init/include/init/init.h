@@ -71,6 +71,8 @@ int init_cgroup_join(const struct init_cgroup *g, struct err *err);
 /* The agent may be confined to some processors (CPUAffinity= of systemd), and a container would inherit that. This
  * allows process pid (0: the caller) all processors of its cpuset. As with runc, a failure is ignored. */
 void init_reset_cpu_affinity(pid_t pid);
+/* Likewise for Nice=, CPUSchedulingPolicy= and IOSchedulingClass=: process pid gets the kernel's defaults. */
+void init_reset_priority(pid_t pid);
 /* cgroup v2 takes no process into a cgroup that enables controllers for its children, as systemd and dockerd do in a
  * container. init_cgroup_follow() then selects the cgroup of process pid, if that is below the container's. */
 bool init_cgroup_has_controllers_enabled(const struct init_cgroup *g);
