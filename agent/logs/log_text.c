@@ -83,16 +83,19 @@ static void put_time(struct log_text *t, struct buf *out, const char *time, size
     log_text_put(t, out, " ", is_utc ? 0 : 1);
 }
 
-/* A terminal ends lines with "\r\n". containerd always drops the "\r", and scripts rely on that. */
+/* A terminal ends lines with "\r\n", and scripts rely on getting no "\r". oarsman-run and containerd drop one when they
+ * write the record. conmon does not. Its records can be told by their time, which never ends in "Z". */
+static bool has_terminal_cr(const struct log_record *r)
+{
+    return !r->partial && r->text_len && r->text[r->text_len - 1] == '\r' &&
+           !(r->time_len && r->time[r->time_len - 1] == 'Z');
+}
+
 static void put_text(struct log_text *t, struct buf *out, const struct log_record *r)
 {
-    size_t len = r->text_len;
-
     if (t->timestamps && !t->in_line)
         put_time(t, out, r->time, r->time_len);
-    if (!r->partial && len && r->text[len - 1] == '\r')
-        len--;
-    log_text_put(t, out, r->text, len);
+    log_text_put(t, out, r->text, r->text_len - has_terminal_cr(r));
     log_text_put(t, out, "\n", r->partial ? 0 : 1);
     t->in_line = r->partial;
 }

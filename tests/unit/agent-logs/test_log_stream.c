@@ -140,6 +140,7 @@ FACT(each_option_alone)
 }
 
 /* Time, stream and tag of a record at a second. */
+#define CONMON(tag)        "2026-01-01T00:00:00.0+00:00 stdout " #tag " "
 #define AT(s, stream, tag) "2026-01-01T00:00:0" #s ".0Z std" #stream " " #tag " "
 
 FACT(a_line_may_have_several_records)
@@ -181,8 +182,10 @@ FACT(a_line_may_have_several_records)
         { open_end + sizeof(AT(1, out, F) "one") + sizeof(AT(2, out, P) "t"),
           GROUP(.has_tail = true, .tail_lines = 2, .timestamps = true),
           "2026-01-01T00:00:03.0Z x\n2026-01-01T00:00:04.0Z wo" }, /* the file begins in the middle of a line */
-        { AT(1, out, F) "ls\r\n" AT(2, out, P) "10%\r\n" AT(3, out, F) "20%\r\n" AT(4, out, P) "$ \r\n",
-          GROUP(.timestamps = false), "ls\n10%\r20%\n$ \r" }, /* a terminal's */
+        { AT(1, out, F) "the supervisor has dropped one\r\n", GROUP(.timestamps = false),
+          "the supervisor has dropped one\r\n" },
+        { CONMON(F) "ls\r\n" CONMON(P) "10%\r\n" CONMON(F) "20%\r\n" CONMON(P) "$ \r\n", GROUP(.timestamps = false),
+          "ls\n10%\r20%\n$ \r" }, /* a terminal's */
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         (void)unlink(path);
