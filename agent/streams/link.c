@@ -13,6 +13,7 @@
 #include "link.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -22,6 +23,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/loop.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/spdy.h"
 #include "base/str.h"
@@ -32,8 +34,9 @@ static const char mod[] = "streams";
 enum {
     READ_BYTES = 16 * 1024,
     FRAME_BYTES = SPDY_HEADER_BYTES + LIMIT_STREAM_FRAME_BYTES, /* of SPDY: more is never waited for */
-    CHANNEL_CLOSE = 255,       /* a message to this channel names one that the client ends */
-    ANSWERS_BYTES = 64 * 1024, /* what control frames may add to what the owner writes */
+    CHANNEL_CLOSE = 255,        /* a message to this channel names one that the client ends */
+    ANSWERS_BYTES = 64 * 1024,  /* what control frames may add to what the owner writes */
+    CHANNELS_WITH_BUFFERS = 64, /* With more channels, an empty input buffer is freed. */
     FAREWELL_BYTES = LIMIT_STREAM_CHANNELS * 2 * ERR_MSG_MAX, /* what each channel may say at its end */
 };
 
@@ -51,8 +54,8 @@ struct link {
     struct loop_defer soon;
     int64_t active_ms, silence_ms; /* when the last byte moved (boot time); how long none may */
     struct buf raw, out;
-    struct list channels;
-    size_t channels_len;
+    struct map channels;               /* by the decimal id */
+    size_t input_bytes, full_channels; /* of the channels' input buffers */
     struct spdy spdy;
     struct websocket *websocket; /* NULL: SPDY alone */
     struct buf inner;            /* SPDY out of WebSocket messages */
@@ -70,23 +73,51 @@ struct link {
 
 /* ---- channels ---- */
 
+struct channel_key {
+    char text[12];
+};
+
+static struct channel_key link_channel_key(uint32_t id)
+{
+    struct channel_key key;
+
+    (void)snprintf(key.text, sizeof(key.text), "%u", id);
+    return key;
+}
+
 struct link_channel *link_add_channel(struct link *l, uint32_t id)
 {
     struct link_channel *c = NEW(struct link_channel);
 
     c->id = id;
     buf_init(&c->in, LINK_CHANNEL_BYTES + SPDY_PART_BYTES);
-    list_push_back(&l->channels, &c->node);
-    l->channels_len++;
+    (void)map_put(&l->channels, link_channel_key(id).text, c);
     return c;
+}
+
+/* Follows each change of c->in, whose length was old_len. */
+static void link_count_input(struct link *l, const struct link_channel *c, size_t old_len)
+{
+    l->input_bytes = l->input_bytes + c->in.len - old_len;
+    l->full_channels = l->full_channels + (c->in.len >= LINK_CHANNEL_BYTES) - (old_len >= LINK_CHANNEL_BYTES);
+}
+
+static void link_channel_consume(struct link *l, struct link_channel *c, size_t len)
+{
+    const size_t old_len = c->in.len;
+
+    buf_consume(&c->in, len);
+    link_count_input(l, c, old_len);
+    if (!c->in.len && map_len(&l->channels) > CHANNELS_WITH_BUFFERS)
+        buf_done(&c->in);
 }
 
 static void link_channel_free(struct link *l, struct link_channel *c)
 {
     if (l->receiving == c)
         l->receiving = NULL;
-    list_remove(&c->node);
-    l->channels_len--;
+    link_channel_consume(l, c, c->in.len);
+    (void)map_remove(&l->channels, link_channel_key(c->id).text);
     strv_free(c->headers);
     buf_done(&c->in);
     free(c);
@@ -94,12 +125,7 @@ static void link_channel_free(struct link *l, struct link_channel *c)
 
 static struct link_channel *link_channel_of(struct link *l, uint32_t id)
 {
-    struct link_channel *c;
-
-    list_each(c, &l->channels, struct link_channel, node)
-        if (c->id == id)
-            return c;
-    return NULL;
+    return map_get(&l->channels, link_channel_key(id).text);
 }
 
 /* c: NULL: dropped, as data for a channel that is gone. There is room: can_receive(). */
@@ -107,32 +133,18 @@ static void link_channel_receive(struct link *l, struct link_channel *c, const v
 {
     if (!c || c->in_ended || (!len && !last))
         return;
+    const size_t old_len = c->in.len;
     if (buf_receive(&c->in, data, len) < 0)
         l->over = true; /* out of memory */
+    link_count_input(l, c, old_len);
     c->in_ended = last;
     l->events->readable(l->user, c);
 }
 
 static bool can_receive(const struct link *l)
 {
-    const struct link_channel *c;
-
-    if (l->freed || l->over || l->out.len >= LINK_OUT_BYTES + ANSWERS_BYTES / 2)
-        return false;
-    list_each(c, &l->channels, struct link_channel, node)
-        if (c->in.len >= LINK_CHANNEL_BYTES)
-            return false;
-    return true;
-}
-
-static struct link_channel *link_channel_unended(struct link *l)
-{
-    struct link_channel *c;
-
-    list_each(c, &l->channels, struct link_channel, node)
-        if (!c->in_ended)
-            return c;
-    return NULL;
+    return !l->freed && !l->over && l->out.len < LINK_OUT_BYTES + ANSWERS_BYTES / 2 && !l->full_channels &&
+           l->input_bytes < LIMIT_STREAM_INPUT_BYTES;
 }
 
 /* The client has closed, and all its data is parsed. Returns whether a channel still holds data for its owner. */
@@ -140,12 +152,10 @@ static bool link_end_input(struct link *l)
 {
     struct link_channel *c;
 
-    while (!l->freed && (c = link_channel_unended(l)) != NULL)
-        link_channel_receive(l, c, "", 0, true);
-    list_each(c, &l->channels, struct link_channel, node)
-        if (c->in.len)
-            return true;
-    return false;
+    map_each(c, &l->channels)
+        if (!l->freed)
+            link_channel_receive(l, c, "", 0, true);
+    return l->input_bytes > 0;
 }
 
 /* ---- SPDY ---- */
@@ -172,7 +182,7 @@ static void link_on_event(struct link *l, struct spdy_event *e)
     case SPDY_OPEN:
         c->headers = TAKE_PTR(e->headers);
         c->in_ended = e->last;
-        if (!l->finished && l->channels_len <= LIMIT_STREAM_CHANNELS && l->events->open(l->user, c)) {
+        if (!l->finished && map_len(&l->channels) <= LIMIT_STREAM_CHANNELS && l->events->open(l->user, c)) {
             spdy_write_reply(&l->spdy, e->stream, spdy_out(l));
         } else {
             spdy_write_reset(e->stream, SPDY_REFUSED_STREAM, spdy_out(l));
@@ -183,7 +193,7 @@ static void link_on_event(struct link *l, struct spdy_event *e)
     case SPDY_RESET:
         if (c) {
             c->out_ended = true;
-            buf_clear(&c->in);
+            link_channel_consume(l, c, c->in.len);
         }
         link_channel_receive(l, c, "", 0, true);
         break;
@@ -341,8 +351,9 @@ static void link_destroy(struct link *l)
     loop_timer_stop(&l->silence);
     loop_defer_stop(&l->soon);
     (void)close(l->fd);
-    while ((c = list_first(&l->channels, struct link_channel, node)) != NULL)
+    map_each(c, &l->channels)
         link_channel_free(l, c);
+    map_done(&l->channels);
     websocket_free(l->websocket);
     spdy_done(&l->spdy);
     buf_done(&l->raw);
@@ -443,7 +454,6 @@ struct link *link_open(struct loop *loop, const struct stream_connection *c, con
                         .transport = c->transport,
                         .fd = c->fd,
                         .silence_ms = c->idle_ms ? c->idle_ms : LIMIT_STREAM_SILENCE_S * 1000 };
-    list_init(&l->channels);
     buf_init(&l->raw, LIMIT_HTTPD_HEAD_BYTES + FRAME_BYTES + READ_BYTES);
     buf_init(&l->inner, FRAME_BYTES + WEBSOCKET_PART_BYTES);
     buf_init(&l->out, LINK_OUT_BYTES + ANSWERS_BYTES + FAREWELL_BYTES);
@@ -466,7 +476,7 @@ struct link *link_open(struct loop *loop, const struct stream_connection *c, con
 
 void link_take(struct link *l, struct link_channel *c, size_t len)
 {
-    buf_consume(&c->in, len);
+    link_channel_consume(l, c, len);
     link_touch(l);
 }
 
@@ -515,7 +525,7 @@ void link_drop(struct link *l, struct link_channel *c)
 {
     if (!c->headers) {
         c->in_ended = c->out_ended = true;
-        buf_clear(&c->in);
+        link_channel_consume(l, c, c->in.len);
     } else {
         if (!c->in_ended || !c->out_ended)
             spdy_write_reset(c->id, SPDY_CANCEL, spdy_out(l));

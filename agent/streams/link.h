@@ -23,7 +23,6 @@ struct link;
 enum { LINK_CHANNEL_BYTES = 64 * 1024, LINK_OUT_BYTES = 64 * 1024 };
 
 struct link_channel {
-    struct list node;
     uint32_t id;
     char **headers; /* with SPDY: how the client has opened it */
     struct buf in;  /* received, and not yet taken */

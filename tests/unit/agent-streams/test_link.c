@@ -147,12 +147,13 @@ static void client_queue_data(const char *data, size_t len, bool last)
         client_write((const char[]){ (char)255, CHANNEL }, 2);
 }
 
-static void client_open_stream(void)
+static void client_open_stream(unsigned id)
 {
     static const char *const headers[] = { "streamtype", "data", NULL };
     AUTO(buf_done) struct buf block = BUF_TEXT, frame = BUF_TEXT;
     assert_int_equal(spdy_headers_write(&client.headers, headers, &block), 0);
-    const char head[] = { (char)0x80, 3, 0, 1, 0, 0, 0, (char)(block.len + 10), 0, 0, 0, CHANNEL, 0, 0, 0, 0, 0, 0 };
+    const char head[] = { (char)0x80, 3, 0, 1, 0, 0, 0, (char)(block.len + 10), 0, 0, (char)(id >> 8),
+                          (char)id,   0, 0, 0, 0, 0, 0 };
     buf_add(&frame, head, sizeof(head));
     buf_add(&frame, block.data, block.len);
     client_write(buf_str(&frame), frame.len);
@@ -181,7 +182,7 @@ static void open_idle_link(enum stream_transport transport, int64_t idle_ms)
     };
     owner.link = link_open(loop, &connection, &events, NULL);
     if (is_spdy())
-        client_open_stream();
+        client_open_stream(CHANNEL);
     else
         owner.channel = link_add_channel(owner.link, CHANNEL);
 }
@@ -373,6 +374,24 @@ FACT(text_may_have_line_breaks_but_must_be_valid_base64)
             fail_msg("%s: %s", cases[i].message, buf_str(&owner.channel->in));
         close_link();
     }
+}
+
+FACT(a_connection_carries_thousands_of_channels)
+{
+    enum { LAST = 8001 };
+
+    open_link(STREAM_SPDY);
+    for (unsigned id = CHANNEL + 2; id <= LAST; id += 2)
+        client_open_stream(id);
+    spdy_write_data(LAST, "last", 4, true, &client.out);
+    WHILE_NOT(owner.ended)
+    {
+        client_push(64 * KIB);
+        (void)loop_once(loop, 0);
+        client_pull(64 * KIB);
+    }
+    assert_int_equal(owner.channel->id, LAST);
+    assert_string_equal(buf_str(&owner.channel->in), "last");
 }
 
 FACT(an_idle_connection_is_closed)
