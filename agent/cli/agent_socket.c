@@ -209,7 +209,7 @@ static int exchange(struct running_stream *r, struct err *err)
 
 static int open_agent_stream(struct running_stream *r, struct err *err)
 {
-    AUTO(buf_done) struct buf head = BUF_INIT(128 * 1024);
+    AUTO(buf_done) struct buf head = BUF_INIT(LIMIT_HTTPD_LONG_HEAD_BYTES / 2);
     unsigned char bytes[16];
 
     (void)gnutls_rnd(GNUTLS_RND_NONCE, bytes, sizeof(bytes));

@@ -24,7 +24,7 @@
 
 static char *exec_resource(const char *verb, const struct pod_arguments *a, const char *container)
 {
-    AUTO(buf_done) struct buf url = BUF_INIT(128 * 1024);
+    AUTO(buf_done) struct buf url = BUF_INIT(LIMIT_HTTPD_LONG_HEAD_BYTES / 2);
 
     buf_printf(&url, "/%s/%s/%s/%s?output=1&error=1&input=%d&tty=%d", verb, a->namespace_, a->line.names[0], container,
                a->in, a->tty);

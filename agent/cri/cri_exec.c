@@ -282,7 +282,7 @@ static void respond_with_url(struct cri *c, struct grpc_call *call, const struct
         for (const char *at = w->command[i]; *at; at++)
             buf_printf(&url, "%%%02X", (unsigned char)*at);
     }
-    if (url.len > LIMIT_HTTPD_HEAD_BYTES / 2)
+    if (url.len > LIMIT_HTTPD_LONG_HEAD_BYTES / 2)
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the command is too long");
     else
         grpc_respond(call, &(struct cri_exec_response){ .url = buf_str(&url) });

@@ -454,7 +454,7 @@ struct link *link_open(struct loop *loop, const struct stream_connection *c, con
                         .transport = c->transport,
                         .fd = c->fd,
                         .silence_ms = c->idle_ms ? c->idle_ms : LIMIT_STREAM_SILENCE_S * 1000 };
-    buf_init(&l->raw, LIMIT_HTTPD_HEAD_BYTES + FRAME_BYTES + READ_BYTES);
+    buf_init(&l->raw, LIMIT_HTTPD_LONG_HEAD_BYTES + FRAME_BYTES + READ_BYTES);
     buf_init(&l->inner, FRAME_BYTES + WEBSOCKET_PART_BYTES);
     buf_init(&l->out, LINK_OUT_BYTES + ANSWERS_BYTES + FAREWELL_BYTES);
     buf_init(&l->outgoing, LINK_OUT_BYTES + ANSWERS_BYTES);

@@ -2,9 +2,10 @@
 /*
  * connection.c - one client: handshake, relay, farewell.
  *
- *   HANDSHAKE ──done──▶ OPEN ──plain side has ended, all is sent──▶ DRAIN ──client has ended──▶ CUT
- *       └───────────────────────── failure, or too slow ──────────────────────────────────────────▲
+ *   HANDSHAKE ──▶ FIRST_LINE ──▶ OPEN ──plain side has ended, all is sent──▶ DRAIN ──client has ended──▶ CUT
+ *       └───────────────────────────── failure, or too slow ──────────────────────────────────────────────▲
  *
+ * FIRST_LINE: the length of the first request line selects the memory that the HTTP library gives to the connection.
  * OPEN: each direction has one buffer. It is filled only when it is empty, so neither side can outrun the other. The
  * client's end (close_notify, FIN) becomes an end of file for the plain side, which may still answer.
  * DRAIN: for a moment we read and drop data that the client still sends. Closing at once would reset the connection,
@@ -269,7 +270,7 @@ void httpd_connection_close(struct httpd_connection *c)
     httpd_connection_cut(c);
 }
 
-static void open_connection(struct httpd_connection *c)
+static void open_connection(struct httpd_connection *c, bool long_head)
 {
     int pair[2];
 
@@ -279,9 +280,30 @@ static void open_connection(struct httpd_connection *c)
     }
     c->plain_fd = pair[0];
     c->stage = HTTPD_OPEN;
-    httpd_take(c->listener->httpd, c, pair[1]);
+    httpd_take(c->listener->httpd, c, pair[1], long_head);
     if (c->stage == HTTPD_OPEN)
         advance_open(c);
+}
+
+static void advance_first_line(struct httpd_connection *c)
+{
+    c->stage = HTTPD_FIRST_LINE;
+    while (c->in.len < sizeof(c->in.data)) {
+        char *end = c->in.data + c->in.len;
+        const ssize_t n = net_recv(c, end, sizeof(c->in.data) - c->in.len);
+
+        if (n <= 0) {
+            if (n != -EAGAIN || loop_fd_start(&c->net, c->net_fd, LOOP_READ) < 0)
+                httpd_connection_cut(c);
+            return;
+        }
+        c->in.len += (size_t)n;
+        if (memchr(end, '\n', (size_t)n)) {
+            open_connection(c, false);
+            return;
+        }
+    }
+    open_connection(c, true);
 }
 
 static void advance_handshake(struct httpd_connection *c)
@@ -289,7 +311,7 @@ static void advance_handshake(struct httpd_connection *c)
     int r = gnutls_handshake(c->session);
 
     if (r >= 0) {
-        open_connection(c);
+        advance_first_line(c);
     } else if (!gnutls_error_is_fatal(r)) {
         (void)loop_fd_start(&c->net, c->net_fd, gnutls_record_get_direction(c->session) ? LOOP_WRITE : LOOP_READ);
     } else {
@@ -302,6 +324,7 @@ static void httpd_connection_advance(struct httpd_connection *c)
 {
     static void (*const stages[])(struct httpd_connection * c) = {
         [HTTPD_HANDSHAKE] = advance_handshake,
+        [HTTPD_FIRST_LINE] = advance_first_line,
         [HTTPD_OPEN] = advance_open,
         [HTTPD_DRAIN] = advance_drain,
     };
@@ -374,5 +397,5 @@ void httpd_connection_start(struct httpd_listener *l, int fd, const char *peer)
     if (c->session)
         (void)loop_fd_start(&c->net, fd, LOOP_READ);
     else
-        open_connection(c);
+        advance_first_line(c);
 }

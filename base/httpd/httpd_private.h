@@ -50,7 +50,7 @@ void httpd_listener_watch(struct httpd_listener *l); /* for new connections, whi
 
 enum { HTTPD_PEER_BYTES = INET6_ADDRSTRLEN, RELAY_BYTES = 16 * 1024 };
 enum httpd_standing { HTTPD_STRANGER, HTTPD_DOUBTED, HTTPD_VOUCHED };
-enum httpd_stage { HTTPD_HANDSHAKE, HTTPD_OPEN, HTTPD_DRAIN, HTTPD_CUT };
+enum httpd_stage { HTTPD_HANDSHAKE, HTTPD_FIRST_LINE, HTTPD_OPEN, HTTPD_DRAIN, HTTPD_CUT };
 
 struct relay_buffer {
     char data[RELAY_BYTES];
@@ -95,12 +95,17 @@ bool httpd_connection_has_room(const struct httpd_listener *l);
 
 /* ---- httpd.c ---- */
 
+struct httpd_daemon {
+    struct httpd *httpd;
+    struct MHD_Daemon *mhd; /* without threads: its epoll descriptor and its timeout are sources of our loop */
+    struct loop_fd epoll;
+    struct loop_timer timeout;
+};
+
 struct httpd {
     struct loop *loop;
     struct httpd_opts opts;
-    struct MHD_Daemon *daemon; /* without threads: its epoll descriptor and its timeout are sources of our loop */
-    struct loop_fd epoll;
-    struct loop_timer timeout;
+    struct httpd_daemon ordinary, long_heads; /* The second is started when it is first needed. */
     struct loop_defer soon;
     bool running, stopped;
     struct httpd_listener *listeners[HTTPD_LISTENERS_MAX];
@@ -109,7 +114,7 @@ struct httpd {
 };
 void httpd_run_soon(struct httpd *h); /* after MHD_resume_connection() */
 /* A connection is ready for HTTP. fd: taken. */
-void httpd_take(struct httpd *h, struct httpd_connection *c, int fd);
+void httpd_take(struct httpd *h, struct httpd_connection *c, int fd, bool long_head);
 
 /* ---- request.c ---- */
 

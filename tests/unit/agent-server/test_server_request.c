@@ -171,13 +171,20 @@ FACT(a_large_answer_arrives_whole)
     free(a.body);
 }
 
-FACT(an_oversized_request_is_refused)
+static struct answer ask_with_query_of(size_t len)
 {
-    AUTO(free) char *target = xmalloc(200001);
-    memset(target, 'a', 200000);
-    memcpy(target, "GET /query/?a=", 14);
-    target[200000] = '\0';
-    struct answer a = fixture_ask(&f.admin, NULL, target);
+    AUTO(free) char *target = xasprintf("GET /query/?a=%0*d", (int)len, 7);
+
+    return fixture_ask(&f.admin, NULL, target);
+}
+
+FACT(a_request_of_a_mebibyte_is_served_and_an_oversized_one_is_refused)
+{
+    struct answer a = ask_with_query_of(MIB);
+    assert_int_equal(a.status, 200);
+    assert_int_equal(strlen(a.body), MIB + strlen("/query/||(none)"));
+    free(a.body);
+    a = ask_with_query_of(LIMIT_HTTPD_LONG_HEAD_BYTES);
     assert_true(a.status == 414 || a.status == 431 || a.status == 413 || a.status == 0);
     free(a.body);
     fixture_expect(&f.admin, NULL, "GET /pods", 200, NULL);
