@@ -134,7 +134,7 @@ static void answer_stream(struct server *s, struct httpd_request *r, const struc
 
 void serve_container_logs(struct server *s, struct httpd_request *r)
 {
-    AUTO(strv_free) char **names = strv_split(httpd_request_path(r), '/');
+    AUTO(strv_free) char **names = route_split_path(r);
     AUTO(free) char *path = NULL;
     struct log_options options;
     char *id = NULL;

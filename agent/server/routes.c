@@ -48,7 +48,7 @@ static void serve_probes(struct server *s, struct httpd_request *r)
 /* What a kubelet's runtime says when it cannot, after the same checks. */
 static void serve_checkpoint(struct server *s, struct httpd_request *r)
 {
-    AUTO(strv_free) char **names = strv_split(httpd_request_path(r), '/');
+    AUTO(strv_free) char **names = route_split_path(r);
     struct server_container c = { .namespace_ = NULL };
     AUTO(free) char *path = NULL;
     AUTO(free) char *id = NULL;
@@ -109,8 +109,8 @@ static const struct server_route server_routes[] = {
     { "GET", "/healthz", ON_TLS | ON_PLAIN | ON_LOCAL, "healthz|proxy", NULL, serve_healthz },
     { "GET", "/healthz/", ON_TLS | ON_PLAIN | ON_LOCAL, "healthz|proxy", NULL, serve_health_check },
     { "GET", "/pods", ON_TLS | ON_LOCAL, "pods|proxy", NULL, serve_pods },
-    { "GET", "/runningpods", ON_TLS | ON_LOCAL, "pods|proxy", NULL, serve_running_pods },
-    { "GET", "/runningpods/", ON_TLS | ON_LOCAL, "pods|proxy", NULL, serve_running_pods },
+    { "GET", "/runningpods", ON_TLS_IF_DEBUGGING | ON_LOCAL, "pods|proxy", NULL, serve_running_pods },
+    { "GET", "/runningpods/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "pods|proxy", NULL, serve_running_pods },
     { "GET", "/waits", ON_LOCAL, NULL, NULL, serve_waits },
     { "GET", "/node", ON_LOCAL, NULL, NULL, serve_node },
     { "GET", "/metrics", ON_TLS | ON_LOCAL, "metrics", NULL, serve_metrics },
@@ -120,32 +120,37 @@ static const struct server_route server_routes[] = {
     { "GET", "/metrics/cadvisor", ON_TLS | ON_LOCAL, "metrics", NULL, serve_usage_cadvisor },
     { "GET", "/stats/summary", ON_TLS | ON_LOCAL, "stats", NULL, serve_summary },
     { "POST", "/stats/summary", ON_TLS | ON_LOCAL, "stats", NULL, serve_summary },
-    { "GET", "/logs", ON_TLS | ON_LOCAL, "log", NULL, serve_system_logs },
-    { "GET", "/logs/", ON_TLS | ON_LOCAL, "log", NULL, serve_system_logs },
-    { "POST", "/checkpoint/", ON_TLS | ON_LOCAL, "checkpoint", NULL, serve_checkpoint },
-    { "GET", "/debug/pprof/", ON_TLS | ON_LOCAL, "proxy", NULL, serve_profiling },
-    { "PUT", "/debug/flags/", ON_TLS | ON_LOCAL, "proxy", NULL, serve_debug_flags },
-    { "GET", "/containerLogs/", ON_TLS | ON_LOCAL, "proxy", NULL, serve_container_logs },
+    { "GET", "/logs", ON_TLS_IF_DEBUGGING | ON_LOCAL, "log", NULL, serve_system_logs },
+    { "GET", "/logs/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "log", NULL, serve_system_logs },
+    { "POST", "/checkpoint/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "checkpoint", NULL, serve_checkpoint },
+    { "GET", "/debug/pprof/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "proxy", NULL, serve_profiling },
+    { "PUT", "/debug/flags/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "proxy", NULL, serve_debug_flags },
+    { "GET", "/containerLogs/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "proxy", NULL, serve_container_logs },
     /* A WebSocket is a GET, and yet it runs commands: the right to "get" is not enough here. */
-    { "GET", "/exec/", ON_TLS | ON_LOCAL, "proxy", "create", serve_exec },
-    { "POST", "/exec/", ON_TLS | ON_LOCAL, "proxy", "create", serve_exec },
-    { "GET", "/attach/", ON_TLS | ON_LOCAL, "proxy", "create", serve_attach },
-    { "POST", "/attach/", ON_TLS | ON_LOCAL, "proxy", "create", serve_attach },
-    { "GET", "/portForward/", ON_TLS | ON_LOCAL, "proxy", "create", serve_port_forward },
-    { "POST", "/portForward/", ON_TLS | ON_LOCAL, "proxy", "create", serve_port_forward },
-    { "POST", "/run/", ON_TLS | ON_LOCAL, "proxy", "create", serve_run },
+    { "GET", "/exec/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "proxy", "create", serve_exec },
+    { "POST", "/exec/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "proxy", "create", serve_exec },
+    { "GET", "/attach/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "proxy", "create", serve_attach },
+    { "POST", "/attach/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "proxy", "create", serve_attach },
+    { "GET", "/portForward/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "proxy", "create", serve_port_forward },
+    { "POST", "/portForward/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "proxy", "create", serve_port_forward },
+    { "POST", "/run/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "proxy", "create", serve_run },
 };
 
-bool route_is_debugging(const struct server_route *route)
+char **route_split_path(const struct httpd_request *r)
 {
-    static const char *const paths[] = {
-        "/containerLogs/", "/exec/", "/attach/", "/portForward/", "/run/", "/logs", "/logs/", "/debug/pprof/",
-    };
+    const char *path = httpd_request_path(r);
+    AUTO(free) char *trimmed = xstrndup(path, strlen(path) - str_has_suffix(path, "/"));
 
-    for (size_t i = 0; i < ARRAY_LEN(paths); i++)
-        if (str_eq(paths[i], route->path))
-            return true;
-    return false;
+    return strv_split(trimmed, '/');
+}
+
+/* A trailing slash of the request changes nothing. */
+static bool route_matches(const struct server_route *route, const char *path)
+{
+    if (!str_has_prefix(path, route->path))
+        return false;
+    const char *rest = path + strlen(route->path);
+    return !*rest || str_eq(rest, "/") || str_has_suffix(route->path, "/");
 }
 
 static void put_paths_of(const struct server_route *routes, size_t len, struct buf *out)
@@ -165,8 +170,7 @@ static const struct server_route *routes_find_in(const struct server_route *rout
                                                  const char *method, const char *path, bool *ret_other_method)
 {
     for (const struct server_route *r = routes; r && r < routes + len; r++) {
-        bool matches = str_has_suffix(r->path, "/") ? str_has_prefix(path, r->path) : str_eq(path, r->path);
-        if (!matches || !(r->listeners & (1 << listener)))
+        if (!route_matches(r, path) || !(r->listeners & (1 << listener)))
             continue;
         if (str_eq(r->method, str_eq(method, "HEAD") ? "GET" : method))
             return r;

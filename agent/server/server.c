@@ -96,7 +96,7 @@ static bool find_route(struct visit *v, unsigned listener)
     if (!v->route)
         httpd_answer_text(v->request, other_method ? 405 : 404, "%s\n",
                           other_method ? "405: Method Not Allowed" : "404 page not found");
-    else if (listener == SERVER_TLS && v->server->no_debugging && route_is_debugging(v->route))
+    else if (listener == SERVER_TLS && v->server->no_debugging && (v->route->listeners & ROUTE_DEBUGGING))
         httpd_answer_text(v->request, 405, "Debug endpoints are disabled.\n");
     else
         return true;

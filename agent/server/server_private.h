@@ -124,7 +124,8 @@ size_t usage_machine_interfaces(struct arena *arena, const struct rt_usage_inter
 /* ---- routes ---- */
 
 void put_process_start(const struct server *s, struct buf *out); /* a series of several pages */
-bool route_is_debugging(const struct server_route *route);       /* what enableDebuggingHandlers is about */
+/* Returns "" and the components of the request's path, without a trailing slash. The caller frees. */
+char **route_split_path(const struct httpd_request *r);
 /* listener: an enum server_listener. *ret_other_method: there is the path, but not for this method. */
 const struct server_route *route_find(const struct server *s, unsigned listener, const char *method, const char *path,
                                       bool *ret_other_method);

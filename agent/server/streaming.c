@@ -93,7 +93,7 @@ static void streaming_upgrade(struct httpd_request *r, struct stream_request *q)
 /* /VERB/NAMESPACE/POD[/UID]/CONTAINER; for a pod without the container. false: answered. */
 static bool find_target(struct server *s, struct httpd_request *r, bool container, struct server_target *ret)
 {
-    AUTO(strv_free) char **names = strv_split(httpd_request_path(r), '/'); /* "", VERB, … */
+    AUTO(strv_free) char **names = route_split_path(r); /* "", VERB, … */
     size_t len = strv_len(names), shortest = container ? 5 : 4;
     struct err err = ERR_INIT;
 

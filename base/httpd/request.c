@@ -357,6 +357,18 @@ void httpd_request_free(struct httpd_request *r)
     free(r);
 }
 
+/* A client that joins a base URL and a path may send "//". Go's servers redirect it to the path with one slash. */
+static char *with_single_slashes(const char *path)
+{
+    char *ret = xstrdup(path), *to = ret;
+
+    for (; *path; path++)
+        if (path[0] != '/' || path[1] != '/')
+            *to++ = *path;
+    *to = '\0';
+    return ret;
+}
+
 struct httpd_request *httpd_request_new(struct httpd *h, struct MHD_Connection *connection, const char *method,
                                         const char *path)
 {
@@ -370,7 +382,7 @@ struct httpd_request *httpd_request_new(struct httpd *h, struct MHD_Connection *
                                  .mhd = connection,
                                  .connection = info->socket_context,
                                  .method = xstrdup(method),
-                                 .path = xstrdup(path) };
+                                 .path = with_single_slashes(path) };
     r->listener = r->connection->listener->id;
     buf_init(&r->body, h->opts.body_max_bytes);
     r->ready = (struct buf)BUF_TEXT; /* a read brings little more than STREAM_BYTES */

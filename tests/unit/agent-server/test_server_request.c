@@ -110,6 +110,15 @@ FACT(unknown_paths_and_methods)
     fixture_expect(&f.admin, NULL, "POST /containerLogs/a/b/c", 405, NULL);
 }
 
+FACT(a_trailing_or_doubled_slash_changes_nothing)
+{
+    fixture_expect(&f.admin, NULL, "GET /pods/", 200, NULL);
+    fixture_expect(&f.admin, NULL, "GET //pods//", 200, NULL);
+    struct answer plain = fixture_ask(&f.admin, NULL, "GET /containerLogs/a/b/c");
+    fixture_expect(&f.admin, NULL, "GET /containerLogs/a/b/c/", plain.status, plain.body);
+    free(plain.body);
+}
+
 FACT(the_small_endpoints)
 {
     fixture_expect(&f.admin, NULL, "GET /healthz", 200, "ok");
@@ -372,7 +381,8 @@ static void no_debugging(struct server_opts *o)
 FACT(an_administrator_can_keep_clients_from_containers)
 {
     static const char *const asked[] = { "GET /containerLogs/a/b/c", "POST /exec/a/b/c",  "GET /exec/a/b/c",
-                                         "POST /run/a/b/c",          "GET /attach/a/b/c", "POST /portForward/a/b" };
+                                         "POST /run/a/b/c",          "GET /attach/a/b/c", "POST /portForward/a/b",
+                                         "GET /runningpods/",        "GET /runningpods",  "POST /checkpoint/a/b/c" };
     fixture_start(NULL, 0, no_debugging);
     for (size_t i = 0; i < ARRAY_LEN(asked); i++)
         fixture_expect(&f.admin, NULL, asked[i], 405, "Debug endpoints are disabled.\n");

@@ -123,7 +123,7 @@ struct server_opts {
     uint16_t port;       /* 0: any free one, for tests: server_port() */
     const char *cert_pem, *key_pem;
     const char *priorities;    /* as httpd.h has them */
-    bool no_debugging;         /* containers' logs, commands and ports are not for the kubelet API's clients */
+    bool no_debugging;         /* enableDebuggingHandlers is false: see ROUTE_DEBUGGING. */
     int64_t stream_idle_ms;    /* as streams.h has it */
     const char *system_logs;   /* the folder at /logs/; NULL: it is not served */
     const char *plain_address; /* of /healthz for supervisors; NULL: it is not served */
@@ -157,7 +157,13 @@ void server_wake_logs(struct server *s, const char *namespace_, const char *pod)
 
 /* ---- Routes ---- */
 
-enum { ON_TLS = 1 << SERVER_TLS, ON_PLAIN = 1 << SERVER_PLAIN, ON_LOCAL = 1 << SERVER_LOCAL };
+enum {
+    ON_TLS = 1 << SERVER_TLS,
+    ON_PLAIN = 1 << SERVER_PLAIN,
+    ON_LOCAL = 1 << SERVER_LOCAL,
+    ROUTE_DEBUGGING = ON_LOCAL << 1, /* server_opts.no_debugging disables the route on the kubelet API. */
+    ON_TLS_IF_DEBUGGING = ON_TLS | ROUTE_DEBUGGING,
+};
 
 struct server_route {
     const char *method;       /* "GET": HEAD, too */
