@@ -36,7 +36,7 @@ enum { MACHINE = 1, GROUPS = 2, PODS = 4, CONTAINERS = 8, BELOW = 14, ALL = 15 }
 
 struct usage_row { /* whom rows are about */
     int of;        /* MACHINE … */
-    const char *labels;
+    const char *labels, *interface_labels;
     int64_t known_ms;
     struct rt_cgroup_usage used;
     uint64_t started_ns, seen_ns, tells_pressure; /* tells_pressure: whether the kernel does */
@@ -262,12 +262,12 @@ static const char *device_name(struct device_names *names, unsigned major, unsig
 }
 
 /* Writes a sample that has one label in addition to those of its row. */
-static void write_row_sample(struct buf *out, const char *name, const struct usage_row *row, const char *label,
-                             const char *value, uint64_t number)
+static void write_row_sample(struct buf *out, const char *name, const struct usage_row *row, const char *labels,
+                             const char *label, const char *value, uint64_t number)
 {
     buf_puts(out, name);
     buf_putc(out, '{');
-    buf_puts(out, row->labels);
+    buf_puts(out, labels);
     buf_putc(out, ',');
     metric_labels(out, label, value);
     buf_putc(out, '}');
@@ -283,7 +283,7 @@ static void write_devices(const struct usage_rows *q, struct buf *out)
         for (size_t i = 0; i < q->len; i++)
             for (size_t k = 0; k < q->rows[i].io_len; k++) {
                 const struct rt_cgroup_io *io = &q->rows[i].io[k];
-                write_row_sample(out, of_devices[n].name, &q->rows[i], "device",
+                write_row_sample(out, of_devices[n].name, &q->rows[i], q->rows[i].labels, "device",
                                  device_name(&names, io->major, io->minor), number_in(io, of_devices[n].value));
             }
     }
@@ -292,7 +292,7 @@ static void write_devices(const struct usage_rows *q, struct buf *out)
         metric_head(out, of_rooms[n].name, "gauge", of_rooms[n].help);
         for (size_t k = 0; k < machine->io_len; k++)
             if (number_in(&machine->rooms[k], of_rooms[n].value) != UINT64_MAX) /* the file system says it */
-                write_row_sample(out, of_rooms[n].name, machine, "device",
+                write_row_sample(out, of_rooms[n].name, machine, machine->labels, "device",
                                  device_name(&names, machine->io[k].major, machine->io[k].minor),
                                  number_in(&machine->rooms[k], of_rooms[n].value));
     }
@@ -307,7 +307,8 @@ static void write_interfaces(const struct usage_rows *q, struct buf *out)
         metric_head(out, of_interfaces[n].name, "counter", of_interfaces[n].help);
         for (size_t i = 0; i < q->len; i++)
             for (size_t k = 0; k < q->rows[i].interfaces_len; k++)
-                write_row_sample(out, of_interfaces[n].name, &q->rows[i], "interface", q->rows[i].interfaces[k].name,
+                write_row_sample(out, of_interfaces[n].name, &q->rows[i], q->rows[i].interface_labels, "interface",
+                                 q->rows[i].interfaces[k].name,
                                  number_in(&q->rows[i].interfaces[k], of_interfaces[n].value));
     }
 }
@@ -466,6 +467,7 @@ static void add_machine(struct usage_rows *q)
     row->started_ns = (uint64_t)(clock_wall_ns() - clock_boot_ns());
     if (q->page == RESOURCE)
         return;
+    row->interface_labels = row->labels;
     row->interfaces_len = usage_machine_interfaces(q->of->work.arena, &row->interfaces);
     add_disks(q->of, row);
 }
@@ -488,7 +490,11 @@ static void add_pod_rows(struct usage_rows *q, const struct rt_usage_pod *pod)
     struct usage_row *row = add_row(q, PODS, &pod->group);
 
     if (row) {
+        /* A kubelet reports the network under the pause container, so queries select it by image!="" or name!="". */
+        const struct rt_usage_container sandbox = { .name = "", .image = "pause", .id = pod->sandbox_id };
+
         row->labels = usage_labels(q, pod, NULL, pod->group.path);
+        row->interface_labels = pod->interfaces_len ? usage_labels(q, pod, &sandbox, pod->group.path) : NULL;
         row->interfaces = pod->interfaces;
         row->interfaces_len = pod->interfaces_len;
         set_limits(row, &pod->resources, pod->created_wall_ns);
