@@ -208,6 +208,7 @@ int server_new(struct loop *loop, const struct server_opts *o, struct server **r
                   .deny_ttl_ms = o->deny_ttl_ms },
     };
     s->volume_stats = volume_stats_new(loop);
+    cpu_sampler_init(&s->cpu_sampler, s, summary_sample_cpu, summary_start);
     list_init(&s->logs);
     streams_init(&s->streams, loop);
     list_init(&s->auth.waits);
@@ -228,6 +229,7 @@ struct server *server_free(struct server *s)
         return NULL;
     streams_done(&s->streams);
     httpd_free(s->httpd);
+    cpu_sampler_done(&s->cpu_sampler);
     volume_stats_free(s->volume_stats);
     auth_done(&s->auth);
     free(s->system_logs);

@@ -11,6 +11,7 @@
 #include "base/loop.h"
 #include "base/map.h"
 #include "base/work.h"
+#include "cpu_rate.h"
 #include "sandbox/usage.h"
 #include "server/server.h"
 #include "streams/streams.h"
@@ -85,6 +86,7 @@ struct server {
     int64_t started_wall_ns;
     uint64_t health_checks[HEALTH_CHECK_NR][2]; /* how often each has failed, and passed */
     struct volume_stats *volume_stats;
+    struct cpu_sampler cpu_sampler;
     struct auth auth;
     struct list logs; /* being sent: container_logs.c */
     struct streams streams;
@@ -120,6 +122,10 @@ void page_start(struct server *s, struct page *p); /* the loop has put in what i
 /* ret_available_bytes receives the eviction signal memory.available, or -1. It may be NULL. */
 struct rt_usage_group usage_machine(const struct page *p, int64_t *ret_available_bytes);
 size_t usage_machine_interfaces(struct arena *arena, const struct rt_usage_interface **ret);
+
+/* summary.c, for the cpu_sampler */
+void summary_sample_cpu(const struct page *p);
+void summary_start(struct server *s, struct httpd_request *r);
 
 /* ---- routes ---- */
 

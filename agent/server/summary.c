@@ -31,21 +31,14 @@
 #include "sandbox/usage.h"
 #include "volume/volume.h"
 
-enum {
-    RATE_NS = 1000000000,
-    SAMPLE_EXPIRY_MS = 600000,
-    WALK_INTERVAL_MS = 60000,
-    WALK_SHARE = 100,
-    WALK_BUDGET_MS = 1000
-};
+enum { SAMPLE_EXPIRY_MS = 600000, WALK_INTERVAL_MS = 60000, WALK_SHARE = 100, WALK_BUDGET_MS = 1000 };
 
 /* ---- the sample cache ---- */
 
 struct usage_sample { /* A sample describes a cgroup or a directory tree. */
     int64_t accessed_ms;
     bool is_tree;
-    uint64_t cpu_ns, rate;                    /* rate is in nanoseconds per second. */
-    int64_t wall_ns;                          /* the time at which cpu_ns was read */
+    struct cpu_history cpu;
     int64_t walked_ms, took_ms, bytes, files; /* walked_ms 0: never */
 };
 static struct map samples;
@@ -80,19 +73,13 @@ static void usage_samples_expire(int64_t page_began_ms, bool brief)
     (void)pthread_mutex_unlock(&samples_mutex);
 }
 
-/* Without an earlier sample, the rate is the average since the start. */
-static uint64_t cpu_rate(const char *path, uint64_t cpu_ns, int64_t wall_ns, int64_t started_wall_ns)
+static uint64_t cpu_rate(const struct rt_usage_group *g, int64_t started_wall_ns)
 {
+    if (!g->known)
+        return 0;
     (void)pthread_mutex_lock(&samples_mutex);
-    struct usage_sample *l = usage_sample_get(path, clock_boot_ms());
-    if (!l->wall_ns || cpu_ns < l->cpu_ns)
-        *l = (struct usage_sample){ .accessed_ms = l->accessed_ms, .wall_ns = started_wall_ns };
-    if (wall_ns - l->wall_ns >= RATE_NS) {
-        l->rate = (uint64_t)((double)(cpu_ns - l->cpu_ns) * 1e9 / (double)(wall_ns - l->wall_ns));
-        l->cpu_ns = cpu_ns;
-        l->wall_ns = wall_ns;
-    }
-    uint64_t rate = l->rate;
+    const uint64_t rate = cpu_history_add(&usage_sample_get(g->path, clock_boot_ms())->cpu,
+                                          (struct cpu_sample){ g->wall_ns, g->used.cpu_usage_ns }, started_wall_ns);
     (void)pthread_mutex_unlock(&samples_mutex);
     return rate;
 }
@@ -255,7 +242,7 @@ static void write_cgroup_stats(struct json_writer *w, const struct rt_usage_grou
         return;
     json_write_key_object(w, "cpu");
     write_time(w, "time", g->wall_ns);
-    summary_number(w, "usageNanoCores", cpu_rate(g->path, u->cpu_usage_ns, g->wall_ns, started_wall_ns));
+    summary_number(w, "usageNanoCores", cpu_rate(g, started_wall_ns));
     summary_number(w, "usageCoreNanoSeconds", u->cpu_usage_ns);
     write_pressure(w, &u->cpu_pressure);
     json_write_end(w);
@@ -346,18 +333,6 @@ static void write_network(struct json_writer *w, const struct rt_usage_interface
 
 /* ---- the node ---- */
 
-static void write_system_container(struct json_writer *w, const char *name, const struct rt_usage_group *g,
-                                   int64_t started_wall_ns, bool brief)
-{
-    if (!g->known)
-        return;
-    json_write_object(w);
-    json_write_key_string(w, "name", name);
-    write_time(w, "startTime", started_wall_ns);
-    write_cgroup_stats(w, g, started_wall_ns, NO_SWAP_LIMIT, brief);
-    json_write_end(w);
-}
-
 /* Measures the agent's process, because it may share its cgroup with other processes. */
 static struct rt_usage_group measure_self(void)
 {
@@ -379,18 +354,42 @@ static struct rt_usage_group measure_self(void)
     return g;
 }
 
+enum { SYSTEM_CONTAINERS = 3 };
+
+struct system_container {
+    const char *name;
+    struct rt_usage_group group;
+    int64_t started_wall_ns;
+};
+
+static void measure_system_containers(const struct page *p, int64_t booted_wall_ns,
+                                      struct system_container ret[SYSTEM_CONTAINERS])
+{
+    const struct rt_usage *u = p->usage.pods;
+    struct arena *arena = p->work.arena;
+
+    ret[0] = (struct system_container){ "kubelet", measure_self(), p->server_started_wall_ns };
+    ret[1] = (struct system_container){ "runtime", rt_usage_group(u->cgroups, "/oarsman-conmon", arena, false),
+                                        booted_wall_ns };
+    ret[2] = (struct system_container){ "pods", rt_usage_parent(u->cgroups, u->has_slices, "/kubepods", arena, false),
+                                        booted_wall_ns };
+}
+
 static void write_system_containers(struct json_writer *w, const struct page *p, int64_t booted_wall_ns)
 {
-    const struct rt_cgroups *cgroups = p->usage.pods->cgroups;
-    const struct rt_usage_group self = measure_self(),
-                                pods = rt_usage_parent(cgroups, p->usage.pods->has_slices, "/kubepods", p->work.arena,
-                                                       false),
-                                runtime = rt_usage_group(cgroups, "/oarsman-conmon", p->work.arena, false);
+    struct system_container all[SYSTEM_CONTAINERS];
 
+    measure_system_containers(p, booted_wall_ns, all);
     json_write_key_array(w, "systemContainers");
-    write_system_container(w, "kubelet", &self, p->server_started_wall_ns, p->brief);
-    write_system_container(w, "runtime", &runtime, booted_wall_ns, p->brief);
-    write_system_container(w, "pods", &pods, booted_wall_ns, p->brief);
+    for (const struct system_container *c = all; c < all + SYSTEM_CONTAINERS; c++) {
+        if (!c->group.known)
+            continue;
+        json_write_object(w);
+        json_write_key_string(w, "name", c->name);
+        write_time(w, "startTime", c->started_wall_ns);
+        write_cgroup_stats(w, &c->group, c->started_wall_ns, NO_SWAP_LIMIT, p->brief);
+        json_write_end(w);
+    }
     json_write_end(w);
 }
 
@@ -550,7 +549,28 @@ static void write_summary(struct page *p)
     usage_samples_expire(began_ms, p->brief);
 }
 
-void serve_summary(struct server *s, struct httpd_request *r)
+void summary_sample_cpu(const struct page *p)
+{
+    const int64_t booted_wall_ns = clock_wall_ns() - clock_boot_ns();
+    const struct rt_usage_group machine = usage_machine(p, NULL);
+    struct rt_usage *u = p->usage.pods;
+    struct system_container system[SYSTEM_CONTAINERS];
+
+    (void)cpu_rate(&machine, booted_wall_ns);
+    measure_system_containers(p, booted_wall_ns, system);
+    for (size_t i = 0; i < SYSTEM_CONTAINERS; i++)
+        (void)cpu_rate(&system[i].group, system[i].started_wall_ns);
+    rt_usage_measure(u, RT_USAGE_CONTAINERS | RT_USAGE_PODS | RT_USAGE_ONLY_TOTALS);
+    for (size_t i = 0; i < u->len; i++) {
+        const struct rt_usage_pod *pod = &u->pods[i];
+
+        (void)cpu_rate(&pod->group, pod->created_wall_ns);
+        for (size_t k = 0; k < pod->containers_len; k++)
+            (void)cpu_rate(&pod->containers[k].group, pod->containers[k].started_wall_ns);
+    }
+}
+
+void summary_start(struct server *s, struct httpd_request *r)
 {
     struct page *p = page_of_usage(s, r, "application/json", write_summary);
 
@@ -560,4 +580,12 @@ void serve_summary(struct server *s, struct httpd_request *r)
     if (!p->brief)
         page_list_volumes(s, p);
     page_start(s, p);
+}
+
+void serve_summary(struct server *s, struct httpd_request *r)
+{
+    if (s->deps.usage)
+        cpu_sampler_request(&s->cpu_sampler, r);
+    else
+        summary_start(s, r);
 }

@@ -64,6 +64,7 @@ static void usage(void *user, struct arena *arena, struct server_usage *ret)
                                         .name = "web",
                                         .namespace_ = "ns",
                                         .own_network = true,
+                                        .created_wall_ns = clock_wall_ns() - (int64_t)60 * NS_PER_S,
                                         .group.path = "/p",
                                         .containers = arena_copy(arena, containers, sizeof(containers)),
                                         .containers_len = ARRAY_LEN(containers) };
@@ -222,6 +223,7 @@ FACT(the_summary_is_for_those_with_a_right_to_statistics)
         "{\"node\":{\"nodeName\":\"n\",",
         "\"podRef\":{\"name\":\"web\",\"namespace\":\"ns\",\"uid\":\"u\"}",
         "\"usageCoreNanoSeconds\":1500000000",
+        "\"usageNanoCores\":0,\"usageCoreNanoSeconds\":1600000000", /* The pod is idle now. */
         "\"availableBytes\":1044480,\"usageBytes\":8192",
         "\"rootfs\":{",
     };
