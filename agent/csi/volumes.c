@@ -654,6 +654,20 @@ bool csi_knows(const struct csi *c, const char *uid)
     return map_get(&c->pods, uid);
 }
 
+bool csi_has_target(const struct csi *c, const char *uid, const char *persistent_volume)
+{
+    const struct csi_pod *pod = map_get(&c->pods, uid);
+    struct csi_mount *t;
+
+    if (!pod)
+        return false;
+    list_each(t, &pod->targets, struct csi_mount, pod_node) {
+        if (str_eq(t->record.name, persistent_volume))
+            return true;
+    }
+    return false;
+}
+
 const char *csi_published(const struct csi *c, const char *uid, const char *name, bool *ret_to_own)
 {
     const struct csi_mount *t = find_pod_path(c, uid, NULL, name);

@@ -368,8 +368,7 @@ static bool is_awaited(struct held *h, const struct reference *ref)
     struct k8s_object *object;
 
     if (ref->kind == REFERENCE_POD_CERTIFICATE)
-        return pod_certificate_is_pending(pod_certificate_find(&h->certificates, ref)) &&
-               pod_mounts_volume(K8S_OBJECT_AS(h->pod, k8s_pod), ref->name);
+        return pod_certificate_is_pending(pod_certificate_find(&h->certificates, ref));
     return held_answer(h, ref, &object, NULL) == 0;
 }
 

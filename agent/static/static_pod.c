@@ -47,6 +47,8 @@ static const char *static_pod_refers_to(const struct k8s_pod *pod)
     if (!str_empty(pod->spec.service_account_name))
         return "serviceaccounts";
     references_of_pod(&r, pod);
+    for (size_t i = 0; i < pod->spec.volumes.len; i++) /* also those that no container uses */
+        references_of_volume(&r, &pod->spec.volumes.items[i]);
     for (size_t i = 0; i < r.len; i++)
         if (words[r.items[i].kind])
             return words[r.items[i].kind];

@@ -361,7 +361,9 @@ int volumes_prepare(const struct volume_request *req, struct err *err)
         const int r = volume_set_up(req, v, &own);
 
         volume_set_up_observe(v, clock_boot_ns() - began_ns, r < 0);
-        if (r < 0 && first == 0) {
+        if (req->errors) {
+            req->errors[i] = own;
+        } else if (r < 0 && first == 0) {
             first = r;
             err_copy(err, &own);
         }
@@ -427,13 +429,22 @@ static const char *source_name(const struct k8s_volume *v)
     return "";
 }
 
+/* An ephemeral container comes later, and must not stop its pod. Its volume fails in the set-up instead. */
+static bool is_needed_to_run(const struct k8s_pod *pod, const char *volume)
+{
+    for (size_t i = 0; i < pod->spec.init_containers.len + pod->spec.containers.len; i++)
+        if (container_uses_volume(containers_at(pod, i).spec, volume))
+            return true;
+    return false;
+}
+
 const char *volumes_unsupported(const struct k8s_pod *pod)
 {
     static char path[128];
 
     for (size_t i = 0; i < pod->spec.volumes.len; i++) {
         const struct k8s_volume *v = &pod->spec.volumes.items[i];
-        const char *lacking = volume_kind_of(v) ? NULL : source_name(v);
+        const char *lacking = volume_kind_of(v) || !is_needed_to_run(pod, v->name) ? NULL : source_name(v);
         if (lacking) {
             (void)snprintf(path, sizeof(path), "spec.volumes[%zu]%s%s", i, *lacking ? "." : "", lacking);
             return path;

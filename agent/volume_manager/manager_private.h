@@ -1,9 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* manager_private.h - the state that manager.c, access.c and expiry.c share. */
+/* manager_private.h - the state that the files of the volume manager share. */
 #pragma once
 
 #include "base/list.h"
 #include "base/map.h"
+
+struct prepared_pod {
+    uintptr_t content; /* the hash of all sources of its volumes at the last prepare; 0: they are not complete */
+    char **ready;      /* the names of its volumes without content that are set up */
+};
+void prepared_pod_free(struct prepared_pod *p);
 
 struct pod_volumes {
     struct map prepared; /* uid → struct prepared_pod */

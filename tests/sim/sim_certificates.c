@@ -99,7 +99,7 @@ static void add_pod(const char *phase, const char *sources)
                            phase, sources);
 
     node.pod = fact_object(&k8s_pod_type, json);
-    references_of_volumes(&node.refs, K8S_OBJECT_AS(node.pod, k8s_pod));
+    references_of_volume(&node.refs, K8S_OBJECT_AS(node.pod, k8s_pod)->spec.volumes.items);
     for (size_t i = 0; i < node.refs.len; i++) {
         if (node.refs.items[i].kind == REFERENCE_POD_CERTIFICATE)
             pod_certificate_new(node.certificates, &node.certificate_list, node.pod, &node.refs.items[i]);

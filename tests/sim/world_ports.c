@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/volume_readiness.h"
 #include "k8s/runtime_class.h"
 #include "world_private.h"
 
@@ -99,22 +100,27 @@ static void apply_prepare(struct answer *a)
     (void)map_put(&a->world->mounted, a->uid, &made);
 }
 
-void pod_volumes_prepare(struct pod_volumes *v, struct k8s_object *pod, struct fetched_set *objects, bool tokens_follow,
-                         pod_done_fn done, void *user)
+static void finish_prepare(struct answer *a)
 {
-    (void)objects, (void)tokens_follow;
-    struct answer *a = answer_new(container_of(v, struct world, volumes), CALL_VOLUMES_PREPARE, 20, done, user);
-    a->effect = apply_prepare;
-    a->uid = xstrdup(k8s_object_metadata(pod)->uid);
+    for (size_t i = 0; i < a->volumes->volumes_len; i++)
+        a->volumes->volumes[i].is_set_up = !a->err.code;
+    if (a->done)
+        a->done(a->user, a->err.code ? &a->err : NULL);
 }
 
-void pod_volumes_refresh(struct pod_volumes *v, struct k8s_object *pod, struct fetched_set *objects, char **names,
-                         pod_done_fn done, void *user)
+void pod_volumes_prepare(struct pod_volumes *v, struct pod_volumes_request *request, pod_done_fn done, void *user)
 {
-    (void)objects;
-    strv_free(names);
     struct answer *a = answer_new(container_of(v, struct world, volumes), CALL_VOLUMES_PREPARE, 20, done, user);
-    a->uid = xstrdup(k8s_object_metadata(pod)->uid);
+    a->effect = apply_prepare;
+    a->tell = finish_prepare;
+    a->volumes = request;
+    a->uid = xstrdup(k8s_object_metadata(request->pod)->uid);
+}
+
+void pod_volumes_refresh(struct pod_volumes *v, struct pod_volumes_request *request, pod_done_fn done, void *user)
+{
+    struct answer *a = answer_new(container_of(v, struct world, volumes), CALL_VOLUMES_PREPARE, 20, done, user);
+    a->uid = xstrdup(k8s_object_metadata(request->pod)->uid);
 }
 
 void pod_volumes_cancel(struct pod_volumes *v, const char *uid)

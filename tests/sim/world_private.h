@@ -19,6 +19,7 @@ struct answer {
     char *uid, *text, *more;
     struct k8s_object *object;
     const struct k8s_pod_status *before, *after;
+    struct pod_volumes_request *volumes;
     void (*read)(void *user, const char *text);
     void (*resolved)(void *user, const struct err *err, const char *text);
     check_done_fn checked; /* of a probe or a hook, uid is the container's id */

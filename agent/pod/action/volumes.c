@@ -7,16 +7,62 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "decide/plan.h"
+#include "decide/volume_readiness.h"
 #include "worker/events.h"
 
 enum { OWNERSHIP_WARNING_MS = 30000 };
 
-/* ---- Preparing ---- */
-
-struct prepare_action {
+struct prepare_action { /* also of a refresh */
     struct action base;
+    struct pod_volumes_request request;
     struct loop_timer ownership_warning; /* for an fsGroup change that takes long */
 };
+
+/* The objects are requested for each volume separately, so that an unavailable one holds back only its own volume. */
+static void request_add_volume(struct prepare_action *p, const struct k8s_volume *v)
+{
+    struct pod_refs *refs = action_ports(&p->base)->refs;
+    struct volume_result *result = &p->request.volumes[p->request.volumes_len++];
+    AUTO(references_done) struct references wanted = { .len = 0 };
+
+    result->spec = v;
+    references_of_volume(&wanted, v);
+    for (size_t i = wanted.len; p->request.tokens_follow && i-- > 0;)
+        if (wanted.items[i].kind == REFERENCE_TOKEN)
+            wanted.items[i] = wanted.items[--wanted.len];
+    if (refs->ops->get(refs, p->request.pod, &wanted, &p->request.objects, &result->err) < 0)
+        (void)err_reason_default(&result->err, "FailedMount");
+}
+
+/* A volume that no container uses is not set up. */
+static struct prepare_action *prepare_action_init(struct action *a)
+{
+    struct prepare_action *p = container_of(a, struct prepare_action, base);
+    const struct k8s_pod *pod = action_pod(a);
+
+    p->request =
+        (struct pod_volumes_request){ .pod = a->task.object,
+                                      .volumes = xcalloc(pod->spec.volumes.len + 1, sizeof(struct volume_result)),
+                                      .tokens_follow = a->planned.act == ACT_VOLUMES_PREPARE_EARLY };
+    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
+        const struct k8s_volume *v = &pod->spec.volumes.items[i];
+
+        if (pod_uses_volume(pod, v->name) &&
+            (a->planned.act != ACT_VOLUMES_REFRESH || pod_refreshes_volume(pod, a->task.worker->record, v)))
+            request_add_volume(p, v);
+    }
+    return p;
+}
+
+static void volumes_request_release(struct action *a)
+{
+    struct pod_volumes_request *request = &container_of(a, struct prepare_action, base)->request;
+
+    fetched_done(&request->objects);
+    free(request->volumes);
+}
+
+/* ---- Preparing ---- */
 
 static void on_ownership_warning(struct loop_timer *t)
 {
@@ -33,38 +79,30 @@ static void on_ownership_warning(struct loop_timer *t)
         worker_event(a->task.worker, WORD_OWNERSHIP_SLOW, pod_volume_to_own(action_pod(a)));
 }
 
-/* The owner of a PersistentVolume may have corrected it since it was read. */
 static void on_volumes_prepared(void *user, const struct err *err)
 {
-    struct action *a = user;
+    struct prepare_action *p = user;
+    struct action *a = &p->base;
     struct pod_refs *refs = action_ports(a)->refs;
 
+    for (size_t i = 0; !err && i < p->request.volumes_len; i++)
+        if (p->request.volumes[i].err.code)
+            err = &p->request.volumes[i].err;
+    /* The owner of a PersistentVolume may have corrected it since it was read. */
     if (a->task.worker && err && err->code != -ECANCELED && refs->ops->reread_claims)
         refs->ops->reread_claims(refs, a->task.worker->record->uid);
-    action_end(a, err);
+    action_end_with(a, err,
+                    (struct pod_result){ .volumes = p->request.volumes, .volumes_len = p->request.volumes_len });
 }
 
 static void prepare_start(struct action *a)
 {
-    struct loop_timer *warning = &container_of(a, struct prepare_action, base)->ownership_warning;
-    const bool tokens_follow = a->planned.act == ACT_VOLUMES_PREPARE_EARLY;
-    struct pod_refs *refs = action_ports(a)->refs;
-    AUTO(references_done) struct references wanted = { .len = 0 };
-    AUTO(fetched_done) struct fetched_set set = { .len = 0 };
+    struct prepare_action *p = prepare_action_init(a);
 
-    loop_timer_init(warning, action_ports(a)->loop, "ownership of volumes", on_ownership_warning);
-    references_of_volumes(&wanted, action_pod(a));
-    for (size_t i = wanted.len; tokens_follow && i-- > 0;)
-        if (wanted.items[i].kind == REFERENCE_TOKEN)
-            wanted.items[i] = wanted.items[--wanted.len];
-    if (refs->ops->get(refs, a->task.object, &wanted, &set, &a->err) < 0) {
-        (void)err_reason_default(&a->err, "FailedMount");
-        action_end(a, &a->err);
-        return;
-    }
+    loop_timer_init(&p->ownership_warning, action_ports(a)->loop, "ownership of volumes", on_ownership_warning);
     if (pod_volume_to_own(action_pod(a)))
-        loop_timer_start(warning, OWNERSHIP_WARNING_MS);
-    pod_volumes_prepare(action_ports(a)->volumes, a->task.object, &set, tokens_follow, on_volumes_prepared, a);
+        loop_timer_start(&p->ownership_warning, OWNERSHIP_WARNING_MS);
+    pod_volumes_prepare(action_ports(a)->volumes, &p->request, on_volumes_prepared, p);
 }
 
 static void prepare_cancel(struct action *a)
@@ -75,6 +113,7 @@ static void prepare_cancel(struct action *a)
 static void prepare_release(struct action *a)
 {
     loop_timer_stop(&container_of(a, struct prepare_action, base)->ownership_warning);
+    volumes_request_release(a);
 }
 
 const struct action_kind action_volumes_prepare = {
@@ -86,28 +125,16 @@ const struct action_kind action_volumes_prepare = {
 
 /* ---- Refreshing ---- */
 
-/* The objects are requested for each volume separately, so that an unavailable one holds back only its own volume. */
 static void refresh_start(struct action *a)
 {
-    const struct k8s_pod *pod = action_pod(a);
-    struct pod_refs *refs = action_ports(a)->refs;
-    AUTO(fetched_done) struct fetched_set set = { .len = 0 };
-    char **names = strv_new();
-
-    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
-        const struct k8s_volume *v = &pod->spec.volumes.items[i];
-        AUTO(references_done) struct references wanted = { .len = 0 };
-        struct err ignored = ERR_INIT;
-
-        references_of_volume(&wanted, v);
-        if (pod_refreshes_volume(pod, a->task.worker->record, v) &&
-            refs->ops->get(refs, a->task.object, &wanted, &set, &ignored) == 0)
-            strv_push(&names, v->name);
-    }
-    pod_volumes_refresh(action_ports(a)->volumes, a->task.object, &set, names, action_on_result, a);
+    pod_volumes_refresh(action_ports(a)->volumes, &prepare_action_init(a)->request, action_on_result, a);
 }
 
-const struct action_kind action_volumes_refresh = { .size = sizeof(struct action), .start = refresh_start };
+const struct action_kind action_volumes_refresh = {
+    .size = sizeof(struct prepare_action),
+    .start = refresh_start,
+    .release = volumes_request_release,
+};
 
 /* ---- Tearing down ---- */
 

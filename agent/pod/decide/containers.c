@@ -131,15 +131,30 @@ bool pod_mounts_part_of(const struct k8s_pod *pod, const char *volume)
     return false;
 }
 
+static bool has_volume_device(const struct k8s_container *c, const char *volume)
+{
+    for (size_t i = 0; i < c->volume_devices.len; i++)
+        if (str_eq(c->volume_devices.items[i].name, volume))
+            return true;
+    return false;
+}
+
 bool pod_has_device(const struct k8s_pod *pod, const char *volume)
 {
-    for (size_t i = 0; i < containers_len(pod); i++) {
-        const struct k8s_container *c = containers_at(pod, i).spec;
-        for (size_t k = 0; k < c->volume_devices.len; k++)
-            if (str_eq(c->volume_devices.items[k].name, volume))
-                return true;
-    }
+    for (size_t i = 0; i < containers_len(pod); i++)
+        if (has_volume_device(containers_at(pod, i).spec, volume))
+            return true;
     return false;
+}
+
+bool container_uses_volume(const struct k8s_container *c, const char *volume)
+{
+    return mounts_volume(c, volume) || has_volume_device(c, volume);
+}
+
+bool pod_uses_volume(const struct k8s_pod *pod, const char *volume)
+{
+    return pod_mounts_volume(pod, volume) || pod_has_device(pod, volume);
 }
 
 bool volume_has_content(const struct k8s_volume *v)

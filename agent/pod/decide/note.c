@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "decide/status.h"
+#include "decide/volume_readiness.h"
 #include "decide_private.h"
 #include "k8s/duration.h"
 
@@ -308,28 +309,47 @@ static void end_sandbox(const struct noted *n, const struct pod_result *result)
     backoff_fail(retry, BACKOFF_STEP, n->policy, n->now, result->reason, result->message);
 }
 
-/* Volumes that were ready stay so when they cannot be brought up to date: containers see what they saw. */
+static void report_volume_error(const struct noted *n, const char *reason, const char *message)
+{
+    const enum word word = str_eq(reason, word_reason(WORD_MAP_FAILED))     ? WORD_MAP_FAILED
+                           : str_eq(reason, word_reason(WORD_ATTACH_LIMIT)) ? WORD_ATTACH_LIMIT
+                                                                            : WORD_MOUNT_FAILED;
+    SAY_POD(n, word, or_unknown(message));
+    if (word == WORD_ATTACH_LIMIT)
+        note_eviction(n->r, reason, message, 0, n->now);
+}
+
+/* Each volume that has failed gets an event. Volumes that have failed together have the same message. */
+static void report_volume_errors(const struct noted *n, const struct pod_result *result)
+{
+    const char *last = result->message;
+
+    report_volume_error(n, result->reason, result->message);
+    for (size_t i = 0; i < result->volumes_len; i++) {
+        const struct err *err = &result->volumes[i].err;
+
+        if (!err->code || str_eq(err->msg, result->message) || str_eq(err->msg, last))
+            continue;
+        report_volume_error(n, err->reason, err->msg);
+        last = err->msg;
+    }
+}
+
 static void end_volumes(const struct noted *n, const struct pod_result *result)
 {
     struct pod_live *live = &n->r->live;
-    bool making = result->act != ACT_VOLUMES_TEARDOWN, lays = result->act == ACT_VOLUMES_PREPARE_EARLY;
+    bool making = result->act != ACT_VOLUMES_TEARDOWN;
     struct retry *retry = making ? &live->volumes : &live->volumes_teardown;
     live->volumes_stale = making && (live->volumes_stale || result->code != 0);
     live->contents_stale = making && (live->contents_stale || result->code != 0);
-    live->volumes_partly_ready = lays && result->code == 0;
-    live->volumes_ready = making && (live->volumes_ready || (!lays && result->code == 0));
+    note_volume_readiness(n->r, n->pod, result);
     if (result->code == 0) {
         n->r->may_have_volumes = making;
         retry_clear(retry);
         return;
     }
-    enum word word = str_eq(result->reason, word_reason(WORD_MAP_FAILED))     ? WORD_MAP_FAILED
-                     : str_eq(result->reason, word_reason(WORD_ATTACH_LIMIT)) ? WORD_ATTACH_LIMIT
-                                                                              : WORD_MOUNT_FAILED;
     if (making && result->code != -ECANCELED)
-        SAY_POD(n, word, or_unknown(result->message));
-    if (word == WORD_ATTACH_LIMIT)
-        note_eviction(n->r, result->reason, result->message, 0, n->now);
+        report_volume_errors(n, result);
     backoff_fail(retry, BACKOFF_STEP, n->policy, n->now, result->reason, result->message);
 }
 

@@ -18,6 +18,7 @@
 #include "base/str.h"
 #include "decide/resources.h"
 #include "decide/status.h"
+#include "decide/volume_readiness.h"
 #include "decide_private.h"
 
 const char *stage_name(enum pod_stage stage)
@@ -396,9 +397,9 @@ static void plan_make(struct planner *p, const struct container_ref *c, const st
     bool resizes = p->r->resizing &&
                    !p->r->live.resize.delay_ms; /* what is made would not fit into the pod's group yet */
     const char *what = p->seen->refs < REFS_OBJECTS ? "the ConfigMaps, Secrets and other objects that the pod refers to"
-                       : !(p->r->live.volumes_ready || p->r->live.volumes_partly_ready) ? "the pod's volumes"
-                       : !image_ready(p, c, rec)                                        ? "its image"
-                       : p->seen->awaits_devices                                        ? "the pod's devices"
+                       : !container_has_volumes(p->pod, p->r, rec->name, VOLUME_LACKS_TOKENS) ? "the pod's volumes"
+                       : !image_ready(p, c, rec)                                              ? "its image"
+                       : p->seen->awaits_devices                                              ? "the pod's devices"
                        : !p->sandbox                            ? "the pod's sandbox and network"
                        : resizes                                ? "the pod's new resources"
                        : p->before == PROGRESS_NONE             ? "the containers before it"
@@ -418,7 +419,7 @@ static void plan_start(struct planner *p, const struct container_record *rec)
 {
     const bool syncs = rec->live.sync == RUN_SYNC_NEEDED || rec->live.sync == RUN_SYNC_IN_FLIGHT;
     p->wants_sandbox = true;
-    const char *what = !p->r->live.volumes_ready                ? "the pod's volumes"
+    const char *what = !container_has_volumes(p->pod, p->r, rec->name, VOLUME_READY) ? "the pod's volumes"
                        : syncs                                  ? "the fsync of its record, which prevents a second run"
                        : p->seen->awaits_cpusets                ? "the update of the cpusets"
                        : p->before != PROGRESS_PAST             ? "the containers before it"
@@ -657,7 +658,7 @@ static void plan_volumes(struct planner *p)
 {
     const struct pod_live *live = &p->r->live;
     const enum refs_known refs = p->seen->refs;
-    if ((live->volumes_ready && !live->volumes_stale) || !live->on_disk)
+    if ((pod_has_all_volumes(p->pod, p->r) && !live->volumes_stale) || !live->on_disk)
         return;
     if (live->in_flight[LANE_VOLUMES] != ACT_NONE || !planner_may_try(p, &live->volumes))
         plan_contents(p);

@@ -78,6 +78,7 @@ static void container_record_done(struct container_record *c)
 
 static void pod_live_done(struct pod_live *l)
 {
+    map_done(&l->volume_readiness);
     retry_clear(&l->volumes);
     retry_clear(&l->sandbox);
     retry_clear(&l->volumes_teardown);

@@ -139,7 +139,8 @@ void references_of_volume(struct references *r, const struct k8s_volume *v)
 void references_of_volumes(struct references *r, const struct k8s_pod *pod)
 {
     for (size_t i = 0; i < pod->spec.volumes.len; i++)
-        references_of_volume(r, &pod->spec.volumes.items[i]);
+        if (pod_uses_volume(pod, pod->spec.volumes.items[i].name))
+            references_of_volume(r, &pod->spec.volumes.items[i]);
 }
 
 void references_of_pull_secrets(struct references *r, const struct k8s_pod *pod)

@@ -42,7 +42,8 @@ FACT(volumes_and_their_projections)
             "{'serviceAccountToken':{'path':'u','audience':'','expirationSeconds':3600}},"
             "{'serviceAccountToken':{'path':'v','audience':'vault','expirationSeconds':600}},"
             "{'configMap':{'name':'b'}},{'secret':{'name':'s'}},{'downwardAPI':{'items':[]}}]}},"
-            "{'name':'4','emptyDir':{}}],");
+            "{'name':'4','emptyDir':{}},{'name':'unused','secret':{'secretName':'x'}}],"
+            "'containers':[{'name':'c','volumeMounts':[{'name':'1'},{'name':'2'},{'name':'3'},{'name':'4'}]}],");
     references_of_volumes(&r, pod);
     AUTO(free) char *got = list(&r);
     assert_string_equal(got, "cm:a,se:s,token:-/3600,token:vault/600,cm:b");

@@ -140,6 +140,9 @@ void scene_use(const char *format, ...)
     scene.pod = POD(scene.object);
     scene.record = fixture_record(scene.pod);
     scene.record->live.volumes_ready = true;
+    for (size_t i = 0; i < scene.pod->spec.volumes.len; i++)
+        (void)map_put(&scene.record->live.volume_readiness, scene.pod->spec.volumes.items[i].name,
+                      (void *)(uintptr_t)VOLUME_READY);
     scene.seen = fixture_seen(NULL, 0, NULL, 0);
 }
 
@@ -194,7 +197,8 @@ static void know(const char *word)
     struct pod_record *r = scene.record;
     for (size_t i = 0; i < r->containers_len && str_eq(word + 1, "images"); i++)
         r->containers[i].live.image = *word == '+' ? IMAGE_PRESENT : IMAGE_ABSENT;
-    r->live.volumes_ready = r->live.volumes_ready && !str_eq(word, "-volumes");
+    if (str_eq(word, "-volumes"))
+        note_volume_readiness(r, scene.pod, &(struct pod_result){ .act = ACT_VOLUMES_TEARDOWN });
     r->live.saved = r->live.saved || str_eq(word, "+saved");
 }
 

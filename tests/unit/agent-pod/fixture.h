@@ -6,6 +6,7 @@
 #include "decide/note.h"
 #include "decide/plan.h"
 #include "decide/status.h"
+#include "decide/volume_readiness.h"
 #include "fact.h"
 #include "k8s/object.h"
 

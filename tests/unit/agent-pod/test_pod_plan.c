@@ -168,6 +168,31 @@ FACT(a_container_is_made_but_not_started_while_its_volumes_wait_for_a_token)
     expect("s0 a=made b=made", 1000, "container.start a");
 }
 
+FACT(a_volume_that_only_an_ephemeral_container_uses_holds_back_only_that_container)
+{
+    scene_use(SPEC("'volumes':[{'name':'u'},{'name':'v'},{'name':'w'},{'name':'unused'}],"
+                   "'containers':[{'name':'a','image':'i','volumeMounts':[{'name':'u'}]}],'ephemeralContainers':["
+                   "{'name':'e','image':'i','volumeMounts':[{'name':'v'}]},"
+                   "{'name':'f','image':'i','volumeDevices':[{'name':'w'}]}]"));
+    const struct k8s_volume *specs = scene.pod->spec.volumes.items;
+    struct volume_result volumes[] = { { .spec = &specs[0] },
+                                       { .spec = &specs[1] },
+                                       { .spec = &specs[2], .is_set_up = true } };
+    struct pod_result end = { .act = ACT_VOLUMES_PREPARE, .code = -ENOENT, .volumes = volumes, .volumes_len = 3 };
+    scene_see("s0 +images -volumes", 0);
+    scene_end(end, 0);
+    expect("s0", 0, "");
+    volumes[0].is_set_up = true;
+    scene_end(end, 0);
+    expect("s0", 0, "container.create a, container.create f");
+    volumes[1].is_set_up = true;
+    end.code = 0;
+    scene_end(end, 0);
+    expect("s0 a=run f=run", 0, "container.create e");
+    (void)map_remove(&scene.record->live.volume_readiness, "v"); /* as if e had been added after that prepare */
+    expect("s0 a=run f=run", 0, "volumes.prepare");
+}
+
 FACT(no_folder_is_made_before_the_record_is_on_disk)
 {
     scene.record->live.on_disk = false;

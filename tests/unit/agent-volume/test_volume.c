@@ -216,11 +216,16 @@ FACT(unsupported_volumes_are_found_beforehand)
         { "{'name':'a','rbd':{'monitors':[],'image':'x'}}", "spec.volumes[0].rbd" },
         { "{'name':'a','storageos':{}}", "spec.volumes[0].storageos" },
         { "{'name':'a','emptyDir':{},'flocker':null}", NULL },
+        { "{'name':'unused','iscsi':{}},{'name':'debug','iscsi':{}}", NULL },
         { "{'name':'a','persistentVolumeClaim':{'claimName':'x'}}", NULL },
         { "{'name':'a','projected':{'sources':[{'secret':{'name':'x'}},{'clusterTrustBundle':{'path':'x'}}]}}", NULL },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        AUTO(k8s_object_unref) struct k8s_object *o = pod_with("u1", cases[i].volumes);
+        AUTO(free)
+        char *json = xasprintf("{'spec':{'containers':[{'volumeMounts':[{'name':'a'},{'name':'b'}]}],"
+                               "'ephemeralContainers':[{'volumeMounts':[{'name':'debug'}]}],'volumes':[%s]}}",
+                               cases[i].volumes);
+        AUTO(k8s_object_unref) struct k8s_object *o = fact_object(&k8s_pod_type, json);
         const char *got = volumes_unsupported(K8S_OBJECT_AS(o, k8s_pod));
         if (!str_eq(got, cases[i].path))
             fail_msg("%s: %s", cases[i].volumes, got ? got : "(none)");

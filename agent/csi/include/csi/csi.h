@@ -66,3 +66,5 @@ bool csi_volume_stats(const struct csi *c, const char *uid, const char *name, st
 /* Unpublishes all volumes of a pod whose containers are gone. After an error, the retries continue. */
 void csi_tear_down(struct csi *c, const char *uid, csi_done_fn done, void *user);
 bool csi_knows(const struct csi *c, const char *uid); /* The pod needs csi_tear_down(). */
+/* Returns true if the pod has the PersistentVolume with this name, or has begun to set it up. */
+bool csi_has_target(const struct csi *c, const char *uid, const char *persistent_volume);

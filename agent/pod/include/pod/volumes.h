@@ -9,16 +9,21 @@
 
 struct arena;
 struct pod_volumes;
+struct volume_result;
 
-/* Sets up or updates all volumes. It takes the objects. With tokens_follow, the objects lack the tokens, and the
- * volumes are written without them. The reason of an error is FailedMount. A teardown or pod_volumes_cancel() ends it
- * early with -ECANCELED. */
-void pod_volumes_prepare(struct pod_volumes *v, struct k8s_object *pod, struct fetched_set *objects, bool tokens_follow,
-                         pod_done_fn done, void *user);
-/* Rewrites only the named volumes, which have content. It does not wait for the drivers or the external volumes of a
- * prepare. It takes objects and names. */
-void pod_volumes_refresh(struct pod_volumes *v, struct k8s_object *pod, struct fetched_set *objects, char **names,
-                         pod_done_fn done, void *user);
+struct pod_volumes_request {
+    struct k8s_object *pod;
+    struct fetched_set objects;
+    struct volume_result *volumes; /* Each is set up independently. One that already has an error is left out. */
+    size_t volumes_len;
+    bool tokens_follow; /* The objects lack the tokens, and the volumes are written without them. */
+};
+/* Sets up or updates volumes. It takes the objects. Just before done(), it stores the results in request->volumes;
+ * done() gets only an error that belongs to no single volume. A teardown or pod_volumes_cancel() ends it early with
+ * -ECANCELED. */
+void pod_volumes_prepare(struct pod_volumes *v, struct pod_volumes_request *request, pod_done_fn done, void *user);
+/* The same for volumes with content. It does not wait for the drivers or the external volumes of a prepare. */
+void pod_volumes_refresh(struct pod_volumes *v, struct pod_volumes_request *request, pod_done_fn done, void *user);
 void pod_volumes_cancel(struct pod_volumes *v, const char *uid);
 /* Returns for how long a prepare has been applying the pod's fsGroup, or 0 if it is not doing that. */
 int64_t pod_volumes_owning_ms(const struct pod_volumes *v, const char *uid);

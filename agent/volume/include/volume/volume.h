@@ -47,6 +47,7 @@ struct volume_request {
     size_t brought_len;
     const char *const *elsewhere; /* PersistentVolumes that are for other nodes; NULL-terminated; NULL: none is */
     struct ownership_refusals *refusals; /* A set-up adds to it. It may be NULL. */
+    struct err *errors;                  /* for volumes_prepare(): one for each volume. It may be NULL. */
     char ***old_contents; /* A set-up adds the versions of content that it has replaced. It may be NULL. */
 };
 
@@ -68,7 +69,7 @@ void volumes_paths(const struct volume_request *req, struct volume_paths *ret);
 /*
  * Makes every volume of the pod, or brings its content up to date. What is there already stays.
  * err->reason FailedMount, message in the kubelet's form: MountVolume.SetUp failed for volume "x" : cause
- * A volume that fails does not stop the others, and the first error is returned.
+ * A volume that fails does not stop the others. The first error is returned, unless req->errors takes them all.
  * A killed or failed prepare leaves what volumes_teardown() removes.
  */
 int volumes_prepare(const struct volume_request *req, struct err *err);

@@ -95,4 +95,7 @@ struct pod_result {
     const char *image_id;  /* NULL: not here */
     const char *image_ref; /* a digest reference if it has one, else image_id */
     uint64_t image_bytes;
+    /* of a prepare: one for each volume that a container used when it began */
+    const struct volume_result *volumes;
+    size_t volumes_len;
 };

@@ -57,6 +57,8 @@ bool containers_find(const struct k8s_pod *pod, const char *name, struct contain
 /* How a volume is used: as files, or as a block device (volumeDevices). One that is not is not made. */
 bool pod_mounts_volume(const struct k8s_pod *pod, const char *volume);
 bool pod_has_device(const struct k8s_pod *pod, const char *volume);
+bool pod_uses_volume(const struct k8s_pod *pod, const char *volume); /* in either way */
+bool container_uses_volume(const struct k8s_container *c, const char *volume);
 bool pod_mounts_part_of(const struct k8s_pod *pod, const char *volume); /* subPath */
 /* Whether the volume can be on a file system that hangs: the agent does not create its directory, or a container can
  * mount into it. Only a child process may access such a volume (base/isolate.h). */

@@ -18,6 +18,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/map.h"
 #include "base/now.h"
 #include "decide/action.h"
 #include "decide/containers.h"
@@ -135,10 +136,11 @@ struct pod_live {
     struct retry sandbox, sandbox_teardown;
     struct retry api, directory_removal, resize;
 
-    bool volumes_ready;
-    bool volumes_partly_ready; /* Only tokens are missing: containers can be created, but not started. */
-    bool volumes_stale;        /* A source of their content has changed since they were last prepared. */
-    bool contents_stale;       /* The same since they were last prepared or refreshed. */
+    struct map volume_readiness; /* name → enum volume_readiness */
+    bool volumes_ready;          /* The pod has its directory, and the volumes of its init and regular containers. */
+    bool volumes_partly_ready;   /* The same, except for tokens */
+    bool volumes_stale;          /* A source of their content has changed since they were last prepared. */
+    bool contents_stale;         /* The same since they were last prepared or refreshed. */
 
     char *unsupported; /* a message that names the pod's unsupported fields, or NULL */
     bool replaced;     /* The reason in unsupported is that the node does the pod's job itself. */

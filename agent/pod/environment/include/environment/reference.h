@@ -49,7 +49,7 @@ DEFINE_CLEANUP_DONE(struct references, references_done)
 
 void references_of_container(struct references *r, const struct k8s_pod *pod, const struct k8s_container *c);
 void references_of_volume(struct references *r, const struct k8s_volume *v);
-void references_of_volumes(struct references *r, const struct k8s_pod *pod);
+void references_of_volumes(struct references *r, const struct k8s_pod *pod); /* those that a container uses */
 void references_of_pull_secrets(struct references *r, const struct k8s_pod *pod);
 void references_of_sandbox(struct references *r, const struct k8s_pod *pod); /* its runtime class */
 void references_of_pod(struct references *r, const struct k8s_pod *pod);     /* all of the above */

@@ -1,0 +1,421 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * set_up.c - the stages of a prepare and a refresh, which manager.c lists.
+ *
+ * Each volume has its own result, and its error does not stop the other volumes. Volumes without content are set up
+ * once, so a later prepare accesses no external volume.
+ */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "csi/csi.h"
+#include "decide/containers.h"
+#include "decide/resources.h"
+#include "k8s/persistent_volume.h"
+#include "k8s/token_request.h"
+#include "pod/selinux.h"
+#include "pod/settings.h"
+#include "selinux_labels/policy.h"
+#include "step.h"
+
+static const char mod[] = "volumes";
+
+/* ---- what is set up already ---- */
+
+/* What the volumes show, in one number. Versions are enough: objects of one version are the same. */
+static uintptr_t content_hash(const struct step *s)
+{
+    const struct k8s_object_meta *pod = k8s_object_metadata(s->pod);
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+
+    /* Not the generation: what a pod has been given of what it asks for changes within one. */
+    buf_printf(&text, "%llx", (unsigned long long)json_hash(&k8s_pod_spec_type, &K8S_OBJECT_AS(s->pod, k8s_pod)->spec));
+    for (size_t i = 0; i < pod->labels.len; i++)
+        buf_printf(&text, "\n%s=%s", pod->labels.items[i].key, pod->labels.items[i].value);
+    for (size_t i = 0; i < pod->annotations.len; i++)
+        buf_printf(&text, "\n%s=%s", pod->annotations.items[i].key, pod->annotations.items[i].value);
+    for (size_t i = 0; i < s->objects.len; i++) {
+        const struct fetched *f = &s->objects.items[i];
+        const struct k8s_object_meta *meta = f->object ? k8s_object_metadata(f->object) : NULL;
+        const struct k8s_token_request *token = f->object ? K8S_OBJECT_AS(f->object, k8s_token_request) : NULL;
+        buf_printf(&text, "\n%d %s %s", (int)f->kind, meta ? str_or(meta->uid, "") : "",
+                   token  ? str_or(token->status.token, "")
+                   : meta ? str_or(meta->resource_version, "")
+                          : "");
+    }
+    return (uintptr_t)str_hash(buf_str(&text), text.len);
+}
+
+static struct prepared_pod *prepared_pod_of(const struct step *s)
+{
+    struct prepared_pod *p = map_get(&s->port->prepared, s->uid);
+
+    if (!p) {
+        p = NEW(struct prepared_pod);
+        p->ready = strv_new();
+        (void)map_put(&s->port->prepared, s->uid, p);
+    }
+    return p;
+}
+
+void prepared_pod_free(struct prepared_pod *p)
+{
+    if (p)
+        strv_free(p->ready);
+    free(p);
+}
+
+static bool step_has_error(const struct step *s)
+{
+    for (size_t i = 0; i < s->results_len; i++)
+        if (s->results[i].err.code)
+            return true;
+    return s->err.code;
+}
+
+void prepared_pod_update(const struct step *s)
+{
+    if (s->teardown)
+        prepared_pod_free(map_remove(&s->port->prepared, s->uid));
+    else
+        prepared_pod_of(s)->content = step_has_error(s) ? 0 : s->content;
+}
+
+static void mark_volume_set_up(const struct step *s, struct volume_result *r)
+{
+    r->is_set_up = true;
+    if (!volume_has_content(r->spec))
+        strv_push(&prepared_pod_of(s)->ready, r->spec->name);
+}
+
+static void select_pending(struct step *s, bool external)
+{
+    const struct k8s_pod *pod = K8S_OBJECT_AS(s->pod, k8s_pod);
+
+    s->pending_len = 0;
+    for (size_t i = 0; i < s->results_len; i++) {
+        struct volume_result *r = &s->results[i];
+
+        r->is_set_up = r->is_set_up || strv_has(prepared_pod_of(s)->ready, r->spec->name);
+        if (!r->is_set_up && !r->err.code && pod_volume_is_external(pod, r->spec->name) == external)
+            s->pending[s->pending_len++] = i;
+    }
+}
+
+static struct volume_result *pending_at(const struct step *s, size_t i)
+{
+    return &s->results[s->pending[i]];
+}
+
+static struct volume_request step_request(const struct step *s)
+{
+    return (struct volume_request){ .root_dir = s->port->settings->root_dir,
+                                    .pod = K8S_OBJECT_AS(s->pod, k8s_pod),
+                                    .facts = &s->port->settings->facts,
+                                    .fetched = &s->objects,
+                                    .tokens_follow = s->tokens_follow,
+                                    .brought = s->brought,
+                                    .brought_len = s->brought_len,
+                                    .memory_limit_bytes = s->memory_limit_bytes,
+                                    .elsewhere = (const char *const *)s->elsewhere };
+}
+
+/* ---- 3. External volumes, in a child process ---- */
+
+struct set_up_result { /* The child writes one for each volume that it has tried. */
+    int64_t took_ns;
+    bool needs_task;
+    struct ownership_refusals refusals;
+    struct err err;
+};
+
+static int external_set_up_run(struct isolated *child, struct err *err)
+{
+    const struct step *s = container_of(child, struct step, child);
+    struct volume_request request = step_request(s);
+
+    (void)err;
+    for (size_t i = 0; i < s->pending_len; i++) {
+        const struct k8s_volume *v = pending_at(s, i)->spec;
+        const int64_t began_ns = clock_boot_ns();
+        struct set_up_result result = { .needs_task = false };
+
+        request.refusals = &result.refusals;
+        if (volume_set_up(&request, v, &result.err) >= 0)
+            result.needs_task = volume_needs_task(&request, v, &result.err) > 0;
+        result.took_ns = clock_boot_ns() - began_ns;
+        isolated_write(&result, sizeof(result));
+    }
+    return 0;
+}
+
+static void log_refusals(const struct k8s_pod *pod, const char *volume, const struct ownership_refusals *refusals)
+{
+    struct err first = ERR_INIT;
+
+    if (refusals->is_shared)
+        log_warn(mod, "another pod uses the volume with a different group, so fsGroup is not applied",
+                 "pod=%s/%s volume=%s", str_or(pod->metadata.namespace, ""), str_or(pod->metadata.name, ""), volume);
+    if (refusals->len == 0)
+        return;
+    (void)err_errno(&first, refusals->first_errnum, "%s", refusals->first_call);
+    log_warn(mod, "the file system refuses changes for fsGroup, ignoring",
+             "pod=%s/%s volume=%s refused=%zu error=" LOG_Q, str_or(pod->metadata.namespace, ""),
+             str_or(pod->metadata.name, ""), volume, refusals->len, LOG_QUOTE(first.msg));
+}
+
+static void external_on_set_up(struct isolated *child, const struct isolated_result *r)
+{
+    struct step *s = container_of(child, struct step, child);
+    const struct volume_request request = step_request(s);
+    const struct set_up_result *results = r->output;
+    const size_t len = r->output_len / sizeof(*results);
+
+    for (size_t i = 0; i < len; i++) {
+        struct volume_result *volume = pending_at(s, i);
+
+        volume_set_up_observe(volume->spec, results[i].took_ns, results[i].err.code);
+        log_refusals(request.pod, volume->spec->name, &results[i].refusals);
+        volume->err = results[i].err;
+        if (results[i].needs_task)
+            volume_tasks_add(&s->found, &request, volume->spec);
+        else if (!volume->err.code)
+            mark_volume_set_up(s, volume);
+    }
+    if (!r->err || len == s->pending_len) {
+        step_run_tasks(s);
+        return;
+    }
+    struct volume_result *last = pending_at(s, len); /* The child has hung or died on this one. */
+
+    volume_set_up_observe(last->spec, (clock_boot_ms() - s->child_started_ms) * NS_PER_MS, true);
+    err_copy(&last->err, r->err);
+    (void)volume_set_up_failed(&request, last->spec, &last->err);
+    step_run_tasks(s);
+}
+
+void set_up_external(struct step *s)
+{
+    volume_tasks_done(&s->found);
+    select_pending(s, true);
+    if (s->pending_len > 0)
+        step_start_child(s, external_set_up_run, external_on_set_up);
+    else
+        step_end(s);
+}
+
+/* ---- 2. CSI drivers ---- */
+
+static bool awaits_driver(const struct step *s, const struct volume_result *r)
+{
+    const struct k8s_persistent_volume *pv =
+        K8S_OBJECT_AS(fetched_persistent_volume(&s->objects, r->spec), k8s_persistent_volume);
+
+    return s->port->csi && !r->err.code && (r->spec->csi || (pv && pv->spec.csi));
+}
+
+/* The drivers have one result for all of a pod's volumes. */
+static void drivers_on_set_up(void *user, const struct err *err)
+{
+    struct step *s = user;
+
+    if (s->cancelled) {
+        step_end(s);
+        return;
+    }
+    s->brought = xcalloc(s->results_len, sizeof(*s->brought));
+    for (struct volume_result *r = s->results; r < s->results + s->results_len; r++) {
+        struct volume_brought *b = &s->brought[s->brought_len];
+
+        if (!awaits_driver(s, r))
+            continue;
+        if (err) {
+            err_copy(&r->err, err);
+            continue;
+        }
+        b->name = r->spec->name;
+        b->path = xstrdup(csi_published(s->port->csi, s->uid, b->name, &b->to_own));
+        s->brought_len += b->path != NULL;
+    }
+    set_up_external(s);
+}
+
+/* Malformed options yield no label. They keep the pod's containers from being created. */
+static const char *choose_mount_label(const struct k8s_pod *pod, const char *volume, struct arena *arena)
+{
+    const struct selinux_defaults *defaults = selinux_policy_defaults();
+    struct rt_selinux_options options;
+    struct selinux_labels labels;
+
+    if (!defaults || !pod_volume_selinux_options(pod, volume, &options))
+        return NULL;
+    return selinux_labels_choose(defaults, &options, NULL, arena, &labels, NULL) < 0 ? NULL : labels.file;
+}
+
+static int check_driver_volume(const struct step *s, const struct k8s_volume *v, const struct k8s_persistent_volume *pv,
+                               struct err *err)
+{
+    const struct k8s_pod *pod = K8S_OBJECT_AS(s->pod, k8s_pod);
+
+    if (volume_check_mode(pod, v, pv, err) < 0)
+        return err_reason_default(err, "FailedMount");
+    /* A driver could create an empty volume on the wrong node. A pod that already has the volume keeps it. */
+    if (strv_has(s->elsewhere, pv->metadata.name) && !csi_has_target(s->port->csi, s->uid, pv->metadata.name))
+        return err_set_reason(err, -EXDEV, "FailedMount",
+                              "%s.NodeAffinity check failed for volume \"%s\" : no matching NodeSelectorTerms",
+                              pod_has_device(pod, v->name) ? "MapVolume" : "MountVolume", pv->metadata.name);
+    return 0;
+}
+
+static void set_up_by_drivers(struct step *s)
+{
+    const struct k8s_pod *pod = K8S_OBJECT_AS(s->pod, k8s_pod);
+    AUTO(free) struct csi_volume *wanted = xcalloc(s->results_len + 1, sizeof(*wanted));
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    size_t len = 0;
+
+    for (struct volume_result *r = s->results; r < s->results + s->results_len; r++) {
+        struct k8s_object *persistent = fetched_persistent_volume(&s->objects, r->spec);
+        const struct k8s_persistent_volume *pv = K8S_OBJECT_AS(persistent, k8s_persistent_volume);
+
+        if (!awaits_driver(s, r) || (pv && check_driver_volume(s, r->spec, pv, &r->err) < 0))
+            continue;
+        wanted[len++] = (struct csi_volume){ .volume = r->spec,
+                                             .persistent = persistent,
+                                             .label = pv ? choose_mount_label(pod, r->spec->name, arena) : NULL };
+    }
+    if (len == 0) {
+        set_up_external(s);
+        return;
+    }
+    s->stage = STEP_DRIVERS;
+    csi_set_up(s->port->csi, s->pod, wanted, len, drivers_on_set_up, s);
+}
+
+/* ---- 1. The agent's own volumes, on a worker ---- */
+
+static void own_set_up_run(struct worker_job *job)
+{
+    struct step *s = container_of(job, struct step, job);
+    struct volume_request request = step_request(s);
+    struct k8s_pod pod = *request.pod;
+    AUTO(free) struct k8s_volume *volumes = xcalloc(s->pending_len + 1, sizeof(*volumes));
+    AUTO(free) struct err *errors = xcalloc(s->pending_len + 1, sizeof(*errors));
+
+    for (size_t i = 0; i < s->pending_len; i++)
+        volumes[i] = *pending_at(s, i)->spec;
+    pod.spec.volumes.items = volumes;
+    pod.spec.volumes.len = s->pending_len;
+    s->old_contents = strv_new();
+    request.pod = &pod;
+    request.errors = errors;
+    request.old_contents = &s->old_contents;
+    (void)volumes_prepare(&request, &s->err);
+    for (size_t i = 0; i < s->pending_len; i++)
+        pending_at(s, i)->err = errors[i];
+}
+
+static void own_on_set_up(struct worker_job *job)
+{
+    struct step *s = container_of(job, struct step, job);
+    struct pod_volumes *port = s->port;
+
+    content_expiry_start(port, TAKE_PTR(s->old_contents));
+    for (size_t i = 0; i < s->pending_len && !s->err.code; i++)
+        if (!pending_at(s, i)->err.code)
+            mark_volume_set_up(s, pending_at(s, i));
+    if (s->cancelled || s->is_refresh || s->err.code)
+        step_end(s);
+    else if (TAKE(s->has_own, true))
+        set_up_external(s);
+    else
+        set_up_by_drivers(s);
+    steps_start_queued(port); /* A refresh may have waited for the worker. */
+}
+
+void set_up_start(struct step *s)
+{
+    /* A step that has waited for a disk resumes here. A refresh may have written newer contents meanwhile. */
+    if (s->has_own) {
+        s->pending_len = 0;
+    } else {
+        select_pending(s, false);
+        prepared_pod_of(s)->content = 0;
+    }
+    worker_submit(s->port->loop, WORKER_RUNTIME, &s->job, own_set_up_run, own_on_set_up);
+}
+
+/* ---- new steps ---- */
+
+/* The labels are the loop's: a worker may not read them. */
+static void note_elsewhere(struct step *s)
+{
+    const struct admission_node *node = &s->port->settings->node;
+
+    s->elsewhere = strv_new();
+    for (size_t i = 0; i < s->objects.len && node->labels; i++) {
+        const struct k8s_persistent_volume *pv = K8S_OBJECT_AS(s->objects.items[i].object, k8s_persistent_volume);
+        const struct k8s_volume_node_affinity *affinity = pv ? pv->spec.node_affinity : NULL;
+        if (affinity && affinity->required && !node_terms_match(affinity->required, node->labels, node->name))
+            strv_push(&s->elsewhere, pv->metadata.name);
+    }
+}
+
+static int64_t memory_limit(const struct pod_settings *settings, const struct k8s_pod *pod)
+{
+    const struct k8s_resource_list *list = settings->facts.node_allocatable;
+    const struct k8s_quantity *allocatable = list ? k8s_resource_list_get(list, "memory") : NULL;
+    const int64_t node_bytes = allocatable ? k8s_quantity_value(allocatable) : settings->compute.memory_capacity_bytes;
+    const int64_t pod_bytes = pod_compute(pod, &settings->compute).memory_bytes;
+
+    return pod_bytes > 0 && (pod_bytes < node_bytes || node_bytes <= 0) ? pod_bytes : node_bytes;
+}
+
+static struct step *set_up_step_new(struct pod_volumes *v, struct pod_volumes_request *request, pod_done_fn done,
+                                    void *user)
+{
+    struct step *s = step_new(v, k8s_object_metadata(request->pod)->uid, done, user);
+
+    s->pod = k8s_object_ref(request->pod);
+    s->objects = TAKE(request->objects, ((struct fetched_set){ .len = 0 }));
+    s->tokens_follow = request->tokens_follow;
+    s->memory_limit_bytes = memory_limit(v->settings, K8S_OBJECT_AS(s->pod, k8s_pod));
+    s->ret_results = request->volumes;
+    s->results_len = request->volumes_len;
+    s->results = xcalloc(s->results_len + 1, sizeof(*s->results));
+    s->pending = xcalloc(s->results_len + 1, sizeof(*s->pending));
+    memcpy(s->results, request->volumes, s->results_len * sizeof(*s->results));
+    return s;
+}
+
+void pod_volumes_prepare(struct pod_volumes *v, struct pod_volumes_request *request, pod_done_fn done, void *user)
+{
+    struct step *s = set_up_step_new(v, request, done, user);
+
+    note_elsewhere(s);
+    s->content = s->tokens_follow || s->objects.remembered || step_has_error(s) ? 0 : content_hash(s);
+    if (!s->content || s->content != prepared_pod_of(s)->content) {
+        step_queue(s);
+        return;
+    }
+    for (size_t i = 0; i < s->results_len; i++) /* No source has changed, so no file needs to be compared. */
+        s->results[i].is_set_up = true;
+    step_finish_soon(s);
+}
+
+void pod_volumes_refresh(struct pod_volumes *v, struct pod_volumes_request *request, pod_done_fn done, void *user)
+{
+    struct step *s = set_up_step_new(v, request, done, user), *other;
+
+    s->is_refresh = true;
+    list_each(other, &v->steps, struct step, node) {
+        if (str_eq(other->uid, s->uid)) /* The hash of a waiting prepare no longer describes the files. */
+            other->content = 0;
+    }
+    step_queue(s);
+}

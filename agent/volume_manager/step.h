@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* step.h - one prepare, refresh or teardown of a pod's volumes. */
+#pragma once
+
+#include "base/isolate.h"
+#include "base/loop.h"
+#include "base/worker.h"
+#include "decide/volume_readiness.h"
+#include "manager_private.h"
+#include "pod/volumes.h"
+#include "programs.h"
+
+enum step_stage { STEP_QUEUED, STEP_DRIVERS, STEP_WORKING, STEP_ISOLATED, STEP_MOUNTING, STEP_ANSWERING };
+
+struct step {
+    struct list node;
+    struct pod_volumes *port;
+    enum step_stage stage;
+    bool teardown, is_refresh, cancelled;
+    char *uid;
+    struct worker_job job;
+    struct isolated child;
+    int64_t child_started_ms;
+    struct volume_tasks found; /* by the worker or the child */
+    struct programs programs;
+    bool mounted; /* The programs have run. */
+    struct loop_defer answer;
+    struct err err;   /* It belongs to no single volume. */
+    pod_done_fn done; /* NULL: there is no callback any more. */
+    void *user;
+
+    /* A prepare or a refresh */
+    struct k8s_object *pod;
+    struct fetched_set objects;
+    bool tokens_follow;
+    struct volume_result *results, *ret_results; /* the step's own, and the caller's */
+    size_t results_len;
+    size_t *pending; /* the indices of the results that the worker or the child works on */
+    size_t pending_len;
+    int64_t memory_limit_bytes;
+    char **elsewhere;               /* PersistentVolumes that are for other nodes */
+    uintptr_t content;              /* the hash of all sources of the volumes; 0 if some are missing */
+    bool has_own;                   /* The worker has set up the agent's own volumes. */
+    char **old_contents;            /* The worker adds the versions of content that it has replaced. */
+    struct volume_brought *brought; /* by drivers */
+    size_t brought_len;
+
+    /* A teardown */
+    bool released;     /* All but the volumes of drivers are unmounted. */
+    bool has_external; /* The worker has found external mounts, and has done nothing. */
+    bool unmounted;    /* A child has unmounted them. */
+    bool taken_down;   /* The drivers have removed theirs. */
+};
+
+/* ---- manager.c ---- */
+
+struct step *step_new(struct pod_volumes *v, const char *uid, pod_done_fn done, void *user);
+void step_queue(struct step *s);
+void steps_start_queued(struct pod_volumes *v);
+void step_start_child(struct step *s, isolated_run_fn run, isolated_done_fn done);
+void step_run_tasks(struct step *s);   /* Runs the programs in s->found, or ends the step if there are none. */
+void step_end(struct step *s);         /* Calls done() and frees the step. */
+void step_finish_soon(struct step *s); /* The same in a later round of the loop, and without prepared_pod_update(). */
+
+/* ---- set_up.c ---- */
+
+void set_up_start(struct step *s);
+void set_up_external(struct step *s);
+void prepared_pod_update(const struct step *s); /* at the end of a step */
