@@ -202,28 +202,6 @@ int path_each(const char *path, path_each_fn fn, void *user, struct err *err)
     }
 }
 
-char *path_clean(const char *path)
-{
-    char *ret = xmalloc(strlen(path) + 2);
-    size_t len = 0, name_len;
-
-    for (const char *at = path + strspn(path, "/"); *at; at += name_len, at += strspn(at, "/")) {
-        name_len = strcspn(at, "/");
-        if (name_len == 2 && at[0] == '.' && at[1] == '.') {
-            while (len > 0 && ret[--len] != '/')
-                ;
-        } else if (name_len != 1 || at[0] != '.') {
-            ret[len++] = '/';
-            memcpy(ret + len, at, name_len);
-            len += name_len;
-        }
-    }
-    if (len == 0)
-        ret[len++] = '/';
-    ret[len] = '\0';
-    return ret;
-}
-
 char *path_absolute(const char *path)
 {
     AUTO(free) char *cwd = str_empty(path) || path[0] == '/' ? NULL : getcwd(NULL, 0);
