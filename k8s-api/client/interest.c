@@ -146,6 +146,20 @@ static void on_linger(struct loop_timer *t)
     entry_free(container_of(t, struct entry, linger));
 }
 
+/* A pod can refer to a name that no object can have. The caller frees the result. */
+static char *name_selector(const char *name)
+{
+    AUTO(buf_done) struct buf selector = BUF_INIT(SIZE_MAX);
+
+    buf_puts(&selector, "metadata.name=");
+    for (const char *c = name; *c; c++) {
+        if (strchr("\\,=", *c))
+            buf_putc(&selector, '\\');
+        buf_putc(&selector, *c);
+    }
+    return buf_take(&selector);
+}
+
 static struct entry *interest_entry_new(struct k8s_interests *s, enum k8s_kind_id kind, const char *namespace,
                                         const char *name, const char *key)
 {
@@ -161,7 +175,7 @@ static struct entry *interest_entry_new(struct k8s_interests *s, enum k8s_kind_i
     loop_defer_init(&e->notify, loop, "interest", interest_on_notify);
     loop_defer_init(&e->settled, loop, "interest", interest_on_settled);
     k8s_watch_init(&e->watch, interest_on_change, interest_on_listed, interest_on_trouble);
-    AUTO(free) char *selector = xasprintf("metadata.name=%s", name);
+    AUTO(free) char *selector = name_selector(name);
     k8s_watch_start(&e->watch, s->client,
                     &(struct k8s_watch_opts){
                         .kind = kind, .namespace = namespace, .field_selector = selector, .quiet_ms = QUIET_MS });
