@@ -239,14 +239,14 @@ static void nfs_task(const struct volume_request *req, const struct k8s_volume *
 {
     const struct k8s_nfs_volume_source *nfs = volume_nfs_of(req, v);
     const struct k8s_persistent_volume *pv = volume_claimed(req, v);
-    bool is_ipv6 = strchr(nfs->server, ':') != NULL;
+    const bool needs_brackets = strchr(nfs->server, ':') && nfs->server[0] != '[';
     AUTO(free) char *options = volume_mount_options(pv, nfs->read_only || is_claim_read_only(req, v));
 
     *ret = (struct volume_task){
         .program = PROGRAM_MOUNT_NFS,
         .failure = xasprintf("MountVolume.SetUp failed for volume \"%s\" : ", volume_shown_name(req, v)),
         .place = xstrdup(dir),
-        .source = xasprintf(is_ipv6 ? "[%s]:%s" : "%s:%s", nfs->server, nfs->path),
+        .source = xasprintf(needs_brackets ? "[%s]:%s" : "%s:%s", nfs->server, nfs->path),
         .options = xstrdup(str_or(options, "rw")),
     };
 }
