@@ -137,6 +137,11 @@ static int fill_rlimit_policy(const struct config *c, struct rlimit_policy *ret,
     return rlimit_policy_init(ret, &defaults, &maximums, &facts, err);
 }
 
+static void on_volume_damaged(void *pods, const char *uid)
+{
+    pods_refs_changed(pods, uid);
+}
+
 int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **ret, struct err *err)
 {
     AUTO(runner_free) struct runner *r = NEW(struct runner);
@@ -164,6 +169,7 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         return err->code;
     if (pods_new(&r->settings, &r->ports, &r->pods, err) < 0)
         return err->code;
+    pod_volumes_on_damage(r->ports.volumes, on_volume_damaged, r->pods);
     r->eviction = eviction_new(loop, r->pods, &r->settings, o->runtime, o->cgroups, o->config);
     *ret = TAKE_PTR(r);
     return 0;

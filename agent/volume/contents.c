@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* contents.c - the kinds whose content is data: keys of ConfigMaps and Secrets, fields of the pod, tokens, as files. */
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -168,7 +169,10 @@ static int payload_add_token(const struct payload_args *a, const struct k8s_serv
     if (!token)
         return err_set(err, -ENOENT, "failed to fetch token: there is no API server");
     const char *text = str_or(token->status.token, ""); /* empty: it follows when the API server answers */
-    return payload_add_credential(a, t->path, text, t->user, err);
+    if (payload_add_credential(a, t->path, text, t->user, err) < 0)
+        return err->code;
+    a->payload->files[a->payload->last_added].is_token = true;
+    return 0;
 }
 
 /* ---- the kinds: configMap, secret, downwardAPI, projected ---- */
@@ -340,18 +344,18 @@ void payload_done(struct payload *p)
     *p = (struct payload){ 0 };
 }
 
-/* "a//./b" as "a/b". NULL: empty, absolute, upwards, or a first name that the writer keeps for itself. Caller owns. */
+/* "a//./b" as "a/b". NULL: it is empty, absolute or leads upwards, or the API would refuse it. Caller owns. */
 static char *clean_path(const char *path)
 {
     AUTO(buf_done) struct buf clean = BUF_INIT(LIMIT_PATH_BYTES);
     AUTO(strv_free) char **parts = strv_split(str_or(path, ""), '/');
 
-    if (str_empty(path) || path[0] == '/' || strlen(path) > LIMIT_PATH_BYTES)
+    if (str_empty(path) || path[0] == '/' || str_has_prefix(path, "..") || strlen(path) > LIMIT_PATH_BYTES)
         return NULL;
     for (char **part = parts; *part; part++) {
         if (str_empty(*part) || str_eq(*part, "."))
             continue;
-        if (!path_is_name(*part) || (!clean.len && str_has_prefix(*part, "..")))
+        if (!path_is_name(*part))
             return NULL;
         buf_printf(&clean, "%s%s", clean.len ? "/" : "", *part);
     }
@@ -387,6 +391,8 @@ int payload_add(struct payload *p, const char *path, const void *data, size_t le
     f->mode = mode & 0777;
     f->has_uid = owner.has;
     f->uid = (uid_t)owner.value;
+    f->is_token = false;
+    p->last_added = (size_t)(f - p->files);
     return 0;
 }
 
@@ -427,18 +433,20 @@ static int count_file(int dirfd, const char *name, void *user)
     return 0;
 }
 
-static bool is_current(int dir_fd, const char *dir, const struct payload *p)
-{
-    AUTO(close) int data_fd = openat(dir_fd, "..data", O_DIRECTORY | O_RDONLY | O_CLOEXEC);
-    AUTO(free) char *data = xasprintf("%s/..data", dir);
-    size_t files = 0;
+enum version_state { VERSION_DIFFERS, VERSION_LACKS_TOKENS, VERSION_CURRENT };
 
-    if (data_fd < 0 || path_each(data, count_file, &files, NULL) < 0 || files != p->len)
-        return false;
+static enum version_state compare_version(int data_fd, const char *data, const struct payload *p)
+{
+    size_t files = 0, tokens = 0;
+
     for (size_t i = 0; i < p->len; i++)
-        if (!has_file(data_fd, p, &p->files[i]))
-            return false;
-    return true;
+        tokens += p->files[i].is_token;
+    if (data_fd < 0 || path_each(data, count_file, &files, NULL) < 0 || (files != p->len && files != p->len - tokens))
+        return VERSION_DIFFERS;
+    for (size_t i = 0; i < p->len; i++)
+        if ((files == p->len || !p->files[i].is_token) && !has_file(data_fd, p, &p->files[i]))
+            return VERSION_DIFFERS;
+    return files == p->len ? VERSION_CURRENT : VERSION_LACKS_TOKENS;
 }
 
 static int write_file(int fd, const struct payload_file *f, struct err *err)
@@ -478,6 +486,11 @@ static int write_folder(int dir_fd, const struct payload *p, const char *name, s
     return 0;
 }
 
+bool content_is_version(const char *path)
+{
+    return str_has_prefix(path, "..") && isdigit((unsigned char)path[2]);
+}
+
 struct sweep {
     const char *dir;
     struct map kept; /* names that stay; the values have no meaning */
@@ -494,7 +507,7 @@ static int sweep_entry(int dirfd, const char *name, void *user)
     effect("sweep volume");
     if (S_ISLNK(st.st_mode)) {
         (void)unlinkat(dirfd, name, 0); /* the next write tries again */
-    } else if (str_has_prefix(name, "..") && S_ISDIR(st.st_mode)) {
+    } else if (content_is_version(name) && S_ISDIR(st.st_mode)) {
         AUTO(free) char *path = xasprintf("%s/%s", s->dir, name);
         (void)volume_remove_old_content(path, NULL);
     }
@@ -526,6 +539,21 @@ static int payload_replace(int dir_fd, const char *dir, const struct payload *p,
     return 0;
 }
 
+static int payload_update(int dir_fd, const char *dir, const struct payload *p, struct err *err)
+{
+    AUTO(close) int data_fd = openat(dir_fd, "..data", O_DIRECTORY | O_RDONLY | O_CLOEXEC);
+    AUTO(free) char *data = xasprintf("%s/..data/.", dir);
+    const enum version_state state = compare_version(data_fd, data, p);
+
+    if (state != VERSION_LACKS_TOKENS)
+        return state == VERSION_CURRENT ? 0 : payload_replace(dir_fd, dir, p, err);
+    effect("write volume tokens");
+    for (size_t i = 0; i < p->len; i++)
+        if (p->files[i].is_token && write_file(data_fd, &p->files[i], err) < 0)
+            return err_wrap(err, "%s", dir);
+    return p->has_gid && volume_own(data, p->gid, true, false, err) < 0 ? err_wrap(err, "%s", dir) : 0;
+}
+
 int payload_presence(const char *dir, struct err *err)
 {
     AUTO(free) char *data = xasprintf("%s/..data", dir);
@@ -542,7 +570,7 @@ int payload_write(const char *dir, const struct payload *p, struct err *err)
         return err_errno(err, errno, "open %s", dir);
     if (readlinkat(dir_fd, "..data", before, sizeof(before) - 1) < 0)
         before[0] = '\0'; /* A new volume has no link yet. */
-    int r = is_current(dir_fd, dir, p) ? 0 : payload_replace(dir_fd, dir, p, err);
+    int r = payload_update(dir_fd, dir, p, err);
     if (r < 0)
         return r;
     /* also when nothing has changed: the last writer may have been killed right here */

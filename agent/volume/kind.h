@@ -32,11 +32,13 @@ struct payload_file {
     mode_t mode;
     bool has_uid;
     uid_t uid;
+    bool is_token; /* A version that lacks only its tokens gets them in place, because it has no reader yet. */
 };
 struct payload {
     struct payload_file *files;
     size_t len, cap;
     struct map by_path;              /* number of a file, from 1 */
+    size_t last_added;               /* an index into files */
     size_t added_files, added_bytes; /* They include the files that were replaced, which also cost time. */
     bool has_gid;                    /* all of it belongs to this group, which may read it */
     gid_t gid;
@@ -44,7 +46,7 @@ struct payload {
 void payload_done(struct payload *p);
 DEFINE_CLEANUP_DONE(struct payload, payload_done)
 /* Copies. A path that is there already is replaced (later sources win).
- * -EINVAL: the path is empty, absolute, has "..", or a first component that begins with "..".
+ * -EINVAL: the path is empty, absolute, has a component "..", or begins with "..".
  * -E2BIG: the payload would exceed its limits. */
 int payload_add(struct payload *p, const char *path, const void *data, size_t len, mode_t mode, struct opt_i64 owner,
                 struct err *err);
@@ -55,6 +57,11 @@ int payload_presence(const char *dir, struct err *err); /* of an earlier write; 
 /* Makes dir (which exists) show exactly the payload; nothing is touched when it does already. Blocking, for workers.
  * Killed at any point, dir shows the old or the new content, and the next call removes the remains. */
 int payload_write(const char *dir, const struct payload *p, struct err *err);
+
+/* Returns true if this path, which is relative to a volume, begins with the directory of a version. Pure. */
+bool content_is_version(const char *path);
+/* Copies a file or a directory of a version, with its owners and modes. target must not exist. */
+int content_copy(const char *source, const char *target, struct err *err);
 
 /* ---- kinds ---- */
 
@@ -98,7 +105,7 @@ enum volume_program {
 extern const struct volume_kind volume_empty_dir, volume_host_path, volume_config_map, volume_secret,
     volume_downward_api, volume_projected, volume_claim, volume_image, volume_nfs, volume_csi;
 
-/* Checks a hostPath against its type, and creates it if the type says so. */
+/* Checks a hostPath against its type, and creates it if the type says so. A path without a type may be missing. */
 int host_path_prepare(const char *path, const char *type, struct err *err);
 /* Returns 1 if something is mounted on dir, which is in the pod's directory; 0; or an error. dir is not accessed. */
 int volume_is_mounted(const struct volume_request *req, const char *dir, struct err *err);

@@ -180,8 +180,9 @@ static int host_path_create(const struct host_path_type *t, const char *path, st
     effect("create hostPath");
     if (t->format == S_IFDIR)
         return path_mkdirs(path, 0755, err);
-    AUTO(close) int fd = open(path, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0644);
-    return fd < 0 && errno != EEXIST ? err_errno(err, errno, "create %s", path) : 0;
+    /* Without O_EXCL, the target of a dangling link is created. */
+    AUTO(close) int fd = open(path, O_CREAT | O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0644);
+    return fd < 0 ? err_errno(err, errno, "create %s", path) : 0;
 }
 
 int host_path_prepare(const char *path, const char *type, struct err *err)
@@ -197,18 +198,22 @@ int host_path_prepare(const char *path, const char *type, struct err *err)
     if (str_empty(path) || path[0] != '/')
         return err_set(err, -EINVAL, "hostPath \"%s\" is not an absolute path", str_or(path, ""));
     int stat_errno = stat(path, &st) < 0 ? errno : 0;
-    if (stat_errno && (t->create || !t->format)) /* Even a path without a type must exist to be mounted. */
-        return t->create ? host_path_create(t, path, err) : host_path_create(&types[1], path, err);
-    if (stat_errno || (t->format && (st.st_mode & S_IFMT) != t->format))
+    if (stat_errno && t->create)
+        return host_path_create(t, path, err);
+    if (t->format && (stat_errno || (st.st_mode & S_IFMT) != t->format))
         return host_path_mismatch(t, path, stat_errno, st.st_mode, err);
     return 0;
 }
 
-int volume_host_path_restore(const char *path, const char *type, struct err *err)
+int volume_host_path_provide(const char *path, const char *type, bool has_subpath, struct err *err)
 {
     struct stat st;
 
-    return cached_stat(AT_FDCWD, path, 0, &st) < 0 && errno == ENOENT ? host_path_prepare(path, type, err) : 0;
+    if (cached_stat(AT_FDCWD, path, 0, &st) == 0 || errno != ENOENT)
+        return 0;
+    if (!str_empty(type))
+        return host_path_prepare(path, type, err);
+    return has_subpath ? err_errno(err, ENOENT, "stat %s", path) : host_path_prepare(path, "DirectoryOrCreate", err);
 }
 
 static int host_path_fill(const struct volume_request *req, const struct k8s_volume *v, const char *dir,

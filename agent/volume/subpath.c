@@ -2,13 +2,12 @@
 /*
  * subpath.c - a part of a volume, as the root of a container's mount.
  *
- * Users of the volume may exchange any folder in it for a link at any moment. So the kernel resolves the
- * path with the volume as its root, and what was found is mounted by its descriptor: no name is looked up twice. The
- * mount stands in the pod's own folder, where no container writes and where a teardown finds it.
+ * The links in a subPath are resolved as they would be on the node, and the result must lie in the volume. Users of the
+ * volume may exchange any directory in it for a link at any moment, so that result is only a name: the kernel opens it
+ * with the volume as its root, and what it finds is mounted by its descriptor. The mount point is in the pod's own
+ * directory, where no container writes and where a teardown finds it.
  *
- * On a volume that is a folder of the node there may be links that were made there, such as
- * /srv/app/current -> /srv/app/releases/5. With /srv/app as the root they would lead nowhere, so those that name the
- * volume itself are followed here first. The kernel then resolves the new path as described above.
+ * A container must keep its part of a ConfigMap or Secret when an update removes that version, so it gets a copy.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -28,79 +27,94 @@
 
 enum { LINKS_MAX = 40 }; /* as the kernel's */
 
-struct walk {
+struct resolver { /* Its paths are absolute and have no links. The node's root directory is "". */
     int root_fd;
-    char *names[2]; /* of the volume on the node: as it was given, and as the kernel calls it */
+    const char *root;
+    bool may_leave; /* Paths outside the volume may be accessed. */
     unsigned links; /* followed so far */
 };
 
-/* What an absolute path means within the volume; NULL: it names something else. */
-static char *walk_within(const struct walk *w, const char *path)
+static bool is_at_or_below(const char *path, const char *directory)
 {
-    AUTO(free) char *clean = path_clean(path);
+    const size_t len = strlen(directory);
 
-    for (size_t i = 0; i < ARRAY_LEN(w->names); i++)
-        if (!str_empty(w->names[i]) && path_is_within(clean, w->names[i]))
-            return xstrdup(clean + strlen(w->names[i]));
-    return NULL;
+    return strncmp(path, directory, len) == 0 && (path[len] == '/' || path[len] == '\0');
 }
 
-static char *walk_to(struct walk *w, const char *folder, const char *path);
-
-/* Where one name in a folder leads. */
-static char *walk_step(struct walk *w, const char *folder, const char *name)
+/* Returns the type of path (S_IFDIR, …) or an error, and reads it into link if it is one. */
+static int resolver_inspect(const struct resolver *r, const char *path, char *link, struct err *err)
 {
-    AUTO(free) char *path = xasprintf("%s%s%s", folder, *folder ? "/" : "", name);
-    AUTO(free) char *link = xcalloc(1, LIMIT_PATH_BYTES);
     AUTO(close) int fd = -1;
+    struct stat st;
 
-    if (path_open_beneath(w->root_fd, path, O_PATH | O_NOFOLLOW, 0, &fd, NULL) < 0)
-        return NULL;
-    if (readlinkat(fd, "", link, LIMIT_PATH_BYTES - 1) <= 0)
-        return TAKE_PTR(path);
-    if (++w->links > LINKS_MAX)
-        return NULL;
-    AUTO(free) char *within = *link == '/' ? walk_within(w, link) : NULL;
-    return *link != '/' ? walk_to(w, folder, link) : within ? walk_to(w, "", within) : NULL;
-}
-
-/* Where a path leads from a folder, without links. NULL: nowhere, or out of the volume. */
-static char *walk_to(struct walk *w, const char *folder, const char *path)
-{
-    AUTO(strv_free) char **names = strv_split(path, '/');
-    char *at = xstrdup(folder);
-
-    for (char **name = names; at && *name; name++) {
-        AUTO(free) char *from = at;
-        if (str_empty(*name) || str_eq(*name, "."))
-            at = TAKE_PTR(from);
-        else if (str_eq(*name, ".."))
-            at = xstrndup(from, strrchr(from, '/') ? (size_t)(strrchr(from, '/') - from) : 0);
-        else
-            at = walk_step(w, from, *name);
+    if (is_at_or_below(r->root, path))
+        return S_IFDIR;
+    if (is_at_or_below(path, r->root)) {
+        const int opened = path_open_beneath(r->root_fd, path + strlen(r->root) + 1, O_PATH | O_NOFOLLOW, 0, &fd, err);
+        if (opened < 0)
+            return opened;
+    } else if (!r->may_leave) {
+        return err_set(err, -EXDEV, "%s is outside the volume", path);
+    } else if ((fd = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC)) < 0) {
+        return err_errno(err, errno, "open %s", path);
     }
-    return at;
+    if (fstat(fd, &st) < 0 || (S_ISLNK(st.st_mode) && readlinkat(fd, "", link, LIMIT_PATH_BYTES - 1) < 0))
+        return err_errno(err, errno, "read %s", path);
+    return (int)(st.st_mode & S_IFMT);
 }
 
-/* A path without links, as far as they can be followed; the kernel resolves the rest. */
-static char *without_links(int root_fd, const char *volume, const char *path)
+/* Moves *at along path, and returns the type of the file there. Only the subPath's own components may be missing. */
+static int resolver_follow(struct resolver *r, char **at, const char *path, bool is_link, struct err *err)
 {
     AUTO(strv_free) char **names = strv_split(path, '/');
-    AUTO(free) char *self = xasprintf("/proc/self/fd/%d", root_fd);
-    AUTO(free) char *given = path_clean(volume);
-    AUTO(free) char *real = xcalloc(1, LIMIT_PATH_BYTES);
-    struct walk w = { .root_fd = root_fd, .names = { given, real } };
-    char *at = xstrdup("");
+    int type = S_IFDIR;
 
-    if (readlink(self, real, LIMIT_PATH_BYTES - 1) < 0)
-        real[0] = '\0';
+    if (path[0] == '/' && is_link)
+        **at = '\0';
     for (char **name = names; *name; name++) {
-        AUTO(free) char *from = at;
-        at = walk_to(&w, from, *name);
-        if (!at)
-            at = xasprintf("%s%s%s", from, *from ? "/" : "", *name);
+        if (type != S_IFDIR)
+            return err_errno(err, ENOTDIR, "%s", *at);
+        if (str_eq(*name, "..") && **at)
+            *strrchr(*at, '/') = '\0';
+        if (str_empty(*name) || str_eq(*name, ".") || str_eq(*name, ".."))
+            continue;
+        AUTO(free) char *next = xasprintf("%s/%s", *at, *name);
+        AUTO(free) char *link = xcalloc(1, LIMIT_PATH_BYTES);
+
+        type = resolver_inspect(r, next, link, err);
+        if (type == -ENOENT && !is_link) {
+            err_clear(err);
+            type = S_IFDIR;
+        }
+        if (type == S_IFLNK) {
+            type = ++r->links > LINKS_MAX ? err_errno(err, ELOOP, "%s", next) : resolver_follow(r, at, link, true, err);
+        } else {
+            free(*at);
+            *at = TAKE_PTR(next);
+        }
+        if (type < 0)
+            return type;
     }
-    return at;
+    return type;
+}
+
+/* The result is relative to the volume. The caller frees it. */
+static int subpath_resolve(int root_fd, const char *path, bool may_leave, char **ret, struct err *err)
+{
+    AUTO(free) char *self = xasprintf("/proc/self/fd/%d", root_fd);
+    AUTO(free) char *root = xcalloc(1, LIMIT_PATH_BYTES);
+
+    if (readlink(self, root, LIMIT_PATH_BYTES - 1) < 0)
+        return err_errno(err, errno, "read %s", self);
+    struct resolver r = { .root_fd = root_fd, .root = str_eq(root, "/") ? "" : root, .may_leave = may_leave };
+    AUTO(free) char *at = xstrdup(r.root);
+
+    if (resolver_follow(&r, &at, path, false, err) < 0)
+        return err->code;
+    if (!is_at_or_below(at, r.root))
+        return err_set(err, -EXDEV, "%s is outside the volume", str_or(at, "/"));
+    *ret = xstrdup(at[strlen(r.root)] ? at + strlen(r.root) + 1 : ".");
+    return 0;
 }
 
 /* Missing folders get the mode of the volume's root, so that the same users can write to them. */
@@ -128,15 +142,10 @@ static int make_missing(int root_fd, const char *path, struct err *err)
     }
 }
 
-static int open_part(const char *volume, const char *given, int *ret_fd, struct err *err)
+static int open_part(int root_fd, const char *path, int *ret_fd, struct err *err)
 {
-    AUTO(close) int root_fd = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int r = path_open_beneath(root_fd, path, O_PATH, 0, ret_fd, err);
 
-    if (root_fd < 0)
-        return err_errno(err, errno, "open %s", volume);
-    AUTO(free) char *plain = without_links(root_fd, volume, given);
-    const char *path = str_or(plain, ".");
-    int r = path_open_beneath(root_fd, path, O_PATH, 0, ret_fd, err);
     if (r != -ENOENT)
         return r;
     err_clear(err);
@@ -158,21 +167,46 @@ static int make_target(const char *target, bool folder, struct err *err)
     return fd < 0 ? err_errno(err, errno, "create %s", target) : 0;
 }
 
-int volume_subpath_mount(const char *volume, const char *path, const char *target, struct err *err)
+/* The copy is on a tmpfs of its own, which is mounted on target just long enough to fill it. */
+static int mount_copy(const char *source, bool is_directory, const char *target, struct err *err)
 {
-    AUTO(close) int fd = -1;
+    AUTO(free) char *copy = xasprintf("%s/content", target);
+
+    if (mount_point_remove(target, err) < 0 || make_target(target, true, err) < 0 ||
+        tmpfs_mount(target, &(struct tmpfs_opts){ .mode = 0700 }, err) < 0 || content_copy(source, copy, err) < 0)
+        return err->code;
+    AUTO(close) int mount_fd = open_tree(AT_FDCWD, copy, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    if (mount_fd < 0 || umount2(target, MNT_DETACH | UMOUNT_NOFOLLOW) < 0 || rmdir(target) < 0)
+        return err_errno(err, errno, "mount a copy of %s", source);
+    if (make_target(target, is_directory, err) < 0)
+        return err->code;
+    effect("mount subPath");
+    if (move_mount(mount_fd, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH) < 0)
+        return err_errno(err, errno, "mount a copy of %s", source);
+    return 0;
+}
+
+int volume_subpath_mount(const char *volume, const char *path, const char *target, unsigned flags, struct err *err)
+{
+    AUTO(close) int root_fd = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC), fd = -1;
+    AUTO(free) char *resolved = NULL;
     struct stat st;
     char self[32];
 
-    if (open_part(volume, path, &fd, err) < 0)
+    if (root_fd < 0)
+        return err_errno(err, errno, "open %s", volume);
+    if (subpath_resolve(root_fd, path, flags & SUBPATH_EXTERNAL, &resolved, err) < 0 ||
+        open_part(root_fd, resolved, &fd, err) < 0)
         return err->code;
     if (fstat(fd, &st) < 0)
         return err_errno(err, errno, "stat %s", path);
+    (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
+    if ((flags & SUBPATH_OF_CONTENT) && content_is_version(resolved))
+        return mount_copy(self, S_ISDIR(st.st_mode), target, err);
     if (mount_shows_file(target, &st)) /* The mount of the container's last run is still right. */
         return 0;
     if (mount_point_remove(target, err) < 0 || make_target(target, S_ISDIR(st.st_mode), err) < 0)
         return err->code;
-    (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
     effect("mount subPath");
     if (mount(self, target, NULL, MS_BIND, NULL) < 0)
         return err_errno(err, errno, "mount %s", path);

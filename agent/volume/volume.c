@@ -144,30 +144,34 @@ int volume_create_mount_point(const char *path, bool device, struct err *err)
     return 0;
 }
 
-/* The first folder of path below mount, when other mounts of the container lie on the way; else path itself. */
-static bool is_innermost(const struct k8s_container *c, const char *mount, const char *path)
+/* Returns true if no other mount point lies between mount and path. */
+static bool is_innermost(char *const *points, const char *mount, const char *path)
 {
-    for (size_t i = 0; i < c->volume_mounts.len; i++) {
-        const char *between = c->volume_mounts.items[i].mount_path;
-        if (path_is_below(between, mount) && path_is_below(path, between))
+    for (char *const *between = points; *between; between++)
+        if (path_is_below(*between, mount) && path_is_below(path, *between))
             return false;
-    }
     return true;
 }
 
 /* Mounts of other volumes within this one need a folder each, which cannot be made later: it is mounted read-only. */
 static int make_mount_points(const struct k8s_container *c, const char *volume, const char *dir, struct err *err)
 {
+    AUTO(strv_free) char **points = strv_new();
+
+    if (!container_uses_volume(c, volume))
+        return 0;
     for (size_t i = 0; i < c->volume_mounts.len; i++) {
-        const struct k8s_volume_mount *own = &c->volume_mounts.items[i];
-        for (size_t k = 0; str_eq(own->name, volume) && k < c->volume_mounts.len; k++) {
-            const char *path = c->volume_mounts.items[k].mount_path;
-            if (!path_is_below(path, own->mount_path) || !is_innermost(c, own->mount_path, path))
+        AUTO(free) char *clean = path_clean(str_or(c->volume_mounts.items[i].mount_path, ""));
+        strv_push(&points, clean);
+    }
+    for (size_t i = 0; points[i]; i++) {
+        for (char **path = points; str_eq(c->volume_mounts.items[i].name, volume) && *path; path++) {
+            if (!path_is_below(*path, points[i]) || !is_innermost(points, points[i], *path))
                 continue;
             AUTO(close) int root_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
             if (root_fd < 0)
                 return err_errno(err, errno, "open %s", dir);
-            if (path_mkdirs_beneath(root_fd, path + strlen(own->mount_path), 0755, NULL, err) < 0)
+            if (path_mkdirs_beneath(root_fd, *path + strlen(points[i]), 0755, NULL, err) < 0)
                 return err_wrap(err, "unable to create nested volume mountpoints");
         }
     }
@@ -260,7 +264,6 @@ static int volume_take_brought(const struct volume_request *req, const struct k8
 static int volume_prepare(const struct volume_request *req, const struct k8s_volume *v, struct err *err)
 {
     const struct volume_kind *kind = volume_kind_of(v);
-    const struct k8s_pod_spec *spec = &req->pod->spec;
 
     if (!kind)
         return err_set(err, -ENOTSUP, "volumes of this kind are not supported by this node");
@@ -285,7 +288,7 @@ static int volume_prepare(const struct volume_request *req, const struct k8s_vol
         return err->code;
     if (kind->in_memory && tmpfs_mount(dir, &root, err) < 0)
         return err->code;
-    for (size_t i = 0; kind->readonly && i < spec->init_containers.len + spec->containers.len; i++)
+    for (size_t i = 0; kind->readonly && i < containers_len(req->pod); i++)
         if (make_mount_points(containers_at(req->pod, i).spec, v->name, dir, err) < 0)
             return err->code;
     return kind->fill ? kind->fill(req, v, dir, err) : 0;

@@ -32,6 +32,7 @@ struct volume_access { /* The struct and its strings are allocated in the arena 
     pod_done_fn mounted;
     /* to read a file */
     const char *volume, *path;
+    bool optional;
     void (*read)(void *user, const char *text);
 };
 
@@ -103,9 +104,12 @@ static int subpaths_mount(void *request, struct err *err)
     struct volume_access *a = request;
 
     for (const struct pod_volume_part *part = a->parts; part < a->parts + a->parts_len; part++) {
+        const unsigned flags = (part->external ? SUBPATH_EXTERNAL : 0) | (part->has_content ? SUBPATH_OF_CONTENT : 0);
+
         if (isolated_enter_below(part->volume, part->path, err) < 0 ||
-            (part->host_path && volume_host_path_restore(part->host_path, part->host_path_type, err) < 0) ||
-            (part->target && volume_subpath_mount(part->volume, part->path, part->target, err) < 0))
+            (part->host_path &&
+             volume_host_path_provide(part->host_path, part->host_path_type, part->target, err) < 0) ||
+            (part->target && volume_subpath_mount(part->volume, part->path, part->target, flags, err) < 0))
             return err->code;
         access_write(a, "", 1);
     }
@@ -154,6 +158,8 @@ void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part
             .host_path_type = arena_strdup(arena, parts[i].host_path_type),
             .mount = arena_strdup(arena, parts[i].mount),
             .container = arena_strdup(arena, parts[i].container),
+            .external = parts[i].external,
+            .has_content = parts[i].has_content,
         };
         external = external || parts[i].external;
     }
@@ -182,18 +188,23 @@ static int env_file_read(void *request, struct err *err)
 static void env_file_finish(struct volume_access *a, const struct err *err, const char *text, size_t len)
 {
     (void)len;
+    if (err && err->code == -ENOENT && a->optional) {
+        a->read(a->user, "");
+        return;
+    }
     if (err)
         log_warn(mod, "cannot read a file in a volume", "volume=%s error=" LOG_Q, a->volume, LOG_QUOTE(err->msg));
     a->read(a->user, err ? NULL : text);
 }
 
-void pod_volumes_read(struct pod_volumes *v, const char *dir, bool external, const char *path,
+void pod_volumes_read(struct pod_volumes *v, const char *dir, bool external, const char *path, bool optional,
                       void (*done)(void *user, const char *text), void *user)
 {
     struct volume_access *a = work_new(sizeof(*a));
 
     a->volume = arena_strdup(a->work.arena, dir);
     a->path = arena_strdup(a->work.arena, path);
+    a->optional = optional;
     a->run = env_file_read;
     a->finish = env_file_finish;
     a->read = done;

@@ -353,7 +353,14 @@ struct pod_volumes *pod_volumes_new(struct loop *loop, const struct pod_settings
     list_init(&v->isolated);
     list_init(&v->works);
     list_init(&v->expiries);
+    content_check_init(v);
     return v;
+}
+
+void pod_volumes_on_damage(struct pod_volumes *v, void (*damaged)(void *user, const char *uid), void *user)
+{
+    v->on_damaged = damaged;
+    v->damaged_user = user;
 }
 
 struct pod_volumes *pod_volumes_free(struct pod_volumes *v)
@@ -364,6 +371,8 @@ struct pod_volumes *pod_volumes_free(struct pod_volumes *v)
         return NULL;
     list_each(s, &v->steps, struct step, node)
         s->done = NULL;
+    v->on_damaged = NULL;
+    loop_timer_stop(&v->content_check);
     volume_accesses_cancel(v);
     worker_drain(v->loop);
     content_expiries_free(v);

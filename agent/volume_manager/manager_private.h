@@ -3,11 +3,14 @@
 #pragma once
 
 #include "base/list.h"
+#include "base/loop.h"
 #include "base/map.h"
 
 struct prepared_pod {
-    uintptr_t content; /* the hash of all sources of its volumes at the last prepare; 0: they are not complete */
-    char **ready;      /* the names of its volumes without content that are set up */
+    uintptr_t content;       /* the hash of all sources of its volumes at the last prepare; 0: they are not complete */
+    char **ready;            /* the names of its volumes without content that are set up */
+    char **content_dirs;     /* the directories of those with content, unless they are external */
+    int64_t written_wall_ns; /* when a worker last wrote or compared them */
 };
 void prepared_pod_free(struct prepared_pod *p);
 
@@ -20,6 +23,9 @@ struct pod_volumes {
     struct list works;    /* the requests of access.c that are on a worker */
     struct list isolated; /* the requests of access.c that are in a child process */
     struct list expiries;
+    struct loop_timer content_check;
+    void (*on_damaged)(void *user, const char *uid); /* NULL: nothing is checked. */
+    void *damaged_user;
 };
 
 void volume_accesses_cancel(struct pod_volumes *v); /* No callback runs afterwards. */
@@ -27,3 +33,6 @@ void volume_accesses_cancel(struct pod_volumes *v); /* No callback runs afterwar
 /* Removes these old versions of content after a short delay. It takes the list, which may be empty. */
 void content_expiry_start(struct pod_volumes *v, char **paths);
 void content_expiries_free(struct pod_volumes *v); /* The workers must have been drained. */
+
+void content_check_init(struct pod_volumes *v);
+void content_check_schedule(struct pod_volumes *v); /* The checks repeat for as long as a pod has content. */

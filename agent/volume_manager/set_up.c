@@ -58,6 +58,7 @@ static struct prepared_pod *prepared_pod_of(const struct step *s)
     if (!p) {
         p = NEW(struct prepared_pod);
         p->ready = strv_new();
+        p->content_dirs = strv_new();
         (void)map_put(&s->port->prepared, s->uid, p);
     }
     return p;
@@ -65,8 +66,10 @@ static struct prepared_pod *prepared_pod_of(const struct step *s)
 
 void prepared_pod_free(struct prepared_pod *p)
 {
-    if (p)
-        strv_free(p->ready);
+    if (!p)
+        return;
+    strv_free(p->ready);
+    strv_free(p->content_dirs);
     free(p);
 }
 
@@ -320,6 +323,24 @@ static void own_set_up_run(struct worker_job *job)
         pending_at(s, i)->err = errors[i];
 }
 
+static void watch_content(const struct step *s)
+{
+    const struct volume_request request = step_request(s);
+    struct prepared_pod *p = prepared_pod_of(s);
+    AUTO(volume_paths_done) struct volume_paths paths = { 0 };
+
+    volumes_paths(&request, &paths);
+    for (size_t i = 0; i < s->pending_len; i++) {
+        const struct volume_result *r = pending_at(s, i);
+        const char *dir = volume_paths_get(&paths, r->spec->name);
+
+        if (r->is_set_up && volume_has_content(r->spec) && !strv_has(p->content_dirs, dir))
+            strv_push(&p->content_dirs, dir);
+    }
+    p->written_wall_ns = clock_wall_ns();
+    content_check_schedule(s->port);
+}
+
 static void own_on_set_up(struct worker_job *job)
 {
     struct step *s = container_of(job, struct step, job);
@@ -329,6 +350,8 @@ static void own_on_set_up(struct worker_job *job)
     for (size_t i = 0; i < s->pending_len && !s->err.code; i++)
         if (!pending_at(s, i)->err.code)
             mark_volume_set_up(s, pending_at(s, i));
+    if (s->pending_len > 0)
+        watch_content(s);
     if (s->cancelled || s->is_refresh || s->err.code)
         step_end(s);
     else if (TAKE(s->has_own, true))

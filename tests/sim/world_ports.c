@@ -212,10 +212,10 @@ void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part
     done(user, NULL);
 }
 
-void pod_volumes_read(struct pod_volumes *v, const char *folder, bool external, const char *path,
+void pod_volumes_read(struct pod_volumes *v, const char *folder, bool external, const char *path, bool optional,
                       void (*done)(void *user, const char *text), void *user)
 {
-    (void)v, (void)folder, (void)external, (void)path;
+    (void)v, (void)folder, (void)external, (void)path, (void)optional;
     done(user, NULL);
 }
 

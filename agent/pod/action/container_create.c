@@ -10,6 +10,7 @@
 #include "action.h"
 #include "base/clock.h"
 #include "base/effect.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -123,8 +124,10 @@ static int read_env_files(struct create_action *c)
         if (!pod_mounts_volume(c->in.pod, file->volume_name))
             return err_set(&c->base.err, -ENOENT, "cannot find the volume \"%s\" referenced by FileKeyRef",
                            file->volume_name);
+        AUTO(free) char *path = path_clean(str_or(file->path, ""));
         pod_volumes_read(action_ports(&c->base)->volumes, volume_path(c, file->volume_name),
-                         pod_volume_is_external(c->in.pod, file->volume_name), file->path, create_on_env_file, c);
+                         pod_volume_is_external(c->in.pod, file->volume_name), path + 1,
+                         file->optional.has && file->optional.value, create_on_env_file, c);
         return STEP_PENDING_REPEAT;
     }
     return STEP_DONE;

@@ -413,6 +413,20 @@ static bool read_value(const char *s, const char **value, size_t *len, const cha
     return *end == '#' || end == *rest;
 }
 
+/* The lines of a value end in LF, also in a file with CRLF. */
+static const char *copy_file_value(const char *value, size_t len, struct arena *arena)
+{
+    char *copy = arena_alloc(arena, len + 1), *end = copy;
+
+    if (!copy)
+        return NULL;
+    for (size_t i = 0; i < len; i++)
+        if (value[i] != '\r' || value[i + 1] != '\n')
+            *end++ = value[i];
+    *end = '\0';
+    return copy;
+}
+
 int env_file_get(const char *text, const char *key, struct arena *arena, const char **ret)
 {
     for (const char *s = text, *rest; *s; s = *rest ? rest + 1 : rest) {
@@ -427,7 +441,7 @@ int env_file_get(const char *text, const char *key, struct arena *arena, const c
         if (s[name] != '=' || name == 0 || is_blank(s[name - 1]) || !read_value(s + name + 1, &value, &len, &rest))
             return -EINVAL;
         if (strlen(key) == name && strncmp(s, key, name) == 0) {
-            *ret = arena_strndup(arena, str_or(value, ""), len);
+            *ret = copy_file_value(value, len, arena);
             return *ret ? 0 : -E2BIG;
         }
     }

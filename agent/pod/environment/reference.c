@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/utf8.h"
 #include "decide/containers.h"
 #include "decide/resources.h"
 #include "environment/field.h"
@@ -66,22 +67,24 @@ static void references_add_claim(struct references *r, const struct k8s_volume *
     environment_reference_add_named(r, ref.kind, ref.name, (struct opt_bool){ .has = false });
 }
 
-/* The PersistentVolume names the mount point of a subPath, and its hostPath is checked for each container. */
-static void references_add_mounted_claims(struct references *r, const struct k8s_pod *pod,
-                                          const struct k8s_container *c)
+/* A PersistentVolume names the mount point of a subPath, and its hostPath is checked for each container. Its group is
+ * given to all containers, but the volume of an ephemeral container may never become available. */
+static void references_add_used_claims(struct references *r, const struct k8s_pod *pod, const struct k8s_container *c)
 {
-    for (size_t i = 0; i < c->volume_mounts.len; i++) {
-        const struct k8s_volume_mount *m = &c->volume_mounts.items[i];
+    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
+        const struct k8s_volume *v = &pod->spec.volumes.items[i];
+        struct reference ref = reference_of_claim(v);
 
-        for (size_t k = 0; k < pod->spec.volumes.len; k++)
-            if (str_eq(pod->spec.volumes.items[k].name, m->name))
-                references_add_claim(r, &pod->spec.volumes.items[k]);
+        if (str_empty(ref.name) || !pod_uses_volume(pod, v->name))
+            continue;
+        ref.optional = ref.best_effort = !container_uses_volume(c, v->name);
+        environment_reference_add(r, ref);
     }
 }
 
 void references_of_container(struct references *r, const struct k8s_pod *pod, const struct k8s_container *c)
 {
-    references_add_mounted_claims(r, pod, c);
+    references_add_used_claims(r, pod, c);
     environment_reference_add(r, (struct reference){ .kind = REFERENCE_SERVICES, .optional = true });
     for (size_t i = 0; i < c->env_from.len; i++) {
         const struct k8s_env_from_source *from = &c->env_from.items[i];
@@ -338,26 +341,55 @@ static const struct {
     { "status.podIPs", get_pod_ips },
 };
 
+/* Controls, format characters, separators other than the space, private use, noncharacters and the unassigned planes */
+static bool is_unprintable(uint32_t code)
+{
+    static const uint32_t ranges[][2] = {
+        { 0x0, 0x1f },        { 0x7f, 0xa0 },       { 0xad, 0xad },       { 0x600, 0x605 },      { 0x61c, 0x61c },
+        { 0x6dd, 0x6dd },     { 0x70e, 0x70f },     { 0x88f, 0x896 },     { 0x8e2, 0x8e2 },      { 0x1680, 0x1680 },
+        { 0x180e, 0x180e },   { 0x2000, 0x200f },   { 0x2028, 0x202f },   { 0x205f, 0x206f },    { 0x3000, 0x3000 },
+        { 0xd7fc, 0xf8ff },   { 0xfdd0, 0xfdef },   { 0xfefd, 0xff00 },   { 0xffef, 0xfffb },    { 0xfffe, 0xffff },
+        { 0x110bd, 0x110bd }, { 0x110cd, 0x110cd }, { 0x13430, 0x1343f }, { 0x1bca0, 0x1bca3 },  { 0x1d173, 0x1d17a },
+        { 0x1fffe, 0x1ffff }, { 0x2fffe, 0x2ffff }, { 0x3fffe, 0xe00ff }, { 0xe01f0, 0x10ffff },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(ranges) && ranges[i][0] <= code; i++)
+        if (code <= ranges[i][1])
+            return true;
+    return false;
+}
+
+/* Returns the number of bytes that it has consumed. */
+static size_t put_quoted_character(struct buf *out, const unsigned char *s, size_t left)
+{
+    static const char escapes[] = "\aa\bb\ff\nn\rr\tt\vv\\\\\"\"";
+    const size_t len = utf8_length(s, left);
+    uint32_t code = len > 1 ? s[0] & (0x7fU >> len) : s[0];
+
+    for (size_t i = 1; i < len; i++)
+        code = code << 6 | (s[i] & 0x3fU);
+    for (size_t i = 0; i + 1 < sizeof(escapes); i += 2) {
+        if ((unsigned char)escapes[i] == code) {
+            buf_printf(out, "\\%c", escapes[i + 1]);
+            return 1;
+        }
+    }
+    if (len > 0 && !is_unprintable(code))
+        buf_add(out, s, len);
+    else
+        buf_printf(out, len <= 1 ? "\\x%02x" : len < 4 ? "\\u%04x" : "\\U%08x", code);
+    return len > 0 ? len : 1;
+}
+
 /* A Go string literal, as the kubelet writes values of labels and annotations into files. */
 static void put_quoted(struct buf *out, const char *text)
 {
-    static const char escapes[] = "\aa\bb\ff\nn\rr\tt\vv\\\\\"\"";
     AUTO(buf_done) struct buf bytes = BUF_INIT(SIZE_MAX);
 
     json_text_to_bytes(text, &bytes);
     buf_putc(out, '"');
-    for (const char *s = buf_str(&bytes), *end = s + bytes.len; s < end; s++) {
-        const char *e = NULL;
-        for (size_t i = 0; i + 1 < sizeof(escapes); i += 2)
-            if (escapes[i] == *s)
-                e = &escapes[i + 1];
-        if (e)
-            buf_printf(out, "\\%c", *e);
-        else if ((unsigned char)*s < 0x20 || *s == 0x7f)
-            buf_printf(out, "\\x%02x", (unsigned char)*s);
-        else
-            buf_putc(out, *s);
-    }
+    for (size_t at = 0; at < bytes.len;)
+        at += put_quoted_character(out, (const unsigned char *)buf_str(&bytes) + at, bytes.len - at);
     buf_putc(out, '"');
 }
 

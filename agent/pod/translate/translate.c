@@ -6,9 +6,9 @@
 
 #include "base/arena.h"
 #include "base/duration.h"
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "decide/app_armor.h"
 #include "environment/environment.h"
 #include "k8s/persistent_volume.h"
 #include "k8s/quantity.h"
@@ -285,6 +285,15 @@ static int environment(const struct translate_container_in *in, struct env *env,
 
 /* ---- mounts and devices ---- */
 
+/* The API accepts paths such as "a//b/../c/". The runtime gets them absolute and clean. */
+static int clean_pod_path(const char *path, struct arena *arena, const char **ret, struct err *err)
+{
+    AUTO(free) char *clean = path_clean(str_or(path, ""));
+
+    *ret = arena_strdup(arena, clean);
+    return *ret ? 0 : translate_too_large(err, word_reason(WORD_CONFIG_ERROR));
+}
+
 static enum rt_mount_propagation propagation_of(const char *word)
 {
     if (str_eq(word, "Bidirectional"))
@@ -345,6 +354,9 @@ static int sub_path(const struct env *env, const struct k8s_volume_mount *m, con
     for (char **name = names; *name; name++)
         if (str_eq(*name, ".."))
             return err_set(err, -EINVAL, "unable to provision SubPath `%s`: must not contain '..'", *ret);
+    if (clean_pod_path(*ret, env->arena, ret, err) < 0)
+        return err->code;
+    *ret = str_or(*ret + 1, ".");
     return 0;
 }
 
@@ -374,17 +386,17 @@ static int translate_mount(const struct translate_container_in *in, const struct
     unsigned denied;
     bool deep;
     const bool external = pod_volume_is_external(in->pod, m->name);
-    const char *path = pod_volume_path(in->settings->root_dir, in->pod, m->name, arena), *part;
+    const char *path = pod_volume_path(in->settings->root_dir, in->pod, m->name, arena), *part, *mount_path;
     if (!path)
         return err_set_reason(err, -ENOENT, word_reason(WORD_CONFIG_ERROR),
                               "cannot find volume \"%s\" to mount into container \"%s\"", str_or(m->name, ""),
                               in->ref.spec->name);
     if (mount_recursive_readonly(m, &deep, err) < 0 || denied_by(m, &denied, err) < 0 ||
-        sub_path(env, m, &part, err) < 0)
+        sub_path(env, m, &part, err) < 0 || clean_pod_path(m->mount_path, arena, &mount_path, err) < 0)
         return err->code;
     const char *image_id = volume_image_id(in, m->name, arena);
     if (image_id && in->backend_mounts_images) {
-        *ret = (struct rt_mount){ .container_path = m->mount_path,
+        *ret = (struct rt_mount){ .container_path = mount_path,
                                   .readonly = true,
                                   .denied = denied,
                                   .image_id = image_id,
@@ -410,23 +422,23 @@ static int translate_mount(const struct translate_container_in *in, const struct
             .mount = m->name,
             .container = in->ref.spec->name,
             .external = external,
+            .has_content = volume_has_content(volume),
         };
         path = part ? target : path;
     }
-    *ret =
-        (struct rt_mount){ .container_path = m->mount_path,
-                           .host_path = path,
-                           .volume_name = m->name,
-                           .readonly = m->read_only || is_readonly(volume),
-                           .recursive_readonly = deep,
-                           .denied = volume->image ? denied | RT_MOUNT_NODEV | RT_MOUNT_NOSUID : denied,
-                           .allowed = volume->empty_dir && str_eq(volume->empty_dir->medium, "Memory") ? RT_MOUNT_DATA
-                                                                                                       : 0,
-                           .mapped = volume->image,
-                           .selinux_relabel = volume_needs_relabel(volume, pv),
-                           .managed = volume->config_map || volume->secret || volume->downward_api || volume->projected,
-                           .external = external,
-                           .propagation = propagation_of(m->mount_propagation) };
+    *ret = (struct rt_mount){ .container_path = mount_path,
+                              .host_path = path,
+                              .volume_name = m->name,
+                              .readonly = m->read_only || is_readonly(volume),
+                              .recursive_readonly = deep,
+                              .denied = volume->image ? denied | RT_MOUNT_NODEV | RT_MOUNT_NOSUID : denied,
+                              .allowed =
+                                  volume->empty_dir && str_eq(volume->empty_dir->medium, "Memory") ? RT_MOUNT_DATA : 0,
+                              .mapped = volume->image,
+                              .selinux_relabel = volume_needs_relabel(volume, pv),
+                              .managed = volume_has_content(volume),
+                              .external = external,
+                              .propagation = propagation_of(m->mount_propagation) };
     return 0;
 }
 
@@ -446,9 +458,10 @@ static int translate_mounts(const struct translate_container_in *in, const struc
     if (in->hosts_path)
         items[len++] =
             (struct rt_mount){ .container_path = "/etc/hosts", .host_path = in->hosts_path, .selinux_relabel = true };
-    items[len++] = (struct rt_mount){ .container_path = str_or(c->termination_message_path, TERMINATION_PATH),
-                                      .host_path = in->termination_log,
-                                      .selinux_relabel = true };
+    items[len] = (struct rt_mount){ .host_path = in->termination_log, .selinux_relabel = true };
+    if (clean_pod_path(str_or(c->termination_message_path, TERMINATION_PATH), env->arena, &items[len++].container_path,
+                       err) < 0)
+        return err->code;
     for (size_t i = 0; i < in->plugged.mounts_len; i++) {
         items[len] = in->plugged.mounts[i];
         items[len++].external = true;
@@ -474,9 +487,10 @@ static int translate_devices(const struct translate_container_in *in, const stru
         if (!path)
             return err_set(err, -ENOENT, "cannot find volume \"%s\" to pass into container \"%s\"", str_or(d->name, ""),
                            c->name);
-        items[i] = (struct rt_device){ .container_path = d->device_path,
-                                       .host_path = path,
+        items[i] = (struct rt_device){ .host_path = path,
                                        .permissions = is_readonly(volume_named(in->pod, d->name)) ? "r" : "rwm" };
+        if (clean_pod_path(d->device_path, env->arena, &items[i].container_path, err) < 0)
+            return err->code;
     }
     for (size_t i = 0; i < in->plugged.devices_len; i++)
         items[len++] = in->plugged.devices[i];
@@ -609,161 +623,4 @@ int translate_container(const struct translate_container_in *in, struct arena *a
         err_copy(err, &ours);
     }
     return r;
-}
-
-/* ---- the rights of a container ---- */
-
-/*
- * The rights of a container: its own securityContext, and where that is silent the pod's.
- * Spec: kubernetes.io, "Configure a Security Context for a Pod or Container".
- */
-
-static const struct k8s_security_context no_context;
-static const struct k8s_pod_security_context no_pod_context;
-
-static const struct k8s_security_context *own(const struct container_ref *c)
-{
-    return c->spec->security_context ? c->spec->security_context : &no_context;
-}
-
-static const struct k8s_pod_security_context *shared(const struct k8s_pod *pod)
-{
-    return pod->spec.security_context ? pod->spec.security_context : &no_pod_context;
-}
-
-static struct opt_i64 run_as_user(const struct k8s_pod *pod, const struct container_ref *c)
-{
-    return own(c)->run_as_user.has ? own(c)->run_as_user : shared(pod)->run_as_user;
-}
-
-static struct opt_i64 run_as_group(const struct k8s_pod *pod, const struct container_ref *c)
-{
-    return own(c)->run_as_group.has ? own(c)->run_as_group : shared(pod)->run_as_group;
-}
-
-static bool must_not_be_root(const struct k8s_pod *pod, const struct container_ref *c)
-{
-    struct opt_bool rule = own(c)->run_as_non_root.has ? own(c)->run_as_non_root : shared(pod)->run_as_non_root;
-    return rule.has && rule.value;
-}
-
-bool translate_needs_image_user(const struct k8s_pod *pod, const struct container_ref *c)
-{
-    return must_not_be_root(pod, c) && !run_as_user(pod, c).has;
-}
-
-#define REFUSE(err, ...) err_set_reason(err, -EPERM, word_reason(WORD_CONFIG_ERROR), __VA_ARGS__)
-
-static int check_non_root(const struct translate_container_in *in, struct err *err)
-{
-    struct opt_i64 user = run_as_user(in->pod, &in->ref);
-    const char *container = in->ref.spec->name;
-    char pod[640];
-    if (!must_not_be_root(in->pod, &in->ref))
-        return 0;
-    (void)snprintf(pod, sizeof(pod), "%s_%s(%s)", in->pod->metadata.name, in->pod->metadata.namespace,
-                   in->pod->metadata.uid);
-    if (user.has && user.value == 0)
-        return REFUSE(err, "container's runAsUser breaks non-root policy (pod: \"%s\", container: %s)", pod, container);
-    if (user.has)
-        return 0;
-    if (!in->image_has_uid && !str_empty(in->image_username))
-        return REFUSE(err,
-                      "container has runAsNonRoot and image has non-numeric user (%s), cannot verify "
-                      "user is non-root (pod: \"%s\", container: %s)",
-                      in->image_username, pod, container);
-    if (!in->image_has_uid || in->image_uid == 0)
-        return REFUSE(err,
-                      "container has runAsNonRoot and image will run as root (pod: \"%s\", container: "
-                      "%s)",
-                      pod, container);
-    return 0;
-}
-
-static int groups(const struct translate_container_in *in, struct arena *arena, struct rt_security *ret)
-{
-    const struct k8s_pod_security_context *pod = shared(in->pod);
-    size_t len = pod->supplemental_groups.len;
-    int64_t *ids = arena_alloc(arena, (len + 1) * sizeof(*ids));
-    if (!ids)
-        return -E2BIG;
-    for (size_t i = 0; i < len; i++)
-        ids[i] = pod->supplemental_groups.items[i];
-    if (pod->fs_group.has)
-        ids[len++] = pod->fs_group.value;
-    ret->supplemental_groups = ids;
-    ret->supplemental_groups_len = len;
-    ret->supplemental_groups_strict = str_eq(pod->supplemental_groups_policy, "Strict");
-    return 0;
-}
-
-static void seccomp(const struct translate_container_in *in, struct arena *arena, struct rt_security *ret)
-{
-    const struct k8s_seccomp_profile *profile = own(&in->ref)->seccomp_profile ? own(&in->ref)->seccomp_profile
-                                                                               : shared(in->pod)->seccomp_profile;
-    ret->seccomp = in->settings->seccomp_default && !ret->privileged ? RT_SECCOMP_RUNTIME_DEFAULT
-                                                                     : RT_SECCOMP_UNCONFINED;
-    if (!profile || ret->privileged)
-        return;
-    if (str_eq(profile->type, "RuntimeDefault"))
-        ret->seccomp = RT_SECCOMP_RUNTIME_DEFAULT;
-    else if (str_eq(profile->type, "Unconfined"))
-        ret->seccomp = RT_SECCOMP_UNCONFINED;
-    else if (str_eq(profile->type, "Localhost")) {
-        ret->seccomp = RT_SECCOMP_LOCALHOST;
-        ret->seccomp_localhost_path =
-            arena_printf(arena, "%s/%s", in->settings->seccomp_dir, str_or(profile->localhost_profile, ""));
-    }
-}
-
-static void choose_app_armor(const struct translate_container_in *in, struct rt_security *ret)
-{
-    const struct k8s_app_armor_profile profile = container_app_armor(in->pod, in->ref.spec);
-
-    if (!profile.type)
-        return;
-    if (str_eq(profile.type, "Unconfined"))
-        ret->app_armor = RT_APP_ARMOR_UNCONFINED;
-    else if (str_eq(profile.type, "Localhost")) {
-        ret->app_armor = RT_APP_ARMOR_LOCALHOST;
-        ret->app_armor_profile = profile.localhost_profile;
-    } else if (!in->settings->node.app_armor_optional) {
-        ret->app_armor = RT_APP_ARMOR_RUNTIME_DEFAULT;
-    }
-}
-
-int translate_security(const struct translate_container_in *in, struct arena *arena, struct rt_security *ret,
-                       struct err *err)
-{
-    const struct k8s_security_context *c = own(&in->ref);
-    struct opt_i64 user = run_as_user(in->pod, &in->ref), group = run_as_group(in->pod, &in->ref);
-    int r = check_non_root(in, err);
-    if (r < 0)
-        return r;
-    *ret = (struct rt_security){
-        .privileged = c->privileged.has && c->privileged.value,
-        .readonly_rootfs = c->read_only_root_filesystem.has && c->read_only_root_filesystem.value,
-        .no_new_privs = c->allow_privilege_escalation.has && !c->allow_privilege_escalation.value,
-        .has_uid = user.has,
-        .uid = user.value,
-        .not_root = must_not_be_root(in->pod, &in->ref), /* what check_non_root() could not see is refused there */
-        .has_gid = group.has,
-        .gid = group.value,
-        .selinux = pod_selinux_options(in->pod, in->ref.spec),
-        .unmasked_proc = str_eq(c->proc_mount, "Unmasked"),
-        .pid = in->ref.target && !in->pod->spec.host_pid ? RT_NS_TARGET : translate_pid_mode(&in->pod->spec),
-        .target_container_id = in->target_id,
-    };
-    if (ret->pid == RT_NS_TARGET && !in->target_id)
-        return REFUSE(err, "unable to find target container %s", in->ref.target);
-    if (c->capabilities) {
-        const struct k8s_capabilities *caps = c->capabilities;
-        ret->add_capabilities = (struct rt_strings){ caps->add.items, caps->add.len };
-        ret->drop_capabilities = (struct rt_strings){ caps->drop.items, caps->drop.len };
-    }
-    seccomp(in, arena, ret);
-    choose_app_armor(in, ret);
-    if (groups(in, arena, ret) < 0)
-        return REFUSE(err, "the security context is too large");
-    return 0;
 }

@@ -248,7 +248,7 @@ FACT(a_disk_that_the_node_mounts_on_or_below_a_volume_outlives_the_pod)
 
         set_up("a");
         assert_int_equal(volume_subpath_mount(fact_path("root/pods/a/claims/v"), "part",
-                                              fact_path("root/pods/a/volume-subpaths/pv/c/0"), NULL),
+                                              fact_path("root/pods/a/volume-subpaths/pv/c/0"), SUBPATH_EXTERNAL, NULL),
                          0);
         mount_disk(disks[i]);
         fact_file_says(seen, "films"); /* HostToContainer depends on this. */
@@ -264,9 +264,9 @@ FACT(replacing_a_subpath_keeps_the_disks_below_the_old_one)
 {
     AUTO(free) char *target = xstrdup(fact_path("root/pods/a/volume-subpaths/v/c/0"));
 
-    assert_int_equal(volume_subpath_mount(fact_path("media"), "first", target, NULL), 0);
+    assert_int_equal(volume_subpath_mount(fact_path("media"), "first", target, SUBPATH_EXTERNAL, NULL), 0);
     mount_disk("media/first/disk");
-    assert_int_equal(volume_subpath_mount(fact_path("media"), "second", target, NULL), 0);
+    assert_int_equal(volume_subpath_mount(fact_path("media"), "second", target, SUBPATH_EXTERNAL, NULL), 0);
     fact_file_says("media/first/disk/list", "films");
     assert_int_equal(count_mounts_of_pods(), 1);
 }
@@ -275,7 +275,8 @@ FACT(a_subpath_that_contains_the_root_directory_leaves_other_pods_mounted)
 {
     use_volume("", "local");
     assert_int_equal(path_mkdirs(fact_path("root/pods/a/volumes/kubernetes.io~csi"), 0755, NULL), 0);
-    assert_int_equal(volume_subpath_mount(fact_folder(), "root", fact_path("root/pods/a/volume-subpaths/v/c/0"), NULL),
+    assert_int_equal(volume_subpath_mount(fact_folder(), "root", fact_path("root/pods/a/volume-subpaths/v/c/0"),
+                                          SUBPATH_EXTERNAL, NULL),
                      0);
     mount_disk("root/pods/b/volumes/kubernetes.io~csi/pv/mount");
     assert_int_equal(volumes_unmount(root_dir, "a", VOLUMES_KEEP_DRIVERS | VOLUMES_ALSO_EXTERNAL, NULL), 0);
@@ -312,7 +313,7 @@ FACT(a_root_directory_that_is_a_symbolic_link_does_not_block_a_teardown)
     use_volume("", "local");
     set_up("a");
     assert_int_equal(volume_subpath_mount(fact_path("root/pods/a/claims/v"), "file",
-                                          fact_path("root/pods/a/volume-subpaths/pv/c/0"), NULL),
+                                          fact_path("root/pods/a/volume-subpaths/pv/c/0"), SUBPATH_EXTERNAL, NULL),
                      0);
     tear_down("a");
     assert_int_equal(count_mounts_of_pods(), 0);

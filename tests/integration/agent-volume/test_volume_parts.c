@@ -62,7 +62,7 @@ static void expect_mount(const char *path, int code)
 {
     struct err err = ERR_INIT;
 
-    if (volume_subpath_mount(volume, path, target, &err) != code)
+    if (volume_subpath_mount(volume, path, target, SUBPATH_EXTERNAL, &err) != code)
         fail_msg("%s: %d %s", path, err.code, err.msg);
 }
 
@@ -119,7 +119,7 @@ FACT(links_stay_within_the_volume)
     assert_true(same(folder, target));
     struct err err = ERR_INIT;
     for (size_t i = 0; i < 2; i++) {
-        (void)volume_subpath_mount(volume, i ? "up" : "absolute", target, &err);
+        (void)volume_subpath_mount(volume, i ? "up" : "absolute", target, SUBPATH_EXTERNAL, &err);
         assert_false(same(secret, target));
     }
 }
@@ -139,6 +139,12 @@ FACT(links_may_name_the_volume_by_its_place_on_the_node)
         { "ring", "%s/ring", "ring", NULL },
         { "beside", "%s/../node", "beside", NULL },
         { "beside", "%s-other/x", "beside", NULL },
+        { "back", "../volume/releases/5", "back", "releases/5" },
+        { "back", "../volume-other/../alias/releases", "back", "releases" },
+        { "parent", "..", "parent/volume/releases", "releases" },
+        { "parent", "..", "parent/node/new", NULL },
+        { "out", "../releases", "out", NULL }, /* It must not mean the volume's own directory. */
+        { "out", "/releases", "out", NULL },
     };
     AUTO(free)
     char *releases = in_volume("releases/5"), *other = xasprintf("%s-other/x", volume),
@@ -152,12 +158,44 @@ FACT(links_may_name_the_volume_by_its_place_on_the_node)
         struct err err = ERR_INIT;
         (void)unlink(link);
         assert_int_equal(symlink(to, link), 0);
-        int r = volume_subpath_mount(name, cases[i / 2].path, target, &err);
+        int r = volume_subpath_mount(name, cases[i / 2].path, target, SUBPATH_EXTERNAL, &err);
         if ((r == 0) != (want != NULL) || (want && !same(want, target)))
             fail_msg("%s -> %s: %d %s", link, to, r, err.msg);
         while (umount2(target, MNT_DETACH) == 0)
             ;
     }
+}
+
+FACT(a_worker_follows_no_link_through_paths_outside_the_volume)
+{
+    AUTO(free) char *direct = in_volume("direct"), *detour = in_volume("detour");
+    struct err err = ERR_INIT;
+
+    assert_int_equal(symlink("../volume", direct) | symlink("../node/../volume", detour), 0);
+    assert_int_equal(volume_subpath_mount(volume, "direct", target, 0, &err), 0);
+    assert_int_equal(volume_subpath_mount(volume, "detour", target, 0, &err), -EXDEV);
+}
+
+FACT(a_part_of_content_outlives_its_version)
+{
+    AUTO(payload_done) struct payload p = { .has_gid = true, .gid = 4242 };
+    AUTO(free) char *file = xasprintf("%s/e/key", target), *data = in_volume("..data");
+    const struct opt_i64 owner = { .has = true, .value = 7 };
+    struct err err = ERR_INIT;
+    struct stat st;
+
+    assert_int_equal(payload_add(&p, "d/e/key", "old", 3, 0400, owner, NULL), 0);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(payload_write(volume, &p, &err), 0);
+        AUTO(free) char *version = realpath(data, NULL);
+        assert_int_equal(volume_subpath_mount(volume, i ? "d/e/key" : "d", target, SUBPATH_OF_CONTENT, &err), 0);
+        assert_int_equal(path_remove_tree(version, NULL), 0);
+        assert_int_equal(stat(i ? target : file, &st), 0);
+        assert_true(st.st_nlink == 1 && st.st_size == 3 && st.st_uid == 7 && st.st_gid == 4242);
+        assert_int_equal(st.st_mode & 07777, 0440);
+    }
+    assert_int_equal(volume_subpath_mount(volume, ".", target, SUBPATH_OF_CONTENT, &err), 0);
+    assert_true(same(volume, target));
 }
 
 /* The owner of the volume, in a container of its own. */
@@ -186,7 +224,7 @@ FACT(no_exchange_at_any_moment_leads_out_of_the_volume)
     assert_int_equal(pthread_create(&owner, NULL, exchange, folder), 0);
     for (size_t i = 0; i < RACES; i++) {
         struct err err = ERR_INIT;
-        bool mounts = volume_subpath_mount(volume, i % 2 ? "x/y" : "x", target, &err) == 0;
+        bool mounts = volume_subpath_mount(volume, i % 2 ? "x/y" : "x", target, SUBPATH_EXTERNAL, &err) == 0;
         mounted += mounts;
         if (same(secret, target) || same(outside, target))
             fail_msg("try %zu: the node's folder is mounted", i);

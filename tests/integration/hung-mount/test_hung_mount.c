@@ -285,8 +285,8 @@ FACT(unmounting_looks_nothing_up_in_a_mount_and_follows_no_link_below_it)
 
 static void mount_subpaths(void)
 {
-    assert_int_equal(volume_subpath_mount(remote, "directory", fact_path("subpaths/0"), NULL), 0);
-    assert_int_equal(volume_subpath_mount(remote, "file", fact_path("subpaths/1"), NULL), 0);
+    assert_int_equal(volume_subpath_mount(remote, "directory", fact_path("subpaths/0"), SUBPATH_EXTERNAL, NULL), 0);
+    assert_int_equal(volume_subpath_mount(remote, "file", fact_path("subpaths/1"), SUBPATH_EXTERNAL, NULL), 0);
 }
 
 static void replace_remote_and_check_subpaths(void)

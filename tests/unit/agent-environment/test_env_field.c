@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fixture.h"
 
-#define LABELS \
-    "\"labels\":{\"app\":\"web\",\"a.b/c\":\"d\"},\"annotations\":{\"n\":\"line\\nbreak \\\"q\\\" \\\\ \\t\\u0001 é\"},"
+#define LABELS                                                                                                           \
+    "\"labels\":{\"app\":\"web\",\"a.b/c\":\"d\"},\"annotations\":{\"n\":\"line\\nbreak \\\"q\\\" \\\\ \\t\\u0001 é\"," \
+    "\"u\":\"\\u0085\\u00a0\\u2028\\ufeff\\udb40\\udc01\\ud83d\\ude00\"},"
 
 ALL_FACTS(fixture_setup, fixture_teardown);
 
@@ -21,7 +22,9 @@ FACT(fields_of_a_pod)
         { "metadata.labels['none']", false, "" },
         { "metadata.annotations['n']", false, "line\nbreak \"q\" \\ \t\x01 é" },
         { "metadata.labels", true, "a.b/c=\"d\"\napp=\"web\"" },
-        { "metadata.annotations", true, "n=\"line\\nbreak \\\"q\\\" \\\\ \\t\\x01 é\"" },
+        { "metadata.annotations", true,
+          "n=\"line\\nbreak \\\"q\\\" \\\\ \\t\\x01 é\"\n"
+          "u=\"\\u0085\\u00a0\\u2028\\ufeff\\U000e0001\U0001f600\"" },
         { "metadata.labels", false, NULL },
         { "spec.nodeName", false, "n1" },
         { "spec.serviceAccountName", false, "sa" },

@@ -15,6 +15,7 @@ FACT(values_are_quoted_and_anything_else_spoils_the_file)
         { "B='\nA='\nA='3'\n", "3" },
         { "B='\n#A=\n'\nA='two\nlines'\n", "two\nlines" },
         { "A='$B \\n \"'", "$B \\n \"" },
+        { "A='two\r\nlines\r'\r\n", "two\nlines\r" },
         { "A='1'\nA='2'", "1" },
         { "A='1'\nB=2\n", "1" }, /* not read so far */
         { "AB='1'", "" },

@@ -187,6 +187,7 @@ FACT(a_volume_that_only_an_ephemeral_container_uses_holds_back_only_that_contain
     expect("s0", 0, "container.create a, container.create f");
     volumes[1].is_set_up = true;
     end.code = 0;
+    scene.record->live.volumes_stale = false;
     scene_end(end, 0);
     expect("s0 a=run f=run", 0, "container.create e");
     (void)map_remove(&scene.record->live.volume_readiness, "v"); /* as if e had been added after that prepare */

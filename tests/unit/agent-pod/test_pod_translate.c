@@ -497,12 +497,13 @@ FACT(a_part_of_a_volume_is_mounted_from_the_pods_own_folder)
     struct translate_container_out out;
     struct translate_container_in in =
         container_in("{'spec':{'containers':[{'name':'a','env':[{'name':'X','value':'1'}],'volumeMounts':["
-                     "{'name':'v','mountPath':'/all'},{'name':'v','mountPath':'/b','subPath':'x/y'},"
+                     "{'name':'v','mountPath':'/all'},{'name':'v','mountPath':'a/..//b/','subPath':'./x//y/'},"
                      "{'name':'v','mountPath':'/c','subPathExpr':'$(X)/z'}]}]}}");
     assert_int_equal(translate_container(&in, arena, &out, NULL), 0);
     assert_int_equal(out.parts_len, 2);
     assert_string_equal(out.parts[0].volume, "/vol/v");
     assert_string_equal(out.parts[0].path, "x/y");
+    assert_string_equal(out.config.mounts[1].container_path, "/b");
     assert_string_equal(out.parts[1].path, "1/z");
     assert_string_equal(out.config.mounts[0].host_path, "/vol/v");
     assert_string_equal(out.config.mounts[1].host_path, out.parts[0].target);
@@ -541,6 +542,28 @@ FACT(the_subpath_of_a_claim_is_named_after_its_persistent_volume)
     in.fetched = &set;
     assert_int_equal(translate_container(&in, arena, &out, NULL), 0);
     assert_string_equal(out.parts[0].target, "/root-dir/pods/u1/volume-subpaths/pv/a/0");
+}
+
+FACT(the_group_of_a_persistent_volume_is_given_to_every_container)
+{
+    static const struct json_pair gid = { "pv.beta.kubernetes.io/gid", "1234" };
+    const struct k8s_persistent_volume volume = { .metadata = { .name = "pv", .annotations = { &gid, 1 } } };
+    AUTO(k8s_object_unref) struct k8s_object *pv = NULL;
+    AUTO(references_done) struct references want = { .len = 0 };
+    AUTO(fetched_done) struct fetched_set set = { .len = 0 };
+    struct translate_container_out out;
+    struct translate_container_in in = container_in(
+        "{'spec':{'volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'c'}},{'name':'w','ephemeral':{}}],"
+        "'containers':[{'name':'a'},{'name':'b','volumeMounts':[{'name':'v'},{'name':'w'}]}]}}");
+    assert_int_equal(k8s_object_new(&k8s_persistent_volume_type, &volume, NULL, &pv, NULL), 0);
+    references_of_container(&want, in.pod, in.ref.spec);
+    for (size_t i = 0; i < want.len; i++)
+        if (want.items[i].kind != REFERENCE_SERVICES)
+            fetched_add(&set, &want.items[i], pv);
+    in.fetched = &set;
+    assert_int_equal(translate_container(&in, arena, &out, NULL), 0);
+    assert_int_equal(out.config.security.supplemental_groups_len, 1);
+    assert_int_equal(out.config.security.supplemental_groups[0], 1234);
 }
 
 FACT(a_host_path_is_checked_for_each_container)

@@ -228,7 +228,7 @@ static void setup(void)
     pod = fact_object(&k8s_pod_type,
                       "{'metadata':{'name':'p','namespace':'ns','uid':'u'},'spec':{'runtimeClassName':'r','volumes':["
                       "{'name':'t','projected':{'sources':[{'serviceAccountToken':{'path':'t'}}]}}],'containers':["
-                      "{'name':'c','envFrom':[{'configMapRef':{'name':'m'}}]}]}}");
+                      "{'name':'c','volumeMounts':[{'name':'t'}],'envFrom':[{'configMapRef':{'name':'m'}}]}]}}");
     refs = refs_api_new(NULL, &(struct refs_events){ .changed = on_changed }, NULL);
     port = refs_api_port(refs);
 }

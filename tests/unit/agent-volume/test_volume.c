@@ -376,13 +376,58 @@ FACT(a_remembered_object_holds_back_only_its_own_volume_and_replaced_content_is_
     fact_file_says("pods/u/volumes/kubernetes.io~configmap/b/k", "second");
 }
 
-FACT(a_missing_host_path_is_restored_only_if_its_type_allows_it)
+FACT(a_missing_host_path_is_created_for_a_container_only_if_its_type_allows_it)
 {
-    assert_int_equal(volume_host_path_restore(fact_path("directory"), "", NULL), 0);
+    const char *directory = fact_path("directory");
+
+    assert_int_equal(host_path_prepare(directory, "", NULL), 0);
+    assert_int_equal(volume_host_path_provide(directory, "", true, NULL), -ENOENT);
+    assert_false(path_exists(directory));
+    assert_int_equal(volume_host_path_provide(directory, "", false, NULL), 0);
     assert_true(path_exists(fact_path("directory/.")));
-    assert_int_equal(volume_host_path_restore(fact_path("directory"), "File", NULL), 0); /* It is not missing. */
-    assert_int_equal(volume_host_path_restore(fact_path("socket"), "Socket", NULL), -EINVAL);
+    assert_int_equal(volume_host_path_provide(directory, "File", false, NULL), 0); /* It is not missing. */
+    assert_int_equal(volume_host_path_provide(fact_path("socket"), "Socket", false, NULL), -EINVAL);
     assert_false(path_exists(fact_path("socket")));
+}
+
+FACT(file_or_create_follows_a_dangling_link)
+{
+    assert_int_equal(symlink("target", fact_path("link")), 0);
+    assert_int_equal(host_path_prepare(fact_path("link"), "FileOrCreate", NULL), 0);
+    fact_file_says("target", "");
+}
+
+FACT(an_nfs_server_gets_brackets_only_if_it_is_a_bare_ipv6_address)
+{
+    static const char *const cases[][2] = { { "files", "files:/x" },
+                                            { "fd00::1", "[fd00::1]:/x" },
+                                            { "[fd00::1]", "[fd00::1]:/x" } };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(free) char *volume = xasprintf("{'name':'v','nfs':{'server':'%s','path':'/x'}}", cases[i][0]);
+        AUTO(k8s_object_unref) struct k8s_object *o = pod_with("u", volume);
+        const struct volume_request req = request(o);
+        struct volume_tasks tasks = { .len = 0 };
+
+        volume_tasks_add(&tasks, &req, req.pod->spec.volumes.items);
+        assert_string_equal(tasks.items[0].source, cases[i][1]);
+        volume_tasks_done(&tasks);
+    }
+}
+
+FACT(nested_mount_points_are_found_however_their_paths_are_written)
+{
+    AUTO(k8s_object_unref)
+    struct k8s_object *o = fact_object(
+        &k8s_pod_type,
+        "{'metadata':{'uid':'u'},'spec':{'volumes':[{'name':'v','configMap':{'name':'m','optional':true}}],"
+        "'containers':[{'volumeMounts':[{'name':'v','mountPath':'etc/./app/'},{'name':'w','mountPath':'/etc//app/in'},"
+        "{'name':'w','mountPath':'etc/./app/../out'}]}]}}");
+    const struct volume_request req = request(o);
+
+    assert_int_equal(volumes_prepare(&req, NULL), 0);
+    assert_true(path_exists(fact_path("pods/u/volumes/kubernetes.io~configmap/v/in")));
+    assert_false(path_exists(fact_path("pods/u/volumes/kubernetes.io~configmap/v/out")));
 }
 
 FACT(a_failed_volume_does_not_stop_the_refresh_of_later_ones)

@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <sys/stat.h>
 
+#include "base/clock.h"
 #include "base/file.h"
 #include "fact.h"
 
@@ -215,7 +216,7 @@ FACT(paths_are_cleaned_and_replaced)
 FACT(paths_that_lead_away_are_refused)
 {
     static const char *const bad[] = { "",     "/",      "/etc/passwd", "..", "../x", "a/../../x",
-                                       "a/..", "..data", "..hidden/x",  ".",  "./..", "./..data" };
+                                       "a/..", "..data", "..hidden/x",  ".",  "./.." };
     AUTO(payload_done) struct payload p = { 0 };
     AUTO(free) char *huge = xmalloc(5001), *long_name = xmalloc(301);
     memset(huge, 'a', 5000);
@@ -234,6 +235,53 @@ FACT(paths_that_lead_away_are_refused)
     assert_int_equal(p.len, 0);
     add(&p, "x.y/..z", "x", 0644); /* dots elsewhere are fine */
     add(&p, ".hidden", "x", 0644);
+}
+
+FACT(a_name_behind_a_dot_may_begin_with_two_dots)
+{
+    AUTO(payload_done) struct payload p = { 0 };
+    add(&p, "./..data", "d", 0644);
+    add(&p, "./..data_tmp", "t", 0644);
+    for (int i = 0; i < 2; i++) {
+        add(&p, "./..a", i ? "new" : "old", 0644);
+        write_it(&p);
+        assert_content("..a", i ? "new" : "old");
+        assert_content("..data/..data", "d");
+        assert_content("..data_tmp", "t");
+    }
+}
+
+FACT(a_first_token_joins_the_version_and_a_renewed_one_replaces_it)
+{
+    AUTO(payload_done) struct payload p = { 0 };
+    add(&p, "namespace", "ns", 0644);
+    write_it(&p);
+    AUTO(free) char *early = shown_folder();
+    for (int i = 0; i < 2; i++) {
+        add(&p, "d/token", i ? "renewed" : "first", 0600);
+        p.files[p.last_added].is_token = true;
+        write_it(&p);
+        AUTO(free) char *shown = shown_folder();
+        assert_content("d/token", i ? "renewed" : "first");
+        assert_int_equal(str_eq(shown, early), i == 0);
+    }
+}
+
+FACT(a_removed_file_is_noticed_and_written_again)
+{
+    AUTO(payload_done) struct payload p = { 0 };
+    add(&p, "d/a", "x", 0644);
+    write_it(&p);
+    const int64_t written_ns = clock_wall_ns();
+    assert_false(volume_content_is_changed(fact_folder(), written_ns));
+    assert_int_equal(unlink(fact_path("d/a")), 0);
+    while (!volume_content_is_changed(fact_folder(), written_ns)) { /* The clock of the file system is coarse. */
+        assert_true(clock_wall_ns() - written_ns < 60 * NS_PER_S);
+        assert_int_equal(chmod(fact_path("d"), 0755), 0);
+    }
+    write_it(&p);
+    assert_content("d/a", "x");
+    assert_true(volume_content_is_changed(fact_path("missing"), written_ns));
 }
 
 FACT(a_file_and_a_folder_of_one_name_leave_the_old_content)

@@ -34,16 +34,18 @@ struct pod_volume_part { /* the source of one volume mount of one container */
     const char *volume;  /* the volume's path on the host */
     const char *path;    /* the subPath */
     const char *target;  /* the mount point for the subPath, in the pod's directory; NULL if there is no subPath */
-    /* If the volume is a hostPath, it is checked first, because it may have been removed since the set-up. */
+    /* If the volume is a hostPath, it is checked first, and is created if it is missing and its type allows that. */
     const char *host_path, *host_path_type;
     const char *mount, *container; /* names for error messages */
     bool external;                 /* see pod_volume_is_external() */
+    bool has_content;              /* see volume_has_content() */
 };
 /* Mounts each subPath on its target, and creates missing directories. parts is copied. */
 void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part *parts, size_t len, pod_done_fn done,
                              void *user);
-/* Reads a file that a container has written to the volume in dir. text is borrowed, and NULL if it cannot be read. */
-void pod_volumes_read(struct pod_volumes *v, const char *dir, bool external, const char *path,
+/* Reads a file that a container has written to the volume in dir. text is borrowed, and NULL if it cannot be read. An
+ * optional file that does not exist reads as empty. */
+void pod_volumes_read(struct pod_volumes *v, const char *dir, bool external, const char *path, bool optional,
                       void (*done)(void *user, const char *text), void *user);
 
 /* Returns the host path of a prepared volume in the arena, or NULL if the pod has no such volume. Pure. */

@@ -79,6 +79,8 @@ int volume_set_up(const struct volume_request *req, const struct k8s_volume *v, 
 void volume_set_up_observe(const struct k8s_volume *v, int64_t took_ns, bool failed);
 /* Removes one of the old_contents of a request, except the entries that a subPath has mounted. */
 int volume_remove_old_content(const char *path, struct err *err);
+/* Returns true if a file in a volume with content has been added, changed or removed since that time. */
+bool volume_content_is_changed(const char *dir, int64_t since_wall_ns);
 /* Gives err the reason and the form of message that the errors of volume_set_up() have. Pure. */
 int volume_set_up_failed(const struct volume_request *req, const struct k8s_volume *v, struct err *err);
 
@@ -117,15 +119,20 @@ enum { VOLUME_NOT_RUN = 127 };
 /* 1: argv is to be run; 0: all is done; else it has failed. answer NULL: of none yet. Pure, but for the task. */
 int volume_task_next(struct volume_task *t, const struct volume_answer *answer, struct err *err);
 
+enum {
+    SUBPATH_EXTERNAL = 1,   /* The caller may hang, so a link may lead back into the volume through any path. */
+    SUBPATH_OF_CONTENT = 2, /* See volume_has_content(). */
+};
 /*
- * Mounts a part of a volume on target, a path below ROOT/pods/UID that the caller chooses. path is resolved
- * within the volume, whatever its owner does to it meanwhile; what is missing is made as a folder. One that is there
- * from an earlier run is replaced when path leads elsewhere now.
+ * Mounts a part of a volume on target, a path below ROOT/pods/UID that the caller chooses. The part is in the volume,
+ * whatever its owner does meanwhile; what is missing is created as a directory. A mount from an earlier run is replaced
+ * if path leads elsewhere now.
  */
-int volume_subpath_mount(const char *volume, const char *path, const char *target, struct err *err);
+int volume_subpath_mount(const char *volume, const char *path, const char *target, unsigned flags, struct err *err);
 
-/* Treats a hostPath that has disappeared since the set-up as its type demands. Any other path is left alone. */
-int volume_host_path_restore(const char *path, const char *type, struct err *err);
+/* Handles a hostPath that is missing when a container is about to mount it, as its type demands. Without a type, it is
+ * created as a directory, unless the container mounts only a subPath of it. */
+int volume_host_path_provide(const char *path, const char *type, bool has_subpath, struct err *err);
 
 /* Reads a file that a container has left in a volume: path is resolved within it. */
 int volume_file_read(const char *volume, const char *path, struct buf *ret, struct err *err);

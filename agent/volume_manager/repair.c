@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * repair.c - notices volumes whose content has been removed or changed on the node, such as by a clean-up job.
+ *
+ * One worker job a minute compares the change times of all such files with the time of their pod's last write. That
+ * costs much less than a periodic prepare of each pod. A false alarm causes one prepare, which changes nothing.
+ */
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "base/str.h"
+#include "base/worker.h"
+#include "manager_private.h"
+#include "volume/volume.h"
+
+enum { CONTENT_CHECK_PERIOD_MS = 60 * 1000 };
+
+struct checked_pod {
+    char *uid;
+    char **dirs;
+    int64_t written_wall_ns;
+    bool is_changed;
+};
+
+struct content_check {
+    struct pod_volumes *port;
+    struct worker_job job;
+    size_t len;
+    struct checked_pod pods[];
+};
+
+static void content_check_run(struct worker_job *job)
+{
+    struct content_check *c = container_of(job, struct content_check, job);
+
+    for (struct checked_pod *p = c->pods; p < c->pods + c->len; p++)
+        for (char **dir = p->dirs; *dir && !p->is_changed; dir++)
+            p->is_changed = volume_content_is_changed(*dir, p->written_wall_ns);
+}
+
+static void content_check_done(struct worker_job *job)
+{
+    AUTO(free) struct content_check *c = container_of(job, struct content_check, job);
+    struct pod_volumes *v = c->port;
+
+    for (struct checked_pod *p = c->pods; p < c->pods + c->len; p++) {
+        struct prepared_pod *prepared = map_get(&v->prepared, p->uid);
+
+        if (p->is_changed && prepared && v->on_damaged) {
+            prepared->content = 0;
+            v->on_damaged(v->damaged_user, p->uid);
+        }
+        strv_free(p->dirs);
+        free(p->uid);
+    }
+    if (c->len > 0)
+        content_check_schedule(v);
+}
+
+static void content_check_on_timer(struct loop_timer *t)
+{
+    struct pod_volumes *v = container_of(t, struct pod_volumes, content_check);
+    struct content_check *c = xcalloc(1, sizeof(*c) + map_len(&v->prepared) * sizeof(*c->pods));
+    const struct prepared_pod *p;
+    const char *uid;
+
+    c->port = v;
+    map_each_entry(uid, p, &v->prepared) {
+        if (*p->content_dirs)
+            c->pods[c->len++] = (struct checked_pod){ .uid = xstrdup(uid),
+                                                      .dirs = strv_copy((const char *const *)p->content_dirs),
+                                                      .written_wall_ns = p->written_wall_ns };
+    }
+    worker_submit(v->loop, WORKER_RUNTIME, &c->job, content_check_run, content_check_done);
+}
+
+void content_check_schedule(struct pod_volumes *v)
+{
+    if (v->on_damaged && !loop_timer_running(&v->content_check))
+        loop_timer_start(&v->content_check, CONTENT_CHECK_PERIOD_MS);
+}
+
+void content_check_init(struct pod_volumes *v)
+{
+    loop_timer_init(&v->content_check, v->loop, "volume content check", content_check_on_timer);
+}
