@@ -409,10 +409,12 @@ static struct ending phase_of(const struct k8s_pod *pod, const struct pod_record
     bool stopping = r->stop != STOP_NONE;
     /* The control plane deallocates the claims of a pod whose phase is terminal. */
     bool alive = pod_is_alive(r, seen) || !seen->listed || seen->has_claims || (r->restarting_all && !stopping);
-    struct ending e;
-    if (!alive && ending_of(r, arena, &e))
+    struct ending derived = { .phase = pod_phase_derive(pod, r, stopping && !alive) }, e;
+    if (!alive && ending_of(r, arena, &e)) {
+        if (derived.phase == PHASE_SUCCEEDED && str_eq(e.reason, word_reason(WORD_TERMINATED)))
+            e.phase = PHASE_SUCCEEDED; /* A node shutdown fails only the pods that do not exit with 0. */
         return e;
-    struct ending derived = { .phase = pod_phase_derive(pod, r, stopping && !alive) };
+    }
     /* No exit code explains this end: a container never ran, or was interrupted and exited with 0. A kubelet leaves
      * such a pod Pending for ever or reports success, so the reason is our own. */
     if (r->stop == STOP_SANDBOX_LOST && !alive && derived.phase != PHASE_FAILED)

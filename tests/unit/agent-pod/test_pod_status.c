@@ -136,6 +136,25 @@ FACT(a_terminal_phase_waits_until_nothing_runs)
     assert_null(condition("DisruptionTarget", 0));
 }
 
+FACT(a_node_shutdown_fails_only_a_pod_that_does_not_exit_with_0)
+{
+    static const struct {
+        const char *reason, *seen, *status;
+    } endings[] = {
+        { "Terminated", "s0 a=exit b=exit", "'phase':'Succeeded' & 'reason':'Terminated'" },
+        { "Terminated", "s0 a=exit b=exit:143", "'phase':'Failed' & 'reason':'Terminated'" },
+        { "Terminated", "s0 a=exit", "'phase':'Failed'" },
+        { "Preempting", "s0 a=exit b=exit", "'phase':'Failed'" },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(endings); i++) {
+        const struct now now = fixture_now(0);
+        scene_use("{'spec':{'containers':[{'name':'a','image':'i'},{'name':'b','image':'i'}]}}");
+        note_eviction(scene.record, endings[i].reason, "Why.", 30000, &now);
+        scene_see(endings[i].seen, 0);
+        scene_tells(0, endings[i].status);
+    }
+}
+
 FACT(a_refused_pod_has_reason_and_message_and_nothing_else)
 {
     scene.record->verdict = VERDICT_REJECTED;
