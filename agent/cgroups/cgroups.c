@@ -12,6 +12,7 @@
 #include "base/str.h"
 #include "base/work.h"
 #include "cgroup/cgroup.h"
+#include "cgroup/slice.h"
 #include "cgroup_root.h"
 #include "delegation.h"
 #include "instance/layout.h"
@@ -118,6 +119,17 @@ int64_t node_cgroups_working_set(const struct node_cgroups *c, struct rt_runtime
     const struct rt_usage_group all = rt_usage_parent(c->tree, rt_usage_has_slices(runtime), cgroup, arena, false);
 
     return all.known ? (int64_t)all.used.memory_working_set_bytes : -1;
+}
+
+uint64_t node_cgroups_pod_working_set(const struct node_cgroups *c, const struct rt_sandbox *sandbox)
+{
+    if (str_empty(sandbox->cgroup))
+        return 0;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    const struct rt_cgroups *tree = sandbox->cgroup_is_absolute ? rt_cgroups_without_prefix(c->tree, arena) : c->tree;
+    const struct rt_usage_group pod = rt_usage_group(tree, sandbox->cgroup, arena, false);
+
+    return pod.known ? pod.used.memory_working_set_bytes : 0;
 }
 
 struct memory_alarm {

@@ -46,6 +46,11 @@ void pod_devices_changed(struct devices *d)
         pass_schedule(&d->pass);
 }
 
+bool pod_devices_provides(const struct devices *d, const char *resource)
+{
+    return d && map_get(&d->resources, resource);
+}
+
 enum devices_result pod_devices_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
                                         const char **why)
 {

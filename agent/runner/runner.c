@@ -142,6 +142,11 @@ static void on_volume_damaged(void *pods, const char *uid)
     pods_refs_changed(pods, uid);
 }
 
+static uint64_t runner_pod_working_set(struct pod_meter *m, const struct rt_sandbox *sandbox)
+{
+    return node_cgroups_pod_working_set(container_of(m, struct runner, meter)->cgroups, sandbox);
+}
+
 int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **ret, struct err *err)
 {
     AUTO(runner_free) struct runner *r = NEW(struct runner);
@@ -149,6 +154,8 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
     err_clear(err);
     fill_settings(r, o, err);
     r->csi = o->csi;
+    r->cgroups = o->cgroups;
+    r->meter.working_set = runner_pod_working_set;
     r->checks = checks_new(loop, o->runtime->containers);
     r->ports = (struct pod_ports){
         .loop = loop,
@@ -159,6 +166,7 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         .volumes = pod_volumes_new(loop, &r->settings, o->csi),
         .files = pod_files_new(loop),
         .log_retention = log_retention_new(loop, &r->settings, o->config),
+        .meter = &r->meter,
         .probes = probes_new(loop, r->checks, o->cluster),
         .hooks = hooks_new(loop, r->checks, o->cluster),
         .devices = o->devices,

@@ -121,6 +121,91 @@ FACT(a_critical_pod_takes_the_place_of_one_that_is_not)
     assert_true(world_saw_event(&world, "small/ Preempting Preempted in order to admit critical pod"));
 }
 
+static void use_4_cpus(void)
+{
+    static struct k8s_resource items[2];
+    static const struct k8s_resource_list allocatable = { items, 2 };
+
+    items[0] = (struct k8s_resource){ "cpu", k8s_quantity_from_value(4, K8S_DECIMAL_SI) };
+    items[1] = (struct k8s_resource){ "pods", k8s_quantity_from_value(110, K8S_DECIMAL_SI) };
+    world.settings.node.allocatable = &allocatable;
+    rt_fake_script(world.fake, "deaf:1", &(struct rt_fake_script){ .present = true, .ignores_stop = true });
+}
+
+/* It ignores its stop signal. */
+static const char *pod_with_cpus(const char *name, int cpus, bool is_critical)
+{
+    AUTO(free)
+    char *json = xasprintf("{'metadata':{'name':'%s'},'spec':{'priority':%d,'containers':[{'name':'c',"
+                           "'image':'deaf:1','resources':{'requests':{'cpu':'%d'}}}]}}",
+                           name, is_critical ? 2000000000 : 0, cpus);
+    const char *uid = world_create(&world, json);
+
+    sim_run_for(world.loop, 2000);
+    return uid;
+}
+
+FACT(pods_that_arrive_during_a_preemption_get_only_what_it_leaves)
+{
+    use_4_cpus();
+    const char *victim = pod_with_cpus("victim", 3, false), *critical = pod_with_cpus("critical", 2, true);
+    const char *fits = pod_with_cpus("fits", 2, false), *late = pod_with_cpus("late", 1, false);
+
+    assert_string_equal(world_status(&world, late)->reason, "OutOfcpu");
+    assert_string_equal(world_phase(&world, fits), "Pending");
+    sim_run_for(world.loop, 40000);
+    assert_string_equal(world_phase(&world, victim), "Failed");
+    assert_string_equal(world_phase(&world, critical), "Running");
+    assert_string_equal(world_phase(&world, fits), "Running");
+    assert_int_equal(world_count_events(&world, "Preempting"), 1);
+}
+
+static bool is_remnant(const char *uid)
+{
+    struct pod_view view;
+
+    return pods_find_uid(world.pods, uid, &view) && view.is_remnant;
+}
+
+static void restart_agent(void)
+{
+    world_kill_agent(&world);
+    world_start_agent(&world);
+    sim_run_for(world.loop, 2000);
+}
+
+FACT(a_preempted_pod_becomes_a_remnant_only_with_the_next_agent)
+{
+    use_4_cpus();
+    const char *victim = pod_with_cpus("victim", 3, false);
+
+    restart_agent();
+    (void)pod_with_cpus("critical", 2, true);
+    sim_run_for(world.loop, 40000);
+    assert_false(is_remnant(victim));
+    restart_agent();
+    assert_true(is_remnant(victim));
+}
+
+FACT(pods_that_are_listed_together_are_admitted_by_age)
+{
+    const char *uids[6];
+
+    use_4_cpus();
+    world_kill_agent(&world);
+    for (size_t i = 0; i < ARRAY_LEN(uids); i++) {
+        AUTO(free)
+        char *json = xasprintf("{'metadata':{'name':'p%zu','creationTimestamp':'2020-01-01T00:00:0%zuZ'},'spec':{"
+                               "'containers':[{'name':'c','image':'server:1','resources':{'requests':{'cpu':'2'}}}]}}",
+                               i, 9 - i);
+        uids[i] = world_create(&world, json);
+    }
+    world_start_agent(&world);
+    sim_run_for(world.loop, 2000);
+    for (size_t i = 0; i < ARRAY_LEN(uids); i++)
+        assert_string_equal(world_phase(&world, uids[i]), i < 4 ? "Failed" : "Running");
+}
+
 static void on_shut_down(void *user)
 {
     *(int64_t *)user = sim_now_ms();

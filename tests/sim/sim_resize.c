@@ -191,6 +191,81 @@ FACT(a_limit_below_what_is_used_changes_nothing_until_less_is_used)
     assert_true(has_cpus(uid, 2, 2));
 }
 
+static uint64_t pod_working_set;
+
+static uint64_t measure_pod(struct pod_meter *m, const struct rt_sandbox *sandbox)
+{
+    (void)m, (void)sandbox;
+    return pod_working_set;
+}
+
+static int64_t memory_request(const struct k8s_resource_requirements *r)
+{
+    return k8s_quantity_value(k8s_resource_list_get(&r->requests, "memory"));
+}
+
+static void set_requests_and_limits(const char *uid, int64_t cpu, int64_t memory_bytes)
+{
+    const struct k8s_resource both[] = { { "cpu", k8s_quantity_from_value(cpu, K8S_DECIMAL_SI) },
+                                         { "memory", k8s_quantity_from_value(memory_bytes, K8S_BINARY_SI) } };
+    world_set_resources(&world, uid, "c",
+                        &(struct k8s_resource_requirements){ .limits = { both, 2 }, .requests = { both, 2 } });
+    sim_run_for(world.loop, 1500);
+}
+
+FACT(a_shrink_below_the_usage_of_the_pods_cgroup_releases_nothing_until_it_is_applied)
+{
+    static struct pod_meter meter = { measure_pod };
+    const char *uid = pod_of_1_cpu("p", ""), *other = pod_of_1_cpu("other", "");
+    world.ports.meter = &meter;
+    pod_working_set = 48 * MIB;
+    set_requests_and_limits(uid, 3, 64 * MIB);
+    set_requests_and_limits(uid, 1, 32 * MIB);
+    resize(other, 3, 64 * MIB);
+    world_kill_agent(&world);
+    world_start_agent(&world);
+    sim_run_for(world.loop, 2000);
+    assert_string_equal(condition(uid, "PodResizeInProgress")->message,
+                        "cannot decrease memory limits: attempting to set pod memory limit (33554432) below current "
+                        "usage (50331648)");
+    assert_int_equal(memory_request(world_container(&world, uid, "c")->resources), 64 * MIB);
+    assert_int_equal(memory_request(world_status(&world, uid)->resources), 64 * MIB);
+    assert_true(has_cpus(other, 1, 1));
+    pod_working_set = 10 * MIB;
+    sim_run_for(world.loop, 70 * 1000);
+    assert_int_equal(memory_request(world_container(&world, uid, "c")->resources), 32 * MIB);
+    assert_int_equal(memory_request(world_status(&world, uid)->resources), 32 * MIB);
+    assert_true(has_cpus(other, 3, 3));
+}
+
+FACT(a_critical_pod_preempts_in_order_to_grow)
+{
+    const char *victim = pod_of_1_cpu("victim", "");
+    const char *uid = world_create(&world, "{'metadata':{'name':'p','generation':1},'spec':{'priority':2000000000,"
+                                           "'containers':[{'name':'c','image':'server:1','resources':{'limits':{"
+                                           "'cpu':'1','memory':'64Mi'}}}]}}");
+    sim_run_for(world.loop, 2000);
+    resize(uid, 4, 64 * MIB);
+    assert_string_equal(world_status(&world, victim)->reason, "Preempting");
+    assert_true(has_cpus(uid, 4, 4));
+    assert_null(condition(uid, "PodResizePending"));
+}
+
+FACT(a_resize_during_the_post_start_hook_restarts_the_container_unless_it_is_reverted)
+{
+    static const char more[] = "'resizePolicy':[{'resourceName':'cpu','restartPolicy':'RestartContainer'}],"
+                               "'lifecycle':{'postStart':{'sleep':{'seconds':20}}},";
+    const char *resized = pod_of_1_cpu("resized", more), *reverted = pod_of_1_cpu("reverted", more);
+    resize(resized, 2, 64 * MIB);
+    resize(reverted, 2, 64 * MIB);
+    resize(reverted, 1, 64 * MIB);
+    sim_run_for(world.loop, 120 * 1000);
+    assert_int_equal(world_container(&world, resized, "c")->restart_count, 1);
+    assert_true(has_cpus(resized, 2, 2));
+    assert_int_equal(world_container(&world, reverted, "c")->restart_count, 0);
+    assert_null(condition(reverted, "PodResizeInProgress"));
+}
+
 FACT(a_container_whose_policy_asks_for_it_is_started_anew)
 {
     const char *uid =

@@ -166,6 +166,12 @@ NO_DEVICES enum devices_result pod_devices_request(struct devices *d, const stru
     return DEVICES_GRANTED;
 }
 
+NO_DEVICES bool pod_devices_provides(const struct devices *d, const char *resource)
+{
+    (void)d, (void)resource;
+    return false;
+}
+
 NO_DEVICES bool pod_devices_has_claims(const struct devices *d, const char *uid, const char **why)
 {
     (void)d, (void)uid, (void)why;

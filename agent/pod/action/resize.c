@@ -21,6 +21,7 @@ struct resize_action { /* The pointers lead into the arena. */
     const char *sandbox_id;
     struct resize_use *uses; /* the running containers whose memory usage is measured */
     size_t uses_len, measured;
+    uint64_t pod_bytes;
     struct resize_step *steps;
     size_t steps_len, applied;
 };
@@ -87,8 +88,8 @@ static void resize_continue(struct resize_action *z)
         resize_measure(z);
         return;
     }
-    const char *obstacle = z->applied ? NULL
-                                      : resize_fault(z->steps, z->steps_len, z->uses, z->uses_len, z->base.arena);
+    const char *obstacle =
+        z->applied ? NULL : resize_fault(z->steps, z->steps_len, z->uses, z->uses_len, z->pod_bytes, z->base.arena);
 
     if (obstacle)
         resize_fail(z, obstacle);
@@ -105,6 +106,7 @@ static void resize_start(struct action *a)
     const struct pod_record *r = w->record;
     const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
     const struct compute_facts facts = worker_compute_facts(w);
+    struct pod_meter *meter = action_ports(a)->meter;
     bool shrinks_memory = false;
 
     if (!sandbox) {
@@ -117,6 +119,8 @@ static void resize_start(struct action *a)
     z->steps_len = resize_steps(worker_pod(w), r, &sandbox->resources, &facts, a->arena, &z->steps);
     for (size_t i = 0; i < z->steps_len; i++)
         shrinks_memory = shrinks_memory || (z->steps[i].shrinks && z->steps[i].to.memory_bytes);
+    if (shrinks_memory && meter)
+        z->pod_bytes = meter->working_set(meter, sandbox);
     for (size_t i = 0; shrinks_memory && i < r->containers_len; i++)
         if (r->containers[i].current->state == RT_CONTAINER_RUNNING)
             z->uses[z->uses_len++].container = arena_strdup(a->arena, r->containers[i].name);

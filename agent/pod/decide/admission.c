@@ -22,8 +22,8 @@
 struct admission {
     const struct k8s_pod *pod;
     const struct admission_node *node;
-    const struct admission_pod *others;
-    size_t others_len;
+    const struct pod_ledger *ledger;
+    unsigned roles; /* of the pods that count */
     struct arena *arena;
 };
 
@@ -245,57 +245,16 @@ static bool declared_features(const struct admission *a, struct refusal *ret)
 
 /* ---- resources ---- */
 
-static bool out_of(const struct admission *a, const char *resource, int64_t need, int64_t used, int64_t capacity,
-                   struct refusal *ret)
-{
-    if (need == 0 || need <= capacity - used)
-        return false;
-    ret->reason = arena_printf(a->arena, "%s%s", word_reason(WORD_OUT_OF), resource);
-    ret->message = word_message(WORD_OUT_OF, a->arena, resource, (long long)need, (long long)used, (long long)capacity);
-    return true;
-}
-
-/* For pods: thousandths of cpu, else whole units. */
-static int64_t node_capacity(const struct admission_node *node, const char *resource)
-{
-    const struct k8s_quantity *q = k8s_resource_list_get(node->allocatable, resource);
-    if (!q)
-        return 0;
-    return str_eq(resource, "cpu") ? k8s_quantity_milli(q) : k8s_quantity_value(q);
-}
-
-static const char *const summed[ADMISSION_RESOURCES_NR] = { "cpu", "memory", "ephemeral-storage" };
-
-struct admission_requests admission_requests_of(const struct k8s_pod *pod)
-{
-    struct admission_requests requests;
-    for (size_t i = 0; i < ARRAY_LEN(summed); i++)
-        requests.of[i] = pod_request(pod, summed[i]);
-    return requests;
-}
-
 static bool resources(const struct admission *a, struct refusal *ret)
 {
-    if (!a->node->allocatable)
+    const struct ledger_shortages shortages = ledger_shortages(a->ledger, a->roles, a->pod, a->arena);
+    const struct ledger_shortage *s = shortages.items;
+    if (!shortages.len)
         return false;
-    if (out_of(a, "pods", 1, (int64_t)a->others_len, node_capacity(a->node, "pods"), ret))
-        return true;
-    for (size_t i = 0; i < ARRAY_LEN(summed); i++) {
-        int64_t need = pod_request(a->pod, summed[i]), used = 0;
-        for (size_t n = 0; need && n < a->others_len; n++)
-            used += a->others[n].requests ? a->others[n].requests->of[i] : pod_request(a->others[n].pod, summed[i]);
-        if (out_of(a, summed[i], need, used, node_capacity(a->node, summed[i]), ret))
-            return true;
-    }
-    for (size_t i = 0; i < RT_HUGEPAGE_NR; i++) { /* Few pods request huge pages, so those sums are not cached. */
-        const char *name = rt_hugepage_names[i].resource;
-        int64_t need = pod_request(a->pod, name), used = 0;
-        for (size_t n = 0; need && n < a->others_len; n++)
-            used += pod_request(a->others[n].pod, name);
-        if (out_of(a, name, need, used, node_capacity(a->node, name), ret))
-            return true;
-    }
-    return false;
+    ret->reason = arena_printf(a->arena, "%s%s", word_reason(WORD_OUT_OF), s->resource);
+    ret->message = word_message(WORD_OUT_OF, a->arena, s->resource, (long long)s->requested, (long long)s->used,
+                                (long long)s->capacity);
+    return true;
 }
 
 bool admission_resize_is_infeasible(const struct k8s_pod *desired, const struct admission_node *node,
@@ -303,7 +262,8 @@ bool admission_resize_is_infeasible(const struct k8s_pod *desired, const struct 
 {
     static const char *const resizable[] = { "memory", "cpu" };
     for (size_t i = 0; node->allocatable && i < ARRAY_LEN(resizable); i++) {
-        const long long need = pod_request(desired, resizable[i]), capacity = node_capacity(node, resizable[i]);
+        const long long need = pod_request(desired, resizable[i]);
+        const long long capacity = resource_list_amount(node->allocatable, resizable[i]);
         if (need <= capacity)
             continue;
         *ret = (struct refusal){ word_reason(WORD_INFEASIBLE),
@@ -322,44 +282,9 @@ static bool node_name(const struct admission *a, struct refusal *ret)
            admission_refuse(ret, WORD_NODE_NAME);
 }
 
-/* The scheduler takes "::" for one address, so it places such a pod beside one that has the port on an IPv4 address. */
-static bool any_address(const char *ip)
-{
-    return str_empty(ip) || str_eq(ip, "0.0.0.0");
-}
-
-static int32_t host_port_of(const struct k8s_pod *pod, const struct k8s_container_port *p)
-{
-    return p->host_port == 0 && pod->spec.host_network ? p->container_port : p->host_port;
-}
-
-static bool takes_port(const struct k8s_pod *pod, const struct k8s_container_port *mine, int32_t port)
-{
-    for (size_t i = 0; i < containers_len(pod); i++) {
-        const struct k8s_container *c = containers_at(pod, i).spec;
-        for (size_t n = 0; n < c->ports.len; n++) {
-            const struct k8s_container_port *p = &c->ports.items[n];
-            bool same = host_port_of(pod, p) == port &&
-                        str_eq(str_or(p->protocol, "TCP"), str_or(mine->protocol, "TCP"));
-            if (same && (any_address(p->host_ip) || any_address(mine->host_ip) || str_eq(p->host_ip, mine->host_ip)))
-                return true;
-        }
-    }
-    return false;
-}
-
 static bool node_ports(const struct admission *a, struct refusal *ret)
 {
-    for (size_t i = 0; i < containers_len(a->pod); i++) {
-        const struct k8s_container *c = containers_at(a->pod, i).spec;
-        for (size_t n = 0; n < c->ports.len; n++) {
-            int32_t port = host_port_of(a->pod, &c->ports.items[n]);
-            for (size_t o = 0; port > 0 && o < a->others_len; o++)
-                if (takes_port(a->others[o].pod, &c->ports.items[n], port))
-                    return admission_refuse(ret, WORD_NODE_PORTS);
-        }
-    }
-    return false;
+    return ledger_has_port_conflict(a->ledger, a->roles, a->pod) && admission_refuse(ret, WORD_NODE_PORTS);
 }
 
 static bool affinity(const struct admission *a, struct refusal *ret)
@@ -370,10 +295,10 @@ static bool affinity(const struct admission *a, struct refusal *ret)
 
 /* ---- taints of the node ---- */
 
-/* The other effects are the scheduler's alone. */
+/* The other effects are the scheduler's alone. No taint applies to a static pod. */
 static bool taints(const struct admission *a, struct refusal *ret)
 {
-    for (size_t i = 0; i < a->node->taints_len; i++)
+    for (size_t i = 0; i < a->node->taints_len && !pod_is_static(a->pod); i++)
         if (str_eq(a->node->taints[i].effect, "NoExecute") && !is_tolerated(a->pod, &a->node->taints[i]))
             return admission_refuse(ret, WORD_TAINT);
     return false;
@@ -404,11 +329,35 @@ static const struct {
     { .speaks_against = node_shutdown },
 };
 
-enum admission_answer admission_answer(const struct k8s_pod *pod, const struct admission_node *node,
-                                       const struct admission_pod *others, size_t others_len, struct arena *arena,
-                                       struct refusal *ret)
+static bool lacks_share(struct admission a, unsigned roles, struct refusal *ret)
 {
-    struct admission a = { .pod = pod, .node = node, .others = others, .others_len = others_len, .arena = arena };
+    a.roles = roles;
+    return resources(&a, ret) || node_ports(&a, ret);
+}
+
+static bool ledger_has_role(const struct pod_ledger *l, enum ledger_role role)
+{
+    for (size_t i = 0; i < l->len; i++)
+        if (l->entries[i].role == role)
+            return true;
+    return false;
+}
+
+/* The rules count only the pods that stay. Those that leave or are queued can delay a pod, but never refuse it. */
+static enum admission_answer apply_delays(const struct admission *a, enum admission_answer answer, struct refusal *ret)
+{
+    struct refusal ignored;
+    if (ledger_has_role(a->ledger, LEDGER_QUEUED) && lacks_share(*a, LEDGER_ALL, &ignored))
+        return ADMISSION_QUEUES;
+    if (answer == ADMISSION_ADMITS && ledger_has_role(a->ledger, LEDGER_LEAVING) && lacks_share(*a, LEDGER_NOW, ret))
+        return ADMISSION_AWAITS_END;
+    return answer;
+}
+
+enum admission_answer admission_answer(const struct k8s_pod *pod, const struct admission_node *node,
+                                       const struct pod_ledger *ledger, struct arena *arena, struct refusal *ret)
+{
+    const struct admission a = { pod, node, ledger, LEDGER_EVENTUALLY, arena };
     enum admission_answer answer = ADMISSION_ADMITS;
     /* After a start, the pods can be listed before the Node. Only a static pod must run without an API server. */
     if (node->may_be_old && !node->labels && !pod_is_static(pod))
@@ -424,7 +373,7 @@ enum admission_answer admission_answer(const struct k8s_pod *pod, const struct a
             return ADMISSION_REFUSES;
         answer = may_pass ? ADMISSION_ASKS_AGAIN : ADMISSION_PREEMPTS;
     }
-    return answer;
+    return answer == ADMISSION_ASKS_AGAIN ? answer : apply_delays(&a, answer, ret);
 }
 
 /*
@@ -535,114 +484,6 @@ bool node_selector_matches(const struct k8s_pod *pod, const struct json_map *lab
             ? affinity->node_affinity->required_during_scheduling_ignored_during_execution
             : NULL;
     return !required || node_terms_match(required, labels, node_name);
-}
-
-/*
- * Who has to go for a critical pod: as few as free what is missing, the best served class last, and of a class those
- * first whose requests come nearest to it.
- */
-
-#define SYSTEM_CRITICAL 2000000000 /* the least priority of the two classes system-*-critical */
-
-static const char *const counted[] = { "pods", "cpu", "memory", "ephemeral-storage" };
-
-bool pod_is_critical(const struct k8s_pod *pod)
-{
-    return pod_is_static(pod) || pod->spec.priority.value >= SYSTEM_CRITICAL;
-}
-
-struct room {
-    const struct k8s_pod *pod;
-    struct admission_pod *others;
-    size_t others_len;
-    int64_t missing[ARRAY_LEN(counted)];
-};
-
-static int64_t frees(const struct k8s_pod *pod, size_t resource)
-{
-    return resource == 0 ? 1 : pod_request(pod, counted[resource]);
-}
-
-/* A static pod is given none, and would not come back. */
-static bool has_no_priority(const struct k8s_pod *pod)
-{
-    return pod_is_static(pod) && !pod->spec.priority.has;
-}
-
-static bool may_go(const struct room *m, const struct admission_pod *other)
-{
-    if (other->goes || other->victim)
-        return false;
-    return (pod_is_critical(m->pod) && !pod_is_critical(other->pod)) ||
-           (m->pod->spec.priority.value > other->pod->spec.priority.value && !has_no_priority(other->pod));
-}
-
-/* What is missing when all victims and everybody of a lesser class have gone. */
-static int64_t still_missing(const struct room *m, size_t resource, enum qos class)
-{
-    int64_t missing = m->missing[resource];
-    for (size_t i = 0; i < m->others_len && missing > 0; i++)
-        if (m->others[i].victim || (may_go(m, &m->others[i]) && pod_qos(m->others[i].pod) > class))
-            missing -= frees(m->others[i].pod, resource);
-    return missing > 0 ? missing : 0;
-}
-
-static double preemption_distance(const int64_t shortfall[], const struct k8s_pod *pod)
-{
-    double sum = 0;
-    for (size_t i = 0; i < ARRAY_LEN(counted); i++) {
-        int64_t missing = shortfall[i], rest = missing - frees(pod, i);
-        if (missing > 0 && rest > 0)
-            sum += ((double)rest / (double)missing) * ((double)rest / (double)missing);
-    }
-    return sum;
-}
-
-static bool is_smaller(const struct k8s_pod *a, const struct k8s_pod *b)
-{
-    int64_t x = pod_request(a, "memory"), y = pod_request(b, "memory");
-    return x == y ? pod_request(a, "cpu") < pod_request(b, "cpu") : x < y;
-}
-
-/* false: the class has nobody left. */
-static bool choose_one(struct room *m, enum qos class)
-{
-    struct admission_pod *best = NULL;
-    double nearest = 0;
-    int64_t shortfall[ARRAY_LEN(counted)];
-    for (size_t i = 0; i < ARRAY_LEN(counted); i++)
-        shortfall[i] = still_missing(m, i, class);
-    for (size_t i = 0; i < m->others_len; i++) {
-        struct admission_pod *other = &m->others[i];
-        if (!may_go(m, other) || pod_qos(other->pod) != class)
-            continue;
-        double d = preemption_distance(shortfall, other->pod);
-        if (!best || d < nearest || (d <= nearest && is_smaller(other->pod, best->pod))) {
-            best = other;
-            nearest = d;
-        }
-    }
-    if (best)
-        best->victim = true;
-    return best;
-}
-
-bool preemption_choose(const struct k8s_pod *pod, const struct admission_node *node, struct admission_pod *others,
-                       size_t others_len)
-{
-    struct room m = { .pod = pod, .others = others, .others_len = others_len };
-    for (size_t i = 0; i < ARRAY_LEN(counted); i++) {
-        int64_t need = frees(pod, i);
-        m.missing[i] = need ? need - node_capacity(node, counted[i]) : 0;
-        for (size_t n = 0; need && n < others_len; n++)
-            m.missing[i] += others[n].goes ? 0 : frees(others[n].pod, i);
-    }
-    for (enum qos class = QOS_GUARANTEED; class < QOS_NR; class ++)
-        for (size_t i = 0; i < ARRAY_LEN(counted); i++)
-            while (still_missing(&m, i, class))
-                if (!choose_one(&m, class))
-                    return false;
-    return true;
 }
 
 /* ---- fields of the pod that are not supported ---- */

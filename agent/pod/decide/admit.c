@@ -4,18 +4,18 @@
 #include "decide/record.h"
 
 /* A pod that has run on this node was admitted before. One that has ended or is being deleted only needs a cleanup. */
-static bool skips_checks(const struct k8s_pod *pod, bool has_containers)
+static bool skips_checks(const struct k8s_pod *pod, bool is_exempt)
 {
     const enum pod_phase reported = phase_from_name(pod->status.phase);
 
-    return has_containers || reported == PHASE_RUNNING || phase_is_terminal(reported) ||
+    return is_exempt || reported == PHASE_RUNNING || phase_is_terminal(reported) ||
            pod->metadata.deletion_timestamp.has;
 }
 
-struct admit_step admit_next(const struct k8s_pod *pod, bool has_containers,
+struct admit_step admit_next(const struct k8s_pod *pod, bool is_exempt,
                              const enum admit_result results[static ADMIT_CHECK_NR])
 {
-    if (!skips_checks(pod, has_containers))
+    if (!skips_checks(pod, is_exempt))
         for (enum admit_check check = 0; check < ADMIT_CHECK_NR; check++)
             if (results[check] != ADMIT_PASSED)
                 return (struct admit_step){ results[check], check };

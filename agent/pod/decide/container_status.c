@@ -306,9 +306,9 @@ static bool container_status_fill(const struct container_status_in *in, const st
     if (last && last->state == RT_CONTAINER_EXITED)
         s->last_state.terminated = terminated(in, last);
     if (i->id) {
-        s->resources = i->state == RT_CONTAINER_RUNNING
-                           ? resources_in_force(&c->spec->resources, &i->resources, in->arena)
-                           : &c->spec->resources;
+        s->resources = i->state == RT_CONTAINER_RUNNING ? resources_in_force(&c->spec->resources, &i->resources,
+                                                                             rec->applied.memory_request, in->arena)
+                                                        : &c->spec->resources;
         if (!s->resources)
             return false;
         s->allocated_resources = c->spec->resources.requests;

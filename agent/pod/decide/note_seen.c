@@ -59,6 +59,7 @@ static void next_run(struct container_record *c)
     c->live.sync = RUN_SYNC_NONE;
     c->replaced = c->restarts_to_resize = c->before_restart_all = false;
     c->live.reported_backoff = c->live.reported_killing = c->live.pre_stop_has_run = false;
+    c->applied = (struct run_resources){ .is_set = false };
     c->live.previous_ended = c->live.ended;
     c->live.exit_seen_boot_ns = 0;
     free(c->live.oom.last_kill);

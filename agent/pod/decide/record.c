@@ -120,8 +120,9 @@ struct pod_record *pod_record_free(struct pod_record *r)
 
 bool pod_record_is_remnant(const struct pod_record *r, bool from_before)
 {
-    bool went_down = r->stop == STOP_EVICTED && str_eq(r->verdict_reason, word_reason(WORD_TERMINATED));
-    return r->stop == STOP_REMOVED || (from_before && (went_down || r->verdict == VERDICT_REJECTED));
+    bool was_displaced = r->stop == STOP_EVICTED && (str_eq(r->verdict_reason, word_reason(WORD_TERMINATED)) ||
+                                                     str_eq(r->verdict_reason, word_reason(WORD_PREEMPTED)));
+    return r->stop == STOP_REMOVED || (from_before && (was_displaced || r->verdict == VERDICT_REJECTED));
 }
 
 struct container_record *pod_record_container(const struct pod_record *r, const char *name)

@@ -127,19 +127,51 @@ static void resize_say(const struct pod_record *r, const struct k8s_pod *pod, st
 
 /* ---- what happens to desired resources ---- */
 
-static bool is_to_restart(const struct k8s_pod *from, const struct k8s_container *was, const struct k8s_pod *to,
-                          const struct k8s_container *is)
+static struct run_resources allocated_resources_of(const struct k8s_pod *pod, const struct k8s_container *c)
 {
-    for (size_t i = 0; i < is->resize_policy.len; i++)
-        if (str_eq(is->resize_policy.items[i].restart_policy, "RestartContainer") &&
-            !same_resource(from, was, to, is, is->resize_policy.items[i].resource_name))
+    const struct k8s_quantity *cpu = container_ceiling(pod, c, "cpu"), *memory = container_ceiling(pod, c, "memory");
+    return (struct run_resources){ .is_set = true,
+                                   .cpu_request = container_request(c, "cpu"),
+                                   .cpu_limit = cpu ? k8s_quantity_milli(cpu) : 0,
+                                   .memory_request = container_request(c, "memory"),
+                                   .memory_limit = memory ? k8s_quantity_value(memory) : 0 };
+}
+
+static bool policy_requires_restart(const struct k8s_container *c, const struct run_resources *from,
+                                    const struct run_resources *to)
+{
+    const bool cpu = from->cpu_request != to->cpu_request || from->cpu_limit != to->cpu_limit;
+    const bool memory = from->memory_request != to->memory_request || from->memory_limit != to->memory_limit;
+    for (size_t i = 0; i < c->resize_policy.len; i++)
+        if (str_eq(c->resize_policy.items[i].restart_policy, "RestartContainer") &&
+            (str_eq(c->resize_policy.items[i].resource_name, "cpu") ? cpu : memory))
             return true;
     return false;
+}
+
+/* A run that is being started is restarted once it runs. A resize that is reverted before the stop restarts nothing. */
+static void update_resize_restart(const struct k8s_pod *pod, const struct k8s_container *c,
+                                  struct container_record *rec)
+{
+    if (!rec->applied.is_set || rec->current->state != RT_CONTAINER_RUNNING || rec->replaced)
+        return;
+    const struct run_resources allocated = allocated_resources_of(pod, c);
+    rec->restarts_to_resize = policy_requires_restart(c, &rec->applied, &allocated);
+}
+
+bool resize_may_be_allocated(const struct pod_record *r)
+{
+    for (size_t i = 0; i < r->containers_len; i++)
+        if (r->containers[i].live.in_flight == ACT_CONTAINER_CREATE)
+            return false;
+    return r->live.in_flight[LANE_RESIZE] == ACT_NONE;
 }
 
 void note_resize(struct pod_record *r, const struct k8s_pod *from, const struct k8s_pod *to, struct pod_events *events)
 {
     r->resizing = to->metadata.generation ? to->metadata.generation : 1;
+    if (!r->applied_memory_request)
+        r->applied_memory_request = pod_request(from, "memory");
     note_resize_waits(r, to, NULL, events);
     retry_clear(&r->live.resize);
     for (size_t i = 0; i < containers_len(to); i++) {
@@ -149,8 +181,9 @@ void note_resize(struct pod_record *r, const struct k8s_pod *from, const struct 
             continue;
         if (!restart_is_counted(c)) /* a crash loop is one of these resources, too */
             c->backoff_ms = 0;
-        c->restarts_to_resize = c->restarts_to_resize || (c->current->state == RT_CONTAINER_RUNNING &&
-                                                          is_to_restart(from, was.spec, to, now.spec));
+        if (!c->applied.is_set)
+            c->applied = allocated_resources_of(from, was.spec);
+        update_resize_restart(to, now.spec, c);
     }
     resize_say(r, to, events, WORD_RESIZE_STARTED, NULL);
 }
@@ -175,7 +208,9 @@ void resize_end(struct pod_record *r, const struct k8s_pod *pod, const struct po
     if (result->code == 0) {
         resize_say(r, pod, events, WORD_RESIZE_COMPLETED, NULL);
         retry_clear(&r->live.resize);
-        r->resizing = 0;
+        r->resizing = r->applied_memory_request = 0;
+        for (size_t i = 0; i < r->containers_len; i++)
+            r->containers[i].applied = (struct run_resources){ .is_set = false };
         return;
     }
     if (!str_eq(r->live.resize.message, result->message))
@@ -185,11 +220,13 @@ void resize_end(struct pod_record *r, const struct k8s_pod *pod, const struct po
 
 void resize_see(struct pod_record *r, const struct k8s_pod *pod)
 {
-    for (size_t i = 0; i < containers_len(pod) && !r->resizing && r->stop == STOP_NONE; i++) {
+    for (size_t i = 0; i < containers_len(pod) && r->stop == STOP_NONE; i++) {
         struct container_ref c = containers_at(pod, i);
-        const struct container_record *rec = record_of(r, i, c.spec->name);
-        if (rec && rec->current->state == RT_CONTAINER_RUNNING &&
-            resources_differ(&c.spec->resources, &rec->current->resources))
+        struct container_record *rec = record_of(r, i, c.spec->name);
+        if (!rec || rec->current->state != RT_CONTAINER_RUNNING)
+            continue;
+        update_resize_restart(pod, c.spec, rec);
+        if (!r->resizing && resources_differ(&c.spec->resources, &rec->current->resources))
             r->resizing = pod->metadata.generation ? pod->metadata.generation : 1;
     }
 }
@@ -285,7 +322,7 @@ size_t resize_steps(const struct k8s_pod *pod, const struct pod_record *r, const
 }
 
 const char *resize_fault(const struct resize_step *steps, size_t len, const struct resize_use *uses, size_t uses_len,
-                         struct arena *arena)
+                         uint64_t pod_bytes, struct arena *arena)
 {
     const char *faults = NULL;
     size_t count = 0;
@@ -294,6 +331,8 @@ const char *resize_fault(const struct resize_step *steps, size_t len, const stru
         uint64_t used = 0;
         for (size_t k = 0; k < uses_len; k++)
             used += !s->container || str_eq(uses[k].container, s->container) ? uses[k].bytes : 0;
+        if (!s->container && pod_bytes > used)
+            used = pod_bytes;
         if (!s->shrinks || s->to.memory_bytes <= 0 || used < (uint64_t)s->to.memory_bytes)
             continue;
         const char *whose = s->container ? arena_printf(arena, "container \"%s\"", s->container) : "pod";

@@ -25,6 +25,11 @@ static int64_t amount(const struct k8s_resource_list *list, const char *resource
     return number_of(k8s_resource_list_get(list, resource), resource);
 }
 
+int64_t resource_list_amount(const struct k8s_resource_list *list, const char *resource)
+{
+    return amount(list, resource);
+}
+
 static int64_t sum(int64_t a, int64_t b)
 {
     return a > INT64_MAX - b ? INT64_MAX : a + b;
@@ -231,8 +236,14 @@ static bool is_inherited(const struct k8s_resource_list *asked, const char *reso
     return is_there && asked->len && !amount(asked, resource);
 }
 
+int64_t applied_cpu_request(const struct rt_resources *real)
+{
+    return ((int64_t)real->cpu_shares * 1000 + RT_SHARES_PER_CPU - 1) / RT_SHARES_PER_CPU;
+}
+
 const struct k8s_resource_requirements *resources_in_force(const struct k8s_resource_requirements *asked,
-                                                           const struct rt_resources *real, struct arena *arena)
+                                                           const struct rt_resources *real, int64_t memory_request,
+                                                           struct arena *arena)
 {
     struct k8s_resource_requirements *reported = arena_copy(arena, asked, sizeof(*asked));
     bool whole = reported;
@@ -243,8 +254,9 @@ const struct k8s_resource_requirements *resources_in_force(const struct k8s_reso
         whole = replace_amount(&reported->limits, "memory", real->memory_bytes, arena);
     if (whole &&
         (cpu_request_differs(asked, real) || is_inherited(&asked->requests, "cpu", real->cpu_shares > RT_SHARES_MIN)))
-        whole = replace_amount(&reported->requests, "cpu",
-                               ((int64_t)real->cpu_shares * 1000 + RT_SHARES_PER_CPU - 1) / RT_SHARES_PER_CPU, arena);
+        whole = replace_amount(&reported->requests, "cpu", applied_cpu_request(real), arena);
+    if (whole && memory_request && memory_request != amount(&asked->requests, "memory"))
+        whole = replace_amount(&reported->requests, "memory", memory_request, arena);
     return whole ? reported : NULL;
 }
 
@@ -496,8 +508,8 @@ static bool whole_list(const struct k8s_pod *pod, bool limits, bool group_only, 
     return true;
 }
 
-bool pod_resources(const struct k8s_pod *pod, const struct rt_resources *group, struct arena *arena,
-                   struct k8s_pod_status *ret)
+bool pod_resources(const struct k8s_pod *pod, const struct rt_resources *group, int64_t memory_request,
+                   struct arena *arena, struct k8s_pod_status *ret)
 {
     bool runs = str_eq(pod->status.phase, "Running");
     struct k8s_resource_requirements *reported = ARENA_NEW(arena, struct k8s_resource_requirements);
@@ -507,7 +519,7 @@ bool pod_resources(const struct k8s_pod *pod, const struct rt_resources *group, 
         return false;
     *reported = (struct k8s_resource_requirements){ .limits = limits, .requests = requests };
     ret->allocated_resources = allocated;
-    ret->resources = runs && group ? resources_in_force(reported, group, arena) : reported;
+    ret->resources = runs && group ? resources_in_force(reported, group, memory_request, arena) : reported;
     return ret->resources;
 }
 

@@ -475,7 +475,8 @@ struct k8s_pod_status *pod_status(const struct k8s_pod *pod, const struct pod_re
     };
     const struct rt_resources *group = seen->sandboxes_len ? seen->sandboxes[0].resources : NULL;
     const bool refused = r->verdict == VERDICT_REJECTED; /* it never was of this node */
-    if ((!refused && (!add_addresses(pod, r, policy, arena, s) || !pod_resources(pod, group, arena, s))) ||
+    if ((!refused && (!add_addresses(pod, r, policy, arena, s) ||
+                      !pod_resources(pod, group, r->applied_memory_request, arena, s))) ||
         !container_statuses(&containers, s) || !conditions_compute(&conditions, s))
         return NULL;
     return s;

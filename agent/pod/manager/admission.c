@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* admission.c - runs the checks for a new pod in the order of decide/admit.h, and grants resizes. */
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "decide/admit.h"
 #include "decide/network_pods.h"
 #include "decide/note.h"
+#include "decide/preemption.h"
+#include "decide/resize.h"
 #include "decide/unknown_fields.h"
 #include "decide/unsupported.h"
 #include "manager.h"
 #include "pod/selinux.h"
 #include "worker/events.h"
+#include "worker/observe.h"
 #include "worker/paths.h"
 #include "worker/pinning.h"
 #include "worker/qos_cgroups.h"
@@ -22,91 +26,155 @@ static bool is_admitted_and_unfinished(const struct pod_worker *w)
 }
 
 /* This follows the scheduler: a force-deleted pod frees its resources at once, even if it is still terminating. */
-static bool holds_resources(const struct pod_worker *w)
+static bool is_in_ledger(const struct pod_worker *w)
 {
-    return is_admitted_and_unfinished(w) && (w->in_source || !(w->is_removed || w->pods->sources_ready));
+    return w->object && (w->in_source || !(w->is_removed || w->pods->sources_ready));
 }
 
-/* An admitted pod's requests change only in its own pass, when a resize is granted. A stopping pod still runs in its
- * QoS cgroup, so it counts there. */
+static void update_held(struct pod_worker *w)
+{
+    const struct rt_sandbox *sandbox = w->record->resizing ? worker_newest_sandbox(w) : NULL;
+
+    w->admission.held = ledger_held(worker_pod(w), w->record, sandbox ? &sandbox->resources : NULL);
+    w->admission.has_held = true;
+}
+
+/* What a pod holds changes only in its own pass. A stopping pod still runs in its QoS cgroup, so it counts there. */
 void worker_account_resources(struct pod_worker *w)
 {
+    const struct ledger_requests before = w->admission.held, *held = &w->admission.held;
+
     qos_cgroups_set_share(w, is_admitted_and_unfinished(w) && !w->is_forgotten ? worker_pod(w) : NULL);
-    w->admission.has_requests = holds_resources(w);
-    if (w->admission.has_requests)
-        w->admission.requests = admission_requests_of(worker_pod(w));
+    if (w->object)
+        update_held(w);
+    if (held->cpu_milli < before.cpu_milli || held->memory_bytes < before.memory_bytes)
+        pods_wake_waiting(w->pods);
+}
+
+static struct ledger_pod worker_ledger_pod(struct pod_worker *w)
+{
+    if (!w->admission.has_held)
+        update_held(w);
+    return (struct ledger_pod){ .pod = worker_pod(w),
+                                .record = w->record,
+                                .desired = w->desired ? K8S_OBJECT_AS(w->desired, k8s_pod) : NULL,
+                                .held = w->admission.held,
+                                .reservation = w->admission.reservation,
+                                .is_awaited = w->admission.is_awaited };
+}
+
+/* The resources of device plugins are left to the check of devices, which waits for an absent plugin. */
+static const struct k8s_resource_list *allocatable_without_devices(const struct pods *p, struct arena *arena)
+{
+    const struct k8s_resource_list *all = p->settings->node.allocatable;
+    struct k8s_resource *items = all ? arena_alloc(arena, (all->len + 1) * sizeof(*items)) : NULL;
+    struct k8s_resource_list list = { .items = items };
+
+    if (!items)
+        return all;
+    for (size_t i = 0; i < all->len; i++)
+        if (!pod_devices_provides(p->ports->devices, all->items[i].name))
+            items[list.len++] = all->items[i];
+    return arena_copy(arena, &list, sizeof(list));
+}
+
+static struct pod_ledger ledger_for(struct pod_worker *w, const struct now *now, struct arena *arena)
+{
+    const struct pods *p = w->pods;
+    const struct ledger_pod claimant = worker_ledger_pod(w);
+    struct pod_ledger l = { .allocatable = allocatable_without_devices(p, arena),
+                            .entries = arena_alloc(arena, (map_len(&p->active) + 1) * sizeof(*l.entries)),
+                            .is_resize = claimant.desired,
+                            .own = claimant.held };
+    struct pod_worker *other;
+
+    for (size_t i = 0; l.entries && (other = worker_next_active(p, &i));) {
+        if (other == w || !is_in_ledger(other))
+            continue;
+        const struct ledger_pod pod = worker_ledger_pod(other);
+
+        l.entries[l.len] = ledger_entry_for(&pod, &claimant, now);
+        l.len += l.entries[l.len].role != LEDGER_IGNORED;
+    }
+    return l;
+}
+
+/* A pod keeps its first reservation, and with it its turn. Pods that are queued behind it depend on each change. */
+static void set_reservation(struct pod_worker *w, bool reserves)
+{
+    if (reserves == (w->admission.reservation != 0))
+        return;
+    w->admission.reservation = reserves ? ++w->pods->last_reservation : 0;
+    if (!reserves || w->record->verdict == VERDICT_NONE)
+        pods_wake_waiting(w->pods);
 }
 
 /* ---- The checks ---- */
 
-struct neighbours {
-    struct admission_pod *items;
-    size_t len;
-};
+static void preempt(struct pod_worker *victim, struct pod_worker *claimant)
+{
+    const struct word_text *preempted = word_text(WORD_PREEMPTED);
+    const struct pod_record *r = victim->record;
 
-/* Checks a new pod, or the desired version of a running one, against the node and the other pods. */
-static enum admission_answer fit_on_node(const struct pod_worker *w, const struct k8s_pod *pod, struct arena *arena,
-                                         struct neighbours *ret_others, struct refusal *ret)
+    log_warn("pod", "preempted", "pod=%s/%s for=%s/%s", r->namespace_, r->name, claimant->record->namespace_,
+             claimant->record->name);
+    victim->admission.is_preempted = true;
+    worker_event(victim, WORD_PREEMPTED, NULL);
+    (void)pods_evict(victim->pods, r->uid, preempted->reason, preempted->format, NULL,
+                     spec_grace_ms(worker_pod(victim)));
+    worker_dirty(claimant); /* Its next pass sets the deadline for the victim's end. */
+}
+
+static void await_ends(struct pod_worker *w, const struct pod_ledger *l, const struct now *now)
+{
+    set_reservation(w, true);
+    w->admission.wake_boot_ns = ledger_next_overdue(l, now);
+    for (size_t i = 0; i < l->len; i++) {
+        const struct ledger_entry *e = &l->entries[i];
+        struct pod_worker *other = worker_get(w->pods, e->pod->metadata.uid);
+
+        if (e->is_victim || e->role == LEDGER_LEAVING)
+            other->admission.is_awaited = true;
+        if (e->is_victim)
+            preempt(other, w);
+    }
+}
+
+/* Checks a new pod, or the desired version of a running one, against the node and the other pods, and preempts for it
+ * if necessary. pods_wake_waiting() ends each wait. */
+static enum admit_result fit_on_node(struct pod_worker *w, const struct k8s_pod *pod, const struct now *now,
+                                     struct arena *arena, struct refusal *ret)
 {
     struct pods *p = w->pods;
     struct admission_node node = p->settings->node;
-    struct neighbours others = { .items = arena_alloc(arena, (map_len(&p->active) + 1) * sizeof(*others.items)) };
-    const struct pod_worker *other;
+    const struct pod_ledger ledger = ledger_for(w, now, arena);
 
-    for (size_t i = 0; others.items && (other = worker_next_active(p, &i));)
-        if (other != w && holds_resources(other))
-            others.items[others.len++] = (struct admission_pod){
-                .pod = worker_pod(other),
-                .requests = other->admission.has_requests ? &other->admission.requests : NULL,
-                .goes = other->record->stop != STOP_NONE,
-            };
     node.shuts_down = p->shutdown.has_begun;
     node.may_be_old = p->on_stale_node && p->settings->node_read_boot_ns < w->admission.arrival_boot_ns;
-    const enum admission_answer result = admission_answer(pod, &node, others.items, others.len, arena, ret);
+    const enum admission_answer answer = admission_answer(pod, &node, &ledger, arena, ret);
+    const char *obstacle = answer == ADMISSION_PREEMPTS ? preemption_choose(&ledger, pod, arena) : NULL;
 
-    if (result == ADMISSION_ASKS_AGAIN && p->on_stale_node)
-        p->on_stale_node(p->stale_node_user);
-    *ret_others = others;
-    return result;
-}
-
-/* Evicts less important pods. The new pod waits until they have stopped; see pods_wake_waiting(). */
-static enum admit_result preempt(struct pods *p, const struct k8s_pod *pod, const struct neighbours *others,
-                                 struct refusal *ret)
-{
-    const struct word_text *preempted = word_text(WORD_PREEMPTED), *no_capacity = word_text(WORD_NO_ROOM);
-
-    if (!preemption_choose(pod, &p->settings->node, others->items, others->len)) {
-        *ret = (struct refusal){ no_capacity->reason, no_capacity->format };
+    if (obstacle)
+        *ret = (struct refusal){ word_reason(WORD_NO_ROOM), obstacle };
+    if (obstacle || answer == ADMISSION_REFUSES)
         return ADMIT_REFUSED;
+    if (answer == ADMISSION_ADMITS)
+        return ADMIT_PASSED;
+    if (answer == ADMISSION_ASKS_AGAIN && p->on_stale_node)
+        p->on_stale_node(p->stale_node_user);
+    if (answer == ADMISSION_ASKS_AGAIN || answer == ADMISSION_QUEUES) {
+        *ret = (struct refusal){ .reason = NULL };
+        return ADMIT_WAITS;
     }
-    for (size_t i = 0; i < others->len; i++) {
-        const struct k8s_pod *victim = others->items[i].pod;
-
-        if (!others->items[i].victim)
-            continue;
-        log_warn("pod", "preempted", "pod=%s/%s for=%s/%s", victim->metadata.namespace, victim->metadata.name,
-                 pod->metadata.namespace, pod->metadata.name);
-        worker_event(worker_get(p, victim->metadata.uid), WORD_PREEMPTED, NULL);
-        (void)pods_evict(p, victim->metadata.uid, preempted->reason, preempted->format, NULL, spec_grace_ms(victim));
-    }
+    await_ends(w, &ledger, now);
     return ADMIT_WAITS;
 }
 
 static enum admit_result run_node_check(struct pod_worker *w, struct arena *arena, struct refusal *ret)
 {
-    struct neighbours others;
+    const struct now now = clock_now();
 
-    switch (fit_on_node(w, worker_pod(w), arena, &others, ret)) {
-    case ADMISSION_ADMITS:
-        return ADMIT_PASSED;
-    case ADMISSION_PREEMPTS:
-        return preempt(w->pods, worker_pod(w), &others, ret);
-    case ADMISSION_ASKS_AGAIN:
-        return ADMIT_WAITS;
-    default:
-        return ADMIT_REFUSED;
-    }
+    return fit_on_node(w, worker_pod(w), &now, arena, ret);
 }
 
 static enum admit_result run_pinning_check(struct pod_worker *w, struct arena *arena, struct refusal *ret)
@@ -179,16 +247,23 @@ static void admit_new_pod(struct pod_worker *w, const struct now *now, struct ar
     };
     enum admit_result results[ADMIT_CHECK_NR] = { ADMIT_UNCHECKED };
     struct refusal refusal = { .reason = NULL };
+    const bool is_exempt = w->has_containers || w->record->stop == STOP_EVICTED;
     struct admit_step step;
 
     if (!w->admission.arrival_boot_ns)
         w->admission.arrival_boot_ns = now->boot_ns;
-    while ((step = admit_next(worker_pod(w), w->has_containers, results)).result == ADMIT_UNCHECKED)
+    while ((step = admit_next(worker_pod(w), is_exempt, results)).result == ADMIT_UNCHECKED)
         results[step.check] = checks[step.check](w, arena, &refusal);
     if (step.result == ADMIT_PASSED)
         accept_pod(w, results[ADMIT_CHECK_NODE] != ADMIT_UNCHECKED, arena);
     else if (step.result == ADMIT_REFUSED)
         reject_pod(w, &refusal, arena);
+    else if (step.check != ADMIT_CHECK_NODE)
+        set_reservation(w, true);
+    if (step.result == ADMIT_WAITS)
+        return;
+    w->admission.reservation = 0;
+    pods_wake_waiting(w->pods);
 }
 
 /* ---- What follows the verdict ---- */
@@ -253,27 +328,35 @@ void worker_admit(struct pod_worker *w, const struct now *now, struct arena *are
 
 /* ---- Resizes ---- */
 
-/* The pod keeps its current resources until the new ones pass the node's check. A resize never preempts other pods. */
-void worker_admit_resize(struct pod_worker *w, struct arena *arena, struct pod_events *events)
+static enum admit_result check_resize(struct pod_worker *w, const struct k8s_pod *desired, const struct now *now,
+                                      struct arena *arena, struct refusal *ret)
+{
+    *ret = (struct refusal){ word_reason(WORD_INFEASIBLE), worker_resize_obstacle(w, desired) };
+    if (ret->message || admission_resize_is_infeasible(desired, &w->pods->settings->node, arena, ret))
+        return ADMIT_REFUSED;
+    return fit_on_node(w, desired, now, arena, ret);
+}
+
+/* The pod keeps its current resources until the new ones pass the node's check. */
+void worker_admit_resize(struct pod_worker *w, const struct now *now, struct arena *arena, struct pod_events *events)
 {
     const struct k8s_pod *desired = K8S_OBJECT_AS(w->desired, k8s_pod);
     struct pod_record *r = w->record;
-    struct neighbours others;
+    struct refusal refusal;
 
     if (!desired && r->live.resize_refusal)
         note_resize_waits(r, NULL, NULL, events);
-    if (!desired || r->live.in_flight[LANE_RESIZE] != ACT_NONE || r->stop != STOP_NONE || phase_is_terminal(r->phase))
+    if (!desired && r->verdict == VERDICT_ADMITTED)
+        set_reservation(w, false);
+    if (!desired || !resize_may_be_allocated(r) || r->stop != STOP_NONE || phase_is_terminal(r->phase))
         return;
-    struct refusal refusal = { word_reason(WORD_INFEASIBLE), worker_resize_obstacle(w, desired) };
-    const bool is_infeasible = refusal.message ||
-                               admission_resize_is_infeasible(desired, &w->pods->settings->node, arena, &refusal);
-    const enum admission_answer result = is_infeasible ? ADMISSION_REFUSES
-                                                       : fit_on_node(w, desired, arena, &others, &refusal);
+    const enum admit_result result = check_resize(w, desired, now, arena, &refusal);
 
-    if (result == ADMISSION_ASKS_AGAIN)
-        return;
-    if (result != ADMISSION_ADMITS) {
-        note_resize_waits(r, desired, &refusal, events);
+    if (result != ADMIT_WAITS)
+        set_reservation(w, false);
+    if (result != ADMIT_PASSED) {
+        if (refusal.reason)
+            note_resize_waits(r, desired, &refusal, events);
         return;
     }
     note_resize(r, worker_pod(w), desired, events);
@@ -281,5 +364,4 @@ void worker_admit_resize(struct pod_worker *w, struct arena *arena, struct pod_e
     w->object = TAKE_PTR(w->desired);
     w->checkpoint.object_is_dirty = true;
     r->live.volumes_stale = r->live.contents_stale = true; /* Volumes may expose the allocated resources. */
-    pods_wake_waiting(w->pods);
 }

@@ -16,7 +16,7 @@ void pods_wake_active(struct pods *p);
 /* Admits or rejects a new pod, and checks each new spec for fields that the node does not support. */
 void worker_admit(struct pod_worker *w, const struct now *now, struct arena *arena);
 /* Allocates the resources of a pending resize, if the node has them. */
-void worker_admit_resize(struct pod_worker *w, struct arena *arena, struct pod_events *events);
+void worker_admit_resize(struct pod_worker *w, const struct now *now, struct arena *arena, struct pod_events *events);
 /* Returns true if the pod has its devices. An admitted pod may have to wait for them after a reboot. */
 bool worker_has_devices(struct pod_worker *w, struct arena *arena);
 /* Updates what the pod counts for in the admission of others and in the QoS cgroups, at the end of its pass. */

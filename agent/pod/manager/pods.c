@@ -48,6 +48,7 @@ static void pods_on_round(struct loop_defer *d)
 void pods_wake_active(struct pods *p)
 {
     struct pod_worker *w;
+    pods_wake_waiting(p); /* They compete for resources, so their order matters. */
     for (size_t i = 0; (w = worker_next_active(p, &i));)
         worker_dirty(w);
 }

@@ -45,7 +45,8 @@ static void log_waiting(struct pod_worker *w, const struct pod_plan *plan)
 static void arm_wake_timer(struct pod_worker *w, const struct pod_plan *plan, int64_t boost_wake_ns,
                            const struct now *now)
 {
-    const int64_t deadlines_ns[] = { plan->wake_boot_ns, boost_wake_ns, worker_checkpoint_due(w),
+    const int64_t deadlines_ns[] = { plan->wake_boot_ns, boost_wake_ns, w->admission.wake_boot_ns,
+                                     worker_checkpoint_due(w),
                                      status_sync_due(&w->status, worker_pod(w), w->record, now) };
     int64_t due_ns = 0;
     for (size_t i = 0; i < ARRAY_LEN(deadlines_ns); i++)
@@ -140,7 +141,7 @@ void reconcile_pod(struct pod_worker *w)
     seen.has_claims = observe_claims(w);
     request_references(w, &seen, arena);
     if (seen.listed && !w->boost.in_flight)
-        worker_admit_resize(w, arena, &events);
+        worker_admit_resize(w, &now, arena, &events);
     enum pod_stage stage = pod_stage(worker_pod(w), w->record, &seen);
     log_debug("pod", "reconcile", "pod=%s/%s stage=%s", w->record->namespace_, w->record->name, stage_name(stage));
     if ((stage != STAGE_ACTIVE && stage != STAGE_UNKNOWN) || w->record->restarting_all)

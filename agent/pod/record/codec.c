@@ -24,6 +24,13 @@
     F(value, int64_t, legacy_finished_wall_ns, "finished", 0)
 JSON_STRUCT(record_file_run, RECORD_RUN_FIELDS);
 
+#define RECORD_RESOURCES_FIELDS(F)                        \
+    F(value, int64_t, cpu_request, "cpuRequest", 0)       \
+    F(value, int64_t, cpu_limit, "cpuLimit", 0)           \
+    F(value, int64_t, memory_request, "memoryRequest", 0) \
+    F(value, int64_t, memory_limit, "memoryLimit", 0)
+JSON_STRUCT(record_resources, RECORD_RESOURCES_FIELDS);
+
 #define RECORD_CONTAINER_FIELDS(F)                           \
     F(value, const char *, name, "name", JSON_REQUIRED)      \
     F(value, const char *, kind, "kind", 0)                  \
@@ -39,6 +46,7 @@ JSON_STRUCT(record_file_run, RECORD_RUN_FIELDS);
     F(value, bool, replaced, "replaced", 0)                  \
     F(value, bool, restarts_to_resize, "outgrown", 0)        \
     F(value, bool, before_restart_all, "past", 0)            \
+    F(object, record_resources, applied, "applied", 0)       \
     F(value, const char *, startup, "startup", 0)            \
     F(value, const char *, readiness, "readiness", 0)        \
     F(value, const char *, liveness, "liveness", 0)
@@ -64,6 +72,7 @@ JSON_STRUCT(record_condition, RECORD_CONDITION_FIELDS);
     F(value, int64_t, start_wall_ns, "start", 0)                     \
     F(value, bool, exclusive_cpus, "exclusiveCPUs", 0)               \
     F(value, int64_t, resizing, "resizing", 0)                       \
+    F(value, int64_t, applied_memory_request, "appliedMemory", 0)    \
     F(value, bool, restarting_all, "restartingAll", 0)               \
     F(value, int64_t, next_sandbox_attempt, "nextSandboxAttempt", 0) \
     F(embed, rt_ids, users, "users", 0)                              \
@@ -82,6 +91,7 @@ JSON_STRUCT(record_condition, RECORD_CONDITION_FIELDS);
 JSON_STRUCT(record_file, RECORD_FILE_FIELDS);
 
 JSON_TYPE(record_file_run, RECORD_RUN_FIELDS);
+JSON_TYPE(record_resources, RECORD_RESOURCES_FIELDS);
 JSON_TYPE(record_container, RECORD_CONTAINER_FIELDS);
 JSON_TYPE(record_condition, RECORD_CONDITION_FIELDS);
 JSON_TYPE(record_file, RECORD_FILE_FIELDS);
@@ -110,6 +120,12 @@ static const struct record_file_run *run_to_file(const struct rt_container *run,
     return run->state == RT_CONTAINER_NONE ? NULL : arena_copy(arena, &file, sizeof(file));
 }
 
+static const struct record_resources *resources_to_file(const struct run_resources *r, struct arena *arena)
+{
+    const struct record_resources file = { r->cpu_request, r->cpu_limit, r->memory_request, r->memory_limit };
+    return r->is_set ? arena_copy(arena, &file, sizeof(file)) : NULL;
+}
+
 static struct record_container container_to_file(const struct container_record *c, bool runs, struct arena *arena)
 {
     return (struct record_container){
@@ -126,6 +142,7 @@ static struct record_container container_to_file(const struct container_record *
         .replaced = c->replaced,
         .restarts_to_resize = c->restarts_to_resize,
         .before_restart_all = c->before_restart_all,
+        .applied = resources_to_file(&c->applied, arena),
         .startup = probe_words[c->health.probes[PROBE_STARTUP]],
         .readiness = probe_words[c->health.probes[PROBE_READINESS]],
         .liveness = probe_words[c->health.probes[PROBE_LIVENESS]],
@@ -165,6 +182,7 @@ static struct record_file record_to_file(const struct pod_record *r, bool runs, 
         .start_wall_ns = r->start_wall_ns,
         .exclusive_cpus = r->exclusive_cpus,
         .resizing = r->resizing,
+        .applied_memory_request = r->applied_memory_request,
         .restarting_all = r->restarting_all,
         .next_sandbox_attempt = r->next_sandbox_attempt,
         .users = r->users,
@@ -240,6 +258,9 @@ static void containers_from_file(struct pod_record *r, const struct record_file 
         c->replaced = from->replaced;
         c->restarts_to_resize = from->restarts_to_resize;
         c->before_restart_all = from->before_restart_all;
+        if (from->applied)
+            c->applied = (struct run_resources){ true, from->applied->cpu_request, from->applied->cpu_limit,
+                                                 from->applied->memory_request, from->applied->memory_limit };
         c->health.probes[PROBE_STARTUP] = (enum probe_verdict)WORD_INDEX(probe_words, from->startup);
         c->health.probes[PROBE_READINESS] = (enum probe_verdict)WORD_INDEX(probe_words, from->readiness);
         c->health.probes[PROBE_LIVENESS] = (enum probe_verdict)WORD_INDEX(probe_words, from->liveness);
@@ -267,6 +288,7 @@ static void record_from_file(struct pod_record *r, const struct record_file *fil
     r->start_wall_ns = file->start_wall_ns;
     r->exclusive_cpus = file->exclusive_cpus;
     r->resizing = file->resizing;
+    r->applied_memory_request = file->applied_memory_request;
     r->restarting_all = file->restarting_all;
     r->next_sandbox_attempt = (uint32_t)file->next_sandbox_attempt;
     r->users = file->users;

@@ -112,12 +112,16 @@ void worker_dirty(struct pod_worker *w)
     loop_defer_start(&w->pods->round);
 }
 
-/* Orders by priority, then by QoS class, then by the time of waiting. */
+/* New pods come first. Resizes are ordered by priority, then by QoS class, then by the time of waiting. */
 static int compare_importance(const void *a, const void *b)
 {
     const struct pod_worker *x = *(struct pod_worker *const *)a, *y = *(struct pod_worker *const *)b;
     const struct k8s_pod *p = worker_pod(x), *q = worker_pod(y);
 
+    if (!x->desired != !y->desired)
+        return x->desired ? 1 : -1;
+    if (!x->desired)
+        return ledger_compare_queued(p, q);
     if (p->spec.priority.value != q->spec.priority.value)
         return p->spec.priority.value > q->spec.priority.value ? -1 : 1;
     if (pod_qos(p) != pod_qos(q))

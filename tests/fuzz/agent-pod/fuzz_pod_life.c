@@ -60,11 +60,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         .listed = true, .sources_ready = true, .in_source = true, .refs = REFS_ALL, .has_api = true
     };
     struct admission_node node = { .name = "n" };
-    struct admission_pod other = { .pod = pod };
+    struct ledger_entry other = { .pod = pod, .held = ledger_requests_of(pod), .role = LEDGER_HOLDS };
+    const struct pod_ledger ledger = { .entries = &other, .len = 1 };
     struct pod_events events = { .arena = arena };
     struct now now = { .wall_ns = 1, .boot_ns = 1 };
     struct refusal refusal;
-    bool refused = admission_answer(pod, &node, &other, 1, arena, &refusal) != ADMISSION_ADMITS;
+    bool refused = admission_answer(pod, &node, &ledger, arena, &refusal) != ADMISSION_ADMITS;
     note_verdict(r, refused ? "Refused" : NULL, NULL);
     note_unsupported(r, unsupported_message(pod, k8s_object_unknown(o), NULL, arena));
     note_seen(r, pod, &seen, &policy, &now, &events);

@@ -25,17 +25,22 @@ struct rule {
     const char *spec, *reason, *message; /* reason NULL: admitted */
 };
 
-static void check(const struct rule *rules, size_t len, const struct admission_pod *others, size_t others_len)
+static void check(const struct rule *rules, size_t len, struct ledger_entry *others, size_t others_len)
 {
+    const struct pod_ledger ledger = { .allocatable = &allocatable, .entries = others, .len = others_len };
     for (size_t i = 0; i < len; i++) {
         scene_use("{%s}", rules[i].spec);
         struct refusal refusal = { NULL, NULL };
-        bool refused = admission_answer(scene.pod, &node, others, others_len, scene.arena, &refusal) ==
-                       ADMISSION_REFUSES;
+        bool refused = admission_answer(scene.pod, &node, &ledger, scene.arena, &refusal) == ADMISSION_REFUSES;
         if (refused != (rules[i].reason != NULL) || !str_eq(refusal.reason, rules[i].reason) ||
             (rules[i].message && !str_eq(refusal.message, rules[i].message)))
             fail_msg("%s: %s: %s", rules[i].spec, str_or(refusal.reason, "admitted"), str_or(refusal.message, ""));
     }
+}
+
+static struct ledger_entry holder(const struct k8s_object *o)
+{
+    return (struct ledger_entry){ .pod = POD(o), .held = ledger_requests_of(POD(o)), .role = LEDGER_HOLDS };
 }
 
 FACT(rules_about_the_pod_itself)
@@ -112,7 +117,7 @@ FACT(resources_beside_others)
     AUTO(k8s_object_unref)
     struct k8s_object *other =
         fixture_pod("{'spec':{'containers':[{'name':'a','resources':{'requests':{'cpu':'1500m','memory':'3Gi'}}}]}}");
-    struct admission_pod others[] = { { .pod = POD(other) }, { .pod = POD(other) } };
+    struct ledger_entry others[] = { holder(other), holder(other) };
     static const struct rule fits[] = {
         { "'spec':{'containers':[{'name':'a','resources':{'requests':{'cpu':'500m','memory':'1Gi'}}}]}", NULL, NULL },
         { "'spec':{'containers':[{'name':'a','resources':{'requests':{'cpu':'501m'}}}]}", "OutOfcpu",
@@ -137,10 +142,11 @@ FACT(resources_beside_others)
 FACT(host_ports)
 {
     AUTO(k8s_object_unref)
-    struct k8s_object *other =
-        fixture_pod("{'spec':{'containers':[{'name':'a','ports':[{'containerPort':80,'hostPort':8080},"
-                    "{'containerPort':81,'hostPort':8081,'hostIP':'10.0.0.1'}]}]}}");
-    struct admission_pod others[] = { { .pod = POD(other) } };
+    struct k8s_object *other = fixture_pod(
+        "{'spec':{'containers':[{'name':'a','ports':[{'containerPort':80,'hostPort':8080},"
+        "{'containerPort':81,'hostPort':8081,'hostIP':'10.0.0.1'}]}],'initContainers':["
+        "{'name':'i','ports':[{'hostPort':7000}]},{'name':'s','restartPolicy':'Always','ports':[{'hostPort':7001}]}]}}");
+    struct ledger_entry others[] = { holder(other) };
     static const struct rule rules[] = {
         { "'spec':{'containers':[{'name':'a','ports':[{'containerPort':80}]}]}", NULL, NULL },
         { "'spec':{'containers':[{'name':'a','ports':[{'containerPort':9,'hostPort':8080}]}]}", "NodePorts",
@@ -152,6 +158,9 @@ FACT(host_ports)
         { "'spec':{'containers':[{'name':'a','ports':[{'containerPort':9,'hostPort':8081}]}]}", "NodePorts", NULL },
         { "'spec':{'containers':[{'name':'a','ports':[{'containerPort':9,'hostPort':8081,'hostIP':'::'}]}]}", NULL,
           NULL },
+        { "'spec':{'containers':[{'name':'a','ports':[{'hostPort':7000}]}]}", NULL, NULL },
+        { "'spec':{'containers':[{'name':'a','ports':[{'hostPort':7001}]}]}", "NodePorts", NULL },
+        { "'spec':{'initContainers':[{'name':'a','ports':[{'hostPort':8080}]}]}", NULL, NULL },
         { "'spec':{'hostNetwork':true,'containers':[{'name':'a','ports':[{'containerPort':8080}]}]}", "NodePorts",
           NULL },
     };
@@ -208,6 +217,7 @@ FACT(taints_that_drive_pods_away_must_be_tolerated)
         { "'spec':{}", "TaintToleration",
           "Predicate TaintToleration failed: node(s) had taints that the pod didn't tolerate" },
         { "'spec':{'tolerations':[{'operator':'Exists'}]}", NULL, NULL },
+        { "'metadata':{'annotations':{'kubernetes.io/config.source':'file'}},'spec':{}", NULL, NULL },
         { "'spec':{'tolerations':[{'key':'level','operator':'Exists','effect':'NoExecute'}]}", NULL, NULL },
         { "'spec':{'tolerations':[{'key':'level','operator':'Exists','effect':'NoSchedule'}]}", "TaintToleration",
           NULL },
@@ -229,7 +239,7 @@ FACT(taints_that_drive_pods_away_must_be_tolerated)
 static enum admission_answer answer_to(const char *spec, struct refusal *ret)
 {
     scene_use("%s", spec);
-    return admission_answer(scene.pod, &node, NULL, 0, scene.arena, ret);
+    return admission_answer(scene.pod, &node, &(struct pod_ledger){ .allocatable = &allocatable }, scene.arena, ret);
 }
 
 FACT(labels_and_taints_that_may_be_old_are_read_anew_before_they_refuse)

@@ -160,7 +160,7 @@ FACT(what_a_container_has_from_its_pod_is_reported_beside_what_it_asks_for)
                                            .cpu_period_us = c.cpu_period_us,
                                            .memory_bytes = c.memory_bytes };
         AUTO(buf_done) struct buf reported = BUF_INIT(1 << 16);
-        const struct k8s_resource_requirements *r = resources_in_force(&ref.spec->resources, &real, scene.arena);
+        const struct k8s_resource_requirements *r = resources_in_force(&ref.spec->resources, &real, 0, scene.arena);
         assert_non_null(r);
         assert_false(resources_differ(&ref.spec->resources, &real));
         assert_int_equal(json_encode(&k8s_resource_requirements_type, r, &reported), 0);
@@ -262,7 +262,7 @@ FACT(a_pod_tells_the_sum_of_its_requests_and_the_limits_of_its_group)
         scene_use("{'spec':%s,'status':{'phase':'%s'}}", cases[i].spec, cases[i].phase);
         AUTO(buf_done) struct buf reported = BUF_INIT(1 << 16);
         struct k8s_pod_status status = { .phase = NULL };
-        assert_true(pod_resources(scene.pod, &cases[i].group, scene.arena, &status));
+        assert_true(pod_resources(scene.pod, &cases[i].group, 0, scene.arena, &status));
         assert_int_equal(json_encode(&k8s_pod_status_type, &status, &reported), 0);
         for (char *c = reported.data; *c; c++)
             *c = *c == '"' ? '\'' : *c;

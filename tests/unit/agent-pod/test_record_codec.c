@@ -21,6 +21,8 @@ static struct pod_record *full_record(void)
     r->pod_ips = strv_new();
     strv_push(&r->pod_ips, "10.1.0.2");
     c->next_attempt = 4;
+    c->applied = (struct run_resources){ true, 1, 2, 3, 4 };
+    r->applied_memory_request = 5;
     c->backoff_ms = 20000;
     c->backoff_wall_ns = 99;
     const struct rt_user user = { 1000, 7, { (const int64_t[]){ 7, 2000 }, 2 } };
@@ -53,6 +55,8 @@ FACT(what_is_written_is_read_back)
     assert_int_equal(pod_record_encode(copy, &two), 0);
     assert_string_equal(buf_str(&one), buf_str(&two));
     assert_int_equal(copy->users.first, 131072);
+    assert_int_equal(copy->applied_memory_request, 5);
+    assert_int_equal(copy->containers[0].applied.memory_request, 3);
     assert_int_equal(copy->containers[0].current->attempt, 3);
     assert_int_equal(copy->containers[0].current->user->gid, 7);
     assert_int_equal(copy->containers[0].current->user->groups.items[1], 2000);

@@ -31,6 +31,8 @@ void pod_devices_changed(struct devices *d); /* The liveness of a pod has change
 /* Requests the pod's devices; they are released when it has ended. *why is NULL or in the arena. */
 enum devices_result pod_devices_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
                                         const char **why);
+/* Returns whether a device plugin provides the resource, even if the plugin is away. */
+bool pod_devices_provides(const struct devices *d, const char *resource);
 /* Returns whether a resource claim may be prepared for the pod. *why is the claim's last error, borrowed, or NULL. */
 bool pod_devices_has_claims(const struct devices *d, const char *uid, const char **why);
 /* The additions to the configuration of a container that has devices. They are in the arena. */

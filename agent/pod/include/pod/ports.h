@@ -18,6 +18,11 @@
 
 struct loop;
 
+struct pod_meter {
+    /* Returns the memory working set of a pod's cgroup in bytes, or 0 if it is unknown. Reads a few small files. */
+    uint64_t (*working_set)(struct pod_meter *m, const struct rt_sandbox *sandbox);
+};
+
 struct pod_ports {
     struct loop *loop;
     struct rt_runtime *runtime;
@@ -27,6 +32,7 @@ struct pod_ports {
     struct pod_volumes *volumes;
     struct pod_files *files;
     struct pod_log_retention *log_retention; /* NULL: logs are removed with their pod. */
+    struct pod_meter *meter;                 /* may be NULL */
     struct pod_store *store;
     struct probes *probes;
     struct hooks *hooks;

@@ -23,6 +23,8 @@ struct runner {
     /* private */
     struct csi *csi;
     struct checks *checks;
+    struct node_cgroups *cgroups;
+    struct pod_meter meter;
     char *seccomp_dir, *no_users;
 };
 

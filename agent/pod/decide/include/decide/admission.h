@@ -6,6 +6,7 @@
 #pragma once
 
 #include "decide/containers.h"
+#include "decide/ledger.h"
 #include "decide/words.h"
 #include "k8s/node.h"
 
@@ -26,21 +27,6 @@ struct admission_node {
     bool may_be_old;                                   /* labels and taints were read before the pod came */
 };
 
-/* A pod's requests for the resources that admission adds up. */
-enum { ADMISSION_RESOURCES_NR = 3 };
-struct admission_requests {
-    int64_t of[ADMISSION_RESOURCES_NR];
-};
-struct admission_requests admission_requests_of(const struct k8s_pod *pod);
-
-/* One admitted pod that still holds its resources. */
-struct admission_pod {
-    const struct k8s_pod *pod;
-    const struct admission_requests *requests; /* NULL: they are computed from the pod, which is slower */
-    bool goes;                                 /* it is being stopped: what it holds will be free */
-    bool victim;                               /* set by preemption_choose(): it has to go */
-};
-
 struct refusal {
     const char *reason;
     const char *message;
@@ -51,25 +37,18 @@ enum admission_answer {
     ADMISSION_REFUSES,
     ADMISSION_ASKS_AGAIN, /* labels or taints alone speak against the pod, and they may be old: read the node anew */
     ADMISSION_PREEMPTS,   /* a critical pod, and resources alone speak against it: others have to go first */
+    ADMISSION_QUEUES,     /* It competes with pods whose verdict comes first. */
+    ADMISSION_AWAITS_END, /* It fits once the leaving pods have ended. */
 };
 
-/* others: admitted pods whose phase is not terminal, this one not among them. ret: set when the pod is refused; strings
- * in the arena or static. */
+/* ret: the obstacle, unless the pod is admitted or queues; strings in the arena or static. */
 enum admission_answer admission_answer(const struct k8s_pod *pod, const struct admission_node *node,
-                                       const struct admission_pod *others, size_t others_len, struct arena *arena,
-                                       struct refusal *ret);
+                                       const struct pod_ledger *ledger, struct arena *arena, struct refusal *ret);
 
 /* Returns true, and the refusal, if a resized pod would not fit even on an empty node. Only recent API servers reject
  * such a resize themselves. */
 bool admission_resize_is_infeasible(const struct k8s_pod *desired, const struct admission_node *node,
                                     struct arena *arena, struct refusal *ret);
-
-/* Whether the pod is of the system's own: static, or of such a priority. */
-bool pod_is_critical(const struct k8s_pod *pod);
-/* Marks those who have to go so that there is room for the pod; none when it is enough that those go who do. false: all
- * of them would not be enough. */
-bool preemption_choose(const struct k8s_pod *pod, const struct admission_node *node, struct admission_pod *others,
-                       size_t others_len);
 
 /* nodeSelector and the required terms of node affinity against labels and name. */
 bool node_selector_matches(const struct k8s_pod *pod, const struct json_map *labels, const char *node_name);

@@ -25,6 +25,6 @@ struct admit_step {
     enum admit_check check;   /* the check that must run, waits or has refused; ADMIT_CHECK_NR if the pod passes */
 };
 
-/* has_containers: whether the runtime has containers of the pod. */
-struct admit_step admit_next(const struct k8s_pod *pod, bool has_containers,
+/* is_exempt: the runtime has containers of the pod, or the node has evicted it while it waited. */
+struct admit_step admit_next(const struct k8s_pod *pod, bool is_exempt,
                              const enum admit_result results[static ADMIT_CHECK_NR]);

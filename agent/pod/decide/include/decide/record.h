@@ -91,6 +91,11 @@ struct container_live {
     bool reported_backoff, reported_pull_backoff, reported_killing;
 };
 
+struct run_resources { /* what a run has while its resize is not applied; CPU in thousandths, memory in bytes */
+    bool is_set;
+    int64_t cpu_request, cpu_limit, memory_request, memory_limit;
+};
+
 struct container_record {
     char *name;
     enum container_kind kind;
@@ -103,9 +108,10 @@ struct container_record {
     char *backoff_image;                 /* the image that it applies to; NULL: that of the current run */
     uint32_t backoff_attempt;            /* the run for which it last grew */
     bool replaced;                       /* The agent has stopped the current run in order to start another one. */
-    bool before_restart_all;  /* The current run precedes a restart of all containers. This implies replaced. */
-    bool restarts_to_resize;  /* A resize needs a new run. */
-    struct run_health health; /* of the current run */
+    bool before_restart_all;      /* The current run precedes a restart of all containers. This implies replaced. */
+    bool restarts_to_resize;      /* A resize needs a new run. */
+    struct run_resources applied; /* of the current run */
+    struct run_health health;     /* of the current run */
     struct container_live live;
 };
 
@@ -164,8 +170,9 @@ struct pod_record {
     char *verdict_reason, *verdict_message; /* of a rejection or an eviction */
     int64_t start_wall_ns;                  /* status.startTime */
     bool restarting_all;                    /* All containers are being stopped for a RestartAllContainers rule. */
-    int64_t resizing;    /* the generation whose resources are allocated but not yet applied; 0 if there is none */
-    bool exclusive_cpus; /* The CPU quotas are computed for a pod that has its exclusive CPUs. */
+    int64_t resizing; /* the generation whose resources are allocated but not yet applied; 0 if there is none */
+    int64_t applied_memory_request; /* of the whole pod until that resize is applied; otherwise 0 */
+    bool exclusive_cpus;            /* The CPU quotas are computed for a pod that has its exclusive CPUs. */
     uint32_t next_sandbox_attempt;
     struct rt_ids users;     /* of the pod's user namespace, until its directory has been removed; may be empty */
     bool had_sandbox;        /* The newest sandbox has been ready. */
@@ -189,7 +196,7 @@ struct pod_record *pod_record_free(struct pod_record *r); /* returns NULL */
 DEFINE_CLEANUP(struct pod_record *, pod_record_free)
 /*
  * Returns true if the pod was ended from outside, for a reason that no longer holds: its source had removed it, or an
- * earlier agent (from_before) had rejected it or terminated it for a shutdown.
+ * earlier agent (from_before) had rejected it, preempted it or terminated it for a shutdown.
  */
 bool pod_record_is_remnant(const struct pod_record *r, bool from_before);
 /* The lookups return NULL if there is no such entry. The add functions return the existing entry, or a new one. */

@@ -20,6 +20,9 @@ bool resize_is_none(const struct k8s_pod *a, const struct k8s_pod *b);
 /* The desired object, with the resources that it has in allocated: a new one. NULL: it is too large. */
 struct k8s_object *resize_hold(const struct k8s_object *desired, const struct k8s_pod *allocated);
 
+/* Returns false while an action is applying the allocated resources. */
+bool resize_may_be_allocated(const struct pod_record *r);
+
 struct resize_step {
     const char *container, *id; /* NULL: the pod's group */
     struct rt_resources to;     /* what is 0 stays */
@@ -33,6 +36,7 @@ struct resize_use { /* what a running container has of memory */
     const char *container;
     uint64_t bytes;
 };
-/* Why these steps may not be taken, for people, in the arena: a limit would be below what is used. NULL: they may. */
+/* Why these steps may not be taken, for people, in the arena: a limit would be below what is used. NULL: they may.
+ * pod_bytes: the working set of the pod's cgroup, which includes the files of earlier runs in memory-backed volumes. */
 const char *resize_fault(const struct resize_step *steps, size_t len, const struct resize_use *uses, size_t uses_len,
-                         struct arena *arena);
+                         uint64_t pod_bytes, struct arena *arena);

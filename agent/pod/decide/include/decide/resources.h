@@ -49,6 +49,7 @@ struct rt_hugepages pod_hugepages(const struct k8s_pod *pod, const struct rt_hug
  * sidecars before them, and what sidecars and main containers need together; plus the overhead. CPU in
  * thousandths, all else in whole units. */
 int64_t pod_request(const struct k8s_pod *pod, const char *resource);
+int64_t resource_list_amount(const struct k8s_resource_list *list, const char *resource); /* in the same units */
 int64_t pod_limit(const struct k8s_pod *pod, const char *resource); /* It is 0 if a container has no limit. */
 int64_t container_request(const struct k8s_container *c, const char *resource); /* It defaults to the limit. */
 bool pod_has_own_resources(const struct k8s_pod *pod);                          /* spec.resources sets something. */
@@ -62,13 +63,16 @@ const struct k8s_quantity *container_ceiling(const struct k8s_pod *pod, const st
                                              const char *resource);
 
 /* What holds of what a container was given: the quantities of asked where the kernel was given the same, else what it
- * was given. In the arena; NULL: it is full. */
+ * was given. The kernel does not know the memory request: memory_request is the applied one during a resize, and
+ * otherwise 0. In the arena; NULL: it is full. */
 const struct k8s_resource_requirements *resources_in_force(const struct k8s_resource_requirements *asked,
-                                                           const struct rt_resources *real, struct arena *arena);
+                                                           const struct rt_resources *real, int64_t memory_request,
+                                                           struct arena *arena);
+int64_t applied_cpu_request(const struct rt_resources *real); /* in thousandths */
 /* Fills resources and allocatedResources of the pod's status. group: what holds for its group; NULL: it is not known.
  * false: the arena is full. */
-bool pod_resources(const struct k8s_pod *pod, const struct rt_resources *group, struct arena *arena,
-                   struct k8s_pod_status *ret);
+bool pod_resources(const struct k8s_pod *pod, const struct rt_resources *group, int64_t memory_request,
+                   struct arena *arena, struct k8s_pod_status *ret);
 /* Whether a running container has something else than is asked for: it was made before that changed. */
 bool resources_differ(const struct k8s_resource_requirements *asked, const struct rt_resources *real);
 

@@ -11,10 +11,14 @@
 #include "decide/status_sync.h"
 #include "pod/pods.h"
 
-struct worker_admission {               /* manager/admission.c */
-    int64_t arrival_boot_ns;            /* when admission was first tried; 0 if an earlier agent admitted the pod */
-    struct admission_requests requests; /* as of the last pass, if has_requests */
-    bool has_requests;
+struct worker_admission {        /* manager/admission.c */
+    int64_t arrival_boot_ns;     /* when admission was first tried; 0 if an earlier agent admitted the pod */
+    struct ledger_requests held; /* as of the last pass, if has_held */
+    bool has_held;
+    uint64_t reservation;    /* See struct ledger_pod. */
+    bool is_awaited;         /* likewise */
+    bool is_preempted;       /* by this agent */
+    int64_t wake_boot_ns;    /* when the wait for a stopping pod ends; 0 if there is none */
     bool support_is_checked; /* The current spec has been checked for unsupported fields. */
     bool fields_are_checked; /* An object from the source has been checked for unknown fields. */
 };
@@ -129,6 +133,7 @@ struct pods {
     struct map by_name;  /* by "namespace/name": the first of a chain */
     struct list waiting; /* the pods that wait for admission or for a resize */
     struct list dirty;   /* the pods that need a pass */
+    uint64_t last_reservation;
     struct loop_defer round;
     struct list detached_tasks; /* those whose worker has been freed */
     bool is_stopped;            /* No pass runs any more. */
@@ -166,7 +171,7 @@ struct pod_worker *worker_next_active(const struct pods *p, size_t *i);
 
 /* Schedules a pass for the next round of the loop. */
 void worker_dirty(struct pod_worker *w);
-/* Schedules a pass for each pod that waits for free resources, the most important first. */
+/* Schedules a pass for each pod that waits for free resources: new pods by age, then resizes by importance. */
 void pods_wake_waiting(struct pods *p);
 
 static inline const struct k8s_pod *worker_pod(const struct pod_worker *w)
