@@ -139,6 +139,7 @@ int static_pod_make(const struct k8s_object *read, const struct static_origin *o
     pod.spec.tolerations.len++;
     pod.spec.node_name = o->node_name;
     pod.status.phase = "Pending";
+    pod.status.qos_class = NULL; /* A manifest that was exported and then edited has an outdated one. */
     (void)k8s_time_print(o->seen_wall_ns, 9, seen);
     const struct json_pair marks[] = { { HASH, pod.metadata.uid }, { SEEN, seen }, { POD_SOURCE, o->source } };
     if (!pod.metadata.uid || !annotate(&pod.metadata.annotations, marks, ARRAY_LEN(marks), arena) ||
