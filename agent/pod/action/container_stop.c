@@ -3,6 +3,8 @@
  * container_stop.c - stops a container: its preStop hook, the stop signal, and SIGKILL at the end of the grace period.
  *
  * ACT_CONTAINER_PRE_STOP runs only the hook. It is for a sidecar, whose signal has to wait for the other containers.
+ *
+ * A hook that outlasts the grace period gets no more time before the signal, but runs on until the container exits.
  */
 #include "container_stop.h"
 
@@ -65,15 +67,18 @@ static void stop_on_stopped(void *user, const struct err *err, const void *resul
     struct graceful_stop *s = user;
     struct action *a = s->action;
     const struct rt_container *c = a->task.worker ? worker_find_container(a->task.worker, a->planned.id) : NULL;
-    struct err running = ERR_INIT;
 
     (void)result;
     a->op = NULL;
-    if (!err && c && c->state == RT_CONTAINER_RUNNING) {
-        (void)err_set(&running, -EBUSY, "container %s is still running after it was stopped", a->planned.container);
-        err = &running;
-    }
-    s->done(a, err);
+    if (err)
+        err_copy(&s->err, err);
+    else if (c && c->state == RT_CONTAINER_RUNNING)
+        (void)err_set(&s->err, -EBUSY, "container %s is still running after it was stopped", a->planned.container);
+    s->step = STOP_STEP_ENDED;
+    if (s->hook_is_running)
+        graceful_stop_cancel_hook(s);
+    else
+        s->done(a, s->err.code ? &s->err : NULL);
 }
 
 static void send_stop_signal(struct graceful_stop *s, int64_t grace_ms)
@@ -81,14 +86,19 @@ static void send_stop_signal(struct graceful_stop *s, int64_t grace_ms)
     struct action *a = s->action;
     struct rt_containers *containers = action_ports(a)->runtime->containers;
 
-    if (a->planned.act == ACT_CONTAINER_PRE_STOP) {
-        s->done(a, NULL);
-        return;
-    }
+    s->step = STOP_STEP_SIGNALLED;
     a->request_boot_ns = clock_boot_ns();
     effect("container stop");
     a->op = containers->ops->stop(containers, a->planned.id, grace_ms > MIN_GRACE_MS ? grace_ms : MIN_GRACE_MS,
                                   &(struct rt_call){ .done = stop_on_stopped, .user = s });
+}
+
+static void continue_after_hook(struct graceful_stop *s, int64_t grace_ms)
+{
+    if (s->action->planned.act == ACT_CONTAINER_PRE_STOP)
+        s->done(s->action, NULL);
+    else
+        send_stop_signal(s, grace_ms);
 }
 
 static void on_pre_stop_ended(void *user, const struct err *err)
@@ -97,9 +107,12 @@ static void on_pre_stop_ended(void *user, const struct err *err)
 
     s->hook_is_running = false;
     loop_timer_stop(&s->hook_deadline);
-    if (err && err->code != -ECANCELED)
+    if (err && (err->code != -ECANCELED || s->step == STOP_STEP_ENDED))
         action_report_hook_failure(s->action, WORD_PRE_STOP_FAILED, err);
-    send_stop_signal(s, s->deadline_boot_ms - clock_boot_ms());
+    if (s->step == STOP_STEP_HOOK)
+        continue_after_hook(s, s->deadline_boot_ms - clock_boot_ms());
+    else if (s->step == STOP_STEP_ENDED)
+        s->done(s->action, s->err.code ? &s->err : NULL);
 }
 
 void graceful_stop_cancel_hook(struct graceful_stop *s)
@@ -108,9 +121,10 @@ void graceful_stop_cancel_hook(struct graceful_stop *s)
         hooks_cancel(action_ports(s->action)->hooks, s);
 }
 
+/* A sidecar no longer waits for its turn either. */
 static void on_hook_deadline(struct loop_timer *t)
 {
-    graceful_stop_cancel_hook(container_of(t, struct graceful_stop, hook_deadline));
+    send_stop_signal(container_of(t, struct graceful_stop, hook_deadline), 0);
 }
 
 /* A stop is repeated when its grace period is shortened. Returns true if there is an earlier one. */
@@ -143,7 +157,7 @@ void graceful_stop_begin(struct graceful_stop *s, int64_t grace_ms)
 
     s->deadline_boot_ms = clock_boot_ms() + grace_ms;
     if (shorten_earlier_stops(s) || hook_has_run || !lifecycle || !lifecycle->pre_stop || grace_ms <= 0) {
-        send_stop_signal(s, grace_ms);
+        continue_after_hook(s, grace_ms);
         return;
     }
     s->hook_is_running = true;
@@ -154,7 +168,7 @@ void graceful_stop_begin(struct graceful_stop *s, int64_t grace_ms)
 void graceful_stop_init(struct graceful_stop *s, struct action *a,
                         void (*done)(struct action *a, const struct err *err))
 {
-    *s = (struct graceful_stop){ .action = a, .done = done };
+    *s = (struct graceful_stop){ .action = a, .done = done, .err = ERR_INIT };
     loop_timer_init(&s->hook_deadline, action_ports(a)->loop, "preStop", on_hook_deadline);
 }
 

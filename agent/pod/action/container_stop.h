@@ -14,9 +14,11 @@ void action_report_hook_failure(struct action *a, enum word word, const struct e
 struct graceful_stop {
     struct action *action;
     void (*done)(struct action *a, const struct err *err);
+    enum { STOP_STEP_HOOK, STOP_STEP_SIGNALLED, STOP_STEP_ENDED } step;
     bool hook_is_running;
     int64_t deadline_boot_ms;        /* the end of the grace period */
-    struct loop_timer hook_deadline; /* cancels the preStop hook at that time */
+    struct loop_timer hook_deadline; /* sends the signal at that time if the preStop hook still runs */
+    struct err err;                  /* the result, while the hook is being cancelled */
 };
 
 void graceful_stop_init(struct graceful_stop *s, struct action *a,
