@@ -190,6 +190,7 @@ void oracle_evicts(struct oracle *o, const char *uid, int64_t grace_ms)
 void oracle_save_begins(struct oracle *o, const char *uid)
 {
     struct life *l = life_of(o, uid);
+    mark_interrupted_runs(l);
     l->saving = l->knows;
     l->saving_learnt = l->learnt;
     l->is_saving = true;
@@ -266,6 +267,7 @@ void oracle_agent_died(struct oracle *o)
     for (size_t n = 0; map_next(&o->lives, &n, &uid, &value);) {
         struct life *l = value;
         l->knows = l->saved;
+        l->agent_died_ms = sim_now_ms();
         l->unheard_ms = sim_now_ms();
         l->forgot = l->forgot || l->is_saving || l->disk_fails;
         for (size_t i = 0; i < l->len; i++) {

@@ -53,6 +53,7 @@ struct oracle_run {
     bool end_reported;     /* The API server has shown its end. */
     bool restart_reported; /* The API server has shown that another run follows, so an agent can learn it there. */
     bool end_lost;         /* A power cut has left the agent without its exit code. */
+    bool interrupted;      /* A save may have recorded a reason to stop it and to run another one. */
     bool unconfirmed;      /* It was created from a record that a power cut had rolled back. */
 };
 

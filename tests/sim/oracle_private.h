@@ -49,6 +49,7 @@ struct life { /* one pod */
     int64_t unheard_ms;                 /* since when a new agent knows it from its disk alone; 0: it has heard of it */
     bool forgot;                        /* an agent has died before the disk had taken what it knew */
     int64_t power_cut_ms;
+    int64_t agent_died_ms, sandbox_lost_ms;       /* the last time */
     unsigned learnt, saving_learnt, saved_learnt; /* how much the agent knows of its runs (oracle_run.again) */
     int64_t evicted_grace_ms;                     /* -1: it is not */
     char *sandbox_id;                             /* the newest; NULL: there was none */
@@ -83,6 +84,8 @@ bool is_its_turn(const struct life *l, const char *name);
 bool is_held_up(const struct life *l); /* by a sidecar */
 /* Of a preStop hook: none without a grace, unless the pod is to go. */
 bool hook_has_time(const struct life *l);
+/* Marks the live runs that have another image or a lost sandbox. */
+void mark_interrupted_runs(struct life *l);
 void learn_again(struct life *l, struct oracle_run *r); /* another run follows this one, whatever its exit code */
 void stop_begins(struct life *l, struct oracle_run *r,
                  const struct k8s_container *c); /* or its hook; c: NULL: unknown */

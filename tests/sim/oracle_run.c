@@ -103,6 +103,8 @@ static bool may_run_again(const struct life *l, const struct known *c, const str
     if ((before->end_lost || runs_from_old_record(l)) && oracle_restarts(pod_heard(l), c->name, 255))
         return true;
     return begins_anew(l, c, before) || before->again || before->restart_reported ||
+           (before->interrupted &&
+            (before->stop_ms >= 0 || before->pre_stop_ms >= 0 || l->agent_died_ms > before->created_ms)) ||
            (before->stop_ms >= 0 && changed) || oracle_restarts(pod_heard(l), c->name, before->exit_code);
 }
 
@@ -273,14 +275,34 @@ static bool mains_are_done(const struct life *l)
     return true;
 }
 
-/* Since when the agent knows that this run is to end. */
+/* The last exit of a container other than a sidecar. */
+static int64_t work_ended_ms(const struct life *l)
+{
+    int64_t last_ms = 0;
+    bool init;
+    for (size_t i = 0; i < l->len; i++) {
+        const struct k8s_container *c = spec_find(pod_heard(l), l->containers[i].name, &init);
+        const struct oracle_run *r = run_last(&l->containers[i]);
+        if (c && r && !is_sidecar(c, init) && r->ended_ms > last_ms)
+            last_ms = r->ended_ms;
+    }
+    return last_ms;
+}
+
+/* The earliest time at which the grace period of this run may have begun. A new agent restarts it. */
 static int64_t stop_known_ms(const struct life *l, const struct oracle_run *r)
 {
     int64_t since_ms = r->pre_stop_ms >= 0 ? r->pre_stop_ms : r->stop_ms >= 0 ? r->stop_ms : sim_now_ms();
     if (l->knows.stop_heard_ms >= 0 && l->knows.stop_heard_ms < since_ms)
         since_ms = l->knows.stop_heard_ms;
+    if (mains_are_done(l) && work_ended_ms(l) < since_ms)
+        since_ms = work_ended_ms(l);
+    if (!l->sandbox_ready && l->sandbox_lost_ms < since_ms)
+        since_ms = l->sandbox_lost_ms;
     int64_t deadline_ms = l->heard_ms + pod_heard(l)->spec.active_deadline_seconds.value * 1000;
-    return deadline_may_be_over(l) && deadline_ms < since_ms ? deadline_ms : since_ms;
+    if (deadline_may_be_over(l) && deadline_ms < since_ms)
+        since_ms = deadline_ms;
+    return since_ms > l->agent_died_ms ? since_ms : l->agent_died_ms;
 }
 
 static void check_grace(const struct life *l, const char *name, const struct oracle_run *r, int64_t grace_ms)
@@ -312,6 +334,17 @@ void learn_again(struct life *l, struct oracle_run *r)
 {
     if (!r->again)
         r->again = ++l->learnt;
+}
+
+void mark_interrupted_runs(struct life *l)
+{
+    bool init;
+    for (size_t i = 0; l->heard && i < l->len; i++) {
+        struct oracle_run *r = run_last(&l->containers[i]);
+        const struct k8s_container *c = spec_find(pod_heard(l), l->containers[i].name, &init);
+        if (c && run_lives(r) && (!str_eq(c->image, r->image) || !l->sandbox_ready))
+            r->interrupted = true;
+    }
 }
 
 void stop_begins(struct life *l, struct oracle_run *r, const struct k8s_container *c)
@@ -356,11 +389,13 @@ static void see_signalled(const struct life *l, const struct rt_container *rt, i
     const struct oracle_run *r = run_of(known_find(l, rt->name), rt->attempt);
     if (is_wanted(l) && !deadline_may_be_over(l) && c && str_eq(c->image, rt->image) && !lost &&
         !is_outgrown(pod_heard(l), c, rt) && !(is_sidecar(c, init) && mains_are_done(l)) && !health_is_bad(r) &&
-        !r->again && !r->unconfirmed)
+        !r->again && !r->interrupted && !r->unconfirmed)
         breach(l, rt->name, "a container is stopped without a reason");
     if (c && c->lifecycle && c->lifecycle->pre_stop && r->pre_stop_ms < 0 && grace_ms > GRACE_MIN_MS)
         breach(l, rt->name, "a container is stopped without its preStop hook");
-    if (c && is_sidecar(c, init) && !is_wanted(l) && mains_live(l) && !health_is_bad(r))
+    /* Once the grace period is over, it has the least grace and waits for nobody. */
+    if (c && is_sidecar(c, init) && (!is_wanted(l) || lost) && mains_live(l) && !health_is_bad(r) &&
+        grace_ms > GRACE_MIN_MS)
         breach(l, rt->name, "a sidecar is stopped before the main containers have ended");
     check_grace(l, rt->name, r, grace_ms);
 }
@@ -389,8 +424,8 @@ void oracle_fact(struct oracle *o, const struct rt_fake_fact *fact)
         break;
     case RT_FAKE_SANDBOX_ENDED:
     case RT_FAKE_SANDBOX_GONE:
-        if (str_eq(l->sandbox_id, fact->sandbox->id))
-            l->sandbox_ready = false;
+        if (str_eq(l->sandbox_id, fact->sandbox->id) && TAKE(l->sandbox_ready, false))
+            l->sandbox_lost_ms = sim_now_ms();
         break;
     case RT_FAKE_CREATED:
         see_created(l, fact->container);

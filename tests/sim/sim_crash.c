@@ -172,6 +172,40 @@ static bool run_once(struct life *l)
     return ok;
 }
 
+/* ---- a job that exits with 0 on SIGTERM loses its sandbox ---- */
+
+static bool interrupt_job(struct life *l, const char *policy, const char *phase)
+{
+    struct world *w = &l->w;
+    struct pod_view view;
+    bool ok = true;
+    AUTO(free)
+    char *json = xasprintf(
+        "{'metadata':{'name':'job'},'spec':{'restartPolicy':'%s','containers':[{'name':'a','image':'polite:1'}]}}",
+        policy);
+    w->slower_ms[CALL_SAVE] = 50; /* A signal that did not wait for the save would be faster. */
+    world_start_agent(w);
+    l->uid = world_create(w, json);
+    sim_run_for(w->loop, 2000);
+    AUTO(free) char *sandbox = pods_find_uid(w->pods, l->uid, &view) ? xstrdup(view.sandbox_id) : NULL;
+    CHECK(sandbox && rt_fake_break_sandbox(w->fake, sandbox) == 0);
+    run_for(l, 5000);
+    CHECK(str_eq(world_phase(w, l->uid), phase));
+    world_delete(w, l->uid, 5);
+    sim_run_for(w->loop, 10000);
+    return ok;
+}
+
+static bool resume_job(struct life *l)
+{
+    return interrupt_job(l, "OnFailure", "Running");
+}
+
+static bool fail_job(struct life *l)
+{
+    return interrupt_job(l, "Never", "Failed");
+}
+
 /* ---- all of them ---- */
 
 static bool run_life(bool (*live)(struct life *l), uint64_t die_after, bool *ret_died)
@@ -186,6 +220,7 @@ static bool run_life(bool (*live)(struct life *l), uint64_t die_after, bool *ret
                        .present = true, .exits = true, .run_ms = 300, .exit_code = 1, .runs_before_steady = 1 });
     rt_fake_script(w->fake, "late:1", &(struct rt_fake_script){ .pull_ms = 700, .start_failures = 1 });
     rt_fake_script(w->fake, "job:1", &(struct rt_fake_script){ .present = true, .exits = true, .run_ms = 300 });
+    rt_fake_script(w->fake, "polite:1", &(struct rt_fake_script){ .present = true, .exits_zero_on_stop = true });
     bool ok = live(&l);
     CHECK(world_is_clean(w, l.uid));
     CHECK(world_broken(w) == 0);
@@ -200,7 +235,8 @@ static bool run_life(bool (*live)(struct life *l), uint64_t die_after, bool *ret
 
 int main(void)
 {
-    static bool (*const lives[])(struct life * l) = { live_and_go, stay_ended, leave_nothing, keep_message, run_once };
+    static bool (*const lives[])(struct life * l) = { live_and_go, stay_ended, leave_nothing, keep_message,
+                                                      run_once,    resume_job, fail_job };
     uint64_t count = 0, failed = 0;
     log_set_level(LOG_LEVEL_ERROR);
     for (size_t i = 0; i < ARRAY_LEN(lives); i++) {

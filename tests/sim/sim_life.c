@@ -54,21 +54,22 @@ FACT(a_crash_is_restarted_at_once_and_then_waits_longer_each_time)
     assert_true(rt_fake_count_pod(world.fake, uid, false) <= 3); /* a sandbox, two runs */
 }
 
-FACT(a_tag_that_moves_changes_no_image_that_was_checked)
+FACT(a_tag_that_moves_takes_effect_only_at_the_next_attempt)
 {
     rt_fake_script(world.fake, "app:1", &(struct rt_fake_script){ .present = true });
-    const char *uid = world_create(&world, "{\"metadata\":{\"name\":\"strict\"},\"spec\":{\"securityContext\":"
-                                           "{\"runAsNonRoot\":true},\"containers\":[{\"name\":\"c\",\"image\":"
-                                           "\"app:1\",\"imagePullPolicy\":\"IfNotPresent\"}]}}");
-    sim_run_for(world.loop, 1000);
-    const char *refusal = "container has runAsNonRoot and image will run as root (pod: \"strict_default(uid-1)\", "
-                          "container: c)";
-    assert_string_equal(world_container(&world, uid, "c")->state.waiting->reason, "CreateContainerConfigError");
-    assert_string_equal(world_container(&world, uid, "c")->state.waiting->message, refusal);
+    const char *uid = world_create(&world,
+                                   "{'metadata':{'name':'strict'},'spec':{'containers':[{'name':'first','image':"
+                                   "'server:1','lifecycle':{'postStart':{'sleep':{'seconds':2}}}},{'name':'c',"
+                                   "'image':'app:1','securityContext':{'runAsNonRoot':true}}]}}");
+    sim_run_for(world.loop, 1000); /* The image has been resolved, and its container waits for the hook. */
     rt_fake_script(world.fake, "app:1", &(struct rt_fake_script){ .present = true, .has_uid = true, .uid = 1000 });
-    sim_run_for(world.loop, 600 * 1000); /* tried again, many times */
-    assert_non_null(world_container(&world, uid, "c")->state.waiting);
-    assert_string_equal(world_container(&world, uid, "c")->state.waiting->message, refusal);
+    sim_run_for(world.loop, 1500);
+    assert_string_equal(world_container(&world, uid, "c")->state.waiting->reason, "CreateContainerConfigError");
+    assert_string_equal(
+        world_container(&world, uid, "c")->state.waiting->message,
+        "container has runAsNonRoot and image will run as root (pod: \"strict_default(uid-1)\", container: c)");
+    sim_run_for(world.loop, 2000);
+    assert_non_null(world_container(&world, uid, "c")->state.running);
 }
 
 FACT(a_failed_container_is_not_restarted_when_never)

@@ -199,6 +199,15 @@ static bool has_initialized(const struct container_status_in *in)
     return container_is_ready(&last, rec) && !was_stopped;
 }
 
+/* Returns true if a container that never ran counts as killed when its pod is over. As on a kubelet, a pod that never
+ * initialized shows its first init container in this way, so that a Job's failure policy finds an exit code. */
+static bool was_due(const struct container_status_in *in, const struct container_ref *c)
+{
+    if (c->kind == CONTAINER_MAIN)
+        return has_initialized(in);
+    return c->kind != CONTAINER_EPHEMERAL && c->index == 0;
+}
+
 /* A container of a pod that is over and that nobody saw end. */
 static const struct k8s_container_state_terminated *lost(const struct container_status_in *in)
 {
@@ -223,7 +232,8 @@ static void state_waiting(const struct container_status_in *in, struct waiting w
 static bool comes_again_anyhow(const struct k8s_pod *pod, const struct container_ref *c,
                                const struct container_record *rec)
 {
-    return rec->replaced || (!container_is_done(pod, c, rec) && !container_restarts(pod, c, rec->current->exit_code));
+    return run_is_replaced(rec) ||
+           (!container_is_done(pod, c, rec) && !container_restarts(pod, c, rec->current->exit_code));
 }
 
 /* The state of one that does not run. Returns the run that is shown as its last. */
@@ -239,12 +249,12 @@ static const struct rt_container *idle_state(const struct container_status_in *i
     } else if (i->state == RT_CONTAINER_EXITED && !in->over && in->r->stop == STOP_NONE &&
                comes_again_anyhow(in->pod, c, rec)) {
         last = i;
-        enum word word = rec->before_restart_all ? WORD_RESTARTING_ALL : WORD_CONTAINER_CREATING;
-        state_waiting(in, wait_for_word(in, word, rec->before_restart_all ? word_text(word)->format : NULL), &s->state);
+        const bool all = rec->stop == RUN_STOP_RESTART_ALL;
+        const enum word word = all ? WORD_RESTARTING_ALL : WORD_CONTAINER_CREATING;
+        state_waiting(in, wait_for_word(in, word, all ? word_text(word)->format : NULL), &s->state);
     } else if (i->state == RT_CONTAINER_EXITED) {
         s->state.terminated = terminated(in, i);
-    } else if (in->over && c->kind == CONTAINER_MAIN && in->r->verdict != VERDICT_REJECTED &&
-               last->state != RT_CONTAINER_EXITED && has_initialized(in)) {
+    } else if (in->over && last->state != RT_CONTAINER_EXITED && was_due(in, c)) {
         s->state.terminated = lost(in);
     } else if (last->state == RT_CONTAINER_EXITED &&
                (in->over || (in->r->stop != STOP_NONE && rec->live.in_flight != ACT_CONTAINER_START))) {
@@ -289,10 +299,11 @@ static bool container_status_fill(const struct container_status_in *in, const st
                                   const struct container_record *rec, struct k8s_container_status *s)
 {
     const struct rt_container *i = rec->current;
+    const char *image = i->state == RT_CONTAINER_NONE ? rec->previous->image : i->image;
     uint32_t count = i->state == RT_CONTAINER_NONE ? rec->next_attempt : i->attempt;
     *s = (struct k8s_container_status){
         .name = c->spec->name,
-        .image = str_or(c->spec->image, ""),
+        .image = str_or(arena_strdup(in->arena, str_empty(image) ? c->spec->image : image), ""),
         .image_id = str_or(arena_strdup(in->arena, str_or(rec->image_ref, i->image_id)), ""),
         .restart_count = (int32_t)count,
         .ready = container_is_ready(c, rec),
@@ -324,6 +335,28 @@ static int container_status_by_name(const void *a, const void *b)
 {
     const struct k8s_container_status *x = a, *y = b;
     return strcmp(x->name, y->name);
+}
+
+static const struct k8s_container_status *status_named(const struct k8s_container_status *items, size_t len,
+                                                       const char *name)
+{
+    for (size_t i = 0; i < len; i++)
+        if (str_eq(items[i].name, name))
+            return &items[i];
+    return NULL;
+}
+
+const struct k8s_container_status *pod_status_container(const struct k8s_pod_status *s, const char *name)
+{
+    const struct k8s_container_status *c = NULL;
+
+    if (s)
+        c = status_named(s->container_statuses.items, s->container_statuses.len, name);
+    if (s && !c)
+        c = status_named(s->init_container_statuses.items, s->init_container_statuses.len, name);
+    if (s && !c)
+        c = status_named(s->ephemeral_container_statuses.items, s->ephemeral_container_statuses.len, name);
+    return c;
 }
 
 bool container_statuses(const struct container_status_in *in, struct k8s_pod_status *status)

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/now.h"
 #include "base/str.h"
 
 static const struct container_traits traits[CONTAINER_KIND_NR] = {
@@ -275,11 +276,23 @@ bool container_restarts_unhealthy(const struct k8s_pod *pod, const struct contai
     return restart_policy_from(c->spec->restart_policy, pod_restart_policy(pod)) != RESTART_NEVER;
 }
 
+#define GRACE_MAX_S (INT64_C(100) * 365 * 24 * 3600)
+
+int64_t grace_period_ms(int64_t seconds)
+{
+    return seconds <= 0 ? 0 : (seconds < GRACE_MAX_S ? seconds : GRACE_MAX_S) * 1000;
+}
+
+int64_t grace_period_end_ns(int64_t start_ns, int64_t grace_ms)
+{
+    return start_ns + (grace_ms < GRACE_MAX_S * 1000 ? grace_ms : GRACE_MAX_S * 1000) * NS_PER_MS;
+}
+
 int64_t spec_grace_ms(const struct k8s_pod *pod)
 {
     enum { DEFAULT_GRACE_S = 30 };
     int64_t s = DEFAULT_GRACE_S;
     if (pod && pod->spec.termination_grace_period_seconds.has)
         s = pod->spec.termination_grace_period_seconds.value;
-    return s > 0 ? s * 1000 : 0;
+    return grace_period_ms(s);
 }

@@ -5,6 +5,7 @@
 #include "decide/backoff.h"
 #include "decide/note.h"
 #include "decide/plan.h"
+#include "decide/run_stop.h"
 #include "decide/status.h"
 #include "k8s/pod_status.h"
 #include "rt/container.h"
@@ -18,9 +19,6 @@ enum { EXIT_CODE_REBOOTED = 255 }; /* containerd's code for a container that was
 const struct seen_sandbox *sandbox_usable(const struct k8s_pod *pod, const struct pod_observed *seen);
 /* Returns true if no more containers of the pod will be started. pod may be NULL. */
 bool pod_ends(const struct k8s_pod *pod, const struct pod_record *r);
-/* Returns true if the agent stops the current run to start another one, so that its exit code means nothing. */
-bool container_is_replaced(const struct k8s_pod *pod, const struct container_ref *c,
-                           const struct container_record *rec);
 /* Returns true if the current run has ended and the container will not be restarted while the pod is wanted. */
 bool container_is_done(const struct k8s_pod *pod, const struct container_ref *c, const struct container_record *rec);
 /* Returns true if the container's spec no longer matches the existing container. */
@@ -42,6 +40,23 @@ struct container_record *record_of(const struct pod_record *r, size_t i, const c
 int64_t pull_backoff_shown_boot_ns(const struct container_record *c);
 /* Formats "name_namespace(uid)", the form in which messages name a pod. Returns out. */
 const char *pod_display_name(const struct k8s_pod *pod, char *out, size_t size);
+/* Returns the earliest time of the pod's next restart of all containers. */
+int64_t restart_all_due_boot_ns(const struct pod_record *r);
+
+/* ---- run_stop.c ---- */
+
+/* Returns the reason why the created or running container must not go on, or RUN_STOP_NONE. pod may be NULL. */
+enum run_stop run_stop_cause(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *seen,
+                             const struct container_record *rec);
+/* Records the present cause for a running container, unless its stop has begun for a reason of at least that weight. */
+void run_stop_record(struct container_record *rec, enum run_stop why, const struct now *now);
+/* The run has exited. Drops a reason on which the agent has not acted. */
+void run_stop_withdraw(struct container_record *rec);
+
+/* ---- status.c ---- */
+
+/* Returns NULL if the status has no such condition. */
+const struct k8s_pod_condition *condition_find(const struct k8s_pod_status *s, const char *type);
 
 /* ---- container_status.c ---- */
 

@@ -106,14 +106,10 @@ static bool is_queued_before(const struct k8s_pod *pod, const struct ledger_pod 
     return claimant->desired || ledger_compare_queued(pod, claimant->pod) < 0;
 }
 
-/* The time of the stop is on the boot clock only after the pod's first pass. */
+/* A new agent restarts the grace period in the pod's first pass. */
 static int64_t grace_end_boot_ns(const struct pod_record *r, const struct now *now)
 {
-    const int64_t century_ms = INT64_C(100) * 365 * 24 * 3600 * 1000;
-    struct moment stopped = r->live.stopped;
-
-    moment_set(&stopped, r->stop_wall_ns, now);
-    return stopped.boot_ns + (r->stop_grace_ms < century_ms ? r->stop_grace_ms : century_ms) * NS_PER_MS;
+    return grace_period_end_ns(r->live.ending_boot_ns ? r->live.ending_boot_ns : now->boot_ns, r->stop_grace_ms);
 }
 
 /* A critical pod waits for a pod that ends soon, which saves a victim, but not for one that fails to end. Other pods

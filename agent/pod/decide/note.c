@@ -64,21 +64,6 @@ static enum pod_act *lane_of(struct pod_record *r, struct container_record *c, e
 
 /* ---- beginnings ---- */
 
-static bool is_changed(const struct noted *n)
-{
-    return n->r->stop == STOP_NONE && n->ref.spec && container_is_changed(&n->ref, n->c);
-}
-
-/* Whether the stop interrupts a healthy run of a pod that goes on, as for a new sandbox. A program that exits with 0 on
- * SIGTERM has then not finished its work. */
-static bool interrupts_run(const struct noted *n, const struct pod_action *a)
-{
-    const struct rt_container *run = n->c->current;
-    return run->state == RT_CONTAINER_RUNNING && str_eq(a->id, run->id) && !run->unsupervised &&
-           n->ref.kind != CONTAINER_EPHEMERAL && container_failed_probe(n->c) == PROBE_KIND_NR &&
-           !n->r->restarting_all && !pod_ends(n->pod, n->r);
-}
-
 /* Whether nothing of the pod's main work goes on or begins again: then it is the pod that ends. */
 static bool pod_ends_with(const struct noted *n)
 {
@@ -97,13 +82,14 @@ static void say_killing(const struct noted *n)
     enum probe_kind failed = container_failed_probe(n->c);
     bool sidecar = n->ref.spec && n->ref.kind == CONTAINER_SIDECAR; /* of which it is not said that they come again */
     const char *what = sidecar ? "Init container" : "Container";
+    const enum run_stop why = n->r->stop == STOP_NONE && n->ref.spec ? n->c->stop : RUN_STOP_POD;
     if (n->r->restarting_all && n->r->stop == STOP_NONE) {
         SAY(n, WORD_KILLING_ALL);
-    } else if (is_changed(n)) {
+    } else if (why == RUN_STOP_IMAGE) {
         SAY(n, WORD_KILLING_CHANGED, what, n->c->name, sidecar ? "" : ", will be restarted");
-    } else if (n->r->stop == STOP_NONE && n->c->restarts_to_resize) {
+    } else if (why == RUN_STOP_RESIZE) {
         SAY(n, WORD_KILLING_RESIZED, n->c->name);
-    } else if (n->r->stop == STOP_NONE && n->ref.spec && failed != PROBE_KIND_NR && !pod_ends_with(n)) {
+    } else if (why == RUN_STOP_PROBE && !pod_ends_with(n)) {
         bool again = !sidecar && container_restarts_unhealthy(n->pod, &n->ref);
         SAY(n, WORD_KILLING_UNHEALTHY, what, n->c->name, failed == PROBE_LIVENESS ? "liveness" : "startup",
             again ? ", will be restarted" : "");
@@ -140,7 +126,7 @@ void note_begin(struct pod_record *r, const struct k8s_pod *pod, const struct po
     case ACT_CONTAINER_STOP:
         n.c->live.pre_stop_has_run = n.c->live.pre_stop_has_run || a->act == ACT_CONTAINER_PRE_STOP;
         n.c->live.in_flight_stop_ms = a->grace_ms;
-        n.c->replaced = n.c->replaced || n.c->restarts_to_resize || is_changed(&n) || interrupts_run(&n, a);
+        n.c->live.stop_is_pending = false;
         if (!n.c->live.reported_killing)
             say_killing(&n);
         n.c->live.reported_killing = true;
@@ -182,12 +168,18 @@ static void image_is_here(const struct noted *n, const struct pod_result *result
     n->c->live.reported_pull_backoff = false;
 }
 
-/* Tries again after a while; the container waits with this reason. */
-static void image_fails(const struct noted *n, enum word word, const char *message)
+/* The container now waits for its image, and no longer with the reason of an earlier attempt to create it. */
+static void image_backs_off(const struct noted *n, const char *reason, const char *message)
 {
-    backoff_fail(&n->c->live.pull, BACKOFF_PULL, n->policy, n->now, word_reason(word), message);
+    backoff_fail(&n->c->live.pull, BACKOFF_PULL, n->policy, n->now, reason, message);
+    retry_clear(&n->c->live.create);
     n->c->live.image = IMAGE_UNKNOWN;
     n->c->live.reported_pull_backoff = false;
+}
+
+static void image_fails(const struct noted *n, enum word word, const char *message)
+{
+    image_backs_off(n, word_reason(word), message);
     SAY(n, WORD_FAILED, word_reason(word));
 }
 
@@ -248,9 +240,7 @@ static void end_image_pull(const struct noted *n, const struct pod_result *resul
     const char *reason = pull_reason(result->reason);
     SAY(n, WORD_PULL_FAILED, note_image_of(n), or_unknown(result->message));
     SAY(n, WORD_FAILED, reason);
-    backoff_fail(&n->c->live.pull, BACKOFF_PULL, n->policy, n->now, reason, or_unknown(result->message));
-    n->c->live.image = IMAGE_UNKNOWN;
-    n->c->live.reported_pull_backoff = false;
+    image_backs_off(n, reason, or_unknown(result->message));
 }
 
 static void end_create(const struct noted *n, const struct pod_result *result)
@@ -264,6 +254,9 @@ static void end_create(const struct noted *n, const struct pod_result *result)
     if (!str_eq(n->c->live.create.message, result->message) || !str_eq(n->c->live.create.reason, reason))
         SAY(n, WORD_FAILED, or_unknown(result->message));
     backoff_fail(&n->c->live.create, BACKOFF_STEP, n->policy, n->now, reason, or_unknown(result->message));
+    /* Before the next attempt, an image may be removed or its tag may move. */
+    n->c->live.image = IMAGE_UNKNOWN;
+    n->c->live.images_present = 0;
 }
 
 static void note_end_start(const struct noted *n, const struct pod_result *result)
@@ -277,7 +270,9 @@ static void note_end_start(const struct noted *n, const struct pod_result *resul
     }
     n->c->live.pre_stop_has_run = result->reported &&
                                   spec_grace_ms(n->pod) > 0; /* it was to be stopped: its postStart hook failed */
-    if (!ran)
+    if (ran)
+        n->c->stop = RUN_STOP_HOOK;
+    else
         SAY(n, WORD_FAILED, or_unknown(result->message));
     backoff_fail(&n->c->live.create, BACKOFF_STEP, n->policy, n->now,
                  word_reason(ran ? WORD_POST_START_ERROR : WORD_RUN_ERROR), or_unknown(result->message));
@@ -428,6 +423,8 @@ bool note_probe(struct pod_record *r, const char *container, uint32_t attempt, e
         c->health.probes[kind] == verdict)
         return false;
     c->health.probes[kind] = verdict;
+    if (c->stop == RUN_STOP_NONE && container_failed_probe(c) != PROBE_KIND_NR)
+        c->stop = RUN_STOP_PROBE;
     return true;
 }
 
@@ -506,13 +503,14 @@ void note_replaced(struct pod_record *r, const char *message)
 
 void note_stop(struct pod_record *r, enum stop_reason why, int64_t grace_ms, const struct now *now)
 {
+    if (r->stop == STOP_NONE || !r->live.ending_boot_ns)
+        r->live.ending_boot_ns = now->boot_ns;
     if (r->stop == STOP_NONE) {
         r->stop = why;
         r->stop_wall_ns = now->wall_ns;
         r->stop_grace_ms = grace_ms;
     }
-    moment_set(&r->live.stopped, r->stop_wall_ns, now);
-    int64_t end_ms = (now->boot_ns - r->live.stopped.boot_ns) / NS_PER_MS + grace_ms;
+    int64_t end_ms = (now->boot_ns - r->live.ending_boot_ns) / NS_PER_MS + grace_ms;
     if (end_ms < r->stop_grace_ms)
         r->stop_grace_ms = end_ms;
 }

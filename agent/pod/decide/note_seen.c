@@ -57,7 +57,9 @@ static void next_run(struct container_record *c)
     c->live.image = IMAGE_UNKNOWN; /* the next run asks again */
     c->live.images_present = 0;
     c->live.sync = RUN_SYNC_NONE;
-    c->replaced = c->restarts_to_resize = c->before_restart_all = false;
+    c->stop = RUN_STOP_NONE;
+    c->live.stop_boot_ns = 0;
+    c->live.stop_is_pending = c->restarts_to_resize = c->before_restart_all = false;
     c->live.reported_backoff = c->live.reported_killing = c->live.pre_stop_has_run = false;
     c->applied = (struct run_resources){ .is_set = false };
     c->live.previous_ended = c->live.ended;
@@ -130,6 +132,8 @@ static void see_container(struct pod_record *r, const struct k8s_pod *pod, const
         next_run(c);
     if (seen->oom_killed && seen->state == RT_CONTAINER_EXITED && c->current->state != RT_CONTAINER_EXITED)
         c->live.oom.at_exit = true;
+    if (seen->state == RT_CONTAINER_RUNNING && c->current->state == RT_CONTAINER_EXITED)
+        c->stop = RUN_STOP_NONE; /* The status has described a lost run with the same number. */
     see_run(&c->current, seen);
 }
 
@@ -174,6 +178,7 @@ static void settle_container(const struct pod_record *r, const struct k8s_pod *p
         c->live.sync = RUN_SYNC_NEEDED;
     if (c->current->state != RT_CONTAINER_EXITED)
         return;
+    run_stop_withdraw(c);
     if (!c->live.exit_seen_boot_ns)
         c->live.exit_seen_boot_ns = now->boot_ns;
     if (!c->current->reason) {
@@ -185,7 +190,6 @@ static void settle_container(const struct pod_record *r, const struct k8s_pod *p
 
 static void see_moments(struct pod_record *r, const struct now *now)
 {
-    moment_set(&r->live.stopped, r->stop_wall_ns, now);
     for (size_t i = 0; i < r->containers_len; i++) {
         struct container_record *c = &r->containers[i];
         moment_set(&c->live.started, c->current->started_wall_ns, now);
@@ -223,8 +227,7 @@ static int64_t deletion_grace_ms(const struct k8s_pod *pod)
 {
     if (!pod || !pod->metadata.deletion_grace_period_seconds.has)
         return spec_grace_ms(pod);
-    int64_t s = pod->metadata.deletion_grace_period_seconds.value;
-    return s > 0 ? s * 1000 : 0;
+    return grace_period_ms(pod->metadata.deletion_grace_period_seconds.value);
 }
 
 /* The source may not say so again: it is remembered at once. */
@@ -264,9 +267,8 @@ static void see_reasons_to_stop(struct pod_record *r, const struct k8s_pod *pod,
  */
 static bool asks_for_it(const struct k8s_pod *pod, const struct container_ref *c, const struct container_record *rec)
 {
-    const struct k8s_container_restart_rule *rule = container_restart_rule(c, rec->current->exit_code);
-    return rec->current->state == RT_CONTAINER_EXITED && !container_is_replaced(pod, c, rec) && rule &&
-           str_eq(rule->action, "RestartAllContainers");
+    return rec->current->state == RT_CONTAINER_EXITED &&
+           exit_outcome_of(pod, c, rec->stop, rec->current->exit_code) == EXIT_RESTARTS_ALL;
 }
 
 /* The agent stops sidecars only after the other containers have exited, so an earlier exit is the sidecar's own. The
@@ -298,9 +300,11 @@ static void leave_behind(struct container_record *c)
     c->live.image_check_sandbox = 0;
     if (c->kind == CONTAINER_EPHEMERAL || c->current->state != RT_CONTAINER_EXITED)
         return;
-    c->before_restart_all = c->replaced = true;
+    const bool was_killed = c->stop == RUN_STOP_RESTART_ALL && !c->before_restart_all;
+    c->stop = RUN_STOP_RESTART_ALL;
+    c->before_restart_all = true;
     c->backoff_ms = 0;
-    if (!c->live.reported_killing) /* it has ended by itself */
+    if (!was_killed)
         return;
     struct rt_container killed = *c->current;
     killed.exit_code = EXIT_CODE_KILLED; /* whatever it made of its two seconds */
@@ -309,7 +313,7 @@ static void leave_behind(struct container_record *c)
     record_run(&c->current, rt_container_keep(&killed));
 }
 
-static void restart_all_see(struct pod_record *r, const struct k8s_pod *pod)
+static void restart_all_see(struct pod_record *r, const struct k8s_pod *pod, const struct now *now)
 {
     bool settled = true;
     if (r->stop != STOP_NONE || phase_is_terminal(r->phase))
@@ -322,11 +326,30 @@ static void restart_all_see(struct pod_record *r, const struct k8s_pod *pod)
     }
     for (size_t i = 0; i < r->containers_len; i++)
         settled = settled && is_settled(&r->containers[i]);
-    if (!r->restarting_all || !settled)
+    if (!r->restarting_all || !settled || now->boot_ns < restart_all_due_boot_ns(r))
         return;
+    r->live.restarted_all_boot_ns = now->boot_ns;
     r->restarting_all = false;
     for (size_t i = 0; i < r->containers_len; i++)
         leave_behind(&r->containers[i]);
+}
+
+/* Starts the grace period of a pod that ends, and records why each run is stopped. */
+static void see_stops(struct pod_record *r, const struct k8s_pod *pod, const struct pod_observed *seen,
+                      const struct now *now)
+{
+    if (!pod && !seen->sources_ready)
+        return;
+    if (!pod_ends(pod, r))
+        r->live.ending_boot_ns = 0;
+    else if (!r->live.ending_boot_ns)
+        r->live.ending_boot_ns = now->boot_ns;
+    for (size_t i = 0; i < r->containers_len; i++) {
+        struct container_record *c = &r->containers[i];
+
+        if (c->current->state == RT_CONTAINER_RUNNING)
+            run_stop_record(c, run_stop_cause(pod, r, seen, c), now);
+    }
 }
 
 /* ---- what the API knows, and the record lacks ---- */
@@ -405,8 +428,10 @@ static void adopt_status(struct pod_record *r, const struct k8s_pod *pod, const 
     if (newer || ended || overrules)
         adopt_run(c, reported, attempt);
     /* A container that waits despite its exit code was stopped for a probe, a new image or a resize. */
-    if ((newer || ended) && code_ends && reported->state.waiting)
-        c->replaced = true;
+    if ((newer || ended) && code_ends && reported->state.waiting) {
+        c->stop = RUN_STOP_REPLACED;
+        c->live.stop_is_pending = false;
+    }
     c->live.end_is_final = is_final;
 }
 
@@ -516,6 +541,7 @@ static void forget_other_images(struct pod_record *r, const struct k8s_pod *pod)
             continue;
         record_string(&c->live.image_name, NULL);
         retry_clear(&c->live.pull);
+        retry_clear(&c->live.create);
         c->live.image = IMAGE_UNKNOWN;
         c->live.images_present = 0;
     }
@@ -540,7 +566,8 @@ void note_seen(struct pod_record *r, const struct k8s_pod *pod, const struct pod
     see_sandboxes(r, pod, seen);
     see_reasons_to_stop(r, pod, seen, now, events);
     if (pod)
-        restart_all_see(r, pod);
+        restart_all_see(r, pod, now);
+    see_stops(r, pod, seen, now);
     if (pod)
         forget_waits(r, pod);
     if (pod)

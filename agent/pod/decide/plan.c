@@ -19,7 +19,7 @@
 #include "decide/resources.h"
 #include "decide/status.h"
 #include "decide/volume_readiness.h"
-#include "decide_private.h"
+#include "planner.h"
 
 const char *stage_name(enum pod_stage stage)
 {
@@ -54,37 +54,20 @@ enum pod_stage pod_stage(const struct k8s_pod *pod, const struct pod_record *r, 
 
 /* ---- building a plan ---- */
 
-/* How far a container is that others come behind. */
-enum progress { PROGRESS_NONE, PROGRESS_BEING_MADE, PROGRESS_PAST /* started, or it was tried and failed */ };
-
-struct planner {
-    const struct k8s_pod *pod;
-    const struct pod_record *r;
-    const struct pod_observed *seen;
-    const struct pod_policy *policy;
-    const struct now *now;
-    const struct seen_sandbox *sandbox; /* where containers are started; NULL: none */
-    bool wants_sandbox;
-    bool initialized;     /* a main container has run in this sandbox */
-    enum progress before; /* the least of the containers that the one at hand comes behind */
-    struct pod_plan *plan;
-};
-
-static void planner_wake_at(struct planner *p, int64_t boot_ns)
+void planner_wake_at(struct planner *p, int64_t boot_ns)
 {
     if (boot_ns > p->now->boot_ns && (!p->plan->wake_boot_ns || boot_ns < p->plan->wake_boot_ns))
         p->plan->wake_boot_ns = boot_ns;
 }
 
-static void planner_add(struct planner *p, struct pod_action action)
+void planner_add(struct planner *p, struct pod_action action)
 {
     struct pod_plan *plan = p->plan;
     plan->actions = xgrow(plan->actions, &plan->cap, plan->len + 1, sizeof(*plan->actions));
     plan->actions[plan->len++] = action;
 }
 
-/* The first one counts. */
-static void planner_wait(struct planner *p, const struct container_record *c, const char *what)
+void planner_wait(struct planner *p, const struct container_record *c, const char *what)
 {
     if (p->plan->waits_for)
         return;
@@ -92,8 +75,7 @@ static void planner_wait(struct planner *p, const struct container_record *c, co
     p->plan->waiter = c ? c->name : NULL;
 }
 
-/* Whether a thing that failed before may be tried now; if not, the pod is looked at again when it may. */
-static bool planner_may_try(struct planner *p, const struct retry *retry)
+bool planner_may_try(struct planner *p, const struct retry *retry)
 {
     if (backoff_due(retry, p->now))
         return true;
@@ -123,97 +105,6 @@ static void plan_wakes(struct planner *p)
     planner_wake_at(p, pod_status_stands_until(pod, p->r, p->policy, p->now));
 }
 
-/* ---- the end of a pod: stopping ---- */
-
-enum { ASKED_MIN_MS = 1000 }; /* so long its preStop hooks may take in any case when the end of a pod is asked for */
-
-/* A pod that ends by itself has promised nobody a time: each container has all of its grace from its own signal on. */
-static int64_t grace_left_ms(const struct planner *p)
-{
-    if (p->r->stop == STOP_NONE || p->r->stop == STOP_SANDBOX_LOST)
-        return spec_grace_ms(p->pod);
-    int64_t left_ms = p->r->stop_grace_ms - (p->now->boot_ns - p->r->live.stopped.boot_ns) / NS_PER_MS;
-    return left_ms > ASKED_MIN_MS ? left_ms : ASKED_MIN_MS;
-}
-
-static void plan_stop_container(struct planner *p, const struct container_record *c, const struct rt_container *seen,
-                                int64_t grace_ms)
-{
-    const struct container_live *live = &c->live;
-    bool stopping = live->in_flight == ACT_CONTAINER_STOP || live->in_flight == ACT_CONTAINER_PRE_STOP;
-    if (live->in_flight != ACT_NONE && !stopping)
-        return;
-    if (stopping) {
-        /* Told again only when the end has come nearer than the one already promised. */
-        int64_t promised_ms = live->in_flight_stop_ms - (p->now->boot_ns - live->began_boot_ns) / NS_PER_MS;
-        if (grace_ms + 500 >= promised_ms)
-            return;
-    } else if (!planner_may_try(p, &live->stop)) {
-        return;
-    }
-    planner_add(p, (struct pod_action){
-                       .act = ACT_CONTAINER_STOP, .container = c->name, .id = seen->id, .grace_ms = grace_ms });
-}
-
-/* What is being started runs, as far as anybody knows. */
-static bool runs(const struct planner *p, const char *name)
-{
-    const struct container_record *c = pod_record_container(p->r, name);
-    if (c && c->live.in_flight == ACT_CONTAINER_START)
-        return true;
-    for (size_t i = 0; i < p->seen->containers_len; i++)
-        if (p->seen->containers[i]->state == RT_CONTAINER_RUNNING && str_eq(p->seen->containers[i]->name, name))
-            return true;
-    return false;
-}
-
-/* Sidecars outlive the main containers, and each other in reverse order. */
-static bool may_stop(const struct planner *p, const struct container_record *c)
-{
-    if (!p->pod || !container_traits(c->kind)->stops_last)
-        return true;
-    bool behind = false; /* past c in the order of starting */
-    for (size_t i = 0; i < containers_len(p->pod); i++) {
-        struct container_ref other = containers_at(p->pod, i);
-        bool self = str_eq(other.spec->name, c->name);
-        bool before = !behind && !self;
-        if (!self && !(before && container_traits(other.kind)->stops_last) && runs(p, other.spec->name))
-            return false;
-        behind = behind || self;
-    }
-    return true;
-}
-
-/* All preStop hooks run at once; the stop signals come in turn. */
-static void plan_leaving(struct planner *p, const struct container_record *c, const struct rt_container *seen)
-{
-    struct container_ref ref;
-    bool has_hook = containers_find(p->pod, c->name, &ref) && ref.spec->lifecycle && ref.spec->lifecycle->pre_stop;
-    const int64_t grace_ms = grace_left_ms(p);
-    if (has_hook && grace_ms > 0 && !c->live.pre_stop_has_run && c->live.in_flight == ACT_NONE)
-        planner_add(p, (struct pod_action){
-                           .act = ACT_CONTAINER_PRE_STOP, .container = c->name, .id = seen->id, .grace_ms = grace_ms });
-}
-
-static void plan_stopping(struct planner *p)
-{
-    for (size_t i = 0; i < p->seen->containers_len; i++) {
-        const struct rt_container *seen = p->seen->containers[i];
-        const struct container_record *c = pod_record_container(p->r, seen->name);
-        if (!c || seen->state != RT_CONTAINER_RUNNING)
-            continue;
-        if (may_stop(p, c))
-            plan_stop_container(p, c, seen, grace_left_ms(p));
-        else
-            plan_leaving(p, c, seen);
-    }
-    if (p->r->stop == STOP_NONE)
-        return;
-    for (size_t i = 0; i < p->r->containers_len; i++)
-        if (p->r->containers[i].live.in_flight == ACT_CONTAINER_STOP)
-            planner_wake_at(p, p->now->boot_ns + grace_left_ms(p) * NS_PER_MS);
-}
-
 /* ---- removing, reporting, forgetting ---- */
 
 /* The result of a run is not lost with it. A disk that takes nothing any more does not keep a pod that is to go:
@@ -240,6 +131,7 @@ static void plan_remove_container(struct planner *p, const struct rt_container *
 /* Without grace and hooks, before all begin anew. */
 static void plan_restart_all(struct planner *p)
 {
+    planner_wake_at(p, restart_all_due_boot_ns(p->r));
     for (size_t i = 0; i < p->seen->containers_len; i++) {
         const struct rt_container *seen = p->seen->containers[i];
         const struct container_record *c = pod_record_container(p->r, seen->name);
@@ -320,8 +212,9 @@ static void plan_reporting(struct planner *p)
  *
  * The sandbox is made beside the volumes, but it is not reported before they are there, and none is made for those that
  * cannot be had. The main containers come in the order of the spec: one is created when those before it are being
- * created, and started when they have been. Whoever has failed, or waits to be tried again, holds up nobody. Images
- * are fetched side by side.
+ * created, and started when they have been. A postStart hook may supply what later containers mount, so they are
+ * created only after it. Whoever has failed, or waits to be tried again, holds up nobody. Images are fetched side by
+ * side.
  */
 
 static bool is_of_sandbox(const struct planner *p, const struct rt_container *run)
@@ -394,17 +287,20 @@ static void plan_make(struct planner *p, const struct container_ref *c, const st
             return;
         }
     }
+    if (!planner_may_try(p, &rec->live.create)) { /* Each attempt begins with its images. */
+        planner_wait(p, rec, "a retry, because it could not be created");
+        return;
+    }
     bool resizes = p->r->resizing &&
                    !p->r->live.resize.delay_ms; /* what is made would not fit into the pod's group yet */
     const char *what = p->seen->refs < REFS_OBJECTS ? "the ConfigMaps, Secrets and other objects that the pod refers to"
                        : !container_has_volumes(p->pod, p->r, rec->name, VOLUME_LACKS_TOKENS) ? "the pod's volumes"
                        : !image_ready(p, c, rec)                                              ? "its image"
                        : p->seen->awaits_devices                                              ? "the pod's devices"
-                       : !p->sandbox                            ? "the pod's sandbox and network"
-                       : resizes                                ? "the pod's new resources"
-                       : p->before == PROGRESS_NONE             ? "the containers before it"
-                       : !planner_may_try(p, &rec->live.create) ? "a retry, because it could not be created"
-                                                                : NULL;
+                       : !p->sandbox                ? "the pod's sandbox and network"
+                       : resizes                    ? "the pod's new resources"
+                       : p->before == PROGRESS_NONE ? "the containers before it"
+                                                    : NULL;
     if (what) {
         planner_wait(p, rec, what);
         return;
@@ -441,15 +337,10 @@ static void plan_replace(struct planner *p, const struct container_ref *c, const
             seen = p->seen->containers[i];
     if (!seen)
         return;
-    if (seen->state != RT_CONTAINER_RUNNING) {
+    if (seen->state == RT_CONTAINER_RUNNING)
+        plan_stop_current(p, c, rec, seen);
+    else
         plan_remove_container(p, seen);
-        return;
-    }
-    enum probe_kind failed = container_failed_probe(rec);
-    const struct k8s_probe *probe = failed == PROBE_KIND_NR ? NULL : probe_of(c->spec, failed);
-    bool own = probe && probe->termination_grace_period_seconds.has;
-    plan_stop_container(p, rec, seen,
-                        own ? probe->termination_grace_period_seconds.value * 1000 : spec_grace_ms(p->pod));
 }
 
 /* Stops a run that the API server's status has superseded (note_seen.c). Returns true if there is one. */
@@ -473,8 +364,7 @@ enum situation {
     SITUATION_RUNNING,
     SITUATION_AGAIN,
     SITUATION_DONE,
-    SITUATION_LOST, /* alive, but not in the sandbox in use, made from another image or for other resources, without
-                       its supervisor, or a probe has failed for good */
+    SITUATION_LOST, /* It is created or running, and has a reason to stop (enum run_stop). */
 };
 
 static enum situation situation_of(const struct planner *p, const struct container_ref *c,
@@ -482,12 +372,9 @@ static enum situation situation_of(const struct planner *p, const struct contain
 {
     switch (rec->current->state) {
     case RT_CONTAINER_CREATED:
+        return run_stop_cause(p->pod, p->r, p->seen, rec) == RUN_STOP_NONE ? SITUATION_CREATED : SITUATION_LOST;
     case RT_CONTAINER_RUNNING:
-        /* An object from the disk may be older than what runs: only its source can ask for something else. */
-        if (!is_of_sandbox(p, rec->current) || (p->seen->in_source && container_is_changed(c, rec)) ||
-            rec->restarts_to_resize || rec->current->unsupervised || container_failed_probe(rec) != PROBE_KIND_NR)
-            return SITUATION_LOST;
-        return rec->current->state == RT_CONTAINER_CREATED ? SITUATION_CREATED : SITUATION_RUNNING;
+        return rec->stop == RUN_STOP_NONE ? SITUATION_RUNNING : SITUATION_LOST;
     case RT_CONTAINER_EXITED:
         if (is_of_the_past(p, c, rec))
             return SITUATION_NONE;
@@ -519,13 +406,16 @@ static bool has_had_its_turn(const struct planner *p, const struct container_rec
 }
 
 /* After its step. */
-static enum progress progress_of(const struct planner *p, const struct container_record *rec, enum situation s)
+static enum progress progress_of(const struct planner *p, const struct container_ref *c,
+                                 const struct container_record *rec, enum situation s)
 {
     bool failed = rec->live.pull.reason || rec->live.create.reason;
     bool waits = s == SITUATION_AGAIN && !restart_is_counted(rec) &&
                  restart_due_boot_ns(rec, p->policy) > p->now->boot_ns;
     if (failed || waits || s == SITUATION_RUNNING || s == SITUATION_DONE || s == SITUATION_LOST)
         return PROGRESS_PAST;
+    if (c->spec->lifecycle && c->spec->lifecycle->post_start)
+        return PROGRESS_NONE;
     const struct pod_action *last = p->plan->len ? &p->plan->actions[p->plan->len - 1] : NULL;
     bool being_made = s == SITUATION_CREATED || rec->live.in_flight == ACT_CONTAINER_CREATE ||
                       (last && last->act == ACT_CONTAINER_CREATE && str_eq(last->container, rec->name));
@@ -569,7 +459,7 @@ static void plan_containers(struct planner *p)
                              ? "its start, and its postStart hook if it has one"
                              : "the runtime");
         }
-        enum progress reached = progress_of(p, rec, s);
+        enum progress reached = progress_of(p, &c, rec, s);
         if (in_turn && reached < before)
             before = reached;
         gate_open = gate_open && lets_next_go(p, &c, rec);

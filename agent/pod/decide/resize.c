@@ -153,7 +153,8 @@ static bool policy_requires_restart(const struct k8s_container *c, const struct 
 static void update_resize_restart(const struct k8s_pod *pod, const struct k8s_container *c,
                                   struct container_record *rec)
 {
-    if (!rec->applied.is_set || rec->current->state != RT_CONTAINER_RUNNING || rec->replaced)
+    if (!rec->applied.is_set || rec->current->state != RT_CONTAINER_RUNNING ||
+        (run_is_replaced(rec) && !rec->live.stop_is_pending))
         return;
     const struct run_resources allocated = allocated_resources_of(pod, c);
     rec->restarts_to_resize = policy_requires_restart(c, &rec->applied, &allocated);

@@ -32,18 +32,13 @@ bool container_is_changed(const struct container_ref *c, const struct container_
     return rec && !str_empty(rec->current->image) && !str_eq(rec->current->image, c->spec->image);
 }
 
-bool container_is_replaced(const struct k8s_pod *pod, const struct container_ref *c, const struct container_record *rec)
-{
-    return rec->replaced || (container_failed_probe(rec) != PROBE_KIND_NR && container_restarts_unhealthy(pod, c));
-}
-
 bool container_is_done(const struct k8s_pod *pod, const struct container_ref *c, const struct container_record *rec)
 {
     if (!rec || rec->current->state != RT_CONTAINER_EXITED)
         return false;
     if (rec->live.end_is_final)
         return true;
-    return !container_is_replaced(pod, c, rec) && !container_restarts(pod, c, rec->current->exit_code);
+    return exit_outcome_of(pod, c, rec->stop, rec->current->exit_code) == EXIT_IS_FINAL;
 }
 
 /* Every container that counts has ended and is not started again. */
@@ -169,7 +164,8 @@ bool container_is_started(const struct container_ref *c, const struct container_
 bool container_is_ready(const struct container_ref *c, const struct container_record *rec)
 {
     if (c->kind == CONTAINER_INIT)
-        return rec && rec->current->state == RT_CONTAINER_EXITED && rec->current->exit_code == 0 && !rec->replaced;
+        return rec && rec->current->state == RT_CONTAINER_EXITED && rec->current->exit_code == 0 &&
+               !run_is_replaced(rec);
     return container_is_started(c, rec) && has_passed(c, rec, PROBE_READINESS);
 }
 
@@ -251,6 +247,7 @@ size_t probe_targets(const struct k8s_pod *pod, const struct pod_record *r, cons
 #define MS_PER_S             1000
 #define RESTART_FIRST_MS     (10 * MS_PER_S)
 #define RESTART_FORGOTTEN_MS (600 * MS_PER_S)
+#define RESTART_ALL_MS       (2 * MS_PER_S)
 #define PULL_FIRST_MS        (10 * MS_PER_S)
 #define STEP_FIRST_MS        MS_PER_S
 #define STEP_MAX_MS          (60 * MS_PER_S)
@@ -321,4 +318,10 @@ void restart_shorten(struct container_record *c)
 bool restart_is_counted(const struct container_record *c)
 {
     return c->backoff_ms && c->backoff_attempt == c->next_attempt && !c->live.skips_backoff;
+}
+
+/* A kubelet has no back-off for these restarts either, but it needs about this long for each. */
+int64_t restart_all_due_boot_ns(const struct pod_record *r)
+{
+    return r->live.restarted_all_boot_ns ? r->live.restarted_all_boot_ns + RESTART_ALL_MS * NS_PER_MS : 0;
 }

@@ -208,8 +208,7 @@ static struct verdict_of_condition containers_ready(const struct conditions_in *
     return names ? no(WORD_NOT_READY, word_message(WORD_NOT_READY, in->arena, names)) : yes();
 }
 
-/* NULL: none */
-static const struct k8s_pod_condition *condition_find(const struct k8s_pod_status *s, const char *type)
+const struct k8s_pod_condition *condition_find(const struct k8s_pod_status *s, const char *type)
 {
     for (size_t i = 0; i < s->conditions.len; i++)
         if (str_eq(s->conditions.items[i].type, type))
@@ -514,30 +513,6 @@ const struct k8s_pod_status *pod_status_ours(const struct k8s_pod_status *s, str
     return ours;
 }
 
-bool pod_status_agrees(const struct k8s_pod_status *reported, const struct k8s_pod_status *object)
-{
-    if (!str_eq(reported->phase, object->phase))
-        return false;
-    for (size_t i = 0; i < reported->conditions.len; i++) {
-        const struct k8s_pod_condition *a = &reported->conditions.items[i];
-        const struct k8s_pod_condition *b = condition_find(object, a->type);
-        if (condition_is_ours(a->type) && (!b || !str_eq(a->status, b->status)))
-            return false;
-    }
-    return true;
-}
-
-uint64_t pod_status_summary_hash(const struct k8s_pod_status *s)
-{
-    uint64_t conditions = 0; /* The sum does not depend on their order. */
-    for (size_t i = 0; i < s->conditions.len; i++) {
-        const struct k8s_pod_condition *c = &s->conditions.items[i];
-        if (condition_is_ours(c->type))
-            conditions += json_hash_mix(json_hash_string(c->type), json_hash_string(c->status));
-    }
-    return json_hash_mix(json_hash_string(s->phase), conditions);
-}
-
 uint64_t pod_status_own_hash(const struct k8s_pod_status *s, struct arena *arena)
 {
     const struct k8s_pod_status *ours = pod_status_ours(s, arena);
@@ -699,7 +674,7 @@ static int64_t makes_place_since(const struct k8s_pod *pod, const struct contain
     int64_t due_ns = restart_due_boot_ns(c, policy);
     if (due_ns)
         return due_ns <= now->boot_ns ? due_ns : 0;
-    return c->replaced || container_failed_probe(c) != PROBE_KIND_NR ? c->live.exit_seen_boot_ns : 0;
+    return run_is_replaced(c) || container_failed_probe(c) != PROBE_KIND_NR ? c->live.exit_seen_boot_ns : 0;
 }
 
 int64_t pod_status_stands_until(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_policy *policy,

@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/run_stop.h"
 
 /* The first release wrote the legacy_ fields under these keys, with the same format version. They are only read. */
 #define RECORD_RUN_FIELDS(F)                                  \
@@ -43,6 +44,7 @@ JSON_STRUCT(record_resources, RECORD_RESOURCES_FIELDS);
     F(value, int64_t, backoff_wall_ns, "backoffSince", 0)    \
     F(value, int64_t, backoff_attempt, "backoffAttempt", 0)  \
     F(value, const char *, backoff_image, "backoffImage", 0) \
+    F(value, const char *, stop, "stop", 0)                  \
     F(value, bool, replaced, "replaced", 0)                  \
     F(value, bool, restarts_to_resize, "outgrown", 0)        \
     F(value, bool, before_restart_all, "past", 0)            \
@@ -102,6 +104,9 @@ static const char *const kind_words[CONTAINER_KIND_NR] = { "init", "sidecar", "m
 static const char *const verdict_words[VERDICT_NR] = { NULL, "admitted", "rejected" };
 static const char *const probe_words[PROBE_VERDICT_NR] = { NULL, "passed", "failed" };
 static const char *const stop_words[STOP_NR] = { NULL, "deleted", "removed", "deadline", "evicted", "sandboxLost" };
+static const char *const run_stop_words[RUN_STOP_NR] = {
+    NULL, "pod", "hook", "unsupervised", "probe", "image", "resize", "sandbox", "restartAll", "replaced",
+};
 
 static int word_index(const char *const *words, size_t len, const char *word)
 {
@@ -139,7 +144,8 @@ static struct record_container container_to_file(const struct container_record *
         .backoff_wall_ns = c->backoff_wall_ns,
         .backoff_attempt = c->backoff_attempt,
         .backoff_image = c->backoff_image,
-        .replaced = c->replaced,
+        .stop = run_stop_words[c->stop],
+        .replaced = run_is_replaced(c),
         .restarts_to_resize = c->restarts_to_resize,
         .before_restart_all = c->before_restart_all,
         .applied = resources_to_file(&c->applied, arena),
@@ -239,6 +245,19 @@ static const struct rt_container *run_from_file(const struct record_file_run *fr
     return rt_container_keep(&run);
 }
 
+/* Earlier releases did not store the reason. They read "replaced", so that is still written. */
+static enum run_stop run_stop_from_file(const struct record_container *from)
+{
+    const char *failed = probe_words[PROBE_FAILED];
+    const enum run_stop stop = (enum run_stop)WORD_INDEX(run_stop_words, from->stop);
+
+    if (stop != RUN_STOP_NONE)
+        return stop;
+    if (from->replaced)
+        return from->before_restart_all ? RUN_STOP_RESTART_ALL : RUN_STOP_REPLACED;
+    return str_eq(from->liveness, failed) || str_eq(from->startup, failed) ? RUN_STOP_PROBE : RUN_STOP_NONE;
+}
+
 static void containers_from_file(struct pod_record *r, const struct record_file *file)
 {
     for (size_t i = 0; i < file->containers.len; i++) {
@@ -255,7 +274,7 @@ static void containers_from_file(struct pod_record *r, const struct record_file 
         c->backoff_wall_ns = from->backoff_wall_ns;
         c->backoff_attempt = (uint32_t)from->backoff_attempt;
         c->backoff_image = xstrdup(from->backoff_image);
-        c->replaced = from->replaced;
+        c->stop = run_stop_from_file(from);
         c->restarts_to_resize = from->restarts_to_resize;
         c->before_restart_all = from->before_restart_all;
         if (from->applied)

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/str.h"
 #include "decide/note.h"
+#include "decide/run_stop.h"
 #include "record/codec.h"
 #include "worker/events.h"
 #include "worker/report.h"
@@ -57,22 +58,13 @@ static void on_saved(void *user, const struct err *err)
     pod_task_free(&request->task);
 }
 
-/* The reason for a stop decides whether the container runs again, and only the record has it. */
-static bool stops_a_container(const struct pod_record *r)
-{
-    for (size_t i = 0; i < r->containers_len; i++)
-        if (r->containers[i].live.in_flight == ACT_CONTAINER_STOP)
-            return true;
-    return false;
-}
-
-/* Creating the pod's resources, removing its containers and reporting an exit all wait for a save. */
+/* Creating the pod's resources, stopping or removing its containers and reporting an exit all wait for a save. */
 static bool save_is_urgent(const struct pod_worker *w)
 {
     const struct pod_record *r = w->record;
     const bool removes_containers = w->has_containers && (r->stop != STOP_NONE || phase_is_terminal(r->phase));
 
-    return !r->live.on_disk || removes_containers || stops_a_container(r) || pod_record_needs_sync(r) ||
+    return !r->live.on_disk || removes_containers || pod_record_stops_a_run(r) || pod_record_needs_sync(r) ||
            status_sync_awaits_save(&w->status);
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the exit of a run means if the agent itself has stopped it. */
+#include "decide/run_stop.h"
 #include "fixture.h"
 
 EACH_FACT(scene_setup, scene_done);
@@ -11,12 +12,87 @@ EACH_FACT(scene_setup, scene_done);
 #define POD_SPEC(policy, init, main) \
     "{'spec':{'restartPolicy':'" policy "','initContainers':[" init "],'containers':[" main "]}}"
 
+/*
+ * The outcomes for the exit codes 0, 1 and 42: "-" is final, "r" a restart, "A" a restart of all containers. Each rule
+ * matches all codes but 1. The columns are for a run that has its own result, one that is stopped with its pod, one
+ * that has failed a probe, and one that is replaced.
+ */
+static const struct {
+    enum container_kind kind;
+    const char *policy, *rule, *outcomes[4];
+} exits[] = {
+    { CONTAINER_MAIN, "Always", NULL, { "rrr", "rrr", "rrr", "rrr" } },
+    { CONTAINER_MAIN, "Always", "Restart", { "rrr", "rrr", "rrr", "rrr" } },
+    { CONTAINER_MAIN, "Always", "RestartAllContainers", { "ArA", "rrr", "rrr", "rrr" } },
+    { CONTAINER_MAIN, "OnFailure", NULL, { "-rr", "-rr", "rrr", "rrr" } },
+    { CONTAINER_MAIN, "OnFailure", "Restart", { "rrr", "rrr", "rrr", "rrr" } },
+    { CONTAINER_MAIN, "OnFailure", "RestartAllContainers", { "ArA", "rrr", "rrr", "rrr" } },
+    { CONTAINER_MAIN, "Never", NULL, { "---", "---", "---", "rrr" } },
+    { CONTAINER_MAIN, "Never", "Restart", { "r-r", "r-r", "r-r", "rrr" } },
+    { CONTAINER_MAIN, "Never", "RestartAllContainers", { "A-A", "r-r", "A-A", "rrr" } },
+    { CONTAINER_INIT, "Always", NULL, { "-rr", "-rr", "rrr", "rrr" } },
+    { CONTAINER_INIT, "OnFailure", NULL, { "-rr", "-rr", "rrr", "rrr" } },
+    { CONTAINER_INIT, "OnFailure", "Restart", { "-rr", "-rr", "rrr", "rrr" } },
+    { CONTAINER_INIT, "OnFailure", "RestartAllContainers", { "ArA", "-rr", "rrr", "rrr" } },
+    { CONTAINER_INIT, "Never", NULL, { "---", "---", "---", "rrr" } },
+    { CONTAINER_INIT, "Never", "Restart", { "--r", "--r", "--r", "rrr" } },
+    { CONTAINER_INIT, "Never", "RestartAllContainers", { "A-A", "--r", "A-A", "rrr" } },
+    { CONTAINER_SIDECAR, "Always", NULL, { "rrr", "rrr", "rrr", "rrr" } },
+    { CONTAINER_SIDECAR, "Always", "Restart", { "rrr", "rrr", "rrr", "rrr" } },
+    { CONTAINER_SIDECAR, "Always", "RestartAllContainers", { "ArA", "rrr", "rrr", "rrr" } },
+    { CONTAINER_EPHEMERAL, "Always", NULL, { "---", "---", "---", "---" } },
+    { CONTAINER_EPHEMERAL, "OnFailure", NULL, { "---", "---", "---", "---" } },
+    { CONTAINER_EPHEMERAL, "Never", NULL, { "---", "---", "---", "---" } },
+};
+
+/* own_policy: the container's; NULL if it inherits the pod's */
+static void check_exits(size_t row, const char *pod_policy, const char *own_policy)
+{
+    static const size_t columns[] = {
+        [RUN_STOP_NONE] = 0,        [RUN_STOP_HOOK] = 0,    [RUN_STOP_UNSUPERVISED] = 0, [RUN_STOP_POD] = 1,
+        [RUN_STOP_PROBE] = 2,       [RUN_STOP_IMAGE] = 3,   [RUN_STOP_RESIZE] = 3,       [RUN_STOP_SANDBOX] = 3,
+        [RUN_STOP_RESTART_ALL] = 3, [RUN_STOP_REPLACED] = 3
+    };
+    static const int codes[] = { 0, 1, 42 };
+
+    scene_use("{'spec':{'restartPolicy':'%s','containers':[{'name':'a','restartPolicyRules':[{'action':'%s',"
+              "'exitCodes':{'operator':'NotIn','values':[1]}}]}]}}",
+              pod_policy, str_or(exits[row].rule, ""));
+    struct k8s_container spec = scene.pod->spec.containers.items[0];
+    const struct container_ref c = { .kind = exits[row].kind, .spec = &spec };
+
+    spec.restart_policy = own_policy;
+    spec.restart_policy_rules.len = exits[row].rule != NULL;
+    assert_int_equal(ARRAY_LEN(columns), RUN_STOP_NR);
+    for (size_t why = 0; why < RUN_STOP_NR; why++)
+        for (size_t i = 0; i < ARRAY_LEN(codes); i++)
+            if ("-rA"[exit_outcome_of(scene.pod, &c, (enum run_stop)why, codes[i])] !=
+                exits[row].outcomes[columns[why]][i])
+                fail_msg("row %zu, pod policy %s, reason %zu, exit code %d", row, pod_policy, why, codes[i]);
+}
+
+FACT(each_exit_has_its_outcome)
+{
+    static const char *const policies[] = { "Always", "OnFailure", "Never" };
+
+    for (size_t row = 0; row < ARRAY_LEN(exits); row++) {
+        if (!exits[row].rule && exits[row].kind != CONTAINER_SIDECAR)
+            check_exits(row, exits[row].policy, NULL);
+        if (exits[row].kind == CONTAINER_INIT && str_eq(exits[row].policy, "Always"))
+            continue; /* With that policy of its own, it is a sidecar. */
+        for (size_t i = 0; i < ARRAY_LEN(policies); i++)
+            check_exits(row, policies[i], exits[row].policy);
+    }
+}
+
 /* The agent sees the first state and stops the container, and then it sees the second state. */
 static void stop_between(const char *before, const char *container, const char *after)
 {
     scene_see(before, 500);
+    scene.record->live.saved = true;
     assert_non_null(strstr(scene_plan(500), "container.stop"));
     scene_begin(500);
+    scene.record->live.saved = false;
     scene_end((struct pod_result){ .act = ACT_CONTAINER_STOP, .container = container }, 1000);
     scene_see(after, 1000);
 }
@@ -132,7 +208,7 @@ FACT(a_worker_that_is_stopped_to_restart_all_does_not_complete_the_pod)
         "Never", CONTAINER("s", RULE("Always", "RestartAllContainers")) "," CONTAINER("t", ",'restartPolicy':'Always'"),
         CONTAINER("a", "")));
     stop_between("s0 a=run t=made s=exit:1", "a", "s0 a=exit t=made s=exit:1");
-    scene_tells(1000, "'phase':'Pending'");
+    scene_tells(1000, "'phase':'Running' & 'waiting':{'reason':'RestartingAllContainers'");
     assert_int_equal(pod_stage(scene.pod, scene.record, &scene.seen), STAGE_ACTIVE);
     scene_see("s0 a=exit s=exit:1 +images", 1100);
     assert_string_equal(scene_plan(1100), "container.create s");
@@ -153,4 +229,48 @@ FACT(an_init_container_is_not_interrupted_for_a_new_image)
     scene_use(POD_SPEC("Never", "{'name':'i','image':'new'}", CONTAINER("a", "")));
     scene_see("s0 i=run", 400);
     assert_string_equal(scene_plan(400), "");
+}
+
+FACT(a_stop_that_changes_the_meaning_of_the_exit_waits_for_the_save_but_not_for_long)
+{
+    static const struct {
+        const char *pod, *state;
+    } cases[] = {
+        { POD_SPEC("OnFailure", "", "{'name':'a','image':'new'}"), "s0 a=run" },
+        { POD_SPEC("OnFailure", "", CONTAINER("a", "")), "s0! a=run" },
+        { POD_SPEC("Never", "", CONTAINER("a", "")), "s0! a=run" },
+        { "{'spec':{'activeDeadlineSeconds':1,'containers':[" CONTAINER("a", "") "]}}", "s0 a=run" },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        scene_use("%s", cases[i].pod);
+        scene_see("s0", 400);
+        scene_see(cases[i].state, 1000);
+        assert_string_equal(scene_plan(1000), "");
+        assert_string_equal(scene_plan(2000), "container.stop a");
+        scene.record->live.save_failures = 1;
+        assert_string_equal(scene_plan(1000), "container.stop a");
+    }
+}
+
+FACT(a_worker_that_finishes_before_its_stop_begins_has_finished)
+{
+    scene_use(POD_SPEC("OnFailure", "", "{'name':'a','image':'new'}"));
+    scene_see("s0 a=run", 400);
+    scene_see("s0 a=exit", 1000);
+    scene_tells(1000, "'phase':'Succeeded'");
+}
+
+/* Otherwise the worker would finish much later, and then run again. */
+FACT(a_stop_is_completed_if_it_has_begun_before_its_cause_goes_away)
+{
+    for (int has_begun = 0; has_begun < 2; has_begun++) {
+        scene_use(POD_SPEC("OnFailure", "", CONTAINER("a", "")));
+        scene_see("s0! a=run +saved", 400);
+        if (has_begun) {
+            scene_begin(400);
+            scene_end((struct pod_result){ .act = ACT_CONTAINER_STOP, .container = "a", .code = -EIO }, 400);
+        }
+        scene_see("s0 a=run", 2000);
+        assert_string_equal(scene_plan(2000), has_begun ? "container.stop a" : "");
+    }
 }

@@ -121,6 +121,7 @@ FACT(an_unhealthy_container_that_ends_its_pod_is_simply_stopped)
         scene_use("{'spec':{%s}}", pods[i][0]);
         events = (struct pod_events){ .arena = scene.arena };
         scene.record->containers[0].health.probes[PROBE_STARTUP] = PROBE_FAILED;
+        scene.record->containers[0].stop = RUN_STOP_PROBE;
         begin(ACT_CONTAINER_STOP, 0);
         assert_string_equal(said(), pods[i][1]);
         pod_events_done(&events);

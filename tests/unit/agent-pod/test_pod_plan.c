@@ -65,7 +65,12 @@ static const struct {
     { "a creation cut short is made again", SPEC(ONE), "s0 a=half +images +saved", 0, "container.create a" },
     { "or removed with its sandbox", NULL, "s0! a=half +saved", 0, "container.remove a" },
     { "a changed image restarts that container", SPEC("'containers':[" C("a") ",{'name':'b','image':'new'}]"),
-      "s0 a=run b=run", 0, "container.stop b" },
+      "s0 a=run b=run +saved", 0, "container.stop b" },
+    { "a postStart hook holds back the creation of later containers",
+      SPEC("'containers':[" C("a") ",{'name':'b','image':'i','lifecycle':{'postStart':{}}}," C("c") "]"), "s0 +images",
+      0, "container.create a, container.create b" },
+    { "until it has ended", NULL, "s0 a=run b=made", 0, "container.start b" },
+    { "and no longer", NULL, "s0 a=run b=run", 0, "container.create c" },
 
     { "who runs in a lost sandbox is stopped", SPEC(TWO), "s0! a=run b=exit +saved", 1000,
       "container.stop a, image.check b" },
@@ -78,6 +83,18 @@ static const struct {
       "s0 a=run s=run t=run", 0, "container.stop a" },
     { "in reverse order", NULL, "s0 a=exit s=run t=run", 0, "container.stop t" },
     { "to the first", NULL, "s0 a=exit s=run t=exit", 0, "container.stop s" },
+    { "they do not wait for a debug container",
+      DELETED("'initContainers':[" SIDECAR("s") "],'ephemeralContainers':[" C("e") "]," ONE), "s0 a=exit e=run s=run",
+      0, "container.stop e, container.stop s" },
+    { "those of a complete pod stop in turn too", WITH_INIT(SIDECAR("s") "," SIDECAR("t")), "s0 m=exit s=run t=run",
+      1000, "container.stop t" },
+    { "but share one grace period", NULL, "s0 m=exit s=run t=run", 31000, "container.stop s, container.stop t" },
+    { "however long that is",
+      SPEC("'terminationGracePeriodSeconds':9223372036854775807,'restartPolicy':'Never','initContainers':[" SIDECAR(
+          "s") "," SIDECAR("t") "]," ONE),
+      "s0 a=exit s=run t=run", 1000, "container.stop t" },
+    { "so do those in a lost sandbox", WITH_INIT(SIDECAR("s")), "s0! m=run s=run +saved", 0, "container.stop m" },
+    { "after the main containers", NULL, "s0! m=exit s=run", 1000, "container.stop s" },
 
     { "a finished pod is cleaned", SPEC("'restartPolicy':'Never'," ONE), "s0 a=exit +saved", 1000,
       "container.remove a, sandbox.stop, volumes.teardown" },
@@ -85,7 +102,7 @@ static const struct {
       0, "" },
     { "and stops then", NULL, "s0 a=run -source", 0, "container.stop a" },
     { "a pod runs until its deadline", SPEC("'activeDeadlineSeconds':60," ONE), "s0 a=run", 59999, "" },
-    { "and no longer", NULL, "s0 a=run", 60000, "container.stop a" },
+    { "and no longer", NULL, "s0 a=run +saved", 60000, "container.stop a" },
 };
 
 FACT(each_look_has_its_plan)
@@ -322,10 +339,21 @@ FACT(who_has_failed_holds_up_nobody)
     scene_see("s0 +images", 0);
     scene_end((struct pod_result){ .act = ACT_CONTAINER_CREATE, .container = "a", .code = -EIO, .message = "no" }, 0);
     assert_string_equal(scene_plan(0), "container.create b");
+    assert_string_equal(scene_plan(1000), "image.check a, container.create b");
     retry_clear(&a->live.create);
     a->backoff_ms = 20000;
     a->backoff_wall_ns = fixture_now(0).wall_ns;
     expect("s0 a.1=exit b=made", 2000, "container.start b");
+}
+
+FACT(a_container_whose_image_has_gone_since_its_creation_failed_waits_for_the_image)
+{
+    scene_see("s0 b=run +images", 0);
+    scene_end((struct pod_result){ .act = ACT_CONTAINER_CREATE, .container = "a", .code = -EIO, .message = "no" }, 0);
+    scene_end((struct pod_result){ .act = ACT_IMAGE_CHECK, .container = "a" }, 1000);
+    assert_string_equal(scene_plan(1000), "image.pull a");
+    scene_end((struct pod_result){ .act = ACT_IMAGE_PULL, .container = "a", .code = -EIO, .message = "no" }, 1000);
+    scene_tells(1000, "'reason':'ErrImagePull'");
 }
 
 FACT(a_crash_loop_goes_on_where_another_image_was_asked_for_and_never_ran)
@@ -356,7 +384,7 @@ FACT(an_unhealthy_container_is_stopped_and_comes_again_whatever_its_exit_code)
                   cases[i].policy, cases[i].probes);
         expect("s0 a=run b=run", 0, "");
         assert_true(note_probe(scene.record, "a", 0, cases[i].kind, PROBE_FAILED));
-        expect("s0 a=run b=run", 0, "container.stop a");
+        expect("s0 a=run b=run +saved", 0, "container.stop a");
         scene_begin(0);
         assert_int_equal(scene.record->containers[0].live.in_flight_stop_ms, cases[i].grace_ms);
         scene_end((struct pod_result){ .act = ACT_CONTAINER_STOP, .container = "a" }, 1000);
@@ -411,7 +439,7 @@ FACT(a_full_disk_keeps_no_pod_that_is_to_go)
 FACT(without_a_grace_there_is_no_time_for_a_hook_but_a_second_when_the_end_is_asked_for)
 {
     scene_use("{'spec':{'terminationGracePeriodSeconds':0,'containers':[{'name':'a','image':'another'}]}}");
-    expect("s0 a=run", 0, "container.stop a");
+    expect("s0 a=run +saved", 0, "container.stop a");
     scene_begin(0);
     assert_int_equal(scene.record->containers[0].live.in_flight_stop_ms, 0);
     note_stop(scene.record, STOP_EVICTED, 0, &(struct now){ .wall_ns = fixture_now(0).wall_ns });
@@ -494,7 +522,7 @@ FACT(whoever_sets_the_clock_makes_no_time_longer_or_shorter)
         scene_see("s0 a=run", 1000);
         fixture_clock_off_ms = jumps_ms[i];
         expect("s0 a=run", 59000, "");
-        expect("s0 a=run", 60000, "container.stop a");
+        expect("s0 a=run +saved", 60000, "container.stop a");
 
         scene_setup();
         scene_use("{'spec':{'terminationGracePeriodSeconds':40," ONE "}}");
@@ -523,5 +551,5 @@ FACT(a_start_before_the_pod_was_made_is_none)
     scene_use("{'metadata':{'creationTimestamp':'2026-01-01T00:00:00Z'},'status':{'startTime':'2002-01-01T00:00:00Z'},"
               "'spec':{'activeDeadlineSeconds':60," ONE "}}");
     expect("s0 a=run", 59000, "");
-    expect("s0 a=run", 60000, "container.stop a");
+    expect("s0 a=run +saved", 60000, "container.stop a");
 }

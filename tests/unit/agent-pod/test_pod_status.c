@@ -179,6 +179,29 @@ FACT(who_never_came_because_the_pod_ended_before_is_not_lost)
     }
 }
 
+FACT(a_pod_that_ends_before_its_first_init_container_shows_that_one_as_killed)
+{
+    struct now now = fixture_now(900);
+    scene_use("{'spec':{'initContainers':[{'name':'i','image':'i'},{'name':'j','image':'i'}]," ONE "}}");
+    note_stop(scene.record, STOP_DEADLINE, 1000, &now);
+    scene_tells(2000, "'name':'i','state':{'terminated':{'exitCode':137 & 'name':'j','state':{'waiting' & "
+                      "'name':'a','state':{'waiting'");
+}
+
+FACT(the_status_names_the_image_of_the_newest_run)
+{
+    scene_use("{'spec':{'containers':[{'name':'a','image':'new'}]}}");
+    scene_tells(0, "'image':'new'");
+    scene_see("s0 a=run", 1000);
+    scene_tells(1000, "'image':'i'");
+}
+
+FACT(the_status_keeps_the_class_that_the_server_has_stored)
+{
+    scene_use("{'status':{'qosClass':'Burstable'},'spec':{" ONE "}}");
+    scene_tells(0, "'qosClass':'Burstable'");
+}
+
 FACT(a_container_waits_with_the_first_reason_that_holds)
 {
     struct now now = fixture_now(0);
@@ -365,6 +388,31 @@ FACT(an_overwritten_status_is_noticed)
         struct k8s_pod_condition c = { .type = reported[i].type, .status = reported[i].status };
         struct k8s_pod_status status = { .phase = reported[i].phase, .conditions = { &c, 1 } };
         assert_int_equal(pod_status_agrees(&status, &scene.pod->status), reported[i].agrees);
+    }
+}
+
+FACT(an_overwritten_detail_is_noticed_but_a_dropped_field_is_not)
+{
+#define DETAILS(pod, container) \
+    "{'status':{'phase':'Running'," pod "'containerStatuses':[{'name':'a'," container "'image':'i'}]}}"
+#define CPU(n) "'resources':{'limits':{'cpu':'" n "'}},"
+    static const struct {
+        const char *object;
+        bool is_shown;
+    } objects[] = {
+        { DETAILS("'podIP':'10.1.0.2','observedGeneration':2,", CPU("1")), true },
+        { DETAILS("'podIP':'10.1.0.2',", ""), true },
+        { DETAILS("'podIP':'10.1.0.9',", ""), false },
+        { DETAILS("'podIP':'10.1.0.2','hostIP':'10.0.0.9',", ""), false },
+        { DETAILS("'podIP':'10.1.0.2','observedGeneration':1,", ""), false },
+        { DETAILS("'podIP':'10.1.0.2',", "'ready':true,"), false },
+        { DETAILS("'podIP':'10.1.0.2',", CPU("2")), false },
+    };
+    scene_use("%s", objects[0].object);
+    for (size_t i = 0; i < ARRAY_LEN(objects); i++) {
+        AUTO(k8s_object_unref) struct k8s_object *object = fixture_pod(objects[i].object);
+        if (pod_status_is_shown(&scene.pod->status, &POD(object)->status) != objects[i].is_shown)
+            fail_msg("%s", objects[i].object);
     }
 }
 

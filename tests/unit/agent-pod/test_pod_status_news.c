@@ -128,7 +128,7 @@ FACT(what_was_told_stands_while_one_run_takes_the_place_of_another)
         c->health.probes[PROBE_LIVENESS] = cases[i].alive;
         c->live.exit_seen_boot_ns = c->live.began_boot_ns = at_ns;
         c->live.ended.boot_ns = c->live.backoff.boot_ns = at_ns;
-        c->replaced = cases[i].replaced;
+        c->stop = cases[i].replaced ? RUN_STOP_IMAGE : RUN_STOP_NONE;
         c->backoff_ms = cases[i].counted;
         r->stop = cases[i].stop;
         int64_t until_ns = pod_status_stands_until(POD(o), r, &fixture_policy, &now);

@@ -23,6 +23,7 @@ static struct pod_record *full_record(void)
     c->next_attempt = 4;
     c->applied = (struct run_resources){ true, 1, 2, 3, 4 };
     r->applied_memory_request = 5;
+    c->stop = RUN_STOP_SANDBOX;
     c->backoff_ms = 20000;
     c->backoff_wall_ns = 99;
     const struct rt_user user = { 1000, 7, { (const int64_t[]){ 7, 2000 }, 2 } };
@@ -65,6 +66,7 @@ FACT(what_is_written_is_read_back)
     assert_int_equal(copy->containers[0].previous->exit_code, -1);
     assert_string_equal(copy->containers[0].previous->message, "line\n\"quoted\"");
     assert_int_equal(copy->stop, STOP_DEADLINE);
+    assert_int_equal(copy->containers[0].stop, RUN_STOP_SANDBOX);
     assert_string_equal(copy->pod_ips[0], "10.1.0.2");
 }
 
@@ -104,6 +106,24 @@ FACT(the_keys_of_the_first_release_are_read_and_not_written)
     assert_int_equal(pod_record_encode(r, &written), 0);
     assert_non_null(strstr(buf_str(&written), "\"sandboxID\":\"s1\""));
     assert_null(strstr(buf_str(&written), "sandboxId"));
+}
+
+FACT(the_reason_for_a_stop_is_derived_from_an_older_record)
+{
+    static const struct {
+        const char *fields;
+        enum run_stop stop;
+    } cases[] = { { "\"liveness\":\"passed\"", RUN_STOP_NONE },
+                  { "\"liveness\":\"failed\"", RUN_STOP_PROBE },
+                  { "\"replaced\":true", RUN_STOP_REPLACED },
+                  { "\"replaced\":true,\"past\":true", RUN_STOP_RESTART_ALL } };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(free)
+        char *text = xasprintf("{\"version\":1,\"uid\":\"u\",\"containers\":[{\"name\":\"a\",%s}]}", cases[i].fields);
+        AUTO(pod_record_free) struct pod_record *r = NULL;
+        assert_int_equal(pod_record_decode(text, strlen(text), &r, NULL), 0);
+        assert_int_equal(r->containers[0].stop, cases[i].stop);
+    }
 }
 
 FACT(bad_records_are_refused)

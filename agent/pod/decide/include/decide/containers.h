@@ -83,6 +83,9 @@ int mount_recursive_readonly(const struct k8s_volume_mount *m, bool *ret, struct
 enum restart_policy { RESTART_ALWAYS, RESTART_ON_FAILURE, RESTART_NEVER, RESTART_POLICY_NR };
 enum restart_policy pod_restart_policy(const struct k8s_pod *pod); /* Always when absent */
 
+/* The API accepts any grace period, so these two limit it to a century. A negative one counts as 0. */
+int64_t grace_period_ms(int64_t seconds);
+int64_t grace_period_end_ns(int64_t start_ns, int64_t grace_ms);
 int64_t spec_grace_ms(const struct k8s_pod *pod); /* terminationGracePeriodSeconds; pod may be NULL */
 
 /* The first rule of the container that speaks of this exit code; NULL: none does. */

@@ -50,6 +50,21 @@ struct retry { /* the back-off of a failed action; all zero if it has not failed
 /* A container that must not run twice is started only after a record that names its run has been synced to the disk. */
 enum run_sync { RUN_SYNC_NONE, RUN_SYNC_NEEDED, RUN_SYNC_IN_FLIGHT, RUN_SYNC_DONE };
 
+/* Why the agent stops a run. It decides what the run's exit means (run_stop.h). */
+enum run_stop {
+    RUN_STOP_NONE,
+    RUN_STOP_POD,          /* The pod ends. */
+    RUN_STOP_HOOK,         /* Its postStart hook has failed. */
+    RUN_STOP_UNSUPERVISED, /* It has lost its supervisor. */
+    RUN_STOP_PROBE,        /* Its liveness or startup probe has failed. */
+    RUN_STOP_IMAGE,        /* The spec names another image. */
+    RUN_STOP_RESIZE,       /* Its resize policy demands a restart. */
+    RUN_STOP_SANDBOX,      /* Its sandbox is lost. */
+    RUN_STOP_RESTART_ALL,  /* A RestartAllContainers rule has matched. This includes runs that had already exited. */
+    RUN_STOP_REPLACED,     /* An older record or the pod's status shows only that another run follows. */
+    RUN_STOP_NR,
+};
+
 struct run_oom {         /* See oom.h. */
     uint32_t kills;      /* that no event has reported yet */
     char *last_kill;     /* a description; NULL if there was none */
@@ -79,6 +94,8 @@ struct container_live {
     struct moment previous_ended; /* the end of the run before it */
     int64_t exit_seen_boot_ns;    /* when this agent first saw the exit; 0 before that */
     struct run_oom oom;
+    int64_t stop_boot_ns; /* when this agent recorded or first saw the reason for its stop */
+    bool stop_is_pending; /* This agent has recorded the reason, but not acted on it yet. */
     bool pre_stop_has_run;
     bool end_is_final; /* The API server shows its exit, and accepts no further run. */
 
@@ -107,11 +124,11 @@ struct container_record {
     int64_t backoff_wall_ns;             /* when it last grew */
     char *backoff_image;                 /* the image that it applies to; NULL: that of the current run */
     uint32_t backoff_attempt;            /* the run for which it last grew */
-    bool replaced;                       /* The agent has stopped the current run in order to start another one. */
-    bool before_restart_all;      /* The current run precedes a restart of all containers. This implies replaced. */
-    bool restarts_to_resize;      /* A resize needs a new run. */
-    struct run_resources applied; /* of the current run */
-    struct run_health health;     /* of the current run */
+    enum run_stop stop;                  /* of the current run */
+    bool before_restart_all;             /* The current run precedes a restart of all containers. */
+    bool restarts_to_resize;             /* A resize needs a new run. */
+    struct run_resources applied;        /* of the current run */
+    struct run_health health;            /* of the current run */
     struct container_live live;
 };
 
@@ -134,7 +151,9 @@ struct condition_record {
 };
 
 struct pod_live {
-    struct moment started, stopped;  /* start_wall_ns and stop_wall_ns on both clocks */
+    struct moment started;           /* start_wall_ns on both clocks */
+    int64_t ending_boot_ns;          /* the start of the grace period; as on a kubelet, a new agent restarts it */
+    int64_t restarted_all_boot_ns;   /* the last restart of all containers; 0 if there was none */
     enum pod_act in_flight[LANE_NR]; /* Each container has a lane of its own. */
 
     /* A teardown has its own back-off, so that it never waits for that of a failed set-up. */
@@ -180,7 +199,7 @@ struct pod_record {
     bool may_have_directory; /* set by admission, cleared by its removal */
     enum stop_reason stop;
     int64_t stop_wall_ns;   /* the start of the stop */
-    int64_t stop_grace_ms;  /* counted from that time; it is only ever shortened */
+    int64_t stop_grace_ms;  /* counted from live.ending_boot_ns; it is only ever shortened */
     enum pod_phase phase;   /* of the latest status; a terminal phase never changes */
     char *reason, *message; /* of the phase */
     char **pod_ips;         /* NULL-terminated, or NULL */

@@ -21,7 +21,11 @@ bool condition_is_ours(const char *type);
 const struct k8s_pod_status *pod_status_ours(const struct k8s_pod_status *s, struct arena *arena);
 /* Whether the object still says what was reported: phase and our conditions. */
 bool pod_status_agrees(const struct k8s_pod_status *reported, const struct k8s_pod_status *object);
-/* Returns a hash of the fields that pod_status_agrees() compares. */
+/* Returns true if the object also has the rest of what was reported, such as addresses and container states. */
+bool pod_status_is_shown(const struct k8s_pod_status *reported, const struct k8s_pod_status *object);
+/* Returns the status of a container of any kind, or NULL. s may be NULL. */
+const struct k8s_container_status *pod_status_container(const struct k8s_pod_status *s, const char *name);
+/* Returns a hash of the phase, the conditions' states, the addresses and the containers' states. */
 uint64_t pod_status_summary_hash(const struct k8s_pod_status *s);
 /* Returns a hash of the agent's own fields. It leaves out the transition times, which follow those in the object. */
 uint64_t pod_status_own_hash(const struct k8s_pod_status *s, struct arena *arena);
