@@ -157,7 +157,7 @@ static void mirror_write_status(struct mirror *m, const struct k8s_pod *object)
 {
     struct pod_cluster *cluster = m->all->cluster;
 
-    if (m->reported && pod_status_agrees(m->status, &object->status))
+    if (m->reported && pod_status_is_shown(m->status, &object->status))
         return;
     const uint64_t desired =
         json_hash_mix(json_hash(&k8s_pod_status_type, m->status), json_hash_string(object->metadata.uid));
@@ -301,7 +301,7 @@ void mirrors_seen(struct mirrors *all, const char *namespace_, const char *name,
         m->reported = m->removed = false;
         loop_timer_stop(&m->retry); /* it was for the other one */
     }
-    if (object && m->status && pod_status_agrees(m->status, &K8S_OBJECT_AS(object, k8s_pod)->status))
+    if (object && m->status && pod_status_is_shown(m->status, &K8S_OBJECT_AS(object, k8s_pod)->status))
         k8s_writer_set_remaining(&m->status_writer, 0);
     m->seen = true;
     k8s_object_unref(m->object);

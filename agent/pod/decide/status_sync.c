@@ -82,7 +82,7 @@ int status_sync_set(struct status_sync *s, struct pod_record *r, const struct k8
         s->pending_since_boot_ns = now->boot_ns;
     if (TAKE(s->hash, hash) != hash) {
         s->revision++;
-        s->was_observed = s->was_resent = false;
+        s->was_observed = s->is_shown = s->was_resent = false;
     }
     snapshot_clear(&s->latest);
     s->latest = (struct status_snapshot){ .arena = TAKE_PTR(arena), .status = copy, .revision = s->revision };
@@ -91,12 +91,16 @@ int status_sync_set(struct status_sync *s, struct pod_record *r, const struct k8
 }
 
 /* An overwritten status is sent again, as a difference to the object. */
+static void resend_status(struct status_sync *s, struct pod_record *r)
+{
+    snapshot_clear(&s->accepted);
+    r->live.status_delivered = s->was_observed = s->is_shown = false;
+}
+
 static void check_overwritten(struct status_sync *s, const struct k8s_pod *pod, struct pod_record *r)
 {
-    if (s->was_observed && nothing_is_pending(s) && !pod_status_agrees(s->latest.status, &pod->status)) {
-        snapshot_clear(&s->accepted);
-        r->live.status_delivered = s->was_observed = false;
-    }
+    if (s->was_observed && nothing_is_pending(s) && !pod_status_agrees(s->latest.status, &pod->status))
+        resend_status(s, r);
 }
 
 bool status_sync_observe(struct status_sync *s, const struct k8s_pod *pod, struct pod_record *r)
@@ -104,26 +108,31 @@ bool status_sync_observe(struct status_sync *s, const struct k8s_pod *pod, struc
     if (!s->latest.status)
         return false;
     check_overwritten(s, pod, r);
-    if (!pod_status_agrees(s->latest.status, &pod->status))
-        return false;
-    s->was_observed = true;
-    s->was_resent = false;
-    return true;
+    s->was_observed = s->was_observed || pod_status_agrees(s->latest.status, &pod->status);
+    s->is_shown = pod_status_is_shown(s->latest.status, &pod->status);
+    s->was_resent = s->was_resent && !s->is_shown;
+    return s->is_shown;
 }
 
 /* Each revision is sent again only once, because a server may also drop a field for good. */
 bool status_sync_is_unverified(const struct status_sync *s)
 {
-    return !s->was_observed && !s->was_resent;
+    return s->accepted.status && !s->is_shown && !s->was_resent;
 }
 
-/* Another client has overwritten a field that the patch did not touch, or the watch has missed the version. */
+/* Another client has overwritten a field, or the watch has missed the version. */
 bool status_sync_verify(struct status_sync *s, const struct k8s_pod *pod, struct pod_record *r)
 {
     if (!nothing_is_pending(s))
         return false;
-    s->was_observed = s->was_resent = true;
-    (void)status_sync_observe(s, pod, r);
+    if (status_sync_observe(s, pod, r))
+        return true;
+    /* A server that keeps only a detail different sends no event, and the phase and conditions must stay watched. */
+    const bool agrees = pod_status_agrees(s->latest.status, &pod->status);
+
+    resend_status(s, r);
+    s->was_observed = agrees;
+    s->was_resent = true;
     return true;
 }
 

@@ -104,6 +104,14 @@ static void status_request_release(struct pod_task *task)
     arena_unref(container_of(task, struct status_request, task)->arena);
 }
 
+/* A static pod's object never shows a status: only its mirror pod does. */
+static bool needs_verification(struct pod_worker *w)
+{
+    struct pod_cluster *cluster = w->pods->ports->cluster;
+
+    return status_sync_is_unverified(&w->status) && worker_cluster(w) == cluster && cluster->ops->status;
+}
+
 static void on_status_response(void *user, const struct err *err)
 {
     struct status_request *request = user;
@@ -116,8 +124,7 @@ static void on_status_response(void *user, const struct err *err)
                              &now))
             log_warn("pod", "cannot report the pod status, retrying", "pod=%s/%s error=" LOG_Q, w->record->namespace_,
                      w->record->name, LOG_QUOTE(err ? err->msg : ""));
-        /* A static pod's object never shows a status: only its mirror pod does. */
-        if (!err && status_sync_is_unverified(&w->status) && worker_cluster(w) == w->pods->ports->cluster)
+        if (!err && needs_verification(w))
             loop_timer_start(&w->status_verification, VERIFICATION_MS);
         worker_dirty(w);
     }
@@ -158,6 +165,8 @@ void worker_status_observe(struct pod_worker *w)
 {
     if (status_sync_observe(&w->status, worker_pod(w), w->record))
         loop_timer_stop(&w->status_verification);
+    else if (needs_verification(w) && !loop_timer_running(&w->status_verification))
+        loop_timer_start(&w->status_verification, VERIFICATION_MS);
 }
 
 static void on_verification_due(struct loop_timer *t)

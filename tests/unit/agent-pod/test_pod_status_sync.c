@@ -10,6 +10,7 @@
  * Each case is a sequence of inputs, and the requests that follow from it:
  *   Pending, Running, Failed   a status with this phase is computed
  *   object=PHASE               the watch delivers an object with this phase
+ *   edited                     the same with the phase Running and another address
  *   ok, lost, rejected, gone   the request in flight ends
  *   saved, unwritable          the record is saved, or its save fails
  *   verify                     the time in which the object should show the status is over
@@ -35,6 +36,12 @@ static const struct {
       "->Running Pending->Running" },
     { "so is one that never appears, but only once", "Running ok object=Pending verify wait ok verify wait",
       "->Running Pending->Running" },
+    { "a detail is restored if the difference lasts", "Running ok object=Running edited verify wait",
+      "->Running Running->Running" },
+    { "but not if it came from an old event", "Running ok edited object=Running verify wait", "->Running" },
+    { "a detail that stays different does not hide another phase",
+      "Running ok edited verify wait ok verify wait object=Pending wait",
+      "->Running Running->Running Pending->Running" },
 };
 
 struct run {
@@ -61,9 +68,12 @@ static void apply_input(struct run *r, const char *input)
     if (phase_from_name(input) != PHASE_NONE)
         assert_true(status_sync_set(&r->sync, r->record, &(struct k8s_pod_status){ .phase = input }, &now, r->arena) >=
                     0);
-    if (str_has_prefix(input, "object=")) {
+    if (str_has_prefix(input, "object=") || str_eq(input, "edited")) {
+        const char *phase = strchr(input, '=');
+
         k8s_object_unref(r->object);
-        r->object = fixture_pod(arena_printf(r->arena, "{'status':{'phase':'%s'}}", strchr(input, '=') + 1));
+        r->object = fixture_pod(phase ? arena_printf(r->arena, "{'status':{'phase':'%s'}}", phase + 1)
+                                      : "{'status':{'phase':'Running','podIP':'10.1.0.9'}}");
         (void)status_sync_observe(&r->sync, POD(r->object), r->record);
     }
     if (str_eq(input, "verify") && status_sync_is_unverified(&r->sync))

@@ -30,7 +30,8 @@ struct status_sync {                 /* All zero is the initial state. */
     int64_t pending_since_boot_ns;   /* since when the server has lacked the latest status */
     bool in_flight;
     bool is_final;     /* The object shows the final status, so the three snapshots are empty. */
-    bool was_observed; /* The object has shown this revision, so a later difference is another client's write. */
+    bool was_observed; /* The object has had its phase and conditions, so another client has made any later change. */
+    bool is_shown;     /* The object shows all of it. A difference in the details may come from an old watch event. */
     bool was_resent;   /* This revision was sent again because the object never showed it. */
     struct retry retry;
     struct k8s_writer writer;
