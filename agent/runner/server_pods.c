@@ -14,6 +14,7 @@
 #include "base/str.h"
 #include "csi/csi.h"
 #include "decide/containers.h"
+#include "decide/status.h"
 #include "decide/storage.h"
 #include "k8s/pod.h"
 #include "pod/pods.h"
@@ -135,6 +136,22 @@ static void answer_waits(void *user, struct buf *out)
 
 /* ---- one container ---- */
 
+/* s may be NULL. The messages are the kubelet's. */
+static void explain_missing_log(const struct server_container *c, const struct k8s_container_status *s, struct err *err)
+{
+    const char *reason = s && s->state.waiting ? s->state.waiting->reason : NULL;
+
+    if (str_eq(reason, word_reason(WORD_ERR_IMAGE_PULL)))
+        reason = "image can't be pulled";
+    else if (str_eq(reason, word_reason(WORD_PULL_BACKOFF)))
+        reason = "trying and failing to pull image";
+    if (reason)
+        err_set(err, -EINVAL, "container \"%s\" in pod \"%s\" is waiting to start: %s", c->container, c->pod, reason);
+    else
+        err_set(err, -EINVAL, "container \"%s\" in pod \"%s\" is %s", c->container, c->pod,
+                s && s->state.terminated ? "terminated" : "not available");
+}
+
 static int answer_find_log(void *user, const struct server_container *c, uint32_t back, char **ret_path, char **ret_id,
                            struct err *err)
 {
@@ -153,10 +170,10 @@ static int answer_find_log(void *user, const struct server_container *c, uint32_
     }
     if (!pods_log(r->pods, c->namespace_, c->pod, c->container, back, &log) ||
         (back > 1 && path_presence(log.path, NULL) == PATH_ABSENT)) {
-        err_set(err, -EINVAL,
-                back ? "previous terminated container \"%s\" in pod \"%s\" not found"
-                     : "container \"%s\" in pod \"%s\" is waiting to start: ContainerCreating",
-                c->container, c->pod);
+        if (back)
+            err_set(err, -EINVAL, "previous terminated container \"%s\" in pod \"%s\" not found", c->container, c->pod);
+        else
+            explain_missing_log(c, pod_status_container(view.status, c->container), err);
         return SERVER_BAD_REQUEST;
     }
     *ret_path = xstrdup(log.path);

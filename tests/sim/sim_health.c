@@ -179,3 +179,43 @@ FACT(a_preStop_hook_runs_once_and_within_the_grace)
     assert_at_ms(run(uid, "slow", 0)->ended_ms - deleted_ms, 12000); /* two seconds are left in any case */
     assert_string_equal(world_phase(&world, uid), "gone");
 }
+
+FACT(a_new_agent_restarts_the_grace_period_with_the_preStop_hook)
+{
+    const char *uid = world_create(&world, "{'metadata':{'name':'web'},'spec':{'containers':[{'name':'c','image':"
+                                           "'deaf:1','lifecycle':{'preStop':{'exec':{'command':['20000']}}}}]}}");
+    sim_run_for(world.loop, 1000);
+    world_delete(&world, uid, 30);
+    sim_run_for(world.loop, 15000);
+    world_kill_agent(&world);
+    world_start_agent(&world);
+    const int64_t restarted_ms = sim_now_ms();
+    sim_run_for(world.loop, 40000);
+    assert_at_ms(run(uid, "c", 0)->ended_ms - restarted_ms, 30000);
+}
+
+FACT(a_preStop_hook_may_outlast_the_grace_period_but_not_its_container)
+{
+    static const char *const hooks_ms[] = { "11000", "60000" };
+    for (size_t i = 0; i < ARRAY_LEN(hooks_ms); i++) {
+        AUTO(free)
+        char *json = xasprintf("{'metadata':{'name':'web'},'spec':{'containers':[{'name':'c','image':'deaf:1',"
+                               "'lifecycle':{'preStop':{'exec':{'command':['%s']}}}}]}}",
+                               hooks_ms[i]);
+        const char *uid = world_create(&world, json);
+        sim_run_for(world.loop, 1000);
+        world_delete(&world, uid, 10);
+        sim_run_for(world.loop, 13000);
+        assert_string_equal(world_phase(&world, uid), "gone");
+        assert_int_equal(world_count_events(&world, "FailedPreStopHook"), i);
+    }
+}
+
+FACT(a_container_can_be_entered_during_its_postStart_hook)
+{
+    const char *uid = world_create(&world, "{'metadata':{'name':'web'},'spec':{'containers':[{'name':'c','image':"
+                                           "'server:1','lifecycle':{'postStart':{'sleep':{'seconds':9}}}}]}}");
+    sim_run_for(world.loop, 2000);
+    assert_non_null(world_container(&world, uid, "c")->state.waiting);
+    assert_non_null(pods_running_container(world.pods, "default", "web", "c"));
+}

@@ -124,3 +124,28 @@ FACT(an_exit_code_makes_all_containers_begin_anew_init_containers_first)
     assert_int_equal(world_container(&world, uid, "victim")->restart_count, 1);
     assert_string_equal(world_phase(&world, uid), "Running");
 }
+
+FACT(restarts_of_all_containers_are_two_seconds_apart)
+{
+    static const char *const features[] = { "RestartAllContainersOnContainerExits", NULL };
+    world.settings.node.features = features;
+    const char *uid = world_create(
+        &world,
+        "{'metadata':{'name':'all'},'spec':{'containers':[{'name':'c','image':'crash:1','restartPolicy':'Never',"
+        "'restartPolicyRules':[{'action':'RestartAllContainers','exitCodes':{'operator':'In','values':[3]}}]}]}}");
+    sim_run_for(world.loop, 9000);
+    assert_non_null(oracle_run(world.oracle, uid, "c", 5));
+    assert_null(oracle_run(world.oracle, uid, "c", 6));
+}
+
+FACT(during_a_back_off_the_previous_log_is_that_of_the_last_run)
+{
+    struct pod_log log;
+    const char *uid = story_pod("loop", "crash:1", "Always");
+    sim_run_for(world.loop, 5000);
+    for (uint32_t back = 0; back <= 2; back++) {
+        assert_true(pods_log(world.pods, "default", "loop", "c", back, &log));
+        assert_non_null(strstr(log.path, back == 2 ? "/0.log" : "/1.log"));
+    }
+    assert_string_equal(world_container(&world, uid, "c")->state.waiting->reason, "CrashLoopBackOff");
+}

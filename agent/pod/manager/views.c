@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/status.h"
 #include "worker/observe.h"
 #include "worker/paths.h"
 
@@ -76,6 +77,15 @@ bool pods_find(const struct pods *p, const char *namespace_, const char *name, s
     return w;
 }
 
+/* While a container waits for its restart, its newest run is also the previous one. */
+static bool is_shown_as_last_state(const struct pod_worker *w, const struct container_record *rec)
+{
+    const struct k8s_container_status *s = pod_status_container(w->status.latest.status, rec->name);
+
+    return rec->current->state == RT_CONTAINER_EXITED && s && s->state.waiting &&
+           s->restart_count == (int64_t)rec->current->attempt;
+}
+
 bool pods_log(const struct pods *p, const char *namespace_, const char *name, const char *container, uint32_t back,
               struct pod_log *ret)
 {
@@ -84,7 +94,8 @@ bool pods_log(const struct pods *p, const char *namespace_, const char *name, co
     if (!rec)
         return false;
     bool has_not_started = rec->current->state == RT_CONTAINER_NONE || rec->current->state == RT_CONTAINER_CREATED;
-    const struct rt_container *run = has_not_started || back ? rec->previous : rec->current;
+    const bool is_previous = has_not_started || (back && !is_shown_as_last_state(w, rec));
+    const struct rt_container *run = is_previous ? rec->previous : rec->current;
     const uint32_t older = back > 1 ? back - 1 : 0;
     if (run->state == RT_CONTAINER_NONE || run->attempt < older)
         return false;
@@ -101,5 +112,7 @@ const char *pods_running_container(const struct pods *p, const char *namespace_,
 {
     const struct pod_worker *w = worker_get_by_name(p, namespace_, name);
     const struct container_record *rec = w ? pod_record_container(w->record, container) : NULL;
-    return rec && rec->current->state == RT_CONTAINER_RUNNING ? rec->current->id : NULL;
+    /* The record shows a container as running only after its postStart hook. */
+    const struct rt_container *run = rec && rec->current->id ? worker_find_container(w, rec->current->id) : NULL;
+    return run && run->state == RT_CONTAINER_RUNNING ? rec->current->id : NULL;
 }

@@ -116,8 +116,8 @@ struct pod_log {
     char container_id[128]; /* empty if it is unknown */
     bool running;
 };
-/* Finds the log of the run that is back runs before the current one. Returns false if there was no such run. Only the
- * files of the last two runs are sure to exist. */
+/* Finds the log of a run. back is 0 for the newest, 1 for the one in lastState, and more for older ones. Returns false
+ * if there was no such run. Only the files of the last two runs are sure to exist. */
 bool pods_log(const struct pods *p, const char *namespace_, const char *name, const char *container, uint32_t back,
               struct pod_log *ret);
 /* Returns the runtime's ID of a running container, borrowed, or NULL. */
