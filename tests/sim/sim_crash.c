@@ -172,25 +172,31 @@ static bool run_once(struct life *l)
     return ok;
 }
 
-/* ---- a job that exits with 0 on SIGTERM loses its sandbox ---- */
+/* ---- a job that exits with 0 on SIGTERM gets a new image, or passes its deadline ---- */
 
-static bool interrupt_job(struct life *l, const char *policy, const char *phase)
+static void stay_away(struct life *l)
+{
+    sim_run_for(l->w.loop, 100);
+}
+
+/* image is NULL for the deadline. */
+static bool interrupt_job(struct life *l, const char *image)
 {
     struct world *w = &l->w;
-    struct pod_view view;
     bool ok = true;
     AUTO(free)
     char *json = xasprintf(
-        "{'metadata':{'name':'job'},'spec':{'restartPolicy':'%s','containers':[{'name':'a','image':'polite:1'}]}}",
-        policy);
+        "{'metadata':{'name':'job'},'spec':{'restartPolicy':'Never','activeDeadlineSeconds':%d,'containers':[{'name':'a','image':'polite:1'}]}}",
+        image ? 600 : 3);
+    l->while_dead = stay_away;
     w->slower_ms[CALL_SAVE] = 50; /* A signal that did not wait for the save would be faster. */
     world_start_agent(w);
     l->uid = world_create(w, json);
     sim_run_for(w->loop, 2000);
-    AUTO(free) char *sandbox = pods_find_uid(w->pods, l->uid, &view) ? xstrdup(view.sandbox_id) : NULL;
-    CHECK(sandbox && rt_fake_break_sandbox(w->fake, sandbox) == 0);
+    if (image)
+        world_set_image(w, l->uid, "a", image);
     run_for(l, 5000);
-    CHECK(str_eq(world_phase(w, l->uid), phase));
+    CHECK(str_eq(world_phase(w, l->uid), image ? "Running" : "Failed"));
     world_delete(w, l->uid, 5);
     sim_run_for(w->loop, 10000);
     return ok;
@@ -198,12 +204,12 @@ static bool interrupt_job(struct life *l, const char *policy, const char *phase)
 
 static bool resume_job(struct life *l)
 {
-    return interrupt_job(l, "OnFailure", "Running");
+    return interrupt_job(l, "server:1");
 }
 
 static bool fail_job(struct life *l)
 {
-    return interrupt_job(l, "Never", "Failed");
+    return interrupt_job(l, NULL);
 }
 
 /* ---- all of them ---- */
