@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/certificate_subject.h"
 #include "base/err.h"
 #include "base/ip.h"
@@ -68,6 +69,18 @@ static int put_subject(gnutls_x509_crq_t crq, const struct pki_subject *s)
     return r;
 }
 
+/* The name is public, so it follows from the public key. A request is immutable, so new addresses need a new name. */
+static char *request_name(const char *key_id, const struct pki_subject *s)
+{
+    AUTO(buf_done) struct buf addresses = BUF_TEXT;
+
+    if (s->use != PKI_SERVING)
+        return xasprintf("node-csr-%s", key_id);
+    for (const char *const *a = s->addresses; a && *a; a++)
+        buf_printf(&addresses, "%s ", *a);
+    return xasprintf("node-csr-%s-%08x", key_id, (unsigned)str_hash(buf_str(&addresses), addresses.len));
+}
+
 int pki_request_new(const char *key_pem, const struct pki_subject *subject, char **ret_pem, char **ret_name,
                     struct err *err)
 {
@@ -105,7 +118,7 @@ int pki_request_new(const char *key_pem, const struct pki_subject *subject, char
     if (r < 0)
         return err_set(err, -EINVAL, "create a certificate signing request: %s", gnutls_strerror(r));
     str_hex(id, id_len, hex);
-    *ret_name = xasprintf("node-csr-%s", hex); /* the name is public, so it follows from the public key alone */
+    *ret_name = request_name(hex, subject);
     *ret_pem = pem_take(&pem);
     return 0;
 }

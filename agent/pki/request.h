@@ -11,7 +11,7 @@
 struct backoff;
 struct err;
 
-/* PKCS #10 as PEM, and the name of the request, "node-csr-…", which follows from the key. Caller owns both. */
+/* PKCS #10 as PEM, and its name, "node-csr-…", which follows from the key and the addresses. Caller owns both. */
 int pki_request_new(const char *key_pem, const struct pki_subject *subject, char **ret_pem, char **ret_name,
                     struct err *err);
 

@@ -53,8 +53,8 @@ FACT(a_request_names_the_node_and_is_named_by_its_key)
     assert_int_equal(certificate_key_new(&key, &err), 0);
     assert_int_equal(pki_request_new(key, &client, &a, &name_a, &err), 0);
     assert_int_equal(pki_request_new(key, &serving, &b, &name_b, &err), 0);
-    assert_string_equal(name_a, name_b);
-    assert_true(str_has_prefix(a, "-----BEGIN CERTIFICATE REQUEST-----")); /* the API server takes no other */
+    assert_true(str_has_prefix(name_b, name_a) && !str_eq(name_b, name_a)); /* It also depends on the addresses. */
+    assert_true(str_has_prefix(a, "-----BEGIN CERTIFICATE REQUEST-----"));  /* the API server takes no other */
     const gnutls_datum_t pem = { (unsigned char *)b, (unsigned)strlen(b) };
     assert_true(gnutls_x509_crq_init(&crq) >= 0 && gnutls_x509_crq_import(crq, &pem, GNUTLS_X509_FMT_PEM) >= 0);
     assert_true(gnutls_x509_crq_get_dn(crq, dn, &len) >= 0);
