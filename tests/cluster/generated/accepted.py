@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Compares the facts of the two nodes, and applies accepted.toml."""
+
+import dataclasses
+import pathlib
+import re
+import tomllib
+
+ABSENT = "(absent)"
+
+
+@dataclasses.dataclass(frozen=True)
+class Difference:
+    fact: str
+    kubelet: str
+    oarsman: str
+
+    @property
+    def kind(self) -> str:
+        return self.fact.split()[0]
+
+
+@dataclasses.dataclass(frozen=True)
+class Rule:
+    """An entry of accepted.toml, which describes the fields."""
+
+    name: str
+    reason: str
+    fact: str
+    kubelet: str = ".*"
+    oarsman: str = ".*"
+    without: str = ""
+    after: str = ""
+    pod: str = ""
+    ends_history: bool = False
+
+    def matches(self, difference: Difference, steps: str, pod: str) -> bool:
+        values = (self.fact, difference.fact), (self.kubelet, difference.kubelet), (self.oarsman, difference.oarsman)
+        if self.without and len({re.sub(self.without, "", value) for _, value in values[1:]}) > 1:
+            return False
+        return (all(re.fullmatch(pattern, value, re.DOTALL) for pattern, value in values)
+                and bool(re.search(self.after, steps, re.DOTALL) and re.search(self.pod, pod)))
+
+
+RULES = [Rule(name, **fields)
+         for name, fields in tomllib.loads(pathlib.Path(__file__).with_name("accepted.toml").read_text()).items()]
+
+
+def compare(kubelet: dict[str, str], oarsman: dict[str, str], steps: str, pod: str) -> list[Difference]:
+    """Returns the differences after which a history cannot continue."""
+    pairs = (Difference(fact, kubelet.get(fact, ABSENT), oarsman.get(fact, ABSENT)) for fact in kubelet | oarsman)
+    return [each for each in pairs if each.kubelet != each.oarsman
+            and not any(rule.matches(each, steps, pod) for rule in RULES if not rule.ends_history)]
+
+
+def explanation(differences: list[Difference], steps: str, pod: str) -> Rule | None:
+    return next((rule for rule in RULES for each in differences if rule.matches(each, steps, pod)), None)

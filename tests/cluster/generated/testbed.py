@@ -1,0 +1,179 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The cluster that all trials share: its nodes, the watches of their pods, and the restarts of their agents."""
+
+import asyncio
+import contextlib
+import dataclasses
+import functools
+import json
+import threading
+import time
+from collections.abc import AsyncIterator, Callable
+
+import volumes
+import workload
+from case import IMAGE
+from testkit.api import NETWORK_ERRORS, Object
+from testkit.cluster import Cluster, Node
+from testkit.system import HarnessError, read, wait_for
+
+# Each node has a namespace of its own name.
+NODES = {"kubelet": "node-k", "oarsman": "node-o"}
+SETTINGS = """\
+syncFrequency: 4s
+crashLoopBackOff: {maxContainerRestartPeriod: 1s}
+maxPods: 250
+kubeAPIQPS: 1000
+kubeAPIBurst: 1000"""
+MILLICORES = 1500  # for the requests of all pods on a node
+TOLERATIONS = [{"operator": "Exists"}]
+
+
+@dataclasses.dataclass
+class Watched:
+    """What the API server has of one pod."""
+
+    pod: Object = dataclasses.field(default_factory=dict)
+    is_gone: bool = False
+    is_blocked: bool = False  # by a volume or the sandbox, which only events report
+    version: int = 0
+
+
+class Testbed:
+    def __init__(self, cluster: Cluster, kinds: list[str], parallel: int) -> None:
+        self.cluster, self.parallel = cluster, parallel
+        self.nodes = {kind: Node(cluster, NODES[kind], kind) for kind in kinds}
+        self.watched: dict[tuple[str, str], Watched] = {}
+        self._loop = asyncio.get_running_loop()
+        self._turns = asyncio.Lock()
+        self._active = self._millicores = self._waiting = self._restarts = 0
+        self._is_restarting, self._alive_at = False, 0.0
+
+    # ---- Setup ----
+
+    def start(self) -> None:
+        self.cluster.tool("stop", "scheduler")  # The pods name their node.
+        self.cluster.start_registry("pause")
+        workload.push_images(self.cluster.directory)
+        self._create_objects()
+        for node in self.nodes.values():
+            node.start(KUBELET_CONFIG=SETTINGS, OARSMAN_KUBELET=SETTINGS)
+        self._run_canaries()
+        for query, handle in (("pods?", self._on_pod), ("events?fieldSelector=type%3DWarning&", self._on_event)):
+            threading.Thread(target=self._watch, args=(query, handle), daemon=True).start()
+
+    def _create_objects(self) -> None:
+        def create(path: str, name: str, **fields: object) -> None:
+            self.cluster.api.call("POST", path, {"metadata": {"name": name}, **fields})
+
+        create("/apis/scheduling.k8s.io/v1/priorityclasses", "raised", value=1000)
+        create("/apis/node.k8s.io/v1/runtimeclasses", "runc", handler="runc",
+               overhead={"podFixed": {"cpu": "2m", "memory": "10Mi"}})
+        create("/apis/certificates.k8s.io/v1/clustertrustbundles", "present",
+               spec={"trustBundle": read(self.cluster.directory / "pki/ca.crt")})
+        for node in self.nodes.values():
+            create("/api/v1/namespaces", node.name)
+            create(f"/api/v1/namespaces/{node.name}/configmaps", "present", data=volumes.DATA)
+            create(f"/api/v1/namespaces/{node.name}/secrets", "present", stringData=volumes.DATA)
+            for path in "serviceaccounts/default", "configmaps/kube-root-ca.crt":
+                url = f"/api/v1/namespaces/{node.name}/{path}"
+                wait_for(functools.partial(self.cluster.api.find, url), url)
+
+    def _run_canaries(self) -> None:
+        """Runs a pod with all images on each node. It shows that the agent serves pods, and pulls the images."""
+        def has_run(url: str) -> bool:
+            states = json.dumps([each["state"] for each in api.call("GET", url)["status"].get("containerStatuses", [])])
+            return ("terminated" in states and "ContainerCreating" not in states) or not agent.agent_pid()
+
+        api, agent, urls = self.cluster.api, self.nodes["oarsman"], []
+        for node in self.nodes.values():
+            spec = {"nodeName": node.name, "tolerations": TOLERATIONS, "restartPolicy": "Never",
+                    "containers": [{"name": tag, "image": f"{IMAGE}:{tag}"} for tag in workload.TAGS]}
+            path = f"/api/v1/namespaces/{node.name}/pods"
+            name = api.call("POST", path, {"metadata": {"generateName": "canary-"}, "spec": spec})["metadata"]["name"]
+            urls.append(f"{path}/{name}")
+        for url in urls:
+            wait_for(functools.partial(has_run, url), url, 120, 0.2)
+            api.call("DELETE", url)
+
+    # ---- Watches ----
+
+    def _watch(self, query: str, handle: Callable[[str, Object], None]) -> None:
+        version = ""
+        while not self._loop.is_closed():
+            url = f"/api/v1/{query}watch=true&resourceVersion={version}"
+            with contextlib.suppress(*NETWORK_ERRORS, ValueError, RuntimeError), self.cluster.api.stream(url) as lines:
+                for change in map(json.loads, lines):
+                    version = change["object"]["metadata"].get("resourceVersion", "")
+                    if change["type"] != "ERROR":
+                        self._loop.call_soon_threadsafe(handle, change["type"], change["object"])
+            time.sleep(0.2)
+
+    def _on_pod(self, change: str, pod: Object) -> None:
+        if watched := self.watched.get((pod["metadata"]["namespace"], pod["metadata"]["name"])):
+            watched.pod, watched.is_gone = pod, change == "DELETED"
+            watched.version += 1
+
+    def _on_event(self, _: str, event: Object) -> None:
+        watched = self.watched.get((event["metadata"]["namespace"], event["involvedObject"].get("name")))
+        if watched and event["reason"] in ("FailedMount", "FailedCreatePodSandBox"):
+            watched.is_blocked = True
+
+    # ---- Sharing the nodes ----
+
+    @contextlib.asynccontextmanager
+    async def turn(self, millicores: int, alone: bool) -> AsyncIterator[None]:
+        """Waits until a trial may run. After a crash, the node is replaced first."""
+        weight = MILLICORES if alone else min(millicores, MILLICORES)
+        async with self._turns:
+            while (self._active >= self.parallel or self._millicores + weight > MILLICORES or self._is_restarting
+                   or self.has_crashed()):
+                if not self._active and self.has_crashed():
+                    await asyncio.to_thread(self._replace_node)
+                await asyncio.sleep(0.02)
+            self._active += 1
+            self._millicores += weight
+        try:
+            yield
+        finally:
+            self._active -= 1
+            self._millicores -= weight
+
+    def has_crashed(self) -> bool:
+        if time.monotonic() - self._alive_at < 0.05 or self._is_restarting:  # All trials call this in their loops.
+            return False
+        if self.nodes["oarsman"].agent_pid():
+            self._alive_at = time.monotonic()
+            return False
+        return True
+
+    def _replace_node(self) -> None:
+        node = self.nodes["oarsman"]
+        node.tool("stop")
+        self.cluster.api.call("DELETE", f"/api/v1/namespaces/{node.name}/pods?gracePeriodSeconds=0")
+        node.tool("start", OARSMAN_KUBELET=SETTINGS)
+        self._run_canaries()
+        if self.has_crashed():
+            raise HarnessError("the agent crashes without a generated pod")
+
+    async def restart_agents(self) -> None:
+        """A restart affects all pods. So it happens when every running trial has arrived here."""
+        restarts = self._restarts
+        self._waiting += 1
+        try:
+            while self._restarts == restarts and not self.has_crashed():
+                if self._waiting == self._active and not self._is_restarting:
+                    self._is_restarting = True
+                    try:
+                        await asyncio.to_thread(self._restart)
+                    finally:
+                        self._is_restarting, self._restarts = False, restarts + 1
+                await asyncio.sleep(0.1)
+        finally:
+            self._waiting -= 1
+
+    def _restart(self) -> None:
+        for node in self.nodes.values():
+            node.tool("kill")
+            node.tool("again")
+        self._run_canaries()

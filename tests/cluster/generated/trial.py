@@ -1,0 +1,172 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Plays one case on all nodes in lockstep. A step is applied only when the nodes are at rest and agree."""
+
+import asyncio
+import dataclasses
+import json
+import os
+import time
+
+import accepted
+from case import LATE, Case, Step, containers_of, runs_to_completion
+from replica import Replica
+from testbed import Testbed
+
+TIME_SCALE = float(os.environ.get("OARSMAN_TIME_SCALE", "1"))
+QUIET_S = 2.5  # longer than the back-off of a restart, and than the period of a probe
+PATIENCE_S = 15 * TIME_SCALE  # without any change, before the nodes count as different
+STALL_S = 60 * TIME_SCALE
+
+
+@dataclasses.dataclass
+class Outcome(Exception):
+    """The verdict is "same", "accepted", or one of the failures "different", "stall", "crash" and "invalid"."""
+
+    verdict: str
+    detail: str = ""
+    differences: list[accepted.Difference] = dataclasses.field(default_factory=list)
+    steps: list[str] = dataclasses.field(default_factory=list)
+
+    @property
+    def failed(self) -> bool:
+        return self.verdict not in ("same", "accepted")
+
+    def repeats(self, first: "Outcome") -> bool:
+        kinds = {each.kind for each in self.differences}
+        return self.verdict == first.verdict and all(each.kind in kinds for each in first.differences[:1])
+
+
+class Trial:
+    def __init__(self, testbed: Testbed, case: Case, replicas: list[Replica]) -> None:
+        self.testbed, self.case, self.replicas = testbed, case, replicas
+        self.spec, self.text = case["pod"]["spec"], json.dumps([case["pod"], case["steps"]])
+        self.is_compared = len(replicas) > 1
+        self.applied: list[str] = []
+        self.created_at = self.acted_at = time.monotonic()
+        self.needs_supply = LATE in self.text
+
+    def compare(self, with_processes: bool) -> list[accepted.Difference]:
+        if not self.is_compared:
+            return []
+        kubelet, oarsman = (each.facts(with_processes) for each in self.replicas)
+        return accepted.compare(kubelet, oarsman, "\n".join(self.applied), self.text)
+
+    async def settle(self, patience_s: float = PATIENCE_S) -> None:
+        """Returns when the nodes are at rest and agree. Otherwise it ends the trial."""
+        started = time.monotonic()
+        while True:
+            await asyncio.sleep(0.4 if self.is_compared else 0.2)
+            if self.testbed.has_crashed():
+                raise Outcome("crash")
+            if all(each.cannot_start() for each in self.replicas):
+                raise Outcome("same")  # The restarts never end, so there is no state to compare.
+            now = time.monotonic()
+            pending = [f"{each.node.kind}: {work}" for each in self.replicas if (work := each.pending_work())]
+            is_overdue = now - started > STALL_S + patience_s
+            if not self.is_compared:
+                if not pending:
+                    return
+                if is_overdue:
+                    raise Outcome("stall", "\n  ".join(pending + self.replicas[0].errors()))
+                continue
+            quiet_s = now - max(self.acted_at, *(each.changed_at() for each in self.replicas))
+            has_waited = is_overdue or quiet_s > patience_s * (2 if pending else 1)
+            if not has_waited and (pending or quiet_s < QUIET_S):
+                continue
+            if not (differences := self.compare(False) or self.compare(True)):
+                return
+            if has_waited:
+                rule = accepted.explanation(differences, "\n".join(self.applied), self.text)
+                kubelet, oarsman = self.replicas
+                hints = "".join(f"\n  {hint}" for hint in pending + kubelet.errors() + oarsman.errors())
+                raise Outcome("accepted", rule.name) if rule else Outcome("different", hints, differences)
+            await asyncio.sleep(max(1, quiet_s / 4))
+
+    async def apply(self, step: Step) -> None:
+        value = f" {json.dumps(step['value'])}" if "value" in step and step["action"] != "debug" else ""
+        phase = self.replicas[0].watched.pod.get("status", {}).get("phase")
+        moment = f"{step['container']} {step['state']}" if step["container"] else "the pod rests"
+        self.applied.append(f"{step['action']}{value} while {moment} ({phase})")
+        if step["action"] == "restart-agent":
+            await self.testbed.restart_agents()
+        else:
+            await asyncio.gather(*(each.apply(step) for each in self.replicas))
+        self.needs_supply &= step["action"] != "supply"
+        self.acted_at = time.monotonic()
+
+    async def settle_after(self, step: Step) -> None:
+        """The retries of a mount back off, so the wait for a late source grows with the pod's age."""
+        await self.settle(PATIENCE_S + (time.monotonic() - self.created_at if step["action"] == "supply" else 0))
+
+    async def advance(self) -> bool:
+        """Lets the running init container succeed, or supplies the late sources. Returns false if neither applies."""
+        workload = self.replicas[0].workload
+        running = [each["name"] for each in containers_of(self.spec)
+                   if runs_to_completion(self.spec, each) and workload.state(each["name"]) == "running"]
+        if running and len(self.applied) < len(self.case["steps"]) + 12:
+            step = Step(action="exit", container=running[0], state="running", value=0)
+        elif self.needs_supply and not self.replicas[0].watched.is_gone:
+            step = Step(action="supply", container="", state="")
+        else:
+            return False
+        await self.apply(step)
+        await self.settle_after(step)
+        return True
+
+    async def reach(self, step: Step) -> bool:
+        while self.replicas[0].workload.state(step["container"]) != step["state"]:
+            if not await self.advance():
+                return False
+        return not self.replicas[0].watched.is_gone
+
+    def hold_for(self, steps: list[Step]) -> None:
+        for each in self.replicas:
+            each.workload.hold = (steps[0]["container"], steps[0]["state"]) if steps else ("", "")
+
+    async def play(self) -> None:
+        steps = self.case["steps"]
+        self.hold_for(steps)
+        for refusal in await asyncio.gather(*(each.create() for each in self.replicas)):
+            if refusal:
+                raise Outcome("invalid", refusal)
+        await self.settle()
+        for index, step in enumerate(steps):
+            is_reached = await self.reach(step)
+            self.hold_for(steps[index + 1:])
+            if is_reached:
+                await self.apply(step)
+                if any(each.is_held() for each in self.replicas):
+                    await asyncio.sleep(QUIET_S if self.is_compared else 0.1)  # for the agents to see the step
+            for each in self.replicas:
+                each.workload.release()
+            await self.settle_after(step)
+        while await self.advance():
+            pass
+        if not self.replicas[0].is_deleted:
+            await self.apply(Step(action="delete", container="", state=""))
+            await self.settle()
+
+
+def millicores(case: Case) -> int:
+    """Returns an upper bound of the pod's CPU request."""
+    spec = case["pod"]["spec"]
+    return 30 * ("resources" in spec) + sum(5 if "requests" in each.get("resources", {"requests": 0}) else 100
+                                            for each in containers_of(spec))
+
+
+async def run_trial(testbed: Testbed, case: Case, alone: bool = False) -> Outcome:
+    """A trial that runs alone looks for a crash, and so does without the kubelet."""
+    async with testbed.turn(millicores(case), alone):
+        replicas = Replica.for_nodes(testbed, case, ["oarsman"] if alone else list(testbed.nodes))
+        trial, outcome = Trial(testbed, case, replicas), Outcome("same")
+        try:
+            await trial.play()
+        except Outcome as early:
+            outcome = early
+        outcome.steps = trial.applied
+        removed = await asyncio.gather(*(each.remove(STALL_S) for each in replicas))
+        if testbed.has_crashed():
+            return Outcome("crash", steps=trial.applied)
+        if not removed[-1] and not outcome.failed:
+            return Outcome("stall", "oarsman does not delete the pod", steps=trial.applied)
+        return outcome
