@@ -178,6 +178,14 @@ static int make_mount_points(const struct k8s_container *c, const char *volume, 
     return 0;
 }
 
+int volume_make_mount_points(const struct k8s_pod *pod, const char *volume, const char *dir, struct err *err)
+{
+    for (size_t i = 0; i < containers_len(pod); i++)
+        if (make_mount_points(containers_at(pod, i).spec, volume, dir, err) < 0)
+            return err->code;
+    return 0;
+}
+
 struct mount_search {
     const char *suffix;
     bool found;
@@ -288,9 +296,8 @@ static int volume_prepare(const struct volume_request *req, const struct k8s_vol
         return err->code;
     if (kind->in_memory && tmpfs_mount(dir, &root, err) < 0)
         return err->code;
-    for (size_t i = 0; kind->readonly && i < containers_len(req->pod); i++)
-        if (make_mount_points(containers_at(req->pod, i).spec, v->name, dir, err) < 0)
-            return err->code;
+    if (kind->readonly && volume_make_mount_points(req->pod, v->name, dir, err) < 0)
+        return err->code;
     return kind->fill ? kind->fill(req, v, dir, err) : 0;
 }
 

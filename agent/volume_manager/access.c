@@ -7,6 +7,8 @@
  */
 #include <errno.h>
 
+#include "base/effect.h"
+#include "base/file.h"
 #include "base/isolate.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -30,6 +32,7 @@ struct volume_access { /* The struct and its strings are allocated in the arena 
     struct pod_volume_part *parts;
     size_t parts_len;
     pod_done_fn mounted;
+    struct k8s_object *pod; /* for the directory of an image; counted */
     /* to read a file */
     const char *volume, *path;
     bool optional;
@@ -53,6 +56,7 @@ static void access_on_worked(void *user, const struct err *err)
     if (a->finish)
         a->finish(a, err, buf_str(&a->output), a->output.len);
     buf_done(&a->output);
+    k8s_object_unref(a->pod);
 }
 
 static int access_run_in_child(struct isolated *job, struct err *err)
@@ -168,6 +172,39 @@ void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part
     a->mounted = done;
     a->user = user;
     access_start(v, a, external);
+}
+
+/* ---- image volumes ---- */
+
+static int image_directory_make(void *request, struct err *err)
+{
+    const struct volume_access *a = request;
+
+    effect("create image directory");
+    if (path_mkdirs(a->path, 0755, err) < 0)
+        return err->code;
+    return volume_make_mount_points(K8S_OBJECT_AS(a->pod, k8s_pod), a->volume, a->path, err);
+}
+
+static void image_directory_finish(struct volume_access *a, const struct err *err, const char *output, size_t len)
+{
+    (void)output, (void)len;
+    a->mounted(a->user, err);
+}
+
+void pod_volumes_make_image_directory(struct pod_volumes *v, struct k8s_object *pod, const char *volume,
+                                      const char *dir, pod_done_fn done, void *user)
+{
+    struct volume_access *a = work_new(sizeof(*a));
+
+    a->pod = k8s_object_ref(pod);
+    a->volume = arena_strdup(a->work.arena, volume);
+    a->path = arena_strdup(a->work.arena, dir);
+    a->run = image_directory_make;
+    a->finish = image_directory_finish;
+    a->mounted = done;
+    a->user = user;
+    access_start(v, a, false);
 }
 
 /* ---- files that containers have left in volumes ---- */

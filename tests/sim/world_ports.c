@@ -218,6 +218,13 @@ void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part
     done(user, NULL);
 }
 
+void pod_volumes_make_image_directory(struct pod_volumes *v, struct k8s_object *pod, const char *volume,
+                                      const char *dir, pod_done_fn done, void *user)
+{
+    (void)v, (void)pod, (void)volume, (void)dir;
+    done(user, NULL);
+}
+
 void pod_volumes_read(struct pod_volumes *v, const char *folder, bool external, const char *path, bool optional,
                       void (*done)(void *user, const char *text), void *user)
 {

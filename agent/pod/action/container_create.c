@@ -31,6 +31,7 @@ struct create_action {
     size_t env_index;
     const char *node_hosts; /* the content of the node's /etc/hosts, for a pod in its network */
     size_t image_volumes_mounted;
+    bool has_image_directory;               /* for the next of them */
     const struct rt_container *dropped_run; /* see find_dropped_run(); counted */
 };
 
@@ -225,12 +226,18 @@ static int mount_image_volumes(struct create_action *c)
 
     if (!images->ops->mount || !container_image_at(c->in.pod, c->in.ref.spec, i + 1, &want))
         return STEP_DONE;
-    c->image_volumes_mounted++;
     const char *id = ids && i < strv_len(ids) ? ids[i] : "";
+    const char *dir = translate_image_mount_point(volume_path(c, want.volume), id, c->base.arena);
+
+    if (!TAKE(c->has_image_directory, !c->has_image_directory)) {
+        pod_volumes_make_image_directory(action_ports(&c->base)->volumes, c->base.task.object, want.volume, dir,
+                                         create_resume, c);
+        return STEP_PENDING_REPEAT;
+    }
+    c->image_volumes_mounted++;
     effect("image mount");
-    c->base.op = images->ops->mount(images, id,
-                                    translate_image_mount_point(volume_path(c, want.volume), id, c->base.arena),
-                                    &w->record->users, &(struct rt_call){ .done = create_on_image_mounted, .user = c });
+    c->base.op = images->ops->mount(images, id, dir, &w->record->users,
+                                    &(struct rt_call){ .done = create_on_image_mounted, .user = c });
     return STEP_PENDING_REPEAT;
 }
 

@@ -43,6 +43,10 @@ struct pod_volume_part { /* the source of one volume mount of one container */
 /* Mounts each subPath on its target, and creates missing directories. parts is copied. */
 void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part *parts, size_t len, pod_done_fn done,
                              void *user);
+/* Creates the directory on which an image of this volume will be mounted. It holds the mount points of nested volumes,
+ * which show through the image. */
+void pod_volumes_make_image_directory(struct pod_volumes *v, struct k8s_object *pod, const char *volume,
+                                      const char *dir, pod_done_fn done, void *user);
 /* Reads a file that a container has written to the volume in dir. text is borrowed, and NULL if it cannot be read. An
  * optional file that does not exist reads as empty. */
 void pod_volumes_read(struct pod_volumes *v, const char *dir, bool external, const char *path, bool optional,

@@ -134,6 +134,9 @@ int volume_subpath_mount(const char *volume, const char *path, const char *targe
  * created as a directory, unless the container mounts only a subPath of it. */
 int volume_host_path_provide(const char *path, const char *type, bool has_subpath, struct err *err);
 
+/* Creates in dir the mount points of the volumes that the pod's containers mount inside this read-only one. */
+int volume_make_mount_points(const struct k8s_pod *pod, const char *volume, const char *dir, struct err *err);
+
 /* Reads a file that a container has left in a volume: path is resolved within it. */
 int volume_file_read(const char *volume, const char *path, struct buf *ret, struct err *err);
 
