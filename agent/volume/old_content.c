@@ -2,9 +2,9 @@
 /*
  * old_content.c - removes a version of a volume's content that "..data" no longer points to.
  *
- * A program that watches a file with inotify learns of an update only through this removal. A subPath gets a copy of
- * its files (subpath.c). A kubelet or an earlier release has mounted the files themselves, and those stay while they
- * are mounted: a directory would become empty in its container.
+ * A program that watches a file with inotify learns of an update only through this removal. A small subPath gets a
+ * copy of its files (subpath.c). Files that are mounted themselves stay, because a directory would become empty in its
+ * container.
  */
 #include <stdlib.h>
 

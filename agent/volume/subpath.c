@@ -167,13 +167,15 @@ static int make_target(const char *target, bool folder, struct err *err)
     return fd < 0 ? err_errno(err, errno, "create %s", target) : 0;
 }
 
-/* The copy is on a tmpfs of its own, which is mounted on target just long enough to fill it. */
+/* The copy is on a tmpfs of its own, which is mounted on target just long enough to fill it. Its memory is charged to
+ * the agent, so it is small. Returns -ENOSPC if the source is larger. */
 static int mount_copy(const char *source, bool is_directory, const char *target, struct err *err)
 {
     AUTO(free) char *copy = xasprintf("%s/content", target);
 
     if (mount_point_remove(target, err) < 0 || make_target(target, true, err) < 0 ||
-        tmpfs_mount(target, &(struct tmpfs_opts){ .mode = 0700 }, err) < 0 || content_copy(source, copy, err) < 0)
+        tmpfs_mount(target, &(struct tmpfs_opts){ .size_bytes = SUBPATH_COPY_BYTES, .mode = 0700 }, err) < 0 ||
+        content_copy(source, copy, err) < 0)
         return err->code;
     AUTO(close) int mount_fd = open_tree(AT_FDCWD, copy, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
     if (mount_fd < 0 || umount2(target, MNT_DETACH | UMOUNT_NOFOLLOW) < 0 || rmdir(target) < 0)
@@ -201,8 +203,13 @@ int volume_subpath_mount(const char *volume, const char *path, const char *targe
     if (fstat(fd, &st) < 0)
         return err_errno(err, errno, "stat %s", path);
     (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
-    if ((flags & SUBPATH_OF_CONTENT) && content_is_version(resolved))
-        return mount_copy(self, S_ISDIR(st.st_mode), target, err);
+    if ((flags & SUBPATH_OF_CONTENT) && content_is_version(resolved)) {
+        const int r = mount_copy(self, S_ISDIR(st.st_mode), target, err);
+
+        if (r != -ENOSPC)
+            return r;
+        err_clear(err);
+    }
     if (mount_shows_file(target, &st)) /* The mount of the container's last run is still right. */
         return 0;
     if (mount_point_remove(target, err) < 0 || make_target(target, S_ISDIR(st.st_mode), err) < 0)

@@ -106,9 +106,11 @@ void volume_accesses_cancel(struct pod_volumes *v)
 static int subpaths_mount(void *request, struct err *err)
 {
     struct volume_access *a = request;
+    size_t copies = 0;
 
     for (const struct pod_volume_part *part = a->parts; part < a->parts + a->parts_len; part++) {
-        const unsigned flags = (part->external ? SUBPATH_EXTERNAL : 0) | (part->has_content ? SUBPATH_OF_CONTENT : 0);
+        const bool is_copied = part->has_content && copies++ < SUBPATH_COPIES_PER_CONTAINER;
+        const unsigned flags = (part->external ? SUBPATH_EXTERNAL : 0) | (is_copied ? SUBPATH_OF_CONTENT : 0);
 
         if (isolated_enter_below(part->volume, part->path, err) < 0 ||
             (part->host_path &&

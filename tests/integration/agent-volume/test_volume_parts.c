@@ -198,6 +198,19 @@ FACT(a_part_of_content_outlives_its_version)
     assert_true(same(volume, target));
 }
 
+FACT(a_large_part_of_content_is_not_copied)
+{
+    static const char large[SUBPATH_COPY_BYTES + 1];
+    AUTO(payload_done) struct payload p = { .has_gid = false };
+    AUTO(free) char *file = in_volume("key");
+    struct err err = ERR_INIT;
+
+    assert_int_equal(payload_add(&p, "key", large, sizeof(large), 0400, (struct opt_i64){ .has = false }, NULL), 0);
+    assert_int_equal(payload_write(volume, &p, &err), 0);
+    assert_int_equal(volume_subpath_mount(volume, "key", target, SUBPATH_OF_CONTENT, &err), 0);
+    assert_true(same(file, target));
+}
+
 /* The owner of the volume, in a container of its own. */
 static atomic_bool over;
 static void *exchange(void *path)

@@ -121,8 +121,9 @@ int volume_task_next(struct volume_task *t, const struct volume_answer *answer, 
 
 enum {
     SUBPATH_EXTERNAL = 1,   /* The caller may hang, so a link may lead back into the volume through any path. */
-    SUBPATH_OF_CONTENT = 2, /* See volume_has_content(). */
+    SUBPATH_OF_CONTENT = 2, /* See volume_has_content(). A small part is copied, so that its version can be removed. */
 };
+enum { SUBPATH_COPY_BYTES = 256 * 1024, SUBPATH_COPIES_PER_CONTAINER = 32 };
 /*
  * Mounts a part of a volume on target, a path below ROOT/pods/UID that the caller chooses. The part is in the volume,
  * whatever its owner does meanwhile; what is missing is created as a directory. A mount from an earlier run is replaced
