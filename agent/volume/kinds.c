@@ -205,15 +205,13 @@ int host_path_prepare(const char *path, const char *type, struct err *err)
     return 0;
 }
 
-int volume_host_path_provide(const char *path, const char *type, bool has_subpath, struct err *err)
+int volume_host_path_provide(const char *path, const char *type, struct err *err)
 {
     struct stat st;
 
     if (cached_stat(AT_FDCWD, path, 0, &st) == 0 || errno != ENOENT)
         return 0;
-    if (!str_empty(type))
-        return host_path_prepare(path, type, err);
-    return has_subpath ? err_errno(err, ENOENT, "stat %s", path) : host_path_prepare(path, "DirectoryOrCreate", err);
+    return host_path_prepare(path, str_empty(type) ? "DirectoryOrCreate" : type, err);
 }
 
 static int host_path_fill(const struct volume_request *req, const struct k8s_volume *v, const char *dir,

@@ -113,8 +113,7 @@ static int subpaths_mount(void *request, struct err *err)
         const unsigned flags = (part->external ? SUBPATH_EXTERNAL : 0) | (is_copied ? SUBPATH_OF_CONTENT : 0);
 
         if (isolated_enter_below(part->volume, part->path, err) < 0 ||
-            (part->host_path &&
-             volume_host_path_provide(part->host_path, part->host_path_type, part->target, err) < 0) ||
+            (part->host_path && volume_host_path_provide(part->host_path, part->host_path_type, err) < 0) ||
             (part->target && volume_subpath_mount(part->volume, part->path, part->target, flags, err) < 0))
             return err->code;
         access_write(a, "", 1);

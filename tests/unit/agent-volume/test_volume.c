@@ -381,12 +381,11 @@ FACT(a_missing_host_path_is_created_for_a_container_only_if_its_type_allows_it)
     const char *directory = fact_path("directory");
 
     assert_int_equal(host_path_prepare(directory, "", NULL), 0);
-    assert_int_equal(volume_host_path_provide(directory, "", true, NULL), -ENOENT);
     assert_false(path_exists(directory));
-    assert_int_equal(volume_host_path_provide(directory, "", false, NULL), 0);
+    assert_int_equal(volume_host_path_provide(directory, "", NULL), 0);
     assert_true(path_exists(fact_path("directory/.")));
-    assert_int_equal(volume_host_path_provide(directory, "File", false, NULL), 0); /* It is not missing. */
-    assert_int_equal(volume_host_path_provide(fact_path("socket"), "Socket", false, NULL), -EINVAL);
+    assert_int_equal(volume_host_path_provide(directory, "File", NULL), 0); /* It is not missing. */
+    assert_int_equal(volume_host_path_provide(fact_path("socket"), "Socket", NULL), -EINVAL);
     assert_false(path_exists(fact_path("socket")));
 }
 

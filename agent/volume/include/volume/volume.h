@@ -132,8 +132,8 @@ enum { SUBPATH_COPY_BYTES = 256 * 1024, SUBPATH_COPIES_PER_CONTAINER = 32 };
 int volume_subpath_mount(const char *volume, const char *path, const char *target, unsigned flags, struct err *err);
 
 /* Handles a hostPath that is missing when a container is about to mount it, as its type demands. Without a type, it is
- * created as a directory, unless the container mounts only a subPath of it. */
-int volume_host_path_provide(const char *path, const char *type, bool has_subpath, struct err *err);
+ * created as a directory. */
+int volume_host_path_provide(const char *path, const char *type, struct err *err);
 
 /* Creates in dir the mount points of the volumes that the pod's containers mount inside this read-only one. */
 int volume_make_mount_points(const struct k8s_pod *pod, const char *volume, const char *dir, struct err *err);
