@@ -89,6 +89,7 @@ struct measurement {
     const char *images_dir;
     bool background;
     bool lacks_report; /* The size of a crashed container's writable layer is not known yet. */
+    bool has_running;
     measure_done_fn done;
     void *user;
 };
@@ -101,7 +102,7 @@ static void measurement_on_done(void *user, const struct err *err)
         job->walks_for->walking_workers--;
     if (err && log_is_news(clock_boot_ms(), "eviction measurement %s", err->msg))
         log_warn("eviction", "cannot measure the usage of a pod", "error=" LOG_Q, LOG_QUOTE(err->msg));
-    if (job->lacks_report)
+    if (job->lacks_report && !job->has_running) /* As on a kubelet, only a pod without statistics ranks first. */
         job->pods->complete = false;
     job->done(job->user, job->pods, job->len);
 }
@@ -240,7 +241,9 @@ static void list_writable_layer(struct measurement *job, const struct rt_runtime
 
     usage->layer.bytes = (int64_t)cached.reported.rootfs_bytes;
     usage->layer.inodes = (int64_t)cached.reported.rootfs_inodes;
+    job->has_running = job->has_running || c->state == RT_CONTAINER_RUNNING;
     if (c->state == RT_CONTAINER_EXITED && !usage->is_history &&
+        (clock_wall_ns() - c->finished_wall_ns) / NS_PER_MS < 2 * (int64_t)REPORT_DELAY_MS &&
         (cached.reported_wall_ns - c->finished_wall_ns) / NS_PER_MS < REPORT_DELAY_MS)
         job->lacks_report = true;
 }
