@@ -38,12 +38,17 @@ struct create_action {
 /* A step returns one of these, or a negative errno with base.err set. */
 enum {
     STEP_DONE,
-    STEP_PENDING,        /* Its callback continues with the next step. */
-    STEP_PENDING_REPEAT, /* Its callback runs the same step again. */
+    STEP_PENDING, /* Its callback continues, and may already have ended the action. */
 };
 
 /* The callback of a pending step. */
 static void create_resume(void *user, const struct err *err);
+
+/* A step calls this before it starts an operation whose callback is to run the same step again. */
+static void repeat_step(struct create_action *c)
+{
+    c->next_step--;
+}
 
 static const char *volume_path(const struct create_action *c, const char *volume)
 {
@@ -126,10 +131,11 @@ static int read_env_files(struct create_action *c)
             return err_set(&c->base.err, -ENOENT, "cannot find the volume \"%s\" referenced by FileKeyRef",
                            file->volume_name);
         AUTO(free) char *path = path_clean(str_or(file->path, ""));
+        repeat_step(c);
         pod_volumes_read(action_ports(&c->base)->volumes, volume_path(c, file->volume_name),
                          pod_volume_is_external(c->in.pod, file->volume_name), path + 1,
                          file->optional.has && file->optional.value, create_on_env_file, c);
-        return STEP_PENDING_REPEAT;
+        return STEP_PENDING;
     }
     return STEP_DONE;
 }
@@ -229,16 +235,17 @@ static int mount_image_volumes(struct create_action *c)
     const char *id = ids && i < strv_len(ids) ? ids[i] : "";
     const char *dir = translate_image_mount_point(volume_path(c, want.volume), id, c->base.arena);
 
+    repeat_step(c);
     if (!TAKE(c->has_image_directory, !c->has_image_directory)) {
         pod_volumes_make_image_directory(action_ports(&c->base)->volumes, c->base.task.object, want.volume, dir,
                                          create_resume, c);
-        return STEP_PENDING_REPEAT;
+        return STEP_PENDING;
     }
     c->image_volumes_mounted++;
     effect("image mount");
     c->base.op = images->ops->mount(images, id, dir, &w->record->users,
                                     &(struct rt_call){ .done = create_on_image_mounted, .user = c });
-    return STEP_PENDING_REPEAT;
+    return STEP_PENDING;
 }
 
 /* ---- 7. subPath mounts ---- */
@@ -309,12 +316,9 @@ static void create_resume(void *user, const struct err *err)
     a->op = NULL;
     if (err)
         err_copy(&a->err, err);
-    while (a->task.worker && r == STEP_DONE) {
-        r = steps[c->next_step](c);
-        if (r != STEP_PENDING_REPEAT)
-            c->next_step++;
-    }
-    if (r == STEP_PENDING || r == STEP_PENDING_REPEAT)
+    while (r == STEP_DONE && a->task.worker)
+        r = steps[c->next_step++](c);
+    if (r == STEP_PENDING)
         return;
     (void)err_reason_default(&a->err, word_reason(WORD_CONFIG_ERROR));
     action_end(a, &a->err);
