@@ -5,11 +5,11 @@ pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 oarsman_component(base
   PUBLIC_INCLUDE include
   SOURCES src/arena.c src/array.c src/backoff.c src/buf.c src/err.c src/map.c src/mem.c src/metrics.c src/rate_limit.c
-          src/cidr.c src/cpuset.c src/duration.c src/path_clean.c src/rlimits.c src/str.c src/version.c)
+          src/cidr.c src/cpuset.c src/duration.c src/path_clean.c src/rlimits.c src/str.c src/subject.c src/version.c)
 
 oarsman_component(base_io
   PUBLIC_INCLUDE include
-  SOURCES src/clock.c src/counted.c src/dir_watch.c src/disk_use.c src/effect.c src/file.c src/isolate.c
+  SOURCES src/clock.c src/counted.c src/crash_log.c src/dir_watch.c src/disk_use.c src/effect.c src/file.c src/isolate.c
           src/local_addresses.c src/log.c src/log_json.c src/loop.c src/mount_table.c src/pass.c src/path.c src/proc.c
           src/proc_child.c src/program.c src/tree_walk.c src/work.c src/worker.c
   LINK base

@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/subject.h"
 #include "base/transient.h"
 #include "base/worker.h"
 #include "loop_impl.h"
@@ -94,6 +95,7 @@ static void on_timeout(uv_timer_t *uv)
     struct loop *loop = t->loop;
     const char *name = t->name;
     uint64_t entered_ns = loop_enter();
+    SUBJECT_SCOPE(t->subject);
 
     loop_timer_release(t);
     loop->in_timer = true;
@@ -125,7 +127,7 @@ static uint64_t passed_ms(struct loop *loop)
 
 void loop_timer_init(struct loop_timer *t, struct loop *loop, const char *name, loop_timer_fn fn)
 {
-    *t = (struct loop_timer){ .loop = loop, .name = name, .fn = fn };
+    *t = (struct loop_timer){ .loop = loop, .name = name, .fn = fn, .subject = subject_current() };
 }
 
 void loop_timer_start(struct loop_timer *t, int64_t delay_ms)
@@ -227,6 +229,7 @@ static void loop_fd_deliver(struct loop *loop, const struct epoll_event *event)
 
     if (!events || !impl->events)
         return;
+    SUBJECT_SCOPE(f->subject);
     name = f->name;
     entered_ns = loop_enter();
     f->fn(f, events);
@@ -332,7 +335,7 @@ static struct fd_impl *loop_fd_acquire(struct loop *loop)
 
 void loop_fd_init(struct loop_fd *f, struct loop *loop, const char *name, loop_fd_fn fn)
 {
-    *f = (struct loop_fd){ .loop = loop, .name = name, .fn = fn, .fd = -1 };
+    *f = (struct loop_fd){ .loop = loop, .name = name, .fn = fn, .subject = subject_current(), .fd = -1 };
 }
 
 int loop_fd_start(struct loop_fd *f, int fd, int events)
@@ -403,6 +406,7 @@ static void run_due(uv_check_t *check)
         struct loop_defer *d = list_first(&now, struct defer_impl, node)->owner;
         const char *name = d->name;
         uint64_t entered_ns = loop_enter();
+        SUBJECT_SCOPE(d->subject);
 
         loop_defer_release(d);
         d->fn(d);
@@ -424,7 +428,7 @@ static void loop_defers_free(struct loop *loop)
 
 void loop_defer_init(struct loop_defer *d, struct loop *loop, const char *name, loop_defer_fn fn)
 {
-    *d = (struct loop_defer){ .loop = loop, .name = name, .fn = fn };
+    *d = (struct loop_defer){ .loop = loop, .name = name, .fn = fn, .subject = subject_current() };
 }
 
 void loop_defer_start(struct loop_defer *d)

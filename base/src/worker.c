@@ -16,9 +16,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/crash_log.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/now.h"
+#include "base/subject.h"
 #include "base/worker_sample.h"
 #include "loop_impl.h"
 
@@ -55,6 +57,8 @@ static const size_t class_bound[WORKER_CLASS_NR] = {
 
 static void call_done(struct worker_pool *pool, struct worker_job *job)
 {
+    SUBJECT_SCOPE(job->subject);
+
     pool->jobs--;
     job->done(job);
 }
@@ -63,7 +67,9 @@ static void run_on_thread(uv_work_t *uv)
 {
     struct slot *slot = container_of(uv, struct slot, uv);
     clockid_t cpu_clock;
+    SUBJECT_SCOPE(slot->job->subject);
 
+    crash_log_prepare_thread();
     if (pthread_getcpuclockid(pthread_self(), &cpu_clock) == 0) {
         slot->cpu_clock = cpu_clock;
         slot->thread_id = gettid();
@@ -135,7 +141,8 @@ void worker_submit(struct loop *loop, enum worker_class class_, struct worker_jo
 {
     struct class_queue *queue = &loop->workers->classes[class_];
 
-    *job = (struct worker_job){ .run = run, .done = done, .loop = loop, .class_ = class_ };
+    *job =
+        (struct worker_job){ .run = run, .done = done, .loop = loop, .class_ = class_, .subject = subject_current() };
     loop->workers->jobs++;
     list_push_back(&queue->waiting, &job->node);
     fill_slots(loop, queue);

@@ -39,7 +39,8 @@ struct loop_timer {
     struct loop *loop; /* NULL: never initialised */
     const char *name;  /* static, for logs */
     loop_timer_fn fn;
-    void *impl; /* private; NULL: not running and nothing to release */
+    uint64_t subject; /* of its callbacks; see base/subject.h */
+    void *impl;       /* private; NULL: not running and nothing to release */
 };
 void loop_timer_init(struct loop_timer *t, struct loop *loop, const char *name, loop_timer_fn fn);
 void loop_timer_start(struct loop_timer *t, int64_t delay_ms); /* < 0 counts as 0 */
@@ -56,6 +57,7 @@ struct loop_fd {
     struct loop *loop;
     const char *name;
     loop_fd_fn fn;
+    uint64_t subject;
     void *impl;
     int fd;
 };
@@ -72,6 +74,7 @@ struct loop_defer {
     struct loop *loop;
     const char *name;
     loop_defer_fn fn;
+    uint64_t subject;
     void *impl;
 };
 void loop_defer_init(struct loop_defer *d, struct loop *loop, const char *name, loop_defer_fn fn);

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/list.h"
 
@@ -33,6 +34,7 @@ struct worker_job {
     struct list node;
     struct loop *loop;
     enum worker_class class_;
+    uint64_t subject;
 };
 
 void worker_submit(struct loop *loop, enum worker_class class_, struct worker_job *job, worker_fn run, worker_fn done);
