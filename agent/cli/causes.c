@@ -47,6 +47,8 @@ static const struct cause failed[] = {
     { "DeadlineExceeded", NULL, "it ran longer than activeDeadlineSeconds", "raise it, or find out what took so long" },
     { "VolumeAttachmentLimitExceeded", NULL, "this node has reached the volume limit of the CSI driver",
       "let it run on another node" },
+    { "Quarantined", NULL, "it makes the agent crash",
+      "delete it, and report the bug with its manifest; a reboot or another version of oarsman tries it again" },
     { "UnexpectedAdmissionError", NULL, "the node could not admit it", "see the message" },
 };
 
@@ -143,7 +145,7 @@ size_t check_pod(const struct k8s_pod *pod, struct buf *out)
     for (size_t i = 0; i < s->conditions.len; i++)
         if (str_eq(s->conditions.items[i].reason, "ReplacedByNode"))
             return 0;
-    if (str_eq(s->phase, "Failed") && !str_empty(s->reason)) {
+    if ((str_eq(s->phase, "Failed") && !str_empty(s->reason)) || str_eq(s->reason, "Quarantined")) {
         put_finding(out, "pod", find_cause(failed, ARRAY_LEN(failed), s->reason, s->message), s->reason, s->message);
         found++;
     }

@@ -377,6 +377,7 @@ static int open_runner(struct daemon *d, struct err *err)
 {
     AUTO(free) char *records = instance_records_dir(d->config);
     AUTO(free) char *devices = xasprintf("%s/devices.json", d->config->state_dir);
+    AUTO(free) char *crashes = xasprintf("%s/crashes", d->config->run_dir);
     const struct devices_opts devices_opts = { .client = d->client,
                                                .root_dir = d->config->root_dir,
                                                .node_name = d->facts.name,
@@ -405,6 +406,7 @@ static int open_runner(struct daemon *d, struct err *err)
         .host_ips = (const char *const *)d->facts.ips,
         .record_dir = records,
         .links_dir = "/var/log/containers",
+        .crash_log_path = crashes,
     };
 
     if (runner_new(d->loop, &opts, &d->runner, err) < 0)

@@ -147,12 +147,21 @@ static uint64_t runner_pod_working_set(struct pod_meter *m, const struct rt_sand
     return node_cgroups_pod_working_set(container_of(m, struct runner, meter)->cgroups, sandbox);
 }
 
+static void open_crash_log(const char *path, struct crash_log *ret)
+{
+    struct err err = ERR_INIT;
+
+    if (path && crash_log_open(path, ret, &err) < 0)
+        log_warn("pods", "cannot read the log of earlier crashes, ignoring", "error=" LOG_Q, LOG_QUOTE(err.msg));
+}
+
 int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **ret, struct err *err)
 {
     AUTO(runner_free) struct runner *r = NEW(struct runner);
 
     err_clear(err);
     fill_settings(r, o, err);
+    open_crash_log(o->crash_log_path, &r->settings.crashes);
     r->csi = o->csi;
     r->cgroups = o->cgroups;
     r->meter.working_set = runner_pod_working_set;
@@ -196,6 +205,7 @@ struct runner *runner_free(struct runner *r)
     hooks_free(r->ports.hooks);
     checks_free(r->checks);
     pods_free(r->pods);
+    free(r->settings.crashes.subjects);
     free(r->seccomp_dir);
     free(r->no_users);
     free(r);

@@ -25,9 +25,9 @@
 static bool list_all(const struct pod_view *view, struct arena *arena, struct k8s_pod *ret)
 {
     (void)arena;
-    if (!view->pod)
+    if (!view->pod && !view->quarantined)
         return false;
-    *ret = *view->pod;
+    *ret = view->pod ? *view->pod : *view->quarantined;
     ret->kind = NULL; /* as items of a list have it */
     ret->api_version = NULL;
     if (view->status)

@@ -8,7 +8,7 @@ endforeach()
 
 foreach(behaviour workloads logs metrics autoscaling streaming restart probes hooks static outages configuration identity joining reboot security users network ranges services cni volumes hugepages claims persistent csi devices images disk eviction
     joining-network csi-corners csi-recovery csi-takeover
-    backend-faults default-handler missing-programs damage full-start recovery
+    backend-faults default-handler missing-programs damage full-start recovery quarantine
     image-access image-sources pod-certificates rotation skew volume-changes
     extensions pinning wasm-pinning health hung-mounts stale-mounts storage-limits
     admission resize scale weights shutdown runtimeclass scheduler wasm wasm-exit

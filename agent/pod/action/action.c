@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "decide/note.h"
 #include "worker/events.h"
 
@@ -114,6 +115,7 @@ static void record_action_result(struct action *a, const struct pod_result *resu
     const struct now now = clock_now();
     AUTO(arena_unref) struct arena *arena = arena_new(MIB);
     struct pod_events events = { .arena = arena };
+    SUBJECT_SCOPE(subject_of(w->record->uid)); /* The result may have come through a shared connection. */
 
     if (result->code)
         count_user_namespace_failure(a);

@@ -124,6 +124,9 @@ static const struct word_text texts[WORD_NR] = {
     WARNING(WORD_SANDBOX_LOST, "SandboxLost",
             "Pod sandbox was lost, for example in a node reboot, before all containers had finished. "
             "It is not re-created, because restartPolicy is Never."),
+    WARNING(WORD_QUARANTINED, "Quarantined",
+            "The node agent has crashed repeatedly while working on this pod, and no longer starts, probes or restarts "
+            "its containers. The pod can be deleted."),
     WARNING(WORD_NODE_CONDITION, "Evicted", "The node had condition: [%s]. "),
     WARNING(WORD_EVICTED, "Evicted", "%s"),
     WARNING(WORD_PREEMPTED, "Preempting", "Preempted in order to admit critical pod"),

@@ -2,7 +2,13 @@
 /* manager.h - the private functions of this directory. */
 #pragma once
 
+#include "decide/quarantine.h"
 #include "worker/worker.h"
+
+/* ---- pods.c ---- */
+
+/* Makes the pod an orphan, which is stopped and forgotten. w may be NULL. */
+void worker_remove_source(struct pod_worker *w);
 
 /* ---- reconcile.c ---- */
 
@@ -28,6 +34,19 @@ void worker_account_resources(struct pod_worker *w);
 int pods_load(struct pods *p, struct err *err);
 /* Creates a worker for each pod that the runtime has. */
 void pods_adopt_running(struct pods *p);
+
+/* ---- quarantine.c ---- */
+
+enum quarantine pods_quarantine_level(const struct pods *p, const char *uid);
+/* Returns true if the worker must have no pass. */
+bool worker_is_quarantined(const struct pod_worker *w);
+/* Returns the source's pod with its reported status, or NULL if there is no such pod in quarantine. */
+const struct k8s_pod *pods_quarantined_pod(const struct pods *p, const char *uid);
+/* These follow pods_set(), pods_remove(), pods_stop() and pods_free(). */
+void pods_quarantine_set(struct pods *p, struct k8s_object *object);
+void pods_quarantine_remove(struct pods *p, const char *uid);
+void pods_quarantine_stop(struct pods *p);
+void pods_quarantine_done(struct pods *p);
 
 /* ---- log_rotate.c ---- */
 

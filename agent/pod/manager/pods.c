@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "decide/note.h"
 #include "decide/oom.h"
 #include "decide/resize.h"
@@ -95,6 +96,11 @@ void pods_set(struct pods *p, struct k8s_object *object)
         log_error("pod", "ignoring a pod with invalid names", "pod=" LOG_Q, LOG_QUOTE(str_or(pod->metadata.name, "")));
         return;
     }
+    if (pods_quarantine_level(p, pod->metadata.uid) != QUARANTINE_NONE) {
+        pods_quarantine_set(p, object);
+        return;
+    }
+    SUBJECT_SCOPE(subject_of(pod->metadata.uid));
     struct pod_worker *w = worker_get(p, pod->metadata.uid);
     if (!w) {
         struct pod_record *r = pod_record_new(pod->metadata.uid, str_or(pod->metadata.namespace, "default"),
@@ -120,16 +126,21 @@ void pods_set(struct pods *p, struct k8s_object *object)
     worker_dirty(w);
 }
 
-void pods_remove(struct pods *p, const char *uid)
+void worker_remove_source(struct pod_worker *w)
 {
-    struct pod_worker *w = worker_get(p, uid);
     if (!w)
         return;
     w->in_source = false;
     w->is_removed = true;
     w->record->live.api_deleted = true;
     worker_dirty(w);
-    pods_wake_waiting(p);
+    pods_wake_waiting(w->pods);
+}
+
+void pods_remove(struct pods *p, const char *uid)
+{
+    pods_quarantine_remove(p, uid);
+    worker_remove_source(worker_get(p, uid));
 }
 
 static void on_first_list_overdue(struct loop_timer *t)
@@ -278,6 +289,7 @@ void pods_stop(struct pods *p)
     pods_listen_to_allocators(p, NULL);
     for (size_t i = 0; (w = worker_next(p, &i));)
         worker_detach_tasks(w);
+    pods_quarantine_stop(p);
     loop_defer_stop(&p->round);
     loop_timer_stop(&p->first_list);
     if (p->log_check.loop)
@@ -296,6 +308,7 @@ struct pods *pods_free(struct pods *p)
     for (size_t i = 0; (w = worker_next(p, &i));)
         worker_free(w);
     list_destroy(&p->detached_tasks, struct pod_task, node, pod_task_free);
+    pods_quarantine_done(p);
     map_done(&p->workers);
     map_done(&p->active);
     map_done(&p->by_name);

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "decide/note.h"
 #include "decide/plan.h"
 #include "manager.h"
@@ -121,8 +122,9 @@ static bool is_finished(const struct pod_worker *w, enum pod_stage stage)
 
 void reconcile_pod(struct pod_worker *w)
 {
-    if (w->is_forgotten)
+    if (w->is_forgotten || worker_is_quarantined(w))
         return;
+    SUBJECT_SCOPE(subject_of(w->record->uid));
     AUTO(arena_unref) struct arena *arena = arena_new(16 * MIB);
     AUTO(pod_plan_done) struct pod_plan plan = { .actions = NULL };
     struct pod_events events = { .arena = arena };

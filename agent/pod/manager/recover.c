@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "decide/note.h"
 #include "manager.h"
 #include "record/codec.h"
@@ -49,13 +50,16 @@ static void load_one(void *user, const char *uid, const char *pod_json, const ch
     struct load *load = user;
     struct pod_record *record = NULL;
     struct k8s_object *object = NULL;
+    const enum quarantine level = pods_quarantine_level(load->p, uid);
+    SUBJECT_SCOPE(subject_of(uid));
     if (load->r < 0)
         return;
-    if (record_json)
+    if (record_json && level != QUARANTINE_PERMANENT)
         load->r = pods_read_record(load->p->ports->store, uid, record_json, &record, load->err);
     if (load->r < 0)
         return;
-    if (pod_json && k8s_decode(&k8s_pod_type, pod_json, strlen(pod_json), &object, load->err) < 0)
+    if (pod_json && level == QUARANTINE_NONE &&
+        k8s_decode(&k8s_pod_type, pod_json, strlen(pod_json), &object, load->err) < 0)
         load->r = pod_store_set_aside(load->p->ports->store, uid, POD_STORE_OBJECT, load->err);
     struct pod_worker *w = record ? worker_new(load->p, record) : worker_new_unknown(load->p, uid, NULL, NULL);
     w->object = object;

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "decide/status.h"
+#include "manager.h"
 #include "worker/observe.h"
 #include "worker/paths.h"
 
@@ -23,6 +24,7 @@ static struct pod_view view_of(const struct pod_worker *w)
         .name = w->record->name,
         .object = object,
         .allocated = worker_pod(w),
+        .quarantined = pods_quarantined_pod(w->pods, w->record->uid),
         .pod = K8S_OBJECT_AS(object, k8s_pod),
         .status = w->status.is_final ? &worker_pod(w)->status : w->status.latest.status,
         .waits_for = w->waits_for,

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-add_library(inject MODULE inject.c)
-target_link_libraries(inject PRIVATE oarsman_flags)
-set_target_properties(inject PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+foreach(library inject planted_crash)
+  add_library(${library} MODULE ${library}.c)
+  target_link_libraries(${library} PRIVATE oarsman_flags)
+  set_target_properties(${library} PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+endforeach()
 
 # errors_test(NAME OPTION...): the sweep of errors.py, which runs the ordinary build of the agent.
 function(errors_test name)

@@ -88,6 +88,7 @@ struct pod_view { /* borrowed until the next round of the loop */
     struct k8s_object *object;           /* NULL for an orphan */
     const struct k8s_pod *pod;           /* the same object */
     const struct k8s_pod *allocated;     /* like pod, but without a resize that is still pending */
+    const struct k8s_pod *quarantined;   /* set instead of those three in quarantine, and only for listing it */
     const struct k8s_pod_status *status; /* the latest; NULL before the first one */
     const char *sandbox_id;              /* NULL if no sandbox is ready */
     const char *waits_for;               /* a sentence that says why the pod makes no progress, or NULL */

@@ -119,6 +119,7 @@ enum word {
     WORD_TERMINATED, /* with the machine */
     WORD_NODE_SHUTDOWN,
     WORD_SANDBOX_LOST, /* also its event */
+    WORD_QUARANTINED,  /* also its event */
     /* refusals */
     WORD_REJECTED, /* message of the refusal: that of the status; the event has it bare */
     WORD_OUT_OF,   /* resource, requested, used, capacity; the reason gets the resource appended */

@@ -129,10 +129,11 @@ struct pods {
     const struct pod_ports *ports;
     struct map workers; /* by UID */
     /* A node can have thousands of finished pods. Whatever runs for each pod or event uses one of these indexes. */
-    struct map active;   /* by UID: the pods that were not finished at their last pass */
-    struct map by_name;  /* by "namespace/name": the first of a chain */
-    struct list waiting; /* the pods that wait for admission or for a resize */
-    struct list dirty;   /* the pods that need a pass */
+    struct map active;      /* by UID: the pods that were not finished at their last pass */
+    struct map by_name;     /* by "namespace/name": the first of a chain */
+    struct list waiting;    /* the pods that wait for admission or for a resize */
+    struct list dirty;      /* the pods that need a pass */
+    struct map quarantined; /* by UID; see manager/quarantine.c */
     uint64_t last_reservation;
     struct loop_defer round;
     struct list detached_tasks; /* those whose worker has been freed */
@@ -180,9 +181,12 @@ static inline const struct k8s_pod *worker_pod(const struct pod_worker *w)
 }
 
 /* Returns the receiver of the pod's status and deletion. */
+static inline struct pod_cluster *pods_cluster_of(const struct pods *p, const struct k8s_pod *pod)
+{
+    return p->ports->mirrors && pod && pod_is_static(pod) ? p->ports->mirrors : p->ports->cluster;
+}
+
 static inline struct pod_cluster *worker_cluster(const struct pod_worker *w)
 {
-    const struct pod_ports *ports = w->pods->ports;
-
-    return ports->mirrors && w->object && pod_is_static(worker_pod(w)) ? ports->mirrors : ports->cluster;
+    return pods_cluster_of(w->pods, worker_pod(w));
 }

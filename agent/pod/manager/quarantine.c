@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * quarantine.c - keeps a pod on which the agent has crashed repeatedly away from the rest of the agent.
+ *
+ * The pod's object stays here, so its worker looks like an orphan, and no other code reads the spec. The worker has no
+ * passes until the pod is deleted. This file reports the status, and deletes the object once the worker has gone.
+ */
+#include "decide/quarantine.h"
+
+#include "base/clock.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "base/subject.h"
+#include "manager.h"
+#include "pod/recover.h"
+
+enum { QUARANTINE_STEP_MS = 1000 };
+
+struct quarantined_pod {
+    struct pods *pods;
+    struct k8s_object *object; /* as its source has it */
+    struct arena *arena;       /* of the status */
+    struct k8s_pod shown;      /* the object with the status of the quarantine */
+    struct loop_timer step;
+    bool is_removed; /* from its source */
+    bool has_stopped;
+    bool status_is_due;
+    struct {
+        struct k8s_object *object; /* NULL if none is in flight */
+        struct arena *arena;
+    } request;
+};
+
+enum quarantine pods_quarantine_level(const struct pods *p, const char *uid)
+{
+    const struct crash_log *log = &p->settings->crashes;
+    const uint64_t subject = log->len ? subject_of(uid) : 0;
+    size_t crashes = 0;
+
+    for (size_t i = 0; i < log->len; i++)
+        crashes += log->subjects[i] == subject;
+    return quarantine_of(crashes);
+}
+
+const struct k8s_pod *pods_quarantined_pod(const struct pods *p, const char *uid)
+{
+    const struct quarantined_pod *q = map_get(&p->quarantined, uid);
+
+    return q && !q->is_removed ? &q->shown : NULL;
+}
+
+bool worker_is_quarantined(const struct pod_worker *w)
+{
+    const enum quarantine level = pods_quarantine_level(w->pods, w->record->uid);
+
+    if (level != QUARANTINE_UNTIL_DELETION)
+        return level == QUARANTINE_PERMANENT;
+    return !w->is_removed && (!w->pods->sources_ready || pods_quarantined_pod(w->pods, w->record->uid));
+}
+
+/* ---- The status and the deletion ---- */
+
+static void quarantine_update_status(struct quarantined_pod *q)
+{
+    const struct k8s_pod *pod = K8S_OBJECT_AS(q->object, k8s_pod);
+    const struct now now = clock_now();
+
+    arena_unref(q->arena);
+    q->arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
+    const struct k8s_pod_status *status = quarantine_status(pod, q->has_stopped, &now, q->arena);
+
+    q->shown = *pod;
+    if (status)
+        q->shown.status = *status;
+    q->status_is_due = true;
+}
+
+static void quarantine_end_request(struct quarantined_pod *q)
+{
+    k8s_object_unref(TAKE_PTR(q->request.object));
+    arena_unref(TAKE_PTR(q->request.arena));
+}
+
+static void quarantine_free(struct quarantined_pod *q)
+{
+    (void)map_remove(&q->pods->quarantined, q->shown.metadata.uid);
+    loop_timer_stop(&q->step);
+    quarantine_end_request(q);
+    k8s_object_unref(q->object);
+    arena_unref(q->arena);
+    free(q);
+}
+
+static void quarantine_on_response(void *user, const struct err *err)
+{
+    struct quarantined_pod *q = user;
+
+    quarantine_end_request(q);
+    q->status_is_due = q->status_is_due || err;
+    if (!q->pods->is_stopped)
+        loop_timer_start(&q->step, QUARANTINE_STEP_MS);
+}
+
+/* A worker in permanent quarantine never goes, but its pod may be deleted if none of its containers runs. */
+static bool quarantine_has_stopped(const struct quarantined_pod *q)
+{
+    const char *uid = q->shown.metadata.uid;
+    const struct pod_worker *w = worker_get(q->pods, uid);
+    struct rt_runtime *runtime = q->pods->ports->runtime;
+
+    if (!w || !worker_is_quarantined(w) || !w->is_removed)
+        return !w;
+    const struct rt_container_list list = runtime->containers->ops->list(runtime->containers, uid);
+
+    for (size_t i = 0; i < list.len; i++)
+        if (list.items[i]->state == RT_CONTAINER_RUNNING)
+            return false;
+    return true;
+}
+
+static void quarantine_on_step(struct loop_timer *t)
+{
+    struct quarantined_pod *q = container_of(t, struct quarantined_pod, step);
+    struct pod_cluster *cluster = pods_cluster_of(q->pods, &q->shown);
+    const bool is_deleted = q->shown.metadata.deletion_timestamp.has;
+
+    if (q->request.object || q->pods->is_stopped)
+        return;
+    if (q->is_removed) {
+        quarantine_free(q);
+        return;
+    }
+    if (is_deleted && !q->has_stopped && quarantine_has_stopped(q)) {
+        q->has_stopped = true;
+        quarantine_update_status(q);
+    }
+    if (!q->status_is_due && !q->has_stopped) {
+        if (is_deleted)
+            loop_timer_start(t, QUARANTINE_STEP_MS);
+        return;
+    }
+    q->request.object = k8s_object_ref(q->object);
+    q->request.arena = arena_ref(q->arena);
+    if (TAKE(q->status_is_due, false))
+        cluster->ops->status(cluster, q->object, NULL, arena_copy(q->arena, &q->shown.status, sizeof(q->shown.status)),
+                             quarantine_on_response, q);
+    else
+        cluster->ops->remove(cluster, q->object, quarantine_on_response, q);
+}
+
+/* ---- Changes from the sources ---- */
+
+static struct quarantined_pod *quarantine_new(struct pods *p, const struct k8s_pod *pod)
+{
+    const struct word_text *text = word_text(WORD_QUARANTINED);
+    struct quarantined_pod *q = NEW(struct quarantined_pod);
+
+    q->pods = p;
+    loop_timer_init(&q->step, p->ports->loop, "quarantined pod", quarantine_on_step);
+    (void)map_put(&p->quarantined, pod->metadata.uid, q);
+    pods_adopt(p, pod->metadata.uid, pod->metadata.namespace, pod->metadata.name);
+    log_error("pod", "quarantined, because the agent has crashed repeatedly while working on it", "pod=%s/%s",
+              pod->metadata.namespace, pod->metadata.name);
+    p->ports->cluster->ops->refused(p->ports->cluster, pod, text->reason, text->format);
+    return q;
+}
+
+void pods_quarantine_set(struct pods *p, struct k8s_object *object)
+{
+    const struct k8s_pod *pod = K8S_OBJECT_AS(object, k8s_pod);
+    struct quarantined_pod *q = map_get(&p->quarantined, pod->metadata.uid);
+
+    if (!q)
+        q = quarantine_new(p, pod);
+    k8s_object_unref(TAKE(q->object, k8s_object_ref(object)));
+    q->is_removed = false;
+    quarantine_update_status(q);
+    if (!loop_timer_running(&q->step))
+        loop_timer_start(&q->step, 0);
+    if (pod->metadata.deletion_timestamp.has)
+        worker_remove_source(worker_get(p, pod->metadata.uid));
+}
+
+void pods_quarantine_remove(struct pods *p, const char *uid)
+{
+    struct quarantined_pod *q = map_get(&p->quarantined, uid);
+
+    if (!q)
+        return;
+    q->is_removed = true;
+    loop_timer_start(&q->step, 0);
+}
+
+void pods_quarantine_stop(struct pods *p)
+{
+    struct quarantined_pod *q;
+
+    map_each(q, &p->quarantined)
+        loop_timer_stop(&q->step);
+}
+
+void pods_quarantine_done(struct pods *p)
+{
+    struct quarantined_pod *q;
+
+    map_each(q, &p->quarantined)
+        quarantine_free(q);
+    map_done(&p->quarantined);
+}
