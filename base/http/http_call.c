@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "http_private.h"
 
 #define CONNECT_TIMEOUT_MS 10000
@@ -67,6 +68,7 @@ static bool transfer_had_connection(const struct transfer *t)
 void transfer_end(struct transfer *t, CURLcode result)
 {
     struct http_call *c = t->call;
+    SUBJECT_SCOPE(t->subject);
     if (!c) {
         transfer_free(t);
         return;
@@ -135,6 +137,7 @@ static size_t on_header_line(char *line, size_t size, size_t n, void *user)
     struct transfer *t = user;
     size_t len = size * n;
     long status = 0;
+    SUBJECT_SCOPE(t->subject);
     t->active_ms = clock_boot_ms();
     bool end = len <= 2 && (len == 0 || line[0] == '\r' || line[0] == '\n');
     if (!end || t->head_seen || !t->call)
@@ -154,6 +157,7 @@ static size_t http_call_on_body(char *data, size_t size, size_t n, void *user)
 {
     struct transfer *t = user;
     size_t len = size * n;
+    SUBJECT_SCOPE(t->subject);
     if (!t->call)
         return len + 1;
     t->active_ms = clock_boot_ms();
@@ -431,6 +435,7 @@ int http_call_start(struct http_call *c, struct http_pool *pool, const struct ht
     struct err local = ERR_INIT;
     struct transfer *t = NEW(struct transfer);
     t->pool = pool;
+    t->subject = subject_current();
     t->redirects_max = r->redirects_max;
     t->idle_timeout_ms = r->idle_timeout_ms;
     t->dial_timeout_ms = r->dial_timeout_ms;

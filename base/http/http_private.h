@@ -58,6 +58,7 @@ struct transfer {
     struct list queue_node;
     struct http_pool *pool;
     struct http_call *call; /* NULL: cancelled */
+    uint64_t subject;       /* of the callbacks; see base/subject.h */
     CURL *easy;
     struct channel *channel; /* NULL: not given to libcurl */
     bool resume;             /* wanted */

@@ -3,7 +3,8 @@
  * subject.h - what the current thread is working on, so that a crash can be attributed to it (base/crash_log.h).
  *
  * A subject is the hash of a name, such as a pod's UID, and 0 is none. Asynchronous work inherits it: a source of the
- * event loop keeps the subject under which it was initialized, and a worker job the one under which it was submitted.
+ * event loop keeps the subject under which it was initialized, and a worker job or an HTTP request the one under which
+ * it was started.
  */
 #pragma once
 
