@@ -201,12 +201,12 @@ static bool has_to_go(const struct static_pods *s, const struct pod_view *existi
 {
     const struct place *p;
     const struct desired *w = desired_of_name(s, existing->namespace_, existing->name, &p);
+    const struct k8s_pod *pod = existing->object ? existing->pod : existing->quarantined;
 
-    if (existing->object &&
-        (!pod_is_static(existing->pod) || !(str_eq(pod_source(existing->pod), "http") ? s->url_ready : s->files_ready)))
+    if (pod && (!pod_is_static(pod) || !(str_eq(pod_source(pod), "http") ? s->url_ready : s->files_ready)))
         return false;
     if (!w)
-        return existing->object;
+        return pod;
     return existing->is_remnant || !str_eq(k8s_object_metadata(w->pod)->uid, existing->uid);
 }
 
@@ -265,7 +265,7 @@ static void start_pod(struct static_pods *s, struct desired *w)
     bool exists = false;
 
     for (size_t i = 0; s->opts.existing(s->opts.user, &i, &existing);) {
-        if (is_called(meta, existing.namespace_, existing.name) && has_to_go(s, &existing))
+        if (is_called(meta, existing.namespace_, existing.name) && !existing.is_abandoned && has_to_go(s, &existing))
             return;
         exists = exists || str_eq(existing.uid, meta->uid);
     }

@@ -223,7 +223,7 @@ static void see_sandboxes(struct pod_record *r, const struct k8s_pod *pod, const
         strv_push(&r->pod_ips, s->ips[i]);
 }
 
-static int64_t deletion_grace_ms(const struct k8s_pod *pod)
+int64_t deletion_grace_ms(const struct k8s_pod *pod)
 {
     if (!pod || !pod->metadata.deletion_grace_period_seconds.has)
         return spec_grace_ms(pod);
@@ -237,7 +237,8 @@ static void see_who_is_unwanted(struct pod_record *r, const struct k8s_pod *pod,
     if (pod && pod->metadata.deletion_timestamp.has)
         note_stop(r, STOP_DELETED, deletion_grace_ms(pod), now);
     if (seen->sources_ready && !seen->in_source)
-        note_stop(r, STOP_REMOVED, deletion_grace_ms(pod), now);
+        note_stop(r, STOP_REMOVED, seen->orphan_grace_ms.has ? seen->orphan_grace_ms.value : deletion_grace_ms(pod),
+                  now);
 }
 
 static void see_reasons_to_stop(struct pod_record *r, const struct k8s_pod *pod, const struct pod_observed *seen,

@@ -40,6 +40,8 @@ void pods_adopt_running(struct pods *p);
 enum quarantine pods_quarantine_level(const struct pods *p, const char *uid);
 /* Returns true if the worker must have no pass. */
 bool worker_is_quarantined(const struct pod_worker *w);
+/* Returns true for a removed pod in permanent quarantine, once none of its containers runs. It will never go. */
+bool worker_is_abandoned(const struct pod_worker *w);
 /* Returns the source's pod with its reported status, or NULL if there is no such pod in quarantine. */
 const struct k8s_pod *pods_quarantined_pod(const struct pods *p, const char *uid);
 /* These follow pods_set(), pods_remove(), pods_stop() and pods_free(). */

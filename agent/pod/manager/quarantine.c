@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/subject.h"
+#include "decide/note.h"
 #include "manager.h"
 #include "pod/recover.h"
 
@@ -27,6 +28,7 @@ struct quarantined_pod {
     bool is_removed; /* from its source */
     bool has_stopped;
     bool status_is_due;
+    bool deletion_is_sent; /* A finalizer may keep the object. */
     struct {
         struct k8s_object *object; /* NULL if none is in flight */
         struct arena *arena;
@@ -58,6 +60,20 @@ bool worker_is_quarantined(const struct pod_worker *w)
     if (level != QUARANTINE_UNTIL_DELETION)
         return level == QUARANTINE_PERMANENT;
     return !w->is_removed && (!w->pods->sources_ready || pods_quarantined_pod(w->pods, w->record->uid));
+}
+
+bool worker_is_abandoned(const struct pod_worker *w)
+{
+    struct rt_containers *containers = w->pods->ports->runtime->containers;
+
+    if (!w->is_removed || !worker_is_quarantined(w))
+        return false;
+    const struct rt_container_list list = containers->ops->list(containers, w->record->uid);
+
+    for (size_t i = 0; i < list.len; i++)
+        if (list.items[i]->state == RT_CONTAINER_RUNNING)
+            return false;
+    return true;
 }
 
 /* ---- The status and the deletion ---- */
@@ -98,32 +114,19 @@ static void quarantine_on_response(void *user, const struct err *err)
     struct quarantined_pod *q = user;
 
     quarantine_end_request(q);
-    q->status_is_due = q->status_is_due || err;
+    if (err) {
+        q->status_is_due = true;
+        q->deletion_is_sent = false;
+    }
     if (!q->pods->is_stopped)
         loop_timer_start(&q->step, QUARANTINE_STEP_MS);
-}
-
-/* A worker in permanent quarantine never goes, but its pod may be deleted if none of its containers runs. */
-static bool quarantine_has_stopped(const struct quarantined_pod *q)
-{
-    const char *uid = q->shown.metadata.uid;
-    const struct pod_worker *w = worker_get(q->pods, uid);
-    struct rt_runtime *runtime = q->pods->ports->runtime;
-
-    if (!w || !worker_is_quarantined(w) || !w->is_removed)
-        return !w;
-    const struct rt_container_list list = runtime->containers->ops->list(runtime->containers, uid);
-
-    for (size_t i = 0; i < list.len; i++)
-        if (list.items[i]->state == RT_CONTAINER_RUNNING)
-            return false;
-    return true;
 }
 
 static void quarantine_on_step(struct loop_timer *t)
 {
     struct quarantined_pod *q = container_of(t, struct quarantined_pod, step);
     struct pod_cluster *cluster = pods_cluster_of(q->pods, &q->shown);
+    const struct pod_worker *w = worker_get(q->pods, q->shown.metadata.uid);
     const bool is_deleted = q->shown.metadata.deletion_timestamp.has;
 
     if (q->request.object || q->pods->is_stopped)
@@ -132,22 +135,24 @@ static void quarantine_on_step(struct loop_timer *t)
         quarantine_free(q);
         return;
     }
-    if (is_deleted && !q->has_stopped && quarantine_has_stopped(q)) {
+    if (is_deleted && !q->has_stopped && (!w || worker_is_abandoned(w))) {
         q->has_stopped = true;
         quarantine_update_status(q);
     }
-    if (!q->status_is_due && !q->has_stopped) {
-        if (is_deleted)
+    if (!q->status_is_due && (!q->has_stopped || q->deletion_is_sent)) {
+        if (is_deleted && !q->has_stopped)
             loop_timer_start(t, QUARANTINE_STEP_MS);
         return;
     }
     q->request.object = k8s_object_ref(q->object);
     q->request.arena = arena_ref(q->arena);
-    if (TAKE(q->status_is_due, false))
+    if (TAKE(q->status_is_due, false)) {
         cluster->ops->status(cluster, q->object, NULL, arena_copy(q->arena, &q->shown.status, sizeof(q->shown.status)),
                              quarantine_on_response, q);
-    else
+    } else {
+        q->deletion_is_sent = true;
         cluster->ops->remove(cluster, q->object, quarantine_on_response, q);
+    }
 }
 
 /* ---- Changes from the sources ---- */
@@ -179,8 +184,12 @@ void pods_quarantine_set(struct pods *p, struct k8s_object *object)
     quarantine_update_status(q);
     if (!loop_timer_running(&q->step))
         loop_timer_start(&q->step, 0);
+    struct pod_worker *w = worker_get(p, pod->metadata.uid);
+
+    if (w)
+        w->orphan_grace_ms = (struct opt_i64){ .has = true, .value = deletion_grace_ms(pod) };
     if (pod->metadata.deletion_timestamp.has)
-        worker_remove_source(worker_get(p, pod->metadata.uid));
+        worker_remove_source(w);
 }
 
 void pods_quarantine_remove(struct pods *p, const char *uid)

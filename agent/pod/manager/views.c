@@ -30,6 +30,7 @@ static struct pod_view view_of(const struct pod_worker *w)
         .waits_for = w->waits_for,
         .has_volumes = w->record->live.volumes_ready || w->has_containers,
         .is_evicted = is_evicted,
+        .is_abandoned = worker_is_abandoned(w),
         .is_cleaned = has_ended && !sandbox && !w->has_containers && !w->record->may_have_volumes,
         .is_remnant = !w->pods->shutdown.has_begun &&
                       pod_record_is_remnant(w->record, !w->admission.arrival_boot_ns && !w->admission.is_preempted),

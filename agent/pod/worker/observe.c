@@ -151,6 +151,7 @@ struct pod_observed worker_observe(struct pod_worker *w, struct arena *arena)
         .devices = w->object ? observe_devices(w, arena) : NULL,
         .sources_ready = p->sources_ready || w->is_removed,
         .in_source = w->in_source,
+        .orphan_grace_ms = w->orphan_grace_ms,
         .has_api = p->ports->cluster->ops->status,
         .network_ready = health.network_ready,
         .network_message = arena_strdup(arena, health.network_message),

@@ -94,7 +94,8 @@ struct pod_view { /* borrowed until the next round of the loop */
     const char *waits_for;               /* a sentence that says why the pod makes no progress, or NULL */
     bool has_volumes;                    /* Its volumes have been mounted. */
     bool is_evicted;                     /* by eviction, not by preemption or a shutdown */
-    bool is_cleaned;                     /* It has ended, and has no sandbox, container or volume left. */
+    bool is_abandoned; /* It has been removed and has stopped, but its quarantine prevents the cleanup. */
+    bool is_cleaned;   /* It has ended, and has no sandbox, container or volume left. */
     /* See pod_record_is_remnant(). If a source wants the pod again, it starts as a new one once this one has gone. */
     bool is_remnant;
 };

@@ -67,3 +67,6 @@ void note_eviction(struct pod_record *r, const char *reason, const char *message
 
 /* status was computed (and is going to be reported): phase, addresses, conditions with their times. */
 void note_status(struct pod_record *r, const struct k8s_pod_status *status);
+
+/* Returns the grace period of the pod's deletion, or else that of its spec. pod may be NULL. */
+int64_t deletion_grace_ms(const struct k8s_pod *pod);

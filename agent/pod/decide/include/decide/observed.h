@@ -45,6 +45,7 @@ struct pod_observed {
     bool has_claims;    /* A resource claim may be prepared for the pod, so its phase must not become terminal. */
     bool sources_ready; /* every source that could have it has listed all that it has: before that it is no orphan */
     bool in_source;     /* a source lists the pod */
+    struct opt_i64 orphan_grace_ms; /* for a pod without an object; unset: the default */
     enum refs_known refs;
     bool has_api; /* a server holds the object: status is reported and the object deleted there */
     /* the node */

@@ -69,6 +69,7 @@ struct pod_worker {
     struct k8s_object *object;  /* with the allocated resources; NULL for an orphan */
     struct k8s_object *desired; /* the source's version while it has other resources than the allocated ones */
     int64_t desired_since_boot_ns;
+    struct opt_i64 orphan_grace_ms; /* set if the object is in quarantine */
     bool in_source;
     bool is_removed; /* Its source has reported that the pod no longer exists. */
 
