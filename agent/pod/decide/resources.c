@@ -142,12 +142,8 @@ bool pod_has_own_resources(const struct k8s_pod *pod)
 }
 
 /* The class that the API server has stored is immutable, and other versions compute it differently. */
-/* The class that the API server has stored is immutable, and other versions compute it differently. */
 enum qos pod_qos(const struct k8s_pod *pod)
 {
-    for (int q = 0; pod->status.qos_class && q < QOS_NR; q++)
-        if (str_eq(pod->status.qos_class, qos_name((enum qos)q)))
-            return (enum qos)q;
     for (int q = 0; pod->status.qos_class && q < QOS_NR; q++)
         if (str_eq(pod->status.qos_class, qos_name((enum qos)q)))
             return (enum qos)q;
