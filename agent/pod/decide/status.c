@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "decide/resources.h"
+#include "decide/run_stop.h"
 #include "decide_private.h"
 
 /*
@@ -399,6 +400,17 @@ static bool ending_of(const struct pod_record *r, struct arena *arena, struct en
     return true;
 }
 
+static bool has_interrupted_main_container(const struct pod_record *r)
+{
+    for (size_t i = 0; i < r->containers_len; i++) {
+        const struct container_record *c = &r->containers[i];
+
+        if (c->kind == CONTAINER_MAIN && (run_is_replaced(c) || c->stop == RUN_STOP_PROBE))
+            return true;
+    }
+    return false;
+}
+
 static struct ending phase_of(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *seen,
                               struct arena *arena)
 {
@@ -410,7 +422,8 @@ static struct ending phase_of(const struct k8s_pod *pod, const struct pod_record
     bool alive = pod_is_alive(r, seen) || !seen->listed || seen->has_claims || (r->restarting_all && !stopping);
     struct ending derived = { .phase = pod_phase_derive(pod, r, stopping && !alive) }, e;
     if (!alive && ending_of(r, arena, &e)) {
-        if (derived.phase == PHASE_SUCCEEDED && str_eq(e.reason, word_reason(WORD_TERMINATED)))
+        if (derived.phase == PHASE_SUCCEEDED && str_eq(e.reason, word_reason(WORD_TERMINATED)) &&
+            !has_interrupted_main_container(r))
             e.phase = PHASE_SUCCEEDED; /* A node shutdown fails only the pods that do not exit with 0. */
         return e;
     }
