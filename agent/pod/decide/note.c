@@ -506,6 +506,7 @@ void note_stop(struct pod_record *r, enum stop_reason why, int64_t grace_ms, con
     if (r->stop == STOP_NONE || !r->live.ending_boot_ns)
         r->live.ending_boot_ns = now->boot_ns;
     if (r->stop == STOP_NONE) {
+        r->live.stop_is_own = true;
         r->stop = why;
         r->stop_wall_ns = now->wall_ns;
         r->stop_grace_ms = grace_ms;

@@ -128,6 +128,18 @@ FACT(a_worker_that_had_finished_before_does_not)
     assert_string_equal(scene_plan(1100), "container.create a");
 }
 
+FACT(an_interrupted_job_does_not_succeed_in_a_node_shutdown)
+{
+    const struct now now = fixture_now(1000);
+
+    scene_use(POD_SPEC("OnFailure", "", CONTAINER("a", "")));
+    scene_see("s0 a=run", 400);
+    stop_between("s0! a=run", "a", "s0! a=exit");
+    note_eviction(scene.record, "Terminated", "Why.", 30000, &now);
+    scene_see("s0! a=exit", 1000);
+    scene_tells(1000, "'phase':'Failed' & 'reason':'Terminated'");
+}
+
 FACT(a_pod_that_must_not_run_again_fails_if_it_is_interrupted)
 {
     scene_use(POD_SPEC("Never", "", CONTAINER("a", "")));

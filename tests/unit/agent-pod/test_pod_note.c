@@ -210,6 +210,18 @@ FACT(grace_is_taken_from_the_deletion_then_from_the_spec)
     }
 }
 
+FACT(a_new_agent_does_not_restart_the_grace_period_of_a_force_deleted_pod)
+{
+    scene_use("{%s}", DELETED "},'spec':{'terminationGracePeriodSeconds':60}");
+    scene.record->live.stop_is_own = false;
+    scene.record->live.ending_boot_ns = 0;
+    scene_see("", 50000);
+    assert_int_equal(scene.record->stop_grace_ms, 60000);
+    scene_see("-source", 50000);
+    scene_see("-source", 51000);
+    assert_int_equal(scene.record->stop_grace_ms, 10000);
+}
+
 FACT(who_stops_already_can_be_given_less_time)
 {
     struct now later = fixture_now(2000);
