@@ -306,7 +306,7 @@ static bool container_status_fill(const struct container_status_in *in, const st
         .image = str_or(arena_strdup(in->arena, str_empty(image) ? c->spec->image : image), ""),
         .image_id = str_or(arena_strdup(in->arena, str_or(rec->image_ref, i->image_id)), ""),
         .restart_count = (int32_t)count,
-        .ready = container_is_ready(c, rec),
+        .ready = c->kind != CONTAINER_EPHEMERAL && container_is_ready(c, rec),
         .started = { .has = c->kind != CONTAINER_EPHEMERAL, .value = container_is_started(c, rec) },
     };
     bool fits = run_state(i, in->policy->runtime_name, in->arena, s);

@@ -196,6 +196,13 @@ FACT(the_status_names_the_image_of_the_newest_run)
     scene_tells(1000, "'image':'i'");
 }
 
+FACT(an_ephemeral_container_is_never_ready)
+{
+    scene_use("{'spec':{'ephemeralContainers':[{'name':'e','image':'i'}]," ONE "}}");
+    scene_see("s0 e=run", 1000);
+    assert_null(strstr(scene_status(1000), "'ready':true"));
+}
+
 FACT(the_status_keeps_the_class_that_the_server_has_stored)
 {
     scene_use("{'status':{'qosClass':'Burstable'},'spec':{" ONE "}}");
