@@ -297,7 +297,7 @@ void pod_files_read_hosts(struct pod_files *f, void (*done)(void *user, const st
 /* ---- rotation of logs ---- */
 
 /* The compression of a larger file would fall behind the container, whose log would then grow without bounds. */
-#define LOG_FLOOD_BYTES ((int64_t)(256 * MIB))
+#define LOG_FLOOD_BYTES ((int64_t)(64 * MIB))
 
 struct rotated_logs {
     char *dir, *prefix; /* "0.log." */
