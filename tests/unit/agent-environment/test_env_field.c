@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fixture.h"
 
-#define LABELS                                                                                                           \
-    "\"labels\":{\"app\":\"web\",\"a.b/c\":\"d\"},\"annotations\":{\"n\":\"line\\nbreak \\\"q\\\" \\\\ \\t\\u0001 é\"," \
+#define LABELS                                                              \
+    "\"labels\":{\"app\":\"web\",\"a.b/c\":\"d\"},"                         \
+    "\"annotations\":{\"n\":\"line\\nbreak \\\"q\\\" \\\\ \\t\\u0001 é\"," \
     "\"u\":\"\\u0085\\u00a0\\u2028\\ufeff\\udb40\\udc01\\ud83d\\ude00\"},"
 
 ALL_FACTS(fixture_setup, fixture_teardown);
