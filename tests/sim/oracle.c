@@ -178,6 +178,7 @@ void oracle_hears_gone(struct oracle *o, const char *uid)
 {
     struct life *l = life_of(o, uid);
     l->knows.rolled_back = false;
+    l->is_gone = true;
     if (l->knows.stop_heard_ms < 0)
         l->knows.stop_heard_ms = sim_now_ms();
 }

@@ -48,6 +48,7 @@ struct life { /* one pod */
     bool is_saving, disk_fails;         /* as far as the agent knows */
     int64_t unheard_ms;                 /* since when a new agent knows it from its disk alone; 0: it has heard of it */
     bool forgot;                        /* an agent has died before the disk had taken what it knew */
+    bool is_gone;                       /* from its source */
     int64_t power_cut_ms;
     int64_t agent_died_ms, sandbox_lost_ms;       /* the last time */
     unsigned learnt, saving_learnt, saved_learnt; /* how much the agent knows of its runs (oracle_run.again) */

@@ -289,7 +289,8 @@ static int64_t work_ended_ms(const struct life *l)
     return last_ms;
 }
 
-/* The earliest time at which the grace period of this run may have begun. A new agent restarts it. */
+/* The earliest time at which the grace period of this run may have begun. A new agent restarts it, unless the pod has
+ * left its source. */
 static int64_t stop_known_ms(const struct life *l, const struct oracle_run *r)
 {
     int64_t since_ms = r->pre_stop_ms >= 0 ? r->pre_stop_ms : r->stop_ms >= 0 ? r->stop_ms : sim_now_ms();
@@ -302,7 +303,7 @@ static int64_t stop_known_ms(const struct life *l, const struct oracle_run *r)
     int64_t deadline_ms = l->heard_ms + pod_heard(l)->spec.active_deadline_seconds.value * 1000;
     if (deadline_may_be_over(l) && deadline_ms < since_ms)
         since_ms = deadline_ms;
-    return since_ms > l->agent_died_ms ? since_ms : l->agent_died_ms;
+    return since_ms > l->agent_died_ms || l->is_gone ? since_ms : l->agent_died_ms;
 }
 
 static void check_grace(const struct life *l, const char *name, const struct oracle_run *r, int64_t grace_ms)

@@ -238,12 +238,14 @@ static void see_who_is_unwanted(struct pod_record *r, const struct k8s_pod *pod,
         note_stop(r, STOP_DELETED, deletion_grace_ms(pod), now);
     if (!seen->sources_ready || seen->in_source)
         return;
-    note_stop(r, STOP_REMOVED, seen->orphan_grace_ms.has ? seen->orphan_grace_ms.value : deletion_grace_ms(pod), now);
-    if (!TAKE(r->live.stop_is_own, true)) { /* Its replacement may run already, so its grace period does not restart. */
-        const int64_t left_ms = r->stop_grace_ms - (now->wall_ns - r->stop_wall_ns) / NS_PER_MS;
+    if (r->stop != STOP_NONE && !TAKE(r->live.stop_is_own, true)) {
+        /* Its replacement may run already, so the grace period counts from the stop of the earlier agent. */
+        const int64_t begin_ns = now->boot_ns - (now->wall_ns - r->stop_wall_ns);
 
-        note_stop(r, STOP_REMOVED, left_ms > 0 ? left_ms : 0, now);
+        if (begin_ns < (r->live.ending_boot_ns ? r->live.ending_boot_ns : now->boot_ns))
+            r->live.ending_boot_ns = begin_ns > 0 ? begin_ns : 1;
     }
+    note_stop(r, STOP_REMOVED, seen->orphan_grace_ms.has ? seen->orphan_grace_ms.value : deletion_grace_ms(pod), now);
 }
 
 static void see_reasons_to_stop(struct pod_record *r, const struct k8s_pod *pod, const struct pod_observed *seen,

@@ -216,10 +216,10 @@ FACT(a_new_agent_does_not_restart_the_grace_period_of_a_force_deleted_pod)
     scene.record->live.stop_is_own = false;
     scene.record->live.ending_boot_ns = 0;
     scene_see("", 50000);
-    assert_int_equal(scene.record->stop_grace_ms, 60000);
-    scene_see("-source", 50000);
+    assert_int_equal(scene.record->live.ending_boot_ns, fixture_now(50000).boot_ns);
     scene_see("-source", 51000);
-    assert_int_equal(scene.record->stop_grace_ms, 10000);
+    assert_int_equal(scene.record->live.ending_boot_ns, fixture_now(0).boot_ns);
+    assert_int_equal(scene.record->stop_grace_ms, 60000); /* It is saved, and the next agent deducts the time again. */
 }
 
 FACT(who_stops_already_can_be_given_less_time)
