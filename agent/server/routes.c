@@ -106,8 +106,9 @@ static void serve_node(struct server *s, struct httpd_request *r)
 }
 
 static const struct server_route server_routes[] = {
-    { "GET", "/healthz", ON_TLS | ON_PLAIN | ON_LOCAL, "healthz|proxy", NULL, serve_healthz },
+    /* The longer path comes first, so that "/healthz/" is an unknown check, as on a kubelet. */
     { "GET", "/healthz/", ON_TLS | ON_PLAIN | ON_LOCAL, "healthz|proxy", NULL, serve_health_check },
+    { "GET", "/healthz", ON_TLS | ON_PLAIN | ON_LOCAL, "healthz|proxy", NULL, serve_healthz },
     { "GET", "/pods", ON_TLS | ON_LOCAL, "pods|proxy", NULL, serve_pods },
     { "GET", "/runningpods", ON_TLS_IF_DEBUGGING | ON_LOCAL, "pods|proxy", NULL, serve_running_pods },
     { "GET", "/runningpods/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "pods|proxy", NULL, serve_running_pods },
