@@ -73,16 +73,21 @@ void daemon_apply_cloud_addresses(struct daemon *d, const struct k8s_node *node)
     const bool has_new_names = ips[0] && !names_are_equal(names, d->cloud_names);
 
     if (ips[0]) {
-        AUTO(strv_free) char **previous = d->cloud_ips; /* The settings borrow it until they are updated. */
+        char **previous = d->cloud_ips; /* The settings borrow it until they are updated. */
 
         d->cloud_ips = TAKE_PTR(ips);
         daemon_apply_facts(d);
+        strv_free(previous);
     }
-    AUTO(strv_free) char **previous_names = has_new_names ? d->cloud_names : NULL;
-    if (has_new_names)
+    if (has_new_names) {
+        char **previous = d->cloud_names;
+
         d->cloud_names = TAKE_PTR(names);
-    if (is_first || has_new_names)
         daemon_renew_addresses(d);
+        strv_free(previous);
+    } else if (is_first) {
+        daemon_renew_addresses(d);
+    }
     if (is_first)
         daemon_watch_pods(d);
 }
