@@ -31,9 +31,10 @@ static bool is_released(const struct preemption *p, const struct ledger_entry *e
     return e->is_victim || (p->awaits_slow_pods && e->role == LEDGER_HOLDS && e->overdue_boot_ns);
 }
 
+/* Preempting a pod that is already stopping would not end it any sooner. */
 static bool is_victim_candidate(const struct preemption *p, const struct ledger_entry *e)
 {
-    return e->role == LEDGER_HOLDS && !is_released(p, e) && may_preempt(p->pod, e->pod);
+    return e->role == LEDGER_HOLDS && !e->overdue_boot_ns && !e->is_victim && may_preempt(p->pod, e->pod);
 }
 
 /* Computes what is missing without the victims and the candidates from a class on. Returns false if nothing is. */
