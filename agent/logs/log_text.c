@@ -84,7 +84,7 @@ static void put_time(struct log_text *t, struct buf *out, const char *time, size
 }
 
 /* A terminal ends lines with "\r\n", and scripts rely on getting no "\r". oarsman-run and containerd drop one when they
- * write the record. conmon does not. Its records can be told by their time, which never ends in "Z". */
+ * write the record. conmon does not. The timestamps of its records never end in "Z". */
 static bool has_terminal_cr(const struct log_record *r)
 {
     return !r->partial && r->text_len && r->text[r->text_len - 1] == '\r' &&

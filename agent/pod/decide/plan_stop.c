@@ -21,7 +21,7 @@ void plan_stop_container(struct planner *p, const struct container_record *c, co
     if (live->in_flight != ACT_NONE && !stopping)
         return;
     if (stopping) {
-        /* Told again only when the end has come nearer than the one already promised. */
+        /* A second request is needed only if it shortens the grace period. */
         int64_t promised_ms = live->in_flight_stop_ms - (p->now->boot_ns - live->began_boot_ns) / NS_PER_MS;
         if (grace_ms + 500 >= promised_ms)
             return;

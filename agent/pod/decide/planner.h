@@ -4,7 +4,7 @@
 
 #include "decide_private.h"
 
-/* How far a container is that others come behind. */
+/* The progress of a container that later containers wait for. */
 enum progress { PROGRESS_NONE, PROGRESS_BEING_MADE, PROGRESS_PAST /* started, or it was tried and failed */ };
 
 struct planner {
@@ -16,7 +16,7 @@ struct planner {
     const struct seen_sandbox *sandbox; /* where containers are started; NULL: none */
     bool wants_sandbox;
     bool initialized;     /* a main container has run in this sandbox */
-    enum progress before; /* the least of the containers that the one at hand comes behind */
+    enum progress before; /* the least progress of the containers before the current one */
     struct pod_plan *plan;
 };
 
