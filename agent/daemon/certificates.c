@@ -344,6 +344,7 @@ static struct pki *renew(struct daemon *d, enum pki_use use, const char *path,
         .subject = { .use = use, .node_name = d->facts.name, .addresses = (const char *const *)addresses },
         .path = path,
         .renew_at_once = use == PKI_CLIENT && d->trust.renew_identity_at_once,
+        .sends_no_request = use == PKI_SERVING && d->awaits_cloud_addresses,
         .usable = usable,
         .user = d });
 }
@@ -390,7 +391,7 @@ static void check_node_identity(struct loop_timer *timer)
 
 static void renew_serving(struct daemon *d)
 {
-    if (!d->config->server_tls_bootstrap || !d->config->enable_server || d->awaits_cloud_addresses)
+    if (!d->config->server_tls_bootstrap || !d->config->enable_server)
         return;
     AUTO(free) char *dir = config_cert_dir(d->config);
     AUTO(free) char *path = xasprintf("%s/kubelet-server-current.pem", dir);

@@ -46,6 +46,7 @@ struct pki {
     bool reported;              /* usable() was called for what is in the file */
     int64_t came_s;             /* when it was received; 0: before this start */
     bool renew_at_once;         /* It is cleared when a certificate is received. */
+    bool sends_no_request;      /* as in struct pki_opts */
     int64_t not_before_boot_ms; /* No request is sent before this time. */
     struct loop_timer timer;
     struct backoff backoff;
@@ -117,7 +118,7 @@ static void pki_accept(struct pki *p, const struct json_bytes *signed_pem)
 
     /* It may be old (the request of an agent that was killed), or differ from the request. */
     bool wrong = certificate_facts(&c, &p->subject, &facts, &err) < 0;
-    if (!wrong && !certificate_plan(&facts, pki_now_s(p)).usable) {
+    if (!wrong && (facts.lacks_address || !certificate_plan(&facts, pki_now_s(p)).usable)) {
         wrong = true;
         (void)err_set(&err, -EINVAL, "the signed certificate has expired, or does not match the request");
     }
@@ -284,7 +285,7 @@ static void pki_on_check(struct loop_timer *t)
         loop_timer_start(t, left_ms < CHECK_S * 1000 ? left_ms : CHECK_S * 1000);
     } else {
         loop_timer_start(t, PENDING_S * 1000);
-        if (!p->name)
+        if (!p->name && !p->sends_no_request)
             pki_send_request(p, &c);
     }
     if (fresh)
@@ -301,6 +302,7 @@ struct pki *pki_new(const struct pki_opts *opts)
     p->next_path = xasprintf("%s.next", opts->path);
     p->renew_at_once = opts->renew_at_once || opts->ignore_stored;
     p->reported = opts->ignore_stored;
+    p->sends_no_request = opts->sends_no_request;
     p->usable = opts->usable;
     p->user = opts->user;
     p->backoff = (struct backoff){ .first_ms = 1000, .max_ms = 300000, .jitter_percent = 20 };

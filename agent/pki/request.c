@@ -29,7 +29,8 @@ struct certificate_plan certificate_plan(const struct certificate_facts *f, int6
     int64_t since_s = f->came_s > f->from_s ? f->came_s : f->from_s;
     int64_t after_ms = renewal_after_ms(&certificate_renewal, (f->until_s - since_s) * 1000, f->hash);
 
-    return (struct certificate_plan){ .usable = now_s >= f->from_s, .renew_s = since_s + after_ms / 1000 };
+    return (struct certificate_plan){ .usable = now_s >= f->from_s,
+                                      .renew_s = f->lacks_address ? now_s : since_s + after_ms / 1000 };
 }
 
 int64_t certificate_pause_ms(const struct certificate_plan *plan, int64_t now_s, struct backoff *backoff,
@@ -150,13 +151,15 @@ int certificate_facts(const struct certificate *c, const struct pki_subject *sub
     if (r >= 0) {
         bool fits = certificate_is_pair(c) && is_issued_to(crt, user) &&
                     (!serving || gnutls_x509_crt_check_hostname(crt, subject->node_name));
-        for (const char *const *a = serving ? subject->addresses : NULL; fits && a && *a; a++)
-            fits = gnutls_x509_crt_check_hostname(crt, *a);
+        bool lacks_address = false;
+        for (const char *const *a = serving ? subject->addresses : NULL; !lacks_address && a && *a; a++)
+            lacks_address = !gnutls_x509_crt_check_hostname(crt, *a);
         *ret = (struct certificate_facts){
             /* came_s: not known here */
             .from_s = gnutls_x509_crt_get_activation_time(crt),
             .until_s = gnutls_x509_crt_get_expiration_time(crt),
             .fits = fits,
+            .lacks_address = lacks_address,
             .hash = str_hash(c->cert, strlen(c->cert)),
         };
     }

@@ -18,9 +18,10 @@ int pki_request_new(const char *key_pem, const struct pki_subject *subject, char
 /* All times follow the cluster's clock, which certificates are made by. */
 struct certificate_facts {
     int64_t from_s, until_s;
-    int64_t came_s; /* when it was received: some signers set an earlier start; 0: not known */
-    bool fits;      /* it belongs to its key, and has our subject and use */
-    uint64_t hash;  /* of its text: chance that is the same at each check */
+    int64_t came_s;     /* when it was received: some signers set an earlier start; 0: not known */
+    bool fits;          /* it belongs to its key, and has our subject and use */
+    bool lacks_address; /* It is still served, but another one is requested at once. */
+    uint64_t hash;      /* of its text: chance that is the same at each check */
 };
 /* -EINVAL: c->cert is no certificate. */
 int certificate_facts(const struct certificate *c, const struct pki_subject *subject, struct certificate_facts *ret,

@@ -20,14 +20,14 @@ FACT(renewed_between_70_and_90_percent_of_its_life)
         bool usable;
         int64_t renew_s;
     } cases[] = {
-        { { 1000, 2000, 0, true, 0 }, 1500, true, 1700 },
-        { { 1000, 2000, 0, true, 200 }, 1500, true, 1900 },
-        { { 1000, 2000, 0, true, 201 }, 1999, true, 1700 },
-        { { 1000, 2000, 0, true, 0 }, 2000, false, 2000 },   /* expired */
-        { { 1000, 2000, 0, true, 0 }, 900, false, 1700 },    /* not valid yet: waiting helps, asking does not */
-        { { 1000, 2000, 0, false, 0 }, 1500, false, 1500 },  /* of another node */
-        { { 1000, 1330, 1300, true, 0 }, 1310, true, 1321 }, /* its life was let begin earlier */
-        { { 1000, 1303, 1300, true, 0 }, 1301, true, 1310 }, /* never one after the other */
+        { { 1000, 2000, 0, true, false, 0 }, 1500, true, 1700 },
+        { { 1000, 2000, 0, true, false, 200 }, 1500, true, 1900 },
+        { { 1000, 2000, 0, true, false, 201 }, 1999, true, 1700 },
+        { { 1000, 2000, 0, true, false, 0 }, 2000, false, 2000 },   /* expired */
+        { { 1000, 2000, 0, true, false, 0 }, 900, false, 1700 },    /* not valid yet: waiting helps, asking does not */
+        { { 1000, 2000, 0, false, false, 0 }, 1500, false, 1500 },  /* of another node */
+        { { 1000, 1330, 1300, true, false, 0 }, 1310, true, 1321 }, /* its life was let begin earlier */
+        { { 1000, 1303, 1300, true, false, 0 }, 1301, true, 1310 }, /* never one after the other */
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct certificate_plan p = certificate_plan(&cases[i].facts, cases[i].now_s);
@@ -39,6 +39,15 @@ FACT(renewed_between_70_and_90_percent_of_its_life)
 }
 
 static const char *const addresses[] = { "192.0.2.7", NULL };
+
+FACT(a_certificate_that_lacks_an_address_is_served_until_it_is_replaced)
+{
+    const struct certificate_facts facts = { .from_s = 1000, .until_s = 2000, .fits = true, .lacks_address = true };
+    const struct certificate_plan plan = certificate_plan(&facts, 1100);
+
+    assert_true(plan.usable);
+    assert_int_equal(plan.renew_s, 1100);
+}
 
 FACT(a_request_names_the_node_and_is_named_by_its_key)
 {

@@ -35,6 +35,7 @@ struct pki_opts {
     const char *path;           /* copied */
     bool renew_at_once;         /* The certificate that is in the file now is replaced without delay. */
     bool ignore_stored;         /* That certificate is also not reported as usable. */
+    bool sends_no_request;      /* The addresses are not known yet, so only the stored certificate is reported. */
     /* On the loop: the file holds a usable certificate, the first or a new one. May call pki_free(). */
     void (*usable)(void *user, const struct certificate *c);
     void *user;
