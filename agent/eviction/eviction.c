@@ -295,12 +295,13 @@ static void eviction_on_images_removed(void *user)
 }
 
 /* Pods that have ended are no candidates, so the attempt also waits for the space that their cleanup frees. */
-static void eviction_start_cleaning(struct eviction *e)
+static void eviction_start_cleaning(struct eviction *e, const struct shortage *s)
 {
     e->disk.step = ATTEMPT_CLEANING;
     e->disk.cleanup_ends_ms = clock_boot_ms() + CLEANUP_DEADLINE_MS;
     loop_timer_start(&e->disk.deadline, SETTLE_MS);
-    pods_reclaim_logs(e->pods);
+    if (s->on_nodefs)
+        pods_reclaim_logs(e->pods);
 }
 
 static void eviction_on_disk_timer(struct loop_timer *t)
@@ -313,7 +314,7 @@ static void eviction_on_disk_timer(struct loop_timer *t)
     if (!attempt_continues(e, &e->disk, &s))
         return;
     if (e->disk.step == ATTEMPT_REMOVING_IMAGES)
-        eviction_start_cleaning(e);
+        eviction_start_cleaning(e, &s);
     else if (pods_are_freeing_disk(e->pods) && clock_boot_ms() < e->disk.cleanup_ends_ms)
         loop_timer_start(t, SETTLE_MS);
     else
@@ -323,7 +324,7 @@ static void eviction_on_disk_timer(struct loop_timer *t)
 static void eviction_reclaim_disk(struct eviction *e, const struct shortage *s)
 {
     if (!s->on_imagefs || e->disk.pending) {
-        eviction_start_cleaning(e);
+        eviction_start_cleaning(e, s);
         return;
     }
     e->disk.step = ATTEMPT_REMOVING_IMAGES;

@@ -248,7 +248,17 @@ static void list_writable_layer(struct measurement *job, const struct rt_runtime
         job->lacks_report = true;
 }
 
-static void list_container_paths(const struct measurer *m, const struct rt_runtime *backend, struct measurement *job)
+/* A user cannot remove the files of a debug container that has exited, whatever its exit code was. */
+static bool has_completed(const struct k8s_pod *pod, const struct rt_container *c)
+{
+    struct container_ref ref;
+
+    return c->state == RT_CONTAINER_EXITED &&
+           (c->exit_code == 0 || (containers_find(pod, c->name, &ref) && ref.kind == CONTAINER_EPHEMERAL));
+}
+
+static void list_container_paths(const struct measurer *m, const struct k8s_pod *object,
+                                 const struct rt_runtime *backend, struct measurement *job)
 {
     struct pod_usage *pod = job->pods;
     const struct rt_container_list list = backend->containers->ops->list(backend->containers, pod->uid);
@@ -262,7 +272,7 @@ static void list_container_paths(const struct measurer *m, const struct rt_runti
 
         *usage = (struct container_usage){
             .name = arena_strdup(pod->arena, c->name),
-            .is_history = !is_newest || (c->state == RT_CONTAINER_EXITED && c->exit_code == 0),
+            .is_history = !is_newest || has_completed(object, c),
             .termination_message.path = arena_printf(pod->arena, "%s/pods/%s/containers/%s/%u", m->config->root_dir,
                                                      pod->uid, c->name, c->attempt),
             /* The directory of the log also holds the rotated files, and the logs of earlier runs. */
@@ -304,7 +314,7 @@ void measure_pod_files(struct measurer *m, const struct k8s_pod *pod, bool backg
     list_volume_paths(m, pod, usage);
     job->pods = usage;
     job->len = 1;
-    list_container_paths(m, backend, job);
+    list_container_paths(m, pod, backend, job);
     job->config = m->config;
     job->images_dir = arena_strdup(arena, backend->images_dir);
     job->background = background;
