@@ -157,6 +157,7 @@ int volume_apply_fs_group(const struct volume_request *req, int root_fd, struct 
 
 struct tmpfs_opts {
     int64_t size_bytes; /* 0: half of the machine's memory, the kernel's default */
+    unsigned files;     /* 0: the kernel's default */
     mode_t mode;
     gid_t gid;
 };

@@ -43,7 +43,8 @@ bool mount_shows_file(const char *point, const struct stat *file)
 int tmpfs_mount(const char *dir, const struct tmpfs_opts *o, struct err *err)
 {
     AUTO(free) char *size = o->size_bytes > 0 ? xasprintf(",size=%lld", (long long)o->size_bytes) : xstrdup("");
-    AUTO(free) char *data = xasprintf("mode=%o,gid=%u%s", o->mode & 07777, (unsigned)o->gid, size);
+    AUTO(free) char *files = o->files > 0 ? xasprintf(",nr_inodes=%u", o->files) : xstrdup("");
+    AUTO(free) char *data = xasprintf("mode=%o,gid=%u%s%s", o->mode & 07777, (unsigned)o->gid, size, files);
     const int mounted = is_mount_point(dir, err);
 
     if (mounted != 0) /* A second mount would hide the files of the first. */

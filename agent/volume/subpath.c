@@ -171,11 +171,11 @@ static int make_target(const char *target, bool folder, struct err *err)
  * the agent, so it is small. Returns -ENOSPC if the source is larger. */
 static int mount_copy(const char *source, bool is_directory, const char *target, struct err *err)
 {
+    const struct tmpfs_opts limits = { .size_bytes = SUBPATH_COPY_BYTES, .files = SUBPATH_COPY_FILES, .mode = 0700 };
     AUTO(free) char *copy = xasprintf("%s/content", target);
 
     if (mount_point_remove(target, err) < 0 || make_target(target, true, err) < 0 ||
-        tmpfs_mount(target, &(struct tmpfs_opts){ .size_bytes = SUBPATH_COPY_BYTES, .mode = 0700 }, err) < 0 ||
-        content_copy(source, copy, err) < 0)
+        tmpfs_mount(target, &limits, err) < 0 || content_copy(source, copy, err) < 0)
         return err->code;
     AUTO(close) int mount_fd = open_tree(AT_FDCWD, copy, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
     if (mount_fd < 0 || umount2(target, MNT_DETACH | UMOUNT_NOFOLLOW) < 0 || rmdir(target) < 0)
@@ -197,8 +197,11 @@ int volume_subpath_mount(const char *volume, const char *path, const char *targe
 
     if (root_fd < 0)
         return err_errno(err, errno, "open %s", volume);
-    if (subpath_resolve(root_fd, path, flags & SUBPATH_EXTERNAL, &resolved, err) < 0 ||
-        open_part(root_fd, resolved, &fd, err) < 0)
+    if (flags & SUBPATH_OF_IMAGE)
+        resolved = xstrdup(path);
+    else if (subpath_resolve(root_fd, path, flags & SUBPATH_EXTERNAL, &resolved, err) < 0)
+        return err->code;
+    if (open_part(root_fd, resolved, &fd, err) < 0)
         return err->code;
     if (fstat(fd, &st) < 0)
         return err_errno(err, errno, "stat %s", path);

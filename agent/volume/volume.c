@@ -178,11 +178,24 @@ static int make_mount_points(const struct k8s_container *c, const char *volume, 
     return 0;
 }
 
-int volume_make_mount_points(const struct k8s_pod *pod, const char *volume, const char *dir, struct err *err)
+/* Ephemeral containers are left out, so that a bad mount of one fails only that container. */
+static int make_pod_mount_points(const struct k8s_pod *pod, const char *volume, const char *dir, struct err *err)
 {
-    for (size_t i = 0; i < containers_len(pod); i++)
+    for (size_t i = 0; i < pod->spec.init_containers.len + pod->spec.containers.len; i++)
         if (make_mount_points(containers_at(pod, i).spec, volume, dir, err) < 0)
             return err->code;
+    return 0;
+}
+
+int volume_make_image_directory(const struct k8s_pod *pod, const char *volume, const char *dir, struct err *err)
+{
+    effect("create image directory");
+    if (path_mkdirs(dir, 0755, err) < 0)
+        return err->code;
+    /* The mount points were created before the image was mounted, and its files can hide them. */
+    if (make_pod_mount_points(pod, volume, dir, err) < 0 && is_mount_point(dir, NULL) <= 0)
+        return err->code;
+    err_clear(err);
     return 0;
 }
 
@@ -296,7 +309,7 @@ static int volume_prepare(const struct volume_request *req, const struct k8s_vol
         return err->code;
     if (kind->in_memory && tmpfs_mount(dir, &root, err) < 0)
         return err->code;
-    if (kind->readonly && volume_make_mount_points(req->pod, v->name, dir, err) < 0)
+    if (kind->readonly && kind != &volume_image && make_pod_mount_points(req->pod, v->name, dir, err) < 0)
         return err->code;
     return kind->fill ? kind->fill(req, v, dir, err) : 0;
 }

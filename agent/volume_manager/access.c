@@ -7,8 +7,6 @@
  */
 #include <errno.h>
 
-#include "base/effect.h"
-#include "base/file.h"
 #include "base/isolate.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -110,7 +108,8 @@ static int subpaths_mount(void *request, struct err *err)
 
     for (const struct pod_volume_part *part = a->parts; part < a->parts + a->parts_len; part++) {
         const bool is_copied = part->has_content && copies++ < SUBPATH_COPIES_PER_CONTAINER;
-        const unsigned flags = (part->external ? SUBPATH_EXTERNAL : 0) | (is_copied ? SUBPATH_OF_CONTENT : 0);
+        const unsigned flags = (part->external ? SUBPATH_EXTERNAL : 0) | (is_copied ? SUBPATH_OF_CONTENT : 0) |
+                               (part->is_image ? SUBPATH_OF_IMAGE : 0);
 
         if (isolated_enter_below(part->volume, part->path, err) < 0 ||
             (part->host_path && volume_host_path_provide(part->host_path, part->host_path_type, err) < 0) ||
@@ -165,6 +164,7 @@ void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part
             .container = arena_strdup(arena, parts[i].container),
             .external = parts[i].external,
             .has_content = parts[i].has_content,
+            .is_image = parts[i].is_image,
         };
         external = external || parts[i].external;
     }
@@ -181,10 +181,7 @@ static int image_directory_make(void *request, struct err *err)
 {
     const struct volume_access *a = request;
 
-    effect("create image directory");
-    if (path_mkdirs(a->path, 0755, err) < 0)
-        return err->code;
-    return volume_make_mount_points(K8S_OBJECT_AS(a->pod, k8s_pod), a->volume, a->path, err);
+    return volume_make_image_directory(K8S_OBJECT_AS(a->pod, k8s_pod), a->volume, a->path, err);
 }
 
 static void image_directory_finish(struct volume_access *a, const struct err *err, const char *output, size_t len)

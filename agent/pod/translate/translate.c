@@ -423,6 +423,7 @@ static int translate_mount(const struct translate_container_in *in, const struct
             .container = in->ref.spec->name,
             .external = external,
             .has_content = volume_has_content(volume),
+            .is_image = volume->image,
         };
         path = part ? target : path;
     }

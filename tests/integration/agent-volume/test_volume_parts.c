@@ -211,6 +211,32 @@ FACT(a_large_part_of_content_is_not_copied)
     assert_true(same(file, target));
 }
 
+FACT(a_part_of_content_with_many_files_is_not_copied)
+{
+    AUTO(payload_done) struct payload p = { .has_gid = false };
+    AUTO(free) char *data = in_volume("..data");
+    struct err err = ERR_INIT;
+
+    for (int i = 0; i <= SUBPATH_COPY_FILES; i++) {
+        AUTO(free) char *key = xasprintf("key%d", i);
+
+        assert_int_equal(payload_add(&p, key, "", 0, 0400, (struct opt_i64){ .has = false }, NULL), 0);
+    }
+    assert_int_equal(payload_write(volume, &p, &err), 0);
+    assert_int_equal(volume_subpath_mount(volume, "..data", target, SUBPATH_OF_CONTENT, &err), 0);
+    assert_true(same(data, target));
+}
+
+FACT(an_absolute_link_of_an_image_starts_at_its_root)
+{
+    AUTO(free) char *release = in_volume("releases/5"), *link = in_volume("current");
+    struct err err = ERR_INIT;
+
+    assert_int_equal(path_mkdirs(release, 0755, NULL) | symlink("/releases/5", link), 0);
+    assert_int_equal(volume_subpath_mount(volume, "current", target, SUBPATH_OF_IMAGE, &err), 0);
+    assert_true(same(release, target));
+}
+
 /* The owner of the volume, in a container of its own. */
 static atomic_bool over;
 static void *exchange(void *path)

@@ -39,6 +39,7 @@ struct pod_volume_part { /* the source of one volume mount of one container */
     const char *mount, *container; /* names for error messages */
     bool external;                 /* see pod_volume_is_external() */
     bool has_content;              /* see volume_has_content() */
+    bool is_image;
 };
 /* Mounts each subPath on its target, and creates missing directories. parts is copied. */
 void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part *parts, size_t len, pod_done_fn done,

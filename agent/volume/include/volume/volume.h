@@ -122,8 +122,9 @@ int volume_task_next(struct volume_task *t, const struct volume_answer *answer, 
 enum {
     SUBPATH_EXTERNAL = 1,   /* The caller may hang, so a link may lead back into the volume through any path. */
     SUBPATH_OF_CONTENT = 2, /* See volume_has_content(). A small part is copied, so that its version can be removed. */
+    SUBPATH_OF_IMAGE = 4,   /* An absolute link starts at the root of the volume, not at that of the node. */
 };
-enum { SUBPATH_COPY_BYTES = 256 * 1024, SUBPATH_COPIES_PER_CONTAINER = 32 };
+enum { SUBPATH_COPY_BYTES = 256 * 1024, SUBPATH_COPY_FILES = 256, SUBPATH_COPIES_PER_CONTAINER = 32 };
 /*
  * Mounts a part of a volume on target, a path below ROOT/pods/UID that the caller chooses. The part is in the volume,
  * whatever its owner does meanwhile; what is missing is created as a directory. A mount from an earlier run is replaced
@@ -135,8 +136,8 @@ int volume_subpath_mount(const char *volume, const char *path, const char *targe
  * created as a directory. */
 int volume_host_path_provide(const char *path, const char *type, struct err *err);
 
-/* Creates in dir the mount points of the volumes that the pod's containers mount inside this read-only one. */
-int volume_make_mount_points(const struct k8s_pod *pod, const char *volume, const char *dir, struct err *err);
+/* Creates the directory on which an image is mounted, with the mount points of the volumes that are nested in it. */
+int volume_make_image_directory(const struct k8s_pod *pod, const char *volume, const char *dir, struct err *err);
 
 /* Reads a file that a container has left in a volume: path is resolved within it. */
 int volume_file_read(const char *volume, const char *path, struct buf *ret, struct err *err);
