@@ -110,7 +110,11 @@ static void finish_prepare(struct answer *a)
 
 void pod_volumes_prepare(struct pod_volumes *v, struct pod_volumes_request *request, pod_done_fn done, void *user)
 {
-    struct answer *a = answer_new(container_of(v, struct world, volumes), CALL_VOLUMES_PREPARE, 20, done, user);
+    struct world *w = container_of(v, struct world, volumes);
+    if (!map_get(&w->refs_of, k8s_object_metadata(request->pod)->uid))
+        world_broke(w, K8S_OBJECT_AS(request->pod, k8s_pod), NULL,
+                    "volumes were prepared before their objects were read");
+    struct answer *a = answer_new(w, CALL_VOLUMES_PREPARE, 20, done, user);
     a->effect = apply_prepare;
     a->tell = finish_prepare;
     a->volumes = request;
