@@ -30,13 +30,17 @@ class Rule:
     kubelet: str = ".*"
     oarsman: str = ".*"
     without: str = ""
+    both: str = ""
     after: str = ""
     pod: str = ""
     ends_history: bool = False
+    follows: str = r"(?!runs ).*"
 
     def matches(self, difference: Difference, steps: str, pod: str) -> bool:
         values = (self.fact, difference.fact), (self.kubelet, difference.kubelet), (self.oarsman, difference.oarsman)
         if self.without and len({re.sub(self.without, "", value) for _, value in values[1:]}) > 1:
+            return False
+        if self.both and not re.fullmatch(self.both, f"{difference.kubelet}\n{difference.oarsman}"):
             return False
         return (all(re.fullmatch(pattern, value, re.DOTALL) for pattern, value in values)
                 and bool(re.search(self.after, steps, re.DOTALL) and re.search(self.pod, pod)))
@@ -54,4 +58,7 @@ def compare(kubelet: dict[str, str], oarsman: dict[str, str], steps: str, pod: s
 
 
 def explanation(differences: list[Difference], steps: str, pod: str) -> Rule | None:
-    return next((rule for rule in RULES for each in differences if rule.matches(each, steps, pod)), None)
+    """Returns a rule that matches one difference, if all others match a rule too or follow from it."""
+    rest = [each for each in differences if not any(rule.matches(each, steps, pod) for rule in RULES)]
+    return next((rule for rule in RULES if any(rule.matches(each, steps, pod) for each in differences)
+                 and all(re.fullmatch(rule.follows, each.fact) for each in rest)), None)

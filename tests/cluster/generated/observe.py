@@ -88,9 +88,10 @@ def mount_facts(container: str, pid: int) -> Facts:
         if point.startswith("/sys/fs/cgroup"):
             continue
         access, *flags = (flag for flag in fields[5].split(",") if "time" not in flag)
-        propagation = [tag.partition(":")[0] for tag in fields[6:fields.index("-")]]
+        end = fields.index("-")
+        propagation = [tag.partition(":")[0] for tag in fields[6:end]]
         yield f"mount {container} {point}", " ".join([access, *propagation])
-        yield f"mount.flags {container} {point}", " ".join(flags)
+        yield f"mount.flags {container} {point}", " ".join([*flags, "on", fields[end + 1]] if flags else [])
         if not NOT_LISTED.fullmatch(point):
             yield f"mount.size {container} {point}", "".join(re.findall(r"size=(\w+)", fields[-1]))
             yield from file_facts(container, f"/proc/{pid}/root", point)

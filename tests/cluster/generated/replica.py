@@ -185,10 +185,10 @@ class Replica:
         return [f"{self.node.kind}: {state['message']}" for state in states
                 if "message" in state and state.get("reason") not in ("Completed", "Error")]
 
-    def cannot_start(self) -> bool:
-        return any(each["restartCount"] and each["name"] not in self.workload.live_runs()
-                   and each.get("lastState", {}).get("terminated", {}).get("reason") == "StartError"
-                   for each in observe.container_statuses(self.watched.pod))
+    def failing_starts(self) -> set[str]:
+        return {each["name"] for each in observe.container_statuses(self.watched.pod)
+                if each["restartCount"] and each["name"] not in self.workload.live_runs()
+                and each.get("lastState", {}).get("terminated", {}).get("reason") == "StartError"}
 
     def pending_work(self) -> str:
         """Names something that the node must still do, whatever the pod's policies are."""

@@ -2,6 +2,7 @@
 """The cluster that all trials share: its nodes, the watches of their pods, and the restarts of their agents."""
 
 import asyncio
+import collections
 import contextlib
 import dataclasses
 import functools
@@ -44,9 +45,10 @@ class Testbed:
         self.cluster, self.parallel = cluster, parallel
         self.nodes = {kind: Node(cluster, NODES[kind], kind) for kind in kinds}
         self.watched: dict[tuple[str, str], Watched] = {}
+        self.coverage: collections.Counter[str] = collections.Counter()  # of all attempts
         self._loop = asyncio.get_running_loop()
         self._turns = asyncio.Lock()
-        self._active = self._millicores = self._waiting = self._restarts = 0
+        self._active = self._millicores = self._waiting = self._restarts = self._served = 0
         self._is_restarting, self._alive_at = False, 0.0
 
     # ---- Setup ----
@@ -56,6 +58,7 @@ class Testbed:
         self.cluster.start_registry("pause")
         workload.push_images(self.cluster.directory)
         self._create_objects()
+        self.cluster.tool("stop", "controllers")  # They have filled the namespaces, and would only cost CPU time.
         for node in self.nodes.values():
             node.start(KUBELET_CONFIG=SETTINGS, OARSMAN_KUBELET=SETTINGS)
         self._run_canaries()
@@ -132,6 +135,7 @@ class Testbed:
                     await asyncio.to_thread(self._replace_node)
                 await asyncio.sleep(0.02)
             self._active += 1
+            self._served += 1
             self._millicores += weight
         try:
             yield
@@ -173,7 +177,9 @@ class Testbed:
             self._waiting -= 1
 
     def _restart(self) -> None:
-        for node in self.nodes.values():
-            node.tool("kill")
+        """The leak sanitizer runs only after SIGTERM, so an agent that has served many pods gets that signal."""
+        for kind, node in self.nodes.items():
+            node.tool("term" if kind == "oarsman" and self._served > 2 * self.parallel else "kill")
             node.tool("again")
+        self._served = 0
         self._run_canaries()

@@ -45,11 +45,17 @@ class Trial:
         self.created_at = self.acted_at = time.monotonic()
         self.needs_supply = LATE in self.text
 
+    def history(self) -> str:
+        """The first line has the containers' present states. Each further line is a step."""
+        workload = self.replicas[0].workload
+        states = ", ".join(f"{each['name']} {workload.state(each['name'])}" for each in containers_of(self.spec))
+        return "\n".join([f"now: {states}", *self.applied])
+
     def compare(self, with_processes: bool) -> list[accepted.Difference]:
         if not self.is_compared:
             return []
         kubelet, oarsman = (each.facts(with_processes) for each in self.replicas)
-        return accepted.compare(kubelet, oarsman, "\n".join(self.applied), self.text)
+        return accepted.compare(kubelet, oarsman, self.history(), self.text)
 
     async def settle(self, patience_s: float = PATIENCE_S) -> None:
         """Returns when the nodes are at rest and agree. Otherwise it ends the trial."""
@@ -58,8 +64,8 @@ class Trial:
             await asyncio.sleep(0.4 if self.is_compared else 0.2)
             if self.testbed.has_crashed():
                 raise Outcome("crash")
-            if all(each.cannot_start() for each in self.replicas):
-                raise Outcome("same")  # The restarts never end, so there is no state to compare.
+            if set.intersection(*(each.failing_starts() for each in self.replicas)):
+                raise Outcome("accepted", "cannot-start")  # The restarts never end, so there is no state to compare.
             now = time.monotonic()
             pending = [f"{each.node.kind}: {work}" for each in self.replicas if (work := each.pending_work())]
             is_overdue = now - started > STALL_S + patience_s
@@ -76,8 +82,8 @@ class Trial:
             if not (differences := self.compare(False) or self.compare(True)):
                 return
             if has_waited:
-                rule = accepted.explanation(differences, "\n".join(self.applied), self.text)
                 kubelet, oarsman = self.replicas
+                rule = None if oarsman.pending_work() else accepted.explanation(differences, self.history(), self.text)
                 hints = "".join(f"\n  {hint}" for hint in pending + kubelet.errors() + oarsman.errors())
                 raise Outcome("accepted", rule.name) if rule else Outcome("different", hints, differences)
             await asyncio.sleep(max(1, quiet_s / 4))
@@ -114,9 +120,14 @@ class Trial:
         return True
 
     async def reach(self, step: Step) -> bool:
+        """Without the kubelet, settle() can return before a hook or a restart has begun."""
+        deadline = time.monotonic() + (0 if self.is_compared else QUIET_S)
         while self.replicas[0].workload.state(step["container"]) != step["state"]:
-            if not await self.advance():
+            if await self.advance():
+                continue
+            if time.monotonic() >= deadline or self.replicas[0].watched.is_gone:
                 return False
+            await asyncio.sleep(0.1)
         return not self.replicas[0].watched.is_gone
 
     def hold_for(self, steps: list[Step]) -> None:
@@ -133,6 +144,7 @@ class Trial:
         for index, step in enumerate(steps):
             is_reached = await self.reach(step)
             self.hold_for(steps[index + 1:])
+            self.testbed.coverage["steps applied" if is_reached else "steps skipped"] += 1
             if is_reached:
                 await self.apply(step)
                 if any(each.is_held() for each in self.replicas):
@@ -164,6 +176,7 @@ async def run_trial(testbed: Testbed, case: Case, alone: bool = False) -> Outcom
         except Outcome as early:
             outcome = early
         outcome.steps = trial.applied
+        testbed.coverage["pods ran" if replicas[-1].workload.runs else "pods never ran"] += 1
         removed = await asyncio.gather(*(each.remove(STALL_S) for each in replicas))
         if testbed.has_crashed():
             return Outcome("crash", steps=trial.applied)
