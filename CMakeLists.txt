@@ -6,6 +6,7 @@ project(oarsman VERSION ${release_number} LANGUAGES C)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 
 set(OARSMAN_SANITIZE "" CACHE STRING "sanitizers: empty, 'address' (ASan + UBSan) or 'thread'")
+option(OARSMAN_SANITIZE_OPTIMIZED "optimize a sanitized build, for long runs" OFF)
 option(OARSMAN_FUZZ "build the fuzzers (clang)" OFF)
 option(OARSMAN_COVERAGE "instrument for coverage" OFF)
 option(OARSMAN_WERROR "warnings are errors" ON)

@@ -47,8 +47,8 @@ elseif(OARSMAN_SANITIZE STREQUAL "thread")
   target_link_options(oarsman_flags INTERFACE -fsanitize=thread)
 endif()
 if(OARSMAN_SANITIZE)
-  # Instrumented code compiles four times faster without optimization. Only fuzzing runs long enough to need it.
-  if(OARSMAN_FUZZ)
+  # Instrumented code compiles four times faster without optimization. Only long runs need it.
+  if(OARSMAN_FUZZ OR OARSMAN_SANITIZE_OPTIMIZED)
     set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O1 -g1")
   else()
     set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O0 -g1")
