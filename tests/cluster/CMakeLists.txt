@@ -51,7 +51,8 @@ set_tests_properties(cluster_damage_sample cluster_reboot_cni PROPERTIES LABELS 
   ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
 set_tests_properties(cluster_damage PROPERTIES TIMEOUT 1800)
 
-set_tests_properties(cluster_wasm-attack cluster_wasm-sdks PROPERTIES TIMEOUT 600) # they wait for compilations
+set_tests_properties(cluster_wasm cluster_wasm-exit cluster_wasm-http cluster_wasm-attack cluster_wasm-sdks
+  PROPERTIES TIMEOUT 900) # they wait for compilations
 set_tests_properties(cluster_wasm cluster_wasm-exit cluster_wasm-formats cluster_wasm-mixed cluster_wasm-http cluster_wasm-sdks
   cluster_wasm-attack cluster_wasm-pinning cluster_wasm-workloads PROPERTIES RESOURCE_LOCK compiler) # some count the machine's compilations
 

@@ -7,6 +7,8 @@ begin_wasm() { # as begin; the guests are there, and the runtime classes are the
 	[[ $(id -u) -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
 	[[ -x $(dirname "$(realpath "$OARSMAN")")/oarsman-wasm ]] || { echo "skipped: this build has no oarsman-wasm"; exit 77; }
 	guests=$("$tests/wasm/build-guests" --check all) || exit 1
+	# A component with an interpreter can take longer than the default limit to compile while other tests run.
+	[[ ${OARSMAN_OWN-} == *wasm:* ]] || export OARSMAN_OWN=$'wasm: {compileTimeout: 10m}\n'${OARSMAN_OWN-}
 	begin "$@"
 	k apply -f "$tests/../manifests/cluster/runtimeclass.yaml" >/dev/null
 }
@@ -47,8 +49,8 @@ refused() { # refused POD PART-OF-MESSAGE : its container is not made, and an ev
 }
 
 ip_of() { field pod "$1" '{.status.podIP}'; }
-runs() { eventually 120 is pod "$1" '{.status.phase}' Running; }
-runs_to_end() { eventually 180 is_over "$1"; } # Compiling a component with an interpreter takes minutes on a busy machine.
+runs() { eventually 400 is pod "$1" '{.status.phase}' Running; } # Both may have to wait for a compilation.
+runs_to_end() { eventually 400 is_over "$1"; }
 
 guest_of() { # guest_of POD : the process of the guest
 	local uid pid

@@ -16,7 +16,7 @@ foreach(part confinement ends files life network serving sleeping standalone sto
   add_test(NAME test_wasm_host_${part}
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_wasm_host.py $<TARGET_FILE:oarsman-wasm>
       $<TARGET_FILE:oarsman> $<TARGET_FILE:wasm_serve_tool> ${part})
-  set_tests_properties(test_wasm_host_${part} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
+  set_tests_properties(test_wasm_host_${part} PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
 endforeach()
 add_test(NAME test_wasm_host_launcher
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_wasm_host.py $<TARGET_FILE:oarsman-wasm>
