@@ -126,6 +126,11 @@ static void container_send_signal(struct container *c, int signum)
     c->retries.signal = r < 0 && r != -ESRCH ? signum : 0;
     if (c->retries.signal)
         container_retry_later(c);
+    /* This is recorded afterwards, because a repeated stop signal is better than none. */
+    if (r >= 0 && signum != SIGKILL) {
+        c->record.stop_signal_sent = true;
+        container_save(c);
+    }
 }
 
 struct background { /* This job owns copies of its inputs, because nothing waits for it. */
@@ -396,8 +401,9 @@ const struct rt_kind container_kind = {
  * the call: the container stays CREATED, and can be started again.
  *
  * Stop blocks other operations only while it sends its signal, and then waits for the exit. A second stop does not
- * repeat the stop signal. It can shorten the time until SIGKILL, and repeats that once it is due. A container that has
- * not been started is killed immediately, because its only process is the runtime's init, which waits for the start.
+ * repeat the stop signal, even after a restart of the agent, because many programs then abort their shutdown. It can
+ * shorten the time until SIGKILL, and repeats that once it is due. A container that has not been started is killed
+ * immediately, because its only process is the runtime's init, which waits for the start.
  */
 
 /* ---- start ---- */
@@ -552,7 +558,7 @@ static void stop_with_grace_period(struct container *c, int64_t grace_ms)
     int64_t now_ms = clock_boot_ms();
     int signum = SIGTERM;
 
-    if (c->kill_at_ms == 0 && grace_ms > 0) {
+    if (c->kill_at_ms == 0 && grace_ms > 0 && !c->record.stop_signal_sent) {
         /* An unknown signal name leaves the default, SIGTERM. */
         (void)signal_name_parse(str_or(c->record.stop_signal, "SIGTERM"), &signum);
         effect("stop container");

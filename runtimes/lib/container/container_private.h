@@ -39,6 +39,7 @@
     F(value, uint64_t, pid_start_ticks, "pidStartTicks", 0)                                             \
     F(value, int64_t, conmon_pid, "conmonPID", 0)                                                       \
     F(value, uint64_t, conmon_start_ticks, "conmonStartTicks", 0)                                       \
+    F(value, bool, stop_signal_sent, "stopSignalSent", 0)                                               \
     F(value, int64_t, lost_wall_ns, "lostWallNs", 0) /* It exited while its supervisor was dead. */
 JSON_STRUCT(container_record, CONTAINER_RECORD_FIELDS);
 RT_RECORD_CHECK(container_record);

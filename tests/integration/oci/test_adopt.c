@@ -122,6 +122,22 @@ FACT(an_exit_after_the_restart_is_reported)
     assert_true(world_event(&w, RT_EVENT_CONTAINER_EXITED, a.id));
 }
 
+FACT(the_next_agent_does_not_repeat_the_stop_signal)
+{
+    struct answer stop, a = make_shell("signalled",
+                                       "second() { exit 9; }; trap 'trap second TERM; echo first' TERM; echo ready; "
+                                       "while :; do sleep 0.05; done",
+                                       true);
+    const struct rt_call call = world_call(&stop, world_on_nothing);
+
+    assert_true(world_log_holds(&w, a.log_path, "ready"));
+    (void)w.rt->containers->ops->stop(w.rt->containers, a.id, 600000, &call);
+    assert_true(world_log_holds(&w, a.log_path, "first"));
+    restart();
+    assert_int_equal(world_stop(&w, a.id, 1000).code, 0);
+    assert_int_equal(world_status(&w, a.id).exit_code, 128 + SIGKILL);
+}
+
 FACT(a_created_container_is_started_by_the_next_agent)
 {
     struct answer a = make_shell("created", "exit 8", false);
