@@ -158,7 +158,9 @@ static int64_t held_until(const struct status_sync *s, const struct k8s_pod *pod
 int64_t status_sync_due(const struct status_sync *s, const struct k8s_pod *pod, const struct pod_record *r,
                         const struct now *now)
 {
-    return backoff_due(&s->retry, now) ? held_until(s, pod, r) : s->retry.not_before_boot_ns;
+    const bool replaces_rejected = s->rejected_revision && s->rejected_revision != s->revision;
+
+    return replaces_rejected || backoff_due(&s->retry, now) ? held_until(s, pod, r) : s->retry.not_before_boot_ns;
 }
 
 static bool shows_an_exit(const struct k8s_pod_status *status)
@@ -219,6 +221,7 @@ bool status_sync_end(struct status_sync *s, const struct k8s_pod *pod, struct po
     const int64_t latest_retry_ns = now->boot_ns + K8S_WRITER_REPEAT_INTERVAL_MS * NS_PER_MS;
 
     s->in_flight = false;
+    s->rejected_revision = result == -EINVAL ? s->sent.revision : 0;
     if (result == 0 || result == -ENOENT) { /* A deleted object needs no status. */
         retry_clear(&s->retry);
         status_sync_accept(s, pod, r);

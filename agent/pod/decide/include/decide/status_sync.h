@@ -33,6 +33,7 @@ struct status_sync {                 /* All zero is the initial state. */
     bool was_observed; /* The object has had its phase and conditions, so another client has made any later change. */
     bool is_shown;     /* The object shows all of it. A difference in the details may come from an old watch event. */
     bool was_resent;   /* This revision was sent again because the object never showed it. */
+    uint64_t rejected_revision; /* by the last response, or 0. The back-off then applies to no other revision. */
     struct retry retry;
     struct k8s_writer writer;
 };
