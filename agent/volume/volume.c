@@ -192,7 +192,10 @@ int volume_make_image_directory(const struct k8s_pod *pod, const char *volume, c
     effect("create image directory");
     if (path_mkdirs(dir, 0755, err) < 0)
         return err->code;
-    /* The mount points were created before the image was mounted, and its files can hide them. */
+    const int mounted = is_mount_point(dir, err);
+    if (mounted != 0) /* The mount points were created before that, and the image's files can hide them. */
+        return mounted < 0 ? mounted : 0;
+    /* The image can be mounted for another container in the meantime. */
     if (make_pod_mount_points(pod, volume, dir, err) < 0 && is_mount_point(dir, NULL) <= 0)
         return err->code;
     err_clear(err);
