@@ -164,7 +164,7 @@ int translate_security(const struct translate_container_in *in, struct arena *ar
         .selinux = pod_selinux_options(in->pod, in->ref.spec),
         .unmasked_proc = str_eq(c->proc_mount, "Unmasked"),
         .pid = in->ref.target && !in->pod->spec.host_pid ? RT_NS_TARGET : translate_pid_mode(&in->pod->spec),
-        .target_container_id = in->target_id,
+        .target_container_id = arena_strdup(arena, in->target_id),
     };
     if (ret->pid == RT_NS_TARGET && !in->target_id)
         return REFUSE(err, "unable to find target container %s", in->ref.target);

@@ -227,6 +227,21 @@ static int security(const char *pod_context, const char *container_context, stru
     return translate_security(&in, arena, ret, err);
 }
 
+/* The target can exit while the container's files are written, and its record is then replaced. */
+FACT(the_id_of_a_debuggers_target_is_copied)
+{
+    char id[] = "first";
+    struct translate_container_in in = { .settings = &settings, .target_id = id };
+    struct rt_security s;
+
+    in.pod =
+        use("{'spec':{'containers':[{'name':'a'}],'ephemeralContainers':[{'name':'d','targetContainerName':'a'}]}}");
+    in.ref = containers_at(in.pod, 1);
+    assert_int_equal(translate_security(&in, arena, &s, NULL), 0);
+    id[0] = 'w';
+    assert_string_equal(s.target_container_id, "first");
+}
+
 FACT(the_container_wins_over_the_pod)
 {
     struct rt_security s;

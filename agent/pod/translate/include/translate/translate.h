@@ -39,7 +39,7 @@ struct translate_container_in {
     const char *image_username;
     const char *termination_log;     /* on the host */
     const char *hosts_path;          /* on the host; NULL: the container brings its own */
-    const char *target_id;           /* of the container that an ephemeral one is to debug; NULL: none runs */
+    const char *target_id;           /* of the container that an ephemeral one is to debug; NULL: it has not started */
     struct pod_device_parts plugged; /* of device plugins */
 };
 
