@@ -46,6 +46,7 @@ static void step_free(struct step *s)
     volume_tasks_done(&s->found);
     list_remove(&s->node);
     fetched_done(&s->objects);
+    arena_unref(s->facts_arena);
     strv_free(s->elsewhere);
     k8s_object_unref(s->pod);
     free(s->uid);

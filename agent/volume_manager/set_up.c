@@ -119,7 +119,7 @@ static struct volume_request step_request(const struct step *s)
 {
     return (struct volume_request){ .root_dir = s->port->settings->root_dir,
                                     .pod = K8S_OBJECT_AS(s->pod, k8s_pod),
-                                    .facts = &s->port->settings->facts,
+                                    .facts = &s->facts,
                                     .fetched = &s->objects,
                                     .tokens_follow = s->tokens_follow,
                                     .brought = s->brought,
@@ -403,11 +403,14 @@ static struct step *set_up_step_new(struct pod_volumes *v, struct pod_volumes_re
                                     void *user)
 {
     struct step *s = step_new(v, k8s_object_metadata(request->pod)->uid, done, user);
+    const struct k8s_resource_list *allocatable = v->settings->facts.node_allocatable;
 
     s->pod = k8s_object_ref(request->pod);
     s->objects = TAKE(request->objects, ((struct fetched_set){ .len = 0 }));
     s->tokens_follow = request->tokens_follow;
     s->memory_limit_bytes = memory_limit(v->settings, K8S_OBJECT_AS(s->pod, k8s_pod));
+    if (allocatable)
+        s->facts.node_allocatable = json_replace(&s->facts_arena, &k8s_resource_list_type, allocatable);
     s->ret_results = request->volumes;
     s->results_len = request->volumes_len;
     s->results = xcalloc(s->results_len + 1, sizeof(*s->results));

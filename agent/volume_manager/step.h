@@ -32,6 +32,8 @@ struct step {
     /* A prepare or a refresh */
     struct k8s_object *pod;
     struct fetched_set objects;
+    struct pod_facts facts; /* The worker needs a copy, because the loop replaces the settings. */
+    struct arena *facts_arena;
     bool tokens_follow;
     struct volume_result *results, *ret_results; /* the step's own, and the caller's */
     size_t results_len;
