@@ -194,7 +194,7 @@ static bool has_initialized(const struct container_status_in *in)
     struct container_ref last = containers_at(in->pod, inits - 1);
     const struct container_record *rec = record_of(in->r, inits - 1, last.spec->name);
     if (last.kind != CONTAINER_INIT)
-        return container_is_started(&last, rec);
+        return rec && rec->stop == RUN_STOP_POD && container_has_passed(&last, rec, PROBE_STARTUP);
     bool was_stopped = in->r->stop != STOP_NONE && rec && rec->current->finished_wall_ns >= in->r->stop_wall_ns;
     return container_is_ready(&last, rec) && !was_stopped;
 }
@@ -261,7 +261,7 @@ static const struct rt_container *idle_state(const struct container_status_in *i
         s->state.terminated = terminated(in, last);
         s->container_id = s->state.terminated ? s->state.terminated->container_id : NULL;
         last = NULL;
-    } else if (find_wait(in, c, rec, &w)) {
+    } else if (!in->pod->metadata.deletion_timestamp.has && find_wait(in, c, rec, &w)) {
         state_waiting(in, w, &s->state);
     } else {
         bool init = in->pod->spec.init_containers.len > 0;
@@ -359,6 +359,31 @@ const struct k8s_container_status *pod_status_container(const struct k8s_pod_sta
     return c;
 }
 
+/*
+ * An init container runs again in a new sandbox. But unless its policy is Always, the API server rejects the whole
+ * status if that takes back a reported exit, and the pod would stay Ready at its old address. Only the exits of such a
+ * container are shown.
+ */
+static struct container_record record_to_show(const struct k8s_pod *pod, const struct container_ref *c,
+                                              const struct container_record *rec)
+{
+    struct container_record shown = *rec;
+
+    if (c->kind != CONTAINER_INIT)
+        return shown;
+    const struct k8s_container_status *reported = pod_status_container(&pod->status, c->spec->name);
+    const struct container_ref as_main = { .kind = CONTAINER_MAIN, .spec = c->spec }; /* as the API server treats it */
+
+    if (!reported || !reported->state.terminated || restart_all_may_be(pod) ||
+        container_restarts(pod, &as_main, reported->state.terminated->exit_code))
+        return shown;
+    if (rec->current->state != RT_CONTAINER_EXITED && rec->previous->state == RT_CONTAINER_EXITED)
+        shown.current = TAKE(shown.previous, &rt_container_none);
+    shown.stop = RUN_STOP_NONE;
+    shown.live.end_is_final = true;
+    return shown;
+}
+
 bool container_statuses(const struct container_status_in *in, struct k8s_pod_status *status)
 {
     const struct k8s_pod_spec *spec = &in->pod->spec;
@@ -370,7 +395,8 @@ bool container_statuses(const struct container_status_in *in, struct k8s_pod_sta
         struct container_ref c = containers_at(in->pod, i);
         const struct container_record *rec = record_of(in->r, i, c.spec->name);
         static const struct container_record none = { .current = &rt_container_none, .previous = &rt_container_none };
-        if (!container_status_fill(in, &c, rec ? rec : &none, &s[i]))
+        const struct container_record shown = record_to_show(in->pod, &c, rec ? rec : &none);
+        if (!container_status_fill(in, &c, &shown, &s[i]))
             return false;
     }
     if (in->r->verdict == VERDICT_REJECTED)

@@ -253,7 +253,7 @@ static void end_create(const struct noted *n, const struct pod_result *result)
     const char *reason = str_or(result->reason, word_reason(WORD_CREATE_ERROR));
     if (!str_eq(n->c->live.create.message, result->message) || !str_eq(n->c->live.create.reason, reason))
         SAY(n, WORD_FAILED, or_unknown(result->message));
-    backoff_fail(&n->c->live.create, BACKOFF_STEP, n->policy, n->now, reason, or_unknown(result->message));
+    backoff_fail(&n->c->live.create, BACKOFF_CREATE, n->policy, n->now, reason, or_unknown(result->message));
     /* Before the next attempt, an image may be removed or its tag may move. */
     n->c->live.image = IMAGE_UNKNOWN;
     n->c->live.images_present = 0;
@@ -301,7 +301,7 @@ static void end_sandbox(const struct noted *n, const struct pod_result *result)
         SAY_POD(n, WORD_SANDBOX_FAILED, or_unknown(result->message));
     else
         SAY_POD(n, WORD_FAILED_KILL, or_unknown(result->message));
-    backoff_fail(retry, BACKOFF_STEP, n->policy, n->now, result->reason, result->message);
+    backoff_fail(retry, making ? BACKOFF_CREATE : BACKOFF_STEP, n->policy, n->now, result->reason, result->message);
 }
 
 static void report_volume_error(const struct noted *n, const char *reason, const char *message)

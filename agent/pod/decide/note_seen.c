@@ -248,23 +248,6 @@ static void see_who_is_unwanted(struct pod_record *r, const struct k8s_pod *pod,
     note_stop(r, STOP_REMOVED, seen->orphan_grace_ms.has ? seen->orphan_grace_ms.value : deletion_grace_ms(pod), now);
 }
 
-static void see_reasons_to_stop(struct pod_record *r, const struct k8s_pod *pod, const struct pod_observed *seen,
-                                const struct now *now, struct pod_events *events)
-{
-    bool existed = false;
-    for (size_t i = 0; i < r->containers_len; i++)
-        existed = existed || r->containers[i].current->state != RT_CONTAINER_NONE;
-    if (!pod_ends(pod, r) && pod->spec.active_deadline_seconds.has && r->live.started.boot_ns &&
-        now->boot_ns - r->live.started.boot_ns >= pod->spec.active_deadline_seconds.value * NS_PER_S) {
-        note_stop(r, STOP_DEADLINE, spec_grace_ms(pod), now);
-        pod_events_add(events, NULL, NULL, WORD_DEADLINE_EVENT);
-    }
-    if (!pod_ends(pod, r) && pod_restart_policy(pod) == RESTART_NEVER && r->had_sandbox && !sandbox_usable(pod, seen) &&
-        existed)
-        note_stop(r, STOP_SANDBOX_LOST, spec_grace_ms(pod), now);
-    see_who_is_unwanted(r, pod, seen, now);
-}
-
 /*
  * All containers begin anew because one has ended with a code that asks for it (restartPolicyRules,
  * RestartAllContainers). A run that the agent has stopped, to replace it or because the pod is complete, does not
@@ -279,8 +262,9 @@ static bool asks_for_it(const struct k8s_pod *pod, const struct container_ref *c
            exit_outcome_of(pod, c, rec->stop, rec->current->exit_code) == EXIT_RESTARTS_ALL;
 }
 
-/* The agent stops sidecars only after the other containers have exited, so an earlier exit is the sidecar's own. The
- * time of an exit that is known only from the API server is too coarse to decide this. */
+/* The agent stops sidecars only after the other containers have exited, so an earlier exit is the sidecar's own. So
+ * is one at the same time, in a reboot. The time of an exit that is known only from the API server is too coarse
+ * to decide this. */
 static bool exited_before_completion(const struct k8s_pod *pod, const struct pod_record *r,
                                      const struct rt_container *run)
 {
@@ -289,10 +273,22 @@ static bool exited_before_completion(const struct k8s_pod *pod, const struct pod
         const struct container_record *rec = record_of(r, i, c.spec->name);
 
         if ((c.kind == CONTAINER_MAIN || c.kind == CONTAINER_INIT) && container_is_done(pod, &c, rec) &&
-            rec->current->finished_wall_ns > run->finished_wall_ns)
+            rec->current->finished_wall_ns >= run->finished_wall_ns)
             return true;
     }
     return false;
+}
+
+static bool restarts_all(const struct pod_record *r, const struct k8s_pod *pod)
+{
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct container_ref c = containers_at(pod, i);
+        const struct container_record *rec = record_of(r, i, c.spec->name);
+
+        if (rec && asks_for_it(pod, &c, rec) && (!pod_ends(pod, r) || exited_before_completion(pod, r, rec->current)))
+            return true;
+    }
+    return r->restarting_all;
 }
 
 static bool is_settled(const struct container_record *c)
@@ -306,9 +302,11 @@ static bool is_settled(const struct container_record *c)
 static void leave_behind(struct container_record *c)
 {
     c->live.image_check_sandbox = 0;
-    if (c->kind == CONTAINER_EPHEMERAL || c->current->state != RT_CONTAINER_EXITED)
+    const bool has_exited = c->current->state ==
+                            RT_CONTAINER_EXITED; /* A run that was only created has been removed. */
+    if (c->kind == CONTAINER_EPHEMERAL || (!has_exited && c->previous->state != RT_CONTAINER_EXITED))
         return;
-    const bool was_killed = c->stop == RUN_STOP_RESTART_ALL && !c->before_restart_all;
+    const bool was_killed = has_exited && c->stop == RUN_STOP_RESTART_ALL && !c->before_restart_all;
     c->stop = RUN_STOP_RESTART_ALL;
     c->before_restart_all = true;
     c->backoff_ms = 0;
@@ -326,12 +324,7 @@ static void restart_all_see(struct pod_record *r, const struct k8s_pod *pod, con
     bool settled = true;
     if (r->stop != STOP_NONE || phase_is_terminal(r->phase))
         return;
-    for (size_t i = 0; i < containers_len(pod) && !r->restarting_all; i++) {
-        struct container_ref c = containers_at(pod, i);
-        const struct container_record *rec = record_of(r, i, c.spec->name);
-        r->restarting_all = rec && asks_for_it(pod, &c, rec) &&
-                            (!pod_ends(pod, r) || exited_before_completion(pod, r, rec->current));
-    }
+    r->restarting_all = restarts_all(r, pod);
     for (size_t i = 0; i < r->containers_len; i++)
         settled = settled && is_settled(&r->containers[i]);
     if (!r->restarting_all || !settled || now->boot_ns < restart_all_due_boot_ns(r))
@@ -340,6 +333,30 @@ static void restart_all_see(struct pod_record *r, const struct k8s_pod *pod, con
     r->restarting_all = false;
     for (size_t i = 0; i < r->containers_len; i++)
         leave_behind(&r->containers[i]);
+}
+
+/* A pod with the policy Never gets another sandbox only if it has no containers yet, or if a rule restarts them all. */
+static bool ends_with_sandbox(const struct pod_record *r, const struct k8s_pod *pod)
+{
+    if (pod_restart_policy(pod) != RESTART_NEVER || restarts_all(r, pod))
+        return false;
+    for (const struct container_record *c = r->containers; c < r->containers + r->containers_len; c++)
+        if (c->kind != CONTAINER_EPHEMERAL && c->current->state != RT_CONTAINER_NONE && !c->before_restart_all)
+            return true;
+    return false;
+}
+
+static void see_reasons_to_stop(struct pod_record *r, const struct k8s_pod *pod, const struct pod_observed *seen,
+                                const struct now *now, struct pod_events *events)
+{
+    if (!pod_ends(pod, r) && pod->spec.active_deadline_seconds.has && r->live.started.boot_ns &&
+        now->boot_ns - r->live.started.boot_ns >= pod->spec.active_deadline_seconds.value * NS_PER_S) {
+        note_stop(r, STOP_DEADLINE, spec_grace_ms(pod), now);
+        pod_events_add(events, NULL, NULL, WORD_DEADLINE_EVENT);
+    }
+    if (!pod_ends(pod, r) && r->had_sandbox && !sandbox_usable(pod, seen) && ends_with_sandbox(r, pod))
+        note_stop(r, STOP_SANDBOX_LOST, spec_grace_ms(pod), now);
+    see_who_is_unwanted(r, pod, seen, now);
 }
 
 /* Starts the grace period of a pod that ends, and records why each run is stopped. */

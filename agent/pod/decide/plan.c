@@ -276,6 +276,12 @@ static bool image_ready(struct planner *p, const struct container_ref *c, const 
     return false;
 }
 
+/* A new container would not fit into the pod's cgroup yet. */
+static bool awaits_resize(const struct planner *p)
+{
+    return p->r->resizing && !p->r->live.resize.delay_ms;
+}
+
 static void plan_make(struct planner *p, const struct container_ref *c, const struct container_record *rec)
 {
     p->wants_sandbox = true;
@@ -291,14 +297,12 @@ static void plan_make(struct planner *p, const struct container_ref *c, const st
         planner_wait(p, rec, "a retry, because it could not be created");
         return;
     }
-    bool resizes = p->r->resizing &&
-                   !p->r->live.resize.delay_ms; /* what is made would not fit into the pod's group yet */
     const char *what = p->seen->refs < REFS_OBJECTS ? "the ConfigMaps, Secrets and other objects that the pod refers to"
                        : !container_has_volumes(p->pod, p->r, rec->name, VOLUME_LACKS_TOKENS) ? "the pod's volumes"
                        : !image_ready(p, c, rec)                                              ? "its image"
                        : p->seen->awaits_devices                                              ? "the pod's devices"
                        : !p->sandbox                ? "the pod's sandbox and network"
-                       : resizes                    ? "the pod's new resources"
+                       : awaits_resize(p)           ? "the pod's new resources"
                        : p->before == PROGRESS_NONE ? "the containers before it"
                                                     : NULL;
     if (what) {
@@ -414,6 +418,8 @@ static enum progress progress_of(const struct planner *p, const struct container
                  restart_due_boot_ns(rec, p->policy) > p->now->boot_ns;
     if (failed || waits || s == SITUATION_RUNNING || s == SITUATION_DONE || s == SITUATION_LOST)
         return PROGRESS_PAST;
+    if (s != SITUATION_CREATED && rec->live.in_flight != ACT_CONTAINER_CREATE && awaits_resize(p))
+        return PROGRESS_PAST; /* The resize in turn waits for the start of the created containers. */
     if (c->spec->lifecycle && c->spec->lifecycle->post_start)
         return PROGRESS_NONE;
     const struct pod_action *last = p->plan->len ? &p->plan->actions[p->plan->len - 1] : NULL;
@@ -440,6 +446,8 @@ static void plan_containers(struct planner *p)
         }
         if (!gate_open && c.kind != CONTAINER_EPHEMERAL && s != SITUATION_LOST) { /* who is lost goes in any case */
             planner_wait(p, rec, "the init containers and sidecars before it");
+            if (s == SITUATION_AGAIN) /* Its status shows CrashLoopBackOff until then. */
+                planner_wake_at(p, restart_due_boot_ns(rec, p->policy));
             continue;
         }
         bool in_turn = container_traits(c.kind)->in_turn;

@@ -150,14 +150,14 @@ const struct k8s_probe *probe_of(const struct k8s_container *spec, enum probe_ki
     return probes[kind];
 }
 
-static bool has_passed(const struct container_ref *c, const struct container_record *rec, enum probe_kind kind)
+bool container_has_passed(const struct container_ref *c, const struct container_record *rec, enum probe_kind kind)
 {
     return !probe_of(c->spec, kind) || rec->health.probes[kind] == PROBE_PASSED;
 }
 
 bool container_is_started(const struct container_ref *c, const struct container_record *rec)
 {
-    return rec && rec->current->state == RT_CONTAINER_RUNNING && has_passed(c, rec, PROBE_STARTUP);
+    return rec && rec->current->state == RT_CONTAINER_RUNNING && container_has_passed(c, rec, PROBE_STARTUP);
 }
 
 /* An init container is ready when it has done its work. */
@@ -166,7 +166,7 @@ bool container_is_ready(const struct container_ref *c, const struct container_re
     if (c->kind == CONTAINER_INIT)
         return rec && rec->current->state == RT_CONTAINER_EXITED && rec->current->exit_code == 0 &&
                !run_is_replaced(rec);
-    return container_is_started(c, rec) && has_passed(c, rec, PROBE_READINESS);
+    return container_is_started(c, rec) && container_has_passed(c, rec, PROBE_READINESS);
 }
 
 enum probe_kind container_failed_probe(const struct container_record *rec)
@@ -199,7 +199,7 @@ static bool is_asked(const struct container_ref *c, const struct container_recor
     if (!probe_of(c->spec, kind) || rec->current->state != RT_CONTAINER_RUNNING ||
         (only_readiness && kind != PROBE_READINESS))
         return false;
-    return (kind == PROBE_STARTUP) != has_passed(c, rec, PROBE_STARTUP);
+    return (kind == PROBE_STARTUP) != container_has_passed(c, rec, PROBE_STARTUP);
 }
 
 const char *pod_address(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_policy *policy)
@@ -250,6 +250,7 @@ size_t probe_targets(const struct k8s_pod *pod, const struct pod_record *r, cons
 #define RESTART_ALL_MS       (2 * MS_PER_S)
 #define PULL_FIRST_MS        (10 * MS_PER_S)
 #define STEP_FIRST_MS        MS_PER_S
+#define CREATE_MAX_MS        (10 * MS_PER_S)
 #define STEP_MAX_MS          (60 * MS_PER_S)
 
 static int64_t at_most(int64_t a, int64_t max)
@@ -261,7 +262,9 @@ void backoff_fail(struct retry *r, enum backoff_kind kind, const struct pod_poli
                   const char *reason, const char *message)
 {
     int64_t first = kind == BACKOFF_PULL ? PULL_FIRST_MS : STEP_FIRST_MS;
-    int64_t max = kind == BACKOFF_PULL ? policy->pull_backoff_max_ms : STEP_MAX_MS;
+    int64_t max = kind == BACKOFF_PULL     ? policy->pull_backoff_max_ms
+                  : kind == BACKOFF_CREATE ? CREATE_MAX_MS
+                                           : STEP_MAX_MS;
     r->delay_ms = at_most(r->delay_ms ? 2 * r->delay_ms : first, max);
     r->not_before_boot_ns = now->boot_ns + r->delay_ms * NS_PER_MS;
     record_string(&r->reason, reason);

@@ -107,7 +107,7 @@ struct conditions_in {
 #define TRUE_  "True"
 #define FALSE_ "False"
 
-static const char ready_to_start_type[] = "PodReadyToStartContainers";
+static const char ready_to_start_type[] = "PodReadyToStartContainers", initialized_type[] = "Initialized";
 
 struct verdict_of_condition {
     bool ok;
@@ -163,14 +163,18 @@ static struct verdict_of_condition scheduled(const struct conditions_in *in)
     return yes();
 }
 
+static bool was_true(const struct conditions_in *in, const char *type)
+{
+    const struct condition_record *reported = pod_record_condition(in->r, type);
+    return reported && str_eq(reported->status, TRUE_);
+}
+
 /* A sandbox that is there before the volumes is not reported; after a restart of the agent they are made sure of
  * again. */
 static struct verdict_of_condition ready_to_start(const struct conditions_in *in)
 {
-    const struct condition_record *reported = pod_record_condition(in->r, ready_to_start_type);
     if (sandbox_usable(in->pod, in->seen))
-        return in->r->live.volumes_ready || (reported && str_eq(reported->status, TRUE_)) ? yes()
-                                                                                          : no(WORD_NO_SANDBOX, NULL);
+        return in->r->live.volumes_ready || was_true(in, ready_to_start_type) ? yes() : no(WORD_NO_SANDBOX, NULL);
     if (in->seen->sandboxes_len == 0) /* that of a pod that is over was there: it is removed at once */
         return no(phase_is_terminal(in->phase) && in->r->next_sandbox_attempt ? WORD_SANDBOX_NOT_READY
                                                                               : WORD_NO_SANDBOX,
@@ -194,7 +198,7 @@ static struct verdict_of_condition initialized(const struct conditions_in *in)
     if (in->phase == PHASE_SUCCEEDED)
         return (struct verdict_of_condition){ .ok = true, .word = WORD_POD_COMPLETED, .has_word = true };
     const char *names = list_names(in, is_uninitialized);
-    if (!names || a_main_has_run(in))
+    if (!names || was_true(in, initialized_type) || a_main_has_run(in))
         return yes();
     return no(WORD_NOT_INITIALIZED, word_message(WORD_NOT_INITIALIZED, in->arena, names));
 }
@@ -248,7 +252,7 @@ static const struct {
     const char *type;
     struct verdict_of_condition (*compute)(const struct conditions_in *in);
 } always[] = {
-    { ready_to_start_type, ready_to_start }, { "Initialized", initialized }, { "Ready", conditions_ready },
+    { ready_to_start_type, ready_to_start }, { initialized_type, initialized }, { "Ready", conditions_ready },
     { "ContainersReady", containers_ready }, { "PodScheduled", scheduled },
 };
 

@@ -148,6 +148,32 @@ FACT(a_pod_that_must_not_run_again_fails_if_it_is_interrupted)
     scene_tells(1000, "'phase':'Failed' & 'reason':'SandboxLost'");
 }
 
+FACT(a_rule_restarts_all_containers_of_such_a_pod_after_a_reboot)
+{
+    scene_use(POD_SPEC("Never", "", CONTAINER("a", RULE("Never", "RestartAllContainers"))));
+    scene_see("s0 a=run", 400);
+    scene_see("", 1000);
+    scene_tells(1000, "'phase':'Running' & 'waiting':{'reason':'RestartingAllContainers' & 'exitCode':255");
+    scene_see("s1 +images", 1100);
+    assert_string_equal(scene_plan(1100), "container.create a");
+}
+
+FACT(a_run_that_was_only_created_does_not_skip_the_init_containers_when_all_restart)
+{
+    scene_use(POD_SPEC("Always", CONTAINER("i", ""),
+                       CONTAINER("a", "") "," CONTAINER("b", RULE("Always", "RestartAllContainers"))));
+    scene_see("s0 a.1=made a=exit:1 b=exit:1 i=exit", 1000);
+    scene_see("s0 a=exit:1 b=exit:1 i=exit +images", 1100);
+    assert_string_equal(scene_plan(1100), "container.create i");
+}
+
+FACT(a_container_that_waits_for_a_resize_does_not_block_the_start_that_the_resize_waits_for)
+{
+    scene_see("s0 a=exit:1 b=made +images", 1000);
+    scene.record->resizing = 2;
+    assert_string_equal(scene_plan(1000), "container.start b");
+}
+
 FACT(an_init_container_that_is_replaced_has_not_initialized_the_pod)
 {
     scene_use(POD_SPEC("Always", CONTAINER("i", ""), CONTAINER("a", "")));

@@ -287,3 +287,13 @@ FACT(who_is_wanted_no_more_is_remembered_before_the_runtime_has_answered)
     scene_see("? -source", 0);
     assert_int_equal(scene.record->stop, STOP_REMOVED);
 }
+
+FACT(a_creation_is_retried_at_least_as_often_as_on_a_kubelet)
+{
+    for (int i = 0; i < 8; i++) {
+        scene_end((struct pod_result){ .act = ACT_SANDBOX_CREATE, .code = -EIO }, 0);
+        scene_end((struct pod_result){ .act = ACT_CONTAINER_CREATE, .container = "a", .code = -EIO }, 0);
+    }
+    assert_int_equal(scene.record->live.sandbox.delay_ms, 10000);
+    assert_int_equal(scene.record->containers[0].live.create.delay_ms, 10000);
+}

@@ -10,6 +10,9 @@ EACH_FACT(scene_setup, scene_done);
 #define ONE     "'containers':[{'name':'a','image':'i'}]"
 #define DELETED "'metadata':{'deletionTimestamp':'2026-01-01T00:00:30Z'},"
 #define NEVER   "'restartPolicy':'Never',"
+#define RERUN(policy)                                                                          \
+    "'status':{'initContainerStatuses':[{'name':'i','state':{'terminated':{'exitCode':0}}}]}," \
+    "'spec':{'restartPolicy':'" policy "','initContainers':[{'name':'i','image':'i'}]," ONE "}"
 
 /* What a pod's status tells of what there is; rows without a pod go on with the one above. */
 static const struct {
@@ -40,6 +43,10 @@ static const struct {
     { "main containers that never had their turn are not lost",
       "'spec':{" NEVER "'initContainers':[{'name':'i','image':'i'}]," ONE "}", "s0 i=exit:1 a=made",
       "'phase':'Failed' & 'waiting':{'reason':'PodInitializing'" },
+    { "those behind a sidecar that has started",
+      DELETED "'spec':{'initContainers':[{'name':'s','image':'i','restartPolicy':'Always'}]," ONE "}", "s0 s=run",
+      "'phase':'Pending'" },
+    { "are lost once it is stopped", NULL, "s0 s=exit", "'phase':'Failed' & 'reason':'ContainerStatusUnknown'" },
     { "what runs", "'spec':{" NEVER ONE "}", "s0 a=run", "'phase':'Running'" },
     { "and is lost by the runtime has ended with 137", NULL, "s0",
       "'phase':'Failed' & 'exitCode':137 & 'reason':'ContainerStatusUnknown'" },
@@ -48,6 +55,12 @@ static const struct {
 
     { "main containers wait for initialization", "'spec':{'initContainers':[{'name':'i','image':'i'}]," ONE "}", "s0",
       "'waiting':{'reason':'PodInitializing' & 'reason':'ContainersNotInitialized' & containers with incomplete status: [i]" },
+    { "an init container that runs again is shown so", RERUN("Always"), "s0 i.1=run i=exit",
+      "'state':{'running' & 'restartCount':1" },
+    { "unless the API server would reject that", RERUN("OnFailure"), "s0 i.1=run i=exit",
+      "'state':{'terminated':{'exitCode':0" },
+    { "then only its next exit is shown", NULL, "s0 i.1=exit:1 i=exit",
+      "'state':{'terminated':{'exitCode':1 & 'restartCount':1" },
     { "a running container shows itself and the run before", "'spec':{" ONE "}", "s0 a.2=run a.1=exit:7",
       "'state':{'running':{'startedAt':'2026-01-01T00:00:00Z'}} & 'lastState':{'terminated':{'exitCode':7,'reason':'Error','startedAt':'2026-01-01T00:00:00Z',"
       "'finishedAt':'2026-01-01T00:00:01Z','containerID':'oarsman://a'}} & 'restartCount':2 & 'ready':true & "
@@ -452,4 +465,15 @@ FACT(the_same_facts_give_the_same_status)
     note_status(scene.record, pod_status(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, scene.arena));
     const char *status = scene_status(1000);
     assert_string_equal(scene_status(90000), status);
+}
+
+FACT(a_pod_stays_initialized_if_its_sidecar_exits_before_a_main_container_runs)
+{
+    const struct now now = fixture_now(500);
+
+    scene_use("{'spec':{'initContainers':[{'name':'s','image':'i','restartPolicy':'Always'}]," ONE "}}");
+    scene_see("s0 s=run", 500);
+    note_status(scene.record, pod_status(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, scene.arena));
+    scene_see("s0 s=exit:1", 1000);
+    assert_string_equal(condition("Initialized", 1000)->status, "True");
 }

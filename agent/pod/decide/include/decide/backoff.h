@@ -6,13 +6,14 @@
  * the node's maximum, counted from the end of the last run; a run that ended more than ten minutes after the wait last
  * grew starts over. Who is killed for a probe waits only if it comes too soon after the end of the run before.
  *
- * Pulls: 10 s, doubling to the maximum. Everything else: a second, doubling to a minute. Pure.
+ * Pulls: 10 s, doubling to the maximum. Everything else: a second, doubling to a minute, but only to a kubelet's 10 s
+ * for the creation of a sandbox or a container, because no event announces that a file or an address is there. Pure.
  */
 #pragma once
 
 #include "decide/observed.h"
 
-enum backoff_kind { BACKOFF_PULL, BACKOFF_STEP, BACKOFF_KIND_NR };
+enum backoff_kind { BACKOFF_PULL, BACKOFF_CREATE, BACKOFF_STEP, BACKOFF_KIND_NR };
 
 /* Another failure: sets delay, due time, reason and message. */
 void backoff_fail(struct retry *r, enum backoff_kind kind, const struct pod_policy *policy, const struct now *now,

@@ -33,6 +33,8 @@ struct run_health { /* all zero: a run that has just begun */
 };
 
 const struct k8s_probe *probe_of(const struct k8s_container *spec, enum probe_kind kind); /* NULL: it has none */
+/* Returns true if the current run has passed the probe, or has no such probe. */
+bool container_has_passed(const struct container_ref *c, const struct container_record *rec, enum probe_kind kind);
 /* rec may be NULL: then neither. */
 bool container_is_started(const struct container_ref *c, const struct container_record *rec);
 bool container_is_ready(const struct container_ref *c, const struct container_record *rec);
