@@ -45,6 +45,14 @@ def runs_to_completion(spec: Object, container: Object) -> bool:
     return container in spec.get("initContainers", []) and container.get("restartPolicy") != "Always"
 
 
+def success_is_final(spec: Object, container: Object) -> bool:
+    """Returns whether the API server accepts no further run of the container after the exit code 0."""
+    actions = {rule["action"] for each in containers_of(spec) for rule in each.get("restartPolicyRules", [])}
+    codes = [rule["exitCodes"] for rule in container.get("restartPolicyRules", [])]
+    return ("RestartAllContainers" not in actions and container.get("restartPolicy", spec["restartPolicy"]) != "Always"
+            and not any((0 in each["values"]) == (each["operator"] == "In") for each in codes))
+
+
 class Dice(random.Random):
     """The source of all choices. Some seeds give sparse pods and others crowded ones."""
 

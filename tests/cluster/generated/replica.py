@@ -10,13 +10,14 @@ import os
 import re
 import shutil
 import signal
+import socket
 import stat
 import time
 from typing import Any
 
 import observe
 import volumes
-from case import HOST, LATE, POD, Case, Step, containers_of, runs_to_completion
+from case import HOST, LATE, POD, Case, Step, containers_of, runs_to_completion, success_is_final
 from testbed import TOLERATIONS, Testbed, Watched
 from testkit.api import Object
 from testkit.system import HarnessError, all_pids, read
@@ -25,6 +26,7 @@ from workload import Workload
 SUBRESOURCES = {"image": "", "deadline": "", "resize": "/resize", "debug": "/ephemeralcontainers"}
 LINKS = {"tree/inside": "data", "tree/outside": "../data", "tree/returning": "../tree/data", "dangling": "target"}
 BLOCKED = re.compile("CreateContainer|ErrImage|ImagePull|InvalidImage")
+SELF_EXPLANATORY = "Completed", "Error", "ContainerStatusUnknown", "RestartingAllContainers"
 VARYING = {r"\.\.\d{4}_[\d_.]+": "..TIME", r"\d{4}-\d\d-\d\dT[\d:.]+Z": "TIME", r"\b10\.10\d\.\d+\.\d+\b": "POD-IP",
            r"\b10\.77\.0\.[12]\b": "NODE-IP", r"kube-api-access-\w+": "kube-api-access", r"\bnode-[ko]\b": "NODE",
            r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}": "UID"}
@@ -46,6 +48,8 @@ class Replica:
     def __init__(self, testbed: Testbed, case: Case, kind: str, prefix: str) -> None:
         self.testbed, self.node, self.prefix = testbed, testbed.nodes[kind], prefix
         self.directory = testbed.cluster.directory / "pods" / self.node.name / prefix
+        # Only a Unix socket identifies a process. But its hostPath costs a sanitized agent a slow fork for each run.
+        self._listener = None if "kubelet" in testbed.nodes else socket.create_server((self.node.address, 0))
         self.manifest = self.bind(case["pod"])
         self.name = self.manifest["metadata"]["name"]
         self.namespace = f"/api/v1/namespaces/{self.node.name}"
@@ -55,8 +59,6 @@ class Replica:
             each["name"]: each.get("terminationMessagePath", "/dev/termination-log")
             for each in containers_of(self.manifest["spec"])})
         self.is_deleted = self.is_supplied = False
-        # Without the kubelet to slow the test down, the agent is so busy that its events come minutes late.
-        self._expects_no_event = len(testbed.nodes) == 1 and volumes.may_block(case["pod"]["spec"]["volumes"])
         self._generation = 1
         self._status: tuple[int, dict[str, str], float] = (-1, {}, 0)
         self._server: asyncio.Server | None = None
@@ -67,7 +69,15 @@ class Replica:
         return [cls(testbed, case, kind, prefix) for kind in kinds]
 
     def bind(self, value: Object) -> Any:
-        return json.loads(json.dumps(value).replace(POD, self.prefix).replace(HOST, str(self.directory)))
+        def use_tcp(item: Object) -> Object:
+            if self._listener and volumes.CONTROL_MOUNT in item.get("volumeMounts", []):
+                address, port = self._listener.getsockname()
+                item["volumeMounts"].remove(volumes.CONTROL_MOUNT)
+                item.setdefault("env", []).append({"name": "CONTROL", "value": f"{port} {address}"})
+            return item
+
+        text = json.dumps(value).replace(POD, self.prefix).replace(HOST, str(self.directory))
+        return json.loads(text, object_hook=use_tcp)
 
     async def call(self, method: str, path: str, body: Object | None = None) -> Object:
         """An invalid request returns a Status. A step can be invalid in some states, or be a repetition."""
@@ -85,11 +95,16 @@ class Replica:
         for name, target in LINKS.items():
             (files / name).symlink_to(target)
         os.mknod(files / "socket", stat.S_IFSOCK | 0o644)
-        self._server = await asyncio.start_unix_server(self.workload.accept, self.directory / "control/socket")
-        (self.directory / "control/socket").chmod(0o666)
+        if self._listener:
+            self._server = await asyncio.start_server(self.workload.accept, sock=self._listener)
+        else:
+            self._server = await asyncio.start_unix_server(self.workload.accept, self.directory / "control/socket")
+            (self.directory / "control/socket").chmod(0o666)
         self.manifest["spec"] |= {"nodeName": self.node.name, "tolerations": TOLERATIONS}
         response = await self.call("POST", f"{self.namespace}/pods?fieldValidation=Strict", self.manifest)
         self.watched.is_gone = response["kind"] == "Status"
+        # Without these, the API server tracks no field owners, which is most of its work for a status.
+        await self.call("PATCH", self.url, {"metadata": {"managedFields": [{}]}})
         return str(response.get("message", ""))
 
     async def apply(self, step: Step) -> None:
@@ -116,12 +131,11 @@ class Replica:
         files, uid = self.directory / "files", self.watched.pod["metadata"]["uid"]
         (files / f"{LATE}-directory").mkdir(exist_ok=True)
         root = self.node.path(self.node.directory / ("root" if self.node.kind == "oarsman" else "kubelet"))
-        has_volumes = "podIP" in self.watched.pod["status"]
-        empty_dirs = root.glob(f"pods/{uid}/volumes/kubernetes.io~empty-dir/*") if has_volumes else ()
+        empty_dirs = root.glob(f"pods/{uid}/volumes/kubernetes.io~empty-dir/*") if self.has_volumes() else ()
         for path in files / f"{LATE}-file", files / "tree" / LATE, *(each / LATE for each in empty_dirs):
             with contextlib.suppress(IsADirectoryError, FileNotFoundError):
                 path.write_text("KEY='from a file'\n")
-        self.is_supplied, self.watched.is_blocked = True, False
+        self.is_supplied = True
         metadata = {"name": f"{self.prefix}-{LATE}"}
         await self.call("POST", f"{self.namespace}/configmaps", {"metadata": metadata, "data": volumes.DATA})
         await self.call("POST", f"{self.namespace}/secrets", {"metadata": metadata, "stringData": volumes.DATA})
@@ -155,9 +169,28 @@ class Replica:
 
     # ---- Observations ----
 
+    def has_volumes(self) -> bool:
+        return bool(self.workload.runs) or self.status_facts().get("condition PodReadyToStartContainers") == "True"
+
+    def awaits_volume(self) -> bool:
+        """Only events report a failed mount, but they would double the load on the API server."""
+        spec = self.watched.pod.get("spec", self.manifest["spec"])
+        debuggers = [] if "debug" in self.workload.runs else spec.get("ephemeralContainers", [])
+        waiting = debuggers if self.has_volumes() else containers_of(spec)
+        names = {mount["name"] for each in waiting for mount in each.get("volumeMounts", [])}
+        return (bool(observe.container_statuses(self.watched.pod))
+                and volumes.may_block([each for each in spec["volumes"] if each["name"] in names]))
+
     def is_held(self) -> bool:
         """While a hook runs or a container stops, the kubelet does nothing else for the pod and sends no status."""
         return any(run.held_in not in ("", "startup") for run in self.workload.live_runs().values())
+
+    def hidden_runs(self) -> set[str]:
+        """The API server rejects a status in which these init containers run again. The kubelet's is then stale."""
+        spec, runs = self.manifest["spec"], self.workload.runs
+        return {each["name"] for each in containers_of(spec)
+                if runs_to_completion(spec, each) and self.workload.live(each["name"])
+                and any("exit 0" in run.events for run in runs[each["name"]][-2:-1]) and success_is_final(spec, each)}
 
     def status_facts(self) -> dict[str, str]:
         version, facts, changed_at = self._status
@@ -173,17 +206,28 @@ class Replica:
 
     def facts(self, with_processes: bool) -> dict[str, str]:
         facts = {name: str(value) for name, value in observe.run_facts(self.workload)}
-        if not self.is_held():
+        if not self.is_held() and not self.hidden_runs():
             facts |= self.status_facts()
+            for name, runs in self.workload.runs.items():
+                if facts.get(f"status.restartCount {name}") == str(len(runs) - 1):
+                    facts[f"status.restartCount {name}"] = "as observed"
             for name, run in self.workload.live_runs().items() if with_processes else ():
                 facts |= {normalized(fact): normalized(value) for fact, value in observe.process_facts(name, run)}
         return facts
 
+    def awaits_retry(self) -> bool:
+        """Returns whether the pod shows an error whose cause may be gone: a late source, or a debugger's target."""
+        spec = self.watched.pod.get("spec", {})
+        may_recover = self.is_supplied or "ephemeralContainers" in spec
+        has_error = any(value.startswith("waiting CreateContainer") for value in self.status_facts().values())
+        return may_recover and not self.is_deleted and (has_error or self.awaits_volume())
+
     def errors(self) -> list[str]:
         """Returns the messages that explain why containers do not run. They are shown, but not compared."""
-        states = [state for each in observe.container_statuses(self.watched.pod) for state in each["state"].values()]
+        states = [state for each in observe.container_statuses(self.watched.pod)
+                  for key in ("state", "lastState") for state in each.get(key, {}).values()]
         return [f"{self.node.kind}: {state['message']}" for state in states
-                if "message" in state and state.get("reason") not in ("Completed", "Error")]
+                if "message" in state and state.get("reason") not in SELF_EXPLANATORY]
 
     def failing_starts(self) -> set[str]:
         return {each["name"] for each in observe.container_statuses(self.watched.pod)
@@ -204,9 +248,10 @@ class Replica:
                 return f"{name} does not stop"
         statuses = observe.container_statuses(self.watched.pod)
         reasons = [each["state"].get("waiting", {}).get("reason", "") for each in statuses]
-        is_blocked = self.watched.is_blocked or any(map(BLOCKED.match, reasons))
-        is_blocked |= self._expects_no_event and bool(statuses) and "podIP" not in status
-        if {each["name"] for each in statuses if "running" in each["state"]} != live.keys():
+        is_blocked = self.awaits_volume() or any(map(BLOCKED.match, reasons))
+        if (hidden := self.hidden_runs()) and self.node.kind == "kubelet":
+            return ""
+        if {each["name"] for each in statuses if "running" in each["state"]} | hidden != live.keys():
             return "the status does not show the running containers"
         spec = self.manifest["spec"]
         is_initializing = any(run.held_in for run in live.values()) or any(

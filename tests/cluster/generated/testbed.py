@@ -9,7 +9,7 @@ import functools
 import json
 import threading
 import time
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 
 import volumes
 import workload
@@ -24,9 +24,11 @@ SETTINGS = """\
 syncFrequency: 4s
 crashLoopBackOff: {maxContainerRestartPeriod: 1s}
 maxPods: 250
+eventRecordQPS: 1
 kubeAPIQPS: 1000
 kubeAPIBurst: 1000"""
 MILLICORES = 1500  # for the requests of all pods on a node
+MAX_BUSY = 20  # With more pods in motion, the kubelet falls so far behind that it seems to differ.
 TOLERATIONS = [{"operator": "Exists"}]
 
 
@@ -36,7 +38,6 @@ class Watched:
 
     pod: Object = dataclasses.field(default_factory=dict)
     is_gone: bool = False
-    is_blocked: bool = False  # by a volume or the sandbox, which only events report
     version: int = 0
 
 
@@ -46,6 +47,7 @@ class Testbed:
         self.nodes = {kind: Node(cluster, NODES[kind], kind) for kind in kinds}
         self.watched: dict[tuple[str, str], Watched] = {}
         self.coverage: collections.Counter[str] = collections.Counter()  # of all attempts
+        self.busy: set[object] = set()  # the trials that wait for the kubelet
         self._loop = asyncio.get_running_loop()
         self._turns = asyncio.Lock()
         self._active = self._millicores = self._waiting = self._restarts = self._served = 0
@@ -60,10 +62,9 @@ class Testbed:
         self._create_objects()
         self.cluster.tool("stop", "controllers")  # They have filled the namespaces, and would only cost CPU time.
         for node in self.nodes.values():
-            node.start(KUBELET_CONFIG=SETTINGS, OARSMAN_KUBELET=SETTINGS)
+            node.start(KUBELET_CONFIG=SETTINGS, OARSMAN_KUBELET=SETTINGS, GOGC="400")
         self._run_canaries()
-        for query, handle in (("pods?", self._on_pod), ("events?fieldSelector=type%3DWarning&", self._on_event)):
-            threading.Thread(target=self._watch, args=(query, handle), daemon=True).start()
+        threading.Thread(target=self._watch_pods, daemon=True).start()
 
     def _create_objects(self) -> None:
         def create(path: str, name: str, **fields: object) -> None:
@@ -99,28 +100,23 @@ class Testbed:
             wait_for(functools.partial(has_run, url), url, 120, 0.2)
             api.call("DELETE", url)
 
-    # ---- Watches ----
+    # ---- The watch ----
 
-    def _watch(self, query: str, handle: Callable[[str, Object], None]) -> None:
+    def _watch_pods(self) -> None:
         version = ""
         while not self._loop.is_closed():
-            url = f"/api/v1/{query}watch=true&resourceVersion={version}"
+            url = f"/api/v1/pods?watch=true&resourceVersion={version}"
             with contextlib.suppress(*NETWORK_ERRORS, ValueError, RuntimeError), self.cluster.api.stream(url) as lines:
                 for change in map(json.loads, lines):
                     version = change["object"]["metadata"].get("resourceVersion", "")
                     if change["type"] != "ERROR":
-                        self._loop.call_soon_threadsafe(handle, change["type"], change["object"])
+                        self._loop.call_soon_threadsafe(self._on_pod, change["type"], change["object"])
             time.sleep(0.2)
 
     def _on_pod(self, change: str, pod: Object) -> None:
         if watched := self.watched.get((pod["metadata"]["namespace"], pod["metadata"]["name"])):
             watched.pod, watched.is_gone = pod, change == "DELETED"
             watched.version += 1
-
-    def _on_event(self, _: str, event: Object) -> None:
-        watched = self.watched.get((event["metadata"]["namespace"], event["involvedObject"].get("name")))
-        if watched and event["reason"] in ("FailedMount", "FailedCreatePodSandBox"):
-            watched.is_blocked = True
 
     # ---- Sharing the nodes ----
 
@@ -130,7 +126,7 @@ class Testbed:
         weight = MILLICORES if alone else min(millicores, MILLICORES)
         async with self._turns:
             while (self._active >= self.parallel or self._millicores + weight > MILLICORES or self._is_restarting
-                   or self.has_crashed()):
+                   or len(self.busy) >= MAX_BUSY or self.has_crashed()):
                 if not self._active and self.has_crashed():
                     await asyncio.to_thread(self._replace_node)
                 await asyncio.sleep(0.02)
@@ -180,6 +176,6 @@ class Testbed:
         """The leak sanitizer runs only after SIGTERM, so an agent that has served many pods gets that signal."""
         for kind, node in self.nodes.items():
             node.tool("term" if kind == "oarsman" and self._served > 2 * self.parallel else "kill")
-            node.tool("again")
+            node.tool("again", GOGC="400")
         self._served = 0
         self._run_canaries()

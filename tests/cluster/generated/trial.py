@@ -14,8 +14,9 @@ from testbed import Testbed
 
 TIME_SCALE = float(os.environ.get("OARSMAN_TIME_SCALE", "1"))
 QUIET_S = 2.5  # longer than the back-off of a restart, and than the period of a probe
-PATIENCE_S = 15 * TIME_SCALE  # without any change, before the nodes count as different
+PATIENCE_S = 20 * TIME_SCALE  # without any change, before the nodes count as different; longer than a retry takes
 STALL_S = 60 * TIME_SCALE
+INIT_RUNS = 4  # A rule can restart all containers after each success of an init container.
 
 
 @dataclasses.dataclass
@@ -51,11 +52,22 @@ class Trial:
         states = ", ".join(f"{each['name']} {workload.state(each['name'])}" for each in containers_of(self.spec))
         return "\n".join([f"now: {states}", *self.applied])
 
+    def situation(self) -> accepted.Situation:
+        kubelet, oarsman = self.replicas
+        facts = [f"{name}: {value}" for name, value in (oarsman.status_facts() | oarsman.facts(False)).items()]
+        return accepted.Situation(self.history(), self.text, "\n".join(facts + kubelet.errors()))
+
     def compare(self, with_processes: bool) -> list[accepted.Difference]:
         if not self.is_compared:
             return []
         kubelet, oarsman = (each.facts(with_processes) for each in self.replicas)
-        return accepted.compare(kubelet, oarsman, self.history(), self.text)
+        return accepted.compare(kubelet, oarsman, self.situation())
+
+    def set_busy(self, is_busy: bool) -> None:
+        if is_busy and self.is_compared:
+            self.testbed.busy.add(self)
+        else:
+            self.testbed.busy.discard(self)
 
     async def settle(self, patience_s: float = PATIENCE_S) -> None:
         """Returns when the nodes are at rest and agree. Otherwise it ends the trial."""
@@ -75,15 +87,16 @@ class Trial:
                 if is_overdue:
                     raise Outcome("stall", "\n  ".join(pending + self.replicas[0].errors()))
                 continue
+            self.set_busy(bool(pending))
             quiet_s = now - max(self.acted_at, *(each.changed_at() for each in self.replicas))
             has_waited = is_overdue or quiet_s > patience_s * (2 if pending else 1)
-            if not has_waited and (pending or quiet_s < QUIET_S):
+            if not has_waited and (pending or quiet_s < QUIET_S or any(map(Replica.awaits_retry, self.replicas))):
                 continue
             if not (differences := self.compare(False) or self.compare(True)):
                 return
             if has_waited:
                 kubelet, oarsman = self.replicas
-                rule = None if oarsman.pending_work() else accepted.explanation(differences, self.history(), self.text)
+                rule = None if oarsman.pending_work() else accepted.explanation(differences, self.situation())
                 hints = "".join(f"\n  {hint}" for hint in pending + kubelet.errors() + oarsman.errors())
                 raise Outcome("accepted", rule.name) if rule else Outcome("different", hints, differences)
             await asyncio.sleep(max(1, quiet_s / 4))
@@ -93,6 +106,7 @@ class Trial:
         phase = self.replicas[0].watched.pod.get("status", {}).get("phase")
         moment = f"{step['container']} {step['state']}" if step["container"] else "the pod rests"
         self.applied.append(f"{step['action']}{value} while {moment} ({phase})")
+        self.set_busy(step["action"] != "restart-agent")
         if step["action"] == "restart-agent":
             await self.testbed.restart_agents()
         else:
@@ -109,7 +123,7 @@ class Trial:
         workload = self.replicas[0].workload
         running = [each["name"] for each in containers_of(self.spec)
                    if runs_to_completion(self.spec, each) and workload.state(each["name"]) == "running"]
-        if running and len(self.applied) < len(self.case["steps"]) + 12:
+        if running and len(workload.runs[running[0]]) <= INIT_RUNS:
             step = Step(action="exit", container=running[0], state="running", value=0)
         elif self.needs_supply and not self.replicas[0].watched.is_gone:
             step = Step(action="supply", container="", state="")
@@ -171,10 +185,12 @@ async def run_trial(testbed: Testbed, case: Case, alone: bool = False) -> Outcom
     async with testbed.turn(millicores(case), alone):
         replicas = Replica.for_nodes(testbed, case, ["oarsman"] if alone else list(testbed.nodes))
         trial, outcome = Trial(testbed, case, replicas), Outcome("same")
+        trial.set_busy(True)
         try:
             await trial.play()
         except Outcome as early:
             outcome = early
+        trial.set_busy(False)
         outcome.steps = trial.applied
         testbed.coverage["pods ran" if replicas[-1].workload.runs else "pods never ran"] += 1
         removed = await asyncio.gather(*(each.remove(STALL_S) for each in replicas))

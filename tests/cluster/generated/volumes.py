@@ -3,6 +3,7 @@
 
 import json
 import posixpath
+import re
 
 from case import HOST, IMAGE, LATE, POD, Dice
 from testkit.api import Object
@@ -34,7 +35,7 @@ SUB_PATHS = ("key", "data", "./data/", "data//new", "new dir/é", ".", "..data",
 def file_path(dice: Dice, name: str) -> str:
     """Returns a path in a volume. Different names give different paths."""
     if dice.chance(0.005):
-        return f"./..{name}"  # The API accepts it, but no node does.
+        return f"./..{name}"  # The API accepts it, but the kubelet not in a downwardAPI volume.
     return dice.pick("{}", "{}", "./{}", "data/{}", "data//{}", "data/./{}", "{}/", ".{}", "data/..{}",
                      "{} é\\\"", "{}..", "-{}:,=", "{}" + "x" * 240).format(name)
 
@@ -117,6 +118,10 @@ def mount(dice: Dice, source: Object, path: str, privileged: bool) -> Object:
     if not is_file(source) and dice.chance(0.08 if "image" in source else 0.3):
         result |= dice.pick({"subPathExpr": dice.pick("$(A)", "data/$(A)-$$(A)")},
                             *[{"subPath": dice.choice(SUB_PATHS)}] * 3)
+        if not source.keys() & {"emptyDir", "hostPath", "image"}:
+            # A new directory among the files makes the kubelet rewrite the volume, and the mount fails at random.
+            for key in result.keys() & {"subPath", "subPathExpr"}:
+                result[key] = re.sub("^data/", "other/", result[key])
     if dice.chance(0.25):
         recursive = dice.pick("Disabled", "Disabled", "IfPossible", "IfPossible", "Enabled")
         return result | {"readOnly": True, **dice.often(recursiveReadOnly=recursive)}

@@ -6,6 +6,7 @@
  *                                  on PORT (0: none), and exits when it receives "CODE TERMINATION-MESSAGE-PATH".
  *   workload KIND CONTAINER        A hook or a probe. It exits with the code that it receives.
  */
+#include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <poll.h>
@@ -43,12 +44,32 @@ static void read_until(int fd, char text[TEXT_SIZE], const char *end)
     }
 }
 
+static int connect_to(const void *address, socklen_t size)
+{
+    int fd = check(socket(((const struct sockaddr *)address)->sa_family, SOCK_STREAM, 0), "socket");
+
+    check(connect(fd, address, size), "connect");
+    return fd;
+}
+
+/* The variable CONTROL can replace the Unix socket with "PORT ADDRESS". */
+static int connect_to_test(void)
+{
+    const struct sockaddr_un local = { .sun_family = AF_UNIX, .sun_path = "/control/socket" };
+    struct sockaddr_in remote = { .sin_family = AF_INET };
+    char *control = getenv("CONTROL");
+
+    if (!control)
+        return connect_to(&local, sizeof(local));
+    remote.sin_port = htons((uint16_t)strtol(control, &control, 10));
+    check(inet_pton(AF_INET, control + 1, &remote.sin_addr) - 1, "inet_pton");
+    return connect_to(&remote, sizeof(remote));
+}
+
 static int report(const char *kind, const char *container, const char *detail)
 {
-    struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = "/control/socket" };
-    int fd = check(socket(AF_UNIX, SOCK_STREAM, 0), "socket");
+    int fd = connect_to_test();
 
-    check(connect(fd, (struct sockaddr *)&address, sizeof(address)), "connect");
     dprintf(fd, "%s %s %s\n", kind, container, detail);
     return fd;
 }
