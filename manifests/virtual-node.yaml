@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: Apache-2.0
+# An oarsman node that runs as a pod: see docs/virtual-node.md. The pod is privileged, so it is root on its host.
+#
+# For another node, repeat all objects but the Namespace with another name in place of "oarsman-0". Do not raise
+# "replicas": the pods of one StatefulSet share a service account, which may act as only one node.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: oarsman
+  labels:
+    pod-security.kubernetes.io/enforce: privileged
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: oarsman-0
+  namespace: oarsman
+---
+# The only permission is to act as this node. The Node authorizer and NodeRestriction then apply.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: oarsman:virtual-node:oarsman-0
+rules:
+  - { apiGroups: [""], resources: [users], verbs: [impersonate], resourceNames: ["system:node:oarsman-0"] }
+  - { apiGroups: [""], resources: [groups], verbs: [impersonate], resourceNames: ["system:nodes"] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: oarsman:virtual-node:oarsman-0
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "oarsman:virtual-node:oarsman-0" }
+subjects: [{ kind: ServiceAccount, name: oarsman-0, namespace: oarsman }]
+---
+# A node may not delete its own Node, so the manifest owns it. Add labels and taints here.
+apiVersion: v1
+kind: Node
+metadata:
+  name: oarsman-0
+  labels:
+    node.oarsman.dev/virtual: "true"
+    node.kubernetes.io/exclude-from-external-load-balancers: "true"
+spec:
+  taints: [{ key: oarsman.dev/node, effect: NoSchedule }]
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: oarsman-0
+  namespace: oarsman
+spec:
+  replicas: 1
+  podManagementPolicy: Parallel # An update then also replaces a pod that cannot start.
+  selector:
+    matchLabels: { app.kubernetes.io/name: oarsman-virtual-node, app.kubernetes.io/instance: oarsman-0 }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: oarsman-virtual-node, app.kubernetes.io/instance: oarsman-0 }
+    spec:
+      serviceAccountName: oarsman-0
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60 # The node's pods get 30 s, and then their addresses are released.
+      nodeSelector: { kubernetes.io/os: linux }
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions: [{ key: node.oarsman.dev/virtual, operator: DoesNotExist }]
+      containers:
+        - name: node
+          image: oarsman:latest
+          imagePullPolicy: IfNotPresent
+          command: [oarsman, virtual-node]
+          args:
+            - --hostname-override=oarsman-0
+          securityContext: { privileged: true }
+          terminationMessagePolicy: FallbackToLogsOnError
+          resources: # The limits are the node's capacity.
+            limits: { cpu: "2", memory: 1Gi }
+            requests: { cpu: 100m, memory: 1Gi }
+          volumeMounts:
+            - { name: state, mountPath: /var/lib }
+            - { name: logs, mountPath: /var/log }
+            - { name: host-proc, mountPath: /host/proc, readOnly: true }
+      volumes:
+        - { name: state, emptyDir: {} }
+        - { name: logs, emptyDir: {} }
+        - { name: host-proc, hostPath: { path: /proc, type: Directory } }
