@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # An oarsman node that runs as a pod: see docs/virtual-node.md. The pod is privileged, so it is root on its host.
 #
-# For another node, repeat all objects but the Namespace with another name in place of "oarsman-0". Do not raise
+# For another node, repeat each object that has "oarsman-0" in its name, with another name. Do not raise
 # "replicas": the pods of one StatefulSet share a service account, which may act as only one node.
 apiVersion: v1
 kind: Namespace
@@ -68,7 +68,7 @@ spec:
               - matchExpressions: [{ key: node.oarsman.dev/virtual, operator: DoesNotExist }]
       containers:
         - name: node
-          image: oarsman:latest
+          image: oarsman-virtual-node:0.2.0
           imagePullPolicy: IfNotPresent
           command: [oarsman, virtual-node]
           args:
@@ -86,3 +86,39 @@ spec:
         - { name: state, emptyDir: {} }
         - { name: logs, emptyDir: {} }
         - { name: host-proc, hostPath: { path: /proc, type: Directory } }
+---
+# The RuntimeClasses of cluster/runtimeclass.yaml. Remove them here if other nodes need them after this one is deleted.
+apiVersion: node.k8s.io/v1
+kind: RuntimeClass
+metadata:
+  name: wasm
+handler: wasm
+scheduling:
+  nodeSelector:
+    node.oarsman.dev/runtime-wasm: "true"
+  tolerations:
+    - { key: oarsman.dev/node, operator: Exists }
+    - { key: kubernetes.io/arch, operator: Equal, value: wasm32-wasi } # nodes that are there for Krustlet's manifests
+---
+apiVersion: node.k8s.io/v1
+kind: RuntimeClass
+metadata:
+  name: wasmtime
+handler: wasm
+scheduling:
+  nodeSelector:
+    node.oarsman.dev/runtime-wasm: "true"
+  tolerations:
+    - { key: oarsman.dev/node, operator: Exists }
+    - { key: kubernetes.io/arch, operator: Equal, value: wasm32-wasi }
+---
+apiVersion: node.k8s.io/v1
+kind: RuntimeClass
+metadata:
+  name: wasmtime-spin-v2
+handler: spin
+scheduling:
+  nodeSelector:
+    node.oarsman.dev/runtime-spin: "true"
+  tolerations:
+    - { key: oarsman.dev/node, operator: Exists }
