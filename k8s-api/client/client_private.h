@@ -61,6 +61,9 @@ enum { ACCESS_RENEWED = 1 };
  * cannot be used, so the former credentials stay. Each change is reported once. err must not be NULL.
  */
 int access_renew(struct k8s_access *a, struct err *err);
+/* Returns the headers of a request. content_type may be NULL. The caller frees the array, which borrows its strings. */
+struct http_header *access_headers(const struct k8s_access *a, const char *accept, const char *content_type,
+                                   size_t *ret_len);
 /* Replaces token, certificate and key; NULL: none. 0, ACCESS_RENEWED, < 0: the former ones stay. */
 int access_take(struct k8s_access *a, const char *token, const char *certificate, const char *key, struct err *err);
 
@@ -149,6 +152,7 @@ struct resource_path {
 };
 /* Appends the URL without a query. -EINVAL: a part that cannot stand in a path. */
 int resource_path_url(const struct resource_path *p, struct buf *ret_url, struct err *err);
+void url_put_escaped(struct buf *out, const char *s); /* Appends s with percent-encoding. */
 /* Appends "?key=value" or "&key=value", escaped. */
 void url_add_query(struct buf *url, const char *key, const char *value);
 

@@ -75,10 +75,10 @@ JSON_TYPE(kubeconfig_exec, KUBECONFIG_EXEC_FIELDS);
     F(value, struct json_bytes, key_data, "client-key-data", 0)          \
     F(value, const char *, token, "token", 0)                            \
     F(value, const char *, token_file, "tokenFile", 0)                   \
-    F(value, struct json_raw, as, "as", 0)                               \
-    F(value, struct json_raw, as_uid, "as-uid", 0)                       \
-    F(value, struct json_raw, as_groups, "as-groups", 0)                 \
-    F(value, struct json_raw, as_user_extra, "as-user-extra", 0)         \
+    F(value, const char *, as, "as", 0)                                  \
+    F(value, const char *, as_uid, "as-uid", 0)                          \
+    F(values, const char *, as_groups, "as-groups", 0)                   \
+    F(value, struct json_multimap, as_user_extra, "as-user-extra", 0)    \
     F(value, struct json_raw, username, "username", 0)                   \
     F(value, struct json_raw, password, "password", 0)                   \
     F(value, struct json_raw, auth_provider, "auth-provider", 0)         \
@@ -205,10 +205,6 @@ static int refuse_unsupported(const struct source *s, struct err *err)
           "API servers no longer accept passwords; use a certificate or a token" },
         { "password", s->user->password, "\"\"",
           "API servers no longer accept passwords; use a certificate or a token" },
-        { "as", s->user->as, "\"\"", "impersonation is not supported" },
-        { "as-uid", s->user->as_uid, "\"\"", "impersonation is not supported" },
-        { "as-groups", s->user->as_groups, "[]", "impersonation is not supported" },
-        { "as-user-extra", s->user->as_user_extra, "{}", "impersonation is not supported" },
     };
     for (size_t i = 0; i < ARRAY_LEN(refused); i++) {
         if (refused[i].value.text && !str_eq(refused[i].value.text, refused[i].empty))
@@ -274,6 +270,42 @@ static int kubeconfig_take_user(const struct source *s, struct k8s_identity *i, 
         return err_set(err, -EINVAL, "users[%zu].user: client-certificate: not set, but client-key is", s->user_at);
     if (!str_empty(u->token_file)) /* wins over a token, as in client-go: the file is renewed */
         i->origins[IDENTITY_TOKEN].path = kubeconfig_resolve(s->dir, u->token_file);
+    return 0;
+}
+
+static void add_impersonation(struct k8s_access *a, const char *header, const char *const *values, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        strv_push(&a->impersonation, header);
+        strv_push(&a->impersonation, values[i]);
+    }
+}
+
+static int take_impersonation(const struct source *s, struct k8s_access *a, struct err *err)
+{
+    const struct kubeconfig_user *u = s->user;
+
+    if (str_empty(u->as) && (!str_empty(u->as_uid) || u->as_groups.len || u->as_user_extra.len))
+        return err_set(err, -EINVAL, "users[%zu].user.as: not set, but as-uid, as-groups or as-user-extra is",
+                       s->user_at);
+    if (str_empty(u->as))
+        return 0;
+    a->impersonation = strv_new();
+    add_impersonation(a, "Impersonate-User", &u->as, 1);
+    add_impersonation(a, "Impersonate-Uid", &u->as_uid, !str_empty(u->as_uid));
+    add_impersonation(a, "Impersonate-Group", u->as_groups.items, u->as_groups.len);
+    for (size_t i = 0; i < u->as_user_extra.len; i++) {
+        const struct json_strings_pair *extra = &u->as_user_extra.items[i];
+        AUTO(buf_done) struct buf header = BUF_TEXT;
+
+        buf_puts(&header, "Impersonate-Extra-");
+        url_put_escaped(&header, extra->key);
+        add_impersonation(a, buf_str(&header), extra->value.items, extra->value.len);
+    }
+    for (char **header = a->impersonation; *header; header += 2)
+        if (strpbrk(header[1], "\r\n"))
+            return err_set(err, -EINVAL, "users[%zu].user: the value for %s contains a line break", s->user_at,
+                           *header);
     return 0;
 }
 
@@ -397,6 +429,7 @@ static int interpret(struct source *s, const char *context, struct k8s_access *a
     ret = ret ? ret : take_cluster(s, a->identity, err);
     ret = ret || !s->user ? ret : kubeconfig_take_user(s, a->identity, err);
     ret = ret || !s->user ? ret : take_plugin(s, a->identity, err);
+    ret = ret || !s->user ? ret : take_impersonation(s, a, err);
     ret = ret || s->paths_only ? ret : read_tls(s, a, err);
     ret = ret || s->paths_only ? ret : read_token(s, a, err);
     if (ret < 0)
@@ -550,6 +583,21 @@ int access_take(struct k8s_access *a, const char *token, const char *certificate
     return ACCESS_RENEWED;
 }
 
+struct http_header *access_headers(const struct k8s_access *a, const char *accept, const char *content_type,
+                                   size_t *ret_len)
+{
+    struct http_header *headers = xcalloc(2 + strv_len(a->impersonation) / 2, sizeof(*headers));
+    size_t len = 0;
+
+    headers[len++] = (struct http_header){ "Accept", accept };
+    if (content_type)
+        headers[len++] = (struct http_header){ "Content-Type", content_type };
+    for (char **header = a->impersonation; header && *header; header += 2)
+        headers[len++] = (struct http_header){ header[0], header[1] };
+    *ret_len = len;
+    return headers;
+}
+
 struct k8s_access *k8s_access_free(struct k8s_access *a)
 {
     if (!a)
@@ -559,6 +607,7 @@ struct k8s_access *k8s_access_free(struct k8s_access *a)
     free(a->proxy);
     free(a->namespace);
     free(a->context);
+    strv_free(a->impersonation);
     wipe_authorization(a);
     identity_free(a->identity);
     free(a);

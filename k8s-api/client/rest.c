@@ -201,8 +201,7 @@ static void request_on_credentials(struct credentials_wait *w, const struct err 
 
 static int request_start_http(struct request *r, struct err *err)
 {
-    const struct http_header headers[] = { { "Accept", r->discard_response ? ACCEPT_METADATA : "application/json" },
-                                           { "Content-Type", r->content_type } };
+    const char *accept = r->discard_response ? ACCEPT_METADATA : "application/json";
     int64_t left_ms = r->deadline_ms - clock_boot_ms();
     if (!client_has_credentials(r->client, &r->wait)) {
         loop_timer_start(&r->timer, left_ms);
@@ -211,12 +210,14 @@ static int request_start_http(struct request *r, struct err *err)
     r->credentials = client_credentials_version(r->client);
     r->sent_boot_ns = clock_boot_ns();
     const struct k8s_access *access = client_access(r->client);
+    size_t headers_len;
+    AUTO(free) struct http_header *headers = access_headers(access, accept, r->content_type, &headers_len);
     return http_call_start(&r->http, r->client->pools[client_purposes[r->purpose].pool],
                            &(struct http_request){
                                .method = r->method,
                                .url = buf_str(&r->url),
                                .headers = headers,
-                               .headers_len = r->content_type ? 2 : 1,
+                               .headers_len = headers_len,
                                .authorization = access->authorization,
                                .body = r->body.len > 0 ? r->body.data : NULL,
                                .body_len = r->body.len,
@@ -380,7 +381,7 @@ bool k8s_call_running(const struct k8s_call *c)
 
 /* ---- URLs: /api/v1/… for the core group, /apis/GROUP/VERSION/… for the others ---------------------------- */
 
-static void resource_path_escape(struct buf *out, const char *s)
+void url_put_escaped(struct buf *out, const char *s)
 {
     for (; *s; s++) {
         unsigned char c = (unsigned char)*s;
@@ -398,7 +399,7 @@ static int resource_path_add_part(struct buf *out, const char *what, const char 
     if (!*part || str_eq(part, ".") || str_eq(part, ".."))
         return err_set(err, -EINVAL, "%s: \"%s\" is not a valid name", what, part);
     buf_putc(out, '/');
-    resource_path_escape(out, part);
+    url_put_escaped(out, part);
     return 0;
 }
 
@@ -423,7 +424,7 @@ void url_add_query(struct buf *url, const char *key, const char *value)
     buf_putc(url, memchr(url->data, '?', url->len) ? '&' : '?');
     buf_puts(url, key);
     buf_putc(url, '=');
-    resource_path_escape(url, value);
+    url_put_escaped(url, value);
 }
 
 /* ---- outcomes: HTTP status and Status object -------------------------------------------------------------- */

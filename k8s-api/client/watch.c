@@ -395,7 +395,6 @@ static void watch_on_credentials(struct credentials_wait *wait, const struct err
 /* Lists if no version is known, watches from it otherwise. */
 static void watch_go_on(struct watch *w)
 {
-    static const struct http_header accept = { "Accept", "application/json" };
     w->phase = WATCH_WAITING;
     if (!client_has_credentials(w->client, &w->wait))
         return;
@@ -425,13 +424,15 @@ static void watch_go_on(struct watch *w)
         url_add_query(&url, "labelSelector", w->label_selector);
     if (ret == 0 && buf_too_large(&url))
         ret = err_set(&err, -E2BIG, "%s: the URL is too long", w->kind->plural);
+    size_t headers_len;
+    AUTO(free) struct http_header *headers = access_headers(access, "application/json", NULL, &headers_len);
     if (ret == 0)
         ret = http_call_start(&w->call, w->client->pools[POOL_WATCH],
                               &(struct http_request){
                                   .method = "GET",
                                   .url = buf_str(&url),
-                                  .headers = &accept,
-                                  .headers_len = 1,
+                                  .headers = headers,
+                                  .headers_len = headers_len,
                                   .authorization = access->authorization,
                                   .tls = access->tls,
                                   .connect_timeout_ms = client_purposes[K8S_FOR_WATCH].connect_timeout_ms,

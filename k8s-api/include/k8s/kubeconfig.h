@@ -3,7 +3,7 @@
  * kubeconfig.h - how a cluster is reached, from a kubeconfig file.
  *
  * Files (read again as they change) and inline data, client certificates, tokens, token files, programs that return
- * credentials (exec), a chosen context. What is not supported (auth-provider, impersonation, basic authentication) is
+ * credentials (exec), impersonation, a chosen context. What is not supported (auth-provider, basic authentication) is
  * refused by name. Every error is one line: "kubeconfig FILE: users[0].user.exec: reason".
  */
 #pragma once
@@ -26,6 +26,7 @@ struct k8s_access {
     char *namespace;               /* of the context; NULL: none named */
     char *context;                 /* its name, for messages */
     char *authorization;           /* value of the header; NULL: none (authentication by certificate) */
+    char **impersonation;          /* the Impersonate-* headers, as alternating names and values; NULL: none */
     struct k8s_identity *identity; /* where tls and authorization come from: files (followed), texts, a program */
 };
 

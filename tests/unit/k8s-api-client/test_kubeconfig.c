@@ -57,8 +57,9 @@ FACT(errors_name_file_field_and_reason)
         { CONFIG(SERVER, "{username: a, password: b}"), NULL,
           "kubeconfig f: users[0].user.username: API servers no longer accept passwords; use a certificate or a token" },
         { CONFIG(SERVER, "{username: '', as-groups: [a]}"), NULL,
-          "kubeconfig f: users[0].user.as-groups: impersonation is not supported" },
-        { CONFIG(SERVER, "{as: admin}"), NULL, "kubeconfig f: users[0].user.as: impersonation is not supported" },
+          "kubeconfig f: users[0].user.as: not set, but as-uid, as-groups or as-user-extra is" },
+        { CONFIG(SERVER, "{as: \"a\\nb\"}"), NULL,
+          "kubeconfig f: users[0].user: the value for Impersonate-User contains a line break" },
         { CONFIG("{server: 'https://h', certificate-authority: missing.crt}", "{}"), NULL,
           "kubeconfig f: clusters[0].cluster: certificate-authority: read /nowhere/missing.crt: No such file or directory" },
         { CONFIG("{server: 'https://h', certificate-authority-data: '!!'}", "{}"), NULL,
@@ -112,6 +113,18 @@ FACT(unknown_and_empty_fields_are_ignored)
         assert_string_equal(a->authorization, "Bearer t");
         assert_string_equal(a->namespace, "ns");
     }
+}
+
+FACT(impersonation_becomes_headers)
+{
+    static const char text[] = CONFIG(SERVER, "{as: u, as-uid: '7', as-groups: [a, b], as-user-extra: {x.io/k: [v]}}");
+    AUTO(k8s_access_free) struct k8s_access *a = NULL;
+    AUTO(buf_done) struct buf headers = BUF_TEXT;
+    assert_int_equal(k8s_kubeconfig_parse("f", "/", text, strlen(text), NULL, &a, NULL), 0);
+    for (char **header = a->impersonation; *header; header += 2)
+        buf_printf(&headers, "%s=%s ", header[0], header[1]);
+    assert_string_equal(buf_str(&headers), "Impersonate-User=u Impersonate-Uid=7 Impersonate-Group=a "
+                                           "Impersonate-Group=b Impersonate-Extra-x.io%2Fk=v ");
 }
 
 FACT(a_context_selects_cluster_user_and_namespace)
