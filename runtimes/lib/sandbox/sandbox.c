@@ -2,8 +2,10 @@
 /* All sandboxes: the table of calls, the start and the end of the component, list, groups. */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdlib.h>
 #include <sys/mount.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -223,6 +225,18 @@ static void sandbox_find_files(struct sandbox *b)
     sandbox_fill_place(b);
 }
 
+/* The run directory can outlive its mounts, as in a container that is restarted. Only their mount points are left. */
+static bool sandbox_has_lost_namespaces(const struct sandbox *b)
+{
+    const char *const paths[] = { b->place.net_ns, b->place.ipc_ns, b->place.uts_ns, b->place.user_ns };
+    struct statfs fs;
+
+    for (size_t i = 0; i < ARRAY_LEN(paths); i++)
+        if (paths[i] && statfs(paths[i], &fs) == 0 && fs.f_type != NSFS_MAGIC)
+            return true;
+    return false;
+}
+
 static int sandbox_adopt(void *object, struct err *err)
 {
     struct sandbox *b = object;
@@ -236,6 +250,8 @@ static int sandbox_adopt(void *object, struct err *err)
     sandbox_find_files(b);
     if (!str_eq(b->record.boot_id, clock_boot_id()))
         b->record.made = false; /* not on a tmpfs, and the machine has been restarted: only remains are left */
+    if (!b->object.all->observed && !b->record.stopped && sandbox_has_lost_namespaces(b))
+        b->record.made = false;
     sandbox_watch_pause(b, true);
     b->record.version = sandbox_kind.record_version;
     if (old && rt_object_save(b, NULL) < 0)

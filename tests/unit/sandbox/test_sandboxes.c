@@ -41,6 +41,29 @@ FACT(a_sandbox_keeps_its_handler_beyond_the_agent)
     assert_int_equal(path_remove_tree(fact_folder(), &err), 0);
 }
 
+FACT(a_sandbox_whose_namespace_is_no_longer_mounted_is_not_ready)
+{
+    const struct rt_sandboxes_config config = { .name = "test", .run_dir = fact_folder() };
+    struct sandbox_record r = {
+        .version = sandbox_kind.record_version, .boot_id = clock_boot_id(), .made = true, .own_network = true
+    };
+    struct rt_sandboxes *sandboxes = NULL;
+    struct loop *loop = NULL;
+    (void)fact_file("sandboxes/lost/ns/net", "");
+    r.id = r.uid = "lost";
+    assert_int_equal(rt_record_write(&sandbox_kind, fact_path("sandboxes/lost"), &r, NULL), 0);
+    assert_int_equal(path_mkdirs(fact_path("sandboxes/intact/ns"), 0700, NULL), 0);
+    assert_int_equal(symlink("/proc/self/ns/net", fact_path("sandboxes/intact/ns/net")), 0);
+    r.id = r.uid = "intact";
+    assert_int_equal(rt_record_write(&sandbox_kind, fact_path("sandboxes/intact"), &r, NULL), 0);
+    assert_int_equal(loop_new(&loop, NULL), 0);
+    assert_int_equal(rt_sandboxes_new(loop, &config, &sandboxes, NULL), 0);
+    assert_int_equal(rt_sandboxes_place(sandboxes, "lost")->state, RT_SANDBOX_NOTREADY);
+    assert_int_equal(rt_sandboxes_place(sandboxes, "intact")->state, RT_SANDBOX_READY);
+    rt_sandboxes_free(sandboxes);
+    loop_free(loop);
+}
+
 static void count_change(void *user, const struct rt_event *event)
 {
     assert_int_equal(event->kind, RT_EVENT_SANDBOX_CHANGED);
