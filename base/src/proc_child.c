@@ -21,6 +21,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -143,6 +144,7 @@ enum proc_step {
     PROC_STEP_CGROUP,
     PROC_STEP_NET_NS,
     PROC_STEP_MOUNT_NS,
+    PROC_STEP_PROC,
     PROC_STEP_FDS,
     PROC_STEP_TERMINAL,
     PROC_STEP_CWD,
@@ -379,6 +381,15 @@ static int step_mount_ns(struct proc_plan *plan)
     return plan->spec->mount_ns_fd > 0 ? setns(plan->spec->mount_ns_fd, CLONE_NEWNS) : 0;
 }
 
+static int step_proc(struct proc_plan *plan)
+{
+    if (!plan->spec->mount_proc)
+        return 0;
+    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
+        return -1;
+    return mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
+}
+
 /* Two rounds: first every source that lies among the targets moves above them, then each goes to
  * its place. All other descriptors are closed. */
 static int step_fds(struct proc_plan *plan)
@@ -484,6 +495,7 @@ static const struct {
     [PROC_STEP_CGROUP] = { step_cgroup, "join cgroup" },
     [PROC_STEP_NET_NS] = { step_net_ns, "enter network namespace" },
     [PROC_STEP_MOUNT_NS] = { step_mount_ns, "enter mount namespace" },
+    [PROC_STEP_PROC] = { step_proc, "mount /proc" },
     [PROC_STEP_FDS] = { step_fds, "pass descriptors" },
     [PROC_STEP_TERMINAL] = { step_terminal, "set the controlling terminal" },
     [PROC_STEP_CWD] = { step_cwd, "change to the working directory" },

@@ -35,6 +35,7 @@ struct proc_spec {
     int death_signal; /* PR_SET_PDEATHSIG; 0: none */
     int mount_ns_fd;  /* 0: stay; else setns() to this mount namespace first */
     int net_ns_fd;    /* 0: stay */
+    bool mount_proc;  /* The child gets a copy of its mount namespace, with a /proc of our PID namespace. */
     /* NULL-terminated paths of files of control groups: the child writes "0" into each before exec */
     const char *const *cgroup_procs;
     uid_t uid; /* used when set_ids */

@@ -37,7 +37,8 @@ static size_t current(const struct cni_chain *c)
 static int find_plugin(const struct cni_chain *c, const char *type, char **ret_path, struct err *err)
 {
     AUTO(buf_done) struct buf dirs = BUF_TEXT;
-    const int r = program_find_in(c->request.bin_dirs, type, ret_path, err);
+    const int r = c->host_process ? cni_host_find_plugin(c->host_process, c->request.bin_dirs, type, ret_path, err)
+                                  : program_find_in(c->request.bin_dirs, type, ret_path, err);
     if (r != -ENOENT)
         return r;
     for (const char *const *dir = c->request.bin_dirs; *dir; dir++)
@@ -120,7 +121,7 @@ static int cni_chain_run_plugin(struct cni_chain *c, struct err *err)
     proc_init(&c->proc, c->loop, "cni plugin", cni_chain_on_exit);
     if (c->request.command != CNI_STATUS)
         effect("cni plugin");
-    r = proc_start(&c->proc, &spec, &opts, err);
+    r = c->host_process ? cni_host_start_plugin(c, &spec, &opts, err) : proc_start(&c->proc, &spec, &opts, err);
     if (r < 0)
         proc_done(&c->proc);
     return r;
@@ -201,6 +202,7 @@ void cni_chain_fill(struct cni_chain *c, struct rt_network *n, enum cni_command 
 {
     c->loop = n->loop;
     c->timeout_ms = n->cni.timeout_ms;
+    c->host_process = n->cni.host_process;
     c->unused_plugins = 0;
     c->request = (struct cni_request){
         .command = command,

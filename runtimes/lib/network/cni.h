@@ -88,6 +88,7 @@ struct cni_chain { /* The owner embeds it and keeps it alive until fn runs. */
     struct loop *loop;
     struct cni_request request; /* filled by the owner */
     int64_t timeout_ms;         /* It applies to each plugin. */
+    const char *host_process;   /* NULL: the plugins run in our own namespaces */
     cni_chain_fn fn;
     struct arena *arena; /* After ADD, it holds the chain's result, request.prev_result. */
     size_t ran;          /* how many plugins have run */
@@ -107,6 +108,16 @@ void cni_chain_fill(struct cni_chain *c, struct rt_network *n, enum cni_command 
                     const struct cni_config *config, const struct network_record *pod);
 void cni_chain_start(struct cni_chain *c);
 void cni_chain_done(struct cni_chain *c); /* A plugin that still runs is killed. */
+
+/* ---- cni_host.c: the plugins of a container's host. host_process is as in network/host_cni.h. ---- */
+
+char *cni_host_path(const char *host_process, const char *path); /* The caller frees our path for that of the host. */
+/* Works as program_find_in(). dirs and *ret_path are paths on the host. */
+int cni_host_find_plugin(const char *host_process, const char *const *dirs, const char *type, char **ret_path,
+                         struct err *err);
+/* Starts c->proc in the host's namespaces. It sets the environment itself. */
+int cni_host_start_plugin(struct cni_chain *c, const struct proc_spec *spec, const struct proc_opts *opts,
+                          struct err *err);
 
 /* ---- cni_status.c: whether the plugins can serve an ADD ---- */
 

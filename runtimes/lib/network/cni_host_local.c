@@ -54,7 +54,7 @@ static int host_local_visit(int dir_fd, const char *name, void *user)
 }
 
 /* The plugin's type is not checked, because a plugin such as flannel calls host-local without naming it. */
-void host_local_each(const struct cni_config *config, host_local_fn fn, void *user)
+char *host_local_dir(const struct cni_config *config)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(4 * LIMIT_CNI_CONFIG_BYTES);
     struct host_local_plugin plugin;
@@ -66,7 +66,12 @@ void host_local_each(const struct cni_config *config, host_local_fn fn, void *us
             plugin.ipam)
             data_dir = plugin.ipam->data_dir;
     }
-    AUTO(free) char *dir = xasprintf("%s/%s", str_or(data_dir, DEFAULT_DATA_DIR), config->name);
+    return xasprintf("%s/%s", str_or(data_dir, DEFAULT_DATA_DIR), config->name);
+}
+
+void host_local_each(const struct cni_config *config, host_local_fn fn, void *user)
+{
+    AUTO(free) char *dir = host_local_dir(config);
     struct host_local_listing listing = { dir, fn, user };
     if (path_is_name(config->name))
         (void)path_each(dir, host_local_visit, &listing, NULL); /* Most plugins have no such directory. */

@@ -41,6 +41,7 @@ struct host_local_reservation {
     int64_t modified_wall_ns;
 };
 typedef void (*host_local_fn)(void *user, const struct host_local_reservation *reservation);
+char *host_local_dir(const struct cni_config *config); /* of the reservations; the caller frees it. Pure. */
 void host_local_each(const struct cni_config *config, host_local_fn fn, void *user);
 /* Deletes the reservation if it is still empty. No DEL can release it, because it names no container. */
 void host_local_remove_empty(const struct host_local_reservation *reservation);

@@ -93,9 +93,12 @@ static int set_cni(struct rt_network *n, const struct rt_network_config *c, stru
     n->cni.cgroup_prefix = xstrdup(c->cgroup_prefix);
     n->cni.record_dir = xstrdup(c->record_dir);
     n->cni.netns_dir = xstrdup(c->netns_dir);
+    n->cni.host_process = xstrdup(c->host_process);
     if (n->mode != &network_cni)
         return 0;
-    cni_watch_start(&n->cni.watch, n->loop, str_or(c->cni_conf_dir, DEFAULT_CONF_DIR), network_on_watch);
+    const char *dir = str_or(c->cni_conf_dir, DEFAULT_CONF_DIR);
+    AUTO(free) char *dir_on_host = c->host_process ? cni_host_path(c->host_process, dir) : NULL;
+    cni_watch_start(&n->cni.watch, n->loop, str_or(dir_on_host, dir), network_on_watch);
     return cni_status_start(n, err);
 }
 
@@ -134,6 +137,7 @@ static void network_free_now(struct loop_defer *d)
     free(n->cni.cgroup_prefix);
     free(n->cni.record_dir);
     free(n->cni.netns_dir);
+    free(n->cni.host_process);
     bridge_masquerade_done(&n->bridge.masquerade);
     free(n->bridge.host);
     free(n->bridge.name);

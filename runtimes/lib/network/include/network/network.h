@@ -55,6 +55,8 @@ struct rt_network_config {
     const char *cgroup_prefix;      /* of the pods' control groups, for plugins; NULL: none */
     const char *record_dir;         /* on a disk, for the files of CNI attachments; NULL: none are written */
     const char *netns_dir;          /* where CNI_NETNS points to (/var/run/netns); NULL: to the pod's netns_path */
+    /* If set, this process is in a container, and uses the CNI configuration and plugins of its host (host_cni.h). */
+    const char *host_process;
 };
 
 /* Does not fail for problems that can be solved later (a missing configuration or program): see health. It blocks
