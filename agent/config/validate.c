@@ -84,7 +84,7 @@ static void check_network(const struct check *k)
     if (len == 0 || len > INTERFACE_NAME_MAX || strpbrk(c->bridge_name, "/ \t:"))
         REFUSE(k, bridge_name, "expected the name of an interface, got \"%s\"", str_or(c->bridge_name, ""));
     if (str_eq(c->network_services, "builtin") && !str_eq(c->network_mode, "bridge"))
-        REFUSE(k, network_services, "builtin needs network.mode bridge, got %s", c->network_mode);
+        REFUSE(k, network_services, "builtin needs network.mode bridge, got %s", str_or(c->network_mode, "none"));
     if (bridge_cidr)
         REFUSE(k, bridge_cidr, "expected a range such as 10.85.0.0/16, got \"%s\"", bridge_cidr);
     if (pod_cidr)

@@ -61,7 +61,7 @@ static void daemon_on_terminate(struct loop_signal *s, int signum)
 {
     struct daemon *d = signum == SIGTERM ? container_of(s, struct daemon, terminate)
                                          : container_of(s, struct daemon, interrupt);
-    log_info(mod, "stopping; pods keep running", "signal=%d", signum);
+    log_info(mod, d->config->virtual_node ? "stopping" : "stopping; pods keep running", "signal=%d", signum);
     daemon_terminate(d);
 }
 
@@ -524,6 +524,21 @@ static int read_server_url(const struct config *c, char **ret, struct err *err)
     return 0;
 }
 
+/* The PID 1 of a virtual node starts the agent with these signals blocked, so that an early one stays pending. */
+static int handle_stop_signals(struct daemon *d, struct err *err)
+{
+    sigset_t signals;
+
+    if (loop_signal_start(&d->terminate, d->loop, SIGTERM, daemon_on_terminate) < 0 ||
+        loop_signal_start(&d->interrupt, d->loop, SIGINT, daemon_on_terminate) < 0)
+        return err_set(err, -EIO, "cannot install the signal handlers");
+    (void)sigemptyset(&signals);
+    (void)sigaddset(&signals, SIGTERM);
+    (void)sigaddset(&signals, SIGINT);
+    (void)pthread_sigmask(SIG_UNBLOCK, &signals, NULL);
+    return 0;
+}
+
 static int daemon_start(struct daemon *d, struct err *err)
 {
     const struct config_warn warn = { .fn = on_config_warning };
@@ -572,10 +587,7 @@ static int daemon_start(struct daemon *d, struct err *err)
         daemon_maintain_util_chains(d);
     daemon_watch_machine(d);
     daemon_find_pods(d);
-    if (loop_signal_start(&d->terminate, d->loop, SIGTERM, daemon_on_terminate) < 0 ||
-        loop_signal_start(&d->interrupt, d->loop, SIGINT, daemon_on_terminate) < 0)
-        return err_set(err, -EIO, "cannot install the signal handlers");
-    return 0;
+    return handle_stop_signals(d, err);
 }
 
 /* Clients go first, then servers, then what both use. Many destructors run the loop while any worker is busy, and its

@@ -116,7 +116,7 @@ struct daemon {
     struct pods_shutdown_group *shutdown_groups;
     size_t shutdown_groups_len; /* 0: pods run on */
     struct loop_timer last_status;
-    int64_t last_status_until_ms;
+    int64_t pods_shut_down_ms;
 };
 
 /* Ends the loop. If the machine shuts down and pods have time for that, it ends them first. */

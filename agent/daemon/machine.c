@@ -36,7 +36,8 @@ static const char mod[] = "agent";
 enum {
     ADDRESS_SETTLE_MS = 500, /* A DHCP lease adds an address first, and a route afterwards. */
     SYSTEMCTL_MS = 5000,
-    NODE_STATUS_MS = 5000, /* how long a shutdown waits for the node's last status */
+    NODE_STATUS_MS = 5000,  /* how long a shutdown waits for the node's last status */
+    ATTACHMENTS_MS = 20000, /* how long that of a virtual node waits for CNI DEL */
     NODE_STATUS_POLL_MS = 100,
     STOP_MARGIN_S = 30, /* for the agent's own exit after the last grace period */
 };
@@ -269,7 +270,8 @@ void daemon_watch_machine(struct daemon *d)
 /* ---- shutdown ----
  *
  * Pods keep running after the agent exits, unless the machine is shutting down and a shutdown grace period is set.
- * systemd sends the same signal for an upgrade, so the agent queries the system state. */
+ * systemd sends the same signal for an upgrade, so the agent queries the system state. The pods of a virtual node
+ * end with its container, so there the signal always starts a shutdown. */
 
 static void daemon_end(struct daemon *d)
 {
@@ -277,22 +279,25 @@ static void daemon_end(struct daemon *d)
 }
 
 /* Waits for the final status update. It marks the node as not ready and releases its volumes, which other nodes may
- * be waiting for. */
+ * be waiting for. A virtual node also waits for its addresses, because it may never return to this host. */
 static void end_after_node_status(struct loop_timer *t)
 {
     struct daemon *d = container_of(t, struct daemon, last_status);
+    const int64_t waited_ms = clock_boot_ms() - d->pods_shut_down_ms;
+    const bool awaits_status = !node_status_is_stored(d->node) && !node_status_is_unwritable(d->node);
+    const bool awaits_addresses = d->config->virtual_node && instance_has_attachments(d->config);
 
-    if (node_status_is_stored(d->node) || clock_boot_ms() >= d->last_status_until_ms)
-        daemon_end(d);
-    else
+    if ((awaits_status && waited_ms < NODE_STATUS_MS) || (awaits_addresses && waited_ms < ATTACHMENTS_MS))
         loop_timer_start(t, NODE_STATUS_POLL_MS);
+    else
+        daemon_end(d);
 }
 
 static void on_pods_shut_down(void *user)
 {
     struct daemon *d = user;
 
-    d->last_status_until_ms = clock_boot_ms() + NODE_STATUS_MS;
+    d->pods_shut_down_ms = clock_boot_ms();
     node_status_soon(d->node);
     loop_timer_init(&d->last_status, d->loop, "last status", end_after_node_status);
     loop_timer_start(&d->last_status, 0);
@@ -318,6 +323,16 @@ static void end_with_unknown_state(struct daemon *d, const char *reason)
     daemon_end(d);
 }
 
+static void begin_shutdown(struct daemon *d)
+{
+    log_info(mod, "the machine is shutting down; terminating pods", "groups=%zu", d->shutdown_groups_len);
+    const struct k8s_object_reference node = daemon_node_reference(d);
+    extend_stop_timeout(d);
+    events_record(d->events, &node, EVENT_NORMAL, "Shutdown", "Shutdown manager detected shutdown event");
+    node_shuts_down(d->node);
+    pods_shut_down(d->runner->pods, d->shutdown_groups, d->shutdown_groups_len, on_pods_shut_down, d);
+}
+
 static void on_system_state(struct proc *p, const struct proc_exit *exit)
 {
     struct daemon *d = container_of(p, struct daemon, system_state);
@@ -333,12 +348,7 @@ static void on_system_state(struct proc *p, const struct proc_exit *exit)
         daemon_end(d);
         return;
     }
-    log_info(mod, "the machine is shutting down; terminating pods", "groups=%zu", d->shutdown_groups_len);
-    const struct k8s_object_reference node = daemon_node_reference(d);
-    extend_stop_timeout(d);
-    events_record(d->events, &node, EVENT_NORMAL, "Shutdown", "Shutdown manager detected shutdown event");
-    node_shuts_down(d->node);
-    pods_shut_down(d->runner->pods, d->shutdown_groups, d->shutdown_groups_len, on_pods_shut_down, d);
+    begin_shutdown(d);
 }
 
 void daemon_terminate(struct daemon *d)
@@ -363,6 +373,8 @@ void daemon_terminate(struct daemon *d)
     free(graces.items);
     if (!d->shutdown_groups_len)
         daemon_end(d);
+    else if (d->config->virtual_node)
+        begin_shutdown(d);
     else if (proc_start(&d->system_state, &spec, &opts, &err) < 0)
         end_with_unknown_state(d, err.msg);
 }

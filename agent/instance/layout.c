@@ -43,6 +43,8 @@ char *instance_records_dir(const struct config *c)
 
 char *instance_attachments_dir(const struct config *c)
 {
+    if (c->virtual_node)
+        return xstrdup(c->virtual_node->attachments_dir);
     return c->guest ? xasprintf("%s.attachments", c->root_dir) : xasprintf("%s/attachments", c->state_dir);
 }
 
@@ -70,12 +72,17 @@ bool instance_has_pods(const struct config *c)
     return path_each(records, stop_at_first_entry, NULL, NULL) != 0 || instance_has_sandboxes(c, NULL) != 0;
 }
 
-bool instance_is_empty(const struct config *c)
+bool instance_has_attachments(const struct config *c)
 {
     AUTO(free) char *attachments = instance_attachments_dir(c);
+
+    return path_each(attachments, stop_at_first_entry, NULL, NULL) != 0;
+}
+
+bool instance_is_empty(const struct config *c)
+{
     AUTO(free) char *layers = xasprintf("%s/containers", c->state_dir);
 
-    return path_presence(c->run_dir, NULL) == PATH_ABSENT && !instance_has_pods(c) &&
-           path_each(attachments, stop_at_first_entry, NULL, NULL) == 0 &&
+    return path_presence(c->run_dir, NULL) == PATH_ABSENT && !instance_has_pods(c) && !instance_has_attachments(c) &&
            (c->guest || path_each(layers, stop_at_first_entry, NULL, NULL) == 0);
 }

@@ -170,6 +170,12 @@ int machine_facts_measure(const struct config *config, const char *server, struc
     }
     if (f.cpus < 1 || f.memory_bytes < 0)
         return err_set(err, -ENODATA, "cannot determine the memory size (/proc/meminfo) or the number of CPUs");
+    if (config->virtual_node) {
+        struct container_limits limits;
+        if (machine_container_limits("/sys", &limits, err) < 0)
+            return err->code;
+        machine_facts_limit(&f, &limits);
+    }
     *ret = f;
     f = (struct machine_facts){ .cpus = 0 };
     return 0;
@@ -201,6 +207,7 @@ bool machine_facts_follow(struct machine_facts *f, struct machine_facts *now)
         f->ips = TAKE_PTR(now->ips);
         changed = true;
     }
+    changed |= TAKE(f->cpu_limit_milli, now->cpu_limit_milli) != now->cpu_limit_milli;
     f->cpus = now->cpus;
     f->reserved_cpus = now->reserved_cpus;
     for (size_t i = 0; i < ARRAY_LEN(sizes); i++)

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "machine/addresses.h"
+#include "machine/container.h"
 #include "machine/energy.h"
 #include "machine/facts.h"
 #include "machine/usage.h"

@@ -46,7 +46,21 @@ static int64_t measure_pressure(const char *cgroup_root)
     return worst;
 }
 
-void machine_used_measure(struct machine_used *ret)
+static void measure_node_memory(const struct config *config, struct machine_memory *ret)
+{
+    struct container_limits limits;
+    struct err ignored = ERR_INIT;
+
+    machine_memory_measure("/sys", "/proc", ret);
+    if (!config->virtual_node)
+        return;
+    if (machine_container_limits("/sys", &limits, &ignored) == 0)
+        machine_memory_limit(ret, &limits);
+    else
+        ret->capacity_bytes = ret->available_bytes = -1;
+}
+
+void machine_used_measure(const struct config *config, struct machine_used *ret)
 {
     AUTO(buf_done) struct buf meminfo = BUF_INIT(TEXT_BYTES);
     AUTO(buf_done) struct buf vmstat = BUF_INIT(TEXT_BYTES);
@@ -64,7 +78,9 @@ void machine_used_measure(struct machine_used *ret)
         .page_faults = vmstat_number(buf_str(&vmstat), "pgfault"),
         .major_page_faults = vmstat_number(buf_str(&vmstat), "pgmajfault"),
     };
-    machine_memory_measure("/sys", "/proc", &ret->memory);
+    measure_node_memory(config, &ret->memory);
+    if (config->virtual_node)
+        machine_container_cpu("/sys", ret);
 }
 
 int machine_has_dedicated_imagefs(const struct config *config, const char *images_dir, struct err *err)
@@ -80,7 +96,7 @@ void machine_usage_measure(const struct config *config, const char *images_dir, 
     AUTO(buf_done) struct buf loadavg = BUF_INIT(TEXT_BYTES);
     struct machine_memory memory;
     (void)file_read(AT_FDCWD, "/proc/loadavg", &loadavg, NULL);
-    machine_memory_measure("/sys", "/proc", &memory);
+    measure_node_memory(config, &memory);
     ret->memory_bytes = memory.capacity_bytes;
     ret->memory_available_bytes = memory.available_bytes;
     measure_fs(config->root_dir, &ret->nodefs_available_bytes, &ret->nodefs_bytes, &ret->nodefs_inodes_free,

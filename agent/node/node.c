@@ -164,7 +164,10 @@ void node_take_newer(struct node *n, struct k8s_object *o)
 
 void node_object_is_gone(struct node *n)
 {
-    log_warn("node", "the Node object was deleted, registering again", "node=%s", n->facts->name);
+    log_warn("node",
+             n->config->register_node ? "the Node object was deleted, registering again"
+                                      : "the Node object was deleted",
+             "node=%s", n->facts->name);
     n->object = k8s_object_unref(n->object);
     loop_defer_start(&n->reconcile_soon);
 }

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "config/config.h"
 #include "k8s/backoff.h"
+#include "k8s/node_taint.h"
 #include "k8s/scheduling.h"
 #include "k8s/watch.h"
 #include "k8s/writer.h"
@@ -39,7 +40,6 @@ struct k8s_resource_list node_with_devices(const struct k8s_resource_list *list,
 
 /* ---- labels.c. Pure. ---- */
 
-#define NODE_TAINT         "oarsman.dev/node"
 #define NODE_LABEL_RUNTIME "node.oarsman.dev/runtime-"
 #define NODE_LABEL_ENGINE  "node.oarsman.dev/engine" /* the first of the handlers: what runs ordinary containers */
 /*
@@ -222,6 +222,7 @@ struct node {
     char *compiled; /* names of those of them whose WebAssembly has been compiled here; NULL: to be asked */
     uint64_t compiled_version;
     bool ready, reboot_checked, failing;
+    bool is_denied;      /* The last write got 401 or 403. */
     bool in_use_pending; /* A patch of volumesInUse has had no successful response, but may have been stored. */
 };
 

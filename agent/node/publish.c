@@ -128,6 +128,11 @@ bool node_status_is_stored(const struct node *n)
     return !difference || difference == n->writers[NODE_PATCHES_STATUS].persistent;
 }
 
+bool node_status_is_unwritable(const struct node *n)
+{
+    return n->is_denied || (!n->object && !n->config->register_node && k8s_watch_listed(&n->watch));
+}
+
 void node_build_status(struct node *n, bool beat)
 {
     const struct k8s_node *now = node_of(n->object);
@@ -361,6 +366,7 @@ void node_on_answer(struct k8s_call *c, const struct k8s_result *r)
 {
     struct node *n = container_of(c, struct node, call);
     bool refused = r->outcome == K8S_FORBIDDEN || r->outcome == K8S_INVALID;
+    n->is_denied = n->doing != NODE_PATCHES_LABELS && (r->outcome == K8S_UNAUTHORIZED || r->outcome == K8S_FORBIDDEN);
     if (n->doing == NODE_PATCHES_LABELS && refused) { /* NodeRestriction: a node without its labels is still a node */
         log_warn("node", "the API server refused the labels, continuing without them", "node=%s error=" LOG_Q,
                  n->facts->name, LOG_QUOTE(r->err.msg));

@@ -24,12 +24,18 @@ static const struct own own[] = { { "cpu", NULL },
                                   { "pods", NULL },
                                   RT_HUGEPAGE_SIZES(OWN_HUGEPAGES) };
 
+static struct k8s_quantity cpu_capacity(const struct machine_facts *f)
+{
+    return f->cpu_limit_milli ? k8s_quantity_from_milli(f->cpu_limit_milli, K8S_DECIMAL_SI)
+                              : k8s_quantity_from_value(f->cpus, K8S_DECIMAL_SI);
+}
+
 /* The result is negative for a page size that the machine lacks. */
 static struct k8s_quantity node_resources_capacity_of(size_t i, const struct machine_facts *f, const struct config *c)
 {
     const int64_t by_cpus = c->pods_per_core * f->cpus;
     const struct k8s_quantity all[ARRAY_LEN(own) - RT_HUGEPAGE_NR] = {
-        k8s_quantity_from_value(f->cpus, K8S_DECIMAL_SI),
+        cpu_capacity(f),
         k8s_quantity_from_value(f->nodefs_bytes, K8S_BINARY_SI),
         k8s_quantity_from_value(f->memory_bytes, K8S_BINARY_SI),
         k8s_quantity_from_value(by_cpus > 0 && by_cpus < c->max_pods ? by_cpus : c->max_pods, K8S_DECIMAL_SI),

@@ -86,19 +86,12 @@ static const char *why_not_ready(const struct node_status_in *in, bool was_ready
     return len > 1 ? arena_printf(arena, "[%s]", all) : all;
 }
 
-static struct k8s_node_condition node_status_condition(const struct node_status_in *in, size_t i, bool is,
-                                                       const char *message, const struct k8s_node_condition *before)
+static struct k8s_node_condition condition_with_times(const struct node_status_in *in, struct k8s_node_condition c,
+                                                      const struct k8s_node_status *stored)
 {
-    const char *status = is ? "True" : "False";
-    bool same = before && str_eq(before->status, status);
-    struct k8s_node_condition c = {
-        .type = ours[i].type,
-        .status = status,
-        .last_heartbeat_time = k8s_time_at(in->wall_ns),
-        .last_transition_time = k8s_time_at(in->wall_ns),
-        .reason = ours[i].said[is].reason,
-        .message = message,
-    };
+    const struct k8s_node_condition *before = node_status_find(stored, c.type);
+    bool same = before && str_eq(before->status, c.status);
+    c.last_heartbeat_time = c.last_transition_time = k8s_time_at(in->wall_ns);
     if (same && before->last_transition_time.has)
         c.last_transition_time = before->last_transition_time;
     if (!in->beat && before && before->last_heartbeat_time.has)
@@ -106,24 +99,53 @@ static struct k8s_node_condition node_status_condition(const struct node_status_
     return c;
 }
 
+#define POD_NETWORK_ISOLATED "PodNetworkIsolated"
+
+static struct k8s_node_condition virtual_network_condition(const struct config_virtual_node *node, struct arena *arena)
+{
+    if (!node->bridge_reason)
+        return (struct k8s_node_condition){
+            .type = POD_NETWORK_ISOLATED,
+            .status = "False",
+            .reason = "HostCNI",
+            .message = "Pods get their addresses from the host's CNI plugins. Host ports and Services with a Local "
+                       "traffic policy do not work. NetworkPolicies may not cover the pods.",
+        };
+    return (struct k8s_node_condition){
+        .type = POD_NETWORK_ISOLATED,
+        .status = "True",
+        .reason = "PrivateBridge",
+        .message = arena_printf(arena,
+                                "Pods are on a private bridge, because %s. Services and other nodes cannot reach them, "
+                                "unless they use hostNetwork. NetworkPolicies may not cover the pods.",
+                                node->bridge_reason),
+    };
+}
+
 static void set_conditions(const struct node_status_in *in, const struct k8s_node_status *before, struct arena *arena,
                            struct k8s_node_status *ret)
 {
-    struct k8s_node_condition *items = arena_alloc(arena, (before->conditions.len + OURS_NR) * sizeof *items);
+    struct k8s_node_condition *items = arena_alloc(arena, (before->conditions.len + OURS_NR + 1) * sizeof *items);
     size_t n = 0;
     if (!items)
         return;
     for (size_t i = 0; i < before->conditions.len; i++) {
-        if (!node_status_is_ours(before->conditions.items[i].type))
+        const char *type = before->conditions.items[i].type;
+        if (!node_status_is_ours(type) && !(in->config->virtual_node && str_eq(type, POD_NETWORK_ISOLATED)))
             items[n++] = before->conditions.items[i];
     }
+    if (in->config->virtual_node)
+        items[n++] = condition_with_times(in, virtual_network_condition(in->config->virtual_node, arena), before);
     for (size_t i = 0; i < OURS_NR; i++) {
         const char *trouble = i != OURS_READY  ? NULL
                               : in->shuts_down ? "node is shutting down"
                                                : why_not_ready(in, node_status_ready(before), arena);
         bool is = i == OURS_READY ? !trouble : in->pressures && in->pressures[i];
-        const char *message = trouble ? trouble : ours[i].said[is].message;
-        items[n++] = node_status_condition(in, i, is, message, node_status_find(before, ours[i].type));
+        const struct k8s_node_condition c = { .type = ours[i].type,
+                                              .status = is ? "True" : "False",
+                                              .reason = ours[i].said[is].reason,
+                                              .message = trouble ? trouble : ours[i].said[is].message };
+        items[n++] = condition_with_times(in, c, before);
     }
     ret->conditions.items = items;
     ret->conditions.len = n;
@@ -175,13 +197,31 @@ static void set_handlers(const struct node_status_in *in, struct arena *arena, s
     ret->runtime_handlers.len = in->handlers_len;
 }
 
+static void set_node_addresses(const struct node_status_in *in, struct arena *arena, struct k8s_node_status *status)
+{
+    /* A cloud controller knows the addresses better, once it has set them; until then only those given count. */
+    bool cloud = !str_empty(in->config->cloud_provider), set_by_cloud = cloud && status->addresses.len > 0;
+    size_t ips = cloud && strv_len(in->config->node_ips) == 0 ? 0 : strv_len(in->facts->ips);
+    struct k8s_node_address *addresses = set_by_cloud ? NULL : arena_alloc(arena, (ips + 1) * sizeof *addresses);
+    const char *hostname = in->facts->name;
+    if (!addresses)
+        return;
+    /* Network add-ons route a node's pod CIDR through its InternalIP. That fails for the address of a pod. */
+    if (in->config->virtual_node && ips > 0) {
+        hostname = arena_strdup(arena, in->facts->ips[0]);
+        ips = 0;
+    }
+    for (size_t i = 0; i < ips; i++)
+        addresses[i] = (struct k8s_node_address){ "InternalIP", arena_strdup(arena, in->facts->ips[i]) };
+    addresses[ips] = (struct k8s_node_address){ "Hostname", hostname };
+    status->addresses.items = addresses;
+    status->addresses.len = ips + 1;
+}
+
 void node_status_build(const struct node_status_in *in, const struct k8s_node_status *before, struct arena *arena,
                        struct k8s_node_status *ret)
 {
-    /* A cloud controller knows the addresses better, once it has set them; until then only those given count. */
-    bool cloud = !str_empty(in->config->cloud_provider), set_by_cloud = cloud && before->addresses.len > 0;
-    size_t ips = cloud && strv_len(in->config->node_ips) == 0 ? 0 : strv_len(in->facts->ips), declared = 0;
-    struct k8s_node_address *addresses = set_by_cloud ? NULL : arena_alloc(arena, (ips + 1) * sizeof *addresses);
+    size_t declared = 0;
     struct k8s_node_features *features = ARENA_NEW(arena, struct k8s_node_features);
     *ret = *before;
     struct k8s_resource_list capacity =
@@ -190,13 +230,7 @@ void node_status_build(const struct node_status_in *in, const struct k8s_node_st
         node_with_devices(&before->capacity, in->devices, in->devices_len, true, arena);
     node_resources(in->facts, in->config, &capacity, &allocatable, arena, &ret->capacity, &ret->allocatable);
     set_conditions(in, before, arena, ret);
-    for (size_t i = 0; addresses && i < ips; i++)
-        addresses[i] = (struct k8s_node_address){ "InternalIP", arena_strdup(arena, in->facts->ips[i]) };
-    if (addresses) {
-        addresses[ips] = (struct k8s_node_address){ "Hostname", in->facts->name };
-        ret->addresses.items = addresses;
-        ret->addresses.len = ips + 1;
-    }
+    set_node_addresses(in, arena, ret);
     set_node_info(in, arena, ret);
     set_handlers(in, arena, ret);
     if (features)

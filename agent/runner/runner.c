@@ -85,6 +85,8 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
         .seccomp_dir = r->seccomp_dir,
         .seccomp_default = c->seccomp_default,
         .makes_network = str_eq(c->network_services, "builtin"),
+        .is_virtual_node = c->virtual_node,
+        .uses_host_cni = c->virtual_node && !c->virtual_node->bridge_reason,
         .pids_limit = c->pod_pids_limit > 0 ? c->pod_pids_limit : 0,
         .users = find_users(r, c, err),
         .log_max_bytes = c->log_max_bytes,

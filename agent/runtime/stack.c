@@ -61,6 +61,7 @@ static int open_network(struct runtime_stack *s, struct loop *loop, const struct
         .cgroup_prefix = node_cgroups_root(s->cgroups),
         .record_dir = attachments,
         .netns_dir = "/var/run/netns",
+        .host_process = config->virtual_node ? config->virtual_node->host_process : NULL,
     };
 
     return rt_network_new(loop, &c, &s->network, err);

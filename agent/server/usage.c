@@ -390,7 +390,7 @@ struct rt_usage_group usage_machine(const struct page *p, int64_t *ret_available
     struct machine_used used;
     struct rt_usage_group g = { .path = "/", .known = true, .wall_ns = clock_wall_ns() };
 
-    machine_used_measure(&used);
+    machine_used_measure(p->usage.config, &used);
     if (ret_available_bytes)
         *ret_available_bytes = used.memory.available_bytes;
     g.used = (struct rt_cgroup_usage){

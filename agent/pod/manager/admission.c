@@ -10,6 +10,7 @@
 #include "decide/resize.h"
 #include "decide/unknown_fields.h"
 #include "decide/unsupported.h"
+#include "decide/virtual_node.h"
 #include "manager.h"
 #include "pod/selinux.h"
 #include "worker/events.h"
@@ -290,11 +291,21 @@ static void assign_user_namespace(struct pod_worker *w, struct arena *arena)
 static void check_support(struct pod_worker *w, struct arena *arena)
 {
     const struct k8s_pod *pod = worker_pod(w);
-    const char *replaced = w->pods->settings->makes_network ? replaced_message(pod, arena) : NULL;
+    const struct pod_settings *s = w->pods->settings;
+    const char *skipped = s->is_virtual_node ? virtual_node_skip_message(pod, arena) : NULL;
+    const char *replaced = s->makes_network ? replaced_message(pod, arena) : NULL;
 
+    if (skipped) {
+        note_replaced(w->record, skipped);
+        return;
+    }
     if (!replaced) {
-        note_unsupported(w->record,
-                         unsupported_message(pod, k8s_object_unknown(w->object), pod_volumes_unsupported(pod), arena));
+        const char *message =
+            unsupported_message(pod, k8s_object_unknown(w->object), pod_volumes_unsupported(pod), arena);
+
+        if (!message && s->uses_host_cni)
+            message = virtual_node_host_port_message(pod, arena);
+        note_unsupported(w->record, message);
         return;
     }
     if (!w->record->live.replaced && network_pod_role(pod) == NETWORK_ROLE_PLUGIN)

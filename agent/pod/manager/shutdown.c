@@ -4,7 +4,8 @@
  *
  * The next group begins when the time of the previous one is over, or when its pods have ended, their statuses have
  * been sent and their volumes are unmounted: a pod of the next group may serve these volumes. A pod that uses all of
- * its grace period is killed only at the end, so a short wait for its status follows the last group.
+ * its grace period is killed only at the end, so a short wait for its status follows the last group. A status
+ * that the API server has denied is not waited for, because the node is probably being removed.
  */
 #include "base/clock.h"
 #include "worker/worker.h"
@@ -34,7 +35,7 @@ static bool group_has_ended(const struct pods *p)
     for (size_t i = 0; (w = worker_next_active(p, &i));) {
         const struct pod_record *r = w->record;
         if (is_in_current_group(w) &&
-            !(phase_is_terminal(r->phase) && r->live.status_delivered && !r->may_have_volumes))
+            !(phase_is_terminal(r->phase) && (r->live.status_delivered || w->status_is_denied) && !r->may_have_volumes))
             return false;
     }
     return true;

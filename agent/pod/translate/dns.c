@@ -95,6 +95,15 @@ static void read_host(struct lists *l, const char *text)
         read_line(l, lines[i]);
 }
 
+void translate_resolv_conf(const char *text, char ***ret_servers, char ***ret_searches)
+{
+    struct lists l = { strv_new(), strv_new(), strv_new() };
+    read_host(&l, text);
+    strv_free(l.options);
+    *ret_servers = l.servers;
+    *ret_searches = l.searches;
+}
+
 /* ---- policies ---- */
 
 static void clear(char ***list)

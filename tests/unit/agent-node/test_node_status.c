@@ -65,6 +65,32 @@ FACT(a_new_status_describes_the_node)
     assert_true(node_status_ready(&s));
 }
 
+FACT(a_virtual_node_has_no_internal_ip_and_describes_its_network)
+{
+    static const struct k8s_node_status none;
+    struct config_virtual_node node = { .bridge_reason = NULL };
+    const struct config in_pod = { .max_pods = 110, .virtual_node = &node };
+    struct machine_facts limited = facts;
+    struct node_status_in in = input(100);
+    struct k8s_node_status first, second;
+    AUTO(arena_unref) struct arena *arena = arena_new(1000000);
+    limited.cpu_limit_milli = 1500;
+    in.facts = &limited;
+    in.config = &in_pod;
+    node_status_build(&in, &none, arena, &first);
+    assert_int_equal(k8s_quantity_milli(k8s_resource_list_get(&first.capacity, "cpu")), 1500);
+    assert_int_equal(first.addresses.len, 1);
+    assert_string_equal(first.addresses.items[0].type, "Hostname");
+    assert_string_equal(first.addresses.items[0].address, ip);
+    assert_string_equal(condition(&first, "PodNetworkIsolated")->status, "False");
+    assert_non_null(strstr(condition(&first, "PodNetworkIsolated")->message, "NetworkPolicies"));
+    node.bridge_reason = "of Calico";
+    node_status_build(&in, &first, arena, &second);
+    assert_int_equal(second.conditions.len, 5);
+    assert_string_equal(condition(&second, "PodNetworkIsolated")->status, "True");
+    assert_non_null(strstr(condition(&second, "PodNetworkIsolated")->message, "because of Calico. Services"));
+}
+
 FACT(the_allocatable_amount_of_an_extended_resource_follows_its_capacity)
 {
     const struct k8s_resource added = { "example.com/added", k8s_quantity_from_value(4, K8S_DECIMAL_SI) };

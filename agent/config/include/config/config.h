@@ -43,6 +43,13 @@ struct config_graces {
     size_t len;
 };
 
+/* What "oarsman virtual-node" has found out about the host of its pod. */
+struct config_virtual_node {
+    const char *host_process;    /* the /proc directory of a process in the host's namespaces */
+    const char *attachments_dir; /* on the host, so that the CNI attachment records outlive the pod */
+    const char *bridge_reason;   /* why the host's CNI plugins are not used; NULL: they are */
+};
+
 /* Strings are NULL or "" when not set, as the table's default says. Lists (char **) end in NULL; NULL: empty. */
 struct config {
     /* flags alone */
@@ -158,6 +165,8 @@ struct config {
     int64_t image_pull_memory_bytes, image_progress_timeout_ms, image_min_free_bytes;
     int64_t image_max_layer_bytes, image_max_layer_entries, image_max_layers, image_max_config_bytes;
     bool register_taint;
+
+    const struct config_virtual_node *virtual_node; /* no setting, and borrowed; NULL on an ordinary node */
 };
 
 /* Defaults only. Cannot fail: the table's defaults are tested. */

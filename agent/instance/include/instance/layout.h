@@ -34,3 +34,5 @@ bool instance_has_pods(const struct config *c);
 int instance_has_sandboxes(const struct config *c, struct err *err);
 /* Returns true if the run directory, the pods, the attachments and the writable layers are all gone. */
 bool instance_is_empty(const struct config *c);
+/* Returns whether a CNI attachment is recorded, and also true if that is unknown. */
+bool instance_has_attachments(const struct config *c);

@@ -16,7 +16,8 @@ struct machine_facts {
     char **ips;  /* addresses of the node, the primary one first, at most one of each family; ends in NULL */
     char *no_ip; /* why there is none yet: no lease, no cable; NULL: there is one */
     int64_t cpus;
-    int64_t reserved_cpus; /* So many of reservedSystemCPUs are online. */
+    int64_t cpu_limit_milli; /* of a virtual node, whose cpus is this rounded up; 0: none */
+    int64_t reserved_cpus;   /* So many of reservedSystemCPUs are online. */
     int64_t memory_bytes, hugepages_bytes, swap_bytes;
     struct rt_hugepages hugepages;
     int64_t nodefs_bytes; /* of the file system that holds root_dir */

@@ -38,4 +38,4 @@ struct machine_used { /* by all of the machine's processes. cpu_ns and faults: s
     int64_t swap_bytes, swap_total_bytes;
     int64_t page_faults, major_page_faults;
 };
-void machine_used_measure(struct machine_used *ret); /* any thread */
+void machine_used_measure(const struct config *config, struct machine_used *ret); /* any thread */

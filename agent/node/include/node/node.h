@@ -62,6 +62,8 @@ void node_status_soon(struct node *n);
 void node_shuts_down(struct node *n); /* it is not ready from now on */
 /* Returns whether the API server has the current status, as far as it stores it. */
 bool node_status_is_stored(const struct node *n);
+/* Returns whether the node has lost its permissions, or has no Node and may not create one. */
+bool node_status_is_unwritable(const struct node *n);
 /* The node is not ready, with this message, until the next call. message is copied; NULL: the stall is over. */
 void node_set_stall(struct node *n, const char *message);
 void node_runtime_changed(struct node *n); /* Its health, handlers or images may have changed. */

@@ -74,6 +74,8 @@ struct dns_config {
 };
 int translate_dns(const struct pod_settings *settings, const struct k8s_pod *pod, struct arena *arena,
                   struct dns_config *ret);
+/* Parses the text of a resolv.conf. The caller frees both lists with strv_free(). */
+void translate_resolv_conf(const char *text, char ***ret_servers, char ***ret_searches);
 
 /* Content of /etc/hosts. NULL: too big. */
 const char *translate_hosts(const struct pod_settings *settings, const struct k8s_pod *pod,

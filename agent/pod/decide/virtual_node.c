@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "decide/virtual_node.h"
+
+#include "base/arena.h"
+#include "base/str.h"
+#include "decide/network_pods.h"
+#include "k8s/node_taint.h"
+
+const char *virtual_node_skip_message(const struct k8s_pod *pod, struct arena *arena)
+{
+    const char *daemon_set = network_pod_daemon_set(pod);
+
+    if (!daemon_set)
+        return NULL;
+    for (size_t i = 0; i < pod->spec.tolerations.len; i++)
+        if (str_eq(pod->spec.tolerations.items[i].key, NODE_TAINT))
+            return NULL;
+    return arena_printf(
+        arena, "%s is not run here: a virtual node runs only DaemonSets that tolerate the key " NODE_TAINT, daemon_set);
+}
+
+const char *virtual_node_host_port_message(const struct k8s_pod *pod, struct arena *arena)
+{
+    for (size_t i = 0; !pod->spec.host_network && i < containers_len(pod); i++) {
+        const struct k8s_container *c = containers_at(pod, i).spec;
+
+        for (size_t k = 0; k < c->ports.len; k++)
+            if (c->ports.items[k].host_port)
+                return arena_printf(arena,
+                                    "container %s: ports[%zu].hostPort is not supported on this virtual node: use a "
+                                    "Service or hostNetwork",
+                                    c->name, k);
+    }
+    return NULL;
+}

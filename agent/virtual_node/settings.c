@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "settings.h"
+
+#include <errno.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "translate/translate.h"
+
+#define SERVICE_ACCOUNT "/var/run/secrets/kubernetes.io/serviceaccount"
+
+enum { MEMORY_MIN_MIB = 128, SHUTDOWN_GRACE_MS = 30000 };
+
+/* The reservation keeps the pods' limit below the container's. The host's kubelet watches the disk. */
+static const char virtual_node_defaults[] = "apiVersion: kubelet.config.k8s.io/v1beta1\n"
+                                            "kind: KubeletConfiguration\n"
+                                            "authentication: {x509: {clientCAFile: " SERVICE_ACCOUNT "/ca.crt}}\n"
+                                            "registerNode: false\n"
+                                            "resolvConf: " VIRTUAL_NODE_RESOLV_CONF "\n"
+                                            "kubeReserved: {memory: 64Mi}\n"
+                                            "evictionHard: {memory.available: 32Mi}\n"
+                                            "makeIPTablesUtilChains: false\n"
+                                            "---\n"
+                                            "apiVersion: oarsman.dev/v1alpha1\n"
+                                            "kind: OarsmanConfiguration\n"
+                                            "images: {pullMemory: 16Mi}\n";
+
+/* A pod's search list begins with NAMESPACE.svc.DOMAIN, svc.DOMAIN and DOMAIN. */
+static void default_to_outer_dns(struct config *c, const struct outer_pod *pod)
+{
+    AUTO(strv_free) char **searches = NULL;
+
+    strv_free(c->cluster_dns);
+    translate_resolv_conf(pod->resolv_conf, &c->cluster_dns, &searches);
+    if (strv_len(searches) >= 3 && str_has_prefix(searches[1], "svc."))
+        free(TAKE(c->cluster_domain, xstrdup(searches[2])));
+}
+
+static int check_virtual_settings(const struct config *c, struct err *err)
+{
+    static const char on_node[] = "set this in the Node object, which the manifest creates";
+    static const char shared[] = "a virtual node shares its CPUs and memory with the host";
+    const char *name = str_or(c->hostname_override, "");
+    const struct {
+        bool is_wrong;
+        const char *flag, *reason;
+    } checks[] = {
+        { !path_is_name(name) || name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-.")], "hostname-override",
+          "expected the name of the Node, which consists of lower-case letters, digits, '-' and '.'" },
+        { !c->register_node && c->node_labels.len, "node-labels", on_node },
+        { !c->register_node && c->register_with_taints.len, "register-with-taints", on_node },
+        { !c->register_node && !c->register_taint, "register-taint", on_node },
+        { !c->register_node && !str_empty(c->provider_id), "provider-id", on_node },
+        { !str_empty(c->bootstrap_kubeconfig) && str_empty(c->kubeconfig), "bootstrap-kubeconfig",
+          "needs --kubeconfig" },
+        { !str_empty(c->cloud_provider), "cloud-provider", "a virtual node is not a machine of a cloud" },
+        { !str_empty(c->cri_endpoint), "cri-endpoint", "its pods would run outside the virtual node's limits" },
+        { !str_empty(c->pod_cidr), "pod-cidr", "on a virtual node, use --bridge-cidr" },
+        { !str_eq(c->cpu_manager_policy, "none"), "cpu-manager-policy", shared },
+        { !str_eq(c->memory_manager_policy, "None"), "memory-manager-policy", shared },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(checks); i++)
+        if (checks[i].is_wrong)
+            return err_set(err, -EINVAL, "--%s: %s", checks[i].flag, checks[i].reason);
+    return 0;
+}
+
+/* Calico and Cilium may give the addresses of the Node's pod CIDR to other pods, which would then get the traffic of
+ * our Services. 198.18.0.0/16 is reserved for tests, and not routed. */
+static char *private_bridge_cidr(const char *node_name)
+{
+    return xasprintf("198.18.%u.0/22", (unsigned)(str_hash(node_name, strlen(node_name)) % 64) * 4);
+}
+
+int virtual_node_configure(struct config *c, const struct outer_pod *pod, char *const *flags,
+                           const struct config_warn *warn, struct err *err)
+{
+    if (pod->memory_bytes < (int64_t)(MEMORY_MIN_MIB * MIB))
+        return err_set(err, -EINVAL, "resources.limits.memory: the container needs a limit of at least %dMi",
+                       MEMORY_MIN_MIB);
+    if (config_parse_documents(c, "defaults", virtual_node_defaults, strlen(virtual_node_defaults), warn, err) < 0)
+        return err->code;
+    default_to_outer_dns(c, pod);
+    if (c->wasm_compile_bytes > pod->memory_bytes / 2)
+        c->wasm_compile_bytes = pod->memory_bytes / 2;
+    free(TAKE_PTR(c->network_mode));
+    if (config_parse(c, (int)strv_len(flags), flags, warn, err) < 0 || check_virtual_settings(c, err) < 0)
+        return err->code;
+    if (!c->shutdown_grace_ms && !c->shutdown_graces.len)
+        c->shutdown_grace_ms = SHUTDOWN_GRACE_MS;
+    if (str_empty(c->bridge_cidr))
+        free(TAKE(c->bridge_cidr, private_bridge_cidr(c->hostname_override)));
+    if (!str_empty(c->kubeconfig))
+        return 0;
+    if (str_empty(pod->api_host) || str_empty(pod->api_port))
+        return err_set(err, -EINVAL,
+                       "KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT must be set, or else --kubeconfig");
+    free(TAKE(c->kubeconfig, xstrdup(VIRTUAL_NODE_KUBECONFIG)));
+    return 0;
+}
+
+char *virtual_node_kubeconfig(const struct outer_pod *pod, const char *node_name)
+{
+    const bool is_ipv6 = strchr(pod->api_host, ':');
+
+    return xasprintf("current-context: pod\n"
+                     "contexts: [{name: pod, context: {cluster: pod, user: pod}}]\n"
+                     "clusters:\n"
+                     "- name: pod\n"
+                     "  cluster: {server: 'https://%s%s%s:%s', certificate-authority: " SERVICE_ACCOUNT "/ca.crt}\n"
+                     "users:\n"
+                     "- name: pod\n"
+                     "  user: {tokenFile: " SERVICE_ACCOUNT
+                     "/token, as: 'system:node:%s', as-groups: ['system:nodes']}\n",
+                     is_ipv6 ? "[" : "", pod->api_host, is_ipv6 ? "]" : "", pod->api_port, node_name);
+}
+
+/* The search list is left out, because it names the outer pod's namespace. */
+char *virtual_node_resolv_conf(const struct outer_pod *pod)
+{
+    AUTO(strv_free) char **servers = NULL, **searches = NULL;
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+
+    translate_resolv_conf(pod->resolv_conf, &servers, &searches);
+    for (char **server = servers; *server; server++)
+        buf_printf(&text, "nameserver %s\n", *server);
+    return xstrdup(buf_str(&text));
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* settings.h - derives the agent's configuration from the virtual node's pod. Pure, except for the files of --config. */
+#pragma once
+
+#include "config/config.h"
+
+#define VIRTUAL_NODE_KUBECONFIG  "/run/virtual-node/kubeconfig"
+#define VIRTUAL_NODE_RESOLV_CONF "/run/virtual-node/resolv.conf"
+
+struct outer_pod {
+    const char *resolv_conf;         /* the file's text */
+    const char *api_host, *api_port; /* from the environment; NULL: not set */
+    int64_t memory_bytes;            /* the container's limit; 0: none */
+};
+
+/* Applies a virtual node's defaults to config, and then the flags. network_mode is NULL unless they set it. */
+int virtual_node_configure(struct config *config, const struct outer_pod *pod, char *const *flags,
+                           const struct config_warn *warn, struct err *err);
+/* Both return the text of a file above. The caller frees it. */
+char *virtual_node_kubeconfig(const struct outer_pod *pod, const char *node_name);
+char *virtual_node_resolv_conf(const struct outer_pod *pod);

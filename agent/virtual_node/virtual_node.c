@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* virtual_node.c - prepares the container, configures the agent, chooses the pod network and runs the agent. */
+#include "virtual_node/virtual_node.h"
+
+#include <errno.h>
+#include <fcntl.h>
+
+#include "base/err.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "base/log_format.h"
+#include "base/presence.h"
+#include "base/str.h"
+#include "container.h"
+#include "init.h"
+#include "machine/addresses.h"
+#include "machine/container.h"
+#include "network/host_cni.h"
+#include "settings.h"
+
+#define HOST_PROC    "/host/proc"
+#define HOST_RECORDS "/var/lib/cni/oarsman-virtual-node" /* with a directory for each node */
+
+static void apply_log_format(const struct config *config)
+{
+    log_set_format(str_eq(config->log_format, "json") ? LOG_FORMAT_JSON : LOG_FORMAT_TEXT);
+}
+
+static void on_setting_warning(void *config, const char *text)
+{
+    apply_log_format(config);
+    log_warn("config", "configuration", "warning=" LOG_Q, LOG_QUOTE(text));
+}
+
+static int write_generated_file(const char *path, const char *text, struct err *err)
+{
+    if (path_mkdirs_parent(path, 0755, err) < 0)
+        return err->code;
+    return file_write_atomic(AT_FDCWD, path, text, strlen(text), 0644, 0, err);
+}
+
+static int configure_from_pod(struct config *config, char *const *flags, struct err *err)
+{
+    const struct config_warn warn = { .fn = on_setting_warning, .user = config };
+    AUTO(buf_done) struct buf outer_resolv_conf = BUF_INIT(LIMIT_RESOLV_CONF_BYTES);
+    struct container_limits limits;
+
+    if (machine_container_limits("/sys", &limits, err) < 0 ||
+        file_read_optional(AT_FDCWD, "/etc/resolv.conf", &outer_resolv_conf, err) < 0)
+        return err->code;
+    const struct outer_pod pod = { .resolv_conf = buf_str(&outer_resolv_conf),
+                                   .api_host = getenv("KUBERNETES_SERVICE_HOST"),
+                                   .api_port = getenv("KUBERNETES_SERVICE_PORT"),
+                                   .memory_bytes = limits.memory_bytes };
+    AUTO(free) char *resolv_conf = virtual_node_resolv_conf(&pod);
+
+    if (write_generated_file(VIRTUAL_NODE_RESOLV_CONF, resolv_conf, err) < 0 ||
+        virtual_node_configure(config, &pod, flags, &warn, err) < 0)
+        return err->code;
+    apply_log_format(config);
+    if (!pod.api_host || !pod.api_port)
+        return 0;
+    AUTO(free) char *kubeconfig = virtual_node_kubeconfig(&pod, config->hostname_override);
+    return write_generated_file(VIRTUAL_NODE_KUBECONFIG, kubeconfig, err);
+}
+
+/* Sets config->network_mode unless the user has. *ret_bridge_reason stays NULL with the host's CNI plugins. */
+static int choose_pod_network(struct config *config, const char *host_process, char **ret_bridge_reason,
+                              struct err *err)
+{
+    AUTO(strv_free) char **addresses = NULL;
+
+    if (str_eq(config->network_mode, "bridge"))
+        *ret_bridge_reason = xstrdup("network.mode is bridge");
+    if (config->network_mode)
+        return 0;
+    if (machine_addresses(config->node_ips, NULL, &addresses, err) < 0)
+        return err->code;
+    const struct rt_host_cni host = { .host_process = host_process,
+                                      .conf_dir = config->cni_conf_dir,
+                                      .bin_dirs = (const char *const *)config->cni_bin_dirs,
+                                      .own_address = addresses[0] };
+    const int r = rt_host_cni_check(&host, err);
+
+    config->network_mode = xstrdup(r == 0 ? "cni" : "bridge");
+    if (r != -ENOTSUP)
+        return r;
+    log_warn("init", "pods get a private bridge, which Services cannot reach", "reason=" LOG_Q, LOG_QUOTE(err->msg));
+    *ret_bridge_reason = xstrdup(err->msg);
+    err_clear(err);
+    return 0;
+}
+
+/* A force-deleted predecessor may still run. The agent would take its attachments for stale ones, and release them. */
+static int lock_host_records(const char *dir, int *ret_fd, struct err *err)
+{
+    if (path_mkdirs(dir, 0700, err) < 0)
+        return err->code;
+    const int r = file_hold(dir, true, ret_fd);
+    if (r == -EBUSY)
+        return err_set(err, r, "%s: another pod on this host still runs this node", dir);
+    return r < 0 ? err_errno(err, -r, "lock %s", dir) : 0;
+}
+
+static int run_with_host_records(struct config *config, const char *host_process, const char *bridge_reason,
+                                 struct err *err)
+{
+    AUTO(free) char *all_nodes = xasprintf("%s/root" HOST_RECORDS, host_process);
+    AUTO(free) char *dir = xasprintf("%s/%s", all_nodes, config->hostname_override);
+    AUTO(free) char *attachments = xasprintf("%s/attachments", dir);
+    const struct config_virtual_node node = { .host_process = host_process,
+                                              .attachments_dir = attachments,
+                                              .bridge_reason = bridge_reason };
+    AUTO(close) int lock_fd = -1;
+
+    if (lock_host_records(dir, &lock_fd, err) < 0)
+        return err->code;
+    config->virtual_node = &node;
+    const int r = init_supervise_agent(config, err);
+    config->virtual_node = NULL;
+    if (rmdir(attachments) < 0 && errno == ENOTEMPTY)
+        log_warn("init", "some pod addresses stay reserved until this node runs on this host again",
+                 "records=" HOST_RECORDS "/%s", config->hostname_override);
+    (void)rmdir(dir);
+    (void)rmdir(all_nodes);
+    return r;
+}
+
+int virtual_node_run(pid_t host_pid, char *const *flags, struct err *err)
+{
+    AUTO(free) char *host_process = xasprintf(HOST_PROC "/%d", (int)host_pid), *bridge_reason = NULL;
+    AUTO(config_done) struct config config;
+
+    config_init(&config);
+    if (outer_container_check(host_process, err) < 0)
+        return err->code;
+    init_block_signals();
+    if (outer_container_prepare(host_process, err) < 0 || configure_from_pod(&config, flags, err) < 0 ||
+        choose_pod_network(&config, host_process, &bridge_reason, err) < 0)
+        return err->code;
+    return run_with_host_records(&config, host_process, bridge_reason, err);
+}

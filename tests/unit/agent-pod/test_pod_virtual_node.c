@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "decide/virtual_node.h"
+
+#include "fixture.h"
+
+EACH_FACT(scene_setup, scene_done);
+
+FACT(a_daemon_set_runs_only_if_it_names_the_taint)
+{
+    static const struct {
+        const char *kind, *tolerations;
+        bool is_skipped;
+    } cases[] = {
+        { "DaemonSet", "{'operator':'Exists'}", true },
+        { "DaemonSet", "{'operator':'Exists','effect':'NoSchedule'},{'key':'node.kubernetes.io/not-ready'}", true },
+        { "DaemonSet", "{'operator':'Exists'},{'key':'oarsman.dev/node','operator':'Exists'}", false },
+        { "ReplicaSet", "{'operator':'Exists'}", false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        scene_use("{'metadata':{'ownerReferences':[{'apiVersion':'apps/v1','kind':'%s','name':'x','uid':'u'}]},"
+                  "'spec':{'tolerations':[%s],'containers':[{'name':'a'}]}}",
+                  cases[i].kind, cases[i].tolerations);
+        assert_int_equal(virtual_node_skip_message(scene.pod, scene.arena) != NULL, cases[i].is_skipped);
+    }
+}
+
+FACT(a_host_port_needs_the_host_network)
+{
+    static const struct {
+        const char *spec, *message;
+    } cases[] = {
+        { "'containers':[{'name':'a','ports':[{'containerPort':80}]}]", "accepted" },
+        { "'hostNetwork':true,'containers':[{'name':'a','ports':[{'hostPort':80}]}]", "accepted" },
+        { "'containers':[{'name':'a','ports':[{},{'hostPort':80}]}]", "container a: ports[1].hostPort" },
+        { "'initContainers':[{'name':'i','ports':[{'hostPort':80}]}],'containers':[{'name':'a'}]", "container i: " },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        scene_use("{'spec':{%s}}", cases[i].spec);
+        assert_true(str_has_prefix(str_or(virtual_node_host_port_message(scene.pod, scene.arena), "accepted"),
+                                   cases[i].message));
+    }
+}
