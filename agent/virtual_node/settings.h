@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* settings.h - derives the agent's configuration from the virtual node's pod. Pure, except for the files of --config. */
+/* settings.h - derives the agent's configuration from the outer pod. Pure, except for the files of --config. */
 #pragma once
 
 #include "config/config.h"
