@@ -17,6 +17,9 @@ private_apt() { # private_apt get|cache ARGUMENT...
     APT_CONFIG=$cache/apt/apt.conf "apt-$1" -o "Dir::Cache::pkgcache=$cache/apt/pkgcache.bin" "${@:2}"
 }
 
+# The names and checksums of the files identify a download, whichever mirror serves them.
+download_key() { (cd "$cache/apt" && private_apt get -qq --print-uris "$@") | cut -d ' ' -f 2- | sort | digest; }
+
 # Prints the first match among a package's dependencies. In a pipeline, grep would exit early and kill apt with SIGPIPE.
 dependency_of() { # dependency_of PACKAGE PATTERN
     grep -om 1 "$2" <<<"$(private_apt cache depends "$1")" || die "$1 has no dependency that matches $2"

@@ -9,6 +9,8 @@ foreach(test versions tarball packages source)
   distribution_test(${test} ${CMAKE_CURRENT_SOURCE_DIR}/${test} ${CMAKE_BINARY_DIR}-release/dist)
 endforeach()
 distribution_test(arm64 ${CMAKE_CURRENT_SOURCE_DIR}/arm64 ${CMAKE_BINARY_DIR}-cross-release/dist)
+distribution_test(image ${CMAKE_CURRENT_SOURCE_DIR}/image ${CMAKE_BINARY_DIR}-release/dist amd64)
+distribution_test(arm64_image ${CMAKE_CURRENT_SOURCE_DIR}/image ${CMAKE_BINARY_DIR}-cross-release/dist arm64)
 # As a node, the static agent uses the libraries that "oarsman play" does not: HTTP/2, the TLS server and WebSockets.
 distribution_test(streaming
   env OARSMAN=${CMAKE_BINARY_DIR}-release-amd64/bin/oarsman ${PROJECT_SOURCE_DIR}/tests/cluster/behaviour/streaming)
