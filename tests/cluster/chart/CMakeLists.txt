@@ -1,0 +1,3 @@
+# SPDX-License-Identifier: Apache-2.0
+add_test(NAME cluster_chart COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run)
+set_tests_properties(cluster_chart PROPERTIES LABELS cluster TIMEOUT 120)
