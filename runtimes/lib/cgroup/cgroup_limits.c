@@ -8,6 +8,7 @@
  */
 #include <ctype.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
@@ -208,6 +209,22 @@ static int lift_quota(const struct cgroup_hierarchy *h, const char *group, void 
     return 0;
 }
 
+static bool read_root_cpu_value(const struct rt_cgroups *c, const char *file, uint64_t *ret)
+{
+    AUTO(free) char *path = cgroup_path_in(c, cgroup_hierarchy_of(c, CGROUP_CPU), "", file);
+    AUTO(buf_done) struct buf text = BUF_INIT(64);
+    return file_read(AT_FDCWD, path, &text, NULL) == 0 && cgroup_usage_number(buf_str(&text), NULL, ret) == 0;
+}
+
+/* The root has a quota if the node runs in a container. Version 1 refuses a larger one below it. */
+static bool quota_exceeds_root(const struct rt_cgroups *c, const struct rt_resources *limits)
+{
+    uint64_t quota_us, period_us;
+    return limits->cpu_period_us && read_root_cpu_value(c, "cpu.cfs_quota_us", &quota_us) &&
+           read_root_cpu_value(c, "cpu.cfs_period_us", &period_us) &&
+           (double)limits->cpu_quota_us * (double)period_us > (double)quota_us * (double)limits->cpu_period_us;
+}
+
 /* Version 1 lets no group have a smaller quota than one below it, also where all have ended: the group of a container
  * stays until the container is removed. */
 int cgroup_limits_write(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
@@ -216,8 +233,14 @@ int cgroup_limits_write(const struct rt_cgroups *c, const char *path, const stru
     int r = limits_write_once(c, path, limits, weights, err);
     AUTO(free) char *group = rt_cgroup_name(c, path);
     struct left_quotas left = { .group = group };
-    if (r == -EINVAL && c->version->number == 1 && limits->cpu_quota_us > 0)
-        (void)cgroup_walk(cgroup_hierarchy_of(c, CGROUP_CPU), group, lift_quota, &left);
+    if (r != -EINVAL || c->version->number != 1 || limits->cpu_quota_us <= 0)
+        return r;
+    if (quota_exceeds_root(c, limits)) {
+        struct rt_resources within_root = *limits;
+        within_root.cpu_quota_us = -1;
+        return limits_write_once(c, path, &within_root, weights, err);
+    }
+    (void)cgroup_walk(cgroup_hierarchy_of(c, CGROUP_CPU), group, lift_quota, &left);
     return left.lifted ? limits_write_once(c, path, limits, weights, err) : r;
 }
 

@@ -155,6 +155,21 @@ FACT(quota_and_period_change_together)
     }
 }
 
+FACT(a_quota_may_exceed_that_of_the_root)
+{
+    const struct rt_resources small = { .cpu_quota_us = 20000, .cpu_period_us = 100000 };
+    const struct rt_resources large = { .cpu_quota_us = 400000, .cpu_period_us = 100000 };
+    AUTO(free) char *root = cgroup_path_in(cgroups, cgroup_hierarchy_of(cgroups, CGROUP_CPU), "", "cpu.cfs_quota_us");
+    struct err err = ERR_INIT;
+    assert_int_equal(rt_cgroup_make(cgroups, POD, &small, &err), 0);
+    if (!only_version_1())
+        return;
+    assert_int_equal(file_write_value(AT_FDCWD, root, "100000", &err), 0);
+    assert_int_equal(rt_cgroup_update(cgroups, POD, &large, &err), 0);
+    assert_value(CGROUP_CPU, POD, "cpu.cfs_quota_us", "-1");
+    assert_int_equal(file_write_value(AT_FDCWD, root, "-1", &err), 0);
+}
+
 /* A child in the group that does work() for ever, or until it ends. Its pid. */
 static pid_t run_in(const char *path, int (*work)(void))
 {
