@@ -87,7 +87,7 @@ spec:
         - { name: logs, emptyDir: {} }
         - { name: host-proc, hostPath: { path: /proc, type: Directory } }
 ---
-# The RuntimeClasses of cluster/runtimeclass.yaml. Remove them here if other nodes need them after this one is deleted.
+# The first class of cluster/runtimeclass.yaml. Remove it here if other nodes need it after this one is deleted.
 apiVersion: node.k8s.io/v1
 kind: RuntimeClass
 metadata:
@@ -99,26 +99,3 @@ scheduling:
   tolerations:
     - { key: oarsman.dev/node, operator: Exists }
     - { key: kubernetes.io/arch, operator: Equal, value: wasm32-wasi } # nodes that are there for Krustlet's manifests
----
-apiVersion: node.k8s.io/v1
-kind: RuntimeClass
-metadata:
-  name: wasmtime
-handler: wasm
-scheduling:
-  nodeSelector:
-    node.oarsman.dev/runtime-wasm: "true"
-  tolerations:
-    - { key: oarsman.dev/node, operator: Exists }
-    - { key: kubernetes.io/arch, operator: Equal, value: wasm32-wasi }
----
-apiVersion: node.k8s.io/v1
-kind: RuntimeClass
-metadata:
-  name: wasmtime-spin-v2
-handler: spin
-scheduling:
-  nodeSelector:
-    node.oarsman.dev/runtime-spin: "true"
-  tolerations:
-    - { key: oarsman.dev/node, operator: Exists }

@@ -252,6 +252,9 @@ void node_create(struct node *n)
     size_t taints_len = node_taints(c, arena, &taints);
     static const struct json_map none;
     struct k8s_node node = { .kind = "Node", .api_version = "v1" };
+    if (!c->register_node && c->virtual_node && log_is_news(clock_boot_ms(), "no node %s", n->facts->name))
+        log_warn("node", "the Node does not exist: apply the manifest again to keep this node", "node=%s",
+                 n->facts->name);
     if (!c->register_node || !taints || !node_take_turn(n, NODE_CREATES, 0, 0))
         return;
     node.metadata.name = n->facts->name;

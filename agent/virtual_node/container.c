@@ -19,6 +19,7 @@
 
 #define CGROUP_FS       "/sys/fs/cgroup"
 #define AGENT_CGROUP    CGROUP_FS "/oarsman-agent"
+#define OOM_GROUP       CGROUP_FS "/memory.oom.group"
 #define SECURITY_FS     "/sys/kernel/security"
 #define KERNEL_FS_FLAGS (MS_NOSUID | MS_NODEV | MS_NOEXEC)
 
@@ -99,7 +100,7 @@ static int nest_cgroup_mounts(const char *host_process, struct err *err)
  * one OOM kill at the container's limit would end all pods. */
 static int prepare_unified_root(struct err *err)
 {
-    const int presence = path_presence(CGROUP_FS "/memory.oom.group", err);
+    const int presence = path_presence(OOM_GROUP, err);
 
     if (presence != PATH_PRESENT)
         return presence < 0 ? presence : 0;
@@ -109,7 +110,7 @@ static int prepare_unified_root(struct err *err)
     /* From now on the host's runtime cannot put the process of a "kubectl exec" into the root, and uses our cgroup. */
     if (file_write_value(AT_FDCWD, CGROUP_FS "/cgroup.subtree_control", "+memory", err) < 0)
         return err->code;
-    return file_write_value(AT_FDCWD, CGROUP_FS "/memory.oom.group", "0", err);
+    return file_write_value(AT_FDCWD, OOM_GROUP, "0", err);
 }
 
 /* Pods get AppArmor profiles if those of the host do. A node of kind hides AppArmor on purpose. */
@@ -134,4 +135,9 @@ int outer_container_prepare(const char *host_process, struct err *err)
     if (nest_cgroup_mounts(host_process, err) < 0 || prepare_unified_root(err) < 0)
         return err->code;
     return mount_security_fs(host_process, err);
+}
+
+void outer_container_maintain(void)
+{
+    (void)file_write_value(AT_FDCWD, OOM_GROUP, "0", NULL); /* Cgroup v1 has no such file. */
 }

@@ -9,6 +9,8 @@ struct mount_entry;
 int outer_container_check(const char *host_process, struct err *err);
 /* Makes the container's cgroup the root of all visible hierarchies. Call it only after that check. */
 int outer_container_prepare(const char *host_process, struct err *err);
+/* Clears memory.oom.group again, which the host sets with each update of the container's resources. */
+void outer_container_maintain(void);
 
 enum cgroup_mount_action {
     CGROUP_MOUNT_KEEP,    /* It is not a cgroup mount, or shows only the container's cgroup. */

@@ -12,11 +12,19 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "config/config.h"
+#include "container.h"
 #include "daemon/daemon.h"
 
 #undef fork /* PID 1 has no threads, and the agent inherits its configuration and shares its memory. */
 
-enum { RESTART_FIRST_MS = 100, RESTART_MAX_MS = 10000, STABLE_MS = 60000, STOP_ATTEMPTS = 3, EXIT_START_FAILED = 1 };
+enum {
+    RESTART_FIRST_MS = 100,
+    RESTART_MAX_MS = 10000,
+    STABLE_MS = 60000,
+    STOP_ATTEMPTS = 3,
+    EXIT_START_FAILED = 1,
+    MAINTENANCE_S = 10,
+};
 
 int64_t init_after_agent_exit(struct init_state *state, int exit_code, int64_t ran_ms)
 {
@@ -82,7 +90,8 @@ static int run_one_agent(const struct config *config, struct init_state *state)
         for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
             if (pid == agent)
                 return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-        const int signum = sigwaitinfo(&signals, NULL);
+        outer_container_maintain();
+        const int signum = sigtimedwait(&signals, NULL, &(struct timespec){ .tv_sec = MAINTENANCE_S });
         state->is_stopping |= signum == SIGTERM || signum == SIGINT;
     }
 }

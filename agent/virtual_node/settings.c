@@ -15,19 +15,33 @@
 
 enum { MEMORY_MIN_MIB = 128, SHUTDOWN_GRACE_MS = 30000 };
 
-/* The reservation keeps the pods' limit below the container's. The host's kubelet watches the disk. */
-static const char virtual_node_defaults[] = "apiVersion: kubelet.config.k8s.io/v1beta1\n"
-                                            "kind: KubeletConfiguration\n"
-                                            "authentication: {x509: {clientCAFile: " SERVICE_ACCOUNT "/ca.crt}}\n"
-                                            "registerNode: false\n"
-                                            "resolvConf: " VIRTUAL_NODE_RESOLV_CONF "\n"
-                                            "kubeReserved: {memory: 64Mi}\n"
-                                            "evictionHard: {memory.available: 32Mi}\n"
-                                            "makeIPTablesUtilChains: false\n"
-                                            "---\n"
-                                            "apiVersion: oarsman.dev/v1alpha1\n"
-                                            "kind: OarsmanConfiguration\n"
-                                            "images: {pullMemory: 16Mi}\n";
+/* This node must evict a pod that fills the disk before the host evicts the whole node, by default at 15%. A disk that
+ * is nearly full already, which kind allows, must stay usable. */
+static int64_t disk_threshold_bytes(const struct outer_pod *pod)
+{
+    const int64_t of_size = pod->disk_bytes / 5, of_available = pod->disk_available_bytes / 3 * 2;
+
+    return of_size < of_available ? of_size : of_available;
+}
+
+/* The reservation keeps the pods' limit below the container's. maxPods leaves most of the host's addresses to it. */
+static char *virtual_node_defaults(const struct outer_pod *pod)
+{
+    return xasprintf("apiVersion: kubelet.config.k8s.io/v1beta1\n"
+                     "kind: KubeletConfiguration\n"
+                     "authentication: {x509: {clientCAFile: " SERVICE_ACCOUNT "/ca.crt}}\n"
+                     "registerNode: false\n"
+                     "maxPods: 32\n"
+                     "resolvConf: " VIRTUAL_NODE_RESOLV_CONF "\n"
+                     "kubeReserved: {memory: 64Mi}\n"
+                     "evictionHard: {memory.available: 32Mi, nodefs.available: %lldMi}\n"
+                     "makeIPTablesUtilChains: false\n"
+                     "---\n"
+                     "apiVersion: oarsman.dev/v1alpha1\n"
+                     "kind: OarsmanConfiguration\n"
+                     "images: {pullMemory: 16Mi}\n",
+                     (long long)(disk_threshold_bytes(pod) >> 20) + 1);
+}
 
 /* A pod's search list begins with NAMESPACE.svc.DOMAIN, svc.DOMAIN and DOMAIN. */
 static void default_to_outer_dns(struct config *c, const struct outer_pod *pod)
@@ -80,10 +94,12 @@ static char *private_bridge_cidr(const char *node_name)
 int virtual_node_configure(struct config *c, const struct outer_pod *pod, char *const *flags,
                            const struct config_warn *warn, struct err *err)
 {
+    AUTO(free) char *defaults = virtual_node_defaults(pod);
+
     if (pod->memory_bytes < (int64_t)(MEMORY_MIN_MIB * MIB))
         return err_set(err, -EINVAL, "resources.limits.memory: the container needs a limit of at least %dMi",
                        MEMORY_MIN_MIB);
-    if (config_parse_documents(c, "defaults", virtual_node_defaults, strlen(virtual_node_defaults), warn, err) < 0)
+    if (config_parse_documents(c, "defaults", defaults, strlen(defaults), warn, err) < 0)
         return err->code;
     default_to_outer_dns(c, pod);
     if (c->wasm_compile_bytes > pod->memory_bytes / 2)

@@ -8,9 +8,10 @@
 #define VIRTUAL_NODE_RESOLV_CONF "/run/virtual-node/resolv.conf"
 
 struct outer_pod {
-    const char *resolv_conf;         /* the file's text */
-    const char *api_host, *api_port; /* from the environment; NULL: not set */
-    int64_t memory_bytes;            /* the container's limit; 0: none */
+    const char *resolv_conf;                  /* the file's text */
+    const char *api_host, *api_port;          /* from the environment; NULL: not set */
+    int64_t memory_bytes;                     /* the container's limit; 0: none */
+    int64_t disk_bytes, disk_available_bytes; /* of the host's file system that holds the pod's volumes */
 };
 
 /* Applies a virtual node's defaults to config, and then the flags. network_mode is NULL unless they set it. */

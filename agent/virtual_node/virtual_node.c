@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/statvfs.h>
 
 #include "base/err.h"
 #include "base/file.h"
@@ -45,14 +46,19 @@ static int configure_from_pod(struct config *config, char *const *flags, struct 
     const struct config_warn warn = { .fn = on_setting_warning, .user = config };
     AUTO(buf_done) struct buf outer_resolv_conf = BUF_INIT(LIMIT_RESOLV_CONF_BYTES);
     struct container_limits limits;
+    struct statvfs disk;
 
+    if (statvfs("/var/lib", &disk) < 0)
+        return err_errno(err, errno, "/var/lib");
     if (machine_container_limits("/sys", &limits, err) < 0 ||
         file_read_optional(AT_FDCWD, "/etc/resolv.conf", &outer_resolv_conf, err) < 0)
         return err->code;
     const struct outer_pod pod = { .resolv_conf = buf_str(&outer_resolv_conf),
                                    .api_host = getenv("KUBERNETES_SERVICE_HOST"),
                                    .api_port = getenv("KUBERNETES_SERVICE_PORT"),
-                                   .memory_bytes = limits.memory_bytes };
+                                   .memory_bytes = limits.memory_bytes,
+                                   .disk_bytes = (int64_t)(disk.f_blocks * disk.f_frsize),
+                                   .disk_available_bytes = (int64_t)(disk.f_bavail * disk.f_frsize) };
     AUTO(free) char *resolv_conf = virtual_node_resolv_conf(&pod);
 
     if (write_generated_file(VIRTUAL_NODE_RESOLV_CONF, resolv_conf, err) < 0 ||

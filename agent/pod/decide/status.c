@@ -444,6 +444,8 @@ static bool add_addresses(const struct k8s_pod *pod, const struct pod_record *r,
     struct k8s_host_ip *hosts = arena_alloc(arena, (policy->host_ips_len + 1) * sizeof(*hosts));
     const char *const *ips = pod->spec.host_network ? policy->host_ips : (const char *const *)r->pod_ips;
     size_t len = pod->spec.host_network ? policy->host_ips_len : strv_len(r->pod_ips);
+    if (policy->is_virtual_node && r->live.replaced) /* With an address, it would be a ready endpoint of Services. */
+        len = 0;
     struct k8s_pod_ip *pods = arena_alloc(arena, (len + 1) * sizeof(*pods));
     if (!hosts || !pods)
         return false;

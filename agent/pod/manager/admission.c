@@ -292,7 +292,7 @@ static void check_support(struct pod_worker *w, struct arena *arena)
 {
     const struct k8s_pod *pod = worker_pod(w);
     const struct pod_settings *s = w->pods->settings;
-    const char *skipped = s->is_virtual_node ? virtual_node_skip_message(pod, arena) : NULL;
+    const char *skipped = s->policy.is_virtual_node ? virtual_node_skip_message(pod, arena) : NULL;
     const char *replaced = s->makes_network ? replaced_message(pod, arena) : NULL;
 
     if (skipped) {

@@ -120,7 +120,8 @@ static void on_status_response(void *user, const struct err *err)
     if (w) {
         const struct now now = clock_now();
 
-        w->status_is_denied = err && (err->code == -EACCES || err->code == -EPERM);
+        /* The server closes the connection after a 401, so later requests may fail with other errors. */
+        w->status_is_denied = err && (w->status_is_denied || err->code == -EACCES || err->code == -EPERM);
         if (!status_sync_end(&w->status, worker_pod(w), w->record, err ? err->code : 0, &w->pods->settings->policy,
                              &now))
             log_warn("pod", "cannot report the pod status, retrying", "pod=%s/%s error=" LOG_Q, w->record->namespace_,

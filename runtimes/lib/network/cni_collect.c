@@ -217,6 +217,7 @@ static void collector_scan(struct cni_collector *c)
     w->collector = c;
     w->scan = (struct cni_scan){ .arena = arena,
                                  .dir = n->cni.record_dir,
+                                 .host_process = n->cni.host_process,
                                  .is_first = !c->first_scan_ms,
                                  .uses_cni = n->mode == &network_cni,
                                  .config = config,

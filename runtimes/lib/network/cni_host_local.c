@@ -69,9 +69,11 @@ char *host_local_dir(const struct cni_config *config)
     return xasprintf("%s/%s", str_or(data_dir, DEFAULT_DATA_DIR), config->name);
 }
 
-void host_local_each(const struct cni_config *config, host_local_fn fn, void *user)
+void host_local_each(const struct cni_config *config, const char *host_process, host_local_fn fn, void *user)
 {
     AUTO(free) char *dir = host_local_dir(config);
+    if (host_process)
+        free(TAKE(dir, cni_host_path(host_process, dir)));
     struct host_local_listing listing = { dir, fn, user };
     if (path_is_name(config->name))
         (void)path_each(dir, host_local_visit, &listing, NULL); /* Most plugins have no such directory. */

@@ -202,10 +202,11 @@ static bool is_cached_by_libcni(const struct cni_scan *scan, const char *id)
     return false;
 }
 
-/* Nothing that runs can own a reservation that is older than the boot. */
+/* Nothing that runs can own a reservation that is older than the boot. A container is never its host's only runtime. */
 static bool is_from_our_earlier_boot(const struct cni_scan *scan, const struct host_local_reservation *reservation)
 {
-    return scan->owner_since_wall_ns > 0 && reservation->modified_wall_ns >= scan->owner_since_wall_ns &&
+    return !scan->host_process && scan->owner_since_wall_ns > 0 &&
+           reservation->modified_wall_ns >= scan->owner_since_wall_ns &&
            reservation->modified_wall_ns < scan->boot_wall_ns;
 }
 
@@ -257,5 +258,5 @@ void cni_scan_run(struct cni_scan *scan)
     for (size_t i = 0; i < scan->lost_len; i++)
         if (scan->lost[i].was_in_use)
             add_unrecorded(scan, &scan->lost[i]);
-    host_local_each(scan->config, scan_reservation, scan);
+    host_local_each(scan->config, scan->host_process, scan_reservation, scan);
 }

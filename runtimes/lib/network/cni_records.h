@@ -18,6 +18,7 @@ void cni_record_remove_later(struct rt_network *n, const char *sandbox_id, work_
 struct cni_scan {
     struct arena *arena;
     const char *dir;
+    const char *host_process;        /* as in rt_network_config */
     bool is_first;                   /* No ADD or DEL runs during the first scan, so it may repair any file. */
     bool uses_cni;                   /* The node is in the CNI mode. */
     const struct cni_config *config; /* This is the active configuration, or NULL. */
@@ -42,7 +43,7 @@ struct host_local_reservation {
 };
 typedef void (*host_local_fn)(void *user, const struct host_local_reservation *reservation);
 char *host_local_dir(const struct cni_config *config); /* of the reservations; the caller frees it. Pure. */
-void host_local_each(const struct cni_config *config, host_local_fn fn, void *user);
+void host_local_each(const struct cni_config *config, const char *host_process, host_local_fn fn, void *user);
 /* Deletes the reservation if it is still empty. No DEL can release it, because it names no container. */
 void host_local_remove_empty(const struct host_local_reservation *reservation);
 

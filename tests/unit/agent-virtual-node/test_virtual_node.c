@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/mount_table.h"
+#include "config/thresholds.h"
 #include "container.h"
 #include "fact.h"
 #include "init.h"
@@ -102,6 +103,25 @@ FACT(the_defaults_come_from_the_pod)
     assert_false(c.register_node);
     assert_int_equal(c.wasm_compile_bytes, 256 << 20);
     assert_int_equal(config_shutdown_seconds(&c), 30);
+}
+
+FACT(the_disk_threshold_is_above_the_hosts_but_below_the_free_space)
+{
+    static const struct {
+        int64_t available_mib;
+        const char *threshold;
+    } cases[] = { { 900, "201Mi" }, { 300, "201Mi" }, { 30, "21Mi" }, { 0, "1Mi" } };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(config_done) struct config c;
+        struct outer_pod pod = usual_pod;
+        struct err err = ERR_INIT;
+
+        pod.disk_bytes = 1000 << 20;
+        pod.disk_available_bytes = cases[i].available_mib << 20;
+        assert_int_equal(configure(&c, &pod, "", &err), 0);
+        assert_string_equal(config_threshold(&c.eviction_hard, "nodefs.available"), cases[i].threshold);
+    }
 }
 
 FACT(flags_replace_the_defaults)

@@ -153,3 +153,18 @@ FACT(a_record_with_a_host_port_on_an_ipv6_address_is_not_damaged)
     assert_non_null(r);
     assert_int_equal(r->ports.len, 1);
 }
+
+FACT(on_the_host_of_a_container_only_recorded_addresses_are_released)
+{
+    assert_int_equal(symlink("/", fact_path("root")), 0);
+    scan.host_process = fact_folder();
+    reserve("10.0.0.2", ID("0") "\r\neth0", EARLIER_BOOT_S);
+    reserve("10.0.0.3", "", EARLIER_BOOT_S);
+    reserve("10.0.0.4", "", EARLIER_BOOT_S);
+    put_record("ours", ",'addresses':['10.0.0.4']");
+    cni_scan_run(&scan);
+    assert_int_equal(unlink(fact_path("root")), 0);
+    assert_int_equal(map_len(&scan.stale), 1);
+    assert_true(path_exists(fact_path("pods/10.0.0.3")));
+    assert_false(path_exists(fact_path("pods/10.0.0.4")));
+}

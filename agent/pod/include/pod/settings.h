@@ -30,12 +30,12 @@ struct pod_settings {
     const char *seccomp_dir;           /* of localhost profiles: "/var/lib/kubelet/seccomp" */
     bool seccomp_default;              /* RuntimeDefault where a pod says nothing */
     bool makes_network;                /* neither kube-proxy nor a CNI plugin has anything to do here */
-    bool is_virtual_node, uses_host_cni; /* see decide/virtual_node.h */
-    struct rt_resources all_pods;        /* limits of all pods together; what is 0 stays as it is */
-    int64_t pids_limit;                  /* of a pod; 0: none */
-    struct user_pool users;              /* for pods with a user namespace of their own */
-    int64_t log_max_bytes;               /* of one log file: beyond it is rotated */
-    int64_t log_max_files;               /* of one container, the current one included */
+    bool uses_host_cni;                /* see decide/virtual_node.h */
+    struct rt_resources all_pods;      /* limits of all pods together; what is 0 stays as it is */
+    int64_t pids_limit;                /* of a pod; 0: none */
+    struct user_pool users;            /* for pods with a user namespace of their own */
+    int64_t log_max_bytes;             /* of one log file: beyond it is rotated */
+    int64_t log_max_files;             /* of one container, the current one included */
     int64_t log_check_ms;
     int64_t old_logs_bytes;   /* of one container's runs before the previous one; 0: none are kept */
     int64_t max_boost_ms;     /* the longest startup CPU boost; 0: none is allowed */

@@ -61,4 +61,5 @@ struct pod_policy {
     int64_t restart_backoff_max_ms; /* 300 s; at least 1 s */
     int64_t pull_backoff_max_ms;    /* 300 s */
     bool disk_is_short;             /* of what has ended, only what the status needs is kept */
+    bool is_virtual_node;
 };
