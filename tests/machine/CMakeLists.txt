@@ -15,6 +15,8 @@ set_tests_properties(machine_cri PROPERTIES LABELS machine TIMEOUT 1800 SKIP_RET
 add_test(NAME machine_kubeadm_init COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubeadm-init ${CMAKE_BINARY_DIR}-package)
 set_tests_properties(machine_kubeadm_init PROPERTIES LABELS machine TIMEOUT 3000 SKIP_RETURN_CODE 77
   ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
+add_test(NAME machine_virtual_node COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/virtual-node ${CMAKE_BINARY_DIR})
+set_tests_properties(machine_virtual_node PROPERTIES LABELS machine TIMEOUT 3600 SKIP_RETURN_CODE 77)
 foreach(manager systemd openrc)
   add_test(NAME machine_tarball_${manager}
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tarball ${CMAKE_BINARY_DIR}-package ${CMAKE_BINARY_DIR}-release/dist ${manager})

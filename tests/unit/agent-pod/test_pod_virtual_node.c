@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "decide/virtual_node.h"
 
+#include "decide/note.h"
+#include "decide/status.h"
 #include "fixture.h"
 
 EACH_FACT(scene_setup, scene_done);
@@ -41,4 +43,17 @@ FACT(a_host_port_needs_the_host_network)
         assert_true(str_has_prefix(str_or(virtual_node_host_port_message(scene.pod, scene.arena), "accepted"),
                                    cases[i].message));
     }
+}
+
+FACT(a_skipped_pod_has_no_address_that_a_service_could_use)
+{
+    static const char *const host_ips[] = { "10.1.0.2" };
+    const struct pod_policy policy = { .host_ips = host_ips, .host_ips_len = 1, .is_virtual_node = true };
+    const struct pod_observed seen = { .listed = true };
+    const struct now now = { .wall_ns = 1 };
+
+    scene_use("{'spec':{'hostNetwork':true,'containers':[{'name':'a'}]}}");
+    assert_string_equal(pod_status(scene.pod, scene.record, &seen, &policy, &now, scene.arena)->pod_ip, "10.1.0.2");
+    note_replaced(scene.record, "x is not run here");
+    assert_null(pod_status(scene.pod, scene.record, &seen, &policy, &now, scene.arena)->pod_ip);
 }
