@@ -128,6 +128,11 @@ bool node_status_is_stored(const struct node *n)
     return !difference || difference == n->writers[NODE_PATCHES_STATUS].persistent;
 }
 
+bool node_status_is_unwritable(const struct node *n)
+{
+    return n->is_denied || (!n->object && !n->config->register_node && k8s_watch_listed(&n->watch));
+}
+
 void node_build_status(struct node *n, bool beat)
 {
     const struct k8s_node *now = node_of(n->object);
@@ -247,6 +252,9 @@ void node_create(struct node *n)
     size_t taints_len = node_taints(c, arena, &taints);
     static const struct json_map none;
     struct k8s_node node = { .kind = "Node", .api_version = "v1" };
+    if (!c->register_node && c->virtual_node && log_is_news(clock_boot_ms(), "no node %s", n->facts->name))
+        log_warn("node", "the Node does not exist: apply the manifest again to keep this node", "node=%s",
+                 n->facts->name);
     if (!c->register_node || !taints || !node_take_turn(n, NODE_CREATES, 0, 0))
         return;
     node.metadata.name = n->facts->name;
@@ -361,6 +369,7 @@ void node_on_answer(struct k8s_call *c, const struct k8s_result *r)
 {
     struct node *n = container_of(c, struct node, call);
     bool refused = r->outcome == K8S_FORBIDDEN || r->outcome == K8S_INVALID;
+    n->is_denied = n->doing != NODE_PATCHES_LABELS && (r->outcome == K8S_UNAUTHORIZED || r->outcome == K8S_FORBIDDEN);
     if (n->doing == NODE_PATCHES_LABELS && refused) { /* NodeRestriction: a node without its labels is still a node */
         log_warn("node", "the API server refused the labels, continuing without them", "node=%s error=" LOG_Q,
                  n->facts->name, LOG_QUOTE(r->err.msg));
