@@ -74,6 +74,9 @@ void measure_signals(struct measurer *m, struct observations *ret)
     };
     if (used >= 0)
         ret->of[SIGNAL_PODS_MEMORY] = (struct observation){ limit > used ? limit - used : 0, limit };
+    /* A Wasm compiler can use up a small virtual node. The kernel then kills it, and no pod needs to be evicted. */
+    if (m->config->virtual_node)
+        ret->of[SIGNAL_MEMORY] = ret->of[SIGNAL_PODS_MEMORY];
 }
 
 /* ---- pods ---- */
