@@ -12,7 +12,6 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "base/log_format.h"
 #include "base/mem.h"
 #include "base/program.h"
 #include "base/str.h"
@@ -44,27 +43,11 @@ int command_fail(const char *name, const char *fmt, ...)
 
 /* ---- agent ---- */
 
-/* Returns whether the format is JSON. */
-static bool select_log_format(const struct config *config)
-{
-    const bool json = str_eq(config->log_format, "json");
-
-    log_set_format(json ? LOG_FORMAT_JSON : LOG_FORMAT_TEXT);
-    return json;
-}
-
-/* Warnings come after all settings have been read, but before config_parse() returns. */
-static void agent_on_warn(void *user, const char *text)
-{
-    (void)select_log_format(user);
-    log_warn("config", "configuration", "warning=" LOG_Q, LOG_QUOTE(text));
-}
-
 /* config: the defaults. */
 static int run_agent_on(struct config *config, int argc, char **argv)
 {
     AUTO(command_line_done) struct command_line line;
-    const struct config_warn warn = { .fn = agent_on_warn, .user = config };
+    const struct config_warn warn = { .fn = daemon_log_config_warning, .user = config };
     struct err err = ERR_INIT;
 
     if (!command_parse(&command_agent, argc, argv, NULL, &line))
@@ -72,7 +55,7 @@ static int run_agent_on(struct config *config, int argc, char **argv)
     if (*line.names)
         return command_fail("agent", "unexpected argument \"%s\": flags begin with --", *line.names);
     const int r = config_parse(config, (int)strv_len(line.settings), line.settings, &warn, &err);
-    const bool json = select_log_format(config);
+    const bool json = daemon_select_log_format(config);
     if (r >= 0 && daemon_run(config, &err) >= 0)
         return 0;
     if (!json)

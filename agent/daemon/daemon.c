@@ -20,6 +20,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/log_format.h"
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/state_file.h"
@@ -50,6 +51,21 @@ static void on_config_warning(void *user, const char *text)
 {
     (void)user;
     log_warn(mod, "configuration", "warning=" LOG_Q, LOG_QUOTE(text));
+}
+
+bool daemon_select_log_format(const struct config *config)
+{
+    const bool json = str_eq(config->log_format, "json");
+
+    log_set_format(json ? LOG_FORMAT_JSON : LOG_FORMAT_TEXT);
+    return json;
+}
+
+/* Warnings come after all settings have been read, but before config_parse() returns. */
+void daemon_log_config_warning(void *config, const char *text)
+{
+    (void)daemon_select_log_format(config);
+    log_warn("config", "configuration", "warning=" LOG_Q, LOG_QUOTE(text));
 }
 
 static void on_slow(const char *source_name, int64_t took_ms)

@@ -10,10 +10,10 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "base/log_format.h"
 #include "base/presence.h"
 #include "base/str.h"
 #include "container.h"
+#include "daemon/daemon.h"
 #include "init.h"
 #include "machine/addresses.h"
 #include "machine/container.h"
@@ -22,17 +22,6 @@
 
 #define HOST_PROC    "/host/proc"
 #define HOST_RECORDS "/var/lib/cni/oarsman-virtual-node" /* with a directory for each node */
-
-static void apply_log_format(const struct config *config)
-{
-    log_set_format(str_eq(config->log_format, "json") ? LOG_FORMAT_JSON : LOG_FORMAT_TEXT);
-}
-
-static void on_setting_warning(void *config, const char *text)
-{
-    apply_log_format(config);
-    log_warn("config", "configuration", "warning=" LOG_Q, LOG_QUOTE(text));
-}
 
 static int write_generated_file(const char *path, const char *text, struct err *err)
 {
@@ -43,7 +32,7 @@ static int write_generated_file(const char *path, const char *text, struct err *
 
 static int configure_from_pod(struct config *config, char *const *flags, struct err *err)
 {
-    const struct config_warn warn = { .fn = on_setting_warning, .user = config };
+    const struct config_warn warn = { .fn = daemon_log_config_warning, .user = config };
     AUTO(buf_done) struct buf outer_resolv_conf = BUF_INIT(LIMIT_RESOLV_CONF_BYTES);
     struct container_limits limits;
     struct statvfs disk;
@@ -64,7 +53,7 @@ static int configure_from_pod(struct config *config, char *const *flags, struct 
     if (write_generated_file(VIRTUAL_NODE_RESOLV_CONF, resolv_conf, err) < 0 ||
         virtual_node_configure(config, &pod, flags, &warn, err) < 0)
         return err->code;
-    apply_log_format(config);
+    (void)daemon_select_log_format(config);
     if (!pod.api_host || !pod.api_port)
         return 0;
     AUTO(free) char *kubeconfig = virtual_node_kubeconfig(&pod, config->hostname_override);

@@ -4,8 +4,13 @@
  */
 #pragma once
 
+#include <stdbool.h>
+
 struct config;
 struct err;
+
+bool daemon_select_log_format(const struct config *config);     /* Returns whether the format is JSON. */
+void daemon_log_config_warning(void *config, const char *text); /* the callback for config_parse() */
 
 /*
  * Runs until SIGTERM or SIGINT, and leaves the pods running. config: borrowed. An error is one of the start: once it
