@@ -219,10 +219,11 @@ static bool read_root_cpu_value(const struct rt_cgroups *c, const char *file, ui
 /* The root has a quota if the node runs in a container. Version 1 refuses a larger one below it. */
 static bool quota_exceeds_root(const struct rt_cgroups *c, const struct rt_resources *limits)
 {
+    const uint64_t own_period_us = limits->cpu_period_us ? limits->cpu_period_us : PERIOD_DEFAULT_US;
     uint64_t quota_us, period_us;
-    return limits->cpu_period_us && read_root_cpu_value(c, "cpu.cfs_quota_us", &quota_us) &&
+    return read_root_cpu_value(c, "cpu.cfs_quota_us", &quota_us) &&
            read_root_cpu_value(c, "cpu.cfs_period_us", &period_us) &&
-           (double)limits->cpu_quota_us * (double)period_us > (double)quota_us * (double)limits->cpu_period_us;
+           (double)limits->cpu_quota_us * (double)period_us > (double)quota_us * (double)own_period_us;
 }
 
 /* Version 1 lets no group have a smaller quota than one below it, also where all have ended: the group of a container

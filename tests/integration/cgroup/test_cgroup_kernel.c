@@ -167,6 +167,8 @@ FACT(a_quota_may_exceed_that_of_the_root)
     assert_int_equal(file_write_value(AT_FDCWD, root, "100000", &err), 0);
     assert_int_equal(rt_cgroup_update(cgroups, POD, &large, &err), 0);
     assert_value(CGROUP_CPU, POD, "cpu.cfs_quota_us", "-1");
+    assert_int_equal(rt_cgroup_make(cgroups, POD "/new", &large, &err), 0);
+    assert_value(CGROUP_CPU, POD "/new", "cpu.cfs_quota_us", "-1");
     assert_int_equal(file_write_value(AT_FDCWD, root, "-1", &err), 0);
 }
 
