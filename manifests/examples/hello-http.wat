@@ -1,0 +1,107 @@
+;; SPDX-License-Identifier: Apache-2.0
+;; An HTTP handler (WASI 0.2) that sends the same line to every client. It is in the text format so that the demo needs no
+;; compiler. The imports repeat WASI's declarations, and the program is the function "handle".
+(component
+  (import "wasi:io/error@0.2.0" (instance $errors (export "error" (type (sub resource)))))
+  (alias export $errors "error" (type $error))
+  (import "wasi:io/streams@0.2.0" (instance $streams
+    (export "error" (type $cause (eq $error)))
+    (export "output-stream" (type $stream (sub resource)))
+    (type $failures (variant (case "last-operation-failed" (own $cause)) (case "closed")))
+    (export "stream-error" (type $failure (eq $failures)))
+    (export "[method]output-stream.blocking-write-and-flush"
+      (func (param "self" (borrow $stream)) (param "contents" (list u8)) (result (result (error $failure)))))))
+  (alias export $streams "output-stream" (type $output-stream))
+
+  (import "wasi:http/types@0.2.0" (instance $http
+    (export "output-stream" (type $stream (eq $output-stream)))
+    (export "fields" (type $fields (sub resource)))
+    (export "incoming-request" (type (sub resource)))
+    (export "outgoing-response" (type $response (sub resource)))
+    (export "outgoing-body" (type $body (sub resource)))
+    (export "response-outparam" (type $outparam (sub resource)))
+    (type $dns-record (record (field "rcode" (option string)) (field "info-code" (option u16))))
+    (export "DNS-error-payload" (type $dns (eq $dns-record)))
+    (type $alert-record (record (field "alert-id" (option u8)) (field "alert-message" (option string))))
+    (export "TLS-alert-received-payload" (type $alert (eq $alert-record)))
+    (type $size-record (record (field "field-name" (option string)) (field "field-size" (option u32))))
+    (export "field-size-payload" (type $size (eq $size-record)))
+    (type $codes (variant
+      (case "DNS-timeout") (case "DNS-error" $dns) (case "destination-not-found") (case "destination-unavailable")
+      (case "destination-IP-prohibited") (case "destination-IP-unroutable") (case "connection-refused")
+      (case "connection-terminated") (case "connection-timeout") (case "connection-read-timeout")
+      (case "connection-write-timeout") (case "connection-limit-reached") (case "TLS-protocol-error")
+      (case "TLS-certificate-error") (case "TLS-alert-received" $alert) (case "HTTP-request-denied")
+      (case "HTTP-request-length-required") (case "HTTP-request-body-size" (option u64))
+      (case "HTTP-request-method-invalid") (case "HTTP-request-URI-invalid") (case "HTTP-request-URI-too-long")
+      (case "HTTP-request-header-section-size" (option u32)) (case "HTTP-request-header-size" (option $size))
+      (case "HTTP-request-trailer-section-size" (option u32)) (case "HTTP-request-trailer-size" $size)
+      (case "HTTP-response-incomplete") (case "HTTP-response-header-section-size" (option u32))
+      (case "HTTP-response-header-size" $size) (case "HTTP-response-body-size" (option u64))
+      (case "HTTP-response-trailer-section-size" (option u32)) (case "HTTP-response-trailer-size" $size)
+      (case "HTTP-response-transfer-coding" (option string)) (case "HTTP-response-content-coding" (option string))
+      (case "HTTP-response-timeout") (case "HTTP-upgrade-failed") (case "HTTP-protocol-error") (case "loop-detected")
+      (case "configuration-error") (case "internal-error" (option string))))
+    (export "error-code" (type $code (eq $codes)))
+    (export "[constructor]fields" (func (result (own $fields))))
+    (export "[constructor]outgoing-response" (func (param "headers" (own $fields)) (result (own $response))))
+    (export "[method]outgoing-response.body" (func (param "self" (borrow $response)) (result (result (own $body)))))
+    (export "[method]outgoing-body.write" (func (param "self" (borrow $body)) (result (result (own $stream)))))
+    (export "[static]outgoing-body.finish"
+      (func (param "this" (own $body)) (param "trailers" (option (own $fields))) (result (result (error $code)))))
+    (export "[static]response-outparam.set"
+      (func (param "param" (own $outparam)) (param "response" (result (own $response) (error $code)))))))
+  (alias export $http "incoming-request" (type $request))
+  (alias export $http "response-outparam" (type $outparam))
+
+  ;; Only the text of an error would need an allocation.
+  (core module $heap
+    (memory (export "memory") 1)
+    (func (export "realloc") (param i32 i32 i32 i32) (result i32) unreachable))
+  (core instance $heap (instantiate $heap))
+  (alias core export $heap "memory" (core memory $memory))
+  (alias core export $heap "realloc" (core func $realloc))
+  (core func $headers (canon lower (func $http "[constructor]fields")))
+  (core func $response (canon lower (func $http "[constructor]outgoing-response")))
+  (core func $body (canon lower (func $http "[method]outgoing-response.body") (memory $memory)))
+  (core func $send (canon lower (func $http "[static]response-outparam.set") (memory $memory)))
+  (core func $open (canon lower (func $http "[method]outgoing-body.write") (memory $memory)))
+  (core func $write (canon lower (func $streams "[method]output-stream.blocking-write-and-flush") (memory $memory)))
+  (core func $close (canon resource.drop $output-stream))
+  (core func $finish (canon lower (func $http "[static]outgoing-body.finish") (memory $memory) (realloc $realloc)))
+
+  (core module $main
+    (import "heap" "memory" (memory 1))
+    (import "wasi" "headers" (func $headers (result i32)))
+    (import "wasi" "response" (func $response (param i32) (result i32)))
+    (import "wasi" "body" (func $body (param i32 i32)))
+    (import "wasi" "send" (func $send (param i32 i32 i32 i32 i64 i32 i32 i32 i32)))
+    (import "wasi" "open" (func $open (param i32 i32)))
+    (import "wasi" "write" (func $write (param i32 i32 i32 i32)))
+    (import "wasi" "close" (func $close (param i32)))
+    (import "wasi" "finish" (func $finish (param i32 i32 i32 i32)))
+    (data (i32.const 64) "Hello from WebAssembly\n")
+    ;; Each call stores its result at address 0, so a returned handle is at address 4.
+    (func (export "handle") (param $request i32) (param $outparam i32)
+      (local $response i32) (local $body i32) (local $stream i32)
+      (local.set $response (call $response (call $headers)))
+      (call $body (local.get $response) (i32.const 0))
+      (local.set $body (i32.load (i32.const 4)))
+      (call $send (local.get $outparam) (i32.const 0) (local.get $response)
+        (i32.const 0) (i64.const 0) (i32.const 0) (i32.const 0) (i32.const 0) (i32.const 0))
+      (call $open (local.get $body) (i32.const 0))
+      (local.set $stream (i32.load (i32.const 4)))
+      (call $write (local.get $stream) (i32.const 64) (i32.const 23) (i32.const 0))
+      (call $close (local.get $stream))
+      (call $finish (local.get $body) (i32.const 0) (i32.const 0) (i32.const 0))))
+  (core instance $main (instantiate $main
+    (with "heap" (instance $heap))
+    (with "wasi" (instance
+      (export "headers" (func $headers)) (export "response" (func $response)) (export "body" (func $body))
+      (export "send" (func $send)) (export "open" (func $open)) (export "write" (func $write))
+      (export "close" (func $close)) (export "finish" (func $finish))))))
+
+  (func $handle (param "request" (own $request)) (param "response-out" (own $outparam))
+    (canon lift (core func $main "handle")))
+  (instance $handler (export "handle" (func $handle)))
+  (export "wasi:http/incoming-handler@0.2.0" (instance $handler)))
