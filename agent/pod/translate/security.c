@@ -149,6 +149,7 @@ int translate_security(const struct translate_container_in *in, struct arena *ar
 {
     const struct k8s_security_context *c = own(&in->ref);
     struct opt_i64 user = run_as_user(in->pod, &in->ref), group = run_as_group(in->pod, &in->ref);
+    const enum rt_namespace_mode pid = translate_pid_mode(&in->pod->spec);
     int r = check_non_root(in, err);
     if (r < 0)
         return r;
@@ -163,10 +164,10 @@ int translate_security(const struct translate_container_in *in, struct arena *ar
         .gid = group.value,
         .selinux = pod_selinux_options(in->pod, in->ref.spec),
         .unmasked_proc = str_eq(c->proc_mount, "Unmasked"),
-        .pid = in->ref.target && !in->pod->spec.host_pid ? RT_NS_TARGET : translate_pid_mode(&in->pod->spec),
+        .pid = in->ref.target && pid == RT_NS_CONTAINER ? RT_NS_TARGET : pid,
         .target_container_id = arena_strdup(arena, in->target_id),
     };
-    if (ret->pid == RT_NS_TARGET && !in->target_id)
+    if (in->ref.target && !in->target_id)
         return REFUSE(err, "unable to find target container %s", in->ref.target);
     if (c->capabilities) {
         const struct k8s_capabilities *caps = c->capabilities;

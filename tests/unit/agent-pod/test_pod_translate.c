@@ -242,6 +242,21 @@ FACT(the_id_of_a_debuggers_target_is_copied)
     assert_string_equal(s.target_container_id, "first");
 }
 
+/* It can therefore start after its target has exited. */
+FACT(a_debugger_joins_a_shared_pid_namespace_once_its_target_has_run)
+{
+    struct translate_container_in in = { .settings = &settings, .target_id = "first" };
+    struct rt_security s;
+
+    in.pod = use("{'spec':{'shareProcessNamespace':true,'containers':[{'name':'a'}],"
+                 "'ephemeralContainers':[{'name':'d','targetContainerName':'a'}]}}");
+    in.ref = containers_at(in.pod, 1);
+    assert_int_equal(translate_security(&in, arena, &s, NULL), 0);
+    assert_int_equal(s.pid, RT_NS_POD);
+    in.target_id = NULL;
+    assert_true(translate_security(&in, arena, &s, NULL) < 0);
+}
+
 FACT(the_container_wins_over_the_pod)
 {
     struct rt_security s;
