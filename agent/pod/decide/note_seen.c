@@ -302,8 +302,8 @@ static bool is_settled(const struct container_record *c)
 static void leave_behind(struct container_record *c)
 {
     c->live.image_check_sandbox = 0;
-    const bool has_exited = c->current->state ==
-                            RT_CONTAINER_EXITED; /* A run that was only created has been removed. */
+    /* A run that was only created has been removed. */
+    const bool has_exited = c->current->state == RT_CONTAINER_EXITED;
     if (c->kind == CONTAINER_EPHEMERAL || (!has_exited && c->previous->state != RT_CONTAINER_EXITED))
         return;
     const bool was_killed = has_exited && c->stop == RUN_STOP_RESTART_ALL && !c->before_restart_all;

@@ -154,7 +154,7 @@ static bool is_uninitialized(const struct container_ref *c, const struct contain
 {
     if (c->kind == CONTAINER_INIT)
         return !container_is_ready(c, rec);
-    return c->kind == CONTAINER_SIDECAR && !container_is_started(c, rec);
+    return c->kind == CONTAINER_SIDECAR && (!container_is_started(c, rec) || rec->stop != RUN_STOP_NONE);
 }
 
 static struct verdict_of_condition scheduled(const struct conditions_in *in)

@@ -477,3 +477,11 @@ FACT(a_pod_stays_initialized_if_its_sidecar_exits_before_a_main_container_runs)
     scene_see("s0 s=exit:1", 1000);
     assert_string_equal(condition("Initialized", 1000)->status, "True");
 }
+
+FACT(a_pod_whose_sidecar_is_stopping_does_not_become_initialized)
+{
+    scene_use("{" DELETED "'spec':{'initContainers':[{'name':'s','image':'i','restartPolicy':'Always'},"
+              "{'name':'i','image':'i'}]," ONE "}}");
+    scene_see("s0 s=run i=exit", 1000);
+    assert_string_equal(condition("Initialized", 1000)->status, "False");
+}
