@@ -59,7 +59,8 @@ class Rule:
         if self.both and not re.fullmatch(self.both, f"{difference.kubelet}\n{difference.oarsman}"):
             return False
         texts = (self.after, situation.history), (self.pod, situation.pod), (self.when, situation.state)
-        return all(re.search(pattern.replace("@C@", re.escape(difference.container)), text, re.DOTALL)
+        container, value = re.escape(difference.container), re.escape(difference.kubelet)
+        return all(re.search(pattern.replace("@C@", container).replace("@K@", value), text, re.DOTALL)
                    for pattern, text in texts)
 
 

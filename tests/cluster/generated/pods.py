@@ -33,10 +33,11 @@ def add_hook(dice: Dice, container: Object, kind: str) -> None:
 
 
 def add_probe(dice: Dice, spec: Object, container: Object, kind: str) -> None:
-    """No probe times out, and one refused connection kills no container."""
+    """No probe times out. The kubelet sees an exit late, so a few refused connections kill no container."""
+    thresholds = (2, 3) if kind == "readiness" else (5, 6)
     container[f"{kind}Probe"] = {
         **handler(dice, container, kind), "periodSeconds": 1, "timeoutSeconds": LONG_GRACE_S,
-        "failureThreshold": dice.pick(2, 3), **dice.optional(initialDelaySeconds=1),
+        "failureThreshold": dice.choice(thresholds), **dice.optional(initialDelaySeconds=1),
         **(dice.optional(successThreshold=2) if kind == "readiness"
            else dice.optional(terminationGracePeriodSeconds=spec["terminationGracePeriodSeconds"] + 1))}
 

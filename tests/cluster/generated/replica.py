@@ -103,7 +103,7 @@ class Replica:
         self.manifest["spec"] |= {"nodeName": self.node.name, "tolerations": TOLERATIONS}
         response = await self.call("POST", f"{self.namespace}/pods?fieldValidation=Strict", self.manifest)
         self.watched.is_gone = response["kind"] == "Status"
-        # Without these, the API server tracks no field owners, which is most of its work for a status.
+        # Without these, the API server saves the work of tracking field owners.
         await self.call("PATCH", self.url, {"metadata": {"managedFields": [{}]}})
         return str(response.get("message", ""))
 
@@ -173,7 +173,7 @@ class Replica:
         return bool(self.workload.runs) or self.status_facts().get("condition PodReadyToStartContainers") == "True"
 
     def awaits_volume(self) -> bool:
-        """Only events report a failed mount, but they would double the load on the API server."""
+        """Only events report a failed mount, and the nodes send few, to spare the API server."""
         spec = self.watched.pod.get("spec", self.manifest["spec"])
         debuggers = [] if "debug" in self.workload.runs else spec.get("ephemeralContainers", [])
         waiting = debuggers if self.has_volumes() else containers_of(spec)
@@ -223,11 +223,13 @@ class Replica:
         return may_recover and not self.is_deleted and (has_error or self.awaits_volume())
 
     def errors(self) -> list[str]:
-        """Returns the messages that explain why containers do not run. They are shown, but not compared."""
+        """Returns the messages that explain why a start or a resize fails. They are shown, but not compared."""
         states = [state for each in observe.container_statuses(self.watched.pod)
                   for key in ("state", "lastState") for state in each.get(key, {}).values()]
-        return [f"{self.node.kind}: {state['message']}" for state in states
-                if "message" in state and state.get("reason") not in SELF_EXPLANATORY]
+        failures = [state for state in states if state.get("reason") not in SELF_EXPLANATORY]
+        failures += [each for each in self.watched.pod.get("status", {}).get("conditions", [])
+                     if each["type"] == "PodResizeInProgress"]
+        return [f"{self.node.kind}: {each['message']}" for each in failures if "message" in each]
 
     def failing_starts(self) -> set[str]:
         return {each["name"] for each in observe.container_statuses(self.watched.pod)

@@ -55,7 +55,8 @@ class Trial:
     def situation(self) -> accepted.Situation:
         kubelet, oarsman = self.replicas
         facts = [f"{name}: {value}" for name, value in (oarsman.status_facts() | oarsman.facts(False)).items()]
-        return accepted.Situation(self.history(), self.text, "\n".join(facts + kubelet.errors()))
+        hints = [*kubelet.errors(), f"kubelet: {kubelet.pending_work()}"]
+        return accepted.Situation(self.history(), self.text, "\n".join(facts + hints))
 
     def compare(self, with_processes: bool) -> list[accepted.Difference]:
         if not self.is_compared:
