@@ -3,6 +3,7 @@
  * mirrors.c - reconciles the mirror of each name:
  *
  *   its pod has gone, or it differs   delete it; a new one is created when it has gone
+ *   it shows an exit that is undone   the same, if the API server has rejected the status
  *   there is none                     create it
  *   its status is old                 patch it
  *
@@ -46,6 +47,7 @@ struct mirror {
     struct arena *arena;       /* of status */
     const struct k8s_pod_status *status;
     bool reported; /* the object has the status */
+    bool rejected; /* The API server has found the last status for this object invalid. */
     bool removed;  /* it was deleted, but the watch still has it */
     bool seen;     /* The watch has reported this name since the last creation began. */
     bool busy;     /* a request is pending */
@@ -103,6 +105,7 @@ static void mirror_on_done(void *user, const struct err *err)
         err = NULL;
     if (err)
         k8s_writer_forget(&m->status_writer);
+    m->rejected = err && err->code == -EINVAL;
     mirror_step_end(m, err);
 }
 
@@ -214,6 +217,13 @@ static bool mirror_is_current(const struct mirror *m, const struct k8s_pod *obje
            (created || pod_is_mirror_of(object, K8S_OBJECT_AS(m->pod, k8s_pod)));
 }
 
+/* A static pod's containers run again after a reboot, whatever its restart policy. The API server accepts that only
+ * for a new mirror. */
+static bool mirror_blocks_status(const struct mirror *m, const struct k8s_pod *object)
+{
+    return m->rejected && m->status && pod_status_takes_back_exit(m->status, &object->status);
+}
+
 static void mirror_reconcile(struct mirror *m)
 {
     struct pod_cluster *cluster = m->all->cluster;
@@ -221,7 +231,7 @@ static void mirror_reconcile(struct mirror *m)
 
     if (m->busy || m->removed || loop_timer_running(&m->retry))
         return;
-    if (object && (m->pod ? !mirror_is_current(m, object) : m->all->ready)) {
+    if (object && (m->pod ? !mirror_is_current(m, object) || mirror_blocks_status(m, object) : m->all->ready)) {
         m->busy = true;
         cluster->ops->remove(cluster, m->object, mirror_on_removed, m);
     } else if (!object && !m->pod) {
@@ -298,7 +308,7 @@ void mirrors_seen(struct mirrors *all, const char *namespace_, const char *name,
     if (!m)
         return;
     if (!object || !m->object || !str_eq(k8s_object_metadata(object)->uid, k8s_object_metadata(m->object)->uid)) {
-        m->reported = m->removed = false;
+        m->reported = m->rejected = m->removed = false;
         loop_timer_stop(&m->retry); /* it was for the other one */
     }
     if (object && m->status && pod_status_is_shown(m->status, &K8S_OBJECT_AS(object, k8s_pod)->status))

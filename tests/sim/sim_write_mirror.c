@@ -33,7 +33,7 @@ static void on_status_accepted(void *user, const struct err *err)
 }
 
 /* A manifest with another hash is another pod of the same name. */
-static void run_static_pod(uint64_t manifest_hash)
+static void report_static_pod(uint64_t manifest_hash, const struct k8s_pod_status *status)
 {
     const struct k8s_pod pod = { .metadata = { .name = "web", .namespace = "ns" } };
     const struct static_origin origin = {
@@ -46,7 +46,12 @@ static void run_static_pod(uint64_t manifest_hash)
     assert_int_equal(k8s_object_new(&k8s_pod_type, &pod, NULL, &manifest, NULL), 0);
     assert_int_equal(static_pod_make(manifest, &origin, &object, NULL), 0);
     mirrors_set(mirrors, object);
-    port->ops->status(port, object, NULL, &running, on_status_accepted, NULL);
+    port->ops->status(port, object, NULL, status, on_status_accepted, NULL);
+}
+
+static void run_static_pod(uint64_t manifest_hash)
+{
+    report_static_pod(manifest_hash, &running);
 }
 
 static void setup(void)
@@ -197,4 +202,49 @@ FACT(an_ordinary_pod_of_the_same_name_causes_a_back_off)
     api_delete(K8S_KIND_POD);
     sim_run_for(api.loop, 2LL * MINUTE_MS);
     assert_true(shows_running());
+}
+
+static bool shows_exit(const struct k8s_object *object)
+{
+    const struct k8s_pod *pod = K8S_OBJECT_AS(object, k8s_pod);
+    const struct k8s_container_status *c = pod ? pod_status_container(&pod->status, "c") : NULL;
+
+    return c && c->state.terminated;
+}
+
+static enum k8s_outcome keep_exits(const struct k8s_object *stored, const struct k8s_object *written)
+{
+    return shows_exit(stored) && !shows_exit(written) ? K8S_INVALID : K8S_OK;
+}
+
+FACT(a_mirror_is_replaced_only_if_the_server_lets_none_of_its_containers_run_again)
+{
+    static const struct k8s_container_state_running run = { .started_at = { .has = false } };
+    static const struct k8s_container_status rerun = { .name = "c", .state = { .running = &run } };
+    static const struct {
+        const char *shown;
+        struct k8s_pod_status next;
+    } cases[] = {
+        { "{'status':{'initContainerStatuses':[{'name':'c','state':{'terminated':{'exitCode':0}}}]}}",
+          { .phase = "Running", .conditions = { &ready, 1 }, .init_container_statuses = { &rerun, 1 } } },
+        { "{'status':{'containerStatuses':[{'name':'c','state':{'terminated':{'exitCode':0}}}]}}",
+          { .phase = "Running", .conditions = { &ready, 1 }, .container_statuses = { &rerun, 1 } } },
+    };
+
+    for (size_t i = 0; i < 10 * ARRAY_LEN(cases); i++) {
+        const bool rejects = i / ARRAY_LEN(cases) % 2;
+
+        teardown();
+        setup();
+        api.kinds[K8S_KIND_POD].validate = rejects ? keep_exits : NULL;
+        run_static_pod(1);
+        sim_run_for(api.loop, MINUTE_MS);
+        api_patch(K8S_KIND_POD, cases[i % ARRAY_LEN(cases)].shown);
+        report_static_pod(1, &cases[i % ARRAY_LEN(cases)].next);
+        sim_run_for(api.loop, 5LL * SECOND_MS);
+        assert_true(shows_running());
+        assert_false(shows_exit(api.kinds[K8S_KIND_POD].object));
+        assert_int_equal(api_requests_during(K8S_KIND_POD, 10LL * MINUTE_MS), 0);
+        assert_int_equal(api.kinds[K8S_KIND_POD].requests[K8S_DELETE], rejects);
+    }
 }

@@ -102,3 +102,20 @@ bool pod_status_is_shown(const struct k8s_pod_status *reported, const struct k8s
            shows_resources(object, reported->init_container_statuses.items, reported->init_container_statuses.len) &&
            shows_resources(object, reported->container_statuses.items, reported->container_statuses.len);
 }
+
+static bool takes_back_exit(const struct k8s_pod_status *object, const struct k8s_container_status *items, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        const struct k8s_container_status *shown = pod_status_container(object, items[i].name);
+
+        if (shown && shown->state.terminated && !items[i].state.terminated)
+            return true;
+    }
+    return false;
+}
+
+bool pod_status_takes_back_exit(const struct k8s_pod_status *reported, const struct k8s_pod_status *object)
+{
+    return takes_back_exit(object, reported->init_container_statuses.items, reported->init_container_statuses.len) ||
+           takes_back_exit(object, reported->container_statuses.items, reported->container_statuses.len);
+}

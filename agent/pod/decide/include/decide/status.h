@@ -23,6 +23,8 @@ const struct k8s_pod_status *pod_status_ours(const struct k8s_pod_status *s, str
 bool pod_status_agrees(const struct k8s_pod_status *reported, const struct k8s_pod_status *object);
 /* Returns true if the object also has the rest of what was reported, such as addresses and container states. */
 bool pod_status_is_shown(const struct k8s_pod_status *reported, const struct k8s_pod_status *object);
+/* Returns true if a container that the object shows as terminated is not terminated in the reported status. */
+bool pod_status_takes_back_exit(const struct k8s_pod_status *reported, const struct k8s_pod_status *object);
 /* Returns the status of a container of any kind, or NULL. s may be NULL. */
 const struct k8s_container_status *pod_status_container(const struct k8s_pod_status *s, const char *name);
 /* Returns a hash of the phase, the conditions' states, the addresses and the containers' states. */
