@@ -168,9 +168,11 @@ static void mirror_write_status(struct mirror *m, const struct k8s_pod *object)
     if (!mirror_take_turn(m, &m->status_writer, desired, difference))
         return;
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
+    struct k8s_pod_status status = *m->status;
+    status.qos_class = object->status.qos_class; /* It is immutable, and a LimitRange can give the mirror another. */
     k8s_writer_set_remaining(&m->status_writer, difference);
     m->busy = m->reported = true;
-    cluster->ops->status(cluster, m->object, pod_status_ours(&object->status, arena), m->status, mirror_on_done, m);
+    cluster->ops->status(cluster, m->object, pod_status_ours(&object->status, arena), &status, mirror_on_done, m);
 }
 
 static void mirror_create(struct mirror *m)

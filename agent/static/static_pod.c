@@ -192,6 +192,7 @@ const struct k8s_pod *pod_mirror(const struct k8s_pod *pod, const char *node_uid
     mirror->metadata.owner_references.items = owner;
     mirror->metadata.owner_references.len = 1;
     mirror->metadata.uid = NULL;
+    mirror->metadata.resource_version = NULL; /* An exported manifest has one, and the API server rejects it. */
     mirror->status = (struct k8s_pod_status){ .phase = NULL };
     return mirror;
 }

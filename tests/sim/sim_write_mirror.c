@@ -18,6 +18,7 @@ static const struct k8s_pod_status running = { .phase = "Running", .conditions =
 static struct cluster_api *cluster;
 static struct mirrors *mirrors;
 static struct k8s_watch watch;
+static const char *exported_version; /* the manifest's resourceVersion */
 
 static void on_pod(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after, struct k8s_object *last)
 {
@@ -35,7 +36,7 @@ static void on_status_accepted(void *user, const struct err *err)
 /* A manifest with another hash is another pod of the same name. */
 static void report_static_pod(uint64_t manifest_hash, const struct k8s_pod_status *status)
 {
-    const struct k8s_pod pod = { .metadata = { .name = "web", .namespace = "ns" } };
+    const struct k8s_pod pod = { .metadata = { .name = "web", .namespace = "ns", .resource_version = exported_version } };
     const struct static_origin origin = {
         .source = "file", .place = "web.yaml", .node_name = "n1", .text_hash = manifest_hash
     };
@@ -59,6 +60,7 @@ static void setup(void)
     static uint64_t seed;
 
     api_server_start(++seed);
+    exported_version = NULL;
     cluster = cluster_api_new(NULL, NULL, NULL, NULL);
     mirrors = mirrors_new(NULL, cluster_api_port(cluster));
     mirrors_node(mirrors, "node-uid");
@@ -247,4 +249,43 @@ FACT(a_mirror_is_replaced_only_if_the_server_lets_none_of_its_containers_run_aga
         assert_int_equal(api_requests_during(K8S_KIND_POD, 10LL * MINUTE_MS), 0);
         assert_int_equal(api.kinds[K8S_KIND_POD].requests[K8S_DELETE], rejects);
     }
+}
+
+static void stop_mutating(void)
+{
+    api.kinds[K8S_KIND_POD].mutation = NULL;
+}
+
+static enum k8s_outcome keep_qos_class(const struct k8s_object *stored, const struct k8s_object *written)
+{
+    const char *qos_class = K8S_OBJECT_AS(written, k8s_pod)->status.qos_class;
+
+    return stored && !str_eq(qos_class, "Burstable") ? K8S_INVALID : K8S_OK;
+}
+
+FACT(a_mirror_keeps_the_qos_class_that_admission_has_given_it)
+{
+    struct k8s_pod_status status = running;
+
+    status.qos_class = "BestEffort";
+    api.kinds[K8S_KIND_POD].validate = keep_qos_class;
+    api.kinds[K8S_KIND_POD].mutation = "{'status':{'qosClass':'Burstable'}}";
+    api.kinds[K8S_KIND_POD].controller = stop_mutating;
+    report_static_pod(1, &status);
+    sim_run_for(api.loop, MINUTE_MS);
+    assert_true(shows_running());
+}
+
+static enum k8s_outcome reject_version(const struct k8s_object *stored, const struct k8s_object *written)
+{
+    return !stored && k8s_object_metadata(written)->resource_version ? K8S_INVALID : K8S_OK;
+}
+
+FACT(an_exported_manifest_gets_a_mirror)
+{
+    exported_version = "7";
+    api.kinds[K8S_KIND_POD].validate = reject_version;
+    run_static_pod(1);
+    sim_run_for(api.loop, MINUTE_MS);
+    assert_true(shows_running());
 }
