@@ -53,6 +53,16 @@ static struct k8s_container_state_terminated *terminated_state(const struct rt_c
     return t;
 }
 
+/* An image can name IDs of 32 bits. The API server rejects the whole status for a group of more than 31, and older
+ * servers also for such a user. */
+static bool user_fits_api(const struct rt_user *who)
+{
+    for (size_t i = 0; i < who->groups.len; i++)
+        if (who->groups.items[i] > INT32_MAX)
+            return false;
+    return who->uid <= INT32_MAX && who->gid <= INT32_MAX;
+}
+
 static const struct k8s_container_user *user_status(const struct rt_user *who, struct arena *arena)
 {
     struct k8s_container_user *user = ARENA_NEW(arena, struct k8s_container_user);
@@ -69,7 +79,7 @@ static bool run_state(const struct rt_container *run, const char *runtime_name, 
                       struct k8s_container_status *ret)
 {
     ret->container_id = display_id(run, runtime_name, arena);
-    ret->user = run->user ? user_status(run->user, arena) : NULL;
+    ret->user = run->user && user_fits_api(run->user) ? user_status(run->user, arena) : NULL;
     if (run->state != RT_CONTAINER_RUNNING)
         return !arena_failed(arena);
     struct k8s_container_state_running *running = ARENA_NEW(arena, struct k8s_container_state_running);

@@ -288,6 +288,23 @@ FACT(whom_it_is_and_how_it_is_stopped_is_told)
     scene_tells(3000, "'uid':1000"); /* what was known of it is not forgotten */
 }
 
+FACT(a_user_that_the_api_server_would_reject_is_left_out)
+{
+    static const int64_t groups[] = { INT32_MAX, UINT32_MAX - 1 };
+    static const struct rt_user users[] = {
+        { INT32_MAX, INT32_MAX, { groups, 1 } }, /* Only this one is valid. */
+        { UINT32_MAX - 1, 0, { groups, 1 } },
+        { 0, UINT32_MAX - 1, { groups, 1 } },
+        { 0, 0, { groups, 2 } },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(users); i++) {
+        const struct rt_container run = { .id = "a", .name = "a", .state = RT_CONTAINER_RUNNING, .user = &users[i] };
+
+        scene.seen = fixture_seen(NULL, 0, &run, 1);
+        assert_int_equal(strstr(scene_status(2000), "'user'") != NULL, i == 0);
+    }
+}
+
 FACT(resources_are_told_as_the_runtime_has_them_and_not_as_they_are_wished)
 {
     struct rt_container run = {
