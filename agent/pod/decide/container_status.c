@@ -372,26 +372,25 @@ const struct k8s_container_status *pod_status_container(const struct k8s_pod_sta
 /*
  * An init container runs again in a new sandbox. But unless its policy is Always, the API server rejects the whole
  * status if that takes back a reported exit, and the pod would stay Ready at its old address. Only the exits of such a
- * container are shown.
+ * container are shown. Returns rec, or a changed shallow copy in *copy.
  */
-static struct container_record record_to_show(const struct k8s_pod *pod, const struct container_ref *c,
-                                              const struct container_record *rec)
+static const struct container_record *record_to_show(const struct k8s_pod *pod, const struct container_ref *c,
+                                                     const struct container_record *rec, struct container_record *copy)
 {
-    struct container_record shown = *rec;
-
     if (c->kind != CONTAINER_INIT)
-        return shown;
+        return rec;
     const struct k8s_container_status *reported = pod_status_container(&pod->status, c->spec->name);
     const struct container_ref as_main = { .kind = CONTAINER_MAIN, .spec = c->spec }; /* as the API server treats it */
 
     if (!reported || !reported->state.terminated || restart_all_may_be(pod) ||
         container_restarts(pod, &as_main, reported->state.terminated->exit_code))
-        return shown;
+        return rec;
+    *copy = *rec;
     if (rec->current->state != RT_CONTAINER_EXITED && rec->previous->state == RT_CONTAINER_EXITED)
-        shown.current = TAKE(shown.previous, &rt_container_none);
-    shown.stop = RUN_STOP_NONE;
-    shown.live.end_is_final = true;
-    return shown;
+        copy->current = TAKE(copy->previous, &rt_container_none);
+    copy->stop = RUN_STOP_NONE;
+    copy->live.end_is_final = true;
+    return copy;
 }
 
 bool container_statuses(const struct container_status_in *in, struct k8s_pod_status *status)
@@ -405,8 +404,8 @@ bool container_statuses(const struct container_status_in *in, struct k8s_pod_sta
         struct container_ref c = containers_at(in->pod, i);
         const struct container_record *rec = record_of(in->r, i, c.spec->name);
         static const struct container_record none = { .current = &rt_container_none, .previous = &rt_container_none };
-        const struct container_record shown = record_to_show(in->pod, &c, rec ? rec : &none);
-        if (!container_status_fill(in, &c, &shown, &s[i]))
+        struct container_record copy;
+        if (!container_status_fill(in, &c, record_to_show(in->pod, &c, rec ? rec : &none, &copy), &s[i]))
             return false;
     }
     if (in->r->verdict == VERDICT_REJECTED)
