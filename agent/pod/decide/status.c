@@ -360,19 +360,20 @@ static bool conditions_compute(const struct conditions_in *in, struct k8s_pod_st
     struct k8s_pod_condition *list = arena_alloc(in->arena, (foreign + ARRAY_LEN(always) + 4) * sizeof(*list));
     if (!list)
         return false;
+    /* Others disrupt a pod; one that outgrows its own storage is "Evicted" for what it did itself. */
+    bool by_others = !str_eq(in->r->verdict_reason, "Evicted") ||
+                     str_has_prefix(str_or(in->r->verdict_message, ""), STATUS_NODE_PRESSURE_PREFIX);
+    bool disrupted = in->r->stop == STOP_EVICTED && phase_is_terminal(in->phase) && by_others && !is_rejected(in->r);
     size_t len = 0;
     for (size_t i = 0; i < foreign; i++) {
         const struct k8s_pod_condition *c = &in->pod->status.conditions.items[i];
-        bool keep = !condition_is_ours(c->type) || (str_eq(c->type, disruption_target) && in->r->stop != STOP_EVICTED);
+        bool keep = !condition_is_ours(c->type) || (str_eq(c->type, disruption_target) && !disrupted);
         if (keep)
             list[len++] = *c;
     }
     for (size_t i = 0; i < ARRAY_LEN(always) && in->r->verdict != VERDICT_REJECTED; i++)
         list[len++] = conditions_condition(in, always[i].type, always[i].compute(in));
-    /* Others disrupt a pod; one that outgrows its own storage is "Evicted" for what it did itself. */
-    bool by_others = !str_eq(in->r->verdict_reason, "Evicted") ||
-                     str_has_prefix(str_or(in->r->verdict_message, ""), STATUS_NODE_PRESSURE_PREFIX);
-    if (in->r->stop == STOP_EVICTED && phase_is_terminal(in->phase) && by_others && !is_rejected(in->r))
+    if (disrupted)
         list[len++] = disruption(in);
     if (restart_all_may_be(in->pod))
         list[len++] = conditions_condition(in, restarting_all, all_restarting(in));

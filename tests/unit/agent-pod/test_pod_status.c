@@ -149,6 +149,21 @@ FACT(a_terminal_phase_waits_until_nothing_runs)
     assert_null(condition("DisruptionTarget", 0));
 }
 
+FACT(a_disruption_by_the_control_plane_stays_until_the_node_reports_its_own)
+{
+    const struct now now = fixture_now(0);
+
+    scene_use("{'status':{'conditions':[{'type':'DisruptionTarget','status':'True','reason':'EvictionByEvictionAPI'}]},"
+              "'spec':{" ONE "}}");
+    scene_see("s0 a=run", 0);
+    note_eviction(scene.record, "Evicted", "It has exceeded its storage limit.", 30000, &now);
+    scene_tells(0, "'phase':'Running' & 'reason':'EvictionByEvictionAPI'");
+    scene_see("s0 a=exit:137", 0);
+    scene_tells(0, "'phase':'Failed' & 'reason':'EvictionByEvictionAPI'");
+    record_string(&scene.record->verdict_reason, "Terminated");
+    assert_string_equal(condition("DisruptionTarget", 0)->reason, "TerminationByKubelet");
+}
+
 FACT(a_node_shutdown_fails_only_a_pod_that_does_not_exit_with_0)
 {
     static const struct {
