@@ -14,6 +14,7 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/containers.h"
 #include "probe/probes.h"
 
 enum {
@@ -149,7 +150,7 @@ void hooks_run(struct hooks *all, struct k8s_object *pod, const struct pod_hook 
     if (hook_has_check(h)) {
         hook_start_check(h);
     } else if (hook->handler->sleep) {
-        loop_timer_start(&h->timer, hook->handler->sleep->seconds * INT64_C(1000));
+        loop_timer_start(&h->timer, grace_period_ms(hook->handler->sleep->seconds));
     } else {
         (void)err_set(&h->err, -EINVAL, "Cannot run handler: invalid handler"); /* tcpSocket was never run */
         loop_defer_start(&h->ending);

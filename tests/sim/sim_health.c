@@ -211,6 +211,15 @@ FACT(a_preStop_hook_may_outlast_the_grace_period_but_not_its_container)
     }
 }
 
+FACT(the_longest_sleep_that_the_api_accepts_does_not_overflow)
+{
+    const char *uid = world_create(&world, "{'metadata':{'name':'web'},'spec':{'containers':[{'name':'c','image':"
+                                           "'server:1','lifecycle':{'postStart':{'sleep':{'seconds':"
+                                           "9223372036854775807}}}}]}}");
+    sim_run_for(world.loop, 5000);
+    assert_non_null(world_container(&world, uid, "c")->state.waiting);
+}
+
 FACT(a_container_can_be_entered_during_its_postStart_hook)
 {
     const char *uid = world_create(&world, "{'metadata':{'name':'web'},'spec':{'containers':[{'name':'c','image':"
