@@ -158,6 +158,14 @@ FACT(a_rule_restarts_all_containers_of_such_a_pod_after_a_reboot)
     assert_string_equal(scene_plan(1100), "container.create a");
 }
 
+FACT(so_does_the_rule_of_a_sidecar_that_dies_with_the_other_containers)
+{
+    scene_use(POD_SPEC("Never", CONTAINER("s", RULE("Always", "RestartAllContainers")), CONTAINER("a", "")));
+    scene_see("s0 a=run s=run", 400);
+    scene_see("", 1000);
+    scene_tells(1000, "'phase':'Running' & 'waiting':{'reason':'RestartingAllContainers'");
+}
+
 FACT(a_run_that_was_only_created_does_not_skip_the_init_containers_when_all_restart)
 {
     scene_use(POD_SPEC("Always", CONTAINER("i", ""),

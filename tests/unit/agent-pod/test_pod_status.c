@@ -517,3 +517,26 @@ FACT(a_pod_whose_sidecar_is_stopping_does_not_become_initialized)
     scene_see("s0 s=run i=exit", 1000);
     assert_string_equal(condition("Initialized", 1000)->status, "False");
 }
+
+FACT(a_deleted_pod_no_longer_shows_why_a_container_could_not_be_created)
+{
+    scene_use("{" DELETED "'spec':{" TWO "}}");
+    scene_see("s0 b=run", 0);
+    scene_end((struct pod_result){ .act = ACT_CONTAINER_CREATE, .container = "a", .code = -EIO }, 0);
+    scene_tells(0, "'waiting':{'reason':'ContainerCreating'");
+}
+
+FACT(a_back_off_ends_in_the_status_even_if_the_container_waits_for_its_turn)
+{
+    int64_t wake_ms;
+
+    scene_use("{'spec':{'initContainers':[{'name':'i','image':'i'}]," ONE "}}");
+    scene_see("s0 a=exit:1 i=exit", 1000);
+    scene.record->containers[1].backoff_ms = 10000;
+    scene.record->containers[1].backoff_wall_ns = fixture_now(400).wall_ns;
+    scene_see("s1 i.1=run", 2000);
+    scene_tells(2000, "'reason':'CrashLoopBackOff'");
+    assert_string_equal(fixture_plan(scene.pod, scene.record, &scene.seen, 2000, &wake_ms), "");
+    assert_int_equal(wake_ms, 9000);
+    assert_null(strstr(scene_status(11000), "CrashLoopBackOff"));
+}
