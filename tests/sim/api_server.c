@@ -246,9 +246,10 @@ static void call_on_timer(struct loop_timer *t)
 static void respond(struct k8s_call *call, enum k8s_outcome outcome, struct k8s_object *object)
 {
     struct pending_call *p = NEW(struct pending_call);
-    static const int codes[K8S_OUTCOME_NR] = {
-        [K8S_NOT_FOUND] = -ENOENT, [K8S_ALREADY_EXISTS] = -EEXIST, [K8S_INVALID] = -EINVAL, [K8S_UNREACHABLE] = -ECONNABORTED
-    };
+    static const int codes[K8S_OUTCOME_NR] = { [K8S_NOT_FOUND] = -ENOENT,
+                                               [K8S_ALREADY_EXISTS] = -EEXIST,
+                                               [K8S_INVALID] = -EINVAL,
+                                               [K8S_UNREACHABLE] = -ECONNABORTED };
     const int code = codes[outcome] ? codes[outcome] : -EPERM;
 
     assert_null(call->impl);

@@ -36,7 +36,8 @@ static void on_status_accepted(void *user, const struct err *err)
 /* A manifest with another hash is another pod of the same name. */
 static void report_static_pod(uint64_t manifest_hash, const struct k8s_pod_status *status)
 {
-    const struct k8s_pod pod = { .metadata = { .name = "web", .namespace = "ns", .resource_version = exported_version } };
+    const struct k8s_pod pod = { .metadata = {
+                                     .name = "web", .namespace = "ns", .resource_version = exported_version } };
     const struct static_origin origin = {
         .source = "file", .place = "web.yaml", .node_name = "n1", .text_hash = manifest_hash
     };
