@@ -268,6 +268,8 @@ void csi_volume_on_outcome(const struct csi_operation *op)
                                           : m->path.goal == CSI_TEAR_DOWN;
     const struct csi_outcome outcome = { op->err.code != 0, op->code, clock_boot_ms(), backoff_chance(m->record.path) };
 
+    if (op->err.code && fails_request && op->target)
+        m->set_up_err = op->err;
     if (op->err.code && fails_request && m->owner->goal == m->path.goal && !m->owner->err.code)
         m->owner->err = op->err;
     if (op->err.code && !op->target) {
@@ -615,10 +617,11 @@ void csi_set_up(struct csi *c, struct k8s_object *object, const struct csi_volum
 {
     struct csi_pod *pod = begin_request(c, k8s_object_metadata(object)->uid, CSI_SET_UP, done, user);
 
-    for (const struct csi_volume *wanted = volumes; wanted < volumes + len && !pod->err.code; wanted++) {
+    for (const struct csi_volume *wanted = volumes; wanted < volumes + len && !c->scan_err.code; wanted++) {
         struct csi_mount *t = find_pod_path(c, pod->uid, NULL, wanted->volume->name);
         if (!t && (add_wanted_target(pod, wanted, &t) < 0 || !t))
-            break;
+            continue;
+        err_clear(&t->set_up_err);
         update_target(t, object, wanted);
         set_target_goal(t, CSI_SET_UP);
     }
@@ -666,6 +669,13 @@ bool csi_has_target(const struct csi *c, const char *uid, const char *persistent
             return true;
     }
     return false;
+}
+
+const struct err *csi_set_up_error(const struct csi *c, const char *uid, const char *name)
+{
+    const struct csi_mount *t = find_pod_path(c, uid, NULL, name);
+
+    return t && t->set_up_err.code ? &t->set_up_err : NULL;
 }
 
 const char *csi_published(const struct csi *c, const char *uid, const char *name, bool *ret_to_own)

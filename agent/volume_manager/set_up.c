@@ -222,7 +222,6 @@ static bool awaits_driver(const struct step *s, const struct volume_result *r)
     return s->port->csi && !r->err.code && (r->spec->csi || (pv && pv->spec.csi));
 }
 
-/* The drivers have one result for all of a pod's volumes. */
 static void drivers_on_set_up(void *user, const struct err *err)
 {
     struct step *s = user;
@@ -237,13 +236,14 @@ static void drivers_on_set_up(void *user, const struct err *err)
 
         if (!awaits_driver(s, r))
             continue;
-        if (err) {
-            err_copy(&r->err, err);
-            continue;
-        }
+        const struct err *own = csi_set_up_error(s->port->csi, s->uid, r->spec->name);
+
         b->name = r->spec->name;
-        b->path = xstrdup(csi_published(s->port->csi, s->uid, b->name, &b->to_own));
-        s->brought_len += b->path != NULL;
+        b->path = own ? NULL : xstrdup(csi_published(s->port->csi, s->uid, b->name, &b->to_own));
+        if (b->path)
+            s->brought_len++;
+        else if (own || err)
+            err_copy(&r->err, own ? own : err);
     }
     set_up_external(s);
 }

@@ -137,6 +137,25 @@ static void check_invariants(void)
 
 /* ---- a small pod engine ---- */
 
+/* The failure of one volume is not the result of another. */
+static void check_volume_results(const struct sim_pod *pod, const struct err *err)
+{
+    const struct k8s_pod *object = K8S_OBJECT_AS(pod->object, k8s_pod);
+    bool to_own = false;
+
+    for (size_t i = 0; i < pod->volumes_len; i++) {
+        const char *name = object->spec.volumes.items[i].name;
+        const struct err *own = csi_set_up_error(world.csi, pod->uid, name);
+        const bool is_published = csi_published(world.csi, pod->uid, name, &to_own);
+        AUTO(free) char *subject = xasprintf("for volume \"%s\"", pod->volumes[i]->is_inline ? name : pod->volumes[i]->name);
+
+        if (own && (!err || is_published || (strstr(own->msg, "for volume") && !strstr(own->msg, subject))))
+            violation("%s of %s gets the wrong failure: %s", name, pod->uid, own->msg);
+        if (!own && !is_published && err && strstr(err->msg, subject))
+            violation("%s of %s does not get its failure: %s", name, pod->uid, err->msg);
+    }
+}
+
 static void pod_on_done(void *user, const struct err *err)
 {
     struct sim_pod *pod = user;
@@ -152,6 +171,8 @@ static void pod_on_done(void *user, const struct err *err)
         violation("%s gets a result without a request", pod->uid);
     if (err && set_up && err->code != -ECANCELED && (!err->reason || pod->is_ready))
         violation("%s gets the wrong failure: %s", pod->uid, err->msg);
+    if (set_up && (!err || err->code != -ECANCELED))
+        check_volume_results(pod, err);
     for (size_t i = 0; i < pod->volumes_len && !err; i++) {
         const struct sim_path *at = &pod->volumes[i]->targets[n];
         if (set_up &&

@@ -55,10 +55,13 @@ struct csi_volume {
     const char *label;               /* A driver with seLinuxMount mounts it with this SELinux label. It may be NULL. */
 };
 typedef void (*csi_done_fn)(void *user, const struct err *err); /* err has the reason and message of the event. */
-/* Publishes the volumes that are not published yet. The array is borrowed during the call. */
+/* Publishes the volumes that are not published yet, each independently. done() gets the first of their errors. The
+ * array is borrowed during the call. */
 void csi_set_up(struct csi *c, struct k8s_object *pod, const struct csi_volume *volumes, size_t len, csi_done_fn done,
                 void *user);
 void csi_cancel(struct csi *c, const char *uid); /* A pending set-up ends with -ECANCELED. */
+/* Returns the borrowed error of a volume's last set-up. It is NULL after success, and if the set-up could not begin. */
+const struct err *csi_set_up_error(const struct csi *c, const char *uid, const char *name);
 /* Returns the borrowed target path, or NULL. *ret_to_own is true if the agent must apply the pod's fsGroup. */
 const char *csi_published(const struct csi *c, const char *uid, const char *name, bool *ret_to_own);
 /* Returns the last result of NodeGetVolumeStats, which is called about once a minute, or false if there is none. */
