@@ -120,7 +120,7 @@ struct csi_mount { /* a staging path or a target path */
     const struct k8s_persistent_volume_spec *spec;  /* It is NULL for an inline volume. */
     struct k8s_csi_persistent_volume_source source; /* An inline volume's source is converted. */
     struct k8s_secret_reference inline_secret;
-    char **names; /* A pod can have several volumes with the same claim. */
+    char **names;          /* A pod can have several volumes with the same claim. */
     struct err set_up_err; /* the result of the last set-up */
     bool is_read_only, needs_fs_group, has_stats;
     struct volume_room stats;

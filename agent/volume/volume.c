@@ -236,16 +236,20 @@ int volume_needs_task(const struct volume_request *req, const struct k8s_volume 
     return mounted < 0 ? volume_set_up_failed(req, v, err) : !mounted;
 }
 
-void volume_tasks_add(struct volume_tasks *t, const struct volume_request *req, const struct k8s_volume *v)
+size_t volume_tasks_add(struct volume_tasks *t, const struct volume_request *req, const struct k8s_volume *v)
 {
     const struct volume_kind *kind = volume_kind_of(v);
     AUTO(free) char *dir = volume_dir_of(req, kind, v);
 
     t->items = xrealloc(t->items, (t->len + 1) * sizeof(*t->items));
     kind->task(req, v, dir, &t->items[t->len++]);
-    for (size_t i = 0; i + 1 < t->len; i++) /* A pod can name one claim in several volumes. */
-        if (str_eq(t->items[i].place, t->items[t->len - 1].place))
+    for (size_t i = 0; i + 1 < t->len; i++) {
+        if (str_eq(t->items[i].place, t->items[t->len - 1].place)) {
             volume_tasks_remove(t, t->len - 1);
+            return i;
+        }
+    }
+    return t->len - 1;
 }
 
 static const struct volume_brought *brought_as(const struct volume_request *req, const struct k8s_volume *v)

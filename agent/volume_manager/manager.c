@@ -41,6 +41,7 @@ static void step_free(struct step *s)
     isolated_cancel(&s->child);
     free(s->results);
     free(s->pending);
+    free(s->task_numbers);
     loop_defer_stop(&s->answer);
     programs_done(&s->programs);
     volume_tasks_done(&s->found);
@@ -141,15 +142,14 @@ static void volumes_on_programs(struct programs *p)
 {
     struct step *s = container_of(p, struct step, programs);
 
-    if (!s->teardown)
-        err_copy(&s->err, &p->err);
-    else if (p->err.code) /* the next one tries again: nothing of this pod's is left */
-        log_warn(mod, "cannot unmount a disk", "error=" LOG_Q, LOG_QUOTE(p->err.msg));
+    for (size_t i = 0; s->teardown && i < p->todo.len; i++)
+        if (p->todo.items[i].err.code) /* The next teardown retries, because nothing of this pod is left. */
+            log_warn(mod, "cannot unmount a disk", "error=" LOG_Q, LOG_QUOTE(p->todo.items[i].err.msg));
     s->mounted = true;
-    if (s->teardown || s->err.code || s->cancelled)
+    if (s->teardown || s->cancelled)
         step_end(s);
     else
-        set_up_external(s);
+        set_up_after_tasks(s);
 }
 
 /* ---- drivers ---- */

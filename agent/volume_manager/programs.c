@@ -16,114 +16,140 @@
 
 enum { KILL_GRACE_MS = 5000 };
 
+struct task_run {
+    struct programs *owner;
+    struct volume_task *task;
+    struct proc proc;
+    struct loop_timer give_up; /* for a program that SIGKILL does not end */
+    int output_fd;             /* a file in memory: a program may outlive us, but no pipe that nobody reads */
+    bool is_running;
+};
+
 /* The disk or the mount point on which a task can get stuck. */
 static const char *task_path(const struct volume_task *t)
 {
     return str_has_prefix(t->source, "/") ? t->source : t->place;
 }
 
-static int start_program(struct programs *p, const struct volume_task *t, struct err *err)
+static int start_program(struct task_run *run, struct err *err)
 {
-    if (isolated_check_path(p->proc.loop, task_path(t), err) < 0)
+    const struct volume_task *t = run->task;
+
+    if (isolated_check_path(run->owner->loop, task_path(t), err) < 0)
         return err->code;
-    if (p->output_fd < 0)
-        p->output_fd = memfd_create("output", MFD_CLOEXEC);
-    if (ftruncate(p->output_fd, 0) < 0 || lseek(p->output_fd, 0, SEEK_SET) < 0)
+    if (run->output_fd < 0)
+        run->output_fd = memfd_create("output", MFD_CLOEXEC);
+    if (ftruncate(run->output_fd, 0) < 0 || lseek(run->output_fd, 0, SEEK_SET) < 0)
         return err_errno(err, errno, "create the output buffer for %s", t->argv[0]);
-    const struct proc_fd fds[] = { { p->output_fd, STDOUT_FILENO }, { p->output_fd, STDERR_FILENO } };
+    const struct proc_fd fds[] = { { run->output_fd, STDOUT_FILENO }, { run->output_fd, STDERR_FILENO } };
     const struct proc_spec spec = { .path = t->argv[0],
                                     .argv = (const char *const *)t->argv,
                                     .fds = fds,
                                     .fds_len = ARRAY_LEN(fds),
                                     .death_signal = t->lasting ? 0 : SIGKILL };
-    const struct proc_opts opts = { .deadline_ms = t->lasting ? 0 : p->deadline_ms, .outlives_owner = t->lasting };
+    const struct proc_opts opts = { .deadline_ms = t->lasting ? 0 : run->owner->deadline_ms,
+                                    .outlives_owner = t->lasting };
 
     effect("run volume program");
-    if (proc_start(&p->proc, &spec, &opts, err) < 0)
+    if (proc_start(&run->proc, &spec, &opts, err) < 0)
         return err->code;
     if (opts.deadline_ms)
-        loop_timer_start(&p->give_up, opts.deadline_ms + KILL_GRACE_MS);
+        loop_timer_start(&run->give_up, opts.deadline_ms + KILL_GRACE_MS);
     return 0;
 }
 
-/* On to the next program that can be started; answer: of the last one, NULL: there was none. */
-static void programs_go_on(struct programs *p, const struct volume_answer *answer)
+/* Starts the task's next program, unless the task has ended. answer is the last program's result, or NULL. */
+static void task_run_continue(struct task_run *run, const struct volume_answer *answer)
 {
     struct err failure = ERR_INIT;
     struct volume_answer none;
 
-    while (p->done_len < p->todo.len) {
-        struct volume_task *t = &p->todo.items[p->done_len];
-        int r = volume_task_next(t, answer, &p->err);
-        answer = NULL;
-        if (r < 0)
-            break;
-        if (r == 0) {
-            p->done_len++;
-            continue;
-        }
-        if (p->cancelled) {
-            err_set(&p->err, -ECANCELED, "cancelled");
+    while (volume_task_next(run->task, answer, &run->task->err) > 0) {
+        if (run->owner->cancelled) {
+            err_set(&run->task->err, -ECANCELED, "cancelled");
             break;
         }
         err_clear(&failure);
-        if (start_program(p, t, &failure) == 0)
+        if (start_program(run, &failure) == 0)
             return;
         none = (struct volume_answer){ .code = VOLUME_NOT_RUN, .why = failure.msg, .output = "" };
         answer = &none;
     }
-    p->done(p);
+    cleanup_close(&run->output_fd);
+    run->is_running = false;
+    run->owner->running_len--;
+}
+
+static void start_waiting_tasks(struct programs *p)
+{
+    while (p->started_len < p->todo.len && p->running_len < PROGRAMS_AT_ONCE) {
+        struct task_run *run = &p->runs[p->started_len++];
+
+        run->is_running = true;
+        p->running_len++;
+        task_run_continue(run, NULL);
+    }
+    if (p->running_len == 0)
+        p->done(p);
 }
 
 static void on_program(struct proc *proc, const struct proc_exit *exit)
 {
-    struct programs *p = container_of(proc, struct programs, proc);
+    struct task_run *run = container_of(proc, struct task_run, proc);
     char why[64], output[1024];
-    ssize_t len = pread(p->output_fd, output, sizeof(output) - 1, 0);
+    ssize_t len = pread(run->output_fd, output, sizeof(output) - 1, 0);
 
-    loop_timer_stop(&p->give_up);
+    loop_timer_stop(&run->give_up);
     output[len > 0 ? len : 0] = '\0';
     (void)snprintf(why, sizeof(why), exit->timed_out ? "timed out after %lld s" : "exit status %lld",
-                   exit->timed_out ? (long long)p->deadline_ms / 1000 : (long long)exit->code);
-    programs_go_on(p, &(struct volume_answer){ .code = exit->code, .why = why, .output = output });
+                   exit->timed_out ? (long long)run->owner->deadline_ms / 1000 : (long long)exit->code);
+    task_run_continue(run, &(struct volume_answer){ .code = exit->code, .why = why, .output = output });
+    start_waiting_tasks(run->owner);
 }
 
 static void programs_give_up(struct loop_timer *t)
 {
-    struct programs *p = container_of(t, struct programs, give_up);
-    const int pidfd = fcntl(p->proc.pidfd, F_DUPFD_CLOEXEC, 0);
+    struct task_run *run = container_of(t, struct task_run, give_up);
+    const int pidfd = fcntl(run->proc.pidfd, F_DUPFD_CLOEXEC, 0);
 
     if (pidfd >= 0)
-        isolated_adopt_stuck(p->proc.loop, pidfd, task_path(&p->todo.items[p->done_len]));
-    proc_done(&p->proc);
-    on_program(&p->proc, &(struct proc_exit){ .code = 128 + SIGKILL, .signal = SIGKILL, .timed_out = !p->cancelled });
+        isolated_adopt_stuck(run->owner->loop, pidfd, task_path(run->task));
+    proc_done(&run->proc);
+    on_program(&run->proc,
+               &(struct proc_exit){ .code = 128 + SIGKILL, .signal = SIGKILL, .timed_out = !run->owner->cancelled });
 }
 
 void programs_start(struct programs *p, struct loop *loop)
 {
-    p->done_len = 0;
-    p->output_fd = -1;
-    proc_init(&p->proc, loop, "volume program", on_program);
-    loop_timer_init(&p->give_up, loop, "volume program", programs_give_up);
-    programs_go_on(p, NULL);
+    p->loop = loop;
+    p->runs = xcalloc(p->todo.len + 1, sizeof(*p->runs));
+    for (size_t i = 0; i < p->todo.len; i++) {
+        p->runs[i] = (struct task_run){ .owner = p, .task = &p->todo.items[i], .output_fd = -1 };
+        proc_init(&p->runs[i].proc, loop, "volume program", on_program);
+        loop_timer_init(&p->runs[i].give_up, loop, "volume program", programs_give_up);
+    }
+    start_waiting_tasks(p);
 }
 
 void programs_cancel(struct programs *p)
 {
     p->cancelled = true;
-    if (p->done_len < p->todo.len && !p->todo.items[p->done_len].lasting) {
-        proc_kill(&p->proc, SIGKILL);
-        loop_timer_start(&p->give_up, KILL_GRACE_MS);
+    for (size_t i = 0; i < p->started_len; i++) {
+        if (p->runs[i].is_running && !p->runs[i].task->lasting) {
+            proc_kill(&p->runs[i].proc, SIGKILL);
+            loop_timer_start(&p->runs[i].give_up, KILL_GRACE_MS);
+        }
     }
 }
 
 void programs_done(struct programs *p)
 {
-    if (p->proc.loop) {
-        loop_timer_stop(&p->give_up);
-        proc_done(&p->proc);
-        if (p->output_fd >= 0)
-            (void)close(p->output_fd);
+    for (size_t i = 0; i < p->started_len; i++) {
+        loop_timer_stop(&p->runs[i].give_up);
+        proc_done(&p->runs[i].proc);
+        cleanup_close(&p->runs[i].output_fd);
     }
+    free(p->runs);
     volume_tasks_done(&p->todo);
+    *p = (struct programs){ .runs = NULL };
 }

@@ -137,6 +137,8 @@ struct set_up_result { /* The child writes one for each volume that it has tried
     struct err err;
 };
 
+static void set_up_external(struct step *s);
+
 static int external_set_up_run(struct isolated *child, struct err *err)
 {
     const struct step *s = container_of(child, struct step, child);
@@ -186,7 +188,7 @@ static void external_on_set_up(struct isolated *child, const struct isolated_res
         log_refusals(request.pod, volume->spec->name, &results[i].refusals);
         volume->err = results[i].err;
         if (results[i].needs_task)
-            volume_tasks_add(&s->found, &request, volume->spec);
+            s->task_numbers[s->pending[i]] = 1 + volume_tasks_add(&s->found, &request, volume->spec);
         else if (!volume->err.code)
             mark_volume_set_up(s, volume);
     }
@@ -199,17 +201,26 @@ static void external_on_set_up(struct isolated *child, const struct isolated_res
     volume_set_up_observe(last->spec, (clock_boot_ms() - s->child_started_ms) * NS_PER_MS, true);
     err_copy(&last->err, r->err);
     (void)volume_set_up_failed(&request, last->spec, &last->err);
-    step_run_tasks(s);
+    set_up_external(s); /* Another child continues with the remaining volumes. */
 }
 
-void set_up_external(struct step *s)
+static void set_up_external(struct step *s)
 {
     volume_tasks_done(&s->found);
+    memset(s->task_numbers, 0, s->results_len * sizeof(*s->task_numbers));
     select_pending(s, true);
     if (s->pending_len > 0)
         step_start_child(s, external_set_up_run, external_on_set_up);
     else
         step_end(s);
+}
+
+void set_up_after_tasks(struct step *s)
+{
+    for (size_t i = 0; i < s->results_len; i++)
+        if (s->task_numbers[i])
+            s->results[i].err = s->programs.todo.items[s->task_numbers[i] - 1].err;
+    set_up_external(s);
 }
 
 /* ---- 2. CSI drivers ---- */
@@ -415,6 +426,7 @@ static struct step *set_up_step_new(struct pod_volumes *v, struct pod_volumes_re
     s->results_len = request->volumes_len;
     s->results = xcalloc(s->results_len + 1, sizeof(*s->results));
     s->pending = xcalloc(s->results_len + 1, sizeof(*s->pending));
+    s->task_numbers = xcalloc(s->results_len + 1, sizeof(*s->task_numbers));
     memcpy(s->results, request->volumes, s->results_len * sizeof(*s->results));
     return s;
 }

@@ -39,6 +39,7 @@ struct step {
     size_t results_len;
     size_t *pending; /* the indices of the results that the worker or the child works on */
     size_t pending_len;
+    size_t *task_numbers; /* for each result: the index of its task plus 1, or 0 if it has none */
     int64_t memory_limit_bytes;
     char **elsewhere;               /* PersistentVolumes that are for other nodes */
     uintptr_t content;              /* the hash of all sources of the volumes; 0 if some are missing */
@@ -67,5 +68,5 @@ void step_finish_soon(struct step *s); /* The same in a later round of the loop,
 /* ---- set_up.c ---- */
 
 void set_up_start(struct step *s);
-void set_up_external(struct step *s);
+void set_up_after_tasks(struct step *s);
 void prepared_pod_update(const struct step *s); /* at the end of a step */

@@ -11,6 +11,13 @@ oarsman_unit_test(test_volume_parts INCLUDE ${volume} LINK agent_volume base_io 
 oarsman_unit_test(test_volume_disk INCLUDE ${volume} LINK agent_volume)
 target_link_options(test_volume_disk PRIVATE -Wl,--wrap=statx,--wrap=stat64)
 oarsman_unit_test(test_volume_claims INCLUDE ${volume} LINK agent_volume)
-foreach(part mounts parts disk claims)
+# The test replaces agent/csi.
+set(manager ${PROJECT_SOURCE_DIR}/agent/volume_manager)
+oarsman_unit_test(test_volume_manager SOURCES ${manager}/access.c ${manager}/expiry.c ${manager}/manager.c
+  ${manager}/programs.c ${manager}/repair.c ${manager}/set_up.c
+  INCLUDE ${volume} $<TARGET_PROPERTY:agent_volume_manager,INCLUDE_DIRECTORIES>
+  LINK agent_volume agent_translate rt_selinux base_io)
+target_link_options(test_volume_manager PRIVATE -Wl,--wrap=volume_set_up)
+foreach(part mounts parts disk claims manager)
   set_tests_properties(test_volume_${part} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
 endforeach()

@@ -214,7 +214,7 @@ FACT(the_paths_below_a_hung_directory_share_one_stuck_child)
 
 static void programs_on_done(struct programs *p)
 {
-    result = p->err;
+    result = p->todo.items[0].err;
     finished = true;
 }
 

@@ -147,7 +147,8 @@ static void check_volume_results(const struct sim_pod *pod, const struct err *er
         const char *name = object->spec.volumes.items[i].name;
         const struct err *own = csi_set_up_error(world.csi, pod->uid, name);
         const bool is_published = csi_published(world.csi, pod->uid, name, &to_own);
-        AUTO(free) char *subject = xasprintf("for volume \"%s\"", pod->volumes[i]->is_inline ? name : pod->volumes[i]->name);
+        AUTO(free)
+        char *subject = xasprintf("for volume \"%s\"", pod->volumes[i]->is_inline ? name : pod->volumes[i]->name);
 
         if (own && (!err || is_published || (strstr(own->msg, "for volume") && !strstr(own->msg, subject))))
             violation("%s of %s gets the wrong failure: %s", name, pod->uid, own->msg);

@@ -14,6 +14,7 @@ static const char program[] = "#!/bin/sh\n"
                               "case $1 in\n"
                               "gone:*) exec sleep 1000 ;;\n"
                               "no:*) echo access denied >&2; exit 32 ;;\n"
+                              "after:*) until [ -e \"${2%/*}/1\" ]; do sleep 0.01; done ;;\n"
                               "*) echo \"$@\" >\"$2\" ;;\n"
                               "esac\n";
 
@@ -32,7 +33,7 @@ static void on_done(struct programs *m)
     m->done = NULL;
 }
 
-/* Mounts both sources; what went wrong, "" when nothing did. */
+/* Mounts both sources. Returns their errors, separated by "|". */
 static char *mount_both(const char *one, const char *two, bool cancelled)
 {
     struct programs m = { .deadline_ms = cancelled ? 0 : 1000, .done = on_done };
@@ -51,27 +52,36 @@ static char *mount_both(const char *one, const char *two, bool cancelled)
         programs_cancel(&m);
     loop_run(loop);
     assert_null(m.done);
+    char *errors = xasprintf("%s|%s", m.todo.items[0].err.msg, m.todo.items[1].err.msg);
     programs_done(&m);
     loop_free(loop);
-    return xstrdup(m.err.code ? m.err.msg : "");
+    return errors;
 }
 
-FACT(all_are_mounted_or_the_first_that_is_not_is_named)
+FACT(each_task_has_its_own_result)
 {
     AUTO(free) char *good = mount_both("a:/x", "b:/y", false), *bad = mount_both("a:/x", "no:/y", false);
     AUTO(free)
     char *second = xasprintf("%s/1", fact_folder()), *want = xasprintf("b:/y %s/1 -o ro,soft\n", fact_folder());
     AUTO(buf_done) struct buf text = BUF_INIT(1000);
-    assert_string_equal(good, "");
+    assert_string_equal(good, "|");
     assert_int_equal(file_read(AT_FDCWD, second, &text, NULL), 0);
     assert_string_equal(buf_str(&text), want);
-    assert_true(str_has_prefix(bad, "failed: mount failed: exit status 32\n"));
+    assert_true(str_has_prefix(bad, "|failed: mount failed: exit status 32\n"));
     assert_non_null(strstr(bad, "\nOutput: access denied"));
+}
+
+FACT(a_slow_task_does_not_delay_the_next)
+{
+    (void)unlink(fact_path("1"));
+    AUTO(free) char *errors = mount_both("after:/x", "b:/y", false);
+    assert_string_equal(errors, "|");
 }
 
 FACT(a_server_that_is_gone_is_given_up)
 {
     AUTO(free) char *late = mount_both("gone:/x", "b:/y", false), *cancelled = mount_both("gone:/x", "a:/x", true);
     assert_non_null(strstr(late, "mount failed: timed out after 1 s\n"));
+    assert_true(str_has_suffix(late, "|"));
     assert_non_null(strstr(cancelled, "mount failed: exit status 137\n"));
 }

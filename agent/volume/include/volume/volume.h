@@ -15,12 +15,12 @@
 #include <stdint.h>
 
 #include "base/cleanup.h"
+#include "base/err.h"
 #include "base/metrics.h"
 #include "environment/field.h"
 #include "environment/reference.h"
 
 struct buf;
-struct err;
 struct k8s_volume;
 
 struct volume_brought { /* by a CSI driver, before the volumes are prepared */
@@ -97,6 +97,7 @@ struct volume_task {
     int program;   /* volume.c knows which */
     char *failure; /* what a message begins with */
     char *source, *type, *options;
+    struct err err; /* The caller stores the result here. */
 };
 struct volume_tasks {
     struct volume_task *items;
@@ -106,7 +107,8 @@ void volume_tasks_done(struct volume_tasks *t);
 void volume_tasks_remove(struct volume_tasks *t, size_t i);
 /* Returns 1 if programs have yet to mount a volume whose set-up has succeeded, 0 if not, or an error. */
 int volume_needs_task(const struct volume_request *req, const struct k8s_volume *v, struct err *err);
-void volume_tasks_add(struct volume_tasks *t, const struct volume_request *req, const struct k8s_volume *v); /* Pure */
+/* Returns the index of the volume's task. Volumes with the same claim share one. Pure. */
+size_t volume_tasks_add(struct volume_tasks *t, const struct volume_request *req, const struct k8s_volume *v);
 /* Takes disks away that no pod has any more; for after a teardown. */
 void volumes_unused(const char *root_dir, struct volume_tasks *ret);
 

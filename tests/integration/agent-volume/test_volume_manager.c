@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * test_volume_manager.c - each volume of a pod has its own result, whatever happens to the others.
+ *
+ * mount.nfs and the CSI drivers are fakes. Mounts are made in a mount namespace of the test's own.
+ */
+#include <fcntl.h>
+#include <sched.h>
+#include <signal.h>
+
+#include "base/file.h"
+#include "base/loop.h"
+#include "csi/csi.h"
+#include "decide/volume_readiness.h"
+#include "fact_object.h"
+#include "k8s/persistent_volume.h"
+#include "kind.h"
+#include "pod/settings.h"
+#include "pod/volumes.h"
+#include "volume_manager/manager.h"
+
+enum { VOLUMES_MAX = 24 };
+
+static const char mount_nfs[] = "#!/bin/sh\n"
+                                "case $1 in\n"
+                                "no:*) echo \"access to $1 denied\" >&2; exit 32 ;;\n"
+                                "*) exec mount -t tmpfs \"$1\" \"$2\" ;;\n"
+                                "esac\n";
+
+static struct loop *loop;
+static struct volume_result results[VOLUMES_MAX];
+
+static void enter(void)
+{
+    if (geteuid() != 0 || unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0) {
+        (void)fprintf(stderr, "needs root\n");
+        exit(77);
+    }
+    AUTO(free) char *search = xasprintf("%s:%s", fact_folder(), getenv("PATH"));
+    assert_int_equal(file_write_atomic(AT_FDCWD, fact_path("mount.nfs"), mount_nfs, strlen(mount_nfs), 0755, 0, NULL),
+                     0);
+    assert_int_equal(setenv("PATH", search, 1), 0);
+}
+ALL_FACTS(enter, NULL);
+
+/* ---- fakes: the name of a volume decides what happens to it ---- */
+
+int real_set_up(const struct volume_request *req, const struct k8s_volume *v,
+                struct err *err) __asm__("__real_volume_set_up");
+int dying_set_up(const struct volume_request *req, const struct k8s_volume *v,
+                 struct err *err) __asm__("__wrap_volume_set_up");
+
+int dying_set_up(const struct volume_request *req, const struct k8s_volume *v, struct err *err)
+{
+    if (str_eq(v->name, "hangs")) /* The child ends as it does at its deadline. */
+        (void)kill(getpid(), SIGKILL);
+    return real_set_up(req, v, err);
+}
+
+const struct err *csi_set_up_error(const struct csi *c, const char *uid, const char *name)
+{
+    static struct err err;
+
+    (void)c, (void)uid;
+    err_set(&err, -EIO, "the driver refuses %s", name);
+    return str_has_prefix(name, "bad") ? &err : NULL;
+}
+
+const char *csi_published(const struct csi *c, const char *uid, const char *name, bool *ret_to_own)
+{
+    (void)c, (void)uid;
+    *ret_to_own = false;
+    return str_has_prefix(name, "good") ? fact_folder() : NULL;
+}
+
+void csi_set_up(struct csi *c, struct k8s_object *pod, const struct csi_volume *volumes, size_t len, csi_done_fn done,
+                void *user)
+{
+    (void)c, (void)pod, (void)volumes, (void)len;
+    done(user, &(struct err){ .code = -EIO, .msg = "the first error" });
+}
+
+void csi_cancel(struct csi *c, const char *uid)
+{
+    (void)c, (void)uid;
+}
+
+void csi_tear_down(struct csi *c, const char *uid, csi_done_fn done, void *user)
+{
+    (void)c, (void)uid;
+    done(user, NULL);
+}
+
+bool csi_knows(const struct csi *c, const char *uid)
+{
+    (void)c, (void)uid;
+    return false;
+}
+
+bool csi_has_target(const struct csi *c, const char *uid, const char *persistent_volume)
+{
+    (void)c, (void)uid, (void)persistent_volume;
+    return false;
+}
+
+/* ---- the cases ---- */
+
+static void on_done(void *user, const struct err *err)
+{
+    *(bool *)user = true;
+    assert_string_equal(err ? err->msg : "", "");
+}
+
+/* Prepares the volumes once, stores their results, and tears them down. The claim "refused" has an NFS volume. */
+static void prepare(const char *volumes)
+{
+    AUTO(free) char *json = xasprintf("{'metadata':{'uid':'u'},'spec':{'volumes':[%s]}}", volumes);
+    AUTO(k8s_object_unref) struct k8s_object *object = fact_object(&k8s_pod_type, json);
+    AUTO(k8s_object_unref)
+    struct k8s_object *pv = fact_object(&k8s_persistent_volume_type,
+                                        "{'metadata':{'name':'pv'},'spec':{'nfs':{'server':'no','path':'/pv'}}}");
+    const struct k8s_pod *pod = K8S_OBJECT_AS(object, k8s_pod);
+    const struct pod_settings settings = { .root_dir = fact_folder() };
+    struct pod_volumes_request request = { .pod = object, .volumes = results, .volumes_len = pod->spec.volumes.len };
+    bool is_prepared = false, is_torn_down = false;
+
+    fetched_add(&request.objects, &(struct reference){ .kind = REFERENCE_CLAIM, .name = "refused" }, pv);
+    for (size_t i = 0; i < request.volumes_len; i++)
+        results[i] = (struct volume_result){ .spec = &pod->spec.volumes.items[i] };
+    assert_int_equal(loop_new(&loop, NULL), 0);
+    struct pod_volumes *manager = pod_volumes_new(loop, &settings, (struct csi *)loop);
+    pod_volumes_prepare(manager, &request, on_done, &is_prepared);
+    loop_run(loop);
+    pod_volumes_teardown(manager, "u", on_done, &is_torn_down);
+    loop_run(loop);
+    assert_true(is_prepared && is_torn_down);
+    pod_volumes_free(manager);
+    loop_free(loop);
+}
+
+static void expect_set_up(size_t i)
+{
+    assert_string_equal(results[i].err.msg, "");
+    assert_true(results[i].is_set_up);
+}
+
+static void expect_error(size_t i, const char *text)
+{
+    assert_false(results[i].is_set_up);
+    if (!results[i].err.code || !strstr(results[i].err.msg, text))
+        fail_msg("volume %zu: \"%s\" lacks \"%s\"", i, results[i].err.msg, text);
+}
+
+FACT(each_csi_volume_has_its_own_result)
+{
+    prepare("{'name':'bad1','csi':{}},{'name':'good','csi':{}},{'name':'bad2','csi':{}},{'name':'not-begun','csi':{}}");
+    expect_error(0, "refuses bad1");
+    expect_set_up(1);
+    expect_error(2, "refuses bad2");
+    expect_error(3, "the first error");
+}
+
+FACT(each_nfs_volume_has_its_own_result)
+{
+    prepare("{'name':'a','persistentVolumeClaim':{'claimName':'refused'}},"
+            "{'name':'b','nfs':{'server':'yes','path':'/b'}},{'name':'c','nfs':{'server':'no','path':'/c'}},"
+            "{'name':'d','persistentVolumeClaim':{'claimName':'refused'}},{'name':'e','hostPath':{'path':'/'}}");
+    expect_error(0, "access to no:/pv denied");
+    expect_set_up(1);
+    expect_error(2, "access to no:/c denied");
+    expect_error(3, "access to no:/pv denied");
+    expect_set_up(4);
+}
+
+FACT(more_volumes_are_mounted_than_programs_run_at_once)
+{
+    AUTO(buf_done) struct buf volumes = BUF_TEXT;
+
+    for (size_t i = 0; i < VOLUMES_MAX; i++)
+        buf_printf(&volumes, "%s{'name':'v%zu','nfs':{'server':'yes','path':'/'}}", i ? "," : "", i);
+    prepare(buf_str(&volumes));
+    for (size_t i = 0; i < VOLUMES_MAX; i++)
+        expect_set_up(i);
+}
+
+FACT(a_hung_volume_does_not_hold_back_later_ones)
+{
+    prepare("{'name':'a','nfs':{'server':'yes','path':'/a'}},{'name':'hangs','hostPath':{'path':'/'}},"
+            "{'name':'c','hostPath':{'path':'/'}},{'name':'d','nfs':{'server':'yes','path':'/d'}}");
+    expect_set_up(0);
+    expect_error(1, "MountVolume.SetUp failed for volume \"hangs\"");
+    expect_set_up(2);
+    expect_set_up(3);
+}
