@@ -306,7 +306,7 @@ static enum rt_mount_propagation propagation_of(const char *word)
 static bool is_readonly(const struct k8s_volume *v)
 {
     return v->config_map || v->secret || v->downward_api || v->projected || v->image || (v->nfs && v->nfs->read_only) ||
-           (v->persistent_volume_claim && v->persistent_volume_claim->read_only);
+           (v->persistent_volume_claim && v->persistent_volume_claim->read_only) || (v->csi && v->csi->read_only.value);
 }
 
 static const struct k8s_volume *volume_named(const struct k8s_pod *pod, const char *name)

@@ -475,6 +475,17 @@ static struct translate_container_in container_in(const char *json)
     return in;
 }
 
+FACT(a_read_only_inline_csi_volume_is_mounted_read_only)
+{
+    struct rt_container_config c;
+    const char *skipped;
+    struct translate_container_in in = container_in(
+        "{'spec':{'volumes':[{'name':'ro','csi':{'readOnly':true}},{'name':'rw','csi':{}}],'containers':[{'name':'a',"
+        "'image':'img','volumeMounts':[{'name':'ro','mountPath':'/ro'},{'name':'rw','mountPath':'/rw'}]}]}}");
+    assert_int_equal(container(&in, &c, &skipped, NULL), 0);
+    assert_true(c.mounts[0].readonly && !c.mounts[1].readonly);
+}
+
 FACT(a_container)
 {
     struct rt_container_config c;
