@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "machine/container.h"
 
-#include <fcntl.h>
-
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/presence.h"
@@ -11,23 +9,16 @@
 
 #define V1_UNLIMITED_BYTES (INT64_MAX / 2) /* Cgroup v1 shows the largest multiple of the page size. */
 
-/* Appends the file to ret. Only one cgroup version has a controller, so the other one's files are absent. */
-static int append_cgroup_file(const char *sys, const char *name, struct buf *ret, struct err *err)
-{
-    AUTO(free) char *path = xasprintf("%s/fs/cgroup/%s", sys, name);
-
-    return file_read_optional(AT_FDCWD, path, ret, err);
-}
-
+/* Only one cgroup version has a controller, so the other one's files are absent. */
 int machine_container_limits(const char *sys, struct container_limits *ret, struct err *err)
 {
     AUTO(buf_done) struct buf memory = BUF_INIT(KIB), cpu = BUF_INIT(KIB); /* cpu: the quota and the period */
 
-    if (append_cgroup_file(sys, "memory.max", &memory, err) < 0 ||
-        append_cgroup_file(sys, "memory/memory.limit_in_bytes", &memory, err) < 0 ||
-        append_cgroup_file(sys, "cpu.max", &cpu, err) < 0 ||
-        append_cgroup_file(sys, "cpu/cpu.cfs_quota_us", &cpu, err) < 0 ||
-        append_cgroup_file(sys, "cpu/cpu.cfs_period_us", &cpu, err) < 0)
+    if (machine_read_below(sys, "fs/cgroup/memory.max", &memory, err) < 0 ||
+        machine_read_below(sys, "fs/cgroup/memory/memory.limit_in_bytes", &memory, err) < 0 ||
+        machine_read_below(sys, "fs/cgroup/cpu.max", &cpu, err) < 0 ||
+        machine_read_below(sys, "fs/cgroup/cpu/cpu.cfs_quota_us", &cpu, err) < 0 ||
+        machine_read_below(sys, "fs/cgroup/cpu/cpu.cfs_period_us", &cpu, err) < 0)
         return err->code;
     const int64_t bytes = facts_number(buf_str(&memory)), quota_us = facts_number(buf_str(&cpu));
     const int64_t period_us = facts_number(buf_str(&cpu) + strcspn(buf_str(&cpu), " \n"));
@@ -42,11 +33,11 @@ void machine_container_cpu(const char *sys, struct machine_used *used)
     AUTO(buf_done) struct buf all = BUF_INIT(TEXT_BYTES), user = BUF_INIT(KIB);
 
     used->cpu_ns = used->cpu_user_ns = -1;
-    if (append_cgroup_file(sys, "cpu.stat", &all, NULL) == PATH_PRESENT) {
+    if (machine_read_below(sys, "fs/cgroup/cpu.stat", &all, NULL) == PATH_PRESENT) {
         used->cpu_ns = vmstat_number(buf_str(&all), "usage_usec") * 1000;
         used->cpu_user_ns = vmstat_number(buf_str(&all), "user_usec") * 1000;
-    } else if (append_cgroup_file(sys, "cpuacct/cpuacct.usage", &all, NULL) == PATH_PRESENT &&
-               append_cgroup_file(sys, "cpuacct/cpuacct.usage_user", &user, NULL) == PATH_PRESENT) {
+    } else if (machine_read_below(sys, "fs/cgroup/cpuacct/cpuacct.usage", &all, NULL) == PATH_PRESENT &&
+               machine_read_below(sys, "fs/cgroup/cpuacct/cpuacct.usage_user", &user, NULL) == PATH_PRESENT) {
         used->cpu_ns = facts_number(buf_str(&all));
         used->cpu_user_ns = facts_number(buf_str(&user));
     }

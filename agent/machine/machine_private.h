@@ -15,6 +15,10 @@
 /* The limit of processes and threads, or -1. A lack of memory or descriptors goes to *shortage, which may be NULL. */
 int64_t machine_pids_max(struct err *shortage);
 
+struct buf;
+/* Appends the file to ret. Returns PATH_PRESENT, PATH_ABSENT or an error. */
+int machine_read_below(const char *directory, const char *name, struct buf *ret, struct err *err);
+
 /* ---- addresses.c ---- */
 
 /* The interface of the IPv4 default route with the smallest metric in /proc/net/route. Caller owns; NULL: none.

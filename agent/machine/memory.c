@@ -4,11 +4,12 @@
  *
  * Those statistics leave out the kernel's own memory, much of which is a cache that the kernel frees on demand.
  */
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 
-#include "base/file.h"
+#include "base/buf.h"
+#include "base/presence.h"
+#include "base/str.h"
 #include "machine_private.h"
 
 enum { FILE_BYTES = 64 * KIB };
@@ -27,20 +28,21 @@ static const struct cgroup_layout {
     { "fs/cgroup/memory.stat", "fs/cgroup/memory.current", "anon", "file", "file_mapped", "inactive_file" },
 };
 
-static int read_file_below(const char *directory, const char *name, struct buf *ret)
+int machine_read_below(const char *directory, const char *name, struct buf *ret, struct err *err)
 {
     AUTO(free) char *path = xasprintf("%s/%s", directory, name);
 
-    return file_read(AT_FDCWD, path, ret, NULL);
+    return file_read_optional(AT_FDCWD, path, ret, err);
 }
 
+/* Returns PATH_ABSENT if the machine does not have this layout. */
 static int counters_from_cgroup(const char *sys, const struct cgroup_layout *layout, struct memory_counters *ret)
 {
     AUTO(buf_done) struct buf stat = BUF_INIT(FILE_BYTES);
     AUTO(buf_done) struct buf usage = BUF_INIT(FILE_BYTES);
-    int r = read_file_below(sys, layout->stat, &stat);
+    int r = machine_read_below(sys, layout->stat, &stat, NULL);
 
-    if (r < 0)
+    if (r != PATH_PRESENT)
         return r;
     *ret = (struct memory_counters){
         .anon = vmstat_number(buf_str(&stat), layout->anon),
@@ -49,9 +51,9 @@ static int counters_from_cgroup(const char *sys, const struct cgroup_layout *lay
         .inactive_file = vmstat_number(buf_str(&stat), layout->inactive_file),
     };
     /* The root of cgroup v2 has no usage file, unless it is the root of a container's cgroup namespace. */
-    r = read_file_below(sys, layout->usage, &usage);
-    ret->usage = r == -ENOENT ? ret->anon + ret->file : facts_number(buf_str(&usage));
-    return r == -ENOENT ? 0 : r;
+    r = machine_read_below(sys, layout->usage, &usage, NULL);
+    ret->usage = r == PATH_ABSENT ? ret->anon + ret->file : facts_number(buf_str(&usage));
+    return r < 0 ? r : PATH_PRESENT;
 }
 
 /* /proc/meminfo has the same counters. It serves kernels whose root cgroup has no statistics. */
@@ -77,17 +79,17 @@ void machine_memory_measure(const char *sys, const char *proc, struct machine_me
 {
     AUTO(buf_done) struct buf meminfo = BUF_INIT(FILE_BYTES);
     struct memory_counters c = { .usage = -1 };
-    int r = -ENOENT;
+    int r = PATH_ABSENT;
 
     *ret = (struct machine_memory){ -1, -1, -1, -1, -1, -1, -1 };
-    if (read_file_below(proc, "meminfo", &meminfo) < 0)
+    if (machine_read_below(proc, "meminfo", &meminfo, NULL) != PATH_PRESENT)
         return;
-    for (size_t i = 0; r == -ENOENT && i < ARRAY_LEN(layouts); i++)
+    for (size_t i = 0; r == PATH_ABSENT && i < ARRAY_LEN(layouts); i++)
         r = counters_from_cgroup(sys, &layouts[i], &c);
-    if (r == -ENOENT)
+    if (r == PATH_ABSENT)
         c = counters_from_meminfo(buf_str(&meminfo));
     const int64_t capacity = meminfo_bytes(buf_str(&meminfo), "MemTotal");
-    if ((r < 0 && r != -ENOENT) || capacity < 0 || c.usage < 0 || c.anon < 0 || c.file < 0 || c.inactive_file < 0)
+    if (r < 0 || capacity < 0 || c.usage < 0 || c.anon < 0 || c.file < 0 || c.inactive_file < 0)
         return;
     const int64_t working_set = at_least_zero(c.usage - c.inactive_file);
     const int64_t huge_pages = at_least_zero(meminfo_bytes(buf_str(&meminfo), "Hugetlb"));
