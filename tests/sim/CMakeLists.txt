@@ -40,7 +40,7 @@ set(eviction ${PROJECT_SOURCE_DIR}/agent/eviction)
 target_sources(sim_eviction PRIVATE ${eviction}/eviction.c ${eviction}/scan.c ${eviction}/victims.c)
 target_include_directories(sim_eviction PRIVATE ${eviction} $<TARGET_PROPERTY:agent_eviction,INCLUDE_DIRECTORIES>)
 target_link_libraries(sim_eviction PRIVATE agent_eviction_decide)
-target_link_options(sim_eviction PRIVATE -Wl,--wrap=pods_evict)
+target_link_options(sim_eviction PRIVATE -Wl,--wrap=pods_evict,--wrap=pods_reclaim_logs)
 
 # These run the agent's writers against api_server.c, which replaces the API client.
 set(agent ${PROJECT_SOURCE_DIR}/agent)

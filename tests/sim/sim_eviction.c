@@ -11,6 +11,7 @@
 #include "image_gc/image_gc.h"
 #include "measure.h"
 #include "node/node.h"
+#include "pod/reclaim.h"
 #include "story.h"
 
 enum { CAPACITY = 1000, PODS_MAX = 64 };
@@ -39,10 +40,11 @@ static struct machine {
     struct load pods[PODS_MAX];
     size_t pods_len;
     int64_t system_memory, system_disk, images;
+    int64_t image_disk; /* the usage of a separate image file system; 0 if there is none */
     bool signals_fail, image_removal_hangs;
     enum outcome cgroups;
     struct list replies;
-    size_t checks, measurements, status_updates;
+    size_t checks, measurements, status_updates, log_reclaims;
     struct buf evicted, events; /* hold names of pods and reasons of events, each followed by a space */
     void (*low_memory)(void *user);
 } machine;
@@ -81,12 +83,14 @@ void measure_signals(struct measurer *m, struct observations *ret)
         disk -= disk_of(&machine.pods[i]);
     }
     memset(ret->of, 0xff, sizeof(ret->of));
-    ret->dedicated_imagefs = false;
+    ret->dedicated_imagefs = machine.image_disk > 0;
     ret->boot_ms = clock_boot_ms();
     if (machine.signals_fail)
         return;
     ret->of[SIGNAL_MEMORY] = (struct observation){ memory > 0 ? memory : 0, CAPACITY };
     ret->of[SIGNAL_NODEFS] = (struct observation){ disk > 0 ? disk : 0, CAPACITY };
+    if (ret->dedicated_imagefs)
+        ret->of[SIGNAL_IMAGEFS] = (struct observation){ CAPACITY - machine.image_disk, CAPACITY };
 }
 
 static void reply_free(struct reply *r)
@@ -212,6 +216,13 @@ int __wrap_pods_evict(struct pods *p, const char *uid, const char *reason, const
     return __real_pods_evict(p, uid, reason, message, annotations, grace_ms);
 }
 
+__typeof__(pods_reclaim_logs) __real_pods_reclaim_logs, __wrap_pods_reclaim_logs;
+void __wrap_pods_reclaim_logs(struct pods *p)
+{
+    machine.log_reclaims++;
+    __real_pods_reclaim_logs(p);
+}
+
 /* ---- the stories ---- */
 
 static void start_eviction(void)
@@ -235,9 +246,9 @@ static void restart_agent(void)
 static void setup(void)
 {
     static char memory[] = "memory.available", nodefs[] = "nodefs.available", low[] = "100", high[] = "200";
-    static char period[] = "10s";
-    static struct config_pair hard[] = { { memory, low }, { nodefs, low } }, soft[] = { { memory, high } };
-    static struct config_pair grace[] = { { memory, period } };
+    static char imagefs[] = "imagefs.available", period[] = "10s";
+    static struct config_pair hard[] = { { memory, low }, { nodefs, low }, { imagefs, low } };
+    static struct config_pair soft[] = { { memory, high } }, grace[] = { { memory, period } };
 
     story_setup();
     machine = (struct machine){ .config = { .eviction_hard = { hard, ARRAY_LEN(hard) },
@@ -438,6 +449,17 @@ FACT(no_pod_is_evicted_if_removing_images_is_enough)
     run_for(60);
     assert_int_equal(machine.images, 0);
     assert_evicted("");
+}
+
+FACT(logs_are_removed_only_for_their_own_file_system)
+{
+    machine.image_disk = 950;
+    run_for(60);
+    assert_true(eviction_conditions(machine.eviction)[NODE_DISK_PRESSURE]);
+    assert_int_equal(machine.log_reclaims, 0);
+    machine.system_disk = 950;
+    run_for(60);
+    assert_true(machine.log_reclaims > 0);
 }
 
 FACT(no_pod_is_evicted_for_the_files_of_a_pod_that_is_being_cleaned_up)
