@@ -160,6 +160,66 @@ FACT(pods_that_arrive_during_a_preemption_get_only_what_it_leaves)
     assert_int_equal(world_count_events(&world, "Preempting"), 1);
 }
 
+bool pod_devices_provides(const struct devices *d, const char *resource)
+{
+    (void)d;
+    return str_eq(resource, "example.com/gpu");
+}
+
+static void use_4_cpus_and_gpus(int64_t gpus)
+{
+    static struct k8s_resource items[3];
+    static const struct k8s_resource_list allocatable = { items, 3 };
+
+    use_4_cpus();
+    items[0] = world.settings.node.allocatable->items[0];
+    items[1] = (struct k8s_resource){ "example.com/gpu", k8s_quantity_from_value(gpus, K8S_DECIMAL_SI) };
+    items[2] = world.settings.node.allocatable->items[1];
+    world.settings.node.allocatable = &allocatable;
+}
+
+static const char *pod_with_a_gpu(const char *name, int cpus, bool is_critical)
+{
+    AUTO(free)
+    char *json = xasprintf("{'metadata':{'name':'%s'},'spec':{'priority':%d,'containers':[{'name':'c','image':"
+                           "'server:1','resources':{'requests':{'cpu':'%d'},'limits':{'example.com/gpu':'1'}}}]}}",
+                           name, is_critical ? 2000000000 : 0, cpus);
+    const char *uid = world_create(&world, json);
+
+    sim_run_for(world.loop, 40000);
+    return uid;
+}
+
+FACT(nobody_is_preempted_for_a_pod_that_would_still_lack_a_device)
+{
+    use_4_cpus_and_gpus(1);
+    (void)pod_with_a_gpu("holder", 0, false);
+    (void)pod_with_cpus("large", 3, false);
+    const char *critical = pod_with_a_gpu("critical", 2, true);
+
+    assert_int_equal(world_count_events(&world, "Preempting"), 0);
+    assert_string_equal(world_status(&world, critical)->reason, "UnexpectedAdmissionError");
+}
+
+static void preempt_the_holder_of_a_gpu(int64_t allocatable_gpus)
+{
+    use_4_cpus_and_gpus(allocatable_gpus);
+    const char *victim = pod_with_a_gpu("victim", 3, false), *critical = pod_with_a_gpu("critical", 2, true);
+
+    assert_string_equal(world_status(&world, victim)->reason, "Preempting");
+    assert_string_equal(world_phase(&world, critical), "Running");
+}
+
+FACT(the_device_of_a_victim_counts_as_free)
+{
+    preempt_the_holder_of_a_gpu(1);
+}
+
+FACT(an_absent_device_plugin_does_not_reject_a_critical_pod)
+{
+    preempt_the_holder_of_a_gpu(0);
+}
+
 static bool is_remnant(const char *uid)
 {
     struct pod_view view;

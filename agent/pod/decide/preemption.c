@@ -124,3 +124,14 @@ const char *preemption_choose(const struct pod_ledger *l, const struct k8s_pod *
             victim->is_victim = true;
     return NULL;
 }
+
+const char *preemption_find_shortage(const struct pod_ledger *l, const struct k8s_pod *pod, struct arena *arena)
+{
+    struct preemption p = { .ledger = l,
+                            .pod = pod,
+                            .shortages = ledger_shortages(l, LEDGER_EVENTUALLY, pod, arena),
+                            .awaits_slow_pods = true };
+
+    p.remaining = arena_alloc(arena, (p.shortages.len + 1) * sizeof(*p.remaining));
+    return p.remaining && compute_remaining(&p, QOS_NR) ? describe_remaining(&p, arena) : NULL;
+}

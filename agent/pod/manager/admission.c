@@ -64,8 +64,9 @@ static struct ledger_pod worker_ledger_pod(struct pod_worker *w)
                                 .is_awaited = w->admission.is_awaited };
 }
 
-/* The resources of device plugins are left to the check of devices, which waits for an absent plugin. */
-static const struct k8s_resource_list *allocatable_without_devices(const struct pods *p, struct arena *arena)
+/* The resources of device plugins are left to the check of devices, which waits for an absent plugin. with_devices
+ * includes those of which a plugin offers any now. */
+static const struct k8s_resource_list *list_allocatable(const struct pods *p, bool with_devices, struct arena *arena)
 {
     const struct k8s_resource_list *all = p->settings->node.allocatable;
     struct k8s_resource *items = all ? arena_alloc(arena, (all->len + 1) * sizeof(*items)) : NULL;
@@ -74,7 +75,8 @@ static const struct k8s_resource_list *allocatable_without_devices(const struct 
     if (!items)
         return all;
     for (size_t i = 0; i < all->len; i++)
-        if (!pod_devices_provides(p->ports->devices, all->items[i].name))
+        if (!pod_devices_provides(p->ports->devices, all->items[i].name) ||
+            (with_devices && !k8s_quantity_is_zero(&all->items[i].quantity)))
             items[list.len++] = all->items[i];
     return arena_copy(arena, &list, sizeof(list));
 }
@@ -83,7 +85,7 @@ static struct pod_ledger ledger_for(struct pod_worker *w, const struct now *now,
 {
     const struct pods *p = w->pods;
     const struct ledger_pod claimant = worker_ledger_pod(w);
-    struct pod_ledger l = { .allocatable = allocatable_without_devices(p, arena),
+    struct pod_ledger l = { .allocatable = list_allocatable(p, false, arena),
                             .entries = arena_alloc(arena, (map_len(&p->active) + 1) * sizeof(*l.entries)),
                             .is_resize = claimant.desired,
                             .own = claimant.held };
@@ -126,6 +128,17 @@ static void preempt(struct pod_worker *victim, struct pod_worker *claimant)
     worker_dirty(claimant); /* Its next pass sets the deadline for the victim's end. */
 }
 
+/* Devices are allocated only after the victims have ended. No pod is stopped for one that would then lack them. */
+static const char *choose_victims(const struct pods *p, const struct pod_ledger *l, const struct k8s_pod *pod,
+                                  struct arena *arena)
+{
+    const char *obstacle = preemption_choose(l, pod, arena);
+    struct pod_ledger with_devices = *l;
+
+    with_devices.allocatable = list_allocatable(p, true, arena);
+    return obstacle ? obstacle : preemption_find_shortage(&with_devices, pod, arena);
+}
+
 static void await_ends(struct pod_worker *w, const struct pod_ledger *l, const struct now *now)
 {
     set_reservation(w, true);
@@ -153,7 +166,7 @@ static enum admit_result fit_on_node(struct pod_worker *w, const struct k8s_pod 
     node.shuts_down = p->shutdown.has_begun;
     node.may_be_old = p->on_stale_node && p->settings->node_read_boot_ns < w->admission.arrival_boot_ns;
     const enum admission_answer answer = admission_answer(pod, &node, &ledger, arena, ret);
-    const char *obstacle = answer == ADMISSION_PREEMPTS ? preemption_choose(&ledger, pod, arena) : NULL;
+    const char *obstacle = answer == ADMISSION_PREEMPTS ? choose_victims(p, &ledger, pod, arena) : NULL;
 
     if (obstacle)
         *ret = (struct refusal){ word_reason(WORD_NO_ROOM), obstacle };
