@@ -58,9 +58,13 @@ struct ledger_requests ledger_held(const struct k8s_pod *pod, const struct pod_r
 {
     struct ledger_requests held = ledger_requests_of(pod);
 
-    if (r->resizing && cgroup)
-        raise_requests(&held, (struct ledger_requests){ .cpu_milli = applied_cpu_request(cgroup),
-                                                        .memory_bytes = r->applied_memory_request });
+    if (!r->resizing || !cgroup)
+        return held;
+    /* A pod that requests no CPU has the minimum of shares. */
+    const int64_t applied_milli = cgroup->cpu_shares > RT_SHARES_MIN ? applied_cpu_request(cgroup) : 0;
+
+    raise_requests(&held,
+                   (struct ledger_requests){ .cpu_milli = applied_milli, .memory_bytes = r->applied_memory_request });
     return held;
 }
 

@@ -246,6 +246,7 @@ FACT(a_resizing_pod_holds_the_largest_of_its_sizes)
           { .requests = "'memory':'2Gi'" },
           { { .requests = "'memory':'1Gi'", .applied_bytes = INT64_C(3) << 30 } },
           "OutOfmemory" },
+        { "no CPU", { CPU(4) }, { { .requests = "'memory':'1Gi'", .applied_bytes = 1 << 20 } }, "admits" },
         { "a deferred resize holds nothing", { CPU(2) }, { { CPU(1), GROWS(4) } }, "admits" },
         { "unless it has preempted", { CPU(2) }, { { CPU(1), GROWS(3), .reservation = 1 } }, "OutOfcpu" },
         { "a critical pod grows", { CPU(1), GROWS(3), CRITICAL }, { { CPU(3) } }, "preempts 0" },
