@@ -446,8 +446,12 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
 
 /* ---- pods ---- */
 
+struct file_systems {
+    struct volume_room node, image; /* Writable layers are on the image file system. */
+};
+
 static void write_container(struct json_writer *w, const struct page *p, const struct rt_usage_container *c,
-                            const struct volume_room *nodefs, struct tree *sum, int64_t *left_ms)
+                            const struct file_systems *fs, struct tree *sum, int64_t *left_ms)
 {
     json_write_object(w);
     json_write_key_string(w, "name", c->name);
@@ -456,8 +460,8 @@ static void write_container(struct json_writer *w, const struct page *p, const s
                        p->brief);
     if (!p->brief) {
         const struct tree layer_usage = layer_use(c, left_ms), logs_usage = logs_use(c->log_path, left_ms);
-        write_fs(w, "rootfs", nodefs, &layer_usage);
-        write_fs(w, "logs", nodefs, &logs_usage);
+        write_fs(w, "rootfs", &fs->image, &layer_usage);
+        write_fs(w, "logs", &fs->node, &logs_usage);
         tree_add(sum, &layer_usage);
         tree_add(sum, &logs_usage);
     }
@@ -488,7 +492,7 @@ static void write_volume(struct json_writer *w, const struct server_volume *v, s
 }
 
 static void write_pod(struct json_writer *w, const struct page *p, const struct rt_usage_pod *pod,
-                      const struct map *first_volumes, const struct volume_room *nodefs, int64_t *left_ms)
+                      const struct map *first_volumes, const struct file_systems *fs, int64_t *left_ms)
 {
     struct tree sum = { 0, 0 };
 
@@ -502,7 +506,7 @@ static void write_pod(struct json_writer *w, const struct page *p, const struct 
     json_write_key_array(w, "containers");
     for (size_t i = 0; i < pod->containers_len; i++)
         if (pod->containers[i].group.known) /* Otherwise the container has exited meanwhile. */
-            write_container(w, p, &pod->containers[i], nodefs, &sum, left_ms);
+            write_container(w, p, &pod->containers[i], fs, &sum, left_ms);
     json_write_end(w);
     write_cgroup_stats(w, &pod->group, pod->created_wall_ns, NO_SWAP_LIMIT, p->brief);
     if (!p->brief) {
@@ -518,7 +522,7 @@ static void write_pod(struct json_writer *w, const struct page *p, const struct 
         tree_add(&sum, &hosts_usage);
         for (size_t i = 0; i < pod->inactive_len; i++)
             tree_add_inactive(&sum, &pod->inactive[i], left_ms);
-        write_fs(w, "ephemeral-storage", nodefs, &sum);
+        write_fs(w, "ephemeral-storage", &fs->node, &sum);
         json_write_key_object(w, "process_stats");
         summary_number(w, "process_count", pod->group.used.pids);
         json_write_end(w);
@@ -529,7 +533,7 @@ static void write_pod(struct json_writer *w, const struct page *p, const struct 
 static void write_summary(struct page *p)
 {
     struct json_writer w = JSON_WRITER(&p->out);
-    struct volume_room nodefs = { -1, -1, -1, -1, -1, -1 };
+    struct file_systems fs = { .node = { -1, -1, -1, -1, -1, -1 } };
     AUTO(map_done) struct map first_volumes = MAP_INIT; /* by pod UID */
     const int64_t began_ms = clock_boot_ms();
     int64_t left_ms = WALK_BUDGET_MS;
@@ -538,12 +542,14 @@ static void write_summary(struct page *p)
         (void)map_put(&first_volumes, p->usage.volumes[i].pod_uid, (void *)(uintptr_t)&p->usage.volumes[i]);
     rt_usage_measure(p->usage.pods,
                      RT_USAGE_CONTAINERS | RT_USAGE_PODS | RT_USAGE_ONLY_SUMMARY | (p->brief ? 0 : RT_USAGE_NETWORK));
-    (void)volume_measure(p->usage.config->root_dir, &nodefs);
+    (void)volume_measure(p->usage.config->root_dir, &fs.node);
+    if (!p->usage.pods->images_dir || volume_measure(p->usage.pods->images_dir, &fs.image) < 0)
+        fs.image = fs.node;
     json_write_object(&w);
-    write_node(&w, p, &nodefs, &left_ms);
+    write_node(&w, p, &fs.node, &left_ms);
     json_write_key_array(&w, "pods");
     for (size_t i = 0; i < p->usage.pods->len; i++)
-        write_pod(&w, p, &p->usage.pods->pods[i], &first_volumes, &nodefs, &left_ms);
+        write_pod(&w, p, &p->usage.pods->pods[i], &first_volumes, &fs, &left_ms);
     json_write_end(&w);
     json_write_end(&w);
     usage_samples_expire(began_ms, p->brief);

@@ -25,6 +25,8 @@ static void put(const char *file, const char *text)
     assert_int_equal(file_write_atomic(AT_FDCWD, path, text, strlen(text), 0644, 0, NULL), 0);
 }
 
+static const char *separate_imagefs;
+
 static void put_groups(void)
 {
     AUTO(free) char *line = xasprintf("cgroup2 %s/fs cgroup2 rw 0 0\n", fact_folder());
@@ -71,7 +73,7 @@ static void usage(void *user, struct arena *arena, struct server_usage *ret)
     u->pods[1] = (struct rt_usage_pod){
         .uid = "v", .name = "web", .namespace_ = "ns", .created_wall_ns = -1, .group.path = "/kubepods"
     };
-    u->images_dir = arena_strdup(arena, fact_folder());
+    u->images_dir = arena_strdup(arena, str_or(separate_imagefs, fact_folder()));
     u->layers_dir = arena_strdup(arena, fact_path("containers"));
     static struct config config;
     config.root_dir = config.state_dir = (char *)(uintptr_t)fact_folder();
@@ -235,6 +237,26 @@ FACT(the_summary_is_for_those_with_a_right_to_statistics)
     assert_non_null(strstr(brief.body, "\"usageCoreNanoSeconds\":1500000000"));
     free(a.body);
     free(brief.body);
+}
+
+static long long summary_capacity(const char *body, const char *object)
+{
+    static const char field[] = "\"capacityBytes\":";
+    const char *start = strstr(body, object), *capacity = start ? strstr(start, field) : NULL;
+
+    return capacity ? strtoll(capacity + strlen(field), NULL, 10) : -1;
+}
+
+FACT(a_writable_layer_has_the_capacity_of_the_image_file_system)
+{
+    separate_imagefs = "/proc"; /* Its capacity is 0. */
+    f.reviewer.token = "ada", f.reviewer.allowed = "stats";
+    struct answer a = fixture_ask(NULL, "ada", "GET /stats/summary");
+
+    separate_imagefs = NULL;
+    assert_int_equal(summary_capacity(a.body, "\"rootfs\""), 0);
+    assert_true(summary_capacity(a.body, "\"logs\"") > 0);
+    free(a.body);
 }
 
 /* Returns the number of inodes in the running container's writable layer, or -1 if the summary has none. */
