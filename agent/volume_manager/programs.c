@@ -22,13 +22,18 @@ struct task_run {
     struct proc proc;
     struct loop_timer give_up; /* for a program that SIGKILL does not end */
     int output_fd;             /* a file in memory: a program may outlive us, but no pipe that nobody reads */
-    bool is_running;
+    enum { TASK_WAITING, TASK_RUNNING, TASK_ENDED } state;
 };
+
+static bool task_has_disk(const struct volume_task *t)
+{
+    return str_has_prefix(t->source, "/");
+}
 
 /* The disk or the mount point on which a task can get stuck. */
 static const char *task_path(const struct volume_task *t)
 {
-    return str_has_prefix(t->source, "/") ? t->source : t->place;
+    return task_has_disk(t) ? t->source : t->place;
 }
 
 static int start_program(struct task_run *run, struct err *err)
@@ -76,16 +81,21 @@ static void task_run_continue(struct task_run *run, const struct volume_answer *
         answer = &none;
     }
     cleanup_close(&run->output_fd);
-    run->is_running = false;
+    run->state = TASK_ENDED;
     run->owner->running_len--;
+    if (task_has_disk(run->task))
+        run->owner->disk_is_busy = false;
 }
 
+/* Disks take turns: two paths can name the same one, which must not be formatted or checked twice at once. */
 static void start_waiting_tasks(struct programs *p)
 {
-    while (p->started_len < p->todo.len && p->running_len < PROGRAMS_AT_ONCE) {
-        struct task_run *run = &p->runs[p->started_len++];
+    for (size_t i = 0; i < p->todo.len && p->running_len < PROGRAMS_AT_ONCE; i++) {
+        struct task_run *run = &p->runs[i];
 
-        run->is_running = true;
+        if (run->state != TASK_WAITING || (task_has_disk(run->task) && TAKE(p->disk_is_busy, true)))
+            continue;
+        run->state = TASK_RUNNING;
         p->running_len++;
         task_run_continue(run, NULL);
     }
@@ -134,8 +144,8 @@ void programs_start(struct programs *p, struct loop *loop)
 void programs_cancel(struct programs *p)
 {
     p->cancelled = true;
-    for (size_t i = 0; i < p->started_len; i++) {
-        if (p->runs[i].is_running && !p->runs[i].task->lasting) {
+    for (size_t i = 0; p->runs && i < p->todo.len; i++) {
+        if (p->runs[i].state == TASK_RUNNING && !p->runs[i].task->lasting) {
             proc_kill(&p->runs[i].proc, SIGKILL);
             loop_timer_start(&p->runs[i].give_up, KILL_GRACE_MS);
         }
@@ -144,7 +154,7 @@ void programs_cancel(struct programs *p)
 
 void programs_done(struct programs *p)
 {
-    for (size_t i = 0; i < p->started_len; i++) {
+    for (size_t i = 0; p->runs && i < p->todo.len; i++) {
         loop_timer_stop(&p->runs[i].give_up);
         proc_done(&p->runs[i].proc);
         cleanup_close(&p->runs[i].output_fd);

@@ -20,8 +20,8 @@ struct programs {
     /* The rest is private. */
     struct loop *loop;
     struct task_run *runs; /* one for each task */
-    size_t started_len, running_len;
-    bool cancelled;
+    size_t running_len;
+    bool disk_is_busy, cancelled;
 };
 /* todo is set, and p's from now on. done may be called from within. */
 void programs_start(struct programs *p, struct loop *loop);

@@ -196,11 +196,14 @@ static void external_on_set_up(struct isolated *child, const struct isolated_res
         step_run_tasks(s);
         return;
     }
-    struct volume_result *last = pending_at(s, len); /* The child has hung or died on this one. */
+    /* The child has hung or died on the next volume. If it could not start, all of them fail. */
+    for (size_t i = len; i < (r->output ? len + 1 : s->pending_len); i++) {
+        struct volume_result *failed = pending_at(s, i);
 
-    volume_set_up_observe(last->spec, (clock_boot_ms() - s->child_started_ms) * NS_PER_MS, true);
-    err_copy(&last->err, r->err);
-    (void)volume_set_up_failed(&request, last->spec, &last->err);
+        volume_set_up_observe(failed->spec, (clock_boot_ms() - s->child_started_ms) * NS_PER_MS, true);
+        err_copy(&failed->err, r->err);
+        (void)volume_set_up_failed(&request, failed->spec, &failed->err);
+    }
     set_up_external(s); /* Another child continues with the remaining volumes. */
 }
 

@@ -15,6 +15,7 @@ static const char program[] = "#!/bin/sh\n"
                               "gone:*) exec sleep 1000 ;;\n"
                               "no:*) echo access denied >&2; exit 32 ;;\n"
                               "after:*) until [ -e \"${2%/*}/1\" ]; do sleep 0.01; done ;;\n"
+                              "/dev/*) mkdir \"${2%/*}/busy\" && sleep 0.2 && rmdir \"${2%/*}/busy\" ;;\n"
                               "*) echo \"$@\" >\"$2\" ;;\n"
                               "esac\n";
 
@@ -75,6 +76,12 @@ FACT(a_slow_task_does_not_delay_the_next)
 {
     (void)unlink(fact_path("1"));
     AUTO(free) char *errors = mount_both("after:/x", "b:/y", false);
+    assert_string_equal(errors, "|");
+}
+
+FACT(disks_take_turns)
+{
+    AUTO(free) char *errors = mount_both("/dev/disk", "/dev/link-to-disk", false);
     assert_string_equal(errors, "|");
 }
 
