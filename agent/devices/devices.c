@@ -51,6 +51,25 @@ bool pod_devices_provides(const struct devices *d, const char *resource)
     return d && map_get(&d->resources, resource);
 }
 
+int64_t pod_devices_count(const struct devices *d, const char *resource)
+{
+    const struct plugin_resource *r = d ? map_get(&d->resources, resource) : NULL;
+    const struct allocation *a;
+
+    if (!r || !r->endpoint)
+        return -1;
+    int64_t count = (int64_t)r->endpoint->inventory.healthy;
+
+    map_each(a, &d->allocations) {
+        for (size_t i = 0; a->resource == r && i < a->record->ids.len; i++) {
+            const struct plugin_device *device = map_get(&r->endpoint->inventory.by_id, a->record->ids.items[i]);
+
+            count += !device || !device_is_healthy(device);
+        }
+    }
+    return count;
+}
+
 enum devices_result pod_devices_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,
                                         const char **why)
 {

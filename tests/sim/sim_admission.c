@@ -166,12 +166,21 @@ bool pod_devices_provides(const struct devices *d, const char *resource)
     return str_eq(resource, "example.com/gpu");
 }
 
+static int64_t plugin_gpus;
+
+int64_t pod_devices_count(const struct devices *d, const char *resource)
+{
+    return pod_devices_provides(d, resource) ? plugin_gpus : -1;
+}
+
+/* With no GPUs, their plugin is away. */
 static void use_4_cpus_and_gpus(int64_t gpus)
 {
     static struct k8s_resource items[3];
     static const struct k8s_resource_list allocatable = { items, 3 };
 
     use_4_cpus();
+    plugin_gpus = gpus ? gpus : -1;
     items[0] = world.settings.node.allocatable->items[0];
     items[1] = (struct k8s_resource){ "example.com/gpu", k8s_quantity_from_value(gpus, K8S_DECIMAL_SI) };
     items[2] = world.settings.node.allocatable->items[1];
@@ -199,6 +208,26 @@ FACT(nobody_is_preempted_for_a_pod_that_would_still_lack_a_device)
 
     assert_int_equal(world_count_events(&world, "Preempting"), 0);
     assert_string_equal(world_status(&world, critical)->reason, "UnexpectedAdmissionError");
+}
+
+FACT(nobody_is_preempted_if_the_plugin_has_no_healthy_device)
+{
+    use_4_cpus_and_gpus(0);
+    plugin_gpus = 0;
+    (void)pod_with_cpus("large", 3, false);
+    const char *critical = pod_with_a_gpu("critical", 2, true);
+
+    assert_int_equal(world_count_events(&world, "Preempting"), 0);
+    assert_string_equal(world_status(&world, critical)->reason, "UnexpectedAdmissionError");
+}
+
+FACT(an_unhealthy_device_of_another_pod_is_not_subtracted_twice)
+{
+    use_4_cpus_and_gpus(1);
+    plugin_gpus = 2;
+    (void)pod_with_a_gpu("holder", 0, false);
+    (void)pod_with_cpus("large", 3, false);
+    assert_string_equal(world_phase(&world, pod_with_a_gpu("critical", 2, true)), "Running");
 }
 
 static void preempt_the_holder_of_a_gpu(int64_t allocatable_gpus)

@@ -176,6 +176,12 @@ NO_DEVICES bool pod_devices_provides(const struct devices *d, const char *resour
     return false;
 }
 
+NO_DEVICES int64_t pod_devices_count(const struct devices *d, const char *resource)
+{
+    (void)d, (void)resource;
+    return -1;
+}
+
 NO_DEVICES bool pod_devices_has_claims(const struct devices *d, const char *uid, const char **why)
 {
     (void)d, (void)uid, (void)why;

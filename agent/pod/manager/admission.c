@@ -65,7 +65,7 @@ static struct ledger_pod worker_ledger_pod(struct pod_worker *w)
 }
 
 /* The resources of device plugins are left to the check of devices, which waits for an absent plugin. with_devices
- * includes those of which a plugin offers any now. */
+ * includes those whose plugin is present. */
 static const struct k8s_resource_list *list_allocatable(const struct pods *p, bool with_devices, struct arena *arena)
 {
     const struct k8s_resource_list *all = p->settings->node.allocatable;
@@ -74,10 +74,15 @@ static const struct k8s_resource_list *list_allocatable(const struct pods *p, bo
 
     if (!items)
         return all;
-    for (size_t i = 0; i < all->len; i++)
-        if (!pod_devices_provides(p->ports->devices, all->items[i].name) ||
-            (with_devices && !k8s_quantity_is_zero(&all->items[i].quantity)))
+    for (size_t i = 0; i < all->len; i++) {
+        const char *name = all->items[i].name;
+        const int64_t count = with_devices ? pod_devices_count(p->ports->devices, name) : -1;
+
+        if (count >= 0)
+            items[list.len++] = (struct k8s_resource){ name, k8s_quantity_from_value(count, K8S_DECIMAL_SI) };
+        else if (!pod_devices_provides(p->ports->devices, name))
             items[list.len++] = all->items[i];
+    }
     return arena_copy(arena, &list, sizeof(list));
 }
 

@@ -33,6 +33,8 @@ enum devices_result pod_devices_request(struct devices *d, const struct k8s_pod 
                                         const char **why);
 /* Returns whether a device plugin provides the resource, even if the plugin is away. */
 bool pod_devices_provides(const struct devices *d, const char *resource);
+/* Returns the number of a plugin's healthy devices plus the others that pods hold, or -1 if the plugin is away. */
+int64_t pod_devices_count(const struct devices *d, const char *resource);
 /* Returns whether a resource claim may be prepared for the pod. *why is the claim's last error, borrowed, or NULL. */
 bool pod_devices_has_claims(const struct devices *d, const char *uid, const char **why);
 /* The additions to the configuration of a container that has devices. They are in the arena. */
