@@ -33,18 +33,6 @@ static void start_action_end(struct action *a, const struct err *err)
     action_end_with(a, err, (struct pod_result){ .reported = s->has_sent_event });
 }
 
-/* The container's state decides, because the runtime can return an error for a container that has started. */
-static void start_finish(struct action *a, const struct err *err)
-{
-    const struct rt_container *c = a->task.worker ? worker_find_container(a->task.worker, a->planned.id) : NULL;
-
-    if (c && c->started_wall_ns)
-        err = NULL;
-    if (c && !err)
-        container_log_link(a->task.worker, a->planned.id);
-    start_action_end(a, err);
-}
-
 static void on_post_start_ended(void *user, const struct err *err)
 {
     struct start_action *s = user;
@@ -52,7 +40,7 @@ static void on_post_start_ended(void *user, const struct err *err)
 
     s->hook_is_running = false;
     if (!err || err->code == -ECANCELED || !a->task.worker) {
-        start_finish(a, NULL);
+        start_action_end(a, NULL);
         return;
     }
     action_report_hook_failure(a, WORD_POST_START_FAILED, err);
@@ -72,15 +60,20 @@ static void start_on_started(void *user, const struct err *err, const void *resu
     struct action *a = &s->base;
     const struct err *failure = err && err->code != -EALREADY ? err : NULL;
     const struct k8s_lifecycle *lifecycle = action_lifecycle(a);
+    const struct rt_container *c = a->task.worker ? worker_find_container(a->task.worker, a->planned.id) : NULL;
 
     (void)result;
     a->op = NULL;
     action_count_operation(a, failure);
+    if (c && c->started_wall_ns) /* The runtime can return an error for a container that has started. */
+        failure = NULL;
+    if (c && !failure)
+        container_log_link(a->task.worker, a->planned.id);
     s->has_sent_event = !err;
     if (!err && a->task.worker)
         worker_container_event(a->task.worker, a->planned.container, WORD_STARTED, NULL);
     if (err || !lifecycle || !lifecycle->post_start) {
-        start_finish(a, failure);
+        start_action_end(a, failure);
         return;
     }
     s->hook_is_running = true;
