@@ -393,26 +393,29 @@ static void write_system_containers(struct json_writer *w, const struct page *p,
     json_write_end(w);
 }
 
+struct file_systems {
+    struct volume_room node, image; /* Writable layers are on the image file system. */
+    bool has_image;                 /* Otherwise image is a copy of node. */
+};
+
 /* A CRI runtime reports one figure for images and writable layers. The kubelet also shows that one twice. */
-static void write_runtime_disks(struct json_writer *w, const struct rt_usage *u, int64_t *left_ms)
+static void write_runtime_disks(struct json_writer *w, const struct rt_usage *u, const struct volume_room *imagefs,
+                                int64_t *left_ms)
 {
     struct tree images_usage = { (int64_t)u->images_bytes, (int64_t)u->images_inodes }, containers_usage = images_usage;
-    struct volume_room imagefs;
 
-    if (!u->images_dir || volume_measure(u->images_dir, &imagefs) < 0)
-        return;
     if (u->layers_dir) {
         AUTO(free) char *images = xasprintf("%s/images/.", u->images_dir);
         images_usage = tree_use(images, left_ms);
         containers_usage = all_layers_use(u->layers_dir, left_ms);
     }
     json_write_key_object(w, "runtime");
-    write_fs(w, "imageFs", &imagefs, &images_usage);
-    write_fs(w, "containerFs", &imagefs, &containers_usage);
+    write_fs(w, "imageFs", imagefs, &images_usage);
+    write_fs(w, "containerFs", imagefs, &containers_usage);
     json_write_end(w);
 }
 
-static void write_node(struct json_writer *w, const struct page *p, const struct volume_room *nodefs, int64_t *left_ms)
+static void write_node(struct json_writer *w, const struct page *p, const struct file_systems *fs, int64_t *left_ms)
 {
     const struct config *c = p->usage.config;
     int64_t available_bytes;
@@ -432,8 +435,9 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
     if (!p->brief) {
         size_t len = usage_machine_interfaces(p->work.arena, &interfaces);
         write_network(w, interfaces, len);
-        write_fs(w, "fs", nodefs, NULL);
-        write_runtime_disks(w, p->usage.pods, left_ms);
+        write_fs(w, "fs", &fs->node, NULL);
+        if (fs->has_image)
+            write_runtime_disks(w, p->usage.pods, &fs->image, left_ms);
         machine_usage_measure(c, NULL, &usage);
         json_write_key_object(w, "rlimit");
         write_time(w, "time", clock_wall_ns());
@@ -445,10 +449,6 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
 }
 
 /* ---- pods ---- */
-
-struct file_systems {
-    struct volume_room node, image; /* Writable layers are on the image file system. */
-};
 
 static void write_container(struct json_writer *w, const struct page *p, const struct rt_usage_container *c,
                             const struct file_systems *fs, struct tree *sum, int64_t *left_ms)
@@ -543,10 +543,11 @@ static void write_summary(struct page *p)
     rt_usage_measure(p->usage.pods,
                      RT_USAGE_CONTAINERS | RT_USAGE_PODS | RT_USAGE_ONLY_SUMMARY | (p->brief ? 0 : RT_USAGE_NETWORK));
     (void)volume_measure(p->usage.config->root_dir, &fs.node);
-    if (!p->usage.pods->images_dir || volume_measure(p->usage.pods->images_dir, &fs.image) < 0)
+    fs.has_image = p->usage.pods->images_dir && volume_measure(p->usage.pods->images_dir, &fs.image) >= 0;
+    if (!fs.has_image)
         fs.image = fs.node;
     json_write_object(&w);
-    write_node(&w, p, &fs.node, &left_ms);
+    write_node(&w, p, &fs, &left_ms);
     json_write_key_array(&w, "pods");
     for (size_t i = 0; i < p->usage.pods->len; i++)
         write_pod(&w, p, &p->usage.pods->pods[i], &first_volumes, &fs, &left_ms);

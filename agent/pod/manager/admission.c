@@ -140,8 +140,10 @@ static const char *choose_victims(const struct pods *p, const struct pod_ledger 
     const char *obstacle = preemption_choose(l, pod, arena);
     struct pod_ledger with_devices = *l;
 
+    if (obstacle)
+        return obstacle;
     with_devices.allocatable = list_allocatable(p, true, arena);
-    return obstacle ? obstacle : preemption_find_shortage(&with_devices, pod, arena);
+    return preemption_find_shortage(&with_devices, pod, arena);
 }
 
 static void await_ends(struct pod_worker *w, const struct pod_ledger *l, const struct now *now)
