@@ -189,8 +189,8 @@ static const struct k8s_container_state_terminated *terminated(const struct cont
     return terminated_state(i, last_words(in, i->message), in->policy->runtime_name, in->arena);
 }
 
-/* Whether its main containers were let go: those of a pod whose initialization has failed are not lost, they never
- * came. It is asked when nothing runs any more; one that was only created leaves no trace when it is removed. */
+/* Returns true if a finished pod had reached its main containers. A container that was only created leaves no record.
+ * The exit of a sidecar does not show whether its postStart hook had ended, but the earlier status does. */
 static bool has_initialized(const struct container_status_in *in)
 {
     size_t inits = in->pod->spec.init_containers.len;
@@ -204,7 +204,8 @@ static bool has_initialized(const struct container_status_in *in)
     struct container_ref last = containers_at(in->pod, inits - 1);
     const struct container_record *rec = record_of(in->r, inits - 1, last.spec->name);
     if (last.kind != CONTAINER_INIT)
-        return rec && rec->stop == RUN_STOP_POD && container_has_passed(&last, rec, PROBE_STARTUP);
+        return in->was_initialized && rec && rec->stop == RUN_STOP_POD &&
+               container_has_passed(&last, rec, PROBE_STARTUP);
     bool was_stopped = in->r->stop != STOP_NONE && rec && rec->current->finished_wall_ns >= in->r->stop_wall_ns;
     return container_is_ready(&last, rec) && !was_stopped;
 }

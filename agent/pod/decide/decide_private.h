@@ -66,7 +66,8 @@ struct container_status_in {
     const struct pod_observed *seen;
     const struct pod_policy *policy;
     const struct now *now;
-    bool over; /* The reported phase is terminal. */
+    bool over;            /* The reported phase is terminal. */
+    bool was_initialized; /* An earlier status had the condition Initialized. */
     struct arena *arena;
 };
 

@@ -398,7 +398,7 @@ static bool lets_next_go(const struct planner *p, const struct container_ref *c,
         return true;
     if (is_of_the_past(p, c, rec))
         return false;
-    return c->kind == CONTAINER_INIT ? container_is_ready(c, rec) : container_is_started(c, rec);
+    return !container_delays_initialization(c, rec);
 }
 
 /* Whoever has begun in this sandbox, or was sent for its image there, has had its turn: it is made and kept running

@@ -169,6 +169,13 @@ bool container_is_ready(const struct container_ref *c, const struct container_re
     return container_is_started(c, rec) && container_has_passed(c, rec, PROBE_READINESS);
 }
 
+bool container_delays_initialization(const struct container_ref *c, const struct container_record *rec)
+{
+    if (c->kind == CONTAINER_INIT)
+        return !container_is_ready(c, rec);
+    return c->kind == CONTAINER_SIDECAR && (!container_is_started(c, rec) || rec->stop != RUN_STOP_NONE);
+}
+
 enum probe_kind container_failed_probe(const struct container_record *rec)
 {
     if (rec->health.probes[PROBE_LIVENESS] == PROBE_FAILED)

@@ -150,22 +150,15 @@ static bool is_unready(const struct container_ref *c, const struct container_rec
     return container_traits(c->kind)->counts_for_ready && !container_is_ready(c, rec);
 }
 
-static bool is_uninitialized(const struct container_ref *c, const struct container_record *rec)
-{
-    if (c->kind == CONTAINER_INIT)
-        return !container_is_ready(c, rec);
-    return c->kind == CONTAINER_SIDECAR && (!container_is_started(c, rec) || rec->stop != RUN_STOP_NONE);
-}
-
 static struct verdict_of_condition scheduled(const struct conditions_in *in)
 {
     (void)in;
     return yes();
 }
 
-static bool was_true(const struct conditions_in *in, const char *type)
+static bool was_true(const struct pod_record *r, const char *type)
 {
-    const struct condition_record *reported = pod_record_condition(in->r, type);
+    const struct condition_record *reported = pod_record_condition(r, type);
     return reported && str_eq(reported->status, TRUE_);
 }
 
@@ -174,7 +167,7 @@ static bool was_true(const struct conditions_in *in, const char *type)
 static struct verdict_of_condition ready_to_start(const struct conditions_in *in)
 {
     if (sandbox_usable(in->pod, in->seen))
-        return in->r->live.volumes_ready || was_true(in, ready_to_start_type) ? yes() : no(WORD_NO_SANDBOX, NULL);
+        return in->r->live.volumes_ready || was_true(in->r, ready_to_start_type) ? yes() : no(WORD_NO_SANDBOX, NULL);
     if (in->seen->sandboxes_len == 0) /* that of a pod that is over was there: it is removed at once */
         return no(phase_is_terminal(in->phase) && in->r->next_sandbox_attempt ? WORD_SANDBOX_NOT_READY
                                                                               : WORD_NO_SANDBOX,
@@ -197,8 +190,8 @@ static struct verdict_of_condition initialized(const struct conditions_in *in)
 {
     if (in->phase == PHASE_SUCCEEDED)
         return (struct verdict_of_condition){ .ok = true, .word = WORD_POD_COMPLETED, .has_word = true };
-    const char *names = list_names(in, is_uninitialized);
-    if (!names || was_true(in, initialized_type) || a_main_has_run(in))
+    const char *names = list_names(in, container_delays_initialization);
+    if (!names || was_true(in->r, initialized_type) || a_main_has_run(in))
         return yes();
     return no(WORD_NOT_INITIALIZED, word_message(WORD_NOT_INITIALIZED, in->arena, names));
 }
@@ -488,6 +481,7 @@ struct k8s_pod_status *pod_status(const struct k8s_pod *pod, const struct pod_re
                                               .policy = policy,
                                               .now = now,
                                               .over = phase_is_terminal(e.phase),
+                                              .was_initialized = was_true(r, initialized_type),
                                               .arena = arena };
     struct conditions_in conditions = {
         .pod = pod, .r = r, .seen = seen, .now = now, .phase = e.phase, .arena = arena

@@ -191,6 +191,15 @@ FACT(an_init_container_that_is_replaced_has_not_initialized_the_pod)
     assert_string_equal(scene_plan(1000), "container.create i");
 }
 
+FACT(the_next_container_waits_for_a_sidecar_that_is_being_replaced)
+{
+    scene_use(POD_SPEC("Always", CONTAINER("s", ",'restartPolicy':'Always'"), CONTAINER("a", "")));
+    scene_see("s0 s=run", 400);
+    scene.record->containers[0].restarts_to_resize = true;
+    scene_see("s0 s=run +images +saved", 500);
+    assert_string_equal(scene_plan(500), "container.stop s");
+}
+
 FACT(the_sidecar_of_a_complete_pod_restarts_nothing)
 {
     static const struct {

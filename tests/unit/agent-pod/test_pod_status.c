@@ -10,6 +10,7 @@ EACH_FACT(scene_setup, scene_done);
 #define ONE     "'containers':[{'name':'a','image':'i'}]"
 #define DELETED "'metadata':{'deletionTimestamp':'2026-01-01T00:00:30Z'},"
 #define NEVER   "'restartPolicy':'Never',"
+#define SIDECAR "'spec':{'initContainers':[{'name':'s','image':'i','restartPolicy':'Always'}]," ONE "}"
 #define RERUN(policy)                                                                          \
     "'status':{'initContainerStatuses':[{'name':'i','state':{'terminated':{'exitCode':0}}}]}," \
     "'spec':{'restartPolicy':'" policy "','initContainers':[{'name':'i','image':'i'}]," ONE "}"
@@ -43,10 +44,10 @@ static const struct {
     { "main containers that never had their turn are not lost",
       "'spec':{" NEVER "'initContainers':[{'name':'i','image':'i'}]," ONE "}", "s0 i=exit:1 a=made",
       "'phase':'Failed' & 'waiting':{'reason':'PodInitializing'" },
-    { "those behind a sidecar that has started",
-      DELETED "'spec':{'initContainers':[{'name':'s','image':'i','restartPolicy':'Always'}]," ONE "}", "s0 s=run",
+    { "nor are those behind a sidecar that starts only during the deletion", DELETED SIDECAR, "s0 s=run",
       "'phase':'Pending'" },
-    { "are lost once it is stopped", NULL, "s0 s=exit", "'phase':'Failed' & 'reason':'ContainerStatusUnknown'" },
+    { "which leaves the pod uninitialized", NULL, "s0 s=exit",
+      "'phase':'Failed' & 'reason':'ContainersNotInitialized' & 'waiting':{'reason':'PodInitializing'" },
     { "what runs", "'spec':{" NEVER ONE "}", "s0 a=run", "'phase':'Running'" },
     { "and is lost by the runtime has ended with 137", NULL, "s0",
       "'phase':'Failed' & 'exitCode':137 & 'reason':'ContainerStatusUnknown'" },
@@ -503,11 +504,26 @@ FACT(a_pod_stays_initialized_if_its_sidecar_exits_before_a_main_container_runs)
 {
     const struct now now = fixture_now(500);
 
-    scene_use("{'spec':{'initContainers':[{'name':'s','image':'i','restartPolicy':'Always'}]," ONE "}}");
+    scene_use("{" SIDECAR "}");
     scene_see("s0 s=run", 500);
     note_status(scene.record, pod_status(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, scene.arena));
     scene_see("s0 s=exit:1", 1000);
     assert_string_equal(condition("Initialized", 1000)->status, "True");
+}
+
+FACT(main_containers_are_lost_if_the_last_sidecar_had_started_before_the_deletion)
+{
+    const struct now now = fixture_now(500);
+    AUTO(k8s_object_unref) struct k8s_object *deleted = fixture_pod("{" DELETED SIDECAR "}");
+
+    scene_use("{" SIDECAR "}");
+    scene_see("s0 s=run", 500);
+    note_status(scene.record, pod_status(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, scene.arena));
+    scene.pod = POD(deleted);
+    scene_see("s0 s=run", 1000);
+    scene_see("s0 s=exit", 2000);
+    scene_tells(2000, "'phase':'Failed' & 'reason':'ContainerStatusUnknown'");
+    assert_string_equal(condition("Initialized", 2000)->status, "True");
 }
 
 FACT(a_pod_whose_sidecar_is_stopping_does_not_become_initialized)

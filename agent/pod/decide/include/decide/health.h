@@ -38,6 +38,8 @@ bool container_has_passed(const struct container_ref *c, const struct container_
 /* rec may be NULL: then neither. */
 bool container_is_started(const struct container_ref *c, const struct container_record *rec);
 bool container_is_ready(const struct container_ref *c, const struct container_record *rec);
+/* Returns true for an init container that has not succeeded, and for a sidecar that has not started or is stopping. */
+bool container_delays_initialization(const struct container_ref *c, const struct container_record *rec);
 
 /* The probe that has said of the current run that it is to be killed; also true of a run that has ended since.
  * PROBE_KIND_NR: none. */
