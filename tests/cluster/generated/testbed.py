@@ -27,7 +27,10 @@ maxPods: 250
 eventRecordQPS: 1
 kubeAPIQPS: 1000
 kubeAPIBurst: 1000"""
-MILLICORES = 1500  # for the requests of all pods on a node
+# By default, containerd reads the statistics of every container each second.
+ENVIRONMENT = {"KUBELET_CONFIG": SETTINGS, "OARSMAN_KUBELET": SETTINGS, "GOGC": "400",
+               "CONTAINERD_CONFIG": 'stats_collect_period = "1m"'}
+MILLICORES = 1800  # for the requests of all pods on a node
 MAX_BUSY = 20  # With more pods in motion, the kubelet falls so far behind that it seems to differ.
 TOLERATIONS = [{"operator": "Exists"}]
 
@@ -62,7 +65,7 @@ class Testbed:
         self._create_objects()
         self.cluster.tool("stop", "controllers")  # They have filled the namespaces, and would only cost CPU time.
         for node in self.nodes.values():
-            node.start(KUBELET_CONFIG=SETTINGS, OARSMAN_KUBELET=SETTINGS, GOGC="400")
+            node.start(**ENVIRONMENT)
         self._run_canaries()
         threading.Thread(target=self._watch_pods, daemon=True).start()
 
@@ -125,8 +128,8 @@ class Testbed:
         """Waits until a trial may run. After a crash, the node is replaced first."""
         weight = MILLICORES if alone else min(millicores, MILLICORES)
         async with self._turns:
-            while (self._active >= self.parallel or self._millicores + weight > MILLICORES or self._is_restarting
-                   or len(self.busy) >= MAX_BUSY or self.has_crashed()):
+            while (self._active >= self.parallel or self._millicores + weight > MILLICORES
+                   or self._is_restart_near() or len(self.busy) >= MAX_BUSY or self.has_crashed()):
                 if not self._active and self.has_crashed():
                     await asyncio.to_thread(self._replace_node)
                 await asyncio.sleep(0.02)
@@ -138,6 +141,10 @@ class Testbed:
         finally:
             self._active -= 1
             self._millicores -= weight
+
+    def _is_restart_near(self) -> bool:
+        """A new trial would delay the restart for all that wait for it."""
+        return self._is_restarting or self._waiting > self.parallel // 2
 
     def has_crashed(self) -> bool:
         if time.monotonic() - self._alive_at < 0.05 or self._is_restarting:  # All trials call this in their loops.
@@ -151,7 +158,7 @@ class Testbed:
         node = self.nodes["oarsman"]
         node.tool("stop")
         self.cluster.api.call("DELETE", f"/api/v1/namespaces/{node.name}/pods?gracePeriodSeconds=0")
-        node.tool("start", OARSMAN_KUBELET=SETTINGS)
+        node.tool("start", **ENVIRONMENT)
         self._run_canaries()
         if self.has_crashed():
             raise HarnessError("the agent crashes without a generated pod")
@@ -176,6 +183,6 @@ class Testbed:
         """The leak sanitizer runs only after SIGTERM, so an agent that has served many pods gets that signal."""
         for kind, node in self.nodes.items():
             node.tool("term" if kind == "oarsman" and self._served > 2 * self.parallel else "kill")
-            node.tool("again", GOGC="400")
+            node.tool("again", **ENVIRONMENT)
         self._served = 0
         self._run_canaries()
