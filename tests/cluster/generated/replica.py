@@ -58,7 +58,7 @@ class Replica:
         self.workload = Workload(case["on_signal"], {
             each["name"]: each.get("terminationMessagePath", "/dev/termination-log")
             for each in containers_of(self.manifest["spec"])})
-        self.is_deleted = self.is_supplied = False
+        self.is_deleted = self.is_supplied = self.has_lost_sandbox = False
         self._generation = 1
         self._status: tuple[int, dict[str, str], float] = (-1, {}, 0)
         self._server: asyncio.Server | None = None
@@ -118,6 +118,7 @@ class Replica:
         elif action == "supply":
             await self.supply()
         elif action == "lose-sandbox":
+            self.has_lost_sandbox = True
             self.kill_pause_process()
         elif action == "exit" and current:
             self.workload.exit(step["container"], current, step["value"])
@@ -185,12 +186,23 @@ class Replica:
         """While a hook runs or a container stops, the kubelet does nothing else for the pod and sends no status."""
         return any(run.held_in not in ("", "startup") for run in self.workload.live_runs().values())
 
+    def final_init_containers(self) -> list[Object]:
+        """These have succeeded, and the API server rejects a status in which they wait or run again."""
+        def has_succeeded(name: str) -> bool:
+            ended = [run for run in self.workload.runs.get(name, []) if not run.alive]
+            return bool(ended) and "exit 0" in ended[-1].events
+
+        spec = self.watched.pod.get("spec", self.manifest["spec"])
+        return [each for each in spec.get("initContainers", [])
+                if runs_to_completion(spec, each) and has_succeeded(each["name"]) and success_is_final(spec, each)]
+
     def hidden_runs(self) -> set[str]:
-        """The API server rejects a status in which these init containers run again. The kubelet's is then stale."""
-        spec, runs = self.manifest["spec"], self.workload.runs
-        return {each["name"] for each in containers_of(spec)
-                if runs_to_completion(spec, each) and self.workload.live(each["name"])
-                and any("exit 0" in run.events for run in runs[each["name"]][-2:-1]) and success_is_final(spec, each)}
+        """The kubelet's status is stale while one of these runs again in a new sandbox."""
+        return {each["name"] for each in self.final_init_containers() if self.workload.live(each["name"])}
+
+    def hides_failed_pull(self) -> bool:
+        reruns = self.final_init_containers() if self.has_lost_sandbox else []
+        return any(each["image"].endswith(":missing") for each in reruns)
 
     def status_facts(self) -> dict[str, str]:
         version, facts, changed_at = self._status
@@ -250,7 +262,7 @@ class Replica:
                 return f"{name} does not stop"
         statuses = observe.container_statuses(self.watched.pod)
         reasons = [each["state"].get("waiting", {}).get("reason", "") for each in statuses]
-        is_blocked = self.awaits_volume() or any(map(BLOCKED.match, reasons))
+        is_blocked = self.awaits_volume() or self.hides_failed_pull() or any(map(BLOCKED.match, reasons))
         if (hidden := self.hidden_runs()) and self.node.kind == "kubelet":
             return ""
         if {each["name"] for each in statuses if "running" in each["state"]} | hidden != live.keys():

@@ -56,6 +56,8 @@ class Trial:
         kubelet, oarsman = self.replicas
         facts = [f"{name}: {value}" for name, value in (oarsman.status_facts() | oarsman.facts(False)).items()]
         hints = [*kubelet.errors(), f"kubelet: {kubelet.pending_work()}"]
+        if kubelet.awaits_volume():
+            hints.append("kubelet: a volume may be missing")
         return accepted.Situation(self.history(), self.text, "\n".join(facts + hints))
 
     def compare(self, with_processes: bool) -> list[accepted.Difference]:
