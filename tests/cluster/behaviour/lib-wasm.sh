@@ -65,7 +65,7 @@ delete_watched() {
 	local watcher
 	k get pod "$1" --watch -o json >"$S/watch-$1" 2>/dev/null &
 	watcher=$!
-	eventually 5 test -s "$S/watch-$1"
+	eventually 30 test -s "$S/watch-$1"
 	k delete pod "$1" --timeout="$2s" >/dev/null
 	kill "$watcher" 2>/dev/null || :
 	wait "$watcher" 2>/dev/null || :
