@@ -7,33 +7,38 @@
 
 #include "base/err.h"
 #include "base/file.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/state_file.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "cgroup/cgroup.h"
+#include "cgroup/slice.h"
 #include "cgroups/cgroups.h"
-#include "delegation.h"
 #include "instance/layout.h"
+#include "units.h"
 
 #define RECORD_PATH  "%s/" INSTANCE_CGROUP_ROOT_FILE
 #define UNIFIED_MARK "/sys/fs/cgroup/cgroup.controllers"
 
-/* Returns 1 if the pods' cgroup is delegated by systemd. With cgroup v1, systemd keeps to a hierarchy of its own. */
-static int uses_delegation(const struct config *config, const struct config_warn *warn, struct err *err)
+/* Returns 1 if the pods get the names of slices. With cgroup v1, systemd would move processes out of such cgroups. */
+static int uses_slices(const struct config *config, const struct config_warn *warn, struct err *err)
 {
     const int unified = str_eq(config->cgroup_driver, "systemd") ? path_presence(UNIFIED_MARK, err) : PATH_ABSENT;
-    const int systemd = unified == PATH_PRESENT ? path_presence("/run/systemd/system", err) : unified;
 
-    if (unified == PATH_PRESENT && systemd == PATH_ABSENT)
+    if (unified != PATH_PRESENT)
+        return unified < 0 ? unified : 0;
+    const int r = units_are_used(config, err);
+    if (r == 0)
         warn->fn(warn->user, "cgroupDriver: not honoured: systemd does not run on this machine");
-    return systemd < 0 ? systemd : systemd == PATH_PRESENT;
+    return r;
 }
 
 static bool may_have_kubepods(const char *cgroup)
 {
-    AUTO(free) char *v2 = xasprintf("/sys/fs/cgroup%s/kubepods", cgroup);
-    AUTO(free) char *v1 = xasprintf("/sys/fs/cgroup/memory%s/kubepods", cgroup);
+    AUTO(free) char *v2 = xasprintf("/sys/fs/cgroup%s" RT_CGROUP_PODS, cgroup);
+    AUTO(free) char *v1 = xasprintf("/sys/fs/cgroup/memory%s" RT_CGROUP_PODS, cgroup);
     const int presence[] = { path_presence(v2, NULL), path_presence(v1, NULL) };
 
     for (size_t i = 0; i < ARRAY_LEN(presence); i++)
@@ -52,9 +57,8 @@ static int parse_root_record(void *user, const char *text, size_t len, struct er
 {
     struct root_record *record = user;
 
-    if (strlen(text) != len || text[0] != '/' ||
-        !(str_eq(text, record->config->cgroup_root) || str_has_suffix(text, "/" DELEGATION_UNIT) ||
-          may_have_kubepods(text)))
+    if (strlen(text) != len || !(str_eq(text, record->config->cgroup_root) || rt_slice_is_name(text) ||
+                                 (text[0] == '/' && (root_is_legacy_unit(text) || may_have_kubepods(text)))))
         return err_set(err, -EINVAL, "it does not name the cgroup of the pods");
     record->cgroup = xstrdup(text);
     return 0;
@@ -84,34 +88,35 @@ int node_cgroups_find_root(const struct config *config, char **ret, struct err *
     return r;
 }
 
-static int guess_cgroup_root(const struct config *config, bool delegates, char **ret_cgroup, struct err *err)
+/* Finds the root of running pods without a record. They may be from a release that did not use slices. */
+static char *guess_cgroup_root(const struct config *config, const char *configured)
 {
-    AUTO(free) char *delegated = NULL;
+    AUTO(free) char *legacy = rt_cgroup_name_below(configured, "/" LEGACY_UNIT);
 
-    if (delegates && delegation_find(&delegated, err) < 0)
-        return err->code;
-    *ret_cgroup = xstrdup(!str_empty(delegated) && may_have_kubepods(delegated) ? delegated : config->cgroup_root);
-    return 0;
+    if (rt_slice_is_name(configured) && may_have_kubepods(legacy))
+        return TAKE_PTR(legacy);
+    return xstrdup(may_have_kubepods(config->cgroup_root) ? config->cgroup_root : configured);
 }
 
-int cgroup_root_choose(const struct config *config, const struct config_warn *warn, char **ret_cgroup, struct err *err)
+int cgroup_root_choose(const struct config *config, const struct config_warn *warn, char **ret_root,
+                       char **ret_previous, struct err *err)
 {
-    const int delegates = uses_delegation(config, warn, err);
-    const int has_sandboxes = delegates < 0 ? delegates : instance_has_sandboxes(config, err);
-    struct err failure = ERR_INIT;
+    const int slices = uses_slices(config, warn, err);
+    const int has_sandboxes = slices < 0 ? slices : instance_has_sandboxes(config, err);
+    AUTO(free) char *recorded = NULL;
 
-    if (has_sandboxes < 0)
-        return has_sandboxes;
-    if (!has_sandboxes && delegates)
-        return delegation_acquire(config->cgroup_root, ret_cgroup, err);
-    if (!has_sandboxes)
-        return guess_cgroup_root(config, false, ret_cgroup, err);
-    if (read_root_record(config, 0, ret_cgroup, err) < 0 ||
-        (!*ret_cgroup && guess_cgroup_root(config, delegates, ret_cgroup, err) < 0))
+    if (has_sandboxes < 0 || read_root_record(config, has_sandboxes ? 0 : STATE_FILE_READ_ONLY, &recorded, err) < 0)
         return err->code;
-    /* Running pods do not need the unit, so a failure to start it again is only a warning. */
-    if (str_has_suffix(*ret_cgroup, "/" DELEGATION_UNIT) && delegation_renew(*ret_cgroup, &failure) < 0)
-        warn->fn(warn->user, failure.msg);
+    AUTO(free) char *configured = slices ? rt_slice_name(config->cgroup_root) : xstrdup(config->cgroup_root);
+    *ret_previous = has_sandboxes || str_eq(recorded, configured) ? NULL : TAKE_PTR(recorded);
+    if (!has_sandboxes) {
+        *ret_root = TAKE_PTR(configured);
+        return 0;
+    }
+    *ret_root = recorded ? TAKE_PTR(recorded) : guess_cgroup_root(config, configured);
+    if (!str_eq(*ret_root, configured))
+        log_info("agent", "all pods stay in the present cgroup root until the agent starts on a node without pods",
+                 "present=" LOG_Q " configured=" LOG_Q, LOG_QUOTE(*ret_root), LOG_QUOTE(configured));
     return 0;
 }
 

@@ -6,7 +6,9 @@
 
 struct err;
 
-/* Returns cgroupRoot or the cgroup that systemd has delegated. A changed setting takes effect once no pod is left,
- * because a running pod stays in its cgroups. The caller owns *ret_cgroup. Blocking. */
-int cgroup_root_choose(const struct config *config, const struct config_warn *warn, char **ret_cgroup, struct err *err);
+/* Returns cgroupRoot, which the systemd driver turns into the name of a slice. A changed setting takes effect once no
+ * pod is left, because the kernel can limit and weigh pods together only below one parent. *ret_previous is then the
+ * root that is given up, and otherwise NULL. The caller owns both results. Blocking. */
+int cgroup_root_choose(const struct config *config, const struct config_warn *warn, char **ret_root,
+                       char **ret_previous, struct err *err);
 int cgroup_root_save(const char *run_dir, const char *cgroup, struct err *err);

@@ -9,40 +9,62 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "base/work.h"
 #include "cgroup/cgroup.h"
 #include "cgroup/slice.h"
 #include "cgroup_root.h"
-#include "delegation.h"
 #include "instance/layout.h"
 #include "sandbox/usage.h"
+#include "units.h"
 
 struct node_cgroups {
     struct loop *loop;
     const struct config *config;
-    char *root;     /* NULL for the root of the hierarchy */
-    bool delegated; /* The root is a systemd unit. */
+    char *root; /* NULL for the root of the hierarchy */
     char *records_dir;
     struct rt_cgroups *tree; /* NULL until node_cgroups_open() */
     struct list alarms;      /* those that a worker is still setting */
 };
 
+static int remove_own_cgroups(const struct node_cgroups *c, struct err *err);
+
+static struct node_cgroups *node_cgroups_of_root(struct loop *loop, const struct config *config, const char *root)
+{
+    struct node_cgroups *c = NEW(struct node_cgroups);
+
+    c->loop = loop;
+    c->config = config;
+    c->root = str_eq(root, "/") ? NULL : xstrdup(root);
+    c->records_dir = xasprintf("%s/" INSTANCE_CGROUPS_DIR, config->run_dir);
+    list_init(&c->alarms);
+    return c;
+}
+
+/* Add-ons look for pods in the first "kubepods" that they find, so an empty one must not stay behind. */
+static int leave_root(struct loop *loop, const struct config *config, const char *root, struct err *err)
+{
+    struct node_cgroups *c = node_cgroups_of_root(loop, config, root);
+    const int r = node_cgroups_open(c, err) < 0 ? err->code : remove_own_cgroups(c, err);
+
+    node_cgroups_free(c);
+    return r;
+}
+
 int node_cgroups_new(struct loop *loop, const struct config *config, const struct config_warn *warn,
                      struct node_cgroups **ret, struct err *err)
 {
-    AUTO(free) char *root = NULL;
+    AUTO(free) char *root = NULL, *previous = NULL;
+    struct err leave_err = ERR_INIT, start_err = ERR_INIT;
 
-    if (cgroup_root_choose(config, warn, &root, err) < 0)
+    if (cgroup_root_choose(config, warn, &root, &previous, err) < 0)
         return err->code;
-    struct node_cgroups *c = NEW(struct node_cgroups);
-    c->loop = loop;
-    c->config = config;
-    c->delegated = str_has_suffix(root, "/" DELEGATION_UNIT);
-    c->root = str_eq(root, "/") ? NULL : TAKE_PTR(root);
-    c->records_dir = xasprintf("%s/" INSTANCE_CGROUPS_DIR, config->run_dir);
-    list_init(&c->alarms);
-    *ret = c;
+    if (previous && leave_root(loop, config, previous, &leave_err) < 0)
+        warn->fn(warn->user, leave_err.msg);
+    if (unit_start_for_root(root, &start_err) < 0) /* Pods and their limits work without the unit. */
+        warn->fn(warn->user, start_err.msg);
+    *ret = node_cgroups_of_root(loop, config, root);
     return 0;
 }
 
@@ -93,17 +115,7 @@ bool node_cgroups_are_v2(const struct node_cgroups *c)
 
 char *node_cgroups_cpuset_dir(const struct node_cgroups *c)
 {
-    return rt_cgroup_cpuset_dir(c->tree, "/kubepods");
-}
-
-int node_cgroups_limit_reserved(const char *cgroup, const struct rt_resources *limits, struct err *err)
-{
-    AUTO(rt_cgroups_free) struct rt_cgroups *all = NULL;
-    AUTO(free) char *path = xasprintf("%s%s", cgroup[0] == '/' ? "" : "/", cgroup);
-
-    return rt_cgroups_open(&(struct rt_cgroups_config){ .prefix = NULL }, &all, err) < 0
-               ? err->code
-               : rt_cgroup_update(all, path, limits, err);
+    return rt_cgroup_cpuset_dir(c->tree, RT_CGROUP_PODS);
 }
 
 /* ---- usage ---- */
@@ -212,16 +224,35 @@ static int remove_recorded_cgroups(const struct node_cgroups *c, struct err *err
     return 0;
 }
 
+/* Stopping a slice stops all units in it, so the unit stays if another program still has cgroups there. */
+static int remove_unit(const struct node_cgroups *c, struct err *err)
+{
+    AUTO(free) char *unit = unit_of_root(c->root);
+
+    if (!unit)
+        return 0;
+    if (rt_cgroup_remove_unused(c->tree, RT_CGROUP_PODS, 0, err) < 0)
+        return err->code;
+    if (root_is_legacy_unit(c->root))
+        return rt_unit_remove(unit, err) < 0 ? err->code : path_unlink("/run/systemd/system/" LEGACY_UNIT, err);
+    return rt_cgroup_check(c->tree, RT_CGROUP_PODS, NULL) == -ENOENT ? rt_unit_remove(unit, err) : 0;
+}
+
+static int remove_own_cgroups(const struct node_cgroups *c, struct err *err)
+{
+    if (remove_recorded_cgroups(c, err) < 0 || remove_unit(c, err) < 0)
+        return err->code;
+    return path_remove_tree(c->records_dir, err);
+}
+
 /* The root has no record, but it is empty now, and so may be its parent. */
 static int remove_root_cgroup(const struct node_cgroups *c, struct err *err)
 {
     AUTO(rt_cgroups_free) struct rt_cgroups *all = NULL;
     const struct rt_cgroups_config config = { .prefix = NULL };
 
-    if (!c->root)
+    if (!c->root || rt_slice_is_name(c->root) || root_is_legacy_unit(c->root))
         return 0;
-    if (c->delegated)
-        return delegation_release(err);
     if (rt_cgroups_open(&config, &all, err) < 0)
         return err->code;
     AUTO(free) char *parent = xstrndup(c->root, (size_t)(strrchr(c->root, '/') - c->root));
@@ -234,7 +265,5 @@ int node_cgroups_remove(const struct node_cgroups *c, struct err *err)
 {
     if (!c || !c->tree)
         return 0;
-    if (remove_recorded_cgroups(c, err) < 0 || path_remove_tree(c->records_dir, err) < 0)
-        return err->code;
-    return remove_root_cgroup(c, err);
+    return remove_own_cgroups(c, err) < 0 ? err->code : remove_root_cgroup(c, err);
 }

@@ -161,7 +161,7 @@ const struct setting settings[] = {
       .help = "parent cgroup of kubepods" },
     { KUBELET("cgroupDriver"), STRING(cgroup_driver), .flag = "cgroup-driver", .fallback = "cgroupfs",
       .choices = "cgroupfs|systemd",
-      .help = "cgroup manager of the machine; with systemd, all pods run in one delegated unit" },
+      .help = "cgroup manager of the machine; with systemd, pods run in kubepods.slice" },
     { KUBELET("cpuCFSQuota"), .flag = "cpu-cfs-quota", BOOL(cpu_cfs_quota), .fallback = "true",
       .help = "enforce CPU limits with a CFS quota" },
     { KUBELET("cpuCFSQuotaPeriod"), .flag = "cpu-cfs-quota-period", ZERO_COUNTS,

@@ -28,7 +28,7 @@
 #include "base/transient.h"
 #include "base/version.h"
 #include "base/worker.h"
-#include "cgroups/unit_memory.h"
+#include "cgroups/pods_unit.h"
 #include "daemon_private.h"
 #include "health/service_manager.h"
 #include "image_gc/image_gc.h"
@@ -621,7 +621,8 @@ static void daemon_stop(struct daemon *d)
     loop_fd_stop(&d->addresses);
     (void)service_manager_end_startup();
     oom_watcher_free(d->oom_watcher);
-    unit_memory_free(d->unit_memory);
+    loop_timer_stop(&d->qos_refresh);
+    pods_unit_free(d->pods_unit);
     daemon_stop_finding_pods(d);
     proxy_free(d->proxy);
     rt_util_chains_free(d->util_chains);

@@ -111,8 +111,9 @@ struct daemon {
     struct daemon_memory memory;
     bool terminating;
     struct oom_watcher *oom_watcher; /* NULL: the kernel's log cannot be read */
-    struct unit_memory *unit_memory; /* NULL: cgroup v1, or the pods are in no systemd unit */
-    struct proc system_state;        /* machine.c */
+    struct pods_unit *pods_unit;     /* NULL: the pods are in no systemd unit */
+    struct loop_timer qos_refresh;
+    struct proc system_state; /* machine.c */
     struct pods_shutdown_group *shutdown_groups;
     size_t shutdown_groups_len; /* 0: pods run on */
     struct loop_timer last_status;

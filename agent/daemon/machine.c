@@ -21,7 +21,7 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
-#include "cgroups/unit_memory.h"
+#include "cgroups/pods_unit.h"
 #include "daemon_private.h"
 #include "decide/oom.h"
 #include "health/service_manager.h"
@@ -154,8 +154,19 @@ static void on_pods_limited(void *user, const struct err *err)
 static void on_pods_protected(void *user, int64_t min_bytes, int64_t low_bytes)
 {
     const struct daemon *d = user;
+    struct rt_resources limits = d->runner->settings.all_pods;
 
-    unit_memory_set(d->unit_memory, min_bytes, low_bytes);
+    limits.memory_min_bytes = min_bytes ? min_bytes : -1;
+    limits.memory_low_bytes = low_bytes ? low_bytes : -1;
+    pods_unit_set_limits(d->pods_unit, &limits);
+}
+
+enum { QOS_REFRESH_MS = 60 * 1000 }; /* the kubelet's period */
+
+static void on_qos_refresh(struct loop_timer *t)
+{
+    pods_rewrite_qos_cgroups(container_of(t, struct daemon, qos_refresh)->runner->pods);
+    loop_timer_start(t, QOS_REFRESH_MS);
 }
 
 static int limit_reserved(struct daemon *d, const char *option, const char *description, const char *cgroup,
@@ -170,7 +181,7 @@ static int limit_reserved(struct daemon *d, const char *option, const char *desc
     struct rt_resources limits = node_reserved_limits(reserved, cpu_only);
     if (config_has_memory_qos(d->config))
         limits.memory_min_bytes = limits.memory_bytes;
-    if (node_cgroups_limit_reserved(cgroup, &limits, err) < 0)
+    if (node_cgroups_limit_reserved(d->config, cgroup, &limits, err) < 0)
         return err_wrap(err, "enforceNodeAllocatable: %s", option);
     record_enforcement(d, NULL, done, NULL);
     return 0;
@@ -186,8 +197,9 @@ int daemon_protect_machine(struct daemon *d, struct err *err)
     if (file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", score, &write_err) < 0)
         log_warn(mod, "cannot set oomScoreAdj", "error=" LOG_Q, LOG_QUOTE(write_err.msg));
     pods_on_limited(d->runner->pods, on_pods_limited, d);
-    if (node_cgroups_are_v2(cgroups))
-        d->unit_memory = unit_memory_new(d->loop, node_cgroups_root(cgroups));
+    d->pods_unit = pods_unit_new(d->loop, node_cgroups_root(cgroups));
+    loop_timer_init(&d->qos_refresh, d->loop, "QoS refresh", on_qos_refresh);
+    loop_timer_start(&d->qos_refresh, QOS_REFRESH_MS);
     pods_on_protected(d->runner->pods, on_pods_protected, d);
     if (limit_reserved(d, "system-reserved", "system reserved", c->system_reserved_cgroup, &c->system_reserved, err) <
         0)

@@ -142,14 +142,16 @@ static int remove_root(const struct config *config, struct err *err)
     return rt_run_dir_remove(config->root_dir, err) < 0 ? err->code : path_remove_tree(config->root_dir, err);
 }
 
-/* Programs are pinned there by mounts (rt_run_dir_pin_program()), which outlive a run directory that was a mount
- * before. */
+/* Programs are pinned there by mounts (rt_run_dir_pin_program()), which outlive a run directory that is not a mount of
+ * ours. Those of named handlers are in subdirectories. */
 static int unpin_program(int dirfd, const char *name, void *user)
 {
-    AUTO(free) char *path = xasprintf("%s/bin/%s", (const char *)user, name);
+    AUTO(free) char *path = xasprintf("%s/%s", (const char *)user, name);
 
     (void)dirfd;
-    rt_run_dir_unshare(path);
+    (void)rt_run_dir_remove(path, NULL);
+    if (str_has_suffix(name, ".handler"))
+        (void)path_each(path, unpin_program, path, NULL);
     return 0;
 }
 
@@ -170,7 +172,7 @@ static int remove_run_dir(const char *run_dir, struct err *err)
     AUTO(free) char *bin = xasprintf("%s/bin", run_dir);
     int r = rt_run_dir_remove(run_dir, err);
 
-    (void)path_each(bin, unpin_program, (void *)(uintptr_t)run_dir, NULL);
+    (void)path_each(bin, unpin_program, bin, NULL);
     for (size_t i = 0; i < ARRAY_LEN(parts) && r == 0; i++) {
         AUTO(free) char *path = xasprintf("%s/%s", run_dir, parts[i]);
         r = path_remove_tree(path, err);

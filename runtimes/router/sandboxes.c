@@ -186,9 +186,12 @@ static struct rt_op *router_update_parent(struct rt_sandboxes *s, const char *cg
 
     if (!map_get(&r->parents, cgroup))
         (void)map_put(&r->parents, cgroup, NEW(struct rt_resources));
-    rt_resources_change(map_get(&r->parents, cgroup), resources);
+    struct rt_resources *limits = map_get(&r->parents, cgroup);
+    const struct rt_resources before = *limits;
+    rt_resources_change(limits, resources);
     router_each_backend(b, r) {
-        (void)map_remove(&b->sent_parents, cgroup);
+        if (!json_equal(&rt_resources_type, &before, limits))
+            (void)map_remove(&b->sent_parents, cgroup);
         router_send_parents(b);
     }
     return local->ops->update_parent(local, cgroup, resources, call);

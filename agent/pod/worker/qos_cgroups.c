@@ -75,8 +75,9 @@ void qos_cgroups_update(struct pods *p)
     struct qos_groups wanted = qos_groups(p->qos_cgroups.burstable_milli, &p->settings->all_pods);
     memory_protect_qos_groups(&p->qos_cgroups.memory, &p->settings->compute.memory, &wanted);
     for (enum qos q = 0; q < QOS_NR; q++) {
-        if (p->qos_cgroups.failed[q] || json_equal(&rt_resources_type, &wanted.of[q], &p->qos_cgroups.applied.of[q]) ||
-            json_equal(&rt_resources_type, &wanted.of[q], &nothing))
+        const bool is_current = !TAKE(p->qos_cgroups.rewrite[q], false) &&
+                                json_equal(&rt_resources_type, &wanted.of[q], &p->qos_cgroups.applied.of[q]);
+        if (p->qos_cgroups.failed[q] || is_current || json_equal(&rt_resources_type, &wanted.of[q], &nothing))
             continue;
         AUTO(arena_unref) struct arena *arena = arena_new(2 * LIMIT_PATH_BYTES);
         p->qos_cgroups.in_flight = true;
@@ -86,6 +87,12 @@ void qos_cgroups_update(struct pods *p)
                                             &(struct rt_call){ .done = on_qos_cgroup_written, .user = p });
         return;
     }
+}
+
+void pods_rewrite_qos_cgroups(struct pods *p)
+{
+    p->qos_cgroups.rewrite[QOS_BURSTABLE] = p->qos_cgroups.rewrite[QOS_BEST_EFFORT] = true;
+    qos_cgroups_update(p);
 }
 
 void pods_on_limited(struct pods *p, pods_limited_fn fn, void *user)

@@ -7,6 +7,7 @@
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/mem.h"
 #include "base/state_file.h"
 #include "base/str.h"
 #include "cgroup/slice.h"
@@ -19,7 +20,11 @@ char *cri_cgroup_full_path(const struct rt_cgroups *cgroups, const struct cri_cg
 {
     if (str_empty(cgroup->path))
         return NULL;
-    return cgroup->is_slice ? rt_slice_cgroup(cgroup->path) : rt_cgroup_name(cgroups, cgroup->path);
+    if (cgroup->is_slice)
+        return rt_slice_cgroup(cgroup->path);
+    /* Whatever its driver, containerd takes a parent that ends in ".slice" for the name of a unit. */
+    AUTO(free) char *name = rt_cgroup_name(cgroups, cgroup->path);
+    return xasprintf("%s%s", name, str_has_suffix(name, ".slice") ? "/." : "");
 }
 
 int cri_cgroup_record(const struct cri_cgroup *cgroup, const char *file, struct err *err)
@@ -40,6 +45,18 @@ int cri_cgroup_apply(const struct rt_cgroups *cgroups, const struct cri_cgroup *
     if (cgroup->is_slice)
         return rt_slice_apply(cgroup->path, limits, rt_cgroups_version(cgroups), err);
     return rt_cgroup_make_recorded(cgroups, cgroup->path, limits, err);
+}
+
+int cri_cgroup_apply_parent(const struct rt_cgroups *cgroups, const struct cri_cgroup *cgroup,
+                            const struct rt_resources *limits, struct err *err)
+{
+    if (!cgroup->is_slice)
+        return rt_cgroup_make_parent(cgroups, cgroup->path, limits, err);
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    AUTO(free) char *path = rt_slice_cgroup(cgroup->path);
+    if (rt_cgroup_check_room(rt_cgroups_without_prefix(cgroups, arena), path, limits->memory_bytes, err) < 0)
+        return err->code;
+    return cri_cgroup_apply(cgroups, cgroup, limits, err);
 }
 
 struct recorded_cgroup {

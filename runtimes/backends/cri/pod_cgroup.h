@@ -23,3 +23,6 @@ int cri_cgroup_apply(const struct rt_cgroups *cgroups, const struct cri_cgroup *
 /* Removes the cgroup and then the file. If cgroup has no path, the file names it. */
 int cri_cgroup_remove(const struct rt_cgroups *cgroups, const struct cri_cgroup *cgroup, const char *file,
                       struct err *err);
+/* Applies the limits of a parent of pods. -EBUSY: they use more memory than the limit, so nothing was changed. */
+int cri_cgroup_apply_parent(const struct rt_cgroups *cgroups, const struct cri_cgroup *cgroup,
+                            const struct rt_resources *limits, struct err *err);

@@ -345,15 +345,15 @@ static struct rt_op *cri_op_resize_sandbox(struct rt_sandboxes *sandboxes, const
 
 static void resize_parent_work(struct cri_task *t)
 {
-    (void)rt_cgroup_make_parent(t->client->config.cgroups, t->id, &SANDBOX_TASK(t)->resources, &t->err);
+    const struct sandbox_task *s = SANDBOX_TASK(t);
+
+    (void)cri_cgroup_apply_parent(t->client->config.cgroups, &s->cgroup, &s->resources, &t->err);
 }
 
 static void resize_parent_begin(struct cri_task *t)
 {
-    const bool is_slice = t->client->runtime.uses_slices;
-
-    SANDBOX_TASK(t)->cgroup = (struct cri_cgroup){ t->id, is_slice };
-    cri_task_work(t, WORKER_RUNTIME, is_slice ? apply_cgroup_work : resize_parent_work, cri_task_finish);
+    SANDBOX_TASK(t)->cgroup = (struct cri_cgroup){ t->id, t->client->runtime.uses_slices };
+    cri_task_work(t, WORKER_RUNTIME, resize_parent_work, cri_task_finish);
 }
 
 static struct rt_op *cri_op_resize_parent(struct rt_sandboxes *sandboxes, const char *cgroup,

@@ -86,6 +86,7 @@ void cri_view_sandbox(const struct cri_pod_sandbox_status *status, struct arena 
                                                             encoded->len, arena, config, NULL) == 0;
     config->labels = sorted_map_without(&status->labels, CRI_LABEL_OWNER, arena);
     config->annotations = sorted_map_without(&status->annotations, CRI_ANNOTATION_RECORD, arena);
+    AUTO(free) char *cgroup = str_empty(config->linux_.cgroup_parent) ? NULL : path_clean(config->linux_.cgroup_parent);
     ret->sandbox = (struct rt_sandbox){
         .id = arena_strdup(arena, status->id),
         .uid = ret->pod_uid,
@@ -97,7 +98,7 @@ void cri_view_sandbox(const struct cri_pod_sandbox_status *status, struct arena 
         .resources = ret->record.resources,
         .labels = config->labels,
         .annotations = config->annotations,
-        .cgroup = str_or(config->linux_.cgroup_parent, NULL),
+        .cgroup = arena_strdup(arena, cgroup),
         .cgroup_is_absolute = true,
         .own_network = namespaces->network != RT_NS_NODE,
     };

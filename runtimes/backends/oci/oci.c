@@ -97,7 +97,6 @@ static int start_container_manager(struct oci *oci, const struct rt_oci_config *
         .conmon = config->conmon,
         .oarsman_run = oci->oarsman_run,
         .oarsman_run_is_default = oci->oarsman_run_is_default,
-        .cgroup_prefix = config->cgroup_prefix,
         .conmon_cgroup = config->conmon_cgroup,
         .cgroups = config->cgroups,
         .weights = oci->oarsman_run_is_default ? RT_CGROUP_WEIGHTS_LINEAR : oci->node_runtime->found.weights,

@@ -28,6 +28,7 @@
 #include "base/str.h"
 #include "base/transient.h"
 #include "cgroup/cgroup.h"
+#include "cgroup/slice.h"
 #include "cgroup_internal.h"
 
 /* ---- names of groups: pure ---- */
@@ -43,14 +44,10 @@ int cgroup_path_check(const char *path, struct err *err)
     return 0;
 }
 
-char *rt_cgroup_name(const struct rt_cgroups *c, const char *path)
-{
-    return xasprintf("%s%s", c->prefix, path);
-}
-
 char *cgroup_path_in(const struct rt_cgroups *c, const struct cgroup_hierarchy *h, const char *path, const char *file)
 {
-    return xasprintf("%s%s%s%s%s", h->mount, c->prefix, path, file ? "/" : "", file ? file : "");
+    AUTO(free) char *name = rt_cgroup_name(c, path);
+    return xasprintf("%s%s%s%s", h->mount, name, file ? "/" : "", file ? file : "");
 }
 
 /* '/' and '%' are written as %2F and %25. */
@@ -275,7 +272,7 @@ static int find_hierarchies(struct rt_cgroups *c, const char *mounts_path, struc
 int rt_cgroups_open(const struct rt_cgroups_config *config, struct rt_cgroups **ret, struct err *err)
 {
     AUTO(rt_cgroups_free) struct rt_cgroups *c = NEW(struct rt_cgroups);
-    int r = str_empty(config->prefix) ? 0 : cgroup_path_check(config->prefix, err);
+    int r = str_empty(config->prefix) || rt_slice_is_name(config->prefix) ? 0 : cgroup_path_check(config->prefix, err);
     if (r < 0)
         return err_wrap(err, "cgroup prefix");
     c->prefix = xstrdup(str_or(config->prefix, ""));
@@ -316,6 +313,18 @@ int rt_cgroup_check(const struct rt_cgroups *c, const char *path, struct err *er
             return r;
     }
     return err_set(err, -ENOENT, "cgroup %s does not exist", path);
+}
+
+bool rt_cgroup_is_lost(const struct rt_cgroups *c, const char *path)
+{
+    for (size_t i = 0; i < c->len; i++) {
+        if (!(c->items[i].controllers & (CGROUP_CPU | CGROUP_MEMORY | CGROUP_PIDS)))
+            continue;
+        AUTO(free) char *mark = cgroup_path_in(c, &c->items[i], path, c->version->number == 2 ? "cpu.weight" : NULL);
+        if (path_presence(mark, NULL) != PATH_PRESENT)
+            return true;
+    }
+    return false;
 }
 
 char **rt_cgroup_join_files(const struct rt_cgroups *c, const char *path, unsigned which)
@@ -385,10 +394,11 @@ static int make_everywhere(const struct rt_cgroups *c, const char *path, bool is
 static int make_prefix(const struct rt_cgroups *c, struct err *err)
 {
     const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, CGROUP_MEMORY);
-    const int r = c->prefix[0] ? make_everywhere(c, "", true, NULL, err) : 0;
+    AUTO(free) char *prefix = rt_cgroup_name(c, "");
+    const int r = prefix[0] ? make_everywhere(c, "", true, NULL, err) : 0;
     /* A controller reaches the prefix only if the root and each level below it pass it on. */
-    for (const char *end = c->prefix; r == 0 && end; end = *end ? strchrnul(end + 1, '/') : NULL) {
-        AUTO(free) char *level = xstrndup(c->prefix, (size_t)(end - c->prefix));
+    for (const char *end = prefix; r == 0 && end; end = *end ? strchrnul(end + 1, '/') : NULL) {
+        AUTO(free) char *level = xstrndup(prefix, (size_t)(end - prefix));
         pass_controllers_on(h, level);
     }
     return r;
@@ -454,9 +464,15 @@ int rt_cgroup_make_recorded(const struct rt_cgroups *c, const char *path, const 
     return make_levels(c, path, (struct cgroup_creation){ .is_recorded = true, .limits = limits }, err);
 }
 
+int rt_cgroup_make_pod(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits, struct err *err)
+{
+    return make_levels(c, path, (struct cgroup_creation){ .is_parent = true, .is_recorded = true, .limits = limits },
+                       err);
+}
+
 /* Version 2 kills until a new limit holds, version 1 refuses one below what is in use. The members of these groups are
  * not for the kernel to choose from. */
-static int check_room(const struct rt_cgroups *c, const char *path, int64_t memory_bytes, struct err *err)
+int rt_cgroup_check_room(const struct rt_cgroups *c, const char *path, int64_t memory_bytes, struct err *err)
 {
     struct rt_cgroup_usage used;
     const int r = c->version->number == 1 || memory_bytes <= 0 ? -ENOENT : rt_cgroup_usage(c, path, &used, NULL);
@@ -471,7 +487,7 @@ static int check_room(const struct rt_cgroups *c, const char *path, int64_t memo
 int rt_cgroup_make_parent(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
                           struct err *err)
 {
-    int r = limits ? check_room(c, path, limits->memory_bytes, err) : 0;
+    int r = limits ? rt_cgroup_check_room(c, path, limits->memory_bytes, err) : 0;
     return r < 0 ? r : make_levels(c, path, (struct cgroup_creation){ .is_parent = true, .limits = limits }, err);
 }
 

@@ -48,7 +48,7 @@ struct rt_cgroups {
     const struct cgroup_version *version;
     struct cgroup_hierarchy *items;
     size_t len;
-    char *prefix;     /* "" or "/…" */
+    char *prefix;     /* "", "/…" or the name of a slice */
     char *record_dir; /* NULL: none */
 };
 

@@ -301,3 +301,11 @@ int rt_cgroup_remove_unused(const struct rt_cgroups *c, const char *path, int64_
     (void)repeat(c, path, timeout_ms, step_remove_unused, NULL);
     return cgroup_record_drop(c, path, err);
 }
+
+int rt_cgroup_restore(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits, struct err *err)
+{
+    const int r = rt_cgroup_make_parent(c, path, limits, err);
+    if (r < 0 && cgroup_path_check(path, NULL) == 0)
+        (void)step_remove_unused(c, path);
+    return r;
+}

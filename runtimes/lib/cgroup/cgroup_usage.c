@@ -135,9 +135,10 @@ struct rt_cgroup_reader *rt_cgroup_reader_free(struct rt_cgroup_reader *reader)
     return NULL;
 }
 
-/* Returns a descriptor for the file, or a negative errno. path is absolute. */
-static int reader_open(struct rt_cgroup_reader *reader, unsigned controller, const char *path, const char *name)
+/* Returns a descriptor for the file, or a negative errno. */
+static int reader_open(struct rt_cgroup_reader *reader, unsigned controller, const char *cgroup, const char *name)
 {
+    AUTO(free) char *path = rt_cgroup_name(reader->cgroups, cgroup);
     const struct cgroup_hierarchy *h = cgroup_hierarchy_of(reader->cgroups, controller);
     const char *slash = strrchr(path, '/');
     if (!h || !slash)
@@ -148,7 +149,7 @@ static int reader_open(struct rt_cgroup_reader *reader, unsigned controller, con
     }
     int *base_fd = &reader->base_fds[h - reader->cgroups->items];
     if (*base_fd < 0) {
-        AUTO(free) char *directory = cgroup_path_in(reader->cgroups, h, reader->base, NULL);
+        AUTO(free) char *directory = xasprintf("%s%s", h->mount, reader->base);
         *base_fd = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
         if (*base_fd < 0)
             return -errno;

@@ -28,20 +28,6 @@ const struct rt_cgroups *rt_cgroups_without_prefix(const struct rt_cgroups *c, s
     return copy;
 }
 
-/* A dash separates the levels in the name of a slice, so the dashes of a UID become underscores. */
-char *rt_slice_cgroup(const char *path)
-{
-    AUTO(buf_done) struct buf name = BUF_TEXT;
-    struct buf cgroup = BUF_TEXT;
-
-    for (const char *c = path + (*path == '/'); *c; c++) {
-        buf_putc(&name, (char)(*c == '/' ? '-' : *c == '-' ? '_' : *c));
-        if (c[1] == '/' || !c[1])
-            buf_printf(&cgroup, "/%s.slice", buf_str(&name));
-    }
-    return buf_take(&cgroup);
-}
-
 static void slice_add_limit(char ***properties, const char *name, int64_t value, const char *unlimited)
 {
     if (value > 0)
@@ -85,15 +71,29 @@ char **rt_slice_properties(const struct rt_resources *limits, int cgroup_version
     return properties;
 }
 
-/* properties may be NULL. */
-static int slice_systemctl(const char *verb, const char *unit, char *const *properties, struct err *err)
+static char **unit_command(const char *verb, const char *unit)
 {
-    AUTO(strv_free) char **argv = strv_copy((const char *const[]){ "systemctl", "--runtime", verb, unit, NULL });
+    return strv_copy((const char *const[]){ "systemctl", "--runtime", verb, unit, NULL });
+}
+
+char **rt_unit_limits_command(const char *unit, const struct rt_resources *limits, int cgroup_version)
+{
+    AUTO(strv_free) char **properties = rt_slice_properties(limits, cgroup_version);
+    char **argv = unit_command("set-property", unit);
+
+    for (char **property = properties; *property; property++)
+        strv_push(&argv, *property);
+    return argv;
+}
+
+/* Takes ownership of the command. */
+static int run_unit_command(char **command, struct err *err)
+{
+    AUTO(strv_free) char **argv = command;
     AUTO(buf_done) struct buf errors = BUF_INIT(KIB);
+    const char *verb = argv[2], *unit = argv[3];
     struct proc_exit exit = { .code = 0 };
 
-    for (; properties && *properties; properties++)
-        strv_push(&argv, *properties);
     effect("slice change");
     if (proc_run(&(struct proc_spec){ .path = argv[0], .argv = (const char *const *)argv }, SYSTEMCTL_MS, NULL, &errors,
                  &exit, err) < 0)
@@ -106,29 +106,36 @@ static int slice_systemctl(const char *verb, const char *unit, char *const *prop
     return 0;
 }
 
+int rt_unit_start(const char *unit, struct err *err)
+{
+    return run_unit_command(unit_command("start", unit), err);
+}
+
+int rt_unit_set_limits(const char *unit, const struct rt_resources *limits, int cgroup_version, struct err *err)
+{
+    return run_unit_command(rt_unit_limits_command(unit, limits, cgroup_version), err);
+}
+
+/* "systemctl revert" would also remove the properties, but it reloads all units. */
+int rt_unit_remove(const char *unit, struct err *err)
+{
+    AUTO(free) char *properties_dir = xasprintf(PROPERTIES_DIR, unit);
+
+    return run_unit_command(unit_command("stop", unit), err) < 0 ? err->code : path_remove_tree(properties_dir, err);
+}
+
 int rt_slice_apply(const char *path, const struct rt_resources *limits, int cgroup_version, struct err *err)
 {
     if (cgroup_path_check(path, err) < 0)
         return err->code;
-    AUTO(free) char *cgroup = rt_slice_cgroup(path);
-    AUTO(strv_free) char **properties = rt_slice_properties(limits, cgroup_version);
-    const char *unit = strrchr(cgroup, '/') + 1;
-
-    if (slice_systemctl("start", unit, NULL, err) < 0)
-        return err->code;
-    return slice_systemctl("set-property", unit, properties, err);
+    AUTO(free) char *unit = rt_slice_name(path);
+    return rt_unit_start(unit, err) < 0 ? err->code : rt_unit_set_limits(unit, limits, cgroup_version, err);
 }
 
-/* "systemctl revert" would also remove the properties, but it reloads all units. */
 int rt_slice_remove(const char *path, struct err *err)
 {
     if (cgroup_path_check(path, err) < 0)
         return err->code;
-    AUTO(free) char *cgroup = rt_slice_cgroup(path);
-    const char *unit = strrchr(cgroup, '/') + 1;
-    AUTO(free) char *properties_dir = xasprintf(PROPERTIES_DIR, unit);
-
-    if (slice_systemctl("stop", unit, NULL, err) < 0)
-        return err->code;
-    return path_remove_tree(properties_dir, err);
+    AUTO(free) char *unit = rt_slice_name(path);
+    return rt_unit_remove(unit, err);
 }

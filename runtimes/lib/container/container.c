@@ -196,6 +196,8 @@ static void move_process(struct worker_job *job)
 
     (void)snprintf(pid, sizeof(pid), "%d", (int)b->pid);
     effect("move conmon");
+    if (path_presence(b->files[0], NULL) == PATH_ABSENT)
+        b->result = rt_cgroup_make(b->cgroups, b->cgroup, NULL, NULL);
     for (size_t i = 0; i < strv_len(b->files) && !errno_is_transient(b->result); i++)
         b->result = file_write_value(AT_FDCWD, b->files[i], pid, NULL);
 }
@@ -209,6 +211,8 @@ void container_move_supervisor(struct container *c)
     b = background_new(c, &c->retries.move_supervisor);
     b->files = strv_copy((const char *const *)c->s->supervisor_v2_files);
     b->pid = (pid_t)c->record.conmon_pid;
+    b->cgroups = c->s->cgroups;
+    b->cgroup = xstrdup(c->s->supervisor_cgroup);
     worker_submit(c->s->loop, WORKER_RUNTIME, &b->job, move_process, background_done);
 }
 
@@ -292,6 +296,27 @@ static const char *container_pod_uid(const void *record)
     return json_map_get(&((const struct container_record *)record)->labels, RT_LABEL_POD_UID);
 }
 
+struct occupancy {
+    const char *sandbox_id;
+    bool is_occupied;
+};
+
+static void add_to_occupancy(void *user, void *item)
+{
+    struct occupancy *occupancy = user;
+    const struct container *c = item;
+
+    occupancy->is_occupied |= container_is_alive(c) && str_eq(c->record.sandbox_id, occupancy->sandbox_id);
+}
+
+void container_update_sandbox(const struct container *c)
+{
+    struct occupancy occupancy = { c->record.sandbox_id, container_is_alive(c) };
+
+    rt_by_pod_each(&c->s->objects.by_pod, container_pod_uid(&c->record), add_to_occupancy, &occupancy);
+    rt_sandboxes_set_occupied(c->s->sandboxes, occupancy.sandbox_id, occupancy.is_occupied);
+}
+
 static bool container_comes_before(const void *a, const void *b)
 {
     const struct container_record *x = &((const struct container *)a)->record,
@@ -363,6 +388,7 @@ static int container_adopt(void *object, struct err *err)
         return 0;
     }
     exits_watch_container(c, true);
+    container_update_sandbox(c);
     return 0;
 }
 

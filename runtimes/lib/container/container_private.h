@@ -51,7 +51,7 @@ struct rt_container_manager {
     struct rt_objects objects;
     struct arena *arena; /* The arena owns the strings that follow. */
     const char *run_dir, *exits_dir, *state_dir;
-    const char *conmon, *oarsman_run, *cgroup_prefix, *supervisor_cgroup; /* supervisor_cgroup may be NULL */
+    const char *conmon, *oarsman_run, *supervisor_cgroup; /* supervisor_cgroup may be NULL */
     enum rt_cgroup_weights weights;
     bool oarsman_run_is_default;
     char **supervisor_v1_files; /* the v1 cgroup files that a supervisor joins before execve; may be NULL */
@@ -180,6 +180,7 @@ struct container_operation {
     struct supervisor_launch launch;
     /* create */
     struct rt_bundle bundle;
+    struct rt_sandbox_limits pod_limits;
     const struct rt_bundler *bundler; /* the backend that has accepted the container */
     const char *supervisor;           /* absolute path */
     const char *attached;             /* the output of the bundler's attach() */
@@ -224,7 +225,8 @@ void container_save(struct container *c); /* Writes the record, and retries that
 void container_chown_pipes(const struct container *c, pid_t pid);
 /* Kills all remaining processes of the container's cgroup, on a worker. */
 void container_kill_cgroup(struct container *c);
-void container_move_supervisor(struct container *c); /* Moves the supervisor into its v2 cgroup, on a worker. */
+void container_update_sandbox(const struct container *c); /* after container_is_alive() has changed */
+void container_move_supervisor(struct container *c);      /* Moves the supervisor into its v2 cgroup, on a worker. */
 
 /* ---- manager.c: detects the exit of a container or of its supervisor ---- */
 int exits_watch(struct rt_container_manager *s, struct err *err);

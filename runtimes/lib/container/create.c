@@ -154,6 +154,7 @@ static void create_on_supervisor(struct supervisor_launch *l, const struct super
     }
     if (!c->record.refused) {
         exits_watch_container(c, false);
+        container_update_sandbox(c);
         if (!result->in_cgroup)
             container_move_supervisor(c);
     }
@@ -182,7 +183,8 @@ static void write_bundle_run(struct rt_operation *op)
     struct container_operation *o = container_of(op, struct container_operation, op);
     const struct container *c = o->op.object;
 
-    if (create_container_log_dir(c->record.log_path, &o->op.err) == 0)
+    if (rt_sandbox_limits_restore(&o->pod_limits, &o->op.err) == 0 &&
+        create_container_log_dir(c->record.log_path, &o->op.err) == 0)
         (void)o->bundler->make(&o->bundle, &o->op.err);
 }
 
@@ -254,12 +256,14 @@ static int record_method(struct container_operation *o, struct container *c)
 static void write_bundle(struct rt_operation *op)
 {
     struct container_operation *o = container_of(op, struct container_operation, op);
+    struct container *c = op->object;
     struct err ignored = ERR_INIT;
 
-    if (record_method(o, op->object) < 0) {
+    if (record_method(o, c) < 0) {
         create_abandon(o);
         return;
     }
+    rt_sandboxes_copy_limits(c->s->sandboxes, c->record.sandbox_id, op->arena, &o->pod_limits);
     rt_operation_worker(op, WORKER_RUNTIME, write_bundle_run, write_bundle_attach);
     if (o->bundle.method->supervisor ==
         RT_SUPERVISOR_OARSMAN_RUN) /* create_launch() retries a failed spawn and reports it. */
@@ -301,11 +305,12 @@ static int create_prepare(struct container_operation *o)
         return err_set(&o->op.err, -ENOENT, "sandbox %s is not ready", r->sandbox_id);
     r->log_path = arena_printf(a, "%s/%s", place->log_directory, config->log_path);
     r->cgroup_path = arena_printf(a, "%s/%s", place->cgroup_parent, r->id);
+    AUTO(free) char *cgroup = rt_cgroup_name(c->s->cgroups, str_or(r->cgroup_path, ""));
     o->bundle = (struct rt_bundle){
         .arena = o->op.arena,
         .id = r->id,
         .dir = c->object.dir,
-        .cgroup_path = arena_printf(a, "%s%s", c->s->cgroup_prefix, str_or(r->cgroup_path, "")),
+        .cgroup_path = arena_strdup(a, cgroup),
         .weights = c->s->weights,
         .oarsman_run_is_default = c->s->oarsman_run_is_default,
         .layers_mounted = o->bundle.layers_mounted,

@@ -225,7 +225,6 @@ static struct rt_container_manager *copy_config(struct loop *loop, const struct 
     s->conmon = arena_strdup(s->arena, str_or(config->conmon, "conmon"));
     s->oarsman_run = arena_strdup(s->arena, config->oarsman_run);
     s->oarsman_run_is_default = config->oarsman_run_is_default;
-    s->cgroup_prefix = arena_strdup(s->arena, str_or(config->cgroup_prefix, ""));
     s->cgroups = config->cgroups;
     s->weights = config->weights;
     s->sandboxes = config->sandboxes;
@@ -363,6 +362,7 @@ static void exits_ended(struct container *c, bool quiet)
     /* In a private PID namespace, all processes die with the init process. In a shared one, they can survive it. */
     if (c->record.shares_pids)
         container_kill_cgroup(c);
+    container_update_sandbox(c);
     if (!quiet) {
         if (c->oom_killed)
             exits_report(c, RT_EVENT_CONTAINER_OOM, NULL);

@@ -22,7 +22,7 @@
 static int destroy_bundle(const struct rt_container_manager *s, const char *id, const char *dir,
                           const char *cgroup_path, struct err *err)
 {
-    AUTO(free) char *full_path = cgroup_path ? xasprintf("%s%s", s->cgroup_prefix, cgroup_path) : NULL;
+    AUTO(free) char *full_path = cgroup_path ? rt_cgroup_name(s->cgroups, cgroup_path) : NULL;
     const struct rt_bundle b = { .id = id, .dir = dir, .cgroup_path = full_path };
     int r = 0;
 

@@ -66,7 +66,7 @@ struct cni_request {
 int cni_request_config(const struct cni_request *q, size_t i, struct arena *arena, struct buf *ret, struct err *err);
 char **cni_request_env(const struct cni_request *q); /* caller owns, strv_free() */
 /* Writes the capability arguments other than host ports, keyed by capability. The record stores them for DEL. */
-void cni_request_capabilities(const struct rt_network_pod *pod, const char *cgroup_prefix, struct buf *ret);
+void cni_request_capabilities(const struct rt_network_pod *pod, struct buf *ret);
 
 /* Extracts the pod's addresses from a plugin's result ("Section 5"), in order and without prefix lengths. Returns
  * -EINVAL if the result is invalid or has no such address. */

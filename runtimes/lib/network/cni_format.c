@@ -308,7 +308,7 @@ static void write_strings(struct json_writer *w, const char *key, const struct r
     json_write_end(w);
 }
 
-void cni_request_capabilities(const struct rt_network_pod *pod, const char *cgroup_prefix, struct buf *ret)
+void cni_request_capabilities(const struct rt_network_pod *pod, struct buf *ret)
 {
     const uint64_t burst = UINT32_MAX; /* The annotations specify no burst, but the plugin requires one. */
     struct json_writer w = JSON_WRITER(ret);
@@ -330,10 +330,8 @@ void cni_request_capabilities(const struct rt_network_pod *pod, const char *cgro
     write_strings(&w, "searches", &pod->dns_searches);
     write_strings(&w, "options", &pod->dns_options);
     json_write_end(&w);
-    if (!str_empty(pod->cgroup)) {
-        AUTO(free) char *path = xasprintf("%s%s", str_or(cgroup_prefix, ""), pod->cgroup);
-        json_write_key_string(&w, "cgroupPath", path);
-    }
+    if (!str_empty(pod->cgroup))
+        json_write_key_string(&w, "cgroupPath", pod->cgroup);
     json_write_key_object(&w, "io.kubernetes.cri.pod-annotations");
     for (size_t i = 0; i < pod->annotations.len; i++)
         json_write_key_string(&w, pod->annotations.items[i].key, str_or(pod->annotations.items[i].value, ""));

@@ -90,7 +90,6 @@ static int set_cni(struct rt_network *n, const struct rt_network_config *c, stru
         strv_push(&n->cni.bin_dirs, "/usr/lib/cni");
     }
     n->cni.timeout_ms = c->cni_timeout_ms > 0 ? c->cni_timeout_ms : DEFAULT_PLUGIN_MS;
-    n->cni.cgroup_prefix = xstrdup(c->cgroup_prefix);
     n->cni.record_dir = xstrdup(c->record_dir);
     n->cni.netns_dir = xstrdup(c->netns_dir);
     n->cni.host_process = xstrdup(c->host_process);
@@ -134,7 +133,6 @@ static void network_free_now(struct loop_defer *d)
     map_done(&n->records);
     map_done(&n->leaving);
     strv_free(n->cni.bin_dirs);
-    free(n->cni.cgroup_prefix);
     free(n->cni.record_dir);
     free(n->cni.netns_dir);
     free(n->cni.host_process);
@@ -259,7 +257,7 @@ int rt_network_plan(struct rt_network *n, const struct rt_network_pod *pod, stru
         return err_set(err, -EINVAL, "sandbox id \"%.100s\" is not a valid name", pod->sandbox_id);
     int r = plan_ports(&want, pod, own, err);
     if (r == 0 && n->mode == &network_cni) {
-        cni_request_capabilities(pod, n->cni.cgroup_prefix, &capabilities);
+        cni_request_capabilities(pod, &capabilities);
         if (buf_too_large(&capabilities))
             return err_set(err, -E2BIG, "the pod's arguments for network plugins are too long");
         want.cni_capabilities = (struct json_raw){ buf_str(&capabilities), capabilities.len };

@@ -67,7 +67,7 @@ struct rt_network {
         struct unlink_batch *unlinking;
     } bridge;
     struct { /* cni */
-        char **bin_dirs, *cgroup_prefix, *record_dir, *netns_dir, *host_process;
+        char **bin_dirs, *record_dir, *netns_dir, *host_process;
         int64_t timeout_ms;
         struct cni_watch watch;
         struct cni_status status;

@@ -20,7 +20,7 @@
 
 enum { START_INODES = 32 }; /* A start creates about half as many directories, mount points and sockets. */
 
-static int run_dir_is_mount_point(const char *path, bool *ret, struct err *err)
+int run_dir_is_mount_point(const char *path, bool *ret, struct err *err)
 {
     struct statx st;
 
@@ -30,40 +30,36 @@ static int run_dir_is_mount_point(const char *path, bool *ret, struct err *err)
     return 0;
 }
 
-static int mount_here(const char *path, bool tmpfs, struct err *err)
-{
-    struct statfs fs;
-    int r;
-
-    if (statfs(path, &fs) < 0)
-        return err_errno(err, errno, "%s", path);
-    effect("run folder");
-    if (tmpfs && fs.f_type != TMPFS_MAGIC)
-        r = mount("oarsman", path, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=0711");
-    else
-        r = mount(path, path, NULL, MS_BIND, NULL);
-    return r < 0 ? err_errno(err, errno, "mount %s", path) : 0;
-}
-
 static int run_dir_prepare(const char *path, bool tmpfs, struct err *err)
 {
+    const int shared = rt_run_dir_check_shared(path, err);
+    struct statfs fs;
     bool mounted;
-    int r = path_mkdirs(path, 0711, err);
+    int r = shared < 0 ? shared : run_dir_is_mount_point(path, &mounted, err);
 
-    if (r == 0)
-        r = run_dir_is_mount_point(path, &mounted, err);
-    if (r == 0 && !mounted)
-        r = mount_here(path, tmpfs, err);
     if (r < 0)
         return r;
-    if (mount(NULL, path, NULL, MS_SHARED, NULL) < 0) /* already is fine */
-        return err_errno(err, errno, "share mounts below %s", path);
-    return 0;
+    if (statfs(path, &fs) < 0)
+        return err_errno(err, errno, "%s", path);
+    const bool needs_tmpfs = tmpfs && !mounted && fs.f_type != TMPFS_MAGIC;
+    /* A bind mount would be a peer of the shared mount that it covers, so each mount below it would exist twice. */
+    if (shared && !needs_tmpfs)
+        return 0;
+    effect("run folder");
+    if (needs_tmpfs)
+        r = mount("oarsman", path, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=0711");
+    else if (!mounted)
+        r = mount(path, path, NULL, MS_BIND, NULL);
+    if (r < 0)
+        return err_errno(err, errno, "mount %s", path);
+    return mount(NULL, path, NULL, MS_SHARED, NULL) < 0 ? err_errno(err, errno, "share mounts below %s", path) : 0;
 }
 
 int rt_run_dir_prepare(const char *path, struct err *err)
 {
-    return run_dir_prepare(path, true, err);
+    const int r = path_mkdirs(path, 0711, err);
+
+    return r < 0 ? r : run_dir_prepare(path, true, err);
 }
 
 int rt_run_dir_cover_if_full(const char *path, struct err *err)

@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* All sandboxes: the table of calls, the start and the end of the component, list, groups. */
+/* All sandboxes: the table of calls, the start and the end of the component, list. */
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <stdlib.h>
 #include <sys/mount.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -92,19 +90,24 @@ static void sandbox_init(void *object)
     b->resolv_path = arena_printf(a, "%s/resolv.conf", b->files_path);
     b->hostname_path = arena_printf(a, "%s/hostname", b->files_path);
     b->pause_fd = -1;
+    standby_init(b);
     sandbox_fill_place(b);
 }
 
-static void sandbox_unwatch_pause(void *object)
+static void sandbox_unwatch_pause(struct sandbox *b)
 {
-    struct sandbox *b = object;
-
     loop_timer_stop(&b->pause_retry);
     if (b->pause_fd < 0)
         return;
     loop_fd_stop(&b->pause_watch);
     (void)close(b->pause_fd);
     b->pause_fd = -1;
+}
+
+static void sandbox_unwatch(void *object)
+{
+    sandbox_unwatch_pause(object);
+    standby_disable(object);
 }
 
 /* Packets for its address go elsewhere. */
@@ -225,16 +228,20 @@ static void sandbox_find_files(struct sandbox *b)
     sandbox_fill_place(b);
 }
 
-/* The run directory can outlive its mounts, as in a container that is restarted. Only their mount points are left. */
-static bool sandbox_has_lost_namespaces(const struct sandbox *b)
+/* The run directory outlives its mounts in a restarted container, and across systemd's soft reboot. */
+static bool sandbox_has_lost_mounts(const struct sandbox *b)
 {
-    const char *const paths[] = { b->place.net_ns, b->place.ipc_ns, b->place.uts_ns, b->place.user_ns };
-    struct statfs fs;
+    const struct rt_sandbox_place *p = &b->place;
+    const char *const paths[] = { p->net_ns,  p->ipc_ns, p->uts_ns,
+                                  p->user_ns, p->pid_ns, b->record.own_ipc ? p->shm_dir : NULL };
+    bool is_mounted;
 
-    for (size_t i = 0; i < ARRAY_LEN(paths); i++)
-        if (paths[i] && statfs(paths[i], &fs) == 0 && fs.f_type != NSFS_MAGIC)
+    for (size_t i = 0; i < ARRAY_LEN(paths); i++) {
+        const int r = paths[i] ? run_dir_is_mount_point(paths[i], &is_mounted, NULL) : 0;
+        if (r == -ENOENT || (paths[i] && r == 0 && !is_mounted))
             return true;
-    return false;
+    }
+    return path_presence(b->resolv_path, NULL) == PATH_ABSENT;
 }
 
 static int sandbox_adopt(void *object, struct err *err)
@@ -250,9 +257,11 @@ static int sandbox_adopt(void *object, struct err *err)
     sandbox_find_files(b);
     if (!str_eq(b->record.boot_id, clock_boot_id()))
         b->record.made = false; /* not on a tmpfs, and the machine has been restarted: only remains are left */
-    if (!b->object.all->observed && !b->record.stopped && sandbox_has_lost_namespaces(b))
+    if (!b->object.all->observed && !b->record.stopped && sandbox_has_lost_mounts(b))
         b->record.made = false;
     sandbox_watch_pause(b, true);
+    sandbox_adopt_cgroup(b);
+    standby_adopt(b);
     b->record.version = sandbox_kind.record_version;
     if (old && rt_object_save(b, NULL) < 0)
         b->s->needs_old_files = true;
@@ -292,7 +301,7 @@ const struct rt_kind sandbox_kind = {
     .pod_uid = sandbox_pod_uid,
     .before = sandbox_comes_before,
     .init = sandbox_init,
-    .unwatch = sandbox_unwatch_pause,
+    .unwatch = sandbox_unwatch,
     .adopt = sandbox_adopt,
     .clean = sandbox_clean,
     .copy = sandbox_copy_config,
@@ -344,81 +353,6 @@ const struct rt_sandbox_place *rt_sandboxes_place(struct rt_sandboxes *h, const 
     return &b->place;
 }
 
-/* ---- the groups ---- */
-
-static void sandboxes_update_run(struct rt_operation *op)
-{
-    struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
-    const struct sandbox *b = o->op.object;
-
-    effect("update pod group");
-    (void)rt_cgroup_update(b->s->cgroups, b->record.cgroup_parent, &o->resources, &o->op.err);
-}
-
-static void sandboxes_update_done(struct rt_operation *op)
-{
-    struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
-    struct sandbox *b = o->op.object;
-
-    if (o->op.err.code == 0) {
-        rt_resources_change(&b->record.resources, &o->resources);
-        (void)rt_object_save(b, &o->op.err);
-    }
-    rt_operation_end(&o->op);
-}
-
-static void sandboxes_update(struct rt_operation *o)
-{
-    const struct sandbox *b = o->object;
-
-    if (b && b->s->cgroups && !str_empty(b->record.cgroup_parent)) {
-        rt_operation_worker(o, WORKER_RUNTIME, sandboxes_update_run, sandboxes_update_done);
-        return;
-    }
-    (void)err_set(&o->err, -ENOENT, "no such sandbox, or it has no cgroup");
-    rt_operation_end(o);
-}
-
-static struct rt_op *sandboxes_update_call(struct rt_sandboxes *h, const char *id, const struct rt_resources *r,
-                                           const struct rt_call *call)
-{
-    struct sandboxes *s = container_of(h, struct sandboxes, handle);
-    struct sandbox_operation *o = rt_operation_new(&s->objects, id, call, RT_OPERATION_BOUND_MS, sandboxes_update);
-
-    o->resources = *r;
-    return &o->op.task.op;
-}
-
-static void sandboxes_update_parent_run(struct rt_operation *op)
-{
-    struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
-    const struct sandboxes *s = container_of(o->op.all, struct sandboxes, objects);
-
-    effect("update parent group");
-    (void)rt_cgroup_make_parent(s->cgroups, o->parent, &o->resources, &o->op.err);
-}
-
-static void sandboxes_update_parent(struct rt_operation *o)
-{
-    if (container_of(o->all, struct sandboxes, objects)->cgroups)
-        rt_operation_worker(o, WORKER_RUNTIME, sandboxes_update_parent_run, rt_operation_end);
-    else
-        rt_operation_end(o);
-}
-
-static struct rt_op *sandboxes_update_parent_call(struct rt_sandboxes *h, const char *cgroup,
-                                                  const struct rt_resources *r, const struct rt_call *call)
-{
-    struct sandboxes *s = container_of(h, struct sandboxes, handle);
-    struct sandbox_operation *o =
-        rt_operation_new(&s->objects, NULL, call, RT_OPERATION_BOUND_MS, sandboxes_update_parent);
-
-    o->op.arena = arena_new(2 * LIMIT_PATH_BYTES);
-    o->parent = arena_strdup(o->op.arena, cgroup);
-    o->resources = *r;
-    return &o->op.task.op;
-}
-
 /* ---- all of it ---- */
 
 static struct rt_op *sandbox_create_call(struct rt_sandboxes *h, const struct rt_sandbox_config *config,
@@ -437,8 +371,8 @@ static const struct rt_sandboxes_ops sandboxes_ops = {
     .stop = sandbox_stop_call,
     .remove = sandbox_remove_call,
     .list = sandboxes_list,
-    .update_resources = sandboxes_update_call,
-    .update_parent = sandboxes_update_parent_call,
+    .update_resources = sandbox_update_call,
+    .update_parent = sandbox_update_parent_call,
 };
 
 int rt_sandboxes_new(struct loop *loop, const struct rt_sandboxes_config *config, struct rt_sandboxes **ret,
@@ -485,7 +419,9 @@ struct rt_sandboxes *rt_sandboxes_free(struct rt_sandboxes *h)
 
     if (!s)
         return NULL;
+    standby_disable_all(s);
     rt_objects_done(&s->objects);
+    map_destroy(&s->parent_limits, free);
     free(s->listed);
     arena_unref(s->arena);
     free(s);

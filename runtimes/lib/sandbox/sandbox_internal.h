@@ -54,10 +54,23 @@ struct sandboxes {
     bool has_cidr;        /* the node's range is known; before that there is only a configured one */
     bool needs_old_files; /* A record of version 1 could not be rewritten, so the next start reads its files again. */
     struct rt_cgroups *cgroups;
+    struct map parent_limits;  /* path → struct rt_resources: what update_parent() has written */
     struct rt_sandbox *listed; /* the last result of list() */
     size_t listed_len, listed_cap;
     rt_event_fn event_fn;
     void *event_user;
+};
+
+enum standby_state { STANDBY_ABSENT, STANDBY_RUNNING, STANDBY_UNKNOWN };
+struct standby {
+    enum standby_state state;
+    bool is_enabled;
+    bool is_occupied;              /* The sandbox has a live container. */
+    bool is_busy;                  /* A worker is starting or killing the process. */
+    struct rt_operation *teardown; /* the operation that waits for that worker */
+    struct loop_timer timer;
+    int pidfd; /* -1 unless the process is running */
+    struct loop_fd exit_watch;
 };
 
 struct sandbox {
@@ -73,6 +86,7 @@ struct sandbox {
     int pause_fd; /* pidfd; -1 */
     struct loop_fd pause_watch;
     struct loop_timer pause_retry; /* It runs after an error that leaves unknown whether the process exists. */
+    struct standby standby;
 };
 
 struct sandbox_operation {
@@ -86,8 +100,9 @@ struct sandbox_operation {
         struct err err;
     } files;
     unsigned pending_jobs;
-    struct rt_resources resources; /* of an update */
-    const char *parent;            /* the group that it is for, in the arena; NULL: the sandbox's */
+    struct rt_sandbox_limits limits; /* those in force before the operation */
+    struct rt_resources resources;   /* of an update */
+    const char *parent;              /* the group that it is for, in the arena; NULL: the sandbox's */
 };
 
 /* ---- sandbox.c ---- */
@@ -102,8 +117,12 @@ void sandbox_describe(struct rt_objects *all, const void *config, struct arena *
 void sandbox_build(struct rt_operation *o);
 void sandbox_end(struct rt_operation *o);
 struct rt_op *sandbox_stop_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call);
+void sandbox_detach_and_release(struct rt_operation *o); /* The teardown continues here after a standby job. */
 
 /* ---- sandbox_life.c: what workers do ---- */
+char *pause_cgroup(const struct sandbox *b); /* The caller frees it. Pure. */
+int pause_spawn(const struct sandbox *b, const char *selinux_label, int64_t *ret_pid, struct err *err);
+
 /* sandbox_release() and sandbox_erase() remove everything that these three functions leave after a failure. */
 void sandbox_create_namespaces(struct rt_operation *o);
 void sandbox_create_files_and_cgroup(struct worker_job *job); /* The job is sandbox_operation.files.job. */
@@ -114,6 +133,25 @@ void sandbox_erase(struct rt_operation *o);   /* the rest, the record last */
 /* "search …", "nameserver …", "options …", as resolv.conf(5) has it. Pure. */
 void sandbox_resolv_conf(const struct rt_strings *servers, const struct rt_strings *searches,
                          const struct rt_strings *options, struct buf *out);
+
+/* ---- cgroups.c ---- */
+bool sandbox_has_cgroup(const struct sandbox *b); /* b may be NULL. */
+void sandbox_copy_limits(const struct sandbox *b, struct arena *a, struct rt_sandbox_limits *ret);
+int sandbox_restore_parents(const struct rt_sandbox_limits *l, struct err *err); /* Blocking. */
+void sandbox_adopt_cgroup(const struct sandbox *b);                              /* Blocking. */
+struct rt_op *sandbox_update_call(struct rt_sandboxes *h, const char *id, const struct rt_resources *r,
+                                  const struct rt_call *call);
+struct rt_op *sandbox_update_parent_call(struct rt_sandboxes *h, const char *cgroup, const struct rt_resources *r,
+                                         const struct rt_call *call);
+
+/* ---- standby.c ---- */
+void standby_init(struct sandbox *b);
+void standby_enable(struct sandbox *b); /* for a new sandbox */
+void standby_adopt(struct sandbox *b);  /* for one that an earlier agent has created */
+/* These two leave running processes alone. The second also waits for the jobs in progress. */
+void standby_disable(struct sandbox *b);
+void standby_disable_all(struct sandboxes *s);
+int standby_kill(const struct sandbox *b, struct err *err); /* Blocking. */
 
 /* ---- namespaces.c: makes namespaces that live without a process, held by bind mounts. Workers ---- */
 struct namespaces_request {
@@ -144,6 +182,7 @@ int sandbox_assign_level(struct sandbox *b, const struct rt_selinux_options *opt
 
 /* ---- run_dir.c ---- */
 struct mount_entry;
+int run_dir_is_mount_point(const char *path, bool *ret, struct err *err);
 /* Returns whether oarsman creates such a mount: a tmpfs with its name, or a bind mount of a directory. Any other whole
  * file system, such as /run, was there before. m may be NULL. Pure. */
 bool run_dir_is_ours(const struct mount_entry *m);

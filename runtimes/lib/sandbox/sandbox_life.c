@@ -129,6 +129,7 @@ static void sandbox_created(struct rt_operation *o)
         return;
     }
     sandbox_watch_pause(b, false);
+    standby_enable(b);
     sandbox_kind.view(o);
 }
 
@@ -173,6 +174,7 @@ static int sandbox_plan_network(struct rt_operation *o)
 {
     struct sandbox *b = o->object;
     const struct rt_sandbox_config *config = o->config;
+    AUTO(free) char *cgroup = sandbox_has_cgroup(b) ? rt_cgroup_name(b->s->cgroups, b->record.cgroup_parent) : NULL;
     const struct rt_network_pod pod = {
         .sandbox_id = b->record.id,
         .netns_path = b->net_path,
@@ -184,7 +186,7 @@ static int sandbox_plan_network(struct rt_operation *o)
         .ingress_bits = config->ingress_bits,
         .egress_bits = config->egress_bits,
         .annotations = b->record.annotations,
-        .cgroup = b->record.cgroup_parent,
+        .cgroup = cgroup,
         .dns_servers = config->dns_servers,
         .dns_searches = config->dns_searches,
         .dns_options = config->dns_options,
@@ -239,6 +241,7 @@ static void sandbox_on_files_done(struct worker_job *job)
 static void sandbox_create_resources(struct sandbox_operation *o)
 {
     o->pending_jobs = 2;
+    sandbox_copy_limits(o->op.object, o->op.arena, &o->limits);
     rt_operation_worker(&o->op, WORKER_RUNTIME, sandbox_create_namespaces, sandbox_on_job_done);
     worker_submit(o->op.all->loop, WORKER_RUNTIME, &o->files.job, sandbox_create_files_and_cgroup,
                   sandbox_on_files_done);
@@ -295,16 +298,27 @@ static void sandbox_on_detached(void *user, const struct err *err, const void *r
     rt_operation_worker(o, WORKER_RUNTIME, sandbox_release, sandbox_release_done);
 }
 
-static void sandbox_tear_down(struct rt_operation *o, rt_operation_fn next)
+void sandbox_detach_and_release(struct rt_operation *o)
 {
     const struct sandbox *b = o->object;
     const struct rt_call call = { .done = sandbox_on_detached, .user = o };
 
-    o->next = next;
     if (b->record.network.len > 0 && b->s->network)
         (void)rt_network_detach(b->s->network, b->record.id, b->net_path, &call);
     else
         sandbox_on_detached(o, NULL, NULL);
+}
+
+static void sandbox_tear_down(struct rt_operation *o, rt_operation_fn next)
+{
+    struct sandbox *b = o->object;
+
+    o->next = next;
+    standby_disable(b);
+    if (b->standby.is_busy)
+        b->standby.teardown = o;
+    else
+        sandbox_detach_and_release(o);
 }
 
 static void sandbox_stop(struct rt_operation *o)
@@ -463,21 +477,26 @@ static int pin_pid_namespace(const struct sandbox *b, int64_t pid, struct err *e
 }
 
 /* The pause process gets its own cgroup below the pod's, because cgroup v2 allows processes only in leaf cgroups. */
+char *pause_cgroup(const struct sandbox *b)
+{
+    return xasprintf("%s/pause", b->record.cgroup_parent);
+}
+
 static int pause_create_cgroup(const struct sandbox *b, char ***ret_procs, struct err *err)
 {
     AUTO(free) char *path = NULL;
     int r;
 
-    if (!b->s->cgroups || str_empty(b->record.cgroup_parent))
+    if (!sandbox_has_cgroup(b))
         return 0;
-    path = xasprintf("%s/pause", b->record.cgroup_parent);
+    path = pause_cgroup(b);
     r = rt_cgroup_make_recorded(b->s->cgroups, path, NULL, err);
     if (r == 0)
         *ret_procs = rt_cgroup_join_files(b->s->cgroups, path, RT_CGROUP_JOIN_ALL);
     return r;
 }
 
-static int pause_start(const struct sandbox *b, struct sandbox_operation *o, struct err *err)
+int pause_spawn(const struct sandbox *b, const char *selinux_label, int64_t *ret_pid, struct err *err)
 {
     AUTO(buf_done) struct buf out = BUF_INIT(64);
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
@@ -488,11 +507,10 @@ static int pause_start(const struct sandbox *b, struct sandbox_operation *o, str
                            b->place.ipc_ns ? "ipc" : "-",
                            b->place.uts_ns ? "uts" : "-",
                            b->place.user_ns ? "user" : "-",
-                           b->pause_label,
+                           selinux_label,
                            NULL };
     struct proc_spec spec = { .path = b->s->pause, .argv = argv };
     struct proc_exit exit;
-    int64_t pid;
     int r;
 
     if (!b->s->pause)
@@ -505,8 +523,18 @@ static int pause_start(const struct sandbox *b, struct sandbox_operation *o, str
     r = proc_run(&spec, PAUSE_DEADLINE_MS, &out, &text, &exit, err);
     if (r < 0)
         return r;
-    if (exit.code != 0 || str_to_i64(buf_str(&out), 2, INT32_MAX, &pid) < 0)
+    if (exit.code != 0 || str_to_i64(buf_str(&out), 2, INT32_MAX, ret_pid) < 0)
         return err_set(err, -EIO, "oarsman-pause: %s", str_or(buf_str(&text), "no error message"));
+    return 0;
+}
+
+static int pause_start(const struct sandbox *b, struct sandbox_operation *o, struct err *err)
+{
+    int64_t pid;
+    int r = pause_spawn(b, b->pause_label, &pid, err);
+
+    if (r < 0)
+        return r;
     r = proc_start_time((pid_t)pid, &o->pause.start_ticks);
     if (r < 0)
         return err_errno(err, -r, "read the start time of oarsman-pause");
@@ -540,9 +568,11 @@ void sandbox_create_files_and_cgroup(struct worker_job *job)
         r = sandbox_mount_tmpfs(b, b->files_path, 0755, FILES_BYTES, err);
     if (r == 0)
         r = sandbox_write_files(b, config, err);
-    if (r == 0 && b->s->cgroups && !str_empty(b->record.cgroup_parent)) {
+    if (r == 0)
+        r = sandbox_restore_parents(&o->limits, err);
+    if (r == 0 && sandbox_has_cgroup(b)) {
         effect("pod group");
-        (void)rt_cgroup_make_recorded(b->s->cgroups, b->record.cgroup_parent, &config->resources, err);
+        (void)rt_cgroup_make_pod(b->s->cgroups, b->record.cgroup_parent, &config->resources, err);
     }
 }
 
@@ -558,6 +588,8 @@ static int kill_pause_process(struct rt_operation *o)
     const struct sandbox *b = o->object;
     AUTO(close) int fd = -1;
 
+    if (b->standby.state != STANDBY_ABSENT)
+        return standby_kill(b, &o->err);
     if (b->record.shared_pid && !b->record.made)
         rt_object_kill_strays(o); /* A killed agent may have started a pause process without recording it. */
     if (o->err.code < 0 || b->record.pause_pid <= 0)
@@ -592,7 +624,7 @@ void sandbox_erase(struct rt_operation *o)
     const struct sandbox *b = o->object;
     int r = 0;
 
-    if (b->s->cgroups && !str_empty(b->record.cgroup_parent)) {
+    if (sandbox_has_cgroup(b)) {
         effect("remove pod group");
         r = rt_cgroup_remove_recorded(b->s->cgroups, b->record.cgroup_parent, CGROUP_TIMEOUT_MS, &o->err);
     }

@@ -131,9 +131,9 @@ struct rt_usage_group rt_usage_parent(const struct rt_cgroups *cgroups, bool has
 {
     struct rt_usage_group sum = rt_usage_group(cgroups, path, arena, io);
 
-    if (!has_slices)
+    AUTO(free) char *slice_path = has_slices ? rt_slice_cgroup(path) : NULL;
+    if (!slice_path || str_eq(slice_path, sum.path))
         return sum;
-    AUTO(free) char *slice_path = rt_slice_cgroup(path);
     const struct rt_usage_group slice =
         rt_usage_group(rt_cgroups_without_prefix(cgroups, arena), slice_path, arena, io);
     if (!sum.known)

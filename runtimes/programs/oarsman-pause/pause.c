@@ -2,8 +2,9 @@
 /*
  * oarsman-pause DIR net|- ipc|- uts|- user|- [SELINUX-LABEL]
  *
- * The first process of a pod whose containers share a pid namespace. It enters the namespaces held at DIR/ns,
- * makes a pid and a mount namespace, and starts in them the process that stays, whose pid (outside) it prints.
+ * The first process of a pod whose containers share a pid namespace, and the only one of a pod without containers. It
+ * enters the namespaces held at DIR/ns, makes a pid and a mount namespace, and starts in them the process that stays,
+ * whose pid (outside) it prints.
  *
  * That process is PID 1 to the pod's containers, which can therefore look at /proc/1/root and /proc/1/fd: so it
  * keeps an empty read-only root, no descriptor, no capability and a user that owns nothing. It is not dumpable, has an

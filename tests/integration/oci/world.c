@@ -230,7 +230,6 @@ void world_open(struct world *w)
         .runtime = launched ? NULL : runtime,
         .oarsman_run = OARSMAN_RUN_PATH,
         .oarsman_run_is_default = launched,
-        .cgroup_prefix = w->groups_prefix,
         .conmon_cgroup = "/conmon",
         .source = { w, find_image },
         .warn = on_warning,

@@ -58,10 +58,10 @@ static void declare(struct buf *text)
     static const struct json_pair annotation = { "a", "1" };
     static const char *const servers[] = { "10.96.0.10" };
     const struct rt_network_pod has = { .ingress_bits = 10000000,
-                                        .cgroup = "/kubepods/podu",
+                                        .cgroup = "/all/kubepods/podu",
                                         .annotations = { &annotation, 1 },
                                         .dns_servers = { servers, 1 } };
-    cni_request_capabilities(&has, "/all", text);
+    cni_request_capabilities(&has, text);
     pod.cni_capabilities = (struct json_raw){ buf_str(text), text->len };
 }
 

@@ -24,7 +24,7 @@ struct rt_usage;
 
 /* ---- lifecycle. These functions block. ---- */
 
-/* Chooses the root: cgroupRoot, or the cgroup that systemd delegates. config is borrowed until node_cgroups_free(). */
+/* Chooses the root: cgroupRoot, as a path or as a systemd slice. config is borrowed until node_cgroups_free(). */
 int node_cgroups_new(struct loop *loop, const struct config *config, const struct config_warn *warn,
                      struct node_cgroups **ret, struct err *err);
 /* Records the root in the run directory, because running pods stay in it after a change of the settings. */
@@ -40,7 +40,7 @@ struct node_cgroups *node_cgroups_free(struct node_cgroups *c); /* c may be NULL
 /* ---- the open cgroups ---- */
 
 struct rt_cgroups *node_cgroups_tree(const struct node_cgroups *c); /* borrowed */
-const char *node_cgroups_root(const struct node_cgroups *c);        /* NULL for the root of the hierarchy */
+const char *node_cgroups_root(const struct node_cgroups *c);        /* the prefix of struct rt_cgroups_config */
 bool node_cgroups_are_v2(const struct node_cgroups *c);
 char *node_cgroups_cpuset_dir(const struct node_cgroups *c); /* rt_cgroup_cpuset_dir() for all pods */
 
@@ -58,5 +58,6 @@ void node_cgroups_set_memory_alarm(struct node_cgroups *c, const char *cgroup, i
 
 /* Returns the root that the instance with this configuration has recorded. The caller owns *ret. */
 int node_cgroups_find_root(const struct config *config, char **ret, struct err *err);
-/* Sets the limits of a cgroup for system daemons, by its path in the whole hierarchy. -ENOENT: it does not exist. */
-int node_cgroups_limit_reserved(const char *cgroup, const struct rt_resources *limits, struct err *err);
+/* Sets the limits of a cgroup for system daemons, by its name in the configuration. -ENOENT: it does not exist. */
+int node_cgroups_limit_reserved(const struct config *config, const char *cgroup, const struct rt_resources *limits,
+                                struct err *err);

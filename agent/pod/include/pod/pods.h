@@ -74,9 +74,11 @@ void pods_on_stale_node(struct pods *p, pods_stale_node_fn fn, void *user);
 /* Called when the limits of the cgroup of all pods have been changed. A failure is retried each minute. */
 typedef void (*pods_limited_fn)(void *user, const struct err *err);
 void pods_on_limited(struct pods *p, pods_limited_fn fn, void *user);
-/* Called when the cgroup of all pods has got memory.min and memory.low, which its parent then needs too. */
+/* Called when the cgroup of all pods has got its limits, with this memory.min and memory.low. */
 typedef void (*pods_protected_fn)(void *user, int64_t min_bytes, int64_t low_bytes);
 void pods_on_protected(struct pods *p, pods_protected_fn fn, void *user);
+/* Writes the limits of the QoS classes again, in case another program has changed them. */
+void pods_rewrite_qos_cgroups(struct pods *p);
 /* Called after each pass over a pod. */
 typedef void (*pods_reconciled_fn)(void *user, const char *uid);
 void pods_on_reconciled(struct pods *p, pods_reconciled_fn fn, void *user);

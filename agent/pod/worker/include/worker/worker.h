@@ -108,7 +108,8 @@ struct pods_qos_cgroups {          /* qos_cgroups.c */
     bool in_flight;
     enum qos writing; /* the cgroup and the values of the update in flight */
     struct rt_resources written;
-    bool failed[QOS_NR]; /* The cgroup waits for the retry timer. */
+    bool rewrite[QOS_NR]; /* It is written even if its limits have not changed. */
+    bool failed[QOS_NR];  /* The cgroup waits for the retry timer. */
     struct loop_timer retry;
     pods_limited_fn on_limited; /* may be NULL */
     void *limited_user;

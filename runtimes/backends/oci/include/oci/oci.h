@@ -48,7 +48,6 @@ struct rt_oci_config {
      * says so. */
     const char *oarsman_run;
     bool oarsman_run_is_default;
-    const char *cgroup_prefix;  /* as in struct rt_cgroups_config; NULL: nothing */
     const char *conmon_cgroup;  /* group of the supervisors ("/oarsman-conmon"); NULL: the caller's own */
     struct rt_cgroups *cgroups; /* borrowed, all until free */
     bool oom_group;             /* version 2: out of memory ends a container, not one process of it */

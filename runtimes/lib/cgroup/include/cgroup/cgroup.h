@@ -24,12 +24,14 @@
 struct arena;
 struct rt_cgroups;
 
+#define RT_CGROUP_PODS "/kubepods" /* the cgroup of all pods */
+
 extern struct metric rt_cgroup_seconds; /* to create, update and destroy one: "operation_type" */
 
 struct rt_cgroups_config {
     const char *mounts_path; /* NULL: this machine's. A test's own (man 5 fstab): version 2 alone is looked for in it */
-    /* Put in front of every group's path ("/oarsman-test-7"); NULL or "": the top of each
-     * hierarchy. */
+    /* The parent of all cgroups: a path ("/oarsman-test-7"), or NULL or "" for the top of each hierarchy. With the name
+     * of a systemd slice ("-.slice"), pods and containers get the names of slices and scopes. */
     const char *prefix;
     /* One file for each group that was made, written before it is made: what is not recorded is not
      * removed. On a tmpfs. NULL: nothing is recorded, and removal trusts the caller. */
@@ -49,10 +51,14 @@ int rt_cgroup_make(const struct rt_cgroups *c, const char *path, const struct rt
 /* The same for a group that the caller has recorded itself: it gets no file in record_dir. */
 int rt_cgroup_make_recorded(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
                             struct err *err);
+/* The same for a pod. Its cgroup passes the controllers on at once, so that nobody can disable them above it. */
+int rt_cgroup_make_pod(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
+                       struct err *err);
 /* The same for one that others lie in: one that is there already may have another owner, and stays theirs. -EBUSY: they
  * use more memory than the limit. */
 int rt_cgroup_make_parent(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits,
                           struct err *err);
+int rt_cgroup_check_room(const struct rt_cgroups *c, const char *path, int64_t memory_bytes, struct err *err);
 /* Fields that are 0 are left as they are. memory and cpu_quota of -1 mean unlimited. oom_score_adj
  * is not a group's matter. -ENOENT: no such group. */
 int rt_cgroup_update(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits, struct err *err);
@@ -143,8 +149,13 @@ size_t rt_cgroup_read_io(struct rt_cgroup_reader *reader, const char *path, stru
 int rt_cgroup_memory_alarm(const struct rt_cgroups *c, const char *path, int64_t bytes, struct err *err);
 /* Returns 0 if the cgroup exists in any hierarchy, -ENOENT if it exists in none, or another error. */
 int rt_cgroup_check(const struct rt_cgroups *c, const char *path, struct err *err);
-/* Below each hierarchy: the prefix, and the path. Caller owns. Pure */
+/* Returns true if the cgroup, or its controllers and thus its limits, may be missing. */
+bool rt_cgroup_is_lost(const struct rt_cgroups *c, const char *path);
+/* As rt_cgroup_make_parent(), but an unused cgroup is removed after a failure, so that it still counts as lost. */
+int rt_cgroup_restore(const struct rt_cgroups *c, const char *path, const struct rt_resources *limits, struct err *err);
+/* These return the cgroup's path in each hierarchy. c and prefix may be NULL. The caller frees the result. Pure */
 char *rt_cgroup_name(const struct rt_cgroups *c, const char *path);
+char *rt_cgroup_name_below(const char *prefix, const char *path);
 /* Returns the cgroup's directory in the cpuset hierarchy, or NULL if that is not mounted. The caller owns it. Pure */
 char *rt_cgroup_cpuset_dir(const struct rt_cgroups *c, const char *path);
 

@@ -93,7 +93,6 @@ struct rt_container_manager_config {
     const char *conmon;                /* name or path, looked up when a container needs it; NULL: "conmon" */
     const char *oarsman_run;           /* absolute path of oarsman-run; NULL: the node cannot run it */
     bool oarsman_run_is_default;       /* see struct rt_method_input */
-    const char *cgroup_prefix;         /* the prefix of all cgroup paths; NULL: none */
     const char *conmon_cgroup;         /* the supervisors' cgroup; NULL: they stay in the caller's */
     struct rt_cgroups *cgroups;        /* borrowed until free */
     enum rt_cgroup_weights weights;    /* how the runtime converts CPU shares to weights */

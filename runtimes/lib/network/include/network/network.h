@@ -52,7 +52,6 @@ struct rt_network_config {
     const char *cni_conf_dir;       /* NULL: /etc/cni/net.d */
     struct rt_strings cni_bin_dirs; /* empty: /opt/cni/bin, /usr/lib/cni */
     int64_t cni_timeout_ms;         /* one plugin's run; 0: 2 min, as long as a kubelet waits for its runtime */
-    const char *cgroup_prefix;      /* of the pods' control groups, for plugins; NULL: none */
     const char *record_dir;         /* on a disk, for the files of CNI attachments; NULL: none are written */
     const char *netns_dir;          /* where CNI_NETNS points to (/var/run/netns); NULL: to the pod's netns_path */
     /* If set, this process is in a container, and uses the CNI configuration and plugins of its host (host_cni.h). */
@@ -108,7 +107,7 @@ struct rt_network_pod {
     uint64_t ingress_bits, egress_bits; /* a second, to the pod and from it; 0: as many as there are */
     /* cni: for plugins that ask for them */
     struct json_map annotations;
-    const char *cgroup; /* below the prefix; NULL: none */
+    const char *cgroup; /* its path in the hierarchy; NULL: none */
     struct rt_strings dns_servers, dns_searches, dns_options;
 };
 /* Chooses the address, the interface and the configuration; from now on they and the host ports are taken. ret: for

@@ -8,8 +8,8 @@
 
 #include "base/err.h"
 
-/* Makes path a shared mount point, once: a tmpfs when it does not lie on one, else a bind mount of itself. A mount made
- * below it later is then also seen in mount namespaces that exist already. Blocking. */
+/* Puts path on a shared tmpfs, with a new tmpfs or a bind mount of itself if necessary. A mount made below it later is
+ * then also seen in mount namespaces that exist already. Blocking. */
 int rt_run_dir_prepare(const char *path, struct err *err);
 /* Mounts a new tmpfs over a prepared directory if its file system has too few free inodes for a start. The directory
  * must hold no state yet. Blocking. */

@@ -3,7 +3,8 @@
  * sandbox.h - what the containers of a pod share, for every backend: namespaces, /dev/shm, files, network, group.
  *
  * A sandbox has no process of its own: its net, ipc and uts namespaces are held by bind mounts. Only a pod whose
- * containers share a pid namespace has one, oarsman-pause, because such a namespace needs a first process.
+ * containers share a pid namespace has one, oarsman-pause, because such a namespace needs a first process. Any other
+ * pod has one only while it has no container (standby.c).
  *
  * Below run_dir, a tmpfs:
  *   sandboxes/ID/  record.json, ns/{net,ipc,uts,user,pid}, and a tmpfs each: shm/, files/{resolv.conf,hostname}
@@ -41,6 +42,22 @@ void rt_sandboxes_set_events(struct rt_sandboxes *s, rt_event_fn fn, void *user)
 /* As rt_network_set_cidr(). Sandboxes with an address that is not of this range are no longer ready, and events say so:
  * the agent replaces them. */
 int rt_sandboxes_set_cidr(struct rt_sandboxes *s, const char *cidr, struct err *err);
+
+/* Tells a sandbox whether it has a live container. An unknown ID is ignored. */
+void rt_sandboxes_set_occupied(struct rt_sandboxes *s, const char *id, bool is_occupied);
+
+/* The limits of a pod's cgroup and of its parents. Other programs remove empty cgroups, as systemd does when a unit
+ * stops, so whoever creates a cgroup below the pod's restores these first. */
+struct rt_sandbox_limits {
+    const struct rt_cgroups *cgroups;
+    struct rt_limited_cgroup {
+        const char *path;
+        struct rt_resources limits;
+    } parents[2], pod; /* all pods, the QoS class, and the pod, whose path is NULL if it has no cgroup */
+    size_t parents_len;
+};
+void rt_sandboxes_copy_limits(struct rt_sandboxes *s, const char *id, struct arena *a, struct rt_sandbox_limits *ret);
+int rt_sandbox_limits_restore(const struct rt_sandbox_limits *l, struct err *err); /* Blocking. */
 
 /* What a container joins. Paths are absolute; NULL: the node's. Borrowed until the loop turns. */
 struct rt_sandbox_place {
