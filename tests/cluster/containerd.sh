@@ -7,6 +7,7 @@
 #   CONTAINERD_HANDLERS     more runtime handlers, separated by spaces; all of them use runc
 #   CONTAINERD_CONFIG       more lines for the table of the CRI runtime plugin
 #   CONTAINERD_TABLES       more tables for the configuration
+#   CONTAINERD_DRIVER       its cgroup driver, if that is not the node's
 #   CONTAINERD_SNAPSHOTTER  the snapshotter
 #   CONTAINERD_HOSTS_DIR    the directory of hosts.toml files
 
@@ -16,7 +17,8 @@ find_containerd() { # sets "programs"
 }
 
 write_containerd_config() { # write_containerd_config REGISTRY
-	local plugin=io.containerd handler
+	local plugin=io.containerd handler has_units=false
+	[[ ${CONTAINERD_DRIVER:-$cgroup_driver} != systemd ]] || has_units=true
 	cat <<-END
 		version = 3
 		root = "$dir/containerd"
@@ -50,7 +52,7 @@ write_containerd_config() { # write_containerd_config REGISTRY
 			runtime_path = "$programs/containerd-shim-runc-v2"
 			[plugins."$plugin.cri.v1.runtime".containerd.runtimes.$handler.options]
 			BinaryName = "$(command -v runc)"
-			SystemdCgroup = false
+			SystemdCgroup = $has_units
 		END
 	done
 	printf '%s\n' "${CONTAINERD_TABLES-}"
@@ -64,7 +66,7 @@ configure_containerd() {
 	write_network_config "$2" >"$dir/cni/10-pods.conflist"
 }
 
-ctr() { "$(<"$dir/programs")/ctr" --address "$dir/containerd.sock" --namespace k8s.io "$@"; }
+ctr() { ${NODE_MACHINE:+on_machine} "$(<"$dir/programs")/ctr" --address "$dir/containerd.sock" --namespace k8s.io "$@"; }
 
 start_containerd() {
 	programs=$(<"$dir/programs")
@@ -76,7 +78,7 @@ control_containerd() { # control_containerd start|term|kill : its containers kee
 	case ${1-} in
 	start)
 		note_unexpected_exit containerd
-		process_alive "$dir" containerd || start_containerd
+		daemon_runs containerd || start_containerd
 		;;
 	term) terminate_daemon containerd ;;
 	kill) kill_daemon containerd ;;

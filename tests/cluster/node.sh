@@ -39,6 +39,9 @@ load() {
 
 # ---------------------------------------------------------------- cgroups
 
+cgroup_driver=cgroupfs
+cgroup_root() { echo "/$cgroup"; }
+
 # Every hierarchy there is: one with cgroup v2, one for each controller with v1.
 hierarchies() { awk '$3 == "cgroup" || $3 == "cgroup2" { print $2 }' /proc/mounts; }
 
@@ -153,7 +156,7 @@ start_daemon() {
 
 remove_listed_directories() { xargs -r -d '\n' rmdir -- <"$1" 2>/dev/null || :; }
 
-remove_made_paths() {
+release_machine() {
 	[[ ! -f $dir/made ]] || remove_listed_directories "$dir/made"
 	[[ -f $shared_mount_points ]] || return 0
 	{
@@ -189,15 +192,18 @@ restore_sysctls() {
 
 # ---------------------------------------------------------------- life
 
+daemon_runs() { process_alive "$dir" "$1"; }
+daemon_record() { echo "$dir/$1.process"; }
+
 # note_unexpected_exit NAME : call it before a daemon is ended or started again. One that is still recorded but no longer runs has
 # exited by itself, and behaviour/lib.sh fails a test for that.
 note_unexpected_exit() {
-	[[ -f $dir/$1.process ]] && ! process_alive "$dir" "$1" || return 0
+	[[ -f $(daemon_record "$1") ]] && ! daemon_runs "$1" || return 0
 	{
 		echo "the $1 process of $node exited although the test did not end it. Its log ends with:"
 		tail -n 20 -- "$dir/$1.log"
 	} >>"$cluster/unexpected-exits"
-	rm -f -- "$dir/$1.process"
+	rm -f -- "$(daemon_record "$1")"
 }
 
 kill_daemon() { # kill_daemon NAME
@@ -214,7 +220,7 @@ wait_for() {
 	local name=$1 deadline=$((SECONDS + 120)) pause=100
 	shift
 	until "$@" >/dev/null 2>&1; do
-		if ! process_alive "$dir" "$name" || ((SECONDS > deadline)); then
+		if ! daemon_runs "$name" || ((SECONDS > deadline)); then
 			tail -n 5 -- "$dir/$name.log" >&2
 			die "$name does not come up (its log is above)"
 		fi
@@ -266,3 +272,7 @@ write_network_config() {
 		}
 	END
 }
+
+[[ ${NODE_MACHINE-} == ?(systemd) ]] || die "NODE_MACHINE is \"$NODE_MACHINE\", but must be empty or systemd"
+# shellcheck source=/dev/null # It replaces some of the functions above.
+[[ -z ${NODE_MACHINE-} ]] || source "$(dirname "${BASH_SOURCE[0]}")/../systemd/node.sh"

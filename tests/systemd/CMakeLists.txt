@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+# systemd_test(NAME SCRIPT [VARIABLE=VALUE...])
+function(systemd_test name script)
+  set(environment OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman NODE_MACHINE=systemd OARSMAN_TIME_SCALE=3 ${ARGN})
+  add_test(NAME systemd_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script})
+  set_tests_properties(systemd_${name} PROPERTIES LABELS systemd TIMEOUT 1200 SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")
+endfunction()
+
+foreach(test backends slices soft-reboot upgrade)
+  systemd_test(${test} ${test})
+endforeach()
+systemd_test(backends_cgroupfs backends CONTAINERD_DRIVER=cgroupfs)
+foreach(test cgroups hooks probes)
+  systemd_test(${test} ../cluster/behaviour/${test})
+endforeach()

@@ -1,0 +1,143 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash disable=SC2034,SC2154 # This file shares its variables with cluster/node.sh.
+#
+# With NODE_MACHINE=systemd, these functions replace those of cluster/node.sh. The node is then a User-Mode Linux machine,
+# and its daemons are services there. The node's cgroup on the host holds the machine.
+
+systemd_tests=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+cgroup_driver=${NODE_CGROUP_DRIVER:-systemd}
+gateway=10.77.0.254
+
+cgroup_root() { echo /; }
+
+# ---------------------------------------------------------------- commands on the machine
+
+# enter COMMAND... : standard input and output use the connection. Errors and the exit code return through shared files.
+enter() {
+	local result=$dir/command-$BASHPID code=125
+	# shellcheck disable=SC2016 # for the other shell
+	connect "(cd ${PWD@Q} 2>/dev/null; exec env --default-signal ${*@Q}) 2>$result.errors; echo \$? >$result.code" || :
+	[[ ! -s $result.errors ]] || cat -- "$result.errors" >&2
+	[[ ! -s $result.code ]] || code=$(<"$result.code")
+	rm -f -- "$result".{errors,code}
+	exit "$code"
+}
+
+connect() { # connect LINE : runs a line of shell. Perl copies the input, because bash cannot half-close a socket.
+	# shellcheck disable=SC2016 # for the other shell
+	nsenter --net="$NETNS" -- bash -c 'exec 3<>"/dev/tcp/$1/7" || exit
+		printf "%s; exit\n" "$2" >&3
+		perl -e "syswrite STDOUT, \$_ while sysread STDIN, \$_, 4096; shutdown STDOUT, 1" <&0 >&3 2>&- &
+		timeout 900 cat <&3 2>&-; kill $! 2>&-; :' - "$address" "$1"
+}
+
+on_machine() { (enter "$@") </dev/null; }
+
+print_processes() { on_machine ps -N --ppid 2 -p 2 -o pid=,comm= | awk '{ print $1, $2 }'; }
+
+# ---------------------------------------------------------------- the machine
+
+# UML's tap transport does not work with SMP, so the machine has a packet socket on one end of a veth pair.
+connect_machine() {
+	inside ip -batch - <<-END
+		address delete $address/24 dev node0
+		link add uml$index gso_max_segs 1 type veth peer name uml${index}b gso_max_segs 1
+		link set uml$index up promisc on arp off
+		link set uml${index}b master node0 up
+		link set uml${index}b type bridge_slave hairpin on
+		route add 10.$((100 + index)).0.0/16 via $address
+	END
+	# The host must not answer or forward what is meant for the machine. Its registry listens on loopback only.
+	inside sysctl -qw net.ipv4.conf.node0.route_localnet=1
+	inside nft -f - <<-END
+		table ip uml$index {
+			chain own { type filter hook prerouting priority raw; iifname uml$index drop; }
+			chain registry { type nat hook prerouting priority dstnat; ip daddr $gateway tcp dport 5000 dnat to 127.0.0.1; }
+		}
+	END
+}
+
+release_machine() {
+	inside nft delete table ip "uml$index" 2>/dev/null || :
+	inside ip -force -batch - 2>/dev/null <<-END || :
+		route delete 10.$((100 + index)).0.0/16
+		link delete uml$index
+		address add $address/24 dev node0
+	END
+}
+
+boot_machine() {
+	local kernel disk deadline
+	kernel=$("$systemd_tests/build-kernel")
+	disk=$("$systemd_tests/build-root")
+	# shellcheck disable=SC2016 # for the other shell
+	process_start "$dir" machine sh -c 'echo $$ >"$0" && exec "$@"' "$(own_hierarchy)/$cgroup/daemons/cgroup.procs" \
+		nsenter --net="$NETNS" -- env TMPDIR=/dev/shm "$kernel" "mem=${NODE_MEMORY:-2048}M" ncpus=2 seccomp=on \
+		"ubd0=$dir/disk.cow,$disk" root=/dev/ubda rw "uml_dir=$dir" con=null con0=null,fd:1 quiet net.ifnames=0 \
+		"vec0:transport=raw,ifname=uml$index,depth=128,mac=02:00:0a:4d:00:0$index" \
+		"systemd.hostname=$node" "systemd.setenv=ADDRESS=$address"
+	deadline=$((SECONDS + 300))
+	until [[ $(connect 'echo up' </dev/null 2>&1) == up ]]; do
+		process_alive "$dir" machine && ((SECONDS < deadline)) || die "the machine does not boot: $(tail "$dir/machine.log")"
+		sleep 0.2
+	done
+}
+
+# The machine sees the cluster's files and the programs at their usual paths. What needs a real file system is on its disk.
+print_fstab() {
+	local path
+	realpath -m -- "$systemd_tests/../.." "${OARSMAN_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/oarsman}" \
+		${OARSMAN:+"$OARSMAN/.."} | sort -u | sed 's/.*/none & hostfs ro,hostfs=&,X-mount.mkdir/'
+	path=${OARSMAN_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/oarsman}
+	[[ ! -L $path ]] || echo "$(realpath -- "$path") $path none bind,X-mount.mkdir"
+	echo "none $cluster hostfs hostfs=$cluster,X-mount.mkdir"
+	for path in "${disk_folders[@]}"; do
+		[[ $path == logs ]] || echo "/srv/$path $dir/$path none bind,X-mount.mkdir"
+	done
+}
+
+hold_mounts() {
+	local output
+	[[ -z ${NODE_DISK-}${NODE_NETNS-} ]] || die "NODE_DISK and NODE_NETNS do not work with NODE_MACHINE"
+	connect_machine
+	boot_machine
+	output=$(print_fstab | connect "{ cat >/etc/fstab && mkdir -p ${disk_folders[*]/#//srv/} && mount -a && echo done; } 2>&1")
+	[[ $output == *done ]] || die "cannot mount the shared directories: $output"
+	printf '[Socket]\nListenStream=127.0.0.1:5000\n[Install]\nWantedBy=sockets.target\n' | write_unit registry.socket
+	printf '[Service]\nExecStart=/lib/systemd/systemd-socket-proxyd %s:5000\n' $gateway | write_unit registry.service
+	on_machine systemctl enable --quiet --now registry.socket
+}
+
+# ---------------------------------------------------------------- services
+
+write_unit() { (enter sh -c "cat >/etc/systemd/system/$1"); }
+unit_of() { echo "${1/#agent/oarsman}.service"; }
+
+# start_daemon NAME COMMAND... : all daemons get the unit that we ship, except that a test sees their exit.
+start_daemon() {
+	local unit command=("${@:2}")
+	unit=$(unit_of "$1")
+	echo "exec ${command[*]@Q}" >"$dir/$1.sh"
+	cat "$systemd_tests/../../manifests/node/oarsman.service" - <<-END | write_unit "$unit"
+		[Service]
+		ExecStart=
+		ExecStart=bash $dir/$1.sh
+		Restart=no
+		StandardOutput=append:$dir/$1.log
+	END
+	on_machine sh -c "systemctl enable --quiet --no-reload $unit && systemctl start $unit 2>/dev/null"
+	: >"$dir/$1.started"
+}
+
+daemon_runs() { process_alive "$dir" machine && on_machine systemctl is-active --quiet "$(unit_of "$1")"; }
+
+kill_daemon() {
+	note_unexpected_exit "$1"
+	[[ -f $dir/$1.started ]] || return 0
+	on_machine systemctl kill --kill-whom=main --signal=KILL "$(unit_of "$1")"
+	terminate_daemon "$1"
+}
+
+terminate_daemon() { on_machine systemctl stop "$(unit_of "$1")" 2>/dev/null && rm -- "$dir/$1.started"; }
+
+daemon_record() { echo "$dir/$1.started"; }
