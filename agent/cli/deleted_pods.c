@@ -34,8 +34,11 @@ static int find_deleted_pods(const char *run_dir, struct deleted_pods *pods, str
     int r = geteuid() == 0 ? instances_each(INSTANCE_REGISTRY, collect_logs_dir, &search, err)
                            : err_set(err, -EPERM, "must be run as root");
 
-    for (size_t i = 0; r == 0 && search.dirs[i]; i++)
-        r = deleted_logs_list(search.dirs[i], pods, err);
+    for (size_t i = 0; r == 0 && search.dirs[i]; i++) {
+        r = deleted_logs_list_marked(search.dirs[i], pods, err);
+        if (r == 0)
+            r = deleted_logs_list(search.dirs[i], pods, err);
+    }
     strv_free(search.dirs);
     return r;
 }

@@ -227,6 +227,15 @@ static int remove_empty_directory(int dir_fd, const char *name, void *user)
     return 0;
 }
 
+static void remove_logs_in_grace_period(const char *logs_dir)
+{
+    AUTO(deleted_pods_done) struct deleted_pods pods = { .len = 0 };
+
+    (void)deleted_logs_list_marked(logs_dir, &pods, NULL);
+    for (size_t i = 0; i < pods.len; i++)
+        (void)path_remove_tree(pods.items[i].path, NULL);
+}
+
 /* What a node has beside its pods. Folders that a kubelet shares go only when they are empty. */
 static void clear_node(const struct config *config)
 {
@@ -252,6 +261,7 @@ static void clear_node(const struct config *config)
     state_file_remove(devices);
     state_file_remove(range);
     certificate_forget_self_signed(certificates);
+    remove_logs_in_grace_period(config->pod_logs_dir);
     (void)path_each(LINKS_DIR, remove_dead_link, NULL, NULL);
     (void)path_each(block_volumes, remove_empty_directory, NULL, NULL);
     (void)path_each(drivers, remove_empty_directory, NULL, NULL);

@@ -422,6 +422,7 @@ static int open_runner(struct daemon *d, struct err *err)
         .host_ips = (const char *const *)d->facts.ips,
         .record_dir = records,
         .links_dir = "/var/log/containers",
+        .log_grace_ms = d->config->deleted_logs_grace_ms,
         .crash_log_path = crashes,
     };
 

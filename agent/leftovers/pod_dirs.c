@@ -133,6 +133,14 @@ bool is_pod_of_neighbour(const struct neighbours *others, const char *uid)
     return false;
 }
 
+static bool is_in_grace_period(const struct pod_search *search, const struct pod_file_entry *e)
+{
+    struct pod_log_grace *grace = search->leftovers->opts.log_grace;
+    AUTO(free) char *dir = xasprintf("%s/%s_%s_%s", search->logs_dir, e->namespace_, e->name, e->uid);
+
+    return grace && grace->has(grace, dir);
+}
+
 static void adopt_pods(const struct pod_search *search, const struct neighbours *others)
 {
     const struct leftovers_opts *opts = &search->leftovers->opts;
@@ -142,7 +150,8 @@ static void adopt_pods(const struct pod_search *search, const struct neighbours 
         if (!(opts->spares_kubelet && e->is_of_kubelet) && !is_pod_of_neighbour(others, e->uid))
             pods_adopt(opts->pods, e->uid, NULL, NULL);
     for (const struct pod_file_entry *e = search->log_dirs; e; e = e->next)
-        if (pods_find_uid(opts->pods, e->uid, &view) || (!opts->spares_kubelet && !is_pod_of_neighbour(others, e->uid)))
+        if (pods_find_uid(opts->pods, e->uid, &view) ||
+            (!opts->spares_kubelet && !is_in_grace_period(search, e) && !is_pod_of_neighbour(others, e->uid)))
             pods_adopt(opts->pods, e->uid, e->namespace_, e->name);
 }
 
@@ -171,7 +180,7 @@ static void remove_links(const struct pod_search *search, const struct neighbour
     for (size_t i = 0; i < existing.len; i++)
         remember_run(&known, existing.items[i]);
     for (const struct pod_file_entry *e = search->links; e; e = e->next)
-        if (!map_get(&known, e->run) && !is_pod_of_neighbour(others, e->uid))
+        if (!map_get(&known, e->run) && !is_in_grace_period(search, e) && !is_pod_of_neighbour(others, e->uid))
             leftovers_remove(l, search->links_dir, e->link, &l->pod_dirs_failed);
 }
 

@@ -44,6 +44,7 @@ int deleted_logs_add(const char *logs_dir, const char *pod_dir, int64_t now_wall
 
 struct deleted_listing {
     const char *dir;
+    const char *suffix; /* leads from an entry to the file that has the time of the deletion */
     struct deleted_pods *pods;
     struct err *err;
 };
@@ -53,11 +54,15 @@ static int list_deleted_pod(int dir_fd, const char *name, void *user)
     const struct deleted_listing *listing = user;
     struct deleted_pods *pods = listing->pods;
     AUTO(strv_free) char **parts = strv_split(name, '_');
+    AUTO(free) char *dated = xasprintf("%s%s", name, listing->suffix);
     struct stat st;
 
-    if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-        return errno == ENOENT ? 0 : err_errno(listing->err, errno, "stat %s/%s", listing->dir, name);
-    if (strv_len(parts) < 3 || !S_ISDIR(st.st_mode))
+    if (strv_len(parts) < 3)
+        return 0;
+    if (fstatat(dir_fd, dated, &st, AT_SYMLINK_NOFOLLOW) < 0)
+        return errno == ENOENT || errno == ENOTDIR ? 0
+                                                   : err_errno(listing->err, errno, "stat %s/%s", listing->dir, dated);
+    if (!*listing->suffix && !S_ISDIR(st.st_mode))
         return 0;
     pods->items = xgrow(pods->items, &pods->cap, pods->len + 1, sizeof(*pods->items));
     pods->items[pods->len++] = (struct deleted_pod){
@@ -76,17 +81,37 @@ static int compare_deletion_times(const void *a, const void *b)
     return (x->deleted_wall_ns < y->deleted_wall_ns) - (x->deleted_wall_ns > y->deleted_wall_ns);
 }
 
-int deleted_logs_list(const char *logs_dir, struct deleted_pods *pods, struct err *err)
+static int list_deleted_pods(const char *dir, const char *suffix, struct deleted_pods *pods, struct err *err)
 {
-    AUTO(free) char *dir = xasprintf("%s/" DELETED_LOGS_DIR, logs_dir);
-    const int r = path_each(dir, list_deleted_pod, &(struct deleted_listing){ dir, pods, err }, err);
+    const int r = path_each(dir, list_deleted_pod, &(struct deleted_listing){ dir, suffix, pods, err }, err);
 
     if (pods->len)
         qsort(pods->items, pods->len, sizeof(*pods->items), compare_deletion_times);
     return r;
 }
 
+int deleted_logs_list(const char *logs_dir, struct deleted_pods *pods, struct err *err)
+{
+    AUTO(free) char *dir = xasprintf("%s/" DELETED_LOGS_DIR, logs_dir);
+
+    return list_deleted_pods(dir, "", pods, err);
+}
+
+int deleted_logs_list_marked(const char *logs_dir, struct deleted_pods *pods, struct err *err)
+{
+    return list_deleted_pods(logs_dir, "/" DELETED_LOGS_MARKER, pods, err);
+}
+
 /* ---- pruning ---- */
+
+int64_t deleted_logs_grace_left_ms(int64_t period_ms, int64_t deleted_wall_ns, int64_t now_wall_ns)
+{
+    const int64_t age_ms = (now_wall_ns - deleted_wall_ns) / NS_PER_MS;
+
+    if (age_ms < 0)
+        return period_ms;
+    return age_ms < period_ms ? period_ms - age_ms : 0;
+}
 
 int64_t deleted_logs_expire(struct deleted_pods *pods, const struct deleted_logs_limits *limits, int64_t now_wall_ns)
 {
@@ -140,7 +165,8 @@ int64_t deleted_logs_prune(const char *logs_dir, const struct deleted_logs_limit
 static int list_logged_container(int dir_fd, const char *name, void *user)
 {
     (void)dir_fd;
-    strv_push(user, name);
+    if (!str_eq(name, DELETED_LOGS_MARKER))
+        strv_push(user, name);
     return 0;
 }
 

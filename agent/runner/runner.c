@@ -176,6 +176,7 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         .refs = o->refs,
         .volumes = pod_volumes_new(loop, &r->settings, o->csi),
         .files = pod_files_new(loop),
+        .log_grace = o->log_grace_ms ? log_grace_new(&r->ports, &r->settings, o->log_grace_ms) : NULL,
         .log_retention = log_retention_new(loop, &r->settings, o->config),
         .meter = &r->meter,
         .probes = probes_new(loop, r->checks, o->cluster),
@@ -185,6 +186,8 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
     };
     if (err->code < 0 || fill_rlimit_policy(o->config, &r->settings.rlimits, err) < 0 ||
         pod_store_new(loop, o->record_dir, &r->ports.store, err) < 0)
+        return err->code;
+    if (r->ports.log_grace && log_grace_load(r->ports.log_grace, o->record_dir, err) < 0)
         return err->code;
     if (pods_new(&r->settings, &r->ports, &r->pods, err) < 0)
         return err->code;
@@ -198,6 +201,7 @@ struct runner *runner_free(struct runner *r)
 {
     if (!r)
         return NULL;
+    log_grace_stop(r->ports.log_grace);
     eviction_free(r->eviction);
     log_retention_free(TAKE_PTR(r->ports.log_retention));
     pod_volumes_free(r->ports.volumes);
@@ -206,6 +210,7 @@ struct runner *runner_free(struct runner *r)
     probes_free(r->ports.probes);
     hooks_free(r->ports.hooks);
     checks_free(r->checks);
+    log_grace_free(TAKE_PTR(r->ports.log_grace));
     pods_free(r->pods);
     free(r->settings.crashes.subjects);
     free(r->seccomp_dir);

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cleanup.c - the last three actions of a pod, which remove its directory, its API object, and its logs and record. */
 #include "action.h"
+#include "base/clock.h"
 #include "base/effect.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/str.h"
 #include "base/transient.h"
 #include "container_logs.h"
 #include "worker/paths.h"
@@ -83,9 +85,30 @@ static void forget_remove_logs(struct forget_action *f)
     if (failed && pod_task_retry(&f->base.task, &f->retry, FORGET_RETRY_MAX_MS))
         return;
     if (ports->log_retention)
-        ports->log_retention->add(ports->log_retention, path_of_log_directory(w, arena), forget_on_logs_removed, f);
+        ports->log_retention->add(ports->log_retention, path_of_log_directory(w, arena), clock_wall_ns(),
+                                  forget_on_logs_removed, f);
     else
         pod_files_remove_tree(ports->files, path_of_log_directory(w, arena), forget_on_logs_removed, f);
+}
+
+static bool forget_begin_grace_period(struct forget_action *f)
+{
+    const struct pod_worker *w = f->base.task.worker;
+    struct pod_log_grace *grace = w->pods->ports->log_grace;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    AUTO(strv_free) char **links = strv_new();
+
+    if (!grace)
+        return false;
+    for (size_t i = 0; i < 2 * w->record->containers_len; i++) {
+        const struct container_record *c = &w->record->containers[i / 2];
+        const char *id = i % 2 ? c->previous->id : c->current->id;
+        const char *link = id ? path_of_log_link(w, c->name, id, arena) : NULL;
+
+        if (link)
+            strv_push(&links, link);
+    }
+    return grace->begin(grace, path_of_log_directory(w, arena), links, forget_on_logs_removed, f);
 }
 
 static void on_forget_retry(struct loop_timer *t)
@@ -104,7 +127,8 @@ static void forget_start(struct action *a)
 
     loop_timer_init(&f->retry, action_ports(a)->loop, "retry of a log removal", on_forget_retry);
     a->task.worker->is_forgotten = true;
-    forget_remove_logs(f);
+    if (!forget_begin_grace_period(f))
+        forget_remove_logs(f);
 }
 
 static void forget_release(struct action *a)

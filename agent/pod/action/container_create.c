@@ -192,6 +192,18 @@ static int translate_config(struct create_action *c)
 
 /* ---- 5. The termination log, /etc/hosts and the log directory ---- */
 
+/* An unchanged static pod returns with the same UID, and must not continue the logs of its predecessor. */
+static int vacate_log_directory(struct create_action *c)
+{
+    struct pod_log_grace *grace = action_ports(&c->base)->log_grace;
+    const char *dir = path_of_log_directory(c->base.task.worker, c->base.arena);
+
+    if (!grace || !dir || !grace->has(grace, dir))
+        return 0;
+    grace->end(grace, dir, create_resume, c);
+    return STEP_PENDING;
+}
+
 static int write_container_files(struct create_action *c)
 {
     const struct translate_container_in *in = &c->in;
@@ -303,8 +315,8 @@ static int create_in_runtime(struct create_action *c)
 /* ---- The sequence ---- */
 
 static int (*const steps[])(struct create_action *c) = {
-    look_up_image_user,    pre_start_devices,   read_node_hosts, read_env_files,    translate_config,
-    write_container_files, mount_image_volumes, mount_subpaths,  create_in_runtime,
+    look_up_image_user,   pre_start_devices,     read_node_hosts,     read_env_files, translate_config,
+    vacate_log_directory, write_container_files, mount_image_volumes, mount_subpaths, create_in_runtime,
 };
 
 static void create_resume(void *user, const struct err *err)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "container_logs.h"
 
+#include "action/run.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -52,6 +53,21 @@ void container_log_link(struct pod_worker *w, const char *id)
     l->id = xstrdup(id);
     loop_timer_init(&l->retry, w->pods->ports->loop, "retry of a log link", on_log_link_retry);
     log_link_try(l);
+}
+
+void container_log_links_repair(struct pod_worker *w, const struct pod_observed *seen)
+{
+    struct pod_files *files = w->pods->ports->files;
+
+    for (size_t i = 0; i < seen->containers_len; i++) {
+        const struct rt_container *c = seen->containers[i];
+        AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
+        const char *link = c->id && c->started_wall_ns && c->log_path ? path_of_log_link(w, c->name, c->id, arena)
+                                                                      : NULL;
+
+        if (link && !pod_files_may_exist(files, link) && pod_files_may_exist(files, c->log_path))
+            container_log_link(w, c->id);
+    }
 }
 
 int container_log_unlink(const struct pod_worker *w, const char *container, const struct rt_container *run,

@@ -27,7 +27,7 @@ struct retention_work {
     struct log_retention *owner;
     const char *logs_dir, *pod_dir;
     struct deleted_logs_limits limits;
-    int64_t next_ms;
+    int64_t deleted_wall_ns, next_ms;
     pod_done_fn done;
     void *user;
 };
@@ -87,7 +87,7 @@ static int retention_run_add(void *request, struct err *err)
     const struct retention_work *w = request;
 
     if (w->limits.max_age_ms) {
-        if (deleted_logs_add(w->logs_dir, w->pod_dir, clock_wall_ns(), err) == 0)
+        if (deleted_logs_add(w->logs_dir, w->pod_dir, w->deleted_wall_ns, err) == 0)
             return 0;
         log_warn("pod", "cannot retain the logs of a deleted pod, removing them", "error=" LOG_Q, LOG_QUOTE(err->msg));
         err_clear(err);
@@ -104,12 +104,14 @@ static void retention_on_added(void *user, const struct err *err)
     w->done(w->user, err);
 }
 
-static void retention_add(struct pod_log_retention *port, const char *pod_dir, pod_done_fn done, void *user)
+static void retention_add(struct pod_log_retention *port, const char *pod_dir, int64_t deleted_wall_ns,
+                          pod_done_fn done, void *user)
 {
     struct log_retention *r = container_of(port, struct log_retention, port);
     struct retention_work *w = retention_work_new(r);
 
     w->pod_dir = arena_strdup(w->work.arena, pod_dir);
+    w->deleted_wall_ns = deleted_wall_ns;
     w->done = done;
     w->user = user;
     work_start(&w->work, r->timer.loop, WORKER_RUNTIME, retention_run_add, retention_on_added, w);

@@ -160,6 +160,8 @@ void pods_sources_ready(struct pods *p)
 
 void pods_settings_changed(struct pods *p)
 {
+    if (p->ports->log_grace && p->settings->policy.disk_is_short)
+        p->ports->log_grace->reclaim(p->ports->log_grace);
     if (p->ports->log_retention && p->settings->policy.disk_is_short)
         p->ports->log_retention->reclaim(p->ports->log_retention);
     pods_wake_active(p);

@@ -99,7 +99,7 @@ bool pods_are_freeing_disk(const struct pods *p)
     for (size_t i = 0; (w = worker_next_active(p, &i));)
         if (record_is_freeing_disk(w->record))
             return true;
-    return p->log_removals > 0;
+    return p->log_removals > 0 || (p->ports->log_grace && p->ports->log_grace->removals > 0);
 }
 
 /* ---- Images ---- */

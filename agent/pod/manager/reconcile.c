@@ -139,6 +139,8 @@ void reconcile_pod(struct pod_worker *w)
     if (w->object && seen.listed)
         worker_admit(w, &now, arena);
     note_seen(w->record, worker_pod(w), &seen, policy, &now, &events);
+    if (seen.listed && !TAKE(w->log_links_are_checked, true))
+        container_log_links_repair(w, &seen);
     update_liveness(w, &seen);
     seen.has_claims = observe_claims(w);
     request_references(w, &seen, arena);

@@ -32,6 +32,16 @@ FACT(the_oldest_logs_expire_first)
     }
 }
 
+FACT(a_restart_does_not_extend_a_grace_period)
+{
+    static const struct {
+        int64_t age_s, left_ms;
+    } cases[] = { { 0, 90000 }, { 89, 1000 }, { 90, 0 }, { 9999, 0 }, { -9999, 90000 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+        assert_int_equal(deleted_logs_grace_left_ms(90000, 0, cases[i].age_s * NS_PER_S), cases[i].left_ms);
+}
+
 FACT(the_number_of_pods_is_limited)
 {
     static struct deleted_pod items[DELETED_PODS_MAX + 1];

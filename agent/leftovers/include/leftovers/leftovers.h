@@ -18,6 +18,7 @@
 struct err;
 struct leftovers;
 struct loop;
+struct pod_log_grace;
 struct pods;
 struct rt_network;
 struct rt_runtime;
@@ -27,8 +28,9 @@ struct leftovers_opts { /* All of it is borrowed until leftovers_free(). */
     struct rt_runtime *runtime;
     struct rt_network *network;
     struct pods *pods;
-    const char *links_dir; /* If this is NULL, links are not collected. */
-    bool spares_kubelet;   /* A kubelet may own the node by now, so only provably our pods' directories are removed. */
+    const char *links_dir;           /* If this is NULL, links are not collected. */
+    struct pod_log_grace *log_grace; /* Its directories and their links stay. It may be NULL. */
+    bool spares_kubelet; /* A kubelet may own the node by now, so only provably our pods' directories are removed. */
     struct config_warn warn; /* It is called once for each failure, until the runtime is closed. */
 };
 

@@ -2,7 +2,10 @@
 /*
  * deleted_logs.h - the retained logs of deleted pods. The functions block, unless they are marked as pure.
  *
- * A pod's log directory is renamed to POD-LOGS-DIR/.deleted/NAMESPACE_NAME_UID, and its modification time is the time
+ * During its grace period, a pod's log directory stays where it is. It has an empty file as a marker, whose
+ * modification time is the time of the deletion.
+ *
+ * After that, the directory is renamed to POD-LOGS-DIR/.deleted/NAMESPACE_NAME_UID, and its modification time is the time
  * of the deletion. There is no other state, so a crash cannot leave anything inconsistent.
  */
 #pragma once
@@ -12,7 +15,8 @@
 #include "base/cleanup.h"
 #include "logs/log_options.h"
 
-#define DELETED_LOGS_DIR ".deleted"
+#define DELETED_LOGS_DIR    ".deleted"
+#define DELETED_LOGS_MARKER ".pod-deleted"
 enum { DELETED_PODS_MAX = 1000 }; /* This bounds the work of one deleted_logs_prune(). */
 
 struct deleted_pod {
@@ -31,6 +35,11 @@ DEFINE_CLEANUP_DONE(struct deleted_pods, deleted_pods_done)
 struct deleted_logs_limits {
     int64_t max_age_ms, max_bytes;
 };
+
+/* Adds the pods whose directory in logs_dir has the marker to pods. */
+int deleted_logs_list_marked(const char *logs_dir, struct deleted_pods *pods, struct err *err);
+/* Returns the rest of a grace period. A wrong clock cannot make it longer than the period. Pure. */
+int64_t deleted_logs_grace_left_ms(int64_t period_ms, int64_t deleted_wall_ns, int64_t now_wall_ns);
 
 /* Retains pod_dir, which is a directory in logs_dir. A missing directory is no error. */
 int deleted_logs_add(const char *logs_dir, const char *pod_dir, int64_t now_wall_ns, struct err *err);

@@ -51,6 +51,18 @@ void pod_files_restore_log(struct pod_files *f, const char *path, pod_done_fn do
 
 struct pod_log_retention { /* for the logs of deleted pods */
     /* Moves a pod's log directory away, or removes it if it cannot be retained. */
-    void (*add)(struct pod_log_retention *r, const char *pod_dir, pod_done_fn done, void *user);
+    void (*add)(struct pod_log_retention *r, const char *pod_dir, int64_t deleted_wall_ns, pod_done_fn done,
+                void *user);
     void (*reclaim)(struct pod_log_retention *r); /* The node has disk pressure. */
+};
+
+/* Leaves the log directory of a deleted pod and its links in place for a while, so that log collectors find them. */
+struct pod_log_grace {
+    /* Takes over their removal. links is copied. If it returns false, it has done nothing and done() is not called. */
+    bool (*begin)(struct pod_log_grace *g, const char *pod_dir, char *const *links, pod_done_fn done, void *user);
+    bool (*has)(struct pod_log_grace *g, const char *pod_dir);
+    /* Ends the grace period of a directory now. has() must be true. */
+    void (*end)(struct pod_log_grace *g, const char *pod_dir, pod_done_fn done, void *user);
+    void (*reclaim)(struct pod_log_grace *g); /* Ends all grace periods. */
+    size_t removals;                          /* in flight */
 };

@@ -31,7 +31,8 @@ struct pod_ports {
     struct pod_refs *refs;
     struct pod_volumes *volumes;
     struct pod_files *files;
-    struct pod_log_retention *log_retention; /* NULL: logs are removed with their pod. */
+    struct pod_log_grace *log_grace;         /* NULL: logs have no grace period. */
+    struct pod_log_retention *log_retention; /* NULL: logs are removed after it. */
     struct pod_meter *meter;                 /* may be NULL */
     struct pod_store *store;
     struct probes *probes;

@@ -47,6 +47,7 @@ struct runner_opts {
     const char *const *host_ips; /* NULL-terminated, the primary one first */
     const char *record_dir;      /* what must survive a reboot; play puts it where the boot takes it */
     const char *links_dir;       /* NULL: no /var/log/containers */
+    int64_t log_grace_ms;        /* how long the logs of a deleted pod stay in place */
     const char *crash_log_path;  /* NULL: crashes are not recorded, and no pod is quarantined */
 };
 

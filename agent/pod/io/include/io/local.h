@@ -33,5 +33,13 @@ struct pod_log_retention *log_retention_new(struct loop *loop, const struct pod_
                                             const struct config *config);
 void log_retention_free(struct pod_log_retention *port);
 
+struct pod_ports;
+struct pod_log_grace *log_grace_new(const struct pod_ports *ports, const struct pod_settings *settings,
+                                    int64_t period_ms);
+/* Resumes the grace periods of an earlier agent, except those of pods that have a record. It blocks. */
+int log_grace_load(struct pod_log_grace *port, const char *record_dir, struct err *err);
+void log_grace_free(struct pod_log_grace *port); /* The other providers must have been freed. */
+void log_grace_stop(struct pod_log_grace *port); /* Starts nothing more. It must precede freeing the other providers. */
+
 int pod_store_new(struct loop *loop, const char *dir, struct pod_store **ret, struct err *err);
 struct pod_store *pod_store_free(struct pod_store *s); /* Waits for writes in progress. */

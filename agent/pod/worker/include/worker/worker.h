@@ -97,6 +97,7 @@ struct pod_worker {
     struct worker_qos_share qos_share;
     struct worker_warnings warnings;
     bool user_namespace_failed; /* The start of the current sandbox has been counted as failed. */
+    bool log_links_are_checked; /* for the containers that an earlier agent has started */
     bool logs_are_reclaimed;    /* The pod has finished, and disk pressure has cost it its logs. */
     bool is_forgotten;          /* No pass runs any more. The worker is freed once its logs are gone. */
 };

@@ -1,0 +1,357 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * log_grace.c - removes the logs of a deleted pod only after a grace period. Log collectors search for new files as
+ * rarely as once a minute, and would miss a short Job.
+ *
+ *   create the marker ─▶ wait ─▶ remove the links and the marker ─▶ retain or remove the directory
+ *
+ * The marker (logs/deleted_logs.h) is created before the pod's record is removed. A directory that has neither is found
+ * by agent/leftovers, which is also how a release without grace periods removes all of it.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/effect.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "base/loop.h"
+#include "base/map.h"
+#include "base/presence.h"
+#include "base/str.h"
+#include "base/transient.h"
+#include "base/work.h"
+#include "io/local.h"
+#include "logs/deleted_logs.h"
+#include "pod/ports.h"
+
+enum { GRACE_PODS_MAX = 5000 }; /* Further pods get no grace period. */
+enum { GRACE_RETRY_MS = 1000 };
+
+struct log_grace {
+    struct pod_log_grace port;
+    const struct pod_ports *ports;
+    const struct pod_settings *settings;
+    int64_t period_ms;
+    struct map dirs; /* path → struct grace_dir */
+    struct list works;
+    bool is_stopped;
+};
+
+struct grace_waiter {
+    struct grace_waiter *next;
+    pod_done_fn done;
+    void *user;
+};
+
+struct grace_dir {
+    struct log_grace *owner;
+    char *path, *marker, **links; /* Workers read these. */
+    int64_t deleted_wall_ns;
+    struct loop_timer timer; /* runs unless a step is in flight */
+    struct grace_waiter *waiters;
+};
+
+struct grace_work {
+    struct work work;
+    const struct grace_dir *dir;
+};
+
+static void grace_dir_free(struct grace_dir *d)
+{
+    (void)map_remove(&d->owner->dirs, d->path);
+    loop_timer_stop(&d->timer);
+    while (d->waiters) {
+        struct grace_waiter *w = d->waiters;
+
+        d->waiters = w->next;
+        free(w);
+    }
+    strv_free(d->links);
+    free(d->marker);
+    free(d->path);
+    free(d);
+}
+
+static void grace_add_waiter(struct grace_dir *d, pod_done_fn done, void *user)
+{
+    struct grace_waiter *w = NEW(struct grace_waiter);
+
+    *w = (struct grace_waiter){ .next = d->waiters, .done = done, .user = user };
+    d->waiters = w;
+}
+
+static void grace_wake_waiters(struct grace_waiter *next)
+{
+    while (next) {
+        AUTO(free) struct grace_waiter *w = next;
+
+        next = w->next;
+        w->done(w->user, NULL);
+    }
+}
+
+static void grace_start_work(struct grace_dir *d, work_run_fn run, work_done_fn done)
+{
+    struct grace_work *w = work_new(sizeof(*w));
+
+    w->dir = d;
+    list_push_back(&d->owner->works, &w->work.node);
+    work_start(&w->work, d->timer.loop, WORKER_RUNTIME, run, done, d);
+}
+
+/* Returns the directory POD of a link to POD/CONTAINER/N.log, or "" for anything else. */
+static int read_linked_pod_dir(const char *link, char ret[LIMIT_PATH_BYTES], struct err *err)
+{
+    const ssize_t len = readlink(link, ret, LIMIT_PATH_BYTES - 1);
+
+    ret[len < 0 ? 0 : len] = '\0';
+    if (len < 0 && errno_is_transient(-errno))
+        return err_errno(err, errno, "read the link %s", link);
+    for (int i = 0; i < 2; i++) {
+        char *slash = strrchr(ret, '/');
+
+        *(slash ? slash : ret) = '\0';
+    }
+    return 0;
+}
+
+/* ---- The end of a grace period ---- */
+
+static void grace_on_removed(void *user, const struct err *err)
+{
+    struct grace_dir *d = user;
+
+    d->owner->port.removals--;
+    if (d->owner->is_stopped)
+        return;
+    if (err && log_is_news(clock_boot_ms(), "remove deleted logs %d", err->code))
+        log_warn("pod", "cannot remove the logs of a deleted pod", "error=" LOG_Q, LOG_QUOTE(err->msg));
+    if (err && errno_is_transient(err->code)) {
+        loop_timer_start(&d->timer, GRACE_RETRY_MS);
+        return;
+    }
+    struct grace_waiter *waiters = TAKE_PTR(d->waiters);
+
+    grace_dir_free(d);
+    grace_wake_waiters(waiters);
+}
+
+/* A link whose name was too long may belong to a later pod by now. */
+static int grace_run_unlink(void *request, struct err *err)
+{
+    const struct grace_dir *d = ((struct grace_work *)request)->dir;
+    char dir[LIMIT_PATH_BYTES];
+
+    for (char **link = d->links; *link; link++) {
+        if (read_linked_pod_dir(*link, dir, err) < 0)
+            return err->code;
+        AUTO(free) char *path = path_clean(dir);
+
+        if (str_eq(path, d->path) && pod_files_unlink(*link, err) < 0)
+            return err->code;
+    }
+    return pod_files_unlink(d->marker, err);
+}
+
+static void grace_on_unlinked(void *user, const struct err *err)
+{
+    struct grace_dir *d = user;
+    const struct pod_ports *ports = d->owner->ports;
+
+    if (err && errno_is_transient(err->code))
+        grace_on_removed(d, err);
+    else if (ports->log_retention)
+        ports->log_retention->add(ports->log_retention, d->path, d->deleted_wall_ns, grace_on_removed, d);
+    else
+        pod_files_remove_tree(ports->files, d->path, grace_on_removed, d);
+}
+
+static void grace_remove(struct grace_dir *d)
+{
+    loop_timer_stop(&d->timer);
+    d->owner->port.removals++;
+    grace_start_work(d, grace_run_unlink, grace_on_unlinked);
+}
+
+static void grace_on_timer(struct loop_timer *t)
+{
+    grace_remove(container_of(t, struct grace_dir, timer));
+}
+
+static struct grace_dir *grace_find(struct pod_log_grace *port, const char *pod_dir)
+{
+    AUTO(free) char *path = path_clean(pod_dir);
+
+    return map_get(&container_of(port, struct log_grace, port)->dirs, path);
+}
+
+static bool grace_has(struct pod_log_grace *port, const char *pod_dir)
+{
+    return grace_find(port, pod_dir);
+}
+
+/* A step in flight is a removal, because a pod cannot return before its marker has been created. */
+static void grace_end(struct pod_log_grace *port, const char *pod_dir, pod_done_fn done, void *user)
+{
+    struct grace_dir *d = grace_find(port, pod_dir);
+
+    grace_add_waiter(d, done, user);
+    if (loop_timer_running(&d->timer))
+        grace_remove(d);
+}
+
+static void grace_reclaim(struct pod_log_grace *port)
+{
+    struct grace_dir *d;
+
+    map_each(d, &container_of(port, struct log_grace, port)->dirs)
+        if (loop_timer_running(&d->timer))
+            grace_remove(d);
+}
+
+/* ---- The beginning ---- */
+
+static struct grace_dir *grace_dir_new(struct log_grace *g, const char *path, int64_t deleted_wall_ns)
+{
+    struct grace_dir *d = NEW(struct grace_dir);
+
+    *d = (struct grace_dir){ .owner = g,
+                             .path = path_clean(path),
+                             .marker = xasprintf("%s/" DELETED_LOGS_MARKER, path),
+                             .links = strv_new(),
+                             .deleted_wall_ns = deleted_wall_ns };
+    loop_timer_init(&d->timer, g->ports->loop, "grace period of logs", grace_on_timer);
+    (void)map_put(&g->dirs, d->path, d);
+    return d;
+}
+
+static int grace_run_mark(void *request, struct err *err)
+{
+    const char *marker = ((struct grace_work *)request)->dir->marker;
+
+    effect("mark logs");
+    AUTO(close) int fd = open(marker, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+
+    return fd < 0 ? err_errno(err, errno, "create %s", marker) : 0;
+}
+
+/* The usual errors mean that the pod has no logs, or that the disk is full. */
+static void grace_on_marked(void *user, const struct err *err)
+{
+    struct grace_dir *d = user;
+
+    if (err || d->owner->settings->policy.disk_is_short) {
+        grace_remove(d);
+        return;
+    }
+    loop_timer_start(&d->timer, d->owner->period_ms);
+    grace_wake_waiters(TAKE_PTR(d->waiters));
+}
+
+static bool grace_begin(struct pod_log_grace *port, const char *pod_dir, char *const *links, pod_done_fn done,
+                        void *user)
+{
+    struct log_grace *g = container_of(port, struct log_grace, port);
+
+    if (grace_has(port, pod_dir)) { /* A static pod has returned, and has gone again without a container. */
+        grace_end(port, pod_dir, done, user);
+        return true;
+    }
+    if (g->settings->policy.disk_is_short || map_len(&g->dirs) >= GRACE_PODS_MAX)
+        return false;
+    struct grace_dir *d = grace_dir_new(g, pod_dir, clock_wall_ns());
+
+    for (; *links; links++)
+        strv_push(&d->links, *links);
+    grace_add_waiter(d, done, user);
+    grace_start_work(d, grace_run_mark, grace_on_marked);
+    return true;
+}
+
+/* ---- Recovery ---- */
+
+struct link_search {
+    struct log_grace *grace;
+    struct err *err;
+};
+
+static int grace_load_link(int dir_fd, const char *name, void *user)
+{
+    const struct link_search *search = user;
+    AUTO(free) char *link = xasprintf("%s/%s", search->grace->settings->links_dir, name);
+    char dir[LIMIT_PATH_BYTES];
+    const int r = read_linked_pod_dir(link, dir, search->err);
+    struct grace_dir *d = grace_find(&search->grace->port, dir);
+
+    (void)dir_fd;
+    if (d)
+        strv_push(&d->links, link);
+    return r;
+}
+
+/* A pod with a record is either forgotten once more, or has returned under an agent that had no grace period. */
+int log_grace_load(struct pod_log_grace *port, const char *record_dir, struct err *err)
+{
+    struct log_grace *g = container_of(port, struct log_grace, port);
+    AUTO(deleted_pods_done) struct deleted_pods pods = { .len = 0 };
+    struct err cause = ERR_INIT;
+
+    (void)deleted_logs_list_marked(g->settings->logs_dir, &pods, &cause);
+    for (size_t i = 0; i < pods.len; i++) {
+        struct grace_dir *d = grace_dir_new(g, pods.items[i].path, pods.items[i].deleted_wall_ns);
+        AUTO(free) char *record = xasprintf("%s/%s", record_dir, strrchr(d->path, '_') + 1);
+
+        loop_timer_start(&d->timer, deleted_logs_grace_left_ms(g->period_ms, d->deleted_wall_ns, clock_wall_ns()));
+        if (path_presence(record, NULL) != PATH_ABSENT) {
+            (void)pod_files_unlink(d->marker, NULL); /* The next start tries again. */
+            grace_dir_free(d);
+        }
+    }
+    if (map_len(&g->dirs) && g->settings->links_dir)
+        (void)path_each(g->settings->links_dir, grace_load_link, &(struct link_search){ g, &cause }, &cause);
+    return err_if_transient(err, &cause); /* agent/leftovers reports a directory that stays unreadable. */
+}
+
+/* ---- Lifetime ---- */
+
+struct pod_log_grace *log_grace_new(const struct pod_ports *ports, const struct pod_settings *settings,
+                                    int64_t period_ms)
+{
+    struct log_grace *g = NEW(struct log_grace);
+
+    *g = (struct log_grace){
+        .port = { .begin = grace_begin, .has = grace_has, .end = grace_end, .reclaim = grace_reclaim },
+        .ports = ports,
+        .settings = settings,
+        .period_ms = period_ms,
+    };
+    list_init(&g->works);
+    return &g->port;
+}
+
+void log_grace_stop(struct pod_log_grace *port)
+{
+    if (!port)
+        return;
+    struct log_grace *g = container_of(port, struct log_grace, port);
+    struct grace_dir *d;
+
+    g->is_stopped = true;
+    works_forget(&g->works);
+    map_each(d, &g->dirs)
+        loop_timer_stop(&d->timer);
+}
+
+void log_grace_free(struct pod_log_grace *port)
+{
+    if (!port)
+        return;
+    struct log_grace *g = container_of(port, struct log_grace, port);
+
+    worker_drain(g->ports->loop);
+    map_destroy(&g->dirs, grace_dir_free);
+    free(g);
+}
