@@ -321,6 +321,9 @@ const struct setting settings[] = {
       .choices = "oarsman|oci",
       .help = "runtime for pods without a RuntimeClass: oarsman (oarsman-run) or oci (conmon and an OCI runtime); if "
               "empty, oarsman unless runtime.path or runtime.conmonPath is set" },
+    { OARSMAN("runtime.containerIDPrefix"), STRING(container_id_prefix), .flag = "container-id-prefix",
+      .fallback = "oarsman", .choices = "oarsman|containerd|cri-o",
+      .help = "runtime name in the container IDs of pod statuses, for tools that accept only names that they know" },
     { OARSMAN("keepSecrets"), BOOL(keep_secrets), .flag = "keep-secrets", .fallback = "false",
       .help = "store the Secrets and tokens of pods in STATE-DIR, readable only by root, so that these pods can start "
               "after a reboot without the API server" },

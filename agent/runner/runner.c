@@ -99,7 +99,7 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
                      .cpu_period_us = c->cpu_cfs_quota_period_ms * 1000,
                      .no_cpu_quota = !c->cpu_cfs_quota,
                      .memory = find_memory_policy(c, o->cgroups) },
-        .policy = { .runtime_name = o->runtime->containers->ops->name,
+        .policy = { .runtime_name = str_or(c->container_id_prefix, o->runtime->containers->ops->name),
                     .host_ips = o->host_ips,
                     .host_ips_len = strv_len((char *const *)o->host_ips),
                     .is_virtual_node = c->virtual_node,

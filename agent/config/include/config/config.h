@@ -143,6 +143,7 @@ struct config {
     int64_t max_boost_ms;
     int64_t stall_timeout_ms;
     char *runtime_handler, *runtime_path, *conmon_path;
+    char *container_id_prefix;
     bool keep_secrets;
     char *cri_endpoint;
     struct config_map runtime_handlers;
