@@ -343,19 +343,27 @@ static void on_node_outdated(void *user)
         node_status_soon(d->node);
 }
 
-/* As with a kubelet, plugins in unprivileged containers may create their sockets in these directories. */
-static void label_plugin_dirs(const char *root_dir)
+/* CSI drivers mount these directories with "type: Directory". As with a kubelet, plugins in unprivileged containers may
+ * create their sockets there. */
+static int create_plugin_dirs(struct write_retry *retry, struct err *err)
 {
     static const char *const names[] = { "plugins", "plugins_registry" };
+    const struct daemon *d = container_of(retry, struct daemon, plugin_dirs);
     const struct selinux_defaults *defaults = selinux_policy_defaults();
 
-    for (size_t i = 0; defaults && i < ARRAY_LEN(names); i++) {
-        AUTO(free) char *dir = xasprintf("%s/%s", root_dir, names[i]);
-        struct err err = ERR_INIT;
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        AUTO(free) char *dir = xasprintf("%s/%s", d->config->root_dir, names[i]);
+        int r = path_mkdirs(dir, 0750, err);
 
-        if (path_mkdirs(dir, 0750, &err) < 0 || selinux_relabel_file(dir, defaults->shared_file, &err) < 0)
-            log_warn("agent", "unprivileged plugins may be unable to register", "error=" LOG_Q, LOG_QUOTE(err.msg));
+        if (errno_is_transient(r) || state_file_disk_refuses(r))
+            return r;
+        if (r == 0 && defaults)
+            r = selinux_relabel_file(dir, defaults->shared_file, err);
+        if (r < 0)
+            log_warn(mod, "plugins may be unable to register", "error=" LOG_Q, LOG_QUOTE(err->msg));
+        err_clear(err);
     }
+    return 0;
 }
 
 /* Storage drivers, and what else registers with a node. */
@@ -363,7 +371,6 @@ static void open_plugins(struct daemon *d)
 {
     AUTO(free) char *dir = xasprintf("%s/plugins_registry", d->config->root_dir);
 
-    label_plugin_dirs(d->config->root_dir);
     d->csi = csi_new(&(struct csi_opts){ .loop = d->loop,
                                          .client = d->client,
                                          .events = d->events,
@@ -405,6 +412,8 @@ static int open_runner(struct daemon *d, struct err *err)
                                                .pinning = d->pinning,
                                                .user = d };
 
+    if (write_retry_start(&d->plugin_dirs, d->loop, "plugin directories", create_plugin_dirs, err) < 0)
+        return err->code;
     if (devices_new(d->loop, &devices_opts, &d->devices, err) < 0)
         return err_wrap(err, "device plugins");
     open_plugins(d);
@@ -617,6 +626,7 @@ static void daemon_stop(struct daemon *d)
         worker_drain(d->loop);
     loop_signal_stop(&d->terminate);
     loop_signal_stop(&d->interrupt);
+    write_retry_stop(&d->plugin_dirs);
     loop_timer_stop(&d->memory.trim);
     loop_timer_stop(&d->addresses_settle);
     loop_fd_stop(&d->addresses);

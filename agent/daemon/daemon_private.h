@@ -100,6 +100,7 @@ struct daemon {
     struct csi *csi;
     struct plugin_handler plugin_handlers[3];
     struct plugins *plugins;
+    struct write_retry plugin_dirs;
     struct k8s_watch pod_watch;
     struct proxy *proxy;                            /* NULL: another program implements Services */
     struct arena *labels, *node_spec, *allocatable; /* hold the copies that pods' settings borrow from */
