@@ -18,6 +18,7 @@ static void grpc_call_free_unless_used(struct grpc_call *c)
     loop_timer_stop(&c->deadline);
     arena_unref(c->arena);
     buf_done(&c->body);
+    free(c->message);
     free(c->path);
     free(c);
 }
@@ -38,24 +39,48 @@ static void grpc_call_cancel(struct grpc_call *c)
         .valuelen = strlen(text), .flags = NGHTTP2_NV_FLAG_NONE                                                   \
     }
 
+static int grpc_call_submit_trailers(const struct grpc_call *c, nghttp2_session *session)
+{
+    char status[16];
+
+    (void)snprintf(status, sizeof(status), "%d", (int)c->code);
+    const nghttp2_nv trailers[] = { HEADER("grpc-status", status), HEADER("grpc-message", str_or(c->message, "")) };
+    return nghttp2_submit_trailer(session, c->stream, trailers, c->message ? 2 : 1);
+}
+
 static ssize_t grpc_call_on_read(nghttp2_session *session, int32_t stream, uint8_t *out, size_t len, uint32_t *flags,
                                  nghttp2_data_source *source, void *user)
 {
-    const nghttp2_nv trailers[] = { HEADER("grpc-status", "0") };
     struct grpc_call *c = source->ptr;
     size_t left = c->body.len - c->sent;
 
+    (void)stream;
     (void)user;
     if (len > left)
         len = left;
-    memcpy(out, c->body.data + c->sent, len);
+    memcpy(out, buf_str(&c->body) + c->sent, len);
     c->sent += len;
-    if (c->sent == c->body.len) {
+    if (c->sent < c->body.len)
+        return (ssize_t)len;
+    if (c->responded) {
         *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
-        if (nghttp2_submit_trailer(session, stream, trailers, ARRAY_LEN(trailers)) != 0)
-            return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+        return grpc_call_submit_trailers(c, session) == 0 ? (ssize_t)len : NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     }
+    if (len == 0)
+        return NGHTTP2_ERR_DEFERRED;
+    buf_done(&c->body);
+    c->sent = 0;
+    if (c->drained)
+        loop_defer_start(c->drained);
     return (ssize_t)len;
+}
+
+static void grpc_call_submit_body(struct grpc_call *c)
+{
+    const nghttp2_nv headers[] = { HEADER(":status", "200"), HEADER("content-type", "application/grpc") };
+    const nghttp2_data_provider data = { .source.ptr = c, .read_callback = grpc_call_on_read };
+
+    (void)nghttp2_submit_response(c->connection->session, c->stream, headers, ARRAY_LEN(headers), &data);
 }
 
 /* Only the first response is sent. The deadline may have expired before the owner responds. */
@@ -79,6 +104,12 @@ static void grpc_call_send_error(struct grpc_call *c, enum grpc_code code, const
         return;
     (void)snprintf(status, sizeof(status), "%d", (int)code);
     grpc_message_write(text, &message);
+    if (c->is_streaming) {
+        c->code = code;
+        c->message = buf_take(&message);
+        (void)nghttp2_session_resume_data(c->connection->session, c->stream);
+        return;
+    }
     const nghttp2_nv headers[] = { HEADER(":status", "200"), HEADER("content-type", "application/grpc"),
                                    HEADER("grpc-status", status), HEADER("grpc-message", buf_str(&message)) };
     (void)nghttp2_submit_response(c->connection->session, c->stream, headers, ARRAY_LEN(headers), NULL);
@@ -86,14 +117,11 @@ static void grpc_call_send_error(struct grpc_call *c, enum grpc_code code, const
 
 void grpc_respond(struct grpc_call *c, const void *response)
 {
-    const nghttp2_nv headers[] = { HEADER(":status", "200"), HEADER("content-type", "application/grpc") };
-    const nghttp2_data_provider data = { .source.ptr = c, .read_callback = grpc_call_on_read };
-
     if (arena_failed(c->arena)) { /* A list without the items that did not fit would look complete. */
         grpc_call_send_error(c, GRPC_RESOURCE_EXHAUSTED, "the response is too large");
     } else if (grpc_call_begin_response(c)) {
         grpc_frame_write(c->method->response, response, &c->body);
-        (void)nghttp2_submit_response(c->connection->session, c->stream, headers, ARRAY_LEN(headers), &data);
+        grpc_call_submit_body(c);
     }
     c->owned = false;
     grpc_call_free_unless_used(c);
@@ -110,6 +138,30 @@ void grpc_fail(struct grpc_call *c, enum grpc_code code, const char *fmt, ...)
     grpc_call_send_error(c, code, buf_str(&text));
     c->owned = false;
     grpc_call_free_unless_used(c);
+}
+
+void grpc_send(struct grpc_call *c, const void *message)
+{
+    if (c->responded)
+        return;
+    if (c->sent > c->body.len / 2)
+        buf_consume(&c->body, TAKE(c->sent, 0));
+    grpc_frame_write(c->method->response, message, &c->body);
+    if (TAKE(c->is_streaming, true))
+        (void)nghttp2_session_resume_data(c->connection->session, c->stream); /* It fails unless the stream waits. */
+    else
+        grpc_call_submit_body(c);
+    loop_defer_start(&c->connection->flush);
+}
+
+size_t grpc_call_backlog_bytes(const struct grpc_call *c)
+{
+    return c->body.len - c->sent;
+}
+
+void grpc_call_on_drained(struct grpc_call *c, struct loop_defer *drained)
+{
+    c->drained = drained;
 }
 
 /* ---- the request ---- */
@@ -214,9 +266,10 @@ void grpc_call_close(struct grpc_call *c)
     list_remove(&c->node);
     if (!c->responded && !c->owned)
         grpc_call_drop_request(c);
-    c->connection = NULL;
+    c->responded = true;
     loop_timer_stop(&c->deadline);
-    grpc_call_cancel(c);
+    grpc_call_cancel(c); /* The connection still holds the call, because the owner may release it here. */
+    c->connection = NULL;
     grpc_call_free_unless_used(c);
 }
 

@@ -135,7 +135,7 @@ static bool grpc_connection_has_output(const struct grpc_connection *c)
     struct grpc_call *call;
 
     list_each(call, &c->calls, struct grpc_call, node)
-        if (call->responded && call->sent < call->body.len)
+        if ((call->responded || call->is_streaming) && call->sent < call->body.len)
             return true;
     return c->out.len > 0;
 }

@@ -58,8 +58,12 @@ struct grpc_call {
     const struct grpc_method *method;
     int64_t timeout_ms; /* It is 0 if the client set no timeout. */
     struct loop_timer deadline;
-    bool owned;     /* The owner holds the call and will respond. */
-    bool responded; /* A response or an error status has been submitted. */
+    bool owned;          /* The owner holds the call and will respond. */
+    bool responded;      /* A response or an error status has been submitted. */
+    bool is_streaming;   /* The headers of a streaming response have been submitted. */
+    enum grpc_code code; /* for the trailers */
+    char *message;       /* likewise, percent-encoded; NULL: none */
+    struct loop_defer *drained;
     void (*cancel)(void *user);
     void *cancel_user;
 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * grpc_server.h - gRPC on unix sockets: unary calls, served on the loop.
+ * grpc_server.h - gRPC on unix sockets: unary and server-streaming calls, served on the loop.
  *
  * The owner provides a table of methods. A handler receives each call once, with the decoded request. It must call
  * grpc_respond() or grpc_fail() exactly once, immediately or later. It owns the call until then, even if the client
@@ -48,7 +48,14 @@ bool grpc_server_is_idle(const struct grpc_server *s); /* Returns true if no cli
 /* Returns the arena for building the response, which is freed with the call. If an allocation from it has failed,
  * grpc_respond() sends RESOURCE_EXHAUSTED instead of the response. */
 struct arena *grpc_call_arena(struct grpc_call *c);
-/* fn is called at most once, if the client stops waiting before the handler has responded. */
+/* fn is called at most once, if the client stops waiting before the handler has responded. It may respond. */
 void grpc_call_on_cancel(struct grpc_call *c, void (*fn)(void *user), void *user);
 void grpc_respond(struct grpc_call *c, const void *response); /* Borrows a response of the method's type. */
 void grpc_fail(struct grpc_call *c, enum grpc_code code, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+
+/* Queues one message of a streaming response, which ends with grpc_fail(). The caller must limit the backlog. */
+void grpc_send(struct grpc_call *c, const void *message);
+size_t grpc_call_backlog_bytes(const struct grpc_call *c);
+/* Starts drained whenever the backlog becomes empty. It is borrowed until the handler ends the call. */
+struct loop_defer;
+void grpc_call_on_drained(struct grpc_call *c, struct loop_defer *drained);

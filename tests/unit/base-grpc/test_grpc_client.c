@@ -134,6 +134,60 @@ FACT(errors_have_the_same_text_as_in_grpc_go)
                   "dial unix %s: connect: no such file or directory\"");
 }
 
+static void count_streamed(struct grpc_client_call *call, const void *message)
+{
+    (void)message;
+    container_of(call, struct outcome, call)->messages++;
+}
+
+static void stream_three_messages(struct outcome *a)
+{
+    grpc_client_init(&a->call, count_streamed, client_on_done);
+    start_echo_call(a, path, "later", 0);
+    while (!waiting)
+        (void)loop_once(loop, -1);
+    for (unsigned i = 0; i < 3; i++) {
+        grpc_send(waiting, &(struct shop_order){ .seal = { large, i * MIB } });
+        while (a->messages == i)
+            (void)loop_once(loop, -1);
+        assert_int_equal(grpc_call_backlog_bytes(waiting), 0);
+    }
+}
+
+static void end_waiting_call(void *user)
+{
+    (void)user;
+    grpc_fail(TAKE_PTR(waiting), GRPC_ABORTED, "enough");
+}
+
+FACT(a_server_stream_ends_with_its_status_after_its_backlog)
+{
+    for (unsigned backlog = 0; backlog < 2; backlog++) {
+        struct outcome a = { 0 };
+
+        stream_three_messages(&a);
+        if (backlog)
+            grpc_send(waiting, &(struct shop_order){ .paid = true });
+        end_waiting_call(NULL);
+        while (!a.status)
+            (void)loop_once(loop, -1);
+        assert_int_equal(a.messages, 3 + backlog);
+        assert_string_equal(a.status, "rpc error: code = Aborted desc = enough");
+        free(a.status);
+    }
+}
+
+FACT(a_server_stream_can_be_ended_by_its_cancellation)
+{
+    struct outcome a = { 0 };
+
+    stream_three_messages(&a);
+    grpc_call_on_cancel(waiting, end_waiting_call, NULL);
+    grpc_client_cancel(&a.call);
+    while (waiting)
+        (void)loop_once(loop, -1);
+}
+
 FACT(a_call_has_a_deadline)
 {
     expect_status(path, "later", 20, -ETIMEDOUT, "rpc error: code = DeadlineExceeded desc = context deadline exceeded");
