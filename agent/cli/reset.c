@@ -245,10 +245,12 @@ static void clear_node(const struct config *config)
     AUTO(free) char *drivers = xasprintf("%s/plugins/kubernetes.io/csi", config->root_dir);
     AUTO(free) char *block_volumes = xasprintf("%s/volumeDevices", drivers);
     AUTO(free) char *deleted_logs = xasprintf("%s/" DELETED_LOGS_DIR, config->pod_logs_dir);
-    static const char *const sockets[] = { "/device-plugins/kubelet.sock", "/pod-resources/kubelet.sock" };
+    static const char *const sockets[] = { "/device-plugins/kubelet.sock", "/pod-resources/kubelet.sock",
+                                           "/pods-api/pods-api.sock" };
     static const char *const shared[] = { "/pods",
                                           "/device-plugins",
                                           "/pod-resources",
+                                          "/pods-api",
                                           "/plugins_registry",
                                           "/plugins/kubernetes.io/csi",
                                           "/plugins/kubernetes.io/local-volume/mounts",

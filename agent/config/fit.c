@@ -22,6 +22,7 @@ static const char *const always_enabled[] = {
     "KubeletCredentialProviders",
     "NodeSwap",
     "PodLevelResources",
+    "PodsAPI",
     "RotateKubeletServerCertificate",
     "SidecarContainers",
     "SystemdWatchdog",

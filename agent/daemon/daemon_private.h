@@ -22,6 +22,7 @@
 #include "network/network.h"
 #include "node/node.h"
 #include "pki/pki.h"
+#include "pods_api/pods_api.h"
 #include "proxy/proxy.h"
 #include "refs/accounts.h"
 #include "refs/refs.h"
@@ -107,6 +108,7 @@ struct daemon {
     struct trust trust;
     struct webhook *webhook;
     struct server *server;
+    struct pods_api *pods_api;
     struct write_retry local_socket;
     struct health *health;
     struct daemon_memory memory;

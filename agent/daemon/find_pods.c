@@ -17,6 +17,7 @@ static void one_source_ready(struct daemon *d)
     if (!d->static_ready || !d->listed)
         return;
     pods_sources_ready(d->runner->pods);
+    pods_api_sources_ready(d->pods_api);
     csi_pods_known(d->csi);
     leftovers_sources_ready(d->leftovers);
 }

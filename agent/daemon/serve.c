@@ -264,13 +264,15 @@ int daemon_serve(struct daemon *d, struct err *err)
         .routes = own_routes,
         .routes_len = ARRAY_LEN(own_routes),
     };
-    if (server_new(d->loop, &opts, &d->server, err) < 0 || start_health(d, err) < 0)
+    if (server_new(d->loop, &opts, &d->server, err) < 0 || start_health(d, err) < 0 ||
+        pods_api_new(d->loop, c->root_dir, d->runner->pods, &d->pods_api, err) < 0)
         return err->code;
     return write_retry_start(&d->local_socket, d->loop, "local socket", open_local_socket, err);
 }
 
 void daemon_stop_serving(struct daemon *d)
 {
+    pods_api_free(d->pods_api);
     pki_free(d->trust.client);
     pki_free(d->trust.serving);
     pki_bootstrapper_free(d->trust.bootstrap);

@@ -15,6 +15,7 @@
 
 #include "base/err.h"
 #include "base/limits.h"
+#include "base/protobuf_write.h"
 
 #define PLAIN(stem, c_type, how) \
     const struct protobuf_type protobuf_##stem = { .name = #stem, .shape = how, .size = sizeof(c_type) }
@@ -402,4 +403,16 @@ void protobuf_encode(const struct protobuf_type *type, const void *message, stru
             write_value(element, value, out);
         }
     }
+}
+
+void protobuf_write_int(struct buf *out, uint32_t number, int64_t value)
+{
+    write_varint(out, (uint64_t)number << 3 | WIRE_VARINT);
+    write_varint(out, (uint64_t)value);
+}
+
+void protobuf_write_bytes(struct buf *out, uint32_t number, const void *data, size_t len)
+{
+    write_varint(out, (uint64_t)number << 3 | WIRE_BYTES);
+    write_bytes(out, data, len);
 }

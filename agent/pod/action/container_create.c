@@ -199,7 +199,7 @@ static int vacate_log_directory(struct create_action *c)
     const char *dir = path_of_log_directory(c->base.task.worker, c->base.arena);
 
     if (!grace || !dir || !grace->has(grace, dir))
-        return 0;
+        return STEP_DONE;
     grace->end(grace, dir, create_resume, c);
     return STEP_PENDING;
 }

@@ -324,6 +324,12 @@ void pods_on_gone(struct pods *p, pods_gone_fn fn, void *user)
     p->gone_user = user;
 }
 
+void pods_on_changed(struct pods *p, pods_reconciled_fn fn, void *user)
+{
+    p->on_changed = fn;
+    p->changed_user = user;
+}
+
 void pods_on_reconciled(struct pods *p, pods_reconciled_fn fn, void *user)
 {
     p->on_reconciled = fn;

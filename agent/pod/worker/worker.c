@@ -194,6 +194,8 @@ void worker_free(struct pod_worker *w)
     free(w);
     pods_wake_waiting(p);
     qos_cgroups_update(p);
+    if (p->on_changed && !p->is_stopped)
+        p->on_changed(p->changed_user, record->uid);
     if (p->on_gone && !p->is_stopped)
         p->on_gone(p->gone_user, record->uid, record->namespace_, record->name);
 }

@@ -82,6 +82,8 @@ void pods_rewrite_qos_cgroups(struct pods *p);
 /* Called after each pass over a pod. */
 typedef void (*pods_reconciled_fn)(void *user, const char *uid);
 void pods_on_reconciled(struct pods *p, pods_reconciled_fn fn, void *user);
+/* Called when the view of a pod may have changed, or the pod has gone. */
+void pods_on_changed(struct pods *p, pods_reconciled_fn fn, void *user);
 
 /* ---- Views ---- */
 

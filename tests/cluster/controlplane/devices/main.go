@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command devices has three modes.
+// Command devices has these modes.
 //
 // "devices plugin RESOURCE" is a device plugin with the features that upstream's sample lacks: GetPreferredAllocation,
 // PreStartContainer and CDI devices. It prints the calls.
 //
 // "devices list SOCKET" prints the responses of the pod resources API as JSON.
+//
+// "devices pods SOCKET list|watch|UID" calls the Pods API, and prints each pod or event as a line of JSON.
 //
 // "devices driver NAME NODE ROOT" is a DRA driver that prints the calls and returns CDI devices. It publishes its
 // devices in the cluster that KUBECONFIG names.
@@ -24,6 +26,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	core "k8s.io/api/core/v1"
 	resourceapi "k8s.io/api/resource/v1"
 	"k8s.io/apimachinery/pkg/api/errors"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -34,6 +37,7 @@ import (
 	dra "k8s.io/kubelet/pkg/apis/dra/v1"
 	registration "k8s.io/kubelet/pkg/apis/pluginregistration/v1"
 	podresources "k8s.io/kubelet/pkg/apis/podresources/v1"
+	podsapi "k8s.io/kubelet/pkg/apis/pods/v1alpha1"
 	plugin "k8s.io/kubernetes/pkg/kubelet/cm/devicemanager/plugin/v1beta1"
 )
 
@@ -44,10 +48,12 @@ func main() {
 		err = serve(os.Args[2])
 	case len(os.Args) == 3 && os.Args[1] == "list":
 		err = list(os.Args[2])
+	case len(os.Args) == 4 && os.Args[1] == "pods":
+		err = readPods(os.Args[2], os.Args[3])
 	case len(os.Args) == 5 && os.Args[1] == "driver":
 		err = runDriver(os.Args[2], os.Args[3], os.Args[4])
 	default:
-		err = fmt.Errorf("usage: devices plugin RESOURCE | devices list SOCKET | devices driver NAME NODE ROOT")
+		err = fmt.Errorf("usage: devices plugin RESOURCE | devices list SOCKET | devices pods SOCKET list|watch|UID | devices driver NAME NODE ROOT")
 	}
 	if err != nil {
 		log.Fatal(err)
@@ -199,4 +205,49 @@ func list(socket string) error {
 		return err
 	}
 	return json.NewEncoder(os.Stdout).Encode(map[string]any{"pods": pods.PodResources, "allocatable": all.Devices})
+}
+
+func printPods(event string, encoded ...[]byte) error {
+	for _, bytes := range encoded {
+		var pod core.Pod
+		if err := pod.Unmarshal(bytes); err != nil {
+			return err
+		}
+		if err := json.NewEncoder(os.Stdout).Encode(map[string]any{"event": event, "pod": &pod}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func readPods(socket, what string) error {
+	connection, err := grpc.NewClient("unix://"+socket, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		return err
+	}
+	defer connection.Close()
+	ctx, client := context.Background(), podsapi.NewPodsClient(connection)
+	switch what {
+	case "list":
+		response, err := client.ListPods(ctx, &podsapi.ListPodsRequest{})
+		if err != nil {
+			return err
+		}
+		return printPods("", response.Pods...)
+	case "watch":
+		stream, err := client.WatchPods(ctx, &podsapi.WatchPodsRequest{})
+		for err == nil {
+			var event *podsapi.WatchPodsEvent
+			if event, err = stream.Recv(); err == nil {
+				err = printPods(event.Type.String(), event.Pod)
+			}
+		}
+		return err
+	default:
+		response, err := client.GetPod(ctx, &podsapi.GetPodRequest{PodUID: what})
+		if err != nil {
+			return err
+		}
+		return printPods("", response.Pod)
+	}
 }

@@ -157,6 +157,8 @@ struct pods {
     void *stale_node_user;
     pods_reconciled_fn on_reconciled;
     void *reconciled_user;
+    pods_reconciled_fn on_changed;
+    void *changed_user;
 };
 
 /* Creates a worker and adds it to the indexes. It takes the record. */
