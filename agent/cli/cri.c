@@ -2,7 +2,7 @@
 /*
  * cri.c - "oarsman cri": the Container Runtime Interface on a socket of its own, also while no agent runs.
  *
- * The server does not modify pods. To stop a sandbox, it runs this command in a child process. The child sends a
+ * The server writes no records. To stop a sandbox, it runs this command in a child process. The child sends a
  * request to the agent or, if none is running, briefly takes the agent's lock, so that only one process manages the
  * pods.
  */

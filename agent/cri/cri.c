@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "cgroups/cgroups.h"
 #include "credentials/credentials.h"
+#include "cri_api/lifecycle.h"
 #include "cri_private.h"
 #include "image/image.h"
 #include "instance/registry.h"
@@ -301,6 +302,8 @@ static const struct grpc_method cri_methods[] = {
     RUNTIME("RemovePodSandbox", cri_remove_pod_sandbox_request, protobuf_nothing, cri_remove_sandbox),
     RUNTIME("ListContainers", cri_list_containers_request, cri_list_containers_response, cri_list_containers),
     RUNTIME("ContainerStatus", cri_container_status_request, cri_container_status_response, cri_container_status),
+    RUNTIME("StopContainer", cri_stop_container_request, protobuf_nothing, cri_stop_container),
+    RUNTIME("GetContainerEvents", protobuf_nothing, cri_full_event, cri_container_events),
     RUNTIME("ContainerStats", cri_container_stats_request, cri_container_stats_response, cri_container_stats),
     RUNTIME("ListContainerStats", cri_list_container_stats_request, cri_list_container_stats_response,
             cri_list_container_stats),
@@ -344,7 +347,7 @@ int cri_new(struct loop *loop, const struct cri_opts *opts, struct cri **ret, st
     const struct grpc_server_opts grpc = {
         .methods = cri_methods,
         .methods_len = ARRAY_LEN(cri_methods),
-        .others = "pods of this node come from its cluster or its manifests, and only oarsman creates them",
+        .others = "oarsman's CRI socket does not implement this method",
         .user = c,
         .on_idle = cri_on_idle,
     };
@@ -376,6 +379,7 @@ struct cri *cri_free(struct cri *c)
     cri_exec_sessions_done(c);
     credentials_free(c->credentials);
     rt_images_close(c->images); /* This runs the loop until all workers are done. They still need the views. */
+    cri_events_free(c->events);
     cri_views_free(c->view);
     rt_network_free(c->network);
     free(c);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cri_containers.c - ListContainers and ContainerStatus. */
+#include <errno.h>
 #include <fcntl.h>
 
 #include "base/err.h"
@@ -34,7 +35,7 @@ static bool container_matches(const struct rt_container *x, const struct cri_con
             (!f->state || f->state->state == cri_state_of(x)) && cri_labels_match(&x->labels, &f->label_selector));
 }
 
-void cri_list_containers(void *user, struct grpc_call *call, const void *request)
+static void respond_with_containers(void *user, struct grpc_call *call, const void *request)
 {
     const struct cri_list_containers_request *q = request;
     struct cri *c = user;
@@ -172,7 +173,8 @@ static void write_container_info(const struct rt_container *x, const struct spec
     json_write_key_int(&w, "attempt", x->attempt);
     json_write_end(&w);
     json_write_key_object(&w, "image");
-    json_write_key_string(&w, "image", str_or(x->image, ""));
+    json_write_key_string(&w, "image", str_or(x->image_id, ""));
+    json_write_key_string(&w, "user_specified_image", str_or(x->image, ""));
     json_write_end(&w);
     cri_write_strings(&w, "command", spec->process.args.items, spec->process.args.len);
     write_envs(&w, &spec->process);
@@ -189,20 +191,12 @@ static void write_container_info(const struct rt_container *x, const struct spec
     json_write_end(&w);
 }
 
-void cri_container_status(void *user, struct grpc_call *call, const void *request)
+struct cri_container_status cri_describe_container(struct cri *c, const struct rt_container *x, struct arena *arena,
+                                                   struct buf *info)
 {
-    const struct cri_container_status_request *q = request;
-    struct arena *arena = grpc_call_arena(call);
-    struct cri *c = user;
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES), info = BUF_TEXT;
-    struct err err = ERR_INIT;
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
     struct spec_bundle spec;
 
-    const struct rt_container *x = cri_find_container(c, q->container_id, &err);
-    if (!x) {
-        cri_fail(call, &err);
-        return;
-    }
     cri_read_spec(c, x, arena, &text, &spec);
     const struct rt_resources *r = &x->resources;
     const struct cri_linux_container_resources limits = { .cpu_period = (int64_t)r->cpu_period_us,
@@ -210,8 +204,7 @@ void cri_container_status(void *user, struct grpc_call *call, const void *reques
                                                           .cpu_shares = (int64_t)r->cpu_shares,
                                                           .memory_limit_in_bytes = r->memory_bytes,
                                                           .oom_score_adj = r->oom_score_adj };
-    struct cri_linux_container_user ids = { .uid = 0 };
-    const struct cri_container_user owner = { .linux_ = &ids };
+    const struct cri_container_resources resources = { .linux_ = arena_copy(arena, &limits, sizeof(limits)) };
     struct cri_container_status status = {
         .id = x->id,
         .metadata = { .name = x->name, .attempt = x->attempt },
@@ -228,19 +221,75 @@ void cri_container_status(void *user, struct grpc_call *call, const void *reques
         .labels = x->labels,
         .annotations = x->annotations,
         .log_path = x->log_path,
-        .resources = &(struct cri_container_resources){ .linux_ = &limits },
+        .resources = arena_copy(arena, &resources, sizeof(resources)),
     };
     if (x->user) {
-        ids = (struct cri_linux_container_user){ .uid = x->user->uid, .gid = x->user->gid };
-        ids.supplemental_groups.items = x->user->groups.items;
-        ids.supplemental_groups.len = x->user->groups.len;
-        status.user = &owner;
+        const struct cri_linux_container_user ids = { .uid = x->user->uid,
+                                                      .gid = x->user->gid,
+                                                      .supplemental_groups = { x->user->groups.items,
+                                                                               x->user->groups.len } };
+        const struct cri_container_user owner = { .linux_ = arena_copy(arena, &ids, sizeof(ids)) };
+        status.user = arena_copy(arena, &owner, sizeof(owner));
     }
     list_mounts(&spec, arena, &status);
-    struct cri_container_status_response response = { .status = &status };
-    if (q->verbose) {
-        write_container_info(x, &spec, &text, &info);
-        response.info = cri_info(arena, "info", &info);
+    if (info)
+        write_container_info(x, &spec, &text, info);
+    return status;
+}
+
+static void respond_with_container_status(void *user, struct grpc_call *call, const void *request)
+{
+    const struct cri_container_status_request *q = request;
+    struct arena *arena = grpc_call_arena(call);
+    AUTO(buf_done) struct buf info = BUF_TEXT;
+    struct err err = ERR_INIT;
+
+    const struct rt_container *x = cri_find_container(user, q->container_id, &err);
+    if (!x) {
+        cri_fail(call, &err);
+        return;
     }
+    const struct cri_container_status status = cri_describe_container(user, x, arena, q->verbose ? &info : NULL);
+    struct cri_container_status_response response = { .status = &status };
+    if (q->verbose)
+        response.info = cri_info(arena, "info", &info);
     grpc_respond(call, &response);
+}
+
+/* ---- Both methods list the images first. That reloads the index if the agent has pulled an image since. ---- */
+
+struct container_call {
+    struct cri *cri;
+    struct grpc_call *call;
+    const void *request;
+    void (*respond)(void *user, struct grpc_call *call, const void *request);
+};
+
+static void container_call_on_images(void *user, const struct err *err, const void *result)
+{
+    AUTO(free) struct container_call *a = user;
+
+    (void)result;
+    if (err && err->code == -ECANCELED)
+        cri_fail(a->call, err);
+    else
+        a->respond(a->cri, a->call, a->request);
+}
+
+static void container_call_start(struct container_call call)
+{
+    struct container_call *a = NEW(struct container_call);
+
+    *a = call;
+    (void)a->cri->images->ops->list(a->cri->images, &(struct rt_call){ .done = container_call_on_images, .user = a });
+}
+
+void cri_list_containers(void *user, struct grpc_call *call, const void *request)
+{
+    container_call_start((struct container_call){ user, call, request, respond_with_containers });
+}
+
+void cri_container_status(void *user, struct grpc_call *call, const void *request)
+{
+    container_call_start((struct container_call){ user, call, request, respond_with_container_status });
 }

@@ -40,7 +40,8 @@ struct cri {
     struct rt_network *network;       /* reports the network's health; NULL until first used */
     struct rt_images *images;
     struct credentials *credentials;
-    struct server *streams; /* the streaming server (cri_exec.c); NULL until first used */
+    struct server *streams;    /* the streaming server (cri_exec.c); NULL until first used */
+    struct cri_events *events; /* NULL until first used */
     struct list tickets;
     struct list teardowns;        /* the queue of struct cri_teardown */
     struct loop_timer idle_timer; /* runs while no client is connected */
@@ -60,6 +61,11 @@ void cri_fail(struct grpc_call *call, const struct err *err);
 struct json_map cri_info(struct arena *arena, const char *key, const struct buf *text);
 
 struct cri_pod_sandbox_metadata cri_sandbox_metadata(const struct rt_sandbox *s);
+/* These borrow from the current lists, and allocate in the arena. */
+struct cri_pod_sandbox_status cri_describe_sandbox(struct cri *c, const struct rt_sandbox *s, struct arena *arena);
+/* If info is not NULL, it gets the verbose information. */
+struct cri_container_status cri_describe_container(struct cri *c, const struct rt_container *x, struct arena *arena,
+                                                   struct buf *info);
 
 /* cri_sandboxes.c */
 void cri_list_sandboxes(void *user, struct grpc_call *call, const void *request);
@@ -69,6 +75,12 @@ void cri_remove_sandbox(void *user, struct grpc_call *call, const void *request)
 /* cri_containers.c */
 void cri_list_containers(void *user, struct grpc_call *call, const void *request);
 void cri_container_status(void *user, struct grpc_call *call, const void *request);
+/* cri_stop.c */
+void cri_stop_container(void *user, struct grpc_call *call, const void *request);
+/* cri_events.c */
+extern const struct protobuf_type cri_full_event_message;
+void cri_container_events(void *user, struct grpc_call *call, const void *request);
+void cri_events_free(struct cri_events *e); /* The gRPC server and the images must have been closed. */
 /* cri_stats.c */
 void cri_container_stats(void *user, struct grpc_call *call, const void *request);
 void cri_list_container_stats(void *user, struct grpc_call *call, const void *request);

@@ -86,19 +86,8 @@ static void write_sandbox_info(const struct rt_sandbox *s, const struct rt_sandb
     json_write_end(&w);
 }
 
-void cri_sandbox_status(void *user, struct grpc_call *call, const void *request)
+struct cri_pod_sandbox_status cri_describe_sandbox(struct cri *c, const struct rt_sandbox *s, struct arena *arena)
 {
-    const struct cri_pod_sandbox_status_request *q = request;
-    struct arena *arena = grpc_call_arena(call);
-    struct cri *c = user;
-    AUTO(buf_done) struct buf info = BUF_TEXT;
-    struct err err = ERR_INIT;
-
-    const struct rt_sandbox *s = cri_find_sandbox(c, q->pod_sandbox_id, &err);
-    if (!s) {
-        cri_fail(call, &err);
-        return;
-    }
     const struct rt_sandbox_place *details = rt_sandboxes_place(c->sandboxes, s->id);
     struct cri_pod_ip *more = arena_alloc(arena, (s->ips.len + 1) * sizeof(*more));
     struct cri_pod_sandbox_network_status network = { .ip = s->ips.len ? s->ips.items[0] : NULL };
@@ -112,21 +101,39 @@ void cri_sandbox_status(void *user, struct grpc_call *call, const void *request)
                : details->pid == RT_NS_NODE ? NAMESPACE_NODE
                                             : NAMESPACE_CONTAINER,
     };
-    const struct cri_namespace namespaces = { .options = &options };
-    const struct cri_pod_sandbox_status status = {
+    const struct cri_namespace namespaces = { .options = arena_copy(arena, &options, sizeof(options)) };
+    const struct cri_linux_pod_sandbox_status linux_ = { .namespaces =
+                                                             arena_copy(arena, &namespaces, sizeof(namespaces)) };
+    return (struct cri_pod_sandbox_status){
         .id = s->id,
         .metadata = cri_sandbox_metadata(s),
         .state = (int32_t)s->state,
         .created_at = s->created_wall_ns,
-        .network = &network,
-        .linux_ = &(struct cri_linux_pod_sandbox_status){ .namespaces = &namespaces },
+        .network = arena_copy(arena, &network, sizeof(network)),
+        .linux_ = arena_copy(arena, &linux_, sizeof(linux_)),
         .labels = s->labels,
         .annotations = s->annotations,
         .runtime_handler = details->runtime_handler,
     };
+}
+
+void cri_sandbox_status(void *user, struct grpc_call *call, const void *request)
+{
+    const struct cri_pod_sandbox_status_request *q = request;
+    struct arena *arena = grpc_call_arena(call);
+    struct cri *c = user;
+    AUTO(buf_done) struct buf info = BUF_TEXT;
+    struct err err = ERR_INIT;
+
+    const struct rt_sandbox *s = cri_find_sandbox(c, q->pod_sandbox_id, &err);
+    if (!s) {
+        cri_fail(call, &err);
+        return;
+    }
+    const struct cri_pod_sandbox_status status = cri_describe_sandbox(c, s, arena);
     struct cri_pod_sandbox_status_response response = { .status = &status };
     if (q->verbose) {
-        write_sandbox_info(s, details, &info);
+        write_sandbox_info(s, rt_sandboxes_place(c->sandboxes, s->id), &info);
         response.info = cri_info(arena, "info", &info);
     }
     grpc_respond(call, &response);

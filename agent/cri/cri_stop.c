@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * cri_stop.c - StopContainer. It only sends signals, so it needs neither the agent nor the agent's lock.
+ *
+ *   stop signal ─▶ SIGKILL after the timeout ─▶ the process exits ─▶ its supervisor records the exit ─▶ response
+ */
+#include <errno.h>
+#include <signal.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "cri_api/lifecycle.h"
+#include "cri_private.h"
+
+enum { EXIT_CHECK_MS = 50 };
+
+struct cri_stop {
+    struct cri *cri;
+    struct grpc_call *call;
+    char *id;
+    int pidfd;
+    struct loop_fd exit;
+    struct loop_timer kill, check;
+};
+
+/* A record has a canonical name, such as "SIGQUIT" or "SIGRTMIN+3". */
+static int recorded_stop_signal(const struct rt_container *x)
+{
+    const char *name = str_or(x->stop_signal, "SIGTERM");
+    const char *sign = strpbrk(name, "+-");
+    int64_t offset = 0;
+
+    if (sign)
+        (void)str_to_i64(sign + 1, 0, SIGRTMAX - SIGRTMIN, &offset);
+    if (str_has_prefix(name, "SIGRT"))
+        return str_has_prefix(name, "SIGRTMIN") ? SIGRTMIN + (int)offset : SIGRTMAX - (int)offset;
+    for (int i = 1; i < NSIG && str_has_prefix(name, "SIG"); i++)
+        if (str_eq(sigabbrev_np(i), name + strlen("SIG")))
+            return i;
+    return SIGTERM;
+}
+
+/* The method is idempotent, so a container that has gone is no error. */
+static void cri_stop_end(struct cri_stop *s, const struct err *err)
+{
+    if (err->code && err->code != -ENOENT)
+        cri_fail(s->call, err);
+    else
+        grpc_respond(s->call, &(struct protobuf_nothing){ .unused = false });
+    loop_fd_stop(&s->exit);
+    loop_timer_stop(&s->kill);
+    loop_timer_stop(&s->check);
+    cleanup_close(&s->pidfd);
+    free(s->id);
+    free(s);
+}
+
+static void cri_stop_fail(struct cri_stop *s, int errnum)
+{
+    struct err err = ERR_INIT;
+
+    (void)err_errno(&err, errnum, "stop container %s", s->id);
+    cri_stop_end(s, &err);
+}
+
+/* Returns the container if it is running. Otherwise it ends the call, frees s and returns NULL. */
+static const struct rt_container *cri_stop_find(struct cri_stop *s)
+{
+    struct err err = ERR_INIT;
+    const struct rt_container *x = cri_find_container(s->cri, s->id, &err);
+
+    if (x && x->state == RT_CONTAINER_RUNNING)
+        return x;
+    if (x)
+        err_clear(&err);
+    cri_stop_end(s, &err);
+    return NULL;
+}
+
+static void cri_stop_signal(struct cri_stop *s, int signum)
+{
+    if (syscall(SYS_pidfd_send_signal, s->pidfd, signum, NULL, 0) < 0 && errno != ESRCH)
+        cri_stop_fail(s, errno);
+}
+
+static void cri_stop_on_timeout(struct loop_timer *t)
+{
+    cri_stop_signal(container_of(t, struct cri_stop, kill), SIGKILL);
+}
+
+static void cri_stop_on_check(struct loop_timer *t)
+{
+    if (cri_stop_find(container_of(t, struct cri_stop, check)))
+        loop_timer_start(t, EXIT_CHECK_MS);
+}
+
+static void cri_stop_on_exit(struct loop_fd *f, int events)
+{
+    (void)events;
+    loop_fd_stop(f);
+    loop_timer_start(&container_of(f, struct cri_stop, exit)->check, 0);
+}
+
+static void cri_stop_on_cancel(void *user)
+{
+    cri_stop_fail(user, ECANCELED);
+}
+
+void cri_stop_container(void *user, struct grpc_call *call, const void *request)
+{
+    const struct cri_stop_container_request *q = request;
+    struct cri_stop *s = NEW(struct cri_stop);
+
+    *s = (struct cri_stop){ .cri = user, .call = call, .id = xstrdup(q->container_id), .pidfd = -1 };
+    loop_fd_init(&s->exit, s->cri->loop, "cri stop", cri_stop_on_exit);
+    loop_timer_init(&s->kill, s->cri->loop, "cri stop", cri_stop_on_timeout);
+    loop_timer_init(&s->check, s->cri->loop, "cri stop", cri_stop_on_check);
+    grpc_call_on_cancel(call, cri_stop_on_cancel, s);
+    const struct rt_container *x = cri_stop_find(s);
+    if (!x)
+        return;
+    free(s->id); /* It may be a prefix. */
+    s->id = xstrdup(x->id);
+    s->pidfd = (int)syscall(SYS_pidfd_open, (pid_t)x->pid, 0);
+    const int r = s->pidfd < 0 ? -errno : loop_fd_start(&s->exit, s->pidfd, LOOP_READ);
+    if (r == -ESRCH) {
+        loop_timer_start(&s->check, 0);
+        return;
+    }
+    if (r < 0) {
+        cri_stop_fail(s, -r);
+        return;
+    }
+    x = cri_stop_find(s); /* A second check guards against the reuse of the pid. */
+    if (!x)
+        return;
+    if (q->timeout > 0 && q->timeout < INT32_MAX)
+        loop_timer_start(&s->kill, q->timeout * 1000);
+    cri_stop_signal(s, q->timeout > 0 ? recorded_stop_signal(x) : SIGKILL);
+}
