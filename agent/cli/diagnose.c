@@ -14,6 +14,7 @@
 #include "config/config.h"
 #include "firewall.h"
 #include "instance/registry.h"
+#include "join_network.h"
 #include "k8s/object.h"
 #include "pods.h"
 
@@ -182,12 +183,14 @@ static int diagnose_node(const char *run_dir)
         buf_printf(&text, "network: %s\n", warning);
         found++;
     }
-    if (found == 0) {
+    if (found == 0)
         (void)printf("node %s: no problem found\n", node->metadata.name);
-        return 0;
-    }
-    (void)printf("%s\n%s", node->metadata.name, buf_str(&text));
-    return 1;
+    else
+        (void)printf("%s\n%s", node->metadata.name, buf_str(&text));
+    buf_clear(&text);
+    join_describe_daemonsets(node, &text);
+    (void)fputs(buf_str(&text), stdout);
+    return found > 0;
 }
 
 static int run_diagnose(int argc, char **argv)

@@ -422,6 +422,7 @@ static int join_finish(struct join *j, const struct machine_facts *facts, const 
     join_print_network(j, choice ? choice : &probed);
     if (start_service(j, err) < 0)
         return err->code;
+    join_describe_daemonsets(&node, &taints);
     join_describe_taints(&node, &taints);
     (void)fputs(buf_str(&taints), stdout);
     return 0;

@@ -8,6 +8,7 @@
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "k8s/node_taint.h"
 
 static void choose_mode(struct network_choice *choice, const char *mode, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
@@ -127,4 +128,20 @@ void join_describe_taints(const struct k8s_node *node, struct buf *out)
     json_write_end(&w);
     json_write_end(&w);
     buf_puts(out, "' -- sleep 3600\n");
+}
+
+void join_describe_daemonsets(const struct k8s_node *node, struct buf *out)
+{
+    for (size_t i = 0; i < node->spec.taints.len; i++) {
+        const struct k8s_taint *t = &node->spec.taints.items[i];
+
+        if (!str_eq(t->key, NODE_TAINT) || str_eq(t->effect, "PreferNoSchedule"))
+            continue;
+        buf_puts(out,
+                 "note: DaemonSets skip this node unless they tolerate its taint " NODE_TAINT ", and most log and\n"
+                 "security agents do not. Add the toleration to each, or with Kubernetes 1.36 or newer run:\n"
+                 "  kubectl apply -f manifests/cluster/daemonsets.yaml\n"
+                 "  kubectl label daemonset -n NAMESPACE NAME oarsman.dev/tolerate=true\n");
+        return;
+    }
 }

@@ -41,6 +41,8 @@ void join_network_describe(const struct network_choice *choice, struct buf *out)
 bool join_is_kind(const char *server, const char *kubelet_config);
 /* Writes the node's taints, and a command that starts a pod which tolerates them. */
 void join_describe_taints(const struct k8s_node *node, struct buf *out);
+/* If the node has oarsman's taint, writes what that means for DaemonSets. */
+void join_describe_daemonsets(const struct k8s_node *node, struct buf *out);
 
 /* ---- join_probe.c. Blocking ---- */
 

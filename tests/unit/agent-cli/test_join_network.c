@@ -84,8 +84,12 @@ FACT(the_example_pod_tolerates_every_taint)
     assert_non_null(strstr(buf_str(&text), fact_json("{'spec':{'tolerations':[{'key':'oarsman.dev/node','operator':"
                                                      "'Exists'},{'key':'team','operator':'Exists'}],"
                                                      "'nodeSelector':{'kubernetes.io/hostname':'n1'}}}")));
+    join_describe_daemonsets(&node, &text);
+    assert_non_null(strstr(buf_str(&text), "DaemonSets skip this node"));
     buf_clear(&text);
     node.spec.taints.len = 0;
+    join_describe_daemonsets(&node, &text);
+    assert_int_equal(text.len, 0);
     join_describe_taints(&node, &text);
     assert_non_null(strstr(buf_str(&text), "no taint"));
     assert_null(strstr(buf_str(&text), "tolerations"));
