@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* protobuf_write.h - appends single protobuf fields, for messages that have no C struct. A zero value is written too. */
+/* protobuf_write.h - appends single protobuf fields, for messages that have no C struct. Zero is written too. */
 #pragma once
 
 #include "base/buf.h"

@@ -5,7 +5,7 @@
  * During its grace period, a pod's log directory stays where it is. It has an empty file as a marker, whose
  * modification time is the time of the deletion.
  *
- * After that, the directory is renamed to POD-LOGS-DIR/.deleted/NAMESPACE_NAME_UID, and its modification time is the time
+ * Then the directory is renamed to POD-LOGS-DIR/.deleted/NAMESPACE_NAME_UID, and its modification time is the time
  * of the deletion. There is no other state, so a crash cannot leave anything inconsistent.
  */
 #pragma once

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pods_api.h - the kubelet's Pods API (v1alpha1.Pods), with which add-ons read the node's pods without the API server. */
+/* pods_api.h - the kubelet's Pods API, with which add-ons read the node's pods without the API server. */
 #pragma once
 
 struct err;
