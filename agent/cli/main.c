@@ -2,6 +2,7 @@
 /* main.c - the table of commands, and those that are about the program itself: agent, help and version. Called as
  * "kubelet" the program is the agent, with a kubelet's command line. */
 #include <errno.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -180,6 +181,7 @@ int main(int argc, char **argv)
 
     program_reserve_standard_streams();
     program_add_sbin_to_path();
+    (void)signal(SIGCHLD, SIG_DFL); /* If the caller ignores it, the exit codes of children are lost. */
     (void)umask(022); /* Containers of every user must be able to enter the directories that are created for them. */
     if (argc > 0 && str_eq(basename(argv[0]), "kubelet"))
         return run_as_kubelet(argc, argv);
