@@ -61,9 +61,11 @@ static void cri_write_map(struct json_writer *w, const char *key, const struct j
     json_write_end(w);
 }
 
-static void write_sandbox_info(const struct rt_sandbox *s, const struct rt_sandbox_place *details, struct buf *out)
+static void write_sandbox_info(const struct cri *c, const struct rt_sandbox *s, const struct rt_sandbox_place *details,
+                               struct buf *out)
 {
     struct json_writer w = JSON_WRITER(out);
+    AUTO(free) char *cgroup = rt_cgroup_name(c->view->cgroups, details->cgroup_parent);
 
     json_write_object(&w);
     json_write_key_string(&w, "runtimeHandler", str_or(details->runtime_handler, ""));
@@ -80,7 +82,7 @@ static void write_sandbox_info(const struct rt_sandbox *s, const struct rt_sandb
     cri_write_map(&w, "labels", &s->labels);
     cri_write_map(&w, "annotations", &s->annotations);
     json_write_key_object(&w, "linux");
-    json_write_key_string(&w, "cgroup_parent", str_or(details->cgroup_parent, ""));
+    json_write_key_string(&w, "cgroup_parent", cgroup);
     json_write_end(&w);
     json_write_end(&w);
     json_write_end(&w);
@@ -133,7 +135,7 @@ void cri_sandbox_status(void *user, struct grpc_call *call, const void *request)
     const struct cri_pod_sandbox_status status = cri_describe_sandbox(c, s, arena);
     struct cri_pod_sandbox_status_response response = { .status = &status };
     if (q->verbose) {
-        write_sandbox_info(s, rt_sandboxes_place(c->sandboxes, s->id), &info);
+        write_sandbox_info(c, s, rt_sandboxes_place(c->sandboxes, s->id), &info);
         response.info = cri_info(arena, "info", &info);
     }
     grpc_respond(call, &response);

@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "container/manager.h"
 #include "cri_api/lifecycle.h"
 #include "cri_private.h"
 
@@ -24,23 +25,6 @@ struct cri_stop {
     struct loop_fd exit;
     struct loop_timer kill, check;
 };
-
-/* A record has a canonical name, such as "SIGQUIT" or "SIGRTMIN+3". */
-static int recorded_stop_signal(const struct rt_container *x)
-{
-    const char *name = str_or(x->stop_signal, "SIGTERM");
-    const char *sign = strpbrk(name, "+-");
-    int64_t offset = 0;
-
-    if (sign)
-        (void)str_to_i64(sign + 1, 0, SIGRTMAX - SIGRTMIN, &offset);
-    if (str_has_prefix(name, "SIGRT"))
-        return str_has_prefix(name, "SIGRTMIN") ? SIGRTMIN + (int)offset : SIGRTMAX - (int)offset;
-    for (int i = 1; i < NSIG && str_has_prefix(name, "SIG"); i++)
-        if (str_eq(sigabbrev_np(i), name + strlen("SIG")))
-            return i;
-    return SIGTERM;
-}
 
 /* The method is idempotent, so a container that has gone is no error. */
 static void cri_stop_end(struct cri_stop *s, const struct err *err)
@@ -138,5 +122,7 @@ void cri_stop_container(void *user, struct grpc_call *call, const void *request)
         return;
     if (q->timeout > 0 && q->timeout < INT32_MAX)
         loop_timer_start(&s->kill, q->timeout * 1000);
-    cri_stop_signal(s, q->timeout > 0 ? recorded_stop_signal(x) : SIGKILL);
+    int signum = SIGTERM;
+    (void)signal_name_parse(str_or(x->stop_signal, "SIGTERM"), &signum);
+    cri_stop_signal(s, q->timeout > 0 ? signum : SIGKILL);
 }

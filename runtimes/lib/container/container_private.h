@@ -127,8 +127,6 @@ const char *runtime_command_message(char *text);
 const char *runtime_command_refusal(struct arena *a, const char *program, const char *message);
 
 enum { SIGNAL_NAME_BYTES = 24 };
-/* Parses a signal such as "SIGTERM", "term", "15" or "SIGRTMIN+3". Returns -EINVAL if it is unknown. Pure. */
-int signal_name_parse(const char *name, int *ret_signal);
 /* Prints a signal in the API's spelling, such as "SIGRTMIN+3". Returns -EINVAL if it is unknown. Pure. */
 int signal_name_print(int signum, char ret[SIGNAL_NAME_BYTES]);
 

@@ -120,3 +120,6 @@ int rt_container_manager_reload(struct rt_container_manager *s, struct err *err)
 struct rt_container_manager *rt_container_manager_free(struct rt_container_manager *s);
 struct rt_containers *rt_container_manager_containers(struct rt_container_manager *s); /* borrowed */
 void rt_container_manager_set_events(struct rt_container_manager *s, rt_event_fn fn, void *user);
+
+/* Parses a signal such as "SIGTERM", "term", "15" or "SIGRTMIN+3". Returns -EINVAL if it is unknown. Pure. */
+int signal_name_parse(const char *name, int *ret_signal);
