@@ -2,7 +2,7 @@
 # shellcheck shell=bash disable=SC2016,SC2034,SC2154 # The variables are shared with behaviour/lib.sh and the tests.
 # The tests in this directory source this file in place of cluster/behaviour/lib.sh.
 
-export NODE_MACHINE=systemd OARSMAN_TIME_SCALE=${OARSMAN_TIME_SCALE:-3}
+export NODE_MACHINE=systemd OARSMAN_LOG_GRACE='' OARSMAN_TIME_SCALE=${OARSMAN_TIME_SCALE:-3}
 # shellcheck source=../cluster/behaviour/lib.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../cluster/behaviour/lib.sh"
 MIB=$((1 << 20))

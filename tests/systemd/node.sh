@@ -6,7 +6,6 @@
 
 systemd_tests=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 cgroup_driver=${NODE_CGROUP_DRIVER:-systemd}
-gateway=10.77.0.254
 
 cgroup_root() { echo /; }
 
@@ -52,7 +51,7 @@ connect_machine() {
 	inside nft -f - <<-END
 		table ip uml$index {
 			chain own { type filter hook prerouting priority raw; iifname uml$index drop; }
-			chain registry { type nat hook prerouting priority dstnat; ip daddr $gateway tcp dport 5000 dnat to 127.0.0.1; }
+			chain registry { type nat hook prerouting priority dstnat; ip daddr 10.77.0.254 tcp dport 5000 dnat to 127.0.0.1; }
 		}
 	END
 }
@@ -103,14 +102,10 @@ hold_mounts() {
 	boot_machine
 	output=$(print_fstab | connect "{ cat >/etc/fstab && mkdir -p ${disk_folders[*]/#//srv/} && mount -a && echo done; } 2>&1")
 	[[ $output == *done ]] || die "cannot mount the shared directories: $output"
-	printf '[Socket]\nListenStream=127.0.0.1:5000\n[Install]\nWantedBy=sockets.target\n' | write_unit registry.socket
-	printf '[Service]\nExecStart=/lib/systemd/systemd-socket-proxyd %s:5000\n' $gateway | write_unit registry.service
-	on_machine systemctl enable --quiet --now registry.socket
 }
 
 # ---------------------------------------------------------------- services
 
-write_unit() { (enter sh -c "cat >/etc/systemd/system/$1"); }
 unit_of() { echo "${1/#agent/oarsman}.service"; }
 
 # start_daemon NAME COMMAND... : all daemons get the unit that we ship, except that a test sees their exit.
@@ -118,7 +113,7 @@ start_daemon() {
 	local unit command=("${@:2}")
 	unit=$(unit_of "$1")
 	echo "exec ${command[*]@Q}" >"$dir/$1.sh"
-	cat "$systemd_tests/../../manifests/node/oarsman.service" - <<-END | write_unit "$unit"
+	cat "$systemd_tests/../../manifests/node/oarsman.service" - <<-END | (enter sh -c "cat >/etc/systemd/system/$unit")
 		[Service]
 		ExecStart=
 		ExecStart=bash $dir/$1.sh
