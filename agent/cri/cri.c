@@ -380,6 +380,7 @@ struct cri *cri_free(struct cri *c)
     credentials_free(c->credentials);
     rt_images_close(c->images); /* This runs the loop until all workers are done. They still need the views. */
     cri_events_free(c->events);
+    map_done(&c->signalled);
     cri_views_free(c->view);
     rt_network_free(c->network);
     free(c);

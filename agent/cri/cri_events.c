@@ -18,13 +18,14 @@
 
 enum { SUBSCRIBERS_MAX = 32, EVENT_BACKLOG_BYTES = 8 * 1024 * 1024, SCAN_RETRY_MS = 1000 };
 enum { RESCAN_MS = 10000 }; /* The exit of a container without a supervisor changes no file. */
+enum { PAUSE_FACTOR = 9 };  /* A scan reads all records, so scans may take only a tenth of the time. */
 
 /* The CRI client's cri_container_event_response omits the fields that it does not need to decode. */
-#define CRI_FULL_EVENT_FIELDS(F)                 \
-    F(1, value, const char *, id)                \
-    F(2, value, int32_t, type)                   \
-    F(3, value, int64_t, created_at)             \
-    F(4, embed, cri_pod_sandbox_status, sandbox) \
+#define CRI_FULL_EVENT_FIELDS(F)                  \
+    F(1, value, const char *, id)                 \
+    F(2, value, int32_t, type)                    \
+    F(3, value, int64_t, created_at)              \
+    F(4, object, cri_pod_sandbox_status, sandbox) \
     F(5, objects, cri_container_status, containers)
 PROTOBUF_DEFINE(cri_full_event, CRI_FULL_EVENT_FIELDS);
 
@@ -47,7 +48,8 @@ struct cri_events {
     size_t subscribers_len;
     bool is_watching; /* It ends with the first scan that has no subscriber. */
     struct dir_watch watch;
-    struct map subjects; /* by ID */
+    struct loop_timer pause; /* after a scan */
+    struct map subjects;     /* by ID */
 };
 
 /* ---- sending ---- */
@@ -65,17 +67,23 @@ static void event_subscriber_on_cancel(void *user)
     event_subscriber_end(user, GRPC_CANCELLED, "context canceled");
 }
 
-static void cri_event_describe_pod(struct cri *c, struct arena *arena, struct cri_full_event *event)
+/* A sandbox that has gone gets no status at all, because Falco crashes on an incomplete one. */
+static void cri_event_describe_pod(struct cri *c, const char *sandbox_id, struct arena *arena,
+                                   struct cri_full_event *event)
 {
     const struct rt_sandbox_list sandboxes = c->sandboxes->ops->list(c->sandboxes, NULL);
     const struct rt_container_list containers = c->containers->ops->list(c->containers, NULL);
     struct cri_container_status *items = arena_alloc(arena, (containers.len + 1) * sizeof(*items));
 
-    for (size_t i = 0; i < sandboxes.len; i++)
-        if (str_eq(sandboxes.items[i].id, event->sandbox.id))
-            event->sandbox = cri_describe_sandbox(c, &sandboxes.items[i], arena);
+    for (size_t i = 0; i < sandboxes.len; i++) {
+        if (!str_eq(sandboxes.items[i].id, sandbox_id))
+            continue;
+        const struct cri_pod_sandbox_status status = cri_describe_sandbox(c, &sandboxes.items[i], arena);
+
+        event->sandbox = arena_copy(arena, &status, sizeof(status));
+    }
     for (size_t i = 0; items && i < containers.len; i++)
-        if (str_eq(containers.items[i]->sandbox_id, event->sandbox.id))
+        if (str_eq(containers.items[i]->sandbox_id, sandbox_id))
             items[event->containers.len++] = cri_describe_container(c, containers.items[i], arena, NULL);
     event->containers.items = items;
 }
@@ -85,13 +93,10 @@ static void cri_event_send(struct cri_events *e, const char *id, const char *san
     if (!e->subscribers_len)
         return;
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_GRPC_ARENA_BYTES);
-    struct cri_full_event event = { .id = id,
-                                    .type = type,
-                                    .created_at = clock_wall_ns(),
-                                    .sandbox = { .id = sandbox_id, .state = RT_SANDBOX_NOTREADY } };
+    struct cri_full_event event = { .id = id, .type = type, .created_at = clock_wall_ns() };
     struct event_subscriber *s;
 
-    cri_event_describe_pod(e->cri, arena, &event);
+    cri_event_describe_pod(e->cri, sandbox_id, arena, &event);
     list_each(s, &e->subscribers, struct event_subscriber, node)
         if (grpc_call_backlog_bytes(s->call) > EVENT_BACKLOG_BYTES)
             event_subscriber_end(s, GRPC_RESOURCE_EXHAUSTED, "the client reads its events too slowly");
@@ -135,7 +140,8 @@ static void cri_events_observe_all(struct cri_events *e)
     for (size_t i = 0; i < containers.len; i++) {
         const struct rt_container *x = containers.items[i];
 
-        if (x->state == RT_CONTAINER_NONE) /* It is still being created. */
+        /* It is still being created, or its sandbox has appeared during this scan. */
+        if (x->state == RT_CONTAINER_NONE || (!map_get(&e->subjects, x->id) && !map_get(&e->subjects, x->sandbox_id)))
             continue;
         struct event_subject *s = cri_events_observe(e, x->id, x->sandbox_id);
 
@@ -198,20 +204,32 @@ static void cri_events_unwatch(struct cri_events *e)
 {
     if (TAKE(e->is_watching, false))
         dir_watch_done(&e->watch);
+    loop_timer_stop(&e->pause);
     map_destroy(&e->subjects, event_subject_free);
+}
+
+static void cri_events_on_pause_end(struct loop_timer *t)
+{
+    dir_watch_wait(&container_of(t, struct cri_events, pause)->watch, RESCAN_MS);
 }
 
 static void cri_events_on_images(void *user, const struct err *images_err, const void *result)
 {
     struct cri_events *e = user;
+    const int64_t began_ms = clock_boot_ms();
     struct err err = ERR_INIT;
 
     (void)images_err; /* The statuses then have image IDs in place of digests. */
     (void)result;
-    if (e->subscribers_len)
-        dir_watch_wait(&e->watch, cri_events_scan(e, &err) < 0 ? SCAN_RETRY_MS : RESCAN_MS);
-    else
+    if (!e->subscribers_len) {
         cri_events_unwatch(e);
+    } else if (cri_events_scan(e, &err) < 0) {
+        dir_watch_wait(&e->watch, SCAN_RETRY_MS);
+    } else {
+        const int64_t pause_ms = PAUSE_FACTOR * (clock_boot_ms() - began_ms);
+
+        loop_timer_start(&e->pause, pause_ms < SCAN_RETRY_MS ? pause_ms : SCAN_RETRY_MS);
+    }
 }
 
 /* Listing the images reloads their index. */
@@ -264,6 +282,7 @@ void cri_container_events(void *user, struct grpc_call *call, const void *reques
         c->events = NEW(struct cri_events);
         c->events->cri = c;
         list_init(&c->events->subscribers);
+        loop_timer_init(&c->events->pause, c->loop, "cri events", cri_events_on_pause_end);
     }
     if (c->events->subscribers_len == SUBSCRIBERS_MAX) {
         grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "there are already %d event streams", SUBSCRIBERS_MAX);

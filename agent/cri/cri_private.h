@@ -9,6 +9,7 @@
 #include "base/grpc_server.h"
 #include "base/list.h"
 #include "base/loop.h"
+#include "base/map.h"
 #include "base/str.h"
 #include "container/manager.h"
 #include "cri/cri.h"
@@ -42,6 +43,7 @@ struct cri {
     struct credentials *credentials;
     struct server *streams;    /* the streaming server (cri_exec.c); NULL until first used */
     struct cri_events *events; /* NULL until first used */
+    struct map signalled;      /* the IDs of the running containers to which StopContainer has sent their stop signal */
     struct list tickets;
     struct list teardowns;        /* the queue of struct cri_teardown */
     struct loop_timer idle_timer; /* runs while no client is connected */

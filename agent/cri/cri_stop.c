@@ -59,6 +59,7 @@ static const struct rt_container *cri_stop_find(struct cri_stop *s)
         return x;
     if (x)
         err_clear(&err);
+    (void)map_remove(&s->cri->signalled, s->id);
     cri_stop_end(s, &err);
     return NULL;
 }
@@ -124,5 +125,8 @@ void cri_stop_container(void *user, struct grpc_call *call, const void *request)
         loop_timer_start(&s->kill, q->timeout * 1000);
     int signum = SIGTERM;
     (void)signal_name_parse(str_or(x->stop_signal, "SIGTERM"), &signum);
-    cri_stop_signal(s, q->timeout > 0 ? signum : SIGKILL);
+    if (q->timeout <= 0)
+        cri_stop_signal(s, SIGKILL);
+    else if (!map_put(&s->cri->signalled, s->id, s->cri)) /* Many programs abort their shutdown at a second signal. */
+        cri_stop_signal(s, signum);
 }

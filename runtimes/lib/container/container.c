@@ -23,6 +23,7 @@
 #define EXIT_UNKNOWN     137
 #define KILL_TIMEOUT_MS  10000
 #define RETRY_MS         1000
+#define RECENT_START_NS  (5 * NS_PER_S)
 
 /* ---- state ---- */
 
@@ -375,7 +376,10 @@ static int container_adopt(void *object, struct err *err)
     }
     if (!r->made || r->refused)
         return 0;
-    if (r->starting_wall_ns && !r->started_wall_ns && runtime_command_has_started(c->s, r->runtime, r->id) > 0) {
+    /* An observer leaves a recent start to the agent, which is about to record its result. */
+    const bool is_starting = c->s->objects.observed && clock_wall_ns() - r->starting_wall_ns < RECENT_START_NS;
+    if (r->starting_wall_ns && !r->started_wall_ns && !is_starting &&
+        runtime_command_has_started(c->s, r->runtime, r->id) > 0) {
         r->started_wall_ns = r->starting_wall_ns;
         container_save(c);
     }
