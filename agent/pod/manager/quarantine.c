@@ -190,6 +190,7 @@ void pods_quarantine_set(struct pods *p, struct k8s_object *object)
         w->orphan_grace_ms = (struct opt_i64){ .has = true, .value = deletion_grace_ms(pod) };
     if (pod->metadata.deletion_timestamp.has)
         worker_remove_source(w);
+    pods_notify_change(p, pod->metadata.uid);
 }
 
 void pods_quarantine_remove(struct pods *p, const char *uid)
@@ -198,6 +199,7 @@ void pods_quarantine_remove(struct pods *p, const char *uid)
 
     if (!q)
         return;
+    pods_notify_change(p, uid);
     q->is_removed = true;
     loop_timer_start(&q->step, 0);
 }

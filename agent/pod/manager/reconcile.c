@@ -166,8 +166,7 @@ void reconcile_pod(struct pod_worker *w)
     worker_index(w, is_finished(w, stage));
     update_probes(w, arena);
     metric_observe(&pods_work_seconds, (double)(clock_boot_ns() - now.boot_ns) / NS_PER_S, "sync");
-    if (w->pods->on_changed)
-        w->pods->on_changed(w->pods->changed_user, w->record->uid);
+    pods_notify_change(w->pods, w->record->uid);
     if (w->pods->on_reconciled)
         w->pods->on_reconciled(w->pods->reconciled_user, w->record->uid);
 }

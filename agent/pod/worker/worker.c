@@ -194,8 +194,13 @@ void worker_free(struct pod_worker *w)
     free(w);
     pods_wake_waiting(p);
     qos_cgroups_update(p);
-    if (p->on_changed && !p->is_stopped)
-        p->on_changed(p->changed_user, record->uid);
+    pods_notify_change(p, record->uid);
     if (p->on_gone && !p->is_stopped)
         p->on_gone(p->gone_user, record->uid, record->namespace_, record->name);
+}
+
+void pods_notify_change(const struct pods *p, const char *uid)
+{
+    if (p->on_changed && !p->is_stopped)
+        p->on_changed(p->changed_user, uid);
 }

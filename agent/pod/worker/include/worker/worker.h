@@ -196,3 +196,4 @@ static inline struct pod_cluster *worker_cluster(const struct pod_worker *w)
 {
     return pods_cluster_of(w->pods, worker_pod(w));
 }
+void pods_notify_change(const struct pods *p, const char *uid); /* See pods_on_changed(). */
