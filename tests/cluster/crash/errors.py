@@ -163,9 +163,9 @@ class Sweep:
         return "\n    ".join(f"pod {name} stays: {pod['status']}" for name, pod in self.list_pods().items()) or True
 
     def has_no_records(self):
-        """A pod's record is the last thing of it that the agent removes."""
-        left = [path.name for path in (self.node.directory / "state/pods").iterdir()]
-        return f"the records of these pods stay: {left}" if left else True
+        """A pod's record and its logs are the last things of it that the agent removes."""
+        left = [path.name for part in ("state/pods", "logs") for path in (self.node.directory / part).iterdir()]
+        return f"the records or logs of these pods stay: {left}" if left else True
 
     def run_pods(self):
         lives = []
