@@ -89,7 +89,7 @@ void pod_plan_done(struct pod_plan *p)
     *p = (struct pod_plan){ .actions = NULL };
 }
 
-/* When a promise about time falls due that no event announces. */
+/* Schedules a pass for each deadline, because no event reports that one has expired. */
 static void plan_wakes(struct planner *p)
 {
     const struct k8s_pod *pod = p->pod;
@@ -444,7 +444,7 @@ static void plan_containers(struct planner *p)
             gate_open = gate_open && (p->initialized || !container_traits(c.kind)->blocks_next);
             continue;
         }
-        if (!gate_open && c.kind != CONTAINER_EPHEMERAL && s != SITUATION_LOST) { /* who is lost goes in any case */
+        if (!gate_open && c.kind != CONTAINER_EPHEMERAL && s != SITUATION_LOST) { /* A lost run does not wait. */
             planner_wait(p, rec, "the init containers and sidecars before it");
             if (s == SITUATION_AGAIN) /* Its status shows CrashLoopBackOff until then. */
                 planner_wake_at(p, restart_due_boot_ns(rec, p->policy));
