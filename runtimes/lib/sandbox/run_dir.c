@@ -121,8 +121,9 @@ int rt_run_dir_remove(const char *path, struct err *err)
         return errno == ENOENT ? 0 : err_errno(err, errno, "%s", path);
     if (!(st.stx_attributes & STATX_ATTR_MOUNT_ROOT))
         return 0;
-    if (mount_table_read(&table, err) < 0)
-        return err->code;
+    const int r = mount_table_read(&table, err);
+    if (r < 0)
+        return r;
     if (run_dir_is_ours(mount_table_find(&table, st.stx_mnt_id)) && umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) < 0)
         return err_errno(err, errno, "unmount %s", path);
     return 0;

@@ -231,17 +231,14 @@ static void sandbox_find_files(struct sandbox *b)
 /* The run directory outlives its mounts in a restarted container, and across systemd's soft reboot. */
 static bool sandbox_has_lost_mounts(const struct sandbox *b)
 {
-    const struct rt_sandbox_place *p = &b->place;
-    const char *const paths[] = { p->net_ns,  p->ipc_ns, p->uts_ns,
-                                  p->user_ns, p->pid_ns, b->record.own_ipc ? p->shm_dir : NULL };
+    const char *const paths[] = { b->place.net_ns, b->place.ipc_ns, b->place.uts_ns, b->place.user_ns,
+                                  b->place.pid_ns, b->shm_path,     b->files_path };
     bool is_mounted;
 
-    for (size_t i = 0; i < ARRAY_LEN(paths); i++) {
-        const int r = paths[i] ? run_dir_is_mount_point(paths[i], &is_mounted, NULL) : 0;
-        if (r == -ENOENT || (paths[i] && r == 0 && !is_mounted))
+    for (size_t i = 0; i < ARRAY_LEN(paths); i++)
+        if (paths[i] && run_dir_is_mount_point(paths[i], &is_mounted, NULL) == 0 && !is_mounted)
             return true;
-    }
-    return path_presence(b->resolv_path, NULL) == PATH_ABSENT;
+    return false;
 }
 
 static int sandbox_adopt(void *object, struct err *err)
