@@ -2,8 +2,10 @@
 /* All sandboxes: the table of calls, the start and the end of the component, list. */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdlib.h>
 #include <sys/mount.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -231,12 +233,17 @@ static void sandbox_find_files(struct sandbox *b)
 /* The run directory outlives its mounts in a restarted container, and across systemd's soft reboot. */
 static bool sandbox_has_lost_mounts(const struct sandbox *b)
 {
-    const char *const paths[] = { b->place.net_ns, b->place.ipc_ns, b->place.uts_ns, b->place.user_ns,
-                                  b->place.pid_ns, b->shm_path,     b->files_path };
+    const char *const namespaces[] = { b->place.net_ns, b->place.ipc_ns, b->place.uts_ns, b->place.user_ns,
+                                       b->place.pid_ns };
+    const char *const dirs[] = { b->shm_path, b->files_path };
+    struct statfs fs;
     bool is_mounted;
 
-    for (size_t i = 0; i < ARRAY_LEN(paths); i++)
-        if (paths[i] && run_dir_is_mount_point(paths[i], &is_mounted, NULL) == 0 && !is_mounted)
+    for (size_t i = 0; i < ARRAY_LEN(namespaces); i++)
+        if (namespaces[i] && statfs(namespaces[i], &fs) == 0 && fs.f_type != NSFS_MAGIC)
+            return true;
+    for (size_t i = 0; i < ARRAY_LEN(dirs); i++)
+        if (run_dir_is_mount_point(dirs[i], &is_mounted, NULL) == 0 && !is_mounted)
             return true;
     return false;
 }

@@ -530,7 +530,7 @@ int pause_spawn(const struct sandbox *b, const char *selinux_label, int64_t *ret
 
 static int pause_start(const struct sandbox *b, struct sandbox_operation *o, struct err *err)
 {
-    int64_t pid;
+    int64_t pid = 0;
     int r = pause_spawn(b, b->pause_label, &pid, err);
 
     if (r < 0)

@@ -41,7 +41,7 @@ FACT(a_sandbox_keeps_its_handler_beyond_the_agent)
     assert_int_equal(path_remove_tree(fact_folder(), &err), 0);
 }
 
-FACT(a_sandbox_whose_namespace_is_no_longer_mounted_is_not_ready)
+FACT(a_sandbox_whose_namespace_or_files_are_no_longer_mounted_is_not_ready)
 {
     const struct rt_sandboxes_config config = { .name = "test", .run_dir = fact_folder() };
     struct sandbox_record r = {
@@ -56,9 +56,14 @@ FACT(a_sandbox_whose_namespace_is_no_longer_mounted_is_not_ready)
     assert_int_equal(symlink("/proc/self/ns/net", fact_path("sandboxes/intact/ns/net")), 0);
     r.id = r.uid = "intact";
     assert_int_equal(rt_record_write(&sandbox_kind, fact_path("sandboxes/intact"), &r, NULL), 0);
+    assert_int_equal(path_mkdirs(fact_path("sandboxes/host/files"), 0700, NULL), 0);
+    r.id = r.uid = "host";
+    r.own_network = false;
+    assert_int_equal(rt_record_write(&sandbox_kind, fact_path("sandboxes/host"), &r, NULL), 0);
     assert_int_equal(loop_new(&loop, NULL), 0);
     assert_int_equal(rt_sandboxes_new(loop, &config, &sandboxes, NULL), 0);
     assert_int_equal(rt_sandboxes_place(sandboxes, "lost")->state, RT_SANDBOX_NOTREADY);
+    assert_int_equal(rt_sandboxes_place(sandboxes, "host")->state, RT_SANDBOX_NOTREADY);
     assert_int_equal(rt_sandboxes_place(sandboxes, "intact")->state, RT_SANDBOX_READY);
     rt_sandboxes_free(sandboxes);
     loop_free(loop);
