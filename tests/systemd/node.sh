@@ -57,6 +57,8 @@ connect_machine() {
 }
 
 release_machine() {
+	! grep -sqE '^(BUG|Kernel panic)' "$dir/machine.log" ||
+		{ echo "the kernel of $node has failed:" && head -n 40 "$dir/machine.log"; } >>"$cluster/unexpected-exits"
 	inside nft delete table ip "uml$index" 2>/dev/null || :
 	inside ip -force -batch - 2>/dev/null <<-END || :
 		route delete 10.$((100 + index)).0.0/16
@@ -65,6 +67,8 @@ release_machine() {
 	END
 }
 
+# io_uring is off because libuv uses it, and a fork then corrupts the memory of Linux 7.2: UML's set_ptes() maps the wrong pages
+# when it copies three or more entries at once. Nothing else in this kernel maps large folios.
 boot_machine() {
 	local kernel disk deadline
 	kernel=$("$systemd_tests/build-kernel")
@@ -74,7 +78,7 @@ boot_machine() {
 		nsenter --net="$NETNS" -- env TMPDIR=/dev/shm "$kernel" "mem=${NODE_MEMORY:-2048}M" ncpus=2 seccomp=on \
 		"ubd0=$dir/disk.cow,$disk" root=/dev/ubda rw "uml_dir=$dir" con=null con0=null,fd:1 quiet net.ifnames=0 \
 		"vec0:transport=raw,ifname=uml$index,depth=128,mac=02:00:0a:4d:00:0$index" \
-		"systemd.hostname=$node" "systemd.setenv=ADDRESS=$address"
+		sysctl.kernel.io_uring_disabled=2 "systemd.hostname=$node" "systemd.setenv=ADDRESS=$address"
 	deadline=$((SECONDS + 300))
 	until [[ $(connect 'echo up' </dev/null 2>&1) == up ]]; do
 		process_alive "$dir" machine && ((SECONDS < deadline)) || die "the machine does not boot: $(tail "$dir/machine.log")"
