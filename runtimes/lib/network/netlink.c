@@ -31,7 +31,7 @@
 #define LINK_GROUP 0x4f415253u
 
 #define WAIT_UP_NS INT64_C(2000000000)
-enum { LIST_TRIES = 1000, ANSWER_SECONDS = 10, REQUEST_BYTES = 4096, ANSWER_BYTES = 32 * 1024 };
+enum { ANSWER_SECONDS = 10, REQUEST_BYTES = 4096, ANSWER_BYTES = 32 * 1024 };
 
 struct netlink {
     struct mnl_socket *socket;
@@ -116,7 +116,7 @@ struct netlink *netlink_close(struct netlink *nl)
     return NULL;
 }
 
-static struct nlmsghdr *netlink_begin(struct netlink *nl, uint16_t type, uint16_t flags, const void *body, size_t len)
+struct nlmsghdr *netlink_begin(struct netlink *nl, uint16_t type, uint16_t flags, const void *body, size_t len)
 {
     memset(nl->request, 0, sizeof(nl->request));
     struct nlmsghdr *h = mnl_nlmsg_put_header(nl->request);
@@ -127,8 +127,7 @@ static struct nlmsghdr *netlink_begin(struct netlink *nl, uint16_t type, uint16_
     return h;
 }
 
-/* Sends and waits for the acknowledgement; cb gets the messages before it. Returns 0 or the kernel's -errno. */
-static int talk(struct netlink *nl, const struct nlmsghdr *h, mnl_cb_t cb, void *user)
+int netlink_talk(struct netlink *nl, const struct nlmsghdr *h, netlink_message_fn cb, void *user)
 {
     unsigned port = mnl_socket_get_portid(nl->socket);
     if (mnl_socket_sendto(nl->socket, h, h->nlmsg_len) < 0)
@@ -185,7 +184,7 @@ int netlink_get_link(struct netlink *nl, const char *link, struct netlink_link *
     struct nlmsghdr *h = netlink_begin(nl, RTM_GETLINK, 0, &m, sizeof(m));
     *ret = (struct netlink_link){ .index = 0 };
     mnl_attr_put_strz(h, IFLA_IFNAME, link);
-    int r = talk(nl, h, take_link, ret);
+    int r = netlink_talk(nl, h, take_link, ret);
     if (r == 0 && ret->index == 0)
         r = -ENODEV;
     return r < 0 ? err_errno(err, -r, "find network interface %s", link) : 0;
@@ -210,7 +209,7 @@ int netlink_set_mac(struct netlink *nl, int index, const uint8_t mac[NETLINK_MAC
     struct nlmsghdr *h = netlink_begin(nl, RTM_SETLINK, 0, &m, sizeof(m));
     mnl_attr_put(h, IFLA_ADDRESS, NETLINK_MAC_BYTES, mac);
     effect("link hardware address");
-    int r = talk(nl, h, NULL, NULL);
+    int r = netlink_talk(nl, h, NULL, NULL);
     return r < 0 ? err_errno(err, -r, "set the hardware address of network interface %d", index) : 0;
 }
 
@@ -236,9 +235,9 @@ int netlink_bridges(struct netlink *nl, uint32_t group, struct netlink_bridges *
     struct bridges_search search;
     int r = -EINTR;
     /* A list that changed while it was read is read again. */
-    for (int i = 0; r == -EINTR && i < LIST_TRIES; i++) {
+    for (int i = 0; r == -EINTR && i < NETLINK_DUMP_TRIES; i++) {
         search = (struct bridges_search){ .group = group };
-        r = talk(nl, netlink_begin(nl, RTM_GETLINK, NLM_F_DUMP, &m, sizeof(m)), take_bridge, &search);
+        r = netlink_talk(nl, netlink_begin(nl, RTM_GETLINK, NLM_F_DUMP, &m, sizeof(m)), take_bridge, &search);
     }
     *ret = search.found;
     return r < 0 ? err_errno(err, -r, "list network interfaces") : 0;
@@ -279,14 +278,14 @@ unsigned netlink_mtu_at(struct netlink *nl, const char *address, unsigned most)
     s.len = ip_parse(address, s.bytes);
     const struct ifaddrmsg m = { .ifa_family = s.len == 4 ? AF_INET : AF_INET6 };
     int r = -EINTR;
-    for (int i = 0; s.len > 0 && r == -EINTR && i < LIST_TRIES; i++) {
+    for (int i = 0; s.len > 0 && r == -EINTR && i < NETLINK_DUMP_TRIES; i++) {
         s.links_len = 0;
-        r = talk(nl, netlink_begin(nl, RTM_GETADDR, NLM_F_DUMP, &m, sizeof(m)), take_address, &s);
+        r = netlink_talk(nl, netlink_begin(nl, RTM_GETADDR, NLM_F_DUMP, &m, sizeof(m)), take_address, &s);
     }
     for (size_t i = 0; i < s.links_len; i++) {
         const struct ifinfomsg which = { .ifi_index = s.links[i] };
         struct netlink_link link = { .mtu = most };
-        if (talk(nl, netlink_begin(nl, RTM_GETLINK, 0, &which, sizeof(which)), take_link, &link) == 0 &&
+        if (netlink_talk(nl, netlink_begin(nl, RTM_GETLINK, 0, &which, sizeof(which)), take_link, &link) == 0 &&
             link.mtu < most)
             most = link.mtu;
     }
@@ -322,7 +321,7 @@ int netlink_add_bridge(struct netlink *nl, const char *name, const uint8_t mac[6
     struct nlattr *info = mnl_attr_nest_start(h, IFLA_LINKINFO);
     mnl_attr_put_strz(h, IFLA_INFO_KIND, "bridge");
     mnl_attr_nest_end(h, info);
-    int r = talk(nl, h, NULL, NULL);
+    int r = netlink_talk(nl, h, NULL, NULL);
     return r < 0 ? err_errno(err, -r, "create bridge %s", name) : 0;
 }
 
@@ -336,7 +335,7 @@ int netlink_disable_snooping(struct netlink *nl, int index, struct err *err)
     mnl_attr_put_u8(h, IFLA_BR_MCAST_SNOOPING, 0);
     mnl_attr_nest_end(h, data);
     mnl_attr_nest_end(h, info);
-    const int r = talk(nl, h, NULL, NULL);
+    const int r = netlink_talk(nl, h, NULL, NULL);
     return r < 0 ? err_errno(err, -r, "disable multicast snooping on bridge %d", index) : 0;
 }
 
@@ -369,7 +368,7 @@ int netlink_add_veth(struct netlink *nl, const struct netlink_veth *veth, struct
     mnl_attr_nest_end(h, peer);
     mnl_attr_nest_end(h, data);
     mnl_attr_nest_end(h, info);
-    int r = talk(nl, h, NULL, NULL);
+    int r = netlink_talk(nl, h, NULL, NULL);
     if (r == -EXFULL)
         return err_set(err, r, "the bridge is full: Linux allows 1023 ports, and each pod needs one");
     return r < 0 ? err_errno(err, -r, "create the pod's network interface %s (%s on the host)", veth->peer_name,
@@ -390,11 +389,11 @@ int netlink_set_port(struct netlink *nl, int index, const uint8_t mac[6], struct
     mnl_attr_put_u8(h, IFLA_BRPORT_LOCKED, 1);
     mnl_attr_nest_end(h, port);
     effect("bridge port");
-    int r = talk(nl, h, NULL, NULL);
+    int r = netlink_talk(nl, h, NULL, NULL);
     if (r == 0) { /* the one hardware address behind the port: it never expires, and the port learns no others */
         h = netlink_begin(nl, RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_REPLACE, &only, sizeof(only));
         mnl_attr_put(h, NDA_LLADDR, NETLINK_MAC_BYTES, mac);
-        r = talk(nl, h, NULL, NULL);
+        r = netlink_talk(nl, h, NULL, NULL);
     }
     return r < 0 ? err_errno(err, -r, "set up bridge port %d", index) : 0;
 }
@@ -408,7 +407,7 @@ int netlink_disable_ipv6_address(struct netlink *nl, int index, struct err *err)
     mnl_attr_put_u8(h, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE);
     mnl_attr_nest_end(h, ipv6);
     mnl_attr_nest_end(h, families);
-    const int r = talk(nl, h, NULL, NULL);
+    const int r = netlink_talk(nl, h, NULL, NULL);
     return r < 0 && r != -EAFNOSUPPORT ? err_errno(err, -r, "disable the IPv6 address of network interface %d", index)
                                        : 0;
 }
@@ -417,7 +416,7 @@ int netlink_set_up(struct netlink *nl, int index, struct err *err)
 {
     struct ifinfomsg m = { .ifi_family = AF_UNSPEC, .ifi_index = index, .ifi_flags = IFF_UP, .ifi_change = IFF_UP };
     effect("link up");
-    int r = talk(nl, netlink_begin(nl, RTM_NEWLINK, 0, &m, sizeof(m)), NULL, NULL);
+    int r = netlink_talk(nl, netlink_begin(nl, RTM_NEWLINK, 0, &m, sizeof(m)), NULL, NULL);
     return r < 0 ? err_errno(err, -r, "bring network interface %d up", index) : 0;
 }
 
@@ -429,7 +428,7 @@ int netlink_add_address(struct netlink *nl, int index, uint32_t address, unsigne
     mnl_attr_put_u32(h, IFA_ADDRESS, htonl(address));
     mnl_attr_put_u32(h, IFA_BROADCAST, htonl(address | UINT32_MAX >> prefix_len));
     effect("link address");
-    int r = talk(nl, h, NULL, NULL);
+    int r = netlink_talk(nl, h, NULL, NULL);
     return r < 0 && r != -EEXIST ? err_errno(err, -r, "add an address to network interface %d", index) : 0;
 }
 
@@ -439,7 +438,7 @@ int netlink_delete_address(struct netlink *nl, int index, uint32_t address, stru
     struct nlmsghdr *h = netlink_begin(nl, RTM_DELADDR, 0, &m, sizeof(m));
     mnl_attr_put_u32(h, IFA_LOCAL, htonl(address));
     effect("link address removal");
-    int r = talk(nl, h, NULL, NULL);
+    int r = netlink_talk(nl, h, NULL, NULL);
     return r < 0 && r != -EADDRNOTAVAIL ? err_errno(err, -r, "remove the old address from network interface %d", index)
                                         : 0;
 }
@@ -464,7 +463,7 @@ int netlink_limit_rate(struct netlink *nl, int index, uint64_t bits, struct err 
         mnl_attr_put_u64(h, TCA_TBF_RATE64, rate);
     mnl_attr_nest_end(h, options);
     effect("link rate");
-    int r = talk(nl, h, NULL, NULL);
+    int r = netlink_talk(nl, h, NULL, NULL);
     return r < 0 ? err_errno(err, -r, "limit the bandwidth of network interface %d", index) : 0;
 }
 
@@ -479,7 +478,7 @@ int netlink_add_default_route(struct netlink *nl, int index, uint32_t gateway, s
     mnl_attr_put_u32(h, RTA_GATEWAY, htonl(gateway));
     mnl_attr_put_u32(h, RTA_OIF, (uint32_t)index);
     effect("default route");
-    int r = talk(nl, h, NULL, NULL);
+    int r = netlink_talk(nl, h, NULL, NULL);
     return r < 0 ? err_errno(err, -r, "set the default route") : 0;
 }
 
@@ -500,7 +499,7 @@ static int change_route(struct netlink *nl, uint16_t type, uint16_t flags, const
     mnl_attr_put_u32(h, RTA_DST, htonl(r->network));
     mnl_attr_put_u32(h, RTA_GATEWAY, htonl(r->gateway));
     effect("route to other pods");
-    return talk(nl, h, NULL, NULL);
+    return netlink_talk(nl, h, NULL, NULL);
 }
 
 int netlink_add_route(struct netlink *nl, const struct netlink_route *r)
@@ -547,9 +546,9 @@ int netlink_routes(struct netlink *nl, struct netlink_route **ret, size_t *ret_l
     struct routes_found f = { .items = NULL };
     int r = -EINTR;
 
-    for (int i = 0; r == -EINTR && i < LIST_TRIES; i++) {
+    for (int i = 0; r == -EINTR && i < NETLINK_DUMP_TRIES; i++) {
         f.len = 0;
-        r = talk(nl, netlink_begin(nl, RTM_GETROUTE, NLM_F_DUMP, &m, sizeof(m)), take_route, &f);
+        r = netlink_talk(nl, netlink_begin(nl, RTM_GETROUTE, NLM_F_DUMP, &m, sizeof(m)), take_route, &f);
     }
     if (r < 0) {
         free(f.items);
@@ -565,7 +564,7 @@ int netlink_delete_link(struct netlink *nl, const char *name, struct err *err)
     struct ifinfomsg m = { .ifi_family = AF_UNSPEC };
     struct nlmsghdr *h = netlink_begin(nl, RTM_DELLINK, 0, &m, sizeof(m));
     mnl_attr_put_strz(h, IFLA_IFNAME, name);
-    int r = talk(nl, h, NULL, NULL);
+    int r = netlink_talk(nl, h, NULL, NULL);
     return r < 0 && r != -ENODEV ? err_errno(err, -r, "delete network interface %s", name) : 0;
 }
 
@@ -576,13 +575,13 @@ int netlink_delete_links(struct netlink *nl, const char *const *names, size_t le
         struct nlmsghdr *h = netlink_begin(nl, RTM_SETLINK, 0, &m, sizeof(m));
         mnl_attr_put_strz(h, IFLA_IFNAME, names[i]);
         mnl_attr_put_u32(h, IFLA_GROUP, LINK_GROUP);
-        int r = talk(nl, h, NULL, NULL);
+        int r = netlink_talk(nl, h, NULL, NULL);
         if (r < 0 && r != -ENODEV)
             return err_errno(err, -r, "mark network interface %s for deletion", names[i]);
     }
     struct nlmsghdr *h = netlink_begin(nl, RTM_DELLINK, 0, &m, sizeof(m));
     mnl_attr_put_u32(h, IFLA_GROUP, LINK_GROUP);
-    int r = talk(nl, h, NULL, NULL);
+    int r = netlink_talk(nl, h, NULL, NULL);
     return r < 0 && r != -ENODEV ? err_errno(err, -r, "delete %zu network interfaces", len) : 0;
 }
 

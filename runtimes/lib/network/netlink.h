@@ -21,6 +21,15 @@ int netlink_open_in(int netns_fd, struct netlink **ret, struct err *err); /* in 
 struct netlink *netlink_close(struct netlink *nl);                        /* NULL */
 DEFINE_CLEANUP(struct netlink *, netlink_close)
 
+struct nlmsghdr;
+/* Starts a request of at most 4 KiB in the connection's buffer. The caller appends attributes. */
+struct nlmsghdr *netlink_begin(struct netlink *nl, uint16_t type, uint16_t flags, const void *body, size_t len);
+/* Sends a request and waits for the acknowledgement. cb may be NULL; it gets the messages before that, and returns an
+ * MNL_CB_ value. Returns 0 or the kernel's -errno. -EINTR: a dump changed while it was read, and must be repeated. */
+typedef int (*netlink_message_fn)(const struct nlmsghdr *h, void *user);
+int netlink_talk(struct netlink *nl, const struct nlmsghdr *h, netlink_message_fn cb, void *user);
+enum { NETLINK_DUMP_TRIES = 1000 };
+
 #define NETLINK_MAC_BYTES 6
 struct netlink_link {
     int index;
