@@ -6,32 +6,8 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "k8s/label_selector.h"
 #include "pem_certificates.h"
-
-static bool label_requirement_holds(const struct k8s_label_selector_requirement *r, const struct json_map *labels)
-{
-    const char *value = r->key ? json_map_get(labels, r->key) : NULL;
-    bool listed = false;
-
-    for (size_t i = 0; value && i < r->values.len; i++)
-        listed = listed || str_eq(r->values.items[i], value);
-    return (str_eq(r->operator, "In") && listed) || (str_eq(r->operator, "NotIn") && !listed) ||
-           (str_eq(r->operator, "Exists") && value) || (str_eq(r->operator, "DoesNotExist") && !value);
-}
-
-/* An absent selector matches nothing, and an empty one matches everything. */
-static bool label_selector_matches(const struct k8s_label_selector *selector, const struct json_map *labels)
-{
-    if (!selector)
-        return false;
-    for (size_t i = 0; i < selector->match_labels.len; i++)
-        if (!str_eq(json_map_get(labels, selector->match_labels.items[i].key), selector->match_labels.items[i].value))
-            return false;
-    for (size_t i = 0; i < selector->match_expressions.len; i++)
-        if (!label_requirement_holds(&selector->match_expressions.items[i], labels))
-            return false;
-    return true;
-}
 
 bool trust_anchors_selects(const struct k8s_cluster_trust_bundle_projection *source,
                            const struct k8s_cluster_trust_bundle *bundle)
@@ -39,7 +15,7 @@ bool trust_anchors_selects(const struct k8s_cluster_trust_bundle_projection *sou
     if (source->name)
         return str_eq(source->name, bundle->metadata.name);
     return source->signer_name && str_eq(source->signer_name, bundle->spec.signer_name) &&
-           label_selector_matches(source->label_selector, &bundle->metadata.labels);
+           k8s_label_selector_matches(source->label_selector, &bundle->metadata.labels);
 }
 
 char *trust_anchors_key(const struct k8s_cluster_trust_bundle_projection *source)

@@ -16,6 +16,8 @@
 #include "k8s/kinds.h"
 #include "k8s/lease.h"
 #include "k8s/meta.h"
+#include "k8s/namespace.h"
+#include "k8s/network_policy.h"
 #include "k8s/node.h"
 #include "k8s/persistent_volume.h"
 #include "k8s/pod.h"
@@ -228,6 +230,15 @@ JSON_TYPE(k8s_endpoint, K8S_ENDPOINT_FIELDS);
 JSON_TYPE(k8s_endpoint_port, K8S_ENDPOINT_PORT_FIELDS);
 JSON_TYPE(k8s_endpoint_slice, K8S_ENDPOINT_SLICE_FIELDS);
 
+JSON_TYPE(k8s_namespace, K8S_NAMESPACE_FIELDS);
+
+JSON_TYPE(k8s_network_policy_port, K8S_NETWORK_POLICY_PORT_FIELDS);
+JSON_TYPE(k8s_ip_block, K8S_IP_BLOCK_FIELDS);
+JSON_TYPE(k8s_network_policy_peer, K8S_NETWORK_POLICY_PEER_FIELDS);
+JSON_TYPE(k8s_network_policy_rule, K8S_NETWORK_POLICY_RULE_FIELDS);
+JSON_TYPE(k8s_network_policy_spec, K8S_NETWORK_POLICY_SPEC_FIELDS);
+JSON_TYPE(k8s_network_policy, K8S_NETWORK_POLICY_FIELDS);
+
 JSON_TYPE(k8s_service_port, K8S_SERVICE_PORT_FIELDS);
 JSON_TYPE(k8s_client_ip_config, K8S_CLIENT_IP_CONFIG_FIELDS);
 JSON_TYPE(k8s_session_affinity_config, K8S_SESSION_AFFINITY_CONFIG_FIELDS);
@@ -334,6 +345,9 @@ const struct k8s_kind k8s_kinds[K8S_KIND_NR] = {
     [K8S_KIND_SERVICE_ACCOUNT] = { "v1", "ServiceAccount", "serviceaccounts", true, &k8s_service_account_type },
     [K8S_KIND_ENDPOINT_SLICE] = { "discovery.k8s.io/v1", "EndpointSlice", "endpointslices", true,
                                   &k8s_endpoint_slice_type },
+    [K8S_KIND_NAMESPACE] = { "v1", "Namespace", "namespaces", false, &k8s_namespace_type },
+    [K8S_KIND_NETWORK_POLICY] = { "networking.k8s.io/v1", "NetworkPolicy", "networkpolicies", true,
+                                  &k8s_network_policy_type },
     [K8S_KIND_RUNTIME_CLASS] = { "node.k8s.io/v1", "RuntimeClass", "runtimeclasses", false, &k8s_runtime_class_type },
     [K8S_KIND_PERSISTENT_VOLUME] = { "v1", "PersistentVolume", "persistentvolumes", false,
                                      &k8s_persistent_volume_type },

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "k8s/label_selector.h"
+
+#include "base/str.h"
+
+static bool label_requirement_holds(const struct k8s_label_selector_requirement *r, const struct json_map *labels)
+{
+    const char *value = r->key ? json_map_get(labels, r->key) : NULL;
+    bool listed = false;
+
+    for (size_t i = 0; value && i < r->values.len; i++)
+        listed = listed || str_eq(r->values.items[i], value);
+    return (str_eq(r->operator, "In") && listed) || (str_eq(r->operator, "NotIn") && !listed) ||
+           (str_eq(r->operator, "Exists") && value) || (str_eq(r->operator, "DoesNotExist") && !value);
+}
+
+bool k8s_label_selector_matches(const struct k8s_label_selector *selector, const struct json_map *labels)
+{
+    if (!selector)
+        return false;
+    for (size_t i = 0; i < selector->match_labels.len; i++)
+        if (!str_eq(json_map_get(labels, selector->match_labels.items[i].key), selector->match_labels.items[i].value))
+            return false;
+    for (size_t i = 0; i < selector->match_expressions.len; i++)
+        if (!label_requirement_holds(&selector->match_expressions.items[i], labels))
+            return false;
+    return true;
+}
