@@ -24,6 +24,30 @@ int cidr_parse(const char *text, struct cidr *ret)
     return 0;
 }
 
+int cidr_parse_network(const char *text, struct cidr *ret)
+{
+    static const char spaces[] = " \t\r\n";
+    const char *slash = text ? strchr(text, '/') : NULL;
+    uint64_t prefix_len;
+
+    if (!slash)
+        return -EINVAL;
+    text += strspn(text, spaces);
+    AUTO(free) char *host = xstrndup(text, (size_t)(slash - text));
+    AUTO(free) char *prefix = xstrndup(slash + 1, strcspn(slash + 1, spaces));
+    const char *rest = slash + 1 + strlen(prefix);
+    const struct ip_address address = ip_address_parse(host);
+    const unsigned mapped_bits = address.len == 4 && strchr(host, ':') ? 96 : 0;
+
+    if (!address.len || rest[strspn(rest, spaces)] ||
+        str_to_u64(prefix, mapped_bits + 8U * address.len, &prefix_len) < 0 || prefix_len < mapped_bits)
+        return -EINVAL;
+    *ret = (struct cidr){ .address_len = address.len, .prefix_len = (unsigned)prefix_len - mapped_bits };
+    for (unsigned bit = 0; bit < ret->prefix_len; bit++)
+        ret->address[bit / 8] |= (unsigned char)(address.bytes[bit / 8] & 0x80 >> bit % 8);
+    return 0;
+}
+
 bool cidr_contains(const struct cidr *range, const unsigned char *address, size_t address_len)
 {
     const unsigned bytes = range->prefix_len / 8, bits = range->prefix_len % 8;

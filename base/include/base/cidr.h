@@ -13,5 +13,8 @@ struct cidr {
 
 /* Returns 0 or -EINVAL. The prefix length is required. */
 int cidr_parse(const char *text, struct cidr *ret);
+/* Parses a range of an API object, whose address follows ip_address_parse(), and clears the bits beyond the prefix.
+ * Spaces around it are ignored. Returns 0 or -EINVAL, also for NULL. */
+int cidr_parse_network(const char *text, struct cidr *ret);
 /* address is a result of ip_parse(). No range contains an address of the other family. */
 bool cidr_contains(const struct cidr *range, const unsigned char *address, size_t address_len);
