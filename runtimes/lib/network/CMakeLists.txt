@@ -5,7 +5,7 @@ oarsman_component(rt_network
   SOURCES bridge.c bridge_firewall.c bridge_masquerade.c bridge_unlink.c
           cni.c cni_collect.c cni_format.c cni_host.c cni_host_local.c cni_netns.c
           cni_records.c cni_release.c cni_status.c cni_watch.c conntrack.c netlink.c network.c nft.c nft_rules.c routes.c
-          service_rules.c services.c util_chains.c
+          nfnetlink.c nft_transaction.c service_rules.c services.c util_chains.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK rt_operation base base_io base_json
   LINK_PRIVATE PkgConfig::MNL base_state_file)

@@ -49,13 +49,12 @@ static void delete_stale_flows(struct rt_network *n, const struct ports *ports, 
     struct conntrack_flows allowed = { 0 };
     for (size_t i = 0; i < ports->len; i++) {
         const struct network_port *p = ports->items[i].port;
-        uint32_t address = 0;
-        if (p->protocol != RT_UDP || (!nft_rules_for_all_addresses(p) && address_parse(p->host_ip, &address) < 0))
-            continue;
-        uint64_t service = conntrack_end(address, p->host_port);
-        conntrack_flows_add(&allowed, service, 0);
-        if (!gone)
-            conntrack_flows_add(&allowed, service, conntrack_end(ports->items[i].address, p->container_port));
+        const struct ip_endpoint service = { ip_address_parse(nft_rules_for_all_addresses(p) ? "0.0.0.0" : p->host_ip),
+                                             (uint16_t)p->host_port };
+        const struct ip_endpoint pod = { ip_address_from_bytes(&(uint32_t){ htonl(ports->items[i].address) }, 4),
+                                         (uint16_t)p->container_port };
+        if (p->protocol == RT_UDP)
+            conntrack_flows_add(&allowed, service, &pod, !gone);
     }
     if (allowed.len)
         conntrack_sweep(n->loop, allowed);

@@ -12,20 +12,21 @@
 #include <stdint.h>
 
 #include "base/cleanup.h"
-#include "network/services.h"
+#include "base/ip.h"
 
-struct conntrack_flow { /* Each end is encoded as address << 16 | port. */
-    uint64_t service;   /* This is the original destination. Address 0 matches any address of this node. */
-    uint64_t target;    /* This is the source of the replies. */
+struct conntrack_flow {
+    /* This is the original destination. 0.0.0.0 and :: match this node's addresses of their family. */
+    struct ip_endpoint service;
+    struct ip_endpoint target; /* This is the source of the replies. */
 };
-struct conntrack_flows { /* These are the allowed flows. Target 0 stands for the service itself. */
+struct conntrack_flows { /* These are the allowed flows. An empty target stands for the service itself. */
     struct conntrack_flow *items;
     size_t len, cap;
 };
-uint64_t conntrack_end(uint32_t address, int port);
-void conntrack_flows_add(struct conntrack_flows *c, uint64_t service, uint64_t target);
-/* Returns the allowed flows of the services, sorted. */
-void conntrack_flows_of(const struct rt_service *services, size_t len, struct conntrack_flows *ret);
+/* Allows flows from service to these targets, and to no others. len may be 0. */
+void conntrack_flows_add(struct conntrack_flows *c, struct ip_endpoint service, const struct ip_endpoint *targets,
+                         size_t len);
+void conntrack_flows_sort(struct conntrack_flows *c);
 void conntrack_flows_done(struct conntrack_flows *c);
 DEFINE_CLEANUP_DONE(struct conntrack_flows, conntrack_flows_done)
 /* Returns true if a flow is in the sorted set c, or goes to none of its services. here means that the flow's

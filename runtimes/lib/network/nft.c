@@ -16,11 +16,12 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "nfnetlink.h"
+#include "nft_transaction.h"
 
 enum {
     DEADLINE_MS = 20000,
     TASK_COMM_LEN = 16,
-    MESSAGE_BYTES = 256,
     RECEIVE_BYTES = 32 * 1024,
     TYPE_NFT = NFNL_SUBSYS_NFTABLES << 8,
 };
@@ -141,126 +142,41 @@ void nft_run(struct nft_runner *r, struct nft_batch *b, char *text, nft_batch_fn
 
 /* ---- small changes ---- */
 
-struct nft_transaction {
-    char bytes[(NFT_ELEMENTS_MAX + 2) * MESSAGE_BYTES] __attribute__((aligned(NLMSG_ALIGNTO)));
-    size_t len;            /* This is the offset of the last message. */
-    struct nlmsghdr *last; /* It is NULL before the first message. */
-    size_t pending_acks;   /* This many acknowledgements are outstanding. */
-};
-
-static struct nlmsghdr *put_nft_header(char *at, int type, int flags, uint8_t family, uint16_t resource)
+static int commit_once(const struct nft_transaction *t)
 {
-    struct nlmsghdr *h = mnl_nlmsg_put_header(at);
-    h->nlmsg_type = (uint16_t)type;
-    h->nlmsg_flags = (uint16_t)(NLM_F_REQUEST | flags);
-    struct nfgenmsg *g = mnl_nlmsg_put_extra_header(h, sizeof(*g));
-    *g = (struct nfgenmsg){ .nfgen_family = family, .version = NFNETLINK_V0, .res_id = htons(resource) };
-    return h;
-}
+    AUTO(close) int fd = nft_socket_open(NULL);
 
-/* Appends a message, to which attributes may be added. The kernel acknowledges messages with NLM_F_ACK. */
-static struct nlmsghdr *put_message(struct nft_transaction *t, int type, int flags, uint8_t family, uint16_t resource)
-{
-    t->len += t->last ? t->last->nlmsg_len : 0;
-    t->last = put_nft_header(t->bytes + t->len, type, flags, family, resource);
-    t->pending_acks += (flags & NLM_F_ACK) != 0;
-    return t->last;
-}
-
-static void put_batch_marker(struct nft_transaction *t, int type)
-{
-    (void)put_message(t, type, 0, AF_UNSPEC, NFNL_SUBSYS_NFTABLES);
-}
-
-static void put_address(struct nlmsghdr *h, uint16_t type, uint32_t address)
-{
-    struct nlattr *data = mnl_attr_nest_start(h, type);
-
-    mnl_attr_put_u32(h, NFTA_DATA_VALUE, htonl(address));
-    mnl_attr_nest_end(h, data);
-}
-
-static void put_element(struct nft_transaction *t, const char *table, const char *map, const struct nft_element *e)
-{
-    struct nlmsghdr *h = put_message(t, TYPE_NFT | (e->gone ? NFT_MSG_DELSETELEM : NFT_MSG_NEWSETELEM),
-                                     NLM_F_ACK | (e->gone ? 0 : NLM_F_CREATE), NFPROTO_INET, 0);
-
-    mnl_attr_put_strz(h, NFTA_SET_ELEM_LIST_TABLE, table);
-    mnl_attr_put_strz(h, NFTA_SET_ELEM_LIST_SET, map);
-    struct nlattr *list = mnl_attr_nest_start(h, NFTA_SET_ELEM_LIST_ELEMENTS);
-    struct nlattr *item = mnl_attr_nest_start(h, NFTA_LIST_ELEM);
-    put_address(h, NFTA_SET_ELEM_KEY, e->key);
-    if (!e->gone)
-        put_address(h, NFTA_SET_ELEM_DATA, e->value);
-    mnl_attr_nest_end(h, item);
-    mnl_attr_nest_end(h, list);
-}
-
-/* The kernel has queued all acknowledgements by the time that the send returns. */
-static int nft_read_acks(struct nft_transaction *t, const struct mnl_socket *socket)
-{
-    while (t->pending_acks) {
-        ssize_t got = mnl_socket_recvfrom(socket, t->bytes, sizeof(t->bytes));
-        int n = (int)got;
-        if (got <= 0)
-            return got < 0 ? -errno : -EIO;
-        for (const struct nlmsghdr *h = (const void *)t->bytes; mnl_nlmsg_ok(h, n); h = mnl_nlmsg_next(h, &n)) {
-            const struct nlmsgerr *e = mnl_nlmsg_get_payload(h);
-            if (h->nlmsg_type == NLMSG_ERROR && e->error)
-                return e->error;
-            t->pending_acks -= h->nlmsg_type == NLMSG_ERROR && t->pending_acks;
-        }
-    }
-    return 0;
-}
-
-static int nft_transaction_commit(struct nft_transaction *t)
-{
-    struct mnl_socket *socket = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    int r = -errno;
-
-    if (!socket)
-        return r;
-    put_batch_marker(t, NFNL_MSG_BATCH_END);
-    bool sent = mnl_socket_bind(socket, 0, MNL_SOCKET_AUTOPID) == 0 &&
-                mnl_socket_sendto(socket, t->bytes, t->len + t->last->nlmsg_len) >= 0;
-    r = sent ? nft_read_acks(t, socket) : -errno;
-    (void)mnl_socket_close(socket);
-    return r;
+    return fd < 0 ? fd : nft_transaction_commit(t, fd, NULL);
 }
 
 int nft_change_elements(const char *table, const char *map, const struct nft_element *items, size_t len)
 {
-    struct nft_transaction t = { .len = 0 };
+    AUTO(nft_transaction_done) struct nft_transaction t = NFT_TRANSACTION_INIT(NFPROTO_INET, table);
 
-    put_batch_marker(&t, NFNL_MSG_BATCH_BEGIN);
-    for (size_t i = 0; i < len; i++)
-        put_element(&t, table, map, &items[i]);
-    effect("nft elements");
-    return nft_transaction_commit(&t);
+    for (size_t i = 0; i < len; i++) {
+        const uint32_t key = htonl(items[i].key), value = htonl(items[i].value);
+        const struct nft_set_element e = { .key = &key, .key_len = 4, .value = &value, .value_len = 4 };
+
+        (items[i].gone ? nft_transaction_delete_element : nft_transaction_add_element)(&t, map, &e);
+    }
+    return commit_once(&t);
 }
 
 int nft_flush_set(const char *table, const char *set)
 {
-    struct nft_transaction t = { .len = 0 };
+    AUTO(nft_transaction_done) struct nft_transaction t = NFT_TRANSACTION_INIT(NFPROTO_INET, table);
 
-    put_batch_marker(&t, NFNL_MSG_BATCH_BEGIN);
-    struct nlmsghdr *h = put_message(&t, TYPE_NFT | NFT_MSG_DELSETELEM, NLM_F_ACK, NFPROTO_INET, 0);
-    mnl_attr_put_strz(h, NFTA_SET_ELEM_LIST_TABLE, table);
-    mnl_attr_put_strz(h, NFTA_SET_ELEM_LIST_SET, set);
-    effect("nft flush set");
-    int r = nft_transaction_commit(&t);
+    nft_transaction_flush(&t, NFT_KIND_SET, set);
+    const int r = commit_once(&t);
     return r == -ENOENT ? 0 : r;
 }
 
 int nft_delete_table(uint8_t family, const char *table)
 {
-    struct nft_transaction t = { .len = 0 };
+    AUTO(nft_transaction_done) struct nft_transaction t = NFT_TRANSACTION_INIT(family, table);
 
-    put_batch_marker(&t, NFNL_MSG_BATCH_BEGIN);
-    mnl_attr_put_strz(put_message(&t, TYPE_NFT | NFT_MSG_DELTABLE, NLM_F_ACK, family, 0), NFTA_TABLE_NAME, table);
-    effect("nft delete table");
-    int r = nft_transaction_commit(&t);
+    nft_transaction_delete_table(&t);
+    const int r = commit_once(&t);
     return r == -ENOENT ? 0 : r;
 }
 
@@ -268,8 +184,8 @@ int nft_delete_table(uint8_t family, const char *table)
 
 static void nft_watch_query_chain(struct nft_watch *w)
 {
-    char request[MESSAGE_BYTES] = { 0 };
-    struct nlmsghdr *h = put_nft_header(request, TYPE_NFT | NFT_MSG_GETCHAIN, 0, NFPROTO_INET, 0);
+    union nfnetlink_request request = { .bytes = "" };
+    struct nlmsghdr *h = nfnetlink_put_header(&request, TYPE_NFT | NFT_MSG_GETCHAIN, 0, NFPROTO_INET);
     mnl_attr_put_strz(h, NFTA_CHAIN_TABLE, w->table);
     mnl_attr_put_strz(h, NFTA_CHAIN_NAME, w->chain);
     (void)mnl_socket_sendto(w->socket, h, h->nlmsg_len); /* If this fails, the next change repeats the query. */

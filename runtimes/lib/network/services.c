@@ -7,6 +7,7 @@
  */
 #include "network/services.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <linux/netfilter.h>
 #include <stdlib.h>
@@ -161,7 +162,16 @@ void rt_services_set(struct rt_services *s, const struct rt_service *services, s
     }
     struct service_change *c = NEW(struct service_change);
     *c = (struct service_change){ .services = s, .done = done, .user = user };
-    conntrack_flows_of(services, len, &c->fit);
+    for (const struct rt_service *v = services; v < services + len; v++) {
+        const struct ip_endpoint at = { ip_address_parse(str_or(v->address, "0.0.0.0")), (uint16_t)v->port };
+        if (v->protocol != RT_UDP || !v->port)
+            continue;
+        conntrack_flows_add(&c->fit, at, NULL, 0);
+        for (size_t k = 0; k < v->targets_len; k++)
+            conntrack_flows_add(
+                &c->fit, at,
+                &(struct ip_endpoint){ ip_address_parse(v->targets[k].address), (uint16_t)v->targets[k].port }, 1);
+    }
     list_push_back(&s->changes, &c->node);
     services_submit(c, rules);
 }

@@ -2,16 +2,12 @@
 #include "conntrack.h"
 #include "fact.h"
 
-#define END(a, b, c, d, port) ((uint64_t)((uint32_t)(a) << 24 | (b) << 16 | (c) << 8 | (d)) << 16 | (port))
+#define END(a, b, c, d, port) ((struct ip_endpoint){ { 4, { a, b, c, d } }, port })
 
 FACT(flows_to_a_service_need_a_current_target)
 {
-    static const struct rt_service_target pod = { "10.85.0.2", 5353 };
-    static const struct rt_service services[] = { { "10.96.0.10", RT_UDP, 53, 0, false, &pod, 1, false },
-                                                  { "10.96.0.11", RT_UDP, 53, 0, false, NULL, 0, false },
-                                                  { "10.96.0.12", RT_TCP, 53, 0, false, &pod, 1, false },
-                                                  { NULL, RT_UDP, 30053, 0, false, &pod, 1, false } };
-    static const struct {
+    const struct ip_endpoint pod = END(10, 85, 0, 2, 5353), ipv6 = { ip_address_parse("fd00::1"), 30053 };
+    const struct {
         struct conntrack_flow one;
         bool here, fits;
     } rows[] = {
@@ -26,10 +22,14 @@ FACT(flows_to_a_service_need_a_current_target)
         { { END(192, 0, 2, 9, 30053), END(192, 0, 2, 9, 30053) }, false, true }, /* that port of another machine */
         { { END(10, 96, 0, 99, 30053), END(10, 85, 0, 3, 5353) }, false, true }, /* somebody else's translation */
         { { END(192, 0, 2, 9, 53), END(192, 0, 2, 9, 53) }, false, true },
+        { { ipv6, ipv6 }, true, true }, /* The node port is only for IPv4. */
     };
     AUTO(conntrack_flows_done) struct conntrack_flows c = { 0 };
 
-    conntrack_flows_of(services, ARRAY_LEN(services), &c);
+    conntrack_flows_add(&c, END(10, 96, 0, 10, 53), &pod, 1);
+    conntrack_flows_add(&c, END(10, 96, 0, 11, 53), NULL, 0);
+    conntrack_flows_add(&c, END(0, 0, 0, 0, 30053), &pod, 1);
+    conntrack_flows_sort(&c);
     for (size_t i = 0; i < ARRAY_LEN(rows); i++)
         if (conntrack_flow_fits(&c, rows[i].one, rows[i].here) != rows[i].fits)
             fail_msg("row %zu", i);
