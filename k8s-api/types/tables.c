@@ -31,6 +31,7 @@
 #include "k8s/secret.h"
 #include "k8s/service.h"
 #include "k8s/service_account.h"
+#include "k8s/service_brief.h"
 #include "k8s/status.h"
 #include "k8s/storage.h"
 #include "k8s/subject_access_review.h"
@@ -248,6 +249,11 @@ JSON_TYPE(k8s_load_balancer_ingress, K8S_LOAD_BALANCER_INGRESS_FIELDS);
 JSON_TYPE(k8s_load_balancer_status, K8S_LOAD_BALANCER_STATUS_FIELDS);
 JSON_TYPE(k8s_service_status, K8S_SERVICE_STATUS_FIELDS);
 JSON_TYPE(k8s_service, K8S_SERVICE_FIELDS);
+JSON_TYPE(k8s_service_labels, K8S_SERVICE_LABELS_FIELDS);
+JSON_TYPE(k8s_service_meta, K8S_SERVICE_META_FIELDS);
+JSON_TYPE(k8s_service_brief, K8S_SERVICE_BRIEF_FIELDS);
+JSON_TYPE(k8s_endpoint_brief, K8S_ENDPOINT_BRIEF_FIELDS);
+JSON_TYPE(k8s_slice_brief, K8S_SLICE_BRIEF_FIELDS);
 
 JSON_TYPE(k8s_service_account, K8S_SERVICE_ACCOUNT_FIELDS);
 
