@@ -3,6 +3,7 @@
  * http_call.c - one request: checked, handed to libcurl, its answer passed on, its end reported once.
  */
 #include "base/http.h"
+#include "base/ip.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -191,6 +192,22 @@ static int on_socket_made(void *user, curl_socket_t fd, curlsocktype purpose)
     return CURL_SOCKOPT_OK;
 }
 
+static curl_socket_t on_open_socket(void *user, curlsocktype purpose, struct curl_sockaddr *to)
+{
+    const struct http_pool *pool = user;
+    const struct sockaddr_in *v4 = (const void *)&to->addr;
+    const struct sockaddr_in6 *v6 = (const void *)&to->addr;
+
+    (void)purpose;
+    if (to->family == AF_INET)
+        pool->on_connect(pool->user,
+                         &(struct ip_endpoint){ ip_address_from_bytes(&v4->sin_addr, 4), ntohs(v4->sin_port) });
+    else if (to->family == AF_INET6)
+        pool->on_connect(pool->user,
+                         &(struct ip_endpoint){ ip_address_from_bytes(&v6->sin6_addr, 16), ntohs(v6->sin6_port) });
+    return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
+}
+
 static void on_idle(struct loop_timer *timer)
 {
     struct transfer *t = container_of(timer, struct transfer, idle);
@@ -364,6 +381,10 @@ static void set_transport(struct transfer *t, const struct http_request *r)
     (void)curl_easy_setopt(e, CURLOPT_FRESH_CONNECT, (long)pool->single_use);
     (void)curl_easy_setopt(e, CURLOPT_FORBID_REUSE, (long)pool->single_use);
     (void)curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
+    if (pool->on_connect) {
+        (void)curl_easy_setopt(e, CURLOPT_OPENSOCKETFUNCTION, on_open_socket);
+        (void)curl_easy_setopt(e, CURLOPT_OPENSOCKETDATA, pool);
+    }
     if (!pool->single_use) { /* a connection that lives on may fall silent */
         (void)curl_easy_setopt(e, CURLOPT_TCP_KEEPALIVE, 1L);
         (void)curl_easy_setopt(e, CURLOPT_TCP_KEEPIDLE, HTTP_SILENCE_MS / 1000L - KEEPALIVE_PROBES);

@@ -259,6 +259,8 @@ struct http_pool *http_pool_new(struct loop *loop, const struct http_pool_opts *
     pool->http1_only = opts->http1_only;
     pool->http2_only = opts->http2_only;
     pool->single_use = opts->single_use;
+    pool->on_connect = opts->on_connect;
+    pool->user = opts->user;
     list_init(&pool->queue);
     list_init(&pool->transfers);
     list_init(&pool->channels);

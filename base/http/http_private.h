@@ -36,6 +36,8 @@ struct http_pool {
     char *proxy;
     unsigned connections_max;
     bool http1_only, http2_only, single_use;
+    void (*on_connect)(void *user, const struct ip_endpoint *peer);
+    void *user;
     struct system_cas system_cas;
     struct list channels;
     struct loop_defer queue_run;

@@ -8,6 +8,7 @@
 
 #include "base/file.h"
 #include "base/http.h"
+#include "base/ip.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "base/now.h"
@@ -122,6 +123,8 @@ struct k8s_client {
     struct k8s_access *access;
     struct http_pool *pools[POOL_NR];
     struct rate_limit rates[K8S_PURPOSE_NR];
+    struct ip_endpoint peers[K8S_PEERS_MAX];
+    size_t peers_seen; /* The array is a ring. */
     void (*on_identity)(void *user, const struct err *err);
     void *user;
     struct moment server_time; /* of the last answer that was used for it; all zero: none */

@@ -545,6 +545,22 @@ static const char *const pool_names[POOL_NR] = {
     [POOL_WATCH] = "api-watch",
 };
 
+const struct ip_endpoint *k8s_client_peers(const struct k8s_client *c, size_t *ret_len)
+{
+    *ret_len = c->peers_seen < K8S_PEERS_MAX ? c->peers_seen : K8S_PEERS_MAX;
+    return c->peers;
+}
+
+static void client_on_connect(void *user, const struct ip_endpoint *peer)
+{
+    struct k8s_client *c = user;
+
+    for (size_t i = 0; i < K8S_PEERS_MAX; i++)
+        if (ip_endpoint_compare(&c->peers[i], peer) == 0)
+            return;
+    c->peers[c->peers_seen++ % K8S_PEERS_MAX] = *peer;
+}
+
 struct k8s_client *k8s_client_new(struct loop *loop, struct k8s_access *access, const struct k8s_client_opts *opts)
 {
     static const struct k8s_client_opts defaults;
@@ -559,6 +575,8 @@ struct k8s_client *k8s_client_new(struct loop *loop, struct k8s_access *access, 
                                               .name = pool_names[i],
                                               .user_agent = str_or(opts->user_agent, "oarsman/" OARSMAN_VERSION),
                                               .proxy = access->proxy,
+                                              .on_connect = client_on_connect,
+                                              .user = c,
                                           });
     }
     int64_t now_ms = clock_boot_ms();

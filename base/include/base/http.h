@@ -43,6 +43,7 @@ struct http_tls *http_tls_unref(struct http_tls *tls); /* NULL */
 DEFINE_CLEANUP(struct http_tls *, http_tls_unref)
 
 struct http_pool;
+struct ip_endpoint;
 struct http_pool_opts {
     const char *name;         /* static, for logs */
     const char *user_agent;   /* copied; NULL: none is sent */
@@ -52,6 +53,9 @@ struct http_pool_opts {
     bool http1_only;          /* calls whose data is paused need a connection of their own */
     bool http2_only;          /* without asking first, also where nothing is secured: gRPC */
     bool single_use;          /* each call makes a connection of its own and closes it, as probes need */
+    /* Called before each connection attempt to a server or proxy. It must not start or cancel a call. Optional. */
+    void (*on_connect)(void *user, const struct ip_endpoint *peer);
+    void *user;
 };
 struct http_pool *http_pool_new(struct loop *loop, const struct http_pool_opts *opts);
 /* Calls still in flight are cancelled. NULL is fine. Not from within a callback of its own calls. */

@@ -12,6 +12,7 @@
 #include "k8s/kubeconfig.h"
 
 struct err;
+struct ip_endpoint;
 
 enum k8s_purpose {
     K8S_FOR_ANYTHING,  /* the default: objects that pods refer to, registration */
@@ -52,6 +53,9 @@ struct loop *k8s_client_loop(const struct k8s_client *c);
 /* The time by the API server's clock, which is the one of certificates and tokens; by our own clock until the server
  * has answered. */
 int64_t k8s_client_wall_ns(const struct k8s_client *c);
+/* Returns the last addresses that the client has tried to connect to: those of API servers, or of an HTTP proxy. */
+enum { K8S_PEERS_MAX = 16 };
+const struct ip_endpoint *k8s_client_peers(const struct k8s_client *c, size_t *ret_len);
 /* k8s_access_expired() by the API server's clock; NULL before its first answer. */
 char *k8s_client_expired(const struct k8s_client *c);
 /* Why the last request reached no server, or one that rejected our credentials; NULL: it succeeded. Borrowed until the
