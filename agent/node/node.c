@@ -314,6 +314,7 @@ struct node *node_free(struct node *n)
     free(n->deleted_uid);
     free(n->compiled);
     free(n->stall);
+    free(n->proxy_failure);
     free(n);
     return NULL;
 }
@@ -326,6 +327,13 @@ void node_status_soon(struct node *n)
 void node_shuts_down(struct node *n)
 {
     n->shuts_down = true;
+    node_status_soon(n);
+}
+
+void node_set_proxy_failure(struct node *n, const char *message)
+{
+    free(n->proxy_failure);
+    n->proxy_failure = xstrdup(message);
     node_status_soon(n);
 }
 

@@ -99,7 +99,8 @@ struct node_status_in { /* borrowed */
     const char *runtime_name, *runtime_version;
     bool runtime_is_reconnecting; /* The runtime has been unreachable only briefly, so a ready node stays ready. */
     struct rt_health health;
-    const char *stall;   /* why the agent makes no progress; NULL: it does */
+    const char *stall; /* why the agent makes no progress; NULL: it does */
+    const char *proxy_failure;
     bool shuts_down;     /* the machine is about to go */
     bool lacks_csi_node; /* or nobody has looked yet: the scheduler counts volumes by that object */
     const struct rt_handler *handlers;
@@ -214,7 +215,7 @@ struct node {
     struct k8s_resource_list allocatable;
     struct node_listing *listing; /* NULL: none is under way */
     bool shuts_down;
-    char *stall;
+    char *stall, *proxy_failure;
     bool images_dirty;
     struct arena *images_arena, *status_images; /* the newest, and the ones that status names */
     const struct k8s_container_image *images;

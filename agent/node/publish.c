@@ -84,6 +84,7 @@ static void status_compute(const struct node *n, const struct k8s_node_status *b
         .health = rt->health(rt),
         .runtime_is_reconnecting = n->runtime_lost_ms && clock_boot_ms() - n->runtime_lost_ms < RUNTIME_GRACE_MS,
         .stall = n->stall,
+        .proxy_failure = n->proxy_failure,
         .shuts_down = n->shuts_down,
         .lacks_csi_node = n->opts.has_csi_node && !n->opts.has_csi_node(n->opts.user),
         .handlers = rt->handlers,

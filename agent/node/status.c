@@ -65,7 +65,7 @@ static const char *why_not_ready(const struct node_status_in *in, bool was_ready
 {
     static const struct rt_health healthy = { .runtime_ready = true, .network_ready = true };
     const struct rt_health *h = was_ready && in->runtime_is_reconnecting ? &healthy : &in->health;
-    const char *reasons[4], *all = NULL;
+    const char *reasons[5], *all = NULL;
     size_t len = 0;
     if (in->stall)
         reasons[len++] = arena_strdup(arena, in->stall);
@@ -79,6 +79,8 @@ static const char *why_not_ready(const struct node_status_in *in, bool was_ready
                          "container runtime network not ready: NetworkReady=false reason:NetworkPluginNotReady "
                          "message:Network plugin returns error: %s",
                          str_or(h->network_message, "cni plugin not initialized"));
+    if (in->proxy_failure)
+        reasons[len++] = arena_printf(arena, "cannot install the rules of Services: %s", in->proxy_failure);
     if (in->lacks_csi_node && !was_ready)
         reasons[len++] = "CSINode is not yet initialized";
     for (size_t i = 0; i < len; i++)

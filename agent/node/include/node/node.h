@@ -66,8 +66,9 @@ bool node_status_is_stored(const struct node *n);
 bool node_status_is_unwritable(const struct node *n);
 /* The node is not ready, with this message, until the next call. message is copied; NULL: the stall is over. */
 void node_set_stall(struct node *n, const char *message);
-void node_runtime_changed(struct node *n); /* Its health, handlers or images may have changed. */
-void node_images_changed(struct node *n);  /* the list is read again with the next status, at its usual time */
+void node_set_proxy_failure(struct node *n, const char *message); /* the same for the rules of Services */
+void node_runtime_changed(struct node *n);                        /* Its health, handlers or images may have changed. */
+void node_images_changed(struct node *n); /* the list is read again with the next status, at its usual time */
 
 /* Reads the object again, and calls changed() when it is here, even without a change. Tried until it succeeds; while
  * one is under way this does nothing. */
