@@ -32,6 +32,7 @@
 #include "k8s/service.h"
 #include "k8s/service_account.h"
 #include "k8s/service_brief.h"
+#include "k8s/service_cidr.h"
 #include "k8s/status.h"
 #include "k8s/storage.h"
 #include "k8s/subject_access_review.h"
@@ -254,6 +255,8 @@ JSON_TYPE(k8s_service_meta, K8S_SERVICE_META_FIELDS);
 JSON_TYPE(k8s_service_brief, K8S_SERVICE_BRIEF_FIELDS);
 JSON_TYPE(k8s_endpoint_brief, K8S_ENDPOINT_BRIEF_FIELDS);
 JSON_TYPE(k8s_slice_brief, K8S_SLICE_BRIEF_FIELDS);
+JSON_TYPE(k8s_service_cidr_spec, K8S_SERVICE_CIDR_SPEC_FIELDS);
+JSON_TYPE(k8s_service_cidr, K8S_SERVICE_CIDR_FIELDS);
 
 JSON_TYPE(k8s_service_account, K8S_SERVICE_ACCOUNT_FIELDS);
 
@@ -349,6 +352,7 @@ const struct k8s_kind k8s_kinds[K8S_KIND_NR] = {
     [K8S_KIND_CONFIG_MAP] = { "v1", "ConfigMap", "configmaps", true, &k8s_config_map_type },
     [K8S_KIND_SERVICE] = { "v1", "Service", "services", true, &k8s_service_type },
     [K8S_KIND_SERVICE_ACCOUNT] = { "v1", "ServiceAccount", "serviceaccounts", true, &k8s_service_account_type },
+    [K8S_KIND_SERVICE_CIDR] = { "networking.k8s.io/v1", "ServiceCIDR", "servicecidrs", false, &k8s_service_cidr_type },
     [K8S_KIND_ENDPOINT_SLICE] = { "discovery.k8s.io/v1", "EndpointSlice", "endpointslices", true,
                                   &k8s_endpoint_slice_type },
     [K8S_KIND_NAMESPACE] = { "v1", "Namespace", "namespaces", false, &k8s_namespace_type },
