@@ -367,6 +367,7 @@ static void remove_state_dir(struct reset *r, const char *state_dir)
         { "pods", NULL, true },
         { "containers", NULL, true },
         { "guests", NULL, true },
+        { INSTANCE_SNAPSHOTS_DIR, NULL, true },
         { "images", "the images", r->images },
         { "wasm", "the compiled modules", r->images },
         { "backends", NULL, r->images },

@@ -295,6 +295,9 @@ static int open_cluster(struct daemon *d, struct err *err)
         return err_set(err, -EINVAL, "--kubeconfig: expected a file (without a cluster: oarsman play)");
     if (daemon_open_client(d, &opts, err) < 0)
         return err->code;
+    AUTO(free) char *snapshots = xasprintf("%s/" INSTANCE_SNAPSHOTS_DIR, d->config->state_dir);
+    AUTO(free) char *snapshot_markers = xasprintf("%s/" INSTANCE_SNAPSHOTS_DIR, d->config->run_dir);
+    k8s_watch_enable_snapshots(d->client, snapshots, snapshot_markers);
     d->events = events_new(&(struct events_opts){ .client = d->client, .component = "kubelet", .host = d->facts.name });
     d->cluster = cluster_api_new(d->client, d->events, on_status_reported, d);
     d->mirrors = mirrors_new(d->client, cluster_api_port(d->cluster));
@@ -686,6 +689,7 @@ int daemon_run(const struct config *config, struct err *err)
     }
     log_info(mod, "started", "version=%s node=%s", build_version, d.facts.name);
     loop_run(d.loop);
+    k8s_watch_flush_snapshots(d.client);
     daemon_check_leaks();
     server_free(d.server); /* Open sessions get an error status. A SPDY client takes a bare disconnect for success. */
     /* Crash-only: the next start copes with an end at any moment. An orderly one during operations would only be a

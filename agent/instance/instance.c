@@ -158,10 +158,19 @@ static int unpin_program(int dirfd, const char *name, void *user)
 /* Removes only known names, because the user may have chosen a directory that holds other files. */
 static int remove_run_dir(const char *run_dir, struct err *err)
 {
-    static const char *const parts[] = {
-        "apparmor",  "bin",   "containers",   "exits",          "network",           "pods",
-        "sandboxes", "state", "oarsman.sock", SHARED_ROOT_FILE, INSTANCE_ROUTES_DIR, INSTANCE_BACKENDS_DIR
-    };
+    static const char *const parts[] = { "apparmor",
+                                         "bin",
+                                         "containers",
+                                         "exits",
+                                         "network",
+                                         "pods",
+                                         "sandboxes",
+                                         "state",
+                                         "oarsman.sock",
+                                         SHARED_ROOT_FILE,
+                                         INSTANCE_ROUTES_DIR,
+                                         INSTANCE_BACKENDS_DIR,
+                                         INSTANCE_SNAPSHOTS_DIR };
     AUTO(free) char *bin = xasprintf("%s/bin", run_dir);
     int r = rt_run_dir_remove(run_dir, err);
 

@@ -130,7 +130,8 @@ struct k8s_client {
     struct moment server_time; /* of the last answer that was used for it; all zero: none */
     char *trouble;             /* NULL: none */
     bool suspended;
-    struct list waiting; /* struct credentials_wait, while it is suspended */
+    struct list waiting;         /* struct credentials_wait, while it is suspended */
+    struct snapshots *snapshots; /* NULL: watches have none */
 };
 
 /* Credentials for the next request, after access_renew(). Borrowed until the next call. */

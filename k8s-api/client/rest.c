@@ -22,6 +22,7 @@
 #include "base/str.h"
 #include "client_private.h"
 #include "k8s/version.h"
+#include "snapshot.h"
 
 #define URL_BYTES   (8 * KIB)
 #define RETRIES_MAX 10
@@ -591,6 +592,7 @@ struct k8s_client *k8s_client_free(struct k8s_client *c)
 {
     if (!c)
         return NULL;
+    snapshots_free(c->snapshots);
     for (size_t i = 0; i < POOL_NR; i++)
         http_pool_free(c->pools[i]);
     k8s_access_free(c->access);

@@ -31,6 +31,7 @@
 #include "client_private.h"
 #include "k8s/backoff.h"
 #include "k8s/object.h"
+#include "snapshot.h"
 
 #define URL_BYTES         (64 * KIB) /* continue tokens and selectors are long */
 #define ERROR_BYTES       (64 * KIB)
@@ -39,6 +40,7 @@
 #define WATCH_SECONDS_MIN 300    /* the server ends a watch after that time, doubled at most */
 #define WATCH_IDLE_MS     130000 /* the server sends a bookmark every minute: two have not come */
 #define SERVED_WELL_MS    5000   /* a watch that lived this long ends the back-off */
+#define RESTORE_AFTER_MS  2000   /* without a byte of the first list */
 #define CHANGES_PER_ROUND 500    /* of a list; the loop serves its other sources between two rounds */
 
 enum watch_phase { WATCH_WAITING, WATCH_LISTING, WATCH_REPORTING, WATCH_WATCHING };
@@ -54,7 +56,10 @@ struct watch {
     int64_t quiet_from_ms, quiet_until_ms;
     struct watch_cache cache;
     enum watch_phase phase;
-    bool listed;
+    bool listed, restored, troubled;
+    struct snapshot *snapshot; /* NULL: none */
+    k8s_watch_restored_fn on_restored;
+    void (*on_resumed)(struct k8s_watch *w);
     char *version;       /* to watch from; NULL: list first */
     char *continue_page; /* NULL: the first page */
     struct http_call call;
@@ -113,6 +118,7 @@ static bool gone(struct watch *w)
 static bool watch_report_change(struct watch *w, struct k8s_object *before, struct k8s_object *after,
                                 struct k8s_object *last)
 {
+    snapshot_changed(w->snapshot, before, after);
     w->busy++;
     w->owner->on_change(w->owner, before, after, last);
     w->busy--;
@@ -132,6 +138,24 @@ static void forget_version(struct watch *w)
     free(w->version);
     free(w->continue_page);
     w->version = w->continue_page = NULL;
+}
+
+/* ---- the snapshot ---------------------------------------------------------------------------------------- */
+
+static void watch_on_stored_object(void *user, struct k8s_object *object)
+{
+    struct watch *w = user;
+    AUTO(k8s_object_unref) struct k8s_object *before = watch_cache_put(&w->cache, object);
+    (void)watch_report_change(w, before, object, object);
+    (void)gone(w);
+}
+
+static void watch_on_restored(void *user, bool listed_this_boot)
+{
+    struct watch *w = user;
+    w->restored = true;
+    if (w->on_restored)
+        w->on_restored(w->owner, listed_this_boot);
 }
 
 /* ---- trouble --------------------------------------------------------------------------------------------- */
@@ -156,6 +180,9 @@ static void watch_trouble(struct watch *w, enum k8s_outcome outcome, const struc
     request_end(w);
     w->phase = WATCH_WAITING;
     loop_timer_start(&w->timer, wait_ms);
+    if (!expired)
+        snapshot_restore_in(w->snapshot, outcome == K8S_FORBIDDEN || outcome == K8S_NOT_FOUND ? -1 : 0);
+    w->troubled |= !quiet;
     if (quiet || !w->owner->on_trouble)
         return;
     w->busy++;
@@ -200,6 +227,8 @@ static void report_list(struct watch *w)
         }
     }
     bool first = !TAKE(w->listed, true);
+    w->restored = false;
+    snapshot_start_saving(w->snapshot);
     w->busy++;
     if (w->owner->on_listed)
         w->owner->on_listed(w->owner, first);
@@ -230,6 +259,7 @@ static void list_complete(struct watch *w)
     backoff_reset(&w->refused);
     backoff_reset(&w->unreachable);
     set_version(w, version);
+    snapshot_supersede(w->snapshot);
     report_list(w);
 }
 
@@ -292,6 +322,8 @@ static void on_head(struct http_call *c)
     request_note(w->client, "GET", http_call_status(c), (clock_boot_ms() - w->started_ms) * NS_PER_MS);
     if (http_call_status(c) != 200)
         w->events = k8s_watch_decoder_free(w->events);
+    else if (w->phase == WATCH_WATCHING && TAKE(w->troubled, false) && w->on_resumed)
+        w->on_resumed(w->owner);
 }
 
 static void stream_failed(struct watch *w, const struct err *err)
@@ -310,6 +342,7 @@ static enum http_data watch_on_data(struct http_call *c, const void *data, size_
     struct watch *w = container_of(c, struct watch, call);
     struct err err = ERR_INIT;
     int ret = 0;
+    snapshot_restore_in(w->snapshot, RESTORE_AFTER_MS);
     w->busy++;
     if (w->phase == WATCH_LISTING && http_call_status(c) == 200 && !w->list)
         w->list = k8s_list_decoder_new(w->type, on_list_item, w); /* not before: it is large */
@@ -474,6 +507,15 @@ void k8s_watch_start(struct k8s_watch *owner, struct k8s_client *client, const s
     http_call_init(&w->call, on_head, watch_on_data, watch_on_done);
     loop_timer_init(&w->timer, client->loop, "watch", watch_on_timer);
     loop_timer_start(&w->timer, 0); /* so no trouble is reported from within start */
+    w->on_restored = opts->on_restored;
+    w->on_resumed = opts->on_resumed;
+    const struct snapshot_owner snapshot = { .objects = &w->cache.objects,
+                                             .type = w->type,
+                                             .on_object = watch_on_stored_object,
+                                             .on_restored = watch_on_restored,
+                                             .user = w };
+    w->snapshot = snapshot_open(client, opts, &snapshot);
+    snapshot_restore_in(w->snapshot, RESTORE_AFTER_MS);
 }
 
 void k8s_watch_stop(struct k8s_watch *owner)
@@ -483,10 +525,25 @@ void k8s_watch_stop(struct k8s_watch *owner)
         return;
     owner->impl = NULL;
     w->owner = NULL;
+    snapshot_close(TAKE_PTR(w->snapshot), false);
     http_call_cancel(&w->call);
     list_remove(&w->wait.node);
     loop_timer_stop(&w->timer);
     (void)gone(w);
+}
+
+void k8s_watch_discard(struct k8s_watch *owner)
+{
+    struct watch *w = owner->impl;
+    if (w)
+        snapshot_close(TAKE_PTR(w->snapshot), true);
+    k8s_watch_stop(owner);
+}
+
+bool k8s_watch_restored(const struct k8s_watch *owner)
+{
+    const struct watch *w = owner->impl;
+    return w && w->restored;
 }
 
 bool k8s_watch_listed(const struct k8s_watch *owner)
@@ -587,7 +644,9 @@ void watch_cache_list_add(struct watch_cache *c, struct k8s_object *o)
 {
     AUTO(free) char *key = object_key(o);
     struct k8s_object *known = map_get(&c->objects, key);
-    if (known && same_version(known, o)) { /* A new list would otherwise hold a second copy of every object. */
+    /* A new list would otherwise hold a second copy of every object. The version is no proof, because an older release
+     * may have stored fewer fields in the snapshot. */
+    if (known && same_version(known, o) && json_equal(k8s_object_type(o), k8s_object_get(known), k8s_object_get(o))) {
         k8s_object_unref(o);
         o = k8s_object_ref(known);
     }

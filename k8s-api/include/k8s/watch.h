@@ -7,6 +7,10 @@
  * cache, so after an outage nothing is repeated or missed. The cache stays as it is while the server cannot be reached.
  *
  * Objects are immutable and counted; the cache is keyed by "namespace/name" ("name" in cluster scope).
+ *
+ * A watch can keep a snapshot of its objects on disk (opts.snapshot). The snapshot is read only if the first list
+ * fails, or gets no response for two seconds. Its objects arrive through on_change, followed by on_restored, and the
+ * first list is later delivered as the difference to them. A 403 or 404 is the server's decision, and restores nothing.
  */
 #pragma once
 
@@ -30,6 +34,12 @@ typedef void (*k8s_watch_listed_fn)(struct k8s_watch *w, bool first);
 /* Listing or watching failed, and is tried again in retry_ms. For messages and waiting states. Optional. */
 typedef void (*k8s_watch_trouble_fn)(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err,
                                      int64_t retry_ms);
+/*
+ * All objects of the snapshot have been delivered. It is called at most once, and never after on_listed.
+ * listed_this_boot: an earlier watch has received a list since the machine started. What that watch's owner put into
+ * the kernel may be newer than the snapshot, and must not be replaced.
+ */
+typedef void (*k8s_watch_restored_fn)(struct k8s_watch *w, bool listed_this_boot);
 
 /* Borrowed during k8s_watch_start(). */
 struct k8s_watch_opts {
@@ -43,6 +53,11 @@ struct k8s_watch_opts {
     const char *label_selector;
     int64_t quiet_ms; /* a 403 within this time after the start is repeated quickly, without on_trouble: the Node
                          authorizer sees a new pod a little later than the node does */
+    /* A file name that no other watch uses, such as "services". NULL: no snapshot. */
+    const char *snapshot;
+    k8s_watch_restored_fn on_restored; /* NULL: not wanted */
+    /* The server has accepted a watch request, for the first time since an on_trouble. NULL: not wanted. */
+    void (*on_resumed)(struct k8s_watch *w);
 };
 
 struct k8s_watch {
@@ -60,3 +75,15 @@ struct k8s_object *k8s_watch_get(const struct k8s_watch *w, const char *namespac
 size_t k8s_watch_len(const struct k8s_watch *w);
 /* for (size_t i = 0; k8s_watch_next(w, &i, &object);) … ; borrowed */
 bool k8s_watch_next(const struct k8s_watch *w, size_t *i, struct k8s_object **ret_object);
+
+/* ---- snapshots ---- */
+
+/* The cache holds a complete snapshot: true from on_restored until just before the first on_listed. */
+bool k8s_watch_restored(const struct k8s_watch *w);
+/* Stops a watch that is no longer needed, and removes its snapshot. k8s_watch_stop() saves it instead. */
+void k8s_watch_discard(struct k8s_watch *w);
+/* Without this call, the client's watches have no snapshots. dir is on disk, and run_dir is empty after a reboot. Both
+ * are created when they are needed. */
+void k8s_watch_enable_snapshots(struct k8s_client *client, const char *dir, const char *run_dir);
+/* Saves all changes now, before the process exits. It runs the loop, for five seconds at most. */
+void k8s_watch_flush_snapshots(struct k8s_client *client);

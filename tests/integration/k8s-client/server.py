@@ -21,11 +21,13 @@ ConfigMaps by namespace (list and watch):
   later     a list
   many      a list of 1,200
   refused   403 for half a second, then a list
+  scripted  the label selector names a file with a status code, "close", "silence", or objects as NAME:VERSION:VALUE
 /asked/NAMESPACE: the queries so far, a line each.
 """
 import collections
 import http.server
 import json
+import pathlib
 import sys
 import threading
 import time
@@ -108,6 +110,27 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.begin_stream()
         time.sleep(1000)
 
+    def scripted(self, script, watch):
+        def objects():
+            return [config_map("scripted", name, version) | {"data": {"key": value}}
+                    for name, version, value in (word.split(":") for word in script.read_text().split())]
+
+        text = script.read_text()
+        if text.isdigit():
+            self.answer(int(text), b"")
+        elif text == "close":
+            self.close_connection = True
+        elif text == "silence":
+            time.sleep(1000)
+        elif not watch:
+            self.answer(200, {"metadata": {"resourceVersion": "1"}, "items": objects()})
+        else:
+            self.begin_stream()
+            while True:  # The client ignores the versions that it has.
+                for each in objects():
+                    self.chunk({"type": "MODIFIED", "object": each})
+                time.sleep(0.1)
+
     def config_maps(self, namespace, query):
         asked[namespace].append(" ".join(f"{k}={v}" for k, v in query.items() if k != "timeoutSeconds"))
         watch = "watch" in query
@@ -175,6 +198,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         query = dict(urllib.parse.parse_qsl(url.query))
         if parts[0] == "asked":
             self.answer(200, "\n".join(asked[parts[1]]).encode())
+        elif parts[3] == "scripted":
+            self.scripted(pathlib.Path(query["labelSelector"]), "watch" in query)
         elif parts[2] == "nodes":
             self.node(parts[3])
         else:

@@ -68,6 +68,8 @@ class Inventory:
             for directory, directories, files in os.walk(top):
                 if directory.endswith("/images/ingest"):
                     continue  # Each process has a directory with a random name. The next start removes stale ones.
+                if directory == str(top) and "snapshots" in directories:
+                    directories.remove("snapshots")  # Timers write these files, and their names are fixed.
                 if re.search("/images/layers/[^/]+$", directory) and "fs" in directories:
                     directories.remove("fs")  # After an error, a layer may be a directory instead of an EROFS file.
                     files.append("fs")

@@ -18,6 +18,7 @@ struct err;
 #define INSTANCE_CGROUPS_DIR      "cgroups"
 #define INSTANCE_CGROUP_ROOT_FILE "cgroup-root"
 #define INSTANCE_ROUTES_DIR       "routes"
+#define INSTANCE_SNAPSHOTS_DIR    "snapshots" /* also in the state directory */
 
 /* Derives a guest's settings from run_dir: root_dir (on disk, below state_dir), a cgroup below cgroup_root, the bridge
  * and its address range. A configured bridge or range is kept. Pure. */

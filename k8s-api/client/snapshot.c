@@ -1,0 +1,474 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * snapshot.c - saves the objects of a watch, and restores them when the API server cannot be reached at the start.
+ *
+ * The file is {"version":1,"source":HASH,"items":[…]}. The hash covers the cluster's CA and the watch's query. Objects
+ * are immutable, so a worker encodes them while the loop only holds references. An empty file in the run directory
+ * records that a list has arrived in this boot; the snapshot cannot say so, because its write may be late or fail.
+ *
+ * A struct snapshot belongs to the client and outlives its watch. Its jobs run in order, so a watch that is stopped and
+ * started again neither overtakes its own writes nor escapes their rate limit.
+ */
+#include "snapshot.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+
+#include "base/clock.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "base/presence.h"
+#include "base/state_file.h"
+#include "base/str.h"
+#include "base/worker.h"
+#include "client_private.h"
+
+#define LIMIT_SNAPSHOT_BYTES_PER_S (4 * KIB)   /* the average write rate of one snapshot, to spare flash storage */
+#define LIMIT_SNAPSHOT_BURST_BYTES (512 * KIB) /* written without that limit after a quiet period */
+
+#define WRITE_OVERHEAD_BYTES (16 * KIB) /* an estimate for the journal and the directory */
+#define CHUNK_BYTES          (64 * KIB)
+#define HEAD_START           "{\"version\":1,\"source\":\""
+
+enum { VERSION = 1, SETTLE_MS = 1000, RETRY_MS = 10000, FLUSH_MS = 5000, OBJECTS_PER_ROUND = 500 };
+
+struct snapshots {
+    char *dir, *run_dir;
+    struct map by_name;
+};
+
+enum snapshot_state {
+    SNAPSHOT_CLOSED,
+    SNAPSHOT_WAITING,   /* The timer starts the restore. */
+    SNAPSHOT_RESTORING, /* A worker reads the file, and the timer then delivers its objects. */
+    SNAPSHOT_IDLE,
+    SNAPSHOT_SAVING, /* The timer starts a write. */
+};
+
+struct snapshot {
+    struct k8s_client *client;
+    char *path, *temporary, *marker; /* constant, so workers may read them */
+    char *query;
+    struct snapshot_owner owner;
+    enum snapshot_state state;
+    struct loop_timer timer;
+    struct list jobs;             /* The first one is running. */
+    struct snapshot_job *restore; /* Set while restoring. It is in jobs until the file has been read. */
+    bool dirty, marked;
+    int64_t next_write_ms;
+};
+
+struct snapshot_job {
+    struct worker_job worker;
+    struct list node;
+    struct snapshot *snapshot;
+    int (*run)(struct snapshot_job *job);
+    void (*done)(struct snapshot_job *job);
+    const struct json_type *type;
+    char *head; /* the text before the first item */
+    struct k8s_object **objects;
+    size_t len, cap, delivered, written_bytes;
+    bool found;
+    struct err err;
+};
+
+/* ---- on a worker ---- */
+
+static int write_objects(struct snapshot_job *job, int fd)
+{
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+
+    buf_puts(&text, job->head);
+    for (size_t i = 0; i <= job->len; i++) {
+        buf_puts(&text, i == job->len ? "]}\n" : i > 0 ? ",\n" : "\n");
+        if (i < job->len)
+            (void)json_encode(job->type, k8s_object_get(job->objects[i]), &text); /* The buffer has no maximum. */
+        if (i < job->len && text.len < CHUNK_BYTES)
+            continue;
+        job->written_bytes += text.len;
+        if (file_write_all(fd, text.data, text.len, &job->err) < 0)
+            return job->err.code;
+        buf_clear(&text);
+    }
+    return 0;
+}
+
+/* file_write_atomic() would need the whole text in memory. */
+static int run_save(struct snapshot_job *job)
+{
+    const struct snapshot *s = job->snapshot;
+
+    if (path_mkdirs_parent(s->path, 0700, &job->err) < 0 || path_unlink(s->temporary, &job->err) < 0)
+        return job->err.code;
+    AUTO(close) int fd = open(s->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int r = fd < 0 ? err_errno(&job->err, errno, "create") : write_objects(job, fd);
+    if (r == 0 && (fsync(fd) < 0 || rename(s->temporary, s->path) < 0))
+        r = err_errno(&job->err, errno, "replace");
+    if (r < 0)
+        (void)unlink(s->temporary);
+    return r;
+}
+
+static int run_discard(struct snapshot_job *job)
+{
+    return path_unlink(job->snapshot->path, &job->err);
+}
+
+static int job_take_object(void *user, struct k8s_object *object, struct err *err)
+{
+    struct snapshot_job *job = user;
+
+    job->objects = xgrow(job->objects, &job->cap, job->len + 1, sizeof(struct k8s_object *));
+    job->objects[job->len++] = object;
+    return str_empty(k8s_object_id(object).name) ? err_set(err, -EINVAL, "an object has no name") : 0;
+}
+
+static int parse_snapshot(void *user, const char *text, size_t len, struct err *err)
+{
+    struct snapshot_job *job = user;
+    struct k8s_list list;
+
+    if (!str_has_prefix(text, HEAD_START) || len < strlen(job->head))
+        return err_set(err, -EINVAL, "the header is invalid");
+    if (!str_has_prefix(text, job->head)) /* It is from another cluster or query. */
+        return 0;
+    AUTO(k8s_list_decoder_free) struct k8s_list_decoder *d = k8s_list_decoder_new(job->type, job_take_object, job);
+    if (k8s_list_decoder_feed(d, text, len, err) < 0 || k8s_list_decoder_finish(d, &list, err) < 0)
+        return err->code;
+    job->found = true;
+    return 0;
+}
+
+static int run_load(struct snapshot_job *job)
+{
+    const struct state_file file = { .path = job->snapshot->path,
+                                     .max_bytes = LIMIT_K8S_LIST_BYTES,
+                                     .version = VERSION,
+                                     .flags = STATE_FILE_CACHE,
+                                     .parse = parse_snapshot,
+                                     .user = job };
+
+    return state_file_load(&file, &job->err) < 0 ? job->err.code : 0;
+}
+
+static void job_on_worker(struct worker_job *worker)
+{
+    struct snapshot_job *job = container_of(worker, struct snapshot_job, worker);
+
+    if (!job->err.code)
+        (void)job->run(job);
+}
+
+/* ---- jobs ---- */
+
+/* The CA identifies a cluster better than the URL does, which may be that of a local load balancer. */
+static char *format_head(const struct snapshot *s, struct err *err)
+{
+    const struct k8s_access *access = s->client->access;
+    AUTO(buf_done) struct buf source = BUF_INIT(LIMIT_KUBECONFIG_BYTES);
+
+    if (identity_read_part(access->identity, IDENTITY_CA, &source, err) < 0)
+        return NULL;
+    buf_printf(&source, "%s\n%s", source.len > 0 ? "" : access->server, s->query);
+    return xasprintf(HEAD_START "%016" PRIx64 "\",\"items\":[", str_hash(source.data, source.len));
+}
+
+static struct snapshot_job *job_new(struct snapshot *s, int (*run)(struct snapshot_job *),
+                                    void (*done)(struct snapshot_job *))
+{
+    struct snapshot_job *job = NEW(struct snapshot_job);
+
+    job->snapshot = s;
+    job->run = run;
+    job->done = done;
+    job->type = s->owner.type;
+    job->head = format_head(s, &job->err);
+    return job;
+}
+
+static void job_free(struct snapshot_job *job)
+{
+    for (size_t i = 0; i < job->len; i++)
+        k8s_object_unref(job->objects[i]);
+    free(job->objects);
+    free(job->head);
+    free(job);
+}
+
+static void job_on_done(struct worker_job *worker)
+{
+    struct snapshot_job *job = container_of(worker, struct snapshot_job, worker);
+    struct snapshot *s = job->snapshot;
+
+    list_remove(&job->node);
+    struct snapshot_job *next = list_first(&s->jobs, struct snapshot_job, node);
+    if (next)
+        worker_submit(s->client->loop, WORKER_DISK, &next->worker, job_on_worker, job_on_done);
+    if (job->err.code && log_is_news(clock_boot_ms(), "snapshot %s %d", s->path, job->err.code))
+        log_warn("state", job->run == run_load ? "cannot read a snapshot" : "cannot update a snapshot",
+                 "path=" LOG_Q " error=" LOG_Q, LOG_QUOTE(s->path), LOG_QUOTE(job->err.msg));
+    job->done(job);
+}
+
+static void job_submit(struct snapshot_job *job)
+{
+    struct snapshot *s = job->snapshot;
+    const bool first = list_empty(&s->jobs);
+
+    list_push_back(&s->jobs, &job->node);
+    if (first)
+        worker_submit(s->client->loop, WORKER_DISK, &job->worker, job_on_worker, job_on_done);
+}
+
+/* ---- restoring ---- */
+
+static void set_state(struct snapshot *s, enum snapshot_state state)
+{
+    struct snapshot_job *restore = TAKE_PTR(s->restore);
+
+    if (restore && !list_linked(&restore->node))
+        job_free(restore);
+    loop_timer_stop(&s->timer);
+    s->state = state;
+}
+
+static void on_loaded(struct snapshot_job *job)
+{
+    struct snapshot *s = job->snapshot;
+
+    if (s->restore != job) {
+        job_free(job);
+    } else if (job->found) {
+        loop_timer_start(&s->timer, 0);
+    } else {
+        set_state(s, job->err.code && job->err.code != -ENOTSUP ? SNAPSHOT_WAITING : SNAPSHOT_IDLE);
+        snapshot_restore_in(s, RETRY_MS);
+    }
+}
+
+static void deliver_objects(struct snapshot *s)
+{
+    struct snapshot_job *job = s->restore;
+
+    for (size_t i = 0; i < OBJECTS_PER_ROUND && job->delivered < job->len; i++) {
+        AUTO(k8s_object_unref) struct k8s_object *object = k8s_object_ref(job->objects[job->delivered++]);
+
+        s->owner.on_object(s->owner.user, object);
+        if (s->state != SNAPSHOT_RESTORING)
+            return;
+    }
+    if (job->delivered < job->len) {
+        loop_timer_start(&s->timer, 0);
+        return;
+    }
+    set_state(s, SNAPSHOT_IDLE);
+    s->owner.on_restored(s->owner.user, path_presence(s->marker, NULL) != PATH_ABSENT);
+}
+
+void snapshot_restore_in(struct snapshot *s, int64_t delay_ms)
+{
+    if (!s || s->state != SNAPSHOT_WAITING)
+        return;
+    if (delay_ms < 0)
+        loop_timer_stop(&s->timer);
+    else
+        loop_timer_start(&s->timer, delay_ms);
+}
+
+/* An empty file needs no block, so this works in a full run directory. Each change retries a failure. */
+static void mark_listed(struct snapshot *s)
+{
+    s->marked = s->marked || (path_mkdirs_parent(s->marker, 0700, NULL) == 0 &&
+                              file_write_atomic(AT_FDCWD, s->marker, "", 0, 0600, 0, NULL) == 0);
+}
+
+void snapshot_supersede(struct snapshot *s)
+{
+    if (!s || s->state == SNAPSHOT_SAVING)
+        return;
+    set_state(s, SNAPSHOT_IDLE);
+    mark_listed(s);
+}
+
+/* ---- saving ---- */
+
+int64_t snapshot_next_write_ms(int64_t previous_ms, int64_t now_ms, size_t bytes)
+{
+    const int64_t rate = (int64_t)LIMIT_SNAPSHOT_BYTES_PER_S;
+    const int64_t oldest_ms = now_ms - (int64_t)LIMIT_SNAPSHOT_BURST_BYTES * 1000 / rate;
+
+    return (previous_ms > oldest_ms ? previous_ms : oldest_ms) + (int64_t)(bytes + WRITE_OVERHEAD_BYTES) * 1000 / rate;
+}
+
+/* The extra millisecond for each object keeps a large write away from the owner's work on the same change. */
+static void save_in(struct snapshot *s, int64_t delay_ms)
+{
+    s->dirty = true;
+    loop_timer_start(&s->timer, delay_ms + (int64_t)map_len(s->owner.objects));
+}
+
+static void on_saved(struct snapshot_job *job)
+{
+    struct snapshot *s = job->snapshot;
+
+    s->next_write_ms = snapshot_next_write_ms(s->next_write_ms, clock_boot_ms(), job->written_bytes);
+    if (job->err.code && s->state == SNAPSHOT_SAVING)
+        save_in(s, RETRY_MS);
+    job_free(job);
+}
+
+static void save_changes(struct snapshot *s)
+{
+    struct k8s_object *object;
+
+    if (!TAKE(s->dirty, false))
+        return;
+    mark_listed(s);
+    struct snapshot_job *job = job_new(s, run_save, on_saved);
+    job->objects = xcalloc(map_len(s->owner.objects) + 1, sizeof(struct k8s_object *));
+    map_each(object, s->owner.objects)
+        job->objects[job->len++] = k8s_object_ref(object);
+    job_submit(job);
+}
+
+void snapshot_start_saving(struct snapshot *s)
+{
+    if (s && TAKE(s->state, SNAPSHOT_SAVING) != SNAPSHOT_SAVING)
+        save_in(s, SETTLE_MS);
+}
+
+static const struct json_field *find_field(const struct json_type *type, const char *key)
+{
+    size_t len;
+    const struct json_field *fields = type->fields(&len);
+
+    for (size_t i = 0; i < len; i++)
+        if (fields[i].storage == JSON_IN_PLACE && str_eq(fields[i].key, key))
+            return &fields[i];
+    return NULL;
+}
+
+static uint64_t hash_without_version(const struct k8s_object *object)
+{
+    const struct json_type *type = k8s_object_type(object);
+    const struct json_field *metadata = find_field(type, "metadata");
+    const struct json_field *version = metadata ? find_field(metadata->type, "resourceVersion") : NULL;
+    AUTO(free) char *copy = memcpy(xmalloc(type->size), k8s_object_get(object), type->size);
+
+    if (version)
+        memset(copy + metadata->offset + version->offset, 0, sizeof(const char *));
+    return json_hash(type, copy);
+}
+
+void snapshot_changed(struct snapshot *s, const struct k8s_object *before, const struct k8s_object *after)
+{
+    if (!s || s->state != SNAPSHOT_SAVING)
+        return;
+    mark_listed(s);
+    if (!s->dirty && (!before || !after || hash_without_version(before) != hash_without_version(after)))
+        save_in(s, SETTLE_MS);
+}
+
+/* ---- lifecycle ---- */
+
+static void snapshot_on_timer(struct loop_timer *t)
+{
+    struct snapshot *s = container_of(t, struct snapshot, timer);
+    const int64_t now_ms = clock_boot_ms();
+
+    if (s->state == SNAPSHOT_WAITING) {
+        s->state = SNAPSHOT_RESTORING;
+        s->restore = job_new(s, run_load, on_loaded);
+        job_submit(s->restore);
+    } else if (s->state == SNAPSHOT_RESTORING) {
+        deliver_objects(s);
+    } else if (now_ms < s->next_write_ms) {
+        loop_timer_start(t, s->next_write_ms - now_ms);
+    } else if (!list_empty(&s->jobs)) {
+        loop_timer_start(t, SETTLE_MS);
+    } else {
+        save_changes(s);
+    }
+}
+
+struct snapshot *snapshot_open(struct k8s_client *client, const struct k8s_watch_opts *opts,
+                               const struct snapshot_owner *owner)
+{
+    struct snapshots *all = client->snapshots;
+
+    if (!all || !opts->snapshot)
+        return NULL;
+    struct snapshot *s = map_get(&all->by_name, opts->snapshot);
+    if (!s) {
+        s = NEW(struct snapshot);
+        s->client = client;
+        s->path = xasprintf("%s/%s.json", all->dir, opts->snapshot);
+        s->temporary = xasprintf("%s/.%s.json.tmp", all->dir, opts->snapshot);
+        s->marker = xasprintf("%s/%s.listed", all->run_dir, opts->snapshot);
+        s->next_write_ms = INT64_MIN;
+        list_init(&s->jobs);
+        loop_timer_init(&s->timer, client->loop, "snapshot", snapshot_on_timer);
+        (void)map_put(&all->by_name, opts->snapshot, s);
+    }
+    assert(s->state == SNAPSHOT_CLOSED);
+    s->state = SNAPSHOT_WAITING;
+    s->owner = *owner;
+    s->query = xasprintf("%s\n%s\n%s\n%s", k8s_kinds[opts->kind].plural, str_or(opts->namespace, ""),
+                         str_or(opts->field_selector, ""), str_or(opts->label_selector, ""));
+    return s;
+}
+
+void snapshot_close(struct snapshot *s, bool discard)
+{
+    if (!s)
+        return;
+    if (discard)
+        job_submit(job_new(s, run_discard, job_free));
+    else
+        save_changes(s);
+    s->dirty = false;
+    set_state(s, SNAPSHOT_CLOSED);
+    free(TAKE_PTR(s->query));
+}
+
+void k8s_watch_enable_snapshots(struct k8s_client *client, const char *dir, const char *run_dir)
+{
+    client->snapshots = NEW(struct snapshots);
+    client->snapshots->dir = xstrdup(dir);
+    client->snapshots->run_dir = xstrdup(run_dir);
+}
+
+void k8s_watch_flush_snapshots(struct k8s_client *client)
+{
+    const int64_t until_ms = clock_boot_ms() + FLUSH_MS;
+    struct snapshot *s;
+
+    if (!client->snapshots)
+        return;
+    map_each(s, &client->snapshots->by_name)
+        save_changes(s);
+    map_each(s, &client->snapshots->by_name)
+        while (!list_empty(&s->jobs) && clock_boot_ms() < until_ms)
+            (void)loop_once(client->loop, 100);
+}
+
+static void snapshot_free(struct snapshot *s)
+{
+    while (!list_empty(&s->jobs))
+        (void)loop_once(s->client->loop, -1);
+    free(s->path);
+    free(s->temporary);
+    free(s->marker);
+    free(s);
+}
+
+void snapshots_free(struct snapshots *all)
+{
+    if (!all)
+        return;
+    map_destroy(&all->by_name, snapshot_free);
+    free(all->dir);
+    free(all->run_dir);
+    free(all);
+}
